@@ -27,7 +27,7 @@ func (g *global) printSources(read *load.Result) {
 		case r.Rendered:
 			rendered++
 		case r.ControlPlane: // only some settings were not read
-			missing = append(missing, "settings in "+r.Object.Source.File)
+			missing = append(missing, "some Istio installation settings in "+r.Object.Source.File)
 		case r.Chart == "" && r.Name == r.Object.Name:
 			kind, _, _ := strings.Cut(r.Object.Kind, ".")
 			missing = append(missing, kind+" "+r.Name)
@@ -47,7 +47,7 @@ func (g *global) printSources(read *load.Result) {
 		if len(names) > maxNamesShown && !g.verbose {
 			names = append(names[:maxNamesShown], "...")
 		}
-		g.once(report.Clean(fmt.Sprintf("Not read: %s (%s)", countIfAny(len(missing), "source")[0], strings.Join(names, ", "))))
+		g.once(report.Clean(fmt.Sprintf("Not analyzed: %s (%s)", countIfAny(len(missing), "input")[0], strings.Join(names, ", "))))
 	}
 	for _, note := range summary.Notes {
 		g.once(report.Clean("note: " + note))
@@ -74,8 +74,8 @@ var skipReasons = map[load.Reason]string{
 	load.Template:    "unrendered template",
 	load.Unused:      "not listed in a kustomization",
 	load.Excluded:    "excluded",
-	load.Below:       "subdirectory, needs -R",
-	load.NotDeployed: "not deployed by any release or GitOps resource",
+	load.Below:       "in a subdirectory, which is read only with -R",
+	load.NotDeployed: "not deployed by any Helm release or GitOps resource",
 }
 
 // printSkipped counts the paths and documents that were found but not read. With -v, it lists them.
