@@ -36,7 +36,8 @@ Exit codes:
   3  The analysis is incomplete, for example because an input could not be read.
 
 To analyze a past incident, export any of these queries from Prometheus (JSON) or Grafana (CSV) and
-use --series NAME=FILE. In this mode, a mesh is read only if you specify one.` + queries + moreQueries
+use --series NAME=FILE. With --series, the cluster and manifests are optional: they are read
+only if you specify them.` + queries + moreQueries
 
 const capacityExample = `  # Check the current cluster
   kubectl mesh-audit capacity
@@ -103,13 +104,13 @@ func newCapacityCommand(g *global) *cobra.Command {
 	addOutputFlag(cmd, &f.output, "json", "yaml", "markdown")
 	flags.StringVar(&f.whatIf, "what-if", "",
 		"Hypothetical load or istiod settings to evaluate, such as connections=x3,replicas=10 (see above)")
-	flags.StringVar(&f.on, "on", "", "Existing mesh (a snapshot file, a directory, or \"live\" for the cluster) to which the -f and -k "+
-		"manifests are applied before the analysis")
-	flags.StringSliceVar(&f.metrics, "metrics", nil, "Metrics scraped from port 15014, one file per istiod pod")
+	flags.StringVar(&f.on, "on", "", "Analyze the -f and -k manifests as if they were applied to this mesh: a snapshot file, a directory, "+
+		"or \"live\" for the cluster")
+	flags.StringSliceVar(&f.metrics, "metrics", nil, "Files with metrics scraped from istiod's port 15014, one file per istiod pod")
 	f.series.add(cmd, history.Names, "Exported time series of a past incident, as FILE or NAME=FILE (see above)")
 	f.calibration.add(cmd)
 	flags.StringVar(&f.failOn, "fail-on", "never",
-		"Lowest result that causes exit code 1: tight (over 85% of memory used), will-not-fit or never")
+		"When to exit with code 1: tight (istiod uses over 85% of its memory), will-not-fit (istiod runs out of memory) or never")
 	flags.BoolVar(&f.all, "all", false, "List every limitation and assumption of the analysis")
 	fixedCompletion(cmd, "fail-on", "tight", "will-not-fit", "never")
 	_ = cmd.MarkFlagFilename("on")
@@ -203,7 +204,7 @@ func (f *capacityFlags) scrapes(g *global) ([]capacity.Scrape, error) {
 			return nil, usageError("--metrics: %w", err)
 		}
 		if len(text) == 0 {
-			g.notef("--metrics: %s is empty, so its pod is skipped", file)
+			g.notef("--metrics: file %s is empty, so that istiod pod's metrics are not used", file)
 			continue
 		}
 		s, err := capacity.ParseScrape(file, text)

@@ -75,7 +75,7 @@ func printAlerts(ctx context.Context, g *global, f *inputFlags, output string, f
 		return err
 	}
 	if len(labels.Selector) > 0 && len(c.Istiods) > 1 {
-		return usageError("--metric-selector applies to one istiod, but the mesh has %d. Select one with --revision", len(c.Istiods))
+		return usageError("--metric-selector applies to one istiod revision, but the mesh has %d. Select one with --revision", len(c.Istiods))
 	}
 	write := report.DocumentYAML
 	if output == "json" {

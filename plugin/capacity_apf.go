@@ -79,7 +79,7 @@ func (f *fairnessFlags) validate() error {
 	case f.input.flags.Changed("server-seats") && f.seats < 1:
 		return usageError("--server-seats %d: must be at least 1", f.seats)
 	case f.isolate != "istiod" && f.isolate != "me":
-		return usageError("--isolate %s: use \"istiod\", or \"me\" for your own user", f.isolate)
+		return usageError("--isolate %s: the value must be \"istiod\" or \"me\" (your own Kubernetes user)", f.isolate)
 	case f.input.flags.Changed("isolate") && f.output != "yaml":
 		return usageError("--isolate requires -o yaml")
 	}

@@ -14,7 +14,8 @@ import (
 type calibrationFlag string
 
 func (f *calibrationFlag) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar((*string)(f), "calibration", "", "Calibration file written by capacity fit --save")
+	cmd.Flags().StringVar((*string)(f), "calibration", "", "Adjust the memory estimates with this calibration file, "+
+		"created by \"capacity fit --save\"")
 	_ = cmd.MarkFlagFilename("calibration", "yaml", "json")
 }
 

@@ -21,7 +21,7 @@ import (
 
 const fitLong = `Calibrate the memory model with metrics from your own istiod pods.
 
-The input must be the mesh that the pods served when the metrics were recorded. Calibration fails if
+The cluster or manifests must describe the mesh as it was when the metrics were recorded. Calibration fails if
 there are too few samples, the connection count never changes, or memory does not grow with it.
 
 Export the queries below. The endpoints series is needed only if the number of endpoints changed.
@@ -101,7 +101,7 @@ func (f *fitFlags) run(ctx context.Context, g *global) error {
 		return err
 	}
 	assumed = append(assumed,
-		fmt.Sprintf("the metrics come from the mesh in the input (the input has %d proxies, "+
+		fmt.Sprintf("the metrics were recorded in the analyzed mesh (the mesh has %d proxies, "+
 			"and the metrics show %.0f connections on average)",
 			i.Load.Connections, average))
 	fit, err := capacity.Fit(i, samples)
@@ -122,7 +122,7 @@ func (f *fitFlags) run(ctx context.Context, g *global) error {
 		if err != nil {
 			return unreadError(fmt.Errorf("--save: %w", err))
 		}
-		g.notef("saved %s: use it with capacity --calibration %s", f.save, f.save)
+		g.notef("saved the calibration to %s. To use it, run: kubectl mesh-audit capacity --calibration %s", f.save, f.save)
 	}
 	if err := f.print(g, fit); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))

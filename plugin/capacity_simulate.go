@@ -115,7 +115,7 @@ func (f *simulateFlags) validate(event string) (*capacity.Simulation, error) {
 	case f.input.flags.Changed("connection-age") && f.age < 0:
 		return nil, usageError("--connection-age=%s: use a duration such as 30m, or 0 if connections never expire", f.age)
 	case e.Restart && f.readyAfter == 0:
-		return nil, usageError("the restart event needs new pods: --ready-after must be more than 0")
+		return nil, usageError("--ready-after must be more than 0 to simulate a restart, because 0 means that no new istiod pods start")
 	}
 	return &capacity.Simulation{Event: e, ReadyAfter: f.readyAfter.Seconds(), Seed: f.seed, Runs: f.runs}, nil
 }

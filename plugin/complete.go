@@ -69,7 +69,8 @@ func newCompleteCommand(g *global) *cobra.Command {
 func completes(setEnv []string) error {
 	for _, kv := range setEnv {
 		if name, _, _ := strings.Cut(kv, "="); !slices.Contains(heeded, name) {
-			return usageError("--set-env %s has no effect on the complete command, which uses only %s", name, strings.Join(heeded, " and "))
+			return usageError("--set-env %s has no effect on the complete command, "+
+				"which uses only these istiod variables: %s", name, strings.Join(heeded, " and "))
 		}
 	}
 	return nil

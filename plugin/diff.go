@@ -24,8 +24,8 @@ import (
 const diffLong = `Show what a change breaks, and how it changes the configuration of each proxy.
 
 diff compares the mesh before the change (base) with the mesh after it (head). By default, base is
-the current cluster, and head is the cluster with the -f and -k manifests applied. Each side can
-also be a directory, file, snapshot, saved scope report or Git revision. Write git:REV if a path
+the current cluster, and head is the cluster with the -f and -k manifests applied. Base and head can
+each also be a directory, file, snapshot, saved scope report or Git revision. Write git:REV if a path
 has the same name as the revision. With a Git revision as base, -f and -k select paths in the
 repository and head defaults to the working tree. Use --base A...B to compare from the merge base.
 
@@ -131,14 +131,14 @@ func newDiffCommand(g *global) *cobra.Command {
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "json", "yaml", "markdown", "sarif", "github", "html")
 	flags.StringVarP(&f.selector, "selector", "l", "",
-		"Label selector for the pods to report on (with --prune, for the resources that may be deleted)")
+		"Report only on pods with these labels. With --prune, the labels select the resources that may be deleted")
 	flags.StringVar(&f.xdsType, "type", "", "Show only changes of this type: "+xdsTypes)
 	flags.BoolVar(&f.all, "all", false, "Show every change instead of a summary")
 	flags.StringVar(&f.show, "show", "summary", "Level of detail: summary, or all (the same as --all)")
 	flags.BoolVarP(&f.allNamespaces, "all-namespaces", "A", false, "Show all namespaces (the default unless -n is given)")
 	flags.StringArrayVar(&f.failOn, "fail-on", nil, "Exit with code 1 only for these comma-separated conditions (see above)")
 	flags.StringArrayVar(&f.traffic, "traffic", nil,
-		"File with observed traffic, so that --fail-on lost ignores unused hosts (repeatable; see above)")
+		"File with observed traffic. \"--fail-on lost\" then ignores hosts that are not in use (repeatable; see above)")
 	f.lint.add(cmd, "lint-")
 	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")
@@ -314,7 +314,7 @@ func compute(g *global, s *input.Mesh, run func(progressFunc) (*audit.Computatio
 // reported is the answer of a saved report.
 func (o *diffOptions) reported(s *input.Mesh) (*result.Audit, error) {
 	if o.selection.Labels != nil {
-		return nil, usageError("-l needs the pods' labels, which a saved report (%s) does not have", s.Label)
+		return nil, usageError("-l cannot be used with %s, because a saved report does not include pod labels", s.Label)
 	}
 	return o.selection.Narrow(s.Report), nil
 }

@@ -9,9 +9,9 @@ import (
 func (o *diffOptions) findings(before, after diffSide, narrowed bool, d *result.Diff) {
 	switch {
 	case narrowed:
-		d.Findings.NotJudged = "lint does not run when diff is limited to some proxies"
+		d.Findings.NotJudged = "lint checks are skipped when diff compares only selected proxies"
 	case before.computed == nil || after.computed == nil:
-		d.Findings.NotJudged = "lint cannot check a saved report; use a snapshot instead"
+		d.Findings.NotJudged = "lint checks cannot run on a saved scope report; compare with a snapshot or manifests instead"
 	default:
 		lint.Compare(before.computed, after.computed, d, o.rules)
 	}

@@ -162,8 +162,11 @@ func TestDiffMeaning(t *testing.T) {
 		},
 		"fewer replicas": {
 			base: edit{replace: []string{"  name: ratings-v1\n  namespace: books\nspec:\n", "  name: ratings-v1\n  namespace: books\nspec:\n  replicas: 3\n"}},
-			want: []string{`Removed proxies - 2 proxies of books/ratings-v1 \(\S+ kB each\), with 1 more in both meshes`, `3 -> 1 endpoint `},
-			not:  []string{" - (cluster|endpoints|listener|virtual host|filter chain|route|[0-9]+ [^p])"},
+			want: []string{
+				`Removed proxies - 2 proxies of books/ratings-v1 \(\S+ kB each\); the workload has 1 more both before and after the change`,
+				`3 -> 1 endpoint `,
+			},
+			not: []string{" - (cluster|endpoints|listener|virtual host|filter chain|route|[0-9]+ [^p])"},
 		},
 		"another image": {
 			head: edit{replace: []string{"example/ratings:v1", "example/ratings:v2"}},

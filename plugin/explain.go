@@ -106,11 +106,12 @@ func newExplainCommand(g *global) *cobra.Command {
 	flags.StringVar(&o.sni, "sni", "", "TLS server name (default: the host)")
 	flags.StringVar(&o.client, "client", "", "Source IP address of a request that enters the mesh through a gateway")
 	flags.BoolVar(&o.clientCert, "client-cert", false, "Present a TLS client certificate that the server trusts")
-	flags.StringVar(&o.question.Saw, "saw", "", "Check whether the configuration explains this response flag or status, such as NC or 503")
+	flags.StringVar(&o.question.Saw, "saw", "", "Envoy response flag or HTTP status that you observed, such as NC or 503, "+
+		"to compare with the prediction")
 	flags.StringVar(&o.configDump, "config-dump", "", "Use this Envoy config dump for the client's proxy, or - for standard input")
 	flags.BoolVar(&o.cost, "cost", false, "Show the effect of each suggested fix on the rest of the mesh")
 	flags.StringVar(&o.host, "host", "", "List the proxies that do and do not receive configuration for this host")
-	flags.StringVar(&o.code, "code", "", "Describe a response flag or status, such as NC or 503")
+	flags.StringVar(&o.code, "code", "", "Describe an Envoy response flag or HTTP status, such as NC or 503")
 	addOutputFlag(cmd, &o.output, "wide", "json", "yaml")
 	flags.BoolVar(&o.all, "all", false, "Show the complete lists of workloads and analysis limitations instead of a summary")
 	_ = cmd.MarkFlagFilename("config-dump", "json")
@@ -223,7 +224,8 @@ func (o *explainOptions) run(ctx context.Context, g *global, args int) error {
 		return err
 	}
 	if p.Kind == result.Ztunnel || onlyForwards(p) && args == 2 && o.resource == "" {
-		return usageError("%s is a %s, which only forwards requests. Specify a workload in ambient mode instead", o.selection.asked, p.Kind)
+		return usageError("%s is a %s, which forwards requests but does not send its own. "+
+			"Specify the client workload instead", o.selection.asked, p.Kind)
 	}
 	if of := o.dumpOf; of != "" && of != p.Namespace+"/"+p.Name {
 		return usageError("%s is the config dump of proxy %s, not of %s/%s", o.configDump, of, p.Namespace, p.Name)

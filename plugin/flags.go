@@ -58,7 +58,7 @@ func checkOutputFlag(cmd *cobra.Command) error {
 
 // acceptAllFlag lets scripts pass --all to a command that never shortens its output.
 func acceptAllFlag(cmd *cobra.Command) {
-	cmd.Flags().Bool("all", false, "Accepted for consistency with other commands; this command never shortens its output")
+	cmd.Flags().Bool("all", false, "Has no effect, because this command always prints its full output")
 	cmd.Flags().Lookup("all").Hidden = true
 }
 

@@ -77,8 +77,10 @@ func (f *inputFlags) add(cmd *cobra.Command, live bool) {
 	if f.live = live; !live {
 		return
 	}
-	flags.Var(&remoteFlag{remotes: &f.Remotes}, "remote", "Another cluster of the mesh, as NAME=PATH or NAME=context:CONTEXT (repeatable)")
-	flags.IntVar(&f.Istiod.KeySetBytes, "jwks-bytes", placeholderBytes, "Assumed size of each JWKS that istiod fetches from a jwksUri")
+	flags.Var(&remoteFlag{remotes: &f.Remotes}, "remote", "Add another cluster of a multicluster mesh, "+
+		"as NAME=PATH or NAME=context:CONTEXT (repeatable)")
+	flags.IntVar(&f.Istiod.KeySetBytes, "jwks-bytes", placeholderBytes, "Assumed size in bytes of each JSON Web Key Set (JWKS) that "+
+		"istiod fetches from a jwksUri")
 	flags.StringVar(&f.Istiod.Revision, "revision", "", "Analyze only the proxies of this istiod revision")
 	flags.StringVar(&f.onlyNamespace, "only-namespace", "", "Read only this namespace from the cluster, and ignore the rest of the mesh")
 	flags.Float32Var(&f.qps, "qps", 50, "Maximum API requests per second")
@@ -91,9 +93,10 @@ func (f *inputFlags) add(cmd *cobra.Command, live bool) {
 // addOn defines the flags by which a command judges the mesh that diff has as its head.
 func (f *inputFlags) addOn(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.on, "on", "",
-		"Existing mesh to apply the manifests to for the analysis: a snapshot file, a directory, or \"live\" for the cluster")
+		"Analyze the manifests as if they were applied to this mesh: a snapshot file, a directory, or \"live\" for the cluster")
 	cmd.Flags().StringVar(&f.base, "base", "",
-		"Git revision or directory with the previous manifests, used to detect deleted resources when --on is set")
+		"Previous manifests (a Git revision or directory). Resources that you have removed since then are treated as deleted from "+
+			"the --on mesh")
 	_ = cmd.MarkFlagFilename("on")
 	_ = cmd.MarkFlagFilename("base")
 }
@@ -103,7 +106,7 @@ func (f *inputFlags) validate() error {
 	case f.on != "" && !f.Files():
 		return usageError("--on requires manifests to apply to the existing mesh: specify -f or -k")
 	case f.base != "" && f.on == "":
-		return usageError("--base requires --on: specify the existing mesh that contains the previous manifests")
+		return usageError("--base requires --on: specify the mesh where the previous manifests are deployed, such as --on live")
 	}
 	for _, name := range []string{"filename", "kustomize", "only-namespace"} {
 		// An empty name, of a variable that is not set, must not turn into another question.

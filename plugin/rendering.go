@@ -20,10 +20,10 @@ func (f *inputFlags) addRendering(cmd *cobra.Command) {
 	flags.StringArrayVar(&r.Values, "values", nil, "Values file for a Helm chart specified with -f (repeatable)")
 	flags.StringArrayVar(&r.ChartDirs, "chart-dir", nil, "Directory with remote Helm charts as NAME-VERSION.tgz (repeatable)")
 	flags.StringArrayVar(&r.Variables, "var", nil, "Flux substitution variable as KEY=VALUE (repeatable)")
-	flags.StringVar(&r.Destination, "destination", "", "Include only what Argo CD or Flux deploys to this cluster")
+	flags.StringVar(&r.Destination, "destination", "", "Analyze only the resources that Argo CD or Flux deploys to the named cluster")
 	flags.StringVar(&f.environment, "environment", "", "Use the paths and settings of this environment in "+settingsName)
 	network := flags.VarPF((*networkFlag)(&r.Network), "allow-network", "",
-		"Download remote charts and Kustomize resources (by default, only kustomizations specified with -k use the network)")
+		"Allow downloading remote Helm charts and Kustomize resources. By default, only -k downloads remote resources")
 	network.NoOptDefVal = "true"
 	_ = cmd.MarkFlagFilename("values", "yaml", "yml", "json")
 	_ = cmd.MarkFlagDirname("chart-dir")

@@ -24,9 +24,10 @@ Each row groups the proxies of one workload that have the same resource counts a
 the serialized xDS bytes that a proxy receives when it connects, as in istiod's
 pilot_xds_config_size_bytes metric. Without -f, -k or --demo, the current cluster is read.
 
-Specify PROXY to list its xDS resources and the reason for each. All commands accept these forms:
+Specify PROXY to list that proxy's xDS resources and why it receives each one. In every command,
+you can name a proxy in these ways:
   shop/cart       A pod, workload or Service in a namespace
-  cart            The same in any namespace, or in the namespace set with -n
+  cart            A pod, workload or Service in any namespace, or in the one set with -n
   cart.shop       The form that istioctl uses
   deploy/cart-v1  A specific type: deploy, sts, ds, rs, job, cronjob, pod or svc`
 

@@ -136,7 +136,7 @@ func (s *selection) notFound(snap *snapshot.Snapshot, told []result.Diagnostic) 
 	}
 	err := s.others(snap)
 	if result.LeftOut(told) {
-		return unreadError(fmt.Errorf("%w\nPart of the input could not be read, and may contain this workload", err))
+		return unreadError(fmt.Errorf("%w\nThe workload might be defined in a part of the input that could not be read", err))
 	}
 	return err
 }

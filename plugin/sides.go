@@ -35,7 +35,7 @@ func (f *sideFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.Head, "head", "",
 		"Mesh after the change: a path or Git revision (default: the --base mesh with the -f and -k manifests applied)")
 	flags.StringVar(&f.On, "on", "",
-		"Existing mesh that supplies the resources missing from your manifests: a snapshot file, a directory, or \"live\" for the cluster")
+		"Analyze the manifests as if they were applied to this mesh: a snapshot file, a directory, or \"live\" for the cluster")
 	flags.StringArrayVar(&f.Delete, "delete", nil, "Simulate deleting this resource, specified as KIND/NAMESPACE/NAME (repeatable)")
 	flags.BoolVar(&f.prune, "prune", false,
 		"Simulate deleting resources that match -l and are not in the manifests, as kubectl apply --prune does")
@@ -45,11 +45,11 @@ func (f *sideFlags) add(cmd *cobra.Command) {
 	flags.StringArrayVar(&f.BaseEnv, "base-set-env", nil,
 		"Set an istiod environment variable for the mesh before the change, as KEY=VALUE (repeatable)")
 	flags.Var(&remoteFlag{remotes: &f.BaseRemotes}, "base-remote",
-		"Another cluster of the mesh before the change, in the format of --remote")
-	flags.Var(&remoteFlag{remotes: &f.HeadRemotes}, "head-remote", "Another cluster of the mesh after the change, in the format of --remote")
+		"Like --remote, but adds the cluster only to the mesh before the change")
+	flags.Var(&remoteFlag{remotes: &f.HeadRemotes}, "head-remote", "Like --remote, but adds the cluster only to the mesh after the change")
 	flags.StringVar(&f.settingsFrom, "settings-from", "current",
-		"Where to read fail-on and the other check settings in .mesh-audit.yaml from: "+
-			"\"current\" (working tree) or \"base\" (the --base revision)")
+		"Version of .mesh-audit.yaml that sets fail-on and the other check settings: \"current\" (working tree) or \"base\" (the "+
+			"--base revision)")
 	fixedCompletion(cmd, "settings-from", "current", "base")
 	for name, usage := range map[string]string{
 		"istio-version": "Full Istio version before and after the change, such as 1.30.3",
@@ -76,7 +76,8 @@ func (f *sideFlags) take(args []string) ([]string, error) {
 		return nil, usageError("with --base or --head, diff accepts only one argument (a proxy), got %s", strings.Join(args, " "))
 	case len(args) == 1 && f.Base == "" && f.Head == "" && !f.Files():
 		if _, err := os.Stat(args[0]); err == nil {
-			return nil, usageError("diff %s: a second mesh is required. Use diff BASE HEAD, or diff -f %s to compare with the current cluster",
+			return nil, usageError("diff %s: two versions of the mesh are needed for a comparison. "+
+				"Use diff BASE HEAD, or diff -f %s to compare with the current cluster",
 				args[0], args[0])
 		}
 	}

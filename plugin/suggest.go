@@ -91,12 +91,13 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags.BoolVar(&f.declaredOnly, "declared-only", false,
 		"Generate Sidecars without traffic data, using only the hosts that the manifests refer to")
 	flags.BoolVar(&f.CheckOnly, "check", false, "Exit with code 1 if a workload uses a host that its Sidecar does not import")
-	flags.IntVar(&f.Top, "top", 0, "Propose at most this many Sidecars (default: those that save at least 1% of the proxy configuration)")
+	flags.IntVar(&f.Top, "top", 0, "Propose at most this many Sidecars (default: every Sidecar that reduces proxy configuration by "+
+		"at least 1%)")
 	flags.BoolVar(&f.All, "all", false, "Propose a Sidecar even if it saves less than 1% of the proxy configuration")
 	flags.BoolVar(&f.Exact, "exact", false, "List every egress host in the generated Sidecars instead of using NAMESPACE/*")
 	flags.StringVar(&f.Canary, "canary", "", "Generate a trial Sidecar for one workload, such as deploy/web")
 	flags.BoolVar(&f.Force, "force", false,
-		"Accept incomplete input, and traffic data that might be partial or is shorter than 7 days")
+		"Generate Sidecars even if the input or traffic data is incomplete, or the traffic data covers less than 7 days")
 	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
 	return cmd
 }

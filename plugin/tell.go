@@ -43,7 +43,7 @@ func (g *global) tell(read *load.Result) {
 	g.printSkipped(read.Passed)
 	if g.verbose {
 		for _, kind := range slices.Sorted(maps.Keys(read.Ignored)) {
-			g.once(fmt.Sprintf("ignored: %d of kind %s (not used by the analysis)", read.Ignored[kind], kind))
+			g.once(fmt.Sprintf("ignored: %d of kind %s (the analysis does not use this resource kind)", read.Ignored[kind], kind))
 		}
 	}
 }

@@ -46,7 +46,7 @@ set method, headers, sni, client and clientCert.
   unreached: true   Nothing accepts the connection.
   passedOn: true    The request leaves the mesh as passthrough traffic.
 
-It can also check location, request, tls, weights, mirrors, responseHeaders, absentResponseHeaders,
+"expect" can also check location, request, tls, weights, mirrors, responseHeaders, absentResponseHeaders,
 cors, timeout, retries and delay.
 
 The expectation must be true for every workload that "from" matches, and for every branch of a

@@ -31,7 +31,7 @@ func (f *testFlags) record(g *global, m *audit.Mesh, followed *explain.Calls) er
 			return unreadError(err)
 		}
 		if !slices.ContainsFunc(list, func(c written) bool { return c.judged && !c.Expect.Unreached }) {
-			return usageError("--write: no proxy is known to reach %s. Specify a HOST, HOST:PORT or URL", host)
+			return usageError("--write: found no proxy that can reach %s. Check that the value is a HOST, HOST:PORT or URL in the mesh", host)
 		}
 		kept, left := f.chosen(telling(list))
 		if left != "" {

@@ -89,7 +89,7 @@ func newVerifyCommand(g *global) *cobra.Command {
 	o.input.add(cmd, true)
 	o.input.addOn(cmd)
 	flags := cmd.Flags()
-	flags.Lookup("timeout").Usage += ", and for reading each proxy (at most 2m)"
+	flags.Lookup("timeout").Usage += ", and for reading each proxy (at most 2m per proxy)"
 	flags.StringArrayVar(&o.configDumps, "config-dump", nil, "Envoy config dump file, or - for standard input (repeatable)")
 	flags.BoolVar(&o.live, "live", false, "Query the running proxies through port-forward or exec")
 	flags.StringVar(&o.xds, "xds", "", "Query istiod at this plaintext xDS address (HOST:PORT)")
@@ -249,7 +249,8 @@ func (o *verifyOptions) fromIstiod(ctx context.Context, istiod *verify.Istiod, n
 				return actual, err
 			}
 		}
-		return nil, fmt.Errorf("cannot query istiod for proxy %s/%s, because its xDS node metadata is unknown", p.Namespace, p.Name)
+		return nil, fmt.Errorf("cannot request the configuration of proxy %s/%s from istiod, "+
+			"because the proxy's xDS node metadata is unknown", p.Namespace, p.Name)
 	}
 }
 
@@ -301,7 +302,7 @@ func (o *verifyOptions) fromDumps(g *global, a *result.Audit, proxies []*result.
 		case p == nil:
 			return nil, nil, usageError("%s is the config dump of proxy %s/%s, which is not selected or not in the mesh", name, namespace, pod)
 		case found[p] != nil:
-			return nil, nil, usageError("%s is another config dump of proxy %s/%s: specify only one dump per proxy", name, namespace, pod)
+			return nil, nil, usageError("%s is a second config dump for proxy %s/%s: specify only one dump per proxy", name, namespace, pod)
 		}
 		found[p] = actual
 		chosen = append(chosen, p)

@@ -26,7 +26,8 @@ func ofOneControlPlane(g *global, a *result.Audit, proxies []*result.Proxy) []*r
 		first = proxies[0].Cluster
 	}
 	if skipped := len(proxies) - len(served[first]); skipped > 0 {
-		g.notef("note: --xds is assumed to reach the istiod of cluster %s. Proxies of other primary clusters are skipped (%d).", first, skipped)
+		g.notef("note: the --xds address is assumed to be the istiod of cluster %s. "+
+			"Proxies that use another cluster's istiod are skipped (%d in total).", first, skipped)
 	}
 	return served[first]
 }

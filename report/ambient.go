@@ -69,9 +69,9 @@ func contentText(fields []result.FieldChange) string {
 			return ": no longer reached over HBONE"
 		case f.Path != "native_tunnel" || len(fields) > 1:
 		case f.After == "true":
-			return ": a sidecar accepts HBONE instead of ztunnel"
+			return ": HBONE connections now end at a sidecar instead of at ztunnel"
 		default:
-			return ": ztunnel accepts HBONE instead of a sidecar"
+			return ": HBONE connections now end at ztunnel instead of at a sidecar"
 		}
 	}
 	return fieldsText(fields)

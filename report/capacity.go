@@ -153,7 +153,8 @@ func scenarios(cases []result.Case) part {
 	}
 	if len(extrapolated) > 0 {
 		p.notes = append(p.notes,
-			"The memory model was measured with up to 1,000 connections per pod and 6,000 endpoints, so these scenarios are extrapolated: "+
+			"The memory model was measured with up to 1,000 connections per pod and 6,000 endpoints. "+
+				"These scenarios are larger, so their estimates are extrapolated: "+
 				strings.Join(extrapolated, ", ")+".")
 	}
 	return p
@@ -184,7 +185,7 @@ func recommendations(c *result.Istiod) part {
 
 func knobSavings(k result.Knob) string {
 	if k.Memory < 0 {
-		return "Uses " + memoryText(-k.Memory) + " more on the busiest pod."
+		return "Uses " + memoryText(-k.Memory) + " more memory on the busiest istiod pod."
 	}
 	saved := []string{memoryText(k.Memory) + " on the busiest pod"}
 	if k.CPU > 0 {
@@ -211,7 +212,8 @@ func scraped(s *result.Scraped) part {
 		balance = "unbalanced, probably after a restart or scaling"
 	}
 	p.notes = []string{fmt.Sprintf(
-		"Connections are %s. The count per pod varies by %s, and would vary by %s if proxies chose pods at random.",
+		"Proxy connections are %s. The number of connections per istiod pod varies by %s. "+
+			"If proxies chose pods at random, it would vary by %s.",
 		balance, percentText(s.Variation), percentText(s.Floor))}
 	if !slices.ContainsFunc(s.Pods, func(pod result.ScrapedPod) bool { return 3*pod.Resident > 2*pod.Quiet }) {
 		p.notes = append(p.notes, "All istiod pods use less than two thirds of the predicted memory. Run capacity fit to calibrate the model.")

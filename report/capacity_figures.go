@@ -36,13 +36,14 @@ func figures(c *result.Istiod, all bool) part {
 	}
 	p.notes = []string{
 		reachText(&c.Reach),
-		fmt.Sprintf("A full push uses %s of CPU time per pod (±40%%), and takes %s or longer to complete. "+
+		fmt.Sprintf("A full push uses %s of CPU time per istiod pod (±40%%), and takes at least %s to complete. "+
 			"Total CPU usage depends on how often the mesh changes.",
 			rangeText(c.Push.CPU), rangeText(c.Push.Seconds)),
 	}
 	if own := c.Calibration; own != nil {
-		p.notes = append(p.notes, fmt.Sprintf("The memory estimate is calibrated to your istiod pods: %.2f times the default estimate, "+
-			"%s. For comparison, a formula fitted to connections × endpoints estimates %s per pod.",
+		p.notes = append(p.notes, fmt.Sprintf("The memory estimates are calibrated with your istiod metrics. "+
+			"Each value is %.2f times the uncalibrated estimate, %s. For comparison, a simpler model that uses only the numbers of connections "+
+			"and endpoints estimates %s per istiod pod.",
 			own.Sent.Slope, offsetText(own.Sent.Base), memoryText(c.PublishedMemory)))
 	} else if all {
 		p.notes = append(p.notes, fmt.Sprintf("For comparison, the simpler formula 240 MB + 400 B × connections × endpoints estimates %s "+
@@ -75,7 +76,8 @@ func reachText(r *result.Reach) string {
 	text := fmt.Sprintf("By extrapolation, an istiod pod reaches 85%% of its memory at %s connections and 100%% at %s.",
 		textui.Number(r.Connections85), textui.Number(r.Connections100))
 	if r.Endpoints85 > 0 {
-		text += fmt.Sprintf(" With the current connections, the pod reaches 85%% of its memory at %s endpoints and 100%% at %s.",
+		text += fmt.Sprintf(" If the number of connections stays the same, an istiod pod reaches 85%% of its memory when the mesh has %s "+
+			"endpoints, and 100%% at %s.",
 			textui.Number(r.Endpoints85), textui.Number(r.Endpoints100))
 	}
 	return text

@@ -28,7 +28,7 @@ var sarifRules = map[result.ChangeKind]struct{ id, level, text string }{
 	callKind(result.CallWorks):     {"mesh-diff/calls-work", "note", "Requests that used to fail now succeed"},
 	result.Lost:                    {"mesh-diff/lost", "note", "Proxy configuration is removed"},
 	result.Gained:                  {"mesh-diff/gained", "note", "Proxy configuration is added"},
-	result.Moved:                   {"mesh-diff/moved", "note", "Equivalent proxy configuration has a new xDS resource name"},
+	result.Moved:                   {"mesh-diff/moved", "note", "Proxy configuration moves to an xDS resource with a different name"},
 	result.Changed:                 {"mesh-diff/changed", "note", "Proxy configuration is modified"},
 	result.ResizedOnly:             {"mesh-diff/resized", "note", "Only the size of an xDS resource changes"},
 	goneProxies:                    {"mesh-diff/gone", "note", "A workload and its proxies are removed"},

@@ -113,10 +113,10 @@ func (v *diffVerdict) addWarnings(d *result.Diff) {
 		v.warn(count(n, "workload", "workloads") + " will run without a proxy")
 	}
 	if changesSourceRanges(d) {
-		v.warn("the allowed client addresses of a load balancer change")
+		v.warn("a load balancer will allow different client addresses (loadBalancerSourceRanges)")
 	}
 	if d.Order.Unsafe != "" {
-		v.warn("applying the changed resources in any order drops traffic temporarily")
+		v.warn("traffic is dropped temporarily, no matter in which order you apply the changed resources")
 	}
 }
 

@@ -68,8 +68,8 @@ func explainNotes(e *result.Explanation) (notes []textui.Note) {
 	}
 	if e.Predicted != nil {
 		_, label, text := verdict(e.Predicted)
-		add("note", "The config dump differs from istiod's current configuration (run verify for details). With istiod's configuration, "+
-			"the request has this outcome:")
+		add("note", "The config dump differs from the configuration that istiod is predicted to send (run verify for details). "+
+			"With the predicted configuration, the request has this outcome:")
 		add("", label+" "+text)
 	}
 	label := "cause"

@@ -82,7 +82,8 @@ func seating(l *result.PriorityLevel, need int) string {
 		return fmt.Sprintf("a busy API server may reject requests. %s Only %d seats are guaranteed, and the priority level has no queue.",
 			takes, l.Least)
 	case need <= l.Seats:
-		return fmt.Sprintf("requests may be queued if other priority levels borrow seats. %s Only %d seats are guaranteed.", takes, l.Least)
+		return fmt.Sprintf("API requests may be queued if other priority levels borrow capacity from this one. "+
+			"%s Only %d seats are guaranteed.", takes, l.Least)
 	}
 	return "a busy API server will queue requests. " + takes
 }
@@ -148,7 +149,8 @@ func relist(f *result.Fairness, all bool) part {
 		more = fmt.Sprintf(" (use --all to show the other %d)", n)
 	}
 	p.notes = append(p.notes, fmt.Sprintf(
-		"Total seats for istiod's %d concurrent LIST requests%s: %d on Kubernetes 1.33 and earlier, %s on 1.34 and later.",
+		"At startup, istiod sends %d concurrent LIST requests%s. The total number of API Priority and Fairness seats that they need is %d on "+
+			"Kubernetes 1.33 and earlier, and %s on 1.34 and later.",
 		len(f.Relist), more, count, seatsText(size)),
 		"Kubernetes 1.33 and earlier estimate the cost of a LIST request from the number of objects. "+
 			"Later versions use the objects' size in bytes.")

@@ -21,15 +21,17 @@ func fitted(f *result.Fit) part {
 		notes: []string{fmt.Sprintf("Without calibration, the root mean square (RMS) error of the memory estimate is %s.",
 			memoryText(f.Before)),
 			"The value after ± is one standard error. The real uncertainty is somewhat higher, because samples from one pod are correlated."}}
-	p.texts = append(p.texts, fmt.Sprintf("Calibrated memory is %.2f times the predicted memory, %s. The typical error is %s.",
+	p.texts = append(p.texts, fmt.Sprintf("The calibrated memory estimate is %.2f times the uncalibrated estimate, %s. "+
+		"The typical error is %s.",
 		f.Sent.Slope, offsetText(f.Sent.Base), memoryText(f.Sent.RMS)))
 	switch {
 	case f.Sent.Growth != 0:
-		p.texts = append(p.texts, fmt.Sprintf("Memory also changed by %s per hour, which suggests a leak or a changing mesh. "+
-			"The FIXED PART column shows the value at the end of the period.", bytesText(int64(f.Sent.Growth))))
+		p.texts = append(p.texts, fmt.Sprintf("Independently of connections, istiod's memory changed by %s per hour, "+
+			"which suggests a memory leak or a changing mesh. The FIXED PART column shows the value at the end of the "+
+			"exported period.", bytesText(int64(f.Sent.Growth))))
 	case f.Sent.Alike:
-		p.texts = append(p.texts, "Assumes no memory leak. Connections changed steadily over time, so a leak would be "+
-			"counted as connection cost.")
+		p.texts = append(p.texts, "The calibration assumes that istiod has no memory leak. "+
+			"The number of connections changed steadily over time, so a leak cannot be distinguished from the memory that connections use.")
 	}
 	p.texts = append(p.texts, fmt.Sprintf("The calibration is based on %s from %s.",
 		count(f.Samples, "sample", "samples"), count(f.Pods, "pod", "pods")))

@@ -69,8 +69,9 @@ func quarters(h *result.History, all bool) part {
 		p.notes = append(p.notes, count(left, "quieter interval", "quieter intervals")+" omitted (use --all to list).")
 	}
 	if h.Skew != nil {
-		p.notes = append(p.notes, fmt.Sprintf("The EXPIRED column counts reconnects caused by the maximum connection age, which is %s (%s: "+
-			"%s). The FORCED column counts all other disconnects.", ageText(h.ConnectionAge.Value), h.ConnectionAge.From, h.ConnectionAge.Text))
+		p.notes = append(p.notes, fmt.Sprintf("The EXPIRED column counts proxies that reconnected because they reached istiod's maximum "+
+			"connection age of %s (%s: %s). The FORCED column counts all other "+
+			"disconnects.", ageText(h.ConnectionAge.Value), h.ConnectionAge.From, h.ConnectionAge.Text))
 	}
 	return p
 }

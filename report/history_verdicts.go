@@ -52,8 +52,9 @@ func judged(h *result.History) part {
 	} else if u := h.Hidden; u != nil {
 		list = append(list, finding{
 			of: "restarts", verdict: "unknown", inconclusive: true, at: u.From,
-			seen:    "until " + clock(h, u.To) + ", samples are too far apart to distinguish restarts from connection expiry",
-			explain: []string{"To detect restarts, export connections with a one-minute step or add --series restarts=FILE."},
+			seen: "until " + clock(h, u.To) + ", the metric samples are too far apart to show whether istiod restarted or its " +
+				"connections expired",
+			explain: []string{"To detect restarts, export the connections metric with a one-minute step, or add --series restarts=FILE."},
 		})
 	}
 	if s := h.Starting; s != nil && (h.Throttling == nil || h.Throttling.Part < result.MuchThrottled) {
@@ -76,7 +77,7 @@ func judged(h *result.History) part {
 			f.verdict, f.inconclusive = "not scraped", true
 			f.explain = []string{"Memory or restart metrics show that the containers kept running."}
 		case h.Memory != nil || h.Restarts != nil:
-			f.explain = []string{"The series show no container restart, so istiod may have been running without being scraped."}
+			f.explain = []string{"The metrics show no container restart, so istiod may have kept running while Prometheus failed to scrape it."}
 		}
 		list = slices.Insert(list, 0, f)
 	}
@@ -160,7 +161,7 @@ func restarted(h *result.History, r *result.Restarts) finding {
 // nobody knows how istiod was in the meantime.
 func started(h *result.History, s *result.Starting) finding {
 	return finding{of: "CPU", verdict: "not analyzed", inconclusive: true, at: s.From, to: s.To, wrong: s.To.Sub(s.From) >= 5*time.Minute,
-		seen: fmt.Sprintf("until %s, pods were throttled only within five minutes of starting (in up to %s of CPU periods)",
+		seen: fmt.Sprintf("until %s, istiod pods were CPU-throttled only during their first five minutes (in up to %s of CPU periods)",
 			clock(h, s.To), percentText(s.Part))}
 }
 
@@ -179,8 +180,8 @@ func skewed(h *result.History, s *result.Skew) finding {
 	if u := s.Uneven; u != nil {
 		f.seen += fmt.Sprintf("; unbalanced from %s to %s", clock(h, u.From), clock(h, u.To))
 	}
-	f.explain = []string{fmt.Sprintf("At the end of the period (%s), connections were %s. The count varied by %s across %s, "+
-		"and would vary by %s if proxies chose pods at random. %s had %d of %d connections.",
+	f.explain = []string{fmt.Sprintf("At the end of the period (%s), proxy connections were %s. "+
+		"The number of connections varied by %s across %s. If proxies chose pods at random, it would vary by %s. %s had %d of %d connections.",
 		clock(h, s.Now.Time), evenness(&s.Now),
 		percentText(s.Now.Variation), count(s.Now.Pods, "pod", "pods"), percentText(s.Now.Floor), s.Now.Fullest, s.Now.Most, s.Now.Connections)}
 	return f
@@ -210,7 +211,7 @@ func throttled(t *result.Throttling) finding {
 	}
 	if t.Part >= 0.1 && t.Limit > 0 && t.Use > 0 && t.Use < nearLimit*t.Limit {
 		v.explain = append(v.explain, "Throttling can occur while average usage is below the limit. "+
-			"Linux enforces the limit every 100 ms, and one push can use that period's entire quota.")
+			"Linux enforces the CPU limit in 100 ms periods, and a single istiod push can use up the quota of a period.")
 	}
 	return v
 }
@@ -265,7 +266,8 @@ func filled(h *result.History, m *result.Memory) finding {
 		v.verdict, v.wrong = "near limit", true
 	} else if r, e := h.Restarts, h.Ended; r != nil && r.Times > 0 || r == nil && e != nil && e.Alive > 0 {
 		v.verdict, v.inconclusive = "unknown", true
-		v.explain = []string{"Restarted containers may have reached their memory limit between samples. Add --series oom-killed=FILE to check."}
+		v.explain = []string{"The restarted containers may have reached their memory limit between two metric samples. " +
+			"Add --series oom-killed=FILE to check."}
 	}
 	return v
 }

@@ -69,7 +69,7 @@ func simulationMessage(s *result.Simulation) htmlreport.Message {
 			consider(3, textui.Warning, "OUTAGE:", "istiod is unavailable for "+timeText(istiod.Outage)+". Then "+load)
 		case istiod.Hottest > istiod.Comfortable:
 			consider(2, textui.Warning, "TIGHT:", fmt.Sprintf(
-				"the busiest istiod pod reaches %s and uses more than 85%% of its memory. It runs out above %s connections.",
+				"the busiest istiod pod reaches %s and uses more than 85%% of its memory. The pod runs out of memory above %s connections.",
 				textui.Count(istiod.Hottest, "connection", "connections"), textui.Number(istiod.Bears)))
 		default:
 			consider(1, textui.Success, "OK:", load)

@@ -78,6 +78,7 @@ func lintCounts(l *result.Lint) string {
 	add(l.Known, "finding", "findings", "already in the baseline.")
 	add(l.Filtered, "finding", "findings", "hidden by filters.")
 	add(l.NotJudged, "check was", "checks were", "inconclusive.")
-	add(l.Untried, "finding", "findings", "may have fixes that are not shown, because lint limits the number of fixes that it verifies.")
+	add(l.Untried, "finding", "findings", "may have fixes that are not shown. lint verifies each fix before showing it, "+
+		"and has reached its limit for one run.")
 	return strings.Join(sentences, " ")
 }

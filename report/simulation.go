@@ -40,10 +40,11 @@ func simulated(event string, s *result.Simulated) part {
 	}
 	p.notes = append(p.notes, fmt.Sprintf("Imbalance is the standard deviation of connections per pod, divided by the mean. "+
 		"If proxies choose pods at random, the expected imbalance is about %.0f%%.", 100*s.Floor),
-		fmt.Sprintf("The busiest istiod pod peaked at %s connections and at %.1f times the average per pod. %s",
+		fmt.Sprintf("The busiest istiod pod had up to %s connections, and up to %.1f times as many as the average pod. %s",
 			textui.Number(s.Hottest), s.Skew, bearsText(s)))
 	if s.Refused > 0 {
-		text := fmt.Sprintf("%s connection attempts were retried because of PILOT_MAX_REQUESTS_PER_SECOND or because no pod was ready.",
+		text := fmt.Sprintf("Proxies retried %s connection attempts, because istiod's rate limit (PILOT_MAX_REQUESTS_PER_SECOND) was reached "+
+			"or no istiod pod was ready.",
 			textui.Number(s.Refused))
 		if s.Connected != nil {
 			text += " 99% of proxies were connected after " + exactTime(*s.Connected) + "."
@@ -121,11 +122,11 @@ func unusualText(s *result.Simulated) string {
 	case e.Usual == s.Runs:
 		return ""
 	case e.Usual+s.Never == s.Runs:
-		return fmt.Sprintf(" (in %d of %d simulation runs; the others never balance)", e.Usual, s.Runs)
+		return fmt.Sprintf(" (in %d of %d simulation runs; in the other runs, connections never balance)", e.Usual, s.Runs)
 	case s.Never == 0:
-		return fmt.Sprintf(" (in %d of %d simulation runs; the others take up to %s)", e.Usual, s.Runs, timeText(e.Latest))
+		return fmt.Sprintf(" (in %d of %d simulation runs; in the other runs, balancing takes up to %s)", e.Usual, s.Runs, timeText(e.Latest))
 	default:
-		return fmt.Sprintf(" (in %d of %d simulation runs; others take up to %s, and %d never balance)",
+		return fmt.Sprintf(" (in %d of %d simulation runs; balancing takes up to %s in other runs, and never finishes in %d of them)",
 			e.Usual, s.Runs, timeText(e.Latest), s.Never)
 	}
 }
@@ -141,7 +142,7 @@ func spanText(from, to int) string {
 // outgrownText warns of what the time alone does not tell.
 func outgrownText(s *result.Simulated) string {
 	if s.Outgrown == 0 && s.Hottest > s.Comfortable {
-		return fmt.Sprintf("memory is tight: the busiest pod reaches %s connections and exceeds 85%% of its memory above %s connections",
+		return fmt.Sprintf("memory is tight: the busiest pod reaches %s connections, and more than %s connections use over 85%% of its memory",
 			textui.Number(s.Hottest), textui.Number(s.Comfortable))
 	}
 	if s.Outgrown == 0 {
@@ -167,7 +168,8 @@ func bearsText(s *result.Simulated) string {
 	if s.Outgrown == 0 {
 		return fmt.Sprintf("An istiod pod has enough memory for %s connections.", textui.Number(s.Bears))
 	}
-	return fmt.Sprintf("The pod exceeded its capacity of %s connections for %s. The resulting OOM kill is not simulated.",
+	return fmt.Sprintf("An istiod pod has memory for only %s connections, and the busiest pod had more than that for %s. "+
+		"The resulting OOM kill is not simulated.",
 		textui.Number(s.Bears), exactTime(s.Outgrown))
 }
 

@@ -21,7 +21,8 @@ func ambientAssumption(a *result.Audit, revision string) string {
 	if len(kinds) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("ambient connections (%s, %s) and workload data (WDS) use as much istiod memory as sidecar configuration of "+
-		"the same size. The memory model was measured without ambient mode. To check it against your istiod, use --metrics",
+	return fmt.Sprintf("istiod needs as much memory for ambient proxies (%s, %s) and workload data (WDS) as for the same amount of "+
+		"sidecar configuration. The memory model was measured without ambient mode. "+
+		"To compare the estimate with your istiod pods, use --metrics",
 		counted(kinds[result.Ztunnel], "ztunnel"), counted(kinds[result.Waypoint], "waypoint"))
 }

@@ -75,7 +75,8 @@ func (e *istiod) manyProcessors() string {
 	if !worst.Verdict.Worse(now.Verdict) {
 		return ""
 	}
-	return fmt.Sprintf("istiod has %s (%s). With %d or more CPUs, it runs %d concurrent pushes and needs up to %d MiB (result: %s)",
+	return fmt.Sprintf("istiod has %s (%s). With %d or more CPUs, istiod would run %d concurrent pushes and need up to %d MiB of memory, "+
+		"which changes the result to \"%s\"",
 		counted(int(e.Settings.Processors.Value), "CPU"), e.Settings.Processors.Text, processors, s.PushThrottle.Value, worst.Peak/mebi,
 		worst.Verdict)
 }

@@ -72,8 +72,8 @@ func Estimate(q Question) *result.Capacity {
 	slices.SortStableFunc(out.Istiods, func(a, b result.Istiod) int { return cmp.Compare(fullness(b.Cases), fullness(a.Cases)) })
 	if len(q.Snapshot.Remotes) > 0 {
 		out.Gaps = append(out.Gaps, result.Gap{Kind: result.Assumed,
-			Text: "the memory model was measured in a single cluster. The estimate includes the endpoints of all clusters, " +
-				"but counts a Service only once, even if several clusters define it"})
+			Text: "the memory model was measured in a single-cluster mesh. For this multicluster mesh, the estimate includes the endpoints of " +
+				"all clusters. A Service that several clusters define is counted once"})
 	}
 	if len(q.Scrapes) == 0 {
 		out.Gaps = append(out.Gaps, result.Gap{Kind: result.Assumed,

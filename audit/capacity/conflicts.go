@@ -66,7 +66,8 @@ func fractionOfCPU(e *istiod) (*snapshot.Meta, problem, string) {
 	n := e.Settings.Processors.Value
 	return &e.found.Meta, problem{
 			fmt.Sprintf("istiod is throttled during pushes because its CPU limit of %s is not a whole number", e.pod.limits.Cpu()),
-			fmt.Sprintf("With GOMAXPROCS=%d, a busy istiod uses its CPU quota in %d ms of every 100 ms and is then throttled.",
+			fmt.Sprintf("With GOMAXPROCS=%d, a busy istiod uses up its CPU quota in the first %d ms of each 100 ms period, "+
+				"and is throttled for the rest.",
 				n, min(limit/10/n, 100)),
 		},
 		fmt.Sprintf("resources:\n  limits:\n    cpu: %d\n", (limit+999)/1000)
@@ -81,7 +82,8 @@ func moreProcessors(e *istiod) (*snapshot.Meta, problem, string) {
 	}
 	return &e.found.Meta, problem{
 			fmt.Sprintf("GOMAXPROCS=%d exceeds the CPU limit of %s", n, e.pod.limits.Cpu()),
-			fmt.Sprintf("During a push, istiod uses its CPU quota in %d ms of every 100 ms and is then throttled.", limit/10/n),
+			fmt.Sprintf("During a push, istiod uses up its CPU quota in the first %d ms of each 100 ms period, "+
+				"and is throttled for the rest.", limit/10/n),
 		},
 		"env:\n  GOMAXPROCS: \"" + fmt.Sprint((limit+999)/1000) + "\"\n"
 }

@@ -74,11 +74,12 @@ func line(x, y []float64, samples []Sample) (result.Line, error) {
 	n := float64(len(x))
 	mean, spread := stat.MeanStdDev(x, nil)
 	if !(spread > 0.02*mean) {
-		return result.Line{}, errors.New("connection counts vary too little to fit a model; export a period in which they differ " +
-			"between pods or over time")
+		return result.Line{}, errors.New("the number of connections varies too little to calibrate the memory model; export metrics for a " +
+			"period in which it differs between istiod pods or over time")
 	}
 	if slices.Min(y) == slices.Max(y) {
-		return result.Line{}, errors.New("memory is identical in all samples; export memory usage, not the limit or request")
+		return result.Line{}, errors.New("the memory metric has the same value in all samples; export istiod's memory usage, " +
+			"not its limit or request")
 	}
 	var out result.Line
 	g := growthOf(x, y, samples)
@@ -104,7 +105,8 @@ func line(x, y []float64, samples []Sample) (result.Line, error) {
 	out.Alike = g.times != nil && !(g.besideError <= (inexact-1)*out.Slope)
 	out.BaseError = out.SlopeError * math.Sqrt(spread*spread*(n-1)/n+mean*mean)
 	if !(out.R >= 0.5) || out.Slope < 4*out.SlopeError {
-		return out, fmt.Errorf("cannot fit a model because memory does not correlate with connections (r = %.2f)", out.R)
+		return out, fmt.Errorf("cannot calibrate the memory model, because istiod's memory does not correlate with its "+
+			"connections (r = %.2f)", out.R)
 	}
 	return out, nil
 }

@@ -78,13 +78,13 @@ func TestFitRefuses(t *testing.T) {
 	i := capacity.Estimate(fitted(t)).Istiods[0]
 	random := rand.New(rand.NewPCG(3, 4))
 	for want, of := range map[string]func(n int) capacity.Sample{
-		"found 9 metric samples": func(n int) capacity.Sample { return capacity.Sample{Memory: float64(n), Connections: float64(n)} },
-		"vary too little":        func(int) capacity.Sample { return capacity.Sample{Memory: random.Float64() * 1e9, Connections: 100} },
-		"memory is identical":    func(n int) capacity.Sample { return capacity.Sample{Memory: 1e9, Connections: float64(n)} },
+		"found 9 metric samples":    func(n int) capacity.Sample { return capacity.Sample{Memory: float64(n), Connections: float64(n)} },
+		"varies too little":         func(int) capacity.Sample { return capacity.Sample{Memory: random.Float64() * 1e9, Connections: 100} },
+		"same value in all samples": func(n int) capacity.Sample { return capacity.Sample{Memory: 1e9, Connections: float64(n)} },
 		"memory does not correlate": func(n int) capacity.Sample {
 			return capacity.Sample{Memory: random.Float64() * 1e9, Connections: float64(n)}
 		},
-		"does not correlate with connections": func(n int) capacity.Sample {
+		"does not correlate with its connections": func(n int) capacity.Sample {
 			return capacity.Sample{Memory: 1e9 - 1e6*float64(n), Connections: float64(n)}
 		},
 	} {

@@ -57,7 +57,7 @@ func (o *outsiders) text() string {
 	if len(o.services) == 1 {
 		return "Export Service " + o.services[0] + " only to its own namespace"
 	}
-	return fmt.Sprintf("Limit %d Services whose pods have no sidecar to their own namespaces", len(o.services))
+	return fmt.Sprintf("Export %d Services only to their own namespaces (their pods have no sidecar)", len(o.services))
 }
 
 func (o *outsiders) needs() string {
@@ -65,6 +65,6 @@ func (o *outsiders) needs() string {
 	if len(o.services) > most {
 		named += fmt.Sprintf(" and %d more", len(o.services)-most)
 	}
-	return fmt.Sprintf("Endpoint changes for %s are pushed to other namespaces. "+
-		"If those namespaces do not need them, set the annotation networking.istio.io/exportTo to \".\"", named)
+	return fmt.Sprintf("Endpoint changes for %s are pushed to other namespaces. If those namespaces do not need these endpoints, set the "+
+		"Service annotation networking.istio.io/exportTo to \".\"", named)
 }

@@ -115,7 +115,7 @@ func byCPUAlone(e *istiod) (*snapshot.Meta, problem, string) {
 		return nil, problem{}, ""
 	}
 	return &e.scaler.Meta, problem{"autoscaler uses only CPU to scale istiod, and ignores memory",
-			"istiod's memory grows with its connections, which use little CPU between pushes."},
+			"Each proxy connection uses istiod memory but little CPU between pushes, so memory can run out while CPU usage is low."},
 		either(e.scaler, "memory:\n  targetAverageUtilization: 80\n",
 			"spec:\n  triggers: # keep the existing triggers\n  - type: memory\n    metricType: Utilization\n    metadata: {value: \"80\"}\n")
 }
@@ -191,7 +191,8 @@ func withoutBehaviour(e *istiod) (*snapshot.Meta, problem, string) {
 	behaviour := "scaleDown:\n  stabilizationWindowSeconds: %d\n  policies: [{type: Pods, value: 1, periodSeconds: 300}]\n"
 	return &s.Meta, problem{
 			says,
-			fmt.Sprintf("istiod pods added for a short CPU spike are removed within 5 minutes, but connections stay on their current pods %s.",
+			fmt.Sprintf("After a short CPU spike, the autoscaler removes the new istiod pods within 5 minutes. "+
+				"The new pods take little load, because proxies stay connected to their current pods %s.",
 				stay(e.Settings.ConnectionAge)),
 		},
 		either(s, "autoscaleBehavior:\n"+indented(fmt.Sprintf(behaviour, wait), 1), "spec:\n  advanced:\n    horizontalPodAutoscalerConfig:\n      behavior:\n"+indented(fmt.Sprintf(behaviour, wait), 4))
@@ -269,8 +270,8 @@ func withoutRequest(e *istiod) (*snapshot.Meta, problem, string) {
 		if asked := e.pod.asked[corev1.ResourceName(m.Of)]; known && strings.HasSuffix(m.Target, "%") && asked.IsZero() {
 			return &e.scaler.Meta, problem{
 					fmt.Sprintf("autoscaler depends on requests.%s, which is not set", m.Of),
-					"Without a resource request, Kubernetes cannot compute utilization, " +
-						"so the autoscaler neither scales up on this metric nor scales down.",
+					"Kubernetes cannot compute utilization without a resource request. " +
+						"The autoscaler cannot use this metric to add pods, and it never removes pods.",
 				},
 				fmt.Sprintf("resources:\n  requests:\n    %s: %s\n", m.Of, request)
 		}

@@ -91,9 +91,11 @@ func (p *pod) memory() result.Figure {
 		return result.Figure{Value: p.node.Memory, From: result.Presumed, Text: "istiod has no memory limit, so it can use all memory of " +
 			"the smallest node, " + p.node.Name}
 	case asked > 0:
-		return result.Figure{Value: asked, From: result.Presumed, Text: "istiod's memory request, as no limit or node size is known"}
+		return result.Figure{Value: asked, From: result.Presumed, Text: "istiod's memory request, because no memory limit or node " +
+			"size is known"}
 	}
-	return result.Figure{Value: chartMemory, From: result.Presumed, Text: "the Helm chart's request, as no limit or node size is known"}
+	return result.Figure{Value: chartMemory, From: result.Presumed, Text: "the Helm chart's default memory request, " +
+		"because no memory limit or node size is known"}
 }
 
 func (p *pod) cpu() result.Figure {

@@ -104,7 +104,7 @@ func (s *Simulation) Of(i *result.Istiod) result.Simulated {
 		ConnectionsBefore: i.Load.Connections,
 	}
 	for _, why := range i.Never {
-		out.Assumed = append(slices.Clip(out.Assumed), "the istiod pods start despite the following problem. "+why)
+		out.Assumed = append(slices.Clip(out.Assumed), "the istiod pods start, although the following problem would prevent it. "+why)
 	}
 	out.After = s.after(pods)
 	if age := i.Settings.ConnectionAge.Value; age > 0 {

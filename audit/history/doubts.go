@@ -33,7 +33,7 @@ func (src *Source) scale() (by float64, as string) {
 		return 0.01, "percentages, because some values exceed 1"
 	}
 	return 1, fmt.Sprintf(
-		"ratios, so the peak of %.2g means that %.0f%% of CPU periods were throttled. If the values are percentages, use %s=%s",
+		"ratios from 0 to 1, so the peak of %.2g means that %.0f%% of CPU periods were throttled. If the values are percentages, use %s=%s",
 		most, 100*most, ThrottledPercent, src.Name)
 }
 

@@ -82,10 +82,10 @@ func (h *history) missing() {
 		absent bool
 		text   string
 	}{
-		{h.out.Skew == nil, "connections were not analyzed: no per-pod pilot_xds series was supplied"},
+		{h.out.Skew == nil, "proxy connections were not analyzed, because --series has no per-pod pilot_xds metric"},
 		{h.out.Throttling == nil && h.out.Processors == nil && h.out.Starting == nil,
-			"CPU was not analyzed: no per-pod throttling series was supplied"},
-		{h.out.Memory == nil && h.out.Killed == nil, "memory was not analyzed: no per-pod memory series was supplied"},
+			"CPU was not analyzed, because --series has no per-pod CPU throttling metric"},
+		{h.out.Memory == nil && h.out.Killed == nil, "memory was not analyzed, because --series has no per-pod memory metric"},
 	} {
 		if m.absent {
 			h.out.Gaps = append(h.out.Gaps, result.Gap{Kind: result.Unread, Text: m.text})

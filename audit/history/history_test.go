@@ -172,7 +172,7 @@ func TestThrottledAs(t *testing.T) {
 	}{
 		{history.Throttled, of("", "a", 0, 0.5, 31), 0.31, "percentages, because some"},
 		{history.Throttled, of("", "a", 0, 0.31), 0.31,
-			"ratios, so the peak of 0.31 means that 31% of CPU periods were throttled. " +
+			"ratios from 0 to 1, so the peak of 0.31 means that 31% of CPU periods were throttled. " +
 				"If the values are percentages, use throttled-percent=file"},
 		{history.Throttled, of("", "a", 0, 0.31, 1.002), 1, "ratios"},
 		{history.ThrottledPercent, of("", "a", 0, 0.31), 0.0031, ""},
@@ -316,7 +316,7 @@ func TestLegends(t *testing.T) {
 		{history.Connections, "Connections (client reported)|Connections (server reported)", "", "Add by (pod)"},
 		{history.Connections, a + "|" + b + "|Total", "2", "Add by (pod)"},
 		{history.Connections, a + "|" + b + "|" + b, "1", "the same name"},
-		{history.Throttled, "discovery|istio-proxy", "1", `"istio-proxy" does not name a pod`},
+		{history.Throttled, "discovery|istio-proxy", "1", `"istio-proxy" does not contain a pod name`},
 		{history.Connections, "10.0.0.1:15014|istiod.one", "2", ""},
 	} {
 		var list []series.Series

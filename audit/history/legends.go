@@ -42,7 +42,7 @@ func (src *Source) legends() map[int]string {
 		switch kind := strings.Replace(s.Legend, podIn(s.Legend), "", 1); {
 		case s.Legend == "":
 		case !certain(s):
-			out[i] = fmt.Sprintf("legend %q does not name a pod", s.Legend)
+			out[i] = fmt.Sprintf("the series name %q does not contain a pod name", s.Legend)
 		case !slices.Contains(kinds, kind):
 			kinds = append(kinds, kind)
 		}

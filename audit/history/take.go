@@ -115,7 +115,7 @@ func takenOf(what string, s *series.Series) taken {
 	case !has && strings.HasPrefix(s.Name, "container_"):
 		t.why = "the series covers all containers; filter by container=\"" + container + "\""
 	case t.what == "" && s.Name == "":
-		t.why = "the series has no metric name; specify its type, as in --series " + Connections + "=FILE"
+		t.why = "the series has no metric name; specify what it measures, as in --series " + Connections + "=FILE"
 	case t.what == "":
 		t.why = untold
 	case t.pod == "":

@@ -19,7 +19,7 @@ const (
 
 var stepTexts = [lookupSteps]string{
 	clientStep:     "the DestinationRule is in the client's namespace, where istiod looks first",
-	rootClientStep: "the DestinationRule is exported only to the root namespace, where both the rule and the client are",
+	rootClientStep: "the DestinationRule and the client are both in the root namespace, and the rule is exported only to that namespace",
 	serviceStep:    "the DestinationRule is in the service's namespace, and the client's namespace has no DestinationRule for the host",
 	rootStep: "the DestinationRule is in the root namespace, and the client and service namespaces have no DestinationRule for " +
 		"the host",

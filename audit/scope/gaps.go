@@ -20,9 +20,8 @@ func (s *Scoper) Gaps() []result.Gap {
 		if p.Kind != mesh.SidecarProxy && !told[p.Namespace] && s.orderDependent[p.Namespace] {
 			told[p.Namespace] = true
 			out = append(out, result.Gap{Kind: result.Assumed, Proxies: s.routersOf(p.Namespace),
-				Text: "a gateway's configuration can depend on which proxy in its namespace connects first, " +
-					"because istiod reuses a sidecar's list of services for the gateway. " +
-					"The proxies are assumed to connect in alphabetical order"})
+				Text: "the proxies in a gateway's namespace are assumed to connect to istiod in alphabetical order. " +
+					"The order can change the gateway's configuration, because istiod may reuse a sidecar's list of services for the gateway"})
 		}
 	}
 	return out

@@ -179,7 +179,7 @@ func (m *gatewayMerger) joinPlain(server *Server, current serverPort) {
 func (m *gatewayMerger) joinTLS(server *Server, key serverPort) bool {
 	if server.HTTP() {
 		if m.out.routes[server.Route] != nil {
-			m.skip(server, "GW-5", "an earlier server has the same port name in this Gateway: "+server.Route)
+			m.skip(server, "GW-5", "an earlier server in this Gateway has the same port name, so both would use route configuration "+server.Route)
 			return false
 		}
 		m.out.routes[server.Route] = []*Server{server}

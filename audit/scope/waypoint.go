@@ -105,7 +105,7 @@ func (s *Scoper) waypointDestinations(made *Scope, p *mesh.Proxy) []*Service {
 		for _, vs := range s.meshRoutesWithHost(svc.Host) {
 			for _, d := range s.virtualServices.destinationsOf(vs, "") {
 				w.plain(d.host, result.Reason{Rule: "WP-9", Word: "virtualservice-destination", Object: d.by, Field: d.field,
-					Text: refName(d.by) + " routes from " + svc.Host + " (a service that uses the waypoint) to this service"})
+					Text: refName(d.by) + " routes requests for " + svc.Host + " (a service that uses the waypoint) to this service"})
 			}
 		}
 	}
@@ -127,8 +127,8 @@ func (s *Scoper) waypointDestinations(made *Scope, p *mesh.Proxy) []*Service {
 	return s.keepWanted(w, made.Visible, func(svc *Service) {
 		if !made.IsWaypointFor(svc.Host) {
 			s.rec.Excluded(svc.Host, result.Reason{Rule: "WP-9", Word: "waypoint-destination",
-				Text: "the waypoint has no cluster for this service. To get one, " +
-					"it needs a route to this service whose host is the exact name of a service that uses the waypoint"})
+				Text: "the waypoint has no cluster for this service, because the service does not use the waypoint and is not a destination of the " +
+					"waypoint's routes. Routes with wildcard hosts do not count"})
 		}
 	})
 }

@@ -38,5 +38,6 @@ func (n notation) normalize(digits string) (string, error) {
 	case !n.comma && (n.point || !strings.Contains(digits, ",")):
 		return strings.ReplaceAll(digits, ",", ""), nil
 	}
-	return "", fmt.Errorf("%q could contain a decimal mark or a thousands separator; export the data without number formatting", digits)
+	return "", fmt.Errorf("the number %q is ambiguous, because its separator could mark decimals or thousands; export the data without "+
+		"number formatting", digits)
 }

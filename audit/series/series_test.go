@@ -92,7 +92,7 @@ func TestReadErrors(t *testing.T) {
 
 func TestAmbiguousNumber(t *testing.T) {
 	_, err := series.Read([]byte("Time\ta\n1700000000\t1,234"), cet)
-	if err == nil || !strings.Contains(err.Error(), `line 2: column 2: "1,234" could contain a decimal mark`) {
+	if err == nil || !strings.Contains(err.Error(), `line 2: column 2: the number "1,234" is ambiguous`) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -128,7 +128,7 @@ func (d *Dump) refused(what, name string, failed *adminv3.UpdateFailureState) {
 func (d *Dump) Actual() *Actual {
 	a := d.actual
 	a.NotTold["wds"] = "Envoy's config dump does not include workloads (WDS); use --xds"
-	a.NotTold["nds"] = "the DNS name table (NDS) is stored in the Istio agent, not in Envoy"
+	a.NotTold["nds"] = "Envoy's config dump does not include the DNS name table (NDS), which is stored in the Istio agent"
 	if a.Types["eds"] == nil {
 		a.NotTold["eds"] = "the dump has no endpoints; use /config_dump?include_eds"
 	}

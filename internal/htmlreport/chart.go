@@ -105,7 +105,7 @@ func SizeChanges(groups []SizeChange) Section {
 		table.Add(Text(c.Workload), Int(c.Proxies), Bytes(c.Before), Bytes(c.After), Number(int64(1000*percent), fmt.Sprintf("%+.1f%%", percent)))
 	}
 	top := changes[0]
-	finding := fmt.Sprintf("The largest total change in configuration size is in workload %s, from %s to %s per proxy.",
+	finding := fmt.Sprintf("Workload %s has the largest total change in configuration size. Its size per proxy changes from %s to %s.",
 		top.Workload, textui.Bytes(top.Before), textui.Bytes(top.After))
 	if len(changes) > chartedChanges {
 		finding += fmt.Sprintf(" The chart shows %d of %s changed workloads.", chartedChanges, textui.Number(len(changes)))

@@ -219,14 +219,15 @@ func visibility(titles []string, computations ...*audit.Computation) htmlreport.
 	}
 	section := htmlreport.Section{
 		Title: "Service visibility",
-		Text: "Each cell is the configuration that proxies in one namespace (row) receive for the services of another (column). " +
-			"A well-scoped mesh shows a diagonal and a few shared columns. Select a cell to list its services.",
+		Text: "Each cell shows how much configuration the proxies in one namespace (row) receive for the services in another namespace " +
+			"(column). In a well-scoped mesh, only the diagonal and the columns of a few shared namespaces are filled. " +
+			"Select a cell to list its services.",
 	}
 	if slices.Contains(columns, others) {
-		section.Text += " The " + others + " column sums the remaining namespaces and can exceed the scale."
+		section.Text += " The " + others + " column is the total for all remaining namespaces, so its values can exceed the color scale."
 	}
 	if len(computations) > 1 {
-		section.Text += " Listeners that several services share today are in neither chart."
+		section.Text += " Both charts exclude listeners that several services currently share."
 	}
 	scale, listeners := int64(1), listenerSizes{}
 	for i, c := range computations {

@@ -20,7 +20,7 @@ import (
 func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
 	a := c.Audit
 	page := &htmlreport.Page{Command: "scope", Subject: meshText(&a.Mesh), Input: input}
-	page.Verdict.Text = "No proxies were found. Check the input, the selection and --inject."
+	page.Verdict.Text = "No proxies were found. Check the input files, the -n and -l filters, and --inject."
 	if n := len(a.Proxies); n > 0 {
 		page.Verdict.Text = fmt.Sprintf("istiod sends %s of configuration to %s.",
 			textui.Bytes(a.Mesh.Totals.Bytes), textui.Count(n, "proxy", "proxies"))
@@ -74,7 +74,7 @@ func scopeStats(a *result.Audit) []htmlreport.Stat {
 		{Label: "Average proxy", Value: textui.Bytes(a.Mesh.Totals.Bytes / int64(len(a.Proxies)))},
 		{Label: "Largest proxy", Value: textui.Bytes(largest)},
 		{Label: "Average clusters per proxy", Value: textui.Number(clusters / len(a.Proxies))},
-		{Label: "Sidecar proxies that are scoped", Value: textui.Number(scoped) + " of " + textui.Number(sidecars)},
+		{Label: "Sidecar proxies scoped by a Sidecar resource", Value: textui.Number(scoped) + " of " + textui.Number(sidecars)},
 	}
 }
 

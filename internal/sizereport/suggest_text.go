@@ -85,7 +85,7 @@ func printProposals(p *textui.Printer, r *suggest.Report) {
 		})
 	}
 	p.Table(rows)
-	p.Text("SAVING is the configuration saved on all proxies. ISTIOD MEMORY is the estimated saving per pod.")
+	p.Text("SAVING is the total reduction in proxy configuration. ISTIOD MEMORY is the estimated memory saved per istiod pod.")
 	var section *textui.Printer
 	abridged := false
 	for i := range r.Proposals {

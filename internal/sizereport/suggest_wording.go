@@ -30,7 +30,7 @@ func verdict(r *suggest.Report) htmlreport.Message {
 	case available.Sidecars == 0:
 		m.Text = "No Sidecar changes to propose."
 	case selected.Sidecars == 0:
-		m.Text = "No Sidecar change would save 1% of the proxy configuration. Use --all to list smaller savings."
+		m.Text = "No Sidecar change would reduce proxy configuration by 1% or more. Use --all to list smaller savings."
 	case selected.Saving.Bytes <= 0:
 		m.Text = fmt.Sprintf("%s would add %s of proxy configuration.", subject, textui.Bytes(-selected.Saving.Bytes))
 	case r.Traffic == nil:

@@ -72,8 +72,8 @@ func (p *planner) disabledMetrics(c *client, proxy *mesh.Proxy) string {
 		p.warnf("%s disables client metrics, so the traffic data might omit hosts that are in use.", refText(by))
 		return ""
 	}
-	return fmt.Sprintf("%s disables the client metrics of %s, so the traffic data might omit its hosts. "+
-		"Add its access logs with --traffic, or specify --force.", refText(by), c.workload())
+	return fmt.Sprintf("%s disables the client metrics of %s, so the traffic data might omit hosts that this workload uses. "+
+		"Add the workload's access logs with --traffic, or specify --force.", refText(by), c.workload())
 }
 
 // warnOfUnknownHosts reports what the proposals might omit although nothing in the input shows that they do.
@@ -90,6 +90,7 @@ func (p *planner) warnOfUnknownHosts() {
 		return slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return !port.Protocol.IsHTTP() })
 	}
 	if p.Traffic != nil && slices.ContainsFunc(views[0].Services, hasTCP) && p.Traffic.MightOmitTCP(p.current.Mesh()) {
-		p.warnf("The traffic data shows no TCP connections, so the Sidecars might omit TCP services. Export it with --print-query.")
+		p.warnf("The traffic data shows no TCP connections, so the Sidecars might omit TCP services. " +
+			"Export the traffic data with the query from --print-query.")
 	}
 }

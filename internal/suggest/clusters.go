@@ -14,12 +14,13 @@ func localViews(m *mesh.Mesh) []*mesh.View { return m.ViewsOf(m.Clusters[0]) }
 func (p *planner) checkClusters() error {
 	clusters := p.current.Mesh().Clusters
 	if !clusters[0].Primary {
-		return errors.New("the local cluster has no istiod, so its Sidecars have no effect. Use a primary cluster as the main input")
+		return errors.New("this cluster has no istiod, so its Sidecar resources have no effect. " +
+			"Run suggest on a primary cluster, and add this cluster with --remote")
 	}
 	for _, c := range clusters[1:] {
 		if c.Primary {
 			p.warnf("Cluster %s has its own istiod, so these proposals do not affect its proxies. "+
-				"Run suggest again with that cluster as the main input.", c.Name)
+				"Run suggest again on that cluster, and add the other clusters with --remote.", c.Name)
 		}
 	}
 	return nil

@@ -90,7 +90,7 @@ func (l *hostList) addHosts(x *hostIndex, from *scope.EgressListener, hosts need
 		for _, alias := range svc.Aliases {
 			// istiod matches an alias against the entries for the namespace of its target (SC-13).
 			l.add(entry{svc.Namespace, alias.Host},
-				"ExternalName alias of "+svc.Host+"; Istio imports an alias through the namespace of its target")
+				"ExternalName alias of "+svc.Host+"; a Sidecar must list an alias under the namespace of the Service that it points to")
 		}
 	}
 	for _, host := range sortedKeys(routed) {

@@ -193,8 +193,9 @@ func (p *planner) choose(all []Proposal) {
 		r.WatchQuery = watchQuery
 	}
 	if len(r.Proposals) > 0 && r.Proposals[0].rank == addsMissingHost {
-		p.warnf("Traffic to a host that a Sidecar omits is currently passed through or blocked. After you add the host, " +
-			"its routes and TLS settings apply to that traffic. Check the result with: kubectl mesh-audit diff")
+		p.warnf("Adding a missing host to a Sidecar changes how requests to that host are handled. " +
+			"They are currently passed through or blocked, and will then use the host's routes and TLS settings. " +
+			"Check the result with: kubectl mesh-audit diff")
 	}
 	p.restoreAnnotations()
 }

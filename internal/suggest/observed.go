@@ -224,8 +224,8 @@ func (p *planner) checkCoverage(c *coverage) error {
 		return fmt.Errorf("the traffic data does not match this mesh: %d of its %d clients are not in the input (%s). "+
 			"If the data is correct, specify --force", len(unknown), len(c.clients), examples(unknown))
 	case len(unknown) > 0 && p.CheckOnly:
-		p.warnf("Some clients in the traffic data are not in the input: %s. "+
-			"Their traffic was checked only against the default Sidecar of their namespace, if known.", examples(unknown))
+		p.warnf("Some clients in the traffic data are not in the input: %s. Their traffic was checked only against the default Sidecar of "+
+			"their namespace, if the input has proxies in that namespace.", examples(unknown))
 	case len(unknown) > 0:
 		p.warnf("Some clients in the traffic data are not in the input: %s. The Sidecar proposed for their namespace still imports the "+
 			"hosts that they use.", examples(unknown))
@@ -244,7 +244,7 @@ func (p *planner) checkCoverage(c *coverage) error {
 }
 
 func (p *planner) checkWindow() error {
-	const advice = "Export 35 days to include monthly jobs."
+	const advice = "Export 35 days of data to include traffic from monthly jobs."
 	windows := p.Traffic.Windows()
 	longest := slices.MaxFunc(windows, func(a, b traffic.FileWindow) int { return cmp.Compare(a.Length, b.Length) })
 	covered := cmp.Or(longest.File, "the traffic data") + " covers only " + durationText(longest.Length)
@@ -252,11 +252,12 @@ func (p *planner) checkWindow() error {
 	switch {
 	case p.Demo, longest.Length >= recommendedWindow:
 	case longest.Length == 0:
-		p.warnf("The time window of the traffic data is unknown. It should cover 35 days to include monthly jobs.")
+		p.warnf("The traffic data does not show how many days it covers. Make sure that it covers 35 days, so that it includes traffic from " +
+			"monthly jobs.")
 	case unknown >= 0:
 		p.warnf("The time window of %s is unknown, and %s. %s", windows[unknown].File, covered, advice)
 	case longest.Length < minimumWindow && !p.Force:
-		return fmt.Errorf("%s, so it can miss weekly jobs. Export at least 7 days, or specify --force", covered)
+		return fmt.Errorf("%s, so it can miss traffic from weekly jobs. Export at least 7 days, or specify --force", covered)
 	default:
 		p.warnf("The time window is short: %s. %s", covered, advice)
 	}
