@@ -32,7 +32,7 @@ func TestDiffGateNeedsProof(t *testing.T) {
 			rewriting("/v1", "/v1, /v2"), rewriting("/v2", "/v2"), "unsafe-order", plugin.ExitOK,
 			`1\. apply VirtualService web/shop 2\. apply AuthorizationPolicy web/cart`,
 		},
-		"too many states": {v1, rewriting("/v2", "/v2") + services, "unsafe-order", plugin.ExitUnread, `stopped after 256 .*/cart: 403`},
+		"too many states": {v1, rewriting("/v2", "/v2") + services, "unsafe-order", plugin.ExitUnread, `after it checked 256 .*/cart: 403`},
 		"invalid head":    {valid, invalid, "lost", plugin.ExitUnread, `^INCOMPLETE: requests to 1 host might fail`},
 		// The cluster still runs the valid revision, so this repair removes a working route.
 		"repair of an invalid base":         {invalid, behind(toCart), "lost", plugin.ExitUnread, `set --base to the last valid revision`},

@@ -191,9 +191,9 @@ func (c *completer) ambientGaps() (gaps []result.Gap) {
 			gaps = append(gaps, result.Gap{Kind: result.Assumed, Text: fmt.Sprintf(format, count)})
 		}
 	}
-	note(c.ambientPods, "Pods assumed to be in ambient mode because of the label "+labelAmbient+": %d")
+	note(c.ambientPods, "number of Pods assumed to be in ambient mode because of the label "+labelAmbient+": %d")
 	note(c.waypoints, "Waypoint Gateways that have no status and are assumed to be ready: %d")
-	note(c.ztunnels, "ztunnel Pods synthesized (one for each Node in the input, and at least one): %d")
+	note(c.ztunnels, "mesh-audit simulates one ztunnel Pod for each Node in the input, or a single Pod if there are no Nodes (%d in total)")
 	return gaps
 }
 

@@ -224,10 +224,11 @@ func (c *completer) gaps() []result.Gap {
 	}
 	say(c.sidecars, "%d Pods are assumed to have a sidecar (override with --inject)", c.sidecars)
 	say(c.madeGateways,
-		"Deployments and Services that istiod would create were synthesized for %d Gateway API "+
-			"Gateways; their certificates are assumed to exist", c.madeGateways)
-	say(c.delivered, "%d Argo Rollouts and Flagger Canaries are modeled in their state after a completed rollout", c.delivered)
-	say(c.madeIPs, "cluster IPs were synthesized for %d Services from %s, in order of namespace and name", c.madeIPs, serviceNetwork)
+		"for %d Gateway API Gateways, mesh-audit synthesized the Deployment and Service that istiod would create. "+
+			"The Gateways' TLS certificates are assumed to exist", c.madeGateways)
+	say(c.delivered, "%d Argo Rollouts and Flagger Canaries are analyzed as if their rollout had completed", c.delivered)
+	say(c.madeIPs, "cluster IPs were synthesized for %d Services that have none in the input. "+
+		"The addresses come from %s and are assigned in order of namespace and name", c.madeIPs, serviceNetwork)
 	say(c.madePods, "Pods were synthesized for %d workloads (%d Pods in total), with IP addresses from %s",
 		c.madeWorkloads, c.madePods, podNetwork)
 	say(c.started, "%d Pods without a status are treated as running, with addresses from %s", c.started, podNetwork)

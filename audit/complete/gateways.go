@@ -124,7 +124,8 @@ func (c *completer) deploy(g item[*gatewayv1.Gateway], kind string, deployment *
 			if bad != nil {
 				c.read.Gaps = append(c.read.Gaps, result.Gap{
 					Kind: result.Unmodelled, All: true, Object: result.Ref{Kind: "ConfigMap", Namespace: overlay.Namespace, Name: overlay.Name},
-					Text: fmt.Sprintf("data.%s cannot be applied to the resources generated for Gateway %s/%s: %s", key, g.obj.Namespace, g.obj.Name, bad),
+					Text: fmt.Sprintf("the patch in this ConfigMap's data.%s key cannot be applied to the resources that istiod generates for Gateway "+
+						"%s/%s: %s", key, g.obj.Namespace, g.obj.Name, bad),
 				})
 			}
 		}

@@ -15,7 +15,7 @@ func TestOverlays(t *testing.T) {
 		{`{deployment: "spec: {replicas: 3}"}`, "Deployment", "replicas: 3", ""},
 		{`{service: "spec: {ports: [{port: 80, name: web}]}"}`, "Service", "name: web", ""},
 		{`{deployment: "a: b: c"}`, "Deployment", "name: istio-proxy",
-			"data.deployment cannot be applied to the resources generated for Gateway a/gw"},
+			"data.deployment key cannot be applied to the resources that istiod generates for Gateway a/gw"},
 		{`{deployment: "$patch: delete"}`, "Deployment", "name: istio-proxy", `metadata.name ""`},
 		{`{deployment: "spec: null"}`, "Deployment", "name: istio-proxy", "spec.template.spec.containers is missing"},
 		{`{service: "spec: {ports: null}"}`, "Service", "port: 80", "spec.ports is missing"},

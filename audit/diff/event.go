@@ -42,7 +42,7 @@ const (
 	pushEndpoints = "istiod pushes only endpoints, to proxies that import the service"
 	pushFirst     = "istiod sends a full push, because the service gets its first endpoints or its service accounts change"
 	pushHeadless  = "the service is headless, so listeners are pushed to every sidecar that imports it"
-	pushNames     = "the service is headless and HTTP-only, so DNS tables and endpoints are pushed"
+	pushNames     = "the service is headless and has only HTTP ports, so istiod pushes DNS name tables and endpoints to proxies"
 	pushPod       = "istiod sends a full push to the pod's own proxy, and pushes endpoints to proxies that import the pod's services"
 )
 

@@ -48,7 +48,7 @@ func (c *comparer) hazards(list []*found) {
 		}
 		for name, users := range before {
 			if _, still := after[name]; !still {
-				c.hazard(users, gone[name], "expect "+seesFor(f.Before)+" of "+name+" while routes still point to that cluster.")
+				c.hazard(users, gone[name], "expect "+seesFor(f.Before)+" of "+name+" while routes still point to the removed cluster.")
 			}
 		}
 	}

@@ -32,7 +32,7 @@ func (c *comparer) push() {
 			if e.kind == "Gateway" {
 				e.out.Text = "istiod pushes to gateways and waypoints"
 			}
-			e.out.Text += "; changed ambient resources (WDS, WADS) are pushed to every proxy that subscribes to them"
+			e.out.Text += "; istiod also pushes the changed ambient mode workloads and policies (WDS, WADS) to every proxy that subscribes to them"
 		}
 		p.Inputs = append(p.Inputs, e.out)
 	}

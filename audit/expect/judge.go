@@ -16,7 +16,7 @@ func Judge(c *Call, e *result.Explanation) result.CallTest {
 	ends := append([]result.Other{{Outcome: e.Outcome, Why: e.Why}}, e.Others...)
 	for i := range ends {
 		if o := &ends[i].Outcome; o.Works && c.Expect.byProxy() && len(o.Perhaps) > 0 && !c.Expect.holds(o, e.From) {
-			o.Judged, o.Text = false, "depends on filter "+strings.Join(o.Perhaps, " and ")+", which decides at run time"
+			o.Judged, o.Text = false, "depends on filter "+strings.Join(o.Perhaps, " and ")+", whose decision is known only at run time"
 		}
 	}
 	told := slices.IndexFunc(ends, func(o result.Other) bool { return o.Judged && !c.Expect.holds(&o.Outcome, e.From) })

@@ -181,8 +181,8 @@ func (x *explainer) clientIdentity(e *follow.End) []result.Cause {
 	if !f.From.IsWaypoint() {
 		return nil
 	}
-	c := result.Cause{Text: "the waypoint connects with its own identity, so policies that select the pods must allow the waypoint. " +
-		"To authorize the original client, attach a policy to the Service with targetRefs"}
+	c := result.Cause{Text: "the destination pods see the waypoint's identity instead of the client's, " +
+		"so their policies must allow the waypoint. To authorize the original client, attach a policy to the Service with targetRefs"}
 	if w := f.From.Proxy().View.WaypointRunBy(&f.From.Meta); w != nil {
 		c.Object = w.Ref()
 	}
@@ -208,7 +208,8 @@ func (x *explainer) withoutHBONE(e *follow.End) []result.Cause {
 		return x.redirection(client)
 	case f.Endpoint != nil && f.Endpoint.Message == nil:
 		return []result.Cause{{Object: x.serviceRef(client.Proxy, x.host), Text: nameOf(client.Proxy) +
-			" forwards to the original address without HBONE, as it does for headless Services and unknown destinations"}}
+			" forwards the connection to its original destination address without HBONE. " +
+			"This happens for headless Services and unknown destinations"}}
 	}
 	return nil
 }

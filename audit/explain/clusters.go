@@ -37,8 +37,9 @@ func (x *explainer) acrossClusters(e *follow.End) (text string, causes []result.
 			text = "depends on " + text
 		}
 		return text, []result.Cause{{Object: x.causes.Owner(step.Unconnected.Pod), Text: fmt.Sprintf(
-			"the pods are in network %s, and the client is in %s. Crossing networks requires mutual TLS and a gateway Service with "+
-				"an external address and the label topology.istio.io/network=%[1]s", step.Unconnected.Network(), step.Flow.From.Network())}}
+			"the pods are in network %s, and the client is in %s. Traffic between networks requires mutual TLS and an east-west gateway. The "+
+				"gateway's Service needs an external address and the label "+
+				"topology.istio.io/network=%[1]s", step.Unconnected.Network(), step.Flow.From.Network())}}
 	case dataplane.NoFilterChain, dataplane.NoListener:
 		if last.Flow.EastWest {
 			host := e.Path.Backend().Host

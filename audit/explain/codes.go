@@ -35,7 +35,7 @@ func Codes() []string {
 	return out
 }
 
-const stale = "the proxy's configuration is stale (compare it with the prediction using the verify command)"
+const stale = "the proxy's configuration is out of date (to check, run kubectl mesh-audit verify)"
 
 // codes: what a flag stands for is Envoy's (docs, access log usage: %RESPONSE_FLAGS%;
 // source/common/stream_info/utility.h); the causes are Istio's.
@@ -155,13 +155,14 @@ var codes = []result.Code{
 	},
 	{Name: "429", Title: "too many requests", Means: "A rate limit rejected the request.", SeenWith: []string{"RL"}},
 	{Name: "502", Title: "bad gateway",
-		Means: "If the access log shows no response flag, REGISTRY_ONLY probably blocked a host that the proxy does not import.",
+		Means: "If the access log shows no response flag, " +
+			"outboundTrafficPolicy REGISTRY_ONLY probably blocked a host that is unknown to the proxy.",
 		Causes: []string{
 			"no Service or ServiceEntry defines the host, or the client's Sidecar or exportTo hides it",
 		}, SeenWith: []string{"UPE"}},
 	{
 		Name: "503", Title: "service unavailable",
-		Means:    "Envoy or the application returned 503. If the access log shows no response flag, the application did.",
+		Means:    "Envoy or the application returned 503. If the access log shows no response flag, the 503 came from the application.",
 		SeenWith: []string{"NC", "UH", "UF", "UC", "UO", "URX", "UR", "DF"},
 	},
 	{Name: "504", Title: "gateway timeout", Means: "The server did not respond in time.", SeenWith: []string{"UT"}},

@@ -95,7 +95,7 @@ func (x *explainer) notes(ends []follow.End) (out []string) {
 				continue
 			}
 			host, _, _ := net.SplitHostPort(c.To) // the port is the service's, which can differ from the server's
-			note := "The certificate of " + host + " cannot be inspected. It must be trusted by " + c.TLS.TrustRoots
+			note := "The certificate of " + host + " cannot be checked by mesh-audit. The certificate must be trusted by " + c.TLS.TrustRoots
 			if len(c.TLS.SubjectAltNames) > 0 {
 				note += " and valid for " + strings.Join(c.TLS.SubjectAltNames, " or ")
 			}

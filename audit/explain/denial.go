@@ -102,7 +102,7 @@ func requestAuthentications(p *mesh.Proxy) (out []*snapshot.Config[*security.Req
 // trustedProxies returns the setting that decides which X-Forwarded-For address a gateway uses.
 func (x *explainer) trustedProxies() result.Cause {
 	p := x.caller
-	text := fmt.Sprintf("the gateway trusts %d X-Forwarded-For entries when it determines the client's IP address",
+	text := fmt.Sprintf("the gateway trusts %d proxies in front of it when it reads the client's IP address from X-Forwarded-For",
 		p.Config.GetGatewayTopology().GetNumTrustedProxies())
 	return x.causes.TopologySetting(p, "numTrustedProxies", text)
 }

@@ -37,11 +37,12 @@ func ambientReason(key groupKey) result.Cause {
 	case key.gate == gateZtunnel && key.knows:
 		return result.Cause{Text: "ztunnel receives every service, regardless of exportTo"}
 	case key.gate == gateZtunnel:
-		return result.Cause{Text: "ztunnel receives only Services and ServiceEntries, and no ExternalName Services"}
+		return result.Cause{Text: "istiod sends ztunnel only Services and ServiceEntries, and omits Services of type ExternalName"}
 	case key.gate == gateWaypoint:
 		return result.Cause{Text: "the label istio.io/use-waypoint sends the service's traffic through this waypoint"}
 	case key.kind == mesh.WaypointProxy && !key.knows:
-		return result.Cause{Text: "a waypoint receives only the services that use it, and the destinations of their routes"}
+		return result.Cause{Text: "a waypoint is configured only with the services that use the waypoint, " +
+			"and with the services that their routes point to"}
 	}
 	return result.Cause{}
 }

@@ -54,7 +54,8 @@ func (x *explainer) targetPort(e *follow.End) (out []result.Cause) {
 		if rows := view.EndpointsByPort(svc, port); len(rows) > 0 && svc.Headless() {
 			out = append(out, result.Cause{
 				Object: svc.Ref, Field: "spec.ports",
-				Text: fmt.Sprintf("the pods listen on port %d, and a headless Service does not translate port %d", rows[0].Port, port),
+				Text: fmt.Sprintf("the pods listen on port %d, but the client connects to port %d. "+
+					"A headless Service does not map its port to the targetPort", rows[0].Port, port),
 			})
 		}
 	}
@@ -83,7 +84,7 @@ func (x *explainer) ofAddress(view *mesh.View, address netip.Addr, port int) []r
 			for _, p := range svc.Ports {
 				if p.Name == e.PortName && p.Number != port {
 					return []result.Cause{{Object: svc.Ref, Field: "spec.ports", Text: fmt.Sprintf(
-						"listeners for a headless Service use its port (%d), not its targetPort (%d)", p.Number, port)}}
+						"for a headless Service, Istio creates listeners on the Service port (%d), not on the targetPort (%d)", p.Number, port)}}
 				}
 			}
 		}

@@ -49,8 +49,8 @@ func trafficLimit(r *follow.Round, flag string) (c result.Cause) {
 	}
 	consider := func(field string, pool *networking.ConnectionPoolSettings, outliers *networking.OutlierDetection) {
 		if flag == "UO" && pool != nil {
-			c = result.Cause{Object: rule.Ref(), Field: field + ".connectionPool", Text: "requests fail with response flag UO (upstream " +
-				"overflow) above these connection pool limits: " + flowYAML(pool)}
+			c = result.Cause{Object: rule.Ref(), Field: field + ".connectionPool", Text: "requests fail with response flag UO (upstream overflow) " +
+				"when they exceed these connection pool limits: " + flowYAML(pool)}
 		} else if flag == "UH" && outliers != nil {
 			c = result.Cause{Object: rule.Ref(), Field: field + ".outlierDetection", Text: "outlier detection removes failing endpoints from " +
 				"load balancing: " + flowYAML(outliers)}

@@ -115,7 +115,7 @@ func (x *explainer) gatewaysTaken() []result.Cause {
 				hosts = append(hosts, h[strings.IndexByte(h, '/')+1:])
 			}
 			c := result.Cause{
-				Object: s.Gateway.Ref(), Field: s.Field(), Text: fmt.Sprintf("this Gateway server listens on pod port %d for %s",
+				Object: s.Gateway.Ref(), Field: s.Field(), Text: fmt.Sprintf("this Gateway server listens on port %d of the pod and serves %s",
 					s.Port, strings.Join(hosts, ", ")),
 			}
 			if !slices.Contains(out, c) {

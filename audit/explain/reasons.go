@@ -32,7 +32,8 @@ func (x *explainer) reasonText(e *follow.End) string {
 	case dataplane.RedirectLoop:
 		return at + " redirects the client to " + e.Path.Outcome.Location + ", and the redirects never end"
 	case dataplane.TLSToPlaintextPort:
-		return nameOf(originator(e).Proxy) + " originates TLS to port 80 of " + e.Path.Backend().Host + ", which is for plaintext HTTP"
+		return nameOf(originator(e).Proxy) + " originates TLS to port 80 of " + e.Path.Backend().Host +
+			", although port 80 normally serves plaintext HTTP"
 	case dataplane.NetworkPolicyUnknown, dataplane.CertificateNameMismatch, dataplane.PrivateCertificate,
 		dataplane.ServerFirstStall, dataplane.DNSProxyRequired:
 		return "depends on " + e.Path.Outcome.Details
@@ -77,7 +78,8 @@ func (x *explainer) reasonCauses(e *follow.End) (out []result.Cause) {
 		return x.toHTTPS(e.Last())
 	case dataplane.TLSToPlaintextPort:
 		return append(origination(
-			"TLS origination also applies to port 80; set a TLS targetPort, or limit the DestinationRule's tls settings to the TLS port"),
+			"the DestinationRule also originates TLS to plaintext port 80. Set the targetPort to a TLS port, "+
+				"or limit the DestinationRule's tls settings to the TLS port"),
 			result.Cause{Object: x.serviceRef(x.caller, backend.Host), Field: "spec.ports", Text: "the service's endpoints use plaintext port 80"})
 	case dataplane.CertificateNameMismatch:
 		return origination("the sni field is not set, so Envoy sends the Host header (" + e.Path.Last().Flow.Authority +

@@ -25,11 +25,11 @@ func sighting(saw string, ends []follow.End) *result.Sighting {
 		e := &ends[i]
 		for j := range e.Rounds {
 			if r := &e.Rounds[j]; !out.Explained && has(&r.Branch.Outcome) {
-				out.Explained, out.Text = true, "the configuration explains this response in the access log of "+nameOf(r.Proxy)
+				out.Explained, out.Text = true, "the mesh configuration causes this response, which appears in the access log of "+nameOf(r.Proxy)
 			}
 		}
 		if has(&e.Outcome) {
-			out.Explained, out.Text = true, "the configuration explains this response"
+			out.Explained, out.Text = true, "the mesh configuration causes this response"
 			if e.Share < 0.9995 {
 				out.Text += fmt.Sprintf(" for %.3g%% of requests", e.Share*100)
 			}

@@ -115,8 +115,8 @@ func (x *explainer) whyMisfit(e *follow.End) (out []result.Cause) {
 	out = append(out, x.callersTLS(before)...)
 	if last.Proxy.Kind == mesh.RouterProxy {
 		if rule, setting := tlsRule(before); rule != nil && len(tls) > 0 && strings.HasPrefix(tls[0].ServerName, "outbound_.") {
-			out = append(out, result.Cause{Object: rule.Ref(), Field: rule.Field(setting.Policy + ".tls.sni"), Text: "sni is not set, " +
-				"so clients send the name of their cluster, which the Gateway server's hosts must match"})
+			out = append(out, result.Cause{Object: rule.Ref(), Field: rule.Field(setting.Policy + ".tls.sni"), Text: "the sni field is not set, " +
+				"so clients send the Envoy cluster name as the SNI. The hosts of the Gateway server must match that name"})
 		}
 		gateway := x.refusedBy(e)
 		if len(gateway) > 0 && gateway[0].Word == cause.NoServer {

@@ -72,7 +72,7 @@ func (x *explainer) otherListeners(p *mesh.Proxy, host string) (out []result.Cau
 		for _, g := range gateways {
 			of := g.Ref()
 			c := result.Cause{Object: vs.Ref(), Field: vs.Field("spec.gateways"), Text: fmt.Sprintf(
-				"the route serves this host on port %d (attached to %s %s/%s %s), not on port %d",
+				"the route for this host is attached to port %d (%s %s/%s %s), but the request uses port %d",
 				port(g), of.Kind, of.Namespace, of.Name, g.Field(""), x.target.Port)}
 			if slices.Contains(vs.Spec.GetGateways(), g.Namespace+"/"+g.Name) && !slices.Contains(out, c) {
 				out = append(out, c)

@@ -36,7 +36,7 @@ func unaddressed(r *follow.Round) []result.Cause {
 	}
 	return []result.Cause{{
 		Object: rule, Field: "spec.trafficPolicy.loadBalancer.simple",
-		Text: "PASSTHROUGH forwards to the original destination address, which is the gateway itself",
+		Text: "PASSTHROUGH load balancing forwards the request to its original destination address, which is the gateway itself",
 	}}
 }
 

@@ -68,7 +68,7 @@ func (x *explainer) routesIgnoredByWaypoint(e *follow.End) (out []result.Cause) 
 		for _, vs := range meshRoutes(waypoint.View, x.host) {
 			if !slices.Contains(x.causes.Scope(waypoint).WaypointRoutes(x.host), vs) {
 				out = append(out, result.Cause{Object: vs.Ref(), Text: "these routes do not apply, because waypoint " + nameOf(waypoint) +
-					" uses a route only if it is exported to the waypoint, and is in the namespace of the waypoint or of the service"})
+					" ignores them. Routes must be exported to the waypoint's namespace, and be defined in the waypoint's or the service's namespace"})
 			}
 		}
 	}

@@ -86,7 +86,8 @@ func (x *explainer) replaced(p *mesh.Proxy, taken []result.Cause) (out []result.
 	for _, vs := range p.View.VirtualServices {
 		if vs.MadeOf != nil && vs.Namespace == svc.Namespace && len(vs.Spec.GetHttp()) > 0 && slices.Contains(vs.Spec.GetGateways(), "mesh") && slices.Contains(vs.Spec.GetHosts(), svc.Host) {
 			out = append(out, result.Cause{
-				Object: vs.Ref(), Text: "this route is ignored for clients in namespace " + p.Namespace + ", which has its own route for the Service",
+				Object: vs.Ref(), Text: "this route is ignored for clients in namespace " + p.Namespace +
+					", because that namespace has its own route for the Service",
 			})
 		}
 	}

@@ -29,13 +29,15 @@ func (c *comparison) addIdleClients(base, head *Mesh) {
 		case old == nil, a != nil && b != nil && a.Assumed && b.Assumed:
 		case w.Kind == "CronJob" && (old.Template == nil || w.Template == nil):
 			edited := !maps.Equal(old.PodLabels, w.PodLabels) || w.Template != nil && namesUnusedAccount(head.Snapshot, w.Namespace)
-			head.addUncheckedClient(w, edited, "the snapshot is too old to contain the pod template. Take a new snapshot")
+			head.addUncheckedClient(w, edited, "the snapshot is from an earlier mesh-audit release, "+
+				"which did not save the CronJob's pod template. Take a new snapshot")
 		case w.Kind == "CronJob":
 			if a == nil || b == nil || a.Assumed != b.Assumed || !overlay.SameTemplate(old, w) {
 				jobs[w.Key()] = true
 			}
 		case (w.Kind == "Deployment" || w.Kind == "StatefulSet") && old.Replicas+w.Replicas == 0 && accountOf(old) != accountOf(w):
-			head.addUncheckedClient(w, true, "the workload has 0 replicas, and its service account changes")
+			head.addUncheckedClient(w, true, "the workload's service account changes, but the workload has 0 replicas, "+
+				"so there is no pod to simulate")
 		}
 	}
 	if len(jobs) == 0 {

@@ -98,7 +98,7 @@ func findKey(all []snapshot.Key, text, namespace string) (snapshot.Key, error) {
 			text, parts[0], strings.Join(slices.Sorted(maps.Keys(kinds)), ", "))
 	}
 	return snapshot.Key{}, misuse("--delete %s: resource not found in the mesh before the change%s",
-		text, cmp.Or(closest, " (to delete Pods or endpoints, delete their owner)"))
+		text, cmp.Or(closest, " (to delete Pods or endpoints, delete the workload or Service that owns them)"))
 }
 
 // shortKinds are the short names that kubectl knows.

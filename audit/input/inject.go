@@ -54,8 +54,8 @@ func (o *Options) injection(versions ...[]*reading) (complete.Injection, error) 
 				o.Notef("note: the input has no injection labels, so all workloads are assumed to have a sidecar. " +
 					"Use --inject to override.")
 			} else {
-				o.Notef("note: the input has no injection labels, so namespaces with a waypoint are assumed to be in ambient mode, " +
-					"and all others to have sidecars (--inject NS,…|all|none)")
+				o.Notef("note: the input has no injection labels, so namespaces with a waypoint are assumed to be in ambient mode. " +
+					"All other namespaces are assumed to have sidecars. Use --inject to override.")
 			}
 			return out, nil
 		}
@@ -80,7 +80,8 @@ func (o *Options) ofOthers(files []*load.Result, versions [][]*reading) (out com
 		}
 	}
 	if len(out.Unlabelled) > 0 {
-		o.Notef("note: assuming sidecars in namespaces with Istio configuration but no Namespace manifest: %s. Use --inject to override.",
+		o.Notef("note: these namespaces have Istio configuration but no Namespace manifest, so their pods are assumed to have sidecars: %s. "+
+			"Use --inject to override.",
 			strings.Join(out.Unlabelled, ", "))
 	}
 	return out

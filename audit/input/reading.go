@@ -86,7 +86,8 @@ func (c *comparison) isBareRef(ctx context.Context, value string) bool {
 func (c *comparison) readFiles(ctx context.Context, value, what string) (*reading, error) {
 	r, err := c.read(ctx, value, what)
 	if err == nil && !r.manifests() {
-		err = misuse("%s cannot be applied on top of --on %s. Specify manifests instead", value, c.On)
+		err = misuse("%s does not contain manifests, so it cannot be applied on top of --on %s. "+
+			"Specify manifest files or a Git revision", value, c.On)
 	}
 	return r, err
 }
@@ -112,7 +113,7 @@ func (c *comparison) readRest(ctx context.Context) (*reading, error) {
 // readRestFromBase reads the --on mesh as it was before the change.
 func (c *comparison) readRestFromBase(ctx context.Context) (*reading, error) {
 	rev, _ := c.Revisions()
-	r, err := c.openRevision(ctx, rev, "the base")
+	r, err := c.openRevision(ctx, rev, "--base")
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +195,7 @@ func (c *comparison) readRevision(ctx context.Context, value, what string) (*rea
 func (c *comparison) openRevision(ctx context.Context, value, what string) (*reading, error) {
 	rev := strings.TrimPrefix(value, "git:")
 	if err := c.open(ctx); err != nil {
-		return nil, fmt.Errorf("%s, %q, does not exist as a path, and cannot be read as a Git revision: %w", what, value, err)
+		return nil, fmt.Errorf("%s %q does not exist as a path, and cannot be read as a Git revision: %w", what, value, err)
 	}
 	tree, err := c.repo.Tree(ctx, rev)
 	if err != nil {
@@ -301,8 +302,8 @@ func (c *comparison) checkNames() error {
 // could be paths.
 func (c *comparison) filesHavePlace() error {
 	if c.Files() && c.baseRead.tree == nil && c.headRead.tree == nil {
-		return misuse("%s and %s already specify both meshes. Remove -f and -k, "+
-			"or compare with a Git revision", c.baseRead.label, c.headRead.label)
+		return misuse("-f and -k cannot be used here, because %s and %s already specify the mesh before and after the change. "+
+			"Remove -f and -k, or compare with a Git revision", c.baseRead.label, c.headRead.label)
 	}
 	return nil
 }

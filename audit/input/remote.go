@@ -36,7 +36,7 @@ func ParseRemotes(values []string) (remotes []Remote, err error) {
 		kubeContext, live := strings.CutPrefix(source, "context:")
 		switch {
 		case name == "" || kubeContext == "":
-			err = errors.New("specify NAME=PATH or NAME=context:CONTEXT, where NAME is the Istio cluster ID")
+			err = errors.New("specify the remote cluster as NAME=PATH or NAME=context:CONTEXT, where NAME is the Istio cluster ID")
 		case !clusterID.MatchString(name):
 			err = errors.New("a cluster ID can contain only letters, digits, hyphens, underscores and dots")
 		case source == load.Stdin:
@@ -126,7 +126,8 @@ func (o *Options) loadRemote(ctx context.Context, kubeContext string) (*load.Res
 	case len(files.Missing) > 0:
 		return nil, nil
 	case files.Saved != nil && len(files.Saved.Snapshot.Remotes) > 0:
-		return nil, misuse("%s is a snapshot of several clusters, but a remote source must be one cluster. Read it with -f or --base", path)
+		return nil, misuse("%s is a snapshot of several clusters, but --remote accepts only a single cluster. "+
+			"Pass the snapshot to -f or --base instead", path)
 	case nothingIn(files):
 		return nil, fmt.Errorf("no mesh resources found in %s", path)
 	}

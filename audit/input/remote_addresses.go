@@ -160,8 +160,8 @@ func (r *relocation) apply(snap *snapshot.Snapshot) *snapshot.Snapshot {
 		}
 	}
 	snap.Gaps = append(slices.Clip(snap.Gaps), result.Gap{Kind: result.Assumed, Text: fmt.Sprintf(
-		"this cluster's synthesized IP addresses are in 10.%d.0.0/16 (Services) and 10.%d.0.0/16 (Pods), "+
-			"so that they do not overlap with other clusters",
+		"mesh-audit assigned this cluster's IP addresses from 10.%d.0.0/16 (Services) and 10.%d.0.0/16 (Pods), "+
+			"so that they do not overlap with the addresses of other clusters",
 		firstServiceSlot+r.slot, firstPodSlot+r.slot)})
 	return snap
 }

@@ -25,17 +25,18 @@ func (o *Options) checkClusterID(name string, versions []*remoteVersion) error {
 		return nil
 	}
 	if id == mesh.LocalCluster(versions[0].mesh.Snapshot) {
-		o.Notef("warning: remote cluster %s has the ID %s, as does the local cluster. "+
-			"Check the source, and set a unique global.multiCluster.clusterName in each cluster.", name, id)
+		o.Notef("warning: remote cluster %s and the local cluster have the same cluster ID, %s. "+
+			"Check that --remote points to the right cluster, and set a unique global.multiCluster.clusterName in each cluster.", name, id)
 		return nil
 	}
 	for _, v := range versions {
 		if ref, found := mesh.ReferenceToCluster(v.mesh.Snapshot, id); found {
-			return misuse("remote cluster %s has the ID %s, and %s %s/%s refers to that ID. Specify the cluster as %[2]s=SOURCE",
+			return misuse("the remote cluster that you named %s has the cluster ID %s, and %s %s/%s refers to that ID. "+
+				"Use the ID as the name: --remote %[2]s=SOURCE",
 				name, id, ref.Kind, ref.Namespace, ref.Name)
 		}
 	}
-	o.Notef("warning: remote cluster %s has the ID %s. Specify the cluster as %[2]s=SOURCE.", name, id)
+	o.Notef("warning: the remote cluster that you named %s has the cluster ID %s. Use the ID as the name: --remote %[2]s=SOURCE.", name, id)
 	return nil
 }
 

@@ -63,7 +63,8 @@ func readReport(text []byte, isYAML bool) (*result.Audit, error) {
 	case group != reportGroup && head.Kind != result.KindScopeReport:
 		return nil, nil
 	case head.Kind != result.KindScopeReport:
-		return nil, fmt.Errorf("a %s cannot be compared: save a ScopeReport with scope -o json --resources --details", head.Kind)
+		return nil, fmt.Errorf("diff cannot compare a saved %s, only a ScopeReport. To save a ScopeReport, "+
+			"run: kubectl mesh-audit scope -o json --resources --details", head.Kind)
 	case head.APIVersion != result.APIVersion:
 		return nil, fmt.Errorf("unsupported ScopeReport version %s (expected %s). Generate the report again", head.APIVersion, result.APIVersion)
 	}

@@ -55,7 +55,7 @@ func (s *Sides) Check() error {
 	case stdin > 1:
 		return misuse("standard input (-) is specified %d times but can be read only once. Save it to a file", stdin)
 	case s.Demo != "" && (s.Base != "" || s.On != ""):
-		return misuse("--demo uses the demo mesh as the base, so it cannot be used with --base or --on")
+		return misuse("--demo cannot be used with --base or --on, because the demo mesh is already the mesh before the change")
 	case s.On != "" && s.Base == "" && s.Head == "" && !s.changes():
 		return misuse("--on needs a change to compare. Specify --base, --head, -f or -k")
 	case s.Prune != nil && !s.Files():
@@ -137,12 +137,12 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	if c.On != "" {
 		return c.laidOn(ctx)
 	}
-	if c.baseRead, err = c.read(ctx, c.Base, "the base"); err != nil {
+	if c.baseRead, err = c.read(ctx, c.Base, "--base"); err != nil {
 		return nil, nil, err
 	}
 	switch {
 	case c.Head != "":
-		c.headRead, err = c.read(ctx, c.Head, "the head")
+		c.headRead, err = c.read(ctx, c.Head, "--head")
 	case c.baseRead.tree != nil:
 		c.headRead, err = c.readWorkTree(ctx)
 	case !c.changes():
@@ -227,7 +227,8 @@ func (c *comparison) changeLabel() string {
 // whole is two meshes, each complete in itself.
 func (c *comparison) whole(ctx context.Context) (base, head *Mesh, err error) {
 	if len(c.Delete) > 0 || c.Prune != nil {
-		return nil, nil, misuse("--delete and --prune require --on when used with --head or a Git revision")
+		return nil, nil, misuse("to use --delete or --prune with --head or a Git revision, " +
+			"also specify --on with the mesh to delete the resources from")
 	}
 	if err := c.checkNames(); err != nil {
 		return nil, nil, err
@@ -274,13 +275,13 @@ func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 		return nil, nil, err
 	}
 	if c.baseRead = (&reading{files: &load.Result{}}); c.Base != "" {
-		if c.baseRead, err = c.readFiles(ctx, c.Base, "the base"); err != nil {
+		if c.baseRead, err = c.readFiles(ctx, c.Base, "--base"); err != nil {
 			return nil, nil, err
 		}
 	}
 	switch {
 	case c.Head != "":
-		c.headRead, err = c.readFiles(ctx, c.Head, "the head")
+		c.headRead, err = c.readFiles(ctx, c.Head, "--head")
 	case c.Files() && (c.baseRead.tree != nil || c.Base == ""):
 		c.headRead, err = c.readWorkTree(ctx)
 	case c.Base == "":

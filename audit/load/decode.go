@@ -352,7 +352,7 @@ func (out *parsed) add(it *item, h head, k kind, ref result.Ref) {
 			p.line = it.lineNear(strings.TrimSuffix(field, ":"))
 		}
 		if p != nil && k.spec != nil && isStored(obj) {
-			p.text += "; the cluster already stores this resource, so istiod still uses it"
+			p.text += "; the resource already exists in the cluster, so istiod uses it despite this error"
 			warnings, p = append(warnings, *p), nil
 		}
 	}

@@ -79,7 +79,7 @@ func (it *item) json(read *fields) ([]byte, *problem) {
 	if text, ok := appendOnly(make([]byte, 0, len(it.raw)), it.raw, read); ok && json.Valid(it.raw) {
 		return text, nil
 	}
-	return nil, problemf(0, "internal error: only some fields of the resource were decoded, but all are needed")
+	return nil, problemf(0, "internal error: mesh-audit could not decode the complete resource. Please report this as a bug")
 }
 
 // appendOnly appends what is read of a JSON value to buf, unless it has a key

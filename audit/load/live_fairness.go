@@ -84,7 +84,7 @@ func (l *live) readFairness(ctx context.Context) {
 	err := l.client.Post().AbsPath("/apis", authenticationv1.GroupName, "v1", "selfsubjectreviews").Body(review).Do(ctx).Into(review)
 	if err != nil {
 		l.gap(result.Unread, result.Ref{},
-			"cannot identify the current user: %s. The API priority level of mesh-audit's own requests is unknown",
+			"cannot identify the current user: %s. As a result, mesh-audit cannot determine the API Priority and Fairness level of its own requests",
 			l.reason(ctx, "selfsubjectreviews", err))
 		return
 	}

@@ -30,7 +30,7 @@ func (l *live) read(ctx context.Context, k liveKind, namespace string) {
 	other := l.otherVersion(k)
 	switch {
 	case len(asked) == 0 && other != "":
-		l.unread(k, "the API server serves only version "+other)
+		l.unread(k, "the API server serves this resource only in the unsupported API version "+other)
 	case len(asked) == 0, apierrors.IsNotFound(err) && !l.served[asked[len(asked)-1]]:
 		l.absent(k)
 	case err != nil:

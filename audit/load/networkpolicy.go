@@ -29,7 +29,7 @@ func cniPolicyGap(gk groupKind, ref result.Ref, defaultNamespace string) result.
 	}
 	return result.Gap{
 		Kind: result.Unmodelled, Object: ref, Beside: true,
-		Text: "this kind of network policy is not evaluated; it may allow or block connections",
+		Text: "mesh-audit does not evaluate this kind of network policy, so the results omit any connections that the policy allows or blocks",
 	}
 }
 

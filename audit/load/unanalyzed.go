@@ -29,7 +29,7 @@ func (t *parsedText) findUnanalyzed(text []byte) {
 		if isPolicy, _ := snapshot.CNIPolicyKind(gap.Object.Kind); isPolicy {
 			t.unanalyzed = append(t.unanalyzed, render.Unanalyzed{
 				Object: gap.Object, Digest: policyDigest(gap.Object, text), Scope: render.AffectsPods, Namespace: gap.Object.Namespace,
-				Reason: "This kind of network policy is not evaluated, and it can block connections.",
+				Reason: "This kind of network policy can block connections, but mesh-audit does not evaluate it.",
 			})
 		}
 	}

@@ -49,7 +49,8 @@ func parseYAML(d document) (*yaml.Node, *problem) {
 	err := decoder.Decode(&root)
 	if err == nil { // The parser stops after the first node, even if less indented text follows.
 		if err = decoder.Decode(new(yaml.Node)); err == nil {
-			return nil, problemf(0, "not valid YAML: mixed line endings hide a document separator")
+			return nil, problemf(0, "not valid YAML: a document separator (---) is not recognized because the file mixes line endings. "+
+				"Convert the line endings to LF")
 		}
 	}
 	if !errors.Is(err, io.EOF) {

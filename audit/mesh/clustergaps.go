@@ -10,7 +10,8 @@ import (
 // clusterGaps reports the assumptions and limitations of a mesh with several clusters.
 func (m *Mesh) clusterGaps(g *gaps) {
 	g.add(result.Gap{Kind: result.Assumed, All: true,
-		Text: "every istiod is assumed to watch the Services and endpoints of all clusters, because remote secrets are not read"})
+		Text: "every istiod is assumed to watch the Services and endpoints of all clusters, " +
+			"because mesh-audit does not read Istio's remote secrets"})
 	if local := m.Clusters[0]; !local.Primary {
 		g.add(result.Gap{Kind: result.Assumed, All: true,
 			Text: "cluster " + local.Name + " has no istiod, so its proxies are assumed to connect to istiod in cluster " + m.Views[0].Cluster})
@@ -27,7 +28,7 @@ func (m *Mesh) clusterGaps(g *gaps) {
 			if p.Cluster != p.Home.Name {
 				g.forProxy(result.Gap{Kind: result.Unmodelled, Object: p.Pod.Ref(),
 					Text: "proxies in cluster " + p.Home.Name + " have ISTIO_META_CLUSTER_ID " + p.Cluster +
-						", so istiod does not find their pods and Services. The NAME in --remote NAME=SOURCE must be the cluster ID",
+						", so istiod cannot find the pods and Services of these proxies. If you use --remote NAME=SOURCE, set NAME to the Istio cluster ID",
 				}, p.Namespace+"/"+p.Name)
 			}
 		}
@@ -60,8 +61,8 @@ func (v *View) serviceConflictGaps(g *gaps) {
 			}
 			g.add(result.Gap{Kind: result.Assumed, Object: s.Ref, All: true,
 				Text: "the Service's ports, type or exportTo differ between clusters " + s.Cluster + " and " + other.Cluster +
-					". istiod in cluster " + v.Cluster + " uses the definition that it reads first. " +
-					"The prediction uses the one from cluster " + s.Cluster})
+					". istiod in cluster " + v.Cluster + " uses whichever Service definition it reads first. " +
+					"mesh-audit uses the definition from cluster " + s.Cluster})
 			break
 		}
 	}
@@ -76,7 +77,7 @@ func (v *View) replacedInstanceGap(replaced, kept *workloadInstance, g *gaps) {
 			g.add(result.Gap{Kind: result.Assumed, Object: entry.Ref(), All: true,
 				Text: "workloadSelector matches workloads that have the same name in clusters " + replaced.row.Cluster + " and " +
 					kept.row.Cluster + ". istiod keeps only the workload that changed last. " +
-					"The prediction uses the one from cluster " + kept.row.Cluster})
+					"mesh-audit uses the workload from cluster " + kept.row.Cluster})
 		}
 	}
 }

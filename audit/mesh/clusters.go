@@ -146,7 +146,7 @@ func (v *View) joinClusters(home *Cluster, all []*Cluster, g *gaps) {
 		v.clusterAliases[v.Cluster] = home.Name
 		g.add(result.Gap{Kind: result.Assumed, Object: v.Istiod.Ref(), All: true,
 			Text: "istiod in cluster " + home.Name + " has CLUSTER_ID " + v.Cluster + ". The prediction uses the ID " + home.Name +
-				" instead. The NAME in --remote NAME=SOURCE should be the cluster ID"})
+				" instead. If you use --remote NAME=SOURCE, set NAME to the Istio cluster ID"})
 	}
 	v.Cluster = home.Name
 }

@@ -161,7 +161,7 @@ func (v *View) UnknownVersion() string {
 		return ""
 	}
 	return "Istio " + v.Version.String() + " is outside the supported range, " + oldest.String() + " to " + newest.String() +
-		". The nearest supported version is modeled"
+		". The analysis uses the nearest supported version instead"
 }
 
 // settingGaps notes what of a view's settings the model does not know.
@@ -182,7 +182,8 @@ func (v *View) settingGaps(g *gaps) {
 	if v.Istiod != nil {
 		for _, e := range v.Istiod.Env {
 			if e.From != "" && isFlag(e.Name) {
-				g.unmodelled(v.istiodRef(), "istiod variable "+e.Name+" comes from "+e.From+", which was not read. Its default value is assumed")
+				g.unmodelled(v.istiodRef(), "istiod variable "+e.Name+" comes from "+e.From+", which mesh-audit does not read. "+
+					"The variable is assumed to have its default value")
 			}
 		}
 	}
@@ -193,8 +194,8 @@ func (v *View) settingGaps(g *gaps) {
 	}
 	v.panicGaps(g)
 	if n := v.unallocated(); n > 0 {
-		g.all(strconv.Itoa(n) + " ServiceEntry hosts have no auto-allocated address in their status. " +
-			"The predicted configuration of proxies with DNS capture omits these addresses")
+		g.all(strconv.Itoa(n) + " ServiceEntry hosts have no auto-allocated IP address in the ServiceEntry status. " +
+			"These addresses are therefore missing from the predicted configuration of proxies that use DNS proxying")
 	}
 }
 

@@ -22,7 +22,7 @@ func (v *View) findMissingClusters(g *gaps) {
 	for _, c := range v.Clusters[1:] {
 		if v.Istiod == nil && !c.Primary && c.Snapshot.Membership().Role != snapshot.RoleRemote && hasIstioConfig(c.Snapshot) {
 			g.add(result.Gap{Kind: result.Assumed, All: true, Counted: true,
-				Text: "the Istio resources of cluster " + c.Name + " are ignored, because the input does not show that it runs istiod. " +
+				Text: "the Istio resources of cluster " + c.Name + " are ignored, because the input contains no istiod for that cluster. " +
 					"Add each cluster's Istio installation to the input"})
 		}
 		if slices.ContainsFunc(c.Snapshot.Gaps, hidesEndpoints) {

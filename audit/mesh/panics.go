@@ -19,7 +19,8 @@ func (v *View) panicGaps(g *gaps) {
 	for _, p := range v.Config.GetExtensionProviders() {
 		_, lightstep := p.GetProvider().(*meshconfig.MeshConfig_ExtensionProvider_Lightstep)
 		if lightstep && slices.Contains(v.Config.GetDefaultProviders().GetTracing(), p.GetName()) {
-			g.all("the default tracing provider " + p.GetName() + " uses Lightstep, which makes istiod panic. The proxy configuration is unknown")
+			g.all("the default tracing provider " + p.GetName() + " uses Lightstep, which makes istiod panic. " +
+				"The proxy configuration cannot be predicted")
 		}
 	}
 	if v.Behaviours.DynamicDNSBalancing {
@@ -31,8 +32,8 @@ func (v *View) panicGaps(g *gaps) {
 		}
 		for _, rule := range v.DestinationRules {
 			if hostname.Overlap(rule.Spec.GetHost(), svc.Host) && detectsOutliers(rule.Spec) {
-				g.unmodelled(rule.Ref(), "outlier detection for "+svc.Host+", which has resolution DYNAMIC_DNS: "+
-					"istiod 1.31 panics (istio/istio#61433), so the proxy configuration is unknown")
+				g.unmodelled(rule.Ref(), "outlier detection for "+svc.Host+" makes istiod 1.31 panic, "+
+					"because the host has resolution DYNAMIC_DNS (istio/istio#61433). The proxy configuration cannot be predicted")
 			}
 		}
 	}

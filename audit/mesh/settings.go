@@ -36,8 +36,9 @@ func (v *View) settings(snap *snapshot.Snapshot, g *gaps) {
 
 // What istiod has in place of a text that it refuses.
 const (
-	keptConfig  = "keeps its previous settings. The prediction uses the defaults"
-	otherConfig = "uses only its other mesh ConfigMap (see SHARED_MESH_CONFIG). The prediction also uses only that ConfigMap"
+	keptConfig  = "keeps its previous mesh settings. mesh-audit does not know those settings, so it uses Istio's defaults"
+	otherConfig = "uses only the other of its two mesh ConfigMaps (the main ConfigMap and the SHARED_MESH_CONFIG ConfigMap). " +
+		"mesh-audit does the same"
 )
 
 // sharesConfig: istiod reads its mesh config from two places.

@@ -192,7 +192,7 @@ func (vs *VirtualService) mergeDelegates(delegates map[podKey]*VirtualService, u
 			if slices.ContainsFunc(roots, func(root *VirtualService) bool { return root.Namespace == key.namespace && root.Name == key.name }) {
 				drop(" sets spec.hosts, which is not allowed in a delegate")
 			} else if why := unread[key]; why != "" {
-				drop(" is not read by istiod: " + why)
+				drop(" is ignored by istiod: " + why)
 			} else {
 				drop(" does not exist").Missing = key.namespace
 			}

@@ -40,7 +40,7 @@ func (l *laying) reenrolled(input *load.Result, overrides snapshot.Overrides) (p
 			removeSidecar(&pod)
 			restarts[pod.Namespace] = "removes their sidecars"
 		case old.Annotations[snapshot.RedirectionAnnotation] == "enabled" && l.addSidecar(&pod, enrollment):
-			restarts[pod.Namespace] = "adds sidecars. Until then, pods that leave ambient mode are outside the mesh"
+			restarts[pod.Namespace] = "gives them sidecars. Pods that leave ambient mode are outside the mesh until they restart"
 		}
 		if pod.Proxy == nil && enrollment.Captures(&pod) {
 			pod.Annotations[snapshot.RedirectionAnnotation] = "enabled"

@@ -22,14 +22,14 @@ func migrateAmbient(s *snapshot.Snapshot) {
 	}
 	gap := result.Gap{
 		Kind: result.Assumed, All: true, Counted: true,
-		Text: "this snapshot is from an earlier release, which did not save waypoint addresses or ambient mode settings. " +
+		Text: "this snapshot is from an earlier mesh-audit release, which did not save waypoint addresses or ambient mode settings. " +
 			"Default settings are assumed, and each waypoint that has a Service is assumed to be ready. Take a new snapshot",
 	}
 	if slices.ContainsFunc(s.Pods, func(p snapshot.Pod) bool { return p.Assumed }) {
 		gap = result.Gap{
 			Kind: result.Unmodelled, All: true, Blocks: result.BlocksAll,
-			Text: "this snapshot is from an earlier release, which did not synthesize waypoints, " +
-				"ztunnel or ambient pods for manifests. Take a new snapshot",
+			Text: "this snapshot was created from manifests by an earlier mesh-audit release, so it lacks waypoint, " +
+				"ztunnel and ambient mode pods. Take a new snapshot",
 		}
 	}
 	s.Gaps = append(s.Gaps, gap)

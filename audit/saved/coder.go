@@ -140,7 +140,7 @@ func (c *coder) bytes(v []byte) []byte {
 		return nil
 	}
 	if n > math.MaxInt32 {
-		c.fail(fmt.Errorf("the snapshot contains an invalid string length (%d)", n))
+		c.fail(fmt.Errorf("a text value in the snapshot file has an invalid length of %d bytes", n))
 		return nil
 	}
 	r := c.r
@@ -209,7 +209,7 @@ func again[T any](c *coder, v *T, known *[]T, read func(*coder, *T)) {
 	case id-2 < uint64(len(*known)):
 		*v = (*known)[id-2]
 	default:
-		c.fail(errors.New("the snapshot contains an invalid reference to a string or label set"))
+		c.fail(errors.New("some names or labels in the snapshot file cannot be read"))
 	}
 }
 

@@ -85,11 +85,11 @@ func shared[T any](c *coder, v *T, key func() []byte, row func(*coder, *T)) {
 	case id-1 < uint64(len(c.r.shared)):
 		known, ok := c.r.shared[id-1].(T)
 		if !ok {
-			c.fail(errors.New("the snapshot refers to a value of the wrong type"))
+			c.fail(errors.New("the snapshot file contains data of an unexpected type"))
 			return
 		}
 		*v = known
 	default:
-		c.fail(errors.New("the snapshot refers to a value that it does not contain"))
+		c.fail(errors.New("some data is missing from the snapshot file"))
 	}
 }

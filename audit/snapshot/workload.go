@@ -67,7 +67,8 @@ func (b *Builder) addIstiod(o *appsv1.Deployment, src result.Source) {
 	for _, from := range c.EnvFrom {
 		b.snap.Gaps = append(b.snap.Gaps, result.Gap{
 			Kind: result.Unmodelled, All: true, Object: result.Ref{Kind: "Deployment", Namespace: o.Namespace, Name: o.Name, Source: src},
-			Text: "istiod imports environment variables from " + envSource(from) + ", which was not read. Use --set-env to supply them.",
+			Text: "the istiod Deployment uses envFrom to load environment variables from " + envSource(from) +
+				". mesh-audit does not read envFrom variables. To include them in the analysis, use --set-env KEY=VALUE.",
 		})
 	}
 	surge, unavailable := rollingUpdate(&o.Spec.Strategy)

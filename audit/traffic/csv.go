@@ -47,7 +47,7 @@ type row struct {
 func (s *Seen) readCSV(text []byte) error {
 	rows, err := splitRows(text, separatorOf(text))
 	if err != nil {
-		return fmt.Errorf("not Prometheus or Kiali JSON, an access log, or valid CSV: %w", err)
+		return fmt.Errorf("the traffic file must be Prometheus or Kiali JSON, an access log, or valid CSV. Reading it as CSV failed: %w", err)
 	}
 	current, found := defaultLayout, false
 	firstHeader := slices.IndexFunc(rows, row.isHeader)
@@ -66,7 +66,8 @@ func (s *Seen) readCSV(text []byte) error {
 		case i < firstHeader && len(row.cells) < defaultLayout.width, i == 0 && strings.HasPrefix(row.cells[0], "sep="):
 			// a title, or Excel's separator hint
 		case firstHeader < 0 && !found:
-			return fmt.Errorf("line %d: %w. Use CSV with the header namespace,workload,host, Prometheus or Kiali JSON, or access logs",
+			return fmt.Errorf("line %d: %w. The traffic file must be Prometheus or Kiali JSON, an access log, "+
+				"or CSV with the header namespace,workload,host",
 				row.line, err)
 		default:
 			return fmt.Errorf("line %d: %w", row.line, err)

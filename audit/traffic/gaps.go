@@ -45,7 +45,8 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 	}
 	known := clientsOf(slices.Concat(s.base.workloads, s.head.workloads))
 	if !slices.ContainsFunc(s.records, func(r Record) bool { return known.sent(&r) }) {
-		block(s.records[0].Source, "no client in the traffic data belongs to this mesh. Check the column order and the source cluster")
+		block(s.records[0].Source, "no client in the traffic data belongs to this mesh. "+
+			"Check that the columns are in the right order and that the data comes from this cluster")
 		return gaps
 	}
 	if s.mightOmitTCP(&s.base) {
@@ -55,7 +56,7 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 				host = "hosts outside the mesh"
 			}
 			block(*s.metrics, "the change affects TCP connections to %s, but the traffic data seems to have only HTTP requests. "+
-				"Export it with the query from: kubectl mesh-audit suggest --print-query", host)
+				"To get a Prometheus query that includes TCP traffic, run: kubectl mesh-audit suggest --print-query", host)
 		}
 	}
 	for _, p := range s.partial {
@@ -95,14 +96,15 @@ func (s *Seen) doubt(r *Record, knownClient, knownNamespace bool, failures []exc
 		for _, host := range f.hosts {
 			switch {
 			case !knownClient && s.matches(to, r.Namespace, host) && clientsOf(s.head.idle).sent(r):
-				return fmt.Sprintf("the change breaks some requests to %s, and %s uses that host according to --traffic. Its requests cannot "+
-					"be simulated, because it has 0 replicas. Compare manifests in which it has at least one replica", r.Host, client)
+				return fmt.Sprintf("the change breaks some requests to %s, and the --traffic data shows that %s uses that host. This client has 0 "+
+					"replicas, so its requests cannot be simulated. To check them, "+
+					"set the client's replicas to at least 1 in the manifests that you compare", r.Host, client)
 			case !knownClient && s.matches(to, r.Namespace, host):
-				return fmt.Sprintf("the change breaks requests to %s, and %s uses that host according to --traffic but was not found in the "+
-					"mesh. Add the client's manifests, or remove the traffic record if it is obsolete", r.Host, client)
+				return fmt.Sprintf("the change breaks requests to %s. The --traffic data shows that %s uses that host, but this client was not found "+
+					"in the mesh. Add the client's manifests, or remove the traffic record if it is obsolete", r.Host, client)
 			case host != Unregistered && mightBe(host) && r.logged && r.Host == unknown:
-				return fmt.Sprintf("the change breaks requests to %s, and the destination of an access log line of %s could not be read. "+
-					"Add %%UPSTREAM_CLUSTER%% to the log format, or remove the line", host, client)
+				return fmt.Sprintf("the change breaks requests to %s. An access log line from %s has no readable destination, "+
+					"so it might be one of those requests. Add %%UPSTREAM_CLUSTER%% to the log format, or remove the line", host, client)
 			case host != Unregistered && mightBe(host):
 				return fmt.Sprintf("the change breaks requests to %s, and the traffic record with destination %q and client %s might refer to "+
 					"that host. Specify the full hostname, or remove the record", host, r.Host, client)

@@ -107,6 +107,6 @@ func countEnrolled(d *result.Diff, base, head *dataplane.Network, selected selec
 	opensEgress := func(c result.CallChange) bool { return c.Fate == fixed && c.Before.Reason == dataplane.RegistryOnly }
 	if len(workloads) > 0 && slices.ContainsFunc(d.Calls, opensEgress) {
 		d.Warnings = append(d.Warnings, result.Warning{Text: "ztunnel does not enforce REGISTRY_ONLY, so workloads in ambient mode can reach " +
-			"any external host. --fail-on admitted does not match this change. To restrict egress, use a NetworkPolicy."})
+			"any external host. This newly allowed traffic does not trigger --fail-on admitted. To restrict egress, use a NetworkPolicy."})
 	}
 }

@@ -47,8 +47,8 @@ func cniPolicyGaps(networks [2]*dataplane.Network) (gaps []result.Gap) {
 		if isPolicy, _ := snapshot.CNIPolicyKind(gap.Object.Kind); isPolicy && moved[gap.Object.Namespace] != "" {
 			gaps = append(gaps, result.Gap{
 				Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: gap.Object,
-				Text: "this kind of network policy is not evaluated, and may block " + moved[gap.Object.Namespace] +
-					" after its data plane mode changes. Ambient mode uses TCP port 15008 instead of the application's ports",
+				Text: "mesh-audit does not evaluate this kind of network policy. The policy may block " + moved[gap.Object.Namespace] +
+					" after the workload's data plane mode changes. Ambient mode uses TCP port 15008 instead of the application's ports",
 			})
 		}
 	}

@@ -39,7 +39,8 @@ func (a *Analysis) newAssumedFailures(head *dataplane.Network) *assumedFailures 
 
 func (f *assumedFailures) report(object result.Ref, subject, reason string) {
 	f.gaps.add(result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
-		"The change removes or alters the route for %s. The route does not work in the analysis, but may work in your cluster: %s.",
+		"The change removes or alters the route for %s. In the analysis, this route already fails before the change, "+
+			"but it may work in your cluster. Reason: %s.",
 		subject, reason)})
 }
 
@@ -89,7 +90,7 @@ func (f *assumedFailures) doubt(p *dataplane.Path) string {
 	case dataplane.DeniedByPolicy:
 		for first := range p.Proxies() {
 			if name := f.base.PossibleIdentity(first.Flow.At, last.Flow.At); name != "" {
-				return "the gateway's identity is assumed, and an AuthorizationPolicy refers to " + name +
+				return "mesh-audit had to guess the gateway's identity, and an AuthorizationPolicy refers to the identity " + name +
 					". Add the gateway's manifests and the mesh configuration to the input"
 			}
 			break
@@ -97,7 +98,8 @@ func (f *assumedFailures) doubt(p *dataplane.Path) string {
 		return ""
 	case dataplane.BlockedByNetworkPolicy:
 		if from := last.Flow.From; from != nil && from.Placeholder() {
-			return "a NetworkPolicy blocks the gateway, whose namespace and labels are assumed. Add the gateway's manifests to the input"
+			return "a NetworkPolicy appears to block the gateway, but mesh-audit had to guess the gateway's namespace and labels. " +
+				"Add the gateway's manifests to the input"
 		}
 		return ""
 	case dataplane.FaultInjected, dataplane.DirectResponse, dataplane.NoRoute, dataplane.InvalidToken, dataplane.RoutingLoop:

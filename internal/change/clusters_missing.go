@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	clientsElsewhere = ", but its clients run in clusters that are not in the input. Add those clusters with --remote"
-	podsElsewhere    = ", but its pods run in clusters that are not in the input. Add those clusters with --remote"
+	clientsElsewhere = ", but the affected clients run in clusters that are not in the input. Add those clusters with --remote"
+	podsElsewhere    = ", but the Service's pods run in clusters that are not in the input. Add those clusters with --remote"
 )
 
 // missingClusterGaps reports the changes that can break requests from or to clusters outside the input.

@@ -33,11 +33,11 @@ func membershipGaps(base, head *mesh.Mesh) (gaps []result.Gap) {
 		hasPeers := head.Multicluster() || base.Views[0].MissingClusters != nil
 		renamed := was.ClusterID != "" && was.ClusterID != is.ClusterID && (is.ClusterID != "" || is.Role == snapshot.RoleRemote)
 		if hasPeers && renamed && (after.RemoteName() == "" || is.ClusterID != after.Name) {
-			report("the cluster ID changes from %s to %s. istiod rejects proxies with an unknown ID, and remote secrets are not read. "+
-				"Check that the remote secrets use the new ID", was.ClusterID, cmp.Or(is.ClusterID, "that of the primary"))
+			report("the cluster ID changes from %s to %s. istiod rejects proxies with an unknown cluster ID. Check that Istio's remote secrets "+
+				"use the new ID, because mesh-audit does not read them", was.ClusterID, cmp.Or(is.ClusterID, "that of the primary"))
 		}
 		if is.Role == snapshot.RoleRemote && was.PrimaryAddress != "" && was.PrimaryAddress != is.PrimaryAddress {
-			report("the address of the primary's istiod (remotePilotAddress or injectionURL) changes. " +
+			report("the address of the primary cluster's istiod (remotePilotAddress or injectionURL) changes. " +
 				"Check that the cluster can still reach istiod")
 		}
 		servesRemotes := !head.Multicluster() || slices.ContainsFunc(head.Clusters, func(c *mesh.Cluster) bool { return !c.Primary })
@@ -49,8 +49,8 @@ func membershipGaps(base, head *mesh.Mesh) (gaps []result.Gap) {
 				"so its istiod stops managing this cluster's webhooks and root certificates", controlPlaneClusters))
 		}
 		if p := proxyInOldNetwork(head, after, was.Networks, is.Networks); p != nil {
-			report("the network of injected proxies changes, but the prediction keeps %s/%s in network %q. "+
-				"The effect of restarting the pods is unknown", p.Namespace, p.Name, p.Network)
+			report("the change assigns newly injected proxies to a different network, but the analysis still treats pod %s/%s as part of network "+
+				"%q. mesh-audit cannot predict what happens when the pods restart", p.Namespace, p.Name, p.Network)
 		} else if !head.Multicluster() && hasPeers && networkChanges(was.Networks, is.Networks) {
 			report("the cluster's network changes, which affects the clusters that are not in the input. Add those clusters with --remote")
 		}

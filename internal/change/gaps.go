@@ -35,7 +35,7 @@ var limitMessages = map[reach.Limit]string{
 		"conditions",
 	reach.TooManyAlternatives: "not all requests to %s were checked: a regular expression has too many alternatives",
 	reach.IrreversibleRewrite: "not all requests to %s were checked: a route rewrites paths with a regular expression, " +
-		"and mesh-audit could not find the original path for every rewritten path",
+		"and mesh-audit could not work out which request paths produce some of the rewritten paths",
 	reach.UnobtainableToken: "a policy for %s requires a JWT that no RequestAuthentication accepts. Clients are assumed to have a valid JWT",
 }
 

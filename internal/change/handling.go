@@ -36,7 +36,8 @@ func (v *verdict) changedTLS(before, after dataplane.Handling) string {
 	switch {
 	case before.Port != after.Port:
 	case before.ClientCertificate && !after.ClientCertificate && after.TLS:
-		return fmt.Sprintf("the server on port %d accepts TLS without a client certificate, which the proxy no longer sends", after.Port)
+		return fmt.Sprintf("the server on port %d accepts TLS without a client certificate, "+
+			"because the proxy no longer sends a certificate", after.Port)
 	case before.TLS && !after.TLS:
 		return fmt.Sprintf("the server on port %d accepts plaintext instead of TLS", after.Port)
 	case !v.Request.Scheme.IsHTTP():

@@ -100,7 +100,7 @@ func (s *orderSearch) movedRules(ctx context.Context, known []result.Hazard) (ha
 // renamedPorts returns the hazards of renaming a container port together with a Service's
 // targetPort. Until both are applied, the Service has no endpoints.
 func renamedPorts(inputs []result.Input) (hazards []result.Hazard) {
-	const text = "requests fail with 503 UH, because no pod has a port with that name"
+	const text = "requests fail with 503 UH, because no pod has a container port with the name in the Service's targetPort"
 	for i := range inputs {
 		service := &inputs[i]
 		for _, target := range service.Fields {

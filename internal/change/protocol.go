@@ -43,12 +43,12 @@ func (c *classifier) checkProtocol(v *verdict) {
 	case isDatabasePort(before):
 		v.category, v.after = broken, &result.Outcome{
 			Fate: dataplane.Rejected.String(), Judged: true, Share: 1, Reason: dataplane.ProtocolMismatch,
-			Text: fmt.Sprintf("connection closed (the port of a database or broker now declares %s)", required),
+			Text: fmt.Sprintf("connection closed (the port appears to serve a database or message broker, but now declares protocol %s)", required),
 		}
 	default:
 		c.gaps.add(result.Gap{Kind: result.Assumed, Object: v.After.Worst.Steps[0].Object, Text: fmt.Sprintf(
-			"the application on port %d is assumed to support %s, the newly declared protocol. "+
-				"Otherwise, all requests to this port fail", before.Number, required)})
+			"the application on port %d is assumed to support %s, the newly declared protocol. If it does not, "+
+				"all requests to this port will fail", before.Number, required)})
 	}
 }
 

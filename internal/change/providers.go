@@ -44,8 +44,8 @@ func (a *Analysis) hiddenProviderGaps() []result.Gap {
 		if s := scopeOf(pod.Proxy()); s.Sidecar != nil && stopsImporting(scopeOf(previous), s) {
 			by := uses[0].By
 			gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: s.Sidecar.Ref(), Text: fmt.Sprintf(
-				"This Sidecar no longer imports some services, which might include the service of provider %s (%s %s/%s). "+
-					"Specify --mesh-config to check the provider.", uses[0].Name, by.Kind, by.Namespace, by.Name)})
+				"This Sidecar no longer imports some services, and extension provider %s (used by %s %s/%s) might need one of them. To check this, "+
+					"supply the mesh configuration with --mesh-config.", uses[0].Name, by.Kind, by.Namespace, by.Name)})
 		}
 	}
 	return gaps.list

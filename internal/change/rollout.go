@@ -79,7 +79,7 @@ func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options
 	case search.limit == 0:
 		unverified(fmt.Sprintf("the mesh has more than %d proxies", maxOrderProxies))
 	case search.truncated:
-		unverified(fmt.Sprintf("the search for a safe apply order stopped after %d partly applied configurations. "+
+		unverified(fmt.Sprintf("mesh-audit stopped searching for a safe order after it checked %d combinations of old and new resources. "+
 			"Split the change into smaller changes and check each one", search.limit))
 	case check.unknown:
 		unverified("mesh-audit cannot predict the outcome of some requests while the change is only partly applied")

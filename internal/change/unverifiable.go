@@ -25,7 +25,7 @@ var unverifiable = []struct {
 	{regexp.MustCompile(`^[^=]*\.proxyProtocol`), "Connections fail unless the server expects the same PROXY protocol setting."},
 	{regexp.MustCompile(`\.insecureSkipVerify=true$`), "Proxies no longer verify the peer's certificate."},
 	{regexp.MustCompile(`^[^=]*\.(corsPolicy|cors)\.allow(Methods|Headers|Credentials)[^=]*=(false)?$`),
-		"Browsers will block the cross-origin requests that rely on the value removed from the CORS policy."},
+		"A value was removed from the CORS policy. Browsers will block cross-origin requests that rely on that value."},
 }
 
 // warnUnverifiable adds a warning for each edit that can cause an outage although every traced request keeps its outcome.

@@ -122,7 +122,7 @@ var outcomes = map[Reason]struct {
 	PlaintextToTLSPort:  {Unknown, "whether the application accepts plaintext on a TLS port"},
 	HeadlessTargetPort:  {Rejected, "the Service is headless, and its pods listen on another port"},
 	UndeclaredPort:      {Delivered, "no container declares the port"},
-	AmbientMode:         {Unknown, "a ztunnel whose istiod does not have ambient mode enabled (PILOT_ENABLE_AMBIENT)"},
+	AmbientMode:         {Unknown, "how ztunnel behaves when istiod does not have ambient mode enabled (PILOT_ENABLE_AMBIENT)"},
 	UnknownToZtunnel:    {Rejected, "discoverySelectors exclude the namespace of an ambient pod"},
 	WaypointUnavailable: {Rejected, "the waypoint has no ready pods"},
 
@@ -136,8 +136,9 @@ var outcomes = map[Reason]struct {
 	TLSToPlaintextPort:      {Rejected, "TLS origination to plaintext port 80"},
 	CertificateNameMismatch: {Unknown, "whether the backend's certificate is valid for the request's Host header"},
 	PrivateCertificate:      {Unknown, "whether the system CAs trust the certificate of a cluster-internal host"},
-	ServerFirstStall:        {Unknown, "whether the port uses a server-first protocol, which hangs during protocol detection"},
-	DNSProxyRequired:        {Unknown, "whether the host resolves without Istio's DNS proxy"},
+	ServerFirstStall: {Unknown, "whether the port uses a server-first protocol (such as MySQL), " +
+		"whose connections hang during protocol detection"},
+	DNSProxyRequired: {Unknown, "whether the host resolves without Istio's DNS proxy"},
 }
 
 // Outcome is the result of a request.

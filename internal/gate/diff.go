@@ -47,9 +47,8 @@ func Diff(d *result.Diff, conditions []Condition) result.GateResult {
 }
 
 // A repair cannot pass: it might also remove a route that only the last valid revision shows.
-const invalidBaseAdvice = "Some manifests from before the change are unreadable, " +
-	"so the cluster might still run an earlier version of them. To check a change that fixes them, " +
-	"set --base to the last valid revision or to a cluster snapshot."
+const invalidBaseAdvice = "Some manifests were already invalid before the change, so the cluster might still run an older, " +
+	"valid version of them. To check a change that fixes these manifests, set --base to the last valid revision or to a cluster snapshot."
 
 func onlyBaseInvalid(diagnostics []result.Diagnostic) bool {
 	elsewhere := func(d result.Diagnostic) bool { return d.Blocking() && d.Side != "base" }

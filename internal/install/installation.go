@@ -59,7 +59,7 @@ func (in *installation) addTo(ctx context.Context, r *load.Result, rendered []st
 		}
 		if slices.Contains(istiodRevisions(r.Objects), revision) {
 			in.untranslated(r, stream.String(), "This resource's istiod settings are not used, because another resource also installs revision "+
-				revision+". Use --exclude to choose between them.")
+				revision+". Use --exclude to skip the installation that you do not use.")
 		}
 	}
 	for _, d := range decoded.Diagnostics {

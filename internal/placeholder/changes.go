@@ -48,7 +48,8 @@ func dependents(backends []*backend, gatewayAssumed bool) dependency {
 	return func(r *release.Release) string {
 		for _, b := range backends {
 			if containsRelease(b.owners, r) {
-				return fmt.Sprintf("%s %s/%s depends on this %s's Service %s.", b.route.Kind, b.route.Namespace, b.route.Name, noun(r), b.key.Name)
+				return fmt.Sprintf("%s %s/%s depends on Service %[5]s, "+
+					"which this %[4]s may deploy.", b.route.Kind, b.route.Namespace, b.route.Name, noun(r), b.key.Name)
 			}
 		}
 		if name := r.Name + " " + r.Chart; gatewayAssumed && (strings.Contains(name, "istio") || r.Chart == "gateway") {
@@ -83,9 +84,10 @@ func releaseGaps(changed []release.Release, dependsOn dependency) []result.Gap {
 	for i := range changed {
 		r := &changed[i]
 		id := [2]string{r.Namespace, r.Name}
-		text := "Release " + r.Name + " changed but was not rendered, so the effect is unknown."
+		text := "Release " + r.Name + " changed, but its Helm chart was not rendered, so the effect of the change is unknown."
 		if noun(r) == "source" {
-			text = "The settings for source " + r.Name + " changed, but it was not rendered, so the effect is unknown."
+			text = "The settings for the external manifest source " + r.Name + " changed, but its manifests were not rendered, " +
+				"so the effect of the change is unknown."
 		}
 		if _, listed := position[id]; !listed {
 			position[id] = len(gaps)

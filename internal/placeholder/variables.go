@@ -142,7 +142,7 @@ func (v hostValues) apply(files *load.Result) bool {
 		}
 	}
 	files.Gaps = append(files.Gaps, result.Gap{Kind: result.Assumed, Counted: true, Text: fmt.Sprintf(
-		"Some hosts depend on Flux variables with unknown values. The routes are assumed to match their Gateways (%s). "+
-			"Use --var KEY=VALUE to set the real values.", strings.Join(assignments, ", "))})
+		"Some route hosts contain Flux variables with unknown values. mesh-audit assumes values that make the routes match their Gateways "+
+			"(%s). Use --var KEY=VALUE to set the real values.", strings.Join(assignments, ", "))})
 	return true
 }

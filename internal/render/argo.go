@@ -131,7 +131,9 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 	}
 	if len(from.Plugin) > 0 {
 		s.omitManifests(release.Release{Digest: s.inputDigest(dir)},
-			"config management plugins are not run, so the output for "+dir.String()+" was not analyzed. Pipe it to -f - to include it.")
+			"mesh-audit does not run Argo CD config management plugins, "+
+				"so the plugin's output for "+dir.String()+" was not analyzed. To include it, "+
+				"run the plugin yourself and pipe its output to mesh-audit with -f -.")
 		return nil, nil
 	}
 	if included, err := s.enter(dir, withheldExceptApps); !included {

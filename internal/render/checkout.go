@@ -81,7 +81,9 @@ func (s *step) checkout(ctx context.Context, url, name string) source.Path {
 			continue
 		}
 		if s.sourceURL = wanted; !isRemote && url != "" {
-			s.notes = append(s.notes, "assuming that "+withoutCredentials(url)+" is this repository, although no Git remote has that URL")
+			s.notes = append(s.notes, "the manifests that Argo CD or Flux loads from "+withoutCredentials(url)+
+				" were read from the local repository. That URL is not one of the repository's Git remotes, "+
+				"so it is assumed to be a fork or mirror")
 		}
 		return root
 	}

@@ -47,8 +47,8 @@ func CompareDefinitions(base, head *Summary) (gaps []result.Gap) {
 			ref.Source = after[i].Source
 			gaps = append(gaps, result.Gap{
 				Kind: result.Unmodelled, Object: ref, Blocks: result.BlocksRequests,
-				Text: fmt.Sprintf("Added or changed, but not analyzed. The definition at %s overrides this one. "+
-					"Rename one of the resources, or skip the unused copy with --exclude.", used.Source),
+				Text: fmt.Sprintf("This resource was added or changed, but it was not analyzed, because a resource with the same name at %s "+
+					"overrides it. Rename one of the resources, or skip the unused copy with --exclude.", used.Source),
 			})
 		}
 	}
@@ -79,9 +79,10 @@ func isHiddenChange(d, used Definition, before []Definition) bool {
 }
 
 func hiddenRemovalGap(resources []result.Ref) result.Gap {
-	text := "The resource was removed from one source, but this copy remains, so the removal was not analyzed."
+	text := "The input defined this resource more than once. The change removes one definition, but another remains, " +
+		"so the effect of the removal was not analyzed."
 	if len(resources) > 1 {
-		text += fmt.Sprintf(" This applies to %d resources.", len(resources))
+		text += fmt.Sprintf(" In total, %d resources have this problem.", len(resources))
 	}
 	return result.Gap{
 		Kind: result.Unmodelled, Object: resources[0], Blocks: result.BlocksRequests,

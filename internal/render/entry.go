@@ -77,7 +77,7 @@ func isFollowable(doc source.Document) bool {
 func (r *run) read(ctx context.Context, e *entry) ([]byte, error) {
 	switch {
 	case e.name == Stdin && r.Stdin == nil:
-		return nil, errors.New("there is no standard input")
+		return nil, errors.New("standard input is not available; specify a file instead")
 	case !e.named && e.mayBeLink:
 		return e.path.ConfinedOnlyInGit().ReadRaw(userfile.Data)
 	case !e.named:

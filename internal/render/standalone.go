@@ -92,7 +92,8 @@ func (s *step) mergeValuesFlag(in *installation) {
 			tree = nil
 		}
 		if file := source.Open(tree, name).ConfinedOnlyInGit(); tree != nil && s.MayBeMissing && s.Base == nil && file.IsMissing() {
-			s.notes = append(s.notes, "the base revision has no values file "+name+", so the chart was rendered without that file")
+			s.notes = append(s.notes, "the Git revision before the change has no Helm values file "+name+
+				", so the chart was rendered without that file")
 		} else {
 			s.mergeValuesFile(in, file, false)
 		}

@@ -132,6 +132,6 @@ func (s *step) omitManifests(r release.Release, text string) {
 	omitted := &s.releases[len(s.releases)-1]
 	s.unanalyzed = append(s.unanalyzed, Unanalyzed{
 		Object: omitted.Object, Digest: source.Digest(omitted.Digest, omitted.Namespace), Namespace: omitted.Namespace,
-		Reason: "The manifests of this source were not read, and they can contain routes or policies for the mesh.",
+		Reason: "The manifests that this resource deploys were not analyzed. They might contain routes or policies that affect the mesh.",
 	})
 }

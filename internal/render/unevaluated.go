@@ -18,12 +18,12 @@ import (
 type unevaluatedInput string
 
 const (
-	sourceRevision unevaluatedInput = "The GitOps source repository or revision changed, but the new source was not fetched. " +
-		"The old and new manifests were both read from the local repository."
+	sourceRevision unevaluatedInput = "The GitOps source repository or revision changed, " +
+		"but mesh-audit does not fetch the new repository or revision. Both the old and the new manifests were read from the local repository."
 	destinationCluster unevaluatedInput = "The cluster that this resource deploys to has changed. " +
 		"Use --destination to compare the resources of one cluster."
-	unavailableValues unevaluatedInput = "The change modifies values that are encrypted or missing from the " +
-		"input, so its effect cannot be analyzed."
+	unavailableValues unevaluatedInput = "The change modifies Helm values that are encrypted or missing from the input, " +
+		"so its effect cannot be analyzed."
 	unappliedValues unevaluatedInput = "A values file changed, but the chart was rendered with its defaults. Use --values, " +
 		"or add the chart to the \"releases\" list in .mesh-audit.yaml."
 )
@@ -103,8 +103,8 @@ func (s *step) compareDisabledTemplates(docs []source.Document) {
 			if !slices.Contains(slices.Collect(maps.Values(other)), side[name]) {
 				s.gaps = append(s.gaps, result.Gap{
 					Kind: result.Unmodelled, Object: fileRef(name), Blocks: result.BlocksRequests,
-					Text: "The template changed, but the chart was rendered with its defaults, which disable the template. " +
-						"Use --values, or add the chart to the \"releases\" list in .mesh-audit.yaml.",
+					Text: "This Helm template changed, but it was not analyzed, because the chart's default values disable it. Use --values, " +
+						"or add the chart to the \"releases\" list in .mesh-audit.yaml.",
 				})
 			}
 		}

@@ -17,7 +17,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
-var errNoFiles = errors.New("no files; recognized file extensions are .json, .yaml and .yml (use -R to include subdirectories)")
+var errNoFiles = errors.New("no manifest files found; " +
+	"recognized file extensions are .json, .yaml and .yml (use -R to include subdirectories)")
 
 var errSubmodule = errors.New("the directory is a Git submodule (use --exclude to skip it)")
 

@@ -20,10 +20,11 @@ func (c *Comparison) GuardInputs(ctx context.Context, sides *input.Sides, traffi
 	warn := func(flag, name, consequence string) {
 		c.warn(name, "This change modifies the "+flag+" input. "+consequence)
 	}
-	const unchecked = "The new version of that input is used both before and after the change, so the modification is not checked."
+	const unchecked = "This comparison uses the modified files both before and after the change, " +
+		"so the effect of modifying them is not checked."
 	if modified(sides.On) {
 		if sides.OnFromBase = c.fromBase && c.Base.has(c.places, sides.On); sides.OnFromBase {
-			warn("--on", sides.On, "This diff run still uses the version from before the change, so the modification is not checked.")
+			warn("--on", sides.On, "This comparison uses the files as they were before the change, so the effect of modifying them is not checked.")
 		} else {
 			warn("--on", sides.On, unchecked)
 		}
@@ -35,7 +36,8 @@ func (c *Comparison) GuardInputs(ctx context.Context, sides *input.Sides, traffi
 		warn("--traffic", name, unchecked)
 		if c.fromBase && c.removesLines(name) && modified(":(exclude)"+name) {
 			sides.SettingsGaps = append(sides.SettingsGaps, c.blockingGap(name,
-				"The change removes traffic records, which might hide failures that the rest of the change causes. Update this file separately."))
+				"The change removes records from this traffic file, which could hide failures that the rest of the change causes. "+
+					"Update the traffic file in a separate change."))
 		}
 	}
 	if c.fromBase && sides.BaseInput != nil {
@@ -87,7 +89,7 @@ func (c *Comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
 		}
 		if c.Head.has(c.places, name) && !slices.ContainsFunc(current, includes) {
 			gaps = append(gaps, c.blockingGap(c.Head.Name, "The environment no longer includes "+name+
-				", but that path still exists and was not analyzed. If it is no longer deployed, delete it in the same change."))
+				", but that path still exists and was not analyzed. If its manifests are no longer deployed, delete them in the same change."))
 		}
 	}
 	return gaps

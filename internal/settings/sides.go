@@ -173,9 +173,9 @@ func (c *Comparison) describeChanges() {
 		switch used := c.Check.values[key]; {
 		case slices.Contains(slices.Concat(SideKeys, PathKeys, RenderingKeys), key):
 		case slices.Equal(used, before):
-			text += " This diff run still uses the setting's value from before the change."
+			text += " This comparison uses the setting's old value."
 		case slices.Equal(used, after):
-			text += " This diff run already uses the setting's new value, unless a flag overrides it."
+			text += " This comparison uses the setting's new value, unless a flag overrides it."
 		}
 		c.warn(cmp.Or(c.Head.Name, c.Base.Name), text)
 	}

@@ -46,7 +46,7 @@ func parse(args []string) (*options, error) {
 		shape, ok := bigmesh.Shapes[name]
 		switch {
 		case !ok:
-			return fmt.Errorf("there are %s", names)
+			return fmt.Errorf("valid values are %s", names)
 		case fs.NFlag() > 0:
 			return errors.New("must be the first flag")
 		}
@@ -54,21 +54,21 @@ func parse(args []string) (*options, error) {
 		return nil
 	})
 	s := &o.shape
-	fs.Uint64Var(&s.Seed, "seed", 0, "the same seed gives the same mesh")
+	fs.Uint64Var(&s.Seed, "seed", 0, "random seed; the same seed generates the same mesh")
 	for _, f := range []struct {
 		name, usage string
 		value       *int
 	}{
-		{"namespaces", "namespaces beside istio-system", &s.Namespaces},
-		{"services", "services with a cluster IP", &s.Services},
-		{"endpoints", "addresses, summed over the services", &s.Endpoints},
-		{"shared", "services that select the same pods", &s.Shared},
+		{"namespaces", "number of namespaces, excluding istio-system", &s.Namespaces},
+		{"services", "number of Services that have a cluster IP", &s.Services},
+		{"endpoints", "total number of endpoints across all Services", &s.Endpoints},
+		{"shared", "number of Services that select the same pods", &s.Shared},
 		{"proxies", "pods with a sidecar", &s.Proxies},
 		{"headless", "headless services", &s.Headless},
-		{"headless-pods", "pods of each headless service", &s.HeadlessPods},
+		{"headless-pods", "number of pods in each headless Service", &s.HeadlessPods},
 		{"sidecars", "namespaces with a Sidecar", &s.Sidecars},
-		{"imports", "other namespaces that each Sidecar imports", &s.Imports},
-		{"gateways", "gateways of two routers each", &s.Gateways},
+		{"imports", "number of other namespaces that each Sidecar imports", &s.Imports},
+		{"gateways", "number of gateways, each with two pods", &s.Gateways},
 		{"virtualservices", "VirtualServices", &s.VirtualServices},
 		{"rules", "DestinationRules", &s.Rules},
 		{"policies", "AuthorizationPolicies", &s.Policies},
@@ -79,21 +79,21 @@ func parse(args []string) (*options, error) {
 			return err
 		})
 	}
-	fs.StringVar(&o.format, "format", "json", "json (one object a line), yaml, or snap (as the plugin's command snapshot writes)")
-	fs.StringVar(&o.out, "o", "-", "file, or directory if -files is given; - is standard output")
-	fs.IntVar(&o.files, "files", 0, "spread the objects over so many files in the directory -o")
-	fs.BoolVar(&o.measure, "measure", false, "write nothing; print the processor time that predicting the mesh takes")
+	fs.StringVar(&o.format, "format", "json", "output format: json (one object per line), yaml, or snap (a snapshot file)")
+	fs.StringVar(&o.out, "o", "-", "output file (- for standard output), or output directory if -files is set")
+	fs.IntVar(&o.files, "files", 0, "number of files to split the output into, in the -o directory")
+	fs.BoolVar(&o.measure, "measure", false, "print the CPU time needed to analyze the mesh, instead of writing it")
 	if err := fs.Parse(args); err != nil {
 		return nil, err
 	}
 	if o.format != "json" && o.format != "yaml" && o.format != "snap" {
-		return nil, fmt.Errorf("-format is json, yaml or snap, not %q", o.format)
+		return nil, fmt.Errorf("-format must be json, yaml or snap, not %q", o.format)
 	}
 	if s.Namespaces < 1 || s.Services < 1 && s.Rules+s.Policies+s.VirtualServices > 0 {
-		return nil, errors.New("there must be a namespace, and a service for rules and VirtualServices")
+		return nil, errors.New("-namespaces must be at least 1, and -rules, -policies and -virtualservices need -services to be at least 1")
 	}
 	if o.format == "snap" && o.files > 0 {
-		return nil, errors.New("a snapshot is one file: no -files")
+		return nil, errors.New("-files cannot be used with -format snap, because a snapshot is a single file")
 	}
 	return o, nil
 }

@@ -156,5 +156,6 @@ func (s *Store) Unavailable(ref Reference) string {
 	case len(s.Dirs) > 0:
 		return text + "Use --allow-network, or run: helm " + shell.Join(append(args, "--destination", s.Dirs[0])...)
 	}
-	return text + "Use --allow-network, or use --chart-dir . after running: helm " + shell.Join(args...)
+	return text + "Use --allow-network to download the chart. Alternatively, " +
+		"specify \"--chart-dir .\" after you run: helm " + shell.Join(args...)
 }
