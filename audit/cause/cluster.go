@@ -32,7 +32,8 @@ func (f *Finder) NoCluster(p *mesh.Proxy, name string, called int) []result.Caus
 			without := result.Cause{Object: svc.Ref, Word: UnknownSubset, Text: "no DestinationRule defines subset " + c.Subset}
 			if rule := cmp.Or(Named(p.View, whole.GetMetadata()), f.waypointRule(p, svc)); !rule.IsZero() {
 				without = result.Cause{
-					Object: rule, Field: "spec.subsets", Word: UnknownSubset, Text: "the DestinationRule that applies has no subset " + c.Subset,
+					Object: rule, Field: "spec.subsets", Word: UnknownSubset,
+					Text: "the DestinationRule that applies to this client has no subset " + c.Subset,
 				}
 			}
 			return append([]result.Cause{without}, Of(f.Gates(p, []string{c.Host, name}), ofRules)...)
@@ -40,8 +41,8 @@ func (f *Finder) NoCluster(p *mesh.Proxy, name string, called int) []result.Caus
 	}
 	if asked := called; svc.Resolution == mesh.Alias && asked != 0 && svc.Port(asked) == nil {
 		return []result.Cause{{Object: svc.Ref, Field: "spec.ports", Word: UnknownPort, Text: fmt.Sprintf(
-			"the ExternalName Service does not list port %d, so istiod does not treat it as an alias of the external name on that "+
-				"port", asked)}}
+			"the ExternalName Service does not list port %d, so istiod does not treat the Service as an alias "+
+				"of the external name on that port", asked)}}
 	}
 	out := f.keptBy(p, c.Host, name)
 	nobody := !slices.ContainsFunc(p.View.ServicesByHost(c.Host), func(s *mesh.Service) bool { return s.Port(c.Port) != nil })
@@ -157,7 +158,8 @@ func (f *Finder) missing(p *mesh.Proxy, svc *mesh.Service, c envoy.ClusterName) 
 	case len(ready) == 0:
 		return fmt.Sprintf("0 of %d endpoints are ready", len(all))
 	case ready[0].Network != p.Network && (c.Subset == "" || !p.View.Multicluster()):
-		return fmt.Sprintf("the endpoints are in network %q, and no gateway connects it to the proxy's network %q", ready[0].Network, p.Network)
+		return fmt.Sprintf("the endpoints are in network %q, and no east-west gateway connects that network to the "+
+			"proxy's network %q", ready[0].Network, p.Network)
 	case svc.NodeLocal:
 		return "internalTrafficPolicy is Local, and no endpoint is on the proxy's node"
 	case c.Subset != "":

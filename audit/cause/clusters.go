@@ -23,7 +23,8 @@ func (f *Finder) excludedClusters(p *mesh.Proxy, svc *mesh.Service, port int) (o
 	for _, c := range p.View.Clusters {
 		if own := svc.In(c.Name); own != nil && !slices.ContainsFunc(own.Ports, func(o mesh.Port) bool { return o.Name == name }) {
 			out = append(out, result.Cause{Object: own.Ref, Field: "spec.ports", Word: NoEndpoint, Text: fmt.Sprintf(
-				"istiod ignores the endpoints in cluster %s, because the Service there lacks the port named %q that it has in cluster %s",
+				"istiod ignores the endpoints in cluster %s, because the Service in that cluster has no port named %q, "+
+					"unlike the Service in cluster %s",
 				c.Name, name, svc.Cluster)})
 		}
 	}

@@ -81,7 +81,8 @@ func notRead(view *mesh.View, m *snapshot.Meta) result.Cause {
 	}
 	return result.Cause{
 		Object: m.Ref(), Field: "metadata.labels[istio.io/rev]", Word: OtherRevision,
-		Text: fmt.Sprintf("this resource is ignored because it is for revision %s, and the proxy uses %s", m.Labels["istio.io/rev"],
+		Text: fmt.Sprintf("this resource is ignored because it is labeled for Istio revision %s, "+
+			"and the proxy uses revision %s", m.Labels["istio.io/rev"],
 			view.Revision),
 	}
 }

@@ -13,7 +13,7 @@ import (
 func Blocked(b *dataplane.Block) (out []result.Cause) {
 	c := result.Cause{Field: "spec.ingress", Text: fmt.Sprintf("no rule allows traffic from %s to %s on port %d", b.From, b.To, b.Port)}
 	if b.Port == mesh.HBONEPort {
-		c.Word, c.Text = HBONEBlocked, c.Text+", which ambient mode uses (HBONE) instead of the application's port"
+		c.Word, c.Text = HBONEBlocked, c.Text+", the HBONE tunnel port that ambient mode uses instead of the application's port"
 	}
 	if b.Egress {
 		c.Field = "spec.egress"

@@ -39,7 +39,7 @@ func (f *Finder) Locate(view *mesh.View, causes []result.Cause) (out []result.Ca
 			add(f.MeshSetting(view, "discoverySelectors", "this setting limits the namespaces that istiod reads"))
 		}
 		if setting := defaultExportTo(view, c); setting != "" {
-			add(f.MeshSetting(view, setting, "the mesh-wide default applies because the "+c.Object.Kind+" sets no exportTo"))
+			add(f.MeshSetting(view, setting, "the mesh-wide default for exportTo applies because the "+c.Object.Kind+" sets no exportTo"))
 		}
 	}
 	return out
@@ -67,7 +67,7 @@ func defaultExportTo(view *mesh.View, c result.Cause) string {
 
 // RegistryOnly returns the setting that makes a proxy block unknown destinations.
 func (f *Finder) RegistryOnly(p *mesh.Proxy) result.Cause {
-	const text = "REGISTRY_ONLY blocks hosts that the proxy does not import"
+	const text = "the outbound traffic policy REGISTRY_ONLY blocks hosts that the proxy has no configuration for"
 	if s := f.Scope(p); s != nil && s.Sidecar != nil && s.Sidecar.Spec.GetOutboundTrafficPolicy() != nil {
 		return result.Cause{Object: s.Sidecar.Ref(), Field: "spec.outboundTrafficPolicy.mode", Text: text}
 	}

@@ -54,8 +54,8 @@ func NotOriginated(rule *snapshot.Config[*networking.DestinationRule], cluster e
 	case tls.ClientTLSSettings != nil && tls.GetMode() == networking.ClientTLSSettings_DISABLE:
 		return nil
 	case tls.GetCredentialName() != "":
-		field, text = ".tls.credentialName", "sidecars use credentialName only if the DestinationRule has a workloadSelector, "+
-			"so they do not originate TLS"
+		field, text = ".tls.credentialName", "sidecars use credentialName only if the DestinationRule has a workloadSelector. "+
+			"This DestinationRule has no workloadSelector, so sidecars do not originate TLS"
 	case tls.ClientTLSSettings == nil && rule.Spec.GetTrafficPolicy().GetTls().GetMode() != networking.ClientTLSSettings_DISABLE:
 		text = "port-level settings do not inherit spec.trafficPolicy.tls, so proxies do not originate TLS"
 	default:

@@ -27,10 +27,11 @@ func WaypointProblems(b *mesh.WaypointBinding, namespace string) (out []result.C
 			mesh.WaypointNotFound:        name + " was not found",
 			mesh.WaypointNotReady:        name + " has no address in its status",
 			mesh.WaypointNamespaceDenied: "the allowedRoutes field of " + name + " does not allow namespace " + namespace,
-			mesh.WaypointWrongType:       "the istio.io/waypoint-for label of " + name + " (default: service) excludes this type of destination",
-			mesh.WaypointNotVisible:      "serviceEntryVisibility hides the ServiceEntry from the namespace of " + name,
-			mesh.CanaryIsPrimary:         name + " is both the primary and the canary waypoint",
-			mesh.CanaryInvalidWeight:     "the istio.io/use-waypoint-canary-weight annotation is not an integer from 0 to 100",
+			mesh.WaypointWrongType: "the istio.io/waypoint-for label of " + name + " does not allow traffic to this type of " +
+				"destination (by default, a waypoint handles only traffic to services)",
+			mesh.WaypointNotVisible:  "serviceEntryVisibility hides the ServiceEntry from the namespace of " + name,
+			mesh.CanaryIsPrimary:     name + " is both the primary and the canary waypoint",
+			mesh.CanaryInvalidWeight: "the istio.io/use-waypoint-canary-weight annotation is not an integer from 0 to 100",
 		}[problem]
 		out = append(out, result.Cause{
 			Object: b.DeclaredBy.Ref(), Field: "metadata.labels[" + label + "]", Text: text + ", so istiod ignores the " + label + " label",

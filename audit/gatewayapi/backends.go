@@ -91,7 +91,7 @@ func (b *backends) unreached(m *snapshot.Meta, field string, ref *gw.BackendObje
 	default:
 		out.Text = "istiod does not support backends of kind " + at.kind
 	}
-	out.Text += ": " + then
+	out.Text += ", so " + then
 	b.tellIdle(out)
 }
 

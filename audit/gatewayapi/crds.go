@@ -19,7 +19,8 @@ func (t *translation) dropUnreadKinds() {
 	for kind, crd := range t.CRDs {
 		why[kind] = t.unreadRelease(kind, &crd)
 		if v := t.readVersion(kind); why[kind] == "" && !slices.Contains(crd.Served, v) {
-			why[kind] = "this istiod reads " + kind + "s at version " + v + ", but the API server serves only " + strings.Join(crd.Served, ", ")
+			why[kind] = "this istiod reads " + kind + "s only at API version " + v +
+				", but the Kubernetes API server serves only " + strings.Join(crd.Served, ", ")
 			t.out.Gaps = append(t.out.Gaps,
 				result.Gap{Kind: result.Unmodelled, Object: result.Ref{Kind: kind}, All: true, Text: why[kind] + ", so they are ignored"})
 		}

@@ -60,7 +60,7 @@ func (t *translation) gateways() {
 			t.gateway(object[*gw.GatewaySpec]{&o.Meta, spec}, sets)
 		case eastWestController, agentController:
 			t.out.Gaps = append(t.out.Gaps, result.Gap{Kind: result.Unmodelled, Object: o.Ref(), All: true,
-				Text: "Gateways of class " + class + " are not modeled"})
+				Text: "mesh-audit cannot predict the configuration of Gateways of class " + class})
 		case "":
 			t.tellClass(&o.Meta, "spec.gatewayClassName", "GWA-17", "GatewayClass", class, t.Flags.DefaultClass)
 		}

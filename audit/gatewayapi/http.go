@@ -68,7 +68,8 @@ func (t *translation) hidden(m *snapshot.Meta, parts, taken int) int {
 		return 0
 	}
 	t.out.Gaps = append(t.out.Gaps, result.Gap{Kind: result.Unmodelled, Object: m.Ref(), All: true,
-		Text: fmt.Sprintf("istiod ignores this GRPCRoute for %d of its %d listener hostnames, because an HTTPRoute has the same name. "+
+		Text: fmt.Sprintf("istiod ignores this GRPCRoute on %d of the %d listener hostnames that it attaches to, "+
+			"because an HTTPRoute has the same name. "+
 			"Rename one of the routes", n, parts)})
 	return n
 }
@@ -207,7 +208,7 @@ func (t *translation) convert(kind string, m *snapshot.Meta, rules []httpRule, m
 		}
 		if r.retry != nil && !t.experimental(kind) {
 			t.idle(m, field+".retry", "GWA-14",
-				false, "the cluster's "+kind+" CRD is from the standard channel, so the API server drops this experimental field")
+				false, "the cluster's "+kind+" CRD is from the standard channel of the Gateway API, so the API server drops this experimental field")
 		}
 		unreachedBackends(to, m, field, r.backends, httpBackend)
 		for i := range r.filters {

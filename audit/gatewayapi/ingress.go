@@ -53,7 +53,7 @@ func (t *translation) ingresses() {
 			if class, named := o.Annotations[ingressClass]; t.Ingress.Mode != meshconfig.MeshConfig_OFF && !named && spec.IngressClassName != nil {
 				t.tellClass(&o.Meta, "spec.ingressClassName", "ING-1", "IngressClass", *spec.IngressClassName, "istio")
 			} else if class != t.Ingress.Class && snapshot.Nearly(class, t.Ingress.Class) && named {
-				t.idle(&o.Meta, "metadata.annotations["+ingressClass+"]", "ING-1", false, "istiod serves the Ingress class "+
+				t.idle(&o.Meta, "metadata.annotations["+ingressClass+"]", "ING-1", false, "istiod handles only Ingresses of class "+
 					t.Ingress.Class+", not "+class)
 			}
 			continue

@@ -102,7 +102,7 @@ func (l *listener) refuses(kind, namespace string, ref *gw.ParentReference, host
 	case or(ref.SectionName, "") != "" && string(*ref.SectionName) != l.section:
 		return otherSection, "no listener is named " + string(*ref.SectionName)
 	case !slices.Contains(l.kinds, kind):
-		return otherKind, l.section + " does not allow the kind " + kind
+		return otherKind, "listener " + l.section + " does not allow routes of kind " + kind
 	}
 	hosted := false
 	for _, admitted := range l.admits {
@@ -118,5 +118,5 @@ func (l *listener) refuses(kind, namespace string, ref *gw.ParentReference, host
 	if hosted {
 		return otherNamespace, "allowedRoutes excludes namespace " + namespace
 	}
-	return otherHost, l.section + " is for " + l.host + ", not for " + strings.Join(hosts, ", ")
+	return otherHost, "listener " + l.section + " serves hostname " + l.host + ", not " + strings.Join(hosts, ", ")
 }

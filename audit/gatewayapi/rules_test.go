@@ -52,7 +52,7 @@ func TestRules(t *testing.T) {
 			[]string{listener, "idle GWA-14 shop/a "}},
 		{"GWA-14 which matters for few kinds", []string{gatewayOfShop, route("a", "{}")}, crd("HTTPRoute", "v0.8.1", "v1beta1", "v1"), []string{listener, merged + " 500"}},
 		{"GWA-14 a version that the API server lacks", []string{gatewayOfShop, route("a", "{}")}, crd("Gateway", "v0.8.1", "v1beta1"),
-			[]string{"gap this istiod reads Gateways at version v1, but the API server serves only v1beta1, so they are ignored",
+			[]string{"gap this istiod reads Gateways only at API version v1, but the Kubernetes API server serves only v1beta1, so they are ignored",
 				"idle GWA-14 shop/gw ", "idle GWA-33 shop/a spec.parentRefs[0]"}},
 		{"GWA-14 before 1.29 it is read", []string{gatewayOfShop}, func(in *gatewayapi.Input) {
 			crd("Gateway", "v0.8.1", "v1beta1")(in)
@@ -104,7 +104,8 @@ func TestRules(t *testing.T) {
 		{"GWA-41 an HTTPRoute and a GRPCRoute of one name", []string{gatewayOfShop, route("a", "{backendRefs: [{name: web, port: 80}]}"),
 			"GRPCRoute shop/a {parentRefs: [{name: gw}], hostnames: [a.example, b.example], rules: [{}]}"}, nil,
 			[]string{listener, merged + " web.shop.svc.cluster.local", strings.Replace(merged, "~* * of", "~b.example b.example of", 1) + " 500",
-				"gap istiod ignores this GRPCRoute for 1 of its 2 listener hostnames, because an HTTPRoute has the same name. Rename " +
+				"gap istiod ignores this GRPCRoute on 1 of the 2 listener hostnames that it attaches to, " +
+					"because an HTTPRoute has the same name. Rename " +
 					"one of the routes"}},
 		{"GWA-42 the older route takes all", []string{gatewayOfShop, route("a", "{matches: [{path: {value: /x}}, {path: {value: /}}]}"), route("b", "{matches: [{path: {value: /x/}}, {path: {value: /y}}]}")}, nil,
 			[]string{listener, merged + " 500 500 500 500", "idle GWA-42 shop/b spec.rules[0].matches[0]"}},

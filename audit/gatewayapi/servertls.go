@@ -85,7 +85,7 @@ func (b *binding) tellClosed(kind string, m *snapshot.Meta, field string, l *gw.
 			}
 		}
 	}
-	out.Text += ": listener " + string(l.Name) + " is not opened"
+	out.Text += ", so listener " + string(l.Name) + " is not opened"
 	b.tellIdle(out)
 }
 

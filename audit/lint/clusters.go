@@ -63,7 +63,8 @@ func sameSpec(snap *snapshot.Snapshot, key snapshot.Key, clusters ...string) boo
 func (p *Pass) mayRunElsewhere(view *mesh.View, host string, object result.Ref) bool {
 	may := slices.ContainsFunc(view.ServicesByHost(host), view.MayRunElsewhere)
 	if may {
-		p.NotJudged(object, "the input has no matching endpoints of %s, but another cluster may have them. Add that cluster with --remote", host)
+		p.NotJudged(object, "no matching endpoints of %s were found, but they may be in another cluster. "+
+			"Use --remote to include that cluster", host)
 	}
 	return may
 }

@@ -32,7 +32,7 @@ var routeToUnknownDestination = &Rule{
 				f.Cause = definedPorts(p.Proxy(d.groups[0]).View, d.Host, c.Object)
 			default:
 				f.Message = fmt.Sprintf("route destination %s has no port %d", d.Host, d.Port)
-				f.Cause = fmt.Sprintf("The route specifies no destination port, so it uses the port of the request. %s",
+				f.Cause = fmt.Sprintf("The route specifies no destination port, so Envoy uses the port that the client connected to. %s",
 					definedPorts(p.Proxy(d.groups[0]).View, d.Host, c.Object))
 			}
 			p.reportDeadEnd(f, d, d.groups...)

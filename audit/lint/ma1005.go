@@ -30,7 +30,7 @@ var subsetHidden = &Rule{
 				}
 			}
 			f := result.Finding{Object: has, Symptom: symptom(d.outcome), Field: "spec.host"}
-			f.Message = fmt.Sprintf("subset %s is defined in a DestinationRule that its clients do not use", d.Subset)
+			f.Message = fmt.Sprintf("subset %s is defined in a DestinationRule that does not apply to the route's clients", d.Subset)
 			f.Cause = fmt.Sprintf("%s routes to this subset. %s", refText(d.route), sentence(why))
 			if c.Object.Kind == "DestinationRule" {
 				f.Object, f.Field = c.Object, c.Field

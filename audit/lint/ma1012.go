@@ -42,8 +42,8 @@ func (p *Pass) replaced(view *mesh.View, all []*mesh.Service) {
 				p.Report(result.Finding{
 					Object: at.Service(loser.Host).Ref, Field: "spec.endpoints", Symptom: "503 UH",
 					Message: fmt.Sprintf("port %d of %s has no endpoints", port.Number, loser.Host),
-					Cause: fmt.Sprintf("This resource overrides %s, which defines the same host and has the endpoints. "+
-						"Delete it or change its host.", refText(loser.Ref)),
+					Cause: fmt.Sprintf("This resource has no endpoints, but it overrides %s, which defines the same host and does have endpoints. "+
+						"Delete this resource or change its host.", refText(loser.Ref)),
 				}, p.groups[s.ID]...)
 			}
 		}

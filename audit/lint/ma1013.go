@@ -26,7 +26,7 @@ var headlessTargetPort = &Rule{
 						Object: svc.Ref, Field: "spec.ports", Symptom: "connection refused",
 						Fix:     []result.Fix{{Object: svc.Ref, Field: fmt.Sprintf("spec.ports[%d]", i), YAML: fmt.Sprintf("port: %d", rows[0].Port)}},
 						Message: fmt.Sprintf("headless Service port %d differs from target port %d", port.Number, rows[0].Port),
-						Cause:   "Clients of a headless Service connect directly to its pods, so the port is not translated.",
+						Cause:   "Clients of a headless Service connect directly to its pods, so the Service port is not translated to the target port.",
 					}, touched...)
 				}
 			}

@@ -56,7 +56,7 @@ func (p *Pass) tcpPorts(g *result.Group, policy *authorizationPolicy, rule int, 
 				func(why string) bool { return strings.Contains(why, own) }) {
 				continue
 			}
-			f.Message = fmt.Sprintf("DENY rule for HTTP also blocks port %d (%s) of %s", t.TargetPort, t.Port.Protocol, name)
+			f.Message = fmt.Sprintf("DENY rule with HTTP conditions also blocks port %d (%s) of %s", t.TargetPort, t.Port.Protocol, name)
 			f.Cause = fmt.Sprintf("Istio ignores the %s condition on TCP ports and denies every connection that matches the rest of the rule.",
 				condition)
 		} else {
@@ -69,7 +69,7 @@ func (p *Pass) tcpPorts(g *result.Group, policy *authorizationPolicy, rule int, 
 					meant, refused = max(meant, identity), true
 				}
 			}
-			f.Message = fmt.Sprintf("ALLOW rule for HTTP cannot match port %d (%s) of %s", t.TargetPort, t.Port.Protocol, name)
+			f.Message = fmt.Sprintf("ALLOW rule with HTTP conditions cannot match port %d (%s) of %s", t.TargetPort, t.Port.Protocol, name)
 			f.Cause = fmt.Sprintf("On TCP ports, Istio ignores ALLOW rules that use %s.", condition)
 			switch {
 			case len(whys) > 0 && all:

@@ -49,7 +49,7 @@ var callerUnknown = &Rule{
 				}
 				for _, u := range unknown {
 					if u.open {
-						p.NotJudged(policy.Ref(), "cannot confirm that the policy's source %s exists: %s", u.value, u.why)
+						p.NotJudged(policy.Ref(), "the policy refers to client %s, but mesh-audit cannot confirm that this client exists: %s", u.value, u.why)
 						continue
 					}
 					p.Report(u.finding(policy, nobody), touched...)

@@ -69,7 +69,7 @@ func (p *Pass) uninjected(ns *snapshot.Namespace, served []string) *result.Findi
 		}
 		f := finding(injection, "enabled", "The namespace has no injection label, so %s has no effect.", refText(idle[0]))
 		if more := len(idle) - 1; more > 0 {
-			f.Cause += fmt.Sprintf(" Other affected resources in this namespace: %d.", more)
+			f.Cause += fmt.Sprintf(" The missing label also affects %d more of the namespace's resources.", more)
 		}
 		return f
 	case value != "enabled" && value != "disabled" && said:
@@ -87,7 +87,8 @@ func (p *Pass) uninjected(ns *snapshot.Namespace, served []string) *result.Findi
 		return f
 	case value == "enabled" && !slices.Contains(served, "default"):
 		if len(p.Mesh.Snapshot.Webhooks) == 0 { // each istiod has one: the input leaves them out
-			p.NotJudged(ns.Ref(), "the namespace uses the default revision, which is not in the input")
+			p.NotJudged(ns.Ref(), "cannot check sidecar injection, because the namespace uses the default Istio revision and that revision "+
+				"is not in the input")
 			return nil
 		}
 		return finding(injection, "", "The namespace's injection label selects the default revision, which was not found. Available "+

@@ -67,7 +67,8 @@ func (p *Pass) authorizer(view *mesh.View, policy *authorizationPolicy) {
 			return
 		}
 		f.Message = fmt.Sprintf("authorization service %s not found", host)
-		f.Cause = fmt.Sprintf("Authorization provider %s refers to this service, so all requests that match the policy are denied.", name)
+		f.Cause = fmt.Sprintf("Authorization provider %s sends its checks to this missing service, "+
+			"so all requests that match the policy are denied.", name)
 		p.Report(f, touched...)
 		return
 	}

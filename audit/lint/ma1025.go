@@ -75,7 +75,8 @@ func (p *Pass) undeclaredPorts(policy *snapshot.Config[*security.PeerAuthenticat
 	for _, number := range slices.Sorted(maps.Keys(policy.Spec.GetPortLevelMtls())) {
 		declared := slices.ContainsFunc(proxy.Pod.Ports, func(c snapshot.ContainerPort) bool { return c.Port == int(number) })
 		if !declared && len(proxy.Pod.Ports) > 0 && !slices.ContainsFunc(proxy.Targets, func(t mesh.ServiceTarget) bool { return t.TargetPort == int(number) || t.Port.Number == int(number) }) {
-			p.NotJudged(policy.Ref(), "the policy sets an mTLS mode for port %d, which no container or Service of %s declares", number, p.nameOf(g))
+			p.NotJudged(policy.Ref(), "the policy sets an mTLS mode for port %d, "+
+				"but workload %s does not declare that port in a container or Service", number, p.nameOf(g))
 		}
 	}
 }

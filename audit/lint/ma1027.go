@@ -83,7 +83,7 @@ func (p *Pass) beyond(at *mesh.Proxy, routes string, part *result.Part, cluster 
 			why = result.Cause{Object: part.By, Text: "the gateway routes the requests back to itself"}
 		}
 		if why.Object.IsZero() { // no Gateway is for it
-			p.NotJudged(part.By, "requests for %s may fail at a gateway: %s", answer.Call.Host, why.Text)
+			p.NotJudged(part.By, "requests for %s are routed through a gateway and may fail there: %s", answer.Call.Host, why.Text)
 			return
 		}
 		var fixes []result.Fix

@@ -147,16 +147,17 @@ func (p *Pass) refusesClients(r *refusal, groups []*result.Group) {
 	identity := strings.TrimPrefix(first.Proxy.Identity(), "spiffe://")
 	switch {
 	case itself && rule < 0:
-		f.Message = fmt.Sprintf("no policy on gateway %s allows requests for %s", server, refText(route))
+		f.Message = fmt.Sprintf("no policy on gateway %s allows requests for the routes of %s", server, refText(route))
 	case itself:
-		f.Message = fmt.Sprintf("policy denies all requests for %s", refText(route))
+		f.Message = fmt.Sprintf("policy denies all requests for the routes of %s", refText(route))
 	case rule < 0:
 		f.Message = fmt.Sprintf("no policy on %s allows requests from the gateway", server)
 	default:
 		f.Message = fmt.Sprintf("policy denies requests from the gateway to %s", server)
 	}
 	if !itself {
-		f.Cause = fmt.Sprintf("%s routes to this workload through a gateway with the identity %s.", refText(route), identity)
+		f.Cause = fmt.Sprintf("%s routes requests to this workload through a gateway, "+
+			"so they arrive with the gateway's identity, %s.", refText(route), identity)
 	}
 	if call := &last.Call; call.Protocol != calls.TCP {
 		host := call.Authority
@@ -170,7 +171,7 @@ func (p *Pass) refusesClients(r *refusal, groups []*result.Group) {
 		}
 	}
 	if !itself && !p.whole() && p.byPodAddress(last.Proxy) {
-		p.NotJudged(policy.Ref(), "the policy depends on pod IP addresses, which are not in the input")
+		p.NotJudged(policy.Ref(), "cannot check the policy because it matches on pod IP addresses, which are not in the input")
 		return
 	}
 	if network := p.Ways.Network(); !p.dependsOnAssumedIdentity(policy.Ref(), network.PodOf(first.Proxy), network.PodOf(last.Proxy)) {

@@ -45,7 +45,7 @@ func (p *Pass) hostsUnknown(g *result.Group, policy *authorizationPolicy, field 
 		i := slices.IndexFunc(served, func(of string) bool { return snapshot.Nearly(of, name) })
 		f := result.Finding{
 			Object: policy.Ref(), Field: field + ".hosts", Symptom: "403",
-			Message: fmt.Sprintf("%s rule refers to host %s, which gateway %s does not route", policy.Spec.GetAction(), host, p.nameOf(g)),
+			Message: fmt.Sprintf("%s rule refers to host %s, for which gateway %s has no routes", policy.Spec.GetAction(), host, p.nameOf(g)),
 		}
 		switch policy.Spec.GetAction() {
 		case security.AuthorizationPolicy_DENY:

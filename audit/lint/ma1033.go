@@ -66,7 +66,8 @@ func (p *Pass) reportRejections(proxy *mesh.Proxy, rejections []*dataplane.Rejec
 			out = append(out, p.Report(result.Finding{
 				Object: c.Object, Field: c.Field, Message: "Envoy rejects the generated " + r.Stage.String(), Symptom: "an outage after the next " +
 					"proxy restart",
-				Cause: sentence(c.Text) + " Running proxies keep the previous version of " + resource + ", but new proxies start without it.",
+				Cause: fmt.Sprintf("%s Proxies that are already running keep using the last version of %s that Envoy accepted. "+
+					"New and restarted proxies have no such version, so their traffic that needs this configuration fails.", sentence(c.Text), resource),
 			}))
 		}
 	}

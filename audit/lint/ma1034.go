@@ -55,7 +55,8 @@ func (p *Pass) reportServicePorts(g *result.Group, proxy *mesh.Proxy) {
 			p.Report(result.Finding{
 				Object: policy, Field: "spec.ingress", Symptom: "blocked connections",
 				Message: fmt.Sprintf("NetworkPolicy allows Service port %d instead of target port %d", t.Port.Number, t.TargetPort),
-				Cause:   "NetworkPolicies are evaluated after " + refText(t.Service.Ref) + " translates the port.",
+				Cause: "A NetworkPolicy matches the pod's port, because " + refText(t.Service.Ref) +
+					" translates the Service port to the target port before the policy is evaluated.",
 			}, g)
 		}
 	}

@@ -68,7 +68,7 @@ func (p *Pass) reportMisnamedCABundles() {
 				p.Report(result.Finding{
 					Object: policy.Ref(), Field: "spec.validation.caCertificateRefs",
 					Message: "CA ConfigMap " + unused.Namespace + "/" + unused.Missing + " is not in the input",
-					Cause:   "Unless it is deployed separately, requests to the backend fail with 503." + didYouMean(unused.Name),
+					Cause:   "Unless the ConfigMap is deployed separately, requests to the backend fail with 503." + didYouMean(unused.Name),
 				})
 			}
 		}

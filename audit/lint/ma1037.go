@@ -23,7 +23,8 @@ var conflictingProviders = &Rule{
 					p.Report(result.Finding{
 						Object: policy.Ref(), Field: "spec.provider", Symptom: "403",
 						Message: fmt.Sprintf("CUSTOM providers %s and %s apply to the same workload", own, other),
-						Cause:   refText(first[g].Ref()) + " uses the other provider. Requests that match either policy are denied.",
+						Cause: refText(first[g].Ref()) + " selects the same workload but uses a different provider. " +
+							"Requests that match either policy are denied.",
 					}, g)
 				}
 			}

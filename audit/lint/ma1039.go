@@ -33,14 +33,16 @@ var preflightDenied = &Rule{
 					object, field := r.vs.Route("http", r.route, "")
 					p.Report(result.Finding{
 						Object: object, Field: field, Message: "no route matches CORS preflight requests for " + r.Host, Symptom: "404 NR",
-						Cause: "The route has a CORS policy, but it matches on a method or header that the browser's OPTIONS request does not have.",
+						Cause: "The route has a CORS policy, but the route requires a method or header that the browser's preflight OPTIONS request " +
+							"does not have.",
 					}, r.group)
 				}
 				if len(e.Rounds) == 1 && deniesOnlyPreflight(e.Last().Branch.Denial()) {
 					object, _ := r.vs.Route("http", r.route, "")
 					p.reportTraced(result.Finding{
 						Message: "policy denies CORS preflight requests for " + r.Host, Symptom: "403",
-						Cause: refText(object) + " has a CORS policy, but browsers send the OPTIONS request without credentials.",
+						Cause: refText(object) + " has a CORS policy, so the gateway must allow preflight OPTIONS requests, " +
+							"which browsers send without credentials.",
 					}, &r, &e)
 				}
 			}

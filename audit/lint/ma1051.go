@@ -35,11 +35,12 @@ func (p *Pass) checkWaypointAllowed(b *hboneBackend, g *result.Group) {
 		return
 	}
 	client := p.findClient(b, func(client *dataplane.Pod) bool { ok, _ := p.authorizes(b, client); return ok })
-	advice := "Allow that principal, and move the rules for clients to a policy with targetRefs."
+	advice := "Allow the waypoint's identity in this policy. Move the rules for individual clients to a policy that is attached to " +
+		"the waypoint with targetRefs."
 	if client == nil && b.waypoint != nil && b.waypoint != g { // a canary needs the permissions of the primary waypoint
 		primary := p.Ways.Network().PodOf(p.Proxy(b.waypoint))
 		if ok, _ := p.authorizes(b, primary); ok {
-			client, advice = primary, "Allow that principal."
+			client, advice = primary, "Allow the canary waypoint's identity in this policy."
 		}
 	}
 	if client != nil && policy.IsZero() {
@@ -54,7 +55,7 @@ func (p *Pass) checkWaypointAllowed(b *hboneBackend, g *result.Group) {
 	}
 	p.Report(result.Finding{
 		Object: policy, Field: "spec.rules", Symptom: "failed requests",
-		Message: fmt.Sprintf("policy allows clients of %s but not their waypoint", b.service.Host),
+		Message: fmt.Sprintf("policy allows clients of %s but not the waypoint that forwards their requests", b.service.Host),
 		Cause:   fmt.Sprintf("%s, %s. %s", requests, strings.TrimPrefix(waypoint.Identity(), "spiffe://"), advice),
 	}, g)
 }

@@ -50,16 +50,17 @@ func portDifference(used, other *mesh.Service) string {
 		i := slices.IndexFunc(other.Ports, func(o mesh.Port) bool { return o.Name == port.Name })
 		switch {
 		case i < 0:
-			return fmt.Sprintf("The Service in %s has no port named %q. istiod matches endpoints by port name, so requests from %s to port %d "+
-				"never reach the pods in %[1]s.", other.Cluster, port.Name, used.Cluster, port.Number)
+			return fmt.Sprintf("The Service in cluster %s has no port named %q. istiod matches endpoints by port name, "+
+				"so requests from cluster %s to port %d never reach the pods in cluster %[1]s.", other.Cluster, port.Name, used.Cluster, port.Number)
 		case other.Ports[i].Number != port.Number || other.Ports[i].Protocol != port.Protocol:
-			return fmt.Sprintf("Port %q is %d (%s) in %s, but %d (%s) in %s. Each istiod uses only one of these definitions.",
+			return fmt.Sprintf("Port %q is %d (%s) in cluster %s, but %d (%s) in cluster %s. Each istiod uses only one of these definitions.",
 				port.Name, port.Number, port.Protocol, used.Cluster, other.Ports[i].Number, other.Ports[i].Protocol, other.Cluster)
 		}
 	}
 	for _, port := range other.Ports {
 		if used.Port(port.Number) == nil {
-			return fmt.Sprintf("The Service in %s has no port %d, so an istiod that uses that definition sends no configuration for the port.",
+			return fmt.Sprintf("The Service in cluster %s has no port %d. If istiod uses that cluster's Service, "+
+				"proxies receive no configuration for the port.",
 				used.Cluster, port.Number)
 		}
 	}

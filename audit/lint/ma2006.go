@@ -48,11 +48,13 @@ var sidecarWithoutProxies = &Rule{
 				switch {
 				case inRoot:
 					f.Field = "spec.workloadSelector"
-					f.Cause = fmt.Sprintf("The workloadSelector applies only in namespace %s, where no pod has the labels %s. "+
+					f.Cause = fmt.Sprintf("A workloadSelector matches pods only in the Sidecar's own namespace, "+
+						"and no pod in namespace %s has the labels %s. "+
 						"Remove the selector to make this Sidecar the mesh-wide default.", s.Namespace, labels.FormatLabels(selector.GetLabels()))
 				case selector != nil:
 					f.Field = "spec.workloadSelector"
-					f.Cause = fmt.Sprintf("No injected pod in namespace %s has the labels %s, or an older Sidecar selects the same pods.",
+					f.Cause = fmt.Sprintf("Either no pod with a sidecar in namespace %s has the labels %s, "+
+						"or an older Sidecar resource selects the same pods.",
 						s.Namespace, labels.FormatLabels(selector.GetLabels()))
 				}
 				p.Report(f)

@@ -64,7 +64,8 @@ var gatewayWithoutProxies = &Rule{
 						f.Message += ", so its VirtualServices receive no traffic"
 					}
 					if view.Flags.ScopeGatewayToNamespace && maps.Equal(meant, g.Spec.GetSelector()) {
-						f.Cause = "The matching gateway pods are in another namespace, and istiod sets PILOT_SCOPE_GATEWAY_TO_NAMESPACE."
+						f.Cause = "The matching gateway pods are in another namespace. istiod runs with PILOT_SCOPE_GATEWAY_TO_NAMESPACE, " +
+							"so a Gateway selects pods only in its own namespace."
 					} else if meant != nil {
 						f.Cause += didYouMean(labels.FormatLabels(meant))
 						f.Fix = []result.Fix{{Object: f.Object, Field: "spec", YAML: "selector: " + snapshot.Flow(meant)}}

@@ -110,7 +110,7 @@ func (at *place) doesAs(other *place) bool {
 func (at *place) whyFirst(other *mesh.VirtualService) string {
 	switch first := at.vs; {
 	case first.Created == 0 && other.Created == 0:
-		return "takes precedence unless it is created later"
+		return "takes precedence unless it is created after this resource"
 	case first.Created < other.Created:
 		return "takes precedence because it is older"
 	}

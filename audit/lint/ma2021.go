@@ -125,16 +125,18 @@ func (p *Pass) reportUnmatched(filter result.Ref, index int, use *patchUse) {
 	match, proxy := use.patch.GetMatch(), use.proxy
 	f := result.Finding{
 		Object: filter, Field: fmt.Sprintf("spec.configPatches[%d].match", index), Message: "EnvoyFilter patch matches nothing",
-		Cause: "No " + use.patch.GetApplyTo().String() + " of the selected proxies meets all of the match conditions.",
+		Cause: "The patch has applyTo " + use.patch.GetApplyTo().String() +
+			", but no configuration of that type in the selected proxies meets all of the patch's match conditions.",
 	}
 	// Clusters, outbound ports and virtual hosts can come from manifests that are not in the input.
 	certain := p.whole() ||
 		match.GetCluster() == nil && (proxy.Kind == mesh.RouterProxy || match.GetContext() == networking.EnvoyFilter_SIDECAR_INBOUND)
 	network := match.GetListener().GetFilterChain().GetFilter()
 	if matches, err := regexp.MatchString(match.GetProxy().GetProxyVersion(), proxy.Version.String()); err == nil && !matches {
-		f.Cause, certain = "proxyVersion does not match the proxy version, "+proxy.Version.String()+".", !proxy.View.VersionAssumed
+		f.Cause, certain = "The patch's proxyVersion does not match the proxy version, "+proxy.Version.String()+".", !proxy.View.VersionAssumed
 	} else if name := cmp.Or(network.GetSubFilter().GetName(), network.GetName()); name != "" {
-		f.Cause = "The patch refers to filter " + name + ", which is not in any matching filter chain when istiod applies the patch."
+		f.Cause = "The patch refers to filter " + name +
+			", but none of the matching filter chains contains that filter at the time that istiod applies the patch."
 		certain = certain || match.GetListener().GetPortNumber() == 0 && !strings.HasPrefix(name, "envoy.filters.")
 	}
 	if use.skipped || !certain {

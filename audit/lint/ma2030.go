@@ -63,8 +63,8 @@ func (p *Pass) routesWithoutWaypoint(view *mesh.View, vs *mesh.VirtualService) {
 			why = p.withoutWaypoint(view, svc)
 		}
 		if g := p.ambient().waypoints[view.ServiceWaypoint(svc).Waypoint]; g != nil && !slices.Contains(p.waypointRoutes(p.Proxy(g), svc), vs) {
-			why = fmt.Sprintf("Waypoint %s uses a route only if it is exported to the waypoint, "+
-				"and is in the namespace of the waypoint or of the service.", p.nameOf(g))
+			why = fmt.Sprintf("Waypoint %s uses only routes that are exported to the waypoint's namespace. "+
+				"The routes must also be defined in the waypoint's or the service's namespace.", p.nameOf(g))
 		} else if g != nil && why == "" {
 			p.reportSourceLabels(vs, host)
 		}
@@ -99,7 +99,7 @@ func (p *Pass) withoutWaypoint(view *mesh.View, svc *mesh.Service) string {
 		return refText(svc.Ref) + " has no waypoint. " +
 			sentence(cause.WaypointProblems(&b, svc.Namespace)[0].Text+" of "+refText(b.DeclaredBy.Ref()))
 	}
-	return refText(svc.Ref) + " has no waypoint. Deploy one, and set the label istio.io/use-waypoint on the " +
+	return refText(svc.Ref) + " has no waypoint. Deploy a waypoint, and set the label istio.io/use-waypoint on the " +
 		svc.Ref.Kind + " or its namespace."
 }
 

@@ -47,7 +47,7 @@ func (p *Pass) reportBinding(view *mesh.View, b *mesh.WaypointBinding, namespace
 		requested, object := cmp.Or(b.CanaryRequested, b.Requested), cmp.Or(owner, c.Object)
 		name := requested.Namespace + "/" + requested.Name
 		if p.Ways.Network().WaypointOutsideInput(view, b) || b.Problem == mesh.WaypointNotFound && p.madeElsewhere(requested.Namespace) {
-			p.NotJudged(object, "cannot check waypoint %s because the input does not deploy it", name)
+			p.NotJudged(object, "cannot check waypoint %s because it is not defined in the input", name)
 			continue
 		}
 		f := result.Finding{Object: object, Field: c.Field, Message: fmt.Sprintf("traffic bypasses waypoint %s", name), Cause: sentence(c.Text)}

@@ -27,7 +27,7 @@ var gatewayBypassesWaypoint = &Rule{
 				p.Report(result.Finding{
 					Object: svc.Ref, Field: "metadata.labels",
 					Message: fmt.Sprintf("gateway traffic to %s bypasses waypoint %s/%s", svc.Host, b.Waypoint.Namespace, b.Waypoint.Name),
-					Cause:   "The gateway connects directly to the pods, so the waypoint's routes and policies do not apply to its requests.",
+					Cause:   "The gateway connects directly to the pods, so the waypoint's routes and policies do not apply to the gateway's requests.",
 					Fix:     p.Causes.Edits(&result.Cause{Object: svc.Ref, Word: cause.WaypointBypassed}, cause.Site{Proxy: gateway}),
 				}, r.group)
 			}

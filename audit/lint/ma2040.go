@@ -33,7 +33,8 @@ func (p *Pass) reportUnreadConfig(c *mesh.Cluster, serving *mesh.View) {
 			switch {
 			case !snapshot.IsConfigKind(m.Kind) || m.Placeholder() || serving.Home.Snapshot.Has(m.Key()):
 			case serving.Istiod == nil:
-				p.NotJudged(m.Ref(), "this resource applies only if cluster %s runs its own istiod, and the input has no Istio installation", c.Name)
+				p.NotJudged(m.Ref(), "this resource takes effect only if cluster %s runs its own istiod. That cannot be checked, "+
+					"because the input has no Istio installation", c.Name)
 			default:
 				p.Report(result.Finding{
 					Object: m.Ref(), Message: fmt.Sprintf("no istiod reads this %s", m.Kind),
@@ -60,7 +61,8 @@ func (p *Pass) reportRemoteWorkloads(view *mesh.View, policy *authorizationPolic
 	if unprotected != nil {
 		p.Report(result.Finding{
 			Object: policy.Ref(), Message: "AuthorizationPolicy selects only workloads of another primary cluster",
-			Cause: fmt.Sprintf("The workloads use the istiod of cluster %s, which does not read policies from %s. Apply the policy in %[1]s.",
+			Cause: fmt.Sprintf("The workloads use the istiod of cluster %s, which does not read policies from cluster %s. "+
+				"Apply the policy in cluster %[1]s.",
 				unprotected.Name, view.Home.Name),
 		})
 	}

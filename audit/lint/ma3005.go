@@ -33,8 +33,8 @@ var gatewayTakesForeignPods = &Rule{
 					p.Report(result.Finding{
 						Object: s.Gateway.Ref(), Field: "spec.selector",
 						Message: fmt.Sprintf("Gateway also selects pods in namespace %s", proxy.Namespace),
-						Cause: "Gateway selectors match pods in all namespaces, so the gateway pods in the other namespace also expose this " +
-							"Gateway's ports and hosts.",
+						Cause: "A Gateway's selector matches pods in all namespaces. Gateway pods outside this Gateway's namespace " +
+							"therefore also expose its ports and hosts.",
 					}, g)
 				}
 			}

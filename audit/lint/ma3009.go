@@ -28,8 +28,8 @@ var httpOn443 = &Rule{
 				p.Report(result.Finding{
 					Object: svc.Ref, Field: "spec.ports", Symptom: "404 NR", Fix: overTLS(svc),
 					Message: fmt.Sprintf("port 443 is declared as plaintext %s", svc.Port(443).Protocol),
-					Cause: "This declaration makes sidecars parse plaintext traffic to port 443 of any address as HTTP, " +
-						"and reject CONNECT requests to external forward proxies.",
+					Cause: "Because this service declares plaintext HTTP on port 443, sidecars treat plaintext traffic to that port of any address " +
+						"as HTTP. As a result, sidecars reject CONNECT requests to external forward proxies on port 443.",
 				}, p.groups[s.ID]...)
 			}
 		}

@@ -46,7 +46,7 @@ func (p *Pass) missingFor(view *mesh.View, filter *snapshot.EnvoyFilter, patch i
 		p.Report(result.Finding{
 			Object: filter.Ref(), Field: fmt.Sprintf("spec.configPatches[%d].patch.value", patch), Symptom: "failed requests from the Envoy " +
 				"filter to the missing cluster",
-			Message: fmt.Sprintf("EnvoyFilter refers to cluster %s, which its proxies do not receive", cluster),
+			Message: fmt.Sprintf("EnvoyFilter refers to cluster %s, which the patched proxies do not receive", cluster),
 		}, touched...)
 	}
 }

@@ -30,7 +30,8 @@ var httpsPortCaptured = &Rule{
 				p.Report(result.Finding{
 					Object: svc.Ref, Field: "spec.ports", Symptom: "certificate errors", Fix: matchBySNI(svc),
 					Message: "HTTPS connections to other hosts are sent to " + svc.Host,
-					Cause:   "The service has no address or SNI match on port 443, so it receives every connection that no other service matches.",
+					Cause: "Sidecars cannot identify this service by IP address or SNI, " +
+						"so they send it every connection to port 443 that matches no other service.",
 				}, p.groups[s.ID]...).general = 1
 			}
 		}

@@ -87,8 +87,8 @@ func (p *Pass) run(rules []*Rule) {
 	for _, rule := range rules {
 		if p.unread(rule.Needs) {
 			p.rule = rule
-			p.NotJudged(result.Ref{}, "this lint rule was skipped because a required resource could "+
-				"not be read (%s)", strings.Join(rule.Needs, ", "))
+			p.NotJudged(result.Ref{}, "this lint rule was skipped because mesh-audit could not read "+
+				"one of the resource kinds that the rule needs (%s)", strings.Join(rule.Needs, ", "))
 			continue
 		}
 		p.rule = rule

@@ -23,12 +23,14 @@ func (p *Pass) isPlaceholder(ref result.Ref) bool {
 func (p *Pass) dependsOnAssumedIdentity(policy result.Ref, gateway, server *dataplane.Pod) bool {
 	name := p.Ways.Network().PossibleIdentity(gateway, server)
 	if name != "" {
-		p.NotJudged(policy, "the gateway's identity is assumed, so it is unknown whether %s matches the gateway", name)
+		p.NotJudged(policy, "cannot check whether %s in the policy matches the gateway, "+
+			"because the input does not determine the gateway's identity", name)
 	}
 	return name != ""
 }
 
-const variableNote = "whether the route matches its Gateway depends on a Flux variable (use --var KEY=VALUE to set it)"
+const variableNote = "cannot check whether the route matches its Gateway, " +
+	"because a Flux variable has no value (use --var KEY=VALUE to set it)"
 
 // attachesByVariable reports whether an unknown Flux variable decides if a VirtualService applies to its Gateways.
 func (p *Pass) attachesByVariable(view *mesh.View, vs *mesh.VirtualService) bool {

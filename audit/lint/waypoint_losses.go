@@ -67,7 +67,7 @@ func (p *Pass) reportSourceLabels(vs *mesh.VirtualService, host string) {
 			p.Report(result.Finding{
 				Object: vs.Ref(), Field: fmt.Sprintf("spec.http[%d].match[%d].sourceLabels", i, j),
 				Message: "a route for " + host + " does not apply to clients in ambient mode",
-				Cause:   "Waypoints ignore matches with sourceLabels, because all clients share the waypoint. Match on a header instead.",
+				Cause:   "Waypoints ignore route matches that use sourceLabels, because all clients share the waypoint. Match on a header instead.",
 			})
 		}
 	}

@@ -104,7 +104,7 @@ func (p *Pass) reportTargetPortsAtWaypoint(g *result.Group, policy *authorizatio
 			p.Report(result.Finding{
 				Object: policy.Ref(), Field: field + ".ports",
 				Message: fmt.Sprintf("%s rule at a waypoint uses target port %s instead of Service port %s", policy.Spec.GetAction(), wrong, right),
-				Cause:   "A waypoint evaluates policies before it translates the Service port, so the target port never matches.",
+				Cause:   "A waypoint evaluates policies against the Service port, so a rule for the target port never matches.",
 				Fix:     []result.Fix{{Object: policy.Ref(), Field: field, YAML: "ports: " + list(ports, wrong, right)}},
 			}, g)
 		}
@@ -183,7 +183,7 @@ func (p *Pass) reportLiteralTrustDomains(view *mesh.View, policy *authorizationP
 				p.Report(result.Finding{
 					Object: policy.Ref(), Field: field + ".principals",
 					Message: "principal " + principal + " matches no client of this mesh in ambient mode",
-					Cause:   "ztunnel does not replace " + domain + " with the mesh's trust domain." + didYouMean(actual),
+					Cause:   "Unlike sidecars, ztunnel does not treat " + domain + " as an alias of the mesh's trust domain." + didYouMean(actual),
 					Fix:     []result.Fix{{Object: policy.Ref(), Field: field, YAML: "principals: " + list(principals, principal, actual)}},
 				})
 			}

@@ -54,7 +54,7 @@ func TestIstioValidation(t *testing.T) {
 		{"ServiceEntry", "hosts: [a.example]\n  ports: [{number: 9000, name: tcp, protocol: TCP}]\n  resolution: DNS", ""},
 		{"ServiceEntry", "hosts: [a.example]\n  addresses: [1.2.3.0/24]\n  resolution: DNS", "spec.addresses[0]: a CIDR range"},
 		{"ServiceEntry", "hosts: ['*.example']\n  ports: [{number: 80, name: http, protocol: HTTP}]\n  resolution: DNS",
-			"spec.hosts[0]: host \"*.example\" cannot be resolved, so resolution DNS requires endpoints"},
+			"spec.hosts[0]: host \"*.example\" cannot be looked up in DNS, so a ServiceEntry with resolution DNS must list endpoints"},
 		{"ServiceEntry", "hosts: [a.example]\n  ports: [{number: 80, name: a, protocol: HTTP}, {number: 81, name: b, protocol: HTTP}]\n" +
 			"  endpoints: [{address: 'unix:///a'}]\n  resolution: STATIC",
 			"spec.endpoints[0].address: a Unix domain socket endpoint requires the ServiceEntry to have exactly one port, not 2"},
@@ -105,7 +105,7 @@ func TestIstioValidation(t *testing.T) {
 		{"VirtualService", "hosts: [a]\n  http: [{match: [{headers: {'a b': {exact: b}}}], route: [{destination: {host: a}}]}]",
 			"\"a b\" is not a valid header name"},
 		{"VirtualService", "hosts: [a]\n  http: [{headers: {request: {set: {':path': b}}}, route: [{destination: {host: a}}]}]",
-			"Istio does not allow this operation on header \":path\""},
+			"Istio does not allow this field to change header \":path\""},
 		{"VirtualService", "hosts: [a]\n  http: [{headers: {request: {set: {':authority': b}}}, route: [{destination: {host: a}}]}]", ""},
 		{"VirtualService", "hosts: [a]\n  http: [{headers: {response: {set: {b: '50%'}}}, route: [{destination: {host: a}}]}]",
 			"\"50%\" is not a valid header value"},

@@ -42,7 +42,7 @@ func (c *checker) targetRef(at *path, r *typev1beta1.PolicyTargetReference) {
 		c.refuse(at.key("name"), "missing")
 	}
 	if r.GetNamespace() != "" {
-		c.refuse(at.key("namespace"), "the target must be in the policy's own namespace")
+		c.refuse(at.key("namespace"), "the resource that a policy targets must be in the same namespace as the policy")
 	}
 	switch r.GetGroup() + "/" + r.GetKind() {
 	case "/Service", "core/Service", "networking.istio.io/ServiceEntry", "gateway.networking.k8s.io/Gateway", "gateway.networking.k8s.io/GatewayClass":
@@ -126,7 +126,7 @@ func (c *checker) source(at *path, s *security.Source, custom bool) {
 	for _, f := range identities {
 		c.notEmpty(at.key(f.name), f.values)
 		if custom && len(f.values) > 0 {
-			c.refuse(at.key(f.name), "this field is not allowed with action CUSTOM")
+			c.refuse(at.key(f.name), "a policy with action CUSTOM cannot match on the client's identity, so this field is not allowed")
 		}
 	}
 	for _, f := range addresses {
@@ -164,7 +164,7 @@ func (c *checker) serviceAccounts(at *path, list []string) {
 func (c *checker) trustDomains(at *path, list []string) {
 	for i, text := range list {
 		if strings.Contains(text, "/") {
-			c.refuse(at.item(i), "%q: a trust domain cannot contain /", text)
+			c.refuse(at.item(i), "trust domain %q must not contain a slash (/)", text)
 		}
 		c.oneWildcard(at.item(i), text)
 	}
@@ -228,12 +228,12 @@ func (c *checker) pathTemplate(at *path, text string) {
 	for segment := range strings.SplitSeq(strings.Trim(text, "/"), "/") {
 		switch operator := segment == "{*}" || segment == "{**}"; {
 		case operator && ended:
-			c.refuse(at, "path %q: {**} must be the last wildcard", text)
+			c.refuse(at, "in path %q, no other wildcard can follow the wildcard {**}", text)
 			return
 		case operator:
 			ended = segment == "{**}"
 		case strings.ContainsAny(segment, "{}"):
-			c.refuse(at, "path %q: braces are allowed only in the wildcards {*} and {**}, which must be complete path segments", text)
+			c.refuse(at, "path %q can contain braces only in the wildcards {*} and {**}, and each wildcard must be a complete path segment", text)
 			return
 		case template && !literalSegment.MatchString(segment):
 			c.refuse(at, "path %q: %q is not a valid path template segment", text, segment)

@@ -41,7 +41,7 @@ func (c *checker) trafficPolicy(at *path, p *networking.TrafficPolicy) {
 		p.PortLevelSettings == nil && p.GetTunnel() == nil && p.GetProxyProtocol() == nil && p.GetRetryBudget() == nil:
 		c.refuse(at, "empty")
 	case p.GetTunnel() != nil && p.GetProxyProtocol() != nil:
-		c.refuse(at.key("tunnel"), "tunnel cannot be combined with proxyProtocol")
+		c.refuse(at.key("tunnel"), "a traffic policy cannot set both tunnel and proxyProtocol")
 	}
 	c.outlierDetection(at.key("outlierDetection"), p.GetOutlierDetection())
 	c.connectionPool(at.key("connectionPool"), p.GetConnectionPool())

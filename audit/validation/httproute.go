@@ -41,7 +41,7 @@ func (c *checker) httpAction(at *path, r *networking.HTTPRoute, delegate bool) {
 	switch {
 	case r.GetDelegate() != nil && !delegate:
 		if r.GetRedirect() != nil || r.Route != nil {
-			c.refuse(at.key("delegate"), "delegate cannot be combined with route or redirect")
+			c.refuse(at.key("delegate"), "an HTTP route that sets delegate cannot also set route or redirect")
 		}
 		return
 	case r.GetDelegate() != nil:
@@ -168,7 +168,7 @@ func (c *checker) changedHeader(at *path, name string, authority bool) {
 		c.refuse(at, "the header name is empty")
 	case authority && isAuthority(name):
 	case strings.HasPrefix(name, ":"), strings.EqualFold(name, "host"):
-		c.refuse(at, "Istio does not allow this operation on header %q", name)
+		c.refuse(at, "Istio does not allow this field to change header %q", name)
 	}
 }
 
@@ -290,7 +290,7 @@ func (c *checker) fault(at *path, f *networking.HTTPFaultInjection) {
 			c.refuse(at.key("abort").key("grpcStatus"), "%q is not a gRPC status", e.GrpcStatus)
 		}
 	case *networking.HTTPFaultInjection_Abort_Http2Error:
-		c.refuse(at.key("abort").key("http2Error"), "this field is not supported by Istio")
+		c.refuse(at.key("abort").key("http2Error"), "Istio does not support http2Error in fault injection")
 	}
 	delay := at.key("delay")
 	c.fineShare(delay.key("percentage").key("value"), f.GetDelay().GetPercentage())
@@ -298,7 +298,7 @@ func (c *checker) fault(at *path, f *networking.HTTPFaultInjection) {
 	case *networking.HTTPFaultInjection_Delay_FixedDelay:
 		c.duration(delay.key("fixedDelay"), d.FixedDelay)
 	case *networking.HTTPFaultInjection_Delay_ExponentialDelay:
-		c.refuse(delay.key("exponentialDelay"), "this field is not supported by Istio")
+		c.refuse(delay.key("exponentialDelay"), "Istio does not support exponentialDelay in fault injection")
 	}
 }
 
@@ -313,7 +313,7 @@ func (c *checker) redirect(at *path, r *networking.HTTPRedirect, matches []*netw
 	case r == nil:
 		return
 	case r.GetUri() != "" && r.GetPrefixRewrite() != "":
-		c.refuse(at.key("prefixRewrite"), "this field cannot be combined with the uri field")
+		c.refuse(at.key("prefixRewrite"), "a redirect cannot set both prefixRewrite and uri")
 	case r.GetUri()+r.GetPrefixRewrite()+r.GetAuthority()+r.GetScheme() == "" && r.GetRedirectPort() == nil:
 		c.refuse(at, "a redirect must set at least one of uri, authority, scheme or port")
 	}
@@ -376,7 +376,7 @@ func (c *checker) rewrite(at *path, r *networking.HTTPRewrite) {
 	switch x := r.GetUriRegexRewrite(); {
 	case r == nil:
 	case x != nil && r.GetUri() != "":
-		c.refuse(at.key("uriRegexRewrite"), "this field cannot be combined with the uri field")
+		c.refuse(at.key("uriRegexRewrite"), "a rewrite cannot set both uriRegexRewrite and uri")
 	case x != nil && (x.GetMatch() == "" || x.GetRewrite() == ""):
 		c.refuse(at.key("uriRegexRewrite"), "uriRegexRewrite must set both match and rewrite")
 	case x != nil:

@@ -218,7 +218,7 @@ func (c *checker) envoyPatch(at *path, p *networking.EnvoyFilter_EnvoyConfigObje
 		return
 	}
 	if m.GetObjectTypes() != nil && !matched {
-		c.refuse(at.key("match"), "applyTo %s requires a match on %s", p.GetApplyTo(), kind)
+		c.refuse(at.key("match"), "a patch with applyTo %s must use match.%s to select what it patches", p.GetApplyTo(), kind)
 	}
 	c.filterMatch(at.key("match").key("listener").key("filterChain").key("filter"), p)
 }

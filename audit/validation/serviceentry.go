@@ -87,7 +87,8 @@ func (c *checker) entryResolution(at *path, s *networking.ServiceEntry, ports ma
 	case networking.ServiceEntry_DNS, networking.ServiceEntry_DNS_ROUND_ROBIN:
 		for i, host := range s.GetHosts() {
 			if len(s.GetEndpoints()) == 0 && !isFQDN(host) {
-				c.refuse(at.key("hosts").item(i), "host %q cannot be resolved, so resolution %s requires endpoints", host, r)
+				c.refuse(at.key("hosts").item(i), "host %q cannot be looked up in DNS, "+
+					"so a ServiceEntry with resolution %s must list endpoints", host, r)
 			}
 		}
 		if r == networking.ServiceEntry_DNS_ROUND_ROBIN && len(s.GetEndpoints()) > 1 {
@@ -114,22 +115,23 @@ func (c *checker) dynamicEntry(at *path, s *networking.ServiceEntry, labels map[
 		}
 	}
 	if len(s.GetAddresses()) > 0 {
-		c.refuse(at.key("addresses"), "this field is not allowed with resolution DYNAMIC_DNS")
+		c.refuse(at.key("addresses"), "a ServiceEntry with resolution DYNAMIC_DNS cannot have addresses")
 	}
 	if len(s.GetEndpoints()) > 0 {
-		c.refuse(at.key("endpoints"), "this field is not allowed with resolution DYNAMIC_DNS")
+		c.refuse(at.key("endpoints"), "a ServiceEntry with resolution DYNAMIC_DNS cannot have endpoints")
 	}
 	for i, port := range s.GetPorts() {
 		switch strings.ToLower(port.GetProtocol()) {
 		case "http", "tls", "grpc", "http2":
 		default:
-			c.refuse(at.key("ports").item(i).key("protocol"), "%q: resolution DYNAMIC_DNS supports only HTTP, HTTP2, GRPC and TLS",
+			c.refuse(at.key("ports").item(i).key("protocol"), "protocol %q is not allowed, "+
+				"because resolution DYNAMIC_DNS supports only HTTP, HTTP2, GRPC and TLS",
 				port.GetProtocol())
 		}
 	}
 	waypoint := labels["istio.io/use-waypoint"]
 	if s.GetLocation() == networking.ServiceEntry_MESH_INTERNAL && waypoint != "" && !strings.EqualFold(waypoint, "none") {
-		c.refuse(at.key("location"), "MESH_INTERNAL with resolution DYNAMIC_DNS cannot use a waypoint")
+		c.refuse(at.key("location"), "a ServiceEntry with location MESH_INTERNAL and resolution DYNAMIC_DNS cannot use a waypoint")
 	}
 }
 

@@ -98,13 +98,13 @@ func (c *checker) ingressTLS(at *path, in *networking.IstioIngressListener) {
 	}
 	switch {
 	case len(t.GetSubjectAltNames()) > 0:
-		c.refuse(at.key("subjectAltNames"), "this TLS setting is not supported on sidecars")
+		c.refuse(at.key("subjectAltNames"), "subjectAltNames is not supported on sidecars")
 	case t.GetHttpsRedirect():
-		c.refuse(at.key("httpsRedirect"), "this TLS setting is not supported on sidecars")
+		c.refuse(at.key("httpsRedirect"), "httpsRedirect is not supported on sidecars")
 	case t.GetCredentialName() != "" || len(t.GetCredentialNames()) > 0:
-		c.refuse(at.key("credentialName"), "this TLS setting is not supported on sidecars")
+		c.refuse(at.key("credentialName"), "credentialName and credentialNames are not supported on sidecars")
 	case len(t.GetTlsCertificates()) > 0:
-		c.refuse(at.key("tlsCertificates"), "this TLS setting is not supported on sidecars")
+		c.refuse(at.key("tlsCertificates"), "tlsCertificates is not supported on sidecars")
 	case t.GetMode() == networking.ServerTLSSettings_ISTIO_MUTUAL || t.GetMode() == networking.ServerTLSSettings_AUTO_PASSTHROUGH:
 		c.refuse(at.key("mode"), "TLS mode %s is not supported on sidecars", t.GetMode())
 	case protocolOf(in.GetPort().GetProtocol()) != tlsProtocol:

@@ -50,7 +50,7 @@ func (c *checker) virtualHosts(at *path, s *networking.VirtualService, outside b
 		case isAddress(host), outside && bySNI && strings.HasPrefix(host, "outbound_."):
 		case !c.wildcardDomain(at.item(i), host):
 		case host == "*" && !outside:
-			c.refuse(at.item(i), "the host * is not allowed for the mesh gateway")
+			c.refuse(at.item(i), "the host * is not allowed in a VirtualService that applies to sidecars (the mesh gateway)")
 		}
 	}
 	if len(c.problems) > before {

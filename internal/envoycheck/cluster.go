@@ -10,7 +10,7 @@ import (
 func checkEndpoints(c *clusterv3.Cluster) *Problem {
 	localities := c.GetLoadAssignment().GetEndpoints()
 	if c.GetType() == clusterv3.Cluster_LOGICAL_DNS && (len(localities) != 1 || len(localities[0].GetLbEndpoints()) != 1) {
-		return problemf("", "a LOGICAL_DNS cluster must have exactly one endpoint; use STRICT_DNS for several")
+		return problemf("", "a LOGICAL_DNS cluster must have exactly one endpoint; use STRICT_DNS for multiple endpoints")
 	}
 	if c.GetType() != clusterv3.Cluster_STATIC || c.GetClusterType() != nil {
 		return nil
@@ -19,7 +19,8 @@ func checkEndpoints(c *clusterv3.Cluster) *Problem {
 		for _, endpoint := range locality.GetLbEndpoints() {
 			socket := endpoint.GetEndpoint().GetAddress().GetSocketAddress()
 			if _, err := netip.ParseAddr(socket.GetAddress()); err != nil && socket != nil && socket.GetResolverName() == "" {
-				return problemf("", "a STATIC cluster needs IP addresses, but has the endpoint %q; use STRICT_DNS", socket.GetAddress())
+				return problemf("", "a STATIC cluster needs IP addresses, but endpoint %q is not an IP address; use STRICT_DNS "+
+					"for host names", socket.GetAddress())
 			}
 		}
 	}

@@ -73,7 +73,7 @@ func TestCheck(t *testing.T) {
 		{routes, `request_headers_to_add: [{header: {key: a, value: "%CLIENT_IP%"}}]`, "not an Envoy command operator"},
 		{listener, manager(`http_filters: [{name: envoy.lua},` + router + `]`), "no typed_config"},
 		{listener, manager(`http_filters: [{name: envoy.lua, is_optional: true},` + router + `]`), ""},
-		{listener, `filter_chains: [{filters: [` + router + `]}]`, "among the network filters"},
+		{listener, `filter_chains: [{filters: [` + router + `]}]`, "accepts only network filters"},
 		{routes, header("a", "%RESPONSE_FLAG%"), "did you mean RESPONSE_FLAGS?"},
 		{routes, header("a", "%UPSTREAM_HOTS%"), "did you mean UPSTREAM_HOST?"},
 		{routes, header("a", "%RESPONSE_STATUS%"), "did you mean RESPONSE_CODE?"},

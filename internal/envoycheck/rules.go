@@ -99,7 +99,7 @@ func checkFilterType(f filter, category string) *Problem {
 	}
 	_, kind, _ := strings.Cut(f.GetTypedConfig().GetTypeUrl(), "/envoy.extensions.filters.")
 	if actual, _, _ := strings.Cut(kind, "."); actual != category && slices.Contains([]string{"http", "network"}, actual) {
-		return problemf(f.GetName(), "%s filter %s is inserted among the %s filters", actual, f.GetName(), category)
+		return problemf(f.GetName(), "%s filter %s is inserted into a list that accepts only %s filters", actual, f.GetName(), category)
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func checkFilterOrder[F filter](filters []F) *Problem {
 			next := filters[i+1].GetName()
 			return problemf(next, "filter %s follows the terminal filter %s, which must be last", next, f.GetName())
 		case last && (slices.ContainsFunc(nonTerminalFilters, is) || f.GetName() == "istio.stats"):
-			return problemf("", "the filter chain ends with %s, which is not a terminal filter", f.GetName())
+			return problemf("", "the filter chain ends with %s, which is not a terminal filter such as the router or TCP proxy", f.GetName())
 		}
 	}
 	return nil
@@ -158,7 +158,7 @@ func checkChainMatches(l *listenerv3.Listener) *Problem {
 			case seen[key] && name != "":
 				return problemf(name, "server name %q appears twice in the filter chain matches", name)
 			case seen[key]:
-				return problemf("", "two filter chains have the same match")
+				return problemf("", "two filter chains have the same match conditions")
 			}
 			seen[key] = true
 		}

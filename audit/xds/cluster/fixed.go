@@ -111,7 +111,7 @@ func (cb *clusterBuilder) buildFixed(shape Shape) fixedClusters {
 	}
 	if shape.credential {
 		out.last = append(out.last, cb.ownResource(cb.externalSDS(), result.Reason{Rule: "CDS-9",
-			Text: "the Istio agent provides certificates through a credential socket"}))
+			Text: "the proxy uses this cluster to fetch certificates from a credential socket in its pod"}))
 	}
 	return out
 }

@@ -151,7 +151,7 @@ func (s localitySetting) ranks(p *mesh.Proxy, outlier bool) bool {
 func (b *Builder) istiodPanics(svc *mesh.Service) {
 	gap := result.Gap{Kind: result.Unmodelled, Object: svc.Ref, All: true, Text: "failoverPriority for " + svc.Host +
 		" makes istiod 1.30 and 1.31 panic, because the service uses DNS resolution and spans several localities. " +
-		"The resulting configuration is unknown"}
+		"mesh-audit cannot predict the resulting configuration"}
 	b.AddGap(gap)
 }
 

@@ -52,8 +52,8 @@ func (b *Builder) networkGateways() *networkGateways {
 	for i, g := range list {
 		if g.Address == "" {
 			b.AddGap(result.Gap{Kind: result.Unmodelled, Object: g.Object, All: true,
-				Text: "this network gateway is missing from the predicted endpoints, because it uses node IP addresses, " +
-					"which mesh-audit does not read"})
+				Text: "this east-west gateway is missing from the predicted endpoints, because it is exposed on node IP addresses " +
+					"and mesh-audit does not read those addresses"})
 			continue
 		}
 		gw := networkGateway{network: g.Network, cluster: g.Cluster, address: g.Address, port: uint32(g.Port), hbonePort: uint32(g.HBONEPort)}
@@ -66,7 +66,7 @@ func (b *Builder) networkGateways() *networkGateways {
 		} else {
 			b.AddGap(result.Gap{Kind: result.Unmodelled, All: true,
 				Text: "network gateway " + g.Address + " of network " + g.Network +
-					" is a DNS name that mesh-audit does not resolve, so it is missing from the predicted endpoints"})
+					" is missing from the predicted endpoints, because its address is a DNS name that mesh-audit does not resolve"})
 		}
 		if lastOfObject := i+1 == len(list) || list[i+1].Object != g.Object; lastOfObject {
 			if len(addresses) == known || b.View.Multicluster() {

@@ -79,7 +79,8 @@ func (cb *clusterBuilder) waypointClusterNames(svc *mesh.Service, port mesh.Port
 	}
 	for _, name := range names {
 		cb.Rec.Excluded(name, result.Reason{Rule: "WP-8", Object: svc.Ref, Field: "spec.ports",
-			Text: "waypoints support DYNAMIC_DNS only on HTTP ports, and on TLS ports with ENABLE_WILDCARD_HOST_SERVICE_ENTRIES_FOR_TLS"})
+			Text: "waypoints support DYNAMIC_DNS only on HTTP ports, and on TLS ports if istiod runs with " +
+				"ENABLE_WILDCARD_HOST_SERVICE_ENTRIES_FOR_TLS"})
 	}
 	return nil
 }
@@ -93,8 +94,9 @@ func (cb *clusterBuilder) waypointBase(name string, svc *mesh.Service, port mesh
 	if svc.Resolution == mesh.DynamicDNS && cb.View.Behaviours.HBONE.DynamicDNS {
 		c = cb.dynamicForwardCluster(name, svc, port)
 	} else if c = cb.base(name, cb.discoveryType(svc), endpoints, inbound, port, svc, nil, ""); c == nil {
-		cb.AddGap(result.Gap{Kind: result.Unmodelled, Object: svc.Ref, All: true, Text: svc.Host + " makes istiod panic when its waypoint " +
-			"connects, because the service uses DNS resolution and has no endpoints. The resulting configuration is unknown"})
+		cb.AddGap(result.Gap{Kind: result.Unmodelled, Object: svc.Ref, All: true, Text: svc.Host +
+			" uses DNS resolution and has no endpoints, which makes istiod panic when the service's waypoint connects. " +
+			"mesh-audit cannot predict the resulting configuration"})
 		return nil
 	}
 	if cb.racesFirstConnect(svc) {

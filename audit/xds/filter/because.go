@@ -28,7 +28,7 @@ func (b *Builder) TunnelReasons(p *mesh.Proxy) (ids []result.ReasonID) {
 	policies := b.authorizationPolicies(asWorkload(p), nil)
 	for _, kind := range rbacActions {
 		for _, policy := range policies[kind.action] {
-			text := "authorizes HBONE tunnels, action " + kind.action.String()
+			text := "this policy authorizes HBONE tunnels with action " + kind.action.String()
 			ids = append(ids, b.Rec.Included(result.Reason{Rule: "WP-13", Object: policy.Ref(), Text: text}))
 		}
 	}
@@ -51,7 +51,7 @@ func (b *Builder) policyReasons(p *mesh.Proxy, class Class, svc *mesh.Service, r
 	namespaces := lookedInto(p.Namespace, b.View.RootNamespace, namespaceOf(svc))
 	for _, policy := range b.View.Policies.RequestAuthentications {
 		if slices.Contains(namespaces, policy.Namespace) && scope.AttachesForService(policy.Spec, policy.Namespace, p, svc) {
-			add(rule, policy.Ref(), "validates JWTs")
+			add(rule, policy.Ref(), "this RequestAuthentication validates JWTs")
 		}
 	}
 	policies := b.authorizationPolicies(p, svc)

@@ -51,7 +51,8 @@ func (o *outboundBuilder) add(a addition) {
 	}
 	if current != nil && kind != noConflict && wellKnownConflict(a.port.Protocol, current.protocol) {
 		o.Rec.Excluded(a.service.Host, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
-			Text: string(a.port.Protocol) + " cannot share listener " + listenerName(key.bind, key.port) + " with " + string(current.protocol)})
+			Text: "protocol " + string(a.port.Protocol) + " cannot share listener " + listenerName(key.bind, key.port) +
+				" with protocol " + string(current.protocol)})
 		return
 	}
 	switch kind {

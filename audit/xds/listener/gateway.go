@@ -146,7 +146,7 @@ func (r *routerListeners) noChains(name string, l *routerListener) {
 	for _, server := range l.servers {
 		r.Rec.Excluded(name, result.Reason{Rule: "GW-8", Object: server.Gateway.Ref(),
 			Field: server.Field(),
-			Text:  "the port is not opened, because no TLSRoute, TCPRoute or VirtualService has a route for it"})
+			Text:  "the gateway does not listen on this port, because no TLSRoute, TCPRoute or VirtualService has a route for it"})
 	}
 }
 

@@ -28,8 +28,8 @@ func (o *outboundBuilder) httpProxy() *Listener {
 		port:   mesh.Port{Number: port},
 		bind:   binding{addresses: o.p.Localhosts(), toPort: true},
 		chains: []*chain{{http: &httpChain{rds: "http_proxy", protocol: mesh.HTTPProxy, proxy: true}}},
-		because: []result.ReasonID{o.Rec.Included(result.Reason{Rule: "LDS-1", Field: "proxyHttpPort", Text: "an HTTP proxy port is " +
-			"configured, so the sidecar has a listener for explicit proxy requests"})},
+		because: []result.ReasonID{o.Rec.Included(result.Reason{Rule: "LDS-1", Field: "proxyHttpPort", Text: "proxyHttpPort is set, " +
+			"so the sidecar has a listener for applications that use it as an HTTP proxy"})},
 	}
 	return o.build(entry)
 }

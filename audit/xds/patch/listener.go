@@ -243,6 +243,7 @@ func (c *listenerPatcher) patchListenerFilters() bool {
 func (c *listenerPatcher) mergePanics(p *Patch) {
 	c.AddGap(result.Gap{
 		Kind: result.Unmodelled, Object: p.Filter.Ref(), All: true,
-		Text: p.Field() + ": istiod before 1.32 panics when it merges a listener filter, so this patch and later listener patches have no effect",
+		Text: p.Field() + ": before Istio 1.32, istiod panics when it applies a MERGE patch to a listener filter, " +
+			"so this patch and later listener patches have no effect",
 	})
 }

@@ -43,7 +43,8 @@ func (b *Patcher) decodePatch(p *Patch) proto.Message {
 	if types := replaceUnknown(value); len(types) > 0 {
 		b.AddGap(result.Gap{
 			Kind: result.Unmodelled, Object: p.Filter.Ref(), All: true,
-			Text: p.Field() + ": predicted configuration sizes exclude " + types[0] + ", because mesh-audit does not know this type",
+			Text: p.Field() + ": predicted configuration sizes exclude " + types[0] + ", because mesh-audit does not have the protobuf " +
+				"definition of this type",
 		})
 	}
 	text, err := protojson.Marshal(value)

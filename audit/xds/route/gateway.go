@@ -257,7 +257,7 @@ func (b *Builder) GatewayReasons(rule string, servers []*scope.Server) []result.
 	for _, server := range servers {
 		id := b.Rec.Included(result.Reason{
 			Rule: rule, Object: server.Gateway.Ref(), Field: server.Field(),
-			Text: "used by a Gateway server on this pod",
+			Text: "a Gateway server on this pod uses this route configuration",
 		})
 		if !slices.Contains(ids, id) {
 			ids = append(ids, id)

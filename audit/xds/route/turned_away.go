@@ -28,7 +28,7 @@ func (b *Builder) tellHosts(x *listenerIndex, ps *portServices) {
 			b.Rec.Excluded(b.hostKey(host), result.Reason{
 				Rule: "RDS-4", Word: "unknown-host-port-80", Object: vs.Ref(), Field: vs.Field("spec.hosts"),
 				Text: ps.routes() + " omit this VirtualService, because no service on that port matches its hosts. " +
-					"istiod routes hosts that have no service only on port 80",
+					"If no service defines a host, istiod creates routes for that host only on port 80",
 			})
 		}
 	}
@@ -83,7 +83,8 @@ func (b *Builder) tellOtherListeners(x *listenerIndex, ps *portServices) {
 				Rule: "RDS-3", Word: "sidecar-egress-port", Object: current.scope.Sidecar.Ref(),
 				Field: "spec.egress[" + strconv.Itoa(x.Index) + "].port",
 				Text: "the Sidecar egress listener for port " + strconv.Itoa(ps.port) +
-					" defines all routes for that port, but this service is imported only by spec.egress[" + strconv.Itoa(other.Index) + "]",
+					" defines all routes for that port, but this service is imported only by another " +
+					"listener, spec.egress[" + strconv.Itoa(other.Index) + "]",
 			})
 		}
 	}
@@ -95,7 +96,7 @@ func (b *Builder) tellNoRoutes(ps *portServices, vs *mesh.VirtualService) {
 	if !b.Rec.Explains() {
 		return
 	}
-	text := "no HTTP route applies to this proxy (check port, gateways, sourceLabels and sourceNamespace)"
+	text := "no HTTP route applies to this proxy (check port, gateways, sourceLabels and sourceNamespace in the route's match conditions)"
 	if len(vs.Spec.GetHttp()) == 0 {
 		text = "the VirtualService has only tcp or tls routes, and no http routes"
 	}
