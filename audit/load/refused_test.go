@@ -37,14 +37,14 @@ func TestIstioValidation(t *testing.T) {
 		{"VirtualService", "hosts: [a]\n  tcp: [{route: [{destination: {host: a, port: {number: 0}}}]}]",
 			"spec.tcp[0].route[0].destination.port.number: port 0 is not between 1 and 65535"},
 		{"DestinationRule", "host: 'a/b'", "spec.host"},
-		{"Gateway", "servers: []", "spec.servers: empty"},
+		{"Gateway", "servers: []", "spec.servers: the value must not be empty"},
 		{"Gateway", "servers: [{port: {number: 65536, name: a, protocol: HTTP}, hosts: ['*']}]", "spec.servers[0].port.number"},
-		{"Gateway", "servers: [{port: {number: 80, name: a, protocol: HTTP}, hosts: []}]", "spec.servers[0].hosts: empty"},
+		{"Gateway", "servers: [{port: {number: 80, name: a, protocol: HTTP}, hosts: []}]", "spec.servers[0].hosts: the value must not be empty"},
 		{"Gateway", "servers: [{port: {number: 80, name: a, protocol: HTTP}, hosts: [short]}]", "short name"},
 		{"Gateway", "servers: [{port: {number: 80, name: a, protocol: HTTP}, hosts: ['n.s/a.example']}]", "spec.servers[0].hosts[0]"},
 		{"Sidecar", "egress: [{hosts: [a/b/c]}]", "spec.egress[0].hosts[0]"},
 		{"Sidecar", "egress: [{hosts: [a.example]}]", "namespace/dnsName"},
-		{"Sidecar", "egress: [{hosts: []}]", "spec.egress[0].hosts: empty"},
+		{"Sidecar", "egress: [{hosts: []}]", "spec.egress[0].hosts: the value must not be empty"},
 		{"Sidecar", "egress: [{hosts: ['./*']}, {hosts: ['./*'], port: {number: 80, protocol: HTTP, name: a}}]", "spec.egress[0]"},
 		{"Sidecar", "ingress: [{port: {number: 0, protocol: HTTP, name: a}, defaultEndpoint: '127.0.0.1:80'}]", "spec.ingress[0].port.number"},
 		// Of ServiceEntries.
@@ -99,7 +99,8 @@ func TestIstioValidation(t *testing.T) {
 		{"VirtualService", "hosts: [a]\n  http: [{retries: {attempts: 1, retryOn: '5xx,503'}, route: [{destination: {host: a}}]}]", ""},
 		{"VirtualService", "hosts: [a]\n  http: [{match: [{uri: {regex: '['}}], route: [{destination: {host: a}}]}]", "spec.http[0].match[0].uri.regex"},
 		{"VirtualService", "hosts: [a]\n  http: [{match: [{uri: {prefix: ''}}], route: [{destination: {host: a}}]}]", ""},
-		{"VirtualService", "hosts: [a]\n  http: [{match: [{method: {prefix: ''}}], route: [{destination: {host: a}}]}]", "spec.http[0].match[0].method.prefix: empty"},
+		{"VirtualService", "hosts: [a]\n  http: [{match: [{method: {prefix: ''}}], route: [{destination: {host: a}}]}]",
+			"spec.http[0].match[0].method.prefix: the value must not be empty"},
 		{"VirtualService", "hosts: [a]\n  http: [{match: [{headers: {'@request.auth.claims.a': {exact: b}}}], route: " +
 			"[{destination: {host: a}}]}]", "supported only on gateways"},
 		{"VirtualService", "hosts: [a]\n  http: [{match: [{headers: {'a b': {exact: b}}}], route: [{destination: {host: a}}]}]",
@@ -123,7 +124,7 @@ func TestIstioValidation(t *testing.T) {
 		{"VirtualService", "hosts: [a]\n  gateways: [a/b/c]\n  http: [{redirect: {uri: /}}]", "spec.gateways[0]"},
 		{"VirtualService", "hosts: [a]\n  exportTo: ['~']\n  http: [{redirect: {uri: /}}]", "spec.exportTo[0]"},
 		// Of DestinationRules.
-		{"DestinationRule", "host: a\n  trafficPolicy: {}", "spec.trafficPolicy: empty"},
+		{"DestinationRule", "host: a\n  trafficPolicy: {}", "spec.trafficPolicy: the value must not be empty"},
 		{"DestinationRule", "host: a\n  subsets: [{name: v1, labels: {a: b}}, {name: v1, labels: {a: c}}]",
 			"spec.subsets[1].name: subset name \"v1\" is used more than once"},
 		{"DestinationRule", "host: a\n  trafficPolicy: {outlierDetection: {maxEjectionPercent: 101}}",
@@ -140,7 +141,8 @@ func TestIstioValidation(t *testing.T) {
 		{"DestinationRule", "host: a\n  trafficPolicy: {loadBalancer: {localityLbSetting: {distribute: [{from: r/a, to: {r: 100}}, {from: 'r/*', to: {r: 100}}]}}}", ""},
 		{"DestinationRule", "host: a\n  trafficPolicy: {loadBalancer: {localityLbSetting: {failover: [{from: a, to: a}]}}}",
 			"failover[0]: the \"from\" and \"to\" regions of a failover must differ, but both are \"a\""},
-		{"DestinationRule", "host: a\n  trafficPolicy: {portLevelSettings: [{port: {number: 80}}]}", "spec.trafficPolicy.portLevelSettings[0]: empty"},
+		{"DestinationRule", "host: a\n  trafficPolicy: {portLevelSettings: [{port: {number: 80}}]}",
+			"spec.trafficPolicy.portLevelSettings[0]: the value must not be empty"},
 		{"DestinationRule", "host: a\n  workloadSelector: {matchLabels: {a: b}}\n  exportTo: ['*']", "spec.exportTo[0]"},
 		// Of Gateways and Sidecars.
 		{"Gateway", "servers: [{port: {number: 443, name: a, protocol: HTTPS}, hosts: ['*']}]",
@@ -170,7 +172,7 @@ func TestIstioValidation(t *testing.T) {
 		{"RequestAuthentication", "jwtRules: [{issuer: a, jwksUri: 'ftp://a'}]", "spec.jwtRules[0].jwksUri"},
 		{"AuthorizationPolicy", "action: DENY", "spec.rules: at least one rule is required for action DENY"},
 		{"AuthorizationPolicy", "action: CUSTOM\n  rules: [{}]", "spec.provider.name: a provider name is required for action CUSTOM"},
-		{"AuthorizationPolicy", "rules: [{from: [{source: {}}]}]", "spec.rules[0].from[0].source: empty"},
+		{"AuthorizationPolicy", "rules: [{from: [{source: {}}]}]", "spec.rules[0].from[0].source: the value must not be empty"},
 		{"AuthorizationPolicy", "rules: [{from: [{source: {ipBlocks: [a]}}]}]", "spec.rules[0].from[0].source.ipBlocks[0]"},
 		{"AuthorizationPolicy", "rules: [{to: [{operation: {ports: ['70000']}}]}]", "spec.rules[0].to[0].operation.ports[0]"},
 		{"AuthorizationPolicy", "rules: [{to: [{operation: {paths: ['/{**}/a/{*}']}}]}]", "spec.rules[0].to[0].operation.paths[0]"},
@@ -208,7 +210,8 @@ func TestIstioValidation(t *testing.T) {
 		{"DestinationRule", "host: a\n  trafficPolicy: {loadBalancer: {backendUtilization: {}}}", ""},
 		{"DestinationRule", "host: a\n  trafficPolicy: {loadBalancer: {backendUtilization: {weightExpirationPeriod: -1s}}}",
 			"backendUtilization.weightExpirationPeriod: duration -1s must not be negative"},
-		{"DestinationRule", "host: a\n  trafficPolicy: {loadBalancer: {backendUtilization: {metricNamesForComputingUtilization: ['']}}}", "metricNamesForComputingUtilization[0]: empty"},
+		{"DestinationRule", "host: a\n  trafficPolicy: {loadBalancer: {backendUtilization: {metricNamesForComputingUtilization: ['']}}}",
+			"metricNamesForComputingUtilization[0]: the value must not be empty"},
 	} {
 		text := "apiVersion: " + apiVersionOf(c.kind) + "\nkind: " + c.kind + "\nmetadata: {name: x, namespace: a}\nspec:\n  " + c.spec + "\n"
 		r := readText(t, text)

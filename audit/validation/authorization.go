@@ -39,7 +39,7 @@ func (c *checker) target(at *path, p targeted) {
 
 func (c *checker) targetRef(at *path, r *typev1beta1.PolicyTargetReference) {
 	if r.GetName() == "" {
-		c.refuse(at.key("name"), "missing")
+		c.refuse(at.key("name"), "a value is required")
 	}
 	if r.GetNamespace() != "" {
 		c.refuse(at.key("namespace"), "the resource that a policy targets must be in the same namespace as the policy")
@@ -99,7 +99,7 @@ type namedList struct {
 
 func (c *checker) source(at *path, s *security.Source, custom bool) {
 	if s == nil {
-		c.refuse(at, "missing")
+		c.refuse(at, "a value is required")
 		return
 	}
 	identities := []namedList{
@@ -121,7 +121,7 @@ func (c *checker) source(at *path, s *security.Source, custom bool) {
 		{"notRemoteIpBlocks", s.GetNotRemoteIpBlocks()},
 	}
 	if !filled(identities) && !filled(addresses) {
-		c.refuse(at, "empty")
+		c.refuse(at, "the value must not be empty")
 	}
 	for _, f := range identities {
 		c.notEmpty(at.key(f.name), f.values)
@@ -179,7 +179,7 @@ func (c *checker) oneWildcard(at *path, text string) {
 
 func (c *checker) operation(at *path, o *security.Operation) {
 	if o == nil {
-		c.refuse(at, "missing")
+		c.refuse(at, "a value is required")
 		return
 	}
 	fields := []namedList{
@@ -193,7 +193,7 @@ func (c *checker) operation(at *path, o *security.Operation) {
 		{"notPaths", o.GetNotPaths()},
 	}
 	if !filled(fields) {
-		c.refuse(at, "empty")
+		c.refuse(at, "the value must not be empty")
 	}
 	for _, f := range fields {
 		if !c.notEmpty(at.key(f.name), f.values) {
@@ -250,7 +250,7 @@ var plainAttributes = []string{
 func (c *checker) condition(at *path, w *security.Condition, custom bool) {
 	key := w.GetKey()
 	if key == "" {
-		c.refuse(at.key("key"), "missing")
+		c.refuse(at.key("key"), "a value is required")
 		return
 	}
 	if len(w.GetValues())+len(w.GetNotValues()) == 0 {

@@ -39,7 +39,7 @@ func (c *checker) trafficPolicy(at *path, p *networking.TrafficPolicy) {
 		return
 	case p.GetOutlierDetection() == nil && p.GetConnectionPool() == nil && p.GetLoadBalancer() == nil && p.GetTls() == nil &&
 		p.PortLevelSettings == nil && p.GetTunnel() == nil && p.GetProxyProtocol() == nil && p.GetRetryBudget() == nil:
-		c.refuse(at, "empty")
+		c.refuse(at, "the value must not be empty")
 	case p.GetTunnel() != nil && p.GetProxyProtocol() != nil:
 		c.refuse(at.key("tunnel"), "a traffic policy cannot set both tunnel and proxyProtocol")
 	}
@@ -50,10 +50,10 @@ func (c *checker) trafficPolicy(at *path, p *networking.TrafficPolicy) {
 	for i, port := range p.GetPortLevelSettings() {
 		at := at.key("portLevelSettings").item(i)
 		if port.GetPort() == nil {
-			c.refuse(at.key("port"), "missing")
+			c.refuse(at.key("port"), "a value is required")
 		}
 		if port.GetOutlierDetection() == nil && port.GetConnectionPool() == nil && port.GetLoadBalancer() == nil && port.GetTls() == nil {
-			c.refuse(at, "empty")
+			c.refuse(at, "the value must not be empty")
 		}
 		c.outlierDetection(at.key("outlierDetection"), port.GetOutlierDetection())
 		c.connectionPool(at.key("connectionPool"), port.GetConnectionPool())
@@ -78,7 +78,7 @@ func (c *checker) outlierDetection(at *path, o *networking.OutlierDetection) {
 	c.optionalDuration(at.key("baseEjectionTime"), o.GetBaseEjectionTime())
 	c.optionalDuration(at.key("interval"), o.GetInterval())
 	if !o.GetSplitExternalLocalOriginErrors() && o.GetConsecutiveLocalOriginFailures().GetValue() > 0 {
-		c.refuse(at.key("consecutiveLocalOriginFailures"), "requires splitExternalLocalOriginErrors")
+		c.refuse(at.key("consecutiveLocalOriginFailures"), "this field requires splitExternalLocalOriginErrors to be true")
 	}
 	c.percent(at.key("maxEjectionPercent"), o.GetMaxEjectionPercent())
 	c.percent(at.key("minHealthPercent"), o.GetMinHealthPercent())
@@ -156,7 +156,7 @@ func (c *checker) backendUtilization(at *path, u *networking.LoadBalancerSetting
 	}
 	for i, name := range u.GetMetricNamesForComputingUtilization() {
 		if name == "" {
-			c.refuse(at.key("metricNamesForComputingUtilization").item(i), "empty")
+			c.refuse(at.key("metricNamesForComputingUtilization").item(i), "the value must not be empty")
 		}
 	}
 }
@@ -164,7 +164,7 @@ func (c *checker) backendUtilization(at *path, u *networking.LoadBalancerSetting
 func (c *checker) consistentHash(at *path, h *networking.LoadBalancerSettings_ConsistentHashLB) {
 	if cookie := h.GetHttpCookie(); cookie != nil {
 		if cookie.GetName() == "" {
-			c.refuse(at.key("httpCookie").key("name"), "missing")
+			c.refuse(at.key("httpCookie").key("name"), "a value is required")
 		}
 		names := map[string]bool{}
 		for i, attribute := range cookie.GetAttributes() {

@@ -14,7 +14,7 @@ func (c *checker) gateway(at *path, s *networking.Gateway, name string) {
 		c.label(field("metadata").key("name"), name)
 	}
 	if len(s.GetServers()) == 0 {
-		c.refuse(at.key("servers"), "empty")
+		c.refuse(at.key("servers"), "the value must not be empty")
 	}
 	names := map[string]bool{}
 	for i, server := range s.GetServers() {
@@ -31,7 +31,7 @@ func (c *checker) gateway(at *path, s *networking.Gateway, name string) {
 
 func (c *checker) server(at *path, s *networking.Server, made bool) {
 	if len(s.GetHosts()) == 0 {
-		c.refuse(at.key("hosts"), "empty")
+		c.refuse(at.key("hosts"), "the value must not be empty")
 	}
 	for i, host := range s.GetHosts() {
 		c.gatewayHost(at.key("hosts").item(i), host, made)
@@ -78,7 +78,7 @@ func (c *checker) fullHost(at *path, name string) {
 
 func (c *checker) serverPort(at *path, p *networking.Port, bind string) {
 	if p == nil {
-		c.refuse(at, "missing")
+		c.refuse(at, "a value is required")
 		return
 	}
 	if protocolOf(p.GetProtocol()) == unknownProtocol {
@@ -91,7 +91,7 @@ func (c *checker) serverPort(at *path, p *networking.Port, bind string) {
 		c.refuse(at.key("targetPort"), "targetPort is not allowed, because it has no effect on gateways")
 	}
 	if p.GetName() == "" {
-		c.refuse(at.key("name"), "missing")
+		c.refuse(at.key("name"), "a value is required")
 	}
 }
 

@@ -71,7 +71,7 @@ func (c *checker) routingStruct(at *path, v reflect.Value) {
 		}
 		if value.IsZero() && (strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero")) {
 			if slices.Contains(neededLists, value.Type()) {
-				c.refuse(inner, "missing")
+				c.refuse(inner, "a value is required")
 			}
 			continue
 		}
@@ -83,7 +83,7 @@ func (c *checker) routingStruct(at *path, v reflect.Value) {
 			c.refuse(inner, "weight %d is not between 0 and 1000000", number.Int())
 		}
 		if value.Kind() == reflect.Slice && value.Len() == 0 && slices.Contains(filledLists, value.Type()) {
-			c.refuse(inner, "missing")
+			c.refuse(inner, "a value is required")
 		}
 		c.gatewayAPI(inner, value)
 	}
@@ -130,12 +130,12 @@ func (c *checker) filterSetting(at *path, filter reflect.Value, kind string) {
 	field, known := filter.Type().FieldByName(kind)
 	switch {
 	case kind == "":
-		c.refuse(at.key("type"), "missing")
+		c.refuse(at.key("type"), "a value is required")
 	case !known || kind == "Type":
 		c.refuse(at.key("type"), "unknown filter type %q", kind)
 	case filter.FieldByIndex(field.Index).IsNil():
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		c.refuse(at.key(name), "missing")
+		c.refuse(at.key(name), "a value is required")
 	}
 }
 
@@ -167,7 +167,7 @@ var routingTexts = map[reflect.Type]func(string) string{
 
 func given(text string) string {
 	if text == "" {
-		return "missing"
+		return "a value is required"
 	}
 	return ""
 }

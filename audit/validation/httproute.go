@@ -94,7 +94,7 @@ func (c *checker) httpMatch(at *path, m *networking.HTTPMatchRequest, outside bo
 // be empty.
 func (c *checker) textMatch(at *path, m *networking.StringMatch) {
 	if p, ok := m.GetMatchType().(*networking.StringMatch_Prefix); ok && p.Prefix == "" {
-		c.refuse(at.key("prefix"), "empty")
+		c.refuse(at.key("prefix"), "the value must not be empty")
 	}
 	c.regexMatch(at, m)
 }
@@ -105,7 +105,7 @@ func (c *checker) regexMatch(at *path, m *networking.StringMatch) {
 		return
 	}
 	if r.Regex == "" {
-		c.refuse(at.key("regex"), "empty")
+		c.refuse(at.key("regex"), "the value must not be empty")
 	}
 	c.regex(at.key("regex"), r.Regex)
 }
@@ -223,7 +223,7 @@ func (c *checker) httpDestinations(at *path, routes []*networking.HTTPRouteDesti
 
 func (c *checker) neededMirror(at *path, m *networking.HTTPMirrorPolicy) {
 	if m.GetDestination() == nil {
-		c.refuse(at.key("destination"), "missing")
+		c.refuse(at.key("destination"), "a value is required")
 	}
 	c.destination(at.key("destination"), m.GetDestination())
 	c.share(at.key("percentage").key("value"), m.GetPercentage())
@@ -247,7 +247,7 @@ func (c *checker) fineShare(at *path, p *networking.Percent) {
 func (c *checker) cors(at *path, p *networking.CorsPolicy) {
 	for i, origin := range p.GetAllowOrigins() {
 		if origin.GetExact()+origin.GetPrefix()+origin.GetRegex() == "" {
-			c.refuse(at.key("allowOrigins").item(i), "empty")
+			c.refuse(at.key("allowOrigins").item(i), "the value must not be empty")
 		}
 		c.regexMatch(at.key("allowOrigins").item(i), origin)
 	}

@@ -93,7 +93,7 @@ func (c *checker) proxyConfig(at *path, p *meshconfig.ProxyConfig) {
 
 func (c *checker) given(at *path, text string) {
 	if text == "" {
-		c.refuse(at, "empty")
+		c.refuse(at, "the value must not be empty")
 	}
 }
 
@@ -117,7 +117,7 @@ func (c *checker) tracing(at *path, t *meshconfig.Tracing) {
 	c.clientTLS(at.key("tlsSettings"), t.GetTlsSettings())
 	for _, name := range sorted(t.GetCustomTags()) {
 		if t.GetCustomTags()[name] == nil {
-			c.refuse(at.key("customTags").key(name), "missing")
+			c.refuse(at.key("customTags").key(name), "a value is required")
 		}
 	}
 }

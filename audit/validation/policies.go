@@ -45,7 +45,7 @@ func (c *checker) jwtRule(at *path, r *security.JWTRule) {
 	}
 	for i, header := range r.GetFromHeaders() {
 		if header.GetName() == "" {
-			c.refuse(at.key("fromHeaders").item(i).key("name"), "missing")
+			c.refuse(at.key("fromHeaders").item(i).key("name"), "a value is required")
 		}
 	}
 	c.notEmpty(at.key("fromParams"), r.GetFromParams())
@@ -89,7 +89,7 @@ func (c *checker) telemetry(at *path, s *telemetry.Telemetry) {
 func (c *checker) providers(at *path, list []*telemetry.ProviderRef) {
 	for i, p := range list {
 		if p.GetName() == "" {
-			c.refuse(at.key("providers").item(i).key("name"), "missing")
+			c.refuse(at.key("providers").item(i).key("name"), "a value is required")
 		}
 	}
 }
@@ -102,7 +102,7 @@ func (c *checker) metricOverride(at *path, o *telemetry.MetricsOverrides) {
 		}
 	}
 	if m, ok := o.GetMatch().GetMetricMatch().(*telemetry.MetricSelector_CustomMetric); ok && m.CustomMetric == "" {
-		c.refuse(at.key("match").key("customMetric"), "empty")
+		c.refuse(at.key("match").key("customMetric"), "the value must not be empty")
 	}
 }
 
@@ -113,15 +113,15 @@ func (c *checker) customTag(at *path, name string, tag *telemetry.Tracing_Custom
 	switch t := tag.GetType().(type) {
 	case *telemetry.Tracing_CustomTag_Literal:
 		if t.Literal.GetValue() == "" {
-			c.refuse(at.key("literal").key("value"), "missing")
+			c.refuse(at.key("literal").key("value"), "a value is required")
 		}
 	case *telemetry.Tracing_CustomTag_Header:
 		if t.Header.GetName() == "" {
-			c.refuse(at.key("header").key("name"), "missing")
+			c.refuse(at.key("header").key("name"), "a value is required")
 		}
 	case *telemetry.Tracing_CustomTag_Environment:
 		if t.Environment.GetName() == "" {
-			c.refuse(at.key("environment").key("name"), "missing")
+			c.refuse(at.key("environment").key("name"), "a value is required")
 		}
 	}
 }
@@ -155,7 +155,7 @@ func (c *checker) wasmURL(at *path, text string) {
 	}
 	switch {
 	case text == "":
-		c.refuse(at, "missing")
+		c.refuse(at, "a value is required")
 	case err != nil:
 		c.refuse(at, "%q is not a valid URL", text)
 	case u.Scheme != "" && u.Scheme != "file" && u.Scheme != "http" && u.Scheme != "https" && u.Scheme != "oci":
@@ -195,11 +195,11 @@ func (c *checker) envoyPatch(at *path, p *networking.EnvoyFilter_EnvoyConfigObje
 	operation := p.GetPatch().GetOperation()
 	switch {
 	case p.GetApplyTo() == networking.EnvoyFilter_INVALID:
-		c.refuse(at.key("applyTo"), "missing")
+		c.refuse(at.key("applyTo"), "a value is required")
 	case p.GetPatch() == nil:
-		c.refuse(at.key("patch"), "missing")
+		c.refuse(at.key("patch"), "a value is required")
 	case operation == networking.EnvoyFilter_Patch_INVALID:
-		c.refuse(at.key("patch").key("operation"), "missing")
+		c.refuse(at.key("patch").key("operation"), "a value is required")
 	case operation != networking.EnvoyFilter_Patch_REMOVE && p.GetPatch().GetValue() == nil:
 		c.refuse(at.key("patch").key("value"), "a patch value is required for operation %s", operation)
 	}
@@ -228,13 +228,13 @@ func (c *checker) filterMatch(at *path, p *networking.EnvoyFilter_EnvoyConfigObj
 	switch sub := f.GetSubFilter(); {
 	case f == nil:
 	case f.GetName() == "":
-		c.refuse(at.key("name"), "missing")
+		c.refuse(at.key("name"), "a value is required")
 	case sub == nil:
 	case p.GetApplyTo() != networking.EnvoyFilter_HTTP_FILTER:
 		c.refuse(at.key("subFilter"), "a subFilter match requires applyTo HTTP_FILTER")
 	case !slices.Contains(connectionManagers, f.GetName()):
 		c.refuse(at.key("subFilter"), "a subFilter match requires filter.name to be %s", connectionManagers[0])
 	case sub.GetName() == "":
-		c.refuse(at.key("subFilter").key("name"), "missing")
+		c.refuse(at.key("subFilter").key("name"), "a value is required")
 	}
 }

@@ -56,7 +56,7 @@ func (c *checker) optionalDuration(at *path, d *durationpb.Duration) {
 func (c *checker) notEmpty(at *path, values []string) bool {
 	for i, value := range values {
 		if value == "" {
-			c.refuse(at.item(i), "empty")
+			c.refuse(at.item(i), "the value must not be empty")
 			return false
 		}
 	}

@@ -30,7 +30,7 @@ func (c *checker) serviceEntry(at *path, s *networking.ServiceEntry, labels map[
 
 func (c *checker) entryHosts(at *path, hosts []string) {
 	if len(hosts) == 0 {
-		c.refuse(at, "empty")
+		c.refuse(at, "the value must not be empty")
 	}
 	for i, host := range hosts {
 		if host == "*" {
@@ -141,7 +141,7 @@ func (c *checker) workloadEntry(at *path, e *networking.WorkloadEntry, ports map
 	address := e.GetAddress()
 	switch {
 	case address == "" && e.GetNetwork() == "":
-		c.refuse(at.key("address"), "missing")
+		c.refuse(at.key("address"), "a value is required")
 		return
 	case strings.HasPrefix(address, unixPrefix):
 		c.unixSocket(at.key("address"), address)
@@ -173,7 +173,7 @@ func (c *checker) endpointPorts(at *path, own map[string]uint32, known map[strin
 
 func (c *checker) workloadGroup(at *path, g *networking.WorkloadGroup) {
 	if g.GetTemplate() == nil {
-		c.refuse(at.key("template"), "missing")
+		c.refuse(at.key("template"), "a value is required")
 	}
 	c.kubernetesLabels(at.key("metadata").key("labels"), g.GetMetadata().GetLabels())
 }

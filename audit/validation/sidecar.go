@@ -50,7 +50,7 @@ func (c *checker) ownPort(at *path, ports map[uint32]bool, number uint32) {
 
 func (c *checker) ingress(at *path, in *networking.IstioIngressListener) {
 	if in.GetPort() == nil {
-		c.refuse(at.key("port"), "missing")
+		c.refuse(at.key("port"), "a value is required")
 		return
 	}
 	c.sidecarPort(at.key("port"), in.GetPort())
@@ -132,7 +132,7 @@ func (c *checker) egress(at *path, e *networking.IstioEgressListener) {
 		}
 	}
 	if len(e.GetHosts()) == 0 {
-		c.refuse(at.key("hosts"), "empty")
+		c.refuse(at.key("hosts"), "the value must not be empty")
 	}
 	for i, host := range e.GetHosts() {
 		c.egressHost(at.key("hosts").item(i), host)
@@ -164,7 +164,7 @@ func (c *checker) outboundPolicy(at *path, p *networking.OutboundTrafficPolicy) 
 	}
 	c.fqdn(at.key("host"), proxy.GetHost())
 	if proxy.GetPort() == nil {
-		c.refuse(at.key("port"), "missing")
+		c.refuse(at.key("port"), "a value is required")
 		return
 	}
 	c.destination(at, proxy)

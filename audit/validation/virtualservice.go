@@ -86,12 +86,12 @@ func (c *checker) gatewayNames(at *path, names []string, anyName bool) {
 
 func (c *checker) tlsRoute(at *path, r *networking.TLSRoute, s *networking.VirtualService) {
 	if len(r.GetMatch()) == 0 {
-		c.refuse(at.key("match"), "empty")
+		c.refuse(at.key("match"), "the value must not be empty")
 	}
 	for i, m := range r.GetMatch() {
 		at := at.key("match").item(i)
 		if len(m.GetSniHosts()) == 0 {
-			c.refuse(at.key("sniHosts"), "empty")
+			c.refuse(at.key("sniHosts"), "the value must not be empty")
 		}
 		for j, host := range m.GetSniHosts() {
 			c.sniHost(at.key("sniHosts").item(j), host, s)
@@ -133,7 +133,7 @@ func (c *checker) routePort(at *path, port uint32) {
 
 func (c *checker) routeDestinations(at *path, routes []*networking.RouteDestination) {
 	if len(routes) == 0 {
-		c.refuse(at, "empty")
+		c.refuse(at, "the value must not be empty")
 	}
 	total := int32(0)
 	for i, r := range routes {
@@ -154,7 +154,7 @@ func (c *checker) totalWeight(at *path, n int, total int32) {
 func (c *checker) neededDestination(at *path, d *networking.Destination) {
 	switch {
 	case d == nil:
-		c.refuse(at, "missing")
+		c.refuse(at, "a value is required")
 	case !c.madeOfRoutes():
 		c.destination(at, d)
 	}
