@@ -81,8 +81,13 @@ func (r *Repo) Tree(ctx context.Context, rev string) (*Tree, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the files of revision %s, which may be missing from this clone: %w", rev, err)
 	}
+	return r.parseTree(ctx, string(list))
+}
+
+// parseTree reads the output of "git ls-tree -r -z".
+func (r *Repo) parseTree(ctx context.Context, list string) (*Tree, error) {
 	t := r.newTree(ctx)
-	for line := range strings.SplitSeq(string(list), "\x00") {
+	for line := range strings.SplitSeq(list, "\x00") {
 		if line == "" {
 			continue
 		}

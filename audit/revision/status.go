@@ -38,12 +38,17 @@ func (r *Repo) Ignores(ctx context.Context, name string) bool {
 // Submodules returns the paths of the working tree's submodules, from the repository's root.
 func (r *Repo) Submodules(ctx context.Context) (names []string, err error) {
 	index, err := r.git(ctx, "ls-files", "-z", "--stage", "--full-name", ":/")
-	for line := range strings.SplitSeq(string(index), "\x00") {
+	return submodulesIn(string(index)), err
+}
+
+// submodulesIn reads the output of "git ls-files -z --stage".
+func submodulesIn(index string) (names []string) {
+	for line := range strings.SplitSeq(index, "\x00") {
 		if head, name, _ := strings.Cut(line, "\t"); strings.HasPrefix(head, submoduleMode) {
 			names = append(names, name)
 		}
 	}
-	return names, err
+	return names
 }
 
 // Submodules returns the paths of the revision's submodules, in no particular order.

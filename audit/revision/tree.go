@@ -246,7 +246,7 @@ func (t *Tree) blob(object string) ([]byte, error) {
 	}
 	var name, kind string
 	var size int64
-	if n, _ := fmt.Sscan(head, &name, &kind, &size); n != 3 {
+	if n, _ := fmt.Sscan(head, &name, &kind, &size); n != 3 || size < 0 {
 		return nil, errMissingBlob
 	}
 	if kind != "blob" || size > int64(userfile.Data) {

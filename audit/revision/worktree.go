@@ -23,12 +23,7 @@ func (r *Repo) WorkTree(ctx context.Context) (files fs.FS, release io.Closer, er
 		if err != nil {
 			return nil, nil, err
 		}
-		for line := range strings.SplitSeq(string(index), "\x00") {
-			head, name, _ := strings.Cut(line, "\t")
-			if fields := strings.Fields(head); len(fields) == 4 && fields[0] == "S" { // tag, mode, object, stage
-				omitted.add(name, fields[1], fields[2])
-			}
-		}
+		omitted.addSkipped(string(index))
 	}
 	root, err := os.OpenRoot(top)
 	if err != nil {
@@ -39,6 +34,16 @@ func (r *Repo) WorkTree(ctx context.Context) (files fs.FS, release io.Closer, er
 	}
 	tree := &sparseTree{root, omitted}
 	return tree, tree, nil
+}
+
+// addSkipped adds the files that are not checked out, from the output of "git ls-files -z -t --stage".
+func (t *Tree) addSkipped(index string) {
+	for line := range strings.SplitSeq(index, "\x00") {
+		head, name, _ := strings.Cut(line, "\t")
+		if fields := strings.Fields(head); len(fields) == 4 && fields[0] == "S" { // tag, mode, object, stage
+			t.add(name, fields[1], fields[2])
+		}
+	}
 }
 
 // Modified reports whether a tracked file or directory in the working tree differs from a revision.
