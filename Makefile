@@ -150,7 +150,7 @@ conformance: conformance-build ## Compare with istiod's own generators: samples,
 	cd conformance && MESH_AUDIT_JUDGE=$(CURDIR)/conformance/bin/judge $(GO) test -vet=off ./...
 	cd conformance && rm -rf bin/seeds bin/samples-meshes bin/shapes && bin/genmesh -seed 1 -n $(SEEDS) -o bin/seeds && \
 	  bin/genmesh -shape all -o bin/shapes && bin/samples -o bin/samples-meshes
-	cd conformance && for seed in 1 2 3 4 5 31; do bin/genmesh -clusters -seed $$seed -n 1 -o bin/seeds || exit 1; done
+	cd conformance && for seed in 1 2 3 4 5 6; do bin/genmesh -clusters -seed $$seed -n 1 -o bin/seeds || exit 1; done
 	cd conformance && for seed in 11 17 19 29 34 35; do bin/genmesh -ambient -seed $$seed -n 1 -o bin/seeds || exit 1; done
 	$(CONFORM) -messages ../bin/messages -lenient -bytes-bars -rules ../docs/rules.md $(addprefix ../,$(CASES) $(REGRESS)) bin/shapes/* bin/seeds/* bin/samples-meshes/*
 

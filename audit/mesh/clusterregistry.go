@@ -152,8 +152,8 @@ func (v *View) mergeEndpoints(g *gaps) {
 }
 
 // mergeInstances lists the workloads that ServiceEntries can select. istiod identifies them by namespace
-// and name alone, so the last one that it reads replaces the others. The config cluster's
-// WorkloadEntries are stored separately and are never replaced (MC-14).
+// and name alone, so the last one that it reads replaces the others. A WorkloadEntry of the config cluster
+// is never replaced (MC-14; Istio pkg/kube/krt/join.go refreshEvents).
 func (v *View) mergeInstances(g *gaps) []*workloadInstance {
 	var all, out []*workloadInstance
 	for _, r := range v.registries {
@@ -166,12 +166,15 @@ func (v *View) mergeInstances(g *gaps) []*workloadInstance {
 	slices.SortStableFunc(all, compareInstances)
 	for _, w := range all {
 		last := len(out) - 1
-		if last < 0 || compareInstances(out[last], w) != 0 || w.kind == workloadKindEntry && out[last].row.Cluster == v.Cluster {
+		switch {
+		case last < 0 || compareInstances(out[last], w) != 0:
 			out = append(out, w)
-			continue
+		case w.kind == workloadKindEntry && out[last].row.Cluster == v.Cluster:
+			v.sameNameGap(w, out[last], "istiod ignores changes to the remote WorkloadEntry, so its endpoint is usually missing", g)
+		default:
+			v.sameNameGap(out[last], w, "istiod keeps only the workload that changed last", g)
+			out[last] = w
 		}
-		v.replacedInstanceGap(out[last], w, g)
-		out[last] = w
 	}
 	return out
 }

@@ -153,3 +153,34 @@ func TestPartlyUnreadRemote(t *testing.T) {
 		}
 	}
 }
+
+// istiod's generator sends only the config cluster's endpoint (testdata/multicluster, seed 6).
+func TestWorkloadEntriesWithOneName(t *testing.T) {
+	const selector = `
+---
+apiVersion: networking.istio.io/v1
+kind: ServiceEntry
+metadata: {name: vms, namespace: shop}
+spec: {hosts: [vm.example], resolution: STATIC, ports: [{name: http, number: 80}], workloadSelector: {labels: {app: vm}}}`
+	const entry = `
+---
+apiVersion: networking.istio.io/v1
+kind: WorkloadEntry
+metadata: {name: %s, namespace: shop}
+spec: {address: %s, labels: {app: vm}}`
+	local := primaryIn("east", "") + selector + fmt.Sprintf(entry, "vm-1", "10.0.0.1")
+	for remoteName, want := range map[string][]string{"vm-1": {"10.0.0.1"}, "vm-2": {"10.0.0.1", "10.0.0.2"}} {
+		m := mesh.New(readClusters(t, local, map[string]string{"west": fmt.Sprintf(entry, remoteName, "10.0.0.2")}))
+		var got []string
+		for _, endpoint := range m.Views[0].Endpoints.Of("vm.example", "shop") {
+			got = append(got, endpoint.Address)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("remote entry %s: endpoints %v, want %v", remoteName, got, want)
+		}
+		reported := slices.ContainsFunc(m.Gaps, func(g result.Gap) bool { return strings.Contains(g.Text, "same name in clusters west and east") })
+		if reported != (remoteName == "vm-1") {
+			t.Errorf("remote entry %s: limitation reported: %t", remoteName, reported)
+		}
+	}
+}
