@@ -1,0 +1,79 @@
+package placeholder
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+)
+
+// FuzzHostsAndValues checks the parsers of host templates, of references to Gateways and Services, and of installers' files.
+func FuzzHostsAndValues(f *testing.F) {
+	f.Add("shop.var-domain.invalid", "*.example.com", "service: {type: NodePort}\nreplicaCount: 2\nresources: {}")
+	f.Add("api-var-host.invalid", "*.var-zone.invalid", "releases:\n- {chart: istio/base}\n---\nreleases:\n- {chart: istio/istiod}")
+	f.Add("shop.example.com", "var-a.invalid.var-b.invalid", "releases:\n- chart: istio/gateway\n{{ if .Values.a }}")
+	f.Add("cart.shop.svc.cluster.local", "edge/public", "labels: {istio: ingressgateway}")
+	f.Add("cart", "shop", "")
+	f.Fuzz(func(t *testing.T, host, other, file string) {
+		checkHostValues(t, host, other)
+		checkReferences(t, host, other)
+		for key := range gatewayValues("istio-gateway.yaml", []byte(file)) {
+			if slices.Contains(schedulingValues, key) {
+				t.Errorf("the scheduling value %s was kept", key)
+			}
+		}
+		// Another document must not hide the releases of a helmfile.
+		entries := helmfileReleases([]byte(file + "\n---\nreleases: [{chart: istio/istiod}]"))
+		if len(entries) == 0 {
+			t.Fatal("the istiod release was lost")
+		}
+		last := entries[len(entries)-1]
+		if text, _ := last.(string); !strings.HasPrefix(text, file+"\n") && !reflect.DeepEqual(last, map[string]any{"chart": "istio/istiod"}) {
+			t.Errorf("the last release is %v", last)
+		}
+	})
+}
+
+func checkHostValues(t *testing.T, host, server string) {
+	t.Helper()
+	v := hostValues{}
+	if got := v.expand(host); got != host {
+		t.Errorf("without values, %q became %q", host, got)
+	}
+	if v.solve(host, server) && v.expand(host) != server {
+		t.Errorf("the values %v turn %q into %q, want %q", v, host, v.expand(host), server)
+	}
+	v = hostValues{}
+	v.match(host, []string{server})
+	chosen := maps.Clone(v)
+	v.match(server, []string{host})
+	for name, value := range chosen {
+		if v[name] != value || value == "" || strings.Contains(value, "*") {
+			t.Errorf("%s was %q and then %q", name, value, v[name])
+		}
+	}
+}
+
+func checkReferences(t *testing.T, name, namespace string) {
+	t.Helper()
+	x := &index{}
+	x.control.domain = "cluster.local"
+	if host := x.qualifiedHost("shop", name); host != "" && x.qualifiedHost("edge", host) != host {
+		t.Errorf("%q is qualified as %q, which depends on the namespace", name, host)
+	}
+	if len(validation.IsDNS1123Label(name))+len(validation.IsDNS1123Label(namespace)) > 0 {
+		return
+	}
+	host := name + "." + namespace + ".svc.cluster.local"
+	if key, ok := x.serviceOf("edge", host); !ok || key != serviceKey(namespace, name) {
+		t.Errorf("%q refers to %v, %t", host, key, ok)
+	}
+	for _, reference := range []string{host, namespace + "/" + name} {
+		if key := gatewayKey("edge", reference); key.Namespace != namespace || key.Name != name {
+			t.Errorf("%q refers to %v", reference, key)
+		}
+	}
+}
