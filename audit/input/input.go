@@ -89,7 +89,8 @@ func (o *Options) Read(ctx context.Context) (*Mesh, error) {
 		return nil, err
 	}
 	if read.Saved != nil {
-		return onSnapshot(read, overrides, complete.Injection{Namespaces: o.Inject}), nil
+		m := onSnapshot(read, overrides, complete.Injection{Namespaces: o.Inject})
+		return m, checkLocalID(m.Snapshot)
 	}
 	snap := read.Snapshot()
 	snap.Overrides = overrides

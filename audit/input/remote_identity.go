@@ -66,3 +66,22 @@ func (set remoteSet) primary() *load.Result {
 	}
 	return nil
 }
+
+// checkLocalID rejects a mesh whose local cluster has the ID of a remote cluster. That happens if the manifests of a remote cluster
+// are applied to a snapshot of several clusters, because they always change the snapshot's local cluster.
+func checkLocalID(snap *snapshot.Snapshot) error {
+	if snap == nil || len(snap.Remotes) == 0 {
+		return nil
+	}
+	ids := []string{mesh.LocalCluster(snap)}
+	for i := range snap.Webhooks { // the remote profile
+		ids = append(ids, snap.Webhooks[i].Annotations[snapshot.ClusterIDAnnotation])
+	}
+	for _, remote := range snap.Remotes {
+		if slices.Contains(ids, remote.Name) {
+			return misuse("the input sets the local cluster's ID to %s, but the snapshot has a remote cluster with that ID. "+
+				"To replace that cluster, use --remote %[1]s=PATH, or --head-remote %[1]s=PATH with diff", remote.Name)
+		}
+	}
+	return nil
+}

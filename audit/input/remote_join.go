@@ -35,6 +35,9 @@ func (o *Options) join(ctx context.Context, meshes ...*Mesh) error {
 	}
 	ranges := addressRanges{}
 	for _, m := range meshes {
+		if err := checkLocalID(m.Snapshot); err != nil {
+			return err
+		}
 		if m.Snapshot != nil && m.Snapshot.Remotes == nil && len(all) > 0 {
 			m.Snapshot.Remotes = []snapshot.Remote{} // not nil: this side is known to have no other cluster
 		}
