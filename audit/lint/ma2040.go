@@ -13,13 +13,16 @@ var configInWrongCluster = &Rule{
 	ID: "MA2040", Name: "config-in-wrong-cluster", Severity: result.SeverityWarning, Since: "0.1.0",
 	Needs: []string{"Deployment"},
 	Run: func(p *Pass) {
-		if !p.Mesh.Multicluster() || len(p.Mesh.Views) == 0 {
+		if len(p.Mesh.Views) == 0 {
 			return
 		}
 		for _, c := range p.Mesh.Clusters {
-			if !c.Primary {
+			if c.IgnoresConfig() {
 				p.reportUnreadConfig(c, p.Mesh.ServingView(c))
 			}
+		}
+		if !p.Mesh.Multicluster() {
+			return
 		}
 		for view, policy := range p.enforced() {
 			p.reportRemoteWorkloads(view, policy)
@@ -31,7 +34,14 @@ func (p *Pass) reportUnreadConfig(c *mesh.Cluster, serving *mesh.View) {
 	for _, table := range c.Snapshot.Tables() {
 		for m := range table.All() {
 			switch {
-			case !snapshot.IsConfigKind(m.Kind) || m.Placeholder() || serving.Home.Snapshot.Has(m.Key()):
+			case !snapshot.IsConfigKind(m.Kind) || m.Placeholder():
+			case c.Primary: // only because the input lacks the real primary
+				p.Report(result.Finding{
+					Object: m.Ref(), Message: fmt.Sprintf("no istiod reads this %s", m.Kind),
+					Cause: fmt.Sprintf("Cluster %s has the remote profile. Its proxies use the Istio resources of the primary cluster, "+
+						"so apply the %s there.", c.Name, m.Kind),
+				})
+			case serving.Home.Snapshot.Has(m.Key()):
 			case serving.Istiod == nil:
 				p.NotJudged(m.Ref(), "this resource takes effect only if cluster %s runs its own istiod. That cannot be checked, "+
 					"because the input has no Istio installation", c.Name)

@@ -38,6 +38,13 @@ func (c *Cluster) ReportedName() string {
 	return c.Name
 }
 
+// IgnoresConfig reports whether no istiod reads the cluster's Istio resources. If the input lacks the primary of such a cluster,
+// the prediction still uses those resources, in place of the primary's.
+func (c *Cluster) IgnoresConfig() bool {
+	own := c.Snapshot.Membership()
+	return !c.Primary || own.Role == snapshot.RoleRemote && !own.ConfigCluster
+}
+
 // ClusterName is the cluster in which the proxy runs. It is empty if the mesh has only one cluster.
 func (p *Proxy) ClusterName() string { return p.Home.ReportedName() }
 

@@ -19,6 +19,11 @@ func (v *View) findMissingClusters(g *gaps) {
 			return
 		}
 	}
+	if v.Home.IgnoresConfig() && hasIstioConfig(v.Home.Snapshot) {
+		g.add(result.Gap{Kind: result.Assumed, All: true, Counted: true,
+			Text: "this cluster has the remote profile, so no istiod reads its Istio resources. " +
+				"The analysis assumes that the primary cluster has the same resources. Add the primary cluster with --remote"})
+	}
 	for _, c := range v.Clusters[1:] {
 		if v.Istiod == nil && !c.Primary && c.Snapshot.Membership().Role != snapshot.RoleRemote && hasIstioConfig(c.Snapshot) {
 			g.add(result.Gap{Kind: result.Assumed, All: true, Counted: true,
@@ -96,8 +101,9 @@ func (v *View) signOfOtherClusters() *result.Cause {
 }
 
 // MayRunElsewhere reports whether a cluster that is not in the input can have endpoints of a service.
+// The workloadSelector of a ServiceEntry also selects the pods of other clusters.
 func (v *View) MayRunElsewhere(s *Service) bool {
-	return v.MissingClusters != nil && s != nil && s.Kubernetes && !s.NodeLocal && !v.ClusterLocalHosts()(s.Host)
+	return v.MissingClusters != nil && s != nil && (s.Kubernetes || len(s.Selector) > 0) && !s.NodeLocal && !v.ClusterLocalHosts()(s.Host)
 }
 
 // NetworkOf returns the network of a pod in one of the view's clusters.
@@ -109,6 +115,14 @@ func (v *View) NetworkOf(pod *snapshot.Pod) string {
 func IsEastWest(gateway *networking.Gateway) bool {
 	return slices.ContainsFunc(gateway.GetServers(), func(s *networking.Server) bool {
 		return s.GetTls().GetMode() == networking.ServerTLSSettings_AUTO_PASSTHROUGH
+	})
+}
+
+// MayBeEastWestGateway reports whether a Gateway for traffic from other networks can select the proxy.
+// A Gateway that was converted from the Gateway API has no selector, so it counts for every gateway proxy.
+func (p *Proxy) MayBeEastWestGateway() bool {
+	return p.Kind == RouterProxy && slices.ContainsFunc(p.View.Gateways, func(g *snapshot.Config[*networking.Gateway]) bool {
+		return IsEastWest(g.Spec) && (len(g.Spec.GetSelector()) == 0 || snapshot.Selects(g.Spec.GetSelector(), p.Pod.Labels))
 	})
 }
 

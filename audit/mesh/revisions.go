@@ -104,6 +104,9 @@ func viewOf(snap *snapshot.Snapshot, istiod *snapshot.Istiod) *View {
 			view.Revision, view.filter = rev, rev
 		}
 	}
+	if istiod == nil { // the istiod that serves this cluster knows it by the ID that its proxies report
+		view.Cluster = LocalCluster(snap)
+	}
 	if istiod == nil && snap.UsesAmbient() {
 		env["PILOT_ENABLE_AMBIENT"] = "true"
 	}

@@ -14,6 +14,8 @@ const (
 	ClusterIDAnnotation      = membershipPrefix + "id"
 	NetworkAnnotation        = membershipPrefix + "network"
 	PrimaryAddressAnnotation = membershipPrefix + "primary-address"
+	CAAddressAnnotation      = membershipPrefix + "ca-address"
+	ConfigClusterAnnotation  = membershipPrefix + "config"
 
 	membershipPrefix = "mesh-audit/cluster-"
 )
@@ -33,6 +35,8 @@ type Membership struct {
 	Role           string
 	ClusterID      string
 	PrimaryAddress string
+	CAAddress      string            // empty if istiod is the CA
+	ConfigCluster  bool              // an external istiod reads its Istio resources from this cluster
 	Networks       map[string]string // of injected proxies, by revision
 }
 
@@ -45,6 +49,8 @@ func (s *Snapshot) Membership() Membership {
 		}
 		out.ClusterID = cmp.Or(out.ClusterID, m.Annotations[ClusterIDAnnotation])
 		out.PrimaryAddress = cmp.Or(out.PrimaryAddress, m.Annotations[PrimaryAddressAnnotation])
+		out.CAAddress = cmp.Or(out.CAAddress, m.Annotations[CAAddressAnnotation])
+		out.ConfigCluster = out.ConfigCluster || m.Annotations[ConfigClusterAnnotation] == "true"
 		out.Networks[m.Labels["istio.io/rev"]] = cmp.Or(out.Networks[m.Labels["istio.io/rev"]], m.Annotations[NetworkAnnotation])
 	}
 	for i := range s.Istiods {

@@ -17,7 +17,10 @@ func primaryMembership(v tree) tree {
 	case truthy(v, "global.meshID") && truthy(v, "global.multiCluster.clusterName") && truthy(v, "global.network"):
 		role = snapshot.RolePeer
 	}
-	return withoutEmpty(tree{snapshot.RoleAnnotation: role, snapshot.NetworkAnnotation: text(v, "global.network")})
+	return withoutEmpty(tree{
+		snapshot.RoleAnnotation: role, snapshot.NetworkAnnotation: text(v, "global.network"),
+		snapshot.CAAddressAnnotation: text(v, "global.caAddress"),
+	})
 }
 
 // remoteWebhook translates the remote profile, which installs a webhook that calls the istiod of another cluster.
@@ -31,6 +34,9 @@ func remoteWebhook(v tree) tree {
 		snapshot.NetworkAnnotation:        injectionParameter(path, "net"),
 		snapshot.PrimaryAddressAnnotation: strings.TrimSpace(text(v, "global.remotePilotAddress") + " " + server),
 	})
+	if truthy(v, "global.configCluster") {
+		annotations[snapshot.ConfigClusterAnnotation] = "true"
+	}
 	hook := webhook(revisioned("istio-sidecar-injector", v), "namespace.sidecar-injector.istio.io", tree{revisionLabel: revisionOf(v)})
 	set(hook, "metadata.annotations", annotations)
 	return hook

@@ -13,7 +13,7 @@ func localViews(m *mesh.Mesh) []*mesh.View { return m.ViewsOf(m.Clusters[0]) }
 // checkClusters reports the clusters that the proposals do not cover.
 func (p *planner) checkClusters() error {
 	clusters := p.current.Mesh().Clusters
-	if !clusters[0].Primary {
+	if clusters[0].IgnoresConfig() {
 		return errors.New("this cluster has no istiod, so its Sidecar resources have no effect. " +
 			"Run suggest on a primary cluster, and add this cluster with --remote")
 	}
