@@ -100,8 +100,8 @@ func mayRunElsewhere(pod *Pod, cluster string) bool {
 // remoteServiceAnswer resolves a Service that only other clusters have. Cluster DNS does not know it, but Istio's DNS proxy does.
 func (n *Network) remoteServiceAnswer(client *mesh.Proxy, svc *mesh.Service) Answer {
 	answer := Answer{Records: recordFor(FirstAddress(svc.AddressesFor(client))), Object: svc.Ref, Registered: svc}
-	if rows := client.View.EndpointsOfAllPorts(svc); svc.Headless() && len(rows) > 0 {
-		answer.Records = recordFor(FirstAddress([]string{rows[0].Address}))
+	if svc.Headless() && len(client.View.EndpointsOfAllPorts(svc)) > 0 {
+		answer.Records, answer.Failure = headlessRecord(client, svc)
 	} else if answer.Records[0].Address.Addr().IsUnspecified() {
 		answer.Records = recordFor(ExternalAddress)
 	}
