@@ -68,6 +68,7 @@ var Rules = []*Rule{
 	hboneBlocked,
 	sourceAddressInTunnel,
 	servicePortsDiffer,
+	notExposedAcrossNetworks,
 	virtualServiceNotBound,
 	virtualServiceShadowed,
 	virtualServicePort80Only,
