@@ -29,7 +29,9 @@ func (f *Finder) NoCluster(p *mesh.Proxy, name string, called int) []result.Caus
 	}
 	if c.Subset != "" {
 		if whole := f.cluster(p, withoutSubset(name, c)); whole != nil {
-			without := result.Cause{Object: svc.Ref, Word: UnknownSubset, Text: "no DestinationRule defines subset " + c.Subset}
+			without := result.Cause{
+				Object: svc.Ref, Word: UnknownSubset, Text: "no DestinationRule" + inConfigCluster(p) + " defines subset " + c.Subset,
+			}
 			if rule := cmp.Or(Named(p.View, whole.GetMetadata()), f.waypointRule(p, svc)); !rule.IsZero() {
 				without = result.Cause{
 					Object: rule, Field: "spec.subsets", Word: UnknownSubset,
@@ -94,7 +96,7 @@ func (f *Finder) NoEndpoints(p *mesh.Proxy, name string) []result.Cause {
 	if causes := f.excludedClusters(p, svc, c.Port); len(causes) > 0 {
 		return causes
 	}
-	out := []result.Cause{{Object: svc.Ref, Word: NoEndpoint, Text: f.missing(p, svc, c)}}
+	out := []result.Cause{{Object: svc.Ref, Word: NoEndpoint, Text: f.missing(p, svc, name)}}
 	out = append(out, f.endpointSources(p, svc, name)...)
 	for _, other := range p.View.ServicesByHost(c.Host) {
 		if other.Ref != svc.Ref && len(p.View.EndpointsByPort(other, c.Port)) > 0 {
@@ -141,7 +143,8 @@ func (f *Finder) targetName(svc *mesh.Service, port int) string {
 }
 
 // missing says which endpoints of a service there are, and why the proxy has none.
-func (f *Finder) missing(p *mesh.Proxy, svc *mesh.Service, c envoy.ClusterName) string {
+func (f *Finder) missing(p *mesh.Proxy, svc *mesh.Service, name string) string {
+	c := envoy.ParseClusterName(name)
 	all := p.View.EndpointsByPort(svc, c.Port)
 	ready := slices.DeleteFunc(slices.Clone(all), func(e *mesh.Endpoint) bool { return e.Health != mesh.Healthy && e.Health != mesh.Unknown })
 	switch {
@@ -157,6 +160,8 @@ func (f *Finder) missing(p *mesh.Proxy, svc *mesh.Service, c envoy.ClusterName) 
 		return fmt.Sprintf("no endpoint has port %d", c.Port)
 	case len(ready) == 0:
 		return fmt.Sprintf("0 of %d endpoints are ready", len(all))
+	case hiddenAcrossNetworks(p, name, ready) != "":
+		return hiddenAcrossNetworks(p, name, ready)
 	case ready[0].Network != p.Network && (c.Subset == "" || !p.View.Multicluster()):
 		return fmt.Sprintf("the endpoints are in network %q, and no east-west gateway connects that network to the "+
 			"proxy's network %q", ready[0].Network, p.Network)

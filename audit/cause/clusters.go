@@ -3,9 +3,12 @@ package cause
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // ClusterLocal is the word for a service whose endpoints in other clusters are hidden by the mesh configuration.
@@ -21,7 +24,16 @@ func (f *Finder) excludedClusters(p *mesh.Proxy, svc *mesh.Service, port int) (o
 		return nil
 	}
 	for _, c := range p.View.Clusters {
-		if own := svc.In(c.Name); own != nil && !slices.ContainsFunc(own.Ports, func(o mesh.Port) bool { return o.Name == name }) {
+		own := svc.In(c.Name)
+		if own == nil && len(p.View.Config.GetDiscoverySelectors()) > 0 &&
+			c.Snapshot.Has(snapshot.Key{Kind: "Service", Namespace: svc.Namespace, Name: svc.ObjectName}) {
+			cause := f.MeshSetting(p.View, "discoverySelectors", fmt.Sprintf(
+				"istiod ignores the endpoints in cluster %s, because discoverySelectors do not match namespace %s in that cluster",
+				c.Name, svc.Namespace))
+			cause.Word = NoEndpoint
+			out = append(out, cause)
+		}
+		if own != nil && !slices.ContainsFunc(own.Ports, func(o mesh.Port) bool { return o.Name == name }) {
 			out = append(out, result.Cause{Object: own.Ref, Field: "spec.ports", Word: NoEndpoint, Text: fmt.Sprintf(
 				"istiod ignores the endpoints in cluster %s, because the Service in that cluster has no port named %q, "+
 					"unlike the Service in cluster %s",
@@ -45,6 +57,39 @@ func (f *Finder) excludedClusters(p *mesh.Proxy, svc *mesh.Service, port int) (o
 		return append(out, c)
 	case !slices.ContainsFunc(rows, func(e *mesh.Endpoint) bool { return e.MTLS || e.Network == "" || e.Network == p.Network }):
 		return onService("the pods in cluster %s have no sidecar, and an east-west gateway forwards only Istio mutual TLS")
+	case svc.Headless() && p.Kind == mesh.SidecarProxy:
+		return onService("the pods are in cluster %s. The name of a headless Service resolves to them only if the client is in " +
+			"the same network and uses DNS proxying, and ENABLE_MULTICLUSTER_HEADLESS is true")
 	}
 	return out
+}
+
+// hiddenAcrossNetworks explains why a proxy gets none of a service's endpoints because of its network view or, for an east-west
+// gateway, because of mutual TLS (NET-10, EDS-10). It returns "" if neither applies.
+func hiddenAcrossNetworks(p *mesh.Proxy, cluster string, ready []*mesh.Endpoint) string {
+	view := p.Metadata.NetworkView
+	visible := func(e *mesh.Endpoint) bool {
+		return len(view) == 0 || e.Network == "" || slices.Contains(view, e.Network)
+	}
+	_, workload := mesh.WorkloadOf(p.Pod)
+	name := result.InCluster(p.Namespace+"/"+workload, p.ClusterName())
+	switch {
+	case len(ready) == 0:
+		return ""
+	case !slices.ContainsFunc(ready, visible):
+		return fmt.Sprintf("the endpoints are in network %s, but ISTIO_META_REQUESTED_NETWORK_VIEW limits %s to %s",
+			ready[0].Network, name, strings.Join(view, ", "))
+	case strings.HasPrefix(cluster, "outbound_.") && envoy.ParseClusterName(cluster).Subset == "":
+		return "the east-west gateway " + name + " forwards only to endpoints that use Istio mutual TLS. " +
+			"Check that the pods have a sidecar, and that no PeerAuthentication or DestinationRule disables mutual TLS"
+	}
+	return ""
+}
+
+// inConfigCluster names the cluster whose Istio resources apply to a proxy. It is empty if the mesh has only one cluster.
+func inConfigCluster(p *mesh.Proxy) string {
+	if !p.View.Multicluster() {
+		return ""
+	}
+	return " in cluster " + p.View.Home.Name
 }

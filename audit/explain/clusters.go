@@ -43,7 +43,11 @@ func (x *explainer) acrossClusters(e *follow.End) (text string, causes []result.
 	case dataplane.NoFilterChain, dataplane.NoListener:
 		if last.Flow.EastWest {
 			host := e.Path.Backend().Host
-			return "the east-west gateway " + nameOf(e.Last().Proxy) + " does not expose " + host, x.notExposedAcrossNetworks(e.Last(), host)
+			exposed := host
+			if subset := e.Path.Backend().Subset; subset != "" {
+				exposed = "subset " + subset + " of " + host
+			}
+			return "the east-west gateway " + nameOf(e.Last().Proxy) + " does not expose " + exposed, x.notExposedAcrossNetworks(e.Last(), host)
 		}
 	default:
 	}
