@@ -154,6 +154,8 @@ func (*classifier) compareOutcomes(v *verdict) {
 		// There is no earlier routing to compare with.
 	case increased(before.Shares[dataplane.LeftMesh], after.Shares[dataplane.LeftMesh]):
 		v.category = passthrough
+	case movesOutsideInput(before, after):
+		v.category = uncertain
 	case !before.SameRouting(after):
 		v.category = rerouted
 	}

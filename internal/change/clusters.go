@@ -60,5 +60,5 @@ func (a *Analysis) multiclusterGaps() []result.Gap {
 			Text: "the mesh has ambient pods and several clusters. Ambient traffic between clusters is not modeled, and this change may affect it"})
 	}
 	return slices.Concat(gaps, membershipGaps(base.Mesh, head.Mesh), mergedNetworkGaps(base.Mesh, head.Mesh),
-		missingClusterGaps(base.Mesh, head.Mesh, a.diff.Changes))
+		fixedAddressGaps(base.Mesh, head.Mesh), missingClusterGaps(base, head))
 }

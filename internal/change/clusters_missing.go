@@ -4,17 +4,17 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 	networking "istio.io/api/networking/v1alpha3"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
 const (
@@ -24,8 +24,9 @@ const (
 
 // missingClusterGaps reports the changes that can break requests from or to clusters outside the input.
 // Tracing cannot find them, because one end of each request is unknown.
-func missingClusterGaps(base, head *mesh.Mesh, changes []result.Change) []result.Gap {
+func missingClusterGaps(baseNetwork, headNetwork *dataplane.Network) []result.Gap {
 	var gaps gapList
+	base, head := baseNetwork.Mesh, headNetwork.Mesh
 	if base.Snapshot.Remotes != nil || len(head.Views) == 0 {
 		return nil
 	}
@@ -33,15 +34,31 @@ func missingClusterGaps(base, head *mesh.Mesh, changes []result.Change) []result
 		if before.MissingClusters == nil {
 			continue
 		}
-		after := head.Views[max(slices.IndexFunc(head.Views, func(v *mesh.View) bool { return v.Revision == before.Revision }), 0)]
+		after := sameView(head, before)
 		for _, gap := range slices.Concat(
 			eastWestGatewayGaps(before, head), eastWestServiceGaps(before, after),
-			unexposedGaps(before, after, changes), remotePodGaps(before, after),
+			networkAccessGaps(before, after), remotePodGaps(before, after),
 		) {
 			gaps.add(gap)
 		}
 	}
-	return gaps.list
+	return append(gaps.list, gatewayAccessGaps(baseNetwork, headNetwork)...)
+}
+
+// sameView returns the view of a mesh that corresponds to a view of another version of the mesh, or the first view.
+func sameView(m *mesh.Mesh, other *mesh.View) *mesh.View {
+	return m.Views[max(slices.IndexFunc(m.Views, func(v *mesh.View) bool {
+		return v.Revision == other.Revision && v.Home.RemoteName() == other.Home.RemoteName()
+	}), 0)]
+}
+
+// movesOutsideInput reports whether a request gets a new destination that only a cluster outside the input can serve.
+// Nothing shows that such a destination exists, even if the outcome was also unknown before.
+func movesOutsideInput(before, after *reach.Summary) bool {
+	return slices.ContainsFunc(after.Paths, func(p dataplane.Path) bool {
+		return p.Outcome.Reason == dataplane.EndpointsNotInInput &&
+			!slices.ContainsFunc(before.Backends, func(b reach.BackendShare) bool { return b.Backend == p.Backend() })
+	})
 }
 
 // eastWestGatewayGaps reports edited and removed east-west Gateways. A view also has the listeners of Gateway API Gateways.
@@ -66,7 +83,8 @@ func eastWestServiceGaps(before, after *mesh.View) (gaps []result.Gap) {
 		}
 		now := sameService(after, old)
 		kept := now != nil && now.Type == old.Type && now.Labels[networkLabel] == old.Labels[networkLabel] &&
-			now.Labels[gatewayPortLabel] == old.Labels[gatewayPortLabel] && (hasEndpoints(after, now) || !hasEndpoints(before, old))
+			now.Labels[gatewayPortLabel] == old.Labels[gatewayPortLabel] && (hasEndpoints(after, now) || !hasEndpoints(before, old)) &&
+			(old.Spec.LoadBalancerIP == "" || now.Spec.LoadBalancerIP == old.Spec.LoadBalancerIP)
 		for i := 0; kept && i < len(old.Spec.Ports); i++ {
 			port := old.Spec.Ports[i]
 			kept = slices.ContainsFunc(now.Spec.Ports, func(p corev1.ServicePort) bool {
@@ -75,22 +93,6 @@ func eastWestServiceGaps(before, after *mesh.View) (gaps []result.Gap) {
 		}
 		if !kept {
 			gaps = append(gaps, unknownEffect(old.Ref, "this east-west gateway changes or is removed"+clientsElsewhere))
-		}
-	}
-	return gaps
-}
-
-// unexposedGaps reports the Services with local pods for which an east-west gateway loses an SNI cluster (NET-11).
-func unexposedGaps(before, after *mesh.View, changes []result.Change) (gaps []result.Gap) {
-	for i := range changes {
-		c := &changes[i]
-		if c.Kind != result.Lost || c.Type != "cds" || !strings.HasPrefix(c.Resource, "outbound_.") {
-			continue
-		}
-		for _, old := range before.ServicesByHost(envoy.ParseClusterName(c.Resource).Host) {
-			if before.MayRunElsewhere(old) && hasEndpoints(before, old) && !after.IsEastWestService(old) {
-				gaps = append(gaps, unknownEffect(old.Ref, "the east-west gateway stops exposing a port or subset of this Service"+clientsElsewhere))
-			}
 		}
 	}
 	return gaps

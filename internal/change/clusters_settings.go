@@ -40,6 +40,15 @@ func membershipGaps(base, head *mesh.Mesh) (gaps []result.Gap) {
 			report("the address of the primary cluster's istiod (remotePilotAddress or injectionURL) changes. " +
 				"Check that the cluster can still reach istiod")
 		}
+		if was.Role == snapshot.RoleRemote && is.Role == "" && len(after.Snapshot.Istiods) == 0 &&
+			!after.Snapshot.Has(snapshot.Key{Kind: was.Object.Kind, Name: was.Object.Name}) {
+			report("the cluster's Istio installation (remote profile) is removed. Unless it is installed in another way, " +
+				"new pods get no sidecar and proxies cannot reach istiod")
+		}
+		if was.Role != "" && is.Role != "" && was.CAAddress != is.CAAddress {
+			report("the certificate authority (global.caAddress) changes. Requests between clusters fail unless all clusters " +
+				"share a root certificate, which mesh-audit cannot check")
+		}
 		servesRemotes := !head.Multicluster() || slices.ContainsFunc(head.Clusters, func(c *mesh.Cluster) bool { return !c.Primary })
 		if was.Role == snapshot.RoleExternal && is.Role != snapshot.RoleExternal && after.Primary && servesRemotes {
 			report("externalIstiod is turned off, so istiod stops managing the webhooks and root certificates of remote clusters")

@@ -104,6 +104,9 @@ func describeOutcome(s *reach.Summary) result.Outcome {
 	} else if outcome.Text = problemText(o); outcome.Share < 1-reach.Epsilon {
 		outcome.Text += " for " + percent(outcome.Share) + " of requests"
 	}
+	if o.Reason == dataplane.EndpointsNotInInput {
+		outcome.Text = deliveryText(r, o, s.Backends) + "; success " + outcome.Text
+	}
 	return outcome
 }
 

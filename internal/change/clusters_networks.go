@@ -1,0 +1,171 @@
+package change
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+)
+
+var accessLosses = map[dataplane.Access]string{
+	dataplane.AccessNotExposed:  "the east-west gateway stops exposing a port or subset of %s",
+	dataplane.AccessNoEndpoints: "the east-west gateway loses the endpoints of %s, because of mutual TLS settings or its network view",
+	dataplane.AccessDenied:      "a NetworkPolicy blocks requests through the east-west gateway to %s",
+	dataplane.AccessUncertain:   "a NetworkPolicy may block requests through the east-west gateway to %s",
+}
+
+// gatewayAccessGaps reports the local pods that clusters outside the input can no longer reach through an east-west gateway
+// (NET-10, NET-11). There is one gap for each reason.
+func gatewayAccessGaps(base, head *dataplane.Network) (gaps []result.Gap) {
+	i := slices.IndexFunc(base.Mesh.Views, func(v *mesh.View) bool { return v.MissingClusters != nil })
+	if i < 0 {
+		return nil
+	}
+	before, after := base.Mesh.Views[i], sameView(head.Mesh, base.Mesh.Views[i])
+	now, lost := head.EastWestAccess(head.Pods()), map[dataplane.Access]map[string]result.Ref{}
+	for backend, was := range base.EastWestAccess(base.Pods()) {
+		is := now[backend]
+		// If the pods themselves are removed, the other clusters stop sending requests to this gateway.
+		if is >= was || is == dataplane.AccessNoEndpoints && !hasReadyPods(after, backend) {
+			continue
+		}
+		for _, svc := range before.ServicesByHost(backend.Host) {
+			if before.MayRunElsewhere(svc) && hasEndpoints(before, svc) && !before.IsEastWestService(svc) {
+				if lost[is] == nil {
+					lost[is] = map[string]result.Ref{}
+				}
+				lost[is][svc.Host] = svc.Ref
+			}
+		}
+	}
+	for _, level := range slices.Sorted(maps.Keys(lost)) {
+		hosts, services := slices.Sorted(maps.Keys(lost[level])), "this Service"
+		if len(hosts) > 1 {
+			services = fmt.Sprintf("%d Services, including this one", len(hosts))
+		}
+		gaps = append(gaps, unknownEffect(lost[level][hosts[0]], accessLosses[level]+clientsElsewhere, services))
+	}
+	return gaps
+}
+
+func hasReadyPods(view *mesh.View, backend dataplane.Backend) bool {
+	labels := clientSettings(view, backend.Host).subsets[backend.Subset]
+	return slices.ContainsFunc(view.ServicesByHost(backend.Host), func(svc *mesh.Service) bool {
+		return slices.ContainsFunc(view.EndpointsByPort(svc, backend.Port), func(e *mesh.Endpoint) bool {
+			return (e.Health == mesh.Healthy || e.Health == mesh.Unknown) && (len(labels) == 0 || snapshot.Selects(labels, e.Labels.Map()))
+		})
+	})
+}
+
+// networkAccessGaps reports the changes to how local clients reach other networks.
+func networkAccessGaps(before, after *mesh.View) (gaps []result.Gap) {
+	const elsewhere = ", which affects requests to clusters that are not in the input. Add those clusters with --remote"
+	networks := before.Networks.GetNetworks()
+	for _, name := range slices.Sorted(maps.Keys(networks)) {
+		if !proto.Equal(networks[name], after.Networks.GetNetworks()[name]) {
+			gaps = append(gaps, unknownEffect(result.Ref{}, "network %s changes in meshNetworks"+elsewhere, name))
+		}
+	}
+	if before.Config.GetEnableAutoMtls().GetValue() && !after.Config.GetEnableAutoMtls().GetValue() {
+		gaps = append(gaps, unknownEffect(after.SettingSource(after.Home.Snapshot, "enableAutoMtls"), "enableAutoMtls is turned off"+elsewhere))
+	}
+	was, is := networkViews(before), networkViews(after)
+	for _, name := range slices.Sorted(maps.Keys(is)) {
+		old, existed := was[name]
+		hidden := func(network string) bool { return !slices.Contains(is[name], network) }
+		if existed && len(is[name]) > 0 && (len(old) == 0 || slices.ContainsFunc(old, hidden)) {
+			gaps = append(gaps, unknownEffect(result.Ref{}, "ISTIO_META_REQUESTED_NETWORK_VIEW limits %s to %s"+elsewhere,
+				name, strings.Join(is[name], ", ")))
+		}
+	}
+	return gaps
+}
+
+// networkViews returns the networks that each client workload can see. An empty list means all networks.
+// It omits east-west gateways, which need only their own network.
+func networkViews(view *mesh.View) map[string][]string {
+	views := map[string][]string{}
+	for _, p := range view.Proxies {
+		if _, name := mesh.WorkloadOf(p.Pod); !p.MayBeEastWestGateway() {
+			views[p.Namespace+"/"+name] = p.Metadata.NetworkView
+		}
+	}
+	return views
+}
+
+// fixedAddressGaps reports the addresses in meshNetworks and remotePilotAddress that may no longer lead to a gateway.
+// Proxies connect to exactly those addresses, but a load balancer or DNS name outside the input can provide them.
+func fixedAddressGaps(base, head *mesh.Mesh) []result.Gap {
+	var gaps gapList
+	was, is := fixedAddresses(base), fixedAddresses(head)
+	for _, address := range slices.Sorted(maps.Keys(is)) {
+		old, now := serviceWithAddress(base, address), serviceWithAddress(head, address)
+		switch use := is[address]; {
+		case old != nil && (now == nil || !declaresAddress(now.Spec, address)) && changesAddresses(old, head.Snapshot):
+			gaps.add(unknownEffect(old.Ref(), "this Service no longer has the address %s, but %s still refers to that address. "+
+				"Connections to it fail unless another load balancer takes it over", address, use.setting))
+		case now == nil && was[address] == fixedAddress{} && use.network != "" && head.Multicluster() &&
+			slices.Contains(slices.Collect(maps.Values(was)), use):
+			gaps.add(unknownEffect(result.Ref{}, "meshNetworks has the new gateway address %s for network %s, but no Service in the input "+
+				"has that address. Check that it belongs to the east-west gateway", address, use.network))
+		}
+	}
+	return gaps.list
+}
+
+// fixedAddress is the setting that contains an address. The network is empty unless that setting is meshNetworks.
+type fixedAddress struct{ network, setting string }
+
+func fixedAddresses(m *mesh.Mesh) map[string]fixedAddress {
+	addresses := map[string]fixedAddress{}
+	for _, c := range m.Clusters {
+		for address := range strings.FieldsSeq(c.Snapshot.Membership().PrimaryAddress) {
+			addresses[address] = fixedAddress{setting: "remotePilotAddress in cluster " + c.Name}
+		}
+	}
+	for _, view := range m.Views {
+		networks := view.Networks.GetNetworks()
+		for _, name := range slices.Sorted(maps.Keys(networks)) {
+			for _, g := range networks[name].GetGateways() {
+				if g.GetAddress() != "" {
+					addresses[g.GetAddress()] = fixedAddress{network: name, setting: "meshNetworks"}
+				}
+			}
+		}
+	}
+	return addresses
+}
+
+type serviceObject = snapshot.Config[*corev1.ServiceSpec]
+
+// serviceWithAddress returns the Service that has an external address in its spec or status, or nil.
+func serviceWithAddress(m *mesh.Mesh, address string) *serviceObject {
+	for _, cluster := range m.Snapshot.Clusters() {
+		for i := range cluster.Services {
+			svc := &cluster.Services[i]
+			if svc.Spec != nil && (declaresAddress(svc.Spec, address) || slices.Contains(cluster.Balancers[svc.Namespace+"/"+svc.Name], address)) {
+				return svc
+			}
+		}
+	}
+	return nil
+}
+
+func declaresAddress(spec *corev1.ServiceSpec, address string) bool {
+	return spec.LoadBalancerIP == address || slices.Contains(spec.ExternalIPs, address)
+}
+
+// changesAddresses reports whether a Service is removed or requests other external addresses. Manifests have no status to compare.
+func changesAddresses(old *serviceObject, head *snapshot.Snapshot) bool {
+	now := snapshot.Find(head.In(old.Cluster).Services, old.Key())
+	return now == nil || now.Spec == nil ||
+		now.Spec.LoadBalancerIP != old.Spec.LoadBalancerIP || !slices.Equal(now.Spec.ExternalIPs, old.Spec.ExternalIPs)
+}
