@@ -85,7 +85,8 @@ func FuzzCommandInput(f *testing.F) {
 				t.Errorf("--delete %q was accepted but deletes nothing", text)
 			}
 		case asSeverity:
-			if l, _ := fuzzReport[result.Lint](t, "lint", "-f", mesh, "--severity="+text); l != nil && len(l.Findings) != len(baseline.Findings) {
+			l, _ := fuzzReport[result.Lint](t, "lint", "-f", mesh, "--severity="+text)
+			if l != nil && len(l.Findings) != len(baseline.Findings) {
 				t.Errorf("--severity %q changes the findings to %+v", text, l.Findings)
 			}
 		case asBaseline:
@@ -120,8 +121,9 @@ func fuzzReport[Report any](tb testing.TB, command string, args ...string) (*Rep
 	streams := genericiooptions.IOStreams{In: strings.NewReader(""), Out: &out, ErrOut: &errs}
 	status := plugin.Main(tb.Context(), append([]string{command, "-o", "json"}, args...), streams)
 	if out.Len() == 0 {
-		if status < plugin.ExitUsage || !strings.Contains(errs.String(), "error: ") || strings.Contains(errs.String(), "json: unsupported value") {
-			tb.Fatalf("%s printed no report, with status %d: %s", command, status, &errs)
+		message := errs.String()
+		if status < plugin.ExitUsage || !strings.Contains(message, "error: ") || strings.Contains(message, "json: unsupported value") {
+			tb.Fatalf("%s printed no report, with status %d: %s", command, status, message)
 		}
 		return nil, ""
 	}

@@ -20,7 +20,8 @@ func FuzzGitText(f *testing.F) {
 		"origin/main...HEAD", "...v1.2", "main...--all", "HEAD~2", "main..topic", "apps/web.yaml", "../shared/a b\tü.yaml", "/etc",
 		"100644 blob 1f\tapps/web.yaml\x00120000 blob 2e\tapps/link\x00160000 commit 3d\tvendor/charts\x00",
 		"S 100644 1f 0\tapps/web.yaml\x00H 100644 2e 0\tREADME.md\x00",
-		"1f blob 14\nkind: Service\n\n", "1f missing\n", "1f tree 0\n\n", "1f blob -1\n", "100644 blob 1f\t/a\x00", "S 100644 1f 0\t../a\x00",
+		"1f blob 14\nkind: Service\n\n", "1f missing\n", "1f tree 0\n\n", "1f blob -1\n",
+		"100644 blob 1f\t/a\x00", "S 100644 1f 0\t../a\x00",
 	} {
 		f.Add(seed)
 	}
@@ -87,7 +88,8 @@ func checkBlobs(ctx context.Context, t *testing.T, text string) {
 		tree := (&Repo{}).newTree(ctx)
 		tree.add("apps/link", "120000", "1f")
 		tree.add("shared/web.yaml", "100644", "2e")
-		tree.batch = &batch{in: discardCloser{io.Discard}, out: bufio.NewReader(strings.NewReader(output)), end: func() error { return nil }}
+		out := bufio.NewReader(strings.NewReader(output))
+		tree.batch = &batch{in: discardCloser{io.Discard}, out: out, end: func() error { return nil }}
 		return tree
 	}
 	_, body, _ := strings.Cut(text, "\n")
@@ -101,7 +103,8 @@ func checkBlobs(ctx context.Context, t *testing.T, text string) {
 			t.Errorf("%q is read as %q, %v", text, data, err)
 		}
 	}
-	if e, err := withOutput(response).find("read", "apps/link"); err == nil && (e.kind&fs.ModeSymlink != 0 || strings.HasPrefix(text, "/")) {
+	e, err := withOutput(response).find("read", "apps/link")
+	if err == nil && (e.kind&fs.ModeSymlink != 0 || strings.HasPrefix(text, "/")) {
 		t.Errorf("a link to %q resolves to %+v", text, e)
 	}
 }

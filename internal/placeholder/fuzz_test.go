@@ -31,7 +31,8 @@ func FuzzHostsAndValues(f *testing.F) {
 			t.Fatal("the istiod release was lost")
 		}
 		last := entries[len(entries)-1]
-		if text, _ := last.(string); !strings.HasPrefix(text, file+"\n") && !reflect.DeepEqual(last, map[string]any{"chart": "istio/istiod"}) {
+		text, _ := last.(string)
+		if !strings.HasPrefix(text, file+"\n") && !reflect.DeepEqual(last, map[string]any{"chart": "istio/istiod"}) {
 			t.Errorf("the last release is %v", last)
 		}
 	})

@@ -20,7 +20,8 @@ import (
 // The sandbox never starts, because the context is canceled.
 func FuzzGenerate(f *testing.F) {
 	const list = `{list: {elements: [{env: a, size: {cpu: 1}}, {env: b}]}}`
-	f.Add(`{list: {elementsYaml: "[{env: a}]"}, selector: {matchExpressions: [{key: env, operator: In, values: [a]}]}}`, "{{ env }}-web", false)
+	f.Add(`{list: {elementsYaml: "[{env: a}]"}, selector: {matchExpressions: [{key: env, operator: In, values: [a]}]}}`,
+		"{{ env }}-web", false)
 	f.Add(`merge: {mergeKeys: [env], generators: [`+list+`, `+list+`]}`, "{{size.cpu}} {{unknown}} {{{env}}", false)
 	f.Add(`matrix: {generators: [`+list+`, {git: {files: [{path: "envs/**/*.yaml"}]}}]}`, "[{app: {id: one}}, {app: null}]", true)
 	f.Add(`git: {pathParamPrefix: p, directories: [{path: envs/*}, {path: envs/b, exclude: true}]}`, "{{p.path[0]}}", false)
