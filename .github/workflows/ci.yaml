@@ -18,6 +18,27 @@ jobs:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
       - run: .ci/run
+  race:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+          cache-dependency-path: "**/go.sum"
+      - run: make race
+  # istiod's peak memory rises when it is short of CPU, so this test needs a machine to itself.
+  istiod-memory:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+          cache-dependency-path: "**/go.sum"
+      - run: make e2e E2E_FLAGS='-run TestCapacity'
   vulnerabilities:
     runs-on: ubuntu-latest
     timeout-minutes: 20
