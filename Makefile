@@ -53,9 +53,12 @@ compat: ## Check the Go API, flags, JSON fields and stored files against earlier
 
 FUZZTIME ?= 5m
 
+# go test -fuzz would instrument, and therefore recompile, every dependency. This instruments only our packages.
 fuzz: ## Run every fuzz target for $(FUZZTIME)
 	git grep -o '^func Fuzz[A-Za-z0-9]*' -- '*_test.go' | while IFS=': ' read -r file _ target; do \
-	  $(GO) -C $$(dirname $$file) test -vet=off -run - -fuzz "^$$target$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x || exit 1; done
+	  (cd $$(dirname $$file) && $(GO) test -c -vet=off -gcflags "$$($(GO) list -m)/...=-d=libfuzzer" -o $(CURDIR)/bin/fuzz.test && \
+	  $(CURDIR)/bin/fuzz.test -test.run - -test.fuzz "^$$target$$" -test.fuzztime $(FUZZTIME) -test.fuzzminimizetime 10x \
+	    -test.fuzzcachedir $(CURDIR)/bin/fuzz/$$(dirname $$file)) || exit 1; done
 
 # Minutes, the first time, for a process for each package of Istio and Kubernetes.
 vet: ## Vet the modules that make lint does not cover
@@ -129,9 +132,9 @@ e2e-build: e2e-krew ## Build the API server, kubectl, krew and istiod that make 
 e2e-dist:
 	$(GO) run ./internal/dist -version $(VERSION) -only $$($(GO) env GOOS)/$$($(GO) env GOARCH) -o e2e/bin/dist
 
-e2e: build ## Run the plugin against a real API server, kubectl, krew and istiod
+e2e: build ## Run the plugin against a real API server, kubectl, krew and istiod (select tests with E2E_FLAGS)
 	$(MAKE) -j 2 e2e-dist e2e-build
-	cd e2e && $(GO) test -vet=off -count=1 -parallel 4 -timeout 30m -v .
+	cd e2e && $(GO) test -vet=off -count=1 -parallel 4 -timeout 30m -v $(E2E_FLAGS) .
 
 .PHONY: gateway-conformance
 gateway-conformance: build e2e-build ## Check predictions against the Gateway API conformance suite
