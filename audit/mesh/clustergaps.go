@@ -68,15 +68,15 @@ func (v *View) serviceConflictGaps(g *gaps) {
 	}
 }
 
-// sameNameGap reports the ServiceEntries that select a workload that another one with the same name hides (MC-14).
-func (v *View) sameNameGap(hidden, kept *workloadInstance, behavior string, g *gaps) {
+// sameNameGap reports the ServiceEntries that select a workload that another workload with the same name can hide (MC-14).
+func (v *View) sameNameGap(hidden, kept *workloadInstance, effect string, g *gaps) {
 	entries := v.Home.Snapshot.ServiceEntries
 	for i := range entries {
 		entry := &entries[i]
 		if entry.Namespace == hidden.namespace && hidden.row.Labels.selectedBy(entry.Spec.GetWorkloadSelector().GetLabels()) {
 			g.add(result.Gap{Kind: result.Assumed, Object: entry.Ref(), All: true,
 				Text: "workloadSelector matches workloads that have the same name in clusters " + hidden.row.Cluster + " and " +
-					kept.row.Cluster + ". " + behavior + ". mesh-audit uses the workload from cluster " + kept.row.Cluster})
+					kept.row.Cluster + ". " + effect})
 		}
 	}
 }

@@ -152,8 +152,9 @@ func (v *View) mergeEndpoints(g *gaps) {
 }
 
 // mergeInstances lists the workloads that ServiceEntries can select. istiod identifies them by namespace
-// and name alone, so the last one that it reads replaces the others. A WorkloadEntry of the config cluster
-// is never replaced (MC-14; Istio pkg/kube/krt/join.go refreshEvents).
+// and name alone, so the last one that it reads replaces the others. The config cluster's WorkloadEntries
+// are stored separately. They are never replaced, but they hide the events of a remote workload with the
+// same name (MC-14; Istio pkg/kube/krt/join.go refreshEvents and Lookup).
 func (v *View) mergeInstances(g *gaps) []*workloadInstance {
 	var all, out []*workloadInstance
 	for _, r := range v.registries {
@@ -170,9 +171,12 @@ func (v *View) mergeInstances(g *gaps) []*workloadInstance {
 		case last < 0 || compareInstances(out[last], w) != 0:
 			out = append(out, w)
 		case w.kind == workloadKindEntry && out[last].row.Cluster == v.Cluster:
-			v.sameNameGap(w, out[last], "istiod ignores changes to the remote WorkloadEntry, so its endpoint is usually missing", g)
+			v.sameNameGap(w, out[last], "istiod can omit the remote WorkloadEntry until the ServiceEntry or another selected "+
+				"workload changes. mesh-audit uses both WorkloadEntries", g)
+			out = append(out, w)
 		default:
-			v.sameNameGap(out[last], w, "istiod keeps only the workload that changed last", g)
+			v.sameNameGap(out[last], w, "istiod keeps only the workload that changed last. mesh-audit uses the workload from cluster "+
+				w.row.Cluster, g)
 			out[last] = w
 		}
 	}

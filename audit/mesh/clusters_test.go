@@ -154,7 +154,7 @@ func TestPartlyUnreadRemote(t *testing.T) {
 	}
 }
 
-// istiod's generator sends only the config cluster's endpoint (testdata/multicluster, seed 6).
+// istiod's generator sends both endpoints once it has selected the workloads again (testdata/multicluster, seed 6).
 func TestWorkloadEntriesWithOneName(t *testing.T) {
 	const selector = `
 ---
@@ -169,7 +169,8 @@ kind: WorkloadEntry
 metadata: {name: %s, namespace: shop}
 spec: {address: %s, labels: {app: vm}}`
 	local := primaryIn("east", "") + selector + fmt.Sprintf(entry, "vm-1", "10.0.0.1")
-	for remoteName, want := range map[string][]string{"vm-1": {"10.0.0.1"}, "vm-2": {"10.0.0.1", "10.0.0.2"}} {
+	want := []string{"10.0.0.1", "10.0.0.2"}
+	for _, remoteName := range []string{"vm-1", "vm-2"} {
 		m := mesh.New(readClusters(t, local, map[string]string{"west": fmt.Sprintf(entry, remoteName, "10.0.0.2")}))
 		var got []string
 		for _, endpoint := range m.Views[0].Endpoints.Of("vm.example", "shop") {

@@ -3,6 +3,7 @@ package judge
 import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	networking "istio.io/api/networking/v1alpha3"
 	"istio.io/istio/pilot/pkg/config/memory"
 	"istio.io/istio/pilot/pkg/features"
 	"istio.io/istio/pilot/pkg/model"
@@ -12,6 +13,7 @@ import (
 	"istio.io/istio/pkg/cluster"
 	"istio.io/istio/pkg/config/mesh/meshwatcher"
 	"istio.io/istio/pkg/config/schema/collections"
+	"istio.io/istio/pkg/config/schema/gvk"
 	"istio.io/istio/pkg/config/schema/gvr"
 	"istio.io/istio/pkg/kube"
 	"istio.io/istio/pkg/test"
@@ -46,10 +48,26 @@ func (s *server) addRemotes(t test.Failer, m *mesh.Mesh) {
 		touchSlices(t, client, remote.Kube)
 		s.settle()
 	}
+	s.touchSelectingEntries(t)
+	s.settle()
 	// The gateways of DNS clusters lag one event behind. A running istiod has caught up.
 	all.NotifyGatewayHandlers()
 	s.Discovery.ConfigUpdate(&model.PushRequest{Forced: true, Reason: model.NewReasonStats(model.GlobalUpdate)})
 	s.settle()
+}
+
+// touchSelectingEntries saves each ServiceEntry that has a workloadSelector again, so that istiod selects its workloads again.
+// istiod drops the event for a remote workload that has the name of a local WorkloadEntry, but selects that workload on
+// any later event (Istio pkg/kube/krt/join.go). Without this step, the result would depend on the order of the clusters.
+func (s *server) touchSelectingEntries(t test.Failer) {
+	for _, entry := range s.Store().List(gvk.ServiceEntry, "") {
+		if entry.Spec.(*networking.ServiceEntry).GetWorkloadSelector() == nil {
+			continue
+		}
+		if _, err := s.Store().Update(entry); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // addWorkloadEntries offers a remote cluster's WorkloadEntries to its Services and to the config cluster's ServiceEntries.
