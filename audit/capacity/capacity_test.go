@@ -63,7 +63,7 @@ func TestUnknownProcessors(t *testing.T) {
 	for limits, told := range map[string]bool{"memory: 1Gi": true, "memory: 1Gi, cpu: 2": false, "memory: 64Gi": false} {
 		i := estimate(t, fmt.Sprintf(istiodYAML, 1, "1", "0", "1.32.0", "", limits), "1.32.0", result.Load{Connections: 100, Names: 10_000, Bytes: 500_000_000}, "")
 		said := strings.Join(i.Assumed, "\n")
-		if i.Verdict != result.Fits || told != (strings.Contains(said, "17 or more") && strings.HasSuffix(said, "will not fit)")) {
+		if i.Verdict != result.Fits || told != (strings.Contains(said, "17 or more") && strings.HasSuffix(said, `"will not fit"`)) {
 			t.Errorf("%s: %s, assumed %q", limits, i.Verdict, said)
 		}
 	}
