@@ -24,7 +24,8 @@ var allowed = map[string][]string{
 	},
 	"audit/input": {
 		"audit/complete", "audit/demo", "audit/load", "audit/mesh", "audit/overlay", "audit/result", "audit/revision", "audit/snapshot",
-		"audit/saved", "internal/install", "internal/placeholder", "internal/release", "internal/render", "internal/render/sandbox",
+		"audit/saved", "audit/traffic",
+		"internal/install", "internal/placeholder", "internal/release", "internal/render", "internal/render/sandbox",
 	},
 	"report": {"audit/result", "internal/htmlreport"},
 	"audit":  {"audit/diff", "audit/mesh", "audit/result", "audit/scope", "audit/sent", "audit/snapshot", "audit/xds", "internal/wds"},

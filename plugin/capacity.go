@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/history"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/gate"
 	"github.com/mesh-audit/mesh-audit/internal/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
@@ -32,7 +33,7 @@ Helm chart are assumed.
 Exit codes:
   0  No result reaches the --fail-on level.
   1  A result reaches the --fail-on level. With --what-if, that scenario is checked.
-  2  The command line is invalid.
+  2  The command line or settings are invalid, or the input contains several environments.
   3  The analysis is incomplete, for example because an input could not be read.
 
 To analyze a past incident, export any of these queries from Prometheus (JSON) or Grafana (CSV) and
@@ -241,12 +242,20 @@ func (f *inputFlags) capacity(ctx context.Context, g *global, q capacity.Questio
 	return capacity.Estimate(q), in, nil
 }
 
+func (g *global) warnOfRemoteProfile(in *input.Mesh) {
+	if s := in.Snapshot; s.Membership().Role == snapshot.RoleRemote && len(s.Remotes) == 0 {
+		g.notef("warning: this cluster has the remote profile and runs no istiod, so the estimate omits the primary cluster's " +
+			"proxies and istiod settings. Run capacity on the primary cluster, and add this cluster with --remote.")
+	}
+}
+
 // predict reads the mesh, and adds it and its predicted configuration to the question.
 func (f *inputFlags) predict(ctx context.Context, g *global, q *capacity.Question) (*input.Mesh, error) {
 	in, err := f.mesh(ctx, g)
 	if err != nil {
 		return nil, err
 	}
+	g.warnOfRemoteProfile(in)
 	bar := g.newProgress()
 	now, err := audit.Run(in.Snapshot, audit.Options{Brief: true, Sizes: true, Progress: func(done, total int) {
 		bar.printf("computing configuration: %d of %d proxies", done, total)
@@ -267,7 +276,9 @@ func (f *capacityFlags) meshes(ctx context.Context, g *global) (in, proposal *in
 		if f.on != "" && f.on != "live" {
 			f.input.Filenames = []string{f.on}
 		}
-		in, err = f.input.mesh(ctx, g)
+		if in, err = f.input.mesh(ctx, g); err == nil {
+			g.warnOfRemoteProfile(in)
+		}
 		return in, nil, err
 	}
 	f.input.bind(g)

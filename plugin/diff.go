@@ -51,7 +51,7 @@ query result, a Kiali graph, access logs (kubectl logs --prefix) or NAMESPACE,WO
 Exit codes:
   0  There is no difference, or no --fail-on condition matches.
   1  A --fail-on condition matches. Without --fail-on, there is a difference.
-  2  The command line is invalid.
+  2  The command line or settings are invalid, or the input contains several environments.
   3  The analysis is incomplete: an input could not be read, or a change is not modeled.`
 
 const diffExample = `  # Preview the effect of applying manifests to the current cluster
@@ -59,6 +59,9 @@ const diffExample = `  # Preview the effect of applying manifests to the current
 
   # Compare the working tree with main, using a snapshot for the rest of the mesh
   kubectl mesh-audit diff --base origin/main...HEAD -f manifests/ -R --on mesh.snap
+
+  # Check a Helm chart that is installed in namespace shop, including its effect on other namespaces
+  kubectl mesh-audit diff --base origin/main...HEAD -f charts/shop -n shop -A --fail-on lost
 
   # See what breaks if a Service is deleted
   kubectl mesh-audit diff --delete svc/shop/cart --demo
@@ -135,7 +138,8 @@ func newDiffCommand(g *global) *cobra.Command {
 	flags.StringVar(&f.xdsType, "type", "", "Show only changes of this type: "+xdsTypes)
 	flags.BoolVar(&f.all, "all", false, "Show every change instead of a summary")
 	flags.StringVar(&f.show, "show", "summary", "Level of detail: summary, or all (the same as --all)")
-	flags.BoolVarP(&f.allNamespaces, "all-namespaces", "A", false, "Show all namespaces (the default unless -n is given)")
+	flags.BoolVarP(&f.allNamespaces, "all-namespaces", "A", false,
+		"Compare the proxies of all namespaces, even if -n is specified")
 	flags.StringArrayVar(&f.failOn, "fail-on", nil, "Exit with code 1 only for these comma-separated conditions (see above)")
 	flags.StringArrayVar(&f.traffic, "traffic", nil,
 		"File with observed traffic. \"--fail-on lost\" then ignores hosts that are not in use (repeatable; see above)")
@@ -197,6 +201,7 @@ func (o *diffOptions) run(ctx context.Context, g *global) error {
 	if o.output == "sarif" || o.output == "github" {
 		o.sides.Places = input.NewPlaces(ctx)
 	}
+	o.sides.Traffic = o.seen
 	base, head, err := o.sides.read(ctx, g)
 	if err != nil {
 		return err
@@ -205,24 +210,12 @@ func (o *diffOptions) run(ctx context.Context, g *global) error {
 		return err
 	}
 	defer tuneCollector(head.Snapshot)()
-	before, after, err := o.audits(g, base, head)
+	d, err := o.analyze(ctx, g, base, head)
+	if err == nil {
+		err = o.checkOtherNamespaces(ctx, g, base, head, d)
+	}
 	if err != nil {
 		return err
-	}
-	narrowed := o.selection.narrowed() || o.selection.Namespace != "" || o.selection.Labels != nil
-	if narrowed && len(before.Audit.Proxies)+len(after.Audit.Proxies) == 0 {
-		return usageError("no proxy in %s or %s matches -n and -l", base.Label, head.Label)
-	}
-	d, err := o.compare(ctx, g, before.Side, after.Side)
-	if err != nil {
-		return unreadError(err)
-	}
-	if after.Mesh != nil {
-		d.Gaps = append(d.Gaps, explain.Failures(after.Mesh, after.Audit, d.Calls)...)
-	}
-	o.findings(before, after, narrowed, d)
-	if o.seen != nil {
-		d.Gaps = append(d.Gaps, o.seen.Gaps(d)...)
 	}
 	d.Warnings = slices.Concat(o.sides.settingsWarnings, o.sides.Warnings(), d.Warnings)
 	outcome := gate.Diff(d, o.gates)
@@ -237,12 +230,40 @@ func (o *diffOptions) run(ctx context.Context, g *global) error {
 	return exitFor(outcome)
 }
 
+// analyze compares the selected proxies of two meshes.
+func (o *diffOptions) analyze(ctx context.Context, g *global, base, head *input.Mesh) (*result.Diff, error) {
+	before, after, err := o.audits(g, base, head)
+	if err != nil {
+		return nil, err
+	}
+	filter := o.filter()
+	if filter != "" && len(before.Audit.Proxies)+len(after.Audit.Proxies) == 0 {
+		return nil, usageError("no proxy in %s or %s matches %s. To compare the proxies of all namespaces, add -A",
+			base.Label, head.Label, filter)
+	}
+	d, err := o.compare(ctx, g, before.Side, after.Side)
+	if err != nil {
+		return nil, unreadError(err)
+	}
+	if after.Mesh != nil {
+		d.Gaps = append(d.Gaps, explain.Failures(after.Mesh, after.Audit, d.Calls)...)
+	}
+	d.Filter = filter
+	o.findings(before, after, filter != "", d)
+	if o.seen != nil {
+		d.Gaps = append(d.Gaps, o.seen.Gaps(d)...)
+	}
+	return d, nil
+}
+
 // compare runs the analysis and shows its progress.
 func (o *diffOptions) compare(ctx context.Context, g *global, base, head change.Side) (*result.Diff, error) {
 	if o.seen != nil && base.Mesh != nil && head.Mesh != nil {
 		o.seen.Attribute(base.Mesh, head.Mesh)
 		for _, warning := range o.seen.Warnings() {
-			g.notef("warning: --traffic: %s", warning)
+			if !g.quiet {
+				g.once("warning: --traffic: " + report.Clean(warning))
+			}
 		}
 	}
 	bar := g.newProgress()

@@ -241,7 +241,9 @@ func (w *diffWriter) silent() {
 		}
 	}
 	title := "Changes that leave proxy configuration the same"
-	if w.view.Summary.Added+w.view.Summary.Removed > 0 {
+	if w.view.Filter != "" {
+		title = "Changes that leave the configuration of the selected proxies the same"
+	} else if w.view.Summary.Added+w.view.Summary.Removed > 0 {
 		title = "Changes that leave the configuration of the remaining proxies the same"
 	}
 	w.inputs(title, silent)

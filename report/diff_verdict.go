@@ -72,6 +72,9 @@ func verdictOf(d *result.Diff) *diffVerdict {
 		v.state(count(n, "workload moves", "workloads move") + " from sidecars to ambient mode")
 	}
 	v.addProxies(d)
+	if d.Filter != "" {
+		v.state("only proxies that match \"" + d.Filter + "\" are shown")
+	}
 	return v
 }
 
@@ -130,10 +133,17 @@ func changesSourceRanges(d *result.Diff) bool {
 
 func (v *diffVerdict) addProxies(d *result.Diff) {
 	s := d.Summary
+	emptied := ""
+	if s.Emptied > s.ToAmbient {
+		emptied = " (none left in " + count(s.Emptied, "workload", "workloads") + ")"
+	}
 	switch proxies := count(s.Proxies, "proxy", "proxies"); {
 	case compared(s) == 0, s.Proxies == 0 && s.ToAmbient > 0:
 	case s.Proxies == 0:
 		v.state("all proxies are new or removed")
+	case s.Changed > 0 && s.Removed > 0:
+		v.state(fmt.Sprintf("of %s proxies, %s removed%s and %s",
+			withCommas(s.Proxies+s.Removed), count(s.Removed, "is", "are"), emptied, count(s.Changed, "changes", "change")))
 	case s.Changed > 0:
 		v.state(fmt.Sprintf("%s of %s %s", withCommas(s.Changed), proxies, verb(s.Changed, "changes", "change")))
 	case s.Unknown > 0:
@@ -146,12 +156,8 @@ func (v *diffVerdict) addProxies(d *result.Diff) {
 	if s.Added > 0 {
 		v.state(count(s.Added, "proxy", "proxies") + " added")
 	}
-	if s.Removed > 0 {
-		removed := count(s.Removed, "proxy", "proxies") + " removed"
-		if s.Emptied > s.ToAmbient {
-			removed += " (none left in " + count(s.Emptied, "workload", "workloads") + ")"
-		}
-		v.state(removed)
+	if s.Removed > 0 && s.Changed == 0 {
+		v.state(count(s.Removed, "proxy", "proxies") + " removed" + emptied)
 	}
 }
 

@@ -13,6 +13,9 @@ import (
 
 // discover finds the Istio installation and the releases of other installers in freshly loaded files.
 func (o *Options) discover(ctx context.Context, files *load.Result) error {
+	if err := o.checkOneCluster(files); err != nil {
+		return err
+	}
 	if err := install.Discover(ctx, files); err != nil {
 		return err
 	}
@@ -38,7 +41,21 @@ func (c *comparison) assumeInPair(ctx context.Context) error {
 		return err
 	}
 	placeholder.AddToPair(base, head)
+	placeholder.AddObserved(base, head, c.observed())
 	return nil
+}
+
+// observed returns the destinations in the traffic data that the client's proxy had a service for.
+func (c *comparison) observed() (out []placeholder.Observed) {
+	if c.Traffic == nil {
+		return nil
+	}
+	for _, r := range c.Traffic.Records() {
+		if !r.Passthrough {
+			out = append(out, placeholder.Observed{ClientNamespace: r.Namespace, Host: r.Host, Port: int32(r.Port), Source: r.Source})
+		}
+	}
+	return out
 }
 
 // assumeInSide adds placeholders to manifests that are not compared with other manifests directly.

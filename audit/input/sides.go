@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/render/sandbox"
 )
 
@@ -40,7 +41,13 @@ type Sides struct {
 	// SettingsGaps are the parts of the change that an edit of the settings file hides. They are added to the head.
 	SettingsGaps []result.Gap
 
+	// Traffic is the observed traffic, or nil. Destinations that the manifests lack get placeholders.
+	Traffic *traffic.Seen
+
 	Places *Places // of the files, in annotations; nil: as the user named them
+
+	usesNamespace bool             // set by Read
+	warnings      []result.Warning // set by Read
 }
 
 // Check refuses what cannot be compared, or would be read twice or not at all.
@@ -112,6 +119,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	}
 	c := &comparison{Sides: s, assigned: complete.NewAssigned()}
 	defer c.close()
+	defer s.watchNamespace()()
 	if s.Rendering.Pool == nil { // shared, so that an unchanged release is rendered once
 		s.Rendering.Pool = &sandbox.Pool{}
 		defer func() { s.Rendering.Pool.Close(); s.Rendering.Pool = nil }()
@@ -125,6 +133,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 			head.dropUnmatchedCronJobPods(base)
 			reportUnknownChanges(base, head)
 			c.reportUnanalyzed(base, head)
+			s.warnings = c.replacedClusters(base)
 			err = c.join(ctx, base, head)
 		}
 		if err == nil {

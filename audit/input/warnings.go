@@ -1,16 +1,33 @@
 package input
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // Warnings describes options that are valid but probably do not compare what the user intends.
 func (s *Sides) Warnings() []result.Warning {
 	if s.Head != "" || s.Prune != nil || !isDirectory(s.Base) || s.Kustomize == "" && !slices.ContainsFunc(s.Filenames, isDirectory) {
-		return nil
+		return s.warnings
 	}
-	return []result.Warning{{Text: "Deleted resources are not detected, because the -f and -k manifests are applied on top of --base. " +
-		"To compare two complete directories, use --head instead."}}
+	return append(slices.Clip(s.warnings), result.Warning{
+		Text: "Deleted resources are not detected, because the -f and -k manifests are applied on top of --base. " +
+			"To compare two complete directories, use --head instead.",
+	})
+}
+
+// replacedClusters warns of each --remote path that replaces a snapshot's cluster on both sides, which hides that cluster's changes.
+func (c *comparison) replacedClusters(base *Mesh) (warnings []result.Warning) {
+	for _, remote := range c.Remotes {
+		saved := base.Snapshot != nil && slices.ContainsFunc(base.Snapshot.Remotes, func(r snapshot.Remote) bool { return r.Name == remote.Name })
+		if sets := c.remoteSets(); saved && remote.Path != "" && sets[0][remote.Name]() == sets[1][remote.Name]() {
+			warnings = append(warnings, result.Warning{Text: fmt.Sprintf(
+				"Changes in cluster %s are not detected, because --remote replaces the snapshot's cluster both before and after the change. "+
+					"To compare %s with the snapshot, use --head-remote %[1]s=%[2]s instead.", remote.Name, remote.Path)})
+		}
+	}
+	return warnings
 }

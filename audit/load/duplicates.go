@@ -50,6 +50,7 @@ func (r *Result) dropDuplicates() {
 			continue
 		}
 		r.Repeated++
+		r.Replaced = append(r.Replaced, o)
 		r.Diagnostics = append(r.Diagnostics, result.Diagnostic{
 			Source: o.Source,
 			Object: result.Ref{Kind: ids[i].Kind, Namespace: ids[i].namespace, Name: ids[i].name, Source: o.Source},

@@ -16,7 +16,7 @@ const maxSuggestions = 5
 // that define the same resource differently.
 type Versions struct {
 	Dirs   []string   // the paths or destination clusters in conflict
-	Object result.Ref // one of the resources
+	Object result.Ref // one of the resources; zero if Dirs have different cluster IDs instead
 	// Choices each select one environment. They are suggested as arguments for Command.
 	Choices []render.Choice
 	Command string
@@ -24,8 +24,11 @@ type Versions struct {
 
 func (v *Versions) Error() string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "the input contains several environments: %s and %s define %s %s differently.\nChoose one:\n",
-		v.Dirs[0], v.Dirs[1], v.Object.Kind, strings.TrimPrefix(v.Object.Namespace+"/"+v.Object.Name, "/"))
+	conflict := fmt.Sprintf("define %s %s differently", v.Object.Kind, strings.TrimPrefix(v.Object.Namespace+"/"+v.Object.Name, "/"))
+	if v.Object.IsZero() {
+		conflict = "install Istio with different cluster IDs"
+	}
+	fmt.Fprintf(&text, "the input contains several environments: %s and %s %s.\nChoose one:\n", v.Dirs[0], v.Dirs[1], conflict)
 	command := cmp.Or(v.Command, "kubectl mesh-audit scope")
 	for _, choice := range v.Choices[:min(len(v.Choices), maxSuggestions)] {
 		fmt.Fprintf(&text, "  %s %s\n", command, shell.Join(choice.Arguments()...))

@@ -86,6 +86,8 @@ type Result struct {
 	Missing        []string       // names that stand for no file, where that may be
 	Passed         []Passed       // what was found in directories and not read
 	Repeated       int            // objects that are given again, each with a diagnostic
+	// Replaced are the objects that were dropped because a later definition has the same name.
+	Replaced []Object
 	// Saved is the saved snapshot that was among the files, which the objects
 	// lie on top of; nil: none was.
 	Saved *saved.Mesh

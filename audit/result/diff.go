@@ -11,6 +11,8 @@ type Diff struct {
 	Base       DiffSide    `json:"base"`
 	Head       DiffSide    `json:"head"`
 	Summary    DiffSummary `json:"summary"`
+	// The arguments that select the compared proxies, such as "-n shop". It is not set if all proxies were compared.
+	Filter string `json:"filter,omitempty"`
 	// Changed resources and settings, including those that affect no proxy.
 	Inputs []Input `json:"inputs"`
 	// Requests whose outcome changes, most severe first.

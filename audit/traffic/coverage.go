@@ -27,11 +27,19 @@ func (s *Seen) cover(length time.Duration) {
 }
 
 // DisabledMetrics has the Telemetry resources that disable the client metrics of a workload. A zero Ref means enabled.
-type DisabledMetrics struct{ HTTP, TCP result.Ref }
+type DisabledMetrics struct {
+	HTTP, TCP result.Ref
+	// Logs is true if the data consists of access logs, and the Telemetry filters or disables those instead.
+	Logs bool
+}
 
-// Unreported returns the disabled metrics of a proxy, unless the data has its access logs instead.
+// Unreported returns the Telemetry resources that keep a proxy's requests out of the data.
 func (s *Seen) Unreported(p *mesh.Proxy) DisabledMetrics {
-	if slices.ContainsFunc(ClientNames(workloadOf(p)), func(name string) bool { return s.logged[name] }) {
+	limited := filter.ClientLogsLimitedBy(p)
+	if !limited.IsZero() && !slices.ContainsFunc(s.records, func(r Record) bool { return !r.logged }) {
+		return DisabledMetrics{HTTP: limited, TCP: limited, Logs: true}
+	}
+	if limited.IsZero() && slices.ContainsFunc(ClientNames(workloadOf(p)), func(name string) bool { return s.logged[name] }) {
 		return DisabledMetrics{}
 	}
 	return DisabledMetrics{

@@ -14,6 +14,7 @@ import (
 type excused struct {
 	hosts       []string // as requested, and as routed before the change
 	proxiesOnly bool     // clients without a proxy are not affected
+	deniedPort  int      // set if the server denies the request, which also affects requests to its pod IP
 	namespaces  []string // of the affected clients; nil if they can be anywhere
 }
 
@@ -60,7 +61,7 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 		}
 	}
 	for _, p := range s.partial {
-		block(p.Source, "the traffic data might be incomplete (%s). Run the query again", p.Text)
+		block(p.Source, "the traffic data might be incomplete (%s). Export the data again", p.Text)
 	}
 	namespaces := map[string]bool{}
 	for _, workload := range s.base.workloads {
@@ -88,10 +89,14 @@ func (s *Seen) doubt(r *Record, knownClient, knownNamespace bool, failures []exc
 	if r.Workloads[0] == "" || r.Workloads[0] == unknown {
 		client = "an unidentified client"
 	}
-	mightBe := s.candidates(to, r.Namespace)
+	candidates := s.candidates(to, r.Namespace)
 	for _, f := range failures {
 		if f.proxiesOnly && r.Workloads[0] == unknown || knownNamespace && f.namespaces != nil && !slices.Contains(f.namespaces, r.Namespace) {
 			continue
+		}
+		mightBe := candidates
+		if to.passthrough && to.port != 0 && to.port == f.deniedPort && isIP(to.host) { // it might be the address of a pod
+			mightBe = s.candidates(destination{host: to.host}, r.Namespace)
 		}
 		for _, host := range f.hosts {
 			switch {
@@ -106,7 +111,7 @@ func (s *Seen) doubt(r *Record, knownClient, knownNamespace bool, failures []exc
 				return fmt.Sprintf("the change breaks requests to %s. An access log line from %s has no readable destination, "+
 					"so it might be one of those requests. Add %%UPSTREAM_CLUSTER%% to the log format, or remove the line", host, client)
 			case host != Unregistered && mightBe(host):
-				return fmt.Sprintf("the change breaks requests to %s, and the traffic record with destination %q and client %s might refer to "+
+				return fmt.Sprintf("the change breaks requests to %s, and the traffic record with destination %q from %s might refer to "+
 					"that host. Specify the full hostname, or remove the record", host, r.Host, client)
 			}
 		}
@@ -159,6 +164,9 @@ func (s *Seen) onlyLoggedByServer(name string, failures []excused) string {
 // routingKinds only configure proxies, and so have no effect on a client without one.
 var routingKinds = []string{"Sidecar", "VirtualService", "DestinationRule", "ServiceEntry", "HTTPRoute", "GRPCRoute"}
 
+// securityKinds are enforced at the server, however the client addresses it.
+var securityKinds = []string{"AuthorizationPolicy", "RequestAuthentication", "PeerAuthentication", "NetworkPolicy"}
+
 func excusedFailures(d *result.Diff) (failures []excused) {
 	inputs := map[string]result.Ref{}
 	for i := range d.Inputs {
@@ -179,6 +187,9 @@ func excusedFailures(d *result.Diff) (failures []excused) {
 			kind, _, _ := strings.Cut(cause.Kind, ".")
 			// A Sidecar in the server's namespace might also have changed its ingress listeners.
 			ingress := kind == "Sidecar" && strings.HasSuffix(shortName(c.Call.Host), "."+cause.Namespace)
+			if slices.Contains(securityKinds, kind) && len(c.Before.AnsweredBy) > 0 && c.From.Kind != result.Router {
+				f.deniedPort = c.Call.Port
+			}
 			routing = routing && slices.Contains(routingKinds, kind) && !ingress
 			egress = egress && kind == "Sidecar" && cause.Namespace == c.From.Namespace && !ingress
 		}

@@ -44,6 +44,10 @@ func (s *Seen) readLogs(text []byte) error {
 		e := parseLogLine(strings.TrimSpace(string(line)))
 		pod, source := e.Kubernetes, result.Source{File: s.file, Line: number}
 		record := Record{Namespace: cmp.Or(pod.Namespace, pod.VectorNamespace), Workloads: workloadsOf(pod.Pod), Source: source, logged: true}
+		if kubectlError.Match(line) {
+			s.partial = append(s.partial, result.Warning{Source: source, Text: fmt.Sprintf("kubectl reported: %.200s", bytes.TrimSpace(line))})
+			continue
+		}
 		if !e.isRequest {
 			if e.isUnreadable && cmp.Or(pod.Container, proxyContainer) == proxyContainer {
 				s.add(record)
@@ -115,6 +119,9 @@ func (s *Seen) addInbound(e *logEntry, source result.Source) {
 var (
 	// linePrefix matches what kubectl logs --prefix and --timestamps add.
 	linePrefix = regexp.MustCompile(`^(?:\[pod/([^/\]]+)/([^\]]*)\] ?)?(?:\d{4}-\d\d-\d\dT\S+ )?`)
+	// kubectlError matches the failures of kubectl logs itself. They have no pod prefix.
+	kubectlError = regexp.MustCompile(
+		`^(Error from server|error: |Unable to connect to the server|The connection to the server)`)
 	textStart  = regexp.MustCompile(`^\[(\d{4}-\d\d-\d\dT[^\]]+)\] "`)
 	anyCluster = regexp.MustCompile(`(?:outbound|inbound)\|\d*\|[\w.-]*\|[\w.*-]*|(?:Inbound)?PassthroughCluster|BlackHoleCluster`)
 	// diagnosticLine matches the messages of Envoy and the Istio agent, which also mention clusters.

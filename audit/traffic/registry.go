@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // registry indexes the names of one mesh.
 type registry struct {
 	workloads []string                   // "namespace/name", as telemetry reports them
 	idle      []string                   // likewise, the workloads that are scaled to zero
-	hosts     []string                   // full hostnames
+	hosts     []string                   // full hostnames, except those of placeholders
 	services  map[string][]*mesh.Service // by shortName
 	wildcards []*mesh.Service
 	aliases   map[string][]string // full hostnames, by IP address or by the shortName of an ExternalName Service
@@ -45,7 +46,10 @@ func registryOf(m *mesh.Mesh) registry {
 		}
 		for _, svc := range view.Services {
 			short := shortName(svc.Host)
-			r.hosts, r.services[short] = append(r.hosts, svc.Host), append(r.services[short], svc)
+			r.services[short] = append(r.services[short], svc)
+			if svc.Labels[snapshot.PlaceholderLabel] == "" {
+				r.hosts = append(r.hosts, svc.Host)
+			}
 			if strings.HasPrefix(svc.Host, "*") {
 				r.wildcards = append(r.wildcards, svc)
 			}

@@ -47,10 +47,14 @@ func (c *classifier) checkClientMetrics(v *verdict) {
 		if protocol == "tcp" || protocol == "tls" || !pod.IsGateway() && (protocol == "https" || protocol == "grpcs") {
 			by = disabled.TCP
 		}
+		problem, remedy := "disables client metrics", "access logs"
+		if disabled.Logs {
+			problem, remedy = "filters or disables access logs", "metrics"
+		}
 		if !by.IsZero() {
-			c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: by, Text: "This Telemetry disables client " +
-				"metrics in namespace " + pod.Namespace + ", so the traffic data cannot show whether the change affects requests from there. " +
-				"Add the clients' access logs with --traffic."})
+			c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: by, Text: "This Telemetry " + problem +
+				" in namespace " + pod.Namespace + ", so the traffic data cannot show whether the change affects requests from there. " +
+				"Add the clients' " + remedy + " with --traffic."})
 		}
 	}
 }

@@ -29,12 +29,18 @@ type Choice struct {
 	Recursive                 bool
 	Offline                   bool // the kustomizations have remote resources, which -k would download
 	Destination, Environment  string
+	// Clusters has the cluster ID of each of Filenames, if they form one mesh. The first cluster is the local one.
+	Clusters []string
 }
 
 // Arguments returns the command-line arguments that select the environment.
 func (c Choice) Arguments() (args []string) {
-	for _, name := range c.Filenames {
-		args = append(args, "-f", name)
+	for i, name := range c.Filenames {
+		if i > 0 && len(c.Clusters) > 0 {
+			args = append(args, "--remote", c.Clusters[i]+"="+name)
+		} else {
+			args = append(args, "-f", name)
+		}
 	}
 	if c.Recursive {
 		args = append(args, "-R")

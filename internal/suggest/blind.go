@@ -58,7 +58,7 @@ func (p *planner) unknownRevision(c *client, proxy *mesh.Proxy) string {
 		c.workload(), refText(example), revision)
 }
 
-// disabledMetrics reports a client that the exported metrics cannot include.
+// disabledMetrics reports a client that the exported metrics or logs cannot include.
 func (p *planner) disabledMetrics(c *client, proxy *mesh.Proxy) string {
 	if p.Traffic == nil {
 		return ""
@@ -68,12 +68,16 @@ func (p *planner) disabledMetrics(c *client, proxy *mesh.Proxy) string {
 	if by.IsZero() {
 		return ""
 	}
+	verb, data, remedy := "disables", "client metrics", "access logs"
+	if disabled.Logs {
+		verb, data, remedy = "filters or disables", "access logs", "metrics"
+	}
 	if p.Force {
-		p.warnf("%s disables client metrics, so the traffic data might omit hosts that are in use.", refText(by))
+		p.warnf("%s %s %s, so the traffic data might omit hosts that are in use.", refText(by), verb, data)
 		return ""
 	}
-	return fmt.Sprintf("%s disables the client metrics of %s, so the traffic data might omit hosts that this workload uses. "+
-		"Add the workload's access logs with --traffic, or specify --force.", refText(by), c.workload())
+	return fmt.Sprintf("%s %s the %s of %s, so the traffic data might omit hosts that this workload uses. "+
+		"Add the workload's %s with --traffic, or specify --force.", refText(by), verb, data, c.workload(), remedy)
 }
 
 // warnOfUnknownHosts reports what the proposals might omit although nothing in the input shows that they do.

@@ -61,7 +61,7 @@ func (p *planner) observe() error {
 	}
 	for _, partial := range p.Traffic.Partial() {
 		if !p.Force {
-			return fmt.Errorf("%s might be incomplete (%s). Run the query again, or specify --force", partial.Source, partial.Text)
+			return fmt.Errorf("%s might be incomplete (%s). Export the data again, or specify --force", partial.Source, partial.Text)
 		}
 		p.warnf("%s might be incomplete (%s).", partial.Source, partial.Text)
 	}

@@ -25,11 +25,43 @@ func ClientMetricDisabledBy(p *mesh.Proxy, metric telemetry.MetricSelector_Istio
 		case !b.disablesClientMetric(metrics, metric):
 			by = result.Ref{}
 		case by.IsZero():
-			all := p.View.Policies.Telemetries
-			by = all[slices.IndexFunc(all, func(t *snapshot.Config[*telemetry.Telemetry]) bool { return t.Spec == applied })].Ref()
+			by = telemetryRef(p.View, applied)
 		}
 	}
 	return by
+}
+
+// ClientLogsLimitedBy returns the Telemetry that filters or disables the access logs of a proxy's outbound traffic, if any.
+func ClientLogsLimitedBy(p *mesh.Proxy) (by result.Ref) {
+	b := &Builder{Run: &run.Run{View: p.View}}
+	defaults := p.View.Config.GetDefaultProviders().GetAccessLogging()
+	if len(defaults) == 0 { // the mesh configuration might not be in the input
+		defaults = []string{"envoy"}
+	}
+	var levels [][]*telemetry.AccessLogging
+	for _, applied := range b.telemetries(p, nil) {
+		if len(applied.GetAccessLogging()) == 0 {
+			continue
+		}
+		levels = append(levels, applied.GetAccessLogging())
+		merged := mergeLogs(levels, defaults, telemetry.WorkloadMode_CLIENT)
+		filtered, disabled := false, len(merged) > 0
+		for _, spec := range merged {
+			filtered, disabled = filtered || spec.filter.GetExpression() != "", disabled && spec.disabled
+		}
+		switch {
+		case !filtered && !disabled:
+			by = result.Ref{}
+		case by.IsZero():
+			by = telemetryRef(p.View, applied)
+		}
+	}
+	return by
+}
+
+func telemetryRef(view *mesh.View, spec *telemetry.Telemetry) result.Ref {
+	all := view.Policies.Telemetries
+	return all[slices.IndexFunc(all, func(t *snapshot.Config[*telemetry.Telemetry]) bool { return t.Spec == spec })].Ref()
 }
 
 func (b *Builder) disablesClientMetric(metrics []*telemetry.Metrics, metric telemetry.MetricSelector_IstioMetric) bool {
