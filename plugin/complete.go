@@ -17,6 +17,8 @@ const completeLong = `Print manifests together with the resources that mesh-audi
 Manifests have no cluster IPs, Pods, EndpointSlices or status, so mesh-audit generates them. This
 command prints the result as YAML, so that you can review or correct these assumptions.
 
+The command prints one cluster, so it has no --remote flag. Run it on each cluster's manifests.
+
 Snapshots are not supported. To list the assumptions in a snapshot, run "scope -f FILE --all".`
 
 func newCompleteCommand(g *global) *cobra.Command {

@@ -36,7 +36,7 @@ their EndpointSlices, and certificates and tokens are valid.
 Exit codes:
   0  The request succeeds.
   1  The request fails.
-  2  The command line is invalid.
+  2  The command line or settings are invalid, or the input contains several environments.
   3  An input could not be read, or the outcome depends on a feature that is not modeled.`
 
 const explainExample = `  # Trace a request from checkout to cart

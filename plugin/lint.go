@@ -39,7 +39,7 @@ To suppress a finding, annotate the resource:
 Exit codes:
   0  No finding reaches the --fail-on severity.
   1  At least one finding reaches the --fail-on severity.
-  2  The command line is invalid.
+  2  The command line or settings are invalid, or the input contains several environments.
   3  The analysis is incomplete, for example because an input could not be read.`
 
 const lintExample = `  # Check the current cluster

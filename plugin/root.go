@@ -29,7 +29,7 @@ its Secrets.
 Exit codes:
   0  The command succeeded and its checks passed.
   1  A check failed, or diff found differences.
-  2  The command line is invalid.
+  2  The command line or settings are invalid, or the input contains several environments.
   3  The analysis is incomplete. Partial results are still reported.`
 
 const rootExample = `  # Find problems in the built-in demo mesh

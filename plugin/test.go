@@ -55,7 +55,7 @@ weighted route or fault injection. Use explain to investigate a failure.
 Exit codes:
   0  All tests pass.
   1  At least one test fails.
-  2  The command line is invalid.
+  2  The command line or settings are invalid, or the input contains several environments.
   3  An input could not be read, or a test depends on a feature that is not modeled.`
 
 const testExample = `  # Run the tests in a directory against your manifests

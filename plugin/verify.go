@@ -36,7 +36,7 @@ the current cluster, unless you specify -f or -k.
 Exit codes:
   0  All proxies match the prediction.
   1  At least one proxy differs.
-  2  The command line is invalid.
+  2  The command line or settings are invalid, or the input contains several environments.
   3  An input or a proxy could not be read.`
 
 const verifyExample = `  # Compare the prediction for every proxy with istiod

@@ -121,7 +121,7 @@ func capacityHeadline(c *result.Istiod) part {
 }
 
 func istiodLoad(c *result.Istiod) part {
-	deployment := "Unknown Deployment"
+	deployment := "istiod (not in the input)"
 	if !c.Ref.IsZero() {
 		deployment = c.Ref.Namespace + "/" + c.Ref.Name
 	}

@@ -159,10 +159,15 @@ func (r *relocation) apply(snap *snapshot.Snapshot) *snapshot.Snapshot {
 			slice.Endpoints[j].Addresses = move(slice.Endpoints[j].Addresses)
 		}
 	}
-	snap.Gaps = append(slices.Clip(snap.Gaps), result.Gap{Kind: result.Assumed, Text: fmt.Sprintf(
-		"mesh-audit assigned this cluster's IP addresses from 10.%d.0.0/16 (Services) and 10.%d.0.0/16 (Pods), "+
-			"so that they do not overlap with the addresses of other clusters",
-		firstServiceSlot+r.slot, firstPodSlot+r.slot)})
+	services, pods := fmt.Sprintf("10.%d.0.0/16", firstServiceSlot+r.slot), fmt.Sprintf("10.%d.0.0/16", firstPodSlot+r.slot)
+	ranges := strings.NewReplacer(complete.ServiceNetwork, services, complete.PodNetwork, pods)
+	snap.Gaps = slices.Clone(snap.Gaps)
+	for i := range snap.Gaps {
+		snap.Gaps[i].Text = ranges.Replace(snap.Gaps[i].Text)
+	}
+	snap.Gaps = append(snap.Gaps, result.Gap{Kind: result.Assumed, Text: fmt.Sprintf(
+		"mesh-audit assigned this cluster's IP addresses from %s (Services) and %s (Pods), "+
+			"so that they do not overlap with the addresses of other clusters", services, pods)})
 	return snap
 }
 

@@ -63,8 +63,11 @@ func sameSpec(snap *snapshot.Snapshot, key snapshot.Key, clusters ...string) boo
 func (p *Pass) mayRunElsewhere(view *mesh.View, host string, object result.Ref) bool {
 	may := slices.ContainsFunc(view.ServicesByHost(host), view.MayRunElsewhere)
 	if may {
-		p.NotJudged(object, "no matching endpoints of %s were found, but they may be in another cluster. "+
-			"Use --remote to include that cluster", host)
+		where := "another cluster. Use --remote to include that cluster"
+		if view.Clusters[0].Snapshot.Remotes != nil {
+			where = "a remote cluster that could not be read completely"
+		}
+		p.NotJudged(object, "no matching endpoints of %s were found, but they may be in %s", host, where)
 	}
 	return may
 }

@@ -90,8 +90,8 @@ func (f *assumedFailures) doubt(p *dataplane.Path) string {
 	case dataplane.DeniedByPolicy:
 		for first := range p.Proxies() {
 			if name := f.base.PossibleIdentity(first.Flow.At, last.Flow.At); name != "" {
-				return "mesh-audit had to guess the gateway's identity, and an AuthorizationPolicy refers to the identity " + name +
-					". Add the gateway's manifests and the mesh configuration to the input"
+				return "an AuthorizationPolicy appears to deny the gateway, but mesh-audit had to guess the gateway's identity. " +
+					"The real identity might be " + name + ", which a policy names. Add the gateway's manifests and the mesh configuration to the input"
 			}
 			break
 		}

@@ -99,7 +99,7 @@ var outcomes = map[Reason]struct {
 	disposition Disposition
 	message     string
 }{
-	EndpointsNotInInput:   {Unknown, "whether another cluster has endpoints for this Service (add the cluster with --remote)"},
+	EndpointsNotInInput:   {Unknown, "whether another cluster has endpoints for this Service (that cluster was not read; see --remote)"},
 	ServiceInOtherCluster: {Unreachable, "the Service exists only in another cluster, so its name does not resolve"},
 	NoNetworkGateway:      {Unreachable, "the destination pod is in another network, and the request uses no east-west gateway"},
 	NetworkGatewayDown:    {Unreachable, "the east-west gateway has no ready pods"},

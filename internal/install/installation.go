@@ -124,5 +124,8 @@ func refOf(o load.Object) result.Ref {
 	if m, ok := o.Obj.(metav1.Object); ok {
 		ref.Namespace, ref.Name = m.GetNamespace(), m.GetName()
 	}
+	if ref.Kind == "IstioOperator" && o.NoNamespace { // it is never applied to a namespace
+		ref.Namespace = ""
+	}
 	return ref
 }

@@ -43,7 +43,7 @@ func parseRelease(node *yaml.Node, r *render.DeclaredRelease) error {
 				return err
 			}
 		case field == nil:
-			return fmt.Errorf("line %d: unknown key %.60q. Valid keys: name, namespace, chart, repository, version, values", key.Line, key.Value)
+			return unknownKey(key, []string{"name", "namespace", "chart", "repository", "version", "values"})
 		case value.Kind != yaml.ScalarNode:
 			return fmt.Errorf("line %d: %s must be a string", value.Line, key.Value)
 		default:

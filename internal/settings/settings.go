@@ -16,6 +16,7 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/render"
 	"github.com/mesh-audit/mesh-audit/internal/userfile"
 )
@@ -119,7 +120,7 @@ func (f *File) set(key, value *yaml.Node) error {
 	case key.Value == "releases":
 		return f.setReleases(cmp.Or(value.Alias, value))
 	case !slices.Contains(valid, key.Value):
-		return fmt.Errorf("line %d: unknown key %.60q. Valid keys: %s", key.Line, key.Value, strings.Join(valid, ", "))
+		return unknownKey(key, valid)
 	case f.values[key.Value] != nil:
 		return fmt.Errorf("line %d: %s is set more than once", key.Line, key.Value)
 	case key.Value == "remote":
@@ -136,6 +137,15 @@ func (f *File) set(key, value *yaml.Node) error {
 		f.values[key.Value] = append(f.values[key.Value], v.Value)
 	}
 	return nil
+}
+
+func unknownKey(key *yaml.Node, valid []string) error {
+	suggestion := ""
+	typed := strings.ToLower(strings.ReplaceAll(key.Value, "_", "-"))
+	if i := slices.IndexFunc(valid, func(name string) bool { return snapshot.Nearly(name, typed) }); i >= 0 {
+		suggestion = "\nDid you mean " + valid[i] + "?"
+	}
+	return fmt.Errorf("line %d: unknown key %.60q. Valid keys: %s%s", key.Line, key.Value, strings.Join(valid, ", "), suggestion)
 }
 
 // entriesOf returns the alternating keys and values of the file's only non-empty document.

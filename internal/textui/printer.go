@@ -82,7 +82,7 @@ func (p *Printer) Headline(style Style, label, text string) { p.wrap(style, labe
 // Section writes a blank line and a heading, and returns the Printer for the section's content.
 func (p *Printer) Section(heading string) *Printer {
 	p.Blank()
-	for _, line := range Wrap(p.margin, p.margin, Clean(heading), p.width) {
+	for _, line := range Wrap(p.margin, p.margin, prose(heading), p.width) {
 		p.line(Bold, line, "")
 	}
 	return p.Indent()
@@ -113,18 +113,23 @@ func (p *Printer) Columns(rows [][]string) {
 	}
 }
 
+// prose prepares a sentence or table cell. It omits the API group that distinguishes the two Gateway kinds in JSON and in commands.
+func prose(text string) string {
+	return Clean(strings.ReplaceAll(text, "Gateway.gateway.networking.k8s.io ", "Gateway "))
+}
+
 func align(rows [][]string) []string {
 	widths := map[int]int{}
 	for _, row := range rows {
 		for i := range len(row) - 1 {
-			widths[i] = max(widths[i], Width(Clean(row[i])))
+			widths[i] = max(widths[i], Width(prose(row[i])))
 		}
 	}
 	lines := make([]string, len(rows))
 	for n, row := range rows {
 		var line strings.Builder
 		for i, cell := range row {
-			line.WriteString(pad(Clean(cell), widths[i]+2))
+			line.WriteString(pad(prose(cell), widths[i]+2))
 		}
 		lines[n] = strings.TrimRight(line.String(), " ")
 	}
@@ -136,7 +141,7 @@ func (p *Printer) wrap(style Style, label, text string, hang int) {
 	if label != "" {
 		first += Clean(label) + " "
 	}
-	lines := Wrap(first, p.margin+spaces(hang), Clean(text), p.width)
+	lines := Wrap(first, p.margin+spaces(hang), prose(text), p.width)
 	end := len(strings.TrimRight(first, " "))
 	p.line(style, lines[0][:end], lines[0][end:])
 	for _, line := range lines[1:] {
