@@ -101,7 +101,7 @@ var allowed = map[string][]string{
 	"internal/release":     {"audit/result"},
 	"audit/saved":          {"audit/result", "audit/snapshot"},
 	"audit/snapshot":       {"audit/result"},
-	"audit/traffic":        {"audit/mesh", "audit/result", "audit/xds/filter"},
+	"audit/traffic":        {"audit/mesh", "audit/result", "audit/snapshot", "audit/xds/filter"},
 	"audit/series":         nil,
 	"audit/history":        {"audit/result", "audit/series"},
 	"audit/validation":     {"audit/hostname"},
