@@ -30,14 +30,23 @@ func (c *comparer) classifySkipped() {
 		return
 	}
 	out, change := c.out, c.footprint()
-	out.Diagnostics = slices.DeleteFunc(out.Diagnostics, func(d result.Diagnostic) bool { return d.Side == "base" && c.unchanged(&d) })
+	out.Diagnostics = slices.DeleteFunc(out.Diagnostics, func(d result.Diagnostic) bool {
+		return d.Side == "base" && (c.unchanged(&d) || isInert(&d))
+	})
+	var edited []result.Diagnostic
 	for _, t := range c.head.Templates {
-		if t.Document != "" {
-			c.tellTemplate(c.head, t)
+		if t.Document == "" || isInert(&t) {
+			continue
+		}
+		if c.tellTemplate(c.head, t); !c.unchanged(&t) {
+			edited = append(edited, t)
 		}
 	}
 	for _, t := range c.base.Templates {
-		if t.Document != "" && !c.unchanged(&t) {
+		reported := slices.ContainsFunc(edited, func(later result.Diagnostic) bool {
+			return objectOf(later.Object) == objectOf(t.Object) && c.correspond(c.head, later.Source.File, t.Source.File)
+		})
+		if t.Document != "" && !c.unchanged(&t) && !isInert(&t) && !reported {
 			c.tellTemplate(c.base, t)
 		}
 	}
@@ -46,10 +55,12 @@ func (c *comparer) classifySkipped() {
 		if !c.unchanged(d) {
 			continue
 		}
-		if d.Side, d.Unrelated = "", !change.touches(d); d.Unrelated {
+		if d.Side, d.Unrelated = "", isInert(d) || !change.touches(d); d.Unrelated {
 			out.Warnings = append(out.Warnings, result.Warning{
-				Source: d.Source, Text: "Skipped an unchanged document that is unrelated to this change (" + d.Text + ").",
+				Source: d.Source, Text: "Skipped a document that is unrelated to this change (" + d.Text + ").",
 			})
+		} else {
+			d.Text = strings.TrimSuffix(d.Text, ".") + ". This document might refer to or select a resource that the change affects."
 		}
 	}
 }
@@ -75,13 +86,21 @@ func (c *comparer) footprint() *footprint {
 	for i := range c.head.Mesh.ControlPlanes {
 		f.roots = append(f.roots, c.head.Mesh.ControlPlanes[i].RootNamespace)
 	}
+	changed := map[object]bool{}
 	for i := range c.out.Inputs {
 		in := &c.out.Inputs[i]
+		if c.onlyRollsOut(in) {
+			continue
+		}
+		changed[objectOf(in.Ref())] = true
 		o := scoped(objectOf(in.Ref()))
 		f.objects, f.meshWide = append(f.objects, o), f.meshWide || c.setsControlPlane(in)
 		if slices.Contains(selectorKinds, o.kind) {
 			f.policies[o.namespace], f.meshWide = true, f.meshWide || slices.Contains(f.roots, o.namespace)
 		}
+	}
+	if len(c.out.Inputs) > 0 && len(changed) == 0 {
+		return f
 	}
 	hosts := map[string]bool{}
 	for i := range c.out.Changes {
@@ -89,7 +108,7 @@ func (c *comparer) footprint() *footprint {
 	}
 	for _, s := range []*side{c.base, c.head} {
 		for i := range s.Objects {
-			if _, changed := c.inputs.byObject[objectOf(s.Objects[i].Ref)]; changed {
+			if changed[objectOf(s.Objects[i].Ref)] {
 				addWords(f.words, string(s.Objects[i].Content))
 			}
 		}

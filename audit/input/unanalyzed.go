@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -31,7 +32,7 @@ func (c *comparison) reportUnanalyzed(base, head *Mesh) {
 	case before == nil:
 	case after != nil:
 		gaps = slices.Concat(gaps, c.emptyBaseGaps(), render.CompareDefinitions(before, after),
-			unanalyzedGaps(before, after, true, base.Snapshot, head.Snapshot))
+			unanalyzedGaps(before, after, true, base.Snapshot, head.Snapshot), identityGaps(after.Unanalyzed, base.Snapshot, head.Snapshot))
 	case c.overlaid.summary() != nil:
 		gaps = slices.Concat(gaps, unanalyzedGaps(before, c.overlaid.summary(), false, base.Snapshot, head.Snapshot))
 	}
@@ -66,13 +67,20 @@ func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...
 		for _, part := range side.Unanalyzed {
 			id := part.Object
 			id.Source = result.Source{}
+			text := verb + ", but not analyzed. " + part.Reason
+			if part.Subject != "" {
+				text = part.Subject + " was " + strings.ToLower(verb) + ", but not analyzed. " + part.Reason
+			}
 			switch {
 			case unchanged[part.Digest] || reported[id]:
 			case part.Scope == render.AffectsNothing && side == after:
 				gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: part.Object, Counted: true, Text: part.Reason})
+			case part.Scope == render.NotRequested:
+				reported[id] = true
+				gaps = append(gaps, result.Gap{Kind: result.Unmodelled, Object: part.Object, Text: text})
 			case slices.ContainsFunc(meshes, func(m *snapshot.Snapshot) bool { return mayAffect(&part, m) }):
 				reported[id] = true
-				gaps = append(gaps, incomplete(part.Object, verb+", but not analyzed. "+part.Reason))
+				gaps = append(gaps, incomplete(part.Object, text))
 			}
 		}
 	}

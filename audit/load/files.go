@@ -67,6 +67,9 @@ func Files(ctx context.Context, o Options) (*Result, error) {
 	read, err := p.finish()
 	if err == nil {
 		p.summarize(read.Rendering)
+		for _, file := range rendered.Templates {
+			read.addTemplateFile(file)
+		}
 	}
 	return read, err
 }
@@ -166,6 +169,7 @@ func (p *parser) parseAt(file string, data []byte, from origin) {
 				out.skipInvalidGuess()
 			}
 			text.findUnanalyzed(doc.text)
+			text.findEmbedded(doc)
 			return nil
 		})
 	}

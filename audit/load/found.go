@@ -2,6 +2,7 @@ package load
 
 import (
 	"bytes"
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
 const toRender = "the file is an unrendered template: render it first, and pass the output with -f"
@@ -19,11 +21,13 @@ func (r *Result) Templates() (out []result.Diagnostic) {
 		if p.Why != Template {
 			continue
 		}
-		text := toRender
+		text := cmp.Or(p.advice, toRender)
 		if p.document == "" && p.Object.IsZero() { // the templates directory of a chart
 			text = "the chart's templates were not rendered: supply the values or dependencies that the chart needs"
 		}
-		out = append(out, result.Diagnostic{Source: p.Source, Object: p.Object, Text: text, Document: p.document})
+		out = append(out, result.Diagnostic{
+			Source: p.Source, Object: p.Object, Text: text, Document: source.Significant(p.document), Template: true,
+		})
 	}
 	return out
 }
@@ -43,12 +47,15 @@ func (out *parsed) settle(d document, found bool) {
 		switch skipped := (Passed{Source: out.source(d.line), Why: NoObject, Object: first.Object}); {
 		case found && !manifest:
 			out.diagnostics, out.passed = nil, append(out.passed, skipped)
+		case found && scaffoldVariable.MatchString(text):
+			skipped.Why = NotDeployed
+			out.diagnostics, out.passed = nil, append(out.passed, skipped)
 		case found && template:
-			skipped.Why, skipped.document = Template, text
+			skipped.Why, skipped.document, skipped.advice = Template, text, renderAdvice(text)
 			out.diagnostics, out.passed = nil, append(out.passed, skipped)
 		case template:
 			out.diagnostics = nil
-			out.fail(first.Object, first.Source.Line, problemf(0, toRender))
+			out.fail(first.Object, first.Source.Line, problemf(0, "%s", renderAdvice(text)))
 		}
 	}
 	for i := range out.diagnostics {

@@ -14,6 +14,7 @@ type Passed struct {
 	Object result.Ref // of a template, as far as it could be read
 
 	document string // the text of a template
+	advice   string // how to render it
 }
 
 // Reason identifies why something was skipped.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -42,11 +43,42 @@ func (t *parsedText) findUnanalyzed(text []byte) {
 			if variable := findVariable(spec); variable != "" {
 				t.unanalyzed = append(t.unanalyzed, render.Unanalyzed{
 					Object: result.Ref{Kind: id.Kind, Namespace: id.Namespace, Name: id.Name, Source: o.Source}, Digest: source.Digest(id, spec),
-					Reason: "The resource contains the unresolved variable " + variable + ". Render the file first, or set ${NAME} variables with --var.",
+					Reason: "The resource contains the unresolved variable " + variable +
+						". Render the file first, or set ${NAME} variables with --var.",
+					Identities: variableIdentities(spec),
 				})
 			}
 		}
 	}
+}
+
+// findEmbedded records the routes and policies inside a document of another tool.
+func (t *parsedText) findEmbedded(d document) {
+	if len(t.ignored) == 0 && !slices.ContainsFunc(t.passed, func(p Passed) bool { return p.Why == NoObject }) ||
+		!render.DeclaresTraffic(d.text) {
+		return
+	}
+	for _, doc := range (source.Document{Text: d.text, Source: t.source(d.line)}).Identify() {
+		if !isReadKind(doc.Kind) {
+			t.unanalyzed = append(t.unanalyzed, render.Embedded(&doc)...)
+		}
+	}
+}
+
+var principalPattern = regexp.MustCompile(`"[^"]*/ns/([^"/]+)/sa/([^"/]+)"`)
+
+// variableIdentities returns a pattern for each principal that contains a variable.
+func variableIdentities(spec any) (patterns []string) {
+	text, err := json.Marshal(spec)
+	if err != nil {
+		return nil
+	}
+	for _, m := range principalPattern.FindAllStringSubmatch(string(text), -1) {
+		if variablePattern.MatchString(m[0]) {
+			patterns = append(patterns, variablePattern.ReplaceAllString(m[1]+"/"+m[2], "*"))
+		}
+	}
+	return patterns
 }
 
 // policyDigest ignores formatting and metadata. Cilium has its rules in either spec or specs.
@@ -116,6 +148,37 @@ func configuresTraffic(id source.ID) bool {
 		id.Group == "" && id.Kind == "Service"
 }
 
+// trafficDigest covers the spec of a route, policy or Service. Of a workload, it covers the selector, identity, ports
+// and Istio settings, and whether it has pods.
+func trafficDigest(o Object) string {
+	var workload struct {
+		Spec struct {
+			Replicas *int
+			Selector any
+			Template corev1.PodTemplateSpec
+		}
+	}
+	if configuresTraffic(idOf(o)) {
+		return source.Digest(specOf(o))
+	}
+	if text, err := json.Marshal(o.Obj); err != nil || json.Unmarshal(text, &workload) != nil {
+		return source.Digest(specOf(o))
+	}
+	spec, pod := &workload.Spec, &workload.Spec.Template
+	values := []any{spec.Replicas != nil && *spec.Replicas == 0, spec.Selector, pod.Spec.ServiceAccountName}
+	for _, metadata := range []map[string]string{pod.Labels, pod.Annotations} {
+		for _, key := range sortedKeys(metadata) {
+			if strings.Contains(key, "istio.io/") {
+				values = append(values, key, metadata[key])
+			}
+		}
+	}
+	for i := range pod.Spec.Containers {
+		values = append(values, pod.Spec.Containers[i].Ports)
+	}
+	return source.Digest(values...)
+}
+
 // summarize adds the unanalyzed resources, and the definitions of each route, policy, Service and workload.
 func (p *parser) summarize(summary *render.Summary) {
 	summary.Definitions = map[source.ID][]render.Definition{}
@@ -128,11 +191,10 @@ func (p *parser) summarize(summary *render.Summary) {
 				continue
 			}
 			all := append(summary.Definitions[id], render.Definition{Source: o.Source, Deployer: t.deployer})
-			switch {
-			case len(all) == 1:
+			if len(all) == 1 {
 				first[id] = o
-			case configuresTraffic(id):
-				all[0].Digest, all[len(all)-1].Digest = source.Digest(specOf(first[id])), source.Digest(specOf(o))
+			} else {
+				all[0].Digest, all[len(all)-1].Digest = trafficDigest(first[id]), trafficDigest(o)
 			}
 			summary.Definitions[id] = all
 		}

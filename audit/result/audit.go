@@ -249,6 +249,8 @@ type Diagnostic struct {
 	Unrelated bool `json:"unrelated,omitempty"`
 	// Document is the text of the skipped document, for comparing both sides. It is never printed or saved.
 	Document string `json:"-"`
+	// Template marks a document that was skipped because it is an unrendered template, not because it is invalid.
+	Template bool `json:"-"`
 }
 
 // AssumedAnnotation marks, with the value "true", an object that completion made.

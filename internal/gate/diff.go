@@ -2,6 +2,7 @@ package gate
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -32,7 +33,7 @@ func Diff(d *result.Diff, conditions []Condition) result.GateResult {
 		case unread:
 			outcome.Reason = "part of the input could not be read"
 		case gap != nil:
-			outcome.Reason = gap.Text
+			outcome.Reason = subjectOf(gap) + gap.Text
 		case obstacle != "":
 			outcome.Reason = obstacle
 			newGaps = append(newGaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: Describe(outcome)})
@@ -46,12 +47,24 @@ func Diff(d *result.Diff, conditions []Condition) result.GateResult {
 	return d.Result
 }
 
+// subjectOf returns the prefix that names the resource or file of a gap, if it has one.
+func subjectOf(g *result.Gap) string {
+	switch kind, _, _ := strings.Cut(g.Object.Kind, "."); {
+	case g.Object.Name == "":
+		return ""
+	case kind == "File":
+		return g.Object.Name + ": "
+	default:
+		return kind + " " + strings.TrimPrefix(g.Object.Namespace+"/"+g.Object.Name, "/") + ": "
+	}
+}
+
 // A repair cannot pass: it might also remove a route that only the last valid revision shows.
 const invalidBaseAdvice = "Some manifests were already invalid before the change, so the cluster might still run an older, " +
 	"valid version of them. To check a change that fixes these manifests, set --base to the last valid revision or to a cluster snapshot."
 
 func onlyBaseInvalid(diagnostics []result.Diagnostic) bool {
-	elsewhere := func(d result.Diagnostic) bool { return d.Blocking() && d.Side != "base" }
+	elsewhere := func(d result.Diagnostic) bool { return d.Blocking() && (d.Side != "base" || d.Template) }
 	return result.LeftOut(diagnostics) && !slices.ContainsFunc(diagnostics, elsewhere)
 }
 

@@ -85,14 +85,15 @@ func releaseGaps(changed []release.Release, dependsOn dependency) []result.Gap {
 		r := &changed[i]
 		id := [2]string{r.Namespace, r.Name}
 		text := "Release " + r.Name + " changed, but its Helm chart was not rendered, so the effect of the change is unknown."
+		unused := " No route in the input depends on this Helm release."
 		if noun(r) == "source" {
+			unused = "" // another gap reports the routes that the source itself might contain
 			text = "The settings for the external manifest source " + r.Name + " changed, but its manifests were not rendered, " +
 				"so the effect of the change is unknown."
 		}
 		if _, listed := position[id]; !listed {
 			position[id] = len(gaps)
-			gaps = append(gaps, result.Gap{Kind: result.Unmodelled, Object: r.Object, Text: text + " No route in the input depends on " +
-				"this " + noun(r) + "."})
+			gaps = append(gaps, result.Gap{Kind: result.Unmodelled, Object: r.Object, Text: text + unused})
 		}
 		gap := &gaps[position[id]]
 		switch reason := dependsOn(r); {
@@ -134,11 +135,8 @@ func (x *index) providerGaps(before *index) []result.Gap {
 	return gaps
 }
 
-// policyGaps reports the changed security policies that may apply to the pods of an unknown backend.
+// policyGaps reports the changed security policies that may apply to the pods of an unknown backend or an unrendered release.
 func (x *index) policyGaps(before *index, backends []*backend) []result.Gap {
-	if len(backends) == 0 {
-		return nil
-	}
 	var gaps []result.Gap
 	for _, p := range changedPolicies(before.policies, x.policies) {
 		scope := p.ref.Namespace
@@ -148,15 +146,32 @@ func (x *index) policyGaps(before *index, backends []*backend) []result.Gap {
 		if len(p.selector) > 0 && (before.hasWorkload(scope, p.selector) || x.hasWorkload(scope, p.selector)) {
 			continue
 		}
-		for _, b := range backends {
-			if (scope == "" || scope == b.key.Namespace) && x.mayBeInMesh(b.key.Namespace) {
-				gaps = append(gaps, unknownEffect(p.ref,
-					"This policy changed and may apply to the pods of Service %s/%s, which are not in the input.", b.key.Namespace, b.key.Name))
-				break
-			}
+		backendInScope := func(b *backend) bool {
+			return (scope == "" || scope == b.key.Namespace) && x.mayBeInMesh(b.key.Namespace)
+		}
+		if i := slices.IndexFunc(backends, backendInScope); i >= 0 {
+			gaps = append(gaps, unknownEffect(p.ref, "This policy changed and may apply to the pods of Service %s/%s, which are not in the input.",
+				backends[i].key.Namespace, backends[i].key.Name))
+		} else if name := x.keptRelease(before, scope); name != "" {
+			gaps = append(gaps, unknownEffect(p.ref,
+				"This policy changed and may apply to the pods of Helm release %s/%s, whose chart was not rendered.", scope, name))
 		}
 	}
 	return gaps
+}
+
+// keptRelease returns the name of an unrendered Helm release that both revisions install in a namespace of the mesh.
+func (x *index) keptRelease(before *index, namespace string) string {
+	if x.namespaces[namespace] == nil || !x.mayBeInMesh(namespace) {
+		return ""
+	}
+	for _, r := range x.unrendered {
+		isSame := func(old release.Release) bool { return old.Namespace == namespace && old.Name == r.Name }
+		if r.Namespace == namespace && r.Chart != "" && slices.ContainsFunc(before.unrendered, isSame) {
+			return r.Name
+		}
+	}
+	return ""
 }
 
 // changedPolicies returns the added, edited and removed policies. Both lists must be sorted.

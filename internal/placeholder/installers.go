@@ -43,6 +43,28 @@ func gatewayValues(file string, content []byte) map[string]any {
 	return values
 }
 
+// comparedValues returns the part of a values file that a comparison checks, or the complete text if it is not valid YAML.
+func comparedValues(content []byte, filter func(map[string]any) map[string]any) any {
+	var values map[string]any
+	if yaml.Unmarshal(content, &values) != nil {
+		return content
+	}
+	return filter(values)
+}
+
+// istiodValues removes the scheduling settings from the values of Istio's istiod chart.
+func istiodValues(values map[string]any) map[string]any {
+	pilot, _ := values["pilot"].(map[string]any)
+	for _, key := range schedulingValues {
+		delete(values, key)
+		delete(pilot, key)
+	}
+	if len(pilot) == 0 {
+		delete(values, "pilot")
+	}
+	return values
+}
+
 // helmfileReleases returns the entries of a helmfile that install istiod or a gateway. If the file is a template
 // that has such entries, it returns the complete text.
 func helmfileReleases(content []byte) (entries []any) {

@@ -87,6 +87,9 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 		Chart: in.ref.Name, Repository: withoutCredentials(in.ref.Repository), Version: in.ref.Version,
 		Digest: source.Digest(in.Name, in.Namespace, in.ref, in.gitPath, in.Chart, values, in.otherInputs), Patches: in.patches,
 	}
+	if in.err == nil && (in.gitPath != "" || in.location.IsZero()) && !r.MayBeIstio() { // the chart is unavailable
+		r.Digest = source.Digest(in.Name, in.Namespace, in.ref, in.gitPath, release.WithoutImages(values), in.otherInputs)
+	}
 	for _, file := range in.Values.Files {
 		r.ValuesFiles = append(r.ValuesFiles, file.Source)
 	}
@@ -128,7 +131,11 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 // omitDependency reports a missing subchart as a release of its own, which is how wrapper charts install Istio.
 func (s *step) omitDependency(r release.Release, parent *installation, dependency helm.Dependency) {
 	r.Chart, r.Repository, r.Version, r.Values = dependency.Name, dependency.Repository, dependency.Version, dependency.Values
-	r.Digest = source.Digest(r.Name, r.Namespace, dependency, parent.otherInputs)
+	compared := dependency
+	if !r.MayBeIstio() {
+		compared.Values = release.WithoutImages(compared.Values)
+	}
+	r.Digest = source.Digest(r.Name, r.Namespace, compared, parent.otherInputs)
 	if defaults := parent.location.Join("values.yaml"); defaults.IsFile() {
 		r.ValuesFiles = slices.Insert(slices.Clone(r.ValuesFiles), 0, result.Source{File: defaults.String()})
 	}

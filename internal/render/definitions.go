@@ -15,7 +15,7 @@ import (
 type Definition struct {
 	Source   result.Source
 	Deployer source.Deployer
-	Digest   string // of the spec; set only for a route, policy or Service with several definitions
+	Digest   string // of the fields that affect traffic; set only for a resource with several definitions
 }
 
 // CompareDefinitions reports the changes that another definition of the same resource hides.

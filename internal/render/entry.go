@@ -44,6 +44,7 @@ type entry struct {
 	controllers []source.Document
 	claims      claims
 	selfManaged bool // one of its controllers deploys the entry itself
+	isEmpty     bool // a kustomization that fails to build, and none of whose resources exist
 }
 
 func (r *run) readFiles(ctx context.Context) {
@@ -155,6 +156,7 @@ func (r *run) renderEntry(ctx context.Context, e *entry) error {
 			return err
 		} else if err != nil {
 			s.fail(err, e.path)
+			e.isEmpty = listsNothing(e.path)
 		}
 	case chartEntry:
 		s.standaloneChart(ctx)

@@ -96,6 +96,7 @@ type Skipped struct {
 // Result is what the input deploys.
 type Result struct {
 	Files     []File
+	Templates []File            // such as route.yaml.j2; they are never rendered
 	Documents []source.Document // Namespace is set even if the text omits it
 	Releases  []release.Release
 	Gaps      []result.Gap
@@ -119,19 +120,22 @@ type Summary struct {
 	deployed       map[source.ID]bool
 	entries        map[string]bool // by entry.key; true if it was read directly
 	referenced     claims
+	empty          []*entry // see entry.isEmpty
 	hasDestination bool
 	charts         map[string]*renderedChart
 	unevaluated    map[result.Ref][]unevaluatedDigests
+	valuesFiles    map[result.Ref]fileDigests
 	outputs        map[result.Ref][]source.Document // by step.key
 }
 
 // run is the state of one call of Run.
 type run struct {
 	*Options
-	store   *helm.Store
-	entries []*entry
-	ignored []ignoredFile
-	remotes remotes
+	store     *helm.Store
+	entries   []*entry
+	ignored   []ignoredFile
+	templates []source.Path
+	remotes   remotes
 	// candidates are all ConfigMaps, Secrets and Flux sources that discovery saw, deployed or not.
 	candidates index
 	released   releasedCharts
@@ -168,6 +172,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	}
 	r.collect(roots, steps)
 	r.collectIgnored()
+	r.collectTemplates()
 	return &r.out, nil
 }
 
@@ -175,6 +180,9 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 func (r *run) collect(roots []*entry, steps []*step) {
 	out, summary := &r.out, &r.out.Summary
 	for _, e := range roots {
+		if e.isEmpty {
+			summary.empty = append(summary.empty, e)
+		}
 		if e.kind == fileEntry {
 			summary.Files++
 		}
@@ -185,7 +193,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		}
 	}
 	summary.charts, summary.outputs = map[string]*renderedChart{}, map[result.Ref][]source.Document{}
-	summary.unevaluated = map[result.Ref][]unevaluatedDigests{}
+	summary.unevaluated, summary.valuesFiles = map[result.Ref][]unevaluatedDigests{}, map[result.Ref]fileDigests{}
 	summary.deployed = r.deployedIDs(steps)
 	seen := map[string]bool{}
 	isNew := func(values ...any) bool {

@@ -66,7 +66,7 @@ func (s *step) standaloneChart(ctx context.Context) {
 		return
 	}
 	if s.mergeValuesFlag(in); len(s.Values) == 0 && s.Tree != nil {
-		s.dependsOnValuesFiles()
+		s.findValuesFiles()
 	}
 	docs, _ := s.install(ctx, in)
 	s.compareDisabledTemplates(docs)

@@ -34,6 +34,7 @@ type step struct {
 	unanalyzed      []Unanalyzed
 	charts          []*renderedChart
 	unevaluated     unevaluatedDigests
+	valuesFiles     fileDigests // not applied to the chart
 	installations   []*installation
 	gaps            []result.Gap
 	claims          claims

@@ -20,6 +20,10 @@ type Unanalyzed struct {
 	Scope  Scope
 	// Namespace limits the scope. It is empty if the part could affect any namespace.
 	Namespace string
+	// Subject names the part, if it is not the entire Object.
+	Subject string
+	// Identities are the principals with variables that a policy names, as patterns for NAMESPACE/SERVICEACCOUNT.
+	Identities []string
 }
 
 // Scope specifies what an unanalyzed part could affect.
@@ -30,6 +34,7 @@ const (
 	AffectsProxies Scope = iota
 	AffectsPods          // with or without a proxy
 	AffectsNothing       // it is not deployed, which the author of a change might not intend
+	NotRequested         // the options leave it out, as they do for kubectl
 )
 
 // ignoredFile is a file that the walk does not read, although something else might deploy it.
@@ -37,26 +42,68 @@ type ignoredFile struct {
 	path   source.Path
 	marker *regexp.Regexp // matches the content of a file that matters
 	reason string
+	scope  Scope
 }
 
-const trafficGroups = `(\w+\.istio\.io|networking\.k8s\.io)/v`
+const (
+	trafficGroups   = `(\w+\.istio\.io|networking\.k8s\.io)/v`
+	orExclude       = "If it is not deployed, skip it with --exclude."
+	renderOrExclude = "Render the file, and pass the output with -f. " + orExclude
+)
 
 var (
 	mentionsTrafficAPI = regexp.MustCompile(trafficGroups)
 	// isTrafficManifest does not match the nested resources of a values file.
 	isTrafficManifest = regexp.MustCompile(`(?m)^(apiVersion|\{?\s*"apiVersion"):\s*["']?[\w.]*` + trafficGroups)
-
-	templateExtensions = []string{".j2", ".jinja", ".jinja2", ".tpl", ".tmpl", ".gotmpl", ".tftpl", ".template", ".jsonnet", ".libsonnet"}
+	isMeshManifest    = regexp.MustCompile(isTrafficManifest.String() + `|^kind: *(Namespace|Service|Deployment|StatefulSet|DaemonSet)\s`)
+	declaresTraffic   = regexp.MustCompile(`apiVersion\W+[\w.]*` + trafficGroups)
 )
 
-// noteIgnored considers a directory entry that is neither a subdirectory nor a manifest. Only comparisons need it.
+// DeclaresTraffic reports whether a text in any format has the apiVersion of a route or policy.
+func DeclaresTraffic(text []byte) bool { return declaresTraffic.Match(text) }
+
+// noteIgnored considers a directory entry that is neither a subdirectory nor a manifest.
 func (r *run) noteIgnored(at, top source.Path, isLink bool) {
 	switch {
-	case !r.MayBeMissing || r.excluded(top, at):
+	case r.excluded(top, at):
+	case isTemplateName(at.Base()):
+		r.templates = append(r.templates, at)
+	case !r.MayBeMissing: // only comparisons need the other files
 	case isLink && r.Recursive && at.IsDir():
-		r.ignoreManifests(at, top, nil, "Symbolic links to directories are not followed. To include the file, pass the link's target with -f.")
-	case slices.Contains(templateExtensions, path.Ext(at.Base())):
-		r.ignored = append(r.ignored, ignoredFile{at, mentionsTrafficAPI, "The file is a template. Render it, and pass the output with -f."})
+		r.ignoreManifests(at, top, nil, isMeshManifest,
+			"Symbolic links to directories are not followed. To include the file, pass the link's target with -f. "+orExclude)
+	case slices.Contains(programExtensions, path.Ext(at.Base())):
+		r.ignored = append(r.ignored, ignoredFile{
+			path: at, marker: mentionsTrafficAPI, reason: "The file generates routes or policies. " + renderOrExclude,
+		})
+	}
+}
+
+// noteSubdirectory considers the plain manifests in a directory that is skipped without -R.
+func (r *run) noteSubdirectory(dir, top source.Path) {
+	if !r.MayBeMissing || r.excluded(top, dir) {
+		return
+	}
+	children, _ := dir.List() // the user did not ask for this directory, so errors do not matter
+	for _, child := range children {
+		if at := dir.Join(child.Name()); !child.IsDir() && isManifestName(child.Name()) && !r.excluded(top, at) {
+			r.ignored = append(r.ignored, ignoredFile{
+				path: at, marker: isMeshManifest, scope: NotRequested, reason: "The file is in a subdirectory. To include it, specify -R.",
+			})
+		}
+	}
+}
+
+// collectTemplates reads the templates that no kustomization or release uses as data.
+func (r *run) collectTemplates() {
+	seen := map[string]bool{}
+	for _, at := range r.templates {
+		text, err := at.Read()
+		if err != nil || seen[at.Key()] || r.out.Summary.referenced[at.Key()]&read != 0 || r.out.Summary.hasEntry(at.Key()) {
+			continue
+		}
+		seen[at.Key()] = true
+		r.out.Templates = append(r.out.Templates, File{Name: at.String(), Data: text})
 	}
 }
 
@@ -66,8 +113,8 @@ func (r *run) noteBesideTemplates(chart, top source.Path) {
 		return
 	}
 	before := len(r.ignored)
-	r.ignoreManifests(chart, top, []string{"templates", "charts", "crds", "ci", "tests"},
-		"The file is in a Helm chart, but outside its templates directory. To include the file, pass it with -f.")
+	r.ignoreManifests(chart, top, []string{"templates", "charts", "crds", "ci", "tests"}, isTrafficManifest,
+		"The file is in a Helm chart, but outside its templates directory. To include the file, pass it with -f. "+orExclude)
 	if len(r.ignored) > before && len(templatesMatching(chart, readsChartFiles)) > 0 {
 		r.ignored = r.ignored[:before]
 	}
@@ -87,13 +134,13 @@ func templatesMatching(chart source.Path, pattern *regexp.Regexp) map[string]str
 	return digests
 }
 
-func (r *run) ignoreManifests(dir, top source.Path, except []string, reason string) {
+func (r *run) ignoreManifests(dir, top source.Path, except []string, marker *regexp.Regexp, reason string) {
 	_ = dir.Walk(func(file source.Path, isDir bool) bool { // nothing is known to deploy an unreadable directory
 		if r.excluded(top, file) || slices.Contains(except, file.From(dir)) {
 			return false
 		}
 		if !isDir && isManifestName(file.Base()) {
-			r.ignored = append(r.ignored, ignoredFile{file, isTrafficManifest, reason})
+			r.ignored = append(r.ignored, ignoredFile{path: file, marker: marker, reason: reason})
 		}
 		return r.Recursive
 	})
@@ -102,7 +149,7 @@ func (r *run) ignoreManifests(dir, top source.Path, except []string, reason stri
 // collectIgnored records the ignored files that define routes or policies, unless they were read in another way.
 func (r *run) collectIgnored() {
 	summary := &r.out.Summary
-	add := func(name string, text []byte, scope Scope, reason string) {
+	add := func(name, text string, scope Scope, reason string) {
 		part := Unanalyzed{Object: fileRef(name), Digest: source.Digest(text), Scope: scope, Reason: reason}
 		summary.Unanalyzed = append(summary.Unanalyzed, part)
 	}
@@ -111,13 +158,22 @@ func (r *run) collectIgnored() {
 			continue
 		}
 		text, err := file.path.Read()
-		if err == nil && file.marker.Match(text) && !slices.ContainsFunc(r.entries, func(e *entry) bool { return bytes.Equal(e.text, text) }) {
-			add(file.path.String(), text, AffectsProxies, file.reason+" If it is not deployed, skip it with --exclude.")
+		if err != nil || !file.marker.Match(text) || slices.ContainsFunc(r.entries, func(e *entry) bool { return bytes.Equal(e.text, text) }) {
+			continue
+		}
+		for _, part := range comparedParts(file.path, string(text), file.marker) {
+			add(file.path.String(), part, file.scope, file.reason)
 		}
 	}
 	for _, e := range r.entries {
 		if e.besideKustomization && !summary.entries[e.key] && summary.referenced[e.key]&read == 0 && isTrafficManifest.Match(e.text) {
-			add(e.name, e.text, AffectsNothing, "No kustomization lists the file, so it is not deployed.")
+			add(e.name, string(e.text), AffectsNothing, "No kustomization lists the file, so it is not deployed.")
+		}
+		summary.Unanalyzed = append(summary.Unanalyzed, r.helmfileReleases(e)...)
+	}
+	for i := range r.out.Releases {
+		if omitted := &r.out.Releases[i]; !omitted.Rendered {
+			summary.Unanalyzed = append(summary.Unanalyzed, embeddedInValues(omitted)...)
 		}
 	}
 }
@@ -130,8 +186,13 @@ func fileRef(name string) result.Ref {
 func (s *step) omitManifests(r release.Release, text string) {
 	s.omit(r, result.Unmodelled, text)
 	omitted := &s.releases[len(s.releases)-1]
-	s.unanalyzed = append(s.unanalyzed, Unanalyzed{
+	part := Unanalyzed{
 		Object: omitted.Object, Digest: source.Digest(omitted.Digest, omitted.Namespace), Namespace: omitted.Namespace,
 		Reason: "The manifests that this resource deploys were not analyzed. They might contain routes or policies that affect the mesh.",
-	})
+	}
+	if omitted.Name == omitted.Repository { // the rest of the kustomization is analyzed
+		part.Subject = "The remote resource " + omitted.Name
+		part.Reason = "It might contain routes or policies that affect the mesh. Use --allow-network to download it."
+	}
+	s.unanalyzed = append(s.unanalyzed, part)
 }

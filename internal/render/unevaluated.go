@@ -1,15 +1,11 @@
 package render
 
 import (
-	"bytes"
-	"maps"
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/release"
-	"github.com/mesh-audit/mesh-audit/internal/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
@@ -24,8 +20,6 @@ const (
 		"Use --destination to compare the resources of one cluster."
 	unavailableValues unevaluatedInput = "The change modifies Helm values that are encrypted or missing from the input, " +
 		"so its effect cannot be analyzed."
-	unappliedValues unevaluatedInput = "A values file changed, but the chart was rendered with its defaults. Use --values, " +
-		"or add the chart to the \"releases\" list in .mesh-audit.yaml."
 )
 
 type unevaluatedDigests map[unevaluatedInput]string
@@ -49,81 +43,18 @@ func isDefaultBranch(revision string) bool {
 	return slices.Contains([]string{"", "HEAD", "main", "master"}, revision)
 }
 
-// dependsOnValuesFiles records the files that look like values for the step's chart: they share a top-level key with its defaults.
-func (s *step) dependsOnValuesFiles() {
-	chart := s.entry.path
-	var defaults helm.Values
-	_ = defaults.MergeFile(chart.Join("values.yaml")) // a chart does not need defaults
-	consider := func(file source.Path) {
-		var values helm.Values
-		if !isManifestName(file.Base()) || values.MergeFile(file) != nil || values.Merged["apiVersion"] != nil {
-			return
-		}
-		delete(values.Merged, "image") // changes with every build and does not affect routing
-		isDefault := func(key string) bool {
-			_, ok := defaults.Merged[key]
-			return ok && key != "name" && key != "env" && key != "version"
-		}
-		if slices.ContainsFunc(slices.Collect(maps.Keys(values.Merged)), isDefault) ||
-			len(values.Merged) > 0 && chart.Contains(file) && strings.Contains(file.Base(), "values") {
-			s.dependsOn(unappliedValues, values.Merged)
-		}
-	}
-	_ = chart.Walk(func(file source.Path, _ bool) bool { // loading the chart reports errors
-		used := slices.Contains([]string{"templates", "charts", "crds", "values.yaml", "values.schema.json"}, file.From(chart))
-		if !used {
-			consider(file)
-		}
-		return !used
-	})
-	for _, e := range s.entries {
-		if e.kind == fileEntry && !e.named && !bytes.Contains(e.text, []byte("apiVersion")) && path.Ext(e.name) != ".json" {
-			consider(e.path)
-		}
-	}
-}
-
-// compareDisabledTemplates reports changed route and policy templates that produce nothing with the chart's defaults,
-// if the repository has values files that might enable them.
-func (s *step) compareDisabledTemplates(docs []source.Document) {
-	if len(s.charts) != 1 || s.unevaluated[unappliedValues] == "" {
-		return
-	}
-	chart, all := s.charts[0], templatesMatching(s.entry.path, mentionsTrafficAPI)
-	chart.disabled = maps.Clone(all)
-	maps.DeleteFunc(chart.disabled, func(name, _ string) bool { return strings.HasPrefix(path.Base(name), "_") }) // only included
-	for _, doc := range docs {
-		delete(chart.disabled, doc.Source.File)
-	}
-	if s.Base == nil || s.Base.charts[chart.key] == nil || s.Base.charts[chart.key].templates == chart.templates {
-		return
-	}
-	report := func(side, other map[string]string) {
-		for _, name := range slices.Sorted(maps.Keys(side)) {
-			if !slices.Contains(slices.Collect(maps.Values(other)), side[name]) {
-				s.gaps = append(s.gaps, result.Gap{
-					Kind: result.Unmodelled, Object: fileRef(name), Blocks: result.BlocksRequests,
-					Text: "This Helm template changed, but it was not analyzed, because the chart's default values disable it. Use --values, " +
-						"or add the chart to the \"releases\" list in .mesh-audit.yaml.",
-				})
-			}
-		}
-	}
-	before := s.Base.charts[chart.key].disabled
-	report(chart.disabled, before)
-	report(before, all)
-}
-
 // compareUnevaluated makes the result incomplete if such an input differs from every version in the base revision.
 func (s *step) compareUnevaluated(summary *Summary) {
 	s.dependsOn(destinationCluster, s.destination)
 	key := s.key()
 	key.Source = result.Source{} // the controller can move to another file
 	summary.unevaluated[key] = append(summary.unevaluated[key], s.unevaluated)
+	summary.valuesFiles[key] = s.valuesFiles
 	if s.Base == nil || s.Base.unevaluated[key] == nil || !s.affectsMesh() {
 		return
 	}
-	for _, input := range []unevaluatedInput{sourceRevision, destinationCluster, unavailableValues, unappliedValues} {
+	s.compareValuesFiles(s.Base.valuesFiles[key])
+	for _, input := range []unevaluatedInput{sourceRevision, destinationCluster, unavailableValues} {
 		if !slices.ContainsFunc(s.Base.unevaluated[key], func(base unevaluatedDigests) bool { return base[input] == s.unevaluated[input] }) {
 			s.gaps = append(s.gaps, result.Gap{
 				Kind: result.Unmodelled, Object: s.object, All: true, Blocks: result.BlocksRequests, Text: string(input),

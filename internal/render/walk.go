@@ -147,6 +147,9 @@ func (r *run) addDirectory(dir, top source.Path) (subdirectories int) {
 				r.skip(at.String(), Subdirectory)
 				subdirectories++
 			}
+			if !kustomized {
+				r.noteSubdirectory(at, top)
+			}
 		case r.excluded(top, at):
 			r.skip(at.String(), Excluded)
 		case child.IsDir() && slices.Contains(r.Submodules, at.String()):

@@ -1,0 +1,83 @@
+package load
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/render"
+	"github.com/mesh-audit/mesh-audit/internal/render/source"
+)
+
+var (
+	// scaffoldVariable matches the project templates of Backstage and Cookiecutter. They are copied, not deployed.
+	scaffoldVariable = regexp.MustCompile(`\$\{\{-?\s*values\.|\{\{-?\s*cookiecutter\.`)
+	shellVariable    = regexp.MustCompile(`\$\{([A-Za-z_]\w*)\}`)
+	templateKind     = regexp.MustCompile(`(?m)(?:^\s*(?:- )?|[{,]\s*)"?kind"?:\s*["']?(\w+)`)
+	templateValue    = regexp.MustCompile(`\$?\{\{.*?\}\}|\$\{.*?\}|\$\w+|<%.*?%>`)
+	templateLogic    = regexp.MustCompile(`(?m)^\s*(\{\{|\{%|<%|%\{).*$`)
+)
+
+// renderAdvice explains how to make a YAML file with placeholders readable.
+func renderAdvice(document string) string {
+	if m := shellVariable.FindStringSubmatch(document); m != nil && !strings.Contains(document, "{{") {
+		return "the file is an unrendered template: it contains " + m[0] + ". Set the variable with --var " + m[1] +
+			"=VALUE, or render the file and pass the output with -f"
+	}
+	return toRender
+}
+
+// addTemplateFile records the resources in a file such as route.yaml.j2, exactly like templates in YAML files.
+func (r *Result) addTemplateFile(file render.File) {
+	if scaffoldVariable.Match(file.Data) {
+		return
+	}
+	var resources []source.Document
+	shared := source.Statements(string(file.Data)) // can affect every document of the file
+	for _, doc := range source.Cut(file.Name, file.Data) {
+		kinds := templateKind.FindAllSubmatch(doc.Text, -1)
+		if len(kinds) == 0 && !render.DeclaresTraffic(doc.Text) {
+			shared += string(doc.Text)
+		} else if render.DeclaresTraffic(doc.Text) || isManifest(nil, doc.Text) && isReadKind(string(kinds[0][1])) {
+			resources = append(resources, doc)
+		}
+	}
+	for _, doc := range resources {
+		object, text := templateObject(doc), string(doc.Text)+"\n"+shared
+		isOutput := func(o Object) bool {
+			id := idOf(o)
+			sameName := id.Name == object.Name || object.Name == "" && o.Source.File == strings.TrimSuffix(file.Name, path.Ext(file.Name))
+			return id.Kind == object.Kind && sameName && (id.Namespace == object.Namespace || object.Namespace == "")
+		}
+		switch {
+		case !slices.ContainsFunc(r.Objects, isOutput):
+			r.Passed = append(r.Passed, Passed{Source: doc.Source, Why: Template, Object: object, document: text, advice: toRender})
+		case render.DeclaresTraffic(doc.Text): // the output is analyzed, but an edit might not have reached it yet
+			r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, render.Unanalyzed{
+				Object: result.Ref{Kind: "File", Name: file.Name, Source: doc.Source}, Digest: source.Digest(source.Significant(text)),
+				Reason: "The file is a template. If the input also contains its current output, skip the template with --exclude.",
+			})
+		}
+	}
+}
+
+// templateObject returns the kind, namespace and name of a template, as far as they are literal.
+func templateObject(doc source.Document) result.Ref {
+	const unknown = "UNKNOWN"
+	literal := func(text string) string {
+		if strings.Contains(text, unknown) {
+			return ""
+		}
+		return text
+	}
+	ref := result.Ref{Source: doc.Source}
+	doc.Text = templateValue.ReplaceAll(templateLogic.ReplaceAll(doc.Text, nil), []byte(unknown))
+	if items := doc.Identify(); len(items) == 1 && !items[0].Invalid {
+		ref.Kind, ref.Namespace, ref.Name = literal(items[0].Kind), literal(items[0].Namespace), literal(items[0].Name)
+	} else if m := templateKind.FindSubmatch(doc.Text); m != nil {
+		ref.Kind = literal(string(m[1]))
+	}
+	return ref
+}

@@ -1,0 +1,47 @@
+package source
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestSignificant(t *testing.T) {
+	const template = `kind: Deployment
+spec:
+  containers:
+  - image: app:1
+    env:
+    - name: LEVEL
+      value: info
+{% if metrics %}
+    ports:
+    - containerPort: 8080
+{% endif %}
+  initContainers: [{name: setup, image: "setup:1"}]
+  serviceAccountName: web
+resources:
+- wrapped
+`
+	for _, test := range []struct {
+		old, new string
+		matters  bool
+	}{
+		{"app:1", "app:2", false},
+		{"setup:1", "setup:2", false},
+		{"value: info", "value: debug", false},
+		{"spec:\n", "# owner\n\nspec:\n", false},
+		{"8080", "9090", true},
+		{"if metrics", "if false", true},
+		{"Name: web", "Name: other", true},
+		{"wrapped", "other", true},
+	} {
+		edited := strings.Replace(template, test.old, test.new, 1)
+		if differs := Significant(edited) != Significant(template); differs != test.matters {
+			t.Errorf("replacing %q with %q: differs = %v, want %v", test.old, test.new, differs, test.matters)
+		}
+	}
+	proxy := strings.Replace(template, "setup,", "istio-proxy,", 1)
+	if Significant(proxy) == Significant(strings.Replace(proxy, "setup:1", "setup:2", 1)) {
+		t.Error("the image of an Istio proxy was ignored")
+	}
+}

@@ -1,0 +1,125 @@
+package render
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/release"
+	"github.com/mesh-audit/mesh-audit/internal/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/render/source"
+)
+
+const declareRelease = "Use --values, or add the chart to the \"releases\" list in .mesh-audit.yaml."
+
+// fileDigests are indexed by file name.
+type fileDigests map[string]string
+
+// missingFrom returns the files whose content the other side does not have under any name.
+func (d fileDigests) missingFrom(other fileDigests) []string {
+	contents := slices.Collect(maps.Values(other))
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d)), func(name string) bool { return slices.Contains(contents, d[name]) })
+}
+
+// findValuesFiles records the files that look like values for the step's chart, which is rendered without them.
+func (s *step) findValuesFiles() {
+	chart := s.entry.path
+	var defaults helm.Values
+	_ = defaults.MergeFile(chart.Join("values.yaml")) // a chart does not need defaults
+	s.valuesFiles = fileDigests{}
+	consider := func(file source.Path) {
+		var values helm.Values
+		if !isManifestName(file.Base()) || values.MergeFile(file) != nil || values.Merged["apiVersion"] != nil ||
+			!isValuesFile(file, chart, values.Merged, defaults.Merged) {
+			return
+		}
+		delete(values.Merged, "image")
+		if !strings.Contains(chart.String(), "istio") { // in Istio's charts, "tag" selects the Istio version
+			values.Merged = release.WithoutImages(values.Merged)
+		}
+		if len(values.Merged) > 0 {
+			s.valuesFiles[file.String()] = source.Digest(values.Merged)
+		}
+	}
+	_ = chart.Walk(func(file source.Path, _ bool) bool { // loading the chart reports errors
+		skip := slices.Contains([]string{"templates", "charts", "crds", "ci", "tests", "values.yaml", "values.schema.json"}, file.From(chart))
+		if !skip {
+			consider(file)
+		}
+		return !skip
+	})
+	for _, e := range s.entries {
+		if e.kind == fileEntry && !e.named && !bytes.Contains(e.text, []byte("apiVersion")) && path.Ext(e.name) != ".json" {
+			consider(e.path)
+		}
+	}
+}
+
+// isValuesFile compares a file's top-level keys with a chart's defaults. Many other files have a key such as "service",
+// so one shared key is enough only if the file's path also suggests Helm values.
+func isValuesFile(file, chart source.Path, values, defaults map[string]any) bool {
+	shared := 0
+	for key := range values {
+		if _, ok := defaults[key]; ok && key != "name" && key != "env" && key != "version" {
+			shared++
+		}
+	}
+	if chart.Contains(file) {
+		return shared > 0 || strings.Contains(file.Base(), "values")
+	}
+	suggestive := valuesPath.MatchString(file.String()) || strings.Contains(file.Base(), chart.Base())
+	return shared > 0 && suggestive || 2*shared > len(values)
+}
+
+var valuesPath = regexp.MustCompile(`(?i)values|helm|overrides|\b(envs|environments|prod|production|staging)\b`)
+
+// compareValuesFiles reports the unapplied values files that were added, edited or removed.
+func (s *step) compareValuesFiles(before fileDigests) {
+	changed := slices.Concat(s.valuesFiles.missingFrom(before), before.missingFrom(s.valuesFiles))
+	slices.Sort(changed)
+	for _, name := range slices.Compact(changed) {
+		s.gaps = append(s.gaps, result.Gap{
+			Kind: result.Unmodelled, Object: fileRef(name), All: true, Blocks: result.BlocksRequests,
+			Text: fmt.Sprintf("A values file changed, but chart %s was rendered with its defaults. %s "+
+				"If the file does not contain Helm values, skip it with --exclude.", s.entry.name, declareRelease),
+		})
+	}
+}
+
+// readsCluster matches the template expressions whose results differ between rendering and a real upgrade.
+var readsCluster = regexp.MustCompile(`\{\{[^}]*(\blookup\s|\.Release\.(IsUpgrade|IsInstall|Revision))`)
+
+// compareDisabledTemplates reports changed route and policy templates that produce nothing with the chart's defaults,
+// if a values file in the repository or the state of the cluster might enable them.
+func (s *step) compareDisabledTemplates(docs []source.Document) {
+	if len(s.charts) != 1 {
+		return
+	}
+	chart, all := s.charts[0], templatesMatching(s.entry.path, mentionsTrafficAPI)
+	conditional := templatesMatching(s.entry.path, readsCluster)
+	chart.disabled = maps.Clone(all)
+	maps.DeleteFunc(chart.disabled, func(name, _ string) bool {
+		onlyIncluded := strings.HasPrefix(path.Base(name), "_")
+		return onlyIncluded || len(s.valuesFiles) == 0 && conditional[name] == ""
+	})
+	for _, doc := range docs {
+		delete(chart.disabled, doc.Source.File)
+	}
+	if s.Base == nil || s.Base.charts[chart.key] == nil || s.Base.charts[chart.key].templates == chart.templates {
+		return
+	}
+	before := fileDigests(s.Base.charts[chart.key].disabled)
+	for _, name := range slices.Concat(fileDigests(chart.disabled).missingFrom(before), before.missingFrom(all)) {
+		text := "This Helm template changed, but it was not analyzed, because the chart's default values disable it. " + declareRelease
+		if conditional[name] != "" || len(s.valuesFiles) == 0 {
+			text = "This Helm template changed, but it was not analyzed, because its output depends on the cluster or on an earlier release. " +
+				"Render the chart with \"helm upgrade --dry-run=server\", and pass the manifests with -f."
+		}
+		s.gaps = append(s.gaps, result.Gap{Kind: result.Unmodelled, Object: fileRef(name), Blocks: result.BlocksRequests, Text: text})
+	}
+}
