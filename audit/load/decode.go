@@ -61,6 +61,7 @@ func (it *item) tree() (*yaml.Node, *problem) {
 
 func (out *parsed) document(d document) {
 	d = d.skipBlank()
+	out.findRemoteSecrets(d)
 	if start, ok := d.isJSON(); ok || d.json {
 		empty := *out
 		if out.jsonDocument(d, start); d.json || !result.LeftOut(out.diagnostics) || !isOnlyYAML(d.text) {

@@ -66,3 +66,15 @@ func (s *Snapshot) Membership() Membership {
 	}
 	return out
 }
+
+// RemoteSecrets returns the manifests that give istiod access to other clusters. A snapshot has only a gap for each of them.
+func (s *Snapshot) RemoteSecrets() (secrets []result.Ref) {
+	for _, gap := range s.Gaps {
+		kind, _, _ := strings.Cut(gap.Object.Kind, ".")
+		// A counted gap is about a manifest that is no longer deployed.
+		if gap.Kind == result.Assumed && !gap.Counted && (kind == "Secret" || kind == "SealedSecret" || kind == "ExternalSecret") {
+			secrets = append(secrets, gap.Object)
+		}
+	}
+	return secrets
+}

@@ -49,6 +49,7 @@ func membershipGaps(base, head *mesh.Mesh) (gaps []result.Gap) {
 			report("the certificate authority (global.caAddress) changes. Requests between clusters fail unless all clusters " +
 				"share a root certificate, which mesh-audit cannot check")
 		}
+		gaps = append(gaps, removedSecretGaps(before.Snapshot, after.Snapshot)...)
 		servesRemotes := !head.Multicluster() || slices.ContainsFunc(head.Clusters, func(c *mesh.Cluster) bool { return !c.Primary })
 		if was.Role == snapshot.RoleExternal && is.Role != snapshot.RoleExternal && after.Primary && servesRemotes {
 			report("externalIstiod is turned off, so istiod stops managing the webhooks and root certificates of remote clusters")
@@ -62,6 +63,19 @@ func membershipGaps(base, head *mesh.Mesh) (gaps []result.Gap) {
 				"%q. mesh-audit cannot predict what happens when the pods restart", p.Namespace, p.Name, p.Network)
 		} else if !head.Multicluster() && hasPeers && networkChanges(was.Networks, is.Networks) {
 			report("the cluster's network changes, which affects the clusters that are not in the input. Add those clusters with --remote")
+		}
+	}
+	return gaps
+}
+
+// removedSecretGaps reports the remote secrets that a change removes from a cluster's manifests.
+func removedSecretGaps(before, after *snapshot.Snapshot) (gaps []result.Gap) {
+	kept := after.RemoteSecrets()
+	for _, old := range before.RemoteSecrets() {
+		same := func(r result.Ref) bool { return r.Namespace == old.Namespace && r.Name == old.Name }
+		if !slices.ContainsFunc(kept, same) && !after.Running() { // Secrets are not read from a running cluster
+			gaps = append(gaps, unknownEffect(old, "this remote secret is removed or loses its istio/multiCluster label. "+
+				"Unless another Secret replaces it, istiod stops discovering the Services and endpoints of that cluster"))
 		}
 	}
 	return gaps
