@@ -58,8 +58,8 @@ func (f *Finder) excludedClusters(p *mesh.Proxy, svc *mesh.Service, port int) (o
 	case !slices.ContainsFunc(rows, func(e *mesh.Endpoint) bool { return e.MTLS || e.Network == "" || e.Network == p.Network }):
 		return onService("the pods in cluster %s have no sidecar, and an east-west gateway forwards only Istio mutual TLS")
 	case svc.Headless() && p.Kind == mesh.SidecarProxy:
-		return onService("the pods are in cluster %s. The name of a headless Service resolves to them only if the client is in " +
-			"the same network and uses DNS proxying, and ENABLE_MULTICLUSTER_HEADLESS is true")
+		return onService("the pods are in cluster %s. The name of a headless Service resolves to pods in another cluster only if " +
+			"ENABLE_MULTICLUSTER_HEADLESS is true. The client must also use DNS proxying and be in the same network as the pods")
 	}
 	return out
 }

@@ -85,7 +85,7 @@ func UnenforceableRules(policy *wds.Authorization) (out []result.Cause) {
 	for _, rule := range rules {
 		effect := "this ALLOW rule allows no connections"
 		if group := slices.Index(policy.RuleIndexes, rule); policy.Deny && group >= 0 && policy.Groups[group].CanMatch() {
-			effect = "this DENY rule denies every connection that matches the rule's remaining fields"
+			effect = "this DENY rule denies every connection that matches the rule's non-HTTP fields"
 		} else if policy.Deny {
 			effect = "this DENY rule denies no connections"
 		}

@@ -213,7 +213,8 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 	case m.end.Outcome.Details == follow.NoProxy && m.end.Path.Last().Flow.At != nil && m.end.Path.Last().Flow.At.Ambient:
 		right = "null"
 		f.Message = fmt.Sprintf("mTLS to %s fails for pods in ambient mode", to)
-		f.Cause = "The client's TLS settings force the type of mTLS that sidecars use, but ztunnel accepts mTLS only through an HBONE tunnel."
+		f.Cause = "The client's TLS settings force direct sidecar-to-sidecar mTLS, but these pods have no sidecar. " +
+			"In ambient mode, ztunnel accepts mTLS only through an HBONE tunnel."
 	case m.end.Outcome.Details == follow.NoProxy:
 		right = "{mode: DISABLE}"
 		if m.end.Share < 1 { // proxies find out which pods have one

@@ -67,7 +67,7 @@ func (p *Pass) reportRejections(proxy *mesh.Proxy, rejections []*dataplane.Rejec
 				Object: c.Object, Field: c.Field, Message: "Envoy rejects the generated " + r.Stage.String(), Symptom: "an outage after the next " +
 					"proxy restart",
 				Cause: fmt.Sprintf("%s Proxies that are already running keep using the last version of %s that Envoy accepted. "+
-					"New and restarted proxies have no such version, so their traffic that needs this configuration fails.", sentence(c.Text), resource),
+					"New and restarted proxies start without this configuration, so traffic that depends on it fails.", sentence(c.Text), resource),
 			}))
 		}
 	}

@@ -55,8 +55,9 @@ func (p *Pass) reportServicePorts(g *result.Group, proxy *mesh.Proxy) {
 			p.Report(result.Finding{
 				Object: policy, Field: "spec.ingress", Symptom: "blocked connections",
 				Message: fmt.Sprintf("NetworkPolicy allows Service port %d instead of target port %d", t.Port.Number, t.TargetPort),
-				Cause: "A NetworkPolicy matches the pod's port, because " + refText(t.Service.Ref) +
-					" translates the Service port to the target port before the policy is evaluated.",
+				Cause: refText(t.Service.Ref) +
+					" translates the Service port to the target port before NetworkPolicies are evaluated, " +
+					"so the policy must allow the target port.",
 			}, g)
 		}
 	}

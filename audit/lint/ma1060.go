@@ -53,7 +53,8 @@ func portDifference(used, other *mesh.Service) string {
 			return fmt.Sprintf("The Service in cluster %s has no port named %q. istiod matches endpoints by port name, "+
 				"so requests from cluster %s to port %d never reach the pods in cluster %[1]s.", other.Cluster, port.Name, used.Cluster, port.Number)
 		case other.Ports[i].Number != port.Number || other.Ports[i].Protocol != port.Protocol:
-			return fmt.Sprintf("Port %q is %d (%s) in cluster %s, but %d (%s) in cluster %s. Each istiod uses only one of these definitions.",
+			return fmt.Sprintf("The Service port named %q is %d (%s) in cluster %s, but %d (%s) in cluster %s. "+
+				"Each istiod uses the port definition from only one cluster.",
 				port.Name, port.Number, port.Protocol, used.Cluster, other.Ports[i].Number, other.Ports[i].Protocol, other.Cluster)
 		}
 	}

@@ -41,7 +41,7 @@ func (p *Pass) reportUnexposed(to envoy.ClusterName, gateway *dataplane.Service,
 	checks := "Check that a Gateway with TLS mode AUTO_PASSTHROUGH covers the host, and that the Service is exported to the gateway."
 	if to.Subset != "" {
 		destination = "subset " + to.Subset + " of " + destination
-		checks += " The gateway's istiod also needs the DestinationRule that defines the subset."
+		checks += " Also apply the DestinationRule that defines the subset in the cluster whose istiod configures the gateway."
 	}
 	p.Report(result.Finding{
 		Object: gateway.Ref(), Symptom: "503 UF",

@@ -126,7 +126,7 @@ func (p *Pass) reportUnmatched(filter result.Ref, index int, use *patchUse) {
 	f := result.Finding{
 		Object: filter, Field: fmt.Sprintf("spec.configPatches[%d].match", index), Message: "EnvoyFilter patch matches nothing",
 		Cause: "The patch has applyTo " + use.patch.GetApplyTo().String() +
-			", but no configuration of that type in the selected proxies meets all of the patch's match conditions.",
+			", but the selected proxies have no Envoy configuration of that type that meets all of the patch's match conditions.",
 	}
 	// Clusters, outbound ports and virtual hosts can come from manifests that are not in the input.
 	certain := p.whole() ||

@@ -31,7 +31,7 @@ var httpsPortCaptured = &Rule{
 					Object: svc.Ref, Field: "spec.ports", Symptom: "certificate errors", Fix: matchBySNI(svc),
 					Message: "HTTPS connections to other hosts are sent to " + svc.Host,
 					Cause: "Sidecars cannot identify this service by IP address or SNI, " +
-						"so they send it every connection to port 443 that matches no other service.",
+						"so the service receives every connection to port 443 that matches no other service.",
 				}, p.groups[s.ID]...).general = 1
 			}
 		}

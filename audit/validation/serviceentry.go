@@ -164,7 +164,7 @@ func (c *checker) workloadEntry(at *path, e *networking.WorkloadEntry, ports map
 func (c *checker) endpointPorts(at *path, own map[string]uint32, known map[string]bool) {
 	for _, name := range sorted(own) {
 		if known != nil && !known[name] {
-			c.refuse(at.key(name), "the ServiceEntry has no port of this name")
+			c.refuse(at.key(name), "the endpoint uses a port name that is not in the ServiceEntry's spec.ports")
 		}
 		c.label(at.key(name), name)
 		c.port(at.key(name), int64(own[name]))

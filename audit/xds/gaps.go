@@ -32,7 +32,7 @@ func (b *Builder) SizeGaps(proxies []*mesh.Proxy) []result.Gap {
 	for _, policy := range b.run.View.Policies.RequestAuthentications {
 		if n := b.filters.FetchedSets(policy.Spec.GetJwtRules()); n > 0 {
 			touched(result.Gap{Kind: result.Assumed, Counted: true, Object: policy.Ref(), Text: fmt.Sprintf(
-				"mesh-audit does not download key sets (JWKS), and this resource refers to %d with jwksUri. "+
+				"this resource refers to %d JWKS with jwksUri, but mesh-audit does not download a JWKS to measure its size. "+
 					"Each JWKS is assumed to add %d bytes to every filter chain that validates JWTs. "+
 					"Use --jwks-bytes to change this size",
 				n, len(b.filters.FetchedKeys()))}, policy.Namespace, policy.Spec)

@@ -79,7 +79,7 @@ func (cb *clusterBuilder) waypointClusterNames(svc *mesh.Service, port mesh.Port
 	}
 	for _, name := range names {
 		cb.Rec.Excluded(name, result.Reason{Rule: "WP-8", Object: svc.Ref, Field: "spec.ports",
-			Text: "waypoints support DYNAMIC_DNS only on HTTP ports, and on TLS ports if istiod runs with " +
+			Text: "by default, waypoints support DYNAMIC_DNS only on HTTP ports. TLS ports are also supported if istiod runs with " +
 				"ENABLE_WILDCARD_HOST_SERVICE_ENTRIES_FOR_TLS"})
 	}
 	return nil
