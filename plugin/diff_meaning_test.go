@@ -163,7 +163,7 @@ func TestDiffMeaning(t *testing.T) {
 		"fewer replicas": {
 			base: edit{replace: []string{"  name: ratings-v1\n  namespace: books\nspec:\n", "  name: ratings-v1\n  namespace: books\nspec:\n  replicas: 3\n"}},
 			want: []string{
-				`Removed proxies - 2 proxies of books/ratings-v1 \(\S+ kB each\); the workload has 1 more both before and after the change`,
+				`Removed proxies - 2 proxies of books/ratings-v1 \(\S+ kB each\); the workload has 1 more that the change leaves in place`,
 				`3 -> 1 endpoint `,
 			},
 			not: []string{" - (cluster|endpoints|listener|virtual host|filter chain|route|[0-9]+ [^p])"},

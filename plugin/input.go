@@ -95,8 +95,8 @@ func (f *inputFlags) addOn(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.on, "on", "",
 		"Analyze the manifests as if they were applied to this mesh: a snapshot file, a directory, or \"live\" for the cluster")
 	cmd.Flags().StringVar(&f.base, "base", "",
-		"Previous manifests (a Git revision or directory). Resources that you have removed since then are treated as deleted from "+
-			"the --on mesh")
+		"Git revision or directory with the previous version of your manifests. Resources that you have since removed from the manifests "+
+			"are treated as deleted from the --on mesh")
 	_ = cmd.MarkFlagFilename("on")
 	_ = cmd.MarkFlagFilename("base")
 }

@@ -48,8 +48,8 @@ func (f *sideFlags) add(cmd *cobra.Command) {
 		"Like --remote, but adds the cluster only to the mesh before the change")
 	flags.Var(&remoteFlag{remotes: &f.HeadRemotes}, "head-remote", "Like --remote, but adds the cluster only to the mesh after the change")
 	flags.StringVar(&f.settingsFrom, "settings-from", "current",
-		"Version of .mesh-audit.yaml that sets fail-on and the other check settings: \"current\" (working tree) or \"base\" (the "+
-			"--base revision)")
+		"Where to read fail-on and the other check settings of .mesh-audit.yaml from: \"current\" (the working tree) or \"base\" (the "+
+			"--base Git revision)")
 	fixedCompletion(cmd, "settings-from", "current", "base")
 	for name, usage := range map[string]string{
 		"istio-version": "Full Istio version before and after the change, such as 1.30.3",

@@ -53,7 +53,7 @@ func printAmbientSizes(w *textui.Printer, a *result.Audit) {
 		w.Text("Each ztunnel receives " + resourceCounts(ztunnel) + ".")
 	}
 	if subscribers > 0 {
-		w.Text(fmt.Sprintf("%s every workload as telemetry metadata (WDS), %s in total.",
+		w.Text(fmt.Sprintf("%s metadata about every workload for use in telemetry (WDS), %s in total.",
 			count(subscribers, "Envoy proxy also receives", "Envoy proxies also receive"), bytesText(bytes)))
 	}
 }

@@ -299,7 +299,7 @@ func oneSidedWho(one *result.OneSided) string {
 	}
 	text += ")"
 	if one.Left > 0 {
-		text += fmt.Sprintf("; the workload has %d more both before and after the change", one.Left)
+		text += fmt.Sprintf("; the workload has %d more that the change leaves in place", one.Left)
 	}
 	return text + runningOn(one)
 }

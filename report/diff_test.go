@@ -403,7 +403,7 @@ func TestOneSidedTogether(t *testing.T) {
 	d.Gone = append(d.Gone, result.OneSided{Namespace: "shop", Workload: "deployment/few", Proxies: []string{"few-1", "few-2"}, Bytes: result.Bytes{Total: 500}, Left: 1, Inputs: []string{"i2"}})
 	want := []string{
 		"  - 5 proxies: shop/a, shop/b, shop/c, shop/d and 1 more workload (1.0 kB to 1.4 kB each). Cause: Namespace shop removed",
-		"  - 2 proxies of shop/few (500 B each); the workload has 1 more both before and after the change. Cause: Deployment shop/few changed",
+		"  - 2 proxies of shop/few (500 B each); the workload has 1 more that the change leaves in place. Cause: Deployment shop/few changed",
 	}
 	var out bytes.Buffer
 	if err := report.Diff(&out, d, report.DiffOptions{Width: 200}); err != nil {

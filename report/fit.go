@@ -26,8 +26,8 @@ func fitted(f *result.Fit) part {
 		f.Sent.Slope, offsetText(f.Sent.Base), memoryText(f.Sent.RMS)))
 	switch {
 	case f.Sent.Growth != 0:
-		p.texts = append(p.texts, fmt.Sprintf("Independently of connections, istiod's memory changed by %s per hour, "+
-			"which suggests a memory leak or a changing mesh. The FIXED PART column shows the value at the end of the "+
+		p.texts = append(p.texts, fmt.Sprintf("istiod's memory changed by %s per hour for a reason other than its connections, such as a "+
+			"memory leak or a changing mesh. The FIXED PART column shows the memory that does not depend on connections, as of the end of the "+
 			"exported period.", bytesText(int64(f.Sent.Growth))))
 	case f.Sent.Alike:
 		p.texts = append(p.texts, "The calibration assumes that istiod has no memory leak. "+

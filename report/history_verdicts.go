@@ -134,7 +134,7 @@ func ended(h *result.History, e *result.Ended) finding {
 		f.seen += fmt.Sprintf(" in %d incidents", e.Times)
 	}
 	if e.AllTimes > e.Times {
-		f.seen += fmt.Sprintf("; in the entire period, there were %d incidents on %s", e.AllTimes, count(e.AllPods, "pod", "pods"))
+		f.seen += fmt.Sprintf("; over the entire exported period, this happened %d times on %s", e.AllTimes, count(e.AllPods, "pod", "pods"))
 	}
 	switch {
 	case e.Alive == 0:
@@ -161,7 +161,7 @@ func restarted(h *result.History, r *result.Restarts) finding {
 // nobody knows how istiod was in the meantime.
 func started(h *result.History, s *result.Starting) finding {
 	return finding{of: "CPU", verdict: "not analyzed", inconclusive: true, at: s.From, to: s.To, wrong: s.To.Sub(s.From) >= 5*time.Minute,
-		seen: fmt.Sprintf("until %s, istiod pods were CPU-throttled only during their first five minutes (in up to %s of CPU periods)",
+		seen: fmt.Sprintf("until %s, only istiod pods that were less than five minutes old were heavily throttled (in up to %s of CPU periods)",
 			clock(h, s.To), percentText(s.Part))}
 }
 

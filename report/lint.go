@@ -78,7 +78,7 @@ func lintCounts(l *result.Lint) string {
 	add(l.Known, "finding", "findings", "already in the baseline.")
 	add(l.Filtered, "finding", "findings", "hidden by filters.")
 	add(l.NotJudged, "check was", "checks were", "inconclusive.")
-	add(l.Untried, "finding", "findings", "may have fixes that are not shown. lint verifies each fix before showing it, "+
-		"and has reached its limit for one run.")
+	add(l.Untried, "finding", "findings", "may have fixes that are not shown. lint tests each fix before suggesting it, and tests only a "+
+		"limited number of fixes per run.")
 	return strings.Join(sentences, " ")
 }

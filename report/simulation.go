@@ -142,7 +142,8 @@ func spanText(from, to int) string {
 // outgrownText warns of what the time alone does not tell.
 func outgrownText(s *result.Simulated) string {
 	if s.Outgrown == 0 && s.Hottest > s.Comfortable {
-		return fmt.Sprintf("memory is tight: the busiest pod reaches %s connections, and more than %s connections use over 85%% of its memory",
+		return fmt.Sprintf("memory is tight: the busiest pod reaches %s connections, and a pod uses over 85%% of its memory above "+
+			"%s connections",
 			textui.Number(s.Hottest), textui.Number(s.Comfortable))
 	}
 	if s.Outgrown == 0 {

@@ -21,8 +21,7 @@ func ambientAssumption(a *result.Audit, revision string) string {
 	if len(kinds) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("istiod needs as much memory for ambient proxies (%s, %s) and workload data (WDS) as for the same amount of "+
-		"sidecar configuration. The memory model was measured without ambient mode. "+
-		"To compare the estimate with your istiod pods, use --metrics",
+	return fmt.Sprintf("configuration for ambient proxies (%s, %s) and workload data (WDS) use as much istiod memory per byte as sidecar "+
+		"configuration. The memory model was measured without ambient mode. To compare the estimate with your istiod pods, use --metrics",
 		counted(kinds[result.Ztunnel], "ztunnel"), counted(kinds[result.Waypoint], "waypoint"))
 }

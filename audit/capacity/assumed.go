@@ -41,7 +41,7 @@ func (e *istiod) assumed(snap *snapshot.Snapshot, a *result.Audit) []string {
 	for i := range snap.Istiods {
 		if other := &snap.Istiods[i]; e.found != nil && other.Key() != e.found.Key() && mesh.RevisionOf(other) == e.Revision {
 			out = append(out, fmt.Sprintf(
-				"all proxies connect to this istiod Deployment (Deployment %s/%s has the same revision and was not analyzed)",
+				"all proxies connect to the analyzed istiod Deployment. Another Deployment, %s/%s, has the same revision but was not analyzed",
 				other.Namespace, other.Name))
 		}
 	}

@@ -165,8 +165,8 @@ func (q *Question) istiod(c *result.ControlPlane, load result.Load, others []map
 		}
 	}
 	if q.Calibration != nil && e.Calibration == nil {
-		e.Assumed = append(e.Assumed, "the default memory model. "+
-			"The calibration is NOT USED because it predicts implausibly low memory for this mesh. Run capacity fit with metrics from this mesh")
+		e.Assumed = append(e.Assumed, "the default memory model applies. The calibration is NOT USED because it predicts implausibly low "+
+			"memory for this mesh. Run capacity fit with metrics from this mesh")
 	}
 	return e.Istiod
 }

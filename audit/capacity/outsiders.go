@@ -65,6 +65,6 @@ func (o *outsiders) needs() string {
 	if len(o.services) > most {
 		named += fmt.Sprintf(" and %d more", len(o.services)-most)
 	}
-	return fmt.Sprintf("Endpoint changes for %s are pushed to other namespaces. If those namespaces do not need these endpoints, set the "+
-		"Service annotation networking.istio.io/exportTo to \".\"", named)
+	return fmt.Sprintf("istiod pushes endpoint changes for %s to proxies in other namespaces. If those proxies do not need these "+
+		"endpoints, set the Service annotation networking.istio.io/exportTo to \".\"", named)
 }

@@ -179,7 +179,7 @@ func (e *istiod) replicas() result.Figure {
 		out.Text += fmt.Sprintf("; %s %s: %d to %d", s.Kind, s.Name, s.Least, s.Most)
 	}
 	if out.Value == 0 {
-		return result.Figure{Value: 1, From: result.Presumed, Text: "1 istiod pod, although spec.replicas is 0"}
+		return result.Figure{Value: 1, From: result.Presumed, Text: "istiod runs 1 pod, although its Deployment sets spec.replicas to 0"}
 	}
 	run, why := e.pod.running(int(out.Value))
 	if why != "" {

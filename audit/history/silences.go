@@ -146,8 +146,8 @@ func (h *history) missed(list []silence, end int64) {
 		}
 	}
 	if len(last) > 0 {
-		h.gap(fmt.Sprintf("the connection metrics of %s end before the exported period does. "+
-			"No other istiod pod gained connections, so the analysis assumes a missed Prometheus scrape, not a stopped pod",
+		h.gap(fmt.Sprintf("the connection metrics of %s stop before the end of the exported period. No other istiod pod gained connections, "+
+			"so the analysis assumes that Prometheus missed scrapes and that istiod kept running",
 			names(last)))
 	}
 }

@@ -99,7 +99,8 @@ func (s *Scoper) strictMerging(bound []*boundGateway) []*boundGateway {
 			return false
 		}
 		s.rec.Excluded(g.Namespace+"/"+g.Name, result.Reason{Rule: "GW-2", Object: g.Ref(),
-			Text: "this pod belongs to a Gateway API Gateway that istiod manages, and ignores Istio Gateways from other namespaces"})
+			Text: "istiod manages this gateway through the Kubernetes Gateway API, so the pod ignores Istio Gateway resources from " +
+				"other namespaces"})
 		return true
 	})
 }

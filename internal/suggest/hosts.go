@@ -60,7 +60,7 @@ func (l *hostList) add(e entry, evidence string) {
 	}
 	switch {
 	case e.host != "*" && !validEntry(e.namespace+"/"+e.host):
-		l.add(entry{e.namespace, "*"}, e.host+" cannot be listed by name: "+evidence)
+		l.add(entry{e.namespace, "*"}, e.host+" is not a valid Sidecar egress host, so its entire namespace is imported: "+evidence)
 	case e.namespace == l.namespace:
 		l.keep("./"+e.host, evidence)
 	default:

@@ -37,9 +37,9 @@ func (p *planner) findMissing(t *target) {
 				p.addMissing(t, t.missing, proxy, name, host, e.observed[host])
 			} else if p.CheckOnly {
 				p.report.Gaps = append(p.report.Gaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Object: t.applied.Ref(),
-					Text: fmt.Sprintf("Client %[3]s uses host %[1]s, which this Sidecar omits but %[2]s imports. "+
-						"The client is not in the input, so it is unknown which of the two Sidecars applies. "+
-						"Add the client's manifests.", host, refText(other.Ref()), name)})
+					Text: fmt.Sprintf("Client %[3]s uses host %[1]s. This Sidecar does not import the host, but %[2]s does. Add the client's "+
+						"manifests to the input, so that mesh-audit can determine which of the two Sidecars applies "+
+						"to the client.", host, refText(other.Ref()), name)})
 			}
 		}
 	}

@@ -255,11 +255,11 @@ func (p *planner) checkWindow() error {
 		p.warnf("The traffic data does not show how many days it covers. Make sure that it covers 35 days, so that it includes traffic from " +
 			"monthly jobs.")
 	case unknown >= 0:
-		p.warnf("The time window of %s is unknown, and %s. %s", windows[unknown].File, covered, advice)
+		p.warnf("%s does not show how many days of traffic it covers, and %s. %s", windows[unknown].File, covered, advice)
 	case longest.Length < minimumWindow && !p.Force:
 		return fmt.Errorf("%s, so it can miss traffic from weekly jobs. Export at least 7 days, or specify --force", covered)
 	default:
-		p.warnf("The time window is short: %s. %s", covered, advice)
+		p.warnf("The traffic data might miss infrequent requests, because %s. %s", covered, advice)
 	}
 	return nil
 }
