@@ -50,7 +50,7 @@ func (s *selection) checkCluster(snap *snapshot.Snapshot) error {
 	}
 	for _, gap := range snap.Gaps {
 		if gap.Object.Kind == snapshot.ClusterKind && (s.Cluster == "" || s.Cluster == gap.Object.Name) {
-			return unreadError(fmt.Errorf("no proxy matches %s, and the input is incomplete: %s", s.asked, gap.Text))
+			return unreadError(fmt.Errorf("no proxy matches %s, and the input is incomplete. Cluster %s: %s", s.asked, gap.Object.Name, gap.Text))
 		}
 	}
 	if s.Cluster != "" && !slices.Contains(names, s.Cluster) {

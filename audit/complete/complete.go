@@ -236,7 +236,8 @@ func (c *completer) gaps() []result.Gap {
 	say(c.madeSlices, "%d EndpointSlices were synthesized from Service selectors", c.madeSlices)
 	say(c.madeAddresses, "ServiceEntry hosts were assigned virtual IP addresses from %s and %s (%d addresses in total)",
 		entryNetwork, entryNetwork6, c.madeAddresses)
-	say(c.madeVersions, "to estimate the configuration size, the resourceVersion of %d WasmPlugins is assumed to have %d digits",
+	say(c.madeVersions, "proxy configuration includes each WasmPlugin's resourceVersion. For %d WasmPlugins that have none in the input, "+
+		"the size estimate assumes a resourceVersion of %d digits",
 		c.madeVersions, len(wasmVersion))
 	if c.leftOut > 0 {
 		out = append(out, result.Gap{Kind: result.Unmodelled, All: true,

@@ -166,7 +166,7 @@ func (x *explainer) ambientClientCauses(e *follow.End, ztunnel *dataplane.Step) 
 	case outcome.Reason == dataplane.NoEndpoints:
 		return x.causes.NoEndpoints(x.caller, envoy.OutboundCluster(x.target.Port, "", svc.Hostname)), true
 	case outcome.Reason == dataplane.PlaintextToTLSPort && ztunnel.Route.Waypoint == nil:
-		text := "the request is forwarded to external port 443, and TLS origination for ambient clients requires a waypoint"
+		text := "the request is sent to external port 443 as plaintext. In ambient mode, only a waypoint can originate TLS"
 		return []result.Cause{{Object: ztunnel.Object, Field: "spec.ports", Text: text}}, true
 	}
 	return nil, false
@@ -266,9 +266,9 @@ func (x *explainer) ambientPod() *result.Explanation {
 		if svc.Namespace != x.caller.Namespace || len(svc.Selector) == 0 || !x.caller.Labels.Include(svc.Selector) {
 			continue
 		}
-		c, b := result.Cause{Object: svc.Ref, Text: "this service selects the pod and has no waypoint"}, view.ServiceWaypoint(svc)
+		c, b := result.Cause{Object: svc.Ref, Text: "the pod belongs to this service, which has no waypoint"}, view.ServiceWaypoint(svc)
 		if b.Waypoint != nil {
-			c.Text = "this service selects the pod and uses waypoint " + b.Waypoint.Namespace + "/" + b.Waypoint.Name
+			c.Text = "the pod belongs to this service, which uses waypoint " + b.Waypoint.Namespace + "/" + b.Waypoint.Name
 		}
 		out.Why = append(append(out.Why, c), cause.WaypointProblems(&b, svc.Namespace)...)
 	}

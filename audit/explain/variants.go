@@ -30,8 +30,8 @@ func (c *Calls) Variants(namespace, pod string, q Question) (out []Question, err
 			return nil, err
 		}
 		if slices.Contains(limits, reach.BudgetExhausted) {
-			return nil, fmt.Errorf("the routes and policies of %s have too many match conditions to show an example request for each condition. "+
-				"Add a path to the URL", first.Host)
+			return nil, fmt.Errorf("the routes and policies of %s match too many different requests to list them all. "+
+				"Add a path to the URL to explain a single request", first.Host)
 		}
 		for _, r := range distinctRequests(traces, q.Refused) {
 			variant := port

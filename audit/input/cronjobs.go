@@ -37,7 +37,7 @@ func (c *comparison) addIdleClients(base, head *Mesh) {
 			}
 		case (w.Kind == "Deployment" || w.Kind == "StatefulSet") && old.Replicas+w.Replicas == 0 && accountOf(old) != accountOf(w):
 			head.addUncheckedClient(w, true, "the workload's service account changes, but the workload has 0 replicas, "+
-				"so there is no pod to simulate")
+				"so mesh-audit cannot check whether its requests are still allowed")
 		}
 	}
 	if len(jobs) == 0 {

@@ -92,7 +92,7 @@ func (o *Options) versionOf(name string, r *remoteReading, m *Mesh) (*remoteVers
 		return nil, r.err
 	case r.err != nil:
 		m.Snapshot.Gaps = append(m.Snapshot.Gaps, result.Gap{Kind: result.Unread, All: true, Object: ref,
-			Text: fmt.Sprintf("cannot read remote cluster %s: %v", name, r.err)})
+			Text: fmt.Sprintf("cannot read this remote cluster: %v", r.err)})
 		return nil, nil //nolint:nilerr // the gap reports the error
 	case r.files == nil:
 		o.Notef("note: remote cluster %s has no manifests in %s, so that version of the mesh is analyzed without the cluster", name, m.Label)

@@ -37,7 +37,7 @@ func (v *View) ambientGaps(g *gaps) {
 			if used.Entry != nil && other.Entry != nil && other.Entry != used.Entry &&
 				other.Namespace == used.Namespace && other.Created == used.Created {
 				g.add(result.Gap{Kind: result.Assumed, Object: other.Ref, All: true, Counted: true,
-					Text: "ServiceEntry " + used.ObjectName + " also defines " + used.Host + " and is assumed to be the older ServiceEntry. " +
+					Text: "ServiceEntry " + used.ObjectName + " also defines " + used.Host + ", and mesh-audit assumes that it was created first. " +
 						"ztunnel and waypoints use only the oldest ServiceEntry for a host in each namespace"})
 			}
 		}

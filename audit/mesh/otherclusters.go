@@ -21,7 +21,7 @@ func (v *View) findMissingClusters(g *gaps) {
 	}
 	if v.Home.IgnoresConfig() && hasIstioConfig(v.Home.Snapshot) {
 		g.add(result.Gap{Kind: result.Assumed, All: true, Counted: true,
-			Text: "this cluster has the remote profile, so no istiod reads its Istio resources. " +
+			Text: "this cluster is installed with Istio's remote profile, so istiod ignores the Istio resources in it. " +
 				"The analysis assumes that the primary cluster has the same resources. Add the primary cluster with --remote"})
 	}
 	for _, c := range v.Clusters[1:] {

@@ -85,7 +85,7 @@ func shared[T any](c *coder, v *T, key func() []byte, row func(*coder, *T)) {
 	case id-1 < uint64(len(c.r.shared)):
 		known, ok := c.r.shared[id-1].(T)
 		if !ok {
-			c.fail(errors.New("the snapshot file contains data of an unexpected type"))
+			c.fail(errors.New("part of the file is not in the snapshot format"))
 			return
 		}
 		*v = known

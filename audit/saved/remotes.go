@@ -14,7 +14,7 @@ func (c *coder) file(m *Mesh) {
 	previous := ""
 	list(c, &m.Snapshot.Remotes, func(c *coder, remote *snapshot.Remote) {
 		if c.word(&remote.Name); remote.Name <= previous {
-			c.fail(errors.New("the names of the remote clusters in the snapshot are empty, repeated or out of order"))
+			c.fail(errors.New("the snapshot's list of remote clusters is invalid"))
 		}
 		if previous = remote.Name; c.reading() {
 			remote.Snapshot = &snapshot.Snapshot{}

@@ -76,7 +76,7 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.inbound)) {
 		if host := s.onlyLoggedByServer(name, failures); host != "" {
-			block(s.inbound[name], "the change breaks requests to %s, and that service's access log shows inbound traffic. "+
+			block(s.inbound[name], "the change breaks requests to %s, and that service's own access log shows that it receives traffic. "+
 				"Add the access logs of its clients to check whether they are affected", host)
 		}
 	}

@@ -39,8 +39,8 @@ func (a *Analysis) newAssumedFailures(head *dataplane.Network) *assumedFailures 
 
 func (f *assumedFailures) report(object result.Ref, subject, reason string) {
 	f.gaps.add(result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
-		"The change removes or alters the route for %s. In the analysis, this route already fails before the change, "+
-			"but it may work in your cluster. Reason: %s.",
+		"The change removes or alters the route for %s. mesh-audit cannot check the effect, because it predicts that the route "+
+			"already fails, although the route may work in your cluster. Reason for the predicted failure: %s.",
 		subject, reason)})
 }
 

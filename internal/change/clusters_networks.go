@@ -16,10 +16,11 @@ import (
 )
 
 var accessLosses = map[dataplane.Access]string{
-	dataplane.AccessNotExposed:  "the east-west gateway stops exposing a port or subset of %s",
-	dataplane.AccessNoEndpoints: "the east-west gateway loses the endpoints of %s, because of mutual TLS settings or its network view",
-	dataplane.AccessDenied:      "a NetworkPolicy blocks requests through the east-west gateway to %s",
-	dataplane.AccessUncertain:   "a NetworkPolicy may block requests through the east-west gateway to %s",
+	dataplane.AccessNotExposed: "the east-west gateway stops exposing a port or subset of %s",
+	dataplane.AccessNoEndpoints: "the east-west gateway no longer has endpoints for %s, " +
+		"because of mutual TLS settings or the gateway's ISTIO_META_REQUESTED_NETWORK_VIEW",
+	dataplane.AccessDenied:    "a NetworkPolicy blocks requests through the east-west gateway to %s",
+	dataplane.AccessUncertain: "a NetworkPolicy may block requests through the east-west gateway to %s",
 }
 
 // gatewayAccessGaps reports the local pods that clusters outside the input can no longer reach through an east-west gateway
@@ -82,7 +83,7 @@ func networkAccessGaps(before, after *mesh.View) (gaps []result.Gap) {
 		old, existed := was[name]
 		hidden := func(network string) bool { return !slices.Contains(is[name], network) }
 		if existed && len(is[name]) > 0 && (len(old) == 0 || slices.ContainsFunc(old, hidden)) {
-			gaps = append(gaps, unknownEffect(result.Ref{}, "ISTIO_META_REQUESTED_NETWORK_VIEW limits %s to %s"+elsewhere,
+			gaps = append(gaps, unknownEffect(result.Ref{}, "ISTIO_META_REQUESTED_NETWORK_VIEW now limits %s to endpoints in network %s"+elsewhere,
 				name, strings.Join(is[name], ", ")))
 		}
 	}

@@ -56,11 +56,11 @@ func membershipGaps(base, head *mesh.Mesh) (gaps []result.Gap) {
 		}
 		if ns := managedNamespace(base, before); ns != nil && !after.Primary && managedNamespace(head, after) == nil {
 			gaps = append(gaps, unknownEffect(ns.Ref(), "annotation %s no longer names the primary cluster, "+
-				"so its istiod stops managing this cluster's webhooks and root certificates", controlPlaneClusters))
+				"so the primary cluster's istiod stops managing this cluster's webhooks and root certificates", controlPlaneClusters))
 		}
 		if p := proxyInOldNetwork(head, after, was.Networks, is.Networks); p != nil {
-			report("the change assigns newly injected proxies to a different network, but the analysis still treats pod %s/%s as part of network "+
-				"%q. mesh-audit cannot predict what happens when the pods restart", p.Namespace, p.Name, p.Network)
+			report("the change moves pods to a different network when they restart. mesh-audit cannot predict the effect, "+
+				"because it still analyzes pod %s/%s in its current network, %q", p.Namespace, p.Name, p.Network)
 		} else if !head.Multicluster() && hasPeers && networkChanges(was.Networks, is.Networks) {
 			report("the cluster's network changes, which affects the clusters that are not in the input. Add those clusters with --remote")
 		}

@@ -121,7 +121,7 @@ func deliveryText(r *dataplane.Request, o *dataplane.Outcome, backends []reach.B
 	case o.Reason == dataplane.DirectResponse:
 		return fmt.Sprintf("direct response %d from the proxy", o.Status)
 	case o.Cluster == envoy.AllowAnyDynamicDNSCluster:
-		return "forwarded to the external host by name"
+		return "forwarded to the external host, which the proxy resolves with DNS"
 	case backends[0].Host == "":
 		return "delivered"
 	}

@@ -53,7 +53,7 @@ func (c *classifier) checkClientMetrics(v *verdict) {
 		}
 		if !by.IsZero() {
 			c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: by, Text: "This Telemetry " + problem +
-				" in namespace " + pod.Namespace + ", so the traffic data cannot show whether the change affects requests from there. " +
+				" in namespace " + pod.Namespace + ", so the traffic data cannot show whether the change affects requests from that namespace. " +
 				"Add the clients' " + remedy + " with --traffic."})
 		}
 	}

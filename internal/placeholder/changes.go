@@ -102,7 +102,7 @@ func releaseGaps(changed []release.Release, dependsOn dependency) []result.Gap {
 		case reason != "":
 			*gap = unknownEffect(gap.Object, "%s %s", text, reason)
 		case definesRoutes(r.Values):
-			*gap = unknownEffect(gap.Object, "%s The release's Helm values define routes.", text)
+			*gap = unknownEffect(gap.Object, "%s The change might affect routes that are defined in the release's Helm values.", text)
 		}
 	}
 	return gaps
@@ -114,7 +114,7 @@ func OverlayGaps(base, head *load.Result, on *snapshot.Snapshot) []result.Gap {
 		for i := range on.Services {
 			s := &on.Services[i]
 			if s.Namespace == r.Namespace && (s.Placeholder() || s.Labels["app.kubernetes.io/instance"] == r.Name || namedAfter(s.Name, r)) {
-				return "Proxies route to this Helm release's Service " + s.Name + "."
+				return "The change might affect requests to the release's Service " + s.Name + "."
 			}
 		}
 		return ""

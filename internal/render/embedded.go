@@ -31,7 +31,9 @@ func Embedded(doc *source.Document) []Unanalyzed {
 	if slices.Contains(exampleGroups, doc.Group) || !mentionsTrafficAPI.Match(doc.Text) || doc.Decode(&value) != nil {
 		return nil
 	}
-	search := embeddedSearch{object: fileRef(doc.Source.File), reason: "Another tool creates it from this file. " + renderOrExclude}
+	search := embeddedSearch{
+		object: fileRef(doc.Source.File), reason: "The resource is embedded in this file for another tool to create. " + renderOrExclude,
+	}
 	if search.object.Source = doc.Source; doc.Kind != "" {
 		search.object = doc.Ref()
 	}
@@ -43,7 +45,8 @@ func Embedded(doc *source.Document) []Unanalyzed {
 func embeddedInValues(r *release.Release) []Unanalyzed {
 	search := embeddedSearch{
 		object: r.Object, namespace: r.Namespace, inValues: true,
-		reason: "It is in the values of Helm release " + r.Name + ", whose chart was not rendered. Use --chart-dir or --allow-network.",
+		reason: "The resource is defined in the values of Helm release " + r.Name + ", whose chart was not rendered. " +
+			"To render the chart, use --chart-dir or --allow-network.",
 	}
 	search.children(r.Values)
 	return search.found

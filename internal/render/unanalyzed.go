@@ -74,7 +74,7 @@ func (r *run) noteIgnored(at, top source.Path, isLink bool) {
 			"Symbolic links to directories are not followed. To include the file, pass the link's target with -f. "+orExclude)
 	case slices.Contains(programExtensions, path.Ext(at.Base())):
 		r.ignored = append(r.ignored, ignoredFile{
-			path: at, marker: mentionsTrafficAPI, reason: "The file generates routes or policies. " + renderOrExclude,
+			path: at, marker: mentionsTrafficAPI, reason: "The file appears to generate routes or policies. " + renderOrExclude,
 		})
 	}
 }

@@ -85,7 +85,7 @@ func (s *step) compareValuesFiles(before fileDigests) {
 	for _, name := range slices.Compact(changed) {
 		s.gaps = append(s.gaps, result.Gap{
 			Kind: result.Unmodelled, Object: fileRef(name), All: true, Blocks: result.BlocksRequests,
-			Text: fmt.Sprintf("A values file changed, but chart %s was rendered with its defaults. %s "+
+			Text: fmt.Sprintf("This Helm values file changed, but it was not used: chart %s was rendered with its default values. %s "+
 				"If the file does not contain Helm values, skip it with --exclude.", s.entry.name, declareRelease),
 		})
 	}

@@ -148,7 +148,8 @@ func placeholderGap(steps []*step) *result.Gap {
 	for i, name := range names {
 		names[i] = name + "=" + placeholder(name)
 	}
-	return &result.Gap{Kind: result.Assumed, Text: "Flux variables from Secrets or missing ConfigMaps have placeholder values: " +
+	return &result.Gap{Kind: result.Assumed, Text: "Some Flux variables come from Secrets or from ConfigMaps that are not in the input, " +
+		"so mesh-audit uses placeholder values: " +
 		strings.Join(names, ", ") + ". Use --var KEY=VALUE to set them."}
 }
 

@@ -20,11 +20,11 @@ func (c *Comparison) GuardInputs(ctx context.Context, sides *input.Sides, traffi
 	warn := func(flag, name, consequence string) {
 		c.warn(name, "This change modifies the "+flag+" input. "+consequence)
 	}
-	const unchecked = "This comparison uses the modified files both before and after the change, " +
-		"so the effect of modifying them is not checked."
+	const unchecked = "The effect of that modification is not checked, " +
+		"because mesh-audit uses the new version of the input both before and after the change."
 	if modified(sides.On) {
 		if sides.OnFromBase = c.fromBase && c.Base.has(c.places, sides.On); sides.OnFromBase {
-			warn("--on", sides.On, "This comparison uses the files as they were before the change, so the effect of modifying them is not checked.")
+			warn("--on", sides.On, "The effect of that modification is not checked, because mesh-audit uses the old version of the input.")
 		} else {
 			warn("--on", sides.On, unchecked)
 		}
