@@ -13,7 +13,6 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -179,38 +178,6 @@ func (out *parsed) skipUnread(d document) bool {
 func sniffRef(d document) result.Ref {
 	name, _ := d.topLevel("kind")
 	return result.Ref{Kind: name}
-}
-
-// typeMeta is an object's apiVersion and kind.
-type typeMeta struct{ apiVersion, kind string }
-
-func (t typeMeta) groupKind() groupKind {
-	gv, err := schema.ParseGroupVersion(t.apiVersion)
-	if err != nil {
-		return groupKind{Group: t.apiVersion, Kind: t.kind}
-	}
-	return groupKind{Group: gv.Group, Kind: t.kind}
-}
-
-// elements is the type of the elements of a list of the type; zero where they
-// carry their own.
-func (t typeMeta) elements() typeMeta {
-	if t.kind == "List" {
-		return typeMeta{}
-	}
-	return typeMeta{t.apiVersion, strings.TrimSuffix(t.kind, "List")}
-}
-
-func (t typeMeta) version() string {
-	return path.Base(t.apiVersion)
-}
-
-// kindName is how kubectl writes a kind: kind.group.
-func kindName(gk groupKind) string {
-	if gk.Group == "" {
-		return gk.Kind
-	}
-	return gk.Kind + "." + gk.Group
 }
 
 // object reads one object, or each object of a list. In a typed list (PodList)
