@@ -141,7 +141,7 @@ func TestDiffMeaning(t *testing.T) {
 		"a workload removed": {
 			head: edit{drop: "Deployment books/ratings-v1"}, lost: true,
 			want: []string{
-				`requests to 1 host will fail.* 1 proxy removed \(none left in 1 workload\)`,
+				`requests to 1 host will fail.* Of 8 proxies, 1 is removed \(none left in 1 workload\)`,
 				`GET http://ratings\S+ .*routed to ratings\S+ → 503 UH because Deployment books/ratings-v1 \(\S+\) removed`,
 				`Removed proxies - 1 proxy of books/ratings-v1 \(\S+ kB\)\. Cause: Deployment books/ratings-v1 removed`,
 			},

@@ -9,6 +9,7 @@ import (
 	"io"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -72,7 +73,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 		return
 	}
 	f.n++
-	if path == "mesh.Diagnostics.Unrelated" || path == "mesh.Diagnostics.Document" {
+	if slices.Contains([]string{"mesh.Diagnostics.Unrelated", "mesh.Diagnostics.Document", "mesh.Diagnostics.Template"}, path) {
 		return // deliberately not saved
 	}
 	switch at := v.Addr().Interface().(type) {
