@@ -323,7 +323,8 @@ func TestLiveAnyVersion(t *testing.T) {
 	}
 	unread := func(g result.Gap) bool {
 		return g.Kind == result.Unread &&
-			strings.Contains(g.Text, "cannot list httproutes.gateway.networking.k8s.io: the API server serves this resource only in the unsupported API version v7")
+			strings.Contains(g.Text, "cannot list httproutes.gateway.networking.k8s.io: "+
+				"the API server serves this resource only in the unsupported API version v7")
 	}
 	if !slices.ContainsFunc(s.Gaps, unread) {
 		t.Errorf("gaps %+v", s.Gaps)

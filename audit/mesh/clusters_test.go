@@ -179,7 +179,9 @@ spec: {address: %s, labels: {app: vm}}`
 		if !slices.Equal(got, want) {
 			t.Errorf("remote entry %s: endpoints %v, want %v", remoteName, got, want)
 		}
-		reported := slices.ContainsFunc(m.Gaps, func(g result.Gap) bool { return strings.Contains(g.Text, "same name in clusters west and east") })
+		reported := slices.ContainsFunc(m.Gaps, func(g result.Gap) bool {
+			return strings.Contains(g.Text, "same name in clusters west and east")
+		})
 		if reported != (remoteName == "vm-1") {
 			t.Errorf("remote entry %s: limitation reported: %t", remoteName, reported)
 		}
