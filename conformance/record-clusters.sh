@@ -7,7 +7,7 @@ bin=${CONFORMANCE_BIN:-conformance/bin}
 out=testdata/multicluster
 rm -rf "$out"
 # These seeds have no Gateway API gateways, so they need no completion.
-for seed in 1 2 3 4 6 9 13 23 29 31 33; do
+for seed in 1 2 3 4 6 9 13 23 29 31 33 1225015; do
   "$bin/genmesh" -clusters -seed "$seed" -o "$out"
 done
 for mesh in "$out"/*; do

@@ -47,6 +47,12 @@ func (s *Scoper) key(p *mesh.Proxy, cfg *sidecarConfig, gateways *MergedGateway,
 	return k
 }
 
+// WithoutCluster returns the key without the proxy's cluster.
+func (k Key) WithoutCluster() Key {
+	k.home, k.Cluster = "", ""
+	return k
+}
+
 // WithoutLocation returns the key without the proxy's cluster, network, locality and node.
 func (k Key) WithoutLocation() Key {
 	k.home, k.Cluster, k.Network, k.Locality, k.Node = "", "", "", "", ""

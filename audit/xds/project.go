@@ -135,8 +135,7 @@ func (b *Builder) share(s *scope.Scope, p *mesh.Proxy) *shared {
 	sh := &shared{}
 	common := b.common(s, p)
 	if common.clusters == nil {
-		clusters := b.clusters.Outbound(s, p)
-		common.clusters, common.endpoints = b.listOf(s, clusters), b.listOf(s, b.clusters.LoadAssignments(s, p, clusters))
+		common.clusters, common.endpoints = b.sharedClusters(s, p)
 	}
 	sh.use("cds", common.clusters)
 	sh.use("eds", common.endpoints)

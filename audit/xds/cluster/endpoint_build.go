@@ -137,6 +137,11 @@ func scaled(weight, factor uint32) uint32 {
 	return uint32(min(uint64(weight)*uint64(factor), math.MaxUint32))
 }
 
+// DependsOnCluster reports whether a service's endpoints differ between proxies that differ only in their Kubernetes cluster.
+func (b *Builder) DependsOnCluster(svc *mesh.Service) bool {
+	return svc.NodeLocal || b.clusterLocal(svc)
+}
+
 // placeFor is what of the proxy's place matters to the endpoints of a service
 // under a rule, whatever the port and subset.
 func (cb *clusterBuilder) placeFor(svc *mesh.Service, rule *networking.DestinationRule) proxyPlace {
@@ -153,7 +158,7 @@ func (cb *clusterBuilder) placeFor(svc *mesh.Service, rule *networking.Destinati
 	if svc.NodeLocal {
 		at.node = p.Node
 	}
-	if svc.NodeLocal || cb.clusterLocal(svc) {
+	if cb.DependsOnCluster(svc) {
 		at.cluster = p.Cluster
 	}
 	for _, s := range cb.localitySettings(svc, rule) {

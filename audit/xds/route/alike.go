@@ -162,10 +162,13 @@ func (b *Builder) briefRoute(s *scope.Scope, p *mesh.Proxy, r routeName) *result
 	out := &result.Resource{Name: r.name, Bytes: int64(proto.Size(sidecarConfiguration(r.name)))}
 	base, changed, ok := b.hostsInCommon(r)
 	if !ok {
-		hosts := b.routeHosts(r)
-		sum, fan := b.sumOf(s, hosts)
-		out.Bytes += sum
-		out.Because = b.originsOf(hosts)
+		sum, fan, origins := b.replicaHosts(s, p, r)
+		if fan == nil {
+			hosts := b.routeHosts(r)
+			sum, fan = b.sumOf(s, hosts)
+			origins = b.originsOf(hosts)
+		}
+		out.Bytes, out.Because = out.Bytes+sum, origins
 		b.noteFans(out, fan)
 		return out
 	}

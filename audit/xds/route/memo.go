@@ -28,6 +28,7 @@ type routeMemo struct {
 	names      domainNames
 	sniffed    map[sniffedKey]*result.Resource
 	hosts      map[builtHostKey]*builtHost
+	replicas   replicaCache
 	current    scopeRoutes
 	derived    []virtualHost // the buffer of derivedHosts
 }

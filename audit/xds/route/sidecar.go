@@ -263,6 +263,11 @@ func takeAll(hosts []virtualHost) []virtualHost {
 	return hosts
 }
 
+// servesAllPorts reports an HTTP proxy listener, whose route has the virtual hosts of every port.
+func servesAllPorts(e *scope.EgressListener) bool {
+	return e.Spec.GetPort() != nil && mesh.ParseProtocol(e.Spec.GetPort().GetProtocol()) == mesh.HTTPProxy
+}
+
 // portHosts are the virtual hosts for a port by name, without the last resort.
 func (b *Builder) portHosts(r routeName) []virtualHost {
 	current := &b.routes.current
@@ -282,7 +287,7 @@ func (b *Builder) portHosts(r routeName) []virtualHost {
 		current.listeners[e] = x
 	}
 	port := r.port
-	if e.Spec.GetPort() != nil && mesh.ParseProtocol(e.Spec.GetPort().GetProtocol()) == mesh.HTTPProxy {
+	if servesAllPorts(e) {
 		port = 0
 	}
 	hosts := b.buildHosts(x, port)
