@@ -59,7 +59,7 @@ func (p *planner) check(d *draft, after *model) (string, []difference) {
 			for _, e := range []*evidence{&c.evidence, &d.target.evidence} {
 				for _, host := range sortedKeys(e.observed) {
 					if e.missing.has(host) && p.omits(after, proxy, host, e) {
-						return "Adding " + host + " has no effect. Check the Sidecar's egress hosts that start with ~.", nil
+						return "Adding " + host + " to the Sidecar does not import it. Check whether an egress host that starts with ~ excludes it.", nil
 					}
 				}
 			}
