@@ -76,7 +76,8 @@ func TestTwoClusters(t *testing.T) {
 	}
 
 	o = audit(t, kubeconfig, "scope", remote, "--remote=north=context:missing", "-o", "json")
-	if o.status != 3 || !strings.Contains(o.stderr, "remote cluster north") || decode(t, o).Mesh.Proxies != want {
+	if o.status != 3 || !strings.Contains(o.stderr, "Cluster north: cannot read this remote cluster") ||
+		decode(t, o).Mesh.Proxies != want {
 		t.Errorf("with an unreadable cluster: exit status %d\n%s", o.status, o.stderr)
 	}
 }
