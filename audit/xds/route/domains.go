@@ -133,9 +133,7 @@ func (b *Builder) serviceDomains(p *mesh.Proxy, svc *scope.Service, routePort, p
 		}
 	}
 	for _, address := range routeAddresses(p, svc, routePort) {
-		if address != "" && address != mesh.UnspecifiedIPv4 {
-			domains = withPort(domains, address, port)
-		}
+		domains = withPort(domains, address, port)
 	}
 	return domains, alternatives
 }
@@ -144,10 +142,13 @@ func (b *Builder) serviceDomains(p *mesh.Proxy, svc *scope.Service, routePort, p
 // knows only the one address that the proxy uses of a service without cluster
 // IPs, so of two allocated ones just the first.
 func routeAddresses(p *mesh.Proxy, svc *scope.Service, routePort int) []string {
+	var addresses []string
 	if routePort != 0 && len(svc.VIPs) == 0 {
-		return []string{svc.AddressFor(p)}
+		addresses = []string{svc.AddressFor(p)}
+	} else {
+		addresses = slices.Clone(svc.AddressesFor(p)) // the service may own the slice
 	}
-	return svc.AddressesFor(p)
+	return slices.DeleteFunc(addresses, func(address string) bool { return address == "" || address == mesh.UnspecifiedIPv4 })
 }
 
 // withPort appends a domain, and the same with the port unless that is 0.

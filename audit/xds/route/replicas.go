@@ -103,9 +103,7 @@ func addressDomains(p *mesh.Proxy, svc *scope.Service, routePort int) (domains [
 		return nil
 	}
 	for _, address := range routeAddresses(p, svc, routePort) {
-		if address != "" && address != mesh.UnspecifiedIPv4 {
-			domains = append(domains, strings.ToLower(domainHost(address)))
-		}
+		domains = append(domains, strings.ToLower(domainHost(address)))
 	}
 	return domains
 }
