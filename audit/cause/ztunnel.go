@@ -30,7 +30,8 @@ func (f *Finder) DeniedByZtunnel(a *dataplane.Authorization) (out []result.Cause
 		case policy.Deny || policy.Source == nil:
 		case policy.Source.Kind != "AuthorizationPolicy":
 			out = append(out, result.Cause{
-				Object: policy.Source.Ref(), Text: "PILOT_AUTO_ALLOW_WAYPOINT_POLICY creates an ALLOW policy that matches only this waypoint",
+				Object: policy.Source.Ref(),
+				Text:   "PILOT_AUTO_ALLOW_WAYPOINT_POLICY is enabled, so istiod creates a policy that allows connections only from this waypoint",
 			})
 		case len(policy.Groups)+len(policy.HTTPFields) == 0:
 			empty = append(empty, result.Cause{

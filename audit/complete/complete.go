@@ -236,8 +236,8 @@ func (c *completer) gaps() []result.Gap {
 	say(c.madeSlices, "%d EndpointSlices were synthesized from Service selectors", c.madeSlices)
 	say(c.madeAddresses, "ServiceEntry hosts were assigned virtual IP addresses from %s and %s (%d addresses in total)",
 		entryNetwork, entryNetwork6, c.madeAddresses)
-	say(c.madeVersions, "proxy configuration includes each WasmPlugin's resourceVersion. For %d WasmPlugins that have none in the input, "+
-		"the size estimate assumes a resourceVersion of %d digits",
+	say(c.madeVersions, "%d WasmPlugins have no resourceVersion in the input. "+
+		"istiod sends this value to proxies, so the configuration size estimate assumes that it has %d digits",
 		c.madeVersions, len(wasmVersion))
 	if c.leftOut > 0 {
 		out = append(out, result.Gap{Kind: result.Unmodelled, All: true,

@@ -222,8 +222,8 @@ func (x *explainer) text(e *follow.End) string {
 		return at + " uses Istio mutual TLS for " + leads + ", which is outside the mesh"
 	case e.Outcome.Details == follow.OtherHost:
 		to := envoy.ParseClusterName(e.Rounds[0].Branch.Outcome.Cluster).Host
-		return fmt.Sprintf("the connection goes to %s instead of %s, because a service that has no IP address captures all traffic on port %d "+
-			"that matches no other service", to, x.target.Host, x.target.Port)
+		return fmt.Sprintf("the connection goes to %s instead of %s. The service %[1]s has no IP address, "+
+			"so it receives all traffic on port %[3]d that matches no other service", to, x.target.Host, x.target.Port)
 	case o.Details == follow.OtherPort:
 		return fmt.Sprintf("the headless Service resolves directly to its pods, which do not listen on port %d", x.target.Port)
 	case o.Details == follow.DoubleTLS:
@@ -283,7 +283,8 @@ func (x *explainer) text(e *follow.End) string {
 	case o.Flag == "UAEX" && !x.has(last.Proxy, o.Cluster):
 		return at + " denies the request because it has no cluster for its external authorizer, " + leads
 	case o.Flag == "UAEX" && e.Path.Last().Recursive:
-		return at + " is the external authorizer but also requires external authorization, so the check never completes"
+		return at + " is the external authorizer, but requests to it also need external authorization, " +
+			"so the authorization check never completes"
 	case o.Flag == "UAEX":
 		return at + " denies the request because its external authorizer, " + leads + ", has no healthy endpoints"
 	case o.Details == calls.NoClientCertificate && len(e.Rounds) == 1:

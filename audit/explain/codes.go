@@ -77,12 +77,11 @@ var codes = []result.Code{
 			"the client sends plaintext to a server with STRICT mTLS, because the client's Sidecar does not import the Service or a " +
 				"DestinationRule disables TLS",
 			"an AuthorizationPolicy on the server denies the TCP connection",
-		}, Runtime: "the application closes idle connections earlier than Envoy, or crashed"},
+		}, Runtime: "the application crashed, or it closes idle connections earlier than Envoy does"},
 	{
 		Name: "URX", Status: "503", Title: "retry limit exceeded", Means: "All retry attempts failed.",
-		Causes: []string{"the other response flag in the same access log entry shows why the " +
-			"attempts failed"}, Runtime: "the other response flag in the same access log " +
-			"entry shows why the attempts failed",
+		Causes:  []string{"every attempt failed; the other response flag in the same access log entry shows why"},
+		Runtime: "every attempt failed; the other response flag in the same access log entry shows why",
 	},
 	{
 		Name: "UT", Status: "504", Title: "upstream request timeout", Means: "The response took longer than the route's timeout.",

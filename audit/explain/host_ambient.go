@@ -41,8 +41,8 @@ func ambientReason(key groupKey) result.Cause {
 	case key.gate == gateWaypoint:
 		return result.Cause{Text: "the label istio.io/use-waypoint sends the service's traffic through this waypoint"}
 	case key.kind == mesh.WaypointProxy && !key.knows:
-		return result.Cause{Text: "a waypoint is configured only with the services that use the waypoint, " +
-			"and with the services that their routes point to"}
+		return result.Cause{Text: "a waypoint receives configuration only for the services that use it and for the destinations of those " +
+			"services' routes"}
 	}
 	return result.Cause{}
 }

@@ -71,5 +71,5 @@ func (x *explainer) servicePortOpened(e *follow.End) []result.Cause {
 		return nil
 	}
 	return []result.Cause{{Object: policy, Field: "spec.ingress", Text: fmt.Sprintf(
-		"a rule allows Service port %d, but NetworkPolicies match the pod's port, %d", port, step.Block.Port)}}
+		"this NetworkPolicy allows Service port %d, but it must allow the pod's target port, %d", port, step.Block.Port)}}
 }

@@ -21,8 +21,8 @@ func (x *explainer) callersTLS(caller *follow.Round) []result.Cause {
 	rule, tls := tlsRule(caller)
 	if rule == nil {
 		if applied := appliedRule(caller); applied != nil && applied.Spec.GetTrafficPolicy().GetProxyProtocol() != nil {
-			return []result.Cause{{Object: applied.Ref(), Field: "spec.trafficPolicy.proxyProtocol", Text: "proxyProtocol turns off " +
-				"automatic mutual TLS, and the DestinationRule sets no TLS mode"}}
+			return []result.Cause{{Object: applied.Ref(), Field: "spec.trafficPolicy.proxyProtocol",
+				Text: "the DestinationRule sets proxyProtocol but no TLS mode. Setting proxyProtocol turns off automatic mutual TLS"}}
 		}
 		if auto := caller.Proxy.View.Config.GetEnableAutoMtls(); auto != nil && !auto.GetValue() && !caller.Proxy.IsPlain() {
 			return []result.Cause{x.causes.MeshSetting(caller.Proxy.View, "enableAutoMtls", "automatic mutual TLS is disabled")}

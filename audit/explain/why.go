@@ -116,7 +116,7 @@ func (x *explainer) whyAt(e *follow.End, last *follow.Round) []result.Cause {
 	switch {
 	case e.Outcome.Details == follow.NoName:
 		if svc := x.causes.Service(x.caller, x.host); svc != nil && svc.ExternalName == "" {
-			return []result.Cause{{Object: svc.Ref, Text: "the client's DNS cannot resolve this hostname to a ready pod of the Service"}}
+			return []result.Cause{{Object: svc.Ref, Text: "the client's DNS lookup of this hostname finds no ready pod of the Service"}}
 		} else if svc != nil {
 			return []result.Cause{{
 				Object: svc.Ref, Field: "spec.externalName", Text: "the Service is an alias for " + svc.ExternalName + ", but no Service has that name",

@@ -68,9 +68,8 @@ func (t *translation) hidden(m *snapshot.Meta, parts, taken int) int {
 		return 0
 	}
 	t.out.Gaps = append(t.out.Gaps, result.Gap{Kind: result.Unmodelled, Object: m.Ref(), All: true,
-		Text: fmt.Sprintf("istiod ignores this GRPCRoute on %d of the %d listener hostnames that it attaches to, "+
-			"because an HTTPRoute has the same name. "+
-			"Rename one of the routes", n, parts)})
+		Text: fmt.Sprintf("this GRPCRoute has the same name as an HTTPRoute, "+
+			"so istiod ignores the GRPCRoute for %d of its %d listener hostnames. Rename one of the routes", n, parts)})
 	return n
 }
 

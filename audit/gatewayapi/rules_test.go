@@ -104,9 +104,8 @@ func TestRules(t *testing.T) {
 		{"GWA-41 an HTTPRoute and a GRPCRoute of one name", []string{gatewayOfShop, route("a", "{backendRefs: [{name: web, port: 80}]}"),
 			"GRPCRoute shop/a {parentRefs: [{name: gw}], hostnames: [a.example, b.example], rules: [{}]}"}, nil,
 			[]string{listener, merged + " web.shop.svc.cluster.local", strings.Replace(merged, "~* * of", "~b.example b.example of", 1) + " 500",
-				"gap istiod ignores this GRPCRoute on 1 of the 2 listener hostnames that it attaches to, " +
-					"because an HTTPRoute has the same name. Rename " +
-					"one of the routes"}},
+				"gap this GRPCRoute has the same name as an HTTPRoute, " +
+					"so istiod ignores the GRPCRoute for 1 of its 2 listener hostnames. Rename one of the routes"}},
 		{"GWA-42 the older route takes all", []string{gatewayOfShop, route("a", "{matches: [{path: {value: /x}}, {path: {value: /}}]}"), route("b", "{matches: [{path: {value: /x/}}, {path: {value: /y}}]}")}, nil,
 			[]string{listener, merged + " 500 500 500 500", "idle GWA-42 shop/b spec.rules[0].matches[0]"}},
 		{"GWA-42 a condition more comes before it", []string{gatewayOfShop, route("a", "{matches: [{path: {value: /}}, {path: {value: /}, method: GET}]}")}, nil, []string{listener, merged + " 500 500"}},

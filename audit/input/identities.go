@@ -42,7 +42,8 @@ func identityGaps(parts []render.Unanalyzed, base, head *snapshot.Snapshot) (gap
 		for _, part := range parts {
 			if slices.ContainsFunc(part.Identities, mayDiffer) {
 				gaps = append(gaps, incomplete(part.Object, fmt.Sprintf(
-					"The service account of %s/%s changes, and this policy might name it. %s", workload.Namespace, workload.Name, part.Reason)))
+					"The service account of %s/%s changes, and this policy might refer to the old or the new service account. %s",
+					workload.Namespace, workload.Name, part.Reason)))
 			}
 		}
 	}

@@ -62,7 +62,7 @@ func (s *Sides) Check() error {
 	case stdin > 1:
 		return misuse("standard input (-) is specified %d times but can be read only once. Save it to a file", stdin)
 	case s.Demo != "" && (s.Base != "" || s.On != ""):
-		return misuse("--demo cannot be used with --base or --on, because the demo mesh is already the mesh before the change")
+		return misuse("--demo cannot be used with --base or --on, because each of these flags specifies the mesh before the change")
 	case s.On != "" && s.Base == "" && s.Head == "" && !s.changes():
 		return misuse("--on needs a change to compare. Specify --base, --head, -f or -k")
 	case s.Prune != nil && !s.Files():
@@ -236,8 +236,8 @@ func (c *comparison) changeLabel() string {
 // whole is two meshes, each complete in itself.
 func (c *comparison) whole(ctx context.Context) (base, head *Mesh, err error) {
 	if len(c.Delete) > 0 || c.Prune != nil {
-		return nil, nil, misuse("to use --delete or --prune with --head or a Git revision, " +
-			"also specify --on with the mesh to delete the resources from")
+		return nil, nil, misuse("--delete and --prune need --on when they are used with --head or a Git revision. " +
+			"Use --on to specify the mesh that contains the resources to delete")
 	}
 	if err := c.checkNames(); err != nil {
 		return nil, nil, err

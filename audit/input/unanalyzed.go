@@ -51,7 +51,7 @@ func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
 		gaps = append(gaps, incomplete(result.Ref{}, "Git ignores "+name+", so it has no earlier version to compare with."+advice))
 	}
 	if len(gaps) == 0 && c.On == "" && len(c.baseRead.missing) > 0 && len(c.baseRead.summary().Definitions) == 0 {
-		text := "The input has no workloads or routes in " + c.baseRead.label + ", so no request was compared."
+		text := "The input has no workloads or routes in " + c.baseRead.label + ", so there are no requests to check against the change."
 		gaps = append(gaps, incomplete(result.Ref{}, text+advice))
 	}
 	return gaps

@@ -25,7 +25,7 @@ func (c *comparison) replacedClusters(base *Mesh) (warnings []result.Warning) {
 		saved := base.Snapshot != nil && slices.ContainsFunc(base.Snapshot.Remotes, func(r snapshot.Remote) bool { return r.Name == remote.Name })
 		if sets := c.remoteSets(); saved && remote.Path != "" && sets[0][remote.Name]() == sets[1][remote.Name]() {
 			warnings = append(warnings, result.Warning{Text: fmt.Sprintf(
-				"Changes in cluster %s are not detected, because --remote replaces the snapshot's cluster both before and after the change. "+
+				"Changes in cluster %s are not detected, because the manifests from --remote are used both before and after the change. "+
 					"To compare %s with the snapshot, use --head-remote %[1]s=%[2]s instead.", remote.Name, remote.Path)})
 		}
 	}

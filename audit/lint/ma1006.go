@@ -40,7 +40,7 @@ var subsetEmpty = &Rule{
 				Cause:   sentence(d.causes[0].Text),
 			}
 			if object, field, meant := p.labelsMeant(d); meant != nil {
-				f.Cause += fmt.Sprintf(" %s defines the subset's labels. Did you mean %s?", refText(object), labels.FormatLabels(meant))
+				f.Cause += fmt.Sprintf(" The subset's labels are set in %s. Did you mean %s?", refText(object), labels.FormatLabels(meant))
 				f.Fix = []result.Fix{{Object: object, Field: field, YAML: "labels: " + snapshot.Flow(meant)}}
 			}
 			p.Report(f, d.groups...)

@@ -69,7 +69,7 @@ func (p *Pass) uninjected(ns *snapshot.Namespace, served []string) *result.Findi
 		}
 		f := finding(injection, "enabled", "The namespace has no injection label, so %s has no effect.", refText(idle[0]))
 		if more := len(idle) - 1; more > 0 {
-			f.Cause += fmt.Sprintf(" The missing label also affects %d more of the namespace's resources.", more)
+			f.Cause += fmt.Sprintf(" The same is true for %d more of the Istio resources in this namespace.", more)
 		}
 		return f
 	case value != "enabled" && value != "disabled" && said:

@@ -42,7 +42,8 @@ var requestsToTLSPort = &Rule{
 				if ignored := cause.NotOriginated(p.ruleNamed(l.scope, ruleOf(l.scope, t.cluster)), c); len(ignored) > 0 {
 					f.Cause = sentence("in " + refText(ignored[0].Object) + ", " + ignored[0].Text)
 				} else if server := strictServer(view, c); server != nil {
-					f.Cause += " TLS origination would fail too, because " + shortName(server) + " requires Istio mTLS. Route to a plaintext port."
+					f.Cause += " Adding TLS origination would not fix this, because " + shortName(server) +
+						" requires Istio mTLS. Route to a plaintext port."
 				} else {
 					f.Fix = append(f.Fix, p.openTLS(l.scope, t.cluster)...)
 				}

@@ -37,7 +37,7 @@ var policyWithoutCall = &Rule{
 			}
 			server := p.Proxy(servers[0])
 			f := result.Finding{Object: policy.Ref(), Field: "spec.rules", Symptom: "403"}
-			f.Message = fmt.Sprintf("ALLOW policy matches no request that %s can receive", p.nameOf(servers[0]))
+			f.Message = fmt.Sprintf("ALLOW policy can never match a request to %s", p.nameOf(servers[0]))
 			f.Cause = unfit(policy, server)
 			if comingTo(server)[0].Protocol == calls.TCP {
 				f.Symptom = "connection closed"

@@ -24,7 +24,7 @@ var challengeUnreachable = &Rule{
 			solvers := r.vs.Spec.GetHttp()[r.route].GetRoute()
 			end, why := follow.Worst(p.trace(&r)), ""
 			if end.Path.Outcome.Reason == dataplane.RedirectedToHTTPS {
-				r.Scheme, r.Port, why = dataplane.HTTPS, 443, "The gateway redirects the challenge to HTTPS. "
+				r.Scheme, r.Port, why = dataplane.HTTPS, 443, "The gateway redirects the ACME challenge request to HTTPS. "
 				end = follow.Worst(p.trace(&r))
 			}
 			backend := end.Path.Backend().Host

@@ -41,11 +41,12 @@ func (p *Pass) reportUnexposed(to envoy.ClusterName, gateway *dataplane.Service,
 	checks := "Check that a Gateway with TLS mode AUTO_PASSTHROUGH covers the host, and that the Service is exported to the gateway."
 	if to.Subset != "" {
 		destination = "subset " + to.Subset + " of " + destination
-		checks += " Also apply the DestinationRule that defines the subset in the cluster whose istiod configures the gateway."
+		checks += " The gateway also needs the DestinationRule that defines the subset. Apply it in the cluster that runs the gateway's istiod."
 	}
 	p.Report(result.Finding{
 		Object: gateway.Ref(), Symptom: "503 UF",
 		Message: "the east-west gateway does not expose " + destination,
-		Cause:   fmt.Sprintf("%s routes to this destination, which has pods behind the gateway. %s", refText(route), checks),
+		Cause: fmt.Sprintf("%s routes to this destination, "+
+			"and some of the destination's pods are reachable only through the east-west gateway. %s", refText(route), checks),
 	}, clients...)
 }

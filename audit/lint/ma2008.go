@@ -38,7 +38,7 @@ var gatewayWithoutProxies = &Rule{
 					}
 					if closed := p.unanswered(proxy, s, taking); len(closed) > 0 {
 						f.Severity, f.Symptom = result.SeverityError, "connection closed NR"
-						f.Cause += fmt.Sprintf(" No other server accepts %s.", strings.Join(closed, ", "))
+						f.Cause += fmt.Sprintf(" No other Gateway server accepts connections for %s.", strings.Join(closed, ", "))
 						f.Fix = []result.Fix{{Object: f.Object, Field: f.Field, YAML: "hosts: " + list(taking.left(s), "", "")}}
 					}
 					p.Report(f, g)

@@ -129,7 +129,7 @@ func (p *Pass) unmatched(view *mesh.View, vs *mesh.VirtualService) (out []result
 	if !left && !slices.Contains(bound, "mesh") { // who calls within the mesh comes to the host all the same
 		for i := range out {
 			out[i].Severity = result.SeverityError
-			out[i].Cause += " None of the VirtualService's routes can match a request at its gateways."
+			out[i].Cause += " This VirtualService has no route that can match a request."
 		}
 	}
 	return out

@@ -29,7 +29,7 @@ var egressPortShadows = &Rule{
 			if len(hosts) > 0 {
 				p.Report(result.Finding{
 					Object: why.Object, Field: why.Field,
-					Message: fmt.Sprintf("a Sidecar egress listener for a single port hides the routes for %s", strings.Join(hosts, ", ")),
+					Message: fmt.Sprintf("a port-specific Sidecar egress listener removes the routes for %s", strings.Join(hosts, ", ")),
 					Cause:   sentence(why.Text),
 				}, p.groups[s.ID]...)
 			}

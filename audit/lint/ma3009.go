@@ -28,8 +28,9 @@ var httpOn443 = &Rule{
 				p.Report(result.Finding{
 					Object: svc.Ref, Field: "spec.ports", Symptom: "404 NR", Fix: overTLS(svc),
 					Message: fmt.Sprintf("port 443 is declared as plaintext %s", svc.Port(443).Protocol),
-					Cause: "Because this service declares plaintext HTTP on port 443, sidecars treat plaintext traffic to that port of any address " +
-						"as HTTP. As a result, sidecars reject CONNECT requests to external forward proxies on port 443.",
+					Cause: "This service declares port 443 as plaintext HTTP. " +
+						"Sidecars therefore handle all plaintext traffic on port 443 as HTTP, whatever its destination. " +
+						"As a result, they reject CONNECT requests to external forward proxies on port 443.",
 				}, p.groups[s.ID]...)
 			}
 		}

@@ -45,8 +45,8 @@ func (p *Pass) reportSharedAddresses(view *mesh.View, cluster string) {
 			p.Report(result.Finding{
 				Object: remote.Ref, Field: "spec.clusterIP",
 				Message: fmt.Sprintf("%s and %s have the same address in cluster %s", remote.Host, other.Host, cluster),
-				Cause: fmt.Sprintf("Cluster %s does not define %s, so proxies there use that Service's ClusterIP address from cluster %s. "+
-					"Connections to %s:%d reach only one of the two Services.",
+				Cause: fmt.Sprintf("Cluster %s does not define %s, so its proxies use the ClusterIP that the Service has in cluster %s. "+
+					"Another Service has the same address. Connections to %s:%d reach only one of the two Services.",
 					cluster, refText(remote.Ref), remote.Cluster, svc.Address, remote.Ports[i].Number),
 			})
 		}

@@ -23,8 +23,8 @@ func (p *Pass) isPlaceholder(ref result.Ref) bool {
 func (p *Pass) dependsOnAssumedIdentity(policy result.Ref, gateway, server *dataplane.Pod) bool {
 	name := p.Ways.Network().PossibleIdentity(gateway, server)
 	if name != "" {
-		p.NotJudged(policy, "cannot check whether %s in the policy matches the gateway, "+
-			"because the input does not determine the gateway's identity", name)
+		p.NotJudged(policy, "cannot check whether the policy's source %s matches the gateway, "+
+			"because the gateway's identity cannot be determined from the input", name)
 	}
 	return name != ""
 }

@@ -293,7 +293,7 @@ func (out *parsed) single(it item, h head) {
 	case k.unmodelled:
 		out.addUnmodelled(&it, gk, ref)
 	case k.versions[h.version()] == nil:
-		out.fail(ref, it.line, problemf(0, "%s has no supported API version %s", kindName(gk), h.version()))
+		out.fail(ref, it.line, problemf(0, "%s is not supported in API version %s", kindName(gk), h.version()))
 	default:
 		out.add(&it, h, k, ref)
 	}

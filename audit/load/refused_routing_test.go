@@ -129,7 +129,7 @@ func TestGoneVersions(t *testing.T) {
 		{"gateway.networking.k8s.io/v1alpha2", "HTTPRoute"},
 	} {
 		r := readText(t, "apiVersion: "+c[0]+"\nkind: "+c[1]+"\nmetadata: {name: x, namespace: a}\n")
-		if len(r.Objects) != 0 || len(r.Diagnostics) != 1 || !strings.Contains(r.Diagnostics[0].Text, "has no supported API version") {
+		if len(r.Objects) != 0 || len(r.Diagnostics) != 1 || !strings.Contains(r.Diagnostics[0].Text, "is not supported in API version") {
 			t.Errorf("%v: %v, %d objects", c, r.Diagnostics, len(r.Objects))
 		}
 	}

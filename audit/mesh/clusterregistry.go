@@ -171,8 +171,8 @@ func (v *View) mergeInstances(g *gaps) []*workloadInstance {
 		case last < 0 || compareInstances(out[last], w) != 0:
 			out = append(out, w)
 		case w.kind == workloadKindEntry && out[last].row.Cluster == v.Cluster:
-			v.sameNameGap(w, out[last], "istiod might ignore the remote cluster's WorkloadEntry until the ServiceEntry or one of its "+
-				"workloads is next updated. mesh-audit assumes that istiod uses both WorkloadEntries", g)
+			v.sameNameGap(w, out[last], "mesh-audit assumes that istiod uses the WorkloadEntries of both clusters. "+
+				"In practice, istiod might ignore the remote WorkloadEntry until the ServiceEntry or one of its workloads is updated", g)
 			out = append(out, w)
 		default:
 			v.sameNameGap(out[last], w, "istiod keeps only the workload that changed last. mesh-audit uses the workload from cluster "+

@@ -186,7 +186,7 @@ func TestSharedMeshConfigRefused(t *testing.T) {
 				gaps = append(gaps, g.Object.Name)
 				if !strings.HasPrefix(g.Text,
 					`mesh config: accessLogEncoding: "XML" must be one of TEXT, JSON. istiod rejects the entire configuration and uses `+
-						`only the other of its two mesh ConfigMaps`) {
+						`only its other mesh ConfigMap`) {
 					t.Errorf("%s: %s", g.Object.Name, g.Text)
 				}
 			}

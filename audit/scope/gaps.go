@@ -20,8 +20,9 @@ func (s *Scoper) Gaps() []result.Gap {
 		if p.Kind != mesh.SidecarProxy && !told[p.Namespace] && s.orderDependent[p.Namespace] {
 			told[p.Namespace] = true
 			out = append(out, result.Gap{Kind: result.Assumed, Proxies: s.routersOf(p.Namespace),
-				Text: "the proxies in a gateway's namespace are assumed to connect to istiod in alphabetical order. If a sidecar connects first, " +
-					"istiod may reuse the sidecar's list of services for the gateway, which can change the gateway's configuration"})
+				Text: "this gateway's configuration can depend on the order in which proxies connect to istiod. " +
+					"If a sidecar in the same namespace connects first, istiod may reuse that sidecar's list of services for the gateway. " +
+					"mesh-audit assumes that proxies connect in alphabetical order"})
 		}
 	}
 	return out

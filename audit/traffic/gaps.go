@@ -76,8 +76,9 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.inbound)) {
 		if host := s.onlyLoggedByServer(name, failures); host != "" {
-			block(s.inbound[name], "the change breaks requests to %s, and that service's own access log shows that it receives traffic. "+
-				"Add the access logs of its clients to check whether they are affected", host)
+			block(s.inbound[name], "the change breaks requests to %s. "+
+				"That service's access log shows incoming traffic, but the traffic data does not identify the clients. "+
+				"Add the clients' access logs to check whether they are affected", host)
 		}
 	}
 	return gaps
@@ -108,8 +109,9 @@ func (s *Seen) doubt(r *Record, knownClient, knownNamespace bool, failures []exc
 				return fmt.Sprintf("the change breaks requests to %s. The --traffic data shows that %s uses that host, but this client was not found "+
 					"in the mesh. Add the client's manifests, or remove the traffic record if it is obsolete", r.Host, client)
 			case host != Unregistered && mightBe(host) && r.logged && r.Host == unknown:
-				return fmt.Sprintf("the change breaks requests to %s. An access log line from %s has no readable destination, "+
-					"so it might be one of those requests. Add %%UPSTREAM_CLUSTER%% to the log format, or remove the line", host, client)
+				return fmt.Sprintf("the change breaks requests to %s. "+
+					"An access log line from %s does not show its destination, so mesh-audit cannot check whether that request is affected. "+
+					"Add %%UPSTREAM_CLUSTER%% to the log format, or remove the line", host, client)
 			case host != Unregistered && mightBe(host):
 				return fmt.Sprintf("the change breaks requests to %s, and the traffic record with destination %q from %s might refer to "+
 					"that host. Specify the full hostname, or remove the record", host, r.Host, client)

@@ -75,7 +75,8 @@ func (s *Seen) readJSON(text []byte) error {
 		case errors.Is(err, io.EOF) && total == 0 && empty:
 			return errors.New("the Prometheus query returned no series. Check that this Prometheus server scrapes the Istio proxies")
 		case errors.Is(err, io.EOF) && total == 0:
-			return errors.New("no series has the labels source_workload_namespace, source_workload and destination_service")
+			return errors.New("no series in the Prometheus result has the required labels source_workload_namespace, " +
+				"source_workload and destination_service")
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:

@@ -32,9 +32,8 @@ func (b *Builder) SizeGaps(proxies []*mesh.Proxy) []result.Gap {
 	for _, policy := range b.run.View.Policies.RequestAuthentications {
 		if n := b.filters.FetchedSets(policy.Spec.GetJwtRules()); n > 0 {
 			touched(result.Gap{Kind: result.Assumed, Counted: true, Object: policy.Ref(), Text: fmt.Sprintf(
-				"this resource refers to %d JWKS with jwksUri, but mesh-audit does not download a JWKS to measure its size. "+
-					"Each JWKS is assumed to add %d bytes to every filter chain that validates JWTs. "+
-					"Use --jwks-bytes to change this size",
+				"mesh-audit does not download the %d JWKS in this resource's jwksUri fields, so the configuration size is an estimate. "+
+					"Each JWKS is assumed to add %d bytes to every filter chain that validates JWTs. Use --jwks-bytes to change this size",
 				n, len(b.filters.FetchedKeys()))}, policy.Namespace, policy.Spec)
 		}
 	}

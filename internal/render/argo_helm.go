@@ -77,7 +77,7 @@ func (s *step) argoFile(ctx context.Context, in *installation, name string, all 
 	case strings.HasPrefix(ref, "$"):
 		i := slices.IndexFunc(all, func(other argoSource) bool { return "$"+other.Ref == ref })
 		if i < 0 {
-			in.check(fmt.Errorf("values file %s requires an entry in the Application's spec.sources with ref: %s", name, ref[1:]))
+			in.check(fmt.Errorf("cannot find values file %s, because no entry in the Application's spec.sources has \"ref: %s\"", name, ref[1:]))
 			break
 		}
 		evidence := rest

@@ -82,8 +82,8 @@ func (s *step) checkout(ctx context.Context, url, name string) source.Path {
 		}
 		if s.sourceURL = wanted; !isRemote && url != "" {
 			s.notes = append(s.notes, "the manifests that Argo CD or Flux loads from "+withoutCredentials(url)+
-				" were read from the local repository. That URL is not one of the repository's Git remotes, "+
-				"so it is assumed to be a fork or mirror")
+				" were read from your local repository, although that URL is not one of its Git remotes. "+
+				"mesh-audit assumes that the URL is a fork or mirror of your repository")
 		}
 		return root
 	}

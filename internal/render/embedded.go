@@ -32,7 +32,8 @@ func Embedded(doc *source.Document) []Unanalyzed {
 		return nil
 	}
 	search := embeddedSearch{
-		object: fileRef(doc.Source.File), reason: "The resource is embedded in this file for another tool to create. " + renderOrExclude,
+		object: fileRef(doc.Source.File),
+		reason: "The resource is nested inside another document in this file, and another tool creates it. " + renderOrExclude,
 	}
 	if search.object.Source = doc.Source; doc.Kind != "" {
 		search.object = doc.Ref()

@@ -167,7 +167,7 @@ func (cb *clusterBuilder) portClusters(svc *mesh.Service, port mesh.Port, rule *
 	c := cb.base(name, cb.discoveryType(svc), endpoints, outbound, port, svc, nil, "")
 	if c == nil {
 		cb.Rec.Excluded(name, result.Reason{Rule: "CDS-5", Object: svc.Ref,
-			Text: "istiod omits a DNS-resolved cluster when the service has no endpoint for the port"})
+			Text: "the service uses DNS resolution and has no endpoint for this port, so istiod creates no cluster"})
 		return nil
 	}
 	if !sniDNAT {
@@ -245,7 +245,7 @@ func (cb *clusterBuilder) subsetCluster(parent *cluster, o policyOptions, rule *
 	c := cb.base(name, kind, endpoints, outbound, o.port, svc, nil, subset.GetName())
 	if c == nil {
 		cb.Rec.Excluded(name, result.Reason{Rule: "CDS-5", Object: ruleRef(rule), Field: "spec.subsets",
-			Text: "istiod omits a DNS-resolved cluster when no endpoint has the subset's labels"})
+			Text: "the service uses DNS resolution and no endpoint has the subset's labels, so istiod creates no cluster"})
 		return nil
 	}
 	o.sni = sni

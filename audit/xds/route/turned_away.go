@@ -83,8 +83,8 @@ func (b *Builder) tellOtherListeners(x *listenerIndex, ps *portServices) {
 				Rule: "RDS-3", Word: "sidecar-egress-port", Object: current.scope.Sidecar.Ref(),
 				Field: "spec.egress[" + strconv.Itoa(x.Index) + "].port",
 				Text: "the Sidecar egress listener for port " + strconv.Itoa(ps.port) +
-					" defines all routes for that port, but this service is imported only by another " +
-					"listener, spec.egress[" + strconv.Itoa(other.Index) + "]",
+					" does not import this service, so the service has no route on that port. " +
+					"The service is imported only by another listener, spec.egress[" + strconv.Itoa(other.Index) + "]",
 			})
 		}
 	}

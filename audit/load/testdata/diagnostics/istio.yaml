@@ -77,7 +77,7 @@ metadata: {name: hosts, namespace: shop}
 spec:
   hosts: example.com # want: ServiceEntry shop/hosts: spec.hosts: expected a list, found a string
 ---
-apiVersion: networking.istio.io/v1 # want: EnvoyFilter shop/ef: EnvoyFilter.networking.istio.io has no supported API version v1
+apiVersion: networking.istio.io/v1 # want: EnvoyFilter shop/ef: EnvoyFilter.networking.istio.io is not supported in API version v1
 kind: EnvoyFilter
 metadata: {name: ef, namespace: shop}
 ---

@@ -94,7 +94,7 @@ metadata:
   name: Upper # want: Service default/Upper: metadata.name "Upper"
 spec: {ports: [{port: 80}]}
 ---
-apiVersion: apps/v1beta1 # want: Deployment default/old: Deployment.apps has no supported API version v1beta1
+apiVersion: apps/v1beta1 # want: Deployment default/old: Deployment.apps is not supported in API version v1beta1
 kind: Deployment
 metadata: {name: old}
 ---
