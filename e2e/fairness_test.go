@@ -77,7 +77,7 @@ func TestFairness(t *testing.T) {
 	time.AfterFunc(4*time.Second, stop)
 	o := audit(t, kubeconfig, "scope", "-o", "json", "--api-stats")
 	rejected := 0
-	for _, m := range regexp.MustCompile(`priority level mesh-audit-tiny \(FlowSchema mesh-audit-squeezed\): served \d+, rejected (\d+)`).FindAllStringSubmatch(o.stderr, -1) {
+	for _, m := range regexp.MustCompile(`priority level mesh-audit-tiny \(FlowSchema mesh-audit-squeezed\): \d+ served, (\d+) rejected`).FindAllStringSubmatch(o.stderr, -1) {
 		n, _ := strconv.Atoi(m[1])
 		rejected += n
 	}
@@ -141,7 +141,7 @@ func TestAPIStats(t *testing.T) {
 	if got := regexp.MustCompile(`(?m)^pods +(\d+) +(\d+) +(\d+) `).FindStringSubmatch(o.stderr); got == nil || got[1] != strconv.Itoa(p.of("/pods")) || got[2] != got[1] {
 		t.Errorf("pods: %q, the proxy counts %d:\n%s", got, p.of("/pods"), o.stderr)
 	}
-	if !strings.Contains(o.stderr, "priority level exempt (FlowSchema exempt): served ") {
+	if !regexp.MustCompile(`priority level exempt \(FlowSchema exempt\): \d+ served`).MatchString(o.stderr) {
 		t.Errorf("no level is named:\n%s", o.stderr)
 	}
 }

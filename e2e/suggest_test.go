@@ -41,7 +41,7 @@ func TestSuggest(t *testing.T) {
 	if o := suggest("--check"); o.status != 1 {
 		t.Errorf("Sidecar shop/cart omits payment, but --check gave %+v", o)
 	}
-	_, watch, _ := strings.Cut(suggest().stdout, "Sidecar is missing a host:")
+	_, watch, _ := strings.Cut(suggest().stdout, "Sidecar omits a host that is in use:")
 	if got := queryPrometheus(t, prometheus, watch); strings.Count(got, `"metric"`) != 1 || !strings.Contains(got, "cart-v1") {
 		t.Errorf("the watch query should return only the passthrough request: %s", got)
 	}

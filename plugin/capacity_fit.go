@@ -89,7 +89,8 @@ func (f *fitFlags) run(ctx context.Context, g *global) error {
 		delete(s.Values, history.Age)
 	}
 	if len(samples) == 0 {
-		return usageError("--series: no pod has both connections and memory samples in the same 15-minute window: %s",
+		return usageError("--series: calibration needs connection and memory samples from the same pod in the same 15-minute window, but "+
+			"there are none (%s)",
 			strings.Join(append([]string{whyUnused(taken)}, assumed...), "; "))
 	}
 	c, in, err := f.input.capacity(ctx, g, capacity.Question{})

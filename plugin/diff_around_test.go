@@ -117,7 +117,7 @@ func TestDiffAroundProxies(t *testing.T) {
 		"another Service's targetPort":        {portOf("{name: tcp, port: 5432, targetPort: 5432}", ""), portOf("{name: tcp, port: 5432, targetPort: 15432}", ""), ""},
 		"a targetPort that no container declares": {
 			listening("80", portOf("{name: http, port: 80}", "")), listening("80", portOf("{name: http, port: 80, targetPort: 8080}", "")),
-			`GET http://srv\S+/ from a/web-\S+ .* → connection refused, unless the application listens on port 8080, which no container declares because Service a/srv`,
+			`GET http://srv\S+/ from a/web-\S+ .* → connection refused, unless the application listens on port 8080 \(no container declares this port\) because Service a/srv`,
 		},
 		"a container's port that its Service does not follow": {
 			listening("80", pair), listening("8080", pair), `GET http://srv\S+/ .* → connection refused, unless the application listens on port 80, .* because Deployment a/srv`,

@@ -141,7 +141,7 @@ func TestDiffMeaning(t *testing.T) {
 		"a workload removed": {
 			head: edit{drop: "Deployment books/ratings-v1"}, lost: true,
 			want: []string{
-				`requests to 1 host will fail.* Of 8 proxies, 1 is removed \(none left in 1 workload\)`,
+				`requests to 1 host will fail.* Of 8 proxies, 1 is removed and \d+ changes?\. 1 workload has no proxies left`,
 				`GET http://ratings\S+ .*routed to ratings\S+ → 503 UH because Deployment books/ratings-v1 \(\S+\) removed`,
 				`Removed proxies - 1 proxy of books/ratings-v1 \(\S+ kB\)\. Cause: Deployment books/ratings-v1 removed`,
 			},
@@ -163,7 +163,7 @@ func TestDiffMeaning(t *testing.T) {
 		"fewer replicas": {
 			base: edit{replace: []string{"  name: ratings-v1\n  namespace: books\nspec:\n", "  name: ratings-v1\n  namespace: books\nspec:\n  replicas: 3\n"}},
 			want: []string{
-				`Removed proxies - 2 proxies of books/ratings-v1 \(\S+ kB each\); the workload has 1 more that the change leaves in place`,
+				`Removed proxies - 2 proxies of books/ratings-v1 \(\S+ kB each\); the workload's other proxies \(1\) exist both before and after the change`,
 				`3 -> 1 endpoint `,
 			},
 			not: []string{" - (cluster|endpoints|listener|virtual host|filter chain|route|[0-9]+ [^p])"},

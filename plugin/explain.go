@@ -174,7 +174,7 @@ func (o *explainOptions) ask(target string) error {
 	}
 	if o.client != "" {
 		if t.Client, err = netip.ParseAddr(o.client); err != nil {
-			return usageError("client %q is not an IP address", o.client)
+			return usageError("the client address %q is not an IP address", o.client)
 		}
 	}
 	if i := slices.IndexFunc(methods, func(m string) bool { return snapshot.Nearly(m, strings.ToUpper(o.method)) }); i >= 0 && !slices.Contains(methods, o.method) {

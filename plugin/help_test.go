@@ -111,7 +111,8 @@ func TestHelpReference(t *testing.T) {
 		}
 		doc.WriteString("\n```text\n" + strings.Join(blocks, "\n\n") + "\n```\n")
 		if len(links) > 0 {
-			doc.WriteString("\nAlso accepts: " + strings.Join(links, ", ") + ".\n")
+			doc.WriteString("\nThis command also accepts these shared flags, which are described under an earlier command: " +
+				strings.Join(links, ", ") + ".\n")
 		}
 	}
 	if *update {

@@ -106,7 +106,8 @@ func newLintCommand(g *global) *cobra.Command {
 		"Lowest severity that causes exit code 1: error, warning, info or never")
 	f.rules.add(cmd, "")
 	flags.StringVarP(&f.selector, "selector", "l", "", "Report only findings that affect proxies with these pod labels")
-	flags.StringSliceVar(&f.namespaces, "filter-namespace", nil, "Report only findings on resources in these namespaces (-n does not filter)")
+	flags.StringSliceVar(&f.namespaces, "filter-namespace", nil, "Report only findings on resources in these namespaces (the -n flag does "+
+		"not filter findings)")
 	flags.BoolVar(&f.list, "list", false, "List the rules and exit")
 	flags.StringVar(&f.baseline, "baseline", "", "Hide the findings that are in this report, saved earlier with lint -o json")
 	flags.StringArrayVar(&f.traffic, "traffic", nil, "File with observed traffic, used to find hosts that workloads use but their Sidecar "+

@@ -89,7 +89,7 @@ func newVerifyCommand(g *global) *cobra.Command {
 	o.input.add(cmd, true)
 	o.input.addOn(cmd)
 	flags := cmd.Flags()
-	flags.Lookup("timeout").Usage += ", and for reading each proxy (at most 2m per proxy)"
+	flags.Lookup("timeout").Usage += ", and for fetching the configuration of each proxy (at most 2 minutes per proxy)"
 	flags.StringArrayVar(&o.configDumps, "config-dump", nil, "Envoy config dump file, or - for standard input (repeatable)")
 	flags.BoolVar(&o.live, "live", false, "Query the running proxies through port-forward or exec")
 	flags.StringVar(&o.xds, "xds", "", "Query istiod at this plaintext xDS address (HOST:PORT)")

@@ -34,9 +34,9 @@ func APIStats(out io.Writer, s *result.APIStats) error {
 	for _, l := range s.Levels {
 		rejected := ""
 		if l.Rejected > 0 {
-			rejected = fmt.Sprintf(", rejected %d", l.Rejected)
+			rejected = fmt.Sprintf(", %d rejected", l.Rejected)
 		}
-		w.Text(fmt.Sprintf("priority level %s (FlowSchema %s): served %d%s", l.PriorityLevel, l.FlowSchema, l.Requests, rejected))
+		w.Text(fmt.Sprintf("API requests at priority level %s (FlowSchema %s): %d served%s", l.PriorityLevel, l.FlowSchema, l.Requests, rejected))
 	}
 	w.Text(fmt.Sprintf("Elapsed: %d.%03d s", s.Milliseconds/1000, s.Milliseconds%1000))
 	return w.Err()

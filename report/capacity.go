@@ -213,7 +213,7 @@ func scraped(s *result.Scraped) part {
 	}
 	p.notes = []string{fmt.Sprintf(
 		"Proxy connections are %s. The number of connections per istiod pod varies by %s. "+
-			"If proxies chose pods at random, it would vary by %s.",
+			"For comparison, the expected variation is %s if each proxy picks a pod at random.",
 		balance, percentText(s.Variation), percentText(s.Floor))}
 	if !slices.ContainsFunc(s.Pods, func(pod result.ScrapedPod) bool { return 3*pod.Resident > 2*pod.Quiet }) {
 		p.notes = append(p.notes, "All istiod pods use less than two thirds of the predicted memory. Run capacity fit to calibrate the model.")

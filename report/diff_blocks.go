@@ -299,7 +299,7 @@ func oneSidedWho(one *result.OneSided) string {
 	}
 	text += ")"
 	if one.Left > 0 {
-		text += fmt.Sprintf("; the workload has %d more that the change leaves in place", one.Left)
+		text += fmt.Sprintf("; the workload's other proxies (%d) exist both before and after the change", one.Left)
 	}
 	return text + runningOn(one)
 }

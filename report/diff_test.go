@@ -325,11 +325,12 @@ func TestVerdict(t *testing.T) {
 		verdict, size string
 	}{
 		{result.DiffSummary{Proxies: 2}, "No difference for 2 proxies.", ""},
-		{result.DiffSummary{Added: 2, Istiod: result.Growth{Head: 1500}}, "All proxies are new or removed. 2 proxies added.",
+		{result.DiffSummary{Added: 2, Istiod: result.Growth{Head: 1500}},
+			"Every proxy is either added or removed by the change. 2 proxies added.",
 			"+1.5 kB total"},
 		{
 			result.DiffSummary{Removed: 2, Emptied: 1, Istiod: result.Growth{Base: 1500}},
-			"All proxies are new or removed. 2 proxies removed (none left in 1 workload).", "-1.5 kB total (-100.0%)",
+			"Every proxy is either added or removed by the change. 2 proxies removed. 1 workload has no proxies left.", "-1.5 kB total (-100.0%)",
 		},
 		{
 			result.DiffSummary{Proxies: 2, Added: 1, Istiod: result.Growth{Base: 2000, Head: 3000}},
@@ -352,7 +353,7 @@ func TestVerdict(t *testing.T) {
 			want += "\nProxy configuration: " + c.size + "\n"
 		}
 		var out bytes.Buffer
-		if err := report.Diff(&out, d, report.DiffOptions{}); err != nil || out.String() != want || report.Verdict(d) != c.verdict {
+		if err := report.Diff(&out, d, report.DiffOptions{Width: 200}); err != nil || out.String() != want || report.Verdict(d) != c.verdict {
 			t.Errorf("got %q and %q (%v), want %q", report.Verdict(d), out.String(), err, want)
 		}
 	}
@@ -403,7 +404,8 @@ func TestOneSidedTogether(t *testing.T) {
 	d.Gone = append(d.Gone, result.OneSided{Namespace: "shop", Workload: "deployment/few", Proxies: []string{"few-1", "few-2"}, Bytes: result.Bytes{Total: 500}, Left: 1, Inputs: []string{"i2"}})
 	want := []string{
 		"  - 5 proxies: shop/a, shop/b, shop/c, shop/d and 1 more workload (1.0 kB to 1.4 kB each). Cause: Namespace shop removed",
-		"  - 2 proxies of shop/few (500 B each); the workload has 1 more that the change leaves in place. Cause: Deployment shop/few changed",
+		"  - 2 proxies of shop/few (500 B each); the workload's other proxies (1) exist both before and after the change. " +
+			"Cause: Deployment shop/few changed",
 	}
 	var out bytes.Buffer
 	if err := report.Diff(&out, d, report.DiffOptions{Width: 200}); err != nil {

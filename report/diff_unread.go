@@ -50,10 +50,13 @@ func unreadOf(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing 
 const unreadName = "mesh-audit: the analysis is incomplete"
 
 func onSide(side string) string {
-	if side == "" {
-		return ""
+	switch side {
+	case "base":
+		return "(before the change) "
+	case "head":
+		return "(after the change) "
 	}
-	return side + ": "
+	return ""
 }
 
 // line is the text with its place.

@@ -135,15 +135,15 @@ func (v *diffVerdict) addProxies(d *result.Diff) {
 	s := d.Summary
 	emptied := ""
 	if s.Emptied > s.ToAmbient {
-		emptied = " (none left in " + count(s.Emptied, "workload", "workloads") + ")"
+		emptied = ". " + count(s.Emptied, "workload has", "workloads have") + " no proxies left"
 	}
 	switch proxies := count(s.Proxies, "proxy", "proxies"); {
 	case compared(s) == 0, s.Proxies == 0 && s.ToAmbient > 0:
 	case s.Proxies == 0:
-		v.state("all proxies are new or removed")
+		v.state("every proxy is either added or removed by the change")
 	case s.Changed > 0 && s.Removed > 0:
-		v.state(fmt.Sprintf("of %s proxies, %s removed%s and %s",
-			withCommas(s.Proxies+s.Removed), count(s.Removed, "is", "are"), emptied, count(s.Changed, "changes", "change")))
+		v.state(fmt.Sprintf("of %s proxies, %s removed and %s%s",
+			withCommas(s.Proxies+s.Removed), count(s.Removed, "is", "are"), count(s.Changed, "changes", "change"), emptied))
 	case s.Changed > 0:
 		v.state(fmt.Sprintf("%s of %s %s", withCommas(s.Changed), proxies, verb(s.Changed, "changes", "change")))
 	case s.Unknown > 0:

@@ -149,7 +149,7 @@ func relist(f *result.Fairness, all bool) part {
 		more = fmt.Sprintf(" (use --all to show the other %d)", n)
 	}
 	p.notes = append(p.notes, fmt.Sprintf(
-		"At startup, istiod sends %d concurrent LIST requests%s. The total number of API Priority and Fairness seats that they need is %d on "+
+		"At startup, istiod sends %d concurrent LIST requests%s. Together, these requests need %d seats (units of API server concurrency) on "+
 			"Kubernetes 1.33 and earlier, and %s on 1.34 and later.",
 		len(f.Relist), more, count, seatsText(size)),
 		"Kubernetes 1.33 and earlier estimate the cost of a LIST request from the number of objects. "+

@@ -26,9 +26,9 @@ func fitted(f *result.Fit) part {
 		f.Sent.Slope, offsetText(f.Sent.Base), memoryText(f.Sent.RMS)))
 	switch {
 	case f.Sent.Growth != 0:
-		p.texts = append(p.texts, fmt.Sprintf("istiod's memory changed by %s per hour, independently of its connection count. "+
-			"Possible causes are a memory leak or a change in the size of the mesh. "+
-			"FIXED PART is istiod's memory without connections, at the end of the metrics data.", bytesText(int64(f.Sent.Growth))))
+		p.texts = append(p.texts, fmt.Sprintf("istiod's memory usage changed by %s per hour, and the number of connections does not explain "+
+			"this trend. Either istiod is leaking memory or the size of the mesh changed. The FIXED PART column shows how much memory istiod "+
+			"would use with no connections, at the end of the exported period.", bytesText(int64(f.Sent.Growth))))
 	case f.Sent.Alike:
 		p.texts = append(p.texts, "The calibration assumes that istiod has no memory leak. "+
 			"The number of connections changed steadily over time, so a leak cannot be distinguished from the memory that connections use.")

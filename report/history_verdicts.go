@@ -161,7 +161,8 @@ func restarted(h *result.History, r *result.Restarts) finding {
 // nobody knows how istiod was in the meantime.
 func started(h *result.History, s *result.Starting) finding {
 	return finding{of: "CPU", verdict: "not analyzed", inconclusive: true, at: s.From, to: s.To, wrong: s.To.Sub(s.From) >= 5*time.Minute,
-		seen: fmt.Sprintf("until %s, only istiod pods that were less than five minutes old were heavily throttled (in up to %s of CPU periods)",
+		seen: fmt.Sprintf("until %s, heavy CPU throttling (up to %s of CPU periods) occurred only in the first five minutes after an istiod "+
+			"pod started",
 			clock(h, s.To), percentText(s.Part))}
 }
 
@@ -175,13 +176,14 @@ func skewed(h *result.History, s *result.Skew) finding {
 				"select \"Series joined by time\"."}}
 	}
 	f := finding{of: "connections",
-		verdict: evenness(w), wrong: w.Uneven, at: w.Time, seen: fmt.Sprintf("%s had %d of %d connections, %.1f times the average of %s",
+		verdict: evenness(w), wrong: w.Uneven, at: w.Time, seen: fmt.Sprintf("%s had %d of %d connections, %.1f times the average across %s",
 			w.Fullest, w.Most, w.Connections, float64(w.Most*w.Pods)/float64(max(w.Connections, 1)), count(w.Pods, "pod", "pods"))}
 	if u := s.Uneven; u != nil {
 		f.seen += fmt.Sprintf("; unbalanced from %s to %s", clock(h, u.From), clock(h, u.To))
 	}
 	f.explain = []string{fmt.Sprintf("At the end of the period (%s), proxy connections were %s. "+
-		"The number of connections varied by %s across %s. If proxies chose pods at random, it would vary by %s. %s had %d of %d connections.",
+		"The number of connections varied by %s across %s. For comparison, the expected variation is %s if each proxy picks a pod at random. "+
+		"%s had %d of %d connections.",
 		clock(h, s.Now.Time), evenness(&s.Now),
 		percentText(s.Now.Variation), count(s.Now.Pods, "pod", "pods"), percentText(s.Now.Floor), s.Now.Fullest, s.Now.Most, s.Now.Connections)}
 	return f
@@ -207,7 +209,8 @@ func throttled(t *result.Throttling) finding {
 		v.seen += fmt.Sprintf(" and used %.2g CPUs; its limit is unknown", t.Use)
 	}
 	if q := t.Quota; q != nil {
-		v.explain = append(v.explain, fmt.Sprintf("%s was throttled while using between %.2f and %.2f CPUs.", t.Pod, q[0], q[1]))
+		v.explain = append(v.explain, fmt.Sprintf("The throttling metrics indicate that the effective CPU limit of %s is between %.2f and "+
+			"%.2f CPUs.", t.Pod, q[0], q[1]))
 	}
 	if t.Part >= 0.1 && t.Limit > 0 && t.Use > 0 && t.Use < nearLimit*t.Limit {
 		v.explain = append(v.explain, "Throttling can occur while average usage is below the limit. "+

@@ -126,7 +126,8 @@ func unusualText(s *result.Simulated) string {
 	case s.Never == 0:
 		return fmt.Sprintf(" (in %d of %d simulation runs; in the other runs, balancing takes up to %s)", e.Usual, s.Runs, timeText(e.Latest))
 	default:
-		return fmt.Sprintf(" (in %d of %d simulation runs; balancing takes up to %s in other runs, and never finishes in %d of them)",
+		return fmt.Sprintf(" (in %d of %d simulation runs; in the other runs, balancing takes up to %s, "+
+			"except for %d in which it never finishes)",
 			e.Usual, s.Runs, timeText(e.Latest), s.Never)
 	}
 }
@@ -142,8 +143,7 @@ func spanText(from, to int) string {
 // outgrownText warns of what the time alone does not tell.
 func outgrownText(s *result.Simulated) string {
 	if s.Outgrown == 0 && s.Hottest > s.Comfortable {
-		return fmt.Sprintf("memory is tight: the busiest pod reaches %s connections, and a pod uses over 85%% of its memory above "+
-			"%s connections",
+		return fmt.Sprintf("memory is tight: the busiest pod reaches %s connections, but only %s connections fit in 85%% of its memory",
 			textui.Number(s.Hottest), textui.Number(s.Comfortable))
 	}
 	if s.Outgrown == 0 {

@@ -75,7 +75,7 @@ func line(x, y []float64, samples []Sample) (result.Line, error) {
 	mean, spread := stat.MeanStdDev(x, nil)
 	if !(spread > 0.02*mean) {
 		return result.Line{}, errors.New("the number of connections varies too little to calibrate the memory model; export metrics for a " +
-			"period in which it differs between istiod pods or over time")
+			"period in which the connection count changes, or differs between istiod pods")
 	}
 	if slices.Min(y) == slices.Max(y) {
 		return result.Line{}, errors.New("the memory metric has the same value in all samples; export istiod's memory usage, " +

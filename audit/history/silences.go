@@ -156,7 +156,7 @@ func names(pods []*pod) string {
 	if len(pods) == 1 {
 		return pods[0].name
 	}
-	return fmt.Sprintf("each of %s and %d more", pods[0].name, len(pods)-1)
+	return fmt.Sprintf("%s (and %d more)", pods[0].name, len(pods)-1)
 }
 
 // stepOf is the usual time from one value of a pod's connections to the next.

@@ -55,7 +55,7 @@ func take(sources []Source) []taken {
 	}
 	for i := range out {
 		if t := &out[i]; t.why == "" && t.rank > best[t.what] {
-			t.why = "the analysis uses a more suitable metric from --series to measure " + t.what
+			t.why = "another metric in --series is a better measure of " + t.what
 		}
 	}
 	return out

@@ -28,7 +28,8 @@ func zones(sources []Source) []string {
 		const step = 30 * time.Minute // nearly all zones differ by a multiple
 		exactly := time.Duration(src.begins()-told) * time.Millisecond
 		if off := exactly.Round(step); told != math.MaxInt64 && off != 0 && off.Abs() <= 14*time.Hour && (exactly-off).Abs() <= 2*time.Minute {
-			text += fmt.Sprintf("; the other files begin %g h %s", off.Abs().Hours(), map[bool]string{true: "earlier", false: "later"}[off > 0])
+			text += fmt.Sprintf("; this time zone may be wrong, because the other files begin %g h %s",
+				off.Abs().Hours(), map[bool]string{true: "earlier", false: "later"}[off > 0])
 		}
 		files[text] = append(files[text], src.Name)
 	}

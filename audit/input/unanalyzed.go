@@ -67,7 +67,7 @@ func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...
 		for _, part := range side.Unanalyzed {
 			id := part.Object
 			id.Source = result.Source{}
-			text := verb + ", but not analyzed. " + part.Reason
+			text := "This input was " + strings.ToLower(verb) + ", but not analyzed. " + part.Reason
 			if part.Subject != "" {
 				text = part.Subject + " was " + strings.ToLower(verb) + ", but not analyzed. " + part.Reason
 			}

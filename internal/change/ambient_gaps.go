@@ -150,7 +150,7 @@ func (c *ambientCoverage) missingFor(in *result.Input) string {
 	sensitive := c.configured[namespace] || c.meshWidePolicy || c.leavesMesh(namespace)
 	switch {
 	case c.atWaypoint[keyOf(ref)] && !c.hasClients:
-		return "this change affects a waypoint, but the input has no client in ambient mode"
+		return "this change affects a waypoint, but its effect on requests cannot be checked because the input has no client in ambient mode"
 	case !c.lacksWorkloads(namespace):
 	case changesPath && sensitive && (ref.Kind == "Namespace" || !c.hasApps[namespace]), c.targetsMissingWorkload(ref):
 		return "this change can affect ambient workloads in namespace " + namespace + " that are not in the input"

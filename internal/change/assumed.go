@@ -39,8 +39,8 @@ func (a *Analysis) newAssumedFailures(head *dataplane.Network) *assumedFailures 
 
 func (f *assumedFailures) report(object result.Ref, subject, reason string) {
 	f.gaps.add(result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
-		"The change removes or alters the route for %s. mesh-audit cannot check the effect, because it predicts that the route "+
-			"already fails, although the route may work in your cluster. Reason for the predicted failure: %s.",
+		"The change removes or alters the route for %s, and mesh-audit cannot check the effect. The route is predicted to fail even before "+
+			"the change, but that prediction may be wrong for your cluster. Reason for the predicted failure: %s.",
 		subject, reason)})
 }
 

@@ -198,7 +198,7 @@ func (*classifier) checkContainerPort(v *verdict) {
 			return ""
 		}
 		i := slices.IndexFunc(suspect.Paths, func(p dataplane.Path) bool { return p.Outcome.Reason == dataplane.UndeclaredPort })
-		const format = "connection refused, unless the application listens on port %d, which no container declares"
+		const format = "connection refused, unless the application listens on port %d (no container declares this port)"
 		return fmt.Sprintf(format, suspect.Paths[i].Outcome.ContainerPort)
 	})
 }

@@ -32,7 +32,7 @@ func unknownPrimaryGaps(head *snapshot.Snapshot, inputs []result.Input) (gaps []
 		if ref.Cluster != "" && isConfig && len(head.Istiods)+len(head.In(ref.Cluster).Istiods) == 0 {
 			gaps = append(gaps, result.Gap{Kind: result.Unmodelled, Object: ref, Blocks: result.BlocksRequests,
 				Text: "this change applies only if cluster " + ref.Cluster +
-					" runs its own istiod. Add each cluster's Istio installation to the input"})
+					" runs its own istiod, and the input does not show whether it does. Add each cluster's Istio installation to the input"})
 		}
 	}
 	return gaps

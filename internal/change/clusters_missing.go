@@ -107,8 +107,8 @@ func remotePodGaps(before, after *mesh.View) (gaps []result.Gap) {
 		}
 		for _, port := range old.Ports {
 			if renamed := now.Port(port.Number); renamed != nil && renamed.Name != port.Name { // MC-6
-				gaps = append(gaps, unknownEffect(now.Ref, "the name of port %d changes and must match the Service in the other clusters"+
-					podsElsewhere, port.Number))
+				gaps = append(gaps, unknownEffect(now.Ref, "port %d of this Service is renamed. "+
+					"The new name must match the port name in the other clusters"+podsElsewhere, port.Number))
 			}
 		}
 		was, is := clientSettings(before, old.Host), clientSettings(after, old.Host)

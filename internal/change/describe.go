@@ -155,7 +155,8 @@ func problemText(o *dataplane.Outcome) string {
 	case o.Reason == dataplane.RegistryOnly:
 		return "blocked by outboundTrafficPolicy REGISTRY_ONLY"
 	case o.Reason == dataplane.CapturedByOtherHost:
-		return "misrouted to " + envoy.ParseClusterName(o.Cluster).Host + " (it has no IP address, so it captures all traffic on this port)"
+		return "misrouted to " + envoy.ParseClusterName(o.Cluster).Host +
+			" (that host has no IP address, so it captures all traffic on this port)"
 	case o.DeniedByZtunnel && o.Status == 0:
 		return "connection closed (" + o.Details + ")"
 	case o.DeniedByZtunnel, o.Reason == dataplane.RoutingLoop && o.Status != 0, o.Reason == dataplane.RedirectLoop:

@@ -36,8 +36,7 @@ func (v *verdict) changedTLS(before, after dataplane.Handling) string {
 	switch {
 	case before.Port != after.Port:
 	case before.ClientCertificate && !after.ClientCertificate && after.TLS:
-		return fmt.Sprintf("the server on port %d accepts TLS without a client certificate, "+
-			"because the proxy no longer sends a certificate", after.Port)
+		return fmt.Sprintf("the server on port %d accepts TLS without a client certificate (the proxy no longer sends one)", after.Port)
 	case before.TLS && !after.TLS:
 		return fmt.Sprintf("the server on port %d accepts plaintext instead of TLS", after.Port)
 	case !v.Request.Scheme.IsHTTP():
@@ -66,7 +65,7 @@ func (c *classifier) lostOrigin(v *verdict, before dataplane.Handling) string {
 	}
 	for _, origin := range c.Networks[reach.Base].Analyzer.CORSOrigins(before.CORSPolicy) {
 		if allows(reach.Base, origin) && !allows(reach.Head, origin) {
-			return "the application sets CORS headers itself, because the route no longer allows origin " + origin
+			return "the application sets CORS headers itself (the route's CORS policy no longer allows origin " + origin + ")"
 		}
 	}
 	return ""

@@ -45,10 +45,12 @@ var namedConditions = []Condition{
 				n++
 			}
 		}
-		return count(n, "addition to the proxy configuration", "additions to the proxy configuration")
+		return count(n, "proxy configuration item, such as a cluster or route, is added",
+			"proxy configuration items, such as clusters or routes, are added")
 	}},
 	{"changed", proxyConfig, func(d *result.Diff) string {
-		return count(d.Summary.Altered+d.Summary.Moved, "modification of the proxy configuration", "modifications of the proxy configuration")
+		return count(d.Summary.Altered+d.Summary.Moved, "proxy configuration item, such as a cluster or route, is modified or moved",
+			"proxy configuration items, such as clusters or routes, are modified or moved")
 	}},
 	{"any", requests, differences},
 	{"unsafe-order", requests, func(d *result.Diff) string { return d.Order.Unsafe }},

@@ -93,7 +93,7 @@ func (f File) checkPaths() error {
 				at = at.Dir()
 			}
 			if _, err := at.Stat(); errors.Is(err, source.ErrOutside) {
-				return fmt.Errorf("%s: %s: %s is outside the repository. Specify it on the command line instead", f.Name, key, name)
+				return fmt.Errorf("%s: the %s path %s is outside the repository. Specify it on the command line instead", f.Name, key, name)
 			}
 		}
 	}

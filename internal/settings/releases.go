@@ -30,7 +30,7 @@ func parseRelease(node *yaml.Node, r *render.DeclaredRelease) error {
 		"name": &r.Name, "namespace": &r.Namespace, "chart": &r.Chart, "repository": &r.Repository, "version": &r.Version,
 	}
 	if node.Kind != yaml.MappingNode {
-		return fmt.Errorf("line %d: a release must have keys and values, such as {name: shop, chart: ./chart}", node.Line)
+		return fmt.Errorf("line %d: a Helm release must be a YAML mapping, such as {name: shop, chart: ./chart}", node.Line)
 	}
 	seen := map[string]bool{}
 	for pair := range slices.Chunk(node.Content, 2) {

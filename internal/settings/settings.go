@@ -164,7 +164,7 @@ func entriesOf(text []byte) (entries []*yaml.Node, err error) {
 		case entries != nil:
 			return nil, fmt.Errorf("line %d: the file must contain only one YAML document", root.Line)
 		case root.Kind != yaml.MappingNode:
-			return nil, fmt.Errorf("line %d: expected keys and values, such as inject: [shop]", root.Line)
+			return nil, fmt.Errorf("line %d: the settings must be YAML keys and values, such as inject: [shop]", root.Line)
 		default:
 			entries = root.Content
 		}

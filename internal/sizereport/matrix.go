@@ -227,7 +227,7 @@ func visibility(titles []string, computations ...*audit.Computation) htmlreport.
 		section.Text += " The " + others + " column is the total for all remaining namespaces, so its values can exceed the color scale."
 	}
 	if len(computations) > 1 {
-		section.Text += " A listener that several services currently share is not counted in either chart."
+		section.Text += " Both charts omit the size of any listener that several services currently share."
 	}
 	scale, listeners := int64(1), listenerSizes{}
 	for i, c := range computations {

@@ -90,7 +90,7 @@ func proposalSections(r *suggest.Report) (proposals, risks htmlreport.Section, e
 			addOmittedHosts(omitted, &r.Proposals[i], outcome)
 		}
 	}
-	risks = outcomes.Section("What happens if a workload sends a request to a host that its new Sidecar does not import.")
+	risks = outcomes.Section("This section shows what happens if a workload sends a request to a host that its new Sidecar does not import.")
 	risks.Tables = append(risks.Tables, omitted)
 	proposals = table.Section(
 		"The Sidecars are listed in the recommended rollout order. Namespaces that have a workload without observed traffic come last.")

@@ -154,7 +154,8 @@ func nextSteps(r *suggest.Report, command string) []textui.Note {
 	}
 	return []textui.Note{
 		{Label: "1.", Text: "Write the Sidecars to a file, review them and apply them:", Code: command + " -o yaml > sidecars.yaml"},
-		{Label: "2.", Text: "Watch this Prometheus query. If a series appears or grows faster, a Sidecar is missing a host:",
+		{Label: "2.", Text: "Watch this Prometheus query afterward. " +
+			"A new or faster-growing series means that a Sidecar omits a host that is in use:",
 			Code: r.WatchQuery},
 	}
 }

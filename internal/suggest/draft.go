@@ -108,7 +108,7 @@ func (p *planner) obstacle(t *target, unmodeledPod string) string {
 	}
 	for _, view := range localViews(p.current.Mesh()) {
 		if view.RootNamespace == t.namespace {
-			return "A Sidecar without a selector in the root namespace applies to the whole mesh."
+			return "This is Istio's root namespace, where a Sidecar without a workloadSelector applies to the whole mesh."
 		}
 	}
 	hidden := !t.ownsSidecar() && slices.ContainsFunc(p.snap.Sidecars, func(s sidecar) bool {

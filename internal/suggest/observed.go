@@ -236,8 +236,8 @@ func (p *planner) checkCoverage(c *coverage) error {
 			examples(sortedKeys(c.unidentified)))
 	}
 	if len(c.unknownHosts) > 0 {
-		p.warnf("Some hosts in the traffic data are not in the input: %s. No proposed Sidecar removes these hosts, "+
-			"but requests to them cannot be verified.",
+		p.warnf("Some hosts in the traffic data are not in the input: %s. The proposed Sidecars do not remove these hosts, but mesh-audit "+
+			"cannot check that requests to them keep working.",
 			examples(sortedKeys(c.unknownHosts)))
 	}
 	return nil
