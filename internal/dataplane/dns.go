@@ -239,13 +239,10 @@ func (n *Network) serviceRecords(client *mesh.Proxy, svc *Service, registered *m
 	return nil, NoEndpoints
 }
 
-// headlessRecord returns an address that Istio's DNS proxy has for a headless Service. A sidecar's name table omits the endpoints in
-// other networks and, without ENABLE_MULTICLUSTER_HEADLESS, those in other clusters (Istio pkg/dns/server/name_table.go).
+// headlessRecord returns an address that Istio's DNS proxy has for a headless Service.
 func headlessRecord(client *mesh.Proxy, svc *mesh.Service) ([]calls.Endpoint, Reason) {
-	same := func(a, b string) bool { return a == "" || b == "" || a == b }
 	for _, row := range client.View.EndpointsOfAllPorts(svc) {
-		listed := same(client.Network, row.Network) && (same(client.Cluster, row.Cluster) || client.View.Flags.MulticlusterHeadless)
-		if listed || !client.AnswersDNS() {
+		if client.View.InHeadlessRecords(client, row.Backend) || !client.AnswersDNS() {
 			return recordFor(FirstAddress([]string{row.Address})), ""
 		}
 	}

@@ -71,7 +71,7 @@ func (e *endpointSource) throughGateways(groups []localityGroup) []localityGroup
 				gateways = slices.DeleteFunc(slices.Clone(gateways), func(g networkGateway) bool { return g.port == 0 })
 			}
 			forced := e.View.Behaviours.NetworkGatewayReach && e.proxy.Network == "" && row.Network != "" && len(gateways) > 0
-			if !forced && (sameOrEmpty(e.proxy.Network, row.Network) || len(gateways) == 0) {
+			if !forced && (row.OnNetworkOf(e.proxy) || len(gateways) == 0) {
 				if row.Address != "" && row.Port != 0 {
 					kept.add(row, ep)
 				}

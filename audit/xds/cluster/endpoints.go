@@ -317,7 +317,7 @@ func (e *endpointSource) sends(row *mesh.Endpoint, clusterLocal bool) bool {
 		return false
 	case clusterLocal && row.Cluster != p.Cluster:
 		return false
-	case row.Address == "" && (!e.gateways().enabled() || sameOrEmpty(p.Network, row.Network)):
+	case row.Address == "" && (!e.gateways().enabled() || row.OnNetworkOf(p)):
 		return false
 	case row.Health == mesh.Unhealthy && !e.unhealthy, row.Health == mesh.Terminating:
 		return false
@@ -344,5 +344,3 @@ func drainingStatuses() *corev3.HealthStatusSet {
 		corev3.HealthStatus_HEALTHY, corev3.HealthStatus_DRAINING, corev3.HealthStatus_UNKNOWN, corev3.HealthStatus_DEGRADED,
 	}}
 }
-
-func sameOrEmpty(a, b string) bool { return a == "" || b == "" || a == b }

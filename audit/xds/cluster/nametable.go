@@ -108,15 +108,14 @@ func (b *Builder) addPods(table map[string]*nameInfo, svc *scope.Service, p *mes
 			continue
 		}
 		known[row.Address] = b.View.Behaviours.NamesOfAllPorts
-		sameNetwork, sameCluster := sameOrEmpty(p.Network, row.Network), sameOrEmpty(p.Cluster, row.Cluster)
 		addresses := append([]string{row.Address}, row.Extra...)
-		if row.Subdomain != "" && sameNetwork {
+		if row.Subdomain != "" && row.OnNetworkOf(p) {
 			_, domain, ok := strings.Cut(svc.Host, ".")
 			if !ok {
 				continue
 			}
 			pods := local
-			if !sameCluster {
+			if !row.InClusterOf(p) {
 				pods = remote
 			}
 			short := row.Hostname + "." + row.Subdomain
@@ -127,7 +126,7 @@ func (b *Builder) addPods(table map[string]*nameInfo, svc *scope.Service, p *mes
 			}
 			info.addresses = append(info.addresses, addresses...)
 		}
-		if sameNetwork && (sameCluster || b.View.Flags.MulticlusterHeadless) {
+		if b.View.InHeadlessRecords(p, row.Backend) {
 			own = append(own, addresses...)
 		}
 	}
