@@ -177,6 +177,7 @@ func newVersionCommand(g *global) *cobra.Command {
 		},
 	}
 	addOutputFlag(cmd, new(string))
+	acceptAllFlag(cmd)
 	return cmd
 }
 
