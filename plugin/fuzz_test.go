@@ -107,6 +107,31 @@ func FuzzCommandInput(f *testing.F) {
 	})
 }
 
+// FuzzInputFlags checks that a value of --exclude, --var or --set-env is rejected with an error or leaves the proxy in the report.
+func FuzzInputFlags(f *testing.F) {
+	dir := f.TempDir()
+	f.Setenv("PATH", "") // Git must not start
+	f.Setenv("KUBECONFIG", filepath.Join(dir, "missing"))
+	mesh := filepath.Join(dir, "mesh.yaml")
+	writeFuzzFile(f, mesh, fuzzMesh)
+	writeFuzzFile(f, filepath.Join(dir, "other.yaml"), "{apiVersion: v1, kind: Namespace, metadata: {name: other}}")
+	flags := []string{"--exclude=", "--var=", "--set-env="}
+	f.Add(uint8(0), "./**/{other,tests}.y[a-z]ml")
+	f.Add(uint8(1), "CLUSTER_DOMAIN=example.com")
+	f.Add(uint8(2), "PILOT_FILTER_GATEWAY_CLUSTER_CONFIG=true")
+	f.Add(uint8(2), "PILOT_DEBOUNCE_AFTER=100ms")
+	f.Fuzz(func(t *testing.T, choice uint8, value string) {
+		if len(value) > 100 { // glob matching backtracks
+			return
+		}
+		flag := flags[int(choice)%len(flags)]
+		a, text := fuzzReport[result.Audit](t, "scope", "-A", "-f", dir, flag+value)
+		if a != nil && len(a.Proxies) != 1 && (flag != "--exclude=" || !strings.Contains(text, "mesh.yaml")) {
+			t.Errorf("%s%q removes the proxy, and the report does not name an excluded file: %s", flag, value, text)
+		}
+	})
+}
+
 func writeFuzzFile(tb testing.TB, name, text string) {
 	tb.Helper()
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {

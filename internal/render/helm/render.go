@@ -49,11 +49,7 @@ func Render(ctx context.Context, pool *sandbox.Pool, r *Request, declared result
 	}
 	var all []source.Document
 	for _, template := range out.Templates {
-		text := separator.ReplaceAllString(strings.TrimSpace(template.Text), "---\n$1") + "\n"
-		docs := source.Split("", []byte(text))
-		if slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.Invalid }) { // possibly indented as a whole
-			docs = source.Split("", []byte(template.Text))
-		}
+		docs := splitOutput(template.Text)
 		for i := range docs {
 			docs[i].Source, docs[i].Verbatim = declared, false
 		}
@@ -63,6 +59,16 @@ func Render(ctx context.Context, pool *sandbox.Pool, r *Request, declared result
 		all = append(all, slices.DeleteFunc(docs, isUnusedHook)...)
 	}
 	return all, out.Missing, err
+}
+
+// splitOutput splits the output of one template into documents.
+func splitOutput(output string) []source.Document {
+	text := separator.ReplaceAllString(strings.TrimSpace(output), "---\n$1") + "\n"
+	docs := source.Split("", []byte(text))
+	if slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.Invalid }) { // possibly indented as a whole
+		return source.Split("", []byte(output))
+	}
+	return docs
 }
 
 var kindLine = regexp.MustCompile(`(?m)^kind: *["']?(\w+)`)
