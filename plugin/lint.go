@@ -1,8 +1,10 @@
 package plugin
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -159,7 +161,18 @@ func readBaseline(name string) (*result.Lint, error) {
 		return nil, unreadError(fmt.Errorf("--baseline: %w", err))
 	}
 	l := &result.Lint{}
-	if err := json.Unmarshal(text, l); err != nil || l.Kind != result.KindLintReport {
+	err = json.Unmarshal(text, l)
+	var syntax *json.SyntaxError
+	var mismatch *json.UnmarshalTypeError
+	lineAt := func(offset int64) int { return 1 + bytes.Count(text[:max(offset-1, 0)], []byte("\n")) }
+	switch {
+	case errors.As(err, &syntax):
+		return nil, usageError("--baseline %s is not a lint report: line %d is not valid JSON (%v). "+
+			"Correct the line, or create a report with lint -o json", name, lineAt(syntax.Offset), err)
+	case errors.As(err, &mismatch) && l.Kind == result.KindLintReport:
+		return nil, usageError("--baseline %s is not a lint report: field %s on line %d has the wrong type (%s). "+
+			"Correct the line, or create a report with lint -o json", name, mismatch.Field, lineAt(mismatch.Offset), mismatch.Value)
+	case err != nil || l.Kind != result.KindLintReport:
 		return nil, usageError("--baseline %s is not a lint report. Create one with lint -o json", name)
 	}
 	return l, nil

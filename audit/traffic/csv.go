@@ -65,6 +65,9 @@ func (s *Seen) readCSV(text []byte) error {
 			s.add(record)
 		case i < firstHeader && len(row.cells) < defaultLayout.width, i == 0 && strings.HasPrefix(row.cells[0], "sep="):
 			// a title, or Excel's separator hint
+		case i < firstHeader:
+			return fmt.Errorf("line %d: this line is above the CSV header (line %d) and is not a traffic record. "+
+				"Remove it, so that the header is a single row", row.line, rows[firstHeader].line)
 		case firstHeader < 0 && !found:
 			return fmt.Errorf("line %d: %w. The traffic file must be Prometheus or Kiali JSON, an access log, "+
 				"or CSV with the header namespace,workload,host",
