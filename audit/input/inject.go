@@ -32,7 +32,7 @@ func (o *Options) injection(versions ...[]*reading) (complete.Injection, error) 
 	case slices.Equal(o.Inject, []string{injectNone}):
 		return complete.Injection{}, nil
 	case len(o.Inject) > 0:
-		return complete.Injection{Namespaces: o.Inject}, o.checkInjected(slices.Concat(versions...))
+		return o.namedInjection(versions), o.checkInjected(slices.Concat(versions...))
 	}
 	for _, parts := range versions {
 		var files []*load.Result
@@ -63,15 +63,27 @@ func (o *Options) injection(versions ...[]*reading) (complete.Injection, error) 
 	return complete.Injection{}, nil
 }
 
+// namedInjection applies --inject to the namespaces that it names, without hiding a change to their injection labels.
+func (o *Options) namedInjection(versions [][]*reading) complete.Injection {
+	if len(versions) < 2 {
+		return complete.Injection{Namespaces: o.Inject}
+	}
+	return complete.InjectionForChange(o.Inject, manifestsOf(versions[0]), manifestsOf(versions[1]))
+}
+
+func manifestsOf(read []*reading) (files []*load.Result) {
+	for _, r := range read {
+		if r.manifests() {
+			files = append(files, r.files)
+		}
+	}
+	return files
+}
+
 // ofOthers decides on the namespaces whose labels the files of a version lack, though they have those of
 // others: by whether some version has objects for their sidecars.
 func (o *Options) ofOthers(files []*load.Result, versions [][]*reading) (out complete.Injection) {
-	var all []*load.Result
-	for _, r := range slices.Concat(versions...) {
-		if r.manifests() {
-			all = append(all, r.files)
-		}
-	}
+	all := manifestsOf(slices.Concat(versions...))
 	for _, name := range complete.Unsaid(files...) {
 		if complete.ForSidecars(name, all...) {
 			out.Unlabelled = append(out.Unlabelled, name)
