@@ -140,7 +140,7 @@ func (f *assumedFailures) backendDoubt(p *dataplane.Path) string {
 		return "the workload of Service " + name + advice
 	case reason == dataplane.NoCluster && p.Backend().Subset != "" && f.base.Mesh.Snapshot.Elsewhere[snapshot.Key{Namespace: svc.Namespace}]:
 		return "the DestinationRule for subset " + p.Backend().Subset + " of Service " + name + advice
-	case reason == dataplane.MTLSWithoutSidecar && !f.declares(svc.Namespace):
+	case reason == dataplane.MTLSWithoutSidecar && !declares(f.base.Mesh.Snapshot, svc.Namespace):
 		return "Namespace " + svc.Namespace + ", which may enable sidecar injection," + advice
 	}
 	return ""
@@ -163,15 +163,19 @@ func (f *assumedFailures) mayExist(host string) bool {
 	return !f.describes(namespace) && (!mistyped || snap.Elsewhere[snapshot.Key{Namespace: namespace}])
 }
 
-// declares reports whether the input has a namespace's own manifest.
-func (f *assumedFailures) declares(namespace string) bool {
-	ns := snapshot.Find(f.base.Mesh.Snapshot.Namespaces, snapshot.Key{Kind: "Namespace", Name: namespace})
+// declares reports whether a cluster's input has a namespace's own manifest.
+func declares(snap *snapshot.Snapshot, namespace string) bool {
+	ns := snapshot.Find(snap.Namespaces, snapshot.Key{Kind: "Namespace", Name: namespace})
 	return ns != nil && !ns.Implied && ns.Annotations[snapshot.AssumedAnnotation] == ""
 }
 
 // describes reports whether the input is taken to have all resources of a namespace: it declares the namespace,
 // and no operator or unrendered release can add to it.
 func (f *assumedFailures) describes(namespace string) bool {
-	elsewhere := f.base.Mesh.Snapshot.Elsewhere
-	return f.declares(namespace) && !elsewhere[snapshot.Key{Namespace: namespace}] && !elsewhere[snapshot.Key{}]
+	return declares(f.base.Mesh.Snapshot, namespace) && !mayDeployMore(f.base.Mesh.Snapshot, namespace)
+}
+
+// mayDeployMore reports whether an operator or an unrendered release can add resources to a namespace.
+func mayDeployMore(snap *snapshot.Snapshot, namespace string) bool {
+	return snap.Elsewhere[snapshot.Key{Namespace: namespace}] || snap.Elsewhere[snapshot.Key{}]
 }

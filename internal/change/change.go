@@ -133,11 +133,14 @@ func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.N
 func (a *Analysis) compare(ctx context.Context, head *dataplane.Network, e *evidence, stage string) ([]*finding, []result.Gap, error) {
 	assumed := a.newAssumedFailures(head)
 	assumed.checkUnattached()
+	absent := newAbsentClients(a.networks, a.options.Traffic)
 	comparison := reach.Compare(a.networks[reach.Base], head, reach.Options{
 		StillFails: assumed.checkRequest,
+		MayExist:   absent.mayExist,
 		Progress:   func(done, total int) { a.options.progress(stage, done, total) },
 	})
 	c, found := newClassifier(ctx, comparison, a.selected, a.options.Traffic), newCollector(comparison, e)
+	c.absent = absent
 	if err := comparison.Differences(ctx, func(d *reach.Difference) {
 		for _, v := range c.classify(d) {
 			found.add(v)

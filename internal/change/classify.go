@@ -70,6 +70,7 @@ var rules = []func(*classifier, *verdict){
 	(*classifier).weighMissingPort,
 	(*classifier).weighNewHeadlessPort,
 	(*classifier).weighSpelling,
+	(*classifier).weighUnconfirmedClient,
 	(*classifier).weighTargetedDenial,
 	(*classifier).weighAnonymousClient,
 }
@@ -86,6 +87,7 @@ type classifier struct {
 	byWorkload                           map[string][]int // by namespace/name in either mesh
 
 	outsiders []string // clients in the traffic data that are in neither mesh
+	absent    *absentClients
 	egress    map[*dataplane.Service]bool
 }
 
@@ -111,9 +113,7 @@ func newClassifier(ctx context.Context, comparison *reach.Comparison, selected s
 			c.systemPods.Add(client.ID)
 		}
 	}
-	if seen != nil {
-		c.outsiders, _ = seen.Strangers(slices.Concat(Workloads(c.Networks[reach.Base]), Workloads(c.Networks[reach.Head])))
-	}
+	c.outsiders = unknownClients(c.Networks, seen)
 	return c
 }
 

@@ -94,6 +94,9 @@ func (c *classifier) wasObserved(client *reach.Client, hosts []string) bool {
 	// A client without a sidecar reports nothing, so only the server can rule it out.
 	silent := client.Kind == reach.ExternalClient || client.Kind == reach.Workload && !client.Pods[reach.Base].HasProxy()
 	names := workloadNames(client)
+	if client.Unconfirmed && c.byWorkload[names[0]] != nil { // the records are from a workload that uses another service account
+		return false
+	}
 	return slices.ContainsFunc(hosts, func(host string) bool { return silent && c.traffic.Unseen(host) || c.traffic.Called(host, names) })
 }
 

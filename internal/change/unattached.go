@@ -119,7 +119,8 @@ func (f *assumedFailures) parentDoubt(snap *snapshot.Snapshot, idle *result.Idle
 		if !ok || keyOf(r.Ref()) != keyOf(idle.By) {
 			continue
 		}
-		if served = r.Hostnames(); slices.ContainsFunc(gateway.Listeners, selectsNamespaces) && !f.declares(idle.Object.Namespace) {
+		served = r.Hostnames()
+		if slices.ContainsFunc(gateway.Listeners, selectsNamespaces) && !declares(f.base.Mesh.Snapshot, idle.Object.Namespace) {
 			return "the Gateway selects namespaces by label, and Namespace " + idle.Object.Namespace + " is not in the input"
 		}
 	}

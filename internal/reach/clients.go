@@ -18,7 +18,7 @@ const (
 	GatewayClient                    // external clients of one gateway
 	ExternalClient                   // external clients of a LoadBalancer or NodePort Service
 	AnonymousPod                     // any pod without a sidecar that is not in the input
-	NamedPrincipal                   // a service account that a policy names, in a namespace that is not in the input
+	NamedPrincipal                   // a service account that a policy names and that no pod in the input uses
 )
 
 // Client is a source of requests, as it appears in each mesh.
@@ -29,6 +29,8 @@ type Client struct {
 	// Pods has one replica of a workload or gateway. A gateway can be missing from one mesh.
 	Pods     [2]*dataplane.Pod
 	Replicas int
+	// Unconfirmed marks a NamedPrincipal that is a client only because of Options.MayExist.
+	Unconfirmed bool
 }
 
 // Renamed reports whether the client's workload has a different name in the head mesh.
@@ -66,7 +68,7 @@ func (c *Comparison) listClients() {
 		attributes [2]uint64
 	}
 	known := map[replicaKey]*Client{}
-	c.inputHas, c.sidecarIn = map[string]bool{}, map[string]*Client{}
+	c.inputHas, c.accounts, c.sidecarIn = map[string]bool{}, map[[2]string]bool{}, map[string]*Client{}
 	for _, pods := range c.pairPods() {
 		var key replicaKey
 		for side, pod := range pods {
@@ -110,7 +112,7 @@ func (c *Comparison) pairPods() (pairs [][2]*dataplane.Pod) {
 	var unmatched [2][]*dataplane.Pod
 	for side, network := range c.Networks {
 		for _, pod := range network.Pods() {
-			c.inputHas[pod.Namespace] = true
+			c.inputHas[pod.Namespace], c.accounts[[2]string{pod.Namespace, cmp.Or(pod.ServiceAccount, "default")}] = true, true
 			var pair [2]*dataplane.Pod
 			pair[side] = pod
 			switch other := c.Networks[1-side].Pod(pod.Source()); {
@@ -185,29 +187,34 @@ type principalKey struct {
 func ParsePrincipal(id string) (namespace, account string) {
 	_, rest, _ := strings.Cut(id, "/ns/")
 	namespace, account, _ = strings.Cut(rest, "/sa/")
+	namespace, _, _ = strings.Cut(namespace, "/") // Istio allows other segments before /sa/
 	return namespace, account
 }
 
-// namedPrincipal returns the client for an identity that a policy of a destination names. It returns
-// nil if the input would contain the workload, if it existed.
-func (c *Comparison) namedPrincipal(id string, d *Destination) *Client {
+// namedPrincipal returns the client for an identity that a policy of a destination names in one of the meshes.
+// It returns nil if the input would contain the workload, if it existed.
+func (c *Comparison) namedPrincipal(id string, side int, d *Destination) *Client {
 	namespace, account := ParsePrincipal(id)
 	proxy := cmp.Or(c.sidecarIn[d.Namespace], c.sidecarIn[""])
-	if account == "" || c.inputHas[namespace] || proxy == nil {
+	if account == "" || c.accounts[[2]string{namespace, account}] || proxy == nil {
+		return nil
+	}
+	unconfirmed := c.inputHas[namespace] || proxy.Pods[Base].Proxy().View.Whole || proxy.Pods[Head].Proxy().View.Whole
+	fromWildcard := account == calls.Anything || strings.HasSuffix(account, "-")
+	if unconfirmed && (side != Base || fromWildcard || c.options.MayExist == nil || !c.options.MayExist(namespace, account)) {
 		return nil
 	}
 	key := principalKey{proxy: proxy}
 	for side, pod := range proxy.Pods {
-		if pod.Proxy().View.Whole {
-			return nil
-		}
 		key.identities[side] = pod.Proxy().View.Identity(namespace, account) // it follows a change of the trust domain
 	}
-	if !slices.Contains(key.identities[:], id) {
+	// The serviceAccounts field matches any trust domain, and its example has an arbitrary character in that place.
+	domain, _, _ := strings.Cut(strings.TrimPrefix(id, "spiffe://"), "/")
+	if len(domain) > 1 && !slices.Contains(key.identities[:], id) {
 		key.identities = [2]string{id, id}
 	}
 	if c.principals[key] == nil {
-		client := &Client{Kind: NamedPrincipal, Sources: proxy.Sources, Replicas: 1}
+		client := &Client{Kind: NamedPrincipal, Sources: proxy.Sources, Replicas: 1, Unconfirmed: unconfirmed}
 		for side, identity := range key.identities {
 			client.Sources[side].Principal, client.Sources[side].Address = identity, calls.Caller
 		}

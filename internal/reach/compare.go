@@ -28,6 +28,9 @@ type Options struct {
 	Progress func(done, total int)
 	// StillFails is called for each gateway request that fails in both meshes although its path changed. It can be nil.
 	StillFails func(*Difference)
+	// MayExist reports whether a workload outside the input can use a service account that a policy of the base mesh names.
+	// It is not called for a namespace that manifests omit entirely: such accounts are always clients. It can be nil.
+	MayExist func(namespace, account string) bool
 }
 
 // Difference is a request whose outcome differs between the meshes, or cannot be shown to be the same.
@@ -74,6 +77,7 @@ type Comparison struct {
 	external     *Client
 	principals   map[principalKey]*Client
 	inputHas     map[string]bool    // namespaces that have pods
+	accounts     map[[2]string]bool // the namespaces and service accounts of those pods
 	sidecarIn    map[string]*Client // by namespace; "" has one from any namespace
 	gaps         map[Gap]bool
 }

@@ -344,10 +344,10 @@ func (g *grouper) clientsMatching(side int, condition *dataplane.Condition) Set 
 
 // appendPrincipals adds the clients that exist only as names in the policies on a candidate's paths.
 func (g *grouper) appendPrincipals(clients []*Client, c *candidate, d *Destination) []*Client {
-	for _, f := range c.fingerprints {
+	for side, f := range c.fingerprints {
 		for _, condition := range f.Conditions {
 			for _, id := range condition.Principals {
-				if client := g.namedPrincipal(id, d); client != nil && !slices.Contains(clients, client) {
+				if client := g.namedPrincipal(id, side, d); client != nil && !slices.Contains(clients, client) {
 					clients = append(clients, client)
 				}
 			}
