@@ -88,11 +88,15 @@ func newRemoteReader(o *Options, places *Places) *remoteReader {
 }
 
 // start begins to read a cluster, and returns a function that waits for the result. The tree is nil for the disk.
-func (r *remoteReader) start(ctx context.Context, source remoteSource, tree fs.FS) func() *remoteReading {
+// If base is not nil, it waits for the same cluster in the base revision, which rendering compares with.
+func (r *remoteReader) start(ctx context.Context, source remoteSource, tree fs.FS, base func() *remoteReading) func() *remoteReading {
 	if r.started[source] == nil {
 		from := r.options
 		from.Filenames, from.Tree, from.MayBeMissing = []string{source.Path}, tree, tree != nil
 		read := sync.OnceValue(func() *remoteReading {
+			if base != nil && base().files != nil {
+				from.Rendering.Base = base().files.Rendering
+			}
 			files, err := from.loadRemote(ctx, source.Context)
 			if files != nil && tree == nil {
 				r.places.rewrite(files)
@@ -159,7 +163,7 @@ func (o *Options) readWithRemotes(ctx context.Context) (*Mesh, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for _, remote := range o.Remotes {
-		set[remote.Name] = reader.start(ctx, remoteSource{Remote: remote}, nil)
+		set[remote.Name] = reader.start(ctx, remoteSource{Remote: remote}, nil, nil)
 	}
 	local.Remotes, local.remoteSets = nil, func() []remoteSet { return []remoteSet{set} }
 	m, err := local.Read(ctx)
@@ -188,7 +192,7 @@ func (c *comparison) startRemotes(ctx context.Context) (stop func()) {
 		}
 		for _, remote := range remotes[i] {
 			if remote.Context != "" {
-				reader.start(ctx, remoteSource{Remote: remote}, nil)
+				reader.start(ctx, remoteSource{Remote: remote}, nil, nil)
 			}
 		}
 	}
@@ -206,7 +210,11 @@ func (c *comparison) startRemotes(ctx context.Context) (stop func()) {
 				} else if i == 0 && local != nil && local.tree != nil && slices.Contains(c.Remotes, remote) && isDirectory(remote.Path) {
 					c.Notef("note: Git does not track %s, so cluster %s is the same before and after the change", remote.Path, name)
 				}
-				sets[i][name] = reader.start(ctx, source, tree)
+				var base func() *remoteReading
+				if source.side == "head" {
+					base = sets[0][name]
+				}
+				sets[i][name] = reader.start(ctx, source, tree, base)
 			}
 		}
 		return sets

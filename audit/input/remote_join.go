@@ -146,8 +146,16 @@ func (o *Options) addRemote(ctx context.Context, name string, versions []*remote
 	if err := o.completeRemote(ctx, name, manifests, stored, others); err != nil {
 		return err
 	}
+	var snapshots []*snapshot.Snapshot
 	for _, v := range manifests {
-		v.attach(name, move.apply(v.files.Snapshot()))
+		snapshots = append(snapshots, move.apply(v.files.Snapshot()))
+	}
+	if len(manifests) == 2 {
+		base, head := snapshots[0], snapshots[1]
+		head.Gaps = slices.Concat(head.Gaps, hiddenChanges(manifests[0].files.Rendering, manifests[1].files.Rendering, base, head))
+	}
+	for i, v := range manifests {
+		v.attach(name, snapshots[i])
 	}
 	if len(meshes) == 2 && meshes[0].Snapshot != nil && len(manifests) > 0 && manifests[len(manifests)-1].mesh == meshes[1] {
 		base, head := meshes[0].Snapshot.In(name), meshes[1].Snapshot.In(name)

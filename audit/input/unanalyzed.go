@@ -31,12 +31,20 @@ func (c *comparison) reportUnanalyzed(base, head *Mesh) {
 	switch {
 	case before == nil:
 	case after != nil:
-		gaps = slices.Concat(gaps, c.emptyBaseGaps(), render.CompareDefinitions(before, after),
-			unanalyzedGaps(before, after, true, base.Snapshot, head.Snapshot), identityGaps(after.Unanalyzed, base.Snapshot, head.Snapshot))
+		gaps = slices.Concat(gaps, c.emptyBaseGaps(), hiddenChanges(before, after, base.Snapshot, head.Snapshot))
 	case c.overlaid.summary() != nil:
 		gaps = slices.Concat(gaps, unanalyzedGaps(before, c.overlaid.summary(), false, base.Snapshot, head.Snapshot))
 	}
 	head.Snapshot.Gaps = slices.Concat(head.Snapshot.Gaps, gaps)
+}
+
+// hiddenChanges compares two versions of the manifests of one cluster, and returns the changes that the analysis omits.
+func hiddenChanges(before, after *render.Summary, base, head *snapshot.Snapshot) []result.Gap {
+	if before == nil || after == nil {
+		return nil
+	}
+	return slices.Concat(render.CompareDefinitions(before, after),
+		unanalyzedGaps(before, after, true, base, head), identityGaps(after.Unanalyzed, base, head))
 }
 
 func incomplete(object result.Ref, text string) result.Gap {

@@ -87,11 +87,11 @@ func newIndex(in Input) *index {
 	}
 	x.indexProviderServices()
 	x.indexAuthorizerClusters()
+	x.unrendered = slices.DeleteFunc(slices.Clone(all.Releases), func(r release.Release) bool { return r.Rendered || r.ControlPlane })
 	x.indexOtherClusters(in.OtherClusters)
 	for _, key := range all.Elsewhere {
 		x.managed[key.Namespace] = x.managed[key.Namespace] || key.Kind == ""
 	}
-	x.unrendered = slices.DeleteFunc(slices.Clone(all.Releases), func(r release.Release) bool { return r.Rendered || r.ControlPlane })
 	// The result must not depend on the order of the input.
 	slices.SortStableFunc(x.references, func(a, b reference) int { return compareRefs(a.from, b.from) })
 	slices.SortStableFunc(x.parents, func(a, b parent) int { return compareRefs(a.from, b.from) })
