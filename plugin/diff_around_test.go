@@ -120,12 +120,12 @@ func TestDiffAroundProxies(t *testing.T) {
 			`GET http://srv\S+/ from a/web-\S+ .* → connection refused, unless the application listens on port 8080 \(no container declares this port\) because Service a/srv`,
 		},
 		"a container's port that its Service does not follow": {
-			listening("80", pair), listening("8080", pair), `GET http://srv\S+/ .* → connection refused, unless the application listens on port 80, .* because Deployment a/srv`,
+			listening("80", pair), listening("8080", pair), `GET http://srv\S+/ .* → connection refused, unless the application listens on port 80 \(no container declares this port\) because Deployment a/srv`,
 		},
 		"a defaultEndpoint that no container declares": {
 			listening("80", pair), listening("80", pair) + "\n---\napiVersion: networking.istio.io/v1\nkind: Sidecar\nmetadata: {name: srv, namespace: a}\n" +
 				"spec: {workloadSelector: {labels: {app: srv}}, ingress: [{port: {number: 80, protocol: HTTP, name: http}, defaultEndpoint: '127.0.0.1:8080'}]}",
-			`GET http://srv\S+/ .* → connection refused, unless the application listens on port 8080, .* because Sidecar a/srv`,
+			`GET http://srv\S+/ .* → connection refused, unless the application listens on port 8080 \(no container declares this port\) because Sidecar a/srv`,
 		},
 		"a port of the metrics, declared as the first": {pair, listening("9090", pair), ""},
 		"an address that only a ServiceEntry led elsewhere": {
