@@ -81,7 +81,7 @@ func (x *index) owners(service snapshot.Key) []release.Release {
 			related = append(related, r)
 		case r.Namespace == service.Namespace:
 			sameNamespace = append(sameNamespace, r)
-		case r.Namespace == "" && len(x.services[service.Namespace]) == 0:
+		case r.Namespace == "" && (r.OmitsBackends || len(x.services[service.Namespace]) == 0):
 			anyNamespace = append(anyNamespace, r)
 		}
 	}

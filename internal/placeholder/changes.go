@@ -86,6 +86,11 @@ func releaseGaps(changed []release.Release, dependsOn dependency) []result.Gap {
 		id := [2]string{r.Namespace, r.Name}
 		text := "Release " + r.Name + " changed, but its Helm chart was not rendered, so the effect of the change is unknown."
 		unused := " No route in the input depends on this Helm release."
+		if r.Partial {
+			text = "Release " + r.Name + " changed, but some templates of its Helm chart were not rendered, " +
+				"so the effect on their resources is unknown."
+			unused = " No route in the input depends on those templates."
+		}
 		if noun(r) == "source" {
 			unused = "" // another gap reports the routes that the source itself might contain
 			text = "The settings for the external manifest source " + r.Name + " changed, but its manifests were not rendered, " +
@@ -101,7 +106,9 @@ func releaseGaps(changed []release.Release, dependsOn dependency) []result.Gap {
 			*gap = unknownEffect(gap.Object, "The Istio installation changed, and the effect is unknown. %s", r.Gap.Text)
 		case reason != "":
 			*gap = unknownEffect(gap.Object, "%s %s", text, reason)
-		case definesRoutes(r.Values):
+		case r.OmitsRoutes:
+			*gap = unknownEffect(gap.Object, "%s The templates that were not rendered define routes or policies.", text)
+		case definesRoutes(r.Values) && !r.Partial:
 			*gap = unknownEffect(gap.Object, "%s The change might affect routes that are defined in the release's Helm values.", text)
 		}
 	}
@@ -167,7 +174,7 @@ func (x *index) keptRelease(before *index, namespace string) string {
 	}
 	for _, r := range x.unrendered {
 		isSame := func(old release.Release) bool { return old.Namespace == namespace && old.Name == r.Name }
-		if r.Namespace == namespace && r.Chart != "" && slices.ContainsFunc(before.unrendered, isSame) {
+		if r.Namespace == namespace && r.Chart != "" && (!r.Partial || r.OmitsBackends) && slices.ContainsFunc(before.unrendered, isSame) {
 			return r.Name
 		}
 	}

@@ -32,6 +32,11 @@ type Release struct {
 	Patches string
 	// Rendered reports whether the release's resources are in the input.
 	Rendered bool
+	// Partial reports that the whole chart is available, and that only some of its templates failed.
+	Partial bool
+	// OmitsRoutes and OmitsBackends report that the templates that were not rendered define routes or policies,
+	// and Services or workloads. They are false if the chart is not available.
+	OmitsRoutes, OmitsBackends bool
 	// ControlPlane marks Istio installation settings that could not be translated. They can affect every proxy.
 	ControlPlane bool
 	// Gap is the gap that reports a release that was not rendered. One Object can declare several releases,

@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -110,20 +111,26 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 		return nil, false
 	}
 	in.Name, in.Namespace = r.Name, cmp.Or(in.Namespace, s.Namespace)
+	in.ValuesIncomplete = in.guessed
 	docs, missing, err := helm.Render(ctx, s.Pool, &in.Request, r.Object.Source)
 	for _, dependency := range missing {
 		s.omitDependency(r, in, dependency)
 	}
 	switch {
 	case err != nil && (in.guessed || len(missing) > 0) && !s.renderedInBase(&r):
+		if failure, ok := errors.AsType[*helm.TemplateError](err); ok {
+			describeSkipped(&r, failure, in.otherInputs)
+			if r.Partial = len(docs) > 0 && len(missing) == 0; r.Partial {
+				s.recordChart(&r, in, docs, failure.Skipped)
+			}
+		}
 		s.omit(r, result.Unmodelled, fmt.Sprintf("chart %s was not fully rendered (missing values or dependencies): %v", in.location, err))
 	case err != nil:
 		s.omit(r, result.Unread, fmt.Sprintf("cannot render chart %s: %v", in.location, err))
 	default:
 		r.Rendered = true
 		s.releases = append(s.releases, r)
-		templates, defaults := in.Chart.Digests()
-		s.attributeChanges(&r, &renderedChart{key: s.chartKey(&r), templates: templates, values: append(defaults, in.Values.Files...)}, docs)
+		s.recordChart(&r, in, docs, nil)
 	}
 	return docs, err == nil && len(missing) == 0
 }
@@ -148,14 +155,23 @@ type renderedChart struct {
 	values         []helm.ValuesFile
 	texts          map[string]bool
 	disabled       map[string]string // see compareDisabledTemplates
+	skipped        []string          // see helm.TemplateError; nil if the whole chart was rendered
 }
 
 func (s *step) chartKey(r *release.Release) string {
 	return source.Digest(s.destination, r.Object.Kind, r.Object.Name, r.Namespace, r.Name, r.Chart)
 }
 
+// renderedInBase reports whether the base revision rendered the whole chart.
 func (s *step) renderedInBase(r *release.Release) bool {
-	return s.Base != nil && s.Base.charts[s.chartKey(r)] != nil
+	key := s.chartKey(r)
+	return s.Base != nil && s.Base.charts[key] != nil && s.Base.charts[key].skipped == nil
+}
+
+func (s *step) recordChart(r *release.Release, in *installation, docs []source.Document, skipped []string) {
+	templates, defaults := in.Chart.Digests()
+	chart := &renderedChart{key: s.chartKey(r), templates: templates, values: append(defaults, in.Values.Files...), skipped: skipped}
+	s.attributeChanges(r, chart, docs)
 }
 
 // attributeChanges points changed resources to the changed values file, or to the release, if the templates are unchanged.
@@ -165,7 +181,7 @@ func (s *step) attributeChanges(r *release.Release, current *renderedChart, docs
 		current.texts[string(doc.Text)] = true
 	}
 	s.charts = append(s.charts, current)
-	if !s.renderedInBase(r) || s.Base.charts[current.key].templates != current.templates {
+	if s.Base == nil || s.Base.charts[current.key] == nil || s.Base.charts[current.key].templates != current.templates {
 		return
 	}
 	base, edited := s.Base.charts[current.key], r.Object.Source

@@ -62,7 +62,7 @@ func (s *step) standaloneChart(ctx context.Context) {
 		in.Namespace = "istio-system"
 	case optional && s.released.anyLocal && !declaresControllers(e.path) && !s.hadOutput():
 		// Default values are a poor guess in a repository that declares releases for its charts.
-		s.omitChart("no Helm release refers to this chart")
+		s.omitChart(s.unreferencedChart(), "no Helm release refers to this chart")
 		return
 	}
 	if s.mergeValuesFlag(in); len(s.Values) == 0 && s.Tree != nil {
@@ -101,9 +101,9 @@ func (s *step) mergeValuesFlag(in *installation) {
 }
 
 // omitChart replaces the step's results with an unrendered release, so that a comparison still reports changes to the chart.
-func (s *step) omitChart(reason string) {
+func (s *step) omitChart(r release.Release, reason string) {
 	s.docs, s.releases, s.gaps, s.charts = nil, nil, nil, nil
-	s.omit(release.Release{Digest: s.inputDigest(s.entry.path)}, result.Unmodelled,
+	s.omit(r, result.Unmodelled,
 		reason+", so the chart was not analyzed. To include the chart, pass it with -f or add it to the \"releases\" list in .mesh-audit.yaml.")
 }
 
@@ -135,7 +135,8 @@ func (r *run) omitRedundantCharts(roots []*entry, steps []*step) {
 	for _, s := range steps {
 		for _, doc := range s.docs {
 			if at, ok := defined[[2]string{doc.Kind, doc.Name}]; ok && isOptional(s) {
-				s.omitChart("no Helm release refers to this chart and " + at.File + " defines the same " + doc.Kind)
+				s.omitChart(release.Release{Digest: s.inputDigest(s.entry.path)},
+					"no Helm release refers to this chart and "+at.File+" defines the same "+doc.Kind)
 				break
 			}
 		}

@@ -103,9 +103,10 @@ func (s *step) compareDisabledTemplates(docs []source.Document) {
 	chart, all := s.charts[0], templatesMatching(s.entry.path, mentionsTrafficAPI)
 	conditional := templatesMatching(s.entry.path, readsCluster)
 	chart.disabled = maps.Clone(all)
-	maps.DeleteFunc(chart.disabled, func(name, _ string) bool {
+	maps.DeleteFunc(chart.disabled, func(name, digest string) bool {
 		onlyIncluded := strings.HasPrefix(path.Base(name), "_")
-		return onlyIncluded || len(s.valuesFiles) == 0 && conditional[name] == ""
+		failed := slices.ContainsFunc(chart.skipped, func(text string) bool { return source.Digest([]byte(text)) == digest })
+		return onlyIncluded || failed || len(s.valuesFiles) == 0 && conditional[name] == ""
 	})
 	for _, doc := range docs {
 		delete(chart.disabled, doc.Source.File)

@@ -30,7 +30,7 @@ func init() { task.ServeIfChild() }
 type engineOutput struct {
 	Templates []renderedTemplate
 	Missing   []Dependency
-	Failure   string // a template error, after which Templates is incomplete
+	Failure   *TemplateError // if set, Templates is incomplete
 }
 
 type renderedTemplate struct {
@@ -77,10 +77,11 @@ func runEngine(r *Request) (out engineOutput, err error) {
 	out.inspect(chart, "", coalesced, names)
 	texts, failure := renderTemplates(chart, top)
 	if failure != nil {
-		out.Failure = strings.Join(strings.Fields(failure.Error()), " ")
-		if len(out.Missing) > 0 {
+		if len(out.Missing) > 0 || r.ValuesIncomplete {
 			texts = renderSeparately(chart, top)
 		}
+		message := strings.Join(strings.Fields(failure.Error()), " ")
+		out.Failure = &TemplateError{Message: message, Skipped: skippedTemplates(chart, texts), Values: coalesced}
 	}
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		if !strings.HasSuffix(name, "NOTES.txt") {
@@ -94,9 +95,10 @@ func renderTemplates(chart *chartv2.Chart, values common.Values) (map[string]str
 	return engine.Engine{CustomTemplateFuncs: sandbox.DeterministicFunctions()}.RenderWithContext(context.Background(), chart, values)
 }
 
-// renderSeparately returns the templates that work without the helpers and default values of a missing dependency.
+// renderSeparately returns the templates that work in spite of a missing value or dependency.
 func renderSeparately(chart *chartv2.Chart, values common.Values) map[string]string {
 	all, out := chart.Templates, map[string]string{}
+	defer func() { chart.Templates = all }()
 	for _, template := range all {
 		chart.Templates = slices.DeleteFunc(slices.Clone(all), func(other *common.File) bool {
 			return other != template && !strings.HasPrefix(path.Base(other.Name), "_")
@@ -106,6 +108,19 @@ func renderSeparately(chart *chartv2.Chart, values common.Values) map[string]str
 		}
 	}
 	return out
+}
+
+func skippedTemplates(chart *chartv2.Chart, rendered map[string]string) (texts []string) {
+	for _, template := range chart.Templates {
+		if _, ok := rendered[path.Join(chart.ChartFullPath(), template.Name)]; !ok && path.Base(template.Name) != "NOTES.txt" {
+			texts = append(texts, string(template.Data))
+		}
+	}
+	for _, subchart := range chart.Dependencies() {
+		texts = append(texts, skippedTemplates(subchart, rendered)...)
+	}
+	slices.Sort(texts)
+	return texts
 }
 
 func (c *Chart) parse() (*chartv2.Chart, error) {

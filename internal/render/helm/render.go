@@ -3,7 +3,6 @@ package helm
 import (
 	"bytes"
 	"context"
-	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,7 +20,19 @@ type Request struct {
 	IgnoreDefaults  bool // do not use the chart's values.yaml
 	KubeVersion     string
 	APIVersions     []string
+	// ValuesIncomplete makes a template error affect only that template, as it does when a dependency is missing.
+	ValuesIncomplete bool
 }
+
+// TemplateError reports that a template failed.
+type TemplateError struct {
+	Message string
+	// Skipped has the text of the templates that produced no output because of an error, and of all helper templates.
+	Skipped []string
+	Values  map[string]any // including the chart's defaults
+}
+
+func (e *TemplateError) Error() string { return e.Message }
 
 // Dependency is an enabled subchart that is not available.
 type Dependency struct {
@@ -33,19 +44,21 @@ type Dependency struct {
 // separator is a document marker. Helm accepts content directly after it, which templates that trim whitespace produce.
 var separator = regexp.MustCompile(`(?m)^---([^\s-])`)
 
-// Render returns the resources of a release, and the dependencies that were omitted. If any were omitted, a template
-// error comes with the resources of the other templates. Resources from an archive are attributed to declared.
+// Render returns the resources of a release, and the dependencies that were omitted. If any were omitted or the values
+// are incomplete, a TemplateError comes with the resources of the other templates.
+// Resources from an archive are attributed to declared.
 func Render(ctx context.Context, pool *sandbox.Pool, r *Request, declared result.Source) ([]source.Document, []Dependency, error) {
 	out, err := task.Run(ctx, pool, r)
 	if err != nil {
 		return nil, nil, err
 	}
 	slices.SortStableFunc(out.Missing, func(a, b Dependency) int { return strings.Compare(a.Alias, b.Alias) })
-	if out.Failure != "" {
+	if out.Failure != nil {
+		failure := *out.Failure
 		if dir, ok := r.Chart.Dirs[""]; ok {
-			out.Failure = strings.ReplaceAll(out.Failure, r.Chart.Metadata.Name+"/templates/", dir.Join("templates").String()+"/")
+			failure.Message = strings.ReplaceAll(failure.Message, r.Chart.Metadata.Name+"/templates/", dir.Join("templates").String()+"/")
 		}
-		err = errors.New(out.Failure)
+		err = &failure
 	}
 	var all []source.Document
 	for _, template := range out.Templates {
