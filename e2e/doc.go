@@ -1,4 +1,3 @@
 // Package e2e runs the built plugin through a real kubectl against a real API
-// server and a real istiod, all built from their Go modules and run on loopback
-// (make e2e). Nothing here is skipped: a binary that is missing fails the tests.
+// server and a real istiod on loopback (make e2e). The tests fail if a binary is missing.
 package e2e

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"log"
 	"path/filepath"
@@ -10,12 +11,16 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// The large mesh.
+var largeNamespaces = flag.Int("large-namespaces", 50, "number of namespaces in TestLarge; from 9, Services and Pods fill more than one page")
+
 const (
-	largeNamespaces = 50
-	largeServices   = 5000
-	largePods       = 3000
+	servicesPerNamespace = 100
+	podsPerNamespace     = 60
 )
+
+func largeServices() int { return *largeNamespaces * servicesPerNamespace }
+
+func largePods() int { return *largeNamespaces * podsPerNamespace }
 
 type object = map[string]any
 
@@ -30,29 +35,28 @@ func metadata(namespace, name string, labels object) object {
 	return out
 }
 
-// largeMesh is 5,000 Services, as many EndpointSlices and 3,000 Pods with
-// proxies in 50 namespaces, each with a Sidecar.
+// largeMesh has an EndpointSlice for each Service, a proxy in each Pod and a Sidecar in each namespace.
 func largeMesh() []*unstructured.Unstructured {
 	var out []*unstructured.Unstructured
 	add := func(o object) { out = append(out, &unstructured.Unstructured{Object: o}) }
-	namespace := func(i int) string { return fmt.Sprintf("team-%02d", i%largeNamespaces) }
+	namespace := func(i int) string { return fmt.Sprintf("team-%02d", i%*largeNamespaces) }
 	add(object{"apiVersion": "v1", "kind": "Namespace", "metadata": metadata("", "istio-system", nil)})
 	add(object{"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata("istio-system", "istio", nil), "data": object{"mesh": "rootNamespace: istio-system\n"}})
-	for i := range largeNamespaces {
+	for i := range *largeNamespaces {
 		add(object{"apiVersion": "v1", "kind": "Namespace", "metadata": metadata("", namespace(i), object{"istio-injection": "enabled"})})
 		add(object{"apiVersion": "networking.istio.io/v1", "kind": "Sidecar", "metadata": metadata(namespace(i), "default", nil),
 			"spec": object{"egress": []any{object{"hosts": []any{"./*", "istio-system/*"}}}}})
 	}
-	for i := range largeServices {
+	for i := range largeServices() {
 		app := fmt.Sprintf("service-%04d", i)
 		add(object{"apiVersion": "v1", "kind": "Service", "metadata": metadata(namespace(i), app, nil),
 			"spec": object{"selector": object{"app": app}, "ports": []any{object{"name": "http", "port": int64(80), "targetPort": int64(8080)}}}})
 		add(object{"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
 			"metadata":  metadata(namespace(i), app+"-x", object{"kubernetes.io/service-name": app}),
 			"ports":     []any{object{"name": "http", "port": int64(8080), "protocol": "TCP"}},
-			"endpoints": []any{object{"addresses": []any{podIP(i % largePods)}, "conditions": object{"ready": true}}}})
+			"endpoints": []any{object{"addresses": []any{podIP(i % largePods())}, "conditions": object{"ready": true}}}})
 	}
-	for i := range largePods {
+	for i := range largePods() {
 		app := fmt.Sprintf("service-%04d", i)
 		add(object{"apiVersion": "v1", "kind": "Pod", "metadata": metadata(namespace(i), app+"-0", object{"app": app}),
 			"spec": object{"serviceAccountName": "default", "containers": []any{

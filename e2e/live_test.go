@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/version"
 	"sigs.k8s.io/yaml"
 )
 
@@ -111,6 +112,12 @@ func TestVerifyLive(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { // so each is needed
 			v, o, streams := live(t, user(t, strings.ReplaceAll(name, " ", "-"), rules), sidecar)
+			if name == "get alone" && !webSocketNeedsCreate(t) {
+				if equal(t, v, o); !slices.Equal(slices.Compact(streams), []string{forward}) {
+					t.Errorf("streams %q", streams)
+				}
+				return
+			}
 			unread := v.Proxies[0].Unread
 			if o.status != 3 || !strings.Contains(unread, "cannot reach Envoy admin port 15000 of pod shop/"+sidecar.Name) ||
 				strings.Count(unread, "is forbidden:") != 2 || len(streams) > 0 {
@@ -187,4 +194,15 @@ func onlyVerb(rules []rbacv1.PolicyRule, verb string) (out []rbacv1.PolicyRule) 
 		}
 	}
 	return out
+}
+
+// webSocketNeedsCreate reports whether the API server requires the create verb for a WebSocket to a pod.
+// The feature gate AuthorizePodWebsocketUpgradeCreatePermission is enabled by default from Kubernetes 1.35.
+func webSocketNeedsCreate(t *testing.T) bool {
+	t.Helper()
+	server, err := small.kube.Discovery().ServerVersion()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return version.MustParseGeneric(server.GitVersion).AtLeast(version.MajorMinor(1, 35))
 }

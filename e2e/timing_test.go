@@ -118,7 +118,7 @@ func TestLarge(t *testing.T) {
 		ours = min(ours, o.took)
 		report = decode(t, o)
 	}
-	if report.Mesh.Proxies != largePods || report.Mesh.Services != largeServices+1 { // and "kubernetes"
+	if report.Mesh.Proxies != largePods() || report.Mesh.Services != largeServices()+1 { // and "kubernetes"
 		t.Errorf("%d proxies, %d services", report.Mesh.Proxies, report.Mesh.Services)
 	}
 	p := startProxy(t, c, nil)
