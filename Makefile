@@ -4,9 +4,10 @@ BIN     := bin/kubectl-mesh_audit
 TOOL    := $(GO) tool -modfile=tools/go.mod
 PKGS    := ./...
 
-# The same for all, so that nothing is built twice; only the race detector needs cgo.
+# Every target uses the same settings, so that nothing is compiled twice. Only the race detector needs cgo.
+# Omitting debug information makes compiling and linking faster. internal/dist passes the same flags.
 CGO_ENABLED := 0
-GOFLAGS     += -trimpath
+GOFLAGS     += -trimpath -gcflags=all=-dwarf=false
 export CGO_ENABLED GOFLAGS
 
 .DEFAULT_GOAL := help
@@ -36,13 +37,15 @@ race: ## Test concurrent code with the race detector
 # The latest release. Stricter linters apply only to code written since then.
 RELEASE := 73b13ba
 STRICT  := lll,exhaustive,nilerr
+# To avoid compiling golangci-lint, set LINTER to an installed binary.
+LINTER  ?= $$($(TOOL) -n golangci-lint)
 
 lint: ## Lint the main module
-	$(TOOL) golangci-lint run
-	$(TOOL) golangci-lint run --enable-only $(STRICT) --new-from-rev $(RELEASE)
+	$(LINTER) run
+	$(LINTER) run --enable-only $(STRICT) --new-from-rev $(RELEASE)
 
 lint-modules: ## Lint new code in the conformance and e2e modules
-	linter=$$($(TOOL) -n golangci-lint) && for module in conformance e2e; do \
+	linter=$(LINTER) && for module in conformance e2e; do \
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
 # apidiff exits with 0 even if it finds changes.
@@ -118,13 +121,25 @@ KUBE_FLAGS := -X k8s.io/component-base/version.gitVersion=$(KUBE) -X k8s.io/comp
 # Unlike go build, go run keeps what it has linked in the build cache.
 LINK := $(GO) run -exec 'cp -f'
 
+# To test another Kubernetes version, or to avoid compiling this one, set KUBE_BIN to a directory with kube-apiserver and kubectl.
+KUBE_BIN ?=
+
+.PHONY: e2e-kubernetes
+e2e-kubernetes:
+	mkdir -p e2e/bin && rm -f e2e/bin/kube-apiserver e2e/bin/kubectl
+ifeq ($(KUBE_BIN),)
+	cd e2e && for name in kube-apiserver kubectl; do \
+	  $(LINK) -ldflags '-s -w $(KUBE_FLAGS)' k8s.io/kubernetes/cmd/$$name bin/$$name || exit 1; done
+else
+	ln -s $(abspath $(KUBE_BIN))/kube-apiserver $(abspath $(KUBE_BIN))/kubectl e2e/bin/
+endif
+
 e2e-krew:
 	mkdir -p e2e/bin
-	cd e2e && for main in k8s.io/kubernetes/cmd/kubectl sigs.k8s.io/krew/cmd/krew sigs.k8s.io/krew/cmd/validate-krew-manifest; do \
-	  $(LINK) -ldflags '-s -w $(KUBE_FLAGS)' $$main bin/$$(basename $$main) || exit 1; done
+	cd e2e && for name in krew validate-krew-manifest; do \
+	  $(LINK) -ldflags '-s -w' sigs.k8s.io/krew/cmd/$$name bin/$$name || exit 1; done
 
-e2e-build: e2e-krew ## Build the API server, kubectl, krew and istiod that make e2e runs, to e2e/bin
-	cd e2e && $(LINK) -ldflags '-s -w $(KUBE_FLAGS)' k8s.io/kubernetes/cmd/kube-apiserver bin/kube-apiserver
+e2e-build: e2e-kubernetes e2e-krew ## Build the API server, kubectl, krew and istiod that make e2e runs, to e2e/bin
 	cd e2e && $(LINK) -ldflags '-s -w' go.etcd.io/etcd/server/v3 bin/etcd
 	cd conformance && for main in istio.io/istio/pilot/cmd/pilot-discovery istio.io/istio/istioctl/cmd/istioctl; do \
 	  $(LINK) -ldflags '-s -w' $$main ../e2e/bin/$$(basename $$main) || exit 1; done

@@ -17,6 +17,7 @@ jobs:
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
   race:
     runs-on: ubuntu-latest
@@ -28,17 +29,18 @@ jobs:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
       - run: make race
-  # istiod's peak memory rises when it is short of CPU, so this test needs a machine to itself.
-  istiod-memory:
+  # Compiles the newest Kubernetes. TestCapacity needs a machine to itself, because istiod's peak memory rises when it is short of CPU.
+  e2e:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
-      - run: make e2e E2E_FLAGS='-run TestCapacity'
+      - run: sudo apt-get update -q && sudo apt-get install -qy --no-install-recommends prometheus
+      - run: make e2e
   vulnerabilities:
     runs-on: ubuntu-latest
     timeout-minutes: 20
