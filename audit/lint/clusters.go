@@ -67,7 +67,7 @@ func (p *Pass) mayRunElsewhere(view *mesh.View, host string, object result.Ref) 
 		if view.Clusters[0].Snapshot.Remotes != nil {
 			where = "a remote cluster that could not be read completely"
 		}
-		p.NotJudged(object, "no matching endpoints of %s were found, but they may be in %s", host, where)
+		p.NotJudged(object, "the input has no matching endpoints for %s, but its pods may run in %s", host, where)
 	}
 	return may
 }

@@ -213,7 +213,7 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 	case m.end.Outcome.Details == follow.NoProxy && m.end.Path.Last().Flow.At != nil && m.end.Path.Last().Flow.At.Ambient:
 		right = "null"
 		f.Message = fmt.Sprintf("mTLS to %s fails for pods in ambient mode", to)
-		f.Cause = "The client's TLS settings force direct sidecar-to-sidecar mTLS, but these pods have no sidecar. " +
+		f.Cause = "The client's TLS settings force mTLS to a sidecar, but the destination pods have no sidecar. " +
 			"In ambient mode, ztunnel accepts mTLS only through an HBONE tunnel."
 	case m.end.Outcome.Details == follow.NoProxy:
 		right = "{mode: DISABLE}"

@@ -53,7 +53,7 @@ var plaintextToTLSPort = &Rule{
 						Fix:     []result.Fix{{Object: svc.Ref, Field: fmt.Sprintf("spec.ports[%d]", i), YAML: "protocol: TLS"}},
 					}
 					if to := reached(view, svc, number); to != number {
-						f.Cause = fmt.Sprintf("Port %d forwards to port %d, and no DestinationRule originates TLS.", number, to)
+						f.Cause = fmt.Sprintf("Port %d has target port %d, but no DestinationRule originates TLS.", number, to)
 						f.Field, f.Fix = fmt.Sprintf("spec.ports[%d]", i), nil // its callers mean HTTP
 					}
 					for _, c := range cause.NotOriginated(ignored, envoy.ParseClusterName(cluster)) {

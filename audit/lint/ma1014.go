@@ -20,7 +20,7 @@ var referenceRefused = &Rule{
 			switch {
 			case len(groups) == 0 || p.isDeadEnd(idle):
 			case !p.known(idle.Missing):
-				p.NotJudged(idle.Object, "%s (the missing resource may be deployed separately)", idle.Text)
+				p.NotJudged(idle.Object, "%s (the missing resource may be defined outside the input)", idle.Text)
 			default:
 				p.Report(result.Finding{Object: idle.Object, Field: idle.Field, Message: idle.Text, Symptom: idle.Fails,
 					Fix: p.Causes.Edits(&result.Cause{Object: idle.Object, Field: idle.Field}, cause.Site{Proxy: p.Proxy(groups[0])})}, groups...)

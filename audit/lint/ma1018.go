@@ -29,7 +29,7 @@ var delegateLost = &Rule{
 				}
 				p.Report(result.Finding{
 					Object: vs.Ref(), Field: d.Field, Symptom: "misrouted requests or 404 NR",
-					Message: "istiod drops a route of a delegate VirtualService",
+					Message: "istiod drops a route that is delegated to another VirtualService",
 					Cause:   sentence(d.Why),
 				}, touched...)
 			}

@@ -81,7 +81,7 @@ func (p *Pass) otherName(written *snapshot.Config[*corev1.ServiceSpec], name str
 			f := result.Finding{
 				Object: of.Ref(), Field: "ports", Symptom: "503 UH",
 				Message: fmt.Sprintf("EndpointSlice has no port named %q", name),
-				Cause: fmt.Sprintf("Ports are matched by name, so port %d of Service %s/%s has no endpoints.",
+				Cause: fmt.Sprintf("Service ports are matched to EndpointSlice ports by name, so port %d of Service %s/%s has no endpoints.",
 					port.Number, written.Namespace, written.Name),
 			}
 			p.Report(f, p.calling(envoy.OutboundCluster(port.Number, "", svc.Host))...)

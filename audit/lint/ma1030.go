@@ -136,7 +136,7 @@ func (p *Pass) routesForRedirected(g *result.Group, proxy *mesh.Proxy, port *sco
 				p.Report(result.Finding{
 					Object: why.Object, Field: why.Field, Symptom: "301, then " + then, Fix: p.Causes.Edits(&why, cause.Site{Proxy: proxy, Asked: host}),
 					Message: fmt.Sprintf("requests for %s fail after the redirect to HTTPS", host),
-					Cause:   fmt.Sprintf("The routes of %s do not apply to HTTPS. %s", refText(vs.Ref()), sentence(why.Text)),
+					Cause:   fmt.Sprintf("The routes of %s are not used for HTTPS requests. %s", refText(vs.Ref()), sentence(why.Text)),
 				}, g)
 			}
 		}

@@ -43,7 +43,7 @@ var challengeUnreachable = &Rule{
 			object, field := r.vs.Route("http", r.route, "")
 			p.Report(result.Finding{
 				Object: object, Field: field, Cause: why, Symptom: "certificate issuance fails",
-				Message: "ACME challenge for " + r.Host + " does not reach its solver",
+				Message: "ACME challenge for " + r.Host + " does not reach its HTTP-01 solver",
 			}, r.group)
 		}
 	},

@@ -22,7 +22,7 @@ var httpRuleAtZtunnel = &Rule{
 				reported[policy] = true
 				for _, c := range cause.UnenforceableRules(policy) {
 					p.Report(result.Finding{
-						Object: c.Object, Field: c.Field, Message: "rule with HTTP fields applies to a workload in ambient mode",
+						Object: c.Object, Field: c.Field, Message: "policy rule uses HTTP fields that ztunnel cannot evaluate",
 						Cause: fmt.Sprintf("The policy applies to %s. %s To enforce HTTP rules, use a waypoint and attach the policy with targetRefs.",
 							workloadName(pod), sentence(c.Text)),
 					})

@@ -56,7 +56,7 @@ func (p *Pass) routesForNobody(view *mesh.View, vs *mesh.VirtualService, index i
 		}
 	case inFull(view, host) != "" && !slices.Contains(vs.Spec.GetHosts(), inFull(view, host)):
 		full := inFull(view, host)
-		f.Message = fmt.Sprintf("istiod does not expand %s to %s", host, full)
+		f.Message = fmt.Sprintf("istiod does not treat host %s as a short name for %s", host, full)
 		f.Cause = "istiod treats a host that contains a dot as fully qualified. " +
 			"The routes therefore apply only to requests for that exact name on port 80."
 		f.Fix = []result.Fix{{Object: vs.Ref(), Field: "spec", YAML: "hosts: " + list(vs.Spec.GetHosts(), host, full)}}

@@ -19,7 +19,7 @@ var gatewayAPIWithoutEffect = &Rule{
 				continue // MA1014 or MA1003 says of whom the calls fail
 			}
 			if !p.known(idle.Missing) {
-				p.NotJudged(idle.Object, "%s (the missing resource may be deployed separately)", idle.Text)
+				p.NotJudged(idle.Object, "%s (the missing resource may be defined outside the input)", idle.Text)
 				continue
 			}
 			if p.bindsByVariable(&idle) {

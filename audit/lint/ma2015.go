@@ -69,7 +69,7 @@ func (p *Pass) selectsNothing(view *mesh.View, of *snapshot.Meta, policy scope.P
 	f := result.Finding{
 		Object: of.Ref(), Field: field,
 		Message: fmt.Sprintf("%s selects no workloads", of.Kind),
-		Cause:   fmt.Sprintf("No workload within the scope of this resource has the labels %s.", labels.FormatLabels(selector)),
+		Cause:   fmt.Sprintf("None of the workloads that this resource can select has the labels %s.", labels.FormatLabels(selector)),
 	}
 	if found.meant != nil {
 		f.Cause += didYouMean(labels.FormatLabels(found.meant))

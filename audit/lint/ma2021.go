@@ -126,7 +126,7 @@ func (p *Pass) reportUnmatched(filter result.Ref, index int, use *patchUse) {
 	f := result.Finding{
 		Object: filter, Field: fmt.Sprintf("spec.configPatches[%d].match", index), Message: "EnvoyFilter patch matches nothing",
 		Cause: "The patch has applyTo " + use.patch.GetApplyTo().String() +
-			", but the selected proxies have no Envoy configuration of that type that meets all of the patch's match conditions.",
+			", but no Envoy configuration of that type on the selected proxies meets the patch's match conditions.",
 	}
 	// Clusters, outbound ports and virtual hosts can come from manifests that are not in the input.
 	certain := p.whole() ||
@@ -136,11 +136,12 @@ func (p *Pass) reportUnmatched(filter result.Ref, index int, use *patchUse) {
 		f.Cause, certain = "The patch's proxyVersion does not match the proxy version, "+proxy.Version.String()+".", !proxy.View.VersionAssumed
 	} else if name := cmp.Or(network.GetSubFilter().GetName(), network.GetName()); name != "" {
 		f.Cause = "The patch refers to filter " + name +
-			", but none of the matching filter chains contains that filter at the time that istiod applies the patch."
+			", but that filter is not in any matching filter chain when istiod applies the patch."
 		certain = certain || match.GetListener().GetPortNumber() == 0 && !strings.HasPrefix(name, "envoy.filters.")
 	}
 	if use.skipped || !certain {
-		p.NotJudged(filter, "EnvoyFilter patch %s matches nothing in the proxies that were checked", f.Field)
+		p.NotJudged(filter, "EnvoyFilter patch %s matches nothing in the analyzed proxies, "+
+			"but may match configuration that was not analyzed", f.Field)
 		return
 	}
 	p.Report(f)

@@ -63,8 +63,8 @@ func (p *Pass) routesWithoutWaypoint(view *mesh.View, vs *mesh.VirtualService) {
 			why = p.withoutWaypoint(view, svc)
 		}
 		if g := p.ambient().waypoints[view.ServiceWaypoint(svc).Waypoint]; g != nil && !slices.Contains(p.waypointRoutes(p.Proxy(g), svc), vs) {
-			why = fmt.Sprintf("Waypoint %s does not use these routes. The resource that defines them must be exported "+
-				"to the waypoint's namespace, and must be in the same namespace as the waypoint or the service.", p.nameOf(g))
+			why = fmt.Sprintf("Waypoint %s does not use these routes. A waypoint uses a route only if the route is defined "+
+				"in the waypoint's or the service's namespace, and is exported to the waypoint's namespace.", p.nameOf(g))
 		} else if g != nil && why == "" {
 			p.reportSourceLabels(vs, host)
 		}

@@ -38,13 +38,13 @@ func (p *Pass) reportUnreadConfig(c *mesh.Cluster, serving *mesh.View) {
 			case c.Primary: // only because the input lacks the real primary
 				p.Report(result.Finding{
 					Object: m.Ref(), Message: fmt.Sprintf("no istiod reads this %s", m.Kind),
-					Cause: fmt.Sprintf("Cluster %s has the remote profile. Its proxies use the Istio resources of the primary cluster, "+
-						"so apply the %s there.", c.Name, m.Kind),
+					Cause: fmt.Sprintf("Cluster %s is installed with Istio's remote profile. "+
+						"Its proxies use the Istio resources of the primary cluster, so apply the %s there.", c.Name, m.Kind),
 				})
 			case serving.Home.Snapshot.Has(m.Key()):
 			case serving.Istiod == nil:
-				p.NotJudged(m.Ref(), "this resource takes effect only if cluster %s runs its own istiod. That cannot be checked, "+
-					"because the input has no Istio installation", c.Name)
+				p.NotJudged(m.Ref(), "this resource takes effect only if cluster %s runs its own istiod. Add the Istio installation "+
+					"to the input so that mesh-audit can check this", c.Name)
 			default:
 				p.Report(result.Finding{
 					Object: m.Ref(), Message: fmt.Sprintf("no istiod reads this %s", m.Kind),

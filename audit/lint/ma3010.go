@@ -44,8 +44,8 @@ func (p *Pass) missingFor(view *mesh.View, filter *snapshot.EnvoyFilter, patch i
 	}
 	if len(touched) > 0 {
 		p.Report(result.Finding{
-			Object: filter.Ref(), Field: fmt.Sprintf("spec.configPatches[%d].patch.value", patch), Symptom: "failed requests from the Envoy " +
-				"filter to the missing cluster",
+			Object: filter.Ref(), Field: fmt.Sprintf("spec.configPatches[%d].patch.value", patch), Symptom: "failures in the filter " +
+				"that uses the missing cluster",
 			Message: fmt.Sprintf("EnvoyFilter refers to cluster %s, which the patched proxies do not receive", cluster),
 		}, touched...)
 	}

@@ -36,7 +36,7 @@ var portSniffed = &Rule{
 			p.Report(result.Finding{
 				Object: worst.Ref, Field: "spec.ports",
 				Message: "ports that declare no protocol need dedicated listeners for protocol detection",
-				Cause:   fmt.Sprintf("The listeners for these ports (%d in the mesh) make up %s.", len(ports), costs["sniffed"]),
+				Cause:   fmt.Sprintf("The listeners for ports without a protocol (%d in the mesh) make up %s.", len(ports), costs["sniffed"]),
 			}, costs["sniffed"].groups...)
 		}
 	},

@@ -76,5 +76,5 @@ func nothingAnalyzed(snap *snapshot.Snapshot) []result.Gap {
 	}
 	return []result.Gap{{Kind: result.Unmodelled, Blocks: result.BlocksAll, All: true,
 		Text: "No workload or route was analyzed, and some manifest sources, such as Helm charts, were skipped. " +
-			"Make these sources available and run lint again."}}
+			"Make the skipped sources available to mesh-audit, then run lint again."}}
 }

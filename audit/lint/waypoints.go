@@ -182,7 +182,7 @@ func (p *Pass) reportLiteralTrustDomains(view *mesh.View, policy *authorizationP
 			if actual := view.Config.GetTrustDomain() + "/" + path; isAlias && path != "" && !slices.Contains(principals, actual) {
 				p.Report(result.Finding{
 					Object: policy.Ref(), Field: field + ".principals",
-					Message: "principal " + principal + " matches none of this mesh's clients in ambient mode",
+					Message: "principal " + principal + " matches no client in this mesh when ztunnel enforces the policy",
 					Cause:   "Unlike sidecars, ztunnel does not treat " + domain + " as an alias of the mesh's trust domain." + didYouMean(actual),
 					Fix:     []result.Fix{{Object: policy.Ref(), Field: field, YAML: "principals: " + list(principals, principal, actual)}},
 				})
