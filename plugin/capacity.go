@@ -187,7 +187,8 @@ func (f *capacityFlags) status(g *global, c *result.Capacity) error {
 		case v == least || v.Worse(least):
 			return &exitError{status: ExitYes}
 		case v == result.NothingToJudge:
-			g.notef("--fail-on %s: revision %s has no proxies to check", f.failOn, c.Istiods[i].Revision)
+			g.notef("--fail-on %s was not evaluated for istiod revision %s, "+
+				"because the input has no proxies for that revision", f.failOn, c.Istiods[i].Revision)
 		}
 	}
 	return nil

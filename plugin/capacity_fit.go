@@ -102,8 +102,8 @@ func (f *fitFlags) run(ctx context.Context, g *global) error {
 		return err
 	}
 	assumed = append(assumed,
-		fmt.Sprintf("the metrics come from the mesh that was analyzed (that mesh has %d proxies, and the metrics show %.0f "+
-			"connections on average)",
+		fmt.Sprintf("the metrics and the input describe the same mesh (the input has %d proxies, "+
+			"and the metrics show %.0f connections on average)",
 			i.Load.Connections, average))
 	fit, err := capacity.Fit(i, samples)
 	fit.Assumed, fit.Taken, fit.Gaps = assumed, taken, c.Gaps

@@ -82,7 +82,8 @@ func newSimulateCommand(g *global) *cobra.Command {
 	flags.IntVar(&f.connections, "connections", 0, "Number of xDS connections when the simulation starts (default: from the mesh)")
 	flags.DurationVar(&f.age, "connection-age", -1,
 		"Maximum age of a proxy's connection to istiod, or 0 for no limit (default: istiod's setting)")
-	flags.DurationVar(&f.readyAfter, "ready-after", 30*time.Second, "Startup time of a new istiod pod, or 0 if no new pods start")
+	flags.DurationVar(&f.readyAfter, "ready-after", 30*time.Second, "Time that a new istiod pod needs to become ready. "+
+		"Use 0 to simulate that no new pods start")
 	flags.Uint64Var(&f.seed, "seed", 1, "Random seed")
 	flags.IntVar(&f.runs, "runs", 20, "Number of simulation runs")
 	f.calibration.add(cmd)

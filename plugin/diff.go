@@ -134,7 +134,7 @@ func newDiffCommand(g *global) *cobra.Command {
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "json", "yaml", "markdown", "sarif", "github", "html")
 	flags.StringVarP(&f.selector, "selector", "l", "",
-		"Report only on pods with these labels. With --prune, the labels select the resources that may be deleted")
+		"Report only on pods with these labels. With --prune, this flag selects the resources to prune instead")
 	flags.StringVar(&f.xdsType, "type", "", "Show only changes of this type: "+xdsTypes)
 	flags.BoolVar(&f.all, "all", false, "Show every change instead of a summary")
 	flags.StringVar(&f.show, "show", "summary", "Level of detail: summary, or all (the same as --all)")
@@ -142,7 +142,7 @@ func newDiffCommand(g *global) *cobra.Command {
 		"Compare the proxies of all namespaces, even if -n is specified")
 	flags.StringArrayVar(&f.failOn, "fail-on", nil, "Exit with code 1 only for these comma-separated conditions (see above)")
 	flags.StringArrayVar(&f.traffic, "traffic", nil,
-		"File with observed traffic. \"--fail-on lost\" then ignores hosts that are not in use (repeatable; see above)")
+		"File with observed traffic (repeatable). Limits \"--fail-on lost\" to the hosts that each client uses")
 	f.lint.add(cmd, "lint-")
 	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")

@@ -100,7 +100,7 @@ func TestDiffAroundProxies(t *testing.T) {
 		},
 		"a headless Service's targetPort": {
 			portOf("{name: tcp, port: 5432, targetPort: 5432}", ", clusterIP: None"), portOf("{name: tcp, port: 5432, targetPort: 15432}", ", clusterIP: None"),
-			`tcp://srv\S+:5432 from a/web-\S+ .* its pods listen on another port\) because Service a/srv`,
+			`tcp://srv\S+:5432 from a/web-\S+ .* targetPort that its pods listen on\) because Service a/srv`,
 		},
 		"a headless Service's pods": { // DNS has the addresses of its pods alone
 			portOf("{name: tcp, port: 80}", ", clusterIP: None"), strings.Replace(portOf("{name: tcp, port: 80}", ", clusterIP: None"), "{selector: {app: srv}", "{selector: {app: gone}", 1),

@@ -108,7 +108,8 @@ func newExplainCommand(g *global) *cobra.Command {
 	flags.BoolVar(&o.clientCert, "client-cert", false, "Present a TLS client certificate that the server trusts")
 	flags.StringVar(&o.question.Saw, "saw", "", "Envoy response flag or HTTP status that you observed, such as NC or 503, "+
 		"to compare with the prediction")
-	flags.StringVar(&o.configDump, "config-dump", "", "Use this Envoy config dump for the client's proxy, or - for standard input")
+	flags.StringVar(&o.configDump, "config-dump", "", "Envoy config dump to use instead of the client's predicted configuration (a file, "+
+		"or - for standard input)")
 	flags.BoolVar(&o.cost, "cost", false, "Show the effect of each suggested fix on the rest of the mesh")
 	flags.StringVar(&o.host, "host", "", "List the proxies that do and do not receive configuration for this host")
 	flags.StringVar(&o.code, "code", "", "Describe an Envoy response flag or HTTP status, such as NC or 503")

@@ -95,8 +95,8 @@ func (f *inputFlags) addOn(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.on, "on", "",
 		"Analyze the manifests as if they were applied to this mesh: a snapshot file, a directory, or \"live\" for the cluster")
 	cmd.Flags().StringVar(&f.base, "base", "",
-		"Git revision or directory with the previous version of your manifests. Resources that you have since removed from the manifests "+
-			"are treated as deleted from the --on mesh")
+		"Previous version of your manifests (a Git revision or directory). "+
+			"With --on, resources that you removed since that version are treated as deleted")
 	_ = cmd.MarkFlagFilename("on")
 	_ = cmd.MarkFlagFilename("base")
 }

@@ -112,8 +112,8 @@ func newLintCommand(g *global) *cobra.Command {
 		"not filter findings)")
 	flags.BoolVar(&f.list, "list", false, "List the rules and exit")
 	flags.StringVar(&f.baseline, "baseline", "", "Hide the findings that are in this report, saved earlier with lint -o json")
-	flags.StringArrayVar(&f.traffic, "traffic", nil, "File with observed traffic, used to find hosts that workloads use but their Sidecar "+
-		"does not import (repeatable)")
+	flags.StringArrayVar(&f.traffic, "traffic", nil, "File with observed traffic (repeatable). "+
+		"lint checks that each Sidecar imports the hosts that its workloads use")
 	_ = cmd.MarkFlagFilename("baseline", "json")
 	_ = cmd.MarkFlagFilename("traffic", "json", "csv")
 	flags.BoolVar(&f.all, "all", false, "List every limitation of the analysis, and every check that needs resources outside the input")

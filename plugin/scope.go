@@ -291,7 +291,7 @@ func absence(why audit.Absence, host string) string {
 	case !why.Known:
 		return "The mesh has no host " + host + ": no Service or ServiceEntry defines it."
 	case len(why.Reasons) == 0:
-		return "The proxy can see this host, but istiod generates no configuration of the selected xDS type for the host."
+		return "This host is visible to the proxy, but the proxy receives no xDS resources of the selected type for it."
 	}
 	texts := make([]string, 0, len(why.Reasons))
 	for _, r := range why.Reasons {

@@ -48,8 +48,8 @@ func (f *sideFlags) add(cmd *cobra.Command) {
 		"Like --remote, but adds the cluster only to the mesh before the change")
 	flags.Var(&remoteFlag{remotes: &f.HeadRemotes}, "head-remote", "Like --remote, but adds the cluster only to the mesh after the change")
 	flags.StringVar(&f.settingsFrom, "settings-from", "current",
-		"Which version of .mesh-audit.yaml supplies fail-on and the other check settings: \"current\" (the working tree) or \"base\" (the "+
-			"--base Git revision)")
+		"Version of .mesh-audit.yaml to read fail-on and similar settings from: \"current\" (the working tree) or \"base\" (the --base Git "+
+			"revision)")
 	fixedCompletion(cmd, "settings-from", "current", "base")
 	for name, usage := range map[string]string{
 		"istio-version": "Full Istio version before and after the change, such as 1.30.3",

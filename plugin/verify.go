@@ -250,7 +250,7 @@ func (o *verifyOptions) fromIstiod(ctx context.Context, istiod *verify.Istiod, n
 			}
 		}
 		return nil, fmt.Errorf("cannot request the configuration of proxy %s/%s from istiod, "+
-			"because the proxy's xDS node metadata is unknown", p.Namespace, p.Name)
+			"because mesh-audit does not know the node metadata that identifies this proxy to istiod", p.Namespace, p.Name)
 	}
 }
 

@@ -153,8 +153,8 @@ func scenarios(cases []result.Case) part {
 	}
 	if len(extrapolated) > 0 {
 		p.notes = append(p.notes,
-			"The memory model was measured with up to 1,000 connections per pod and 6,000 endpoints. "+
-				"These scenarios are larger, so their estimates are extrapolated: "+
+			"The memory estimates are based on measurements of istiod with up to 1,000 connections per pod and 6,000 endpoints. "+
+				"The following scenarios exceed that range, so their estimates are extrapolated: "+
 				strings.Join(extrapolated, ", ")+".")
 	}
 	return p

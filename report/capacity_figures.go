@@ -41,9 +41,8 @@ func figures(c *result.Istiod, all bool) part {
 			rangeText(c.Push.CPU), rangeText(c.Push.Seconds)),
 	}
 	if own := c.Calibration; own != nil {
-		p.notes = append(p.notes, fmt.Sprintf("The memory estimates are calibrated with your istiod metrics. "+
-			"Each value is %.2f times the uncalibrated estimate, %s. For comparison, a simpler model that uses only the numbers of connections "+
-			"and endpoints estimates %s per istiod pod.",
+		p.notes = append(p.notes, fmt.Sprintf("The memory estimates are calibrated with your istiod metrics. Each value is %.2f times the "+
+			"uncalibrated estimate, %s. For comparison, an estimate based only on connection and endpoint counts is %s per istiod pod.",
 			own.Sent.Slope, offsetText(own.Sent.Base), memoryText(c.PublishedMemory)))
 	} else if all {
 		p.notes = append(p.notes, fmt.Sprintf("For comparison, the simpler formula 240 MB + 400 B × connections × endpoints estimates %s "+

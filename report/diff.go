@@ -244,7 +244,7 @@ func (w *diffWriter) silent() {
 	if w.view.Filter != "" {
 		title = "Changes that leave the configuration of the selected proxies the same"
 	} else if w.view.Summary.Added+w.view.Summary.Removed > 0 {
-		title = "Changes that leave the configuration of the remaining proxies the same"
+		title = "Changes that leave proxy configuration the same (apart from added or removed proxies)"
 	}
 	w.inputs(title, silent)
 	for _, in := range silent {

@@ -20,7 +20,8 @@ func fitted(f *result.Fit) part {
 				" × connections × endpoints", &f.Published)},
 		notes: []string{fmt.Sprintf("Without calibration, the root mean square (RMS) error of the memory estimate is %s.",
 			memoryText(f.Before)),
-			"The value after ± is one standard error. The real uncertainty is somewhat higher, because samples from one pod are correlated."}}
+			"The value after ± is the standard error. " +
+				"The real uncertainty is somewhat higher, because samples from the same pod are not independent."}}
 	p.texts = append(p.texts, fmt.Sprintf("The calibrated memory estimate is %.2f times the uncalibrated estimate, %s. "+
 		"The typical error is %s.",
 		f.Sent.Slope, offsetText(f.Sent.Base), memoryText(f.Sent.RMS)))
@@ -31,7 +32,7 @@ func fitted(f *result.Fit) part {
 			"would use with no connections, at the end of the exported period.", bytesText(int64(f.Sent.Growth))))
 	case f.Sent.Alike:
 		p.texts = append(p.texts, "The calibration assumes that istiod has no memory leak. "+
-			"The number of connections changed steadily over time, so a leak cannot be distinguished from the memory that connections use.")
+			"mesh-audit cannot check for a leak, because the number of connections also changed steadily over time.")
 	}
 	p.texts = append(p.texts, fmt.Sprintf("The calibration is based on %s from %s.",
 		count(f.Samples, "sample", "samples"), count(f.Pods, "pod", "pods")))

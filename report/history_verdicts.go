@@ -71,7 +71,7 @@ func judged(h *result.History) part {
 	if u := h.Unknown; u != nil {
 		f := finding{of: "istiod", verdict: "down or not scraped", wrong: true, at: u.From, to: u.To,
 			seen:    "no connection samples until " + clock(h, u.To),
-			explain: []string{"Add memory=FILE or restarts=FILE to --series to check whether the containers restarted."}}
+			explain: []string{"To check whether the istiod containers restarted, add --series memory=FILE or --series restarts=FILE."}}
 		switch {
 		case h.Unscraped:
 			f.verdict, f.inconclusive = "not scraped", true
@@ -161,8 +161,8 @@ func restarted(h *result.History, r *result.Restarts) finding {
 // nobody knows how istiod was in the meantime.
 func started(h *result.History, s *result.Starting) finding {
 	return finding{of: "CPU", verdict: "not analyzed", inconclusive: true, at: s.From, to: s.To, wrong: s.To.Sub(s.From) >= 5*time.Minute,
-		seen: fmt.Sprintf("until %s, heavy CPU throttling (up to %s of CPU periods) occurred only in the first five minutes after an istiod "+
-			"pod started",
+		seen: fmt.Sprintf("until %s, istiod pods were heavily throttled (in up to %s of CPU periods), "+
+			"but only during their first five minutes after startup",
 			clock(h, s.To), percentText(s.Part))}
 }
 
@@ -269,8 +269,8 @@ func filled(h *result.History, m *result.Memory) finding {
 		v.verdict, v.wrong = "near limit", true
 	} else if r, e := h.Restarts, h.Ended; r != nil && r.Times > 0 || r == nil && e != nil && e.Alive > 0 {
 		v.verdict, v.inconclusive = "unknown", true
-		v.explain = []string{"The restarted containers may have reached their memory limit between two metric samples. " +
-			"Add --series oom-killed=FILE to check."}
+		v.explain = []string{"The containers that restarted may have run out of memory between two metric samples. " +
+			"To check for OOM kills, add --series oom-killed=FILE."}
 	}
 	return v
 }

@@ -129,7 +129,7 @@ func timelineSection(s *result.Simulated, memory func(connections int) (peak, av
 			htmlreport.Int(m.Pods), htmlreport.Int(m.Connections),
 			htmlreport.Int(m.Hottest), htmlreport.Number(bytes[0], memoryText(bytes[0])), htmlreport.Int(m.Refused))
 	}
-	section := table.Section("Values are the median of " +
+	section := table.Section("Each value is the median of " +
 		count(s.Runs, "simulation", "simulations") + ". Out-of-memory kills are not simulated.")
 	section.Charts = []htmlreport.Chart{
 		{Title: "Connections per pod", Finding: "The busiest pod reaches " + textui.Number(s.Hottest) + ".", Timeline: connections},

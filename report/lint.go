@@ -78,7 +78,7 @@ func lintCounts(l *result.Lint) string {
 	add(l.Known, "finding", "findings", "already in the baseline.")
 	add(l.Filtered, "finding", "findings", "hidden by filters.")
 	add(l.NotJudged, "check was", "checks were", "inconclusive.")
-	add(l.Untried, "finding", "findings", "may have fixes that are not shown. lint tests each fix before suggesting it, and tests only a "+
-		"limited number of fixes per run.")
+	add(l.Untried, "finding", "findings", "may have fixes that are not shown. "+
+		"lint suggests only fixes that it has tested, and it reached its limit on tests for this run.")
 	return strings.Join(sentences, " ")
 }

@@ -54,7 +54,7 @@ func Proxy(out io.Writer, a *result.Audit, p *result.Proxy, o ProxyOptions) erro
 		empty = false
 		w.Blank()
 		if t == "wds" && p.Kind != result.Ztunnel && o.Type == "" && o.Host == "" {
-			w.Text(fmt.Sprintf("The proxy also receives %s (%s) as telemetry metadata. To list them, use --type workloads.",
+			w.Text(fmt.Sprintf("The proxy also receives metadata about %s (%s) for use in telemetry. To list the workloads, use --type workloads.",
 				count(len(list), "workload", "workloads"), bytesText(g.Bytes.WDS)))
 			continue
 		}

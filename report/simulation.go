@@ -126,8 +126,8 @@ func unusualText(s *result.Simulated) string {
 	case s.Never == 0:
 		return fmt.Sprintf(" (in %d of %d simulation runs; in the other runs, balancing takes up to %s)", e.Usual, s.Runs, timeText(e.Latest))
 	default:
-		return fmt.Sprintf(" (in %d of %d simulation runs; in the other runs, balancing takes up to %s, "+
-			"except for %d in which it never finishes)",
+		return fmt.Sprintf(" (in %d of %d simulation runs; in the other runs, balancing takes up to %s when it finishes, "+
+			"and it does not finish in %d of them)",
 			e.Usual, s.Runs, timeText(e.Latest), s.Never)
 	}
 }

@@ -62,11 +62,13 @@ func (a *absentClients) reason(network *dataplane.Network, namespace, account st
 			return "the client might run in a cluster that is not in the input. Add that cluster with --remote"
 		case running: // the input has all pods of the namespace
 		case observed:
-			return "the traffic data has clients that are not in the input. Add the client's manifests"
+			return "the traffic data shows that some clients are missing from the input. Add the client's manifests"
 		case mayDeployMore(snap, namespace):
-			return "an operator or an unrendered release might deploy the client. Add the client's rendered manifests"
+			return "the client might be deployed by an operator or by a Helm release or remote source that was not rendered. " +
+				"Add the client's rendered manifests"
 		case snap.Elsewhere[snapshot.Key{Kind: "ServiceAccount", Namespace: namespace, Name: account}]:
-			return "the input still defines the ServiceAccount. Delete it if it is obsolete, add the client's manifests"
+			return "the ServiceAccount is still defined, so a client might use it. Delete the ServiceAccount if it is obsolete. " +
+				"Otherwise, add the client's manifests"
 		case hasOnlyPartOf(snap, namespace) && !isMistyped(network, namespace, account):
 			return "the input has no Namespace manifest for " + namespace + ", so it might not contain all of that namespace's workloads. " +
 				"Add the Namespace or the client's manifests"
@@ -97,7 +99,7 @@ func (c *classifier) weighUnconfirmedClient(v *verdict) {
 		v.category = unused
 		namespace, account := reach.ParsePrincipal(v.Client.Sources[reach.Base].Principal)
 		c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
-			"The change breaks requests from service account %s/%s, which an AuthorizationPolicy names. "+
+			"The change breaks requests from service account %s/%s, which is listed in an AuthorizationPolicy. "+
 				"No pod in the input uses this service account, but %s, or use --traffic to show that the client sends no requests.",
 			namespace, account, c.absent.reasons[[2]string{namespace, account}])})
 	}

@@ -39,8 +39,8 @@ func (a *Analysis) newAssumedFailures(head *dataplane.Network) *assumedFailures 
 
 func (f *assumedFailures) report(object result.Ref, subject, reason string) {
 	f.gaps.add(result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
-		"The change removes or alters the route for %s, and mesh-audit cannot check the effect. The route is predicted to fail even before "+
-			"the change, but that prediction may be wrong for your cluster. Reason for the predicted failure: %s.",
+		"The change removes or alters the route for %s, and mesh-audit cannot check the effect. mesh-audit predicts that the route already "+
+			"fails without the change, but the route might work in your cluster. Reason for the predicted failure: %s.",
 		subject, reason)})
 }
 
@@ -81,7 +81,7 @@ func (f *assumedFailures) doubt(p *dataplane.Path) string {
 	last := p.Last()
 	switch p.Outcome.Reason {
 	case dataplane.ConfigRejected:
-		return "Envoy rejects the predicted configuration, but a running gateway keeps its last valid configuration"
+		return "Envoy would reject the gateway's configuration, although a running gateway might still use an earlier, valid configuration"
 	case dataplane.AuthorizerFailed:
 		if last.Check != nil {
 			return f.doubt(last.Check)
@@ -91,7 +91,8 @@ func (f *assumedFailures) doubt(p *dataplane.Path) string {
 		for first := range p.Proxies() {
 			if name := f.base.PossibleIdentity(first.Flow.At, last.Flow.At); name != "" {
 				return "an AuthorizationPolicy appears to deny the gateway, but mesh-audit had to guess the gateway's identity. " +
-					"The real identity might be " + name + ", which a policy names. Add the gateway's manifests and the mesh configuration to the input"
+					"The real identity might be " + name + ", which is listed in a policy. " +
+					"Add the gateway's manifests and the mesh configuration to the input"
 			}
 			break
 		}

@@ -199,7 +199,7 @@ func countRemovedSidecars(d *result.Diff, head *dataplane.Network) {
 		}
 	}
 	if d.Summary.WithoutProxy = len(workloads); len(workloads) > 0 {
-		d.Gaps = append(d.Gaps, result.Gap{Kind: result.Assumed, Text: "workloads that lose their sidecar are assumed to resolve and " +
-			"reach ServiceEntry hosts without Istio"})
+		d.Gaps = append(d.Gaps, result.Gap{Kind: result.Assumed, Text: "mesh-audit assumes that workloads can still resolve and reach " +
+			"ServiceEntry hosts after they lose their sidecar"})
 	}
 }

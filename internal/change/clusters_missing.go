@@ -69,7 +69,7 @@ func eastWestGatewayGaps(before *mesh.View, head *mesh.Mesh) (gaps []result.Gap)
 		}
 		keeps := func(v *mesh.View) bool { return slices.ContainsFunc(v.Gateways, same) }
 		if mesh.IsEastWest(old.Spec) && !slices.ContainsFunc(head.Views, keeps) {
-			gaps = append(gaps, unknownEffect(old.Ref(), "this east-west Gateway changes"+clientsElsewhere))
+			gaps = append(gaps, unknownEffect(old.Ref(), "the change modifies this east-west Gateway resource"+clientsElsewhere))
 		}
 	}
 	return gaps
@@ -92,7 +92,7 @@ func eastWestServiceGaps(before, after *mesh.View) (gaps []result.Gap) {
 			})
 		}
 		if !kept {
-			gaps = append(gaps, unknownEffect(old.Ref, "this east-west gateway changes or is removed"+clientsElsewhere))
+			gaps = append(gaps, unknownEffect(old.Ref, "the change modifies or removes this east-west gateway"+clientsElsewhere))
 		}
 	}
 	return gaps

@@ -18,7 +18,7 @@ import (
 var accessLosses = map[dataplane.Access]string{
 	dataplane.AccessNotExposed: "the east-west gateway stops exposing a port or subset of %s",
 	dataplane.AccessNoEndpoints: "the east-west gateway no longer has endpoints for %s, " +
-		"because of mutual TLS settings or the gateway's ISTIO_META_REQUESTED_NETWORK_VIEW",
+		"because either the mutual TLS settings or the gateway's ISTIO_META_REQUESTED_NETWORK_VIEW setting excludes them",
 	dataplane.AccessDenied:    "a NetworkPolicy blocks requests through the east-west gateway to %s",
 	dataplane.AccessUncertain: "a NetworkPolicy may block requests through the east-west gateway to %s",
 }
@@ -115,8 +115,8 @@ func fixedAddressGaps(base, head *mesh.Mesh) []result.Gap {
 				"Connections to it fail unless another load balancer takes it over", address, use.setting))
 		case now == nil && was[address] == fixedAddress{} && use.network != "" && head.Multicluster() &&
 			slices.Contains(slices.Collect(maps.Values(was)), use):
-			gaps.add(unknownEffect(result.Ref{}, "meshNetworks has the new gateway address %s for network %s, but no Service in the input "+
-				"has that address. Check that it belongs to the east-west gateway", address, use.network))
+			gaps.add(unknownEffect(result.Ref{}, "meshNetworks now lists %s as a gateway address of network %s, "+
+				"but no Service in the input has that address. Check that the address belongs to the east-west gateway", address, use.network))
 		}
 	}
 	return gaps.list

@@ -59,10 +59,11 @@ func membershipGaps(base, head *mesh.Mesh) (gaps []result.Gap) {
 				"so the primary cluster's istiod stops managing this cluster's webhooks and root certificates", controlPlaneClusters))
 		}
 		if p := proxyInOldNetwork(head, after, was.Networks, is.Networks); p != nil {
-			report("the change moves pods to a different network when they restart. mesh-audit cannot predict the effect, "+
-				"because it still analyzes pod %s/%s in its current network, %q", p.Namespace, p.Name, p.Network)
+			report("the change moves pods to a different network when they restart. The effect is unknown, because mesh-audit does not simulate "+
+				"the restart. For example, pod %s/%s is still analyzed as part of network %q", p.Namespace, p.Name, p.Network)
 		} else if !head.Multicluster() && hasPeers && networkChanges(was.Networks, is.Networks) {
-			report("the cluster's network changes, which affects the clusters that are not in the input. Add those clusters with --remote")
+			report("the change modifies this cluster's Istio network settings. This affects other clusters that are not in the input. " +
+				"Add those clusters with --remote")
 		}
 	}
 	return gaps

@@ -22,7 +22,7 @@ func dnsProxyGaps(base, head *dataplane.Network) (gaps []result.Gap) {
 				gaps = append(gaps, result.Gap{
 					Kind: result.Unmodelled, Object: svc.Ref, Blocks: result.BlocksRequests,
 					Text: "DNS proxying is turned off for " + pod.Namespace + "/" + pod.Workload() + ", so " + svc.Host +
-						" must now resolve in cluster DNS",
+						" is reachable by name only if the cluster's DNS can resolve it",
 				})
 			}
 		}

@@ -156,7 +156,7 @@ func problemText(o *dataplane.Outcome) string {
 		return "blocked by outboundTrafficPolicy REGISTRY_ONLY"
 	case o.Reason == dataplane.CapturedByOtherHost:
 		return "misrouted to " + envoy.ParseClusterName(o.Cluster).Host +
-			" (that host has no IP address, so it captures all traffic on this port)"
+			" (that host has no IP address, so the proxy sends all traffic on this port to it)"
 	case o.DeniedByZtunnel && o.Status == 0:
 		return "connection closed (" + o.Details + ")"
 	case o.DeniedByZtunnel, o.Reason == dataplane.RoutingLoop && o.Status != 0, o.Reason == dataplane.RedirectLoop:

@@ -35,8 +35,9 @@ var limitMessages = map[reach.Limit]string{
 		"conditions",
 	reach.TooManyAlternatives: "not all requests to %s were checked: a regular expression has too many alternatives",
 	reach.IrreversibleRewrite: "not all requests to %s were checked: a route rewrites paths with a regular expression, " +
-		"and mesh-audit could not work out which request paths produce some of the rewritten paths",
-	reach.UnobtainableToken: "a policy for %s requires a JWT that no RequestAuthentication accepts. Clients are assumed to have a valid JWT",
+		"and mesh-audit could not generate a test request for every rewritten path",
+	reach.UnobtainableToken: "a policy for %s requires a JWT, but no RequestAuthentication accepts such a token. " +
+		"mesh-audit assumes that clients have a valid JWT",
 }
 
 // searchGaps describes the limits that the search reached. A truncated search must not pass a gate.

@@ -57,8 +57,8 @@ func (a *Analysis) markIncomplete(block *dataplane.Block) {
 		return
 	}
 	gap := result.Gap{Kind: result.Unmodelled, Object: block.Policies[0], Beside: true, Text: fmt.Sprintf(
-		"the input probably lacks some NetworkPolicies of namespace %s, because the policies that it does contain block %s from reaching %s "+
-			"even before the change. Traffic that appears to be blocked before the change is assumed to be allowed by the missing policies",
+		"some NetworkPolicies of namespace %s are probably missing from the input. Even without the change, the policies in the input block %s "+
+			"from reaching %s. mesh-audit assumes that the missing policies allow the traffic that already appears to be blocked",
 		namespace, block.From, block.To)}
 	isPolicy := func(in result.Input) bool { return in.Ref().Kind == "NetworkPolicy" && in.Ref().Namespace == namespace }
 	if slices.ContainsFunc(a.diff.Inputs, isPolicy) {

@@ -116,7 +116,8 @@ func (c *stateCheck) safe(ctx context.Context, applied []string) bool {
 			unknown = true
 		case isRegression(&f.CallChange) && !slices.ContainsFunc(c.findings, alsoInHead):
 			if c.example == "" {
-				c.example = fmt.Sprintf("Applying part of the change affects requests to %s%s: %s.", f.Call.Host, f.Call.Path, f.After.Text)
+				c.example = fmt.Sprintf("While the change is only partly applied, "+
+					"requests to %s%s have this outcome: %s.", f.Call.Host, f.Call.Path, f.After.Text)
 			}
 			return false
 		}

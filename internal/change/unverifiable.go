@@ -16,10 +16,12 @@ var unverifiable = []struct {
 	advice string
 }{
 	{regexp.MustCompile(`^[^=]*\.(credentialName|caCertCredentialName|certificateRefs|caCertificate|(server|client)Certificate)`),
-		"Secrets and certificate files are not read. Check that the certificate exists, covers the same hosts and is trusted by peers."},
-	{regexp.MustCompile(`^[^=]*\.jwks`), "JWT signatures are not verified. Check that the JWKS contains the keys of all tokens in use."},
+		"mesh-audit does not read Secrets or certificate files. " +
+			"Check that the certificate exists, covers the same hosts and is trusted by peers."},
+	{regexp.MustCompile(`^[^=]*\.jwks`), "mesh-audit does not verify JWT signatures. " +
+		"Check that the JWKS contains the keys of all tokens in use."},
 	{regexp.MustCompile(`^[^=]*\.(tls\.sni|subjectAltNames|validation\.hostname|verifyCertificate)`),
-		"Certificates are not read. Check that the peer's certificate matches the new value."},
+		"mesh-audit does not read certificates. Check that the peer's certificate matches the new TLS setting."},
 	{regexp.MustCompile(`^[^=]*\.(m(in|ax)ProtocolVersion|cipherSuites)`),
 		"TLS negotiation is not simulated. Check that all clients support the new settings."},
 	{regexp.MustCompile(`^[^=]*\.proxyProtocol`), "Connections fail unless the server expects the same PROXY protocol setting."},

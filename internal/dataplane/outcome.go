@@ -99,9 +99,11 @@ var outcomes = map[Reason]struct {
 	disposition Disposition
 	message     string
 }{
-	EndpointsNotInInput:   {Unknown, "whether another cluster has endpoints for this Service (that cluster was not read; see --remote)"},
+	EndpointsNotInInput: {Unknown, "whether this Service has endpoints in a cluster that is not in the input (add clusters with " +
+		"--remote)"},
 	ServiceInOtherCluster: {Unreachable, "the Service exists only in another cluster, so its name does not resolve"},
-	NoNetworkGateway:      {Unreachable, "the destination pod is in another network, and the request uses no east-west gateway"},
+	NoNetworkGateway: {Unreachable, "the destination pod is in another network, " +
+		"but the request does not go through an east-west gateway"},
 	NetworkGatewayDown:    {Unreachable, "the east-west gateway has no ready pods"},
 	NetworkGatewayUnknown: {Unknown, "whether the destination's network has an east-west gateway that is not in the input"},
 
@@ -112,7 +114,7 @@ var outcomes = map[Reason]struct {
 	NotExposed:          {Unreachable, "no Service exposes this port"},
 	NoGateway:           {Unreachable, "no gateway serves this host"},
 	NotCaptured:         {LeftMesh, "not captured by a sidecar"},
-	CapturedByOtherHost: {Rejected, "another service has no IP address, so it captures all traffic on this port"},
+	CapturedByOtherHost: {Rejected, "the proxy sends all traffic on this port to another service, because that service has no IP address"},
 	RoutingLoop:         {Rejected, "routing loop"},
 	WrongServerIdentity: {Rejected, "the server does not have the identity that the client expects"},
 	MTLSWithoutSidecar:  {Rejected, "mTLS to a pod without a sidecar"},
@@ -120,10 +122,10 @@ var outcomes = map[Reason]struct {
 	MTLSToExternalHost:  {Rejected, "Istio mTLS to a server outside the mesh"},
 	DoubleTLS:           {Rejected, "TLS origination for a connection that already uses TLS"},
 	PlaintextToTLSPort:  {Unknown, "whether the application accepts plaintext on a TLS port"},
-	HeadlessTargetPort:  {Rejected, "the Service is headless, and its pods listen on another port"},
+	HeadlessTargetPort:  {Rejected, "the Service is headless, so its port is not translated to the targetPort that its pods listen on"},
 	UndeclaredPort:      {Delivered, "no container declares the port"},
 	AmbientMode:         {Unknown, "how ztunnel behaves when istiod does not have ambient mode enabled (PILOT_ENABLE_AMBIENT)"},
-	UnknownToZtunnel:    {Rejected, "discoverySelectors exclude the namespace of an ambient pod"},
+	UnknownToZtunnel:    {Rejected, "istiod ignores an ambient pod, because discoverySelectors exclude its namespace"},
 	WaypointUnavailable: {Rejected, "the waypoint has no ready pods"},
 
 	PlaintextToStrictVM:  {Rejected, "plaintext to a virtual machine whose sidecar requires mutual TLS"},

@@ -90,7 +90,8 @@ func (c *Condition) obstacle(d *result.Diff) string {
 	case c.subject != requests:
 		return ""
 	case d.Summary.Proxies+d.Summary.Added == 0:
-		return "the change removes every proxy, so no request was compared. If the manifests moved, pass both the old and the new path with -f"
+		return "the change removes every proxy, so there are no requests to compare. " +
+			"If the manifests moved, pass both the old and the new path with -f"
 	}
 	for i := range d.Calls {
 		if call := &d.Calls[i]; call.Fate == result.CallUnjudged {

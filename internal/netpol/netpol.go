@@ -191,8 +191,8 @@ func (e *Evaluator) cniPolicy(pod *snapshot.Pod) result.Ref {
 }
 
 // UnreadNote explains to users why NetworkPolicies are not evaluated.
-const UnreadNote = "NetworkPolicies are not evaluated, because mesh-audit could not list them in the cluster, " +
-	"or because the snapshot is from an earlier release that did not save them."
+const UnreadNote = "NetworkPolicies are not evaluated. Either mesh-audit could not list them in the cluster, " +
+	"or the snapshot was created by an older version of mesh-audit that did not save them."
 
 // Opening returns a policy with an ingress rule for a TCP port of a pod, from any source. It is zero if there is none.
 func (e *Evaluator) Opening(pod *snapshot.Pod, port int) result.Ref {

@@ -103,7 +103,7 @@ func releaseGaps(changed []release.Release, dependsOn dependency) []result.Gap {
 		gap := &gaps[position[id]]
 		switch reason := dependsOn(r); {
 		case r.ControlPlane:
-			*gap = unknownEffect(gap.Object, "The Istio installation changed, and the effect is unknown. %s", r.Gap.Text)
+			*gap = unknownEffect(gap.Object, "The Istio installation changed, but mesh-audit cannot predict the effect. %s", r.Gap.Text)
 		case reason != "":
 			*gap = unknownEffect(gap.Object, "%s %s", text, reason)
 		case r.OmitsRoutes:
@@ -224,7 +224,8 @@ func InjectorGaps(base, head *snapshot.Snapshot) []result.Gap {
 		previous, revision := snapshot.Find(base.Namespaces, ns.Key()), requestedRevision(ns.Labels)
 		if previous != nil && before[requestedRevision(previous.Labels)] && revision != "" && !after[revision] {
 			gaps = append(gaps, unknownEffect(ns.Ref(),
-				"No istiod in the input serves revision %s. Unless it is installed elsewhere, new pods in this namespace get no sidecar.", revision))
+				"No istiod in the input serves revision %s. "+
+					"Unless that revision is installed separately, new pods in this namespace get no sidecar.", revision))
 		}
 	}
 	return append(gaps, workloadRevisionGaps(base, head, before, after)...)
@@ -248,7 +249,8 @@ func workloadRevisionGaps(base, head *snapshot.Snapshot, before, after map[strin
 		if pod.Assumed && served[key] && revision != "" && !after[revision] && namespaceRevision(head, pod) == "" {
 			served[key] = false // one gap for all replicas
 			gaps = append(gaps, unknownEffect(result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Source: pod.Source},
-				"No istiod in the input serves revision %s. Unless it is installed elsewhere, this workload's new pods get no working proxy.",
+				"No istiod in the input serves revision %s. "+
+					"Unless that revision is installed separately, this workload's new pods get no working proxy.",
 				revision))
 		}
 	}

@@ -178,7 +178,7 @@ func (r relocation) apply(files *load.Result) {
 	if at >= 0 {
 		object := result.Ref{Kind: r.object.Kind, Namespace: r.to, Name: r.object.Name, Source: files.Objects[at].Source}
 		files.Gaps = append(files.Gaps, result.Gap{Kind: result.Assumed, Object: object, Counted: true, Text: fmt.Sprintf(
-			"The input does not specify a namespace for %s. It is assumed to be installed in namespace %s, to match %s %s/%s.",
+			"The input does not specify a namespace for %s. mesh-audit assumes namespace %s, based on %s %s/%s.",
 			r.path, r.to, r.evidence.Kind, r.evidence.Namespace, r.evidence.Name)})
 	}
 }

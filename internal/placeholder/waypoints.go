@@ -25,7 +25,7 @@ func WaypointGaps(base, head *snapshot.Snapshot) (gaps []result.Gap) {
 	for i := range head.Routing {
 		if gateway := &head.Routing[i]; gateway.IsWaypoint() && !known[gateway.Labels[revisionLabel]] {
 			gaps = append(gaps, unknownEffect(gateway.Ref(), "No istiod in the input serves revision %s. "+
-				"Unless it is installed elsewhere, no istiod deploys this waypoint.", gateway.Labels[revisionLabel]))
+				"Unless that revision is installed separately, this waypoint will not be deployed.", gateway.Labels[revisionLabel]))
 		}
 	}
 	return gaps

@@ -79,8 +79,8 @@ func isHiddenChange(d, used Definition, before []Definition) bool {
 }
 
 func hiddenRemovalGap(resources []result.Ref) result.Gap {
-	text := "The input defined this resource more than once. The change removes one definition, but another remains, " +
-		"so the effect of the removal was not analyzed."
+	text := "The change removes one definition of this resource, but the input contains another definition. " +
+		"The resource therefore still appears to exist, and the effect of the removal was not analyzed."
 	if len(resources) > 1 {
 		text += fmt.Sprintf(" In total, %d resources have this problem.", len(resources))
 	}

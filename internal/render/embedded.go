@@ -33,7 +33,8 @@ func Embedded(doc *source.Document) []Unanalyzed {
 	}
 	search := embeddedSearch{
 		object: fileRef(doc.Source.File),
-		reason: "The resource is nested inside another document in this file, and another tool creates it. " + renderOrExclude,
+		reason: "The resource is embedded in another document in this file, " +
+			"so it exists only after another tool processes the file. " + renderOrExclude,
 	}
 	if search.object.Source = doc.Source; doc.Kind != "" {
 		search.object = doc.Ref()

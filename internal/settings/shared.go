@@ -20,12 +20,11 @@ func (c *Comparison) GuardInputs(ctx context.Context, sides *input.Sides, traffi
 	warn := func(flag, name, consequence string) {
 		c.warn(name, "This change modifies the "+flag+" input. "+consequence)
 	}
-	const unchecked = "mesh-audit does not check the effect of editing this input, because it uses the edited version both before and " +
-		"after the change."
+	const unchecked = "The effect of that edit is not checked, " +
+		"because mesh-audit uses the edited version to analyze the mesh both before and after the change."
 	if modified(sides.On) {
 		if sides.OnFromBase = c.fromBase && c.Base.has(c.places, sides.On); sides.OnFromBase {
-			warn("--on", sides.On, "mesh-audit does not check the effect of editing this input, "+
-				"because it uses only the version from before the change.")
+			warn("--on", sides.On, "The effect of that edit is not checked, because mesh-audit reads this input from the --base revision.")
 		} else {
 			warn("--on", sides.On, unchecked)
 		}

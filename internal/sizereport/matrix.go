@@ -227,7 +227,7 @@ func visibility(titles []string, computations ...*audit.Computation) htmlreport.
 		section.Text += " The " + others + " column is the total for all remaining namespaces, so its values can exceed the color scale."
 	}
 	if len(computations) > 1 {
-		section.Text += " Both charts omit the size of any listener that several services currently share."
+		section.Text += " Listeners that are currently shared by several services are not counted in either chart."
 	}
 	scale, listeners := int64(1), listenerSizes{}
 	for i, c := range computations {

@@ -167,7 +167,8 @@ func proxies(a *result.Audit) htmlreport.Section {
 		}
 		table.Add(cells...)
 	}
-	return table.Section("Each row shows the workload's largest proxy. To reduce these sizes, run: kubectl mesh-audit suggest")
+	return table.Section("For each workload, the table shows the proxy with the largest configuration. " +
+		"To reduce these sizes, run: kubectl mesh-audit suggest")
 }
 
 func groupsByID(a *result.Audit) map[string]*result.Group {

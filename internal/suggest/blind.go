@@ -30,8 +30,8 @@ func unknownProvider(proxy *mesh.Proxy) string {
 	if len(uses) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s uses provider %s, whose service is unknown because the mesh configuration is not in the input. "+
-		"Specify --mesh-config.", refText(uses[0].By), uses[0].Name)
+	return fmt.Sprintf("%s uses extension provider %s. The mesh configuration is not in the input, "+
+		"so mesh-audit cannot determine which service the provider needs. Specify --mesh-config.", refText(uses[0].By), uses[0].Name)
 }
 
 // unknownRevision reports a proxy whose istiod is not in the input and reads resources that the analyzed revision ignores.

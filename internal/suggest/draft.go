@@ -115,7 +115,8 @@ func (p *planner) obstacle(t *target, unmodeledPod string) string {
 		return s.Namespace == t.namespace && s.Spec.GetWorkloadSelector() == nil
 	})
 	if hidden || slices.ContainsFunc(p.targets, func(o *target) bool { return o != t && o.namespace == t.namespace && !o.hasSelector() }) {
-		return "The default Sidecar of this namespace does not apply to all of its proxies. Check the istio.io/rev labels."
+		return "This namespace's default Sidecar does not apply to every proxy in the namespace. " +
+			"Check whether the Sidecar and the pods have different istio.io/rev labels."
 	}
 	return ""
 }

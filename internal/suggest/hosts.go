@@ -90,7 +90,7 @@ func (l *hostList) addHosts(x *hostIndex, from *scope.EgressListener, hosts need
 		for _, alias := range svc.Aliases {
 			// istiod matches an alias against the entries for the namespace of its target (SC-13).
 			l.add(entry{svc.Namespace, alias.Host},
-				"ExternalName alias of "+svc.Host+"; a Sidecar must list an alias under the namespace of the Service that it points to")
+				"ExternalName alias of "+svc.Host+"; Istio requires the alias to be listed under the target Service's namespace")
 		}
 	}
 	for _, host := range sortedKeys(routed) {

@@ -193,9 +193,8 @@ func (p *planner) choose(all []Proposal) {
 		r.WatchQuery = watchQuery
 	}
 	if len(r.Proposals) > 0 && r.Proposals[0].rank == addsMissingHost {
-		p.warnf("Adding a missing host to a Sidecar changes how requests to that host are handled. " +
-			"They are currently passed through or blocked, and will then use the host's routes and TLS settings. " +
-			"Check the result with: kubectl mesh-audit diff")
+		p.warnf("Adding a missing host to a Sidecar changes how requests to that host are handled. These requests are currently passed through " +
+			"or blocked. After you add the host, they will use its routes and TLS settings. Check the result with: kubectl mesh-audit diff")
 	}
 	p.restoreAnnotations()
 }

@@ -149,7 +149,7 @@ func (c *coverage) record(e *evidence, x *hostIndex, namespace string, r traffic
 		c.unidentified[fmt.Sprintf("%q from %s (%s)", name, clientName(r), cmp.Or(r.Source.String(), "traffic data"))] = true
 		for _, svc := range x.view.Services {
 			if svc.Name == name || svc.ObjectName == name {
-				e.declared.add(svc.Host, "possible match for the observed destination "+name)
+				e.declared.add(svc.Host, "might be the service that the traffic data lists as "+name)
 			}
 		}
 	case !x.view.Whole:
@@ -218,14 +218,14 @@ func (p *planner) checkCoverage(c *coverage) error {
 	known := len(c.clients) - len(unknown)
 	switch {
 	case !slices.Contains(slices.Collect(maps.Values(c.pairs)), true):
-		return errors.New("the traffic data does not match this mesh: no record has both a client and a host that are in the input")
+		return errors.New("the traffic data does not match this mesh: it shows no traffic between the workloads and the hosts in the input")
 	// Cluster-wide data is fine for a repository that holds a part of the cluster, if it covers that part.
 	case len(unknown) > known && 2*known < len(p.allClients()) && !p.Force:
 		return fmt.Errorf("the traffic data does not match this mesh: %d of its %d clients are not in the input (%s). "+
 			"If the data is correct, specify --force", len(unknown), len(c.clients), examples(unknown))
 	case len(unknown) > 0 && p.CheckOnly:
-		p.warnf("Some clients in the traffic data are not in the input: %s. Their traffic was checked only against the default Sidecar of "+
-			"their namespace, if the input has proxies in that namespace.", examples(unknown))
+		p.warnf("Some clients in the traffic data are not in the input: %s. Their traffic was checked only against their namespace's default "+
+			"Sidecar. Clients whose namespace has no proxies in the input were not checked.", examples(unknown))
 	case len(unknown) > 0:
 		p.warnf("Some clients in the traffic data are not in the input: %s. The Sidecar proposed for their namespace still imports the "+
 			"hosts that they use.", examples(unknown))

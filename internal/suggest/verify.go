@@ -59,8 +59,8 @@ func (p *planner) check(d *draft, after *model) (string, []difference) {
 			for _, e := range []*evidence{&c.evidence, &d.target.evidence} {
 				for _, host := range sortedKeys(e.observed) {
 					if e.missing.has(host) && p.omits(after, proxy, host, e) {
-						return "The Sidecar would still not import " + host + " after this host is added to its egress hosts. Check whether the Sidecar " +
-							"also has an exclusion (an egress host that starts with ~) that matches the host.", nil
+						return "The Sidecar would still not import " + host + " even with this host in its egress list. " +
+							"Check whether an egress entry that starts with ~ excludes the host.", nil
 					}
 				}
 			}

@@ -137,7 +137,7 @@ func (l *Lister) waypointReason(ids []result.ReasonID, waypoint *GatewayAddress)
 	if waypoint == nil {
 		return ids
 	}
-	return l.because(ids, "WP-2", waypoint.Gateway.Ref(), "the label istio.io/use-waypoint names this waypoint")
+	return l.because(ids, "WP-2", waypoint.Gateway.Ref(), "the istio.io/use-waypoint label selects this waypoint")
 }
 
 // because appends a reason to ids.

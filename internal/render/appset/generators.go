@@ -151,7 +151,8 @@ func (e *Expander) merged(ctx context.Context, s *settings) (out []parameters, e
 var InCluster = Cluster{Name: "in-cluster", Server: "https://kubernetes.default.svc"}
 
 func (e *Expander) clusters(s *settings) (out []parameters) {
-	e.limit("the ApplicationSet's clusters generator was evaluated only for the local cluster and the cluster Secrets in the input")
+	e.limit("the ApplicationSet's clusters generator was evaluated only for the local cluster and for clusters whose Argo CD Secret is in " +
+		"the input")
 	clusters := slices.Clone(e.Clusters)
 	if s.Selector.Size() == 0 && !slices.ContainsFunc(clusters, func(c Cluster) bool { return c.Server == InCluster.Server }) {
 		clusters = append(clusters, InCluster)

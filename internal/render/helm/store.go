@@ -156,6 +156,6 @@ func (s *Store) Unavailable(ref Reference) string {
 	case len(s.Dirs) > 0:
 		return text + "Use --allow-network, or run: helm " + shell.Join(append(args, "--destination", s.Dirs[0])...)
 	}
-	return text + "Use --allow-network to download the chart. Alternatively, " +
-		"specify \"--chart-dir .\" after you run: helm " + shell.Join(args...)
+	return text + "Use --allow-network to download the chart. " +
+		"Alternatively, download it with the following command and then specify \"--chart-dir .\": helm " + shell.Join(args...)
 }
