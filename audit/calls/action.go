@@ -111,7 +111,7 @@ func (w *walk) forward(t trail, r *request, to chosen, action *routev3.RouteActi
 		}
 	}
 	if len(shares) == 0 {
-		w.unjudged(t, "the cluster selection of route "+to.route.GetName())
+		w.unjudged(t, "the way that Envoy selects the cluster for route "+to.route.GetName())
 		return
 	}
 	notFound := 503

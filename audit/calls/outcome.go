@@ -44,7 +44,7 @@ type Outcome struct {
 const (
 	TLSRequired            = "the port requires TLS, but the client sends plaintext"
 	NoClientCertificate    = "no client certificate"
-	WrongClientCertificate = "the client certificate has an identity that is not accepted"
+	WrongClientCertificate = "the server does not accept the identity in the client certificate"
 	InvalidTrustRoots      = "the CA certificate reference is invalid"
 	ProxyProtocolTwice     = "the listener has two PROXY protocol filters, but a connection has only one PROXY header"
 	UpgradeFailed          = "upgrade_failed"

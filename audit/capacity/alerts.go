@@ -108,8 +108,8 @@ func alertsOf(i *result.Istiod, labels AlertLabels) []result.Alert {
 	if i.Reach.Connections85 > 0 {
 		rests := ""
 		if p := s.Processors; p.From == result.Presumed {
-			rests = fmt.Sprintf(" If the istiod pod has more than %s (%s: %s), it runs more pushes concurrently and runs out of memory with "+
-				"fewer connections.",
+			rests = fmt.Sprintf(" This estimate assumes that the istiod pod has %s (%s: %s). With more CPUs, istiod runs more pushes concurrently "+
+				"and runs out of memory with fewer connections.",
 				counted(int(p.Value), "CPU"), p.From, p.Text)
 		}
 		list = append(list, alert("IstiodConnectionsNearMemory", "warning", "5m", podName+" has {{ $value }} connections",

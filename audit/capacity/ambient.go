@@ -21,8 +21,8 @@ func ambientAssumption(a *result.Audit, revision string) string {
 	if len(kinds) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("each byte of ambient mode configuration uses as much istiod memory as a byte of sidecar configuration. This "+
-		"applies to ambient proxies (%s, %s) and to workload data (WDS). The memory model was measured without ambient mode. To compare the "+
-		"estimate with your istiod pods, use --metrics",
+	return fmt.Sprintf("ambient mode configuration uses as much istiod memory per byte as sidecar configuration does. This assumption "+
+		"applies to ambient proxies (%s, %s) and to workload data (WDS), because the memory model was measured without ambient mode. To "+
+		"compare the estimate with your istiod pods, use --metrics",
 		counted(kinds[result.Ztunnel], "ztunnel"), counted(kinds[result.Waypoint], "waypoint"))
 }

@@ -36,7 +36,7 @@ func (e *istiod) assumed(snap *snapshot.Snapshot, a *result.Audit) []string {
 		}
 	}
 	if e.resizer != nil {
-		out = append(out, "VerticalPodAutoscaler "+e.resizer.Name+" does not change the requests or limits")
+		out = append(out, "VerticalPodAutoscaler "+e.resizer.Name+" does not change istiod's resource requests or limits")
 	}
 	for i := range snap.Istiods {
 		if other := &snap.Istiods[i]; e.found != nil && other.Key() != e.found.Key() && mesh.RevisionOf(other) == e.Revision {

@@ -81,8 +81,8 @@ func Estimate(q Question) *result.Capacity {
 	}
 	out.Gaps = append(out.Gaps,
 		result.Gap{Kind: result.Assumed,
-			Text: "the memory model was measured with up to 1,000 connections, 6,000 endpoints and 2 CPUs. Its typical error is 15%, " +
-				"and peaks can be 30% higher than predicted"})
+			Text: "the memory model was measured with up to 1,000 connections, 6,000 endpoints and 2 CPUs. Its estimates are typically off by " +
+				"15%, and peaks can be 30% higher than predicted"})
 	return out
 }
 

@@ -35,8 +35,8 @@ const fewest = 10
 func Fit(i *result.Istiod, samples []Sample) (*result.Fit, error) {
 	out := &result.Fit{APIVersion: result.APIVersion, Kind: result.KindFitReport, Revision: i.Revision, Samples: len(samples), Candidates: candidates(samples)}
 	if len(samples) < fewest {
-		return out, fmt.Errorf("found %d metric samples, but calibration needs at least %d (one per pod per 15 minutes); export memory and "+
-			"connections for a longer period", len(samples), fewest)
+		return out, fmt.Errorf("found %d metric samples, but calibration needs at least %d (each pod provides one sample per 15 minutes); "+
+			"export the memory and connection metrics for a longer period", len(samples), fewest)
 	}
 	n := len(samples)
 	memory, sent, product := make([]float64, n), make([]float64, n), make([]float64, n)

@@ -114,7 +114,7 @@ func byCPUAlone(e *istiod) (*snapshot.Meta, problem, string) {
 	if !e.scalesBy(snapshot.MeasuresCPU) {
 		return nil, problem{}, ""
 	}
-	return &e.scaler.Meta, problem{"autoscaler uses only CPU to scale istiod, and ignores memory",
+	return &e.scaler.Meta, problem{"autoscaler scales istiod only on CPU usage and ignores memory usage",
 			"Each proxy connection uses istiod memory but little CPU between pushes, so memory can run out while CPU usage is low."},
 		either(e.scaler, "memory:\n  targetAverageUtilization: 80\n",
 			"spec:\n  triggers: # keep the existing triggers\n  - type: memory\n    metricType: Utilization\n    metadata: {value: \"80\"}\n")
@@ -127,7 +127,7 @@ func leavesOnePod(e *istiod) (*snapshot.Meta, problem, string) {
 	}
 	return &s.Meta, problem{
 		"autoscaler can scale istiod down to " + counted(s.Least, "pod"),
-		fmt.Sprintf("If the last istiod pod stops, all proxies (%d) wait for its replacement and then reconnect simultaneously.",
+		fmt.Sprintf("If the only remaining istiod pod stops, all proxies (%d) wait for a replacement pod and then reconnect simultaneously.",
 			e.Load.Connections),
 	}, e.morePods()
 }
@@ -191,8 +191,8 @@ func withoutBehaviour(e *istiod) (*snapshot.Meta, problem, string) {
 	behaviour := "scaleDown:\n  stabilizationWindowSeconds: %d\n  policies: [{type: Pods, value: 1, periodSeconds: 300}]\n"
 	return &s.Meta, problem{
 			says,
-			fmt.Sprintf("After a short CPU spike, the autoscaler removes the new istiod pods within 5 minutes. "+
-				"The new pods take little load, because proxies stay connected to their current pods %s.",
+			fmt.Sprintf("After a short CPU spike, the autoscaler adds istiod pods and then removes them within 5 minutes. The added pods receive "+
+				"little load, because proxies stay connected to their current pods %s.",
 				stay(e.Settings.ConnectionAge)),
 		},
 		either(s, "autoscaleBehavior:\n"+indented(fmt.Sprintf(behaviour, wait), 1), "spec:\n  advanced:\n    horizontalPodAutoscalerConfig:\n      behavior:\n"+indented(fmt.Sprintf(behaviour, wait), 4))
@@ -251,7 +251,7 @@ func neverRests(e *istiod) (*snapshot.Meta, problem, string) {
 		}
 		return &e.scaler.Meta, problem{
 				"autoscaler will stay at its maximum of " + counted(e.scaler.Most, "pod"),
-				fmt.Sprintf("The autoscaler's target is %d%% of the %d MiB memory request, but an idle pod already uses %.0f MiB.",
+				fmt.Sprintf("The autoscaler's memory target is %d%% of the %d MiB request, but an idle istiod pod already uses %.0f MiB.",
 					percent, asked/mebi, empty.quiet()/mebi),
 			},
 			fmt.Sprintf("resources:\n  requests:\n    memory: %dMi\n", e.Enough.Request/mebi)

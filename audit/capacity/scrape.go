@@ -113,8 +113,8 @@ func (e *istiod) exceeded() {
 		}
 	}
 	if worst != nil {
-		e.exceeds = fmt.Sprintf("istiod needs %.1f times the predicted memory, because the metrics show that %s uses %d MiB with %d "+
-			"connections. Check that the metrics belong to this mesh, or calibrate with capacity fit",
+		e.exceeds = fmt.Sprintf("istiod needs %.1f times the predicted memory. The metrics show that %s uses %d MiB with %d connections. Check "+
+			"that the metrics belong to this mesh, or run capacity fit to calibrate the memory model",
 			e.Scraped.Times, worst.Name, worst.Resident/mebi, worst.Connections)
 	}
 }

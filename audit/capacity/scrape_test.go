@@ -56,7 +56,7 @@ func TestScrapes(t *testing.T) {
 	peak := i.Scraped.Pods[2].Peak
 	q.Scrapes[2].Resident = 3 * peak
 	if now := capacity.Estimate(q).Istiods[0]; math.Abs(float64(now.Cases[0].Peak)/float64(3*peak)-1) > 0.001 ||
-		!strings.Contains(strings.Join(now.Assumed, "\n"), "3.0 times the predicted memory, because the metrics show that istiod-2") {
+		!strings.Contains(strings.Join(now.Assumed, "\n"), "3.0 times the predicted memory. The metrics show that istiod-2") {
 		t.Errorf("%+v, %q, want a peak of %d", now.Cases[0], now.Assumed, 3*peak)
 	}
 	if now, lost := i.Cases[0], i.Cases[2]; now.Connections != 80 || lost.Connections != 90 {

@@ -104,8 +104,8 @@ func (s *Simulation) Of(i *result.Istiod) result.Simulated {
 		ConnectionsBefore: i.Load.Connections,
 	}
 	for _, why := range i.Never {
-		out.Assumed = append(slices.Clip(out.Assumed), "the istiod pods can start. In a real cluster, the following problem would prevent "+
-			"them from starting. "+why)
+		out.Assumed = append(slices.Clip(out.Assumed), "the istiod pods can start, although the following problem would stop them in a real "+
+			"cluster. "+why)
 	}
 	out.After = s.after(pods)
 	if age := i.Settings.ConnectionAge.Value; age > 0 {

@@ -43,8 +43,8 @@ func (f *Finder) NoCluster(p *mesh.Proxy, name string, called int) []result.Caus
 	}
 	if asked := called; svc.Resolution == mesh.Alias && asked != 0 && svc.Port(asked) == nil {
 		return []result.Cause{{Object: svc.Ref, Field: "spec.ports", Word: UnknownPort, Text: fmt.Sprintf(
-			"the ExternalName Service does not list port %d. istiod treats the Service as an alias "+
-				"of its externalName host only on the listed ports", asked)}}
+			"the ExternalName Service does not list port %d. Istio routes traffic to the externalName host only on the ports that the Service "+
+				"lists", asked)}}
 	}
 	out := f.keptBy(p, c.Host, name)
 	nobody := !slices.ContainsFunc(p.View.ServicesByHost(c.Host), func(s *mesh.Service) bool { return s.Port(c.Port) != nil })

@@ -35,8 +35,8 @@ func (f *Finder) excludedClusters(p *mesh.Proxy, svc *mesh.Service, port int) (o
 		}
 		if own != nil && !slices.ContainsFunc(own.Ports, func(o mesh.Port) bool { return o.Name == name }) {
 			out = append(out, result.Cause{Object: own.Ref, Field: "spec.ports", Word: NoEndpoint, Text: fmt.Sprintf(
-				"istiod ignores the endpoints in cluster %s, because the Service in that cluster has no port named %q, "+
-					"unlike the Service in cluster %s",
+				"istiod ignores the endpoints in cluster %[1]s, because the Service's port names differ between clusters. Port %[2]q exists in "+
+					"cluster %[3]s but not in cluster %[1]s",
 				c.Name, name, svc.Cluster)})
 		}
 	}

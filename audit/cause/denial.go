@@ -108,7 +108,8 @@ func (f *Finder) unusableProvider(p *mesh.Proxy, policy *snapshot.Config[*securi
 	name := policy.Spec.GetProvider().GetName()
 	return []result.Cause{
 		{Object: policy.Ref(), Field: "spec.provider", Text: "provider " + name + " is unavailable, so matching requests are denied"},
-		f.providerSetting(p.View, "the mesh config must define "+name+" as an external authorization provider whose service exists"),
+		f.providerSetting(p.View, "the mesh config must define "+name+" as an external authorization provider, and the provider's service must "+
+			"exist"),
 	}
 }
 

@@ -44,7 +44,8 @@ func (f *Finder) AuthorizerSource(p *mesh.Proxy, cluster string) result.Cause {
 
 // AddedCluster returns the EnvoyFilter patch that adds a cluster to a proxy, if there is one.
 func AddedCluster(p *mesh.Proxy, cluster string) []result.Cause {
-	text := "this patch adds cluster " + cluster + ", and istiod does not apply automatic mutual TLS or DestinationRules to such clusters"
+	text := "this patch adds cluster " + cluster + ". istiod does not apply automatic mutual TLS or DestinationRules to a cluster that an " +
+		"EnvoyFilter adds"
 	return patchesWith(p, text, func(patch *networking.EnvoyFilter_EnvoyConfigObjectPatch) bool {
 		return patch.GetApplyTo() == networking.EnvoyFilter_CLUSTER && patch.GetPatch().GetOperation() == networking.EnvoyFilter_Patch_ADD &&
 			patch.GetPatch().GetValue().GetFields()["name"].GetStringValue() == cluster

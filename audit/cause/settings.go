@@ -67,7 +67,7 @@ func defaultExportTo(view *mesh.View, c result.Cause) string {
 
 // RegistryOnly returns the setting that makes a proxy block unknown destinations.
 func (f *Finder) RegistryOnly(p *mesh.Proxy) result.Cause {
-	const text = "the outbound traffic policy REGISTRY_ONLY blocks hosts that the proxy has no configuration for"
+	const text = "the outbound traffic policy is REGISTRY_ONLY, so the proxy blocks any host that is not in its configuration"
 	if s := f.Scope(p); s != nil && s.Sidecar != nil && s.Sidecar.Spec.GetOutboundTrafficPolicy() != nil {
 		return result.Cause{Object: s.Sidecar.Ref(), Field: "spec.outboundTrafficPolicy.mode", Text: text}
 	}

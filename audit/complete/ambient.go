@@ -192,7 +192,7 @@ func (c *completer) ambientGaps() (gaps []result.Gap) {
 		}
 	}
 	note(c.ambientPods, "number of Pods assumed to be in ambient mode because of the label "+labelAmbient+": %d")
-	note(c.waypoints, "Waypoint Gateways that have no status and are assumed to be ready: %d")
+	note(c.waypoints, "waypoint Gateways without a status are assumed to be ready (%d in total)")
 	note(c.ztunnels, "mesh-audit simulates one ztunnel Pod for each Node in the input, or a single Pod if there are no Nodes (%d in total)")
 	return gaps
 }

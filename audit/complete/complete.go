@@ -236,13 +236,13 @@ func (c *completer) gaps() []result.Gap {
 	say(c.madeSlices, "%d EndpointSlices were synthesized from Service selectors", c.madeSlices)
 	say(c.madeAddresses, "ServiceEntry hosts were assigned virtual IP addresses from %s and %s (%d addresses in total)",
 		entryNetwork, entryNetwork6, c.madeAddresses)
-	say(c.madeVersions, "%d WasmPlugins have no resourceVersion in the input. "+
-		"istiod sends this value to proxies, so the configuration size estimate assumes that it has %d digits",
+	say(c.madeVersions, "%d WasmPlugins have no resourceVersion in the input. istiod includes the resourceVersion in proxy configuration, "+
+		"so size estimates assume a value of %d digits",
 		c.madeVersions, len(wasmVersion))
 	if c.leftOut > 0 {
 		out = append(out, result.Gap{Kind: result.Unmodelled, All: true,
-			Text: fmt.Sprintf("%d Pods were omitted. mesh-audit synthesizes at most %d Pods per workload, and "+
-				"only as many as there are addresses in %s", c.leftOut, maxReplicas, podNetwork)})
+			Text: fmt.Sprintf("%d Pods were omitted from the analysis. mesh-audit synthesizes at most %d Pods per workload, and stops when it "+
+				"runs out of IP addresses in %s", c.leftOut, maxReplicas, podNetwork)})
 	}
 	return out
 }

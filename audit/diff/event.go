@@ -35,12 +35,12 @@ const (
 	pushSidecar   = "istiod pushes to gateways, and to sidecars that import the changed resource"
 	pushSelected  = "istiod pushes to the proxies that the Sidecar applies to"
 	pushGateway   = "istiod pushes to gateways only"
-	pushNamespace = "istiod pushes to gateways and to proxies in the resource's namespace, " +
-		"or to every proxy if the resource is in the root namespace"
+	pushNamespace = "istiod pushes to gateways and to proxies in the resource's namespace. If the resource is in the root namespace, istiod " +
+		"pushes to every proxy"
 	pushPeers     = "istiod pushes to gateways, and to proxies that run in the resource's namespace or import services from that namespace"
-	pushService   = "istiod pushes to the proxies of the service's pods and to proxies that import the service"
-	pushEndpoints = "istiod pushes only endpoints, to proxies that import the service"
-	pushFirst     = "istiod sends a full push, because the service gets its first endpoints or its service accounts change"
+	pushService   = "istiod pushes to the proxies in the service's own pods, and to every proxy that imports the service"
+	pushEndpoints = "istiod pushes only endpoint updates (EDS) to the proxies that import the service"
+	pushFirst     = "istiod sends a full push, because either the service's first endpoints are added or its service accounts change"
 	pushHeadless  = "the service is headless, so listeners are pushed to every sidecar that imports it"
 	pushNames     = "the service is headless and has only HTTP ports, so istiod pushes DNS name tables and endpoints to proxies"
 	pushPod       = "istiod sends a full push to the pod's own proxy, and pushes endpoints to proxies that import the pod's services"

@@ -154,7 +154,8 @@ func (x *explainer) ambientClientCauses(e *follow.End, ztunnel *dataplane.Step) 
 		return []result.Cause{{Object: ztunnel.Object, Field: "spec.resolution", Text: "ztunnel connects to the IP address that the client " +
 			"requested"}}, true
 	case outcome.Reason == dataplane.Passthrough && x.host != "":
-		text := "ztunnel matches services by IP address, and this host does not resolve to an address that ztunnel knows"
+		text := "ztunnel identifies services by IP address, but this host does not resolve to the address of any service in ztunnel's " +
+			"configuration"
 		return []result.Cause{{Object: x.serviceRef(x.caller, x.host), Text: text}}, true
 	case outcome.Reason == dataplane.Passthrough:
 		return x.unknown(x.caller), true

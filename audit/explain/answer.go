@@ -247,7 +247,7 @@ func (x *explainer) text(e *follow.End) string {
 	case o.Fate == calls.Answered:
 		return x.answered(e)
 	case o.Details == calls.ClientAddress:
-		return "depends on the client's IP address, which a policy on " + at + " checks (specify it with --client)"
+		return "depends on the client's IP address, because a policy on " + at + " checks that address (specify it with --client)"
 	case o.Fate == calls.NotJudged:
 		return "depends on " + o.Details + ", which is not modeled"
 	case o.Fate == calls.NotReached && last.Port() == 0:
@@ -283,8 +283,8 @@ func (x *explainer) text(e *follow.End) string {
 	case o.Flag == "UAEX" && !x.has(last.Proxy, o.Cluster):
 		return at + " denies the request because it has no cluster for its external authorizer, " + leads
 	case o.Flag == "UAEX" && e.Path.Last().Recursive:
-		return at + " is the external authorizer, but requests to it also need external authorization, " +
-			"so the authorization check never completes"
+		return at + " is the external authorizer, but it also requires external authorization for its own incoming requests, so the " +
+			"authorization check never completes"
 	case o.Flag == "UAEX":
 		return at + " denies the request because its external authorizer, " + leads + ", has no healthy endpoints"
 	case o.Details == calls.NoClientCertificate && len(e.Rounds) == 1:

@@ -53,12 +53,12 @@ var codes = []result.Code{
 		Causes: []string{
 			"no VirtualService for the host is bound to the Gateway (check name, namespace, hosts, exportTo)",
 			"no route matches the path, method or headers, and there is no default route",
-			"an older VirtualService already defines the host",
+			"an older VirtualService for the same host takes precedence",
 			"no Gateway server matches the SNI",
 			"the server requires mutual TLS, but the client sends plaintext (the client's proxy logs response flag UC)",
 		}, Runtime: stale},
 	{Name: "UH", Status: "503", Title: "no healthy upstream", Means: "The cluster exists but has no healthy endpoints.", Causes: []string{
-		"no pod has the labels of the Service's selector, or of the subset",
+		"no pod matches the Service's selector, or no pod matches the labels of the DestinationRule subset",
 		"no pod is ready",
 		"internalTrafficPolicy is Local, and no endpoint is on the client's node",
 		"a ServiceEntry with resolution STATIC has no endpoints",
@@ -74,7 +74,7 @@ var codes = []result.Code{
 	}, Runtime: "the endpoint is not listening, a firewall drops the connection, or DNS returns the wrong address"},
 	{Name: "UC", Status: "503", Title: "upstream connection termination", Means: "The server closed the connection before it responded.",
 		Causes: []string{
-			"the client sends plaintext to a server with STRICT mTLS, because the client's Sidecar does not import the Service or a " +
+			"the server requires mTLS (STRICT), but the client sends plaintext. Either the client's Sidecar does not import the Service, or a " +
 				"DestinationRule disables TLS",
 			"an AuthorizationPolicy on the server denies the TCP connection",
 		}, Runtime: "the application crashed, or it closes idle connections earlier than Envoy does"},
@@ -157,7 +157,7 @@ var codes = []result.Code{
 		Means: "If the access log shows no response flag, " +
 			"outboundTrafficPolicy REGISTRY_ONLY probably blocked a host that is unknown to the proxy.",
 		Causes: []string{
-			"no Service or ServiceEntry defines the host, or the client's Sidecar or exportTo hides it",
+			"no Service or ServiceEntry defines the host, or a Sidecar resource or exportTo setting hides the host from the client",
 		}, SeenWith: []string{"UPE"}},
 	{
 		Name: "503", Title: "service unavailable",

@@ -102,7 +102,8 @@ func requestAuthentications(p *mesh.Proxy) (out []*snapshot.Config[*security.Req
 // trustedProxies returns the setting that decides which X-Forwarded-For address a gateway uses.
 func (x *explainer) trustedProxies() result.Cause {
 	p := x.caller
-	text := fmt.Sprintf("the gateway trusts %d proxies in front of it when it reads the client's IP address from X-Forwarded-For",
+	text := fmt.Sprintf("the gateway reads the client's IP address from X-Forwarded-For, and is configured to trust %d proxies in front of "+
+		"it",
 		p.Config.GetGatewayTopology().GetNumTrustedProxies())
 	return x.causes.TopologySetting(p, "numTrustedProxies", text)
 }

@@ -30,7 +30,8 @@ func (x *explainer) unknown(p *mesh.Proxy) []result.Cause {
 		return []result.Cause{cause.NoPort(at, x.target.Port)}
 	}
 	if host := x.target.virtualHost(); host != asked && x.causes.Known(p, x.host) != nil {
-		return []result.Cause{{Text: "the sidecar routes by the Host header, and " + host + " matches no service; send Host: " + x.host}}
+		return []result.Cause{{Text: "the sidecar routes by the Host header, and " + host + " matches no service. Send the header " +
+			"Host: " + x.host}}
 	}
 	return x.causes.TurnedAway(p, x.host)
 }
@@ -78,7 +79,7 @@ func (x *explainer) ofAddress(view *mesh.View, address netip.Addr, port int) []r
 			}
 			if !svc.Headless() {
 				return []result.Cause{{
-					Object: svc.Ref, Text: text + " is an endpoint of this service, but proxies match only the service's own address",
+					Object: svc.Ref, Text: text + " is an endpoint of this service, but proxies recognize the service only by its virtual IP address",
 				}}
 			}
 			for _, p := range svc.Ports {

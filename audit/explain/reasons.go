@@ -88,11 +88,13 @@ func (x *explainer) reasonCauses(e *follow.End) (out []result.Cause) {
 		return origination("no CA certificate is configured, and public CAs do not issue certificates for cluster-internal names")
 	case dataplane.ServerFirstStall:
 		if port := e.Path.BackendPort(); port == nil || !port.Protocol.IsAuto() {
-			server := result.Cause{Object: x.causes.Owner(e.Path.Last().Flow.At.Pod), Text: "in PERMISSIVE mTLS mode, the server's sidecar " +
-				"waits for client data to detect TLS. Connect with mTLS, or set this port to DISABLE in a PeerAuthentication"}
+			server := result.Cause{Object: x.causes.Owner(e.Path.Last().Flow.At.Pod), Text: "in PERMISSIVE mTLS mode, the server's sidecar waits " +
+				"for the client to send data, so that it can detect TLS. Connect with mTLS, or set this port's mTLS mode to DISABLE in a " +
+				"PeerAuthentication"}
 			return append(append([]result.Cause{server}, peerAuthentication(e.Last())...), x.callersTLS(originator(e))...)
 		}
-		text := fmt.Sprintf("port %d declares no protocol, so the proxy waits for client data; declare it as TCP", backend.Port)
+		text := fmt.Sprintf("port %d declares no protocol, so the proxy waits for the client to send data first. Declare the port as "+
+			"TCP", backend.Port)
 		return []result.Cause{{Object: x.serviceRef(x.caller, backend.Host), Field: "spec.ports", Text: text}}
 	case dataplane.DNSProxyRequired:
 		return []result.Cause{

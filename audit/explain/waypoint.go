@@ -68,7 +68,8 @@ func (x *explainer) routesIgnoredByWaypoint(e *follow.End) (out []result.Cause) 
 		for _, vs := range meshRoutes(waypoint.View, x.host) {
 			if !slices.Contains(x.causes.Scope(waypoint).WaypointRoutes(x.host), vs) {
 				out = append(out, result.Cause{Object: vs.Ref(), Text: "these routes do not apply, because waypoint " + nameOf(waypoint) +
-					" ignores them. Routes must be exported to the waypoint's namespace, and be defined in the waypoint's or the service's namespace"})
+					" ignores them. A route must be defined in the namespace of the waypoint or of the service. It must also be exported to the " +
+					"waypoint's namespace"})
 			}
 		}
 	}

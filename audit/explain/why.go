@@ -62,7 +62,7 @@ func (x *explainer) redirection(r *follow.Round) []result.Cause {
 		c.Text = "the pod has no sidecar, so its requests use neither Istio routing nor mutual TLS"
 		return append([]result.Cause{c}, x.causes.NotInjected(p.View, p.Pod)...)
 	case p.Metadata.Interception == "NONE":
-		c.Text = "with interception mode NONE, the sidecar receives only traffic that is addressed to one of its listeners"
+		c.Text = "the pod uses interception mode NONE, so the sidecar receives only the traffic that is sent directly to one of its listeners"
 	default:
 		c.Object = x.causes.Owner(p.Pod)
 	}

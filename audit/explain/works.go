@@ -57,7 +57,7 @@ func (x *explainer) shaped(e *follow.End) (out []result.Cause) {
 		to := x.answerOf(e)
 		add(result.Cause{
 			Object: x.serviceRef(e.Rounds[0].Proxy, to.Service), Field: "spec.ports",
-			Text: fmt.Sprintf("port %d forwards to target port %d, which no container declares", to.Port, port),
+			Text: fmt.Sprintf("service port %d forwards to target port %d, but no container declares that port", to.Port, port),
 		})
 	}
 	if e.Rounds[0].Proxy.IsPlain() {

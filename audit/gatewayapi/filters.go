@@ -55,7 +55,7 @@ func (b *backends) headers(f *gw.HTTPRouteFilter, to *networking.Headers) (*netw
 	for _, list := range [][]gw.HTTPHeader{change.Set, change.Add} {
 		for _, h := range list {
 			if b.Behaviours.HeaderValues && strings.ContainsFunc(h.Value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
-				return to, fmt.Errorf("header %s has a value that HTTP does not allow", h.Name)
+				return to, fmt.Errorf("the value of header %s contains a control character, which HTTP does not allow", h.Name)
 			}
 		}
 	}

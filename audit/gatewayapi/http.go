@@ -113,7 +113,7 @@ func (t *translation) httpParts(kind string, m *snapshot.Meta, refs []gw.ParentR
 		}
 		if !kept {
 			t.idle(m, "spec.hostnames", "GWA-34", true, "listener "+b.section+" of "+string(b.ref.Name)+
-				" is not used, because other listeners match the route's hostnames more specifically")
+				" does not serve this route, because other listeners are a more specific match for the route's hostnames")
 		}
 	}
 	return parts

@@ -343,12 +343,12 @@ func TestLegends(t *testing.T) {
 
 func TestUnusable(t *testing.T) {
 	for want, s := range map[string]series.Series{
-		"no metric name":        of("", "a", 0, 1),
-		"does not use":          of("up", "a", 0, 1),
-		"no pod label":          {Name: "pilot_xds", Points: of("", "", 0, 1).Points},
-		"covers all containers": {Name: "container_memory_rss", Labels: map[string]string{"pod": "a"}, Points: of("", "", 0, 1).Points},
-		"exceed 1 PB":           of("process_resident_memory_bytes", "a", 0, 1e300),
-		"whole numbers":         of("pilot_xds", "a", 0, 1.5),
+		"no metric name":          of("", "a", 0, 1),
+		"does not use":            of("up", "a", 0, 1),
+		"no pod label":            {Name: "pilot_xds", Points: of("", "", 0, 1).Points},
+		"includes all of the pod": {Name: "container_memory_rss", Labels: map[string]string{"pod": "a"}, Points: of("", "", 0, 1).Points},
+		"exceed 1 PB":             of("process_resident_memory_bytes", "a", 0, 1e300),
+		"whole numbers":           of("pilot_xds", "a", 0, 1.5),
 		"is discovery": {Name: "container_memory_rss",
 			Labels: map[string]string{"pod": "a", "container": "POD"}, Points: of("", "", 0, 1).Points},
 	} {

@@ -113,9 +113,9 @@ func takenOf(what string, s *series.Series) taken {
 	case has && of != container:
 		t.why = fmt.Sprintf("the series is for container %q, but istiod's container is %s", of, container)
 	case !has && strings.HasPrefix(s.Name, "container_"):
-		t.why = "the series covers all containers; filter by container=\"" + container + "\""
+		t.why = "the series includes all of the pod's containers; filter the query by container=\"" + container + "\""
 	case t.what == "" && s.Name == "":
-		t.why = "the series has no metric name; specify what it measures, as in --series " + Connections + "=FILE"
+		t.why = "the series has no metric name; put the type of metric before the file name, as in --series " + Connections + "=FILE"
 	case t.what == "":
 		t.why = untold
 	case t.pod == "":

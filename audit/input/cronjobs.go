@@ -36,8 +36,8 @@ func (c *comparison) addIdleClients(base, head *Mesh) {
 				jobs[w.Key()] = true
 			}
 		case (w.Kind == "Deployment" || w.Kind == "StatefulSet") && old.Replicas+w.Replicas == 0 && accountOf(old) != accountOf(w):
-			head.addUncheckedClient(w, true, "the workload's service account changes, but the workload has 0 replicas, "+
-				"so mesh-audit cannot check whether its requests are still allowed")
+			head.addUncheckedClient(w, true, "the workload's service account changes. mesh-audit cannot check whether the workload's requests are "+
+				"still allowed, because it has 0 replicas")
 		}
 	}
 	if len(jobs) == 0 {

@@ -129,7 +129,7 @@ func (c *comparison) readRestFromBase(ctx context.Context) (*reading, error) {
 	from.Rendering.Releases, from.Rendering.Copy = nil, true
 	files, err := from.load(ctx)
 	if err == nil && nothingIn(files) {
-		err = fmt.Errorf("no mesh resources found in %s in %s", c.On, r.label)
+		err = fmt.Errorf("no mesh resources found in %s (read from %s)", c.On, r.label)
 	}
 	return &reading{label: c.On, files: files}, err
 }

@@ -95,7 +95,7 @@ func (o *Options) versionOf(name string, r *remoteReading, m *Mesh) (*remoteVers
 			Text: fmt.Sprintf("cannot read this remote cluster: %v", r.err)})
 		return nil, nil //nolint:nilerr // the gap reports the error
 	case r.files == nil:
-		o.Notef("note: remote cluster %s has no manifests in %s, so that version of the mesh is analyzed without the cluster", name, m.Label)
+		o.Notef("note: remote cluster %[1]s has no manifests in %[2]s. The analysis of %[2]s omits this cluster", name, m.Label)
 		return nil, nil
 	}
 	o.Loaded(r.files)

@@ -54,7 +54,8 @@ func readReport(text []byte, isYAML bool) (*result.Audit, error) {
 	var head struct{ APIVersion, Kind string }
 	if err := json.Unmarshal(text, &head); err != nil {
 		if bytes.Contains(text[:min(len(text), 4096)], []byte(`"`+result.KindScopeReport+`"`)) {
-			return nil, fmt.Errorf("the ScopeReport is corrupt or truncated: %w", err)
+			return nil, fmt.Errorf("the saved scope report is corrupt or truncated: %w. Generate it again with scope -o json --resources "+
+				"--details", err)
 		}
 		return nil, nil
 	}
@@ -63,10 +64,11 @@ func readReport(text []byte, isYAML bool) (*result.Audit, error) {
 	case group != reportGroup && head.Kind != result.KindScopeReport:
 		return nil, nil
 	case head.Kind != result.KindScopeReport:
-		return nil, fmt.Errorf("diff cannot compare a saved %s, only a ScopeReport. To save a ScopeReport, "+
-			"run: kubectl mesh-audit scope -o json --resources --details", head.Kind)
+		return nil, fmt.Errorf("diff cannot compare a saved %s. The only reports that diff can compare are scope reports. To save one, run: "+
+			"kubectl mesh-audit scope -o json --resources --details", head.Kind)
 	case head.APIVersion != result.APIVersion:
-		return nil, fmt.Errorf("unsupported ScopeReport version %s (expected %s). Generate the report again", head.APIVersion, result.APIVersion)
+		return nil, fmt.Errorf("the saved scope report has unsupported version %s (expected %s). Generate the report "+
+			"again", head.APIVersion, result.APIVersion)
 	}
 	report := &result.Audit{}
 	if err := json.Unmarshal(text, report); err != nil {
@@ -74,7 +76,7 @@ func readReport(text []byte, isYAML bool) (*result.Audit, error) {
 	}
 	result.RenameCluster(report.Mesh.LocalCluster(), "", report)
 	if err := report.Check(); err != nil {
-		return nil, fmt.Errorf("invalid ScopeReport: %w", err)
+		return nil, fmt.Errorf("invalid scope report: %w", err)
 	}
 	if len(report.Proxies) > 0 && len(report.Objects) == 0 {
 		return nil, fmt.Errorf(

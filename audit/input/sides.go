@@ -236,8 +236,8 @@ func (c *comparison) changeLabel() string {
 // whole is two meshes, each complete in itself.
 func (c *comparison) whole(ctx context.Context) (base, head *Mesh, err error) {
 	if len(c.Delete) > 0 || c.Prune != nil {
-		return nil, nil, misuse("--delete and --prune need --on when they are used with --head or a Git revision. " +
-			"Use --on to specify the mesh that contains the resources to delete")
+		return nil, nil, misuse("with --head or a Git revision, --delete and --prune also require --on. Use --on to specify the mesh that " +
+			"contains the resources to delete")
 	}
 	if err := c.checkNames(); err != nil {
 		return nil, nil, err

@@ -128,7 +128,7 @@ func (out *parsed) jsonDocument(d document, start int) {
 		line, pos = line+lines(d.text[pos:start]), start
 		end := jsonEnd(d.text, start)
 		if end < 0 || d.text[start] != '{' && !d.element {
-			p := problemf(line, "not valid JSON: the value that starts here is not terminated")
+			p := problemf(line, "not valid JSON: the value that starts here has no closing bracket or quote")
 			if end >= 0 {
 				p = problemf(line, "not valid JSON: expected an object")
 			}

@@ -49,7 +49,7 @@ func TestIstioValidation(t *testing.T) {
 		{"Sidecar", "ingress: [{port: {number: 0, protocol: HTTP, name: a}, defaultEndpoint: '127.0.0.1:80'}]", "spec.ingress[0].port.number"},
 		// Of ServiceEntries.
 		{"ServiceEntry", "hosts: [a.example, b.example]\n  ports: [{number: 9000, name: tcp, protocol: TCP}]\n  resolution: DNS",
-			"spec.ports[0]: a ServiceEntry with multiple hosts requires an HTTP or TLS port"},
+			"spec.ports[0]: a ServiceEntry with multiple hosts can have only HTTP or TLS ports, unless its resolution is NONE"},
 		{"ServiceEntry", "hosts: [a.example, b.example]\n  ports: [{number: 9000, name: tcp, protocol: TCP}]\n  resolution: NONE", ""},
 		{"ServiceEntry", "hosts: [a.example]\n  ports: [{number: 9000, name: tcp, protocol: TCP}]\n  resolution: DNS", ""},
 		{"ServiceEntry", "hosts: [a.example]\n  addresses: [1.2.3.0/24]\n  resolution: DNS", "spec.addresses[0]: a CIDR range"},
@@ -106,7 +106,7 @@ func TestIstioValidation(t *testing.T) {
 		{"VirtualService", "hosts: [a]\n  http: [{match: [{headers: {'a b': {exact: b}}}], route: [{destination: {host: a}}]}]",
 			"\"a b\" is not a valid header name"},
 		{"VirtualService", "hosts: [a]\n  http: [{headers: {request: {set: {':path': b}}}, route: [{destination: {host: a}}]}]",
-			"Istio does not allow this field to change header \":path\""},
+			"Istio does not allow header \":path\" to be changed here"},
 		{"VirtualService", "hosts: [a]\n  http: [{headers: {request: {set: {':authority': b}}}, route: [{destination: {host: a}}]}]", ""},
 		{"VirtualService", "hosts: [a]\n  http: [{headers: {response: {set: {b: '50%'}}}, route: [{destination: {host: a}}]}]",
 			"\"50%\" is not a valid header value"},

@@ -38,7 +38,7 @@ func (out *parsed) findRemoteSecrets(d document) {
 			ref := doc.Ref()
 			ref.Namespace, ref.Source = cmp.Or(ref.Namespace, out.namespace), out.source(d.line+max(doc.Source.Line, 1)-1)
 			out.gaps = append(out.gaps, result.Gap{Kind: result.Assumed, Object: ref,
-				Text: "this remote secret is assumed to give istiod access to another cluster. mesh-audit does not read its data"})
+				Text: "this remote secret is assumed to give istiod access to another cluster. mesh-audit does not read the secret's contents"})
 		}
 	}
 }

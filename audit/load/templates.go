@@ -57,7 +57,7 @@ func (r *Result) addTemplateFile(file render.File) {
 		case render.DeclaresTraffic(doc.Text): // the output is analyzed, but an edit might not have reached it yet
 			r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, render.Unanalyzed{
 				Object: result.Ref{Kind: "File", Name: file.Name, Source: doc.Source}, Digest: source.Digest(source.Significant(text)),
-				Reason: "The file is a template. If the input also contains its current output, skip the template with --exclude.",
+				Reason: "The file is a template. If the input also contains the up-to-date rendered file, skip the template with --exclude.",
 			})
 		}
 	}

@@ -51,8 +51,8 @@ func (v *View) arrivalGaps(g *gaps) {
 	}
 	for _, s := range v.work.leftOut {
 		g.unmodelled(s.Ref,
-			"another ServiceEntry also defines "+s.Host+". Before Istio 1.30, istiod omits this ServiceEntry's endpoint until the "+
-				"ServiceEntry is updated, so running proxies might lack the endpoint")
+			"another ServiceEntry also defines "+s.Host+". Running proxies might lack this ServiceEntry's endpoint, because istiod versions "+
+				"before 1.30 omit the endpoint until the ServiceEntry is updated")
 	}
 	for _, p := range v.Proxies {
 		first := map[string]*Service{}

@@ -194,8 +194,8 @@ func (v *View) settingGaps(g *gaps) {
 	}
 	v.panicGaps(g)
 	if n := v.unallocated(); n > 0 {
-		g.all(strconv.Itoa(n) + " ServiceEntry hosts have no auto-allocated IP address in the ServiceEntry status. " +
-			"These addresses are therefore missing from the predicted configuration of proxies that use DNS proxying")
+		g.all(strconv.Itoa(n) + " ServiceEntry hosts have no auto-allocated IP address in the ServiceEntry status. For proxies that use DNS " +
+			"proxying, the predicted configuration therefore omits these addresses")
 	}
 }
 

@@ -37,8 +37,8 @@ func (v *View) settings(snap *snapshot.Snapshot, g *gaps) {
 // What istiod has in place of a text that it refuses.
 const (
 	keptConfig  = "keeps its previous mesh settings. mesh-audit does not know those settings, so it uses Istio's defaults"
-	otherConfig = "uses only its other mesh ConfigMap, as does mesh-audit. " +
-		"istiod normally merges the main ConfigMap with the one that SHARED_MESH_CONFIG names"
+	otherConfig = "uses only its other mesh ConfigMap instead of merging the two (the main ConfigMap and the one that SHARED_MESH_CONFIG " +
+		"names). mesh-audit does the same"
 )
 
 // sharesConfig: istiod reads its mesh config from two places.

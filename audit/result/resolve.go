@@ -62,8 +62,7 @@ func (a *Audit) Check() error {
 		g := &a.Groups[i]
 		groups[g.ID] = true
 		if !scopes[g.Scope] {
-			return fmt.Errorf("proxy group %q refers to scope %q, which is missing from the saved report. The report is corrupt, "+
-				"so generate it again", g.ID, g.Scope)
+			return fmt.Errorf("the saved report is corrupt (proxy group %q refers to a missing scope, %q). Generate the report again", g.ID, g.Scope)
 		}
 		if err := a.checkResources("group "+g.ID, &g.Resources); err != nil {
 			return err
@@ -71,8 +70,8 @@ func (a *Audit) Check() error {
 	}
 	for i := range a.Proxies {
 		if p := &a.Proxies[i]; !groups[p.Group] {
-			return fmt.Errorf("proxy %s/%s refers to proxy group %q, which is missing from the saved report. The report is corrupt, "+
-				"so generate it again", p.Namespace, p.Name, p.Group)
+			return fmt.Errorf("the saved report is corrupt (proxy %s/%s refers to a missing proxy group, %q). Generate the report "+
+				"again", p.Namespace, p.Name, p.Group)
 		}
 	}
 	return nil
@@ -82,12 +81,12 @@ func (a *Audit) checkResources(of string, lists *Resources) error {
 	for _, t := range Types {
 		for i, r := range *lists.Of(t) {
 			if r == nil {
-				return fmt.Errorf("%s: entry %s[%d] of the saved report is null. The report is corrupt, so generate it again", of, t, i)
+				return fmt.Errorf("the saved report is corrupt (in %s, entry %s[%d] is null). Generate the report again", of, t, i)
 			}
 			for _, id := range r.Because {
 				if int(id) >= len(a.Reasons) {
-					return fmt.Errorf("%s: %s resource %q refers to entry %d of the saved report's reasons list, which has only %d entries. "+
-						"The report is corrupt, so generate it again",
+					return fmt.Errorf("the saved report is corrupt (in %s, %s resource %q refers to reason %d, but the report lists only %d reasons). "+
+						"Generate the report again",
 						of, t, r.Name, id, len(a.Reasons))
 				}
 			}

@@ -250,7 +250,8 @@ func (t *Tree) blob(object string) ([]byte, error) {
 		return nil, errMissingBlob
 	}
 	if kind != "blob" || size > int64(userfile.Data) {
-		return nil, fmt.Errorf("expected a file no larger than %s, but Git has a %s object of %d bytes at this path", userfile.Data, kind, size)
+		return nil, fmt.Errorf("the path is not a file, or the file is larger than %s (Git reports a %s object of %d "+
+			"bytes)", userfile.Data, kind, size)
 	}
 	data := make([]byte, size+1) // a line feed follows
 	if _, err := io.ReadFull(t.batch.out, data); err != nil {

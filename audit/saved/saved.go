@@ -40,7 +40,7 @@ const (
 	maxRatio = 32
 )
 
-var errRatio = fmt.Errorf("the file decompresses to more than %d times its size", maxRatio)
+var errRatio = fmt.Errorf("the file expands to more than %d times its compressed size, which is too much for a snapshot", maxRatio)
 
 // Mesh is what a file holds.
 type Mesh struct {
@@ -100,8 +100,8 @@ func Read(r io.Reader) (*Mesh, error) {
 		return nil, errors.New("not a snapshot file")
 	}
 	if f := head[len(magic)]; f == 0 || f > CurrentFormat() {
-		return nil, fmt.Errorf("the snapshot has format %d, and this version of mesh-audit reads formats up to %d: "+
-			"use a newer mesh-audit, or take a new snapshot", f, CurrentFormat())
+		return nil, fmt.Errorf("the snapshot uses file format %d, but this version of mesh-audit reads only formats up to %d. Upgrade "+
+			"mesh-audit, or take a new snapshot", f, CurrentFormat())
 	}
 	zip, err := gzip.NewReader(in)
 	if err != nil {

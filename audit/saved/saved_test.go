@@ -188,7 +188,7 @@ func TestBadFiles(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"newer":    {newer, "reads formats up to 9: use a newer mesh-audit"},
+		"newer":    {newer, "reads only formats up to 9. Upgrade mesh-audit"},
 		"trailing": {append(bytes.Clone(good), 'x'), "data at the end of the file"},
 		"text":     {[]byte("apiVersion: v1\nkind: Service\n"), "not a snapshot"},
 		"more":     {append(bytes.Clone(good[:10]), repack(t, good[10:], "more")...), "data after the last resource in the snapshot"},
@@ -215,7 +215,7 @@ func TestHostileFile(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	_, err := saved.Read(bytes.NewReader(file))
 	runtime.ReadMemStats(&after)
-	if err == nil || !strings.Contains(err.Error(), "decompresses to more than 32 times its size") {
+	if err == nil || !strings.Contains(err.Error(), "expands to more than 32 times its compressed size") {
 		t.Error(err)
 	}
 	if used := (after.TotalAlloc - before.TotalAlloc) >> 20; used > 200 {

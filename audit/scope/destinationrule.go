@@ -21,8 +21,8 @@ var stepTexts = [lookupSteps]string{
 	clientStep:     "the DestinationRule is in the client's namespace, where istiod looks first",
 	rootClientStep: "the DestinationRule and the client are both in the root namespace, and the rule is exported only to that namespace",
 	serviceStep:    "the DestinationRule is in the service's namespace, and the client's namespace has no DestinationRule for the host",
-	rootStep: "the DestinationRule is in the root namespace, and the client and service namespaces have no DestinationRule for " +
-		"the host",
+	rootStep: "the DestinationRule is in the root namespace, and neither the client's namespace nor the service's namespace has a " +
+		"DestinationRule for the host",
 }
 
 // foundRules are the rules of one host that a lookup found, in istiod's order.
@@ -145,7 +145,7 @@ func (x *ruleIndex) whyUnused(w writtenRule, ns string, svc *mesh.Service, found
 		return "istiod looks for DestinationRules only in the client namespace (" + ns + "), the service namespace (" + svc.Namespace +
 			") and the root namespace (" + x.root + "), not " + owner, false
 	case owner == ns && owner != svc.Namespace && owner != x.root && !w.usableAtHome():
-		return "clients in the DestinationRule's own namespace cannot use the rule, because its exportTo does not list that namespace", false
+		return "the DestinationRule's exportTo does not list its own namespace, so the rule does not apply to clients in that namespace", false
 	case owner != ns && !usable:
 		return "the DestinationRule is not exported to namespace " + ns, false
 	case len(found.rules) == 0:

@@ -58,7 +58,7 @@ func (s *Scoper) sidecarTies() []result.Gap {
 			at[pair{chosen, other}] = i
 			out = append(out, result.Gap{Kind: result.Assumed, Object: other.Ref(),
 				Text: "this Sidecar has the same creation time as Sidecar " + chosen.Namespace + "/" + chosen.Name +
-					", which takes precedence because its name sorts first"})
+					", which takes precedence because its name is first in alphabetical order"})
 		}
 		out[i].Proxies = append(out[i].Proxies, p.Namespace+"/"+p.Name)
 	}
@@ -102,7 +102,7 @@ func (s *Scoper) serviceTies() []result.Gap {
 		g := result.Gap{Kind: result.Assumed, Object: svc.Ref, All: true,
 			Text: "this ServiceEntry has the same creation time as ServiceEntry " +
 				first.Ref.Namespace + "/" + first.Ref.Name + ", which also defines host " +
-				strconv.Quote(svc.Host) + ". The ServiceEntry whose namespace sorts first is assumed to apply"}
+				strconv.Quote(svc.Host) + ". mesh-audit uses the ServiceEntry whose namespace is first in alphabetical order"}
 		if first.Namespace == svc.Namespace {
 			g.Text = "this ServiceEntry has the same creation time as ServiceEntry " + first.Ref.Namespace + "/" + first.Ref.Name +
 				", which also defines host " + strconv.Quote(svc.Host) + ". istiod may use either ServiceEntry"
@@ -131,7 +131,7 @@ func (s *Scoper) ruleTies() []result.Gap {
 		} else if have.Created == w.meta.Created {
 			out = append(out, result.Gap{Kind: result.Assumed, Object: w.meta.Ref(), All: true,
 				Text: "this DestinationRule has the same creation time as " + refName(have.Ref()) +
-					" for the same host. The traffic policy of the rule whose name sorts first is assumed to apply"})
+					", which has the same host. mesh-audit uses the traffic policy of the first DestinationRule in alphabetical order"})
 		}
 	}
 	return out

@@ -113,7 +113,7 @@ func (s *Scoper) wantProvider(w *wanted, index int, provider *meshconfig.MeshCon
 	}
 	why := result.Reason{Rule: "CDS-13", Word: "extension-provider", Field: "meshConfig.extensionProviders[" + provider.GetName() + "]",
 		Text: "extension provider " + strconv.Quote(provider.GetName()) +
-			" refers to the service (gateways receive the service of every extension provider, even if the provider is unused)"}
+			" refers to the service. Gateways receive every service that an extension provider refers to, even if the provider is unused"}
 	if provider.GetName() == "" {
 		why.Field = "meshConfig.extensionProviders[" + strconv.Itoa(index) + "]"
 	}

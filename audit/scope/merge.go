@@ -62,8 +62,8 @@ func (b *importer) add(svc *Service) {
 		b.services[at] = widened(have, svc, have.Ports)
 		return
 	case !mergeable(have.Service, svc.Service):
-		b.shadowed(svc, have, "an older service with the same host name takes precedence. "+
-			"istiod merges such services only if their namespace, resolution, labels, selector and exportTo are equal")
+		b.shadowed(svc, have, "an older service with the same host name takes precedence. istiod merges two services only if they have the "+
+			"same namespace, resolution, labels, selector and exportTo")
 		return
 	}
 	ports := slices.Clone(have.Ports)

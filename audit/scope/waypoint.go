@@ -127,9 +127,8 @@ func (s *Scoper) waypointDestinations(made *Scope, p *mesh.Proxy) []*Service {
 	return s.keepWanted(w, made.Visible, func(svc *Service) {
 		if !made.IsWaypointFor(svc.Host) {
 			s.rec.Excluded(svc.Host, result.Reason{Rule: "WP-9", Word: "waypoint-destination",
-				Text: "the waypoint has no cluster for this service. " +
-					"A waypoint receives clusters only for the services that use it and for the destinations of its routes, " +
-					"excluding routes with wildcard hosts"})
+				Text: "the waypoint has no cluster for this service. A waypoint receives clusters only for the services that use the waypoint and " +
+					"for the destinations of its routes. Routes with wildcard hosts add no clusters"})
 		}
 	})
 }

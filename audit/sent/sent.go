@@ -93,7 +93,8 @@ func (s *Sender) send(p *mesh.Proxy, build func(*xds.Builder, *Config)) (*Config
 		for _, r := range *out.Resources.Of(xdsType) {
 			m := measured(kept[xdsType][r.Name], r.Bytes)
 			if m == nil {
-				return nil, fmt.Errorf("no Envoy configuration was generated for %s resource %s of proxy %s/%s", xdsType, r.Name, p.Namespace, p.Name)
+				return nil, fmt.Errorf("mesh-audit could not generate the Envoy configuration for %s resource %s of proxy "+
+					"%s/%s", xdsType, r.Name, p.Namespace, p.Name)
 			}
 			out.Messages[xdsType] = append(out.Messages[xdsType], m)
 		}

@@ -66,8 +66,8 @@ func (s *Seen) readCSV(text []byte) error {
 		case i < firstHeader && len(row.cells) < defaultLayout.width, i == 0 && strings.HasPrefix(row.cells[0], "sep="):
 			// a title, or Excel's separator hint
 		case i < firstHeader:
-			return fmt.Errorf("line %d: this line is above the CSV header (line %d) and is not a traffic record. "+
-				"Remove it, so that the header is a single row", row.line, rows[firstHeader].line)
+			return fmt.Errorf("line %d: unexpected text above the CSV header, which is on line %d. Remove the text, because the header must be a "+
+				"single row", row.line, rows[firstHeader].line)
 		case firstHeader < 0 && !found:
 			return fmt.Errorf("line %d: %w. The traffic file must be Prometheus or Kiali JSON, an access log, "+
 				"or CSV with the header namespace,workload,host",

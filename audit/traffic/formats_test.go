@@ -76,7 +76,7 @@ func TestRejectedFiles(t *testing.T) {
 		"namespace,workload,host,host\na,b,c,d":     "more than one host column",
 		"a,b,c\n" + cart + ",web,shop":              `line 2: "` + cart + `" is not a namespace name`,
 		"a,b,c\na,b,c\nshop;web;cart":               "line 3: expected 3 columns, found 1",
-		"Details,,,Values\nnamespace,workload,host": "line 1: this line is above the CSV header (line 2)",
+		"Details,,,Values\nnamespace,workload,host": "line 1: unexpected text above the CSV header, which is on line 2",
 		"shop,web,shop/cart":                        "not a hostname",
 		"shop,web,":                                 "the host is empty",
 		`{"status":"success","data":{"result":[]}}`: "returned no series",

@@ -113,8 +113,8 @@ func (s *Seen) doubt(r *Record, knownClient, knownNamespace bool, failures []exc
 					"An access log line from %s does not show its destination, so mesh-audit cannot check whether that request is affected. "+
 					"Add %%UPSTREAM_CLUSTER%% to the log format, or remove the line", host, client)
 			case host != Unregistered && mightBe(host):
-				return fmt.Sprintf("the change breaks requests to %s, and the traffic record with destination %q from %s might refer to "+
-					"that host. Specify the full hostname, or remove the record", host, r.Host, client)
+				return fmt.Sprintf("the change breaks requests to %[1]s. The traffic data shows that %[3]s sends requests to %[2]q, which might be "+
+					"the same host. Specify the full hostname in that traffic record, or remove the record", host, r.Host, client)
 			}
 		}
 	}

@@ -168,7 +168,7 @@ func (c *checker) changedHeader(at *path, name string, authority bool) {
 		c.refuse(at, "the header name is empty")
 	case authority && isAuthority(name):
 	case strings.HasPrefix(name, ":"), strings.EqualFold(name, "host"):
-		c.refuse(at, "Istio does not allow this field to change header %q", name)
+		c.refuse(at, "Istio does not allow header %q to be changed here", name)
 	}
 }
 

@@ -98,7 +98,8 @@ func (c *checker) metricOverride(at *path, o *telemetry.MetricsOverrides) {
 	for _, name := range sorted(o.GetTagOverrides()) {
 		tag := o.GetTagOverrides()[name]
 		if upsert := tag.GetOperation() == telemetry.MetricsOverrides_TagOverride_UPSERT; upsert != (tag.GetValue() != "") {
-			c.refuse(at.key("tagOverrides").key(name), "a tag value is required for operation UPSERT and not allowed for other operations")
+			c.refuse(at.key("tagOverrides").key(name), "a tag override must set a value if its operation is UPSERT, and must not set a value "+
+				"otherwise")
 		}
 	}
 	if m, ok := o.GetMatch().GetMetricMatch().(*telemetry.MetricSelector_CustomMetric); ok && m.CustomMetric == "" {

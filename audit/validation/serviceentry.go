@@ -20,7 +20,7 @@ func (c *checker) serviceEntry(at *path, s *networking.ServiceEntry, labels map[
 	if s.GetResolution() != networking.ServiceEntry_NONE && len(s.GetHosts()) > 1 {
 		for i, port := range s.GetPorts() {
 			if p := protocolOf(port.GetProtocol()); p != httpProtocol && p != tlsProtocol {
-				c.refuse(at.key("ports").item(i), "a ServiceEntry with multiple hosts requires an HTTP or TLS port")
+				c.refuse(at.key("ports").item(i), "a ServiceEntry with multiple hosts can have only HTTP or TLS ports, unless its resolution is NONE")
 				break
 			}
 		}

@@ -271,5 +271,5 @@ func serverPort(server *scope.Server) mesh.Port {
 func (r *routerListeners) sniTwice(vs *mesh.VirtualService, route, match int, hosts []string) {
 	object, field := vs.Route("tls", route, ".match["+strconv.Itoa(match)+"]")
 	r.Rec.Excluded(strings.Join(hosts, ","), result.Reason{Rule: "GW-9", Object: object, Field: field,
-		Text: "an earlier TLS route match on this port already uses the same SNI host"})
+		Text: "an earlier TLS route on this port already matches the same SNI host"})
 }

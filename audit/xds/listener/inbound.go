@@ -219,7 +219,7 @@ func (in *inboundBuilder) ingressPort(byTarget map[int]*inboundPort, i int, list
 	field := "spec.ingress[" + strconv.Itoa(i) + "]"
 	if !in.canBind(in.p, port.toPort, listener.GetBind(), number, port.port.Protocol, false) {
 		in.Rec.Excluded(listenerName(listener.GetBind(), number), result.Reason{Rule: "IN-4", Object: sidecar.Ref(), Field: field,
-			Text: "the proxy itself uses port " + strconv.Itoa(number) + ", or is not allowed to bind to it"})
+			Text: "the proxy itself uses port " + strconv.Itoa(number) + ", or the proxy lacks permission to bind to that port"})
 		return
 	}
 	port.bind = []string{listener.GetBind()}

@@ -142,7 +142,8 @@ func (o *outboundBuilder) addEgress(e *scope.EgressListener) {
 }
 
 func (o *outboundBuilder) reserved(port int) result.Reason {
-	return result.Reason{Rule: "LDS-3", Text: "the proxy itself uses port " + strconv.Itoa(port) + ", or is not allowed to bind to it"}
+	return result.Reason{Rule: "LDS-3", Text: "the proxy itself uses port " + strconv.Itoa(port) + ", or the proxy lacks permission to bind " +
+		"to that port"}
 }
 
 func (o *outboundBuilder) egressBinding(spec *networking.IstioEgressListener) binding {

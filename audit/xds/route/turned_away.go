@@ -27,8 +27,8 @@ func (b *Builder) tellHosts(x *listenerIndex, ps *portServices) {
 		for _, host := range vs.Spec.GetHosts() {
 			b.Rec.Excluded(b.hostKey(host), result.Reason{
 				Rule: "RDS-4", Word: "unknown-host-port-80", Object: vs.Ref(), Field: vs.Field("spec.hosts"),
-				Text: ps.routes() + " omit this VirtualService, because no service on that port matches its hosts. " +
-					"If no service defines a host, istiod creates routes for that host only on port 80",
+				Text: ps.routes() + " omit this VirtualService, because no service on that port matches the VirtualService's hosts. If a host " +
+					"matches no service, istiod creates its routes only on port 80",
 			})
 		}
 	}
