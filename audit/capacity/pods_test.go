@@ -248,7 +248,7 @@ func TestAdmission(t *testing.T) {
 		{"limits: {cpu: 1}, requests: {cpu: 2}", "Container", "max: {cpu: 4}", "requests.cpu (2) exceeds limits.cpu (1)"},
 		{"requests: {cpu: 500m}", "Container", "default: {cpu: 200m}", "requests.cpu (500m) exceeds limits.cpu of LimitRange lr (200m)"},
 		{"requests: {cpu: 500m}", "Container", "default: {cpu: 1}", ""},
-		{"requests: {cpu: 100m}", "Container", "min: {cpu: 200m}", "min.cpu to 200m per container, but istiod has requests.cpu set to 100m"},
+		{"requests: {cpu: 100m}", "Container", "min: {cpu: 200m}", "min.cpu to 200m per container, but istiod's requests.cpu is 100m"},
 		{"", "Container", "min: {cpu: 200m}", ""}, // it is the default, too
 		{"limits: {cpu: 4}", "Container", "max: {cpu: 2}", "max.cpu to 2 per container"},
 		{"requests: {memory: 1Gi}", "Pod", "max: {memory: 2Gi}", "requests.memory is 1Gi and its limits.memory is none"},

@@ -126,7 +126,8 @@ func (p *pod) refused() []string {
 					text, most = "none", math.Inf(1)
 				}
 				if c.wrong(asked.AsApproximateFloat64(), most, bound.AsApproximateFloat64()) {
-					out = append(out, fmt.Sprintf("LimitRange %s sets %s.%s to %s per %s, but istiod has requests.%s set to %s, and its %s is %s",
+					out = append(out, fmt.Sprintf("LimitRange %s sets %s.%s to %s per %s, "+
+						"but istiod's requests.%s is %s and its %s is %s",
 						r.name, c.field, name, &bound, strings.ToLower(string(r.Type)), name, &asked, p.limitOf(name), text))
 				}
 			}
