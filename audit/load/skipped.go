@@ -24,9 +24,9 @@ type Reason string
 const (
 	NoObject    Reason = "no object"
 	Template    Reason = "template"
-	Unused      Reason = "not listed in the kustomization in the same directory"
+	Unused      Reason = "not used by the kustomization beside it"
 	Excluded    Reason = "excluded"
-	Below       Reason = "subdirectory skipped; use -R to read it"
+	Below       Reason = "directory with files, read with -R"
 	NotDeployed Reason = "not deployed"
 )
 
