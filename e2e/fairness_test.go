@@ -77,7 +77,8 @@ func TestFairness(t *testing.T) {
 	time.AfterFunc(4*time.Second, stop)
 	o := audit(t, kubeconfig, "scope", "-o", "json", "--api-stats")
 	rejected := 0
-	for _, m := range regexp.MustCompile(`priority level mesh-audit-tiny \(FlowSchema mesh-audit-squeezed\): \d+ served, (\d+) rejected`).FindAllStringSubmatch(o.stderr, -1) {
+	rejections := regexp.MustCompile(`priority level mesh-audit-tiny \(FlowSchema mesh-audit-squeezed\): \d+ served, (\d+) rejected`)
+	for _, m := range rejections.FindAllStringSubmatch(o.stderr, -1) {
 		n, _ := strconv.Atoi(m[1])
 		rejected += n
 	}

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-var largeNamespaces = flag.Int("large-namespaces", 50, "number of namespaces in TestLarge; from 9, Services and Pods fill more than one page")
+var largeNamespaces = flag.Int("large-namespaces", 50, "number of namespaces in TestLarge (use at least 9 to test pagination)")
 
 const (
 	servicesPerNamespace = 100
