@@ -25,15 +25,17 @@ func TestDiffGateNeedsProof(t *testing.T) {
 		want                  string
 	}{
 		"rewrite and policy depend on each other": {
-			v1, rewriting("/v2", "/v2"), "unsafe-order", plugin.ExitYes, `No order is safe.*a\.example\.com/cart: 403`,
+			v1, rewriting("/v2", "/v2"), "unsafe-order", plugin.ExitYes, `No order is safe.*a\.example\.com/cart have this outcome: 403`,
 		},
 		"policy allows both paths": {v1, rewriting("/v2", "/v1, /v2") + services, "unsafe-order", plugin.ExitOK, `No new failures`},
 		"rewrite must come first": {
 			rewriting("/v1", "/v1, /v2"), rewriting("/v2", "/v2"), "unsafe-order", plugin.ExitOK,
 			`1\. apply VirtualService web/shop 2\. apply AuthorizationPolicy web/cart`,
 		},
-		"too many states": {v1, rewriting("/v2", "/v2") + services, "unsafe-order", plugin.ExitUnread, `after it checked 256 .*/cart: 403`},
-		"invalid head":    {valid, invalid, "lost", plugin.ExitUnread, `^INCOMPLETE: requests to 1 host might fail`},
+		"too many states": {
+			v1, rewriting("/v2", "/v2") + services, "unsafe-order", plugin.ExitUnread, `after it checked 256 .*/cart have this outcome: 403`,
+		},
+		"invalid head": {valid, invalid, "lost", plugin.ExitUnread, `^INCOMPLETE: requests to 1 host might fail`},
 		// The cluster still runs the valid revision, so this repair removes a working route.
 		"repair of an invalid base":         {invalid, behind(toCart), "lost", plugin.ExitUnread, `set --base to the last valid revision`},
 		"repair against the valid revision": {valid, behind(toCart), "lost", plugin.ExitYes, `^BREAKING.*/hostname`},

@@ -22,9 +22,10 @@ func TestUnknownDependencies(t *testing.T) {
 		mesh, traffic, want, skipped string
 		force                        bool
 	}{
-		"tracing provider": {mesh: tracing, skipped: "Telemetry shop/t uses provider otel", force: true},
+		"tracing provider": {mesh: tracing, skipped: "Telemetry shop/t uses extension provider otel", force: true},
 		"authorizer": {
-			mesh: object("AuthorizationPolicy", "shop/p", "action: CUSTOM, provider: {name: opa}, rules: [{}]"), skipped: "uses provider opa",
+			mesh:    object("AuthorizationPolicy", "shop/p", "action: CUSTOM, provider: {name: opa}, rules: [{}]"),
+			skipped: "uses extension provider opa",
 		},
 		"provider of another namespace": {mesh: strings.Replace(tracing, "shop", "api", 1), want: narrowed},
 		"built-in provider":             {mesh: object("Telemetry", "shop/t", "accessLogging: [{providers: [{name: envoy}]}]"), want: narrowed},
