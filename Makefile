@@ -34,7 +34,7 @@ race: ## Test concurrent code with the race detector
 	$(RACE) -skip '^Test(ChangeIsRun|RunningPods)$$' ./audit ./audit/input ./audit/mesh ./audit/load ./audit/revision ./audit/verify
 	$(RACE) -run '$(RACE_TESTS)' ./plugin
 
-# The latest release. Stricter linters apply only to code written since then.
+# Stricter linters apply only to code written since this release.
 RELEASE := 73b13ba
 STRICT  := lll,exhaustive,nilerr
 # To avoid compiling golangci-lint, set LINTER to an installed binary.
@@ -50,7 +50,8 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 
 # apidiff exits with 0 even if it finds changes.
 compat: ## Check the Go API, flags, JSON fields and stored files against earlier releases
-	mkdir -p bin && $(TOOL) apidiff -m -incompatible tools/api/$(RELEASE).zip $$($(GO) list -m) > bin/apidiff.txt
+	mkdir -p bin && for release in tools/api/*.zip; do \
+	  $(TOOL) apidiff -m -incompatible $$release $$($(GO) list -m) || exit 1; done > bin/apidiff.txt
 	! grep . bin/apidiff.txt
 	$(GO) test -vet=off -run 'TestCompat|TestSchemaIsCurrent|TestScripts/compat-' ./plugin ./report
 

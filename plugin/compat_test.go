@@ -17,7 +17,7 @@ import (
 const compatDir = "../testdata/compat/"
 
 func TestCompatFlags(t *testing.T) {
-	for _, command := range releasedLines(t, "commands.txt") {
+	for _, command := range releasedLines(t, "*/commands.txt") {
 		if status, _, stderr := run(t, append(strings.Fields(command), "--help")...); status != plugin.ExitOK {
 			t.Errorf("%s: exit status %d\n%s", command, status, stderr)
 		}
