@@ -2,6 +2,7 @@
 package edit
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -124,12 +125,19 @@ func Apply(snap *snapshot.Snapshot, fix *result.Fix) (*snapshot.Snapshot, error)
 	if err := yaml.Unmarshal([]byte(fix.YAML), &value); err != nil {
 		return nil, fmt.Errorf("cannot edit %s: %w", fix.Field, err)
 	}
+	original, err := json.Marshal(object)
+	if err != nil {
+		return nil, err
+	}
 	if err := set(object, fix.Field, value); err != nil {
 		return nil, err
 	}
 	text, err := json.Marshal(object)
 	if err != nil {
 		return nil, err
+	}
+	if bytes.Equal(text, original) {
+		return nil, fmt.Errorf("%s of %s %s/%s already has this value", fix.Field, key.Kind, key.Namespace, key.Name)
 	}
 	if err := json.Unmarshal(text, changed); err != nil {
 		return nil, err
@@ -147,6 +155,9 @@ func merge(snap *snapshot.Snapshot, object runtime.Object, key snapshot.Key, fro
 	}
 	if old := snapshot.Find(snap.ServiceEntries, key); old != nil && len(added.ServiceEntries) == 1 {
 		added.ServiceEntries[0].Allocated = old.Allocated
+	}
+	if old := snapshot.Find(snap.Routing, key); old != nil && len(added.Routing) == 1 {
+		added.Routing[0].Address = old.Address // a waypoint without an address is bypassed
 	}
 	out := *snap
 	rows := added.Tables()

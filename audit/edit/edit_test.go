@@ -82,6 +82,7 @@ func TestApplyRefuses(t *testing.T) {
 	for _, fix := range []result.Fix{
 		{Object: result.Ref{Kind: "Secret", Namespace: "a", Name: "x"}, Field: "data", YAML: "a: b"},
 		{Object: result.Ref{Kind: "Sidecar", Namespace: "a", Name: "none"}, Field: "spec", YAML: "a: b"},
+		{Object: sidecar, Field: "metadata", YAML: "name: own"}, // changes nothing
 		{Object: sidecar, YAML: "metadata: {name: own, namespace: a}"},
 		{Object: sidecar, Field: "spec.egress[7].hosts", YAML: "- a/*"},
 		{Object: sidecar, Field: "spec.egress[99999999999999999999].hosts", YAML: "- a/*"},

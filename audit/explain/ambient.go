@@ -7,7 +7,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/cause"
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -87,90 +86,6 @@ func authorizationHop(step *dataplane.Step) result.Hop {
 		hop.Text = "(denied)"
 	}
 	return hop
-}
-
-// ambientText describes the outcomes that are specific to ambient mode. It returns "" for all others.
-func (x *explainer) ambientText(e *follow.End) string {
-	last, outcome, called := e.Path.Last(), &e.Path.Outcome, fmt.Sprintf("%s:%d", x.target.Host, x.target.Port)
-	client, server := "an external client", nameOf(e.Last().Proxy)
-	if last.Flow.From != nil {
-		client = nameOf(last.Flow.From.Proxy())
-	}
-	switch {
-	case last.Authorization.RequiresMTLS():
-		return "ztunnel closes the connection because " + server + " requires mutual TLS over HBONE, which " + client + " does not use"
-	case outcome.DeniedByZtunnel:
-		return "ztunnel denies the connection from " + client + " to " + server
-	case outcome.Reason == dataplane.WaypointUnavailable, outcome.Reason == dataplane.UnknownToZtunnel:
-		return "ztunnel closes the connection to " + called + " because " + outcome.Details
-	case outcome.Reason == dataplane.PlaintextToStrictVM:
-		return client + " sends plaintext to a virtual machine whose sidecar requires mutual TLS"
-	case outcome.Reason == dataplane.AmbientMode, outcome.Reason == dataplane.PlaintextToGuardedVM:
-		return "depends on " + outcome.Details
-	case outcome.Reason == dataplane.NoFilterChain && last.Flow.At.IsWaypoint():
-		return "waypoint " + server + " closes the connection because it has no filter chain for " + called
-	case outcome.Reason == dataplane.NoListener && last.Flow.Tunnel != nil:
-		return client + " uses HBONE, but the proxy of " + server + " does not listen on port 15008"
-	case stepOf(e, dataplane.Ztunnel) == nil:
-	case outcome.Reason == dataplane.Passthrough:
-		return "ztunnel passes the connection to " + called + " through, without Istio routing or mutual TLS"
-	case outcome.Reason == "":
-		return x.answered(e)
-	}
-	return ""
-}
-
-// ambientCauses returns the causes of the outcomes that are specific to ambient mode. handled is false for all others.
-func (x *explainer) ambientCauses(e *follow.End) (out []result.Cause, handled bool) {
-	last, outcome, first := e.Path.Last(), &e.Path.Outcome, stepOf(e, dataplane.Ztunnel)
-	switch {
-	case last.Authorization.RequiresMTLS():
-		return append(peerAuthentication(e.Last()), x.withoutHBONE(e)...), true
-	case outcome.DeniedByZtunnel:
-		return append(x.causes.DeniedByZtunnel(last.Authorization), x.clientIdentity(e)...), true
-	case outcome.Reason == dataplane.WaypointUnavailable:
-		text := "this waypoint has no ready pods, and ztunnel never bypasses a waypoint"
-		return []result.Cause{{Object: last.Route.Waypoint.Ref(), Text: text}}, true
-	case outcome.Reason == dataplane.PlaintextToStrictVM, outcome.Reason == dataplane.PlaintextToGuardedVM:
-		return []result.Cause{{Object: x.ways.Network().WorkloadEntryAt(last.Flow.Destination.Addr()).Ref(), Text: "ztunnel and waypoints " +
-			"use mutual TLS only over HBONE. Enable HBONE on the virtual machine, and set the label networking.istio.io/tunnel: http"}}, true
-	case outcome.Reason == dataplane.UnknownToZtunnel:
-		return []result.Cause{{
-			Object: x.causes.Owner(last.Flow.At.Pod), Word: cause.NamespaceUnread, Text: "istiod does not send this workload to ztunnel",
-		}}, true
-	case outcome.Reason == dataplane.NoListener && last.Flow.Tunnel != nil:
-		text := "the pods have the label networking.istio.io/tunnel, but their proxy does not set ISTIO_META_ENABLE_HBONE"
-		return []result.Cause{{Object: x.causes.Owner(last.Flow.At.Pod), Text: text}}, true
-	case first == nil:
-		return nil, false
-	}
-	return x.ambientClientCauses(e, first)
-}
-
-func (x *explainer) ambientClientCauses(e *follow.End, ztunnel *dataplane.Step) (out []result.Cause, handled bool) {
-	outcome, svc := &e.Path.Outcome, ztunnel.Route.Service
-	switch {
-	case outcome.Reason == dataplane.Passthrough && svc != nil:
-		return []result.Cause{{Object: ztunnel.Object, Field: "spec.resolution", Text: "ztunnel connects to the IP address that the client " +
-			"requested"}}, true
-	case outcome.Reason == dataplane.Passthrough && x.host != "":
-		text := "ztunnel identifies services by IP address, but this host does not resolve to the address of any service in ztunnel's " +
-			"configuration"
-		return []result.Cause{{Object: x.serviceRef(x.caller, x.host), Text: text}}, true
-	case outcome.Reason == dataplane.Passthrough:
-		return x.unknown(x.caller), true
-	case outcome.Disposition() == dataplane.Delivered:
-		return x.shaped(e), true
-	case svc == nil:
-	case svc.Model.Port(x.target.Port) == nil:
-		return []result.Cause{cause.NoPort(svc.Model, x.target.Port)}, true
-	case outcome.Reason == dataplane.NoEndpoints:
-		return x.causes.NoEndpoints(x.caller, envoy.OutboundCluster(x.target.Port, "", svc.Hostname)), true
-	case outcome.Reason == dataplane.PlaintextToTLSPort && ztunnel.Route.Waypoint == nil:
-		text := "the request is sent to external port 443 as plaintext. In ambient mode, only a waypoint can originate TLS"
-		return []result.Cause{{Object: ztunnel.Object, Field: "spec.ports", Text: text}}, true
-	}
-	return nil, false
 }
 
 // clientIdentity explains why the server does not see the identity of the original client.

@@ -10,7 +10,6 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -187,129 +186,6 @@ func (x *explainer) gapsOf(proxies ...*mesh.Proxy) (out []result.Gap) {
 		}
 	}
 	return out
-}
-
-// text says in a sentence how the call ends.
-func (x *explainer) text(e *follow.End) string {
-	if text := cmp.Or(x.reasonText(e), x.ambientText(e)); text != "" {
-		return text
-	}
-	last := e.Last()
-	at := nameOf(last.Proxy)
-	called := fmt.Sprintf("%s:%d", x.target.Host, x.target.Port)
-	o := last.Branch.Outcome
-	to := envoy.ParseClusterName(o.Cluster)
-	leads := fmt.Sprintf("%s:%d", to.Host, to.Port)
-	if to.Subset != "" {
-		leads += " subset " + to.Subset
-	} else if to.Host == "" {
-		leads = "cluster " + o.Cluster
-	}
-	switch {
-	case e.Path.Outcome.Reason == dataplane.UndeclaredPort:
-		return fmt.Sprintf("depends on whether the application listens on port %d, which no container declares", e.Port)
-	case e.Outcome.Details == follow.Plaintext:
-		return "depends on whether " + x.answerOf(e).Service + " accepts plaintext on a port that appears to require TLS"
-	case e.Path.Outcome.Reason == dataplane.ServiceNotInInput:
-		return "depends on " + e.Outcome.Details
-	case x.caller.IsPlain() && len(e.Rounds) == 1 && e.Outcome.Fate <= calls.PassedOn, x.caller.IsPlain() && e.Outcome.Fate == calls.PassedOn:
-		return nameOf(x.caller) + " has no sidecar, so the request goes directly to the destination address"
-	case e.Rounds[0].Branch.Outcome.Details == follow.NotRedirected && e.Outcome.Fate == calls.PassedOn:
-		return "the request bypasses the sidecar of " + nameOf(e.Rounds[0].Proxy) + ", so Istio routing and mutual TLS do not apply"
-	case o.Details == follow.NoProxy:
-		return at + " uses Istio mutual TLS for the pods of " + leads + ", which have no sidecar to terminate it"
-	case o.Details == follow.NoMember:
-		return at + " uses Istio mutual TLS for " + leads + ", which is outside the mesh"
-	case e.Outcome.Details == follow.OtherHost:
-		to := envoy.ParseClusterName(e.Rounds[0].Branch.Outcome.Cluster).Host
-		return fmt.Sprintf("the connection goes to %s instead of %s. The service %[1]s has no IP address, "+
-			"so it receives all traffic on port %[3]d that matches no other service", to, x.target.Host, x.target.Port)
-	case o.Details == follow.OtherPort:
-		return fmt.Sprintf("the headless Service resolves directly to its pods, which do not listen on port %d", x.target.Port)
-	case o.Details == follow.DoubleTLS:
-		return "the connection to " + called + " is encrypted twice, by the application and by the proxy of " + nameOf(e.Rounds[0].Proxy)
-	case o.Details == follow.OtherIdentity:
-		return "the proxy of " + nameOf(e.Rounds[len(e.Rounds)-2].Proxy) + " does not accept the identity in the certificate of " + at
-	case strings.HasSuffix(o.Details, follow.NotRedirected) && o.Fate == calls.Refused:
-		return "the application of " + at + " receives Istio mutual TLS directly, because the port bypasses its sidecar"
-	case e.Outcome.Details == follow.NoName, e.Outcome.Details == follow.NoPort, e.Outcome.Details == follow.NoEndpoint:
-		return "cannot connect to " + called + ": " + e.Path.Outcome.Details
-	case o.Details == follow.Circle:
-		return "a routing loop sends the request back to " + at
-	case e.Outcome.Fate == calls.PassedOn:
-		first := &e.Rounds[0]
-		return nameOf(first.Proxy) + " has no configuration for " + called +
-			", so it passes the request through without Istio routing or mutual TLS"
-	case o.Fate == calls.Answered && o.Location != "":
-		return at + " redirects the client to " + o.Location
-	case o.Fate == calls.Answered && last.Branch.Upstream == nil:
-		return at + " responds directly"
-	case o.Fate == calls.Answered:
-		return x.answered(e)
-	case o.Details == calls.ClientAddress:
-		return "depends on the client's IP address, because a policy on " + at + " checks that address (specify it with --client)"
-	case o.Fate == calls.NotJudged:
-		return "depends on " + o.Details + ", which is not modeled"
-	case o.Fate == calls.NotReached && last.Port() == 0:
-		return fmt.Sprintf("cannot connect to %s: no Service forwards port %d to %s", called, x.target.Port, at)
-	case o.Fate == calls.NotReached:
-		return fmt.Sprintf("%s does not listen on port %d, so the connection is refused", at, last.Port())
-	case o.Flag == "NC" && last.Branch.At(calls.Listener) == nil: // the proxy's own request
-		return at + " has no cluster for " + leads
-	case o.Flag == "NC" && o.Cluster == envoy.UnknownService:
-		return "the matching route on " + at + " has an invalid backend reference"
-	case o.Flag == "NC" && to.Host == "":
-		return at + " has a route to cluster " + o.Cluster + ", which is missing from its configuration"
-	case o.Flag == "NC":
-		return at + " has a route to " + leads + ", but no cluster for it"
-	case o.Cluster == envoy.BlackHoleCluster:
-		return at + " has no configuration for " + called + ", and REGISTRY_ONLY blocks unknown destinations"
-	case o.Flag == "UH":
-		return leads + " has no healthy endpoints"
-	case o.Flag == "UO":
-		return "the circuit breaker for " + leads + " allows no pending requests"
-	case o.Flag == "UPE":
-		return at + " uses HTTP/1.1 for " + leads + ", but gRPC requires HTTP/2"
-	case o.Flag == "NR" && o.Status == 404 && last.Branch.At(calls.Route) == nil:
-		return at + " has no virtual host for " + x.target.virtualHost()
-	case o.Flag == "NR" && o.Status == 404:
-		return at + " has no route for " + x.target.Path + " on host " + x.target.virtualHost()
-	case o.Flag == "DPE" && e.FailsHandshake():
-		return at + " expects plaintext on this port, but " + nameOf(e.Rounds[len(e.Rounds)-2].Proxy) + " sends TLS"
-	case turnsAway(e):
-		return misfit(e)
-	case o.Flag == "DPE":
-		return at + " expects HTTP on this port, but receives another protocol"
-	case o.Flag == "UAEX" && !x.has(last.Proxy, o.Cluster):
-		return at + " denies the request because it has no cluster for its external authorizer, " + leads
-	case o.Flag == "UAEX" && e.Path.Last().Recursive:
-		return at + " is the external authorizer, but it also requires external authorization for its own incoming requests, so the " +
-			"authorization check never completes"
-	case o.Flag == "UAEX":
-		return at + " denies the request because its external authorizer, " + leads + ", has no healthy endpoints"
-	case o.Details == calls.NoClientCertificate && len(e.Rounds) == 1:
-		return at + " requires a client certificate (simulate one with --client-cert)"
-	case o.Details == calls.UpgradeFailed:
-		return at + " does not allow an upgrade to " + last.Call.Header.Get("Upgrade")
-	case o.Details == calls.InvalidTrustRoots:
-		return at + " cannot verify " + leads + " because " + o.Details
-	case o.Flag == "FI":
-		return "a fault is injected at " + at
-	case strings.HasPrefix(o.Details, "rbac_"):
-		return at + " denies the request (RBAC: access denied)"
-	case strings.HasPrefix(o.Details, "jwt_"):
-		return at + " rejects the JWT: " +
-			strings.ReplaceAll(strings.TrimSuffix(strings.TrimPrefix(o.Details, "jwt_authn_access_denied{"), "}"), "_", " ")
-	case e.Outcome.Flag == "UF":
-		return "the TLS handshake with " + at + " fails"
-	case o.Flag == "NR":
-		return at + " closes the connection because no filter chain on this port matches it"
-	case o.Details == "direct_response" && last.Branch.At(calls.Route) != nil && last.Branch.At(calls.Route).Name == "block_all":
-		return at + " has no configuration for " + called + ", and REGISTRY_ONLY blocks unknown destinations"
-	case o.Status != 0:
-		return at + " responds directly"
-	}
-	return at + " closes the connection: " + o.Details
 }
 
 // nameOf is a proxy as tables name it: by its workload.

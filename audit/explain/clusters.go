@@ -15,45 +15,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
-// acrossClusters describes an outcome that is specific to meshes with several clusters, with its causes. The text is otherwise empty.
-func (x *explainer) acrossClusters(e *follow.End) (text string, causes []result.Cause) {
-	last, outcome := e.Path.Last(), &e.Path.Outcome
-	switch outcome.Reason {
-	case dataplane.EndpointsNotInInput:
-		proxy := e.Last().Proxy
-		return "depends on " + outcome.Details, append(x.causes.NoEndpoints(proxy, last.Envoy.Outcome.Cluster), *proxy.View.MissingClusters)
-	case dataplane.ServiceInOtherCluster:
-		return x.target.Host + " does not resolve in cluster " + x.caller.ClusterName(), []result.Cause{{
-			Object: last.Object,
-			Text: "Kubernetes DNS resolves only the Services of its own cluster. Create this Service in " + x.caller.ClusterName() +
-				", or enable DNS proxying",
-		}}
-	case dataplane.NetworkGatewayDown:
-		return "cannot connect to the east-west gateway on the way to " + e.Path.Backend().Host,
-			[]result.Cause{{Object: last.Object, Text: "the gateway's Service has no ready endpoints on the cross-network port"}}
-	case dataplane.NoNetworkGateway, dataplane.NetworkGatewayUnknown:
-		step := e.Path.Steps[slices.IndexFunc(e.Path.Steps, func(s *dataplane.Step) bool { return s.Unconnected != nil })]
-		if text = outcome.Details; !outcome.Failed() {
-			text = "depends on " + text
-		}
-		return text, []result.Cause{{Object: x.causes.Owner(step.Unconnected.Pod), Text: fmt.Sprintf(
-			"the pods are in network %s, and the client is in %s. Traffic between networks requires mutual TLS and an east-west gateway. The "+
-				"gateway's Service needs an external address and the label "+
-				"topology.istio.io/network=%[1]s", step.Unconnected.Network(), step.Flow.From.Network())}}
-	case dataplane.NoFilterChain, dataplane.NoListener:
-		if last.Flow.EastWest {
-			host := e.Path.Backend().Host
-			exposed := host
-			if subset := e.Path.Backend().Subset; subset != "" {
-				exposed = "subset " + subset + " of " + host
-			}
-			return "the east-west gateway " + nameOf(e.Last().Proxy) + " does not expose " + exposed, x.notExposedAcrossNetworks(e.Last(), host)
-		}
-	default:
-	}
-	return "", nil
-}
-
 // notExposedAcrossNetworks explains why an east-west gateway has no filter chain for the SNI that a client sends.
 func (x *explainer) notExposedAcrossNetworks(r *follow.Round, host string) (out []result.Cause) {
 	for _, g := range r.Proxy.View.Gateways {

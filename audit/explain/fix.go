@@ -31,28 +31,16 @@ type cure struct {
 // the call through, or else past the place where it ends. What has another purpose
 // than reachability (authorization, mTLS) is never edited.
 func (x *explainer) fixes(e *follow.End, why []result.Cause) (out []result.Fix, made []*snapshot.Snapshot) {
-	if e.Outcome.Fate == calls.Answered || e.Outcome.Fate == calls.NotJudged {
+	t, r := x.traced(e)
+	if r.fixes == nil || e.Outcome.Fate == calls.Answered {
 		return nil, nil
 	}
-	at := e.Last()
-	if e.Rounds[0].Branch.Outcome.Fate == calls.PassedOn {
-		at = &e.Rounds[0]
-	}
-	site := cause.Site{
-		Proxy: at.Proxy, Cluster: envoy.ParseClusterName(at.Branch.Outcome.Cluster), Asked: x.target.Host, Port: x.target.Port,
-		HTTP: x.target.Scheme == "http", GRPC: x.target.gRPC(),
-	}
-	site.Host = cmp.Or(site.Cluster.Host, x.host)
 	var tried []result.Fix
 	var whole, further []cure
 	for _, c := range why {
-		edits := x.causes.Edits(&c, site)
-		if svc := x.causes.Service(site.Proxy, site.Host); svc != nil && c.Word == cause.UnknownSubset && c.Object == svc.Ref {
-			edits = append(edits, cause.NewRule(site.Proxy.View, svc, site.Cluster.Port, site.Cluster.Subset))
-		}
-		for _, fix := range edits {
+		for _, fix := range r.fixes(t, &c) {
 			if fix.Field == "" { // a new resource
-				fix.Object.Cluster = site.Proxy.View.Home.RemoteName()
+				fix.Object.Cluster = t.site().Proxy.View.Home.RemoteName()
 			}
 			if slices.Contains(tried, fix) || len(tried) == mostTries || len(whole) == mostFixes {
 				continue
@@ -101,4 +89,29 @@ func (x *explainer) with(fix *result.Fix) (*snapshot.Snapshot, *follow.End) {
 	}
 	worst := follow.Worst(ends)
 	return edited, &worst
+}
+
+// site returns the proxy whose configuration must change, and the destination that it cannot reach.
+func (t *traced) site() cause.Site {
+	at := t.last
+	if first := &t.end.Rounds[0]; first.Branch.Outcome.Fate == calls.PassedOn {
+		at = first
+	}
+	cluster := envoy.ParseClusterName(at.Branch.Outcome.Cluster)
+	return cause.Site{
+		Proxy: at.Proxy, Cluster: cluster, Host: cmp.Or(cluster.Host, t.host), Asked: t.target.Host, Port: t.target.Port,
+		HTTP: t.target.Scheme == "http", GRPC: t.target.gRPC(),
+	}
+}
+
+// editCause proposes edits of the object that a cause names.
+func editCause(t *traced, c *result.Cause) []result.Fix { return t.causes.Edits(c, t.site()) }
+
+// editCauseOrAddRule is like editCause, and also proposes a DestinationRule for a subset that none defines.
+func editCauseOrAddRule(t *traced, c *result.Cause) []result.Fix {
+	site, edits := t.site(), editCause(t, c)
+	if svc := t.causes.Service(site.Proxy, site.Host); svc != nil && c.Word == cause.UnknownSubset && c.Object == svc.Ref {
+		edits = append(edits, cause.NewRule(site.Proxy.View, svc, site.Cluster.Port, site.Cluster.Subset))
+	}
+	return edits
 }

@@ -2,44 +2,12 @@ package explain
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
-	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
-
-// withRelated completes the causes of a mismatch between two resources, because either resource can be the one to edit.
-func (x *explainer) withRelated(e *follow.End, causes []result.Cause) []result.Cause {
-	last := e.Last()
-	dangling := len(causes) > 0 && slices.Contains([]string{cause.UnknownHost, cause.UnknownPort, cause.UnknownSubset}, causes[0].Word)
-	switch reason := e.Path.Outcome.Reason; {
-	case last.Branch.Outcome.Details == calls.ProxyProtocolTwice:
-		return x.causes.ProxyProtocolSources(last.Proxy)
-	case reason == dataplane.BlockedByNetworkPolicy:
-		return append(causes, x.servicePortOpened(e)...)
-	case last.Branch.Outcome.Flag == "UPE" && envoy.ParseClusterName(last.Branch.Outcome.Cluster).Port != x.target.Port &&
-		last.Proxy.Kind == mesh.SidecarProxy:
-		return append(causes, x.routeSource(last)...)
-	case dangling && reason == dataplane.AuthorizerFailed:
-		return append(causes, x.causes.AuthorizerSource(last.Proxy, last.Branch.Outcome.Cluster))
-	case e.Path.Last().Check != nil:
-		return append(causes, cause.AddedCluster(last.Proxy, last.Branch.Outcome.Cluster)...)
-	case dangling && last.Branch.Outcome.Flag == "NC":
-		return append(causes, x.routeSource(last)...)
-	case reason == dataplane.PlaintextToTLSPort:
-		from := originator(e)
-		return slices.Concat(cause.NotOriginated(appliedRule(from), envoy.ParseClusterName(from.Branch.Outcome.Cluster)),
-			x.causes.IdleBackendTLS(e.Path.BackendService()), causes)
-	case reason == dataplane.MTLSWithoutSidecar:
-		return append(causes, x.causes.NotInjected(last.Proxy.View, e.Path.Last().Flow.At.Pod)...)
-	}
-	return causes
-}
 
 // routeSource returns the route that selected a round's cluster.
 func (x *explainer) routeSource(r *follow.Round) []result.Cause {

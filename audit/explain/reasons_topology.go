@@ -1,0 +1,84 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/cause"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+)
+
+// This file has the rows that are specific to ambient mode, and to meshes with several clusters.
+
+func ambientDisabledCauses(t *traced) []result.Cause {
+	c := result.Cause{Field: "env[PILOT_ENABLE_AMBIENT]", Text: "ambient mode is not enabled in istiod"}
+	if istiod := t.last.Proxy.View.Istiod; istiod != nil {
+		c.Object = istiod.Ref()
+	}
+	return []result.Cause{c}
+}
+
+func ztunnelClosesText(t *traced) string {
+	return "ztunnel closes the connection to " + t.called() + " because " + message(t)
+}
+
+func unknownToZtunnelCauses(t *traced) []result.Cause {
+	text := "istiod does not send this workload to ztunnel"
+	return []result.Cause{{Object: t.causes.Owner(t.step.Flow.At.Pod), Word: cause.NamespaceUnread, Text: text}}
+}
+
+func waypointUnavailableCauses(t *traced) []result.Cause {
+	text := "this waypoint has no ready pods, and ztunnel never bypasses a waypoint"
+	return []result.Cause{{Object: t.step.Route.Waypoint.Ref(), Text: text}}
+}
+
+func strictVMText(t *traced) string {
+	return t.sender() + " sends plaintext to a virtual machine whose sidecar requires mutual TLS"
+}
+
+func virtualMachineCauses(t *traced) []result.Cause {
+	text := "ztunnel and waypoints use mutual TLS only over HBONE. Enable HBONE on the virtual machine, and set the label " +
+		"networking.istio.io/tunnel: http"
+	return []result.Cause{{Object: t.ways.Network().WorkloadEntryAt(t.step.Flow.Destination.Addr()).Ref(), Text: text}}
+}
+
+func missingClustersCauses(t *traced) []result.Cause {
+	return append(t.causes.NoEndpoints(t.last.Proxy, t.response().Cluster), *t.last.Proxy.View.MissingClusters)
+}
+
+func otherClusterText(t *traced) string {
+	return t.target.Host + " does not resolve in cluster " + t.caller.ClusterName()
+}
+
+func otherClusterCauses(t *traced) []result.Cause {
+	return []result.Cause{{Object: t.step.Object, Text: "Kubernetes DNS resolves only the Services of its own cluster. " +
+		"Create this Service in " + t.caller.ClusterName() + ", or enable DNS proxying"}}
+}
+
+func gatewayDownText(t *traced) string {
+	return "cannot connect to the east-west gateway on the way to " + t.end.Path.Backend().Host
+}
+
+func gatewayDownCauses(t *traced) []result.Cause {
+	return []result.Cause{{Object: t.step.Object, Text: "the gateway's Service has no ready endpoints on the cross-network port"}}
+}
+
+func unconnectedCauses(t *traced) []result.Cause {
+	steps := t.end.Path.Steps
+	step := steps[slices.IndexFunc(steps, func(s *dataplane.Step) bool { return s.Unconnected != nil })]
+	return []result.Cause{{Object: t.causes.Owner(step.Unconnected.Pod), Text: fmt.Sprintf(
+		"the pods are in network %s, and the client is in %s. Traffic between networks requires mutual TLS and an east-west gateway. The "+
+			"gateway's Service needs an external address and the label topology.istio.io/network=%[1]s",
+		step.Unconnected.Network(), step.Flow.From.Network())}}
+}
+
+// notExposedText describes an east-west gateway that has no listener or filter chain for a service.
+func notExposedText(t *traced) string {
+	backend := t.end.Path.Backend()
+	exposed := backend.Host
+	if backend.Subset != "" {
+		exposed = "subset " + backend.Subset + " of " + backend.Host
+	}
+	return "the east-west gateway " + t.at() + " does not expose " + exposed
+}
