@@ -96,6 +96,9 @@ func (f *Finder) NoEndpoints(p *mesh.Proxy, name string) []result.Cause {
 	if causes := f.excludedClusters(p, svc, c.Port); len(causes) > 0 {
 		return causes
 	}
+	if causes := f.distributedAway(p, svc, c); len(causes) > 0 {
+		return causes
+	}
 	out := []result.Cause{{Object: svc.Ref, Word: NoEndpoint, Text: f.missing(p, svc, name)}}
 	out = append(out, f.endpointSources(p, svc, name)...)
 	for _, other := range p.View.ServicesByHost(c.Host) {

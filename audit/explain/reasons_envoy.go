@@ -247,6 +247,8 @@ func rejectedText(t *traced) string {
 	switch o := t.response(); {
 	case o.Flag == "UO":
 		return "the circuit breaker for " + t.upstream() + " allows no pending requests"
+	case o.Details == calls.WrongClientCertificate && len(t.end.Rounds) > 1:
+		return t.at() + " closes the connection because it does not accept the identity of " + nameOf(t.verifier().Proxy)
 	case turnsAway(t.end):
 		return misfit(t.end)
 	case o.Details == calls.NoClientCertificate:
@@ -268,6 +270,8 @@ func rejectedCauses(t *traced) []result.Cause {
 	case o.Details == calls.UpgradeFailed:
 		text := "Istio enables only WebSocket upgrades; other upgrade types need an EnvoyFilter that adds upgrade_configs"
 		return []result.Cause{{Object: t.causes.Owner(t.last.Proxy.Pod), Text: text}}
+	case o.Details == calls.WrongClientCertificate && len(t.end.Rounds) > 1:
+		return t.orElse(t.trustDomains(t.last.Proxy, t.verifier().Proxy), closedCauses)
 	case o.Flag == "UO":
 		return t.orElse(slices.DeleteFunc([]result.Cause{trafficLimit(t.last, o.Flag)}, isUnnamed), decidingObject)
 	}

@@ -117,15 +117,23 @@ func wrongIdentityCauses(t *traced) []result.Cause {
 	if causes := wantedNames(client, server); causes != nil {
 		return causes
 	}
-	own, other := client.Proxy.View.Config.GetTrustDomain(), server.View.Config.GetTrustDomain()
-	if own != other && !slices.Contains(client.Proxy.View.Config.GetTrustDomainAliases(), other) {
-		aliases := t.causes.MeshSetting(client.Proxy.View, "trustDomainAliases", fmt.Sprintf(
-			"the client's trustDomain is %s, and trustDomainAliases does not list the server's trust domain, %s", own, other))
-		aliases.Object = cmp.Or(aliases.Object, t.causes.MeshSetting(client.Proxy.View, "trustDomain", "").Object)
-		return []result.Cause{aliases, t.causes.MeshSetting(server.View, "trustDomain", "the server's identity is "+server.Identity())}
+	if causes := t.trustDomains(client.Proxy, server); causes != nil {
+		return causes
 	}
 	return []result.Cause{{Object: t.causes.Owner(server.Pod), Text: "the pods have the identity " + server.Identity() +
 		", which is not among those that istiod lists for " + t.end.Path.Backend().Host}}
+}
+
+// trustDomains returns the causes if a proxy does not accept the trust domain of its peer.
+func (t *traced) trustDomains(verifier, peer *mesh.Proxy) []result.Cause {
+	own, other := verifier.View.Config.GetTrustDomain(), peer.View.Config.GetTrustDomain()
+	if own == other || slices.Contains(verifier.View.Config.GetTrustDomainAliases(), other) {
+		return nil
+	}
+	aliases := t.causes.MeshSetting(verifier.View, "trustDomainAliases", fmt.Sprintf(
+		"%s has the trustDomain %s, and trustDomainAliases does not list %s", nameOf(verifier), own, other))
+	aliases.Object = cmp.Or(aliases.Object, t.causes.MeshSetting(verifier.View, "trustDomain", "").Object)
+	return []result.Cause{aliases, t.causes.MeshSetting(peer.View, "trustDomain", nameOf(peer)+" has the identity "+peer.Identity())}
 }
 
 func noSidecarText(t *traced) string {

@@ -1,0 +1,269 @@
+package explain
+
+import (
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+)
+
+var object = meshtest.Object
+
+// shop is a mesh in which web, the gateway and job, which has no sidecar, reach cart.
+var shop = meshtest.Namespaces("shop", "edge") + meshtest.MeshConfig("trustDomain: cluster.local") +
+	meshtest.Workload{Name: "shop/web", Annotations: "client: default"}.String() +
+	meshtest.Workload{Name: "shop/job", Labels: meshtest.NoSidecar}.String() + cart +
+	meshtest.GatewayWorkload("edge/ingress") +
+	object("Service", "edge/ingress", "selector: {app: ingress}", "ports: [{name: http2, port: 80, targetPort: 8000}]") +
+	object("Gateway", "shop/public", "selector: {app: ingress}", "servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]") +
+	object("VirtualService", "shop/public", "hosts: [shop.example.com]", "gateways: [public]", "http: [{route: [{destination: {host: cart}}]}]")
+
+var (
+	cartService = object("Service", "shop/cart", "selector: {app: cart}", "ports: [{name: http, port: 80, targetPort: 8080}]")
+	cart        = cartService +
+		meshtest.Workload{Name: "shop/cart", Labels: "tier: api", Annotations: "server: default", Ports: "{containerPort: 8080}"}.String()
+	ambientShop = strings.Replace(shop, "istio-injection: enabled", meshtest.Ambient, 1)
+	strict      = object("PeerAuthentication", "shop/strict", "mtls: {mode: STRICT}")
+	vm          = object("ServiceEntry", "shop/vm", "hosts: [vm.example.org]", "addresses: [192.0.2.9]", "location: MESH_INTERNAL",
+		"resolution: STATIC", "ports: [{name: http, number: 80, protocol: HTTP}]", "workloadSelector: {labels: {app: vm}}") +
+		object("WorkloadEntry", "shop/vm", "address: 10.9.9.9", "labels: {app: vm}", "serviceAccount: vm")
+)
+
+// edited replaces each odd argument with the next one.
+func edited(manifests string, pairs ...string) string {
+	return strings.NewReplacer(pairs...).Replace(manifests)
+}
+
+func withConfig(manifests, fields string) string {
+	return edited(manifests, "trustDomain: cluster.local", fields)
+}
+
+func cartRoute(route string) string {
+	return object("VirtualService", "shop/cart", "hosts: [cart]", "http: [{"+route+"}]")
+}
+
+func tlsTo(host, tls string) string {
+	return object("DestinationRule", "shop/tls", "host: "+host, "trafficPolicy: {tls: {"+tls+"}}")
+}
+
+func external(port string) string {
+	return object("ServiceEntry", "shop/api", "hosts: [api.example.org]", "resolution: DNS", "ports: [{name: api, "+port+"}]")
+}
+
+func gatewayAPI(kind, name string, spec ...string) string {
+	return edited(object(kind, name, spec...), "networking.istio.io/v1", "gateway.networking.k8s.io/v1")
+}
+
+func istiod(env string) string {
+	return object("Deployment", "istio-system/istiod", "selector: {matchLabels: {app: istiod}}", "template: {metadata: {labels: {app: istiod}}, "+
+		"spec: {containers: [{name: discovery, image: 'istio/pilot:1.31.0', args: [discovery], env: ["+env+"]}]}}")
+}
+
+// cluster returns the control plane of a cluster that has a network of the same name.
+func cluster(name, trustDomain string) string {
+	return meshtest.Namespace("istio-system", "topology.istio.io/network: "+name) + meshtest.Namespaces("shop") +
+		istiod("{name: CLUSTER_ID, value: "+name+"}") + meshtest.MeshConfig("trustDomain: "+trustDomain)
+}
+
+var (
+	east     = cluster("east", "cluster.local") + meshtest.Workload{Name: "shop/web"}.String()
+	west     = cluster("west", "cluster.local") + cart
+	eastWest = edited(meshtest.GatewayWorkload("istio-system/eastwest"), "version: v1", "sidecar.istio.io/inject: 'true'") +
+		meshtest.Labeled(object("Service", "istio-system/eastwest", "type: LoadBalancer", "externalIPs: [192.0.2.2]", "selector: {app: eastwest}",
+			"ports: [{name: tls, port: 15443}]"), "topology.istio.io/network: west") +
+		object("Gateway", "istio-system/cross", "selector: {app: eastwest}",
+			"servers: [{port: {number: 15443, name: tls, protocol: TLS}, tls: {mode: AUTO_PASSTHROUGH}, hosts: ['*.local']}]")
+)
+
+// example is a request that ends for a reason.
+type example struct {
+	mesh    string
+	request string // "NAMESPACE/WORKLOAD URL", optionally followed by a header
+	blames  string // "KIND NAME" of an object, or a setting, that must be among the causes; "" if the input has nothing to blame
+	west    string // the manifests of a second cluster
+	// external sends the request to the workload from outside, as diff does for a workload that used to be a gateway.
+	external bool
+}
+
+const (
+	webToCart = "shop/web http://cart"
+	jobToCart = "shop/job http://cart"
+	viaEdge   = "edge/ingress http://shop.example.com"
+	webToAPI  = "shop/web http://api.example.org"
+	toCart    = "route: [{destination: {host: cart}}]"
+)
+
+// examples has an entry for every row of the table.
+var examples = map[dataplane.Reason]example{
+	"":                   {mesh: shop + cartRoute(toCart), request: webToCart, blames: "VirtualService cart"},
+	dataplane.Redirected: {mesh: shop + cartRoute("redirect: {authority: example.org}"), request: webToCart, blames: "VirtualService cart"},
+	dataplane.RedirectedToHTTPS: {
+		mesh: edited(shop, "hosts: ['*']", "hosts: ['*'], tls: {httpsRedirect: true}"), request: viaEdge, blames: "Gateway public",
+	},
+	dataplane.Passthrough: {
+		mesh: shop + object("Sidecar", "shop/own", "egress: [{hosts: [edge/*]}]"), request: webToCart, blames: "Sidecar own",
+	},
+	dataplane.NotCaptured: {
+		mesh: edited(shop, "client: default", "traffic.sidecar.istio.io/excludeOutboundPorts: '80'"), request: webToCart, blames: "Deployment web",
+	},
+	dataplane.UndeclaredPort: {mesh: edited(shop, "containerPort: 8080", "containerPort: 90"), request: webToCart, blames: "Service cart"},
+
+	dataplane.NoSuchHost:        {mesh: shop, request: "shop/web http://basket", blames: "Service basket"},
+	dataplane.ServiceNotInInput: {mesh: shop, request: "shop/web http://cart.far.svc.cluster.local"},
+	dataplane.DNSProxyRequired: {
+		mesh: shop + edited(external("number: 80, protocol: HTTP"), "example.org", "mesh"), request: "shop/web http://api.mesh",
+		blames: "ServiceEntry api",
+	},
+	dataplane.NoServicePort: {mesh: shop, request: "shop/job http://cart:81", blames: "Service cart"},
+	dataplane.NoEndpoints:   {mesh: edited(shop, "selector: {app: cart}", "selector: {app: none}"), request: jobToCart, blames: "Service cart"},
+	dataplane.HeadlessTargetPort: {
+		mesh: edited(shop, "selector: {app: cart}", "selector: {app: cart}, clusterIP: None"), request: jobToCart, blames: "Service cart",
+	},
+	dataplane.NotExposed: {mesh: edited(shop, "http2, port: 80", "http2, port: 81"), request: viaEdge, blames: "Service ingress"},
+	dataplane.NoGateway:  {mesh: shop, request: "shop/job http://shop.example.com", external: true, blames: "Deployment job"},
+	dataplane.BlockedByNetworkPolicy: {
+		mesh: shop + object("NetworkPolicy", "shop/deny", "podSelector: {}"), request: webToCart, blames: "NetworkPolicy deny",
+	},
+	dataplane.DNSBlocked: {
+		mesh: shop + object("NetworkPolicy", "shop/deny", "podSelector: {}", "policyTypes: [Egress]"), request: jobToCart,
+		blames: "NetworkPolicy deny",
+	},
+	dataplane.IstiodBlocked: {
+		mesh: shop + istiod("") + object("NetworkPolicy", "shop/deny", "podSelector: {}", "policyTypes: [Egress]"), request: webToCart,
+		blames: "NetworkPolicy deny",
+	},
+	dataplane.NetworkPolicyUnknown: {
+		mesh:    shop + object("NetworkPolicy", "edge/office", "podSelector: {}", "ingress: [{from: [{ipBlock: {cidr: 192.0.2.0/24}}]}]"),
+		request: viaEdge, blames: "NetworkPolicy office",
+	},
+
+	dataplane.NoListener:    {mesh: edited(shop, "number: 80, name: http", "number: 81, name: http"), request: viaEdge, blames: "Gateway public"},
+	dataplane.NoFilterChain: {mesh: shop + strict, request: jobToCart, blames: "PeerAuthentication strict"},
+	dataplane.NoRoute:       {mesh: shop, request: "edge/ingress http://blog.example.com", blames: "Gateway public"},
+	dataplane.NoCluster: {
+		mesh: shop + cartRoute("route: [{destination: {host: cart, subset: v1}}]"), request: webToCart, blames: "VirtualService cart",
+	},
+	dataplane.NoHealthyUpstream: {
+		mesh: edited(shop, "selector: {app: cart}", "selector: {app: none}"), request: webToCart, blames: "Service cart",
+	},
+	dataplane.RegistryOnly: {mesh: withConfig(shop, "outboundTrafficPolicy: {mode: REGISTRY_ONLY}"), request: webToAPI, blames: "ConfigMap istio"},
+	dataplane.CapturedByOtherHost: {
+		mesh: shop + external("number: 443, protocol: TCP"), request: "shop/web tls://www.example.org", blames: "ServiceEntry api",
+	},
+	dataplane.ProtocolMismatch: {mesh: shop, request: "shop/web grpc://cart:80", blames: "Service cart"},
+	dataplane.DirectResponse:   {mesh: shop + cartRoute("directResponse: {status: 503}"), request: webToCart, blames: "VirtualService cart"},
+	dataplane.FaultInjected: {
+		mesh: shop + cartRoute(toCart+", fault: {abort: {httpStatus: 500, percentage: {value: 100}}}"), request: webToCart,
+		blames: "VirtualService cart",
+	},
+	dataplane.RoutingLoop: {
+		mesh: edited(shop, "{host: cart}", "{host: ingress.edge.svc.cluster.local}"), request: viaEdge, blames: "VirtualService public",
+	},
+	dataplane.RedirectLoop: {mesh: shop + cartRoute("redirect: {uri: /}"), request: webToCart, blames: "VirtualService cart"},
+	dataplane.ConfigRejected: {
+		mesh: shop + object("EnvoyFilter", "shop/late", "configPatches: [{applyTo: HTTP_FILTER, match: {context: SIDECAR_INBOUND}, patch: "+
+			"{operation: INSERT_AFTER, value: {name: web, typed_config: "+
+			"{'@type': type.googleapis.com/envoy.extensions.filters.http.grpc_web.v3.GrpcWeb}}}}]"),
+		request: webToCart, blames: "EnvoyFilter late",
+	},
+	dataplane.RejectedByProxy: {
+		mesh:    edited(shop, "protocol: HTTP}", "protocol: HTTPS}, tls: {mode: MUTUAL, credentialName: cert}"),
+		request: "edge/ingress https://shop.example.com:80", blames: "Gateway public",
+	},
+	dataplane.NotModeled: {
+		mesh:    shop + object("AuthorizationPolicy", "edge/office", "rules: [{from: [{source: {ipBlocks: [192.0.2.0/24]}}]}]"),
+		request: viaEdge,
+	},
+
+	dataplane.DeniedByPolicy: {mesh: shop + object("AuthorizationPolicy", "shop/deny"), request: webToCart, blames: "AuthorizationPolicy deny"},
+	dataplane.InvalidToken: {
+		mesh:    shop + object("RequestAuthentication", "shop/jwt", `jwtRules: [{issuer: a, jwks: '{"keys": [{"kty": "oct", "k": "YQ"}]}'}]`),
+		request: webToCart + " Authorization:Bearer x", blames: "RequestAuthentication jwt",
+	},
+	dataplane.AuthorizerFailed: {
+		mesh: withConfig(shop, "extensionProviders: [{name: authz, envoyExtAuthzHttp: {service: authz.shop.svc.cluster.local, port: 80}}]") +
+			object("Service", "shop/authz", "selector: {app: authz}", "ports: [{name: http, port: 80}]") +
+			object("AuthorizationPolicy", "shop/custom", "action: CUSTOM", "provider: {name: authz}", "rules: [{}]"),
+		request: webToCart, blames: "Service authz",
+	},
+
+	dataplane.WrongServerIdentity: {
+		mesh: shop + tlsTo("cart", "mode: ISTIO_MUTUAL, subjectAltNames: [other]"), request: webToCart, blames: "DestinationRule tls",
+	},
+	dataplane.MTLSWithoutSidecar: {
+		mesh: edited(shop, "tier: api", meshtest.NoSidecar) + tlsTo("cart", "mode: ISTIO_MUTUAL"), request: webToCart, blames: "DestinationRule tls",
+	},
+	dataplane.MTLSToExcludedPort: {
+		mesh: edited(shop, "server: default", "traffic.sidecar.istio.io/excludeInboundPorts: '8080'"), request: webToCart,
+		blames: "Deployment cart",
+	},
+	dataplane.MTLSToExternalHost: {
+		mesh: shop + external("number: 80, protocol: HTTP") + tlsTo("api.example.org", "mode: ISTIO_MUTUAL"), request: webToAPI,
+		blames: "DestinationRule tls",
+	},
+	dataplane.DoubleTLS: {
+		mesh: shop + external("number: 443, protocol: TLS") + tlsTo("api.example.org", "mode: SIMPLE"), request: "shop/web https://api.example.org",
+		blames: "DestinationRule tls",
+	},
+	dataplane.InvalidTrustRoots: {
+		mesh: shop + gatewayAPI("BackendTLSPolicy", "shop/cart", "targetRefs: [{group: '', kind: Service, name: cart}]",
+			"validation: {hostname: cart.example.org, caCertificateRefs: [{group: '', kind: Secret, name: ca}]}"),
+		request: viaEdge, blames: "BackendTLSPolicy cart",
+	},
+	dataplane.TLSToPlaintextPort: {
+		mesh: shop + external("number: 80, protocol: HTTP") + tlsTo("api.example.org", "mode: SIMPLE"), request: webToAPI,
+		blames: "DestinationRule tls",
+	},
+	dataplane.PlaintextToTLSPort: {
+		mesh: shop + external("number: 80, targetPort: 443, protocol: HTTP"), request: webToAPI, blames: "ServiceEntry api",
+	},
+	dataplane.CertificateNameMismatch: {
+		mesh: edited(shop, "{host: cart}", "{host: api.example.org}") + external("number: 443, protocol: HTTP") +
+			tlsTo("api.example.org", "mode: SIMPLE"),
+		request: viaEdge, blames: "DestinationRule tls",
+	},
+	dataplane.PrivateCertificate: {
+		mesh:    edited(shop, "tier: api", meshtest.NoSidecar) + tlsTo("cart", "mode: SIMPLE, sni: cart.shop.svc.cluster.local"),
+		request: webToCart, blames: "DestinationRule tls",
+	},
+	dataplane.ServerFirstStall: {
+		mesh: edited(shop, "name: http, port: 80,", "name: mariadb, port: 3307,"), request: "shop/web tcp://cart:3307", blames: "Service cart",
+	},
+
+	dataplane.AmbientMode: {
+		mesh: edited(ambientShop, "client: default", "ambient.istio.io/redirection: enabled") +
+			istiod("{name: PILOT_ENABLE_AMBIENT, value: 'false'}"),
+		request: webToCart, blames: "Deployment istiod",
+	},
+	dataplane.UnknownToZtunnel: {
+		mesh: withConfig(ambientShop, "discoverySelectors: [{matchLabels: {istio-injection: enabled}}]"), request: webToCart,
+		blames: "discoverySelectors",
+	},
+	dataplane.WaypointUnavailable: {
+		mesh: edited(ambientShop, meshtest.Ambient, meshtest.Ambient+", "+meshtest.UseWaypoint) + meshtest.Waypoint("shop/waypoint") +
+			"status: {addresses: [{type: Hostname, value: waypoint.shop.svc.cluster.local}]}\n" +
+			object("Service", "shop/waypoint", "selector: {app: none}", "ports: [{name: mesh, port: 15008}]"),
+		request: webToCart, blames: snapshot.GatewayKind + " waypoint",
+	},
+	dataplane.PlaintextToStrictVM: {mesh: ambientShop + vm + strict, request: "shop/web http://vm.example.org", blames: "WorkloadEntry vm"},
+	dataplane.PlaintextToGuardedVM: {
+		mesh: ambientShop + vm + object("AuthorizationPolicy", "shop/deny"), request: "shop/web http://vm.example.org", blames: "WorkloadEntry vm",
+	},
+
+	dataplane.EndpointsNotInInput:   {mesh: east + cartService + eastWest, request: webToCart, blames: "Service cart"},
+	dataplane.ServiceInOtherCluster: {mesh: east, west: west, request: webToCart, blames: "Service cart"},
+	dataplane.NoNetworkGateway: { // a running pod shows that the input is a whole cluster
+		mesh: east + cartService, request: webToCart, blames: "Pod cart",
+		west: cluster("west", "cluster.local") + cartService + "---\napiVersion: v1\nkind: Pod\n" +
+			"metadata: {namespace: shop, name: cart, labels: {app: cart}}\nspec: {containers: [{name: app, image: app}]}\n" +
+			"status: {phase: Running, podIP: 10.9.9.9, conditions: [{type: Ready, status: 'True'}]}\n",
+	},
+	dataplane.NetworkGatewayUnknown: {
+		mesh: east + cartService, west: west,
+		request: webToCart, blames: "Deployment cart",
+	},
+	dataplane.NetworkGatewayDown: {
+		mesh: east + cartService, west: west + edited(eastWest, "replicas: 1", "replicas: 0"), request: webToCart, blames: "Service eastwest",
+	},
+}
