@@ -20,6 +20,9 @@ inputs:
       Conditions that fail the step, one per line, such as lost, finding or bytes>10%.
       Defaults to the conditions in the base revision of .mesh-audit.yaml.
     default: ""
+  accepted:
+    description: Directory of accepted changes. Defaults to the "accepted" setting in the base revision of .mesh-audit.yaml.
+    default: ""
   args:
     description: Extra arguments for "kubectl mesh-audit diff", one per line.
     default: ""
@@ -149,6 +152,7 @@ runs:
         KUSTOMIZE: ${{ inputs.kustomize }}
         "ON": ${{ inputs.on }}
         FAIL_ON: ${{ inputs.fail-on }}
+        ACCEPTED: ${{ inputs.accepted }}
         ARGS: ${{ inputs.args }}
         KEY: ${{ inputs.comment-key }}
         JOB: ${{ github.workflow }} ${{ github.job }} ${{ toJSON(matrix) }}
@@ -166,6 +170,7 @@ runs:
         add "$KUSTOMIZE" -k
         add "$ON" --on
         add "$FAIL_ON" --fail-on
+        add "$ACCEPTED" --accepted
         add "$ARGS"
         if [[ "$("$BINARY" diff --help)" != *--settings-from* ]]; then
           echo "::warning::mesh-audit: this version cannot enforce the conditions in .mesh-audit.yaml. Use a newer version"

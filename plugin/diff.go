@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/accept"
 	"github.com/mesh-audit/mesh-audit/internal/change"
 	"github.com/mesh-audit/mesh-audit/internal/gate"
 	"github.com/mesh-audit/mesh-audit/report"
@@ -48,6 +49,9 @@ Conditions for --fail-on:
 With --traffic, the lost condition applies only to observed traffic. The file can be a Prometheus
 query result, a Kiali graph, access logs (kubectl logs --prefix) or NAMESPACE,WORKLOAD,HOST lines.
 
+To pass a change that is meant to break requests, run diff with --accept REASON and commit the file that
+it writes to the --accepted directory. A file counts only in the comparison that adds or edits it.
+
 Exit codes:
   0  There is no difference, or no --fail-on condition matches.
   1  A --fail-on condition matches. Without --fail-on, there is a difference.
@@ -59,6 +63,9 @@ const diffExample = `  # Preview the effect of applying manifests to the current
 
   # Compare the working tree with main, using a snapshot for the rest of the mesh
   kubectl mesh-audit diff --base origin/main...HEAD -f manifests/ -R --on mesh.snap
+
+  # Accept the failures that your branch causes on purpose
+  kubectl mesh-audit diff --base origin/main...HEAD -f manifests/ -R --accepted .mesh-audit/accepted --accept 'Retire the cart service'
 
   # Check a Helm chart that is installed in namespace shop, including its effect on other namespaces
   kubectl mesh-audit diff --base origin/main...HEAD -f charts/shop -n shop -A --fail-on lost
@@ -94,6 +101,7 @@ type diffFlags struct {
 	failOn        []string
 	traffic       []string
 	lint          ruleFlags
+	accept        acceptFlags
 }
 
 // diffOptions are what a run needs.
@@ -103,6 +111,7 @@ type diffOptions struct {
 	gates     []gate.Condition
 	seen      *traffic.Seen // nil: no traffic is known
 	rules     lint.Options
+	accepted  []*accept.File
 }
 
 func newDiffCommand(g *global) *cobra.Command {
@@ -116,6 +125,7 @@ func newDiffCommand(g *global) *cobra.Command {
 		ValidArgsFunction: completeSides(g, &f.sides),
 		Args:              cobra.MaximumNArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			f.accept.recordCommand(cmd)
 			args, err := f.sides.take(args)
 			if err != nil {
 				return err
@@ -144,6 +154,7 @@ func newDiffCommand(g *global) *cobra.Command {
 	flags.StringArrayVar(&f.traffic, "traffic", nil,
 		"File with observed traffic (repeatable). Limits \"--fail-on lost\" to the hosts that each client uses")
 	f.lint.add(cmd, "lint-")
+	f.accept.add(cmd)
 	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")
 	fixedCompletion(cmd, "show", "summary", "all")
@@ -202,6 +213,9 @@ func (o *diffOptions) run(ctx context.Context, g *global) error {
 		o.sides.Places = input.NewPlaces(ctx)
 	}
 	o.sides.Traffic = o.seen
+	if err := o.loadAccepted(ctx); err != nil {
+		return err
+	}
 	base, head, err := o.sides.read(ctx, g)
 	if err != nil {
 		return err
@@ -210,6 +224,9 @@ func (o *diffOptions) run(ctx context.Context, g *global) error {
 		return err
 	}
 	defer tuneCollector(head.Snapshot)()
+	if o.accept.reason != "" {
+		return o.writeAccepted(ctx, g, base, head)
+	}
 	d, err := o.analyze(ctx, g, base, head)
 	if err == nil {
 		err = o.checkOtherNamespaces(ctx, g, base, head, d)
@@ -253,6 +270,7 @@ func (o *diffOptions) analyze(ctx context.Context, g *global, base, head *input.
 	if o.seen != nil {
 		d.Gaps = append(d.Gaps, o.seen.Gaps(d)...)
 	}
+	o.applyAccepted(ctx, d)
 	return d, nil
 }
 

@@ -221,6 +221,8 @@ type Gap struct {
 	Beside bool `json:"beside,omitempty"`
 	// The checks that cannot pass because of this limitation. Input that could not be read blocks all checks.
 	Blocks Blocking `json:"blocks,omitempty"`
+	// In a diff, set if the limitation is accepted, so that it blocks no check.
+	Accepted *Acceptance `json:"accepted,omitempty"`
 }
 
 // Idle is a resource, or part of one, from which istiod generates no configuration.
@@ -247,6 +249,8 @@ type Diagnostic struct {
 	Side   string `json:"side,omitempty"` // in a diff, "base" or "head" if the problem exists only before or only after the change
 	// In a diff, true if the invalid document is unchanged and unrelated to the change.
 	Unrelated bool `json:"unrelated,omitempty"`
+	// In a diff, set if it is accepted that the document was not analyzed.
+	Accepted *Acceptance `json:"accepted,omitempty"`
 	// Document is the text of the skipped document, for comparing both sides. It is never printed or saved.
 	Document string `json:"-"`
 	// Template marks a document that was skipped because it is an unrendered template, not because it is invalid.

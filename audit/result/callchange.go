@@ -66,4 +66,18 @@ type CallChange struct {
 	LostProtection string `json:"lostProtection,omitempty"`
 	// True if the outcome changes only when all resources listed in "causes" are applied together.
 	Together bool `json:"together,omitempty"`
+
+	// The full name of the requested host. The example in "call" can use a short name.
+	Host string `json:"host,omitempty"`
+	// ID of the entry in "clientGroups" that lists every client with this outcome.
+	ClientGroup string `json:"clientGroup,omitempty"`
+	// Every simulated request with this outcome, including the example.
+	Requests []AffectedRequest `json:"requests,omitempty"`
+	// True if the --traffic data has the example's method and path.
+	SeenRequest bool `json:"seenRequest,omitempty"`
+	// The steps of the example request before the change. "pathAfter" has those after the change.
+	PathBefore []string `json:"pathBefore,omitempty"`
+	PathAfter  []string `json:"pathAfter,omitempty"`
+	// Set if the change is accepted.
+	Accepted *Acceptance `json:"accepted,omitempty"`
 }

@@ -17,6 +17,10 @@ type Diff struct {
 	Inputs []Input `json:"inputs"`
 	// Requests whose outcome changes, most severe first.
 	Calls []CallChange `json:"calls,omitempty"`
+	// The clients that entries in "calls" and "access" refer to.
+	ClientGroups []ClientGroup `json:"clientGroups,omitempty"`
+	// The entries in "calls" that security policies cause, as changes in who can reach each destination.
+	Access []AccessChange `json:"access,omitempty"`
 	// The reason that requests were not traced, if they were not.
 	NotJudged string `json:"notJudged,omitempty"`
 	// New and fixed lint findings.
@@ -34,6 +38,8 @@ type Diff struct {
 	Warnings    []Warning    `json:"warnings,omitempty"`
 	Gates       []Gate       `json:"gates,omitempty"`  // the result of each --fail-on condition
 	Result      GateResult   `json:"result,omitempty"` // passed, failed or incomplete, for exit code 0, 1 or 3
+	// AcceptCommand is the shell command that accepts the results. It is empty if they cannot be accepted.
+	AcceptCommand string `json:"-"`
 }
 
 // DiffSide describes the mesh before the change (base) or after the change (head).
@@ -120,6 +126,8 @@ type Input struct {
 	Unknown bool `json:"unknown,omitempty"`
 	Changes int  `json:"changes"` // number of proxy configuration changes that this resource or setting causes
 	Proxies int  `json:"proxies"` // number of proxies that this resource or setting changes
+	// Set if the unknown effect is accepted.
+	Accepted *Acceptance `json:"accepted,omitempty"`
 }
 
 // Ref is the object as the head has it, else as the base had it.
@@ -149,6 +157,8 @@ type OneSided struct {
 	// Number of pods that keep running after the workload loses all its proxies; 0 when comparing with a saved report.
 	WithoutProxy int      `json:"withoutProxy,omitempty"`
 	Inputs       []string `json:"inputs,omitempty"`
+	// Set if it is accepted that the pods run without a proxy.
+	Accepted *Acceptance `json:"accepted,omitempty"`
 
 	// The cluster ID, if the mesh has several clusters.
 	Cluster string `json:"cluster,omitempty"`

@@ -107,7 +107,8 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 	if err != nil {
 		return nil, err
 	}
-	a.findings, d.Calls, d.Gaps = findings, callChanges(findings), append(append(d.Gaps, gaps...), inputAssumptions(d.Inputs)...)
+	a.findings, d.Gaps = findings, append(append(d.Gaps, gaps...), inputAssumptions(d.Inputs)...)
+	setCalls(d, findings)
 	countRemovedSidecars(d, a.networks[reach.Head])
 	countUnenrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
 	countEnrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)

@@ -27,6 +27,9 @@ type finding struct {
 	distance  int // of the example's client from the destination; see collector.nearest
 	replays   []replay
 	rank      [3]int
+
+	names         *reach.Names // of all clients
+	outsiderNames []string
 }
 
 // subject is what a finding is about.
@@ -94,9 +97,11 @@ func (c *collector) add(v *verdict) {
 	if f == nil {
 		f = &finding{CallChange: example, key: key, distance: distance, requests: map[requestKey]bool{}}
 		c.byKey[key], c.list, f.Call.Client = f, append(c.list, f), c.clientAddress(v, call)
+		f.setExample(v)
 	} else if cmp.Or(distance-f.distance, compareExamples(call, &f.Call)) < 0 {
 		f.From, f.Call, f.Before, f.After, f.distance = example.From, example.Call, example.Before, example.After, distance
 		f.Call.Client = c.clientAddress(v, call)
+		f.setExample(v)
 	}
 	f.clients.AddAll(v.Clients)
 	f.Seen, f.outsiders = f.Seen || v.observed, max(f.outsiders, len(v.outsiders))
@@ -104,6 +109,7 @@ func (c *collector) add(v *verdict) {
 	if len(call.Headers) > 0 {
 		request.headers = fmt.Sprint(call.Headers)
 	}
+	c.addRequest(f, v, call, request)
 	uncertainCause := len(f.Causes) > 1 || c.evidence.isAmbiguous() && isRegression(&f.CallChange)
 	if f.requests[request] = true; uncertainCause && len(f.replays) < maxReplays {
 		f.replays = append(f.replays, newReplay(v))
@@ -200,6 +206,7 @@ func (c *collector) findings() []*finding {
 		for bit, clients := range replicaBits {
 			f.Callers += f.clients.CountIn(clients) << bit
 		}
+		f.names = c.Names(f.clients, f.outsiderNames...)
 		f.clients, f.requests, f.rank = nil, nil, rankOf(&f.CallChange)
 	}
 	slices.SortStableFunc(list, func(a, b *finding) int {
@@ -228,17 +235,23 @@ func rankOf(c *result.CallChange) [3]int {
 // isRegression reports whether a request fails or goes to another service.
 func isRegression(c *result.CallChange) bool { return c.Fate == broken || c.Rerouted() }
 
-// callChanges returns the entries of the report. Findings whose causes turned out to be equal are merged.
-func callChanges(findings []*finding) []result.CallChange {
+// setCalls sets the entries of the report. Findings whose causes turned out to be equal are merged.
+func setCalls(d *result.Diff, findings []*finding) {
 	list, positions := make([]result.CallChange, 0, len(findings)), make(map[findingKey]int, len(findings))
+	var clients []*reach.Names
 	for _, f := range findings {
 		key := f.key
 		key.causes = strings.Join(f.Causes, ",") + strconv.FormatBool(f.Together)
 		if i, duplicate := positions[key]; duplicate {
 			list[i].Alike, list[i].Callers, list[i].Seen = max(list[i].Alike, f.Alike), max(list[i].Callers, f.Callers), list[i].Seen || f.Seen
+			list[i].Requests, clients[i] = mergeRequests(list[i].Requests, f.Requests), clients[i].Union(f.names)
 		} else {
-			positions[key], list = len(list), append(list, f.CallChange)
+			positions[key], list, clients = len(list), append(list, f.CallChange), append(clients, f.names)
 		}
 	}
-	return list
+	d.Calls, d.ClientGroups = list, nil
+	groups := reach.NewClientGroups(d)
+	for i := range list {
+		list[i].ClientGroup = groups.ID(clients[i])
+	}
 }

@@ -10,6 +10,14 @@ import (
 // Diff evaluates the conditions and records their outcomes in the report. Call it once, after the
 // analysis and before printing. Without conditions, any difference fails.
 func Diff(d *result.Diff, conditions []Condition) result.GateResult {
+	open := d.Unaccepted()
+	known := len(open.Gaps)
+	d.Result = decideDiff(open, conditions)
+	d.Gates, d.Warnings, d.Gaps = open.Gates, open.Warnings, append(d.Gaps, open.Gaps[known:]...)
+	return d.Result
+}
+
+func decideDiff(d *result.Diff, conditions []Condition) result.GateResult {
 	unread := hasUnread(d.Diagnostics, d.Gaps)
 	if onlyBaseInvalid(d.Diagnostics) {
 		d.Warnings = append(d.Warnings, result.Warning{Text: invalidBaseAdvice})

@@ -41,6 +41,8 @@ type Difference struct {
 	Clients     Set               // the IDs of all clients with these outcomes; read-only
 	Before      Summary
 	After       Summary
+	// TestsMethod reports that a rule for the request's path distinguishes methods; see Comparison.Methods.
+	TestsMethod bool
 }
 
 // Limit is a reason why the requests to a changed destination were not all tried.
@@ -80,6 +82,7 @@ type Comparison struct {
 	accounts     map[[2]string]bool // the namespaces and service accounts of those pods
 	sidecarIn    map[string]*Client // by namespace; "" has one from any namespace
 	gaps         map[Gap]bool
+	names        *namer // built on first use
 }
 
 // Compare prepares a comparison of two revisions of a mesh.
@@ -128,7 +131,9 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 	e.visit = func(t *Trace) {
 		before, after := Summarize(t.Paths[Base]), Summarize(t.Paths[Head])
 		if !before.Equal(&after) || g.changed && inDoubt(d, &before, &after) {
-			visit(&Difference{Destination: d, Request: t.Request, Client: client, Clients: g.clients, Before: before, After: after})
+			visit(&Difference{
+				Destination: d, Request: t.Request, Client: client, Clients: g.clients, Before: before, After: after, TestsMethod: t.TestsMethod,
+			})
 		}
 		if c.options.StillFails != nil && client.Kind == GatewayClient && g.changed && before.AlwaysFails() && after.AlwaysFails() {
 			c.options.StillFails(&Difference{Destination: d, Request: t.Request, Client: client, Clients: g.clients, Before: before, After: after})

@@ -17,6 +17,8 @@ type Trace struct {
 	Paths   [][]dataplane.Path
 	// NeedsToken reports that a rule on the paths tests a JWT that no RequestAuthentication accepts.
 	NeedsToken bool
+	// TestsMethod reports that a rule for the request's path distinguishes methods.
+	TestsMethod bool
 }
 
 // Requests traces the requests to the host and port of r that the routes and policies of one mesh
@@ -113,7 +115,7 @@ func (e *explorer) exploreDetails(ctx context.Context, first dataplane.Request) 
 			queued[key], queue = true, append(queue, r)
 		}
 	}
-	decisions, needsToken, allowed := map[uint64]bool{}, false, false
+	decisions, needsToken, allowed, testsMethod := map[uint64]bool{}, false, false, false
 	var initial *Trace
 	for i := 0; i < len(queue); i++ {
 		t, err := e.trace(ctx, queue[i])
@@ -125,9 +127,6 @@ func (e *explorer) exploreDetails(ctx context.Context, first dataplane.Request) 
 		if toGRPC && !t.Request.Scheme.IsGRPC() {
 			enqueue(asGRPC(t.Request))
 		}
-		if converted := t.Request.Scheme != first.Scheme; converted && toGRPC || !converted && (toOther || !toGRPC || first.Scheme.IsGRPC()) {
-			e.visit(t)
-		}
 		if key := decisionsOf(t); !decisions[key] {
 			decisions[key] = true
 			reached := e.learn(t)
@@ -138,11 +137,17 @@ func (e *explorer) exploreDetails(ctx context.Context, first dataplane.Request) 
 			t.NeedsToken = unobtainable != ""
 			needsToken = needsToken || t.NeedsToken
 			for n := range variants {
-				enqueue(withDetails(t.Request, &variants[n]))
+				variant := withDetails(t.Request, &variants[n])
+				testsMethod = testsMethod || variant.Method != t.Request.Method
+				enqueue(variant)
 			}
 			for _, r := range addressVariants(t) {
 				enqueue(r)
 			}
+		}
+		t.TestsMethod = testsMethod
+		if converted := t.Request.Scheme != first.Scheme; converted && toGRPC || !converted && (toOther || !toGRPC || first.Scheme.IsGRPC()) {
+			e.visit(t)
 		}
 	}
 	if e.succeeded = e.succeeded || allowed; needsToken && !allowed && len(e.networks) > 1 {

@@ -23,7 +23,7 @@ var (
 	RenderingKeys = []string{"values", "var"}
 
 	// repositoryPathKeys have paths that must stay inside the Git repository.
-	repositoryPathKeys = []string{"filename", "kustomize", "values", "chart-dir"}
+	repositoryPathKeys = []string{"filename", "kustomize", "values", "chart-dir", "accepted"}
 )
 
 func (f *File) setEnvironments(node *yaml.Node) error {

@@ -27,7 +27,7 @@ const FileName = ".mesh-audit.yaml"
 // Keys are the valid keys. Except for the last two, each is the name of a flag, optionally prefixed with a command.
 var Keys = []string{
 	"on", "inject", "exclude", "fail-on", "istio-version", "revision", "mesh-config", "set-env", "jwks-bytes",
-	"lint-fail-on", "lint-skip", "lint-severity", "lint-budget", "capacity-fail-on",
+	"lint-fail-on", "lint-skip", "lint-severity", "lint-budget", "capacity-fail-on", "accepted",
 	"values", "var", "chart-dir", "destination", "remote", "releases", "environments",
 }
 

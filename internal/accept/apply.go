@@ -1,0 +1,169 @@
+package accept
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// Paths converts the file names in a report to paths from the repository's root, so that an entry does not depend on the
+// current directory.
+type Paths func(file string) string
+
+// entry is one entry of a file while it is applied.
+type entry struct {
+	Request
+	name       string
+	acceptance *result.Acceptance
+	used       bool
+}
+
+// Apply marks the results that the files cover. It returns a warning for each entry that covers nothing.
+func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning) {
+	var all, unanalyzed, withoutProxy []*entry
+	byHost := map[string][]*entry{}
+	for _, f := range files {
+		add := func(r Request, name string, line int) *entry {
+			acceptance := &result.Acceptance{Reason: f.Reason, Source: result.Source{File: f.Name, Line: line}}
+			all = append(all, &entry{Request: r, name: name, acceptance: acceptance})
+			return all[len(all)-1]
+		}
+		for _, r := range f.Requests {
+			byHost[r.Host] = append(byHost[r.Host], add(r, r.Host, r.Line))
+		}
+		for _, name := range f.Unanalyzed {
+			unanalyzed = append(unanalyzed, add(Request{}, name.Text, name.Line))
+		}
+		for _, name := range f.WithoutProxy {
+			withoutProxy = append(withoutProxy, add(Request{}, name.Text, name.Line))
+		}
+	}
+	groups := d.ClientsByGroup()
+	for i := range d.Calls {
+		if c := &d.Calls[i]; isAcceptable(c) {
+			c.Accepted = coverCall(c, groups[c.ClientGroup].Clients, byHost[hostOf(c)])
+		}
+	}
+	for _, u := range unanalyzedOf(d, paths) {
+		*u.accepted = cover(unanalyzed, func(e *entry) bool { return slices.Contains(u.names, e.name) })
+	}
+	for i := range d.Gone {
+		if gone := &d.Gone[i]; gone.WithoutProxy > 0 {
+			gone.Accepted = cover(withoutProxy, func(e *entry) bool { return matchesClient(e.name, gone.WorkloadName()) })
+		}
+	}
+	for _, e := range all {
+		if !e.used {
+			unused = append(unused, result.Warning{Source: e.acceptance.Source, Text: fmt.Sprintf(
+				"The accepted entry for %s matches no result of this comparison. Correct or remove the entry.", e.name)})
+		}
+	}
+	return unused
+}
+
+// isAcceptable reports whether a changed request can match a --fail-on condition or prevent a verdict.
+func isAcceptable(c *result.CallChange) bool {
+	return c.Fate == result.CallFails || c.Fate == result.CallUnjudged || c.Fate == result.CallPassedOn && c.Seen || c.Rerouted() || c.Admitted()
+}
+
+func hostOf(c *result.CallChange) string { return strings.ToLower(cmp.Or(c.Host, c.Call.Host)) }
+
+func requestsOf(c *result.CallChange) []result.AffectedRequest {
+	if len(c.Requests) == 0 {
+		return []result.AffectedRequest{{Call: c.Call}}
+	}
+	return c.Requests
+}
+
+// cover returns the acceptance of the first entry that matches, or nil.
+func cover(entries []*entry, matches func(*entry) bool) (first *result.Acceptance) {
+	for _, e := range entries {
+		if matches(e) {
+			e.used, first = true, cmp.Or(first, e.acceptance)
+		}
+	}
+	return first
+}
+
+// coverCall returns an acceptance if the entries together cover every request, method and client of a result.
+func coverCall(c *result.CallChange, clients []string, entries []*entry) (first *result.Acceptance) {
+	if len(entries) == 0 {
+		return nil
+	}
+	complete := true
+	for _, r := range requestsOf(c) {
+		for _, method := range orAny(r.Methods) {
+			matching := slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool {
+				return e.Port != 0 && e.Port != r.Port || !strings.HasPrefix(r.Path, e.Path) || e.Method != "" && !strings.EqualFold(e.Method, method)
+			})
+			for _, client := range orAny(clients) {
+				acceptance := cover(matching, func(e *entry) bool { return matchesClient(e.From, client) })
+				first, complete = cmp.Or(first, acceptance), complete && acceptance != nil
+			}
+		}
+	}
+	if !complete {
+		return nil
+	}
+	return first
+}
+
+// orAny replaces an empty list with a value that only an entry without that restriction matches.
+func orAny(values []string) []string {
+	if len(values) == 0 {
+		return []string{""}
+	}
+	return values
+}
+
+// matchesClient reports whether a pattern covers a client. A pattern without @CLUSTER applies to every cluster.
+func matchesClient(pattern, client string) bool {
+	if prefix, isWildcard := strings.CutSuffix(pattern, "*"); isWildcard || pattern == "" {
+		return strings.HasPrefix(client, prefix)
+	}
+	return client == pattern || strings.HasPrefix(client, pattern+"@")
+}
+
+// unanalyzed is a reason why a comparison has no verdict.
+type unanalyzed struct {
+	names    []string // that an entry can use, the narrowest first
+	accepted **result.Acceptance
+}
+
+func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
+	add := func(object result.Ref, file, text string, accepted **result.Acceptance) {
+		var names []string
+		if object.Kind == "File" {
+			file = cmp.Or(file, object.Name)
+		} else if kind, _, _ := strings.Cut(object.Kind, "."); object.Name != "" {
+			name := strings.TrimPrefix(object.Namespace+"/"+object.Name, "/")
+			names = []string{kind + "/" + name, object.Kind + "/" + name}
+		}
+		if file != "" {
+			names = append(names, paths(file))
+		}
+		if len(names) == 0 { // such as a limit of the search, which only its message identifies
+			names = []string{strings.TrimSpace(text)}
+		}
+		list = append(list, unanalyzed{names, accepted})
+	}
+	for i := range d.Diagnostics {
+		if x := &d.Diagnostics[i]; x.Blocking() {
+			add(x.Object, x.Source.File, x.Text, &x.Accepted)
+		}
+	}
+	for i := range d.Gaps {
+		if g := &d.Gaps[i]; g.Blocking() {
+			add(g.Object, g.Object.Source.File, g.Text, &g.Accepted)
+		}
+	}
+	for i := range d.Inputs {
+		if in := &d.Inputs[i]; in.Unknown {
+			add(in.Ref(), in.Ref().Source.File, in.Text, &in.Accepted)
+		}
+	}
+	return list
+}

@@ -1,0 +1,17 @@
+package gate
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// Blocks returns a test for the changed requests that keep a condition from passing. Without conditions, every change does.
+func Blocks(conditions []Condition) func(*result.CallChange) bool {
+	return func(call *result.CallChange) bool {
+		alone := &result.Diff{Calls: []result.CallChange{*call}}
+		return len(conditions) == 0 || slices.ContainsFunc(conditions, func(c Condition) bool {
+			return c.subject == requests && (call.Fate == result.CallUnjudged || c.match(alone) != "")
+		})
+	}
+}
