@@ -50,7 +50,7 @@ var onlyHere = map[string][]string{
 	"k8s.io/client-go/kubernetes/": {"audit/load", "audit/verify", "audit/complete"},
 	"github.com/spf13/cobra":       {"plugin"},
 	"sigs.k8s.io/kustomize":        {"internal/render/kustomize"},
-	"helm.sh/helm":                 {"internal/render/helm"},
+	"helm.sh/helm":                 {"internal/render/helm", "internal/render/download"},
 	"github.com/envoyproxy/go-control-plane": {
 		"audit/calls", "audit/cause", "audit/envoy", "audit/explain", "audit/follow", "audit/sent", "audit/verify", "audit/xds", "audit/xds/",
 		"internal/dataplane",

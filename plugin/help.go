@@ -20,7 +20,9 @@ type section struct {
 
 // sections are the flags that few calls need. All others come first.
 var sections = []section{
-	{"Manifest flags", []string{"exclude", "inject", "values", "chart-dir", "var", "destination", "allow-network", "environment"}},
+	{"Manifest flags", []string{
+		"exclude", "inject", "values", "chart-dir", "var", "destination", "allow-network", "known-host", "environment",
+	}},
 	{"Control plane flags (override the values found in the input)", []string{
 		"istio-version", "revision", "mesh-config", "set-env", "jwks-bytes",
 		"base-istio-version", "base-mesh-config", "base-set-env", "head-istio-version",

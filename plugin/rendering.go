@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"errors"
 	"os"
 	"slices"
 	"strconv"
@@ -23,27 +24,50 @@ func (f *inputFlags) addRendering(cmd *cobra.Command) {
 	flags.StringVar(&r.Destination, "destination", "", "Analyze only the resources that Argo CD or Flux deploys to the named cluster")
 	flags.StringVar(&f.environment, "environment", "", "Use the paths and settings of this environment in "+settingsName)
 	network := flags.VarPF((*networkFlag)(&r.Network), "allow-network", "",
-		"Allow downloading remote Helm charts and Kustomize resources. By default, only -k downloads remote resources")
+		"Download remote Helm charts and Kustomize resources: true, false or known (only from the base revision's hosts and --known-host)")
 	network.NoOptDefVal = "true"
+	flags.StringSliceVar(&r.KnownHosts, "known-host", nil, "Host that --allow-network=known may contact (repeatable)")
 	_ = cmd.MarkFlagFilename("values", "yaml", "yml", "json")
 	_ = cmd.MarkFlagDirname("chart-dir")
 }
 
-// networkFlag is a Boolean flag whose default differs from both values.
+// networkFlag is a Boolean flag whose default differs from both values, and that also accepts "known".
 type networkFlag render.Network
 
 func (n *networkFlag) Type() string     { return "bool" }
 func (n *networkFlag) IsBoolFlag() bool { return true }
 func (n *networkFlag) String() string {
+	if render.Network(*n) == render.NetworkKnown {
+		return "known"
+	}
 	return strconv.FormatBool(render.Network(*n) == render.NetworkAllowed)
 }
 
 func (n *networkFlag) Set(text string) error {
-	allowed, err := strconv.ParseBool(text)
-	if *n = networkFlag(render.NetworkDenied); allowed {
+	switch allowed, err := strconv.ParseBool(text); {
+	case text == "known":
+		*n = networkFlag(render.NetworkKnown)
+	case err != nil:
+		return errors.New("use true, false or known")
+	case allowed:
 		*n = networkFlag(render.NetworkAllowed)
+	default:
+		*n = networkFlag(render.NetworkDenied)
 	}
-	return err
+	return nil
+}
+
+// bindCaches lets all inputs of the command share downloads and rendered releases.
+func (f *inputFlags) bindCaches(g *global) {
+	bar := g.newProgress()
+	f.Rendering.CacheDir = render.UserCacheDir()
+	f.Rendering.Downloads = render.NewDownloads(func(done, started int) {
+		if done == started {
+			bar.done()
+		} else {
+			bar.printf("downloading charts: %d of %d", done, started)
+		}
+	})
 }
 
 func (f *inputFlags) validateRendering() error {
@@ -57,8 +81,14 @@ func (f *inputFlags) validateRendering() error {
 			return usageError("--var %q: expected KEY=VALUE", assignment)
 		}
 	}
+	for _, name := range f.Rendering.KnownHosts {
+		if err := render.CheckHost(name); err != nil {
+			return usageError("--known-host: %w", err)
+		}
+	}
+	downloads := f.Rendering.Network == render.NetworkAllowed || f.Rendering.Network == render.NetworkKnown
 	for _, dir := range f.Rendering.ChartDirs {
-		if info, err := os.Stat(dir); (err != nil || !info.IsDir()) && f.Rendering.Network != render.NetworkAllowed {
+		if info, err := os.Stat(dir); (err != nil || !info.IsDir()) && !downloads {
 			return usageError("--chart-dir %s: no such directory", dir)
 		}
 	}

@@ -58,7 +58,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("TESTDATA", recorded)
 			return nil
 		},
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"status": status, "action": action, "commit": commitOf, "link": link},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){"status": status, "action": action, "commit": commitOf, "link": link, "serve": serve},
 	})
 }
 

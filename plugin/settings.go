@@ -83,6 +83,7 @@ func (f *diffFlags) settings(cmd *cobra.Command, g *global) error {
 	}
 	defer both.Close()
 	checkKeys := slices.DeleteFunc(slices.Clone(settings.Keys), func(key string) bool { return slices.Contains(settings.RenderingKeys, key) })
+	checkKeys = slices.DeleteFunc(checkKeys, func(key string) bool { return key == settings.KnownHostKey })
 	if err := g.applySettings(cmd, both.Check, checkKeys, settings.SideKeys); err != nil {
 		return err
 	}
@@ -90,6 +91,7 @@ func (f *diffFlags) settings(cmd *cobra.Command, g *global) error {
 		return err
 	}
 	g.releases, sides.BaseInput = both.Head.Releases, both.BaseInput(sides.Options.Options, typed)
+	both.SetKnownHosts(sides.Sides, typed)
 	if err := both.SetControlPlanes(sides.Sides); errors.Is(err, settings.ErrMeshConfig) {
 		return unreadError(err)
 	} else if err != nil {

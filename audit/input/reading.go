@@ -127,6 +127,7 @@ func (c *comparison) readRestFromBase(ctx context.Context) (*reading, error) {
 	}
 	from.Filenames, from.Kustomize, from.Kustomizations, from.Tree, from.MayBeMissing = []string{inside}, "", nil, r.tree, true
 	from.Rendering.Releases, from.Rendering.Copy = nil, true
+	c.shareHosts(&from.Rendering, true)
 	files, err := from.load(ctx)
 	if err == nil && nothingIn(files) {
 		err = fmt.Errorf("no mesh resources found in %s (read from %s)", c.On, r.label)
@@ -146,6 +147,7 @@ func (c *comparison) readPath(ctx context.Context, name string) (*reading, error
 	from := c.Options
 	from.Filenames, from.Kustomize, from.Demo, from.MayBeMissing = []string{name}, "", "", true
 	from.Kustomizations, from.Rendering.Releases, from.Rendering.Copy = nil, nil, true
+	c.shareHosts(&from.Rendering, name == c.Base)
 	files, err := from.load(ctx)
 	if err == nil && reportAmong(files) != "" {
 		err = fmt.Errorf("%s: a %s cannot be read from a pipe. Save it to a file", name, reportAmong(files))
@@ -162,7 +164,9 @@ func (c *comparison) readPath(ctx context.Context, name string) (*reading, error
 
 // readChange reads what -f and -k lay on the base.
 func (c *comparison) readChange(ctx context.Context) (*load.Result, error) {
-	files, err := c.load(ctx)
+	from := c.Options
+	c.shareHosts(&from.Rendering, false)
+	files, err := from.load(ctx)
 	switch {
 	case err != nil:
 		return nil, err
@@ -210,7 +214,8 @@ func (c *comparison) openRevision(ctx context.Context, value, what string) (*rea
 func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error) {
 	from := c.Options
 	own := &c.Options.Options
-	if isBase := c.baseRead == nil || c.baseRead.label == "" && c.Base != ""; isBase && c.BaseInput != nil {
+	isBase := c.baseRead == nil || c.baseRead.label == "" && c.Base != ""
+	if isBase && c.BaseInput != nil {
 		own = c.BaseInput
 	}
 	from.Tree, from.MayBeMissing, from.Recursive = r.tree, true, own.Recursive
@@ -241,6 +246,8 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 		return nil, err
 	}
 	from.Rendering.Submodules = r.submodules
+	from.Rendering.Downloads, from.Rendering.CacheDir = c.Rendering.Downloads, c.Rendering.CacheDir
+	c.shareHosts(&from.Rendering, isBase)
 	if r.files, err = from.load(ctx); err != nil {
 		return nil, c.fromCurrentDirectory(err)
 	}

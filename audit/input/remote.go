@@ -73,6 +73,8 @@ type remoteReader struct {
 	places  *Places
 	started map[remoteSource]func() *remoteReading
 	running sync.WaitGroup
+
+	trustsBase bool // see render.Settings.IsBase
 }
 
 func newRemoteReader(o *Options, places *Places) *remoteReader {
@@ -93,6 +95,7 @@ func (r *remoteReader) start(ctx context.Context, source remoteSource, tree fs.F
 	if r.started[source] == nil {
 		from := r.options
 		from.Filenames, from.Tree, from.MayBeMissing = []string{source.Path}, tree, tree != nil
+		from.Rendering.IsBase = source.side == "base" && r.trustsBase
 		read := sync.OnceValue(func() *remoteReading {
 			if base != nil && base().files != nil {
 				from.Rendering.Base = base().files.Rendering
@@ -185,6 +188,7 @@ func (o *Options) remoteFiles() []*load.Result {
 func (c *comparison) startRemotes(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	reader := newRemoteReader(&c.Options, c.Places)
+	reader.trustsBase = c.sameRenderingSettings()
 	remotes := []map[string]Remote{{}, {}}
 	for i, own := range [][]Remote{c.BaseRemotes, c.HeadRemotes} {
 		for _, remote := range slices.Concat(c.Remotes, own) {

@@ -55,6 +55,18 @@ func (c *comparison) renderingInTree(typed *render.Settings) (render.Settings, e
 	return out, nil
 }
 
+// shareHosts lets the head download from the hosts that the base uses.
+func (c *comparison) shareHosts(settings *render.Settings, isBase bool) {
+	settings.IsBase = isBase && !c.BaseUsesHeadSettings && (!settings.Copy || c.sameRenderingSettings())
+	settings.KnownHosts = slices.Concat(settings.KnownHosts, c.baseRead.summary().Hosts())
+}
+
+// sameRenderingSettings matters for the directories and remote clusters of the base, which are rendered with the head's settings.
+func (c *comparison) sameRenderingSettings() bool {
+	return !c.BaseUsesHeadSettings && (c.BaseInput == nil ||
+		slices.Equal(c.BaseInput.Rendering.Variables, c.Rendering.Variables) && slices.Equal(c.BaseInput.Rendering.Values, c.Rendering.Values))
+}
+
 // fromCurrentDirectory makes the paths in suggested commands relative to the current directory.
 func (c *comparison) fromCurrentDirectory(err error) error {
 	var environments *load.Versions

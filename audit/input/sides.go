@@ -34,6 +34,8 @@ type Sides struct {
 	BaseDefaults, HeadDefaults snapshot.Overrides
 	// BaseInput has the paths and rendering settings of a base revision, if they differ from the head's.
 	BaseInput *load.Options
+	// BaseUsesHeadSettings reports that the change controls how the base is rendered, so the base's hosts are not known hosts.
+	BaseUsesHeadSettings bool
 	// BaseRemotes and HeadRemotes add or replace remote clusters on one side.
 	BaseRemotes, HeadRemotes []Remote
 	// OnFromBase reads On from the base revision instead of the disk.

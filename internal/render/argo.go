@@ -96,14 +96,20 @@ func isLocalCluster(name string) bool {
 	return name == "" || name == appset.InCluster.Name || strings.HasPrefix(name, appset.InCluster.Server)
 }
 
-func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSource) ([]source.Document, error) {
-	in := &installation{ref: helm.Reference{Name: from.Chart, Version: from.TargetRevision, Repository: from.RepoURL}}
+// chartReference has no name unless the source is a chart repository.
+func (a *argoSource) chartReference() helm.Reference {
 	switch {
-	case from.Chart != "" && from.RepoURL != "" && !strings.Contains(from.RepoURL, "://"):
-		in.ref = chartAt("oci://"+path.Join(from.RepoURL, from.Chart), from.TargetRevision)
-	case strings.HasPrefix(from.RepoURL, "oci://") && (from.Chart == "" || from.Chart == path.Base(from.RepoURL)):
-		in.ref = chartAt(from.RepoURL, from.TargetRevision)
-	case from.Chart == "" && from.Path == "" && (from.Ref != "" || len(all) > 1):
+	case a.Chart != "" && a.RepoURL != "" && !strings.Contains(a.RepoURL, "://"):
+		return chartAt("oci://"+path.Join(a.RepoURL, a.Chart), a.TargetRevision)
+	case strings.HasPrefix(a.RepoURL, "oci://") && (a.Chart == "" || a.Chart == path.Base(a.RepoURL)):
+		return chartAt(a.RepoURL, a.TargetRevision)
+	}
+	return helm.Reference{Name: a.Chart, Version: a.TargetRevision, Repository: a.RepoURL}
+}
+
+func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSource) ([]source.Document, error) {
+	in := &installation{ref: from.chartReference()}
+	if in.ref.Name == "" && from.Path == "" && (from.Ref != "" || len(all) > 1) {
 		s.dependsOnRevision(from.RepoURL, from.TargetRevision)
 		return nil, nil // supplies only values files
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -19,6 +20,7 @@ type installation struct {
 	ref      helm.Reference
 	object   result.Ref  // zero means the step's object
 	location source.Path // zero if the chart is not available
+	found    helm.Found  // if the chart is in a chart repository
 	gitPath  string      // set if the chart is in a different Git repository
 	// guessed reports that some values are unknown, so a template error does not mean that the release is broken.
 	guessed     bool
@@ -26,22 +28,14 @@ type installation struct {
 	otherInputs []any  // for the digest
 	patches     string // see release.Release.Patches
 	err         error
+
+	hasSecretValues bool
 }
 
 func (in *installation) check(err error) {
 	if in.err == nil {
 		in.err = err
 	}
-}
-
-// findChart looks for a chart of a chart repository.
-func (s *step) findChart(ctx context.Context, in *installation, vendored ...source.Path) {
-	if in.ref.Version != "" { // a name alone is too weak a match for a chart in the repository
-		vendored = append(vendored, s.entry.path.Root().Join("charts"))
-	}
-	var err error
-	in.location, err = s.store.Find(ctx, in.ref, vendored...)
-	in.check(err)
 }
 
 func (s *step) mergeValuesFile(in *installation, file source.Path, optional bool) {
@@ -74,7 +68,8 @@ func (s *step) loadChart(ctx context.Context, in *installation) {
 	for _, dir := range in.Chart.Dirs {
 		s.use(dir.Join("Chart.yaml"))
 	}
-	in.ref.Name, in.ref.Version = cmp.Or(in.Chart.Metadata.Name, in.ref.Name), cmp.Or(in.Chart.Metadata.Version, in.ref.Version)
+	in.ref.Name = cmp.Or(in.Chart.Metadata.Name, in.ref.Name)
+	in.ref.Version = cmp.Or(in.Chart.Metadata.Version, in.found.Resolved, in.ref.Version)
 }
 
 // install renders a release and records it. It reports whether the resources are complete.
@@ -107,11 +102,15 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 		s.omit(r, result.Unmodelled, inOtherRepository(r.Repository, in.gitPath))
 		return nil, false
 	case in.location.IsZero():
-		s.omit(r, result.Unmodelled, s.store.Unavailable(in.ref))
+		s.omit(r, s.unavailableKind(&r, in.ref, true), s.store.Unavailable(in.ref))
 		return nil, false
 	}
+	s.reportVersions(in)
 	in.Name, in.Namespace = r.Name, cmp.Or(in.Namespace, s.Namespace)
 	in.ValuesIncomplete = in.guessed
+	if s.CacheDir != "" && !in.hasSecretValues && !s.usesVariables(values) {
+		in.CacheDir = filepath.Join(s.CacheDir, "releases")
+	}
 	docs, missing, err := helm.Render(ctx, s.Pool, &in.Request, r.Object.Source)
 	for _, dependency := range missing {
 		s.omitDependency(r, in, dependency)
@@ -137,6 +136,7 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 
 // omitDependency reports a missing subchart as a release of its own, which is how wrapper charts install Istio.
 func (s *step) omitDependency(r release.Release, parent *installation, dependency helm.Dependency) {
+	kind := s.unavailableKind(&r, dependency.Reference, false)
 	r.Chart, r.Repository, r.Version, r.Values = dependency.Name, dependency.Repository, dependency.Version, dependency.Values
 	compared := dependency
 	if !r.MayBeIstio() {
@@ -146,13 +146,14 @@ func (s *step) omitDependency(r release.Release, parent *installation, dependenc
 	if defaults := parent.location.Join("values.yaml"); defaults.IsFile() {
 		r.ValuesFiles = slices.Insert(slices.Clone(r.ValuesFiles), 0, result.Source{File: defaults.String()})
 	}
-	s.omit(r, result.Unmodelled, "dependency "+dependency.Alias+": "+s.store.Unavailable(dependency.Reference))
+	s.omit(r, kind, "dependency "+dependency.Alias+": "+s.store.Unavailable(dependency.Reference))
 }
 
 // renderedChart is what a later revision needs to know about a rendered release.
 type renderedChart struct {
 	key, templates string
 	values         []helm.ValuesFile
+	remote         []helm.Found
 	texts          map[string]bool
 	disabled       map[string]string // see compareDisabledTemplates
 	skipped        []string          // see helm.TemplateError; nil if the whole chart was rendered
@@ -171,6 +172,8 @@ func (s *step) renderedInBase(r *release.Release) bool {
 func (s *step) recordChart(r *release.Release, in *installation, docs []source.Document, skipped []string) {
 	templates, defaults := in.Chart.Digests()
 	chart := &renderedChart{key: s.chartKey(r), templates: templates, values: append(defaults, in.Values.Files...), skipped: skipped}
+	chart.remote = in.remoteCharts()
+	s.compareCopies(chart)
 	s.attributeChanges(r, chart, docs)
 }
 

@@ -47,7 +47,8 @@ type fluxKustomizationSpec struct {
 // fluxSource is the spec of a GitRepository, OCIRepository or HelmRepository.
 type fluxSource struct {
 	URL, Ignore string
-	Ref         struct{ Branch, Tag, Semver, Name, Commit, Digest string }
+	Insecure    bool
+	Ref         struct{ Branch, Tag, Semver, SemverFilter, Name, Commit, Digest string }
 }
 
 // revision returns the reference that takes precedence.

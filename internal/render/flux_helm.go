@@ -146,8 +146,12 @@ func (s *step) fluxChart(ctx context.Context, in *installation, release *helmRel
 		return s.enter(in.location, withheld)
 	case "OCIRepository":
 		in.ref = chartAt(address, cmp.Or(from.Ref.Semver, from.Ref.Tag))
+		in.ref.Digest, in.ref.TagFilter, in.ref.IsTag = from.Ref.Digest, from.Ref.SemverFilter, from.Ref.Semver == ""
 	default:
 		in.ref = helm.Reference{Name: spec.Chart, Version: spec.Version, Repository: address}
+	}
+	if in.ref.PlainHTTP = from.Insecure; s.known == &s.candidates && s.store.Downloads != nil {
+		return true, nil // discovery needs no archive, and the final pass downloads the charts concurrently
 	}
 	s.findChart(ctx, in)
 	for _, name := range spec.ValuesFiles {
@@ -159,6 +163,7 @@ func (s *step) fluxChart(ctx context.Context, in *installation, release *helmRel
 func (s *step) mergeValuesFrom(in *installation, ref valuesReference) {
 	doc := s.known.find(s, ref.Kind, s.controller.Namespace, ref.Name)
 	text, found := dataOf(doc)[cmp.Or(ref.ValuesKey, "values.yaml")]
+	in.hasSecretValues = in.hasSecretValues || found && ref.Kind == "Secret"
 	switch {
 	case !found && ref.Optional:
 	case !found || isEncrypted(text) || ref.Kind == "Secret" && ref.TargetPath != "":

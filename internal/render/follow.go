@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/mesh-audit/mesh-audit/internal/render/download"
+	"github.com/mesh-audit/mesh-audit/internal/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
@@ -17,8 +18,22 @@ import (
 const (
 	maxControllers = 20_000
 	maxDepth       = 32
-	maxParallel    = 4 // each renderer process can use 1 GiB
+	maxParallel    = sandbox.MaxProcesses
 )
+
+var errTooManyControllers = fmt.Errorf("cannot follow all Argo CD and Flux references: they exceed the "+
+	"limit of %d levels or %d resources", maxDepth, maxControllers)
+
+// checkControllerCount refuses too many controllers in plain files, before any of them is rendered.
+func (r *run) checkControllerCount() error {
+	count := 0
+	for _, e := range r.entries {
+		if count += len(e.controllers); count > maxControllers {
+			return fmt.Errorf("%s: %w", e.name, errTooManyControllers)
+		}
+	}
+	return nil
+}
 
 func isArgo(d source.Document) bool {
 	return d.Group == "argoproj.io" && (d.Kind == "Application" || d.Kind == "ApplicationSet")
@@ -78,7 +93,11 @@ func (r *run) follow(ctx context.Context, pending []*step, known *index) (done [
 		id                source.ID
 		spec, destination string
 	}
-	seen := map[identity]bool{}
+	seen, seeds := map[identity]bool{}, len(pending)
+	if seeds > maxControllers { // a chart or kustomization generated them
+		pending[0].fail(errTooManyControllers)
+		return pending[:1]
+	}
 	for len(pending) > 0 && ctx.Err() == nil {
 		var wave []*step
 		wave, pending = nextWave(pending, known)
@@ -90,7 +109,7 @@ func (r *run) follow(ctx context.Context, pending []*step, known *index) (done [
 					continue
 				}
 				child := r.newStep(s.entry, s, doc)
-				if id := (identity{s.entry, doc.ID, child.spec, s.destination}); s.mayFollow(child, len(seen)) && !seen[id] {
+				if id := (identity{s.entry, doc.ID, child.spec, s.destination}); s.mayFollow(child, seeds+len(seen)) && !seen[id] {
 					seen[id], pending = true, append(pending, child)
 				}
 			}
@@ -102,7 +121,7 @@ func (r *run) follow(ctx context.Context, pending []*step, known *index) (done [
 
 func inParallel(n int, work func(i int)) {
 	var group errgroup.Group
-	group.SetLimit(min(runtime.GOMAXPROCS(0), maxParallel))
+	group.SetLimit(download.MaxParallel) // the sandbox has a lower limit of its own
 	for i := range n {
 		group.Go(func() error { work(i); return nil })
 	}
@@ -143,8 +162,7 @@ func (s *step) mayFollow(child *step, followed int) bool {
 		return false
 	}
 	if len(chain) > maxDepth || followed >= maxControllers {
-		s.fail(fmt.Errorf("cannot follow all Argo CD and Flux references: they exceed the "+
-			"limit of %d levels or %d resources", maxDepth, maxControllers))
+		s.fail(errTooManyControllers)
 		return false
 	}
 	return true

@@ -38,6 +38,9 @@ func (s *step) declaredRelease(ctx context.Context) {
 		in.location = local
 	} else {
 		in.ref = chartAt(strings.TrimPrefix(strings.TrimSuffix(declared.Repository, "/")+"/"+declared.Chart, "/"), declared.Version)
+		if s.store.Downloads != nil { // REPOSITORY/NAME
+			in.ref.Repository = cmp.Or(s.store.Downloads.RepositoryNamed(in.ref.Repository), in.ref.Repository)
+		}
 		s.findChart(ctx, in)
 	}
 	for _, values := range declared.Values {
@@ -67,8 +70,8 @@ func (s *step) kustomizeChart(ctx context.Context, entry *kustomize.Chart) ([]so
 	}
 	if entry.Repo == "" {
 		in.location = entry.Home.Join(entry.Name)
-	} else {
-		s.findChart(ctx, in, entry.Home)
+	} else if in.location = helm.FindIn(entry.Home, in.ref); in.location.IsZero() {
+		s.findChart(ctx, in)
 	}
 	mergeFile := func(name string) {
 		if strings.Contains(name, "://") {

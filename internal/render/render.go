@@ -13,6 +13,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/release"
+	"github.com/mesh-audit/mesh-audit/internal/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
@@ -29,6 +30,7 @@ const (
 	NetworkDefault Network = iota // only the remote resources of -k, as with kubectl
 	NetworkAllowed
 	NetworkDenied
+	NetworkKnown // only from the hosts that the base revision uses, and from KnownHosts
 )
 
 // Settings control the renderers.
@@ -39,6 +41,13 @@ type Settings struct {
 	Releases    []DeclaredRelease
 	Destination string // the only Argo CD or Flux destination cluster to include; empty means all
 	Network     Network
+	KnownHosts  []string
+	// IsBase reports that the change under review controls neither the files nor these settings, so their hosts are known.
+	IsBase bool
+	// Downloads shares downloads between runs. If it is nil, the run uses that of Base, or its own.
+	Downloads *download.Client
+	// CacheDir keeps rendered releases between commands. If it is empty, they are not kept.
+	CacheDir string
 
 	// WorkTree is the checkout, if the files are read from a Git revision.
 	WorkTree string
@@ -117,11 +126,13 @@ type Summary struct {
 	Definitions map[source.ID][]Definition
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
 
+	store          *helm.Store
 	deployed       map[source.ID]bool
 	entries        map[string]bool // by entry.key; true if it was read directly
 	referenced     claims
 	empty          []*entry // see entry.isEmpty
 	hasDestination bool
+	downloaded     map[result.Ref]bool // by step.key
 	charts         map[string]*renderedChart
 	unevaluated    map[result.Ref][]unevaluatedDigests
 	valuesFiles    map[result.Ref]fileDigests
@@ -149,11 +160,16 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		o.Pool = &sandbox.Pool{}
 		defer o.Pool.Close()
 	}
-	r := &run{Options: &o, store: &helm.Store{Dirs: o.ChartDirs, Download: o.Network == NetworkAllowed, WorkTree: o.WorkTree}}
+	r := &run{Options: &o, store: o.newStore()}
+	r.out.Summary.store = r.store
 	if err := r.walk(); err != nil {
 		return nil, err
 	}
 	r.readFiles(ctx)
+	if err := r.checkControllerCount(); err != nil {
+		return nil, err
+	}
+	r.downloadAhead(ctx)
 	roots, err := r.discover(ctx)
 	if err != nil {
 		return nil, err
@@ -194,6 +210,8 @@ func (r *run) collect(roots []*entry, steps []*step) {
 	}
 	summary.charts, summary.outputs = map[string]*renderedChart{}, map[result.Ref][]source.Document{}
 	summary.unevaluated, summary.valuesFiles = map[result.Ref][]unevaluatedDigests{}, map[result.Ref]fileDigests{}
+	summary.downloaded = map[result.Ref]bool{}
+	r.useDeclaredHosts()
 	summary.deployed = r.deployedIDs(steps)
 	seen := map[string]bool{}
 	isNew := func(values ...any) bool {
@@ -203,6 +221,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 	}
 	for _, s := range steps {
 		summary.count(s)
+		summary.downloaded[s.key()] = s.downloaded
 		s.compareUnevaluated(summary)
 		if !s.failed() {
 			summary.outputs[s.key()] = slices.Clone(s.docs)

@@ -24,6 +24,7 @@ type step struct {
 	spec       string          // digest of the controller's spec
 	object     result.Ref      // what gaps refer to
 	known      *index
+	downloaded bool // it built a kustomization with remote resources
 	guessed    bool // it generated Applications from incomplete parameters, so they might not exist
 
 	destination     string // the cluster; empty for the one in which the controllers run
@@ -35,6 +36,7 @@ type step struct {
 	charts          []*renderedChart
 	unevaluated     unevaluatedDigests
 	valuesFiles     fileDigests // not applied to the chart
+	unverified      []string    // changes of chart references that were rendered from the same local file
 	installations   []*installation
 	gaps            []result.Gap
 	claims          claims
@@ -149,16 +151,24 @@ func (s *step) inputDigest(dirs ...source.Path) string {
 
 // build runs Kustomize and reports the parts that it omitted.
 func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document, error) {
-	b.Network = b.Network || s.Network == NetworkAllowed
+	b.Network, b.Hosts = b.Network || s.store.Downloads != nil, s.store.Hosts
 	b.Chart = func(chart kustomize.Chart) ([]source.Document, bool) { return s.kustomizeChart(ctx, &chart) }
 	first := len(s.releases)
 	out, err := b.Run(ctx, s.Pool)
 	s.use(out.Inputs...)
+	s.downloaded = s.downloaded || out.Downloaded
 	s.deprecations = append(s.deprecations, out.Deprecations...)
 	for _, remote := range out.Omitted {
 		url := withoutCredentials(remote.URL)
 		r := release.Release{Object: kustomizationRef(remote.File), Name: url, Namespace: remote.Namespace, Repository: url, Digest: url}
-		s.omitManifests(r, "remote resource "+url+" was not downloaded or analyzed. Use --allow-network to include it.")
+		advice := "Use --allow-network to include it."
+		if remote.Cause != nil {
+			advice = fmt.Sprintf("Cannot download it: %v.", remote.Cause)
+		}
+		s.omitManifests(r, "remote resource "+url+" was not downloaded or analyzed. "+advice)
+		if remote.Cause != nil && s.Base != nil && s.Base.downloaded[s.key()] && !out.Downloaded {
+			s.fail(fmt.Errorf("cannot build the kustomization %s without the remote resource %s", b.Dir, url))
+		}
 	}
 	for i := first; i < len(s.releases); i++ {
 		s.releases[i].Digest = source.Digest(s.releases[i].Digest, s.releases[i].Namespace, out.OmittedPatches)

@@ -54,13 +54,21 @@ func (s *step) compareUnevaluated(summary *Summary) {
 		return
 	}
 	s.compareValuesFiles(s.Base.valuesFiles[key])
+	for _, text := range s.unverified {
+		s.block(text)
+	}
 	for _, input := range []unevaluatedInput{sourceRevision, destinationCluster, unavailableValues} {
 		if !slices.ContainsFunc(s.Base.unevaluated[key], func(base unevaluatedDigests) bool { return base[input] == s.unevaluated[input] }) {
-			s.gaps = append(s.gaps, result.Gap{
-				Kind: result.Unmodelled, Object: s.object, All: true, Blocks: result.BlocksRequests, Text: string(input),
-			})
+			s.block(string(input))
 		}
 	}
+}
+
+// block reports a part of the change whose effect is unknown.
+func (s *step) block(text string) {
+	s.gaps = append(s.gaps, result.Gap{
+		Kind: result.Unmodelled, Object: s.object, All: true, Blocks: result.BlocksRequests, Text: withoutCredentials(text),
+	})
 }
 
 // affectsMesh is false for an unrendered release other than Istio's, whose changes are detected by its digest.

@@ -161,3 +161,11 @@ func (r *run) replaceVariables(text []byte) []byte {
 	}
 	return text
 }
+
+// usesVariables reports Helm values that contain the value of a --var flag, which often comes from a Secret.
+func (r *run) usesVariables(values map[string]any) bool {
+	return slices.ContainsFunc(r.Variables, func(assignment string) bool {
+		_, value, _ := strings.Cut(assignment, "=")
+		return value != "" && strings.Contains(fmt.Sprint(values), value)
+	})
+}

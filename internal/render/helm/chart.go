@@ -4,6 +4,7 @@ package helm
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -11,9 +12,11 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
 	"helm.sh/helm/v4/pkg/ignore"
 	"sigs.k8s.io/yaml"
 
+	"github.com/mesh-audit/mesh-audit/internal/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/userfile"
 )
@@ -24,12 +27,7 @@ const (
 	maxChartFiles = 20_000
 )
 
-// Reference names a chart in a chart repository.
-type Reference struct {
-	Name       string `json:"name"`
-	Version    string `json:"version"`    // a version or a range; empty means the latest
-	Repository string `json:"repository"` // an HTTP or OCI URL, without the chart name
-}
+var errTooLarge = errors.New("the chart exceeds the limit of 20,000 files or 100 MiB")
 
 // Metadata is the part of Chart.yaml that is needed before rendering.
 type Metadata struct {
@@ -47,6 +45,8 @@ type Chart struct {
 	Metadata Metadata `json:"-"` // empty for an archive
 	// Dirs are the directories of the chart and its local dependencies, by their prefix in Files.
 	Dirs map[string]source.Path `json:"-"`
+	// Remote are the dependencies that came from a chart repository or from a local copy of one.
+	Remote []Found `json:"-"`
 
 	bytes, entries int
 }
@@ -140,8 +140,17 @@ func (s *Store) addChart(ctx context.Context, chart *Chart, prefix string, dir s
 	if err := s.addFiles(ctx, chart, prefix, dir, rules); err != nil {
 		return err
 	}
-	for _, dependency := range metadata.Dependencies {
-		if err := s.addDependency(ctx, chart, prefix, dependency); err != nil {
+	found := make([]Found, len(metadata.Dependencies))
+	var searches errgroup.Group
+	searches.SetLimit(download.MaxParallel)
+	for i, dependency := range metadata.Dependencies {
+		if chart.Files[prefix+"charts/"+dependency.Name+"/Chart.yaml"] == nil {
+			searches.Go(func() error { found[i] = s.findDependency(ctx, dir, dependency); return nil })
+		}
+	}
+	_ = searches.Wait() // always nil
+	for i, dependency := range metadata.Dependencies {
+		if err := s.addDependency(ctx, chart, prefix, dependency, found[i]); err != nil {
 			return err
 		}
 	}
@@ -155,7 +164,7 @@ func (s *Store) addFiles(ctx context.Context, chart *Chart, prefix string, dir s
 	}
 	for _, entry := range entries {
 		if chart.entries++; chart.entries > maxChartFiles || chart.bytes > maxChartBytes {
-			return fmt.Errorf("%s: the chart exceeds the limit of 20,000 files or 100 MiB", chart.Dirs[""])
+			return fmt.Errorf("%s: %w", chart.Dirs[""], errTooLarge)
 		}
 		file := dir.Join(entry.Name())
 		name := file.From(chart.Dirs[prefix])
@@ -186,8 +195,21 @@ func (c *Chart) addFile(name string, file source.Path) (err error) {
 	return err
 }
 
+// findDependency prefers the charts directory, as Flux and Argo CD do.
+func (s *Store) findDependency(ctx context.Context, dir source.Path, dependency Reference) Found {
+	s.Hosts.Use(dependency.Repository)
+	dirs := []source.Path{dir.Join("charts")}
+	if s.WorkTree != "" { // Git usually ignores the archives that "helm dependency build" downloads
+		dirs = append(dirs, source.Open(nil, s.WorkTree).Join(dirs[0].From(dir.Root())))
+	}
+	if vendored := FindIn(dirs[0], dependency); !vendored.IsZero() {
+		return Found{Path: vendored}
+	}
+	return s.Find(ctx, dependency, dirs[1:]...)
+}
+
 // addDependency does what "helm dependency build" would do. Rendering reports the dependencies that remain missing.
-func (s *Store) addDependency(ctx context.Context, chart *Chart, prefix string, dependency Reference) error {
+func (s *Store) addDependency(ctx context.Context, chart *Chart, prefix string, dependency Reference, found Found) error {
 	dir, vendored := chart.Dirs[prefix], prefix+"charts/"+dependency.Name
 	if chart.Files[vendored+"/Chart.yaml"] != nil {
 		return nil
@@ -200,18 +222,16 @@ func (s *Store) addDependency(ctx context.Context, chart *Chart, prefix string, 
 		maps.DeleteFunc(chart.Files, func(name string, _ []byte) bool { return archiveVersion(name, vendored) != nil })
 		return s.addChart(ctx, chart, vendored+"/", dir.Join(relative))
 	}
-	dirs := []source.Path{dir.Join("charts")}
-	if s.WorkTree != "" { // Git usually ignores the archives that "helm dependency build" downloads
-		dirs = append(dirs, source.Open(nil, s.WorkTree).Join(dirs[0].From(dir.Root())))
+	if found.Path.IsZero() {
+		return nil
 	}
-	found, err := s.Find(ctx, dependency, dirs...)
-	switch {
-	case err != nil || found.IsZero():
-		return err
-	case found.IsDir():
-		return s.addChart(ctx, chart, vendored+"/", found)
+	if found.Name != "" {
+		chart.Remote = append(chart.Remote, found)
 	}
-	return chart.addFile(prefix+"charts/"+found.Base(), found)
+	if found.Path.IsDir() {
+		return s.addChart(ctx, chart, vendored+"/", found.Path)
+	}
+	return chart.addFile(prefix+"charts/"+found.Path.Base(), found.Path)
 }
 
 // file returns the repository file for a name in Files. It is zero if the file is in an archive.

@@ -18,12 +18,13 @@ import (
 	"helm.sh/helm/v4/pkg/engine"
 
 	"github.com/mesh-audit/mesh-audit/internal/render/sandbox"
+	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
 // TaskName identifies chart rendering in a sandbox.Pool.
 const TaskName = "Helm"
 
-var task = sandbox.Task[Request, engineOutput]{Name: TaskName, Func: runEngine}
+var task = sandbox.Task[Request, engineOutput]{Name: TaskName, Func: runEngine, Storable: func(out *engineOutput) bool { return out.Storable }}
 
 func init() { task.ServeIfChild() }
 
@@ -31,11 +32,12 @@ type engineOutput struct {
 	Templates []renderedTemplate
 	Missing   []Dependency
 	Failure   *TemplateError // if set, Templates is incomplete
+	Storable  bool           // it contains neither the release's values nor those of a Secret
 }
 
 type renderedTemplate struct {
 	Name string // as in Chart.Files
-	Text string
+	Docs []source.Document
 }
 
 // Chart annotations that survive Helm's copying and renaming of aliased dependencies.
@@ -50,6 +52,9 @@ func runEngine(r *Request) (out engineOutput, err error) {
 	chart, err := r.Chart.parse()
 	if err != nil {
 		return out, err
+	}
+	if files, size := measure(chart); files > maxChartFiles || size > maxChartBytes {
+		return out, errTooLarge
 	}
 	values, err := r.Values.withParameters()
 	if err != nil {
@@ -85,9 +90,10 @@ func runEngine(r *Request) (out engineOutput, err error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		if !strings.HasSuffix(name, "NOTES.txt") {
-			out.Templates = append(out.Templates, renderedTemplate{names[name], texts[name]})
+			out.Templates = append(out.Templates, renderedTemplate{names[name], slices.DeleteFunc(splitOutput(texts[name]), isUnusedHook)})
 		}
 	}
+	out.Storable = removeSecretValues(out.Templates) && out.Failure == nil && len(out.Missing) == 0
 	return out, nil
 }
 
@@ -132,6 +138,20 @@ func (c *Chart) parse() (*chartv2.Chart, error) {
 		files = append(files, &archive.BufferedFile{Name: name, Data: c.Files[name]})
 	}
 	return loader.LoadFiles(files)
+}
+
+// measure includes the content of nested archives, which Helm limits only one by one.
+func measure(chart *chartv2.Chart) (files, size int) {
+	for _, file := range chart.Raw {
+		if !strings.HasPrefix(file.Name, "charts/") {
+			files, size = files+1, size+len(file.Data)
+		}
+	}
+	for _, subchart := range chart.Dependencies() {
+		moreFiles, moreSize := measure(subchart)
+		files, size = files+moreFiles, size+moreSize
+	}
+	return files, size
 }
 
 // addEmptyDependencies adds an empty chart for each missing dependency, so that Helm evaluates its condition and values.

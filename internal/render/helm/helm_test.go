@@ -61,8 +61,8 @@ func TestRenderingIsDeterministic(t *testing.T) {
 func TestFindSelectsTheHighestMatchingVersion(t *testing.T) {
 	dir := source.Open(fstest.MapFS{"app-1.2.0.tgz": {}, "app-1.10.0.tgz": {}, "app-2.0.0.tgz": {}, "app-crds-3.0.0.tgz": {}}, ".")
 	for version, want := range map[string]string{"1.2.0": "app-1.2.0.tgz", "1.x": "app-1.10.0.tgz", "": "app-2.0.0.tgz", "3.0.0": "."} {
-		if found, err := (&Store{}).Find(t.Context(), Reference{Name: "app", Version: version}, dir); err != nil || found.Base() != want {
-			t.Errorf("version %q: got %s, want %s: %v", version, found.Base(), want, err)
+		if found := (&Store{}).Find(t.Context(), Reference{Name: "app", Version: version}, dir); found.Path.Base() != want {
+			t.Errorf("version %q: got %s, want %s", version, found.Path.Base(), want)
 		}
 	}
 }

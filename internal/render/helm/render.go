@@ -22,6 +22,8 @@ type Request struct {
 	APIVersions     []string
 	// ValuesIncomplete makes a template error affect only that template, as it does when a dependency is missing.
 	ValuesIncomplete bool
+	// CacheDir keeps the output between commands. It must be empty if some values come from a Secret.
+	CacheDir string `json:"-"`
 }
 
 // TemplateError reports that a template failed.
@@ -48,7 +50,7 @@ var separator = regexp.MustCompile(`(?m)^---([^\s-])`)
 // are incomplete, a TemplateError comes with the resources of the other templates.
 // Resources from an archive are attributed to declared.
 func Render(ctx context.Context, pool *sandbox.Pool, r *Request, declared result.Source) ([]source.Document, []Dependency, error) {
-	out, err := task.Run(ctx, pool, r)
+	out, err := task.RunCached(ctx, pool, r.CacheDir, r)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -62,14 +64,14 @@ func Render(ctx context.Context, pool *sandbox.Pool, r *Request, declared result
 	}
 	var all []source.Document
 	for _, template := range out.Templates {
-		docs := splitOutput(template.Text)
+		docs := template.Docs
 		for i := range docs {
 			docs[i].Source, docs[i].Verbatim = declared, false
 		}
 		if file := r.Chart.file(template.Name); !file.IsZero() {
 			locate(docs, file.String(), r.Chart.Files[template.Name])
 		}
-		all = append(all, slices.DeleteFunc(docs, isUnusedHook)...)
+		all = append(all, docs...)
 	}
 	return all, out.Missing, err
 }

@@ -1,10 +1,10 @@
 package helm
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"fmt"
-	"net/url"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,57 +12,149 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/Masterminds/semver/v3"
 
+	"github.com/mesh-audit/mesh-audit/internal/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shell"
+	"github.com/mesh-audit/mesh-audit/internal/userfile"
 )
 
-const pullTimeout = 2 * time.Minute
+// Reference names a chart in a chart repository.
+type Reference = download.Reference
 
-// Store locates the charts of chart repositories.
+// Store locates the charts of chart repositories, for one revision.
 type Store struct {
-	Dirs     []string // directories on disk with NAME-VERSION.tgz archives
-	Download bool     // run "helm pull" for missing charts
-	WorkTree string   // the checkout, if charts are read from a Git revision
+	Dirs      []string         // directories on disk with NAME-VERSION.tgz archives
+	Tree      fs.FS            // the Git revision, or nil
+	WorkTree  string           // the checkout of Tree
+	Downloads *download.Client // nil means that nothing is downloaded
+	Hosts     *download.Hosts
+	Base      *Store // of the earlier revision in a comparison
 
-	pulls sync.Map // Reference to func() error
+	searched sync.Map // Reference to the error of its download, or nil
+}
+
+// Found is the result of a search for a chart.
+type Found struct {
+	Reference
+	Path     source.Path // an archive or directory; zero if the chart is not available
+	Resolved string      // the chart's version, if it is known
+	// IsCopy reports a local file that was selected by its name. It might differ from what the repository publishes.
+	IsCopy bool
 }
 
 var chartName = regexp.MustCompile(`^\w[\w.-]*$`)
 
-// Find returns the archive or directory of a chart. It searches the vendored directories first.
-// The path is zero if the chart is not available.
-func (s *Store) Find(ctx context.Context, ref Reference, vendored ...source.Path) (source.Path, error) {
-	if !chartName.MatchString(ref.Name) {
-		return source.Path{}, nil
-	}
+// Find searches the directories, the store's own directories and the repository. For a range or digest,
+// the repository comes first, because a file name does not show whether the file is the right one.
+func (s *Store) Find(ctx context.Context, ref Reference, dirs ...source.Path) Found {
+	ref = s.normalize(ref)
+	s.Hosts.Use(ref.Repository)
+	local := Found{Reference: ref, IsCopy: true}
 	for _, dir := range s.Dirs {
-		vendored = append(vendored, source.Open(nil, dir).ConfinedOnlyInGit())
+		dirs = append(dirs, source.Open(nil, dir).ConfinedOnlyInGit())
 	}
-	for _, dir := range vendored {
-		if found := findIn(dir, ref); !found.IsZero() {
-			return found, nil
+	for i := 0; i < len(dirs) && local.Path.IsZero(); i++ {
+		if local.Path = FindIn(dirs[i], ref); s.isFromChange(ctx, local.Path) {
+			local.Path = FindIn(source.Open(s.Tree, dirs[i].From(source.Open(nil, s.WorkTree))), ref)
 		}
 	}
-	if !s.Download || ref.pullArguments() == nil {
-		return source.Path{}, nil
+	if version := archiveVersion(local.Path.Base(), ref.Name); version != nil {
+		local.Resolved = version.Original()
 	}
-	dir, err := s.downloadDir(ref)
-	if err == nil && findIn(source.Open(nil, dir), ref).IsZero() {
-		once, _ := s.pulls.LoadOrStore(ref, sync.OnceValue(func() error { return pull(ctx, ref, dir) }))
-		err = once.(func() error)()
+	s.searched.LoadOrStore(ref, nil)
+	_, err := ref.URL()
+	if err != nil || s.Downloads == nil || !local.Path.IsZero() && ref.IsExact() && !s.changedRepository(ref) && !isDamaged(local.Path) {
+		return local
+	}
+	var archive download.Archive
+	if err = s.Hosts.Check(ref.Repository); err == nil {
+		archive, err = s.Downloads.Get(ctx, ref)
+	}
+	if err == nil {
+		err = s.export(ref, archive)
 	}
 	if err != nil {
-		return source.Path{}, fmt.Errorf("cannot download chart %s: %w", ref.Name, err)
+		s.searched.Store(ref, err)
+		return local
 	}
-	return findIn(source.Open(nil, dir), ref), nil
+	return Found{Reference: ref, Path: source.Open(nil, archive.File), Resolved: archive.Version}
 }
 
-// findIn returns the highest matching archive, or else an unpacked copy of the chart.
-func findIn(dir source.Path, ref Reference) (found source.Path) {
+// isFromChange reports a file in the checkout that the change under review could have supplied.
+// A base revision whose hosts are trusted must use its own version, because a chart can refer to other charts.
+func (s *Store) isFromChange(ctx context.Context, file source.Path) bool {
+	if file.IsZero() || s.Hosts == nil || !s.Hosts.Trusted || s.Tree == nil || s.WorkTree == "" {
+		return false
+	}
+	file = file.Resolved()
+	if !source.Open(nil, s.WorkTree).Contains(file) || file.InTree() {
+		return false
+	}
+	list := exec.CommandContext(ctx, "git", "-C", s.WorkTree, "--literal-pathspecs", "ls-files", "--recurse-submodules", "--", file.Key())
+	tracked, err := list.Output()
+	return err != nil || len(tracked) > 0
+}
+
+// normalize also resolves a repository that a dependency specifies as @NAME or alias:NAME.
+func (s *Store) normalize(ref Reference) Reference {
+	if name := strings.TrimPrefix(strings.TrimPrefix(ref.Repository, "@"), "alias:"); name != ref.Repository && s.Downloads != nil {
+		if address := s.Downloads.RepositoryNamed(name); address != "" {
+			ref.Repository = address
+		}
+	}
+	return ref.Normalized()
+}
+
+// changedRepository reports that the base revision gets the same chart only from other repositories.
+func (s *Store) changedRepository(ref Reference) (changed bool) {
+	if s.Base != nil {
+		s.Base.searched.Range(func(key, _ any) bool {
+			if old := key.(Reference); old.Name == ref.Name && old.Version == ref.Version {
+				changed = old.Repository != ref.Repository
+				return changed
+			}
+			return true
+		})
+	}
+	return changed
+}
+
+func isDamaged(archive source.Path) bool {
+	if !archive.IsFile() {
+		return false
+	}
+	data, err := archive.ReadRaw(userfile.Config)
+	if err == nil {
+		_, err = download.Verify(data)
+	}
+	return err != nil
+}
+
+// export copies a download to the first directory, for later runs without a network. It replaces only a damaged file.
+func (s *Store) export(ref Reference, archive download.Archive) error {
+	name := ref.Name + "-" + archive.Version + ".tgz"
+	if len(s.Dirs) == 0 || !chartName.MatchString(ref.Name) || archiveVersion(name, ref.Name) == nil {
+		return nil
+	}
+	name = filepath.Join(s.Dirs[0], name)
+	if existing := source.Open(nil, name).ConfinedOnlyInGit(); !existing.IsMissing() && !isDamaged(existing) {
+		return nil
+	}
+	data, err := os.ReadFile(archive.File)
+	if err = errors.Join(err, os.MkdirAll(s.Dirs[0], 0o755)); err != nil {
+		return err
+	}
+	return userfile.WriteBytes(name, data, 0o644)
+}
+
+// FindIn returns the highest matching archive, or else an unpacked copy of the chart.
+func FindIn(dir source.Path, ref Reference) (found source.Path) {
+	if !chartName.MatchString(ref.Name) {
+		return found
+	}
 	entries, _ := dir.List() // a missing directory has no charts
 	var highest *semver.Version
 	for _, entry := range entries {
@@ -104,56 +196,35 @@ func satisfies(version, constraint string) bool {
 	return versionErr == nil && constraintErr == nil && allowed.Check(parsed)
 }
 
-func (s *Store) downloadDir(ref Reference) (string, error) {
-	if len(s.Dirs) > 0 {
-		return s.Dirs[0], nil
-	}
-	cache, err := os.UserCacheDir()
-	return filepath.Join(cache, "mesh-audit", "charts", source.Digest(ref.Repository)[:16]), err
-}
-
-func pull(ctx context.Context, ref Reference, dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
-	defer cancel()
-	output, err := exec.CommandContext(ctx, "helm", append(ref.pullArguments(), "--destination", dir)...).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("helm pull failed (%w) %s", err, bytes.TrimSpace(output))
-	}
-	return nil
-}
-
-// pullArguments is nil unless the repository is an HTTP or OCI URL. Other schemes would run Helm plugins.
-func (r Reference) pullArguments() (args []string) {
-	address, err := url.Parse(r.Repository)
-	if err != nil || !chartName.MatchString(r.Name) {
-		return nil
-	}
-	address.User = nil
-	switch address.Scheme {
-	case "oci":
-		args = []string{"pull", address.JoinPath(r.Name).String()}
-	case "http", "https":
-		args = []string{"pull", r.Name, "--repo", address.String()}
-	default:
-		return nil
-	}
-	if r.Version != "" {
-		args = append(args, "--version", r.Version)
-	}
-	return args
+// Failure returns why the download of a chart failed. It is nil if no download was attempted.
+func (s *Store) Failure(ref Reference) error {
+	result, _ := s.searched.Load(s.normalize(ref))
+	err, _ := result.(error)
+	return err
 }
 
 // Unavailable explains that a chart is missing and how to supply it.
 func (s *Store) Unavailable(ref Reference) string {
-	text := fmt.Sprintf("chart %s is not available, so its resources were not analyzed. ", strings.TrimSpace(ref.Name+" "+ref.Version))
-	args := ref.pullArguments()
-	switch {
-	case args == nil:
+	ref = s.normalize(ref)
+	chart := strings.TrimSpace(ref.Name + " " + ref.Version)
+	text := fmt.Sprintf("chart %s is not available, so its resources were not analyzed. ", chart)
+	address, err := ref.URL()
+	if err != nil {
 		return text + "Put the chart's .tgz archive in a directory and specify --chart-dir."
-	case len(s.Dirs) > 0:
+	}
+	if err := s.Failure(ref); err != nil {
+		return text + fmt.Sprintf("Cannot download it from %s://%s%s: %v.", address.Scheme, address.Host, address.Path, err)
+	}
+	args := []string{"pull", ref.Name, "--repo", address.String()}
+	if address.Scheme == "oci" {
+		args = []string{"pull", address.JoinPath(ref.Name).String()}
+	}
+	if ref.Digest != "" {
+		args[1] += "@" + ref.Digest
+	} else if ref.Version != "" {
+		args = append(args, "--version", ref.Version)
+	}
+	if len(s.Dirs) > 0 {
 		return text + "Use --allow-network, or run: helm " + shell.Join(append(args, "--destination", s.Dirs[0])...)
 	}
 	return text + "Use --allow-network to download the chart. " +

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
@@ -28,7 +29,8 @@ type Build struct {
 	Documents []source.Document
 	Partial   bool // some of the Documents are missing
 	Overrides Overrides
-	Network   bool // fetch remote resources
+	Network   bool            // fetch remote resources
+	Hosts     *download.Hosts // limits Network
 	// Chart renders a helmCharts entry, and reports whether the result is complete.
 	Chart func(Chart) (docs []source.Document, complete bool)
 }
@@ -44,6 +46,7 @@ type Chart struct {
 type Remote struct {
 	URL, Namespace string
 	File           source.Path // the kustomization file
+	Cause          error       // nil if downloads are off
 }
 
 // Output is the result of a build.
@@ -54,6 +57,7 @@ type Output struct {
 	// OmittedPatches is a digest of the patches and settings that would apply to the omitted parts.
 	OmittedPatches string
 	Deprecations   []string
+	Downloaded     bool // the build includes remote resources
 }
 
 // IsFileName reports whether a file with this name is a kustomization.
@@ -73,7 +77,19 @@ func File(dir source.Path) source.Path {
 
 // Run builds the kustomization. After an error, the output still lists the inputs.
 func (b *Build) Run(ctx context.Context, pool *sandbox.Pool) (*Output, error) {
-	p := newPlan(b)
+	charts := map[string]renderedChart{}
+	p := newPlan(b, charts, nil)
+	out, err := p.run(ctx, pool)
+	if err != nil && p.err == nil && p.out.Downloaded && b.Hosts != nil { // the remote resources might have caused the error
+		if partial, offlineErr := newPlan(b, charts, err).run(ctx, pool); offlineErr == nil {
+			return partial, nil
+		}
+	}
+	return out, err
+}
+
+func (p *plan) run(ctx context.Context, pool *sandbox.Pool) (*Output, error) {
+	b := p.build
 	if p.err != nil {
 		return &p.out, p.err
 	}
@@ -92,8 +108,10 @@ func (b *Build) Run(ctx context.Context, pool *sandbox.Pool) (*Output, error) {
 		p.files[k.file.Key()] = text
 	}
 	task := &offlineTask
-	if b.Network {
+	if b.Network && b.Hosts == nil {
 		task = &onlineTask
+	} else if p.out.Downloaded {
+		task, r.Hosts = &restrictedTask, b.Hosts.Allowed()
 	}
 	for {
 		built, err := task.Run(ctx, pool, r)

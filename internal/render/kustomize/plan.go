@@ -26,6 +26,8 @@ type plan struct {
 	byDir          map[string]*kustomization
 	files          map[string][]byte
 	parsed         map[string][]source.Document
+	charts         map[string]renderedChart // shared with a second attempt, so that each release is recorded once
+	offline        error                    // why an earlier attempt with remote resources failed
 	partial        bool
 	out            Output
 	err            error // the first one; planning continues in order to list all inputs
@@ -38,8 +40,14 @@ type kustomization struct {
 	visiting  bool
 }
 
-func newPlan(b *Build) *plan {
+type renderedChart struct {
+	docs     []source.Document
+	complete bool
+}
+
+func newPlan(b *Build, charts map[string]renderedChart, offline error) *plan {
 	p := &plan{build: b, byDir: map[string]*kustomization{}, files: map[string][]byte{}, parsed: map[string][]source.Document{}}
+	p.charts, p.offline = charts, offline
 	root := &kustomization{file: b.Dir.Join("kustomization.yaml")}
 	if b.Generate {
 		root.Resources = slices.Clone(b.Resources)
@@ -223,14 +231,19 @@ func (p *plan) addCharts(k *kustomization) {
 	if k.HelmGlobals != nil {
 		home = cmp.Or(k.HelmGlobals.ChartHome, home)
 	}
-	for _, entry := range k.HelmCharts {
+	for i, entry := range k.HelmCharts {
 		entry.Namespace = cmp.Or(entry.Namespace, k.namespace)
-		docs, complete := p.build.Chart(Chart{HelmChart: entry, File: k.file, Home: k.file.Dir().Join(home)})
-		p.partial = p.partial || !complete
-		for i := range docs {
-			keepNamespace(&docs[i])
+		key := fmt.Sprint(i, k.file.Key())
+		chart, known := p.charts[key]
+		if !known {
+			chart.docs, chart.complete = p.build.Chart(Chart{HelmChart: entry, File: k.file, Home: k.file.Dir().Join(home)})
+			for i := range chart.docs {
+				keepNamespace(&chart.docs[i])
+			}
+			p.charts[key] = chart
 		}
-		p.addDocuments(k, docs)
+		p.partial = p.partial || !chart.complete
+		p.addDocuments(k, chart.docs)
 	}
 	k.HelmCharts, k.HelmGlobals = nil, nil
 }
@@ -273,10 +286,16 @@ func isRemote(dir source.Path, name string) bool {
 }
 
 func (p *plan) omitRemote(k *kustomization, name string) bool {
-	if p.build.Network || !isRemote(k.file.Dir(), name) {
+	if !isRemote(k.file.Dir(), name) {
+		return false
+	}
+	p.build.Hosts.Use(name)
+	cause := cmp.Or(p.build.Hosts.Check(name), p.offline)
+	if p.build.Network && cause == nil {
+		p.out.Downloaded = true
 		return false
 	}
 	p.partial = true
-	p.out.Omitted = append(p.out.Omitted, Remote{URL: name, Namespace: k.namespace, File: k.file})
+	p.out.Omitted = append(p.out.Omitted, Remote{URL: name, Namespace: k.namespace, File: k.file, Cause: cause})
 	return true
 }

@@ -12,6 +12,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -22,6 +23,9 @@ const (
 	maxMemory      = 1 << 30
 	maxOutput      = 128 << 20
 )
+
+// MaxProcesses limits the requests in progress, because each one can use 1 GiB.
+const MaxProcesses = 4
 
 // Errors for a request that exceeded a limit.
 var (
@@ -35,20 +39,29 @@ var (
 type Task[In, Out any] struct {
 	Name string
 	Func func(*In) (Out, error)
+	// Storable reports whether an output may be written to disk. RunCached requires it.
+	Storable func(*Out) bool
 }
 
 // Pool reuses child processes and caches their responses. The zero value is ready for concurrent use.
 type Pool struct {
 	timeout time.Duration // zero means defaultTimeout
 
+	tidy      sync.Once
 	mu        sync.Mutex
+	slots     chan struct{}
 	idle      map[string][]*child
 	responses map[[sha256.Size]byte]func() (json.RawMessage, error)
 	runs      map[string]int
 }
 
 // Run returns the task's result. A pool runs identical requests only once.
-func (t *Task[In, Out]) Run(ctx context.Context, pool *Pool, in *In) (out Out, err error) {
+func (t *Task[In, Out]) Run(ctx context.Context, pool *Pool, in *In) (Out, error) {
+	return t.RunCached(ctx, pool, "", in)
+}
+
+// RunCached is Run with a directory that keeps results between commands. If dir is empty, nothing is kept.
+func (t *Task[In, Out]) RunCached(ctx context.Context, pool *Pool, dir string, in *In) (out Out, err error) {
 	request, err := json.Marshal(in)
 	if err != nil {
 		return out, err
@@ -58,12 +71,23 @@ func (t *Task[In, Out]) Run(ctx context.Context, pool *Pool, in *In) (out Out, e
 	if pool.responses == nil {
 		pool.responses = map[[sha256.Size]byte]func() (json.RawMessage, error){}
 		pool.idle, pool.runs = map[string][]*child{}, map[string]int{}
+		pool.slots = make(chan struct{}, min(runtime.GOMAXPROCS(0), MaxProcesses))
 	}
 	respond := pool.responses[key]
 	if respond == nil {
-		respond = sync.OnceValues(func() (json.RawMessage, error) { return pool.run(ctx, t.Name, request) })
+		respond = sync.OnceValues(func() (json.RawMessage, error) {
+			entry := entryFor(dir, key)
+			if stored := entry.read(); stored != nil {
+				return stored, nil
+			}
+			output, err := pool.run(ctx, t.Name, request)
+			if fresh := new(Out); err == nil && entry != "" && json.Unmarshal(output, fresh) == nil && t.Storable(fresh) {
+				entry.write(output)
+				pool.tidy.Do(func() { removeUnused(dir) })
+			}
+			return output, err
+		})
 		pool.responses[key] = respond
-		pool.runs[t.Name]++
 	}
 	pool.mu.Unlock()
 	output, err := respond()
@@ -91,6 +115,8 @@ func (p *Pool) Close() {
 }
 
 func (p *Pool) run(ctx context.Context, task string, request []byte) (json.RawMessage, error) {
+	p.slots <- struct{}{}
+	defer func() { <-p.slots }()
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -104,6 +130,9 @@ func (p *Pool) run(ctx context.Context, task string, request []byte) (json.RawMe
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, ErrTime)
 	defer cancel()
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	go watchResidentMemory(ctx, c.cmd.Process.Pid, abort)
 	disarm := context.AfterFunc(ctx, c.kill)
 	var reply response[json.RawMessage]
 	output := &io.LimitedReader{R: c.stdout, N: maxOutput}
@@ -140,6 +169,7 @@ type child struct {
 func (p *Pool) acquire(task string) (*child, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.runs[task]++
 	if idle := p.idle[task]; len(idle) > 0 {
 		p.idle[task] = idle[1:]
 		return idle[0], nil

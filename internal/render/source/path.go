@@ -79,6 +79,9 @@ func (p Path) IsZero() bool { return p.repo == nil }
 // InGit reports whether the repository is a Git work tree or revision.
 func (p Path) InGit() bool { return p.repo.git }
 
+// InTree reports whether the path is read from a tree instead of the disk.
+func (p Path) InTree() bool { return p.repo.tree != nil }
+
 // ConfinedOnlyInGit lifts the confinement if there is no Git repository, because the root is then only a guess.
 func (p Path) ConfinedOnlyInGit() Path {
 	repo := *p.repo
