@@ -130,14 +130,17 @@ func (in *installation) remoteCharts() []helm.Found {
 // reportVersions shows which version each range, tag or digest selected.
 func (s *step) reportVersions(in *installation) {
 	for _, chart := range in.remoteCharts() {
-		switch {
-		case chart.IsExact() || chart.Resolved == "":
-		case !chart.IsCopy:
-			s.assume("chart %s %s resolves to version %s in %s", chart.Name, chart.Selector(), chart.Resolved, chart.Repository)
-		default:
-			s.assume("chart %s %s is assumed to be version %s, from %s. %s", chart.Name, chart.Selector(), chart.Resolved, chart.Path,
-				s.downloadAdvice(chart))
+		if chart.IsExact() || chart.Resolved == "" {
+			continue
 		}
+		text := fmt.Sprintf("chart %s %s resolves to version %s", chart.Name, chart.Selector(), chart.Resolved)
+		if chart.IsCopy {
+			text = fmt.Sprintf("chart %s %s is assumed to be version %s, from %s. %s",
+				chart.Name, chart.Selector(), chart.Resolved, chart.Path, s.downloadAdvice(chart))
+		} else {
+			s.notes = append(s.notes, text)
+		}
+		s.gaps = append(s.gaps, result.Gap{Kind: result.Assumed, Object: s.object, Text: text, Counted: s.store.IsNew(chart.Reference)})
 	}
 }
 

@@ -66,7 +66,7 @@ func (s *Store) Find(ctx context.Context, ref Reference, dirs ...source.Path) Fo
 	}
 	s.searched.LoadOrStore(ref, nil)
 	_, err := ref.URL()
-	if err != nil || s.Downloads == nil || !local.Path.IsZero() && ref.IsExact() && !s.changedRepository(ref) && !isDamaged(local.Path) {
+	if err != nil || s.Downloads == nil || s.suffices(local) {
 		return local
 	}
 	var archive download.Archive
@@ -81,6 +81,20 @@ func (s *Store) Find(ctx context.Context, ref Reference, dirs ...source.Path) Fo
 		return local
 	}
 	return Found{Reference: ref, Path: source.Open(nil, archive.File), Resolved: archive.Version}
+}
+
+// originSuffix marks the file that records the repository of an exported archive. Repositories can share chart names.
+const originSuffix = ".origin"
+
+func origin(ref Reference) string { return source.Digest(ref.Repository) }
+
+// suffices reports whether a local copy makes a download unnecessary.
+func (s *Store) suffices(local Found) bool {
+	if local.Path.IsZero() || !local.IsExact() || s.changedRepository(local.Reference) || isDamaged(local.Path) {
+		return false
+	}
+	recorded, err := local.Path.Dir().Join(local.Path.Base() + originSuffix).Read()
+	return err != nil || string(recorded) == origin(local.Reference)
 }
 
 // isFromChange reports a file in the checkout that the change under review could have supplied.
@@ -106,6 +120,15 @@ func (s *Store) normalize(ref Reference) Reference {
 		}
 	}
 	return ref.Normalized()
+}
+
+// IsNew reports a reference that the base revision of a comparison does not have.
+func (s *Store) IsNew(ref Reference) bool {
+	if s.Base == nil {
+		return false
+	}
+	_, known := s.Base.searched.Load(ref)
+	return !known
 }
 
 // changedRepository reports that the base revision gets the same chart only from other repositories.
@@ -140,14 +163,15 @@ func (s *Store) export(ref Reference, archive download.Archive) error {
 		return nil
 	}
 	name = filepath.Join(s.Dirs[0], name)
-	if existing := source.Open(nil, name).ConfinedOnlyInGit(); !existing.IsMissing() && !isDamaged(existing) {
+	existing := FindIn(source.Open(nil, s.Dirs[0]).ConfinedOnlyInGit(), Reference{Name: ref.Name, Version: archive.Version})
+	if !existing.IsZero() && !isDamaged(existing) {
 		return nil
 	}
 	data, err := os.ReadFile(archive.File)
 	if err = errors.Join(err, os.MkdirAll(s.Dirs[0], 0o755)); err != nil {
 		return err
 	}
-	return userfile.WriteBytes(name, data, 0o644)
+	return errors.Join(userfile.WriteBytes(name+originSuffix, []byte(origin(ref)), 0o644), userfile.WriteBytes(name, data, 0o644))
 }
 
 // FindIn returns the highest matching archive, or else an unpacked copy of the chart.
