@@ -96,7 +96,7 @@ func (f *Finder) NoEndpoints(p *mesh.Proxy, name string) []result.Cause {
 	if causes := f.excludedClusters(p, svc, c.Port); len(causes) > 0 {
 		return causes
 	}
-	if causes := f.distributedAway(p, svc, c); len(causes) > 0 {
+	if causes := append(f.distributedAway(p, svc, c), onOtherNodes(p, svc, c)...); len(causes) > 0 {
 		return causes
 	}
 	out := []result.Cause{{Object: svc.Ref, Word: NoEndpoint, Text: f.missing(p, svc, name)}}

@@ -13,8 +13,24 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
-// Distributed is the word for a distribute setting that leaves a proxy none of a service's endpoints.
-const Distributed = "locality-distribute"
+// Words for the settings that leave a proxy none of a service's ready endpoints.
+const (
+	Distributed = "locality-distribute"
+	NodeLocal   = "node-local"
+)
+
+// onOtherNodes returns the cause if internalTrafficPolicy hides every ready endpoint, and all nodes are known.
+func onOtherNodes(p *mesh.Proxy, svc *mesh.Service, c envoy.ClusterName) []result.Cause {
+	if !svc.NodeLocal || c.Subset != "" || p.Node == "" || p.Pod.Assumed {
+		return nil
+	}
+	rows := p.View.BalancedByPort(svc, c.Port)
+	if len(rows) == 0 || slices.ContainsFunc(rows, func(e *mesh.Endpoint) bool { return e.Node == "" || e.Node == p.Node }) {
+		return nil
+	}
+	text := "internalTrafficPolicy is Local, and no endpoint is on the proxy's node, " + p.Node
+	return []result.Cause{{Object: svc.Ref, Field: "spec.internalTrafficPolicy", Word: NodeLocal, Text: text}}
+}
 
 // distributedAway returns the setting that sends all of a proxy's traffic to localities without a ready endpoint (EDS-8).
 func (f *Finder) distributedAway(p *mesh.Proxy, svc *mesh.Service, c envoy.ClusterName) []result.Cause {

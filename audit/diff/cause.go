@@ -35,6 +35,7 @@ func (c *comparer) causes(x *pairView, f *found) []int {
 	}
 	for _, tier := range []func(*pairView, *found) []object{
 		c.fieldEvidence, c.refusalEvidence, c.partEvidence, c.serviceEvidence, c.deployerEvidence, c.reasonEvidence, scopeEvidence, c.routeEvidence, c.endpointEvidence,
+		c.listenerEvidence,
 	} {
 		if out := c.changed(tier(x, f)); len(out) > 0 {
 			return out
@@ -247,3 +248,21 @@ func (c *comparer) routeEvidence(x *pairView, f *found) []object {
 }
 
 func (c *comparer) endpointEvidence(x *pairView, f *found) []object { return c.endpointObjects(x, f) }
+
+// listenerEvidence is the services in the route configurations that a listener's filter chains use.
+func (c *comparer) listenerEvidence(x *pairView, f *found) (out []object) {
+	for _, chain := range slices.Concat(f.Before, f.After) {
+		for _, to := range chain.To {
+			name, isRoutes := strings.CutPrefix(to, "rds ")
+			if !isRoutes {
+				continue
+			}
+			for _, routes := range slices.Concat(x.base.find("rds", name), x.head.find("rds", name)) {
+				hosts := &found{}
+				hosts.Before = routes.Parts
+				out = append(out, c.serviceEvidence(x, hosts)...)
+			}
+		}
+	}
+	return out
+}

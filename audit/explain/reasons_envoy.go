@@ -153,6 +153,12 @@ func noUpstreamCauses(t *traced) []result.Cause {
 	return t.orElse(t.causes.NoEndpoints(t.last.Proxy, t.response().Cluster), selectingRoute)
 }
 
+// lacksEndpoints reports whether a service has no endpoints to offer, as opposed to a setting that withholds them from a proxy.
+// A workload can be scaled to zero on purpose.
+func lacksEndpoints(_ *traced, c *result.Cause) bool {
+	return !slices.Contains([]string{cause.Distributed, cause.ClusterLocal, cause.NodeLocal}, c.Word) && c.Field != passthroughField
+}
+
 func registryOnlyText(t *traced) string {
 	return t.at() + " has no configuration for " + t.called() + ", and REGISTRY_ONLY blocks unknown destinations"
 }
@@ -276,6 +282,11 @@ func rejectedCauses(t *traced) []result.Cause {
 		return t.orElse(slices.DeleteFunc([]result.Cause{trafficLimit(t.last, o.Flag)}, isUnnamed), decidingObject)
 	}
 	return afterBypass(closedCauses)(t)
+}
+
+// rejectsClient reports whether a proxy rejects something that only this client or request does, so that others can succeed.
+func rejectsClient(t *traced, c *result.Cause) bool {
+	return t.response().Flag != "UO" && t.response().Details != calls.ProxyProtocolTwice && c.Field != "trustDomainAliases"
 }
 
 func notModeledText(t *traced) string {

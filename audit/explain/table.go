@@ -15,6 +15,8 @@ type row struct {
 	fixes func(*traced, *result.Cause) []result.Fix
 	// mistake marks a failure that nobody configures on purpose. lint reports a route whose requests always end this way.
 	mistake bool
+	// excused exempts some cases of a mistake, given their main cause. It can be nil.
+	excused func(*traced, *result.Cause) bool
 }
 
 // table has a row for every dataplane.Reason. TestEveryReason also requires an example for each.
@@ -46,11 +48,13 @@ func init() {
 		dataplane.NetworkPolicyUnknown:   {text: dependsOn, causes: blockedCauses},
 
 		// Envoy's listeners, routes and clusters.
-		dataplane.NoListener:          {text: noListenerText, causes: noListenerCauses, fixes: editCause},
-		dataplane.NoFilterChain:       {text: noFilterChainText, causes: noFilterChainCauses, fixes: editCause},
-		dataplane.NoRoute:             {text: noRouteText, causes: afterBypass(noRouteCauses), fixes: editCause},
-		dataplane.NoCluster:           {text: noClusterText, causes: afterBypass(noClusterCauses), fixes: editCauseOrAddRule},
-		dataplane.NoHealthyUpstream:   {text: noUpstreamText, causes: afterBypass(noUpstreamCauses), fixes: editCause, mistake: true},
+		dataplane.NoListener:    {text: noListenerText, causes: noListenerCauses, fixes: editCause},
+		dataplane.NoFilterChain: {text: noFilterChainText, causes: noFilterChainCauses, fixes: editCause},
+		dataplane.NoRoute:       {text: noRouteText, causes: afterBypass(noRouteCauses), fixes: editCause},
+		dataplane.NoCluster:     {text: noClusterText, causes: afterBypass(noClusterCauses), fixes: editCauseOrAddRule},
+		dataplane.NoHealthyUpstream: {
+			text: noUpstreamText, causes: afterBypass(noUpstreamCauses), fixes: editCause, mistake: true, excused: lacksEndpoints,
+		},
 		dataplane.RegistryOnly:        {text: registryOnlyText, causes: registryOnlyCauses, fixes: editCause},
 		dataplane.CapturedByOtherHost: {text: otherHostText, causes: otherHostCauses, fixes: editCause},
 		dataplane.ProtocolMismatch:    {text: protocolText, causes: afterBypass(protocolCauses), fixes: editCause},
@@ -59,7 +63,7 @@ func init() {
 		dataplane.RoutingLoop:         {text: routingLoopText, causes: routingLoopCauses, mistake: true},
 		dataplane.RedirectLoop:        {text: redirectLoopText, causes: redirectLoopCauses},
 		dataplane.ConfigRejected:      {text: configRejectedText, causes: configRejectedCauses, fixes: editCause},
-		dataplane.RejectedByProxy:     {text: rejectedText, causes: rejectedCauses, fixes: editCause},
+		dataplane.RejectedByProxy:     {text: rejectedText, causes: rejectedCauses, fixes: editCause, mistake: true, excused: rejectsClient},
 		dataplane.NotModeled:          {text: notModeledText, causes: afterBypass(notModeledCauses)},
 
 		// Authentication and authorization.
@@ -92,6 +96,6 @@ func init() {
 		dataplane.ServiceInOtherCluster: {text: otherClusterText, causes: otherClusterCauses},
 		dataplane.NoNetworkGateway:      {text: message, causes: unconnectedCauses, mistake: true},
 		dataplane.NetworkGatewayUnknown: {text: dependsOn, causes: unconnectedCauses},
-		dataplane.NetworkGatewayDown:    {text: gatewayDownText, causes: gatewayDownCauses},
+		dataplane.NetworkGatewayDown:    {text: gatewayDownText, causes: gatewayDownCauses, mistake: true},
 	}
 }

@@ -46,6 +46,20 @@ func Causes(ways *follow.Follower, e *follow.End) []result.Cause {
 	return explainerOf(ways, e).why(e)
 }
 
+// Mistake returns the causes of a failure that nobody configures on purpose, and nil for any other outcome.
+// The path must come from ways.Trace.
+func Mistake(ways *follow.Follower, e *follow.End) []result.Cause {
+	if !table[e.Path.Outcome.Reason].mistake {
+		return nil
+	}
+	t, r := explainerOf(ways, e).traced(e)
+	causes := t.causes.Locate(t.caller.View, r.causes(t))
+	if len(causes) == 0 || r.excused != nil && r.excused(t, &causes[0]) {
+		return nil
+	}
+	return causes
+}
+
 // explainerOf returns an explainer for the request of a path.
 func explainerOf(ways *follow.Follower, e *follow.End) *explainer {
 	m, r := ways.Network().Mesh, e.Path.Steps[0].Flow.Request

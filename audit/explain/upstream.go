@@ -26,6 +26,8 @@ func (x *explainer) speaksHTTP1(p *mesh.Proxy, name string) []result.Cause {
 	return nil
 }
 
+const passthroughField = "spec.trafficPolicy.loadBalancer.simple"
+
 // unaddressed names what has a gateway call the address that its client called: that is the
 // gateway's own.
 func unaddressed(r *follow.Round) []result.Cause {
@@ -35,7 +37,7 @@ func unaddressed(r *follow.Round) []result.Cause {
 		return nil
 	}
 	return []result.Cause{{
-		Object: rule, Field: "spec.trafficPolicy.loadBalancer.simple",
+		Object: rule, Field: passthroughField,
 		Text: "PASSTHROUGH load balancing forwards the request to its original destination address, which is the gateway itself",
 	}}
 }

@@ -14,7 +14,7 @@ var routeToHiddenService = &Rule{
 		for _, d := range p.deadEnds() {
 			c := d.causes[0]
 			switch c.Word {
-			case cause.UnknownHost, cause.UnknownPort, cause.UnknownSubset, cause.NoEndpoint:
+			case cause.UnknownHost, cause.UnknownPort, cause.UnknownSubset, cause.NoEndpoint, cause.Distributed:
 				continue
 			}
 			if c.Object.IsZero() { // a default of the mesh config

@@ -17,7 +17,7 @@ var subsetEmpty = &Rule{
 	Needs: []string{"Pod", "EndpointSlice"},
 	Run: func(p *Pass) {
 		for _, d := range p.deadEnds() {
-			if d.causes[0].Word != cause.NoEndpoint {
+			if d.causes[0].Word != cause.NoEndpoint && d.causes[0].Word != cause.Distributed {
 				continue
 			}
 			// An east-west gateway gets only its own network's endpoints, and clients send it only the subsets that have some (NET-10).

@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,10 +51,40 @@ func (p *Pass) unnamed(written *snapshot.Config[*corev1.ServiceSpec], n int) {
 		}
 		if len(names) > 0 {
 			f.Cause = fmt.Sprintf("The pods have only these named ports: %s.", strings.Join(names, ", "))
-			f.Fix = []result.Fix{{Object: f.Object, Field: fmt.Sprintf("spec.ports[%d]", n), YAML: yamltext.Sprintf("targetPort: %s", names[0])}}
+		}
+		if name := p.portMeant(written, port.TargetPort.StrVal, names); name != "" {
+			f.Fix = []result.Fix{{Object: f.Object, Field: fmt.Sprintf("spec.ports[%d]", n), YAML: yamltext.Sprintf("targetPort: %s", name)}}
 		}
 		p.Report(f, p.calling(envoy.OutboundCluster(int(port.Port), "", svc.Host))...)
 	}
+}
+
+// portMeant returns the container port that a missing name is a misspelling of, or otherwise the first one that no other port of the
+// Service uses. A port that is in use probably speaks another protocol. It returns "" if there is neither.
+func (p *Pass) portMeant(svc *snapshot.Config[*corev1.ServiceSpec], missing string, names []string) string {
+	if i := slices.IndexFunc(names, func(name string) bool { return snapshot.Nearly(name, missing) }); i >= 0 {
+		return names[i]
+	}
+	used := map[string]bool{}
+	for i := range p.Mesh.Snapshot.Pods {
+		pod := &p.Mesh.Snapshot.Pods[i]
+		if pod.Namespace != svc.Namespace || !snapshot.Selects(svc.Spec.Selector, pod.Labels) {
+			continue
+		}
+		for _, declared := range pod.Ports {
+			used[declared.Name] = used[declared.Name] || declared.Container == "istio-proxy" ||
+				slices.ContainsFunc(svc.Spec.Ports, func(port corev1.ServicePort) bool {
+					if port.TargetPort.Type == intstr.String {
+						return port.TargetPort.StrVal == declared.Name
+					}
+					return int(cmp.Or(port.TargetPort.IntVal, port.Port)) == declared.Port
+				})
+		}
+	}
+	if i := slices.IndexFunc(names, func(name string) bool { return !used[name] }); i >= 0 {
+		return names[i]
+	}
+	return ""
 }
 
 // otherName tells of EndpointSlices that somebody wrote for a Service, none of which has the

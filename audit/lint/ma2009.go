@@ -3,6 +3,7 @@ package lint
 import (
 	"fmt"
 
+	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -36,7 +37,7 @@ func (p *Pass) lostPort(view *mesh.View, loser *mesh.Service, port mesh.Port) {
 			continue
 		}
 		taken := p.scoper(view).For(at).Service(loser.Host)
-		if taken == nil || taken.Ref == loser.Ref || taken.Entry == nil || taken.Port(port.Number) != nil {
+		if taken == nil || taken.Ref == loser.Ref || taken.Port(port.Number) != nil {
 			continue
 		}
 		cluster := envoy.OutboundCluster(port.Number, "", loser.Host)
@@ -53,6 +54,10 @@ func (p *Pass) lostPort(view *mesh.View, loser *mesh.Service, port mesh.Port) {
 				YAML: yamltext.Sprintf("- {name: %s, number: %d, protocol: %s}", port.Name, port.Number, port.Protocol)}},
 			Message: fmt.Sprintf("port %d of %s is ignored because %s takes precedence", port.Number, loser.Host, refText(taken.Ref)),
 			Cause:   "ServiceEntries for the same host are merged only if their exportTo, resolution, labels and selector are equal.",
+		}
+		if taken.Entry == nil {
+			f.Cause = "A ServiceEntry cannot add ports to the host of a Kubernetes Service."
+			f.Fix = []result.Fix{cause.AddPort(taken.Service, port.Name, port.Number)}
 		}
 		p.Report(f, p.groups[s.ID]...)
 	}

@@ -8,6 +8,7 @@ import (
 	"istio.io/api/type/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/audit/cause"
+	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
@@ -91,6 +92,9 @@ func (p *Pass) withoutWaypoint(view *mesh.View, svc *mesh.Service) string {
 	switch b := view.ServiceWaypoint(svc); {
 	case b.Waypoint != nil && svc.Kubernetes && svc.Headless():
 		return refText(svc.Ref) + " is headless, so clients connect to its pods and bypass its waypoint."
+	case b.Waypoint != nil && p.unknownToZtunnel(view, svc):
+		return refText(svc.Ref) + " has no address that clients resolve, so ztunnel does not recognize its traffic and bypasses the " +
+			"waypoint. Enable ambient DNS capture and PILOT_ENABLE_IP_AUTOALLOCATE, or set spec.addresses."
 	case p.isPlaceholder(svc.Ref): // its labels are unknown
 		return ""
 	case b.Waypoint != nil, p.Ways.Network().WaypointOutsideInput(view, &b), b.DeclaredBy == nil && !p.labelsKnown(view, svc.Namespace):
@@ -187,4 +191,12 @@ func (p *Pass) unusedSelector(view *mesh.View, namespace string, policy scope.Po
 		}
 	}
 	return why
+}
+
+// unknownToZtunnel reports whether ztunnel passes the requests for a ServiceEntry's host through.
+func (p *Pass) unknownToZtunnel(view *mesh.View, svc *mesh.Service) bool {
+	return svc.Entry != nil && slices.ContainsFunc(p.waypointProbes(view, svc), func(r probe) bool {
+		path := follow.Worst(p.trace(&r)).Path
+		return path.Outcome.Reason == dataplane.Passthrough && path.Backend().Host == ""
+	})
 }

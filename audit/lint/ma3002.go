@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -21,17 +22,21 @@ var listenerConflict = &Rule{
 			if len(touched) == 0 {
 				continue
 			}
+			other := p.capturingHost(e.Subject, touched[0])
+			if other == "" && len(p.Proxy(touched[0]).View.ServicesByHost(e.Subject)) > 1 {
+				continue // the host conflicts with another definition of itself, which leads to the same cluster
+			}
 			told[e.Reason.Object] = true
 			p.Report(result.Finding{
 				Object: e.Reason.Object, Field: "spec.addresses", Symptom: "wrong destination",
-				Message: fmt.Sprintf("connections to %s are sent to %s", e.Subject, p.capturingHost(e.Subject, touched[0])),
+				Message: fmt.Sprintf("connections to %s are sent to %s", e.Subject, cmp.Or(other, "another host")),
 				Cause:   sentence(e.Reason.Text) + " Give each ServiceEntry its own addresses, or enable DNS proxying.",
 			}, touched...)
 		}
 	},
 }
 
-// capturingHost returns the host that receives a group's connections to another host.
+// capturingHost returns the host that receives a group's connections to another host, or "" if no trace shows one.
 func (p *Pass) capturingHost(host string, g *result.Group) string {
 	client := p.Proxy(g)
 	if svc := p.Causes.Service(client, host); svc != nil && p.ask(client.View) {
@@ -45,7 +50,7 @@ func (p *Pass) capturingHost(host string, g *result.Group) string {
 			}
 		}
 	}
-	return "another host"
+	return ""
 }
 
 // conflicting are the groups in whose scope a conflict is.

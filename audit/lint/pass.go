@@ -102,20 +102,25 @@ func (p *Pass) run(rules []*Rule) {
 // has another one. So it leaves out what is said of an object in general where an error says more.
 func (p *Pass) mainFindings() []*finding {
 	failing, known := map[result.Ref]bool{}, map[result.Ref]int{} // how general the errors are at least
+	explained := map[result.Ref]bool{}                            // by a rule for that particular failure
 	for _, f := range p.findings {
 		failing[f.Object] = failing[f.Object] || len(f.touched) > 0
+		explained[f.Object] = explained[f.Object] || len(f.touched) > 0 && !f.fallback
 		if least, any := known[f.Object]; f.Severity == result.SeverityError && (!any || f.general < least) {
 			known[f.Object] = f.general
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(p.findings), func(f *finding) bool {
+		if f.fallback && explained[f.Object] {
+			return true
+		}
 		least, any := known[f.Object]
 		return any && least < f.general || len(f.touched) == 0 && failing[f.Object] && !slices.Contains(independentRules, f.Rule)
 	})
 }
 
 // independentRules report problems that no other finding on the same object explains.
-var independentRules = []string{"MA1050", "MA1053", "MA2018", "MA2031"}
+var independentRules = []string{"MA1050", "MA1053", "MA2018", "MA2024", "MA2031"}
 
 // unread reports that objects of one of the kinds could not be read.
 func (p *Pass) unread(kinds []string) bool {
@@ -162,10 +167,11 @@ type saying struct {
 // finding is one with whom it touches.
 type finding struct {
 	result.Finding
-	touched map[*result.Group]bool
-	edits   []result.Fix // to be tried
-	dead    *deadEnd     // see reportDeadEnd; nil: of none
-	general int          // 0: it knows which part of the object is wrong; else the more, the less it knows
+	touched  map[*result.Group]bool
+	edits    []result.Fix // to be tried
+	dead     *deadEnd     // see reportDeadEnd; nil: of none
+	general  int          // 0: it knows which part of the object is wrong; else the more, the less it knows
+	fallback bool         // omitted if another rule reports failures for the same object
 }
 
 // count counts and names the proxies that a finding touches.

@@ -18,7 +18,8 @@ import (
 type probe struct {
 	dataplane.Request
 	group    *result.Group
-	wildcard bool // Host is a sample of a wildcard host
+	server   *scope.Server // of the gateway; nil for a request from inside the mesh
+	wildcard bool          // Host is a sample of a wildcard host
 	// vs and route identify the HTTP route of a gateway that the request is for. vs is nil for other requests.
 	vs    *mesh.VirtualService
 	route int
@@ -26,13 +27,21 @@ type probe struct {
 
 func (r *probe) url() string { return string(r.Scheme) + "://" + r.Authority() + r.Path }
 
+// hostPattern returns the host as the configuration has it.
+func (r *probe) hostPattern() string {
+	if r.wildcard {
+		return strings.Replace(r.Host, calls.Anything, "*", 1)
+	}
+	return r.Host
+}
+
 // gatewayProbes yields an external request for each host and route of each gateway.
 func (p *Pass) gatewayProbes(yield func(probe) bool) {
 	network := p.Ways.Network()
 	for g, proxy := range p.gateways() {
 		for _, port := range cmp.Or(p.merged(proxy), &scope.MergedGateway{}).Ports {
 			for _, s := range port.Servers {
-				base := probe{group: g, Request: dataplane.Request{
+				base := probe{group: g, server: s, Request: dataplane.Request{
 					Source: network.PodOf(proxy).Source(), Scheme: serverScheme(s), Port: int(s.Spec.GetPort().GetNumber()), Certificate: true,
 				}}
 				for _, entry := range network.EntryPoints(network.PodOf(proxy)) {

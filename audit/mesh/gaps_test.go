@@ -47,8 +47,7 @@ spec: {hosts: [auto.example.com], ports: [{number: 7000, name: tcp, protocol: TC
 		got = append(got, fmt.Sprint(g.Kind, " ", g.Object.Kind, " ", g.Object.Name, " ", g.Proxies, " ", g.All))
 	}
 	want := []string{
-		"unmodelled   [] true", // no allocated address
-		"unmodelled ConfigMap istio [] true", "unmodelled ConfigMap istio [] true",
+		"unmodelled   [] true",                 // no allocated address
 		"unmodelled Deployment istiod [] true", // PILOT_STRANGE; PILOT_ENABLE_AMBIENT is modeled
 		"unmodelled HTTPRoute r [] true",
 		"unmodelled Pod way [b/way] false",

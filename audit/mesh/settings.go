@@ -104,7 +104,8 @@ func (v *View) configMap(snap *snapshot.Snapshot, name string) *snapshot.ConfigM
 // refuses changes nothing.
 func (v *View) applyConfig(t configText, g *gaps) {
 	cfg, unknown, refused := ApplyMeshConfig(t.text, v.Config)
-	t.unknown(g, unknown)
+	v.noteUnknownFields(t, unknown, g)
+	v.noteNewerFields(t)
 	if len(refused) == 0 {
 		refused = validation.MeshConfig(known(v.Version, cfg))
 	}
@@ -115,7 +116,7 @@ func (v *View) applyConfig(t configText, g *gaps) {
 
 func (v *View) readNetworks(t configText, g *gaps) {
 	networks, unknown, refused := ParseMeshNetworks(t.text)
-	t.unknown(g, unknown)
+	v.noteUnknownFields(t, unknown, g)
 	if len(refused) == 0 {
 		refused = validation.MeshNetworks(networks)
 	}
@@ -130,13 +131,6 @@ type configText struct {
 	object     result.Ref
 	line       int    // of the object's file, at which the text begins; 0: not known line by line
 	instead    string // what istiod does when it refuses the text
-}
-
-// unknown notes the fields that this build's API does not have.
-func (t configText) unknown(g *gaps, paths []string) {
-	for _, path := range paths {
-		g.unmodelled(t.ref(path), t.what+" field "+path+" is not known to this version of mesh-audit")
-	}
 }
 
 // refused notes why istiod takes nothing of the text.

@@ -1,0 +1,43 @@
+package lint
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+const networkLabel = "topology.istio.io/network"
+
+// A pod without a network label is in the network of istiod's namespace, and a gateway leads to the network on its Service (NET-3).
+var networkLabelsContradict = &Rule{
+	ID: "MA1062", Name: "network-labels-contradict", Severity: result.SeverityWarning, Since: "0.1.0",
+	Needs: []string{"Namespace", "Service", "Pod"},
+	Run: func(p *Pass) {
+		for _, view := range p.Mesh.Views {
+			for _, g := range view.NetworkGateways() {
+				// A Service without a selector can stand for the gateway of another cluster.
+				if g.Service == nil || len(g.Service.Selector) == 0 {
+					continue
+				}
+				cluster := p.input().In(g.Object.Cluster)
+				system := snapshot.Find(cluster.Namespaces, snapshot.Key{Kind: "Namespace", Name: view.Namespace})
+				if system == nil || system.Labels[networkLabel] == "" || system.Labels[networkLabel] == g.Network {
+					continue
+				}
+				if slices.ContainsFunc(cluster.Pods, func(pod snapshot.Pod) bool {
+					return pod.Labels[networkLabel] == g.Network && !snapshot.Selects(g.Service.Selector, pod.Labels)
+				}) {
+					continue // the cluster spans several networks
+				}
+				p.Report(result.Finding{
+					Object: system.Ref(), Field: "metadata.labels[" + networkLabel + "]", Symptom: "503 UF for clients in other networks",
+					Message: fmt.Sprintf("the cluster is in network %s, but its east-west gateway is in %s", system.Labels[networkLabel], g.Network),
+					Cause: fmt.Sprintf("%s leads only to pods in network %s, and this cluster has none. Clients in other clusters skip the "+
+						"gateway and connect to pod addresses. Use the same network name in both labels.", refText(g.Object), g.Network),
+				})
+			}
+		}
+	},
+}

@@ -1,0 +1,120 @@
+package lint
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
+	"github.com/mesh-audit/mesh-audit/audit/explain"
+	"github.com/mesh-audit/mesh-audit/audit/follow"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+)
+
+// This rule has no knowledge of its own: the table of causes in package explain decides which failures are mistakes, and why they occur.
+var alwaysFails = &Rule{
+	ID: "MA1070", Name: "requests-always-fail", Severity: result.SeverityWarning, Since: "0.1.0",
+	Needs: []string{"Service", "ServiceEntry", "DestinationRule", "VirtualService", "Pod", "EndpointSlice"},
+	Run: func(p *Pass) {
+		type blamed struct {
+			object result.Ref
+			field  string
+		}
+		found := map[blamed]*finding{}
+		check := func(r probe, scopes ...*result.Scope) {
+			ends := p.trace(&r)
+			if len(ends) == 0 || slices.ContainsFunc(ends, func(e follow.End) bool { return !e.Path.Outcome.Failed() }) {
+				return
+			}
+			worst := follow.Worst(ends)
+			causes := explain.Mistake(p.Ways, &worst)
+			if len(causes) == 0 {
+				return
+			}
+			c := causes[0]
+			key := blamed{cmp.Or(c.Object, p.Causes.Owner(worst.Last().Proxy.Pod)), c.Field}
+			if found[key] == nil {
+				found[key] = p.Report(result.Finding{
+					Object: key.object, Field: c.Field, Symptom: symptom(worst.Outcome), Cause: sentence(c.Text),
+					Message: "requests to " + r.url() + " always fail",
+				})
+				found[key].fallback = true
+			}
+			found[key].touched[r.group] = true
+			for _, s := range scopes {
+				for _, g := range p.groups[s.ID] {
+					found[key].touched[g] = true
+				}
+			}
+		}
+		for r := range p.gatewayProbes {
+			check(r)
+		}
+		for _, sample := range p.serviceSamples() {
+			check(sample.probe, sample.scopes...)
+		}
+	},
+}
+
+// serviceSample is a request to a service port that stands for those of several groups of sidecars.
+type serviceSample struct {
+	probe
+	scopes []*result.Scope
+}
+
+// serviceSamples returns a request to each service port for each way in which sidecars connect to it.
+func (p *Pass) serviceSamples() (samples []*serviceSample) {
+	type way struct {
+		view                   *mesh.View
+		clientCluster, network string
+		cluster, rule          string
+		empty                  bool
+	}
+	known := map[way]*serviceSample{}
+	for s, client := range p.scopes() {
+		if client.Kind != mesh.SidecarProxy || client.Pod.Placeholder() {
+			continue
+		}
+		empty := map[string]bool{}
+		for _, r := range s.Resources.EDS {
+			if r.Endpoints == 0 {
+				empty[r.Name] = true
+			}
+		}
+		for _, r := range s.Resources.CDS {
+			if r.Service == "" || !strings.HasPrefix(r.Name, "outbound|") || !strings.Contains(r.Name, "||") {
+				continue
+			}
+			w := way{view: client.View, clientCluster: client.Cluster, network: client.Network, cluster: r.Name, empty: empty[r.Name]}
+			if len(r.Parts) > 0 && r.Parts[0].Rule != nil {
+				w.rule = *r.Parts[0].Rule
+			}
+			sample, seen := known[w]
+			if !seen {
+				if sample = p.sampleOf(client, p.groups[s.ID][0], envoy.ParseClusterName(r.Name)); sample != nil {
+					samples = append(samples, sample)
+				}
+				known[w] = sample
+			}
+			if sample != nil {
+				sample.scopes = append(sample.scopes, s)
+			}
+		}
+	}
+	return samples
+}
+
+// sampleOf returns nil for a service that workloads are not expected to call.
+func (p *Pass) sampleOf(client *mesh.Proxy, g *result.Group, to envoy.ClusterName) *serviceSample {
+	svc := p.Causes.Service(client, to.Host)
+	if svc == nil || svc.Port(to.Port) == nil || isSystemService(client.View, svc) || p.isPlaceholder(svc.Ref) || p.ofGateway(svc) {
+		return nil
+	}
+	return &serviceSample{probe: probe{group: g, Request: dataplane.Request{
+		Source: p.Ways.Network().PodOf(client).Source(), Scheme: dataplane.SchemeOf(svc.Port(to.Port).Protocol),
+		Host: strings.Replace(to.Host, "*", calls.Anything, 1), Port: to.Port,
+	}}}
+}
