@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -22,11 +23,13 @@ import (
 
 // applicationSpec follows https://argo-cd.readthedocs.io/en/stable/user-guide/application-specification/.
 type applicationSpec struct {
+	Project        string
 	Source         argoSource
 	Sources        []argoSource
 	SourceHydrator struct{ DrySource *argoSource }
 	Destination    struct{ Name, Server, Namespace string }
 	SyncPolicy     struct {
+		Automated                *struct{ Prune bool }
 		SyncOptions              []string
 		ManagedNamespaceMetadata *objectMetadata
 	}
@@ -40,7 +43,8 @@ type argoSource struct {
 	Directory argoDirectory
 	Plugin    map[string]any
 
-	written json.RawMessage
+	written     json.RawMessage
+	environment buildEnvironment
 }
 
 type argoDirectory struct {
@@ -52,6 +56,7 @@ type argoKustomize struct {
 	Namespace, NamePrefix, NameSuffix                                    string
 	CommonLabels, CommonAnnotations                                      map[string]string
 	LabelWithoutSelector, LabelIncludeTemplates, IgnoreMissingComponents bool
+	CommonAnnotationsEnvsubst                                            bool
 
 	Images, Components []string
 	Patches            []kustomize.Patch
@@ -73,12 +78,16 @@ func (s *step) application(ctx context.Context) error {
 	if spec.Sources, err = sourcesOf(&s.controller, spec); err != nil {
 		return err
 	}
+	if policy := spec.SyncPolicy; policy.Automated != nil && !policy.Automated.Prune || slices.Contains(policy.SyncOptions, "Prune=false") {
+		s.noPruning = "Application " + s.controller.Name + " does not prune"
+	}
 	for i := range spec.Sources {
+		spec.Sources[i].environment = s.buildEnvironment(spec, &spec.Sources[i])
 		docs, err := s.argoSource(ctx, &spec.Sources[i], spec.Sources)
 		if err != nil {
 			s.fail(err)
 		}
-		s.emit(docs, s.targetNamespace)
+		s.emit(slices.DeleteFunc(docs, isTransientInArgo), s.targetNamespace)
 	}
 	metadata := spec.SyncPolicy.ManagedNamespaceMetadata
 	if metadata == nil || s.targetNamespace == "" || !slices.Contains(spec.SyncPolicy.SyncOptions, "CreateNamespace=true") {
@@ -113,6 +122,9 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 		s.dependsOnRevision(from.RepoURL, from.TargetRevision)
 		return nil, nil // supplies only values files
 	}
+	if err := from.checkType(); err != nil {
+		return nil, fmt.Errorf("%s: %w", s.controller.Source, err)
+	}
 	if in.ref.Name != "" {
 		s.findChart(ctx, in)
 		return s.argoRelease(ctx, in, from, all), nil
@@ -135,7 +147,7 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 	if err := s.applySourceFiles(from, dir); err != nil {
 		return nil, err
 	}
-	if len(from.Plugin) > 0 {
+	if from.Plugin != nil {
 		s.omitManifests(release.Release{Digest: s.inputDigest(dir)},
 			"mesh-audit does not run Argo CD config management plugins, "+
 				"so the plugin's output for "+dir.String()+" was not analyzed. To include it, "+
@@ -147,28 +159,31 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 	}
 	switch detect := from.Directory == (argoDirectory{}); {
 	case detect && !kustomize.File(dir).IsZero() && (from.Helm == nil || !helm.IsChart(dir)):
-		return s.build(ctx, &kustomize.Build{Dir: dir, Overrides: from.Kustomize.overrides()})
+		return s.build(ctx, &kustomize.Build{Dir: dir, Overrides: from.Kustomize.overrides(from.environment)})
 	case detect && helm.IsChart(dir):
 		return s.argoRelease(ctx, &installation{location: dir}, from, all), nil
 	}
 	return s.argoDirectory(dir, from.Directory)
 }
 
-func (k *argoKustomize) overrides() kustomize.Overrides {
+func (k *argoKustomize) overrides(environment buildEnvironment) kustomize.Overrides {
+	if k.CommonAnnotationsEnvsubst {
+		k.CommonAnnotations = environment.expandValues(k.CommonAnnotations)
+	}
 	out := kustomize.Overrides{
 		Namespace: k.Namespace, NamePrefix: k.NamePrefix, NameSuffix: k.NameSuffix, Patches: k.Patches,
 		Components: k.Components, IgnoreMissingComponents: k.IgnoreMissingComponents, Annotations: k.CommonAnnotations,
 	}
 	if len(k.CommonLabels) > 0 {
 		out.Labels = []kustomize.Label{
-			{Pairs: k.CommonLabels, IncludeSelectors: !k.LabelWithoutSelector, IncludeTemplates: k.LabelIncludeTemplates},
+			{Pairs: environment.expandValues(k.CommonLabels), IncludeSelectors: !k.LabelWithoutSelector, IncludeTemplates: k.LabelIncludeTemplates},
 		}
 	}
 	for _, replica := range k.Replicas {
 		out.Replicas = append(out.Replicas, kustomize.Replica{Name: replica.Name, Count: int64(replica.Count.IntValue())})
 	}
 	for _, image := range k.Images {
-		if parts := imageOverride.FindStringSubmatch(image); parts != nil {
+		if parts := imageOverride.FindStringSubmatch(environment.expand(image)); parts != nil {
 			out.Images = append(out.Images, kustomize.Image{Name: cmp.Or(parts[1], parts[2]), NewName: parts[2], NewTag: parts[3], Digest: parts[4]})
 		}
 	}
@@ -203,20 +218,15 @@ func (s *step) argoDirectory(dir source.Path, options argoDirectory) (docs []sou
 }
 
 func (s *step) applicationSet(ctx context.Context) (err error) {
-	expander := &appset.Expander{Pool: s.Pool, Checkout: func(url, dir string) source.Path { return s.checkout(ctx, url, dir) }}
-	for _, secret := range s.known.all("Secret") {
-		var resource struct{ Metadata objectMetadata }
-		if secret.Decode(&resource) != nil || resource.Metadata.Labels["argocd.argoproj.io/secret-type"] != "cluster" {
-			continue
-		}
-		data, metadata := dataOf(&secret.Document), resource.Metadata
-		if cluster := (appset.Cluster{Name: data["name"], Server: data["server"]}); !isEncrypted(cluster.Name + cluster.Server) {
-			cluster.Labels, cluster.Annotations = metadata.Labels, metadata.Annotations
-			expander.Clusters = append(expander.Clusters, cluster)
-		}
-	}
+	expander := &appset.Expander{Pool: s.Pool, Clusters: registeredClusters(s.known)}
+	expander.Checkout = func(url, dir string) source.Path { return s.checkout(ctx, url, dir) }
 	s.docs, err = expander.Expand(ctx, &s.controller)
 	s.use(expander.Inputs...)
+	for _, read := range expander.Revisions {
+		if !isDefaultBranch(read.Revision) { // a generator that is added or removed is not a change of revision
+			s.dependsOnRevision(read.URL, read.Revision)
+		}
+	}
 	for _, excluded := range expander.Excluded {
 		s.claims.add(excluded.Key(), withheldExceptApps)
 	}

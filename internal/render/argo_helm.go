@@ -28,35 +28,20 @@ func (s *step) argoRelease(ctx context.Context, in *installation, from *argoSour
 	options := cmp.Or(from.Helm, &argoHelm{})
 	in.Name, in.Namespace = cmp.Or(options.ReleaseName, s.controller.Name), cmp.Or(options.Namespace, s.targetNamespace)
 	in.KubeVersion, in.APIVersions = options.KubeVersion, options.APIVersions
-	environment := strings.NewReplacer(
-		"${ARGOCD_APP_NAMESPACE}", s.targetNamespace, "$ARGOCD_APP_NAMESPACE", s.targetNamespace,
-		"${ARGOCD_APP_NAME}", s.controller.Name, "$ARGOCD_APP_NAME", s.controller.Name)
-	for _, name := range options.ValueFiles {
-		name = environment.Replace(name)
-		switch file := s.argoFile(ctx, in, name, all); {
-		case !file.IsZero():
-			for _, match := range expandGlob(file) {
-				s.mergeValuesFile(in, match, options.IgnoreMissingValueFiles)
-			}
-		case strings.HasPrefix(name, "$") || strings.Contains(name, "://"):
-			s.skipValues(in, name)
-		default:
-			s.mergeChartValues(in, name, options.IgnoreMissingValueFiles)
-		}
-	}
+	s.mergeArgoValuesFiles(ctx, in, from, all)
 	if options.ValuesObject != nil {
 		in.Values.Merge(options.ValuesObject)
 	} else if options.Values != "" {
 		in.check(in.Values.MergeText(s.controller.Source, []byte(options.Values)))
 	}
 	for _, p := range options.Parameters {
-		if p.Value = environment.Replace(p.Value); !strings.HasPrefix(p.Value, "{") || !strings.HasSuffix(p.Value, "}") { // not a list
+		if p.Value = from.environment.expand(p.Value); !strings.HasPrefix(p.Value, "{") || !strings.HasSuffix(p.Value, "}") { // not a list
 			p.Value = strings.NewReplacer(`\,`, `\,`, ",", `\,`).Replace(p.Value)
 		}
 		in.Values.Parameters = append(in.Values.Parameters, p)
 	}
 	for _, p := range options.FileParameters {
-		file := s.argoFile(ctx, in, p.Path, all)
+		file := s.argoFile(ctx, in, from.environment.expandPath(p.Path), all)
 		if file.IsZero() {
 			s.skipValues(in, p.Path)
 			continue
@@ -70,6 +55,34 @@ func (s *step) argoRelease(ctx context.Context, in *installation, from *argoSour
 	return docs
 }
 
+// mergeArgoValuesFiles applies each file once. A file that is listed by name keeps that position, even if a glob also matches it.
+func (s *step) mergeArgoValuesFiles(ctx context.Context, in *installation, from *argoSource, all []argoSource) {
+	options := cmp.Or(from.Helm, &argoHelm{})
+	var names []string
+	var files []source.Path
+	listed, applied := map[string]bool{}, map[string]bool{}
+	for i, name := range options.ValueFiles {
+		names = append(names, from.environment.expandPath(name))
+		files = append(files, s.argoFile(ctx, in, names[i], all))
+		listed[files[i].Key()] = true
+	}
+	for i, name := range names {
+		switch file := files[i]; {
+		case !file.IsZero():
+			for _, match := range expandGlob(file) {
+				if key := match.Key(); !applied[key] && (key == file.Key() || !listed[key]) {
+					applied[key] = true
+					s.mergeValuesFile(in, match, options.IgnoreMissingValueFiles)
+				}
+			}
+		case strings.HasPrefix(name, "$") || strings.Contains(name, "://"):
+			s.skipValues(in, name)
+		default:
+			s.mergeChartValues(in, name, options.IgnoreMissingValueFiles)
+		}
+	}
+}
+
 // argoFile resolves $REF/path, /path from the repository root, or a path from the chart. It is zero if the file is elsewhere.
 func (s *step) argoFile(ctx context.Context, in *installation, name string, all []argoSource) source.Path {
 	ref, rest, _ := strings.Cut(name, "/")
@@ -81,7 +94,7 @@ func (s *step) argoFile(ctx context.Context, in *installation, name string, all 
 			break
 		}
 		evidence := rest
-		if strings.Contains(rest, "*") {
+		if strings.ContainsAny(rest, "*?[") {
 			evidence, _ = doublestar.SplitPattern(rest)
 		}
 		if root := s.checkout(ctx, all[i].RepoURL, evidence); !root.IsZero() {
@@ -98,7 +111,7 @@ func (s *step) argoFile(ctx context.Context, in *installation, name string, all 
 
 // expandGlob returns the matching files, or the path itself if there are none.
 func expandGlob(file source.Path) (matches []source.Path) {
-	if name := file.From(file.Root()); strings.Contains(name, "*") {
+	if name := file.From(file.Root()); strings.ContainsAny(name, "*?[") {
 		prefix, pattern := doublestar.SplitPattern(name)
 		dir := file.Root().Join(prefix)
 		err := dir.Walk(func(at source.Path, isDir bool) bool {

@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	"sigs.k8s.io/yaml"
@@ -66,4 +70,70 @@ func sourcesOf(application *source.Document, spec *applicationSpec) ([]argoSourc
 		sources[i].written = text
 	}
 	return sources, nil
+}
+
+// checkType rejects a source with the settings of several tools. Argo CD ignores empty settings, except for a plugin.
+func (a *argoSource) checkType() error {
+	var types []string
+	for name, isSet := range map[string]bool{
+		"directory": a.Directory != argoDirectory{}, "plugin": a.Plugin != nil,
+		"helm": a.Helm != nil && hasSettings(*a.Helm), "kustomize": hasSettings(a.Kustomize),
+	} {
+		if isSet {
+			types = append(types, name)
+		}
+	}
+	if slices.Sort(types); len(types) > 1 {
+		return fmt.Errorf("an Argo CD source can have the settings of only one tool, but this one has %s", strings.Join(types, " and "))
+	}
+	return nil
+}
+
+// hasSettings reports whether a field of a struct is neither zero nor empty.
+func hasSettings(settings any) bool {
+	for _, field := range reflect.ValueOf(settings).Fields() {
+		isEmpty := (field.Kind() == reflect.Map || field.Kind() == reflect.Slice) && field.Len() == 0
+		if !field.IsZero() && !isEmpty {
+			return true
+		}
+	}
+	return false
+}
+
+// buildEnvironment has the variables of https://argo-cd.readthedocs.io/en/stable/user-guide/build-environment/.
+type buildEnvironment map[string]string
+
+func (s *step) buildEnvironment(spec *applicationSpec, from *argoSource) buildEnvironment {
+	revision := strings.Repeat("a", 40) // the same commit on both sides of a comparison
+	if from.Chart != "" {
+		revision = from.TargetRevision
+	}
+	return buildEnvironment{
+		"$":               "$",
+		"ARGOCD_APP_NAME": s.controller.Name, "ARGOCD_APP_NAMESPACE": s.targetNamespace, "ARGOCD_APP_PROJECT_NAME": cmp.Or(spec.Project, "default"),
+		"ARGOCD_APP_REVISION": revision, "ARGOCD_APP_REVISION_SHORT": revision[:min(len(revision), 7)],
+		"ARGOCD_APP_REVISION_SHORT_8": revision[:min(len(revision), 8)], "ARGOCD_APP_SOURCE_REPO_URL": withoutCredentials(from.RepoURL),
+		"ARGOCD_APP_SOURCE_PATH": from.Path, "ARGOCD_APP_SOURCE_TARGET_REVISION": from.TargetRevision,
+	}
+}
+
+// expand replaces other variables with nothing, as Argo CD does.
+func (e buildEnvironment) expand(text string) string {
+	return os.Expand(text, func(name string) string { return e[name] })
+}
+
+func (e buildEnvironment) expandValues(values map[string]string) map[string]string {
+	out := map[string]string{}
+	for key, value := range values {
+		out[key] = e.expand(value)
+	}
+	return out
+}
+
+// expandPath keeps a leading $REF, which names another source.
+func (e buildEnvironment) expandPath(name string) string {
+	if ref, rest, _ := strings.Cut(name, "/"); strings.HasPrefix(ref, "$") && !strings.Contains(ref, "ARGOCD_") {
+		return ref + "/" + e.expand(rest)
+	}
+	return e.expand(name)
 }

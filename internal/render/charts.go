@@ -30,6 +30,8 @@ type installation struct {
 	err         error
 
 	hasSecretValues bool
+	declared        result.Source
+	packaged        *packagedChart // set if Flux builds the chart from Git
 }
 
 func (in *installation) check(err error) {
@@ -102,7 +104,7 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 		s.omit(r, result.Unmodelled, inOtherRepository(r.Repository, in.gitPath))
 		return nil, false
 	case in.location.IsZero():
-		s.omit(r, s.unavailableKind(&r, in.ref, true), s.store.Unavailable(in.ref))
+		s.omitUnavailable(r, in.ref, s.renderedInBase(&r), "")
 		return nil, false
 	}
 	s.reportVersions(in)
@@ -111,7 +113,9 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 	if s.CacheDir != "" && !in.hasSecretValues && !s.usesVariables(values) {
 		in.CacheDir = filepath.Join(s.CacheDir, "releases")
 	}
-	docs, missing, err := helm.Render(ctx, s.Pool, &in.Request, r.Object.Source)
+	in.declared = r.Object.Source
+	rendered, err := s.renderChart(ctx, in, s.isUpgrade(&r))
+	docs, missing := rendered.Documents, rendered.Missing
 	for _, dependency := range missing {
 		s.omitDependency(r, in, dependency)
 	}
@@ -136,7 +140,8 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 
 // omitDependency reports a missing subchart as a release of its own, which is how wrapper charts install Istio.
 func (s *step) omitDependency(r release.Release, parent *installation, dependency helm.Dependency) {
-	kind := s.unavailableKind(&r, dependency.Reference, false)
+	inBase := s.renderedInBase(&r) &&
+		slices.ContainsFunc(s.Base.charts[s.chartKey(&r)].remote, func(old helm.Found) bool { return old.Name == dependency.Name })
 	r.Chart, r.Repository, r.Version, r.Values = dependency.Name, dependency.Repository, dependency.Version, dependency.Values
 	compared := dependency
 	if !r.MayBeIstio() {
@@ -146,12 +151,14 @@ func (s *step) omitDependency(r release.Release, parent *installation, dependenc
 	if defaults := parent.location.Join("values.yaml"); defaults.IsFile() {
 		r.ValuesFiles = slices.Insert(slices.Clone(r.ValuesFiles), 0, result.Source{File: defaults.String()})
 	}
-	s.omit(r, kind, "dependency "+dependency.Alias+": "+s.store.Unavailable(dependency.Reference))
+	s.omitUnavailable(r, dependency.Reference, inBase, "dependency "+dependency.Alias+": ")
 }
 
 // renderedChart is what a later revision needs to know about a rendered release.
 type renderedChart struct {
 	key, templates string
+	digest         string // of the release
+	packaged       *packagedChart
 	values         []helm.ValuesFile
 	remote         []helm.Found
 	texts          map[string]bool
@@ -169,10 +176,19 @@ func (s *step) renderedInBase(r *release.Release) bool {
 	return s.Base != nil && s.Base.charts[key] != nil && s.Base.charts[key].skipped == nil
 }
 
+// isUpgrade reports a changed release that Helm itself manages. Argo CD and Kustomize always render a first installation.
+func (s *step) isUpgrade(r *release.Release) bool {
+	isInstalled := r.Object.Kind == "Release" || s.controller.Kind == "HelmRelease"
+	return isInstalled && s.renderedInBase(r) && s.Base.charts[s.chartKey(r)].digest != r.Digest
+}
+
 func (s *step) recordChart(r *release.Release, in *installation, docs []source.Document, skipped []string) {
 	templates, defaults := in.Chart.Digests()
 	chart := &renderedChart{key: s.chartKey(r), templates: templates, values: append(defaults, in.Values.Files...), skipped: skipped}
-	chart.remote = in.remoteCharts()
+	chart.remote, chart.digest, chart.packaged = in.remoteCharts(), r.Digest, in.packaged
+	if p := chart.packaged; p != nil {
+		p.trigger, p.content = source.Digest(p.trigger, r.Version), source.Digest(p.content, in.Chart)
+	}
 	s.compareCopies(chart)
 	s.attributeChanges(r, chart, docs)
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bmatcuk/doublestar/v4"
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	"sigs.k8s.io/yaml"
 
@@ -33,11 +32,11 @@ type objectMetadata struct {
 // fluxKustomizationSpec follows https://fluxcd.io/flux/components/kustomize/kustomizations/.
 type fluxKustomizationSpec struct {
 	Path, TargetNamespace, NamePrefix, NameSuffix string
+	patchFields
 
 	SourceRef               fluxReference
 	KubeConfig              fluxKubeConfig
-	Patches                 []kustomize.Patch
-	Images                  []kustomize.Image
+	Prune                   *bool
 	Components              []string
 	IgnoreMissingComponents bool
 	CommonMetadata          objectMetadata
@@ -73,18 +72,21 @@ func (s *step) fluxSource(ref fluxReference) (*fluxSource, error) {
 }
 
 // fluxPath resolves a path of a source. It is zero if the source is a different repository.
-func (s *step) fluxPath(ctx context.Context, ref fluxReference, url, name string) source.Path {
+func (s *step) fluxPath(ctx context.Context, ref fluxReference, from *fluxSource, name string) source.Path {
 	if ref.Kind == "ExternalArtifact" {
 		name = s.artifactPath(ref.Name, name)
 	}
-	root := s.checkout(ctx, url, name)
+	root := s.checkout(ctx, from.URL, name)
 	if root.IsZero() && ref.Name == "flux-system" && path.Clean("/"+name) == "/" { // the source that "flux bootstrap" creates
 		root = s.possibleRoots()[0]
+	}
+	if root.IsZero() && (ref.Kind == "OCIRepository" || ref.Kind == "Bucket") {
+		root = s.publishedDirectory(cmp.Or(from.URL, ref.Name), name)
 	}
 	if root.IsZero() {
 		return root
 	}
-	return root.Join(name)
+	return asFluxArtifact(root, from.Ignore).Join(name)
 }
 
 // artifactPath maps a path in the output of an ArtifactGenerator to the directory that it is copied from.
@@ -123,7 +125,7 @@ func (s *step) fluxKustomization(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	dir := s.fluxPath(ctx, spec.SourceRef, from.URL, spec.Path)
+	dir := s.fluxPath(ctx, spec.SourceRef, from, spec.Path)
 	if dir.IsZero() {
 		s.omitRepository(cmp.Or(from.URL, spec.SourceRef.Name), spec.Path, spec, from, s.variables(&spec.PostBuild).values)
 		return nil
@@ -132,12 +134,15 @@ func (s *step) fluxKustomization(ctx context.Context) error {
 	if included, err := s.enter(dir, withheld); !included {
 		return err
 	}
-	build := &kustomize.Build{Dir: dir, Generate: kustomize.File(dir).IsZero(), Overrides: kustomize.Overrides{
-		Namespace: spec.TargetNamespace, NamePrefix: spec.NamePrefix, NameSuffix: spec.NameSuffix, Patches: spec.Patches, Images: spec.Images,
-		Components: spec.Components, IgnoreMissingComponents: spec.IgnoreMissingComponents,
-	}}
+	if spec.Prune != nil && !*spec.Prune {
+		s.noPruning = "Kustomization " + s.controller.Name + " has prune: false"
+	}
+	overrides := spec.overrides()
+	overrides.Namespace, overrides.NamePrefix, overrides.NameSuffix = spec.TargetNamespace, spec.NamePrefix, spec.NameSuffix
+	overrides.Components, overrides.IgnoreMissingComponents = spec.Components, spec.IgnoreMissingComponents
+	build := &kustomize.Build{Dir: dir, Generate: kustomize.File(dir).IsZero(), Overrides: overrides}
 	if build.Generate {
-		if build.Resources, err = s.fluxResources(dir, from.Ignore); err != nil {
+		if build.Resources, err = s.fluxResources(dir); err != nil {
 			return err
 		}
 	}
@@ -153,7 +158,7 @@ func (s *step) fluxKustomization(ctx context.Context) error {
 		}
 		s.docs = append(s.docs, doc)
 	}
-	s.placeholders = variables.placeholders
+	s.placeholders, s.undefined = variables.placeholders, variables.undefined
 	return nil
 }
 
@@ -172,14 +177,13 @@ func (m *objectMetadata) addTo(doc *source.Document) error {
 }
 
 // fluxResources lists a directory as Flux does when it has no kustomization file.
-func (s *step) fluxResources(dir source.Path, ignore string) (names []string, err error) {
-	rules := &ignoreRules{fromSource: ignore, byDir: map[string]string{}}
+func (s *step) fluxResources(dir source.Path) (names []string, err error) {
 	err = dir.Walk(func(at source.Path, isDir bool) bool {
 		switch {
 		case s.excluded(s.entry.top, at):
-		case isDir && (kustomize.File(at).IsZero() || rules.ignores(kustomize.File(at))):
+		case isDir && kustomize.File(at).IsZero():
 			return true
-		case isDir, (path.Ext(at.Base()) == ".yaml" || path.Ext(at.Base()) == ".yml") && !rules.ignores(at) && mayHaveResources(at):
+		case isDir, (path.Ext(at.Base()) == ".yaml" || path.Ext(at.Base()) == ".yml") && mayHaveResources(at):
 			names = append(names, "./"+at.From(dir))
 		}
 		return false
@@ -191,41 +195,4 @@ func (s *step) fluxResources(dir source.Path, ignore string) (names []string, er
 func mayHaveResources(file source.Path) bool {
 	text, err := file.Read()
 	return err != nil || slices.ContainsFunc(source.Split("", text), func(d source.Document) bool { return d.Invalid || d.ID != source.ID{} })
-}
-
-// ignoreRules are the .sourceignore files and spec.ignore, which use the .gitignore format.
-type ignoreRules struct {
-	fromSource string
-	byDir      map[string]string
-}
-
-func (r *ignoreRules) ignores(file source.Path) bool {
-	dir, name := file.Root(), file.From(file.Root())
-	ignored := strings.HasPrefix(name, ".github/")
-	for element := range strings.SplitSeq(name, "/") {
-		if _, known := r.byDir[dir.Key()]; !known {
-			text, _ := dir.Join(".sourceignore").Read() // usually missing
-			r.byDir[dir.Key()] = string(text)
-		}
-		ignored = applyIgnoreRules(r.byDir[dir.Key()], file.From(dir), ignored)
-		dir = dir.Join(element)
-	}
-	return applyIgnoreRules(r.fromSource, name, ignored)
-}
-
-// applyIgnoreRules returns the verdict of the last rule that matches the file or one of its directories.
-func applyIgnoreRules(rules, name string, ignored bool) bool {
-	for line := range strings.Lines(rules) {
-		pattern, negated := strings.CutPrefix(strings.TrimSpace(line), "!")
-		if pattern = strings.TrimSuffix(pattern, "/"); pattern == "" || pattern[0] == '#' {
-			continue
-		}
-		if !strings.Contains(pattern, "/") {
-			pattern = "**/" + pattern
-		}
-		if pattern = strings.TrimPrefix(pattern, "/"); doublestar.MatchUnvalidated(pattern+"{,/**}", name) {
-			ignored = !negated
-		}
-	}
-	return ignored
 }

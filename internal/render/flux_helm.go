@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,11 +26,12 @@ type helmReleaseSpec struct {
 	CommonMetadata objectMetadata
 	Values         map[string]any
 	ValuesFrom     []valuesReference
-	PostRenderers  []struct{ Kustomize postRenderer }
+	PostRenderers  []struct{ Kustomize patchFields }
 }
 
 type helmChartSpec struct {
 	Chart, Version           string
+	ReconcileStrategy        string
 	SourceRef                fluxReference
 	ValuesFiles              []string
 	IgnoreMissingValuesFiles bool
@@ -37,10 +39,11 @@ type helmChartSpec struct {
 
 type valuesReference struct {
 	Kind, Name, ValuesKey, TargetPath string
-	Optional                          bool
+	Optional, Literal                 bool
 }
 
-type postRenderer struct {
+// patchFields are common to a Kustomization and a post-renderer.
+type patchFields struct {
 	Patches []kustomize.Patch
 	Images  []kustomize.Image
 	// The beta versions of the API also have these fields.
@@ -51,7 +54,7 @@ type postRenderer struct {
 	}
 }
 
-func (p *postRenderer) overrides() kustomize.Overrides {
+func (p *patchFields) overrides() kustomize.Overrides {
 	out := kustomize.Overrides{Patches: slices.Clone(p.Patches), Images: p.Images}
 	for _, patch := range p.PatchesStrategicMerge {
 		out.Patches = append(out.Patches, kustomize.Patch{Patch: string(patch)})
@@ -82,10 +85,15 @@ func (s *step) helmRelease(ctx context.Context) error {
 		s.loadChart(ctx, in) // the values might still be incomplete, and only the chart's paths matter
 		return nil
 	}
+	ownValues := []any{source.Digest(spec.Values), spec.PostRenderers}
 	for _, ref := range spec.ValuesFrom {
-		s.mergeValuesFrom(in, ref)
+		ownValues = append(ownValues, s.mergeValuesFrom(in, ref, spec.Values))
+	}
+	if in.packaged != nil {
+		in.packaged.values = source.Digest(ownValues...)
 	}
 	in.Values.Merge(spec.Values)
+	in.Values.KeepIntegers()
 	docs, complete := s.install(ctx, in)
 	for i := 0; i < len(spec.PostRenderers) && len(docs) > 0; i++ {
 		overrides := spec.PostRenderers[i].Kustomize.overrides()
@@ -133,14 +141,19 @@ func (s *step) fluxChart(ctx context.Context, in *installation, release *helmRel
 	in.IgnoreDefaults, in.otherInputs = len(spec.ValuesFiles) > 0, append(in.otherInputs, from.Ref, spec.ValuesFiles)
 	switch spec.SourceRef.Kind {
 	case "GitRepository", "Bucket", "ExternalArtifact":
-		if in.location = s.fluxPath(ctx, spec.SourceRef, from.URL, spec.Chart); in.location.IsZero() {
+		if in.location = s.fluxPath(ctx, spec.SourceRef, from, spec.Chart); in.location.IsZero() {
 			in.gitPath = cmp.Or(spec.Chart, ".")
 			in.ref = helm.Reference{Name: path.Base(path.Join(normalizeGitURL(address), spec.Chart)), Repository: address, Version: from.Ref.Tag}
 			return true, nil
 		}
 		for _, name := range spec.ValuesFiles {
-			file := cmp.Or(s.fluxPath(ctx, spec.SourceRef, from.URL, name), in.location.Root().Join(name))
+			file := cmp.Or(s.fluxPath(ctx, spec.SourceRef, from, name), in.location.Root().Join(name))
 			s.mergeValuesFile(in, file, spec.IgnoreMissingValuesFiles)
+		}
+		if spec.ReconcileStrategy != "Revision" {
+			in.packaged = &packagedChart{
+				trigger: source.Digest(spec), content: source.Digest(in.Values.Merged), metadata: in.location.Join("Chart.yaml"),
+			}
 		}
 		s.dependsOnRevision(address, from.revision())
 		return s.enter(in.location, withheld)
@@ -160,10 +173,16 @@ func (s *step) fluxChart(ctx context.Context, in *installation, release *helmRel
 	return true, nil
 }
 
-func (s *step) mergeValuesFrom(in *installation, ref valuesReference) {
+// mergeValuesFrom returns the text that the reference supplies. The inline values are merged before each targetPath
+// and again at the end, as in Flux. A targetPath therefore overrides only nested inline values, by modifying them.
+func (s *step) mergeValuesFrom(in *installation, ref valuesReference, inline map[string]any) string {
 	doc := s.known.find(s, ref.Kind, s.controller.Namespace, ref.Name)
 	text, found := dataOf(doc)[cmp.Or(ref.ValuesKey, "values.yaml")]
 	in.hasSecretValues = in.hasSecretValues || found && ref.Kind == "Secret"
+	set := func(value string, asString bool) {
+		in.Values.Merge(inline)
+		in.check(in.Values.Set(helm.Parameter{Name: ref.TargetPath, Value: value, ForceString: asString}))
+	}
 	switch {
 	case !found && ref.Optional:
 	case !found || isEncrypted(text) || ref.Kind == "Secret" && ref.TargetPath != "":
@@ -171,15 +190,19 @@ func (s *step) mergeValuesFrom(in *installation, ref valuesReference) {
 		s.dependsOn(unavailableValues, ref, text)
 		s.skipValues(in, ref.Kind+" "+ref.Name)
 		if ref.TargetPath != "" {
-			in.Values.Parameters = append(in.Values.Parameters, helm.Parameter{Name: ref.TargetPath, Value: placeholder(ref.TargetPath)})
+			set(placeholder(ref.TargetPath), false)
 		}
 	case ref.TargetPath == "":
 		in.check(in.Values.MergeText(doc.Source, []byte(text)))
+	case ref.Literal:
+		set(setSyntax.ReplaceAllString(text, `\$0`), true)
+	case len(text) > 1 && (text[0] == '"' || text[0] == '\'') && text[0] == text[len(text)-1]:
+		set(strings.Trim(text, `"'`), true)
 	default:
-		quoted := len(text) > 1 && (text[0] == '"' || text[0] == '\'') && text[0] == text[len(text)-1]
-		if quoted {
-			text = text[1 : len(text)-1]
-		}
-		in.Values.Parameters = append(in.Values.Parameters, helm.Parameter{Name: ref.TargetPath, Value: text, ForceString: quoted})
+		set(text, false)
 	}
+	return text
 }
+
+// setSyntax matches the characters that have a meaning in a value of "helm --set".
+var setSyntax = regexp.MustCompile(`[\\,\[\]{}]`)

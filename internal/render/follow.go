@@ -41,7 +41,7 @@ func isArgo(d source.Document) bool {
 
 // isController reports a resource that makes Flux or Argo CD deploy other resources.
 func isController(d source.Document) bool {
-	return d.Name != "" && (isArgo(d) || d.Group == "kustomize.toolkit.fluxcd.io" && d.Kind == "Kustomization" ||
+	return d.Name != "" && (isArgo(d) || isFluxOperator(d) || d.Group == "kustomize.toolkit.fluxcd.io" && d.Kind == "Kustomization" ||
 		d.Group == "helm.toolkit.fluxcd.io" && d.Kind == "HelmRelease")
 }
 
@@ -71,7 +71,8 @@ func specDigest(doc *source.Document) string {
 
 // deploy renders the controllers of the roots, using only the ConfigMaps and sources that the roots deploy.
 func (r *run) deploy(ctx context.Context, roots []*entry) (steps []*step) {
-	var deployed index
+	deployed := &index{}
+	r.deployed = deployed
 	var seeds []*step
 	deployed.addFiles(roots)
 	for _, e := range roots {
@@ -83,7 +84,10 @@ func (r *run) deploy(ctx context.Context, roots []*entry) (steps []*step) {
 		}
 		seeds = append(seeds, r.seeds(e)...)
 	}
-	return append(steps, r.follow(ctx, seeds, &deployed)...)
+	steps = r.serveInstalledAPIs(ctx, roots, append(steps, r.follow(ctx, seeds, deployed)...))
+	r.unifyDestinations(steps)
+	r.excludeEndpoints(steps)
+	return steps
 }
 
 // follow renders controllers and the controllers that they deploy, in waves that run in parallel.
@@ -106,6 +110,11 @@ func (r *run) follow(ctx context.Context, pending []*step, known *index) (done [
 			known.add(s.entry, s.docs)
 			for _, doc := range s.docs {
 				if !isController(doc) {
+					continue
+				}
+				if doc.Kind == "FluxInstance" && s.controller.Kind == "HelmRelease" { // discovery does not render releases
+					sync, _ := decodeSpec[struct{ Sync any }](&doc) // an invalid spec has no source
+					s.dependsOn(sourceRevision, sync)
 					continue
 				}
 				child := r.newStep(s.entry, s, doc)
@@ -136,7 +145,8 @@ func nextWave(pending []*step, known *index) (wave, later []*step) {
 		delay := 0
 		if s.controller.Kind == "HelmRelease" {
 			delay = 2
-		} else if s.controller.Kind == "ApplicationSet" || s.controller.Kind == "Kustomization" && s.lacksVariables() {
+		} else if s.controller.Kind == "ApplicationSet" || s.controller.Kind == "ResourceSet" ||
+			s.controller.Kind == "Kustomization" && s.lacksVariables() {
 			delay = 1
 		}
 		byDelay[delay] = append(byDelay[delay], s)
@@ -148,7 +158,9 @@ func nextWave(pending []*step, known *index) (wave, later []*step) {
 // mayFollow detects cycles and endless chains. A controller may deploy itself, which is how clusters are bootstrapped.
 func (s *step) mayFollow(child *step, followed int) bool {
 	chain := []string{child.controller.Name}
+	selfManaging := false // a FluxInstance is usually in the directory that it deploys
 	for ancestor := s; ancestor != nil; ancestor = ancestor.parent {
+		selfManaging = selfManaging || ancestor.controller.Kind == "FluxInstance"
 		chain = slices.Insert(chain, 0, ancestor.controller.Name)
 		if ancestor.controller.Kind != child.controller.Kind || ancestor.controller.Name != child.controller.Name || ancestor.spec != child.spec {
 			continue
@@ -156,7 +168,7 @@ func (s *step) mayFollow(child *step, followed int) bool {
 		cycle := fmt.Errorf("%s: reference cycle: %s", child.controller.Source, strings.Join(chain, " -> "))
 		if ancestor != s && isArgo(child.controller) { // common where Argo CD manages its own installation
 			s.notes = append(s.notes, cycle.Error()+". Each Application in the cycle was read only once.")
-		} else if ancestor != s {
+		} else if ancestor != s && !selfManaging {
 			s.fail(cycle)
 		}
 		return false
@@ -193,6 +205,10 @@ func (s *step) renderController(ctx context.Context) {
 		err = s.application(ctx)
 	case "ApplicationSet":
 		err = s.applicationSet(ctx)
+	case "ResourceSet":
+		err = s.resourceSet(ctx)
+	case "FluxInstance":
+		err = s.fluxInstance(ctx)
 	}
 	if err != nil {
 		s.fail(err)

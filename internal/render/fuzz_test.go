@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"regexp"
@@ -75,21 +76,21 @@ func checkSubstitution(t *testing.T, text, name string) {
 
 func checkIgnoreRules(t *testing.T, rules, name string) {
 	t.Helper()
-	if !strings.Contains(rules, "!") && !applyIgnoreRules(rules, name, true) {
-		t.Error("rules without a negation included an ignored file")
-	}
-	if !plainPath.MatchString(name) {
+	if !plainPath.MatchString(name) || len(rules) > bufio.MaxScanTokenSize/2 {
 		return
 	}
-	if !applyIgnoreRules(rules+"\n/"+name+"/", name+"/web.yaml", false) || applyIgnoreRules(rules+"\n!"+name, name, true) {
-		t.Error("the last matching rule did not take precedence")
+	file := name + "/web.yaml"
+	root := source.Open(fstest.MapFS{file: {}, ".sourceignore": {Data: []byte(rules)}}, ".")
+	if asFluxArtifact(root, "/"+name+"/").Join(file).IsFile() || !asFluxArtifact(root, "!"+name).Join(file).IsFile() {
+		t.Error("spec.ignore did not take precedence")
 	}
 }
 
 func checkImageOverride(t *testing.T, text string) {
 	t.Helper()
 	withoutSeparators := strings.NewReplacer("=", "", ":", "", "@", "").Replace
-	images := (&argoKustomize{Images: []string{text}}).overrides().Images
+	images := (&argoKustomize{Images: []string{text}}).overrides(nil).Images
+	text = buildEnvironment(nil).expand(text)
 	if len(images) == 0 && !strings.Contains(text, "\n") {
 		t.Errorf("image %q was dropped", text)
 	}

@@ -29,7 +29,7 @@ func (x *index) add(e *entry, docs []source.Document) {
 		x.byKind = map[string][]indexed{}
 	}
 	for _, doc := range docs {
-		if doc.Kind == "ConfigMap" || doc.Kind == "Secret" || strings.HasPrefix(doc.Group, "source.") {
+		if doc.Kind == "ConfigMap" || doc.Kind == "Secret" || doc.Kind == "ResourceSetInputProvider" || strings.HasPrefix(doc.Group, "source.") {
 			x.byKind[doc.Kind] = append(x.byKind[doc.Kind], indexed{doc, e})
 		}
 	}
@@ -38,7 +38,7 @@ func (x *index) add(e *entry, docs []source.Document) {
 func (x *index) all(kind string) []indexed {
 	x.parse.Do(func() {
 		for _, e := range x.files {
-			x.add(e, e.documents("ConfigMap", "Secret", "fluxcd.io/"))
+			x.add(e, e.documents("ConfigMap", "Secret", "fluxcd.io/", "ResourceSetInputProvider"))
 		}
 	})
 	return x.byKind[kind]

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -172,11 +173,18 @@ func (s *step) compareCopies(current *renderedChart) {
 	}
 }
 
-// unavailableKind makes a failed download an error if the base revision has the chart. Its resources would otherwise look deleted.
-func (s *step) unavailableKind(r *release.Release, missing helm.Reference, isWholeRelease bool) result.GapKind {
-	if s.store.Failure(missing) != nil && s.renderedInBase(r) &&
-		(isWholeRelease || slices.ContainsFunc(s.Base.charts[s.chartKey(r)].remote, func(old helm.Found) bool { return old.Name == missing.Name })) {
-		return result.Unread
+// omitUnavailable reports a missing chart. If its download failed, a comparison is incomplete only if the release changes.
+// A chart that the base revision has is an error, because its resources would otherwise look deleted.
+func (s *step) omitUnavailable(r release.Release, chart helm.Reference, inBase bool, prefix string) {
+	text, failed := prefix+s.store.Unavailable(chart), s.store.Failure(chart) != nil
+	if failed && inBase {
+		s.omit(r, result.Unread, text)
+		return
 	}
-	return result.Unmodelled
+	if s.omit(r, result.Unmodelled, text); failed {
+		s.unanalyzed = append(s.unanalyzed, Unanalyzed{
+			Object: r.Object, Subject: "Release " + r.Name, Digest: r.Digest, Namespace: cmp.Or(r.Namespace, s.targetNamespace),
+			Reason: "The download of its chart failed.",
+		})
+	}
 }

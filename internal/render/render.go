@@ -127,6 +127,9 @@ type Summary struct {
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
 
 	store          *helm.Store
+	served         map[string]bool
+	sync           *syncState
+	hasUndefined   bool
 	deployed       map[source.ID]bool
 	entries        map[string]bool // by entry.key; true if it was read directly
 	referenced     claims
@@ -149,6 +152,8 @@ type run struct {
 	remotes   remotes
 	// candidates are all ConfigMaps, Secrets and Flux sources that discovery saw, deployed or not.
 	candidates index
+	deployed   *index          // the part of candidates that the roots deploy
+	served     map[string]bool // API versions and kinds; nil until everything was rendered once
 	released   releasedCharts
 	out        Result
 }
@@ -186,6 +191,8 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	if conflict := r.findConflict(roots, steps); conflict != nil {
 		return nil, conflict
 	}
+	r.checkSync(roots, steps)
+	r.checkUndefinedVariables(roots, steps)
 	r.collect(roots, steps)
 	r.collectIgnored()
 	r.collectTemplates()
@@ -229,6 +236,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		for _, chart := range s.charts {
 			summary.charts[chart.key] = chart
 		}
+		s.docs = append(s.docs, s.leftovers...)
 		for i := range s.docs {
 			s.docs[i].Deployer = s.deployer()
 		}

@@ -43,6 +43,12 @@ type step struct {
 	skipped         []Skipped
 
 	notes, deprecations, placeholders []string
+	undefined                         []string // Flux variables
+	unknownAPIs, definedAPIs          []string // see helm.Output
+
+	noPruning         string            // why removed resources stay in the cluster; empty if they do not
+	excludesEndpoints bool              // Argo CD does not apply them
+	leftovers         []source.Document // of the base revision; see run.leftovers
 }
 
 func (s *step) seed() *step {

@@ -19,15 +19,18 @@ import (
 const maxSubstituted = 64 << 20
 
 type postBuild struct {
-	Substitute     map[string]string
-	SubstituteFrom []fluxReference
+	Substitute         map[string]string
+	SubstituteFrom     []fluxReference
+	SubstituteStrategy string
 }
 
 // variables are those of one Flux Kustomization.
 type variables struct {
 	values       map[string]string
 	incomplete   bool // a ConfigMap or Secret is not in the input, so it might define any variable
+	always       bool // substitute even without variables
 	placeholders []string
+	undefined    []string // used without a default
 	substituted  int
 }
 
@@ -39,7 +42,7 @@ func (s *step) lacksVariables() bool {
 }
 
 func (s *step) variables(spec *postBuild) *variables {
-	v := &variables{values: map[string]string{}}
+	v := &variables{values: map[string]string{}, always: spec.SubstituteStrategy == "Always"}
 	for _, ref := range spec.SubstituteFrom {
 		data := dataOf(s.lookup(ref.Kind, s.controller.Namespace, ref.Name))
 		v.incomplete = v.incomplete || data == nil
@@ -50,7 +53,7 @@ func (s *step) variables(spec *postBuild) *variables {
 		}
 	}
 	maps.Copy(v.values, spec.Substitute)
-	if len(spec.Substitute)+len(spec.SubstituteFrom) > 0 {
+	if len(spec.Substitute)+len(spec.SubstituteFrom) > 0 || v.always {
 		for _, assignment := range s.Variables {
 			name, value, _ := strings.Cut(assignment, "=")
 			v.values[name] = value
@@ -60,7 +63,7 @@ func (s *step) variables(spec *postBuild) *variables {
 }
 
 func (v *variables) substitute(doc *source.Document) error {
-	if len(v.values) == 0 && !v.incomplete || !bytes.ContainsRune(doc.Text, '$') || doc.Kind == "CustomResourceDefinition" {
+	if len(v.values) == 0 && !v.incomplete && !v.always || !bytes.ContainsRune(doc.Text, '$') || doc.Kind == "CustomResourceDefinition" {
 		return nil
 	}
 	const optOut = "kustomize.toolkit.fluxcd.io/substitute"
@@ -74,6 +77,8 @@ func (v *variables) substitute(doc *source.Document) error {
 		value, defined := v.values[name]
 		if !defined && v.incomplete && !hasDefault(written, name) {
 			value = placeholder(name)
+		} else if !defined && !hasDefault(written, name) {
+			v.undefined = append(v.undefined, name)
 		}
 		if value == placeholder(name) && doc.Kind != "Secret" && doc.Kind != "ConfigMap" {
 			v.placeholders, doc.Guessed = append(v.placeholders, name), true
@@ -168,4 +173,28 @@ func (r *run) usesVariables(values map[string]any) bool {
 		_, value, _ := strings.Cut(assignment, "=")
 		return value != "" && strings.Contains(fmt.Sprint(values), value)
 	})
+}
+
+// lenientFlux matches an installation of Flux in which an undefined variable is empty.
+var lenientFlux = regexp.MustCompile(`kustomize-controller:v(0|1\.[0-8])\.|StrictPostBuildSubstitutions=false`)
+
+// checkUndefinedVariables reports the variables that fail a whole Kustomization since kustomize-controller 1.9.
+// If the base revision has such variables too, its Flux evidently accepts them.
+func (r *run) checkUndefinedVariables(roots []*entry, steps []*step) {
+	affected := slices.DeleteFunc(slices.Clone(steps), func(s *step) bool { return len(s.undefined) == 0 })
+	isLenient := func(doc source.Document) bool { return doc.Kind == "Deployment" && lenientFlux.Match(doc.Text) }
+	if r.out.Summary.hasUndefined = len(affected) > 0; len(affected) == 0 ||
+		slices.ContainsFunc(steps, func(s *step) bool { return slices.ContainsFunc(s.docs, isLenient) }) ||
+		slices.ContainsFunc(roots, func(e *entry) bool { return slices.ContainsFunc(e.documents("kustomize-controller"), isLenient) }) {
+		return
+	}
+	for _, s := range affected {
+		names := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.undefined))), ", ")
+		if r.Base != nil && !r.Base.hasUndefined {
+			s.block("The change uses undefined Flux variables: " + names + ". Since kustomize-controller 1.9, that fails the whole Kustomization. " +
+				"Define each variable, give it a default as in ${NAME:=value}, or escape it as $${NAME}.")
+		} else {
+			s.assume("undefined Flux variables are assumed to be empty, as before kustomize-controller 1.9: %s", names)
+		}
+	}
 }

@@ -1,5 +1,6 @@
 // Package appset expands an Argo CD ApplicationSet into Applications. It supports the generators whose input
 // is in the repository: list, Git directory, Git file, matrix, merge, and clusters that the repository declares.
+// It also expands the Flux Operator's equivalent, the ResourceSet.
 package appset
 
 import (
@@ -24,9 +25,12 @@ type parameters = map[string]any
 
 // Cluster is a cluster that is registered with Argo CD.
 type Cluster struct {
-	Name, Server        string
-	Labels, Annotations map[string]string
+	Name, Server, Project string
+	Labels, Annotations   map[string]string
 }
+
+// Revision is what a Git generator reads.
+type Revision struct{ URL, Revision string }
 
 // Expander expands one ApplicationSet.
 type Expander struct {
@@ -37,6 +41,7 @@ type Expander struct {
 
 	// Expand sets the following fields.
 	Limitations []string
+	Revisions   []Revision
 	Inputs      []source.Path // parameter files
 	Excluded    []source.Path // directories and files that a Git generator excludes
 
@@ -89,13 +94,16 @@ func (e *Expander) application(ctx context.Context, template map[string]any, par
 	if err := yaml.Unmarshal([]byte(expanded.Patch), &patch); err != nil {
 		return nil, fmt.Errorf("invalid templatePatch: %w", err)
 	}
-	app := merge(expanded.Template, withoutEmpty(patch))
+	spec, _ := patch["spec"].(map[string]any)
+	delete(spec, "project") // Argo CD does not let a patch change it
+	app := mergePatch(expanded.Template, patch)
 	app["apiVersion"], app["kind"] = "argoproj.io/v1alpha1", "Application"
 	return json.Marshal(app)
 }
 
 func (e *Expander) expand(ctx context.Context, value any, params parameters, into any) error {
 	r := &request{Value: value, Parameters: params, GoTemplate: e.spec.GoTemplate, Options: e.spec.GoTemplateOptions}
+	_, r.IsGenerator = value.(generator)
 	text, err := task.Run(ctx, e.Pool, r)
 	if err != nil {
 		return err
@@ -113,6 +121,21 @@ func merge(base, override map[string]any) map[string]any {
 			value = merge(existing, nested)
 		}
 		out[key] = value
+	}
+	return out
+}
+
+// mergePatch is merge, except that null deletes a field.
+func mergePatch(base, patch map[string]any) map[string]any {
+	out := merge(base, nil)
+	for key, value := range patch {
+		existing, _ := out[key].(map[string]any)
+		if nested, ok := value.(map[string]any); ok {
+			value = mergePatch(existing, nested)
+		}
+		if out[key] = value; value == nil {
+			delete(out, key)
+		}
 	}
 	return out
 }

@@ -59,7 +59,7 @@ var parameterName = regexp.MustCompile(`^[\w.\[\]-]+$`)
 
 func checkTemplate(t *testing.T, text string, params parameters) {
 	t.Helper()
-	if got, err := (&request{}).expand(text); err != nil || got != text {
+	if got, err := (&request{}).expand(text, ""); err != nil || got != text {
 		t.Errorf("without parameters, %q became %q, %v", text, got, err)
 	}
 	r := &request{Parameters: params}

@@ -26,13 +26,14 @@ type settings struct {
 	Elements     []map[string]any // list
 	ElementsYaml string
 
-	RepoURL, PathParamPrefix string // git
-	Directories, Files       []pattern
+	RepoURL, Revision, PathParamPrefix string // git
+	Directories, Files                 []pattern
 
 	Generators []generator // matrix and merge
 	MergeKeys  []string
 
 	Selector metav1.LabelSelector // clusters
+	FlatList bool
 }
 
 // generate returns the parameters of each Application, and the generator's own template.
@@ -58,6 +59,9 @@ func (e *Expander) generate(ctx context.Context, g generator) (sets []parameters
 			return nil, nil, err
 		}
 		sets[i] = merge(sets[i], e.shape(parameters{"values": values}))
+	}
+	if s.FlatList {
+		sets = []parameters{{"clusters": sets}}
 	}
 	return slices.DeleteFunc(sets, func(p parameters) bool { return !selects(&filter, flatten(p)) }), s.Template, nil
 }
@@ -160,7 +164,9 @@ func (e *Expander) clusters(s *settings) (out []parameters) {
 	for _, c := range clusters {
 		if selects(&s.Selector, c.Labels) {
 			metadata := parameters{"labels": asParameters(c.Labels), "annotations": asParameters(c.Annotations)}
-			out = append(out, e.shape(parameters{"name": c.Name, "nameNormalized": normalize(c.Name), "server": c.Server, "metadata": metadata}))
+			out = append(out, e.shape(parameters{
+				"name": c.Name, "nameNormalized": normalize(c.Name), "server": c.Server, "project": c.Project, "metadata": metadata,
+			}))
 		}
 	}
 	return out

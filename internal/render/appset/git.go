@@ -19,11 +19,10 @@ type pattern struct {
 
 // matches follows Argo CD's defaults: * matches a slash in file patterns, as in "git ls-files", but not in directory patterns.
 func (p pattern) matches(name string, isDir bool) bool {
-	glob := path.Clean(p.Path)
-	if !isDir {
+	if glob := path.Clean(p.Path); !isDir {
 		return doublestar.MatchUnvalidated(glob, name) || MatchAcrossDirectories(glob, name)
 	}
-	matched, err := path.Match(glob, name)
+	matched, err := path.Match(p.Path, name) // not cleaned, so ./apps/* matches nothing
 	return err == nil && matched
 }
 
@@ -48,6 +47,9 @@ func (e *Expander) git(s *settings) (out []parameters, err error) {
 	if root.IsZero() {
 		e.limit("the ApplicationSet's git generator reads a different repository, so its Applications were not analyzed")
 		return nil, nil
+	}
+	if read := (Revision{s.RepoURL, s.Revision}); !slices.Contains(e.Revisions, read) {
+		e.Revisions = append(e.Revisions, read)
 	}
 	var found []source.Path
 	err = root.Walk(func(entry source.Path, isDir bool) bool {

@@ -25,33 +25,37 @@ type request struct {
 	Parameters parameters
 	GoTemplate bool
 	Options    []string
+	// IsGenerator leaves the entries of "values" that need the generator's own parameters as they are.
+	IsGenerator bool
 
 	functions template.FuncMap
 }
 
 func runTemplate(r *request) (json.RawMessage, error) {
 	r.functions = functions()
-	value, err := r.expand(r.Value)
+	value, err := r.expand(r.Value, "")
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(value)
 }
 
-func (r *request) expand(value any) (_ any, err error) {
+func (r *request) expand(value any, field string) (_ any, err error) {
 	switch value := value.(type) {
 	case string:
 		return r.expandText(value)
 	case []any:
 		for i := 0; i < len(value) && err == nil; i++ {
-			value[i], err = r.expand(value[i])
+			value[i], err = r.expand(value[i], field)
 		}
 	case map[string]any:
 		out := map[string]any{}
 		for _, key := range slices.Sorted(maps.Keys(value)) {
 			name, err := r.expandText(key)
-			if err == nil {
-				out[name], err = r.expand(value[key])
+			if values, ok := value[key].(map[string]any); ok && r.IsGenerator && key == "values" && (field == "git" || field == "clusters") {
+				out[name] = r.expandKnown(values)
+			} else if err == nil {
+				out[name], err = r.expand(value[key], key)
 			}
 			if err != nil {
 				return nil, err
@@ -60,6 +64,18 @@ func (r *request) expand(value any) (_ any, err error) {
 		return out, nil
 	}
 	return value, err
+}
+
+// expandKnown ignores errors: the generator expands the remaining entries again, and reports them.
+func (r *request) expandKnown(values map[string]any) map[string]any {
+	strict := *r
+	strict.Options = append(slices.Clone(r.Options), "missingkey=error")
+	for key, value := range values {
+		if expanded, err := strict.expand(value, key); err == nil {
+			values[key] = expanded
+		}
+	}
+	return values
 }
 
 var placeholder = regexp.MustCompile(`\{\{[^{}]*\}\}`)

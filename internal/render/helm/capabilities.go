@@ -1,11 +1,17 @@
 package helm
 
 import (
+	"bytes"
 	"cmp"
+	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"helm.sh/helm/v4/pkg/chart/common"
+	chartv2 "helm.sh/helm/v4/pkg/chart/v2"
+
+	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
 // KubeVersion is the Kubernetes version that charts see unless the release specifies one.
@@ -19,10 +25,15 @@ var servedAPIs = []struct{ group, versions, kinds string }{
 	{"security.istio.io", "v1 v1beta1", "AuthorizationPolicy PeerAuthentication RequestAuthentication"},
 	{"telemetry.istio.io", "v1 v1alpha1", "Telemetry"},
 	{"extensions.istio.io", "v1alpha1", "WasmPlugin"},
-	{"gateway.networking.k8s.io", "v1", "BackendTLSPolicy Gateway GatewayClass GRPCRoute HTTPRoute"},
+	{"gateway.networking.k8s.io", "v1", "BackendTLSPolicy Gateway GatewayClass GRPCRoute HTTPRoute ListenerSet ReferenceGrant TCPRoute TLSRoute"},
 	{"gateway.networking.k8s.io", "v1beta1", "Gateway GatewayClass HTTPRoute ReferenceGrant"},
 	{"gateway.networking.k8s.io", "v1alpha2", "TCPRoute TLSRoute"},
-	{"apps", "v1", "DaemonSet Deployment StatefulSet"},
+	{"", "v1", "ConfigMap Endpoints Namespace PersistentVolumeClaim Pod Secret Service ServiceAccount"},
+	{"admissionregistration.k8s.io", "v1", "MutatingWebhookConfiguration ValidatingAdmissionPolicy ValidatingWebhookConfiguration"},
+	{"apiextensions.k8s.io", "v1", "CustomResourceDefinition"},
+	{"apps", "v1", "DaemonSet Deployment ReplicaSet StatefulSet"},
+	{"discovery.k8s.io", "v1", "EndpointSlice"},
+	{"rbac.authorization.k8s.io", "v1", "ClusterRole ClusterRoleBinding Role RoleBinding"},
 	{"autoscaling", "v1 v2", "HorizontalPodAutoscaler"},
 	{"batch", "v1", "CronJob Job"},
 	{"networking.k8s.io", "v1", "Ingress IngressClass NetworkPolicy"},
@@ -43,11 +54,75 @@ func (r *Request) capabilities() (*common.Capabilities, error) {
 	out.APIVersions = append(out.APIVersions, r.APIVersions...)
 	for _, api := range servedAPIs {
 		for version := range strings.FieldsSeq(api.versions) {
-			out.APIVersions = append(out.APIVersions, api.group+"/"+version)
+			out.APIVersions = append(out.APIVersions, path.Join(api.group, version))
 			for kind := range strings.FieldsSeq(api.kinds) {
-				out.APIVersions = append(out.APIVersions, api.group+"/"+version+"/"+kind)
+				out.APIVersions = append(out.APIVersions, path.Join(api.group, version, kind))
 			}
 		}
 	}
 	return out, nil
+}
+
+// ChartFacts describe how a chart and its enabled dependencies relate to the cluster.
+// An API is GROUP/VERSION or GROUP/VERSION/KIND.
+type ChartFacts struct {
+	UnknownAPIs     []string // that templates appear to test for, and that the request does not serve
+	DefinedAPIs     []string // by the crds directories
+	TestsForUpgrade bool
+}
+
+var (
+	quotedAPI     = regexp.MustCompile(`"([a-z0-9-]+(?:\.[a-z0-9-]+)+/v\d\w*(?:/[A-Z]\w*)?)"`)
+	readsAPIs     = regexp.MustCompile(`(?i)\.APIVersions`)
+	readsRevision = regexp.MustCompile(`Release\.(IsUpgrade|IsInstall)`)
+)
+
+func (f *ChartFacts) add(chart *chartv2.Chart, served common.VersionSet) {
+	for _, template := range chart.Templates {
+		f.TestsForUpgrade = f.TestsForUpgrade || bytes.Contains(template.Data, []byte("Release.Is")) && readsRevision.Match(template.Data)
+		if !bytes.Contains(template.Data, []byte("Versions")) || !readsAPIs.Match(template.Data) {
+			continue
+		}
+		for _, match := range quotedAPI.FindAllSubmatch(template.Data, -1) {
+			if api := string(match[1]); !served.Has(api) && !slices.Contains(f.UnknownAPIs, api) {
+				f.UnknownAPIs = append(f.UnknownAPIs, api)
+			}
+		}
+	}
+	for _, file := range chart.Files {
+		if strings.HasPrefix(file.Name, "crds/") {
+			for _, doc := range source.Cut(file.Name, file.Data) {
+				doc.Kind = "CustomResourceDefinition"
+				f.DefinedAPIs = append(f.DefinedAPIs, DefinedAPIs(doc)...)
+			}
+		}
+	}
+	for _, subchart := range chart.Dependencies() {
+		f.add(subchart, served)
+	}
+	slices.Sort(f.UnknownAPIs)
+}
+
+// DefinedAPIs returns the APIs that a CustomResourceDefinition serves. It returns nil for any other document.
+func DefinedAPIs(doc source.Document) (apis []string) {
+	if doc.Kind != "CustomResourceDefinition" {
+		return nil
+	}
+	var definition struct {
+		Spec struct {
+			Group    string
+			Names    struct{ Kind string }
+			Versions []struct {
+				Name   string
+				Served bool
+			}
+		}
+	}
+	_ = doc.Decode(&definition) // an invalid definition serves nothing
+	for _, version := range definition.Spec.Versions {
+		if api := definition.Spec.Group + "/" + version.Name; version.Served {
+			apis = append(apis, api, api+"/"+definition.Spec.Names.Kind)
+		}
+	}
+	return apis
 }

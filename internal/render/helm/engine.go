@@ -32,7 +32,8 @@ type engineOutput struct {
 	Templates []renderedTemplate
 	Missing   []Dependency
 	Failure   *TemplateError // if set, Templates is incomplete
-	Storable  bool           // it contains neither the release's values nor those of a Secret
+	Facts     ChartFacts
+	Storable  bool // it contains neither the release's values nor those of a Secret
 }
 
 type renderedTemplate struct {
@@ -72,6 +73,10 @@ func runEngine(r *Request) (out engineOutput, err error) {
 		return out, err
 	}
 	options := common.ReleaseOptions{Name: r.Name, Namespace: r.Namespace, Revision: 1, IsInstall: true}
+	if r.IsUpgrade {
+		options.Revision, options.IsInstall, options.IsUpgrade = 2, false, true
+	}
+	out.Facts.add(chart, capabilities.APIVersions)
 	const skipSchemaValidation = true // validation resolves $ref over HTTP and from local files
 	top, err := commonutil.ToRenderValuesWithSchemaValidation(chart, values, options, capabilities, skipSchemaValidation)
 	if err != nil {
@@ -90,7 +95,7 @@ func runEngine(r *Request) (out engineOutput, err error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		if !strings.HasSuffix(name, "NOTES.txt") {
-			out.Templates = append(out.Templates, renderedTemplate{names[name], slices.DeleteFunc(splitOutput(texts[name]), isUnusedHook)})
+			out.Templates = append(out.Templates, renderedTemplate{names[name], slices.DeleteFunc(splitOutput(texts[name]), IsTransientHook)})
 		}
 	}
 	out.Storable = removeSecretValues(out.Templates) && out.Failure == nil && len(out.Missing) == 0

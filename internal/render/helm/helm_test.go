@@ -1,6 +1,11 @@
 package helm
 
 import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -29,7 +34,8 @@ func renderTemplate(t *testing.T, template string) string {
 	}
 	request := &Request{Chart: chart, Name: "app", Values: Values{Parameters: []Parameter{{Name: "large", Value: "10000000"}}}}
 	chart.DropUnusedFiles(&request.Values)
-	docs, _, err := Render(t.Context(), pool, request, result.Source{})
+	out, err := Render(t.Context(), pool, request, result.Source{})
+	docs := out.Documents
 	if err != nil || len(docs) != 1 {
 		t.Fatalf("got %d documents, want 1: %v", len(docs), err)
 	}
@@ -64,5 +70,22 @@ func TestFindSelectsTheHighestMatchingVersion(t *testing.T) {
 		if found := (&Store{}).Find(t.Context(), Reference{Name: "app", Version: version}, dir); found.Path.Base() != want {
 			t.Errorf("version %q: got %s, want %s", version, found.Path.Base(), want)
 		}
+	}
+}
+
+func TestArchiveFileLimit(t *testing.T) {
+	var archive bytes.Buffer
+	zipped := gzip.NewWriter(&archive)
+	files, metadata := tar.NewWriter(zipped), "{apiVersion: v2, name: app, version: 1.0.0}"
+	err := files.WriteHeader(&tar.Header{Name: "app/Chart.yaml", Size: int64(len(metadata))})
+	_, writeErr := files.Write([]byte(metadata))
+	for i := range maxChartFiles {
+		err = errors.Join(err, files.WriteHeader(&tar.Header{Name: fmt.Sprint("app/files/", i)}))
+	}
+	if err := errors.Join(err, writeErr, files.Close(), zipped.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := runEngine(&Request{Chart: &Chart{Archive: archive.Bytes()}}); !errors.Is(err, errTooLarge) {
+		t.Errorf("got %v, want %v", err, errTooLarge)
 	}
 }

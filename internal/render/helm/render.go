@@ -1,7 +1,6 @@
 package helm
 
 import (
-	"bytes"
 	"context"
 	"regexp"
 	"slices"
@@ -18,6 +17,7 @@ type Request struct {
 	Name, Namespace string
 	Values          Values
 	IgnoreDefaults  bool // do not use the chart's values.yaml
+	IsUpgrade       bool
 	KubeVersion     string
 	APIVersions     []string
 	// ValuesIncomplete makes a template error affect only that template, as it does when a dependency is missing.
@@ -46,13 +46,19 @@ type Dependency struct {
 // separator is a document marker. Helm accepts content directly after it, which templates that trim whitespace produce.
 var separator = regexp.MustCompile(`(?m)^---([^\s-])`)
 
-// Render returns the resources of a release, and the dependencies that were omitted. If any were omitted or the values
-// are incomplete, a TemplateError comes with the resources of the other templates.
-// Resources from an archive are attributed to declared.
-func Render(ctx context.Context, pool *sandbox.Pool, r *Request, declared result.Source) ([]source.Document, []Dependency, error) {
+// Output is a rendered release.
+type Output struct {
+	Documents []source.Document
+	Missing   []Dependency // omitted
+	ChartFacts
+}
+
+// Render renders a release. If dependencies were omitted or the values are incomplete, a TemplateError comes with
+// the resources of the other templates. Resources from an archive are attributed to declared. The output is never nil.
+func Render(ctx context.Context, pool *sandbox.Pool, r *Request, declared result.Source) (*Output, error) {
 	out, err := task.RunCached(ctx, pool, r.CacheDir, r)
 	if err != nil {
-		return nil, nil, err
+		return &Output{}, err
 	}
 	slices.SortStableFunc(out.Missing, func(a, b Dependency) int { return strings.Compare(a.Alias, b.Alias) })
 	if out.Failure != nil {
@@ -73,7 +79,7 @@ func Render(ctx context.Context, pool *sandbox.Pool, r *Request, declared result
 		}
 		all = append(all, docs...)
 	}
-	return all, out.Missing, err
+	return &Output{all, out.Missing, out.Facts}, err
 }
 
 // splitOutput splits the output of one template into documents.
@@ -106,17 +112,4 @@ func locate(docs []source.Document, file string, template []byte) {
 		}
 		seen[doc.Kind]++
 	}
-}
-
-// isUnusedHook reports a hook that neither an installation nor an upgrade creates, such as a test.
-func isUnusedHook(doc source.Document) bool {
-	const annotation = "helm.sh/hook"
-	var resource struct {
-		Metadata struct{ Annotations map[string]string }
-	}
-	if !bytes.Contains(doc.Text, []byte(annotation)) || doc.Decode(&resource) != nil {
-		return false
-	}
-	events := resource.Metadata.Annotations[annotation]
-	return events != "" && !strings.Contains(events, "install") && !strings.Contains(events, "upgrade")
 }

@@ -24,6 +24,8 @@ type Values struct {
 	Merged     map[string]any
 	Parameters []Parameter  // override Merged, in order
 	Files      []ValuesFile `json:"-"`
+
+	set []Parameter // already applied to Merged
 }
 
 // ValuesFile is a file or ConfigMap that contributed values.
@@ -83,17 +85,40 @@ func (v *Values) withParameters() (map[string]any, error) {
 		return nil, err
 	}
 	for _, p := range v.Parameters {
-		parse := strvals.ParseInto
-		if p.Literal {
-			parse = strvals.ParseLiteralInto
-		} else if p.ForceString {
-			parse = strvals.ParseIntoString
-		}
-		if parse(p.Name+"="+p.Value, values) != nil {
-			return nil, fmt.Errorf("cannot set the Helm value %q: check its name and syntax", p.Name)
+		if err := p.applyTo(values); err != nil {
+			return nil, err
 		}
 	}
 	return values, nil
+}
+
+func (p Parameter) applyTo(values map[string]any) error {
+	parse := strvals.ParseInto
+	if p.Literal {
+		parse = strvals.ParseLiteralInto
+	} else if p.ForceString {
+		parse = strvals.ParseIntoString
+	}
+	if parse(p.Name+"="+p.Value, values) != nil {
+		return fmt.Errorf("cannot set the Helm value %q: check its name and syntax", p.Name)
+	}
+	return nil
+}
+
+// Set applies a parameter immediately, so that later values can override it. It modifies nested maps in place.
+func (v *Values) Set(p Parameter) error {
+	v.Merge(nil)
+	v.set = append(v.set, p)
+	return p.applyTo(v.Merged)
+}
+
+// KeepIntegers repeats the calls of Set that were not overridden as Parameters, because Merged loses the type of its numbers.
+func (v *Values) KeepIntegers() {
+	for _, p := range v.set {
+		if again, err := (&Values{Merged: v.Merged, Parameters: []Parameter{p}}).Resolve(); err == nil && source.Digest(again) == source.Digest(v.Merged) {
+			v.Parameters = append(v.Parameters, p)
+		}
+	}
 }
 
 func copyAsJSON(values map[string]any) (map[string]any, error) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/userfile"
@@ -30,6 +31,8 @@ type repository struct {
 	root       string
 	git        bool
 	unconfined bool
+	hides      func(key string) bool // nil means no file
+	hiddenErr  error
 	// Paths are displayed relative to anchor, which the user typed as anchorName.
 	anchor, anchorName string
 }
@@ -89,6 +92,26 @@ func (p Path) ConfinedOnlyInGit() Path {
 	return Path{&repo, p.abs}
 }
 
+// Hiding returns the same path in a view of the repository that lacks some files. Directories stay visible.
+func (p Path) Hiding(reason string, hides func(key string) bool) Path {
+	repo := *p.repo
+	repo.hides, repo.hiddenErr = hides, hiddenFile(reason)
+	return Path{&repo, p.abs}
+}
+
+type hiddenFile string
+
+func (reason hiddenFile) Error() string        { return string(reason) }
+func (reason hiddenFile) Is(target error) bool { return target == fs.ErrNotExist }
+
+func (p Path) isHidden() bool {
+	if p.repo.hides == nil || !p.repo.hides(p.abs) {
+		return false
+	}
+	info, err := p.Hiding("", nil).Stat()
+	return err == nil && !info.IsDir()
+}
+
 // Confined reports whether access is limited to the repository.
 func (p Path) Confined() bool { return !p.repo.unconfined }
 
@@ -144,6 +167,8 @@ func access[T any](p Path, operation func(name string) (T, error)) (out T, err e
 	switch {
 	case p.Confined() && !p.Root().Contains(p.Resolved()):
 		err = ErrOutside
+	case p.isHidden():
+		err = p.repo.hiddenErr
 	case p.repo.tree != nil:
 		out, err = operation(p.From(p.Root()))
 	default:
@@ -193,12 +218,16 @@ func (p Path) IsMissing() bool {
 
 // List returns the entries of a directory, sorted by name.
 func (p Path) List() ([]fs.DirEntry, error) {
-	return access(p, func(name string) ([]fs.DirEntry, error) {
+	entries, err := access(p, func(name string) ([]fs.DirEntry, error) {
 		if p.repo.tree != nil {
 			return fs.ReadDir(p.repo.tree, name)
 		}
 		return os.ReadDir(name)
 	})
+	if p.repo.hides != nil {
+		entries = slices.DeleteFunc(slices.Clone(entries), func(e fs.DirEntry) bool { return p.Join(e.Name()).isHidden() })
+	}
+	return entries, err
 }
 
 // Walk calls visit for every entry below a directory, except .git. It enters a directory if visit returns true.
