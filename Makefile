@@ -151,6 +151,7 @@ e2e-dist:
 e2e: build ## Run the plugin against a real API server, kubectl, krew and istiod (select tests with E2E_FLAGS)
 	$(MAKE) -j 2 e2e-dist e2e-build
 	cd e2e && $(GO) test -vet=off -count=1 -parallel 4 -timeout 30m -v $(E2E_FLAGS) .
+	cd e2e && $(GO) test -vet=off -count=1 -v ./charts
 
 .PHONY: gateway-conformance
 gateway-conformance: build e2e-build ## Check predictions against the Gateway API conformance suite

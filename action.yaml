@@ -23,6 +23,14 @@ inputs:
   accepted:
     description: Directory of accepted changes. Defaults to the "accepted" setting in the base revision of .mesh-audit.yaml.
     default: ""
+  allow-network:
+    description: >-
+      What may be downloaded. "known" downloads Helm charts and Kustomize resources only from the hosts that the base revision uses.
+      "true" allows any host, and "false" none. By default, only the remote resources of the kustomize input are downloaded.
+    default: ""
+  cache:
+    description: Whether to keep downloaded charts between runs. Pull requests from forks can read the cache.
+    default: "true"
   args:
     description: Extra arguments for "kubectl mesh-audit diff", one per line.
     default: ""
@@ -65,7 +73,7 @@ runs:
         BINARY: ${{ inputs.binary }}
         # github.action_ref can be a commit SHA. The release workflow checks that this version equals its tag.
         VERSION: ${{ inputs.version || 'v0.1.0' }}
-        RELEASES: ${{ github.server_url }}/mesh-audit/mesh-audit/releases/download
+        SERVER: ${{ github.server_url }}
       run: |
         set -euo pipefail
         if [ -n "$BINARY" ]; then
@@ -77,8 +85,11 @@ runs:
         archive="kubectl-mesh_audit_${os}_${arch}.tar.gz"
         to="$RUNNER_TEMP/mesh-audit"
         mkdir -p "$to"
-        curl -fsSL --retry 3 -o "$to/$archive" "$RELEASES/$VERSION/$archive"
-        curl -fsSL --retry 3 -o "$to/checksums.txt" "$RELEASES/$VERSION/checksums.txt"
+        download() {
+          local from="$1/mesh-audit/mesh-audit/releases/download/$VERSION"
+          curl -fsSL --retry 3 -o "$to/$archive" "$from/$archive" && curl -fsSL --retry 3 -o "$to/checksums.txt" "$from/checksums.txt"
+        }
+        download https://github.com || download "$SERVER" # GitHub Enterprise Server can have a mirror
         want=$(awk -v name="$archive" '$2 == name { print $1 }' "$to/checksums.txt")
         if command -v sha256sum > /dev/null; then have=$(sha256sum "$to/$archive"); else have=$(shasum -a 256 "$to/$archive"); fi
         if [ -z "$want" ] || [ "$want" != "${have%% *}" ]; then
@@ -95,8 +106,14 @@ runs:
         PR_BASE: ${{ github.event.pull_request.base.sha }}
         PR_HEAD: ${{ github.event.pull_request.head.sha }}
         PREVIOUS: ${{ github.event.merge_group.base_sha || github.event.before }}
+        SERVER: ${{ github.server_url }}
+        FETCH_TOKEN: ${{ github.token }}
       run: |
         set -euo pipefail
+        # A checkout with "persist-credentials: false" has no credentials. Git asks this helper only if the server requires some.
+        git() {
+          command git -c "credential.$SERVER.helper=!f() { echo username=x-access-token; echo \"password=\$FETCH_TOKEN\"; }; f" "$@"
+        }
         fail() { echo "::error::mesh-audit: $1"; exit 2; }
         shallow=$(git rev-parse --is-shallow-repository)
         # Prints the commit of a revision, and fetches it if necessary. A complete clone stays complete.
@@ -143,6 +160,16 @@ runs:
         fi
         echo "base=git:$base" >> "$GITHUB_OUTPUT"
 
+    - id: restore
+      if: inputs.cache == 'true' && inputs.allow-network
+      uses: actions/cache/restore@v4
+      with:
+        path: ${{ runner.temp }}/mesh-audit/cache/charts
+        key: mesh-audit-charts-${{ github.job }}
+        restore-keys: |
+          mesh-audit-charts-${{ github.job }}-
+          mesh-audit-charts-
+
     - id: diff
       shell: bash
       env:
@@ -153,6 +180,9 @@ runs:
         "ON": ${{ inputs.on }}
         FAIL_ON: ${{ inputs.fail-on }}
         ACCEPTED: ${{ inputs.accepted }}
+        NETWORK: ${{ inputs.allow-network }}
+        CACHE_NAME: mesh-audit-charts-${{ github.job }}
+        RESTORED: ${{ steps.restore.outputs.cache-matched-key }}
         ARGS: ${{ inputs.args }}
         KEY: ${{ inputs.comment-key }}
         JOB: ${{ github.workflow }} ${{ github.job }} ${{ toJSON(matrix) }}
@@ -171,6 +201,10 @@ runs:
         add "$ON" --on
         add "$FAIL_ON" --fail-on
         add "$ACCEPTED" --accepted
+        if [ -n "$NETWORK" ]; then
+          args+=("--allow-network=$NETWORK")
+          export MESH_AUDIT_CACHE_DIR="$RUNNER_TEMP/mesh-audit/cache"
+        fi
         add "$ARGS"
         if [[ "$("$BINARY" diff --help)" != *--settings-from* ]]; then
           echo "::warning::mesh-audit: this version cannot enforce the conditions in .mesh-audit.yaml. Use a newer version"
@@ -201,12 +235,24 @@ runs:
           "$BINARY" "${args[@]}" -o json > "$to/report.json" 2> /dev/null || true
           if [ "$(tail -n 1 "$to/report.json")" = "}" ] && ! grep -q '^  "gates":' "$to/report.json"; then verdict=0; fi
         fi
+        # A cache entry cannot be updated, so its key identifies its archives.
+        if [ -n "$NETWORK" ] && [ -d "$MESH_AUDIT_CACHE_DIR/charts" ]; then
+          key=$CACHE_NAME-$(find "$MESH_AUDIT_CACHE_DIR/charts" -name '*.receipt' -exec git hash-object {} + | sort | git hash-object --stdin)
+          if [ "$key" != "$RESTORED" ]; then echo "cache-key=$key" >> "$GITHUB_OUTPUT"; fi
+        fi
         cat "$to/comment.md" >> "$GITHUB_STEP_SUMMARY"
         {
           echo "status=$status"
           echo "verdict=$verdict"
           echo "comment=$to/comment.md"
         } >> "$GITHUB_OUTPUT"
+
+    - id: save
+      if: inputs.cache == 'true' && steps.diff.outputs.cache-key
+      uses: actions/cache/save@v4
+      with:
+        path: ${{ runner.temp }}/mesh-audit/cache/charts
+        key: ${{ steps.diff.outputs.cache-key }}
 
     - id: comment
       if: inputs.comment == 'true' && github.event.pull_request.number

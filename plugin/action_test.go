@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -15,8 +16,8 @@ import (
 )
 
 type actionStep struct {
-	ID, If, Shell, Run string
-	Env                map[string]string
+	ID, If, Shell, Run, Uses string
+	Env, With                map[string]string
 }
 
 // actionRunner is the part of a GitHub Actions runner that action.yaml needs.
@@ -65,7 +66,29 @@ func action(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
+// cache implements the steps of actions/cache. The entries are directories in $WORK/actions-cache.
+func (r *actionRunner) cache(step actionStep) {
+	entries, path := filepath.Join(r.ts.Getenv("WORK"), "actions-cache"), r.expand(step.With["path"])
+	switch name, _, _ := strings.Cut(step.Uses, "@"); name {
+	case "actions/cache/save":
+		r.ts.Check(os.CopyFS(filepath.Join(entries, r.expand(step.With["key"])), os.DirFS(path)))
+		r.log.WriteString("saved the cache\n")
+	case "actions/cache/restore":
+		prefix, _, _ := strings.Cut(r.expand(step.With["restore-keys"]), "\n")
+		if matches, _ := filepath.Glob(filepath.Join(entries, prefix+"*")); len(matches) > 0 {
+			r.ts.Check(os.CopyFS(path, os.DirFS(matches[0])))
+			r.values["steps."+step.ID+".outputs.cache-matched-key"] = filepath.Base(matches[0])
+		}
+	default:
+		r.ts.Fatalf("step %s uses an unknown action", step.ID)
+	}
+}
+
 func (r *actionRunner) run(step actionStep) int {
+	if step.Uses != "" {
+		r.cache(step)
+		return 0
+	}
 	if step.Shell != "bash" || strings.Contains(step.Run, "${{") {
 		r.ts.Fatalf("step %s must use bash, and pass expressions through env to prevent script injection", step.ID)
 	}

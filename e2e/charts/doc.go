@@ -1,0 +1,2 @@
+// Package charts tests chart downloads against a real OCI registry and an HTTP chart repository, both on loopback.
+package charts
