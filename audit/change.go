@@ -131,7 +131,7 @@ func (c *Computation) touched(r *run) (namespaces map[string]bool, few bool) {
 	}
 	for _, o := range changed {
 		switch key := (snapshot.Key{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}); {
-		case o.Kind == "NetworkPolicy": // istiod does not read it
+		case o.Kind == "NetworkPolicy", o.Kind == "PodMonitor", o.Kind == "ServiceMonitor": // istiod does not read them
 		case namespaced[o.Kind] && !c.isRoot(r, o.Namespace):
 			namespaces[o.Namespace] = true
 		case o.Kind == "AuthorizationPolicy" && !c.isRoot(r, o.Namespace) && !dynamic:

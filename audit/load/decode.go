@@ -166,9 +166,13 @@ func (out *parsed) skipUnread(d document) bool {
 		return false
 	}
 	out.ignored = append(out.ignored, kindName(gk))
-	if tells(gk) {
+	if tells(gk) || mayCall(gk, d.text) {
 		if root, p := parseYAML(d); p == nil && root != nil {
-			out.tell(gk, root)
+			it := item{line: root.Line, node: root}
+			out.tellOf(&it, gk)
+			if h, p := headOf(&it); p == nil {
+				out.addCaller(&it, h)
+			}
 		}
 	}
 	return true
@@ -271,6 +275,7 @@ func (out *parsed) single(it item, h head) {
 			}
 			out.ignored = append(out.ignored, kindName(gk))
 			out.tellOf(&it, gk)
+			out.addCaller(&it, h)
 			return
 		}
 		ref.Kind, ref.Namespace = meant, cmp.Or(ref.Namespace, out.namespace)

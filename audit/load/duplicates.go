@@ -46,7 +46,7 @@ func (r *Result) dropDuplicates() {
 		}
 		again := r.Objects[by].Source
 		includedTwice := again == o.Source && reflect.DeepEqual(o.Obj, r.Objects[by].Obj)
-		if includedTwice || compatible[i] {
+		if includedTwice || compatible[i] || isCaller(ids[i].groupKind) {
 			continue
 		}
 		r.Repeated++

@@ -55,14 +55,18 @@ var runningPod = fieldsOf[corev1.Pod](map[string]*fields{
 	}),
 	"spec": fieldsOf[corev1.PodSpec](map[string]*fields{
 		"nodeName": nil, "serviceAccountName": nil, "serviceAccount": nil, "hostNetwork": nil, "hostname": nil, "subdomain": nil,
-		"containers": container, "initContainers": container,
+		"containers": container, "initContainers": container, "securityContext": nil, "dnsPolicy": nil, "dnsConfig": nil,
 	}),
 	"status": fieldsOf[corev1.PodStatus](map[string]*fields{
 		"phase": nil, "podIP": nil, "podIPs": nil, "conditions": fieldsOf[corev1.PodCondition](map[string]*fields{"type": nil, "status": nil}),
 	}),
 })
 
-var container = fieldsOf[corev1.Container](map[string]*fields{"name": nil, "image": nil, "ports": nil, "restartPolicy": nil, "args": nil, "env": nil})
+var container = fieldsOf[corev1.Container](map[string]*fields{
+	"name": nil, "image": nil, "ports": nil, "restartPolicy": nil, "command": nil, "args": nil, "env": nil,
+	"startupProbe": nil, "readinessProbe": nil, "livenessProbe": nil,
+	"securityContext": fieldsOf[corev1.SecurityContext](map[string]*fields{"runAsUser": nil, "runAsGroup": nil}),
+})
 
 // json is the item as JSON, with what is read of it: nil is all. It is a problem if
 // not all that is passed over is known to be harmless.

@@ -17,14 +17,14 @@ type liveKind struct {
 // liveKinds are all the kinds to list. Of one namespace alone the cluster-scoped
 // kinds are not read.
 func (l *live) liveKinds() []liveKind {
-	list := slices.Concat(kubernetesResources, istioResources, routingResources, unmodelledResources)
+	list := slices.Concat(kubernetesResources, istioResources, routingResources, unmodelledResources, callerResources)
 	if !l.mayServe(discoveryv1.SchemeGroupVersion.WithResource("endpointslices")) {
 		list = append(list, liveKind{groupKind{Kind: "Endpoints"}, "endpoints", v1, "service endpoints"})
 	}
 	if l.options.OnlyNamespace == "" {
 		return list
 	}
-	return slices.DeleteFunc(list, func(k liveKind) bool { return kinds[k.groupKind].cluster })
+	return slices.DeleteFunc(list, func(k liveKind) bool { return k.definition().cluster })
 }
 
 var (

@@ -41,7 +41,7 @@ func (l *live) read(ctx context.Context, k liveKind, namespace string) {
 // absent tells that the API server does not have a kind. Those that many clusters
 // lack, or that are not modelled, need not be there.
 func (l *live) absent(k liveKind) {
-	switch kind := kinds[k.groupKind]; {
+	switch kind := k.definition(); {
 	case kind.unmodelled, kind.optional:
 	case kind.spec != nil:
 		l.gap(result.Assumed, result.Ref{Kind: k.Kind},
@@ -55,6 +55,10 @@ func (l *live) unread(k liveKind, why string) {
 	if k.groupKind == networkPolicy { // optional, because existing roles may not grant it
 		l.builder.NetworkPoliciesUnread()
 		l.gap(result.Assumed, result.Ref{Kind: k.Kind}, "cannot list %s: %s; NetworkPolicies are not evaluated", k.resourceName(), why)
+		return
+	}
+	if isCaller(k.groupKind) {
+		l.gap(result.Assumed, result.Ref{Kind: k.Kind}, "cannot list %s: %s; %s are not checked", k.resourceName(), why, k.facts)
 		return
 	}
 	l.gap(result.Unread, result.Ref{Kind: k.Kind}, "cannot list %s: %s; the analysis has no data on %s", k.resourceName(), why, k.facts)

@@ -93,7 +93,7 @@ func (k *liveKind) isObject(obj runtime.Object, m metav1.Object) error {
 		return fmt.Errorf("expected kind %s in the API server's response, but found %s", k.Kind, is)
 	case m.GetName() == "":
 		return errors.New("the object has no name")
-	case m.GetNamespace() == "" && !kinds[k.groupKind].cluster:
+	case m.GetNamespace() == "" && !k.definition().cluster:
 		return errors.New("the object has no namespace")
 	}
 	return nil

@@ -17,7 +17,7 @@ import (
 
 // page gets a page of a list. Objects that have to be left out become gaps of b.
 func (l *live) page(ctx context.Context, k liveKind, gvr schema.GroupVersionResource, namespace string, o metav1.ListOptions, b *snapshot.Builder) (runtime.Object, error) {
-	kind := kinds[k.groupKind]
+	kind := k.definition()
 	if kind.cluster {
 		namespace = ""
 	}
@@ -25,6 +25,9 @@ func (l *live) page(ctx context.Context, k liveKind, gvr schema.GroupVersionReso
 		SpecificallyVersionedParams(&o, metav1.ParameterCodec, schema.GroupVersion{Version: "v1"})
 	want := gvr.GroupVersion().WithKind(k.Kind + "List")
 	switch {
+	case isCaller(k.groupKind):
+		decode := func(text []byte) (runtime.Object, error) { return decodeCaller(k.groupKind, text) }
+		return k.itemByItem(ctx, request.SetHeader("Accept", runtime.ContentTypeJSON), want, decode, b)
 	case kind.unmodelled:
 		return k.itemByItem(ctx, request.SetHeader("Accept", runtime.ContentTypeJSON), want, decodeUnmodelled, b)
 	case kind.spec != nil:

@@ -24,17 +24,17 @@ func decodeRunning(it *item, pod *corev1.Pod) bool {
 	}
 	proxy, _ := snapshot.FindProxyContainer(&pod.Spec)
 	pod.Spec.Containers = slim(pod.Spec.Containers, proxy)
-	pod.Spec.InitContainers = slim(pod.Spec.InitContainers, proxy)
+	pod.Spec.InitContainers = slices.Clone(pod.Spec.InitContainers)
 	pod.Status.Conditions = slices.DeleteFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type != corev1.PodReady })
 	return true
 }
 
 // slim is the containers in no more memory than they need: arguments and
-// variables are read of the proxy only.
+// variables are read only of the proxy and of init containers.
 func slim(list []corev1.Container, proxy *corev1.Container) []corev1.Container {
 	for i := range list {
 		if c := &list[i]; c != proxy {
-			c.Args, c.Env = nil, nil
+			c.Command, c.Args, c.Env = nil, nil, nil
 		}
 	}
 	return slices.Clone(list)

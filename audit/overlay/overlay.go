@@ -325,6 +325,11 @@ func (l *laying) merged(rows *snapshot.Snapshot, overrides snapshot.Overrides) *
 	} else {
 		maps.Copy(out.Elsewhere, rows.Elsewhere)
 	}
+	if len(rows.CRDs) > 0 {
+		out.CRDs = map[string]snapshot.CRD{}
+		maps.Copy(out.CRDs, l.base.CRDs)
+		maps.Copy(out.CRDs, rows.CRDs)
+	}
 	out.Overrides = overrides
 	out.ImplyNamespaces()
 	return &out

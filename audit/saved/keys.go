@@ -15,6 +15,8 @@ const (
 	keyPorts
 	keyNoProxy
 	keyProxy
+	keyStartup
+	keyChecks
 )
 
 func portsKey(list []snapshot.ContainerPort) []byte {

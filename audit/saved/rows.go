@@ -114,6 +114,9 @@ func (c *coder) mesh(m *Mesh) {
 		c.row(&v.Meta)
 		optional(c, &v.Spec, func(c *coder, spec *k8snetworkingv1.NetworkPolicySpec) { c.row(spec) })
 	})
+	if c.format >= 10 {
+		list(c, &s.Callers, caller)
+	}
 }
 
 func routing(c *coder, v *snapshot.Routing) {
@@ -312,6 +315,9 @@ func istiod(c *coder, i *snapshot.Istiod) {
 	if c.format >= 7 {
 		c.row(&i.Pod)
 	}
+	if c.format >= 10 {
+		c.row(&i.TrustedZtunnels)
+	}
 }
 
 func scaler(c *coder, v *snapshot.Scaler) {
@@ -337,6 +343,10 @@ func pod(c *coder, p *snapshot.Pod) {
 	shared(c, &p.Ports, func() []byte { return portsKey(p.Ports) }, ports)
 	shared(c, &p.Proxy, func() []byte { return proxyKey(p.Proxy) }, func(c *coder, v **snapshot.ProxyContainer) { optional(c, v, proxy) })
 	c.row(&p.Assumed)
+	if c.format >= 10 {
+		sharedOptional(c, &p.Startup, keyStartup, podStartup)
+		sharedOptional(c, &p.Checks, keyChecks, podChecks)
+	}
 }
 
 func ports(c *coder, v *[]snapshot.ContainerPort) {

@@ -24,6 +24,8 @@ func (b *Builder) Absorb(other *Builder) {
 	maps.Copy(s.Balancers, o.Balancers)
 	if s.CRDs == nil {
 		s.CRDs = o.CRDs
+	} else {
+		maps.Copy(s.CRDs, o.CRDs)
 	}
 	b.endpoints = append(b.endpoints, other.endpoints...)
 	maps.Copy(b.hasCA, other.hasCA)

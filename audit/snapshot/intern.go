@@ -12,10 +12,16 @@ type interner struct {
 	strings map[string]string
 	sets    map[string]map[string]string // by canonical text
 	configs map[string]string            // what is allowed of the ProxyConfigs seen
+
+	startups map[string]*PodStartup
+	checks   map[string]*PodChecks
 }
 
 func newInterner() interner {
-	return interner{strings: map[string]string{}, sets: map[string]map[string]string{}, configs: map[string]string{}}
+	return interner{
+		strings: map[string]string{}, sets: map[string]map[string]string{}, configs: map[string]string{},
+		startups: map[string]*PodStartup{}, checks: map[string]*PodChecks{},
+	}
 }
 
 // string returns s, or an equal string seen before.

@@ -116,7 +116,9 @@ func (d *digester) row(meta *Meta, row any) {
 		} else {
 			d.add(meta, r)
 		}
-	case *Routing:
+	case *Istiod:
+		d.add(meta, r.digested())
+	case *Routing, *Caller:
 		d.keep(meta, r)
 	case *Scaler, *Budget, *Config[*flowcontrolv1.FlowSchemaSpec], *Config[*flowcontrolv1.PriorityLevelConfigurationSpec]: // they change nothing that istiod sends
 	case *Unmodelled:

@@ -56,6 +56,7 @@ func (b *Builder) podOf(m *metav1.ObjectMeta, spec *corev1.PodSpec, src result.S
 			p.Ports = b.appendPorts(p.Ports, &spec.InitContainers[i])
 		}
 	}
+	b.addStartup(&p, m, spec)
 	return p
 }
 

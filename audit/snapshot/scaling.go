@@ -92,7 +92,10 @@ func (b *Builder) addScaling(obj runtime.Object, src result.Source) bool {
 			b.addResizer(o, src)
 			return true
 		}
-		return o.GetKind() == "ScaledObject" && b.addScaledObject(o, src)
+		if o.GetKind() == "ScaledObject" {
+			return b.addScaledObject(o, src)
+		}
+		return b.addCaller(o, src)
 	default:
 		return false
 	}

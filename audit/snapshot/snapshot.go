@@ -114,11 +114,14 @@ type Snapshot struct {
 	// listing them failed, or the snapshot file predates them.
 	NetworkPoliciesUnread bool
 
+	// Callers make the API server or Prometheus send requests. istiod does not read them.
+	Callers []Caller
+
 	InvalidCABundles []InvalidCABundle
 	UnusedCABundles  []UnusedCABundle
 
 	Routing    []Routing
-	CRDs       map[string]CRD // by kind of the Gateway API; nil: not known, as in files
+	CRDs       map[string]CRD // by kind of the Gateway API; kinds that are missing are not known
 	Unmodelled []Unmodelled
 	Gaps       []result.Gap
 	Partial    string // namespace, when only one was read; empty: the whole mesh
@@ -254,6 +257,9 @@ type Istiod struct {
 	// together: node selector and affinity, tolerations, resources; empty in a snapshot of
 	// format 6 or less.
 	Pod corev1.PodSpec `json:"-"`
+	// TrustedZtunnels lists the service accounts, as "namespace/name,...", that may request certificates for other pods.
+	// It is empty if unknown.
+	TrustedZtunnels string `json:"-"`
 }
 
 // SharedMeshConfig names the ConfigMap, in istiod's own namespace, that istiod
@@ -304,6 +310,11 @@ type Pod struct {
 	Ports               []ContainerPort // of all containers and native sidecars, in pod order
 	Proxy               *ProxyContainer // nil: the pod has no Istio proxy
 	Assumed             bool            // made by completion from a workload's template
+
+	// Startup is nil for most pods, and in a snapshot of format 9 or less.
+	Startup *PodStartup `json:",omitempty"`
+	// Checks can be nil. It is not part of the digest, so that an earlier snapshot still equals its manifests.
+	Checks *PodChecks `json:"-"`
 }
 
 // ContainerPort is one declared port of a container.

@@ -83,6 +83,8 @@ func (b *Builder) addIstiod(o *appsv1.Deployment, src result.Source) {
 		MaxSurge:  surge, MaxUnavailable: unavailable,
 		ServiceAccount: o.Spec.Template.Spec.ServiceAccountName,
 		Pod:            placement(&o.Spec.Template.Spec),
+
+		TrustedZtunnels: trustedZtunnels(c),
 	})
 }
 
@@ -197,10 +199,10 @@ func allowedData(data map[string]string) map[string]string {
 	return out
 }
 
-// addWebhook keeps the configuration if it injects sidecars.
+// addWebhook keeps the configuration as a Webhook if it injects sidecars, and otherwise as a Caller.
 func (b *Builder) addWebhook(o *admissionv1.MutatingWebhookConfiguration, src result.Source) bool {
 	if !InjectsSidecars(o) {
-		return false
+		return b.addMutatingWebhook(o, src)
 	}
 	m := b.metaOf("MutatingWebhookConfiguration", &o.ObjectMeta, src)
 	m.Namespace = ""

@@ -1,0 +1,199 @@
+package snapshot
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+	"sigs.k8s.io/gateway-api/pkg/consts"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// Caller is a resource that makes the API server or Prometheus send requests: a webhook configuration, an APIService,
+// a CRD with a conversion webhook, a PodMonitor or a ServiceMonitor. A Prometheus resource is a Caller without targets.
+type Caller struct {
+	Meta
+	Targets []CallerTarget `json:",omitempty"`
+	// Selector selects the pods or Services of a monitor, in these namespaces. "*" means all namespaces.
+	Selector   *metav1.LabelSelector `json:",omitempty"`
+	Namespaces []string              `json:",omitempty"`
+}
+
+// CallerTarget is a Service that the API server calls, or a port that Prometheus scrapes.
+type CallerTarget struct {
+	Probe                     // Field is in the Caller
+	Namespace, Service string `json:",omitempty"` // only for the API server
+	// ServicePort and ContainerPort are port names. They replace Probe.Port, which is a container port for a monitor.
+	ServicePort, ContainerPort string `json:",omitempty"`
+}
+
+const (
+	metricsPath = "/metrics"
+	webhookPort = 443
+)
+
+// callerObject has the fields that are read of all kinds of callers.
+type callerObject struct {
+	Metadata metav1.ObjectMeta
+	Webhooks []struct{ ClientConfig clientConfig }
+	Spec     struct {
+		Service    *admissionv1.ServiceReference
+		Conversion struct {
+			Strategy string
+			Webhook  struct{ ClientConfig clientConfig }
+		}
+
+		Group    string
+		Names    struct{ Kind string }
+		Versions []struct {
+			Name   string
+			Served bool
+		}
+
+		Selector          *metav1.LabelSelector
+		NamespaceSelector struct {
+			Any        bool
+			MatchNames []string
+		}
+		Endpoints, PodMetricsEndpoints []monitorEndpoint
+	}
+}
+
+type clientConfig struct{ Service *admissionv1.ServiceReference }
+
+type monitorEndpoint struct {
+	Port, Path, Scheme string
+	PortNumber         int
+	TargetPort         intstr.IntOrString
+	TLSConfig          struct {
+		CertFile any
+		Cert     map[string]any
+	}
+	Relabelings []struct{ Action, TargetLabel string }
+}
+
+// addCaller keeps an object if it makes the API server or Prometheus send requests.
+// It also records the Gateway API release of a CRD.
+func (b *Builder) addCaller(u *unstructured.Unstructured, src result.Source) bool {
+	var o callerObject
+	text, err := u.MarshalJSON()
+	if err != nil || json.Unmarshal(text, &o) != nil { // the API server rejects it
+		return false
+	}
+	var c Caller
+	switch spec := &o.Spec; u.GetKind() {
+	case "ValidatingWebhookConfiguration":
+		for i, hook := range o.Webhooks {
+			c.addService(webhookField(i), hook.ClientConfig.Service)
+		}
+	case "APIService":
+		c.addService("spec.service", spec.Service)
+	case "CustomResourceDefinition":
+		b.addGatewayCRD(&o)
+		if spec.Conversion.Strategy == "Webhook" {
+			c.addService("spec.conversion.webhook.clientConfig.service", spec.Conversion.Webhook.ClientConfig.Service)
+		}
+	case "PodMonitor":
+		c.addEndpoints(&o, "spec.podMetricsEndpoints", spec.PodMetricsEndpoints)
+	case "ServiceMonitor":
+		c.addEndpoints(&o, "spec.endpoints", spec.Endpoints)
+	}
+	return b.keepCaller(u.GetKind(), &o.Metadata, src, &c)
+}
+
+func (b *Builder) addMutatingWebhook(o *admissionv1.MutatingWebhookConfiguration, src result.Source) bool {
+	var c Caller
+	for i := range o.Webhooks {
+		c.addService(webhookField(i), o.Webhooks[i].ClientConfig.Service)
+	}
+	return b.keepCaller("MutatingWebhookConfiguration", &o.ObjectMeta, src, &c)
+}
+
+func webhookField(i int) string { return indexed("webhooks", i) + ".clientConfig.service" }
+
+func indexed(field string, i int) string { return field + "[" + strconv.Itoa(i) + "]" }
+
+func (b *Builder) keepCaller(kind string, m *metav1.ObjectMeta, src result.Source, c *Caller) bool {
+	if len(c.Targets) == 0 && kind != "Prometheus" {
+		return false
+	}
+	if c.Meta = b.metaOf(kind, m, src); c.FromAPIServer() {
+		c.Namespace = ""
+	}
+	b.snap.Callers = append(b.snap.Callers, *c)
+	return true
+}
+
+// FromAPIServer reports whether the API server sends the requests. Otherwise, Prometheus does.
+func (c *Caller) FromAPIServer() bool {
+	return c.Kind != "PodMonitor" && c.Kind != "ServiceMonitor" && c.Kind != "Prometheus"
+}
+
+func (c *Caller) addService(field string, ref *admissionv1.ServiceReference) {
+	if ref == nil || ref.Name == "" {
+		return
+	}
+	target := CallerTarget{Namespace: ref.Namespace, Service: ref.Name}
+	target.Probe = httpProbe("https", int(ptr.Deref(ref.Port, webhookPort)), ptr.Deref(ref.Path, "/"))
+	target.Field = field
+	c.Targets = append(c.Targets, target)
+}
+
+// addEndpoints skips the endpoints whose requests are not known: those with a client certificate, which can be the mesh's,
+// and those whose targets are filtered or rewritten.
+func (c *Caller) addEndpoints(o *callerObject, field string, endpoints []monitorEndpoint) {
+	c.Selector, c.Namespaces = cmp.Or(o.Spec.Selector, &metav1.LabelSelector{}), o.Spec.NamespaceSelector.MatchNames
+	if o.Spec.NamespaceSelector.Any {
+		c.Namespaces = []string{"*"}
+	} else if len(c.Namespaces) == 0 {
+		c.Namespaces = []string{o.Metadata.Namespace}
+	}
+	for i, e := range endpoints {
+		relabeled := slices.ContainsFunc(e.Relabelings, func(r struct{ Action, TargetLabel string }) bool {
+			action := strings.ToLower(r.Action)
+			return strings.HasPrefix(action, "keep") || strings.HasPrefix(action, "drop") || strings.HasPrefix(r.TargetLabel, "__")
+		})
+		if relabeled || e.TLSConfig.CertFile != nil || len(e.TLSConfig.Cert) > 0 {
+			continue
+		}
+		target := CallerTarget{Probe: httpProbe(e.Scheme, 0, cmp.Or(e.Path, metricsPath))}
+		switch {
+		case e.Port == "":
+			target.Port, target.ContainerPort = cmp.Or(e.PortNumber, int(e.TargetPort.IntVal)), e.TargetPort.StrVal
+		case field == "spec.endpoints":
+			target.ServicePort = e.Port
+		default:
+			target.ContainerPort = e.Port
+		}
+		target.Field = indexed(field, i)
+		c.Targets = append(c.Targets, target)
+	}
+}
+
+func (b *Builder) addGatewayCRD(o *callerObject) {
+	annotations := o.Metadata.Annotations
+	crd := CRD{Release: annotations[consts.BundleVersionAnnotation], Channel: annotations[consts.ChannelAnnotation]}
+	for _, version := range o.Spec.Versions {
+		if version.Served {
+			crd.Served = append(crd.Served, version.Name)
+		}
+	}
+	kind := o.Spec.Names.Kind
+	if o.Spec.Group != gatewayv1.GroupName || crd.Release == "" || len(crd.Served) == 0 || kind != "Gateway" && NewRoutingSpec(kind) == nil {
+		return
+	}
+	if b.snap.CRDs == nil {
+		b.snap.CRDs = map[string]CRD{}
+	}
+	slices.Sort(crd.Served)
+	b.snap.CRDs[kind] = crd
+}
