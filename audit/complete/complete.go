@@ -47,6 +47,7 @@ type Options struct {
 func Apply(r *load.Result, o Options) {
 	controlPlane := cmp.Or(o.ControlPlane, r)
 	c := &completer{injected: map[string]bool{}, read: r, mesh: findMesh(controlPlane, o.Overrides), around: o.Around, assigned: o.Assigned}
+	c.standbyPods = map[*corev1.Pod]string{}
 	if c.around == nil {
 		c.around = &Around{}
 	}
@@ -90,6 +91,9 @@ type completer struct {
 	endpoints []item[*corev1.Endpoints]
 	injected  map[string]bool // namespaces that are assumed to be
 	entries   []item[*networkingv1.ServiceEntry]
+
+	standby     map[target]string // the canary Service of each Canary's target; see serves
+	standbyPods map[*corev1.Pod]string
 
 	ambientPods, waypoints, ztunnels int
 	ambientIgnored                   []string // namespaces of the pods that request ambient mode while it is disabled

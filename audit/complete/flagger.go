@@ -34,22 +34,21 @@ type canaryService struct {
 	PortDiscovery, Delegation bool
 	Hosts, Gateways           []string
 	TrafficPolicy             *networking.TrafficPolicy
-	GatewayRefs               []any
 }
 
-// flaggerRoutes adds the VirtualService and DestinationRules that Flagger maintains between rollouts (flagger pkg/router/istio.go).
+// flaggerRoutes adds the routes and DestinationRules that Flagger maintains between rollouts (flagger pkg/router/istio.go).
 // They are not marked as assumed, so that diff reports them as causes, at the location of the Canary.
 func (c *completer) flaggerRoutes() {
-	var defined map[target]bool
+	var defined map[target]int
 	for _, o := range c.read.Objects {
 		canary, ok := o.Obj.(*unstructured.Unstructured)
 		if !ok || canary.GetKind() != "Canary" {
 			continue
 		}
 		if defined == nil {
-			defined = map[target]bool{}
-			for _, other := range c.read.Objects {
-				defined[targetOf(other)] = true
+			defined = map[target]int{}
+			for i, other := range c.read.Objects {
+				defined[targetOf(other)] = i
 			}
 		}
 		reject := func(reason string) {
@@ -67,24 +66,32 @@ func (c *completer) flaggerRoutes() {
 		for _, obj := range objects {
 			if reason := load.Refused(obj); reason != "" {
 				reject(reason)
-			} else if !defined[targetOf(load.Object{Obj: obj})] {
+			} else if i, found := defined[targetOf(load.Object{Obj: obj})]; found {
+				if c.takeOver(i, obj); c.read.Objects[i].Obj == obj {
+					c.read.Objects[i].Source = o.Source
+				}
+			} else {
 				c.read.Objects = append(c.read.Objects, load.Object{Obj: obj, Source: o.Source})
 			}
 		}
 	}
 }
 
-// canaryObjects returns the VirtualService, then the DestinationRules. It returns none for providers other than Istio.
+// canaryObjects returns the VirtualService, then the DestinationRules, or the HTTPRoute. It returns none for other providers.
 func canaryObjects(u *unstructured.Unstructured) ([]object, error) {
 	var canary canaryRouting
 	if err := load.Written(u, &canary); err != nil {
 		return nil, err
 	}
+	if refs, _, _ := unstructured.NestedSlice(u.Object, "spec", "service", "gatewayRefs"); len(refs) > 0 &&
+		strings.HasPrefix(cmp.Or(canary.Spec.Provider, "gatewayapi"), "gatewayapi") {
+		return httpRouteOf(u)
+	}
 	if cmp.Or(canary.Spec.Provider, "istio") != "istio" || canary.Spec.Service == nil {
 		return nil, nil
 	}
 	service, route := canaryService{}, &networking.HTTPRoute{}
-	if err := json.Unmarshal(canary.Spec.Service, &service); err != nil || len(service.GatewayRefs) > 0 {
+	if err := json.Unmarshal(canary.Spec.Service, &service); err != nil {
 		return nil, err
 	}
 	if err := json.Unmarshal(canary.Spec.Service, route); err != nil {

@@ -131,6 +131,9 @@ func (c *completer) pods() {
 			pod.Status.PodIP, pod.Status.PodIPs = ip, []corev1.PodIP{{IP: ip}}
 			c.add(pod, t.source)
 			c.podItems = append(c.podItems, item[*corev1.Pod]{pod, t.source})
+			if service, standby := c.standby[slot.workload]; standby {
+				c.standbyPods[pod] = service
+			}
 			made++
 		}
 		c.madePods += made

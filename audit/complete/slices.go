@@ -28,7 +28,11 @@ func (c *completer) endpointSlices() {
 		if c.around.Sliced != nil && c.around.Sliced(s.obj.Namespace, s.obj.Name) {
 			continue
 		}
-		for i, slice := range slicesOf(s.obj, pods.candidates(s.obj.Namespace, spec.Selector)) {
+		candidates := pods.candidates(s.obj.Namespace, spec.Selector)
+		if len(c.standbyPods) > 0 {
+			candidates = slices.DeleteFunc(slices.Clone(candidates), func(pod *corev1.Pod) bool { return !c.serves(s.obj, pod) })
+		}
+		for i, slice := range slicesOf(s.obj, candidates) {
 			slice.Name = fmt.Sprintf("%s-%05d", s.obj.Name, i)
 			c.add(slice, s.source)
 			c.madeSlices++
