@@ -147,6 +147,7 @@ var kinds = map[groupKind]kind{
 	istioOperator: {optional: true, versions: versions(of[unstructured.Unstructured], "v1alpha1")},
 
 	{Group: "sailoperator.io", Kind: "Istio"}:            sailKind,
+	{Group: "sailoperator.io", Kind: "IstioRevision"}:    sailKind,
 	{Group: "sailoperator.io", Kind: "IstioRevisionTag"}: sailKind,
 	{Group: "sailoperator.io", Kind: "IstioCNI"}:         sailKind,
 	{Group: "sailoperator.io", Kind: "ZTunnel"}:          sailKind,

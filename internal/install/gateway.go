@@ -56,7 +56,7 @@ func (c *chart) gateway() ([]tree, error) {
 	}
 	kind := cmp.Or(text(v, "kind"), "Deployment")
 	workload := c.manifest("apps/v1", kind, name, labels, workloadSpec(selector, merge(injection, labels), subtree(v, "podAnnotations"), pod))
-	out := []tree{workload}
+	out := append([]tree{workload}, c.networkPolicy(name, v, selector, gatewayPolicyPorts(list(v, "service.ports")))...)
 	switch {
 	case kind != "Deployment":
 	case truthy(v, "autoscaling.enabled"):
@@ -140,6 +140,7 @@ func (c *chart) operatorGateway(role string) ([]tree, error) {
 	proxy["env"] = envList(env)
 	pod := tree{"serviceAccountName": name + "-service-account", "containers": []any{proxy}}
 	out := c.scale(c.manifest("apps/v1", "Deployment", name, labels, workloadSpec(selector, podLabels, annotations, pod)), g)
+	out = append(out, c.networkPolicy(name, v, selector, gatewayPolicyPorts(list(g, "ports")))...)
 	if truthy(g, "customService") {
 		return out, nil
 	}

@@ -100,8 +100,10 @@ func takeInstallers(r *load.Result) []*installation {
 			return false
 		}
 		switch u.GetKind() {
-		case "IstioOperator", "Istio", "IstioCNI", "ZTunnel":
-			installers = append(installers, o)
+		case "IstioOperator", "Istio", "IstioRevision", "IstioCNI", "ZTunnel":
+			if len(u.GetOwnerReferences()) == 0 || u.GetKind() != "IstioRevision" { // otherwise, an Istio resource generated it
+				installers = append(installers, o)
+			}
 		case "IstioRevisionTag":
 			tags = append(tags, u.Object)
 		default:
@@ -113,12 +115,12 @@ func takeInstallers(r *load.Result) []*installation {
 	for _, o := range installers {
 		in := &installation{source: refOf(o), origin: "the settings in this resource"}
 		switch u, _ := o.Obj.(*unstructured.Unstructured); u.GetKind() {
-		case "Istio":
+		case "Istio", "IstioRevision":
 			in.err = in.fromSail(u.Object, tags)
 		case "IstioCNI":
 			in.err = in.fromSailNodeAgent(u.Object, "istio-cni")
 		case "ZTunnel":
-			in.err = in.fromSailNodeAgent(u.Object, "ztunnel")
+			in.err = in.fromSailNodeAgent(inheritTarget(u.Object, installers), "ztunnel")
 		default:
 			in.err = in.fromOperator(subtree(u.Object, "spec"))
 		}

@@ -59,6 +59,8 @@ func (c *chart) istiod() ([]tree, error) {
 	if truthy(v, "sidecarInjectorWebhook.enableNamespacesByDefault") {
 		out = append(out, webhook(revisioned("istio-sidecar-injector", v), "auto.sidecar-injector.istio.io", tree{revisionLabel: revision}))
 	}
+	ports := tcpPorts(15017, 15010, 15011, 15012, 8080, 15014)
+	out = append(out, c.networkPolicy("istiod", v, tree{"app": "istiod", revisionLabel: revision}, ports)...)
 	return slices.Concat(out, c.disruptionBudget(v, selector), c.configMaps(v)), nil
 }
 
@@ -67,7 +69,9 @@ func (c *chart) discoveryContainer(v tree) tree {
 		return tree{"name": name, "valueFrom": tree{"resourceFieldRef": tree{"resource": resource, "divisor": "1"}}}
 	}
 	// The order is the chart's. It matters because the last definition of a variable wins.
-	env := slices.Concat(envList(tree{"REVISION": revisionOf(v)}), envList(subtree(v, "env")), list(v, "envVarFrom"))
+	ztunnel := cmp.Or(text(v, "trustedZtunnelNamespace"), c.namespace) + "/" + cmp.Or(text(v, "trustedZtunnelName"), "ztunnel")
+	env := slices.Concat(envList(tree{"REVISION": revisionOf(v), "CA_TRUSTED_NODE_ACCOUNTS": ztunnel}),
+		envList(subtree(v, "env")), list(v, "envVarFrom"))
 	if truthy(v, "traceSampling") {
 		env = append(env, envList(tree{"PILOT_TRACE_SAMPLING": v["traceSampling"]})...)
 	}
@@ -175,6 +179,7 @@ var injectorDefaults = map[string]string{
 	"global.proxy.includeInboundPorts": "*", "global.proxy.excludeInboundPorts": "",
 	"global.proxy.includeOutboundPorts": "", "global.proxy.excludeOutboundPorts": "",
 	"sidecarInjectorWebhook.neverInjectSelector": "", "sidecarInjectorWebhook.alwaysInjectSelector": "",
+	"sidecarInjectorWebhook.rewriteAppHTTPProbe": "true",
 	"sidecarInjectorWebhook.injectedAnnotations": "", "sidecarInjectorWebhook.defaultTemplates": "",
 }
 
@@ -182,7 +187,8 @@ var injectorDefaults = map[string]string{
 func injectorSettings(values tree) tree {
 	out := tree{}
 	for path, standard := range injectorDefaults {
-		if truthy(values, path) && text(values, path) != standard {
+		// An empty value turns off what a default of "*" or "true" turns on.
+		if (truthy(values, path) || standard != "" && get(values, path) != nil) && text(values, path) != standard {
 			out[path] = get(values, path)
 		}
 	}

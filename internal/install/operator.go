@@ -28,25 +28,29 @@ var operatorProfiles = map[string]operatorProfile{
 
 // fromOperator translates an IstioOperator as "istioctl install" does (Istio operator/pkg/render).
 func (in *installation) fromOperator(spec tree) error {
-	if err := requireMaps(spec, "meshConfig", "values", "components", "components.pilot"); err != nil {
+	if err := requireMaps(spec, "meshConfig", "values", "unvalidatedValues", "components", "components.pilot"); err != nil {
 		return err
 	}
 	profile, known := operatorProfiles[cmp.Or(text(spec, "profile"), "default")]
 	if !known {
 		return fmt.Errorf("unknown Istio installation profile %q", text(spec, "profile"))
 	}
-	values := merge(tree{"profile": profile.helmProfile}, subtree(spec, "values"), tree{"meshConfig": subtree(spec, "meshConfig")})
+	values := tree{"profile": profile.helmProfile, "meshConfig": subtree(spec, "meshConfig")}
 	for from, to := range map[string]string{
 		"hub": "global.hub", "tag": "global.tag", "revision": "revision", "compatibilityVersion": "compatibilityVersion",
-		"components.pilot.tag": "pilot.tag", "components.pilot.k8s.replicaCount": "pilot.replicaCount",
-		"components.pilot.k8s.hpaSpec.minReplicas": "pilot.autoscaleMin",
 	} {
 		set(values, to, get(spec, from))
+	}
+	values = merge(values, subtree(spec, "values"), subtree(spec, "unvalidatedValues"))
+	for from, to := range map[string]string{
+		"tag": "pilot.tag", "k8s.replicaCount": "pilot.replicaCount", "k8s.hpaSpec.minReplicas": "pilot.autoscaleMin",
+	} {
+		set(values, to, get(spec, "components.pilot."+from))
 	}
 	if revisionOf(values) == defaultRevision {
 		delete(values, "revision")
 	}
-	namespace := cmp.Or(text(values, "global.istioNamespace"), text(spec, "namespace"), systemNamespace)
+	namespace := cmp.Or(text(values, "global.istioNamespace"), systemNamespace)
 	set(values, "global.istioNamespace", namespace)
 	base := chart{release: "istio", namespace: namespace, version: in.resolve(text(values, "global.tag")), values: values}
 
@@ -77,7 +81,7 @@ func (in *installation) operatorGateways(base chart, role string, declared any, 
 	}
 	for _, item := range gateways {
 		gateway, _ := item.(tree)
-		if gateway["enabled"] == false {
+		if gateway["enabled"] == false && !truthy(base.values, "gateways."+role+".enabled") {
 			continue
 		}
 		own, k8s := tree{}, merge(subtree(gateway, "k8s"))

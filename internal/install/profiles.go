@@ -3,6 +3,7 @@ package install
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 )
 
 // profiles contains the settings of Istio's manifests/helm-profiles that affect an audit.
@@ -70,6 +71,12 @@ func (c *chart) effectiveValues(defaults string) (tree, error) {
 	}
 	profile := merge(mustParse(definition))
 	if compatible := text(c.values, "compatibilityVersion"); compatible != "" {
+		if err := checkCompatibility(compatible, c.version); err != nil {
+			return nil, err
+		}
+		if compatible == "1.30" { // unlike the profiles for 1.28 and 1.29
+			set(profile, "pilot.env.PILOT_SPAWN_UPSTREAM_SPAN_FOR_GATEWAY", "false")
+		}
 		for minor, features := range enabledSince {
 			for _, feature := range features {
 				if minorOf(compatible) < minor && minor <= minorOf(c.version) {
@@ -81,4 +88,21 @@ func (c *chart) effectiveValues(defaults string) (tree, error) {
 	// Charts before 1.24 keep their defaults under "defaults", where users could override them.
 	overridden := merge(subtree(c.values, "defaults"), subtree(c.values, "_internal_defaults_do_not_set"))
 	return merge(mustParse(defaults), overridden, profile, c.values), nil
+}
+
+var minorVersion = regexp.MustCompile(`^1\.\d\d$`)
+
+// checkCompatibility rejects a compatibilityVersion for which a chart has no profile, as the chart does. Until 1.28, charts
+// had profiles for the three previous versions. Later charts keep those since 1.25.
+func checkCompatibility(compatible, version string) error {
+	const firstListed, oldestKept, kept = 24, 25, 3
+	minor, own := minorOf(compatible), minorOf(version)
+	if version == "" || own < firstListed {
+		return nil
+	}
+	oldest := min(own-kept, oldestKept)
+	if !minorVersion.MatchString(compatible) || minor < oldest || minor >= own {
+		return fmt.Errorf(`unknown compatibilityVersion %q: Istio %s supports "1.%d" to "1.%d"`, compatible, version, oldest, own-1)
+	}
+	return nil
 }

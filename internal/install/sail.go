@@ -3,16 +3,16 @@ package install
 import (
 	"cmp"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
 )
 
-// fromSail translates an Istio resource of the Sail operator, which passes spec.values to the istiod chart.
+// fromSail translates an Istio or IstioRevision resource of the Sail operator, which passes spec.values to the istiod chart.
 // The tags are the IstioRevisionTag resources of the input.
 func (in *installation) fromSail(istio tree, tags []tree) error {
-	name, declared := text(istio, "metadata.name"), text(istio, "spec.version")
-	revision := name
-	if text(istio, "spec.updateStrategy.type") == "RevisionBased" && declared != "" {
-		revision += "-" + strings.ReplaceAll(declared, ".", "-")
-	}
+	name, declared, revision := text(istio, "metadata.name"), text(istio, "spec.version"), sailRevision(istio)
 	profile := text(istio, "spec.profile")
 	if profile == "empty" {
 		profile = ""
@@ -35,4 +35,30 @@ func (in *installation) fromSail(istio tree, tags []tree) error {
 	in.manifests, err = c.istiod()
 	in.unmodeled = injectorSettings(c.values)
 	return err
+}
+
+func sailRevision(istio tree) string {
+	name, declared := text(istio, "metadata.name"), text(istio, "spec.version")
+	if text(istio, "spec.updateStrategy.type") == "RevisionBased" && declared != "" {
+		return name + "-" + strings.ReplaceAll(declared, ".", "-")
+	}
+	return name
+}
+
+// inheritTarget returns a ZTunnel resource with the values that it takes from the control plane in its targetRef.
+func inheritTarget(ztunnel tree, installers []load.Object) tree {
+	kind, name := text(ztunnel, "spec.targetRef.kind"), text(ztunnel, "spec.targetRef.name")
+	for _, o := range installers {
+		u, _ := o.Obj.(*unstructured.Unstructured)
+		revision := sailRevision(u.Object)
+		if (u.GetKind() != kind || u.GetName() != name) && (u.GetKind() != "Istio" || kind != "IstioRevision" || revision != name) {
+			continue
+		}
+		values := tree{"global": subtree(u.Object, "spec.values.global")}
+		if set(values, "global.istioNamespace", get(u.Object, "spec.namespace")); revision != defaultRevision {
+			values["revision"] = revision
+		}
+		return merge(tree{"spec": tree{"values": values}}, ztunnel)
+	}
+	return ztunnel
 }
