@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/gate"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -21,13 +22,14 @@ import (
 const explainLong = `Trace one request through the mesh, and show why it succeeds or fails.
 
 FROM is the client: a pod, workload or Service, with or without a sidecar. If FROM is a gateway,
-the request enters the mesh through that gateway.
+the request enters the mesh through that gateway. FROM can also be kube-apiserver or prometheus.
 
 TARGET is one of:
   URL          An http, https, grpc, grpcs, tls or tcp URL. For gRPC, the path is /Service/Method.
   HOST[:PORT]  A request in the protocol that the port declares.
   RESOURCE     The name of a listener or cluster, to see why the proxy does or does not receive it.
 
+The host WORKLOAD.NAMESPACE.pod stands for the address of a pod.
 Without TARGET, explain lists the resources and istiod settings that affect the proxy.
 
 The trace assumes that DNS names resolve, external services respond, pods listen on the ports in
@@ -78,6 +80,7 @@ type explainOptions struct {
 	host       string
 	code       string
 	cost       bool
+	down       []string
 	output     string
 	all        bool
 }
@@ -110,6 +113,7 @@ func newExplainCommand(g *global) *cobra.Command {
 		"to compare with the prediction")
 	flags.StringVar(&o.configDump, "config-dump", "", "Envoy config dump to use instead of the client's predicted configuration (a file, "+
 		"or - for standard input)")
+	flags.StringSliceVar(&o.down, "down", nil, "Assume that the endpoints in this cluster, region or zone are down (repeatable)")
 	flags.BoolVar(&o.cost, "cost", false, "Show the effect of each suggested fix on the rest of the mesh")
 	flags.StringVar(&o.host, "host", "", "List the proxies that do and do not receive configuration for this host")
 	flags.StringVar(&o.code, "code", "", "Describe an Envoy response flag or HTTP status, such as NC or 503")
@@ -123,7 +127,7 @@ func newExplainCommand(g *global) *cobra.Command {
 }
 
 // ofCalls are the flags that say something of one call.
-var ofCalls = []string{"request", "header", "sni", "client", "client-cert", "saw", "config-dump", "cost"}
+var ofCalls = []string{"request", "header", "sni", "client", "client-cert", "saw", "config-dump", "cost", "down"}
 
 func (o *explainOptions) validate(g *global, cmd *cobra.Command, args []string) error {
 	if len(args) < 2 {
@@ -208,6 +212,14 @@ func (o *explainOptions) run(ctx context.Context, g *global, args int) error {
 		return err
 	}
 	m := audit.Open(in.Snapshot)
+	for _, place := range o.down {
+		snap := dataplane.New(m).WithOutage(place)
+		if snap == nil {
+			return usageError("--down %q: the mesh has no endpoints in a cluster, region or zone with that name", place)
+		}
+		m = audit.Open(snap)
+		g.notef("note: %s is assumed to be down, so its endpoints are removed.", place)
+	}
 	if o.host != "" {
 		for _, gap := range gate.Blocking(in.Snapshot.AllGaps()) {
 			sayGap(g, gap)
@@ -221,6 +233,9 @@ func (o *explainOptions) run(ctx context.Context, g *global, args int) error {
 		from = meshMembers
 	}
 	p, err := o.selection.one(g, m, from, in.Diagnostics)
+	if err != nil && o.selection.isSystemClient() && args == 2 && o.resource == "" && o.configDump == "" {
+		p, err = result.Proxy{Name: o.selection.asked}, nil
+	}
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
 // workloadTypes are the types that TYPE/NAME may have, as kubectl takes them.
@@ -66,6 +67,9 @@ func (s *selection) ask(name string) (err error) {
 
 // narrowed reports whether a name was given.
 func (s *selection) narrowed() bool { return s.asked != "" }
+
+// isSystemClient reports whether the name is kube-apiserver or prometheus. A workload with that name takes precedence.
+func (s *selection) isSystemClient() bool { return dataplane.SystemClient(s.asked).Known() }
 
 // lister are the proxies of a selection (audit.ProxiesOf), or whoever else may be meant.
 type lister func(*audit.Mesh, audit.Selection) []result.Proxy

@@ -220,6 +220,9 @@ func followTest(g *global, m *audit.Mesh, followed *explain.Calls, c *expect.Cal
 	callers, err := chosen.named(m, func(m *audit.Mesh, s audit.Selection) []result.Proxy {
 		return append(audit.ProxiesOf(m, s), audit.Unproxied(m, s)...)
 	}, nil)
+	if err != nil && chosen.isSystemClient() {
+		callers, err = []result.Proxy{{Name: chosen.asked}}, nil
+	}
 	if err != nil { // the change that is tested may have done it
 		return expect.NoCaller(c, strings.Join(strings.Fields(err.Error()), " ")), nil
 	}

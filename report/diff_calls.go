@@ -91,6 +91,8 @@ func (v *diffView) clientNote(c *result.CallChange) textui.Note {
 		return textui.Note{Label: "via", Text: "gateway " + name}
 	case c.From.Name == "":
 		name = "clients without a sidecar (plaintext)"
+	case c.From.Namespace == "": // the API server or Prometheus
+		name = c.From.Name
 	case c.Callers > 1:
 		name = fmt.Sprintf("%d pods, including %s", c.Callers, name)
 	}

@@ -167,7 +167,12 @@ func (x *explainer) gaps(e *follow.End) []result.Gap {
 	for _, r := range e.Rounds {
 		way = append(way, r.Proxy)
 	}
-	return x.gapsOf(way...)
+	gaps := x.gapsOf(way...)
+	if x.caller.Kind == mesh.RouterProxy && x.caller.Pod.Placeholder() {
+		gaps = append(gaps, result.Gap{Kind: result.Assumed, Counted: true, Text: "gateway " + nameOf(x.caller) + " is a placeholder, " +
+			"because the input does not deploy it. Its Service has the ports of its Gateways, and Istio's defaults 80 and 443 for 8080 and 8443"})
+	}
+	return gaps
 }
 
 // gapsOf are the gaps that may touch one of the proxies, but for what is assumed.
@@ -190,6 +195,9 @@ func (x *explainer) gapsOf(proxies ...*mesh.Proxy) (out []result.Gap) {
 
 // nameOf is a proxy as tables name it: by its workload.
 func nameOf(p *mesh.Proxy) string {
+	if p.Namespace == "" { // the API server or Prometheus
+		return "the client"
+	}
 	_, name, _ := strings.Cut(p.Workload, "/")
 	return p.Namespace + "/" + result.InCluster(cmp.Or(name, p.Name), p.ClusterName())
 }

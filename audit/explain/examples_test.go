@@ -60,6 +60,12 @@ func istiod(env string) string {
 		"spec: {containers: [{name: discovery, image: 'istio/pilot:1.31.0', args: [discovery], env: ["+env+"]}]}}")
 }
 
+// client returns the workload shop/app, which has a readiness probe, with annotations and further fields of its pods.
+func client(annotations, fields string) string {
+	return object("Deployment", "shop/app", "selector: {matchLabels: {app: app}}", "template: {metadata: {labels: {app: app}, annotations: {"+
+		annotations+"}}, spec: {containers: [{name: app, image: app, readinessProbe: {httpGet: {port: 8080}}}], "+fields+"}}")
+}
+
 // cluster returns the control plane of a cluster that has a network of the same name.
 func cluster(name, trustDomain string) string {
 	return meshtest.Namespace("istio-system", "topology.istio.io/network: "+name) + meshtest.Namespaces("shop") +
@@ -84,6 +90,8 @@ type example struct {
 	west    string // the manifests of a second cluster
 	// external sends the request to the workload from outside, as diff does for a workload that used to be a gateway.
 	external bool
+	// compared applies the start-up problems that depend on the environment, as diff does.
+	compared bool
 }
 
 const (
@@ -249,6 +257,33 @@ var examples = map[dataplane.Reason]example{
 	dataplane.PlaintextToStrictVM: {mesh: ambientShop + vm + strict, request: "shop/web http://vm.example.org", blames: "WorkloadEntry vm"},
 	dataplane.PlaintextToGuardedVM: {
 		mesh: ambientShop + vm + object("AuthorizationPolicy", "shop/deny"), request: "shop/web http://vm.example.org", blames: "WorkloadEntry vm",
+	},
+
+	dataplane.InjectionRejected: {
+		mesh: edited(shop, "server: default", "traffic.sidecar.istio.io/excludeInboundPorts: 1-9"), request: webToCart, blames: "Deployment cart",
+	},
+	dataplane.InitContainerBlocked: {
+		mesh:    shop + strict + client("sidecar.istio.io/nativeSidecar: 'false'", "initContainers: [{name: i, image: i, args: ['http://cart']}]"),
+		request: "shop/app http://cart", blames: "spec.template.spec.initContainers[0]",
+	},
+	dataplane.NoClusterDNS: {mesh: shop + client("", "dnsPolicy: Default"), request: "shop/app http://cart", blames: "Deployment app"},
+	dataplane.NodeDNSUnknown: {
+		mesh:    shop + edited(client("", "hostNetwork: true"), "name: app, image: app", "name: istio-proxy, image: auto, args: [proxy, sidecar]"),
+		request: "shop/app http://cart", blames: "Deployment app", compared: true,
+	},
+	dataplane.ProbeFails: {
+		mesh:    shop + strict + client("sidecar.istio.io/rewriteAppHTTPProbers: 'false'", ""),
+		request: "shop/app http://cart", blames: "spec.template.spec.containers[0].readinessProbe",
+	},
+	dataplane.ProbeMayBeBlocked: {
+		mesh:    ambientShop + client("", "") + object("NetworkPolicy", "shop/closed", "podSelector: {matchLabels: {app: app}}"),
+		request: "shop/app http://cart", blames: "NetworkPolicy closed", compared: true,
+	},
+	dataplane.ZtunnelUntrusted: {
+		mesh: ambientShop + istiod("{name: PILOT_ENABLE_AMBIENT, value: 'true'}, {name: CA_TRUSTED_NODE_ACCOUNTS, value: istio-system/ztunnel}") +
+			object("Deployment", "kube-system/ztunnel", "selector: {matchLabels: {app: ztunnel}}", "template: {metadata: {labels: {app: ztunnel}}, "+
+				"spec: {serviceAccountName: ztunnel, containers: [{name: istio-proxy, image: ztunnel, args: [proxy, ztunnel]}]}}"),
+		request: webToCart, blames: "Deployment istiod",
 	},
 
 	dataplane.EndpointsNotInInput:   {mesh: east + cartService + eastWest, request: webToCart, blames: "Service cart"},

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/sent"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
 // explainer has what one explanation needs.
@@ -22,6 +23,7 @@ type explainer struct {
 	ways   *follow.Follower
 	causes *cause.Finder
 	caller *mesh.Proxy
+	system dataplane.Source // set if the caller is the API server or Prometheus
 	target Target
 	host   string // full name of the service that is called; empty: it is none
 }
@@ -48,6 +50,7 @@ type Answer struct {
 
 // Call explains a call from the proxy of a pod. An error means that the proxy is not
 // there, or that the model is at fault. The name of the pod can end in @CLUSTER.
+// Without a namespace, the name can be kube-apiserver or prometheus.
 func Call(m *mesh.Mesh, namespace, pod string, q Question) (*Answer, error) {
 	return NewCalls(m).Explain(namespace, pod, q)
 }
@@ -110,6 +113,10 @@ func newExplainer(m *mesh.Mesh, namespace, pod string) (*explainer, error) {
 
 func explainerWith(m *mesh.Mesh, ways *follow.Follower, namespace, pod string) (*explainer, error) {
 	x := &explainer{mesh: m, ways: ways, causes: cause.New(m, ways), caller: m.FindPod(namespace, pod)}
+	if client := dataplane.SystemClient(pod); namespace == "" && client.Known() {
+		x.system = ways.Network().SystemSource(client)
+		x.caller = ways.Network().Pod(x.system).Proxy()
+	}
 	if x.caller == nil {
 		return nil, fmt.Errorf("proxy %s/%s not found", namespace, pod)
 	}
@@ -128,6 +135,7 @@ func (x *explainer) blank() *result.Explanation {
 	if x.caller.IsPlain() {
 		out.From.Kind, out.From.Ambient = result.Pod, x.pod().Ambient
 	}
+	out.From.Name = cmp.Or(out.From.Name, string(x.system.System))
 	return out
 }
 

@@ -27,7 +27,7 @@ func (x *explainer) request() dataplane.Request {
 	}
 	t.Port = cmp.Or(t.Port, schemePorts[t.Scheme], 80)
 	r := dataplane.Request{
-		Source: x.pod().Source(), Scheme: dataplane.Scheme(t.Scheme), Host: t.Host, Port: t.Port,
+		Source: cmp.Or(x.system, x.pod().Source()), Scheme: dataplane.Scheme(t.Scheme), Host: t.Host, Port: t.Port,
 		SNI: t.SNI, Certificate: t.ClientCert, Method: t.Method, Path: t.Path, Header: t.Header,
 	}
 	if r.Source.External {

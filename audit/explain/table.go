@@ -91,6 +91,15 @@ func init() {
 		dataplane.PlaintextToStrictVM:  {text: strictVMText, causes: virtualMachineCauses},
 		dataplane.PlaintextToGuardedVM: {text: dependsOn, causes: virtualMachineCauses},
 
+		// The client or the server cannot start or stay ready.
+		dataplane.InjectionRejected:    {text: startupText, causes: startupCauses},
+		dataplane.InitContainerBlocked: {text: startupText, causes: startupCauses},
+		dataplane.NoClusterDNS:         {text: startupText, causes: startupCauses},
+		dataplane.NodeDNSUnknown:       {text: dependsOn, causes: startupCauses},
+		dataplane.ProbeFails:           {text: startupText, causes: startupCauses},
+		dataplane.ProbeMayBeBlocked:    {text: dependsOn, causes: startupCauses},
+		dataplane.ZtunnelUntrusted:     {text: message, causes: startupCauses},
+
 		// Several clusters.
 		dataplane.EndpointsNotInInput:   {text: dependsOn, causes: missingClustersCauses},
 		dataplane.ServiceInOtherCluster: {text: otherClusterText, causes: otherClusterCauses},

@@ -81,7 +81,11 @@ func (e *example) load(t *testing.T) *snapshot.Snapshot {
 
 func (e *example) explain(t *testing.T) *Answer {
 	t.Helper()
-	x, ends := trace(t, follow.New(mesh.New(e.load(t))), e.request, e.external)
+	ways := follow.New(mesh.New(e.load(t)))
+	if e.compared {
+		ways.Network().CompareStartup(map[dataplane.StartupKey]bool{})
+	}
+	x, ends := trace(t, ways, e.request, e.external)
 	return x.answer(ends, false)
 }
 

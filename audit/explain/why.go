@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
 // redirection names what keeps connections of or to a pod from its proxy.
@@ -21,6 +23,8 @@ func (x *explainer) redirection(r *follow.Round) []result.Cause {
 	switch {
 	case r.Call.Destination.Addr().IsLoopback():
 		c.Text = "traffic to loopback addresses bypasses the sidecar"
+	case p.Namespace == "":
+		return nil // the API server or Prometheus, which no setting adds to the mesh
 	case mesh.IsAmbient(p.Pod):
 		c.Text = "traffic to the pod's own address bypasses ztunnel"
 	case p.IsPlain():
@@ -28,6 +32,9 @@ func (x *explainer) redirection(r *follow.Round) []result.Cause {
 		return append([]result.Cause{c}, x.causes.NotInjected(p.View, p.Pod)...)
 	case p.Metadata.Interception == "NONE":
 		c.Text = "the pod uses interception mode NONE, so the sidecar receives only the traffic that is sent directly to one of its listeners"
+	case dataplane.ProxyUser(p) != "" && r.Call.Via == calls.Outbound:
+		c.Object, c.Field = x.ways.Network().PodOf(p).Definition("spec." + dataplane.ProxyUser(p))
+		c.Text = "the application runs as user or group 1337, like the proxy, so its requests bypass the sidecar"
 	default:
 		c.Object = x.causes.Owner(p.Pod)
 	}

@@ -58,6 +58,7 @@ type Behaviours struct {
 	Retries            bool // GWA-39: retry is read
 	SNIWithinListener  bool // GWA-40: the server names of a TLSRoute are cut to the listener's
 	TerminatedTLSRoute bool // GWA-40: a TLSRoute binds to a listener that terminates TLS
+	JointConversion    bool // GWA-41: HTTPRoutes and GRPCRoutes of one host are converted together
 	WaypointOwners     bool // GWA-44: a Service whose waypoint is another controller's is no parent
 	PolicySections     bool // GWA-49: sectionName and ServiceEntries in BackendTLSPolicies
 }

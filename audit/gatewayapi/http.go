@@ -121,8 +121,14 @@ func (t *translation) httpParts(kind string, m *snapshot.Meta, refs []gw.ParentR
 
 // merge makes the VirtualService of all routes for a host (GWA-41, GWA-42).
 func (t *translation) merge(key string, parts []*httpPart) {
-	if !t.Behaviours.MergedKinds { // of two VirtualServices with one name the GRPCRoutes' is lost
+	if !t.Behaviours.MergedKinds && !t.Behaviours.JointConversion { // of two VirtualServices with one name the GRPCRoutes' is lost
 		kind := parts[0].kind
+		for _, p := range parts {
+			if p.kind != kind {
+				t.idle(p.of, "", "GWA-41", true, fmt.Sprintf("%s %s/%s has the same hostname on this listener. "+
+					"Istio 1.26.2 to 1.29 serves only one kind of route for a hostname", kind, parts[0].of.Namespace, parts[0].of.Name))
+			}
+		}
 		parts = slices.DeleteFunc(slices.Clone(parts), func(p *httpPart) bool { return p.kind != kind })
 	}
 	slices.SortStableFunc(parts, func(a, b *httpPart) int { return byAge(a.of, b.of) })

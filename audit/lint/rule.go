@@ -71,6 +71,8 @@ var Rules = []*Rule{
 	notExposedAcrossNetworks,
 	networkLabelsContradict,
 	alwaysFails,
+	podCannotStart,
+	systemClientBlocked,
 	virtualServiceNotBound,
 	virtualServiceShadowed,
 	virtualServicePort80Only,

@@ -68,6 +68,9 @@ type Behaviours struct {
 	WasmFailurePolicy    bool // SIZE-27: a WasmPlugin's failStrategy is a failure policy, for proxies of 1.25 on; before, the flag fail_open
 	WasmFailurePolicyAll bool // SIZE-27: … for all proxies
 
+	NativeSidecars        bool // INJ-1: sidecars are native by default
+	InterfaceNamesChecked bool // INJ-2: the injector validates the annotations that name network interfaces
+
 	GatewayAPI gatewayapi.Behaviours
 
 	BackendPolicyBelow bool // GWA-51: a DestinationRule keeps its traffic policy beside a BackendTLSPolicy's
@@ -153,6 +156,10 @@ var behaviours = []behaviour{
 	{"GWA-39", []Version{{1, 25, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.Retries = true }},
 	{"GWA-40", []Version{{1, 27, 9, ""}, {1, 28, 6, ""}, {1, 29, 2, ""}}, func(b *Behaviours) { b.GatewayAPI.SNIWithinListener = true }},
 	{"GWA-40", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.TerminatedTLSRoute = true }},
+	{"INJ-1", []Version{{1, 27, 0, ""}}, func(b *Behaviours) { b.NativeSidecars = true }},
+	{"INJ-2", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.InterfaceNamesChecked = true }},
+	{"GWA-41", []Version{{1, 0, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.JointConversion = true }},
+	{"GWA-41", []Version{{1, 26, 2, ""}}, func(b *Behaviours) { b.GatewayAPI.JointConversion = false }},
 	{"GWA-41", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.MergedKinds = true }},
 	{"GWA-44", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.WaypointOwners = true }},
 	{"GWA-49", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.PolicySections = true }},

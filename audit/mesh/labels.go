@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 
@@ -137,4 +138,9 @@ func workloadName(pod *snapshot.Pod) string {
 	}
 	_, name := WorkloadOf(pod)
 	return name
+}
+
+// LocalityOf returns the region/zone/subzone of a pod in any cluster, or "" if it is unknown.
+func (v *View) LocalityOf(pod *snapshot.Pod) string {
+	return v.In(cmp.Or(pod.Cluster, v.Clusters[0].Name)).podLocality(pod)
 }

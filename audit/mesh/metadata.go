@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"errors"
 	"maps"
 	"strconv"
 	"strings"
@@ -175,6 +176,14 @@ func withProxyConfig(base *meshconfig.ProxyConfig, text string, version Version)
 		return nil, refused
 	}
 	return cfg, validation.ProxyConfig(known(version, cfg))
+}
+
+// CheckProxyConfig returns why the injector rejects a value of the proxy.istio.io/config annotation, or nil.
+func (v *View) CheckProxyConfig(text string) error {
+	if _, refused := withProxyConfig(DefaultProxyConfig(), text, v.Version); len(refused) > 0 {
+		return errors.New(refused[0].String())
+	}
+	return nil
 }
 
 // overlay applies the oldest ProxyConfig resource of a namespace that has no

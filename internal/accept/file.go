@@ -171,7 +171,7 @@ func (f *File) add(key string, item *yaml.Node) error {
 }
 
 var (
-	clientPattern = regexp.MustCompile(`^[a-z0-9-]+/(\*|[^*]+)$`)
+	clientPattern = regexp.MustCompile(`^[a-z0-9-]+/(\*|[^*]+)$|^(kube-apiserver|prometheus)$`)
 	hostPattern   = regexp.MustCompile(`^[^\s/:]+$|^[0-9a-f:.]*:[0-9a-f:.]*:[0-9a-f:.]*$`)
 	methodPattern = regexp.MustCompile(`^[^\s,*]+$`)
 )

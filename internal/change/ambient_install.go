@@ -24,7 +24,7 @@ func nodeAgentGaps(base *mesh.Mesh, head *dataplane.Network) (gaps []result.Gap)
 		slices.ContainsFunc(head.Pods(), func(p *dataplane.Pod) bool { return p.Ambient }) {
 		block(removed, "istio-cni is removed. Unless it is installed elsewhere, new pods are not added to ambient mode")
 	}
-	before, after := findDaemonSet(base, isZtunnel), findDaemonSet(head.Mesh, isZtunnel)
+	before, after := findDaemonSet(base, dataplane.IsZtunnel), findDaemonSet(head.Mesh, dataplane.IsZtunnel)
 	if before == nil {
 		return gaps
 	}
@@ -32,9 +32,9 @@ func nodeAgentGaps(base *mesh.Mesh, head *dataplane.Network) (gaps []result.Gap)
 		block(before, "ztunnel is removed. Unless it is installed elsewhere, all traffic of the pods in ambient mode fails")
 		return gaps
 	}
-	for _, name := range []string{"XDS_ADDRESS", "CA_ADDRESS", "ISTIO_META_CLUSTER_ID"} {
-		was, is := ztunnelSetting(before, name), ztunnelSetting(after, name)
-		if was != "" && is != "" && !matchesIstiod(head.Mesh, name, is) && (was != is || matchesIstiod(base, name, was)) {
+	for _, name := range []string{"XDS_ADDRESS", "CA_ADDRESS"} {
+		was, is := dataplane.ZtunnelSetting(before, name), dataplane.ZtunnelSetting(after, name)
+		if was != "" && is != "" && !matchesIstiod(head.Mesh, is) && (was != is || matchesIstiod(base, was)) {
 			block(after, "ztunnel has "+name+"="+is+", which matches no istiod in the input. "+
 				"If ztunnel cannot connect, all traffic of the pods in ambient mode fails")
 			break
@@ -52,28 +52,12 @@ func findDaemonSet(m *mesh.Mesh, matches func(*snapshot.Workload) bool) *snapsho
 	return nil
 }
 
-func isZtunnel(w *snapshot.Workload) bool {
-	return w.Template != nil && w.Template.Proxy != nil && slices.Contains(w.Template.Proxy.Args, result.Ztunnel)
-}
-
-func ztunnelSetting(w *snapshot.Workload, name string) string {
-	for _, variable := range w.Template.Proxy.Env {
-		if variable.Name == name {
-			return variable.Value
-		}
-	}
-	return ""
-}
-
-// matchesIstiod reports whether a variable of ztunnel has the address or the cluster ID of an istiod in the mesh.
-func matchesIstiod(m *mesh.Mesh, variable, value string) bool {
+// matchesIstiod reports whether a variable of ztunnel has the address of an istiod in the mesh.
+func matchesIstiod(m *mesh.Mesh, value string) bool {
 	const xdsPort = ":15012"
 	return slices.ContainsFunc(m.Views, func(view *mesh.View) bool {
 		if view.Istiod == nil {
 			return false
-		}
-		if variable == "ISTIO_META_CLUSTER_ID" {
-			return value == view.Cluster
 		}
 		host, hasPort := strings.CutSuffix(strings.TrimPrefix(value, "https://"), xdsPort)
 		service, found := strings.CutSuffix(strings.TrimSuffix(host, "."+view.Domain), "."+view.Namespace+".svc")

@@ -84,6 +84,8 @@ type Analysis struct {
 	policiesUnread bool
 	// incompletePolicies lists the namespaces whose NetworkPolicies are not enforced; see skipIncompletePolicies.
 	incompletePolicies []string
+	// lastingProblems are the start-up problems that both meshes have; see skipLastingStartupProblems.
+	lastingProblems map[dataplane.StartupKey]bool
 }
 
 // Analyze adds request outcomes to the comparison of two audits. The causes that it reports come
@@ -101,6 +103,7 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 	if err := a.skipIncompletePolicies(ctx, [2]Side{base, head}); err != nil {
 		return nil, err
 	}
+	a.skipLastingStartupProblems()
 	d.Gaps = append(d.Gaps, dnsProxyGaps(a.networks[reach.Base], a.networks[reach.Head])...)
 	d.Gaps = append(d.Gaps, a.multiclusterGaps()...)
 	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], newEvidence(d), "tracing requests")
@@ -108,7 +111,10 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 		return nil, err
 	}
 	a.findings, d.Gaps = findings, append(append(d.Gaps, gaps...), inputAssumptions(d.Inputs)...)
-	setCalls(d, findings)
+	if err := a.addOtherPhase(ctx); err != nil {
+		return nil, err
+	}
+	setCalls(d, a.findings)
 	countRemovedSidecars(d, a.networks[reach.Head])
 	countUnenrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
 	countEnrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
@@ -116,12 +122,14 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 	err = addContentChanges(ctx, d, base, head)
 	d.Gaps = append(d.Gaps, a.hiddenProviderGaps()...)
 	warnUnverifiable(d)
+	a.warnLostFailover()
 	checkSourceRanges(d, a.networks[reach.Base], a.networks[reach.Head])
 	return a, err
 }
 
 func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.Network {
 	network := dataplane.FromAudit(m, computed)
+	network.CompareStartup(a.lastingProblems)
 	if a.policiesUnread {
 		network.IgnoreNetworkPolicies()
 	} else if len(a.incompletePolicies) > 0 {

@@ -72,6 +72,8 @@ func describeClient(client *reach.Client) result.Caller {
 func describePod(client *reach.Client) result.Caller {
 	pod := cmp.Or(client.Pods[reach.Head], client.Pods[reach.Base])
 	switch {
+	case client.Kind == reach.System:
+		return result.Caller{Name: client.Name(), Kind: result.Pod}
 	case client.Kind == reach.NamedPrincipal:
 		namespace, account := reach.ParsePrincipal(client.Sources[reach.Head].Principal)
 		return result.Caller{Namespace: namespace, Name: "sa/" + account, Kind: result.Sidecar}

@@ -218,6 +218,9 @@ func (e *evidence) inputsOf(key groupPart) []string {
 // objects returns the changed Services and workloads that a step involves.
 func (e *evidence) objects(step *dataplane.Step) []string {
 	ids := e.lookup(keyOf(step.Object))
+	if step.Startup != nil {
+		ids = append(ids, e.lookup(keyOf(step.Startup.Object))...)
+	}
 	if step.Object.Kind == "Service" {
 		ids = append(ids, e.byKind[kindIn{"EndpointSlice", step.Object.Namespace}]...)
 	}

@@ -68,6 +68,9 @@ func (c *classifier) skipSelfRequests(v *verdict) {
 
 // skipControlPlane ignores requests to istiod. Proxies connect to it without using their own listeners.
 func (c *classifier) skipControlPlane(v *verdict) {
+	if v.Client.Kind == reach.System {
+		return
+	}
 	for _, network := range c.Networks {
 		for _, view := range network.Mesh.Views {
 			if slices.ContainsFunc(view.ServicesByHost(v.Destination.Request.Host), view.LeadsToIstiod) {
@@ -125,7 +128,7 @@ func (*classifier) weighUnknownHost(v *verdict) {
 // accident, if a VirtualService routes the host and another Service opens a listener on the port.
 // It is no accident if the VirtualService matches on that port.
 func (c *classifier) weighMissingPort(v *verdict) {
-	if v.Request.Source.External || v.Destination.Ports != [2]*mesh.Port{} {
+	if v.Request.Source.External || v.Client.Kind == reach.System || v.Destination.Ports != [2]*mesh.Port{} {
 		return
 	}
 	isService := false

@@ -91,6 +91,9 @@ func (c *classifier) hasObservedClient(host string) bool {
 }
 
 func (c *classifier) wasObserved(client *reach.Client, hosts []string) bool {
+	if client.Kind == reach.System { // its resource shows that it sends the request
+		return true
+	}
 	// A client without a sidecar reports nothing, so only the server can rule it out.
 	silent := client.Kind == reach.ExternalClient || client.Kind == reach.Workload && !client.Pods[reach.Base].HasProxy()
 	names := workloadNames(client)

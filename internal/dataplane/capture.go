@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -72,10 +73,15 @@ type inboundCaptureHop struct{}
 
 func (h inboundCaptureHop) forward(n *Network, f *Flow) []branch {
 	next, flow := h.route(n, f)
-	return proceed(Step{Bypassed: next == Container && f.At.HasProxy() && !IsAgentPort(int(f.Destination.Port()))}, next, flow)
+	step := Step{Bypassed: next == Container && f.At.HasProxy() && !IsAgentPort(int(f.Destination.Port()))}
+	if tunneled := f.Tunnel != nil; tunneled && n.applyStartup(&step, f.From, true) || n.applyStartup(&step, f.At, tunneled) {
+		return finish(step, step.Startup.Reason)
+	}
+	return proceed(step, next, flow)
 }
 
 func (h inboundCaptureHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
+	fp.add(n.startupDigest(f.At))
 	next, flow := h.route(n, f)
 	next.inspect(n, flow, fp)
 }
@@ -104,25 +110,30 @@ func (inboundCaptureHop) route(n *Network, f *Flow) (Hop, *Flow) {
 
 // BypassesSidecar reports whether an application's connection to an address avoids its sidecar.
 func BypassesSidecar(p *mesh.Proxy, to netip.AddrPort) bool {
-	if p.Kind != mesh.SidecarProxy {
-		return false
-	}
-	annotations := p.Pod.Annotations
-	switch {
-	case to.Addr().IsLoopback(), p.Metadata.Interception == interceptionNone, hasPort(annotations[excludeOutboundPorts], to.Port()):
-		return true
-	case hasPort(annotations[includeOutboundPorts], to.Port()):
-		return false
-	case hasAddress(annotations[excludeOutboundRanges], to.Addr()):
-		return true
-	}
-	ranges, set := annotations[includeOutboundRanges]
-	return set && !hasAddress(ranges, to.Addr())
+	return p.Kind == mesh.SidecarProxy && (ProxyUser(p) != "" || !capturesOutbound(p, to))
 }
 
+// ProxyUser returns the field of a pod's spec that runs the application as user or group 1337, or "".
+// The iptables rules take its connections for those of the sidecar.
+func ProxyUser(p *mesh.Proxy) string { return cmp.Or(p.Pod.Startup, &noStartup).ProxyUser }
+
+// capturesOutbound follows the order of the iptables rules, in which exclusions come first.
+func capturesOutbound(p *mesh.Proxy, to netip.AddrPort) bool {
+	annotations := p.Pod.Annotations
+	if to.Addr().IsLoopback() || p.Metadata.Interception == interceptionNone ||
+		hasPort(annotations[excludeOutboundPorts], to.Port()) || hasAddress(annotations[excludeOutboundRanges], to.Addr()) {
+		return false
+	}
+	ranges, set := annotations[includeOutboundRanges]
+	return !set || hasAddress(ranges, to.Addr()) || hasPort(annotations[includeOutboundPorts], to.Port())
+}
+
+// capturesInbound applies excludeInboundPorts only if all ports are included.
 func capturesInbound(annotations map[string]string, port uint16) bool {
-	ports, set := annotations[includeInboundPorts]
-	return !hasPort(annotations[excludeInboundPorts], port) && (!set || hasPort(ports, port))
+	if ports, set := annotations[includeInboundPorts]; set && ports != "*" {
+		return hasPort(ports, port)
+	}
+	return !hasPort(annotations[excludeInboundPorts], port)
 }
 
 // CaptureSettings returns a pod's capture settings in a comparable form. An empty string means
@@ -142,6 +153,9 @@ func CaptureSettings(p *mesh.Proxy) (outbound, inbound string) {
 	inbound = join(excludeInboundPorts, includeInboundPorts)
 	if p.Metadata.Interception == interceptionNone {
 		return interceptionNone, inbound
+	}
+	if ProxyUser(p) != "" {
+		return "user or group 1337", inbound
 	}
 	return join(excludeOutboundPorts, includeOutboundPorts, excludeOutboundRanges, includeOutboundRanges), inbound
 }

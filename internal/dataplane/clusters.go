@@ -26,6 +26,7 @@ func (n *Network) setCluster(name string, c *mesh.Cluster) {
 	n.cluster, n.fingerprints, n.istiods = name, newFingerprintCache(), map[*mesh.View]netpol.Peer{}
 	n.pods = sync.OnceValue(func() *podIndex { return indexPods(n.Mesh, c) })
 	n.services = sync.OnceValue(func() *serviceIndex { return indexServices(c.Snapshot) })
+	n.ztunnelDaemonSets = sync.OnceValue(func() []*snapshot.Workload { return findZtunnels(c.Snapshot) })
 	n.policies = sync.OnceValue(func() *netpol.Evaluator { return netpol.New(c.Snapshot) })
 }
 

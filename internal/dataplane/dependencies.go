@@ -29,12 +29,16 @@ func (n *Network) AssumeDependencies(pod *Pod) {
 	pod.egress = &egressState{digest: n.In(pod.Cluster).policies().EgressDigest(pod.Pod)}
 }
 
-// egressDigest is equal for clients that have the same cluster, network, egress rules and blocked dependencies.
+// egressDigest is equal for clients that have the same cluster, network, egress rules, blocked dependencies and start-up problem.
 func (n *Network) egressDigest(pod *Pod) uint64 {
-	if pod.Cluster == "" && pod.network == "" {
-		return n.egressOf(pod).digest
+	digest := n.egressOf(pod).digest + n.startupDigest(pod)
+	if pod.lacksClusterDNS() {
+		digest += maphash.Comparable(seed, NoClusterDNS)
 	}
-	return n.egressOf(pod).digest + maphash.Comparable(seed, [2]string{pod.Cluster, pod.network})
+	if pod.Cluster == "" && pod.network == "" {
+		return digest
+	}
+	return digest + maphash.Comparable(seed, [2]string{pod.Cluster, pod.network})
 }
 
 func (n *Network) egressOf(pod *Pod) egressState {

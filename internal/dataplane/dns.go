@@ -22,6 +22,14 @@ func (dnsHop) forward(n *Network, f *Flow) []branch {
 		return finishBlocked(block)
 	}
 	step := Step{Object: answer.Object, doubt: answer.doubt}
+	if f.Request.Source.Principal == "" && n.applyStartup(&step, f.At, false) {
+		return finish(step, step.Startup.Reason)
+	}
+	if answer.Service != nil && f.At.lacksClusterDNS() {
+		step.Startup = f.At.problem(NoClusterDNS, "spec.dnsPolicy",
+			"with dnsPolicy "+f.At.Startup.NodeDNS+", the pod cannot resolve the names of Services", "Set dnsPolicy to ClusterFirst")
+		step.Startup.Pod, step.Object, answer.Failure = f.At, step.Startup.Object, NoClusterDNS
+	}
 	if answer.Failure != "" {
 		return finish(step, answer.Failure)
 	}
@@ -51,6 +59,11 @@ func (dnsHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 		}
 		OutboundCapture.inspect(n, f.to(netip.AddrPortFrom(address, f.Destination.Port())), fp)
 	}
+}
+
+// lacksClusterDNS reports whether a pod without a proxy cannot resolve Services. For other pods, see checkProxyDNS.
+func (p *Pod) lacksClusterDNS() bool {
+	return p.startup().NodeDNS != "" && !p.HasProxy() && !p.UsesZtunnelDNS()
 }
 
 // Answer is the result of a DNS lookup.
@@ -106,6 +119,9 @@ func (n *Network) lookup(client *Pod, host string, port int) Answer {
 		return Answer{Records: recordFor(address)}
 	}
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	if answer, found := n.lookupWorkload(host); found {
+		return answer
+	}
 	proxy := client.Proxy()
 	registered := PreferredService(RegisteredServices(proxy, host), port)
 	name, inCluster := n.parseClusterName(client, host)

@@ -12,6 +12,8 @@
 //
 // A connection to another cluster first passes the cross-cluster hop, which can lead to an east-west gateway.
 //
+// A pod that cannot start or stay ready ends a request at its DNS or inbound capture hop (startup.go).
+//
 // Hops that do not apply are skipped, and a gateway's Envoy opens a new connection. The DNS,
 // ingress and Service hops read Kubernetes objects, because Kubernetes does not depend on what
 // istiod sees.

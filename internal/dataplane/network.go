@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/netpol"
 )
 
@@ -25,6 +26,9 @@ type Network struct {
 	policies     func() *netpol.Evaluator
 	istiods      map[*mesh.View]netpol.Peer
 	rejections   rejectionCache
+	startup      *startupState
+
+	ztunnelDaemonSets func() []*snapshot.Workload
 
 	cluster  string     // empty for the local cluster
 	clusters []*Network // in the order of Mesh.Clusters; see clusters.go
@@ -40,6 +44,7 @@ func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
 	n := &Network{
 		Mesh:       m,
 		Analyzer:   calls.NewAnalyzer(),
+		startup:    &startupState{problems: map[*snapshot.Pod][]*StartupProblem{}},
 		configs:    newConfigCache(audit),
 		registries: map[*mesh.View]*registry{},
 		ztunnels:   map[*mesh.View]*ztunnelState{},

@@ -30,7 +30,10 @@ func (networkPolicyHop) forward(n *Network, f *Flow) []branch {
 	if c.Port == 0 && f.Endpoint != nil {
 		c.Port = int(endpointPort(f.Endpoint))
 	}
-	decision := n.policies().Evaluate(c)
+	decision, from := n.policies().Evaluate(c), describePeer(f.From, "external clients")
+	if f.fromSystemClient() {
+		decision, from = n.admitsSystemClient(f.Request.Source.System, c), string(f.Request.Source.System)
+	}
 	if decision.Verdict == netpol.Allowed {
 		return proceed(Step{}, InboundCapture, f)
 	}
@@ -38,8 +41,7 @@ func (networkPolicyHop) forward(n *Network, f *Flow) []branch {
 		decision.Verdict, decision.DependsOn = netpol.Unknown, "how external clients reach the gateway, which has no "+
 			"LoadBalancer or NodePort Service"
 	}
-	block := &Block{decision, BlockedByNetworkPolicy, describePeer(f.From, "external clients"), describePeer(f.At, "the external host"),
-		c.Port}
+	block := &Block{decision, BlockedByNetworkPolicy, from, describePeer(f.At, "the external host"), c.Port}
 	step := Step{Object: decision.Policies[0], Block: block}
 	if decision.Verdict == netpol.Unknown { // a later hop can still prove a failure
 		block.Reason, step.doubt = NetworkPolicyUnknown, NetworkPolicyUnknown
@@ -75,12 +77,19 @@ func (n *Network) isInternalGateway(pod *Pod) bool {
 // subjectToPolicies is false if the connection stays in the pod, or if its real source, destination or port is not known here.
 func subjectToPolicies(f *Flow) bool {
 	switch {
+	case f.fromSystemClient():
+		return true
 	case f.Destination.Addr().IsLoopback(), f.From != nil && f.From.Namespace == "":
 		return false
 	case f.From == nil:
 		return f.Request.Source.External
 	}
 	return f.At != nil || f.Endpoint == nil || !f.From.view.OfCluster(f.Endpoint.Name)
+}
+
+// fromSystemClient reports whether a system client that has no pod opened the connection.
+func (f *Flow) fromSystemClient() bool {
+	return f.From != nil && f.From.Namespace == "" && f.Request.Source.System != ""
 }
 
 func (p *Pod) peer() netpol.Peer {

@@ -84,6 +84,17 @@ const (
 	DNSProxyRequired        Reason = "DNSProxyRequired"
 )
 
+// Reasons why a pod cannot start, stay ready or join the mesh. See StartupProblem.
+const (
+	InjectionRejected    Reason = "InjectionRejected"
+	InitContainerBlocked Reason = "InitContainerBlocked"
+	NoClusterDNS         Reason = "NoClusterDNS"
+	NodeDNSUnknown       Reason = "NodeDNSUnknown"
+	ProbeFails           Reason = "ProbeFails"
+	ProbeMayBeBlocked    Reason = "ProbeMayBeBlocked"
+	ZtunnelUntrusted     Reason = "ZtunnelUntrusted"
+)
+
 // Reasons for outcomes in meshes with several clusters.
 const (
 	EndpointsNotInInput   Reason = "EndpointsNotInInput"
@@ -106,6 +117,14 @@ var outcomes = map[Reason]struct {
 		"but the request does not go through an east-west gateway"},
 	NetworkGatewayDown:    {Unreachable, "the east-west gateway has no ready pods"},
 	NetworkGatewayUnknown: {Unknown, "whether the destination's network has an east-west gateway that is not in the input"},
+
+	InjectionRejected:    {Unreachable, "the sidecar injector rejects a pod"},
+	InitContainerBlocked: {Unreachable, "a pod cannot start, because its init container needs the sidecar"},
+	NoClusterDNS:         {Unreachable, "a pod does not use the cluster's DNS"},
+	NodeDNSUnknown:       {Unknown, "whether the node's resolver knows the name of istiod"},
+	ProbeFails:           {Unreachable, "a pod is never ready, because its sidecar rejects the kubelet's probe"},
+	ProbeMayBeBlocked:    {Unknown, "whether the network plugin applies NetworkPolicies to the kubelet's probes"},
+	ZtunnelUntrusted:     {Unreachable, "istiod issues no certificates to ztunnel"},
 
 	NoSuchHost:          {Unreachable, "no Service or pod with this name"},
 	ServiceNotInInput:   {Unknown, "whether the cluster has this Service, which is not in the input"},

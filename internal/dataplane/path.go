@@ -36,10 +36,11 @@ type Step struct {
 
 	Unconnected *Pod // the destination, if it is in a network that no known gateway leads to
 
-	Block     *Block     // set if NetworkPolicies deny a connection, or may deny it
-	Rejection *Rejection // set if the request needs a resource that Envoy rejects
-	Check     *Path      // the failed request to an external authorizer
-	Recursive bool       // the authorizer's own sidecar would have to consult the authorizer
+	Block     *Block          // set if NetworkPolicies deny a connection, or may deny it
+	Rejection *Rejection      // set if the request needs a resource that Envoy rejects
+	Check     *Path           // the failed request to an external authorizer
+	Startup   *StartupProblem // set if the client or the server cannot start, or may not
+	Recursive bool            // the authorizer's own sidecar would have to consult the authorizer
 
 	doubt Reason // makes the outcome Unknown if the request otherwise succeeds
 }

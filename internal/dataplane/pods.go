@@ -97,6 +97,8 @@ type podIndex struct {
 	byAddress  map[netip.Addr]*Pod
 	byWorkload map[objectName]*Pod // the first pod; built on first use
 	anonymous  *Pod
+
+	firstReplicas []*Pod // see Network.firstReplicas
 }
 
 func indexPods(m *mesh.Mesh, c *mesh.Cluster) *podIndex {

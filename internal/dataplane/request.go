@@ -45,6 +45,8 @@ type Source struct {
 	// Principal is the SPIFFE ID of a client that is not in the input. The client is assumed to
 	// have the same proxy configuration as the named pod, and to import the destination.
 	Principal string
+	// System marks the API server or Prometheus. It has no pod unless the fields above name one.
+	System SystemClient
 }
 
 // Scheme is the application protocol of a request, as written in a URL.

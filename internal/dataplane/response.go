@@ -25,7 +25,7 @@ func (n *Network) clientOutcome(steps []*Step) Outcome {
 			outcome = unproxiedOutcome(outcome, true)
 		case step.Hop == OutboundCapture && step.Bypassed:
 			// Kubernetes routing is the normal path for a pod that has no sidecar.
-			expected := !step.Flow.At.HasProxy() && steps[0].Object.Kind == "Service" || step.Flow.toOwnPod()
+			expected := !step.Flow.At.HasProxy() && (steps[0].Object.Kind == "Service" || steps[0].Object.Kind == "Pod") || step.Flow.toOwnPod()
 			outcome = unproxiedOutcome(outcome, expected)
 		}
 	}
@@ -60,7 +60,7 @@ func relayedOutcome(proxy *Step, endpoint *calls.Endpoint, server *Step, upstrea
 	relayed := upstream
 	relayed.Outcome = proxy.Envoy.Outcome.Behind(seen, proxy.Envoy.Upstream, *endpoint)
 	switch {
-	case (server.Hop == KubeProxy || server.Block != nil || server.Rejection != nil) && relayed.Status == http.StatusServiceUnavailable:
+	case (server.Hop == KubeProxy || server.Block != nil || server.Startup != nil || server.Rejection != nil) && relayed.Status == http.StatusServiceUnavailable:
 		relayed.Fate = Rejected // the client did reach its own proxy
 	case (server.Hop == CrossCluster || server.Flow.EastWest) && relayed.Status == http.StatusServiceUnavailable:
 		relayed.Fate = Rejected

@@ -207,3 +207,19 @@ func (e *Evaluator) Opening(pod *snapshot.Pod, port int) result.Ref {
 	}
 	return result.Ref{}
 }
+
+// AdmitsOtherPods reports whether an ingress rule opens a TCP port of a pod to another namespace, or to pods with certain labels.
+func (e *Evaluator) AdmitsOtherPods(pod *snapshot.Pod, port int) bool {
+	c := &Connection{To: Peer{Pod: pod}, Port: port, Protocol: corev1.ProtocolTCP}
+	selectsOthers := func(s peerSelector) bool {
+		return s.pods != nil && (!s.pods.Empty() || s.namespaces.String() != corev1.LabelMetadataName+"="+pod.Namespace)
+	}
+	for _, p := range selecting(e.ingress, pod) {
+		for _, r := range p.rules {
+			if matchPorts(r.ports, c).verdict == Allowed && slices.ContainsFunc(r.peers, selectsOthers) {
+				return true
+			}
+		}
+	}
+	return false
+}

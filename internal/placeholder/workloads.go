@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -212,6 +213,13 @@ func (w gatewayWorkload) service(gateways []gateway) *corev1.Service {
 	service := newService(w.namespace, w.name, w.labels, ports)
 	if !strings.Contains(w.name, "egress") {
 		service.Spec.Type = corev1.ServiceTypeLoadBalancer
+	}
+	// Istio's default gateway forwards the standard ports to unprivileged ones.
+	for _, standard := range []corev1.ServicePort{{Name: "http2", Port: 80}, {Name: "https", Port: 443}} {
+		if target := 8000 + standard.Port; ports[target] != "" && ports[standard.Port] == "" {
+			standard.TargetPort = intstr.FromInt32(target)
+			service.Spec.Ports = append(service.Spec.Ports, standard)
+		}
 	}
 	return service
 }

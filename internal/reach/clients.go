@@ -19,6 +19,7 @@ const (
 	ExternalClient                   // external clients of a LoadBalancer or NodePort Service
 	AnonymousPod                     // any pod without a sidecar that is not in the input
 	NamedPrincipal                   // a service account that a policy names and that no pod in the input uses
+	System                           // the API server or Prometheus
 )
 
 // Client is a source of requests, as it appears in each mesh.

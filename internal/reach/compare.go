@@ -121,7 +121,7 @@ func (c *Comparison) Differences(ctx context.Context, visit func(*Difference)) e
 			c.options.Progress(i+1, len(c.destinations))
 		}
 	}
-	return nil
+	return c.compareSystemClients(ctx, visit)
 }
 
 // compare traces the requests of one group of clients to one destination.

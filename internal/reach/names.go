@@ -17,6 +17,8 @@ func (c *Client) Name() string {
 		return result.PodsWithoutProxy
 	case ExternalClient:
 		return result.ExternalClients
+	case System:
+		return string(c.Sources[Head].System)
 	case NamedPrincipal:
 		namespace, account := ParsePrincipal(c.Sources[Head].Principal)
 		return namespace + "/sa/" + account
