@@ -9,7 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/gate"
 )
 
 const completeLong = `Print manifests together with the resources that mesh-audit synthesizes for them.
@@ -55,10 +55,7 @@ func newCompleteCommand(g *global) *cobra.Command {
 			if err := complete.Write(g.streams.Out, read); err != nil {
 				return err
 			}
-			if result.LeftOut(read.Diagnostics) {
-				return &exitError{status: ExitUnread}
-			}
-			return nil
+			return exitFor(gate.Mesh(false, read.Diagnostics, read.Gaps))
 		},
 	}
 	f.add(cmd, false)

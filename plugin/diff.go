@@ -231,6 +231,9 @@ func (o *diffOptions) run(ctx context.Context, g *global) error {
 	if err == nil {
 		err = o.checkOtherNamespaces(ctx, g, base, head, d)
 	}
+	if err == nil {
+		err = o.checkUnconfirmed(ctx, g, d)
+	}
 	if err != nil {
 		return err
 	}

@@ -121,6 +121,9 @@ func (o *diffOptions) writeAccepted(ctx context.Context, g *global, base, head *
 		o.selection = selection{} // the check also covers other namespaces; see checkOtherNamespaces
 	}
 	d, err := o.analyze(ctx, g, base, head)
+	if err == nil {
+		err = o.checkUnconfirmed(ctx, g, d)
+	}
 	if err != nil {
 		return err
 	}

@@ -224,7 +224,7 @@ func (o *explainOptions) run(ctx context.Context, g *global, args int) error {
 		for _, gap := range gate.Blocking(in.Snapshot.AllGaps()) {
 			sayGap(g, gap)
 		}
-		return o.runHost(g, m, gate.Mesh(false, in.Diagnostics, in.Snapshot.AllGaps()) == result.GateIncomplete)
+		return o.runHost(g, m, gate.Mesh(false, in.Diagnostics, in.Snapshot.AllGaps()))
 	}
 	from := audit.ProxiesOf
 	if args == 2 && o.resource == "" && o.configDump == "" {
@@ -267,7 +267,7 @@ func (o *explainOptions) run(ctx context.Context, g *global, args int) error {
 		}
 	}
 	e := answer.Explanation
-	e.Gaps = append(gate.InvalidDocuments(in.Diagnostics), e.Gaps...)
+	e.Gaps = append(gate.Limits(in.Diagnostics, in.Templates), e.Gaps...)
 	result.RenameCluster("", m.LocalName(), e)
 	err = o.print(g, e, func() error {
 		return report.Explain(g.streams.Out, e, report.ExplainOptions{Verbose: o.output == "wide", All: o.all, Color: g.colored(), Width: g.width()})
@@ -295,7 +295,7 @@ func (o *explainOptions) print(g *global, document any, text func() error) error
 	return nil
 }
 
-func (o *explainOptions) runHost(g *global, m *audit.Mesh, unread bool) error {
+func (o *explainOptions) runHost(g *global, m *audit.Mesh, outcome result.GateResult) error {
 	h := explain.Host(m, o.host)
 	if h == nil {
 		text := "the mesh has no host " + o.host + ": no Service, ServiceEntry or VirtualService defines it"
@@ -307,8 +307,5 @@ func (o *explainOptions) runHost(g *global, m *audit.Mesh, unread bool) error {
 	if err := o.print(g, h, func() error { return report.Host(g.streams.Out, h, o.all, g.width()) }); err != nil {
 		return err
 	}
-	if unread {
-		return &exitError{status: ExitUnread}
-	}
-	return nil
+	return exitFor(outcome)
 }

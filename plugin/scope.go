@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/gate"
 	"github.com/mesh-audit/mesh-audit/internal/sizereport"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -193,17 +194,12 @@ func (o *scopeOptions) dump(g *global, in *input.Mesh) error {
 	if err != nil {
 		return unreadError(fmt.Errorf("cannot write the config dump: %w", err))
 	}
-	unread := result.LeftOut(in.Diagnostics)
 	for _, gap := range gaps {
 		if gap.Kind != result.Assumed && (gap.All || slices.Contains(gap.Proxies, p.Namespace+"/"+p.Name)) {
 			sayGap(g, gap)
 		}
-		unread = unread || gap.Kind == result.Unread
 	}
-	if unread {
-		return &exitError{status: ExitUnread}
-	}
-	return nil
+	return exitFor(gate.Mesh(false, in.Diagnostics, gaps))
 }
 
 func (o *scopeOptions) predict(g *global, in *input.Mesh) (*audit.Computation, error) {
@@ -237,10 +233,7 @@ func (o *scopeOptions) report(g *global, in *input.Mesh) error {
 	} else if err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
-	if a.Unread() {
-		return &exitError{status: ExitUnread}
-	}
-	return nil
+	return exitFor(gate.Mesh(false, a.Diagnostics, a.Gaps))
 }
 
 func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snapshot.Snapshot) error {

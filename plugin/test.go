@@ -125,7 +125,7 @@ func (f *testFlags) run(ctx context.Context, g *global, files []string) error {
 	}
 	m := audit.Open(in.Snapshot)
 	followed := explain.NewCalls(m)
-	gaps := gate.Blocking(slices.Concat(in.Snapshot.AllGaps(), m.Gaps, gate.Templates(in.Templates)))
+	gaps := gate.Limits(nil, in.Templates, in.Snapshot.AllGaps(), m.Gaps)
 	if len(f.write) > 0 {
 		if err := f.record(g, m, followed); err != nil {
 			return err

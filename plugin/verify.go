@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/verify"
+	"github.com/mesh-audit/mesh-audit/internal/gate"
 	"github.com/mesh-audit/mesh-audit/internal/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -363,11 +364,5 @@ func (o *verifyOptions) report(g *global, a *result.Audit, v *result.Verificatio
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	sayUnread(g, a)
-	switch {
-	case v.Totals.Unread > 0 || a.Unread():
-		return &exitError{status: ExitUnread}
-	case v.Totals.Differ > 0:
-		return &exitError{status: ExitYes}
-	}
-	return nil
+	return exitFor(gate.Verify(a, v))
 }

@@ -186,6 +186,13 @@ func (c *completer) namespaces(unknown []string) {
 			TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Namespace"},
 			ObjectMeta: metav1.ObjectMeta{Name: name},
 		}
+		if len(c.mesh.discovered) > 0 && c.around.Running == nil && name != c.mesh.root {
+			ns.Labels = maps.Clone(c.mesh.discovered)
+			c.read.Gaps = append(c.read.Gaps, result.Gap{
+				Kind: result.Assumed, Object: result.Ref{Kind: "Namespace", Name: name},
+				Text: "the Namespace is not in the input, so it is assumed to have the labels that discoverySelectors require",
+			})
+		}
 		c.namespace[name] = ns
 		c.add(ns, result.Source{})
 		if slices.Contains(unknown, name) {

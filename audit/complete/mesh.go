@@ -2,6 +2,7 @@ package complete
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
@@ -22,6 +24,7 @@ type meshFacts struct {
 	versions     map[string]string // by revision, where several istiods tell them
 	root         string
 	trustDomain  string
+	discovered   map[string]string // labels with which a namespace matches meshConfig.discoverySelectors
 	id           string
 	cluster      string // of istiod, which injection writes into its proxies
 	autoAllocate bool
@@ -171,8 +174,13 @@ func (f *meshFacts) readConfig(text string) {
 		RootNamespace string         `json:"rootNamespace"`
 		TrustDomain   string         `json:"trustDomain"`
 		DefaultConfig map[string]any `json:"defaultConfig"`
+
+		DiscoverySelectors []metav1.LabelSelector `json:"discoverySelectors"`
 	}
 	_ = yaml.Unmarshal([]byte(text), &config)
+	if len(config.DiscoverySelectors) > 0 {
+		f.discovered = matchingLabels(&config.DiscoverySelectors[0])
+	}
 	f.root = cmp.Or(config.RootNamespace, f.root)
 	f.trustDomain = cmp.Or(config.TrustDomain, f.trustDomain)
 	f.defaults = mergeProxyConfig(f.defaults, config.DefaultConfig)
@@ -182,4 +190,17 @@ func (f *meshFacts) readConfig(text string) {
 // resolve turns a tag into its revision.
 func (f *meshFacts) resolve(revision string) string {
 	return cmp.Or(f.tags[revision], revision)
+}
+
+// matchingLabels returns the labels that a selector requires, except for a namespace's name.
+func matchingLabels(selector *metav1.LabelSelector) map[string]string {
+	out := map[string]string{}
+	maps.Copy(out, selector.MatchLabels)
+	for _, e := range selector.MatchExpressions {
+		if e.Operator == metav1.LabelSelectorOpIn || e.Operator == metav1.LabelSelectorOpExists {
+			out[e.Key] = cmp.Or(e.Values...)
+		}
+	}
+	delete(out, corev1.LabelMetadataName)
+	return out
 }

@@ -69,6 +69,7 @@ func (c *comparer) classifySkipped() {
 type footprint struct {
 	objects  []object        // the changed resources and the Services whose configuration changes
 	words    map[string]bool // in the content of the changed resources
+	kinds    map[string]bool // of the changed resources
 	policies map[string]bool // namespaces with a changed resource of selectorKinds
 	roots    []string        // root namespaces, whose resources apply to the entire mesh
 	meshWide bool
@@ -82,24 +83,28 @@ var selectorKinds = []string{
 var word = regexp.MustCompile(`[\w*][\w.*-]*`)
 
 func (c *comparer) footprint() *footprint {
-	f := &footprint{words: map[string]bool{}, policies: map[string]bool{}, roots: []string{"istio-system"}}
+	f := &footprint{words: map[string]bool{}, kinds: map[string]bool{}, policies: map[string]bool{}, roots: []string{"istio-system"}}
 	for i := range c.head.Mesh.ControlPlanes {
 		f.roots = append(f.roots, c.head.Mesh.ControlPlanes[i].RootNamespace)
 	}
-	changed := map[object]bool{}
+	changed, altersEndpoints := map[object]bool{}, false
 	for i := range c.out.Inputs {
 		in := &c.out.Inputs[i]
-		if c.onlyRollsOut(in) {
+		if c.onlyRollsOut(in) || onlyTunes(in) {
 			continue
 		}
-		changed[objectOf(in.Ref())] = true
 		o := scoped(objectOf(in.Ref()))
+		if altersEndpoints = true; workloadKinds[o.kind] && in.Change != "changed" && !c.setsControlPlane(in) {
+			continue // its own requests are new or gone, so only its Services matter
+		}
+		changed[objectOf(in.Ref())] = true
+		f.kinds[o.kind] = true
 		f.objects, f.meshWide = append(f.objects, o), f.meshWide || c.setsControlPlane(in)
 		if slices.Contains(selectorKinds, o.kind) {
 			f.policies[o.namespace], f.meshWide = true, f.meshWide || slices.Contains(f.roots, o.namespace)
 		}
 	}
-	if len(c.out.Inputs) > 0 && len(changed) == 0 {
+	if len(c.out.Inputs) > 0 && !altersEndpoints {
 		return f
 	}
 	hosts := map[string]bool{}
@@ -148,6 +153,11 @@ func (f *footprint) touches(d *result.Diagnostic) bool {
 		return false
 	}
 	addWords(words, d.Document)
+	// Without a selector, it validates the same tokens wherever a request goes. Only rules about tokens depend on it.
+	if skipped.kind == "RequestAuthentication" && !words["selector"] && !words["targetRefs"] && !words["targetRef"] &&
+		slices.Contains(f.roots, skipped.namespace) {
+		return f.kinds["RequestAuthentication"] || f.words["requestPrincipals"] || f.words["notRequestPrincipals"] || f.words["auth"]
+	}
 	// After a syntax error, or with a placeholder for its name, the namespace could be any that the text allows.
 	known := skipped.namespace != "" && word.FindString(skipped.namespace) == skipped.namespace
 	anywhere := !known && !literalNamespace.MatchString(d.Document)

@@ -50,6 +50,7 @@ type Sides struct {
 
 	usesNamespace bool             // set by Read
 	warnings      []result.Warning // set by Read
+	last          *lastRead        // set by Read
 }
 
 // Check refuses what cannot be compared, or would be read twice or not at all.
@@ -110,8 +111,9 @@ type comparison struct {
 	live               *snapshot.Snapshot
 	repo               *repository
 	baseRead, headRead *reading
-	overlaid           *reading // the files that make the head, if headRead is nil
-	untracked          []string // the -f and -k paths that Git ignores
+	overlaid           *reading         // the files that make the head, if headRead is nil
+	repairs            []result.Warning // see useLastValidVersions
+	untracked          []string         // the -f and -k paths that Git ignores
 }
 
 // Read reads both meshes.
@@ -135,7 +137,8 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 			head.dropUnmatchedCronJobPods(base)
 			reportUnknownChanges(base, head)
 			c.reportUnanalyzed(base, head)
-			s.warnings = c.replacedClusters(base)
+			s.warnings = append(c.replacedClusters(base), c.repairs...)
+			c.rememberRead()
 			err = c.join(ctx, base, head)
 		}
 		if err == nil {
@@ -161,6 +164,9 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 			"-f, -k, --delete, --set-env, --mesh-config or --head-istio-version", c.baseRead.label)
 	default:
 		return c.changed(ctx)
+	}
+	if err == nil {
+		err = c.useLastValidVersions(ctx)
 	}
 	if err != nil {
 		return nil, nil, err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -75,12 +74,9 @@ func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...
 		for _, part := range side.Unanalyzed {
 			id := part.Object
 			id.Source = result.Source{}
-			text := "This input was " + strings.ToLower(verb) + ", but not analyzed. " + part.Reason
-			if part.Subject != "" {
-				text = part.Subject + " was " + strings.ToLower(verb) + ", but not analyzed. " + part.Reason
-			}
+			text := cmp.Or(part.Subject, "This input") + " was " + verb + ", but not analyzed. " + part.Reason
 			switch {
-			case unchanged[part.Digest] || reported[id]:
+			case unchanged[part.Digest], reported[id], part.OnlyExisting && side == after, part.OnlyNew && side == before:
 			case part.Scope == render.AffectsNothing && side == after:
 				gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: part.Object, Counted: true, Text: part.Reason})
 			case part.Scope == render.NotRequested:
@@ -92,9 +88,9 @@ func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...
 			}
 		}
 	}
-	report(after, before, "Added or changed")
+	report(after, before, "added or changed")
 	if seesRemovals {
-		report(before, after, "Removed or replaced")
+		report(before, after, "removed or replaced")
 	}
 	return gaps
 }

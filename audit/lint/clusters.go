@@ -71,11 +71,3 @@ func (p *Pass) mayRunElsewhere(view *mesh.View, host string, object result.Ref) 
 	}
 	return may
 }
-
-// mayBeDefinedElsewhere reports whether an unknown host can be a Service of a cluster outside the input, and does not look mistyped.
-func (p *Pass) mayBeDefinedElsewhere(host string) bool {
-	return slices.ContainsFunc(p.Mesh.Views, func(view *mesh.View) bool {
-		return view.MayBeDefinedElsewhere(host) &&
-			!slices.ContainsFunc(view.Services, func(s *mesh.Service) bool { return snapshot.Nearly(s.Host, host) })
-	})
-}

@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 )
 
 var callerUnknown = &Rule{
@@ -218,7 +219,7 @@ func (p *Pass) unknownPrincipal(view *mesh.View, value string) *unknownCaller {
 	}
 	slices.Sort(accounts)
 	switch {
-	case !p.whole() && p.Mesh.Snapshot.Elsewhere[snapshot.Key{Kind: "ServiceAccount", Namespace: namespace, Name: account}],
+	case p.inventory().Object(snapshot.Key{Kind: "ServiceAccount", Namespace: namespace, Name: account}).Presence == inventory.Unknown,
 		u.meant == "" && (!known || len(accounts) == 0 && !p.whole() || view.MissingClusters != nil || !view.Multicluster() && joined(view)):
 		return &unknownCaller{open: true, why: "no workload in the input uses this service account"}
 	case len(accounts) == 0:

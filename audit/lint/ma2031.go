@@ -46,7 +46,7 @@ func (p *Pass) reportBinding(view *mesh.View, b *mesh.WaypointBinding, namespace
 	for _, c := range cause.WaypointProblems(b, namespace) {
 		requested, object := cmp.Or(b.CanaryRequested, b.Requested), cmp.Or(owner, c.Object)
 		name := requested.Namespace + "/" + requested.Name
-		if p.Ways.Network().WaypointOutsideInput(view, b) || b.Problem == mesh.WaypointNotFound && p.madeElsewhere(requested.Namespace) {
+		if p.Ways.Network().WaypointOutsideInput(view, b) {
 			p.NotJudged(object, "cannot check waypoint %s because it is not defined in the input", name)
 			continue
 		}

@@ -4,11 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 )
 
 // whole reports that the input is of a running mesh: its Pods have addresses. The files
@@ -30,34 +29,22 @@ func (p *Pass) alike(missing result.Ref) *snapshot.Meta {
 	return nil
 }
 
-// known reports that what the input lacks is not elsewhere: it is whole, has Services or
-// ReferenceGrants of the same namespace, or what is meant. Nothing is lacking: it is so.
+// inventory covers all clusters.
+func (p *Pass) inventory() *inventory.Inventory { return p.Ways.Network().MeshInventory() }
+
+// known reports whether the input shows that a referenced resource does not exist. It is true for the zero reference.
 func (p *Pass) known(missing result.Ref) bool {
-	switch {
-	case missing.IsZero() || p.whole() || p.alike(missing) != nil:
+	if missing.IsZero() || p.alike(missing) != nil {
 		return true
-	case missing.Kind != "Service" && missing.Kind != "ReferenceGrant":
-		return false
 	}
-	return p.hasServices(missing.Namespace) || slices.ContainsFunc(p.Mesh.Snapshot.Routing, func(r snapshot.Routing) bool {
-		return r.Kind == "ReferenceGrant" && r.Namespace == missing.Namespace
-	})
+	return p.inventory().Object(inventory.KeyOf(missing)).Missing()
 }
 
-// holds reports that the input must have a host if there is one: it is whole, has other Services
-// of the host's namespace, or the host that is meant.
+// holds reports whether the input would define a host if it existed. Another repository often has the ServiceEntry
+// of an external host, so its absence must be certain.
 func (p *Pass) holds(host string) bool {
-	if p.mayBeDefinedElsewhere(host) || !p.whole() && snapshot.HasVariable(host) {
-		return false
-	}
-	if p.whole() || slices.ContainsFunc(p.Mesh.Views, func(view *mesh.View) bool {
-		return inFull(view, host) != "" || slices.ContainsFunc(view.Services, func(s *mesh.Service) bool { return snapshot.Nearly(s.Host, host) })
-	}) {
-		return true
-	}
-	name, rest, _ := strings.Cut(host, ".")
-	namespace, _, isService := strings.Cut(rest, ".svc.")
-	return name != "" && isService && p.hasServices(namespace)
+	presence := p.inventory().Host(host).Presence
+	return presence != inventory.Unknown && (presence != inventory.ProbablyAbsent || strings.Contains(host, ".svc."))
 }
 
 // inFull is the host of the Service that people mean by "name.namespace" or "name.namespace.svc",
@@ -106,15 +93,9 @@ func (p *Pass) bare(namespace string) bool {
 	return runs
 }
 
-// hasServices reports that the input must have the Services of a namespace: somebody wrote some, and
-// no other tool makes more of them there.
+// hasServices reports whether the input has all Services of a namespace.
 func (p *Pass) hasServices(namespace string) bool {
-	return !p.madeElsewhere(namespace) && slices.ContainsFunc(p.Mesh.Snapshot.Services, func(s snapshot.Config[*corev1.ServiceSpec]) bool {
-		return s.Namespace == namespace && s.Annotations[snapshot.AssumedAnnotation] == ""
-	})
+	return p.inventory().Object(snapshot.Key{Kind: "Service", Namespace: namespace}).Presence != inventory.Unknown
 }
 
-// madeElsewhere reports a namespace in which another tool runs what the input lacks.
-func (p *Pass) madeElsewhere(namespace string) bool {
-	return !p.whole() && p.Mesh.Snapshot.Elsewhere[snapshot.Key{Namespace: namespace}]
-}
+func (p *Pass) madeElsewhere(namespace string) bool { return p.inventory().Managed(namespace) }

@@ -262,6 +262,10 @@ func (out *parsed) single(it item, h head) {
 	ref.Source = out.source(it.line)
 	k, read := kinds[gk]
 	if command := renderers[gk]; command != "" {
+		if h.name == "" {
+			out.fail(ref, it.line, problemf(0, "metadata.name is missing"))
+			return
+		}
 		ref.Kind, ref.Namespace = kindName(gk), cmp.Or(ref.Namespace, out.namespace)
 		out.gaps = append(out.gaps, unrendered(command, ref))
 		out.tellOf(&it, gk)
@@ -317,6 +321,9 @@ func (out *parsed) add(it *item, h head, k kind, ref result.Ref) {
 	case isPod && !out.whole && decodeRunning(it, pod):
 	default:
 		warnings, p = decodeKubernetes(it, obj)
+	}
+	if p == nil && out.skipPartial(obj, ref) {
+		return
 	}
 	if p == nil {
 		settleMeta(obj, h)

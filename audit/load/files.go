@@ -13,7 +13,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/saved"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/render"
 	"github.com/mesh-audit/mesh-audit/internal/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
@@ -47,9 +46,7 @@ func Files(ctx context.Context, o Options) (*Result, error) {
 		p.result.Passed = append(p.result.Passed, Passed{Source: result.Source{File: skipped.Name}, Why: skipReasons[skipped.Reason]})
 	}
 	for _, r := range rendered.Releases {
-		if !r.Rendered {
-			p.result.Elsewhere = append(p.result.Elsewhere, snapshot.Key{Namespace: r.Namespace})
-		}
+		p.result.Elsewhere = append(p.result.Elsewhere, keysElsewhere(&r)...)
 	}
 	for _, f := range rendered.Files {
 		if err := p.file(f); err != nil {
@@ -162,6 +159,9 @@ func (p *parser) parseAt(file string, data []byte, from origin) {
 		p.group.Go(func() error {
 			if err := p.ctx.Err(); err != nil {
 				return err
+			}
+			if (from.found || from.at != nil) && from.deployer != source.Controller {
+				doc = out.assumeHosts(doc)
 			}
 			out.document(doc)
 			out.settle(doc, from.found)

@@ -50,6 +50,10 @@ func (out *parsed) settle(d document, found bool) {
 		case found && scaffoldVariable.MatchString(text):
 			skipped.Why = NotDeployed
 			out.diagnostics, out.passed = nil, append(out.passed, skipped)
+		case manifest && strings.Contains(text, encryptedValue):
+			skipped.Why, skipped.document = Template, text
+			skipped.advice = "the file is encrypted with SOPS: decrypt it, and pass the output with -f"
+			out.diagnostics, out.passed = nil, append(out.passed, skipped)
 		case found && template:
 			skipped.Why, skipped.document, skipped.advice = Template, text, renderAdvice(text)
 			out.diagnostics, out.passed = nil, append(out.passed, skipped)
@@ -78,8 +82,19 @@ func isTemplate(d document, root *yaml.Node, failedLine int) bool {
 		}
 		line++
 	}
-	return braces && (root == nil || hasPlaceholder(root, false))
+	if root == nil && braces { // quoted expressions, as in an ApplicationSet, cannot cause a syntax error
+		masked := d
+		masked.text = quotedExpression.ReplaceAll(d.text, []byte("${1}x$2"))
+		_, p := parseYAML(masked)
+		return p == nil || bytes.Contains(masked.text, []byte("{{"))
+	}
+	return braces && hasPlaceholder(root, false)
 }
+
+var quotedExpression = regexp.MustCompile(`(?m)([:-] +["'])[^"'\n]*\{\{.*\}\}[^"'\n]*(["'][ ,}\]]*$)`)
+
+// encryptedValue starts a value that SOPS has encrypted.
+const encryptedValue = "ENC[AES256_GCM,"
 
 // freeTextKeys have values that often contain the templates of other programs, such as Vault or Prometheus.
 var freeTextKeys = []string{"annotations", "data", "env", "args", "command"}

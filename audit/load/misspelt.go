@@ -23,6 +23,9 @@ func misspelt(gk groupKind) (meant string, p *problem) {
 	if _, read := kinds[gk]; read || passedOver[gk] {
 		return gk.Kind, nil
 	}
+	if meant := misspeltController(gk); meant != "" {
+		return meant, problemf(0, "unknown kind %s. Did you mean %s?", kindName(gk), meant)
+	}
 	sameGroup, best := false, tooFar
 	for known := range kinds {
 		if known.Group != gk.Group {

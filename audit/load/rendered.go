@@ -9,6 +9,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/release"
 )
 
 // renderers are the commands that write out what objects of other tools deploy,
@@ -75,4 +77,32 @@ func (out *parsed) tell(gk groupKind, root *yaml.Node) {
 		k.Kind, k.Name = gk.Kind, o.Metadata.Name
 	}
 	out.elsewhere = append(out.elsewhere, k)
+}
+
+// keysElsewhere returns what a release adds to snapshot.Snapshot.Elsewhere. The values of Istio's charts name other namespaces
+// without deploying to them.
+func keysElsewhere(r *release.Release) (keys []snapshot.Key) {
+	if r.Rendered {
+		return nil
+	}
+	if r.MayBeIstio() {
+		return []snapshot.Key{{Namespace: r.Namespace}}
+	}
+	for _, namespace := range r.Namespaces() {
+		keys = append(keys, snapshot.Key{Namespace: namespace})
+	}
+	for _, host := range r.RouteHosts() {
+		keys = append(keys, snapshot.Key{Kind: inventory.ChartRoute, Name: host})
+	}
+	return keys
+}
+
+// misspeltController returns the kind of Flux or Argo CD that an unknown kind is a misspelling of, or "".
+func misspeltController(gk groupKind) string {
+	for known := range renderers {
+		if renderers[gk] == "" && known.Group == gk.Group && distance(gk.Kind, known.Kind) < tooFar {
+			return known.Kind
+		}
+	}
+	return ""
 }

@@ -3,6 +3,7 @@ package load
 import (
 	"bytes"
 	"encoding/json"
+	"hash/maphash"
 	"maps"
 	"regexp"
 	"slices"
@@ -21,11 +22,15 @@ import (
 type parsedText struct {
 	*parsed
 	deployer   source.Deployer
+	hash       uint64 // of the text
 	unanalyzed []render.Unanalyzed
 }
 
+var textSeed = maphash.MakeSeed()
+
 // findUnanalyzed records the resources of a decoded document whose effect the analysis cannot determine.
 func (t *parsedText) findUnanalyzed(text []byte) {
+	t.hash = maphash.Bytes(textSeed, bytes.TrimSpace(text))
 	for _, gap := range t.gaps {
 		if isPolicy, _ := snapshot.CNIPolicyKind(gap.Object.Kind); isPolicy {
 			t.unanalyzed = append(t.unanalyzed, render.Unanalyzed{
@@ -34,7 +39,7 @@ func (t *parsedText) findUnanalyzed(text []byte) {
 			})
 		}
 	}
-	if !bytes.Contains(text, []byte("${")) && !bytes.Contains(text, []byte("{{")) {
+	if !bytes.Contains(text, []byte("${")) && !bytes.Contains(text, []byte("{{")) && !bytes.Contains(text, []byte(encryptedValue)) {
 		return
 	}
 	for _, o := range t.objects {
@@ -95,7 +100,7 @@ func policyDigest(ref result.Ref, text []byte) string {
 }
 
 var (
-	variablePattern = regexp.MustCompile(`\$\{[A-Za-z_]\w*([:=-][^}]*)?\}|\{\{[^{}]*\}\}`)
+	variablePattern = regexp.MustCompile(`\$\{[A-Za-z_]\w*([:=-][^}]*)?\}|\{\{[^{}]*\}\}|ENC\[AES256_GCM`)
 
 	// These kinds and fields pass text to other programs, so the text can look like a variable.
 	freeTextKinds  = []string{"EnvoyFilter", "WasmPlugin", "Telemetry", "ProxyConfig", "IstioOperator"}
@@ -190,7 +195,7 @@ func (p *parser) summarize(summary *render.Summary) {
 			if !configuresTraffic(id) && id.Group != "apps" {
 				continue
 			}
-			all := append(summary.Definitions[id], render.Definition{Source: o.Source, Deployer: t.deployer})
+			all := append(summary.Definitions[id], render.Definition{Source: o.Source, Deployer: t.deployer, Text: t.hash})
 			if len(all) == 1 {
 				first[id] = o
 			} else {

@@ -1,5 +1,7 @@
 package result
 
+import "slices"
+
 // Blocking names the checks that cannot pass while a gap exists. The zero value blocks none.
 type Blocking string
 
@@ -36,4 +38,34 @@ type Gate struct {
 type Warning struct {
 	Source Source `json:"source,omitzero"`
 	Text   string `json:"text"`
+}
+
+// Proven returns the part of a comparison that does not result from unread input. A resource that could not be read looks
+// deleted, but the requests that depend on it are not proven to fail. The exit code and the headline both use this part.
+func (d *Diff) Proven() *Diff {
+	// The comparison attributes unread files and documents to resources. Any other source, such as a
+	// kustomization that fails to build, might contain every resource that its side lacks.
+	failedSource, unread := map[string]bool{}, LeftOut(d.Diagnostics)
+	for i := range d.Gaps {
+		if g := &d.Gaps[i]; g.Kind == Unread {
+			unread, failedSource[g.Side] = true, failedSource[g.Side] || g.Object.Kind != "File"
+		}
+	}
+	doubtful := map[string]bool{}
+	for i := range d.Inputs {
+		in := &d.Inputs[i]
+		if in.Change == InputUnread || in.Head.IsZero() && failedSource["head"] || in.Base.IsZero() && failedSource["base"] {
+			doubtful[in.ID] = true
+		}
+	}
+	if !unread || len(doubtful) == 0 {
+		return d
+	}
+	proven := &Diff{}
+	for i := range d.Calls {
+		if causes := d.Calls[i].Causes; len(causes) > 0 && !slices.ContainsFunc(causes, func(id string) bool { return doubtful[id] }) {
+			proven.Calls = append(proven.Calls, d.Calls[i])
+		}
+	}
+	return proven
 }

@@ -1,7 +1,7 @@
 // Package revision reads the files of a Git revision or working tree, using the git program.
 // It works in bare, shallow and sparse clones. It never fetches, and never modifies the repository.
 //
-// Missing objects, submodules and symbolic links that leave the repository are errors.
+// Missing objects, submodules without a clone and symbolic links that leave the repository are errors.
 package revision
 
 import (

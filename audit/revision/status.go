@@ -10,18 +10,11 @@ import (
 // Unchanged reports whether a path from the repository's root is known to be the same in two revisions.
 // An empty head means the working tree.
 func (r *Repo) Unchanged(ctx context.Context, base, head, name string) bool {
-	args := []string{"diff", "--quiet", "--no-ext-diff", "--ignore-submodules=untracked"}
-	for _, rev := range []string{base, head} {
-		if rev == "" {
-			continue
-		}
-		commit, err := r.commit(ctx, rev)
-		if err != nil {
-			return false
-		}
-		args = append(args, commit)
+	commits, err := r.commits(ctx, base, head)
+	if err == nil {
+		options := []string{"diff", "--quiet", "--no-ext-diff", "--ignore-submodules=untracked"}
+		_, err = r.git(ctx, slices.Concat(options, commits, []string{"--", ":(top,literal)" + name})...)
 	}
-	_, err := r.git(ctx, append(args, "--", ":(top,literal)"+name)...)
 	return err == nil
 }
 

@@ -31,8 +31,9 @@ type Tree struct {
 	ctx     context.Context //nolint:containedctx // fs.FS has no place for one
 	entries map[string]*entry
 
-	mu    sync.Mutex
-	batch *batch
+	mu         sync.Mutex
+	batch      *batch
+	submodules map[string]*Tree // by path; nil if there is no clone
 }
 
 var (
@@ -46,11 +47,12 @@ type entry struct {
 	name     string // the last part of the path
 	kind     fs.FileMode
 	object   string
+	tree     *Tree    // has the object
 	children []*entry // in git's order of paths; sorted when asked for
 }
 
 func (t *Tree) add(name, mode, object string) {
-	e := &entry{name: path.Base(name), object: object}
+	e := &entry{name: path.Base(name), object: object, tree: t}
 	switch mode {
 	case "120000":
 		e.kind = fs.ModeSymlink
@@ -73,7 +75,7 @@ func (t *Tree) add(name, mode, object string) {
 	}
 }
 
-// find follows links. What is in a submodule is not there to be found.
+// find follows links, and enters the submodules that are checked out.
 func (t *Tree) find(op, name string) (*entry, error) {
 	fail := func(err error) (*entry, error) { return nil, &fs.PathError{Op: op, Path: name, Err: err} }
 	if !fs.ValidPath(name) {
@@ -85,6 +87,9 @@ func (t *Tree) find(op, name string) (*entry, error) {
 		where := strings.TrimSuffix(strings.TrimSuffix(at, rest), "/")
 		switch {
 		case e.kind&fs.ModeIrregular != 0 && (rest != "" || op != "stat"):
+			if other := t.submodule(where, e.object); other != nil {
+				return other.find(op, cmp.Or(rest, "."))
+			}
 			return fail(fmt.Errorf("%s is a submodule, whose files are in another repository", where))
 		case e.kind&fs.ModeSymlink != 0:
 			target, err := t.blob(e.object)
@@ -145,7 +150,7 @@ func (t *Tree) ReadFile(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := t.blob(e.object)
+	data, err := e.tree.blob(e.object)
 	if err != nil {
 		return nil, &fs.PathError{Op: "read", Path: name, Err: err}
 	}
@@ -281,10 +286,16 @@ func (t *Tree) start() error {
 func (t *Tree) Close() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.batch == nil {
-		return nil
+	var err error
+	for _, other := range t.submodules {
+		if other != nil {
+			err = errors.Join(err, other.Close())
+		}
 	}
-	err := errors.Join(t.batch.in.Close(), t.batch.end())
+	if t.batch == nil {
+		return err
+	}
+	err = errors.Join(err, t.batch.in.Close(), t.batch.end())
 	t.batch = nil
 	return err
 }

@@ -302,6 +302,12 @@ func workload(c *coder, w *snapshot.Workload) {
 	if c.format >= 8 {
 		c.row(&w.Written)
 	}
+	if c.format >= 10 {
+		isKnown := w.Untraced != nil
+		if c.row(&isKnown, &w.Untraced); isKnown && w.Untraced == nil {
+			w.Untraced = map[string]string{}
+		}
+	}
 }
 
 func istiod(c *coder, i *snapshot.Istiod) {

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 )
 
 func (b *Builder) addWorkload(kind string, m *metav1.ObjectMeta, replicas int, template *corev1.PodTemplateSpec, src result.Source) {
@@ -25,7 +26,7 @@ func (b *Builder) addWorkload(kind string, m *metav1.ObjectMeta, replicas int, t
 	}
 	if w.Owner == (OwnerRef{}) || kind == "CronJob" {
 		pod := b.podOf(&template.ObjectMeta, &template.Spec, result.Source{})
-		w.Template, w.Written = &pod, WrittenIn(template)
+		w.Template, w.Written, w.Untraced = &pod, WrittenIn(template), effect.Untraced(&template.Spec)
 	}
 	b.snap.Workloads = append(b.snap.Workloads, w)
 }

@@ -55,37 +55,16 @@ func (a *absentClients) mayExist(namespace, account string) bool {
 func (a *absentClients) reason(network *dataplane.Network, namespace, account string) string {
 	observed := a.observedIn[namespace] || a.observedIn[""]
 	otherClusters := slices.ContainsFunc(network.Mesh.Views, func(v *mesh.View) bool { return v.MissingClusters != nil })
+	answer := network.MeshInventory().Object(snapshot.Key{Kind: "ServiceAccount", Namespace: namespace, Name: account})
 	for _, snap := range network.Mesh.Snapshot.Clusters() {
-		running := snap.Running()
 		switch {
-		case otherClusters && (observed || !running):
-			return "the client might run in a cluster that is not in the input. Add that cluster with --remote"
-		case running: // the input has all pods of the namespace
-		case observed:
-			return "the traffic data shows that some clients are missing from the input. Add the client's manifests"
-		case mayDeployMore(snap, namespace):
-			return "the client might be deployed by an operator or by a Helm release or remote source that was not rendered. " +
-				"Add the client's rendered manifests"
-		case snap.Elsewhere[snapshot.Key{Kind: "ServiceAccount", Namespace: namespace, Name: account}]:
-			return "the ServiceAccount is still defined, so a client might use it. Delete the ServiceAccount if it is obsolete. " +
-				"Otherwise, add the client's manifests"
-		case hasOnlyPartOf(snap, namespace) && !isMistyped(network, namespace, account):
-			return "the input has no Namespace manifest for " + namespace + ", so it might not contain all of that namespace's workloads. " +
-				"Add the Namespace or the client's manifests"
+		case observed && (otherClusters || !snap.Running()):
+			return "the traffic data has clients that are not in the input. Add their manifests with -f, or their cluster with --remote"
+		case answer.Reason != "" && !snap.Running() && (otherClusters || snap.Has(snapshot.Key{Kind: "Namespace", Name: namespace})):
+			return answer.Reason
 		}
 	}
 	return ""
-}
-
-// hasOnlyPartOf reports whether a cluster's input has resources in a namespace, but not the Namespace itself.
-func hasOnlyPartOf(snap *snapshot.Snapshot, namespace string) bool {
-	return snapshot.Find(snap.Namespaces, snapshot.Key{Kind: "Namespace", Name: namespace}) != nil && !declares(snap, namespace)
-}
-
-func isMistyped(network *dataplane.Network, namespace, account string) bool {
-	return slices.ContainsFunc(network.Pods(), func(pod *dataplane.Pod) bool {
-		return pod.Namespace == namespace && snapshot.Nearly(pod.ServiceAccount, account)
-	})
 }
 
 // weighUnconfirmedClient handles a client that may not exist. Only its new failures matter.
@@ -100,7 +79,7 @@ func (c *classifier) weighUnconfirmedClient(v *verdict) {
 		namespace, account := reach.ParsePrincipal(v.Client.Sources[reach.Base].Principal)
 		c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
 			"The change breaks requests from service account %s/%s, which is listed in an AuthorizationPolicy. "+
-				"No pod in the input uses this service account, but %s, or use --traffic to show that the client sends no requests.",
+				"No pod in the input uses this service account, but %s. To show that the client sends no requests, use --traffic.",
 			namespace, account, c.absent.reasons[[2]string{namespace, account}])})
 	}
 }

@@ -3,12 +3,12 @@ package change
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
@@ -112,71 +112,39 @@ func (f *assumedFailures) doubt(p *dataplane.Path) string {
 
 // backendDoubt covers the failures that depend on the destination's Service, DestinationRule or pods.
 func (f *assumedFailures) backendDoubt(p *dataplane.Path) string {
-	const advice = " is not in the input. Add the missing manifests, or compare with a cluster snapshot"
-	host, reason := p.Backend().Host, p.Outcome.Reason
-	if host == "" {
-		return ""
-	}
-	if snapshot.HasVariable(host) {
-		return "the destination " + host + " depends on a Flux variable. Use --var KEY=VALUE to set it"
-	}
+	backend, reason, inv := p.Backend(), p.Outcome.Reason, f.base.Inventory()
 	model := p.BackendService()
-	if model == nil {
-		if f.mayExist(host) {
-			return "the Service or ServiceEntry for " + host + advice
-		}
+	switch {
+	case backend.Host == "":
 		return ""
+	case model == nil:
+		return notInInput("the Service or ServiceEntry for "+backend.Host, inv.Host(backend.Host))
 	}
 	svc := f.base.Service(model.Namespace, model.ObjectName)
 	if svc == nil || !model.Kubernetes {
 		return ""
 	}
-	name, partial := svc.Namespace+"/"+svc.Name, !f.describes(svc.Namespace)
+	name := svc.Namespace + "/" + svc.Name
 	switch {
 	case svc.Placeholder():
-		return "Service " + name + advice
-	case reason == dataplane.NoCluster && svc.Port(p.Backend().Port) == nil:
+		return notInInput("Service "+name, inv.Object(svc.Key()))
+	case reason == dataplane.NoCluster && svc.Port(backend.Port) == nil:
 		return ""
-	case len(f.base.Backends(svc)) == 0 && partial:
-		return "the workload of Service " + name + advice
-	case reason == dataplane.NoCluster && p.Backend().Subset != "" && f.base.Mesh.Snapshot.Elsewhere[snapshot.Key{Namespace: svc.Namespace}]:
-		return "the DestinationRule for subset " + p.Backend().Subset + " of Service " + name + advice
-	case reason == dataplane.MTLSWithoutSidecar && !declares(f.base.Mesh.Snapshot, svc.Namespace):
-		return "Namespace " + svc.Namespace + ", which may enable sidecar injection," + advice
+	case len(f.base.Backends(svc)) == 0:
+		return notInInput("the workload of Service "+name, inv.Workloads(svc.Namespace))
+	case reason == dataplane.NoCluster && backend.Subset != "" && inv.Managed(svc.Namespace):
+		return notInInput("the DestinationRule for subset "+backend.Subset+" of Service "+name, inv.Workloads(svc.Namespace))
+	case reason == dataplane.MTLSWithoutSidecar:
+		return notInInput("Namespace "+svc.Namespace+", which may enable sidecar injection,",
+			inv.Object(snapshot.Key{Kind: "Namespace", Name: svc.Namespace}))
 	}
 	return ""
 }
 
-// mayExist reports whether something outside the input can define a host that the mesh does not have.
-func (f *assumedFailures) mayExist(host string) bool {
-	name, rest, _ := strings.Cut(host, ".")
-	namespace, domain, _ := strings.Cut(rest, ".")
-	snap := f.base.Mesh.Snapshot
-	if !strings.HasPrefix(domain, "svc.") { // a ServiceEntry can be in any namespace, but istiod does not expand NAME.NAMESPACE
-		return f.base.Service(namespace, name) == nil
+// notInInput describes a resource that might exist outside the input. It returns "" if the input decides the question.
+func notInInput(subject string, answer inventory.Answer) string {
+	if answer.Reason == "" {
+		return ""
 	}
-	if f.base.Service(namespace, name) != nil { // the cluster domain differs
-		return len(snap.Istiods) == 0 && !f.base.Mesh.Views[0].OfCluster(host)
-	}
-	mistyped := slices.ContainsFunc(f.base.Services(), func(s *dataplane.Service) bool {
-		return snapshot.Nearly(s.Namespace+"/"+s.Name, namespace+"/"+name)
-	})
-	return !f.describes(namespace) && (!mistyped || snap.Elsewhere[snapshot.Key{Namespace: namespace}])
-}
-
-// declares reports whether a cluster's input has a namespace's own manifest.
-func declares(snap *snapshot.Snapshot, namespace string) bool {
-	ns := snapshot.Find(snap.Namespaces, snapshot.Key{Kind: "Namespace", Name: namespace})
-	return ns != nil && !ns.Implied && ns.Annotations[snapshot.AssumedAnnotation] == ""
-}
-
-// describes reports whether the input is taken to have all resources of a namespace: it declares the namespace,
-// and no operator or unrendered release can add to it.
-func (f *assumedFailures) describes(namespace string) bool {
-	return declares(f.base.Mesh.Snapshot, namespace) && !mayDeployMore(f.base.Mesh.Snapshot, namespace)
-}
-
-// mayDeployMore reports whether an operator or an unrendered release can add resources to a namespace.
-func mayDeployMore(snap *snapshot.Snapshot, namespace string) bool {
-	return snap.Elsewhere[snapshot.Key{Namespace: namespace}] || snap.Elsewhere[snapshot.Key{}]
+	return subject + " is not in the input, but " + answer.Reason
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/coverage"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/netpol"
 	"github.com/mesh-audit/mesh-audit/internal/reach"
@@ -104,8 +105,6 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 		return nil, err
 	}
 	a.skipLastingStartupProblems()
-	d.Gaps = append(d.Gaps, dnsProxyGaps(a.networks[reach.Base], a.networks[reach.Head])...)
-	d.Gaps = append(d.Gaps, a.multiclusterGaps()...)
 	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], newEvidence(d), "tracing requests")
 	if err != nil {
 		return nil, err
@@ -118,12 +117,12 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 	countRemovedSidecars(d, a.networks[reach.Head])
 	countUnenrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
 	countEnrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
-	d.Gaps = append(d.Gaps, ambientGaps(d, a.networks)...)
 	err = addContentChanges(ctx, d, base, head)
-	d.Gaps = append(d.Gaps, a.hiddenProviderGaps()...)
-	warnUnverifiable(d)
 	a.warnLostFailover()
-	checkSourceRanges(d, a.networks[reach.Base], a.networks[reach.Head])
+	coverage.Account(&coverage.Comparison{
+		Diff: d, Base: a.networks[reach.Base], Head: a.networks[reach.Head],
+		Selects: func(pod *dataplane.Pod) bool { return a.selected == nil || a.selected.has(pod) },
+	})
 	return a, err
 }
 
@@ -141,13 +140,13 @@ func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.N
 // compare returns the findings for a change from the base mesh to another one.
 func (a *Analysis) compare(ctx context.Context, head *dataplane.Network, e *evidence, stage string) ([]*finding, []result.Gap, error) {
 	assumed := a.newAssumedFailures(head)
-	assumed.checkUnattached()
 	absent := newAbsentClients(a.networks, a.options.Traffic)
 	comparison := reach.Compare(a.networks[reach.Base], head, reach.Options{
 		StillFails: assumed.checkRequest,
 		MayExist:   absent.mayExist,
 		Progress:   func(done, total int) { a.options.progress(stage, done, total) },
 	})
+	assumed.checkUnattached()
 	c, found := newClassifier(ctx, comparison, a.selected, a.options.Traffic), newCollector(comparison, e)
 	c.absent = absent
 	if err := comparison.Differences(ctx, func(d *reach.Difference) {

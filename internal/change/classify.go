@@ -73,6 +73,7 @@ var rules = []func(*classifier, *verdict){
 	(*classifier).weighUnconfirmedClient,
 	(*classifier).weighTargetedDenial,
 	(*classifier).weighAnonymousClient,
+	(*classifier).weighAssumptions,
 }
 
 type classifier struct {

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 )
 
 // evidence finds the changed inputs that appear on the paths of a request.
@@ -88,9 +89,7 @@ func (e *evidence) indexChange(c *result.Change) {
 	}
 }
 
-func keyOf(ref result.Ref) snapshot.Key {
-	return snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}
-}
+var keyOf = inventory.KeyOf
 
 // isSetting reports whether an input changes the control plane, as opposed to an ordinary object.
 func isSetting(in *result.Input) bool { return in.Kind != result.InputObject || in.Text != "" }

@@ -63,26 +63,14 @@ func (f *assumedFailures) checkUnattached() {
 	}
 }
 
-// missingGatewayDoubt explains why a Gateway that the input lacks may exist. A mistyped name is a proven failure.
-func (f *assumedFailures) missingGatewayDoubt(snap *snapshot.Snapshot, key snapshot.Key) string {
-	name := key.Namespace + "/" + key.Name
-	for _, table := range snap.Tables() {
-		for m := range table.All() {
-			if m.Kind == key.Kind && snapshot.Nearly(m.Namespace+"/"+m.Name, name) {
-				return ""
-			}
-		}
-	}
-	if f.describes(key.Namespace) && !snapshot.HasVariable(name) {
-		return ""
-	}
-	return "Gateway " + name + " is not in the input. Add the missing manifests, or compare with a cluster snapshot"
+func (f *assumedFailures) missingGatewayDoubt(key snapshot.Key) string {
+	return notInInput("Gateway "+key.Namespace+"/"+key.Name, f.base.Inventory().Object(key))
 }
 
 func (f *assumedFailures) istioAttachmentDoubt(snap *snapshot.Snapshot, key snapshot.Key, hosts []string) string {
 	gateway := snapshot.Find(snap.Gateways, key)
 	if gateway == nil {
-		return f.missingGatewayDoubt(snap, key)
+		return f.missingGatewayDoubt(key)
 	}
 	var served []string
 	for _, server := range gateway.Spec.GetServers() {
@@ -107,7 +95,7 @@ func hostDoubt(hosts, served []string) string {
 // parentDoubt is the counterpart of istioAttachmentDoubt for a Gateway API route that its parent does not accept.
 func (f *assumedFailures) parentDoubt(snap *snapshot.Snapshot, idle *result.Idle) string {
 	if strings.HasPrefix(idle.Missing.Kind, "Gateway") {
-		return f.missingGatewayDoubt(snap, snapshot.Key{Kind: snapshot.GatewayKind, Namespace: idle.Missing.Namespace, Name: idle.Missing.Name})
+		return f.missingGatewayDoubt(snapshot.Key{Kind: snapshot.GatewayKind, Namespace: idle.Missing.Namespace, Name: idle.Missing.Name})
 	}
 	var hosts, served []string
 	for i := range snap.Routing {
@@ -120,7 +108,7 @@ func (f *assumedFailures) parentDoubt(snap *snapshot.Snapshot, idle *result.Idle
 			continue
 		}
 		served = r.Hostnames()
-		if slices.ContainsFunc(gateway.Listeners, selectsNamespaces) && !declares(f.base.Mesh.Snapshot, idle.Object.Namespace) {
+		if slices.ContainsFunc(gateway.Listeners, selectsNamespaces) && !f.base.Inventory().Declares(idle.Object.Namespace) {
 			return "the Gateway selects namespaces by label, and Namespace " + idle.Object.Namespace + " is not in the input"
 		}
 	}

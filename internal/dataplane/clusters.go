@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/netpol"
 )
 
@@ -25,6 +26,7 @@ func (n *Network) newCluster(name string, c *mesh.Cluster) *Network {
 func (n *Network) setCluster(name string, c *mesh.Cluster) {
 	n.cluster, n.fingerprints, n.istiods = name, newFingerprintCache(), map[*mesh.View]netpol.Peer{}
 	n.pods = sync.OnceValue(func() *podIndex { return indexPods(n.Mesh, c) })
+	n.inventory = sync.OnceValue(func() *inventory.Inventory { return inventory.OfCluster(n.Mesh, c) })
 	n.services = sync.OnceValue(func() *serviceIndex { return indexServices(c.Snapshot) })
 	n.ztunnelDaemonSets = sync.OnceValue(func() []*snapshot.Workload { return findZtunnels(c.Snapshot) })
 	n.policies = sync.OnceValue(func() *netpol.Evaluator { return netpol.New(c.Snapshot) })
@@ -33,7 +35,7 @@ func (n *Network) setCluster(name string, c *mesh.Cluster) {
 // addClusters makes n the Network of the local cluster, and creates the others.
 func (n *Network) addClusters() *Network {
 	n.clusters, n.eastWest = make([]*Network, len(n.Mesh.Clusters)), sync.OnceValue(n.indexEastWestGateways)
-	n.clusters[0] = n
+	n.clusters[0], n.meshInventory = n, sync.OnceValue(func() *inventory.Inventory { return inventory.Of(n.Mesh) })
 	n.setCluster("", n.Mesh.Clusters[0])
 	for i, c := range n.Mesh.Clusters[1:] {
 		n.clusters[i+1] = n.newCluster(c.Name, c)

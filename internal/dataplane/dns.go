@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -204,29 +203,12 @@ func (n *Network) parseClusterName(client *Pod, host string) (name clusterName, 
 	if local := x.byName[objectName{client.Namespace, last}]; local != nil && local.Headless() && x.byName[name.service] == nil {
 		return clusterName{service, objectName{client.Namespace, last}}, true
 	}
-	_, isNamespace := x.complete[last]
-	return name, isNamespace || name.service == apiServer
+	return name, x.namespaces[last] || name.service == apiServer
 }
 
 func cutLastLabel(host string) (rest, label string) {
 	i := strings.LastIndexByte(host, '.')
 	return host[:max(i, 0)], host[i+1:]
-}
-
-// inUnreadNamespace reports whether an Envoy cluster belongs to a Service that --only-namespace excluded.
-func (n *Network) inUnreadNamespace(cluster string) bool {
-	read := n.Mesh.Snapshot.Partial
-	_, domain, _ := strings.Cut(envoy.ParseClusterName(cluster).Host, ".")
-	namespace, _, isService := strings.Cut(domain, ".svc.")
-	return read != "" && isService && namespace != read
-}
-
-// missingService decides whether a Service that is not in the input can exist in the cluster.
-func (n *Network) missingService(name objectName) Reason {
-	if x := n.services(); x.wholeCluster || x.complete[name.namespace] && name != apiServer {
-		return NoSuchHost
-	}
-	return ServiceNotInInput
 }
 
 // serviceRecords returns the records of a Service, or of one of its pods.

@@ -119,7 +119,7 @@ func inDifferentNetworks(client, server *Pod) bool {
 
 // knowsGatewaysOf reports whether the input would contain an east-west gateway for a pod's network, if one existed.
 func (n *Network) knowsGatewaysOf(pod *Pod) bool {
-	return n.eastWest().managed[pod.network] || n.In(pod.Cluster).services().wholeCluster
+	return n.eastWest().managed[pod.network] || n.In(pod.Cluster).Inventory().Complete()
 }
 
 // enter spreads a connection over the pods of an east-west gateway.

@@ -33,13 +33,7 @@ func (n *Network) branchesOf(f *Flow, walk calls.Walk) (branches []branch) {
 	for i := range walk {
 		b := &walk[i]
 		step := &Step{Envoy: b, Outcome: Outcome{Outcome: b.Outcome, Reason: envoyReason(&f.Call, b)}}
-		if step.Outcome.Reason == NoCluster && n.inUnreadNamespace(b.Outcome.Cluster) {
-			step.Outcome = outcomeFor(ServiceNotInInput)
-		}
-		if step.Outcome.Reason == NoHealthyUpstream && mayRunElsewhere(f.At, b.Outcome.Cluster) ||
-			step.Outcome.Reason == NoCluster && f.At.view.MayBeDefinedElsewhere(backendOf(b.Outcome.Cluster).Host) {
-			step.Outcome = outcomeFor(EndpointsNotInInput)
-		}
+		n.weighUnknowns(f, step)
 		if reason := step.Outcome.Reason; f.fromAssumedClient() && (reason == Passthrough || reason == RegistryOnly) {
 			next, flow := n.connect(f.withAutoMTLS())
 			return proceed(Step{}, next, flow)

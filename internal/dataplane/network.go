@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/netpol"
 )
 
@@ -33,6 +34,8 @@ type Network struct {
 	cluster  string     // empty for the local cluster
 	clusters []*Network // in the order of Mesh.Clusters; see clusters.go
 	eastWest func() *eastWestIndex
+
+	inventory, meshInventory func() *inventory.Inventory
 }
 
 // New returns the data plane of a mesh.

@@ -2,7 +2,6 @@ package dataplane
 
 import (
 	"cmp"
-	"maps"
 	"net/netip"
 	"slices"
 
@@ -72,10 +71,7 @@ type serviceIndex struct {
 	byName      map[objectName]*Service
 	byAddress   map[netip.Addr]*Service
 	byNamespace map[string][]*Service
-	// complete has an entry for each known namespace: true if the input defines its Services.
-	complete map[string]bool
-	// wholeCluster reports that the input defines the Services of every namespace.
-	wholeCluster bool
+	namespaces  map[string]bool
 
 	untranslated map[netip.AddrPort]bool // see Network.untranslatedPorts
 	entryPoints  map[*Pod][]EntryPoint   // see Network.EntryPoints
@@ -84,10 +80,10 @@ type serviceIndex struct {
 func indexServices(snap *snapshot.Snapshot) *serviceIndex {
 	x := &serviceIndex{
 		byName: map[objectName]*Service{}, byAddress: map[netip.Addr]*Service{}, byNamespace: map[string][]*Service{},
-		complete: map[string]bool{}, wholeCluster: snap.Whole(), entryPoints: map[*Pod][]EntryPoint{},
+		namespaces: map[string]bool{}, entryPoints: map[*Pod][]EntryPoint{},
 	}
 	for i := range snap.Namespaces {
-		x.complete[snap.Namespaces[i].Name] = !snap.Namespaces[i].Implied
+		x.namespaces[snap.Namespaces[i].Name] = true
 	}
 	for i := range snap.Services {
 		svc := &Service{Config: &snap.Services[i]}
@@ -100,7 +96,7 @@ func indexServices(snap *snapshot.Snapshot) *serviceIndex {
 			}
 		}
 		x.all, x.byNamespace[svc.Namespace] = append(x.all, svc), append(x.byNamespace[svc.Namespace], svc)
-		x.byName[objectName{svc.Namespace, svc.Name}], x.complete[svc.Namespace] = svc, true
+		x.byName[objectName{svc.Namespace, svc.Name}], x.namespaces[svc.Namespace] = svc, true
 	}
 	for i := range snap.Slices {
 		if svc := x.byName[objectName{snap.Slices[i].Namespace, snap.Slices[i].Service}]; svc != nil {
@@ -133,16 +129,4 @@ func (n *Network) Backends(svc *Service) (pods []*Pod) {
 		}
 	}
 	return pods
-}
-
-// AdoptNamespaces declares that other is a revision of the same input. If either revision defines
-// a namespace, a Service that is missing from it does not exist: it is not just deployed elsewhere.
-func (n *Network) AdoptNamespaces(other *Network) {
-	maps.Copy(n.eastWest().managed, other.eastWest().managed)
-	for _, c := range n.clusters {
-		own := c.services().complete
-		for name, complete := range other.In(c.cluster).services().complete {
-			own[name] = own[name] || complete
-		}
-	}
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/wds"
 )
 
@@ -145,8 +147,8 @@ func (n *Network) serviceRoutes(z *ztunnelState, svc *wds.Service, to netip.Addr
 // lacks its namespace, or a controller other than istiod deploys it.
 func (n *Network) WaypointOutsideInput(view *mesh.View, b *mesh.WaypointBinding) bool {
 	n = n.In(view.Home.RemoteName())
-	return !view.Whole &&
-		(b.Problem == mesh.WaypointNotReady || b.Problem == mesh.WaypointNotFound && !n.services().complete[b.Requested.Namespace])
+	key := snapshot.Key{Kind: inventory.Waypoint, Namespace: b.Requested.Namespace, Name: b.Requested.Name}
+	return !view.Whole && (b.Problem == mesh.WaypointNotReady || b.Problem == mesh.WaypointNotFound && !n.Inventory().Object(key).Missing())
 }
 
 func (n *Network) passThrough(route *ZtunnelRoute, to netip.AddrPort) {

@@ -26,10 +26,7 @@ func decideDiff(d *result.Diff, conditions []Condition) result.GateResult {
 		d.Result = decide(differs(d) && !unread, unread || d.NotJudged != "" || firstBlocking(d.Gaps, true) != nil)
 		return d.Result
 	}
-	proven := d
-	if unread {
-		proven = provenChanges(d)
-	}
+	proven := d.Proven()
 	var failed, incomplete bool
 	var newGaps []result.Gap
 	for _, c := range conditions {
@@ -107,34 +104,4 @@ func (c *Condition) obstacle(d *result.Diff) string {
 		}
 	}
 	return d.NotJudged
-}
-
-// provenChanges returns the part of a comparison that does not result from unread input. An object that
-// could not be read looks deleted, but the requests that depend on it are not proven to fail.
-func provenChanges(d *result.Diff) *result.Diff {
-	// The comparison attributes unread files and documents to objects. Any other source, such as a
-	// kustomization that fails to build, might contain every object that its side lacks.
-	failedSource := map[string]bool{}
-	for i := range d.Gaps {
-		if g := &d.Gaps[i]; g.Kind == result.Unread && g.Object.Kind != "File" {
-			failedSource[g.Side] = true
-		}
-	}
-	doubtful := map[string]bool{}
-	for i := range d.Inputs {
-		in := &d.Inputs[i]
-		if in.Change == result.InputUnread || in.Head.IsZero() && failedSource["head"] || in.Base.IsZero() && failedSource["base"] {
-			doubtful[in.ID] = true
-		}
-	}
-	if len(doubtful) == 0 {
-		return d
-	}
-	proven := &result.Diff{}
-	for i := range d.Calls {
-		if causes := d.Calls[i].Causes; len(causes) > 0 && !slices.ContainsFunc(causes, func(id string) bool { return doubtful[id] }) {
-			proven.Calls = append(proven.Calls, d.Calls[i])
-		}
-	}
-	return proven
 }

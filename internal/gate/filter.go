@@ -3,6 +3,7 @@ package gate
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -33,4 +34,18 @@ func OutsideNamespace(unfiltered *result.Diff, conditions []Condition, namespace
 	return []result.Gap{{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf(
 		"The change affects proxies outside namespace %s%s, but -n %[1]s omits them from this report. Add -A to include them.",
 		namespace, reason)}}
+}
+
+// HiddenBy returns a blocking gap for a passing report, if the comparison fails without some paths that might not be deployed.
+func HiddenBy(paths []string, without *result.Diff, conditions []Condition) []result.Gap {
+	outcomes := evaluate(without, conditions).Gates
+	i := slices.IndexFunc(outcomes, func(g result.Gate) bool { return g.Result == result.GateFailed })
+	if i < 0 {
+		return nil
+	}
+	return []result.Gap{{
+		Kind: result.Unmodelled, Blocks: result.BlocksAll, Object: result.Ref{Kind: "File", Name: paths[0], Source: result.Source{File: paths[0]}},
+		Text: fmt.Sprintf("Nothing in the input shows that %s is deployed. Without it, %s. If it is deployed, name it with -f. "+
+			"Otherwise, skip it with --exclude.", strings.Join(paths, " or "), outcomes[i].Reason),
+	}}
 }

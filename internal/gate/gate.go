@@ -51,6 +51,14 @@ func Explain(e *result.Explanation) result.GateResult {
 	return decide(!e.Outcome.Works && !unknown, unknown || firstBlocking(e.Gaps, true) != nil)
 }
 
+// Verify fails if a proxy's configuration differs from the prediction. A proxy that could not be read makes the check incomplete.
+func Verify(a *result.Audit, v *result.Verification) result.GateResult {
+	if v.Totals.Unread > 0 {
+		return result.GateIncomplete
+	}
+	return Mesh(v.Totals.Differ > 0, a.Diagnostics, a.Gaps)
+}
+
 // Blocking returns the gaps that make an analysis incomplete.
 func Blocking(gaps []result.Gap) []result.Gap {
 	return slices.DeleteFunc(slices.Clone(gaps), func(g result.Gap) bool { return !g.Blocking() })

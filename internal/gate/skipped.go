@@ -3,6 +3,7 @@ package gate
 import (
 	"cmp"
 	"regexp"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -19,9 +20,10 @@ func InvalidDocuments(diagnostics []result.Diagnostic) (gaps []result.Gap) {
 
 var trafficAPI = regexp.MustCompile(`apiVersion\W+(\w+\.istio\.io|(gateway\.)?networking\.k8s\.io)/`)
 
-// Templates returns a gap for each unrendered template. Templates of routes and policies block the checks
-// of requests, because without them a request can appear to work although it does not.
-func Templates(templates []result.Diagnostic) (gaps []result.Gap) {
+// Limits returns everything that keeps a check of requests from passing, as gaps. That includes the unrendered templates
+// of routes and policies, because without them a request can appear to work although it does not.
+func Limits(diagnostics, templates []result.Diagnostic, other ...[]result.Gap) []result.Gap {
+	gaps := append(InvalidDocuments(diagnostics), slices.Concat(other...)...)
 	for i := range templates {
 		gap := gapFor(&templates[i], result.Unmodelled)
 		if trafficAPI.MatchString(templates[i].Document) {
@@ -29,7 +31,7 @@ func Templates(templates []result.Diagnostic) (gaps []result.Gap) {
 		}
 		gaps = append(gaps, gap)
 	}
-	return gaps
+	return Blocking(gaps)
 }
 
 // NoteTemplates lists unrendered templates in a lint report, without blocking it.

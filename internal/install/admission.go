@@ -2,6 +2,7 @@ package install
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
@@ -12,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/validation"
+	"github.com/mesh-audit/mesh-audit/internal/render"
 )
 
 // controlPlanes returns a view of each istiod in r, or else in the mesh that r is overlaid on, which may be nil.
@@ -39,16 +41,24 @@ func Ambient(r *load.Result) bool {
 // Validate applies the validation rules that depend on the Istio version, which is unknown while files are decoded.
 // It replaces each rejected object with a diagnostic. The mesh that r is overlaid on may be nil.
 func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapshot) {
-	version := slices.MinFunc(controlPlanes(r, overrides, on), func(a, b *mesh.View) int {
+	oldest := slices.MinFunc(controlPlanes(r, overrides, on), func(a, b *mesh.View) int {
 		return cmp.Compare(a.Version.Minor, b.Version.Minor)
-	}).Version
+	})
+	version, isAssumed := oldest.Version, oldest.Istiod == nil && overrides.IstioVersion == "" && r.Rendering != nil
 	r.Objects = slices.DeleteFunc(r.Objects, func(o load.Object) bool {
 		gateway, ok := o.Obj.(*networkingv1.Gateway)
 		if !ok || gateway.UID != "" { // a stored object is not validated again
 			return false
 		}
 		for _, problem := range validation.Object(gateway) {
-			if problem.SinceMinor > 0 && version.AtLeast(1, problem.SinceMinor, 0) {
+			if problem.SinceMinor > 0 && isAssumed { // the resource suggests an older version, but a change that adds it has no verdict
+				text := fmt.Sprintf("Istio 1.%d and later reject this resource (%s), so the mesh is assumed to be older. "+
+					"Specify its version with --istio-version.", problem.SinceMinor, problem.String())
+				r.Gaps = append(r.Gaps, result.Gap{Kind: result.Assumed, Object: refOf(o), Text: text})
+				r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, render.Unanalyzed{
+					Object: refOf(o), Digest: gateway.Namespace + "/" + gateway.Name + text, Reason: text, OnlyNew: true,
+				})
+			} else if problem.SinceMinor > 0 && version.AtLeast(1, problem.SinceMinor, 0) {
 				r.Diagnostics = append(r.Diagnostics, result.Diagnostic{
 					Source: o.Source, Object: refOf(o), Text: problem.String(), Document: toYAML(gateway),
 				})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/release"
 )
 
@@ -29,7 +30,7 @@ type backend struct {
 }
 
 // unknownBackends returns the missing destinations that an unrendered release or an operator might create.
-// With otherRepositories, it includes those in namespaces for which the input has no Services or no workloads.
+// With otherRepositories, it includes all that the inventory does not know.
 func (x *index) unknownBackends(otherRepositories bool) []*backend {
 	var out []*backend
 	seen := map[snapshot.Key]*backend{}
@@ -53,22 +54,21 @@ func (x *index) unknownBackends(otherRepositories bool) []*backend {
 func (x *index) unknownBackend(r reference, otherRepositories bool) *backend {
 	namespace, name := r.service.Namespace, r.service.Name
 	b := &backend{key: r.service, route: r.from, ports: map[int32]string{}, owners: x.owners(r.service)}
-	services := x.services[namespace]
-	foreign := otherRepositories && len(x.podLabels[namespace]) == 0 && (len(services) == 0 || x.defined[r.service])
-	if !foreign && !x.managed[namespace] && len(b.owners) == 0 {
+	if x.endpoints[r.service] || x.entryHosts[name+"."+namespace+".svc."+x.control.domain] ||
+		!otherRepositories && !x.inventory.Managed(namespace) && len(b.owners) == 0 {
 		return nil
 	}
-	if x.endpoints[r.service] || x.entryHosts[name+"."+namespace+".svc."+x.control.domain] {
-		return nil
-	}
-	if i := slices.IndexFunc(services, func(s *corev1.Service) bool { return s.Name == name }); i >= 0 {
-		if b.service = services[i]; len(b.service.Spec.Selector) == 0 || x.hasWorkload(namespace, b.service.Spec.Selector) {
+	answer := x.inventory.Object(r.service)
+	if i := slices.IndexFunc(x.services[namespace], func(s *corev1.Service) bool { return s.Name == name }); i >= 0 {
+		if b.service = x.services[namespace][i]; len(b.service.Spec.Selector) == 0 || x.hasWorkload(namespace, b.service.Spec.Selector) {
 			return nil
 		}
-	} else if slices.ContainsFunc(services, func(s *corev1.Service) bool { return snapshot.Nearly(s.Name, name) }) {
-		return nil
+		answer = x.inventory.Workloads(namespace)
 	}
-	return b
+	if answer.Presence == inventory.Unknown || answer.Presence == inventory.ProbablyAbsent && len(b.owners) > 0 {
+		return b
+	}
+	return nil
 }
 
 // owners returns the unrendered releases that might create a Service: those with a related name, if any,
@@ -108,15 +108,20 @@ func namedAfter(name string, r *release.Release) bool {
 func (x *index) keptBackends(before *index, backends []*backend) []*backend {
 	return slices.DeleteFunc(slices.Clone(backends), func(b *backend) bool {
 		namespace := b.key.Namespace
-		hadCreator := before.managed[namespace] || len(b.owners) > 0
-		return b.service == nil && x.defined[b.key] || hadCreator && !x.managed[namespace] && len(x.owners(b.key)) == 0
+		hadCreator := before.inventory.Managed(namespace) || len(b.owners) > 0
+		return b.service == nil && x.defined[b.key] || hadCreator && !x.inventory.Managed(namespace) && len(x.owners(b.key)) == 0
 	})
 }
 
-// movedBackends returns the Services that the change removes from the input while it adds or changes a release that may replace them.
-func (x *index) movedBackends(before *index, changed []release.Release) []*backend {
-	return slices.DeleteFunc(x.unknownBackends(false), func(b *backend) bool {
-		return !before.defined[b.key] || !slices.ContainsFunc(changed, func(r release.Release) bool { return containsRelease(b.owners, &r) })
+// newBackends returns the unknown destinations that the previous revision did not assume. It includes a Service that the change
+// removes from the input only if it also adds or changes a release that may replace it.
+func (x *index) newBackends(before *index, assumed []*backend, changed []release.Release) []*backend {
+	return slices.DeleteFunc(x.unknownBackends(true), func(b *backend) bool {
+		if before.defined[b.key] {
+			return !slices.ContainsFunc(changed, func(r release.Release) bool { return containsRelease(b.owners, &r) })
+		}
+		return slices.ContainsFunc(assumed, func(old *backend) bool { return old.key == b.key }) ||
+			before.inventory.Object(b.key).Missing() && !x.inventory.Managed(b.key.Namespace) && len(b.owners) == 0
 	})
 }
 

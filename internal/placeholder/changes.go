@@ -3,11 +3,13 @@ package placeholder
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -59,27 +61,9 @@ func dependents(backends []*backend, gatewayAssumed bool) dependency {
 	}
 }
 
-// definesRoutes reports whether chart values attach a route to a gateway.
-func definesRoutes(value any) bool {
-	switch v := value.(type) {
-	case []any:
-		return slices.ContainsFunc(v, definesRoutes)
-	case map[string]any:
-		if v["enabled"] == false {
-			return false
-		}
-		for key, child := range v {
-			if items, _ := child.([]any); len(items) > 0 && (key == "gateways" || key == "parentRefs") || definesRoutes(child) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // releaseGaps reports each changed release once. The gap blocks a gate if traffic depends on either version of the release.
-func releaseGaps(changed []release.Release, dependsOn dependency) []result.Gap {
-	var gaps []result.Gap
+func releaseGaps(base, head *load.Result, dependsOn dependency) []result.Gap {
+	changed, gaps := changedReleases(base.Releases, head.Releases), inertValueGaps(base.Releases, head.Releases)
 	position := map[[2]string]int{}
 	for i := range changed {
 		r := &changed[i]
@@ -105,11 +89,12 @@ func releaseGaps(changed []release.Release, dependsOn dependency) []result.Gap {
 		case r.ControlPlane:
 			*gap = unknownEffect(gap.Object, "The Istio installation changed, but mesh-audit cannot predict the effect. %s", r.Gap.Text)
 		case reason != "":
-			*gap = unknownEffect(gap.Object, "%s %s", text, reason)
+			*gap = unknownEffect(gap.Object, "%s %s%s", text, reason, remedy(r))
 		case r.OmitsRoutes:
-			*gap = unknownEffect(gap.Object, "%s The templates that were not rendered define routes or policies.", text)
-		case definesRoutes(r.Values) && !r.Partial:
-			*gap = unknownEffect(gap.Object, "%s The change might affect routes that are defined in the release's Helm values.", text)
+			*gap = unknownEffect(gap.Object, "%s The templates that were not rendered define routes or policies.%s", text, remedy(r))
+		case !r.Partial && mayAlterRoutes(r, base):
+			*gap = unknownEffect(gap.Object, "%s The change might affect routes that are defined in the release's Helm values.%s",
+				text, remedy(r))
 		}
 	}
 	return gaps
@@ -117,7 +102,7 @@ func releaseGaps(changed []release.Release, dependsOn dependency) []result.Gap {
 
 // OverlayGaps reports the unrendered releases that differ between two sets of manifests that are overlaid on a mesh.
 func OverlayGaps(base, head *load.Result, on *snapshot.Snapshot) []result.Gap {
-	return releaseGaps(changedReleases(base.Releases, head.Releases), func(r *release.Release) string {
+	return releaseGaps(base, head, func(r *release.Release) string {
 		for i := range on.Services {
 			s := &on.Services[i]
 			if s.Namespace == r.Namespace && (s.Placeholder() || s.Labels["app.kubernetes.io/instance"] == r.Name || namedAfter(s.Name, r)) {
@@ -287,4 +272,49 @@ func injectors(s *snapshot.Snapshot) map[string]bool {
 		}
 	}
 	return names
+}
+
+// remedy names the input that would complete a release.
+func remedy(r *release.Release) string {
+	switch {
+	case r.Partial || r.Object.Kind == "Chart" && r.Repository == "":
+		return " Supply the chart's values with --values, or in the \"releases\" list of .mesh-audit.yaml."
+	case r.Chart != "":
+		return " Download the chart with --allow-network, or supply it with --chart-dir."
+	}
+	return " Render its manifests, and add them with -f."
+}
+
+// mayAlterRoutes reports whether a release's values define a route that might receive requests that worked in the base revision.
+// A new release with hosts of its own cannot.
+func mayAlterRoutes(r *release.Release, base *load.Result) bool {
+	hosts := r.RouteHosts()
+	var served []string
+	for i := range base.Releases {
+		old := &base.Releases[i]
+		if old.Namespace == r.Namespace && old.Name == r.Name {
+			return len(hosts) > 0
+		}
+		served = append(served, old.RouteHosts()...)
+	}
+	for key, declared := range declaredHosts(base) {
+		if !strings.HasPrefix(key.Kind, "Gateway") {
+			served = append(append(served, declared...), cmp.Or(declared...)) // "" for a route without hosts
+		}
+	}
+	return slices.ContainsFunc(hosts, func(host string) bool {
+		return host == "*" || slices.ContainsFunc(served, func(other string) bool { return hostname.Overlap(host, cmp.Or(other, "*")) })
+	})
+}
+
+// inertValueGaps states the assumption for the unrendered releases in which only inert values changed.
+func inertValueGaps(base, head []release.Release) (gaps []result.Gap) {
+	for _, r := range head {
+		sameDigest := func(old release.Release) bool { return old.Digest == r.Digest && old.Namespace == r.Namespace }
+		if i := slices.IndexFunc(base, sameDigest); i >= 0 && !r.Rendered && !r.Partial && !reflect.DeepEqual(base[i].Values, r.Values) {
+			gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: r.Object, Text: "The chart of release " + r.Name + " was not rendered. " +
+				"The changed values, such as images, resources and environment variables, are assumed to affect only the application."})
+		}
+	}
+	return gaps
 }

@@ -13,6 +13,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 )
 
 // gatewayNamespaceLabel distinguishes the workloads of assumed Gateways that have the same name.
@@ -34,7 +35,7 @@ func (x *index) assumeGateways() []assumption {
 	}
 	var out []assumption
 	for _, key := range order {
-		if x.defined[key] || !x.mayBeElsewhere(key) {
+		if x.inventory.Object(key).Presence != inventory.Unknown {
 			continue
 		}
 		from := routes[key][0].from
@@ -49,17 +50,6 @@ func (x *index) assumeGateways() []assumption {
 			"Gateway %s/%s is not in the input. It is assumed to exist and to accept all hosts.", key.Namespace, key.Name))
 	}
 	return out
-}
-
-// mayBeElsewhere is false if the reference looks mistyped, or if the input defines the Gateways of that namespace.
-func (x *index) mayBeElsewhere(missing snapshot.Key) bool {
-	for key := range x.defined {
-		if key.Kind == missing.Kind &&
-			(snapshot.Nearly(key.Name, missing.Name) || key.Namespace == missing.Namespace && !x.managed[key.Namespace]) {
-			return false
-		}
-	}
-	return true
 }
 
 func istioGateway(key snapshot.Key, routes []parent) *networkingv1.Gateway {

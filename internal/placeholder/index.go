@@ -2,6 +2,7 @@ package placeholder
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/release"
 )
 
@@ -40,10 +42,11 @@ type index struct {
 	gateways    []gateway
 	policies    []policy
 	unrendered  []release.Release
-	managed     map[string]bool // namespaces where an operator or unrendered release creates resources
+	inventory   *inventory.Inventory
 
 	references []reference
 	parents    []parent
+	meshRoutes map[snapshot.Key]bool // routes with a parent other than a Gateway
 	providers  []provider
 
 	addedClusters      []filterPatch
@@ -72,7 +75,7 @@ func newIndex(in Input) *index {
 		files: in.Files, control: findControlPlane(all.Objects, in.Overrides),
 		defined: map[snapshot.Key]bool{}, namespaces: map[string]*corev1.Namespace{}, services: map[string][]*corev1.Service{},
 		podLabels: map[string][]map[string]string{}, endpoints: map[snapshot.Key]bool{}, entryHosts: map[string]bool{},
-		managed: map[string]bool{},
+		meshRoutes: map[snapshot.Key]bool{},
 	}
 	for _, o := range slices.Concat(all.Objects, complete.Generated(&all, in.Overrides)) {
 		key := keyOf(o.Obj)
@@ -89,9 +92,11 @@ func newIndex(in Input) *index {
 	x.indexAuthorizerClusters()
 	x.unrendered = slices.DeleteFunc(slices.Clone(all.Releases), func(r release.Release) bool { return r.Rendered || r.ControlPlane })
 	x.indexOtherClusters(in.OtherClusters)
-	for _, key := range all.Elsewhere {
-		x.managed[key.Namespace] = x.managed[key.Namespace] || key.Kind == ""
+	facts := inventory.Facts{Defined: slices.Collect(maps.Keys(x.defined)), Elsewhere: all.Elsewhere}
+	for namespace := range x.podLabels {
+		facts.Defined = append(facts.Defined, snapshot.Key{Kind: inventory.Workload, Namespace: namespace})
 	}
+	x.inventory = inventory.New(facts)
 	// The result must not depend on the order of the input.
 	slices.SortStableFunc(x.references, func(a, b reference) int { return compareRefs(a.from, b.from) })
 	slices.SortStableFunc(x.parents, func(a, b parent) int { return compareRefs(a.from, b.from) })
@@ -139,8 +144,10 @@ func (x *index) indexConfig(ref result.Ref, obj runtime.Object) {
 	case *discoveryv1.EndpointSlice:
 		x.endpoints[serviceKey(o.Namespace, o.Labels[discoveryv1.LabelServiceName])] = true
 	case *networkingv1.ServiceEntry:
+		// Without endpoints, DNS resolves the host, so a cluster name still needs its Service.
+		viaDNS := len(o.Spec.GetEndpoints()) == 0 && strings.Contains(o.Spec.GetResolution().String(), "DNS")
 		for _, host := range o.Spec.GetHosts() {
-			x.entryHosts[host] = true
+			x.entryHosts[host] = x.entryHosts[host] || !viaDNS
 		}
 	case *networkingv1.DestinationRule:
 		x.rules = append(x.rules, o)

@@ -1,13 +1,13 @@
 package placeholder
 
 import (
-	"maps"
 	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"sigs.k8s.io/yaml"
 )
 
@@ -16,12 +16,6 @@ var (
 	gatewayFileName = regexp.MustCompile(`(?i)(istio.*(gateway|ingress)|(ingress|egress|eastwest)gateway|gateway.*istio)`)
 	istioChartLine  = regexp.MustCompile(`(?m)chart:.*istio.*(istiod|gateway)`)
 )
-
-// schedulingValues are the values of Istio's charts that do not affect routing.
-var schedulingValues = []string{
-	"resources", "autoscaling", "tolerations", "affinity", "nodeSelector", "topologySpreadConstraints", "podDisruptionBudget",
-	"priorityClassName", "imagePullPolicy", "imagePullSecrets", "terminationGracePeriodSeconds", "strategy", "minReadySeconds",
-}
 
 // gatewayValues returns the settings that can affect routing if a file has values for Istio's gateway chart. Otherwise, it returns nil.
 func gatewayValues(file string, content []byte) map[string]any {
@@ -36,33 +30,16 @@ func gatewayValues(file string, content []byte) map[string]any {
 	if labels["istio"] == nil && (!hasChartKey || !gatewayFileName.MatchString(filepath.ToSlash(file))) {
 		return nil
 	}
-	if count, ok := values["replicaCount"].(float64); ok && count > 0 {
-		delete(values, "replicaCount")
-	}
-	maps.DeleteFunc(values, func(key string, _ any) bool { return slices.Contains(schedulingValues, key) })
-	return values
+	return effect.SignificantValues(values, true)
 }
 
 // comparedValues returns the part of a values file that a comparison checks, or the complete text if it is not valid YAML.
-func comparedValues(content []byte, filter func(map[string]any) map[string]any) any {
+func comparedValues(content []byte, isIstio bool) any {
 	var values map[string]any
 	if yaml.Unmarshal(content, &values) != nil {
 		return content
 	}
-	return filter(values)
-}
-
-// istiodValues removes the scheduling settings from the values of Istio's istiod chart.
-func istiodValues(values map[string]any) map[string]any {
-	pilot, _ := values["pilot"].(map[string]any)
-	for _, key := range schedulingValues {
-		delete(values, key)
-		delete(pilot, key)
-	}
-	if len(pilot) == 0 {
-		delete(values, "pilot")
-	}
-	return values
+	return effect.SignificantValues(values, isIstio)
 }
 
 // helmfileReleases returns the entries of a helmfile that install istiod or a gateway. If the file is a template

@@ -3,7 +3,8 @@
 //
 // Without them, requests would fail both before and after a change, so a harmful change would look safe.
 // Placeholders are ordinary objects with the label snapshot.PlaceholderLabel, and a gap reports each assumption.
-// In a comparison, the base revision determines them: a change cannot justify its own missing references.
+// In a comparison, the base revision determines them. A backend that only the change refers to exists only in the head,
+// so that the comparison can tell which requests depend on it.
 package placeholder
 
 import (
@@ -31,7 +32,7 @@ type Input struct {
 // Add adds placeholders to a single mesh. It does nothing for a cluster export, where a missing resource does not exist.
 func Add(in Input) {
 	for _, x := range inferredIndexes(in) {
-		x.add(x.gatewayWorkloads(nil), x.backendsFor(x.unknownBackends(false)), x.authorizers(x.providers))
+		x.add(x.gatewayWorkloads(nil), x.backendsFor(x.unknownBackends(false)), x.meshConfig(x, x.providers))
 	}
 }
 
@@ -40,7 +41,7 @@ func Add(in Input) {
 func AddToBase(in Input) {
 	if x := newIndex(in); x != nil { // no inference, because it would not apply to the overlay
 		gateways := x.assumeGateways()
-		x.add(gateways, x.gatewayWorkloads(nil), x.backendsFor(x.unknownBackends(true)), x.authorizers(x.providers))
+		x.add(gateways, x.gatewayWorkloads(nil), x.backendsFor(x.unknownBackends(true)), x.meshConfig(x, x.providers))
 	}
 }
 
@@ -50,20 +51,24 @@ func AddToPair(base, head Input) {
 	if indexes == nil {
 		return
 	}
+	if dropForeignRoutes(indexes[0], indexes[1]) {
+		indexes = indexAll([]Input{base, head})
+	}
 	before, after := indexes[0], indexes[1]
 	changed := changedReleases(base.Files.Releases, head.Files.Releases)
 	gateways := before.assumeGateways()
 	workloads := before.gatewayWorkloads(after.gateways)
 	backends := before.unknownBackends(true)
-	kept, portGaps := after.withChangedPorts(before, after.keptBackends(before, backends))
-	moved := after.movedBackends(before, changed)
+	kept := after.withChangedPorts(after.keptBackends(before, backends))
+	added := after.newBackends(before, backends, changed)
+	replaced := slices.DeleteFunc(slices.Clone(added), func(b *backend) bool { return !before.defined[b.key] })
 
-	before.add(gateways, workloads, before.backendsFor(backends), before.authorizers(before.providers))
-	after.add(gateways, workloads, before.backendsFor(kept), after.backendsFor(moved),
-		after.authorizers(slices.Concat(before.providers, after.providers)))
+	before.add(gateways, workloads, before.backendsFor(backends), before.meshConfig(before, before.providers))
+	after.add(gateways, workloads, before.backendsFor(kept), after.backendsFor(added),
+		after.meshConfig(before, slices.Concat(before.providers, after.providers)))
 	head.Files.Gaps = slices.Concat(head.Files.Gaps,
-		releaseGaps(changed, dependents(slices.Concat(backends, moved), len(gateways)+len(workloads) > 0)),
-		after.providerGaps(before), after.policyGaps(before, kept), portGaps)
+		releaseGaps(base.Files, head.Files, dependents(slices.Concat(backends, replaced), len(gateways)+len(workloads) > 0)),
+		after.providerGaps(before), after.policyGaps(before, kept))
 }
 
 // assumption is a group of placeholders, with the gap that reports them.

@@ -8,8 +8,6 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/mesh-audit/mesh-audit/audit/hostname"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
@@ -57,47 +55,18 @@ func addPorts(backends []*backend, references []reference) {
 	}
 }
 
-// withChangedPorts returns the backends with the ports that the change starts to use. The real ports of a placeholder are unknown,
-// so moving an existing route to another port is neither a proven failure nor safe.
-func (x *index) withChangedPorts(before *index, backends []*backend) (out []*backend, gaps []result.Gap) {
+// withChangedPorts returns the backends with the ports that the change starts to use. The real ports of a placeholder are unknown.
+func (x *index) withChangedPorts(backends []*backend) (out []*backend) {
 	for _, old := range backends {
 		b := *old
 		b.ports, out = maps.Clone(old.ports), append(out, &b)
-		for _, r := range x.references {
-			if r.service != b.key || b.service != nil || r.port == 0 || b.ports[r.port] != "" {
-				continue
-			}
-			b.ports[r.port] = r.protocol
-			if slices.ContainsFunc(before.references, func(p reference) bool { return compareRefs(p.from, r.from) == 0 }) ||
-				x.sharesHost(before, r.from) {
-				gaps = append(gaps, unknownEffect(r.from,
-					"The new destination port %d cannot be checked, because Service %s/%s is not in the input.", r.port, b.key.Namespace, b.key.Name))
-			}
-		}
 	}
-	addPorts(out, x.providerPorts())
+	addPorts(out, slices.Concat(x.references, x.providerPorts()))
 	for _, b := range out {
 		named := func(r reference) bool { return r.service == b.key && r.port == b.defaultPort }
 		if b.defaultPort != 0 && len(b.ports) > 1 && !slices.ContainsFunc(x.references, named) {
 			delete(b.ports, b.defaultPort) // a route without a port needs a Service with only one
 		}
 	}
-	return out, gaps
-}
-
-// sharesHost reports whether a new route can receive requests that another route served before the change.
-func (x *index) sharesHost(before *index, route result.Ref) bool {
-	own := declaredHosts(x.files)[snapshot.Key{Kind: route.Kind, Namespace: route.Namespace, Name: route.Name}]
-	for key, hosts := range declaredHosts(before.files) {
-		if key.Kind == "Gateway" || key.Kind == snapshot.GatewayKind {
-			continue
-		}
-		overlaps := func(a string) bool {
-			return slices.ContainsFunc(own, func(b string) bool { return hostname.Overlap(a, b) })
-		}
-		if len(hosts) == 0 || len(own) == 0 || slices.ContainsFunc(hosts, overlaps) {
-			return true
-		}
-	}
-	return false
+	return out
 }

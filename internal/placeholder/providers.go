@@ -2,15 +2,18 @@ package placeholder
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
+	security "istio.io/api/security/v1beta1"
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
@@ -81,27 +84,38 @@ const (
 	authorizerPort = 64999 // unusual, so that it shares no listener with a real Service
 )
 
-// authorizers defines the providers if the mesh configuration is unknown. istiod denies every request for an undefined provider.
-func (x *index) authorizers(providers []provider) []assumption {
-	if x.control.configKnown || len(providers) == 0 {
+// meshConfig infers an unknown mesh configuration from the policies of the first revision. It defines the providers,
+// because istiod denies every request for an undefined one.
+func (x *index) meshConfig(first *index, providers []provider) []assumption {
+	from, domain := first.trustDomain()
+	if x.control.configKnown || len(providers) == 0 && domain == "" {
 		return nil
 	}
-	var names []string
-	for _, p := range providers {
-		names = append(names, p.name)
+	var objects []runtime.Object
+	var assumed []string
+	settings := map[string]any{}
+	if domain != "" {
+		settings["trustDomain"], assumed = domain, append(assumed, "the trust domain is assumed to be "+domain+", as in this policy")
 	}
-	slices.Sort(names)
-	names = slices.Compact(names)
-	var definitions []any
-	for _, name := range names {
-		service := map[string]any{"service": authorizerHost, "port": authorizerPort}
-		definitions = append(definitions, map[string]any{"name": name, "envoyExtAuthzGrpc": service})
+	if len(providers) > 0 {
+		var names []string
+		for _, p := range providers {
+			names = append(names, p.name)
+		}
+		slices.Sort(names)
+		names = slices.Compact(names)
+		var definitions []any
+		for _, name := range names {
+			service := map[string]any{"service": authorizerHost, "port": authorizerPort}
+			definitions = append(definitions, map[string]any{"name": name, "envoyExtAuthzGrpc": service})
+		}
+		entry := &networkingv1.ServiceEntry{TypeMeta: istioType("ServiceEntry"), ObjectMeta: marked(x.control.root, "unknown-authorizer")}
+		entry.Spec.Hosts, entry.Spec.Resolution = []string{authorizerHost}, networking.ServiceEntry_DNS
+		entry.Spec.Ports = []*networking.ServicePort{{Name: protocolGRPC, Number: authorizerPort, Protocol: "GRPC"}}
+		settings["extensionProviders"], objects, from = definitions, append(objects, entry), cmp.Or(from, providers[0].from)
+		assumed = append(assumed, "these authorization providers are assumed to exist: "+strings.Join(names, ", "))
 	}
-	config, _ := yaml.Marshal(map[string]any{"extensionProviders": definitions}) // strings and numbers always encode
-	entry := &networkingv1.ServiceEntry{TypeMeta: istioType("ServiceEntry"), ObjectMeta: marked(x.control.root, "unknown-authorizer")}
-	entry.Spec.Hosts, entry.Spec.Resolution = []string{authorizerHost}, networking.ServiceEntry_DNS
-	entry.Spec.Ports = []*networking.ServicePort{{Name: protocolGRPC, Number: authorizerPort, Protocol: "GRPC"}}
-	objects := []runtime.Object{entry}
+	config, _ := yaml.Marshal(settings) // strings and numbers always encode
 	for _, view := range x.control.views {
 		name := strings.TrimSuffix("istio-"+view.Revision, "-"+mesh.DefaultRevision)
 		if view.Istiod != nil {
@@ -112,7 +126,49 @@ func (x *index) authorizers(providers []provider) []assumption {
 			ObjectMeta: marked(view.Namespace, name), Data: map[string]string{"mesh": string(config)},
 		})
 	}
-	return []assumption{assume(providers[0].from, objects,
-		"The mesh configuration is not in the input, so these authorization providers are assumed to exist: %s. Use --mesh-config to check them.",
-		strings.Join(names, ", "))}
+	return []assumption{assume(from, objects,
+		"The mesh configuration is not in the input, so %s. Use --mesh-config to check that.", strings.Join(assumed, ", and "))}
+}
+
+// trustDomain returns the only trust domain that the policies name, with one of those policies. cluster.local is an alias
+// for any trust domain. If policies use it too, the other domain must name a namespace of this mesh.
+func (x *index) trustDomain() (policy result.Ref, domain string) {
+	usesAlias, isLocal := false, false
+	for from, principal := range x.principals() {
+		match := principalPattern.FindStringSubmatch(principal)
+		if match == nil {
+			continue
+		}
+		switch named := strings.TrimSuffix(principal, match[0]); {
+		case named == "cluster.local":
+			usesAlias = true
+		case len(validation.IsDNS1123Subdomain(named)) > 0 || snapshot.Nearly(named, "cluster.local"):
+		case domain != "" && named != domain:
+			return result.Ref{}, ""
+		default:
+			policy, domain, isLocal = cmp.Or(policy, from), named, isLocal || len(x.podLabels[match[1]]) > 0
+		}
+	}
+	if usesAlias && !isLocal {
+		return result.Ref{}, ""
+	}
+	return policy, domain
+}
+
+// principals yields each principal that an authorization policy lists as a source.
+func (x *index) principals() iter.Seq2[result.Ref, string] {
+	return func(yield func(result.Ref, string) bool) {
+		for _, p := range x.policies {
+			spec, _ := p.spec.(*security.AuthorizationPolicy)
+			for _, rule := range spec.GetRules() {
+				for _, from := range rule.GetFrom() {
+					for _, principal := range from.GetSource().GetPrincipals() {
+						if !yield(p.ref, principal) {
+							return
+						}
+					}
+				}
+			}
+		}
+	}
 }

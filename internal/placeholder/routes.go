@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 )
 
 // Protocols, written as the prefixes of Service port names.
@@ -155,6 +156,8 @@ func (x *index) addParentRefs(from result.Ref, protocol string, parents []gatewa
 			namespace := string(ptr.Deref(p.Namespace, gatewayv1.Namespace(from.Namespace)))
 			key := snapshot.Key{Kind: snapshot.GatewayKind, Namespace: namespace, Name: string(p.Name)}
 			x.parents = append(x.parents, parent{from, key, string(ptr.Deref(p.SectionName, "")), ptr.Deref(p.Port, 0), protocol})
+		} else {
+			x.meshRoutes[inventory.KeyOf(from)] = true
 		}
 	}
 }

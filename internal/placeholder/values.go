@@ -56,7 +56,7 @@ func AddValuesReleases(r *load.Result, tree fs.FS) {
 			continue
 		}
 		if !x.control.configKnown && istiodValuesKey.Match(content) {
-			add(release.Release{Name: "istiod", ControlPlane: true}, comparedValues(content, istiodValues))
+			add(release.Release{Name: "istiod", ControlPlane: true}, comparedValues(content, true))
 			continue
 		}
 		if values := gatewayValues(file, content); values != nil && x.lacksGatewayWorkload() {
@@ -71,7 +71,7 @@ func AddValuesReleases(r *load.Result, tree fs.FS) {
 			}
 			namespaces[namespace] = true
 			r.Elsewhere = append(r.Elsewhere, snapshot.Key{Namespace: namespace})
-			add(release.Release{Name: ref.service.Name, Namespace: namespace}, comparedValues(content, release.WithoutImages))
+			add(release.Release{Name: ref.service.Name, Namespace: namespace}, comparedValues(content, false))
 		}
 	}
 }

@@ -67,9 +67,6 @@ func declaredHosts(files *load.Result) map[snapshot.Key][]string {
 // infer adds values for the route hosts that match no host of their Gateways, and then fixes all placeholders of the revision.
 // A later revision therefore cannot choose a value that hides its own mismatch.
 func (v hostValues) infer(x *index) {
-	if s := x.files.Rendering; s == nil || s.FluxKustomizations == 0 {
-		return
-	}
 	hosts, served := declaredHosts(x.files), map[result.Ref][]string{}
 	for _, p := range x.parents {
 		served[p.from] = append(served[p.from], hosts[p.gateway]...)

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
-	security "istio.io/api/security/v1beta1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -161,17 +160,8 @@ func (x *index) gatewayPrincipal(role string) (namespace, account string) {
 	if strings.Contains(role, "egress") {
 		direction = "egress"
 	}
-	var principals []string
-	for _, p := range x.policies {
-		spec, _ := p.spec.(*security.AuthorizationPolicy)
-		for _, rule := range spec.GetRules() {
-			for _, from := range rule.GetFrom() {
-				principals = append(principals, from.GetSource().GetPrincipals()...)
-			}
-		}
-	}
 	for _, hint := range []string{cmp.Or(role, direction), direction} {
-		for _, principal := range principals {
+		for _, principal := range x.principals() {
 			if match := principalPattern.FindStringSubmatch(principal); match != nil && strings.Contains(match[2], hint) {
 				return match[1], match[2]
 			}

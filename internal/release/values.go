@@ -5,32 +5,61 @@ import (
 	"strings"
 )
 
-// WithoutImages returns a copy of Helm values without the values that select container images.
-// They change with every build of an application, and do not affect its routes or policies.
-func WithoutImages(values map[string]any) map[string]any { return withoutImages(values, false) }
+// RouteHosts returns the hosts of the routes that the values attach to a gateway. A route without literal hosts contributes "*".
+func (r *Release) RouteHosts() (hosts []string) {
+	walk(r.Values, func(fields map[string]any) {
+		gateways, _ := fields["gateways"].([]any)
+		parents, _ := fields["parentRefs"].([]any)
+		if len(gateways)+len(parents) == 0 {
+			return
+		}
+		own := slices.Concat(texts(fields["hostnames"]), texts(fields["hosts"]), texts(fields["hostname"]), texts(fields["host"]))
+		if len(own) == 0 || strings.Contains(strings.Join(own, ""), "{{") {
+			own = []string{"*"}
+		}
+		hosts = append(hosts, own...)
+	})
+	return hosts
+}
 
-func withoutImages(values map[string]any, inImage bool) map[string]any {
-	out := map[string]any{}
-	for key, value := range values {
-		switch v := value.(type) {
-		case map[string]any:
-			if rest := withoutImages(v, key == "image"); len(rest) > 0 || len(v) == 0 && key != "image" {
-				out[key] = rest
+// Namespaces returns the target namespace and the namespaces in which the values tell the release to create resources.
+func (r *Release) Namespaces() []string {
+	names := []string{r.Namespace}
+	walk(r.Values, func(fields map[string]any) {
+		for _, key := range []string{"namespace", "namespaceOverride", "targetNamespace"} {
+			names = append(names, texts(fields[key])...)
+		}
+	})
+	slices.Sort(names[1:])
+	return slices.Compact(names)
+}
+
+// walk visits the mappings of Helm values, except those that are disabled or refer to other resources.
+func walk(value any, visit func(map[string]any)) {
+	switch v := value.(type) {
+	case []any:
+		for _, item := range v {
+			walk(item, visit)
+		}
+	case map[string]any:
+		if v["enabled"] == false {
+			return
+		}
+		visit(v)
+		for key, child := range v {
+			if !strings.HasSuffix(strings.TrimSuffix(key, "s"), "Ref") {
+				walk(child, visit)
 			}
-		case []any:
-			items := slices.Clone(v)
-			for i := range items {
-				if item, ok := items[i].(map[string]any); ok {
-					items[i] = withoutImages(item, false)
-				}
-			}
-			out[key] = items
-		default:
-			selectsImage := slices.Contains([]string{"image", "tag", "imageTag"}, key) ||
-				inImage && slices.Contains([]string{"registry", "repository", "name", "version", "digest", "sha", "pullPolicy"}, key)
-			if !selectsImage {
-				out[key] = value
-			}
+		}
+	}
+}
+
+// texts returns the nonempty strings of a value or list.
+func texts(value any) (out []string) {
+	items, _ := value.([]any)
+	for _, item := range append(slices.Clip(items), value) {
+		if text, _ := item.(string); text != "" {
+			out = append(out, text)
 		}
 	}
 	return out

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -62,7 +63,7 @@ func (s *step) mergeArgoValuesFiles(ctx context.Context, in *installation, from 
 	var files []source.Path
 	listed, applied := map[string]bool{}, map[string]bool{}
 	for i, name := range options.ValueFiles {
-		names = append(names, from.environment.expandPath(name))
+		names = append(names, secretsScheme.ReplaceAllString(from.environment.expandPath(name), ""))
 		files = append(files, s.argoFile(ctx, in, names[i], all))
 		listed[files[i].Key()] = true
 	}
@@ -126,3 +127,6 @@ func expandGlob(file source.Path) (matches []source.Path) {
 	}
 	return []source.Path{file}
 }
+
+// secretsScheme matches the prefix with which the helm-secrets plugin decrypts a file, including the location of its key.
+var secretsScheme = regexp.MustCompile(`^secrets(\+[a-z-]+)?://([^?]*\?)?`)

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/release"
 	"github.com/mesh-audit/mesh-audit/internal/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
@@ -32,6 +33,7 @@ type installation struct {
 	hasSecretValues bool
 	declared        result.Source
 	packaged        *packagedChart // set if Flux builds the chart from Git
+	hidden          []hiddenValue
 }
 
 func (in *installation) check(err error) {
@@ -43,7 +45,9 @@ func (in *installation) check(err error) {
 func (s *step) mergeValuesFile(in *installation, file source.Path, optional bool) {
 	if !optional || !file.IsMissing() {
 		s.use(file)
-		in.check(in.Values.MergeFile(file))
+		var own helm.Values
+		in.check(own.MergeFile(file))
+		s.mergeValues(in, &own, false)
 	}
 }
 
@@ -86,7 +90,7 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 		Digest: source.Digest(in.Name, in.Namespace, in.ref, in.gitPath, in.Chart, values, in.otherInputs), Patches: in.patches,
 	}
 	if in.err == nil && (in.gitPath != "" || in.location.IsZero()) && !r.MayBeIstio() { // the chart is unavailable
-		r.Digest = source.Digest(in.Name, in.Namespace, in.ref, in.gitPath, release.WithoutImages(values), in.otherInputs)
+		r.Digest = source.Digest(in.Name, in.Namespace, in.ref, in.gitPath, effect.SignificantValues(values, false), in.otherInputs)
 	}
 	for _, file := range in.Values.Files {
 		r.ValuesFiles = append(r.ValuesFiles, file.Source)
@@ -119,9 +123,19 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 	for _, dependency := range missing {
 		s.omitDependency(r, in, dependency)
 	}
+	s.dependsOnHidden(in, docs)
+	failure, isTemplateError := errors.AsType[*helm.TemplateError](err)
+	for i := range docs {
+		docs[i].Guessed = in.guessed || isTemplateError
+	}
 	switch {
+	case isTemplateError && failure.Assumed && !s.renderedInBase(&r):
+		s.assume("chart %s was rendered with placeholders for the values that it requires: %v", in.location, err)
+		r.Rendered, err = true, nil
+		s.releases = append(s.releases, r)
+		s.recordChart(&r, in, docs, []string{})
 	case err != nil && (in.guessed || len(missing) > 0) && !s.renderedInBase(&r):
-		if failure, ok := errors.AsType[*helm.TemplateError](err); ok {
+		if isTemplateError {
 			describeSkipped(&r, failure, in.otherInputs)
 			if r.Partial = len(docs) > 0 && len(missing) == 0; r.Partial {
 				s.recordChart(&r, in, docs, failure.Skipped)
@@ -133,6 +147,9 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 	default:
 		r.Rendered = true
 		s.releases = append(s.releases, r)
+		if in.guessed && !in.optional {
+			s.noteDisabledTemplates(in, r.Name, docs)
+		}
 		s.recordChart(&r, in, docs, nil)
 	}
 	return docs, err == nil && len(missing) == 0
@@ -145,7 +162,7 @@ func (s *step) omitDependency(r release.Release, parent *installation, dependenc
 	r.Chart, r.Repository, r.Version, r.Values = dependency.Name, dependency.Repository, dependency.Version, dependency.Values
 	compared := dependency
 	if !r.MayBeIstio() {
-		compared.Values = release.WithoutImages(compared.Values)
+		compared.Values = effect.SignificantValues(compared.Values, false)
 	}
 	r.Digest = source.Digest(r.Name, r.Namespace, compared, parent.otherInputs)
 	if defaults := parent.location.Join("values.yaml"); defaults.IsFile() {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -15,6 +14,7 @@ import (
 type Definition struct {
 	Source   result.Source
 	Deployer source.Deployer
+	Text     uint64 // a hash of the document, which is valid only within one process
 	Digest   string // of the fields that affect traffic; set only for a resource with several definitions
 }
 
@@ -73,7 +73,7 @@ func isHiddenChange(d, used Definition, before []Definition) bool {
 	case d.Digest == used.Digest, d.Deployer == source.Directory && used.Deployer == source.Controller:
 		return false
 	case len(before) == 1:
-		return filepath.Base(before[0].Source.File) != filepath.Base(d.Source.File)
+		return d.Text != before[0].Text
 	}
 	return !slices.ContainsFunc(before, func(old Definition) bool { return old.Digest == d.Digest })
 }

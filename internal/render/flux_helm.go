@@ -185,15 +185,20 @@ func (s *step) mergeValuesFrom(in *installation, ref valuesReference, inline map
 	}
 	switch {
 	case !found && ref.Optional:
-	case !found || isEncrypted(text) || ref.Kind == "Secret" && ref.TargetPath != "":
+	case found && ref.TargetPath != "" && (ref.Kind == "Secret" || isEncrypted(text)):
+		s.assume("the Helm value %s is secret, so the release was evaluated with a placeholder for it", ref.TargetPath)
+		set(in.hide(ref.TargetPath, text), false)
+	case !found || strings.HasPrefix(text, "ENC["):
 		in.otherInputs = append(in.otherInputs, text)
 		s.dependsOn(unavailableValues, ref, text)
 		s.skipValues(in, ref.Kind+" "+ref.Name)
 		if ref.TargetPath != "" {
-			set(placeholder(ref.TargetPath), false)
+			set(source.Placeholder(ref.TargetPath), false)
 		}
 	case ref.TargetPath == "":
-		in.check(in.Values.MergeText(doc.Source, []byte(text)))
+		var own helm.Values
+		in.check(own.MergeText(doc.Source, []byte(text)))
+		s.mergeValues(in, &own, ref.Kind == "Secret")
 	case ref.Literal:
 		set(setSyntax.ReplaceAllString(text, `\$0`), true)
 	case len(text) > 1 && (text[0] == '"' || text[0] == '\'') && text[0] == text[len(text)-1]:

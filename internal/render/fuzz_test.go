@@ -62,7 +62,7 @@ func checkSubstitution(t *testing.T, text, name string) {
 	if !variableName.MatchString(name) || name == "ENV" {
 		return
 	}
-	value := placeholder(name)
+	value := source.Placeholder(name)
 	if address := strings.TrimSuffix(value, "/24"); len(validation.IsDNS1123Subdomain(address)) > 0 {
 		t.Errorf("%s has the invalid placeholder %q", name, value)
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/internal/release"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
@@ -76,7 +76,7 @@ func (r *run) helmfileReleases(e *entry) (parts []Unanalyzed) {
 			}
 			delete(settings, "version")
 			parts = append(parts, Unanalyzed{
-				Object: fileRef(e.name), Subject: "Release " + name, Digest: source.Digest(release.WithoutImages(settings)),
+				Object: fileRef(e.name), Subject: "Release " + name, Digest: source.Digest(effect.SignificantValues(settings, false)),
 				Reason: "mesh-audit does not apply the settings of a helmfile. " +
 					"Add the release to the \"releases\" list in .mesh-audit.yaml, and skip the helmfile with --exclude.",
 			})

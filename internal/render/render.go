@@ -123,6 +123,7 @@ type Summary struct {
 
 	// A comparison uses the following fields. Loading adds the facts that need decoded resources.
 	Unanalyzed  []Unanalyzed
+	Unconfirmed []Unconfirmed
 	Definitions map[source.ID][]Definition
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
 

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/release"
 	"github.com/mesh-audit/mesh-audit/internal/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
@@ -18,7 +19,7 @@ func describeSkipped(r *release.Release, failure *helm.TemplateError, otherInput
 	r.OmitsRoutes = slices.ContainsFunc(failure.Skipped, mentionsTrafficAPI.MatchString)
 	r.OmitsBackends = slices.ContainsFunc(failure.Skipped, definesBackend.MatchString)
 	if !r.MayBeIstio() {
-		r.Digest = source.Digest(r.Name, r.Namespace, failure.Skipped, release.WithoutImages(failure.Values), otherInputs)
+		r.Digest = source.Digest(r.Name, r.Namespace, failure.Skipped, effect.SignificantValues(failure.Values, false), otherInputs)
 	}
 }
 
@@ -34,7 +35,7 @@ func (s *step) unreferencedChart() release.Release {
 		switch {
 		case isDir, file.Base() == "Chart.yaml", documentation.MatchString(file.Base()):
 		case !chart.Join("templates").Contains(file) && isManifestName(file.Base()) && values.MergeFile(file) == nil:
-			inputs = append(inputs, release.WithoutImages(values.Merged))
+			inputs = append(inputs, effect.SignificantValues(values.Merged, false))
 		default:
 			text, _ := file.ReadRaw(userfile.Config)
 			inputs = append(inputs, source.Digest(text))

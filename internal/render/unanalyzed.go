@@ -22,6 +22,8 @@ type Unanalyzed struct {
 	Namespace string
 	// Subject names the part, if it is not the entire Object.
 	Subject string
+	// OnlyExisting reports that adding the part loses no request. OnlyNew reports that removing it loses none.
+	OnlyExisting, OnlyNew bool
 	// Identities are the principals with variables that a policy names, as patterns for NAMESPACE/SERVICEACCOUNT.
 	Identities []string
 }
@@ -170,6 +172,9 @@ func (r *run) collectIgnored() {
 			add(e.name, string(e.text), AffectsNothing, "No kustomization lists the file, so it is not deployed.")
 		}
 		summary.Unanalyzed = append(summary.Unanalyzed, r.helmfileReleases(e)...)
+	}
+	if r.MayBeMissing {
+		r.collectUnconfirmed()
 	}
 	for i := range r.out.Releases {
 		if omitted := &r.out.Releases[i]; !omitted.Rendered {

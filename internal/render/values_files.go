@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/release"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
@@ -40,7 +40,7 @@ func (s *step) findValuesFiles() {
 		}
 		delete(values.Merged, "image")
 		if !strings.Contains(chart.String(), "istio") { // in Istio's charts, "tag" selects the Istio version
-			values.Merged = release.WithoutImages(values.Merged)
+			values.Merged = effect.SignificantValues(values.Merged, false)
 		}
 		if len(values.Merged) > 0 {
 			s.valuesFiles[file.String()] = source.Digest(values.Merged)

@@ -3,7 +3,6 @@ package render
 import (
 	"bytes"
 	"fmt"
-	"hash/crc32"
 	"maps"
 	"regexp"
 	"slices"
@@ -48,7 +47,7 @@ func (s *step) variables(spec *postBuild) *variables {
 		v.incomplete = v.incomplete || data == nil
 		for name, value := range data {
 			if v.values[name] = value; ref.Kind == "Secret" || isEncrypted(value) {
-				v.values[name] = placeholder(name)
+				v.values[name] = source.Placeholder(name)
 			}
 		}
 	}
@@ -76,11 +75,11 @@ func (v *variables) substitute(doc *source.Document) error {
 	text, err := evaluate(written, func(name string) (string, bool) {
 		value, defined := v.values[name]
 		if !defined && v.incomplete && !hasDefault(written, name) {
-			value = placeholder(name)
+			value = source.Placeholder(name)
 		} else if !defined && !hasDefault(written, name) {
 			v.undefined = append(v.undefined, name)
 		}
-		if value == placeholder(name) && doc.Kind != "Secret" && doc.Kind != "ConfigMap" {
+		if value == source.Placeholder(name) && doc.Kind != "Secret" && doc.Kind != "ConfigMap" {
 			v.placeholders, doc.Guessed = append(v.placeholders, name), true
 		}
 		if v.substituted += len(value); v.substituted > maxSubstituted {
@@ -112,34 +111,6 @@ func hasDefault(text, name string) bool {
 	return slices.ContainsFunc([]string{":=", ":-", "="}, func(operator string) bool { return strings.Contains(text, "${"+name+operator) })
 }
 
-var wordSeparator = regexp.MustCompile(`[^a-z0-9]+`)
-
-// placeholder returns a stable value for an unknown variable. Its form follows the name, so that it passes validation.
-// Addresses are in the range that RFC 2544 reserves for tests.
-func placeholder(name string) string {
-	hash, words := crc32.ChecksumIEEE([]byte(name)), wordSeparator.Split(strings.ToLower(name), -1)
-	label := "var-" + strings.Join(words, "-")
-	label = strings.TrimRight(label[:min(len(label), 40)], "-")
-	for _, word := range slices.Backward(words) {
-		switch word {
-		case "ip", "ips", "ipv4", "vip", "addr", "address":
-			return fmt.Sprintf("198.18.%d.%d", hash>>8%256, hash%254+1)
-		case "cidr", "subnet":
-			return fmt.Sprintf("198.19.%d.0/24", hash%256)
-		case "port":
-			return fmt.Sprint(30000 + hash%2768) // also valid as a node port
-		case "replicas", "count":
-			return "1"
-		case "host", "hostname", "fqdn", "dns", "zone", "tld", "url":
-			return label + ".invalid"
-		}
-	}
-	if strings.Contains(strings.ToLower(name), "domain") {
-		return label + ".invalid"
-	}
-	return label
-}
-
 func placeholderGap(steps []*step) *result.Gap {
 	var names []string
 	for _, s := range steps {
@@ -151,7 +122,7 @@ func placeholderGap(steps []*step) *result.Gap {
 	slices.Sort(names)
 	names = slices.Compact(names)
 	for i, name := range names {
-		names[i] = name + "=" + placeholder(name)
+		names[i] = name + "=" + source.Placeholder(name)
 	}
 	return &result.Gap{Kind: result.Assumed, Text: "Some Flux variables come from Secrets or from ConfigMaps that are not in the input, " +
 		"so mesh-audit uses placeholder values: " +

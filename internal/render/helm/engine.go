@@ -3,7 +3,6 @@ package helm
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"maps"
 	"path"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	chartv2 "helm.sh/helm/v4/pkg/chart/v2"
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
-	"helm.sh/helm/v4/pkg/engine"
 
 	"github.com/mesh-audit/mesh-audit/internal/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
@@ -85,13 +83,17 @@ func runEngine(r *Request) (out engineOutput, err error) {
 	coalesced, _ := top["Values"].(common.Values)
 	names := map[string]string{}
 	out.inspect(chart, "", coalesced, names)
-	texts, failure := renderTemplates(chart, top)
+	texts, failure := renderTemplates(chart, top, nil)
 	if failure != nil {
+		assumed := false
 		if len(out.Missing) > 0 || r.ValuesIncomplete {
-			texts = renderSeparately(chart, top)
+			texts, err = renderTemplates(chart, top, withoutChecks)
+			if assumed = err == nil; !assumed {
+				texts = renderSeparately(chart, top)
+			}
 		}
 		message := strings.Join(strings.Fields(failure.Error()), " ")
-		out.Failure = &TemplateError{Message: message, Skipped: skippedTemplates(chart, texts), Values: coalesced}
+		out.Failure = &TemplateError{Message: message, Assumed: assumed, Skipped: skippedTemplates(chart, texts), Values: coalesced}
 	}
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		if !strings.HasSuffix(name, "NOTES.txt") {
@@ -100,25 +102,6 @@ func runEngine(r *Request) (out engineOutput, err error) {
 	}
 	out.Storable = removeSecretValues(out.Templates) && out.Failure == nil && len(out.Missing) == 0
 	return out, nil
-}
-
-func renderTemplates(chart *chartv2.Chart, values common.Values) (map[string]string, error) {
-	return engine.Engine{CustomTemplateFuncs: sandbox.DeterministicFunctions()}.RenderWithContext(context.Background(), chart, values)
-}
-
-// renderSeparately returns the templates that work in spite of a missing value or dependency.
-func renderSeparately(chart *chartv2.Chart, values common.Values) map[string]string {
-	all, out := chart.Templates, map[string]string{}
-	defer func() { chart.Templates = all }()
-	for _, template := range all {
-		chart.Templates = slices.DeleteFunc(slices.Clone(all), func(other *common.File) bool {
-			return other != template && !strings.HasPrefix(path.Base(other.Name), "_")
-		})
-		if texts, err := renderTemplates(chart, values); err == nil {
-			maps.Copy(out, texts)
-		}
-	}
-	return out
 }
 
 func skippedTemplates(chart *chartv2.Chart, rendered map[string]string) (texts []string) {

@@ -29,6 +29,8 @@ type Request struct {
 // TemplateError reports that a template failed.
 type TemplateError struct {
 	Message string
+	// Assumed reports that every template works if "required" returns a placeholder and "fail" does nothing.
+	Assumed bool
 	// Skipped has the text of the templates that produced no output because of an error, and of all helper templates.
 	Skipped []string
 	Values  map[string]any // including the chart's defaults

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -129,7 +130,7 @@ func run(r *request, clones string) (out response, err error) {
 	}
 	built, failure := krusty.MakeKustomizer(options).Run(files, r.Dir)
 	if failure != nil {
-		return response{Failure: failure.Error(), Wanted: files.wanted}, nil //nolint:nilerr // the parent can supply the files and retry
+		return response{Failure: withoutGeneratorData(failure.Error()), Wanted: files.wanted}, nil //nolint:nilerr // the parent can supply the files and retry
 	}
 	for _, resource := range built.Resources() {
 		origin, originErr := resource.GetOrigin()
@@ -196,4 +197,11 @@ func (f *requestFiles) CleanedAbs(name string) (filesys.ConfirmedDir, string, er
 	}
 	_, err := f.ReadFile(name)
 	return filesys.ConfirmedDir(filepath.Dir(name)), filepath.Base(name), err
+}
+
+// generatorData matches the errors in which Kustomize quotes the literals or env files of a generator, which can be secrets.
+var generatorData = regexp.MustCompile(`(?s)literal sources \[.*|env source files: \[[^]]*\]: [^/]*(valid key name|invalid utf8).*`)
+
+func withoutGeneratorData(message string) string {
+	return generatorData.ReplaceAllString(message, "an entry of a secretGenerator or configMapGenerator does not have the form KEY=VALUE")
 }

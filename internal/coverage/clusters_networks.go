@@ -1,4 +1,4 @@
-package change
+package coverage
 
 import (
 	"fmt"
@@ -105,21 +105,21 @@ func networkViews(view *mesh.View) map[string][]string {
 // fixedAddressGaps reports the addresses in meshNetworks and remotePilotAddress that may no longer lead to a gateway.
 // Proxies connect to exactly those addresses, but a load balancer or DNS name outside the input can provide them.
 func fixedAddressGaps(base, head *mesh.Mesh) []result.Gap {
-	var gaps gapList
+	var gaps []result.Gap
 	was, is := fixedAddresses(base), fixedAddresses(head)
 	for _, address := range slices.Sorted(maps.Keys(is)) {
 		old, now := serviceWithAddress(base, address), serviceWithAddress(head, address)
 		switch use := is[address]; {
 		case old != nil && (now == nil || !declaresAddress(now.Spec, address)) && changesAddresses(old, head.Snapshot):
-			gaps.add(unknownEffect(old.Ref(), "this Service no longer has the address %s, but %s still refers to that address. "+
+			gaps = append(gaps, unknownEffect(old.Ref(), "this Service no longer has the address %s, but %s still refers to that address. "+
 				"Connections to it fail unless another load balancer takes it over", address, use.setting))
 		case now == nil && was[address] == fixedAddress{} && use.network != "" && head.Multicluster() &&
 			slices.Contains(slices.Collect(maps.Values(was)), use):
-			gaps.add(unknownEffect(result.Ref{}, "meshNetworks now lists %s as a gateway address of network %s, "+
+			gaps = append(gaps, unknownEffect(result.Ref{}, "meshNetworks now lists %s as a gateway address of network %s, "+
 				"but no Service in the input has that address. Check that the address belongs to the east-west gateway", address, use.network))
 		}
 	}
-	return gaps.list
+	return gaps
 }
 
 // fixedAddress is the setting that contains an address. The network is empty unless that setting is meshNetworks.

@@ -1,23 +1,21 @@
-package change
+package coverage
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
-// hiddenProviderGaps reports the Sidecars that stop importing services while a proxy uses an extension provider
+// checkHiddenProviders reports the Sidecars that stop importing services while a proxy uses an extension provider
 // whose service is unknown. Without its cluster, Envoy denies requests, loses telemetry or rejects listeners.
-func (a *Analysis) hiddenProviderGaps() []result.Gap {
-	if !slices.ContainsFunc(a.diff.Changes, func(c result.Change) bool { return c.Kind == result.Lost }) {
-		return nil
+func (c *Comparison) checkHiddenProviders() {
+	if !slices.ContainsFunc(c.Diff.Changes, func(change result.Change) bool { return change.Kind == result.Lost }) {
+		return
 	}
 	before := map[string]*mesh.Proxy{}
-	for _, pod := range a.networks[reach.Base].Pods() {
+	for _, pod := range c.Base.Pods() {
 		if pod.HasProxy() {
 			before[result.InCluster(workloadName(pod), pod.Cluster)] = pod.Proxy()
 		}
@@ -29,11 +27,11 @@ func (a *Analysis) hiddenProviderGaps() []result.Gap {
 		}
 		return scopers[p.View].For(p)
 	}
-	var gaps gapList
-	for _, pod := range a.networks[reach.Head].Pods() {
+	var gaps []result.Gap
+	for _, pod := range c.Head.Pods() {
 		name := result.InCluster(workloadName(pod), pod.Cluster)
 		previous := before[name]
-		if previous == nil || !pod.HasProxy() || a.selected != nil && !a.selected.has(pod) {
+		if previous == nil || !pod.HasProxy() || !c.Selects(pod) {
 			continue
 		}
 		delete(before, name) // one replica is enough
@@ -43,12 +41,12 @@ func (a *Analysis) hiddenProviderGaps() []result.Gap {
 		}
 		if s := scopeOf(pod.Proxy()); s.Sidecar != nil && stopsImporting(scopeOf(previous), s) {
 			by := uses[0].By
-			gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: s.Sidecar.Ref(), Text: fmt.Sprintf(
+			gaps = append(gaps, unknownEffect(s.Sidecar.Ref(),
 				"This Sidecar no longer imports some services, and extension provider %s (used by %s %s/%s) might need one of them. To check this, "+
-					"supply the mesh configuration with --mesh-config.", uses[0].Name, by.Kind, by.Namespace, by.Name)})
+					"supply the mesh configuration with --mesh-config.", uses[0].Name, by.Kind, by.Namespace, by.Name))
 		}
 	}
-	return gaps.list
+	c.add(gaps)
 }
 
 // stopsImporting reports whether a scope loses a service that is still in the mesh.

@@ -1,34 +1,29 @@
-package change
+package coverage
 
 import (
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
-// dnsProxyGaps returns the ServiceEntry hosts that may stop resolving because a client no longer uses Istio's DNS proxy.
+// checkDNSProxy reports the ServiceEntry hosts that may stop resolving because a client no longer uses Istio's DNS proxy.
 // A host with its own endpoints does not need a DNS record as long as that proxy answers for it.
-func dnsProxyGaps(base, head *dataplane.Network) (gaps []result.Gap) {
-	for _, pod := range base.Pods() {
+func (c *Comparison) checkDNSProxy() {
+	for _, pod := range c.Base.Pods() {
 		if !pod.HasProxy() || pod.IsGateway() || !pod.Proxy().AnswersDNS() {
 			continue
 		}
-		after := head.Pod(pod.Source())
+		after := c.Head.Pod(pod.Source())
 		// A running pod keeps the old mesh default until it restarts.
 		if !after.HasProxy() || after.Proxy().AnswersDNS() && (!capturesDNSByDefault(pod) || capturesDNSByDefault(after)) {
 			continue
 		}
 		for _, svc := range after.Proxy().View.Services {
 			if svc.Entry != nil && (len(svc.Entry.Spec.GetEndpoints()) > 0 || svc.Entry.Spec.GetWorkloadSelector() != nil) {
-				gaps = append(gaps, result.Gap{
-					Kind: result.Unmodelled, Object: svc.Ref, Blocks: result.BlocksRequests,
-					Text: "DNS proxying is turned off for " + pod.Namespace + "/" + pod.Workload() + ", so " + svc.Host +
-						" is reachable by name only if the cluster's DNS can resolve it",
-				})
+				c.block(svc.Ref, "DNS proxying is turned off for %s, so %s is reachable by name only if the cluster's DNS can resolve it",
+					workloadName(pod), svc.Host)
 			}
 		}
 		break
 	}
-	return gaps
 }
 
 func capturesDNSByDefault(pod *dataplane.Pod) bool {

@@ -1,7 +1,6 @@
-package change
+package coverage
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -30,20 +29,14 @@ var unverifiable = []struct {
 		"A value was removed from the CORS policy. Browsers will block cross-origin requests that rely on that value."},
 }
 
-// warnUnverifiable adds a warning for each edit that can cause an outage although every traced request keeps its outcome.
-func warnUnverifiable(d *result.Diff) {
-	warn := func(object result.Ref, text string) {
-		d.Gaps = append(d.Gaps, result.Gap{Kind: result.Assumed, Object: object, Text: text})
-		if !object.IsZero() {
-			text = fmt.Sprintf("%s %s/%s: %s", object.Kind, object.Namespace, object.Name, text)
-		}
-		d.Warnings = append(d.Warnings, result.Warning{Source: object.Source, Text: text})
-	}
+// checkUnverifiable adds a warning for each edit that can cause an outage although every traced request keeps its outcome.
+func (c *Comparison) checkUnverifiable() {
+	d := c.Diff
 	for i := range d.Inputs {
 		in := &d.Inputs[i]
 		for _, u := range unverifiable {
 			if j := slices.IndexFunc(in.Fields, func(f result.FieldChange) bool { return u.field.MatchString(f.Path + "=" + f.After) }); j >= 0 {
-				warn(in.Ref(), in.Fields[j].Path+" changed. "+u.advice)
+				c.warn(in.Ref(), in.Fields[j].Path+" changed. "+u.advice)
 			}
 		}
 	}
@@ -51,8 +44,8 @@ func warnUnverifiable(d *result.Diff) {
 		return strings.Contains(f.Before, "proxy_protocol") != strings.Contains(f.After, "proxy_protocol")
 	}
 	for i := range d.Changes {
-		if c := &d.Changes[i]; slices.ContainsFunc(c.Content, togglesProxyProtocol) {
-			warn(result.Ref{}, "The PROXY protocol is turned on or off for "+c.Resource+
+		if change := &d.Changes[i]; slices.ContainsFunc(change.Content, togglesProxyProtocol) {
+			c.warn(result.Ref{}, "The PROXY protocol is turned on or off for "+change.Resource+
 				". Connections fail unless the load balancer or server at the other end makes the same change.")
 			break
 		}

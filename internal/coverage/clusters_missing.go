@@ -1,4 +1,4 @@
-package change
+package coverage
 
 import (
 	"maps"
@@ -14,7 +14,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
 const (
@@ -25,7 +24,7 @@ const (
 // missingClusterGaps reports the changes that can break requests from or to clusters outside the input.
 // Tracing cannot find them, because one end of each request is unknown.
 func missingClusterGaps(baseNetwork, headNetwork *dataplane.Network) []result.Gap {
-	var gaps gapList
+	var gaps []result.Gap
 	base, head := baseNetwork.Mesh, headNetwork.Mesh
 	if base.Snapshot.Remotes != nil || len(head.Views) == 0 {
 		return nil
@@ -35,14 +34,10 @@ func missingClusterGaps(baseNetwork, headNetwork *dataplane.Network) []result.Ga
 			continue
 		}
 		after := sameView(head, before)
-		for _, gap := range slices.Concat(
-			eastWestGatewayGaps(before, head), eastWestServiceGaps(before, after),
-			networkAccessGaps(before, after), remotePodGaps(before, after),
-		) {
-			gaps.add(gap)
-		}
+		gaps = slices.Concat(gaps, eastWestGatewayGaps(before, head), eastWestServiceGaps(before, after),
+			networkAccessGaps(before, after), remotePodGaps(before, after))
 	}
-	return append(gaps.list, gatewayAccessGaps(baseNetwork, headNetwork)...)
+	return append(gaps, gatewayAccessGaps(baseNetwork, headNetwork)...)
 }
 
 // sameView returns the view of a mesh that corresponds to a view of another version of the mesh, or the first view.
@@ -50,15 +45,6 @@ func sameView(m *mesh.Mesh, other *mesh.View) *mesh.View {
 	return m.Views[max(slices.IndexFunc(m.Views, func(v *mesh.View) bool {
 		return v.Revision == other.Revision && v.Home.RemoteName() == other.Home.RemoteName()
 	}), 0)]
-}
-
-// movesOutsideInput reports whether a request gets a new destination that only a cluster outside the input can serve.
-// Nothing shows that such a destination exists, even if the outcome was also unknown before.
-func movesOutsideInput(before, after *reach.Summary) bool {
-	return slices.ContainsFunc(after.Paths, func(p dataplane.Path) bool {
-		return p.Outcome.Reason == dataplane.EndpointsNotInInput &&
-			!slices.ContainsFunc(before.Backends, func(b reach.BackendShare) bool { return b.Backend == p.Backend() })
-	})
 }
 
 // eastWestGatewayGaps reports edited and removed east-west Gateways. A view also has the listeners of Gateway API Gateways.

@@ -1,8 +1,7 @@
-package change
+package coverage
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,10 +11,6 @@ import (
 )
 
 const controlPlaneClusters = "topology.istio.io/controlPlaneClusters"
-
-func unknownEffect(object result.Ref, format string, args ...any) result.Gap {
-	return result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(format, args...)}
-}
 
 // membershipGaps reports changes to the settings that join a cluster to the mesh. Their effect depends on remote secrets,
 // on the connection to istiod or on pod restarts, none of which is modeled.

@@ -1,4 +1,4 @@
-package change
+package coverage
 
 import (
 	"slices"
@@ -9,29 +9,26 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
-// ambientGaps returns a blocking gap for each change whose effect on ambient traffic no trace can show.
-func ambientGaps(d *result.Diff, networks [2]*dataplane.Network) []result.Gap {
-	base, head := networks[reach.Base].Mesh, networks[reach.Head].Mesh
+// checkAmbient reports each change whose effect on ambient traffic no trace can show.
+func (c *Comparison) checkAmbient() {
+	base, head, networks := c.Base.Mesh, c.Head.Mesh, [2]*dataplane.Network{c.Base, c.Head}
 	if !slices.ContainsFunc(slices.Concat(base.Views, head.Views), func(view *mesh.View) bool { return view.Ambient != nil }) {
-		return nil
+		return
 	}
-	gaps := slices.Concat(unknownWaypointGaps(d, base, head), cniPolicyGaps(networks), nodeAgentGaps(base, networks[reach.Head]))
+	c.add(unknownWaypointGaps(c.Diff, base, head), cniPolicyGaps(networks), nodeAgentGaps(base, c.Head))
 	if base.Snapshot.Whole() {
-		return gaps
+		return
 	}
-	coverage := newAmbientCoverage(networks)
-	for i := range d.Inputs {
-		if text := coverage.missingFor(&d.Inputs[i]); text != "" {
-			gaps = append(gaps, result.Gap{
-				Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: d.Inputs[i].Ref(),
-				Text: text + ". Add the workloads to the input, or use --on with a cluster snapshot",
-			})
+	workloads := newAmbientCoverage(networks)
+	for i := range c.Diff.Inputs {
+		if text := workloads.missingFor(&c.Diff.Inputs[i]); text != "" {
+			c.block(c.Diff.Inputs[i].Ref(), "%s. Add the workloads to the input, or use --on with a cluster snapshot", text)
 		}
 	}
-	return gaps
 }
 
 // cniPolicyGaps returns a blocking gap for each unevaluated network policy that may select a workload that enters or leaves
@@ -58,6 +55,7 @@ func cniPolicyGaps(networks [2]*dataplane.Network) (gaps []result.Gap) {
 // ambientCoverage describes which workloads the manifests of either side contain.
 type ambientCoverage struct {
 	meshes     []*mesh.Mesh
+	inventory  *inventory.Inventory        // of the head
 	pods       map[string][]*dataplane.Pod // by namespace
 	hasApps    map[string]bool             // the namespace has pods other than gateways and waypoints
 	enrolled   map[string]bool             // the namespace has the ambient label, or a service with a waypoint
@@ -71,7 +69,7 @@ type ambientCoverage struct {
 func newAmbientCoverage(networks [2]*dataplane.Network) *ambientCoverage {
 	c := &ambientCoverage{
 		pods: map[string][]*dataplane.Pod{}, hasApps: map[string]bool{}, enrolled: map[string]bool{}, configured: map[string]bool{},
-		atWaypoint: map[snapshot.Key]bool{},
+		atWaypoint: map[snapshot.Key]bool{}, inventory: networks[reach.Head].Inventory(),
 	}
 	for _, network := range networks {
 		c.meshes = append(c.meshes, network.Mesh)
@@ -126,7 +124,7 @@ func (c *ambientCoverage) addView(view *mesh.View) {
 
 // lacksWorkloads reports whether an ambient namespace probably runs workloads that the manifests do not contain.
 func (c *ambientCoverage) lacksWorkloads(namespace string) bool {
-	return c.enrolled[namespace] && (!c.hasApps[namespace] || c.meshes[reach.Head].Snapshot.Elsewhere[snapshot.Key{Namespace: namespace}])
+	return c.enrolled[namespace] && (!c.hasApps[namespace] || c.inventory.Managed(namespace))
 }
 
 // leavesMesh reports whether the head's labels for a namespace request neither ambient mode nor sidecars.

@@ -1,4 +1,4 @@
-package change
+package coverage
 
 import (
 	"net/netip"
@@ -13,7 +13,8 @@ import (
 
 // checkSourceRanges reports the load balancers that accept different client addresses after the change. The addresses of
 // external clients are unknown, so a gateway that accepts fewer of them keeps a gate from passing.
-func checkSourceRanges(d *result.Diff, base, head *dataplane.Network) {
+func (c *Comparison) checkSourceRanges() {
+	d, base, head := c.Diff, c.Base, c.Head
 	for i := range d.Inputs {
 		ref := d.Inputs[i].Head
 		if ref.Kind != "Service" {
@@ -29,7 +30,7 @@ func checkSourceRanges(d *result.Diff, base, head *dataplane.Network) {
 		case narrowed:
 			text += "The load balancer drops connections from other addresses. Check that the ranges include every client."
 			if slices.ContainsFunc(head.In(ref.Cluster).Backends(after), (*dataplane.Pod).IsGateway) {
-				d.Gaps = append(d.Gaps, unknownEffect(ref, "%s", text))
+				c.block(ref, "%s", text)
 				continue
 			}
 		case !coversRanges(was, is):

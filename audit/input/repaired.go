@@ -1,0 +1,66 @@
+package input
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// maxEarlierVersions limits how often the base is rendered again in search of a valid version.
+const maxEarlierVersions = 8
+
+// useLastValidVersions replaces the base's invalid files, if the change repairs or deletes them, with their last valid
+// versions in the Git history. The cluster still runs those, because it rejected the later ones.
+func (c *comparison) useLastValidVersions(ctx context.Context) error {
+	base, head := c.baseRead, c.headRead
+	if base.revision == "" || !base.manifests() || !head.manifests() || head.tree == nil || len(failures(base.files)) == 0 {
+		return nil
+	}
+	changed := c.repo.Changed(ctx, base.revision, head.revision)
+	repaired := invalidAmong(base.files, changed)
+	if len(repaired) == 0 || len(invalidAmong(head.files, repaired)) > 0 {
+		return nil
+	}
+	loaded := c.Loaded
+	c.Loaded = func(*load.Result) {} // the user has seen what both revisions contain
+	defer func() { c.Loaded = loaded }()
+	for commit, tree := range c.repo.EarlierVersions(ctx, base.revision, repaired, maxEarlierVersions) {
+		c.repo.opened, c.baseRead = append(c.repo.opened, tree), nil
+		earlier, err := c.readTree(ctx, &reading{label: base.label, tree: tree, revision: base.revision, submodules: base.submodules})
+		if err != nil || len(invalidAmong(earlier.files, repaired)) > 0 {
+			continue
+		}
+		c.baseRead = earlier
+		c.repairs = []result.Warning{{Source: result.Source{File: repaired[0]}, Text: fmt.Sprintf(
+			"The change repairs %s. It was compared with the last valid version, from before commit %.8s.", strings.Join(repaired, ", "), commit)}}
+		c.headRead, err = c.readTree(ctx, &reading{label: head.label, tree: head.tree, revision: head.revision, submodules: head.submodules})
+		return err
+	}
+	c.baseRead = base
+	return ctx.Err()
+}
+
+// failures returns the location and the message of everything that could not be read.
+func failures(files *load.Result) (out []result.Diagnostic) {
+	out = slices.DeleteFunc(slices.Clone(files.Diagnostics), func(d result.Diagnostic) bool { return !d.Blocking() })
+	for _, gap := range files.Gaps {
+		if gap.Kind == result.Unread {
+			out = append(out, result.Diagnostic{Source: gap.Object.Source, Text: gap.Text})
+		}
+	}
+	return out
+}
+
+// invalidAmong returns the files that a failure is located in or names, or that are in a directory that failed to build.
+func invalidAmong(files *load.Result, names []string) []string {
+	all := failures(files)
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return !slices.ContainsFunc(all, func(d result.Diagnostic) bool {
+			return d.Source.File == name || strings.HasPrefix(name, d.Source.File+"/") || d.Document == "" && strings.Contains(d.Text, name)
+		})
+	})
+}

@@ -1,0 +1,152 @@
+package change
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/reach"
+)
+
+// weighAssumptions gives no verdict if a request worked before the change, and its new outcome rests on an assumption.
+// An assumption proves neither a failure nor a success.
+func (c *classifier) weighAssumptions(v *verdict) {
+	if v.category == uncertain || v.Before.Shares[dataplane.Delivered] == 0 {
+		return
+	}
+	condition := c.unknownNewBackend(v)
+	if v.category == broken {
+		condition = cmp.Or(c.unknownPodLabels(v), c.unknownIdentity(v), c.routeInChart(v), c.movesFromAssumedGateway(v))
+	}
+	if condition != "" {
+		outcome := describeOutcome(&v.After)
+		outcome.Judged, outcome.Text = false, outcome.Text+", "+condition
+		v.category, v.after = uncertain, &outcome
+	}
+}
+
+// assumedService returns the Service of a host if a placeholder stands in for its pods, or nil.
+func assumedService(network *dataplane.Network, host string) *dataplane.Service {
+	name, rest, _ := strings.Cut(host, ".")
+	namespace, _, _ := strings.Cut(rest, ".")
+	entry := snapshot.Find(network.Mesh.Snapshot.WorkloadEntries, snapshot.Key{Kind: "WorkloadEntry", Namespace: namespace, Name: name})
+	if entry == nil || !entry.Placeholder() {
+		return nil
+	}
+	return network.Service(namespace, name)
+}
+
+// unknownNewBackend finds a placeholder, or a port of one, that only the change refers to.
+func (c *classifier) unknownNewBackend(v *verdict) string {
+	for _, backend := range v.After.Backends {
+		svc := assumedService(c.Networks[reach.Head], backend.Host)
+		if svc == nil {
+			continue
+		}
+		switch old := c.Networks[reach.Base].Service(svc.Namespace, svc.Name); {
+		case old == nil:
+			return fmt.Sprintf("if Service %s/%s and its pods exist. %s", svc.Namespace, svc.Name, supplyBackend)
+		case old.Placeholder() && old.Port(backend.Port) == nil:
+			return fmt.Sprintf("if Service %s/%s has port %d. %s", svc.Namespace, svc.Name, backend.Port, supplyBackend)
+		}
+	}
+	return ""
+}
+
+const supplyBackend = "Add the missing manifests with -f, download their chart with --allow-network, or use --on with a cluster snapshot"
+
+// unknownPodLabels covers a selector or subset that no placeholder matches. The real pods might.
+func (c *classifier) unknownPodLabels(v *verdict) string {
+	reason := v.After.Worst.Outcome.Reason
+	svc := assumedService(c.Networks[reach.Head], cmp.Or(v.After.Worst.Backend().Host, v.Destination.Name()))
+	if svc == nil || reason != dataplane.NoHealthyUpstream && reason != dataplane.NoEndpoints {
+		return ""
+	}
+	return fmt.Sprintf("unless the pods of Service %s/%s have the new labels. %s", svc.Namespace, svc.Name, supplyBackend)
+}
+
+// unknownIdentity covers a policy that might name the client, whose identity is assumed. A policy of the base mesh confirms it.
+func (c *classifier) unknownIdentity(v *verdict) string {
+	client := v.Client.Pods[reach.Head]
+	if v.After.Worst.Outcome.Reason != dataplane.DeniedByPolicy || client == nil || namesIdentity(c.Networks[reach.Base].Mesh, client) {
+		return ""
+	}
+	if name := c.Networks[reach.Head].PossibleIdentity(client, v.After.Worst.Last().Flow.At); name != "" {
+		return "unless the client's identity is " + name + ". Add the client's manifests with -f, and the mesh configuration with --mesh-config"
+	}
+	return ""
+}
+
+func namesIdentity(m *mesh.Mesh, pod *dataplane.Pod) bool {
+	_, account, _ := strings.Cut(strings.TrimPrefix(pod.Identity(), "spiffe://"), "/")
+	for i := range m.Snapshot.AuthorizationPolicies {
+		for _, rule := range m.Snapshot.AuthorizationPolicies[i].Spec.GetRules() {
+			for _, from := range rule.GetFrom() {
+				if slices.ContainsFunc(from.GetSource().GetPrincipals(), func(p string) bool { return strings.HasSuffix(p, "/"+account) }) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// losesGatewayRoute reports whether a request ends at its gateway, which no longer has a route for it.
+func (v *verdict) losesGatewayRoute() bool {
+	return v.Client.Kind == reach.GatewayClient && v.After.Worst.Backend().Host == "" &&
+		v.After.Worst.Outcome.Reason != dataplane.DeniedByPolicy
+}
+
+// routeInChart covers a route that moves into the values of a release whose chart is not available.
+func (c *classifier) routeInChart(v *verdict) string {
+	serves := func(side int) bool {
+		return slices.ContainsFunc(c.Networks[side].Inventory().ChartRoutes(), func(h string) bool { return hostname.Overlap(h, v.Request.Host) })
+	}
+	if !v.losesGatewayRoute() || !serves(reach.Head) || serves(reach.Base) {
+		return ""
+	}
+	return "unless the Helm release whose values now name this host creates the route. Download its chart with --allow-network"
+}
+
+// movesFromAssumedGateway covers a host that moves to another Gateway from one that is only assumed to exist.
+func (c *classifier) movesFromAssumedGateway(v *verdict) string {
+	if !v.losesGatewayRoute() {
+		return ""
+	}
+	before, after := gatewaysOf(c.Networks[reach.Base].Mesh, v.Request.Host), gatewaysOf(c.Networks[reach.Head].Mesh, v.Request.Host)
+	for name, isAssumed := range before {
+		if _, kept := after[name]; kept || !isAssumed {
+			return ""
+		}
+	}
+	if len(before) == 0 || len(after) == 0 {
+		return ""
+	}
+	return "but only if the previous Gateway exists: another Gateway now serves the host. " +
+		"Add the previous Gateway with -f, or use --on with a cluster snapshot"
+}
+
+// gatewaysOf returns the Gateways that have a route for a host, and whether each is a placeholder.
+func gatewaysOf(m *mesh.Mesh, host string) map[string]bool {
+	found := map[string]bool{}
+	for _, view := range m.Views {
+		for _, vs := range view.VirtualServices {
+			if !slices.ContainsFunc(vs.Spec.GetHosts(), func(h string) bool { return hostname.Within(host, h) }) {
+				continue
+			}
+			for _, gateway := range view.Gateways {
+				if name := gateway.Namespace + "/" + gateway.Name; slices.Contains(vs.Spec.GetGateways(), name) {
+					ref := gateway.Ref()
+					original := snapshot.Find(m.Snapshot.Routing, keyOf(ref))
+					found[name] = gateway.Placeholder() || original != nil && original.Placeholder()
+				}
+			}
+		}
+	}
+	return found
+}

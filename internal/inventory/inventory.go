@@ -1,0 +1,160 @@
+// Package inventory decides whether a resource that the input lacks exists in the real mesh.
+// Every command asks here, so that explain, test, lint and diff agree.
+package inventory
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+// Presence is what the input shows about the existence of a resource.
+type Presence int
+
+// The values of Presence. explain, test and lint report a failure for both absent values.
+// diff needs Absent to treat a route as already broken.
+const (
+	Unknown Presence = iota
+	Present
+	ProbablyAbsent
+	Absent
+)
+
+// Kinds of keys that have no manifest of their own.
+const (
+	Workload = "Workload" // a key without a name, for the pods of a namespace
+	Waypoint = "Waypoint" // a Gateway that a namespace or Service selects
+	// ChartRoute is the kind of a key whose name is a host that the values of an unrendered release attach to a gateway.
+	ChartRoute = "ChartRoute"
+)
+
+// Answer is the result of a lookup.
+type Answer struct {
+	Presence Presence
+	// Reason says why the resource might exist, and which input would show it. It is empty for Present and Absent.
+	Reason string
+}
+
+// Missing reports whether a reference to the resource is an error.
+func (a Answer) Missing() bool { return a.Presence == Absent || a.Presence == ProbablyAbsent }
+
+// Facts describe one revision of the input.
+type Facts struct {
+	// Defined are the resources of the input, without placeholders. A ServiceAccount counts only if a pod uses it.
+	Defined []snapshot.Key
+	// Elsewhere has the keys of snapshot.Snapshot.Elsewhere.
+	Elsewhere []snapshot.Key
+
+	Complete      bool   // the input is an export of a whole cluster
+	OnlyNamespace string // set if the other namespaces were not read
+	Domain        string // the cluster domain
+	DomainAssumed bool
+	// InOtherCluster reports whether a cluster that is not in the input can define a resource. It can be nil.
+	InOtherCluster func(snapshot.Key) bool
+}
+
+// Inventory answers questions about one revision. It is safe for concurrent use.
+type Inventory struct {
+	facts     Facts
+	defined   map[snapshot.Key]bool
+	names     map[string][]snapshot.Key // by kind
+	hasKind   map[snapshot.Key]bool     // keys without a name
+	elsewhere map[snapshot.Key]bool
+	assumed   []snapshot.Key        // placeholders
+	inOther   map[snapshot.Key]bool // the resources and placeholders of other revisions
+	answers   sync.Map              // Answer by snapshot.Key
+}
+
+// New returns the inventory of manifests that are not in a snapshot yet.
+func New(facts Facts) *Inventory {
+	inv := &Inventory{
+		facts: facts, defined: map[snapshot.Key]bool{}, names: map[string][]snapshot.Key{}, hasKind: map[snapshot.Key]bool{},
+		elsewhere: map[snapshot.Key]bool{}, inOther: map[snapshot.Key]bool{},
+	}
+	for _, key := range facts.Defined {
+		if !inv.defined[key] {
+			inv.defined[key], inv.hasKind[kindIn(key)], inv.names[key.Kind] = true, true, append(inv.names[key.Kind], key)
+		}
+	}
+	for _, key := range facts.Elsewhere {
+		inv.elsewhere[key] = true
+	}
+	return inv
+}
+
+// Adopt declares that other is a revision of the same input. A resource that only the other revision has is absent:
+// the change adds or deletes it. Call it before any concurrent use.
+func (inv *Inventory) Adopt(other *Inventory) {
+	maps.Copy(inv.inOther, other.defined)
+	maps.Copy(inv.hasKind, other.hasKind)
+	for _, key := range other.assumed {
+		inv.inOther[key] = true
+	}
+	inv.answers.Clear()
+}
+
+func kindIn(key snapshot.Key) snapshot.Key {
+	return snapshot.Key{Kind: key.Kind, Namespace: key.Namespace}
+}
+
+// Object looks up a Service, ServiceAccount, Gateway of either API, ReferenceGrant or Namespace.
+func (inv *Inventory) Object(key snapshot.Key) Answer {
+	if inv.defined[key] {
+		return Answer{Presence: Present}
+	}
+	if known, ok := inv.answers.Load(key); ok {
+		return known.(Answer)
+	}
+	answer := inv.decide(key)
+	inv.answers.Store(key, answer)
+	return answer
+}
+
+// Workloads reports whether a namespace runs more workloads than those in the input.
+func (inv *Inventory) Workloads(namespace string) Answer {
+	return inv.decide(snapshot.Key{Kind: Workload, Namespace: namespace})
+}
+
+// Host looks up a route destination that istiod's registry lacks.
+func (inv *Inventory) Host(host string) Answer {
+	name, rest, _ := strings.Cut(host, ".")
+	namespace, domain, qualified := strings.Cut(rest+".", ".svc.")
+	service := snapshot.Key{Kind: "Service", Namespace: strings.TrimSuffix(namespace, "."), Name: name}
+	domain = strings.TrimSuffix(domain, ".")
+	switch {
+	case qualified && domain == inv.facts.Domain:
+		return inv.Object(service)
+	case inv.defined[service] && domain != "" && inv.facts.DomainAssumed && !snapshot.Nearly(domain, inv.facts.Domain):
+		return Answer{Unknown, "the cluster domain might be " + domain + ". Add the Istio installation to the input"}
+	case inv.defined[service], qualified && snapshot.Nearly(domain, inv.facts.Domain): // istiod does not expand NAME.NAMESPACE
+		return Answer{Presence: Absent}
+	}
+	return inv.Object(snapshot.Key{Kind: "ServiceEntry", Name: host})
+}
+
+// Complete reports whether the input is an export of a whole cluster.
+func (inv *Inventory) Complete() bool { return inv.facts.Complete }
+
+// Managed reports whether an operator or an unrendered release can add resources to a namespace.
+func (inv *Inventory) Managed(namespace string) bool {
+	return !inv.facts.Complete && inv.elsewhere[snapshot.Key{Namespace: namespace}]
+}
+
+// Declares reports whether the input has the manifest of a namespace, and therefore its labels.
+func (inv *Inventory) Declares(namespace string) bool {
+	return inv.defined[snapshot.Key{Kind: "Namespace", Name: namespace}]
+}
+
+// ChartRoutes returns the hosts that the values of unrendered releases attach to gateways.
+func (inv *Inventory) ChartRoutes() (hosts []string) {
+	for key := range inv.elsewhere {
+		if key.Kind == ChartRoute {
+			hosts = append(hosts, key.Name)
+		}
+	}
+	slices.Sort(hosts)
+	return hosts
+}

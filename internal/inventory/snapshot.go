@@ -1,0 +1,91 @@
+package inventory
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+// KeyOf returns the key of a resource within its cluster.
+func KeyOf(ref result.Ref) snapshot.Key {
+	return snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}
+}
+
+// Of returns the inventory of a mesh: all its clusters together.
+func Of(m *mesh.Mesh) *Inventory {
+	running := m.Snapshot.Running()
+	return build(m, m.Clusters, func(key snapshot.Key) bool {
+		return slices.ContainsFunc(m.Views, func(view *mesh.View) bool {
+			if key.Kind == "Service" {
+				return view.MayBeDefinedElsewhere(view.KubernetesHost(key.Name, key.Namespace))
+			}
+			return key.Kind == "ServiceAccount" && view.MissingClusters != nil && !running
+		})
+	})
+}
+
+// OfCluster returns the inventory of one cluster, regardless of what other clusters define.
+func OfCluster(m *mesh.Mesh, c *mesh.Cluster) *Inventory { return build(m, []*mesh.Cluster{c}, nil) }
+
+func build(m *mesh.Mesh, clusters []*mesh.Cluster, inOtherCluster func(snapshot.Key) bool) *Inventory {
+	facts := Facts{Complete: true, OnlyNamespace: m.Snapshot.Partial, Domain: "cluster.local", DomainAssumed: len(m.Snapshot.Istiods) == 0}
+	if len(m.Views) > 0 {
+		facts.Domain = m.Views[0].Domain
+	}
+	facts.InOtherCluster = inOtherCluster
+	var assumed []snapshot.Key
+	add := func(meta *snapshot.Meta, key snapshot.Key) {
+		if meta.Placeholder() {
+			assumed = append(assumed, key)
+		} else {
+			facts.Defined = append(facts.Defined, key)
+		}
+	}
+	for _, c := range clusters {
+		facts.Complete = facts.Complete && c.Snapshot.Whole()
+		facts.Elsewhere = slices.AppendSeq(facts.Elsewhere, maps.Keys(c.Snapshot.Elsewhere))
+		eachResource(c.Snapshot, add)
+	}
+	inv := New(facts)
+	inv.assumed = assumed
+	return inv
+}
+
+// eachResource visits the resources that other resources can refer to.
+func eachResource(snap *snapshot.Snapshot, visit func(*snapshot.Meta, snapshot.Key)) {
+	for i := range snap.Namespaces {
+		if ns := &snap.Namespaces[i]; !ns.Implied && ns.Annotations[snapshot.AssumedAnnotation] == "" {
+			visit(&ns.Meta, ns.Key())
+		}
+	}
+	for i := range snap.Services {
+		visit(&snap.Services[i].Meta, snap.Services[i].Key())
+	}
+	for i := range snap.Gateways {
+		visit(&snap.Gateways[i].Meta, snap.Gateways[i].Key())
+	}
+	for i := range snap.Routing {
+		visit(&snap.Routing[i].Meta, snap.Routing[i].Key())
+		if gateway := &snap.Routing[i]; gateway.IsWaypoint() {
+			visit(&gateway.Meta, snapshot.Key{Kind: Waypoint, Namespace: gateway.Namespace, Name: gateway.Name})
+		}
+	}
+	for i := range snap.ServiceEntries {
+		for _, host := range snap.ServiceEntries[i].Spec.GetHosts() {
+			visit(&snap.ServiceEntries[i].Meta, snapshot.Key{Kind: "ServiceEntry", Name: host})
+		}
+	}
+	var last snapshot.Key // replicas are adjacent
+	for i := range snap.Pods {
+		pod := &snap.Pods[i]
+		if key := (snapshot.Key{Kind: "ServiceAccount", Namespace: pod.Namespace, Name: cmp.Or(pod.ServiceAccount, "default")}); key != last {
+			last = key
+			visit(&pod.Meta, key)
+			visit(&pod.Meta, snapshot.Key{Kind: Workload, Namespace: pod.Namespace})
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package inventory
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+// row is one rule for a resource that the input does not define. In reason, NAMESPACE is the resource's namespace.
+type row struct {
+	matches  func(*Inventory, snapshot.Key) bool
+	presence Presence
+	reason   string
+}
+
+const addOrOverlay = "Add its manifest with -f, or use --on with a cluster snapshot"
+
+// table is searched in order. docs/verdicts.md shows it to users.
+var table = []row{
+	{(*Inventory).addedOrDeleted, Absent, ""},
+	{(*Inventory).hasVariable, Unknown, "its name depends on a variable. Set the variable with --var KEY=VALUE"},
+	{(*Inventory).inUnreadNamespace, Unknown, "namespace NAMESPACE was not read. Remove --only-namespace"},
+	{(*Inventory).mistyped, Absent, ""},
+	{(*Inventory).inOtherCluster, Unknown, "it might be in a cluster that is not in the input. Add that cluster with --remote"},
+	{(*Inventory).complete, Absent, ""},
+	{(*Inventory).unusedAccount, Unknown, "its ServiceAccount is still defined. Delete the ServiceAccount, or add the workload with -f"},
+	{(*Inventory).managed, Unknown, "an operator or an unrendered release might create it. " +
+		"Download the chart with --allow-network, or use --on with a cluster snapshot"},
+	{(*Inventory).external, ProbablyAbsent, "another repository might define it. " + addOrOverlay},
+	{(*Inventory).describesNamespace, Absent, ""},
+	{(*Inventory).hasOthersOfKind, ProbablyAbsent, "the input might have only part of namespace NAMESPACE. " + addOrOverlay},
+}
+
+func (inv *Inventory) decide(key snapshot.Key) Answer {
+	for _, r := range table {
+		if r.matches(inv, key) {
+			return Answer{r.presence, strings.ReplaceAll(r.reason, "NAMESPACE", key.Namespace)}
+		}
+	}
+	return Answer{Unknown, "another repository might define it. " + addOrOverlay}
+}
+
+func (inv *Inventory) addedOrDeleted(key snapshot.Key) bool {
+	return key.Name != "" && inv.inOther[key]
+}
+
+func (inv *Inventory) hasVariable(key snapshot.Key) bool {
+	return !inv.facts.Complete && snapshot.HasVariable(key.Namespace+"/"+key.Name)
+}
+
+func (inv *Inventory) inUnreadNamespace(key snapshot.Key) bool {
+	return inv.facts.OnlyNamespace != "" && key.Namespace != inv.facts.OnlyNamespace
+}
+
+// mistyped also covers a Gateway that is looked up in the wrong namespace, which is how an unqualified reference fails.
+func (inv *Inventory) mistyped(key snapshot.Key) bool {
+	isGateway := strings.HasPrefix(key.Kind, "Gateway")
+	return key.Name != "" && slices.ContainsFunc(inv.names[key.Kind], func(other snapshot.Key) bool {
+		return isGateway && other.Name == key.Name ||
+			other.Namespace == key.Namespace && snapshot.Nearly(other.Name, key.Name) ||
+			other.Name == key.Name && snapshot.Nearly(other.Namespace, key.Namespace)
+	})
+}
+
+func (inv *Inventory) inOtherCluster(key snapshot.Key) bool {
+	return inv.facts.InOtherCluster != nil && inv.facts.InOtherCluster(key)
+}
+
+func (inv *Inventory) complete(snapshot.Key) bool { return inv.facts.Complete }
+
+func (inv *Inventory) unusedAccount(key snapshot.Key) bool {
+	return key.Kind == "ServiceAccount" && inv.elsewhere[key]
+}
+
+// managed is true for the host of a ServiceEntry if any namespace is managed, because the ServiceEntry can be anywhere.
+func (inv *Inventory) managed(key snapshot.Key) bool {
+	if inv.external(key) {
+		return slices.ContainsFunc(inv.facts.Elsewhere, func(k snapshot.Key) bool { return k.Kind == "" })
+	}
+	return key.Namespace != "" && inv.Managed(key.Namespace)
+}
+
+func (*Inventory) external(key snapshot.Key) bool { return key.Kind == "ServiceEntry" }
+
+// describesNamespace is false if a source with an unknown target namespace was not rendered. Such a source usually installs
+// a cluster add-on, so it makes a resource only probably absent.
+func (inv *Inventory) describesNamespace(key snapshot.Key) bool {
+	namespace := snapshot.Key{Kind: "Namespace", Name: key.Namespace}
+	return (inv.defined[namespace] || inv.inOther[namespace]) && inv.hasOthersOfKind(key) && !inv.Managed("")
+}
+
+// hasOthersOfKind also counts Services for waypoints and ReferenceGrants, which a team stores with its Services.
+func (inv *Inventory) hasOthersOfKind(key snapshot.Key) bool {
+	hasServices := inv.hasKind[snapshot.Key{Kind: "Service", Namespace: key.Namespace}]
+	return key.Namespace != "" && inv.hasKind[kindIn(key)] || hasServices && (key.Kind == "ReferenceGrant" || key.Kind == Waypoint)
+}

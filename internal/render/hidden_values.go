@@ -1,0 +1,128 @@
+package render
+
+import (
+	"bytes"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/effect"
+	"github.com/mesh-audit/mesh-audit/internal/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/render/source"
+)
+
+// hiddenValue is a Helm value that is encrypted or comes from a Secret. Charts see only its placeholder,
+// so it cannot reach a report, a snapshot or an error, whatever a template does with it.
+type hiddenValue struct{ path, placeholder, digest string }
+
+var credentialName = regexp.MustCompile(`(?i)passw|secret|token|key|credential|cert|salt|dsn|\bpin\b`)
+
+// mergeValues adds values from a file, ConfigMap or Secret.
+func (s *step) mergeValues(in *installation, own *helm.Values, isSecret bool) {
+	if _, hasMetadata := own.Merged["sops"].(map[string]any); hasMetadata {
+		delete(own.Merged, "sops")
+	}
+	known := len(in.hidden)
+	in.hideBelow("", own.Merged, isSecret)
+	in.Values.Merge(own.Merged)
+	in.Values.Files = append(in.Values.Files, own.Files...)
+	if len(in.hidden) > known {
+		s.assume("the Helm values in %s are encrypted or secret, so the release was evaluated with placeholders for them", own.Files[0].Source)
+	}
+}
+
+// hideBelow replaces the hidden values in place, and returns the result. The switches and numbers of a Secret stay,
+// because they shape the release.
+func (in *installation) hideBelow(path string, value any, isSecret bool) any {
+	switch v := value.(type) {
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			v[key] = in.hideBelow(strings.TrimPrefix(path+"."+key, "."), v[key], isSecret)
+		}
+	case []any:
+		for i := range v {
+			v[i] = in.hideBelow(path+"."+strconv.Itoa(i), v[i], isSecret)
+		}
+	case string:
+		if isEncrypted(v) || isSecret && v != "" {
+			return in.hide(path, v)
+		}
+	case float64:
+		if isSecret && credentialName.MatchString(path) {
+			return in.hide(path, v)
+		}
+	}
+	return value
+}
+
+func (in *installation) hide(path string, value any) string {
+	h := hiddenValue{path, source.Placeholder(path), source.Digest(value)}
+	in.guessed, in.hidden = true, append(in.hidden, h)
+	if !credentialName.MatchString(path) {
+		in.otherInputs = append(in.otherInputs, h.digest)
+	}
+	return h.placeholder
+}
+
+// dependsOnHidden records the hidden values whose change could affect traffic: those in a field that routes or selects,
+// and those that only steer the templates. A rotated credential is neither.
+func (s *step) dependsOnHidden(in *installation, docs []source.Document) {
+	for _, h := range in.hidden {
+		appears, matters := false, false
+		for i := range docs {
+			var content any
+			if doc := &docs[i]; bytes.Contains(doc.Text, []byte(h.placeholder)) {
+				appears = true
+				matters = matters || s.Analyzed(doc.Group, doc.Kind) && (doc.Kind != "ConfigMap" || strings.HasPrefix(doc.Name, "istio")) &&
+					(doc.Decode(&content) != nil || mentionsInTrafficField(content, h.placeholder))
+			}
+		}
+		if matters || !appears && !credentialName.MatchString(h.path) {
+			s.dependsOn(unavailableValues, h.path, h.digest)
+		}
+	}
+}
+
+// payloadFields carry text to the application, such as the value of an added header.
+var payloadFields = []string{"set", "add", "env", "args", "command", "image"}
+
+func mentionsInTrafficField(value any, text string) bool {
+	switch v := value.(type) {
+	case []any:
+		return slices.ContainsFunc(v, func(item any) bool { return mentionsInTrafficField(item, text) })
+	case map[string]any:
+		for key, field := range v {
+			if !slices.Contains(payloadFields, key) && mentionsInTrafficField(field, text) {
+				return true
+			}
+		}
+		return false
+	case float64:
+		return strconv.FormatFloat(v, 'f', -1, 64) == text
+	}
+	return mentions(value, text)
+}
+
+// noteDisabledTemplates records what a release might deploy with its missing values, although it renders nothing without them.
+func (s *step) noteDisabledTemplates(in *installation, name string, docs []source.Document) {
+	disabled := templatesMatching(in.location, mentionsTrafficAPI)
+	maps.DeleteFunc(disabled, func(file, _ string) bool {
+		return slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.Source.File == file })
+	})
+	part := Unanalyzed{
+		Object: s.object, Subject: "A template of release " + name, OnlyExisting: true,
+		Reason: "It renders nothing without the values that are missing from the input. Add the ConfigMap or Secret with those values.",
+	}
+	for _, digest := range slices.Sorted(maps.Values(disabled)) {
+		part.Digest = source.Digest(name, in.Namespace, digest)
+		s.unanalyzed = append(s.unanalyzed, part)
+	}
+	if !slices.ContainsFunc(docs, func(doc source.Document) bool { return s.Analyzed(doc.Group, doc.Kind) }) &&
+		(len(disabled) > 0 || len(docs) == 0) {
+		values, _ := in.Values.Resolve() // the release was rendered with them
+		part.Subject, part.Digest = "Release "+name, source.Digest(name, in.Namespace, effect.SignificantValues(values, false))
+		s.unanalyzed = append(s.unanalyzed, part)
+	}
+}
