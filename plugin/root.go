@@ -38,8 +38,9 @@ const rootExample = `  # Find problems in the built-in demo mesh
   # See what breaks if a Service is deleted
   kubectl mesh-audit diff --demo --delete svc/shop/cart
 
-  # Check the changes on your branch
-  kubectl mesh-audit diff --base origin/main...HEAD -f . -R --fail-on lost
+  # Set up your repository, and check the changes on your branch
+  kubectl mesh-audit init
+  kubectl mesh-audit diff --base origin/main...HEAD --fail-on lost
 
   # Show the configuration size of each proxy in the current cluster
   kubectl mesh-audit scope`
@@ -127,7 +128,7 @@ func NewCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	root.AddCommand(group("answer", newScopeCommand(g), newLintCommand(g), newExplainCommand(g), newDiffCommand(g),
 		newTestCommand(g), newVerifyCommand(g), newCapacityCommand(g), newSuggestCommand(g))...)
 	root.AddCommand(group("input", newSnapshotCommand(g), newCompleteCommand(g))...)
-	root.AddCommand(group("plugin", newCompletionCommand(g), newOptionsCommand(g), newVersionCommand(g))...)
+	root.AddCommand(group("plugin", newInitCommand(g), newCompletionCommand(g), newOptionsCommand(g), newVersionCommand(g))...)
 	root.SetHelpCommandGroupID("plugin")
 	root.SetHelpFunc(g.help)
 	root.SetVersionTemplate("mesh-audit {{.Version}}\n")

@@ -31,6 +31,9 @@ func (g *global) settings(cmd *cobra.Command) error {
 	if !g.usesSettings(cmd) || cmd.Name() == "diff" {
 		return nil
 	}
+	if err := g.useDefaultEnvironment(cmd); err != nil {
+		return err
+	}
 	file, err := g.selectEnvironment(cmd)
 	if err != nil {
 		return err
@@ -71,6 +74,9 @@ func (f *diffFlags) settings(cmd *cobra.Command, g *global) error {
 	}
 	if !g.usesSettings(cmd) {
 		return nil
+	}
+	if err := f.useDefaultEnvironment(cmd, g); err != nil {
+		return err
 	}
 	typed := map[string]bool{}
 	cmd.Flags().Visit(func(flag *pflag.Flag) { typed[flag.Name] = true })

@@ -20,6 +20,11 @@ func (g *global) printSources(read *load.Result) {
 	if summary == nil || g.quiet {
 		return
 	}
+	for i, installer := range summary.Installers {
+		if i < maxNamesShown || g.verbose {
+			g.once(report.Clean("note: " + installer.String()))
+		}
+	}
 	var missing []string
 	rendered := 0
 	for _, r := range read.Releases {

@@ -46,6 +46,9 @@ const (
 // at pods that ran. What its chart always writes is no word on the others: the
 // labels of a gateway's pods, and those of what is never injected.
 func SayingOf(inputs ...*load.Result) Saying {
+	if injectsOnlyOnRequest(inputs...) {
+		return Told
+	}
 	out := NoWorkloads
 	for _, r := range inputs {
 		for _, o := range r.Objects {
@@ -77,6 +80,9 @@ func optsIn(t *corev1.PodTemplateSpec) bool {
 // Unsaid are the namespaces that have workloads, and of whose injection an input says nothing
 // though it does of others: their Namespace objects are elsewhere.
 func Unsaid(inputs ...*load.Result) []string {
+	if injectsOnlyOnRequest(inputs...) {
+		return nil
+	}
 	said, out := map[string]bool{}, map[string]bool{}
 	for _, r := range inputs {
 		said[findMesh(r, snapshot.Overrides{}).root] = true // nobody labels it

@@ -43,6 +43,9 @@ func (c *completer) injects(namespace string, template *corev1.PodTemplateSpec) 
 	if wanted == "false" || ns[labelNamespace] == "disabled" {
 		return "", false
 	}
+	if c.mesh.injectOnRequest && wanted != "true" && !c.injected[namespace] {
+		return "", false
+	}
 	if ns[labelNamespace] == "enabled" {
 		return "default", true
 	}

@@ -40,6 +40,7 @@ type meshFacts struct {
 	cni     cniSettings
 
 	injectByDefault bool // sidecarInjectorWebhook.enableNamespacesByDefault
+	injectOnRequest bool // see injectsOnlyOnRequest
 }
 
 // findMesh reads them from the istiod Deployments, the mesh ConfigMaps and the
@@ -88,6 +89,7 @@ func findMesh(r *load.Result, o snapshot.Overrides) meshFacts {
 	}
 	f.version = cmp.Or(f.version, snapshot.DefaultVersion)
 	f.cluster = cmp.Or(env["CLUSTER_ID"], "Kubernetes")
+	f.injectOnRequest = injectsOnlyOnRequest(r)
 	f.readGateways(env)
 	f.readAmbient(r, o)
 	f.namespace = "istio-system"

@@ -20,6 +20,8 @@ type Versions struct {
 	// Choices each select one environment. They are suggested as arguments for Command.
 	Choices []render.Choice
 	Command string
+
+	installers []render.Installer
 }
 
 func (v *Versions) Error() string {
@@ -28,7 +30,11 @@ func (v *Versions) Error() string {
 	if v.Object.IsZero() {
 		conflict = "install Istio with different cluster IDs"
 	}
-	fmt.Fprintf(&text, "the input contains several environments: %s and %s %s.\nChoose one:\n", v.Dirs[0], v.Dirs[1], conflict)
+	fmt.Fprintf(&text, "the input contains several environments: %s and %s %s.\n", v.Dirs[0], v.Dirs[1], conflict)
+	for _, installer := range v.installers[:min(len(v.installers), maxSuggestions)] {
+		fmt.Fprintf(&text, "note: %s\n", installer)
+	}
+	text.WriteString("Choose one:\n")
 	command := cmp.Or(v.Command, "kubectl mesh-audit scope")
 	for _, choice := range v.Choices[:min(len(v.Choices), maxSuggestions)] {
 		fmt.Fprintf(&text, "  %s %s\n", command, shell.Join(choice.Arguments()...))
@@ -36,6 +42,8 @@ func (v *Versions) Error() string {
 	if more := len(v.Choices) - maxSuggestions; more > 0 {
 		fmt.Fprintf(&text, "  (%d more not shown)\n", more)
 	}
-	text.WriteString("You can also omit paths with --exclude, or define environments in .mesh-audit.yaml and use --environment NAME.")
-	return text.String()
+	if len(v.Choices) == 0 || v.Choices[0].Environment == "" {
+		text.WriteString("To save the environments in .mesh-audit.yaml, so that commands need no paths, run: kubectl mesh-audit init")
+	}
+	return strings.TrimSpace(text.String())
 }

@@ -37,7 +37,7 @@ func Files(ctx context.Context, o Options) (*Result, error) {
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("reading the input: %w", ctx.Err())
 	case errors.As(err, &conflict):
-		return nil, &Versions{Dirs: conflict.Sources, Object: conflict.Object, Choices: conflict.Choices}
+		return nil, &Versions{Dirs: conflict.Sources, Object: conflict.Object, Choices: conflict.Choices, installers: conflict.Installers}
 	case err != nil:
 		return nil, err
 	}

@@ -120,6 +120,10 @@ func (c *chart) configMaps(v tree) []tree {
 		}
 		out = append(out, c.manifest("v1", "ConfigMap", name, tree{revisionLabel: revisionOf(v)}, tree{"data": data}))
 	}
+	if text(v, "global.proxy.autoInject") == "disabled" {
+		data := tree{"config": "policy: disabled\n"}
+		out = append(out, c.manifest("v1", "ConfigMap", revisioned("istio-sidecar-injector", v), nil, tree{"data": data}))
+	}
 	classes := subtree(v, "gatewayClasses")
 	for _, class := range slices.Sorted(maps.Keys(classes)) {
 		data := tree{}
@@ -175,7 +179,7 @@ func webhook(name, hook string, labels tree) tree {
 
 // injectorDefaults are the values that change sidecar injection in ways that the model does not predict.
 var injectorDefaults = map[string]string{
-	"global.proxy.autoInject": "enabled", "global.proxy.includeIPRanges": "*", "global.proxy.excludeIPRanges": "",
+	"global.proxy.includeIPRanges": "*", "global.proxy.excludeIPRanges": "",
 	"global.proxy.includeInboundPorts": "*", "global.proxy.excludeInboundPorts": "",
 	"global.proxy.includeOutboundPorts": "", "global.proxy.excludeOutboundPorts": "",
 	"sidecarInjectorWebhook.neverInjectSelector": "", "sidecarInjectorWebhook.alwaysInjectSelector": "",

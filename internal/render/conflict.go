@@ -20,12 +20,15 @@ import (
 type Conflict struct {
 	Object  result.Ref
 	Sources []string // the entries or destinations in conflict; the first two define Object
-	Choices []Choice // the most likely first
+	Choices []Choice // the largest part of a mesh first
+
+	Installers []Installer
 }
 
 // Choice is a selection of the input that is one environment.
 type Choice struct {
 	Filenames, Kustomizations []string
+	Exclude                   []string
 	Recursive                 bool
 	Offline                   bool // the kustomizations have remote resources, which -k would download
 	Destination, Environment  string
@@ -47,6 +50,9 @@ func (c Choice) Arguments() (args []string) {
 	}
 	for _, name := range c.Kustomizations {
 		args = append(args, "-k", name)
+	}
+	for _, pattern := range c.Exclude {
+		args = append(args, "--exclude", pattern)
 	}
 	if c.Offline {
 		args = append(args, "--allow-network=false")
@@ -100,13 +106,6 @@ func (r *run) selectDestination(steps []*step) ([]*step, error) {
 	}), nil
 }
 
-// definition is one version of a resource or release.
-type definition struct {
-	step   *step
-	doc    *source.Document // nil for a release or controller
-	digest string
-}
-
 func (d definition) conflictsWith(other definition) bool {
 	if d.doc == nil || other.doc == nil {
 		return d.digest != other.digest
@@ -128,65 +127,118 @@ func istioLabels(namespace *source.Document) labels.Set {
 	return resource.Metadata.Labels
 }
 
-// definitions visits the controller, the resources that affect the analysis, and the unrendered releases.
-func (s *step) definitions(visit func(source.ID, definition)) {
-	if s.controller.Kind != "" {
-		visit(s.controller.ID, definition{step: s, digest: s.spec})
+// inventory lists what each root deploys, and which roots are in conflict.
+type inventory struct {
+	*run
+	parts    []*part
+	partOf   map[*entry]*part
+	versions map[source.ID][]definition
+
+	ofEntries, ofDestinations *Conflict // the first of each kind
+}
+
+func (r *run) newInventory(roots []*entry, steps []*step) *inventory {
+	inv := &inventory{run: r, partOf: map[*entry]*part{}, versions: map[source.ID][]definition{}}
+	for _, e := range roots {
+		inv.partOf[e] = newPart(e)
+		inv.parts = append(inv.parts, inv.partOf[e])
 	}
-	for i := range s.docs {
-		id := s.docs[i].ID
-		if id.Namespace = cmp.Or(id.Namespace, s.Namespace); id.Kind == "Namespace" {
-			id.Namespace = ""
-		}
-		if id.Name != "" && s.Analyzed(id.Group, id.Kind) {
-			visit(id, definition{step: s, doc: &s.docs[i]})
+	for _, s := range steps {
+		p := inv.partOf[s.entry]
+		p.failed = p.failed || s.failed()
+		if s.controller.Kind == "Kustomization" {
+			p.weights[s.controller.ID], p.dependencies = 0, append(p.dependencies, s.dependencies()...)
 		}
 	}
-	for _, r := range s.releases {
-		if !r.Rendered && r.Chart != "" {
-			visit(source.ID{Group: r.Chart, Kind: "release", Namespace: r.Namespace, Name: r.Name}, definition{step: s, digest: r.Digest})
+	affects := affectingMesh(steps)
+	for _, s := range steps {
+		if s.controller.Kind != "" {
+			d := definition{step: s, digest: s.spec}
+			if affects[s] {
+				d.weight = weightWorkload
+			}
+			inv.add(s.controller.ID, d)
+		}
+		s.definitions(inv.add)
+	}
+	return inv
+}
+
+// addFiles parses the plain files, which is only worth its cost when environments are listed.
+func (inv *inventory) addFiles() {
+	for _, p := range inv.parts {
+		if p.kind == fileEntry && !p.selfManaged {
+			(&step{run: inv.run, entry: p.entry, docs: p.documents("apiVersion")}).definitions(inv.add)
 		}
 	}
 }
 
-// findConflict ignores entries that the user named, because those were chosen to be combined.
-func (r *run) findConflict(roots []*entry, steps []*step) *Conflict {
-	var ofEntries, ofDestinations *Conflict
-	env := &environments{run: r, roots: roots, rivals: map[*entry][]*entry{}, size: map[*entry]int{}}
-	versions := map[source.ID][]definition{}
-	for _, s := range steps {
-		s.definitions(func(id source.ID, d definition) {
-			env.size[s.entry]++
-			object := result.Ref{Kind: id.Kind, Namespace: id.Namespace, Name: id.Name}
-			for _, other := range versions[id] {
-				a, b := other.step.entry, s.entry
-				switch {
-				case other.step.destination != s.destination && r.Destination == "" && id != s.controller.ID:
-					if ofDestinations == nil && d.conflictsWith(other) {
-						ofDestinations = &Conflict{Object: object, Sources: []string{other.step.destinationName(), s.destinationName()}}
-					}
-				case a != b && !a.named && !b.named && !slices.Contains(env.rivals[a], b) && d.conflictsWith(other):
-					env.rivals[a], env.rivals[b] = append(env.rivals[a], b), append(env.rivals[b], a)
-					ofEntries = cmp.Or(ofEntries, &Conflict{Object: object})
-					for _, e := range []*entry{a, b} {
-						if len(env.rivals[e]) == 1 {
-							ofEntries.Sources = append(ofEntries.Sources, e.name)
-						}
-					}
+// add ignores conflicts with the entries that the user named, because those were chosen to be combined.
+func (inv *inventory) add(id source.ID, d definition) {
+	s, b := d.step, inv.partOf[d.step.entry]
+	b.add(id, d)
+	object := result.Ref{Kind: id.Kind, Namespace: id.Namespace, Name: id.Name}
+	for _, other := range inv.versions[id] {
+		switch a := inv.partOf[other.step.entry]; {
+		case d.weight+other.weight == 0:
+		case other.step.destination != s.destination && inv.Destination == "" && id != s.controller.ID:
+			if inv.ofDestinations == nil && d.conflictsWith(other) {
+				inv.ofDestinations = &Conflict{Object: object, Sources: []string{other.step.destinationName(), s.destinationName()}}
+			}
+		case a != b && !a.named && !b.named && !slices.Contains(a.rivals, b) && d.conflictsWith(other) &&
+			!inv.waitsFor(a, b) && !inv.waitsFor(b, a):
+			a.rivals, b.rivals = append(a.rivals, b), append(b.rivals, a)
+			inv.ofEntries = cmp.Or(inv.ofEntries, &Conflict{Object: object})
+			for _, p := range []*part{a, b} {
+				if len(p.rivals) == 1 {
+					inv.ofEntries.Sources = append(inv.ofEntries.Sources, p.name)
 				}
 			}
-			versions[id] = append(versions[id], d)
-		})
-	}
-	if ofEntries != nil {
-		ofEntries.Choices = env.choices(versions)
-		return ofEntries
-	}
-	if ofDestinations != nil {
-		for _, name := range destinations(steps) {
-			choice := Choice{Filenames: r.Filenames, Kustomizations: r.Kustomizations, Recursive: r.Recursive, Destination: name}
-			ofDestinations.Choices = append(ofDestinations.Choices, choice)
 		}
 	}
-	return ofDestinations
+	inv.versions[id] = append(inv.versions[id], d)
+}
+
+// dependencies returns the dependsOn list of a Flux Kustomization.
+func (s *step) dependencies() (ids []source.ID) {
+	spec, _ := decodeSpec[struct{ DependsOn []fluxReference }](&s.controller) // rendering reports the error
+	for _, ref := range spec.DependsOn {
+		id := s.controller.ID
+		id.Namespace, id.Name = cmp.Or(ref.Namespace, id.Namespace), ref.Name
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// waitsFor reports whether a depends on a Flux Kustomization that only b defines, possibly through other parts.
+// Both are then deployed to the same cluster.
+func (inv *inventory) waitsFor(a, b *part) bool {
+	reached := []*part{a}
+	for i := 0; i < len(reached); i++ {
+		for _, id := range reached[i].dependencies {
+			owners := slices.DeleteFunc(slices.Clone(inv.parts), func(p *part) bool { return !p.defines(id) })
+			if len(owners) == 1 && !slices.Contains(reached, owners[0]) {
+				reached = append(reached, owners[0])
+			}
+		}
+	}
+	return slices.Contains(reached, b)
+}
+
+func (r *run) findConflict(roots []*entry, steps []*step) *Conflict {
+	inv := r.newInventory(roots, steps)
+	conflict := cmp.Or(inv.ofEntries, inv.ofDestinations)
+	switch {
+	case conflict == nil:
+		return nil
+	case conflict == inv.ofEntries:
+		conflict.Choices = inv.choices()
+	default:
+		for _, name := range destinations(steps) {
+			choice := Choice{Filenames: r.Filenames, Kustomizations: r.Kustomizations, Recursive: r.Recursive, Destination: name}
+			conflict.Choices = append(conflict.Choices, choice)
+		}
+	}
+	conflict.Installers = r.out.Summary.Installers
+	return conflict
 }

@@ -83,6 +83,7 @@ func (r *run) discover(ctx context.Context) ([]*entry, error) {
 		}
 		explored = append(explored, e)
 		all.merge(e.claims)
+		r.skipVariants(e, order[i+1:], &all)
 	}
 	var roots []*entry
 	r.out.Summary.referenced, r.out.Summary.entries = all, map[string]bool{}
@@ -102,7 +103,7 @@ func (r *run) discover(ctx context.Context) ([]*entry, error) {
 	if len(r.Values) > 0 && !otherSideMayHaveChart && !slices.ContainsFunc(roots, func(e *entry) bool { return e.kind == chartEntry }) {
 		return nil, ErrValuesWithoutChart
 	}
-	return roots, ctx.Err()
+	return roots, cmp.Or(r.placeCharts(ctx, roots), ctx.Err())
 }
 
 // explorationOrder puts likely roots first, which avoids rendering the entries that they deploy twice.

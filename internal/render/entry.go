@@ -39,8 +39,9 @@ type entry struct {
 	err        error
 
 	// Discovery sets the following fields.
-	rank        int   // lower ranks are explored first
-	own         *step // renders the entry itself; nil for a file
+	namespace   string // of an unreferenced chart, if references show it
+	rank        int    // lower ranks are explored first
+	own         *step  // renders the entry itself; nil for a file
 	controllers []source.Document
 	claims      claims
 	selfManaged bool // one of its controllers deploys the entry itself

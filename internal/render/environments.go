@@ -3,25 +3,95 @@ package render
 import (
 	"cmp"
 	"path"
-	"reflect"
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/internal/release"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
-// maxSharedPaths keeps a suggested command readable.
-const maxSharedPaths = 12
+const (
+	// maxAlternatives limits the groups that are built outside cluster directories. The smallest are dropped.
+	maxAlternatives = 64
+	// maxMinorPaths keeps the command for an unlikely environment readable.
+	maxMinorPaths = 6
+)
 
-// environments groups conflicting roots into the selections that the user can choose from.
-type environments struct {
-	*run
-	roots  []*entry
-	rivals map[*entry][]*entry
-	// duplicates are the entries that already define a resource of a plain file.
-	duplicates map[*entry][]*entry
-	size       map[*entry]int // resources and releases that affect the analysis
+var commonEnvironments = []string{"dev", "development", "qa", "uat", "stage", "staging", "prod", "production"}
+
+// group is a set of parts that can be deployed together.
+type group struct {
+	name    string
+	parts   []*part // the first is the one that the group was built around
+	weights map[source.ID]int
+	weight  int
+	// ownWeight excludes the parts that the group shares with other environments.
+	ownWeight int
+	cluster   source.Path // zero unless the group is a cluster directory
+	// isMinor marks a variant of a single component, an example or a leftover, as opposed to a real environment.
+	isMinor bool
+}
+
+func newGroup(first *part) *group {
+	g := &group{weights: map[source.ID]int{}}
+	g.add(first)
+	return g
+}
+
+func (g *group) add(p *part) {
+	g.parts = append(g.parts, p)
+	for id, weight := range p.weights {
+		g.weight += max(weight-g.weights[id], 0)
+		g.weights[id] = max(weight, g.weights[id])
+	}
+}
+
+func (g *group) has(p *part) bool { return slices.Contains(g.parts, p) }
+
+// accepts reports whether a part adds something to the group without a conflict.
+func (g *group) accepts(p *part) bool { return !g.covers(p) && !slices.ContainsFunc(p.rivals, g.has) }
+
+// covers reports whether the group has all of a part's resources, in any version.
+func (g *group) covers(p *part) bool {
+	for id, weight := range p.weights {
+		if weight > g.weights[id] {
+			return false
+		}
+	}
+	return true
+}
+
+// represents reports whether the group has the part, and is more than a variant of a small component around it.
+func (g *group) represents(p *part) bool {
+	if !g.cluster.IsZero() {
+		return g.has(p) || g.cluster.Contains(p.path) || g.weight >= p.weight
+	}
+	return g.has(p) && (g.parts[0] == p || !g.parts[0].isSample() && (isConventional(g.name) || 4*g.ownWeight >= g.weight))
+}
+
+// lacksFoundationOf reports whether a part has the control plane or the Gateways, and the group does not.
+func (g *group) lacksFoundationOf(p *part) bool {
+	return slices.ContainsFunc([]int{weightControlPlane, weightGateway}, func(weight int) bool {
+		return p.hasWeight(weight) && !slices.ContainsFunc(g.parts, func(member *part) bool { return member.hasWeight(weight) })
+	})
+}
+
+// passedOver reports whether a member selects other paths from the part's directory, as a cluster does from a catalog of applications.
+func (g *group) passedOver(p *part) bool {
+	for _, member := range g.parts {
+		branch := p.path // the largest directory that contains the part, but not the member
+		for !branch.Dir().Contains(member.path) && branch != branch.Dir() {
+			branch = branch.Dir()
+		}
+		if branch.Contains(member.path) || member.path.Contains(branch) && member.kind != fileEntry && len(member.controllers) == 0 {
+			continue
+		}
+		for key := range member.claims {
+			if branch.Contains(branch.At(key)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // clusterDirectory returns the enclosing clusters/NAME directory, or zero.
@@ -34,188 +104,175 @@ func clusterDirectory(at source.Path) source.Path {
 	return source.Path{}
 }
 
-// choices suggests cluster directories first, and then groups of overlays that have the same name.
-func (env *environments) choices(versions map[source.ID][]definition) (out []Choice) {
-	env.inspectFiles(versions)
-	priority := func(e *entry) int {
-		if hasName(e, testNames) {
-			return -1
+// choices returns the real environments. If there is only one, a few variants follow it.
+func (inv *inventory) choices() (out []Choice) {
+	groups := inv.groups()
+	for i, g := range groups {
+		if g.isMinor && i > 1 && !groups[1].isMinor {
+			break
 		}
-		return min(len(e.controllers), 1) // controllers state what is really deployed
-	}
-	ranked := slices.SortedStableFunc(slices.Values(env.roots), func(a, b *entry) int {
-		return cmp.Or(priority(b)-priority(a), env.size[b]-env.size[a])
-	})
-	suggested := map[*entry]bool{}
-	suggest := func(group []*entry, choice Choice) {
-		for _, e := range group {
-			suggested[e] = true
-		}
-		if !slices.ContainsFunc(out, func(known Choice) bool { return reflect.DeepEqual(known, choice) }) {
+		if choice := inv.describe(g, false); !g.isMinor || choice.paths() <= maxMinorPaths {
 			out = append(out, choice)
-		}
-	}
-	largest := slices.MaxFunc(ranked, func(a, b *entry) int { return env.size[a] - env.size[b] })
-	if largest == ranked[0] && len(largest.controllers) > 0 && clusterDirectory(largest.path).IsZero() &&
-		!slices.ContainsFunc(env.rivals[largest], func(rival *entry) bool { return !clusterDirectory(rival.path).IsZero() }) {
-		group := env.groupAround(largest, ranked) // the main entry point is not in a cluster directory
-		suggest(group, env.describe(group))
-	}
-	for _, e := range ranked {
-		if dir := clusterDirectory(e.path); !dir.IsZero() && len(e.controllers) > 0 && (len(env.rivals[e]) > 0 || e.selfManaged) {
-			group := slices.DeleteFunc(slices.Clone(ranked), func(other *entry) bool { return !dir.Contains(other.path) })
-			if !slices.ContainsFunc(group, func(member *entry) bool { return env.conflicts(member, group) }) {
-				suggest(group, Choice{Filenames: []string{dir.String()}, Recursive: true})
-			}
-		}
-	}
-	for _, e := range ranked {
-		if !suggested[e] && len(env.rivals[e]) > 0 {
-			group := env.groupAround(e, ranked)
-			suggest(group, env.describe(group))
 		}
 	}
 	return out
 }
 
-func (env *environments) conflicts(e *entry, group []*entry) bool {
-	rivals := slices.Concat(env.rivals[e], env.duplicates[e])
-	return slices.ContainsFunc(rivals, func(rival *entry) bool { return slices.Contains(group, rival) })
+// groups divides the parts into environments, ranked by how much of a mesh they contain. Minor groups come last.
+func (inv *inventory) groups() []*group {
+	inv.addFiles()
+	ranked := slices.DeleteFunc(slices.Clone(inv.parts), func(p *part) bool { return p.weight == 0 && !p.named })
+	slices.SortStableFunc(ranked, func(a, b *part) int {
+		return cmp.Or(falseFirst(a.isSample(), b.isSample()), b.weight-a.weight, strings.Count(b.key, "/")-strings.Count(a.key, "/"))
+	})
+	groups := clusterGroups(ranked)
+	limit := len(groups) + maxAlternatives
+	for _, p := range ranked {
+		isKnown := slices.ContainsFunc(groups, func(g *group) bool {
+			return g.has(p) || !g.cluster.IsZero() && g.cluster.Contains(p.path) || g.covers(p) && !slices.ContainsFunc(p.rivals, g.has)
+		})
+		if !isKnown && len(p.rivals) > 0 && len(groups) < limit {
+			groups = append(groups, groupAround(p, ranked))
+		}
+	}
+	if len(ranked) > 0 && !slices.ContainsFunc(groups, func(g *group) bool { return g.represents(ranked[0]) }) {
+		groups = append(groups, groupAround(ranked[0], ranked))
+	}
+	markMinor(groups)
+	slices.SortStableFunc(groups, func(a, b *group) int {
+		return cmp.Or(falseFirst(a.isMinor, b.isMinor), falseFirst(a.parts[0].isSample(), b.parts[0].isSample()), b.weight-a.weight,
+			falseFirst(!strings.Contains(a.name, "prod"), !strings.Contains(b.name, "prod")))
+	})
+	return groups
 }
 
-// words splits an entry's path into the parts that can name an environment.
-func words(e *entry) []string {
-	name := e.path.From(e.path.Root())
-	if e.kind == fileEntry {
-		name = strings.TrimSuffix(name, path.Ext(name))
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
 	}
-	return strings.FieldsFunc(name, func(c rune) bool { return strings.ContainsRune("/-_.", c) })
+	return 1
 }
 
-// groupAround returns the roots that belong to the same environment as first: those with the same name,
-// and those that all environments share.
-func (env *environments) groupAround(first *entry, ranked []*entry) []*entry {
-	var own, foreign []string
-	for _, rival := range env.rivals[first] {
-		ours, theirs := distinguish(words(first), words(rival))
-		own, foreign = append(own, ours), append(foreign, theirs)
+// clusterGroups returns a group for each clusters/NAME directory from which Flux or Argo CD deploys.
+func clusterGroups(ranked []*part) (groups []*group) {
+	for _, first := range ranked {
+		dir := clusterDirectory(first.path)
+		if dir.IsZero() || len(first.controllers) == 0 || first.isSample() ||
+			slices.ContainsFunc(groups, func(g *group) bool { return g.cluster == dir }) {
+			continue
+		}
+		members := slices.DeleteFunc(slices.Clone(ranked), func(p *part) bool { return !dir.Contains(p.path) })
+		if i := slices.IndexFunc(members, func(p *part) bool { return p.path == dir }); i >= 0 { // Flux builds only this kustomization
+			members = members[i : i+1]
+		}
+		g := newGroup(members[0])
+		g.name, g.cluster = dir.Base(), dir
+		for _, p := range members[1:] {
+			g.add(p)
+		}
+		g.ownWeight = g.weight
+		if !slices.ContainsFunc(members, func(p *part) bool { return slices.ContainsFunc(p.rivals, g.has) }) {
+			groups = append(groups, g)
+		}
 	}
-	foreign = slices.DeleteFunc(slices.Concat(foreign, commonEnvironments), func(name string) bool { return hasName(first, []string{name}) })
-	group := []*entry{first}
-	extend := func(accept func(*entry) bool) []*entry {
-		extended := slices.Clone(group)
-		for _, e := range ranked {
-			if env.size[e] > 0 && !slices.Contains(extended, e) && !hasName(e, foreign) && !env.conflicts(e, extended) && accept(e) {
-				extended = append(extended, e)
+	if len(groups) == 1 && !slices.ContainsFunc(groups[0].parts, func(p *part) bool { return len(p.rivals) > 0 || p.selfManaged }) {
+		return nil // nothing shows that the directory is a whole cluster
+	}
+	for _, g := range groups {
+		for _, p := range ranked {
+			if clusterDirectory(p.path).IsZero() && len(p.rivals) == 0 && !p.isSample() && g.lacksFoundationOf(p) && !g.passedOver(p) {
+				g.add(p)
 			}
 		}
-		return extended
 	}
-	group = extend(func(e *entry) bool {
-		return e.named || hasName(e, own) && (isSample(first) || !isSample(e))
-	})
-	limit := env.describe(group).paths() + maxSharedPaths
-	var extended []*entry
-	for _, isShared := range []func(*entry) bool{
-		func(e *entry) bool { return !isSample(e) },
-		func(e *entry) bool {
-			return !isSample(e) && (e.kind != fileEntry || len(e.controllers) > 0) && len(env.rivals[e]) == 0
-		},
-		func(e *entry) bool { return !isSample(e) && len(e.controllers) > 0 && len(first.controllers) > 0 },
-	} {
-		if extended = extend(isShared); env.describe(extended).paths() <= limit {
-			break
+	return groups
+}
+
+// groupAround returns the environment of a part: the parts with the same name, and those that all environments share.
+func groupAround(first *part, ranked []*part) *group {
+	g := newGroup(first)
+	own, foreign := namesOf(first)
+	g.name = environmentName(first)
+	if slices.ContainsFunc(commonEnvironments, func(name string) bool { return slices.Contains(own, name) }) {
+		foreign = append(foreign, commonEnvironments...)
+	}
+	extend := func(belongs func(*part) bool) {
+		for _, p := range ranked {
+			isForeign := func(name string) bool { return p.hasName(name) && !first.hasName(name) }
+			if p.named && !g.has(p) || (first.isSample() || !p.isSample()) && g.accepts(p) && !slices.ContainsFunc(foreign, isForeign) && belongs(p) {
+				g.add(p)
+				_, others := namesOf(p)
+				foreign = append(foreign, slices.DeleteFunc(others, func(name string) bool { return p.hasName(name) })...)
+			}
 		}
 	}
-	return extended
+	extend(func(p *part) bool { return p.hasName(own...) && !g.passedOver(p) })
+	g.ownWeight = g.weight
+	extend(func(p *part) bool { return !p.isSample() && (!g.passedOver(p) || g.lacksFoundationOf(p)) })
+	return g
 }
 
-// Names with a conventional meaning in paths. They only affect which commands are suggested.
-var (
-	commonEnvironments = []string{"dev", "development", "qa", "uat", "stage", "staging", "prod", "production"}
-	testNames          = []string{"tests", "testdata", "e2e", "github", "archive"}
-	sampleNames        = []string{"example", "examples", "sample", "samples", "docs", "patches"}
-)
-
-func isSample(e *entry) bool { return hasName(e, testNames) || hasName(e, sampleNames) }
-
-// hasName reports whether an entry's path contains one of the names, which are words separated by spaces.
-func hasName(e *entry, names []string) bool {
-	text := " " + strings.Join(words(e), " ") + " "
-	return slices.ContainsFunc(names, func(name string) bool { return strings.Contains(text, " "+name+" ") })
+// namesOf returns the words that distinguish a part's path from those of its rivals, such as "prod" and "staging".
+func namesOf(p *part) (own, foreign []string) {
+	for _, rival := range p.rivals {
+		if rival.isSample() && !p.isSample() {
+			continue
+		}
+		ours, theirs := distinguish(strings.Fields(p.words), strings.Fields(rival.words))
+		own, foreign = append(own, strings.Join(ours, " ")), append(foreign, strings.Join(theirs, " "))
+	}
+	return own, foreign
 }
 
-// distinguish returns the words in which two paths differ, such as "prod" and "staging".
-func distinguish(a, b []string) (string, string) {
+// distinguish removes the common prefix and suffix.
+func distinguish(a, b []string) (ours, theirs []string) {
 	for len(a) > 0 && len(b) > 0 && a[0] == b[0] {
 		a, b = a[1:], b[1:]
 	}
 	for len(a) > 0 && len(b) > 0 && a[len(a)-1] == b[len(b)-1] {
 		a, b = a[:len(a)-1], b[:len(b)-1]
 	}
-	return strings.Join(a, " "), strings.Join(b, " ")
+	return a, b
 }
 
-func (c Choice) paths() int { return len(c.Filenames) + len(c.Kustomizations) }
-
-// describe returns arguments that select the group, using whole directories where that adds nothing else.
-func (env *environments) describe(group []*entry) (out Choice) {
-	var referenced claims
-	for _, e := range group {
-		referenced.merge(e.claims)
-	}
-	mixed := map[string]bool{} // directories with entries that the group does not deploy
-	for _, e := range env.entries {
-		harmless := e.besideKustomization || env.out.Summary.entries[e.key] && env.size[e] == 0 && e.kind == fileEntry
-		if !harmless && !slices.Contains(group, e) && !referenced.include(e) {
-			for key := e.path.Key(); !mixed[key]; key = path.Dir(key) {
-				mixed[key] = true
-			}
+// environmentName returns the path element that distinguishes a part from its most similar rival. It is empty without rivals.
+func environmentName(p *part) string {
+	elements := func(of *part) []string { return strings.Split(of.path.From(of.path.Root()), "/") }
+	var best []string
+	shortest := 0
+	for _, rival := range p.rivals {
+		ours, theirs := distinguish(elements(p), elements(rival))
+		if len(ours) > 0 && (p.isSample() || !rival.isSample()) && (best == nil || len(ours)+len(theirs) < shortest) {
+			best, shortest = ours, len(ours)+len(theirs)
 		}
 	}
-	for _, e := range group {
-		at := e.path
-		for dir := at.Dir(); env.Recursive && !e.named && e.top.Contains(dir) && !mixed[dir.Key()] && dir != dir.Dir(); dir = dir.Dir() {
-			if slices.ContainsFunc(group, func(other *entry) bool { return dir.Contains(other.path) && !at.Contains(other.path) }) ||
-				at == e.path && e.kind == fileEntry { // also covers the files that are added later
-				at = dir
-			}
-		}
-		switch {
-		case e.kind == releaseEntry:
-		case at == e.path && e.kind == kustomizationEntry:
-			out.Kustomizations = append(out.Kustomizations, e.name)
-			hasRemotes := slices.ContainsFunc(e.own.releases, func(r release.Release) bool { return r.Chart == "" })
-			out.Offline = out.Offline || hasRemotes && env.Network == NetworkDefault
-		default:
-			out.Filenames, out.Recursive = append(out.Filenames, at.String()), out.Recursive || at != e.path
-		}
+	if best == nil {
+		return ""
 	}
-	slices.Sort(out.Filenames)
-	slices.Sort(out.Kustomizations)
-	out.Filenames = slices.Compact(out.Filenames)
-	return out
+	name := best[max(slices.IndexFunc(best, isConventional), 0)]
+	if isManifestName(name) {
+		name = strings.TrimSuffix(name, path.Ext(name))
+	}
+	return name
 }
 
-// inspectFiles parses the plain files, which is only worth its cost once there is a conflict.
-func (env *environments) inspectFiles(versions map[source.ID][]definition) {
-	inFile := map[source.ID]*entry{}
-	env.duplicates = map[*entry][]*entry{}
-	for _, e := range env.roots {
-		for _, doc := range e.documents("apiVersion") {
-			if env.Analyzed(doc.Group, doc.Kind) {
-				env.size[e]++
-			}
-			doc.Namespace = cmp.Or(doc.Namespace, env.Namespace)
-			for _, other := range versions[doc.ID] {
-				if other.doc != nil {
-					env.duplicates[e] = append(env.duplicates[e], other.step.entry)
-				}
-			}
-			if other := inFile[doc.ID]; other != nil && doc.Kind != "Namespace" && env.Analyzed(doc.Group, doc.Kind) {
-				env.duplicates[e], env.duplicates[other] = append(env.duplicates[e], other), append(env.duplicates[other], e)
-			}
-			inFile[doc.ID] = e
-		}
+func isConventional(name string) bool {
+	return slices.ContainsFunc(splitWords(name), func(word string) bool { return slices.Contains(commonEnvironments, word) })
+}
+
+// markMinor compares each group with the one that has the most resources of its own.
+func markMinor(groups []*group) {
+	if len(groups) == 0 {
+		return
+	}
+	main := slices.MaxFunc(groups, func(a, b *group) int {
+		return cmp.Or(falseFirst(b.parts[0].isSample(), a.parts[0].isSample()), a.ownWeight-b.ownWeight)
+	})
+	for _, g := range groups {
+		isPeer := isConventional(g.name) && isConventional(main.name) || 2*g.ownWeight >= main.ownWeight
+		g.isMinor = g != main && g.cluster.IsZero() && (!isPeer || g.parts[0].isSample() && !main.parts[0].isSample())
 	}
 }

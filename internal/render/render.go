@@ -69,8 +69,10 @@ type Options struct {
 	Tree                               fs.FS
 	Stdin                              io.Reader
 	Namespace                          string
-	// Analyzed reports whether resources of a kind affect the analysis. Only those can conflict.
+	// Analyzed reports whether resources of a kind affect the analysis.
 	Analyzed func(group, kind string) bool
+
+	survey *Survey // receives the environments instead of a result
 }
 
 // File is a file that needs no rendering: UTF-8 text or a snapshot.
@@ -120,6 +122,7 @@ type Summary struct {
 
 	Notes        []string
 	Deprecations []string
+	Installers   []Installer
 
 	// A comparison uses the following fields. Loading adds the facts that need decoded resources.
 	Unanalyzed  []Unanalyzed
@@ -141,6 +144,8 @@ type Summary struct {
 	unevaluated    map[result.Ref][]unevaluatedDigests
 	valuesFiles    map[result.Ref]fileDigests
 	outputs        map[result.Ref][]source.Document // by step.key
+
+	chartNamespaces map[string]string // of unreferenced charts, by entry.key
 }
 
 // run is the state of one call of Run.
@@ -150,12 +155,14 @@ type run struct {
 	entries   []*entry
 	ignored   []ignoredFile
 	templates []source.Path
+	tooling   []source.Path // scripts and other files that might install charts
 	remotes   remotes
 	// candidates are all ConfigMaps, Secrets and Flux sources that discovery saw, deployed or not.
 	candidates index
 	deployed   *index          // the part of candidates that the roots deploy
 	served     map[string]bool // API versions and kinds; nil until everything was rendered once
 	released   releasedCharts
+	umbrella   umbrella
 	out        Result
 }
 
@@ -176,6 +183,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 	r.downloadAhead(ctx)
+	r.out.Summary.Installers = r.findInstallers()
 	roots, err := r.discover(ctx)
 	if err != nil {
 		return nil, err
@@ -188,6 +196,10 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	r.omitRedundantCharts(roots, steps)
 	if steps, err = r.selectDestination(steps); err != nil {
 		return nil, err
+	}
+	if o.survey != nil {
+		r.fillSurvey(roots, steps)
+		return &r.out, nil
 	}
 	if conflict := r.findConflict(roots, steps); conflict != nil {
 		return nil, conflict

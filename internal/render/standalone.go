@@ -64,11 +64,17 @@ func (s *step) standaloneChart(ctx context.Context) {
 		// Default values are a poor guess in a repository that declares releases for its charts.
 		s.omitChart(s.unreferencedChart(), "no Helm release refers to this chart")
 		return
+	case optional:
+		in.Namespace = s.chartNamespace(e)
 	}
 	if s.mergeValuesFlag(in); len(s.Values) == 0 && s.Tree != nil {
 		s.findValuesFiles()
 	}
+	isGuess := optional && in.Namespace != "istio-system" && s.installedNamespace(e) == ""
 	docs, _ := s.install(ctx, in)
+	for i := 0; isGuess && i < len(s.releases); i++ {
+		s.releases[i].Namespace = "" // what was not rendered could be in any namespace
+	}
 	s.compareDisabledTemplates(docs)
 	for i := range docs {
 		docs[i].Guessed = optional

@@ -138,6 +138,9 @@ func (r *run) addDirectory(dir, top source.Path) (subdirectories int) {
 	}
 	for _, child := range children {
 		at := dir.Join(child.Name())
+		if !child.IsDir() {
+			r.noteTooling(at, top)
+		}
 		switch {
 		case child.Name() == ".git", kustomize.IsFileName(child.Name()):
 		case !child.IsDir() && !isManifestName(child.Name()):
@@ -185,10 +188,10 @@ func hasManifests(dir source.Path) bool {
 }
 
 // excluded applies --exclude. A pattern without a slash matches the last element. A pattern with a slash matches
-// the path as displayed, or relative to the named directory.
+// the path as displayed, or relative to the named directory or to the repository.
 func (r *run) excluded(top, at source.Path) bool {
 	for _, pattern := range r.Exclude {
-		candidates := []string{filepath.ToSlash(at.String()), at.From(top)}
+		candidates := []string{filepath.ToSlash(at.String()), at.From(top), at.From(at.Root())}
 		switch pattern = strings.TrimSuffix(pattern, "/"); {
 		case !strings.Contains(pattern, "/"):
 			candidates = []string{at.Base()}

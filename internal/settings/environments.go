@@ -26,6 +26,20 @@ var (
 	repositoryPathKeys = []string{"filename", "kustomize", "values", "chart-dir", "accepted"}
 )
 
+const defaultEnvironmentKey = "default-environment"
+
+// DefaultEnvironment returns the environment for commands that specify no input, or "".
+func (f File) DefaultEnvironment() string { return strings.Join(f.values[defaultEnvironmentKey], ",") }
+
+func (f *File) checkDefaultEnvironment(entries []*yaml.Node) error {
+	at := slices.IndexFunc(entries, func(key *yaml.Node) bool { return key.Value == defaultEnvironmentKey })
+	if name := f.DefaultEnvironment(); name != "" && f.environments[name] == nil {
+		return fmt.Errorf("line %d: the default environment %.60q is not defined. Defined environments: %s",
+			entries[at].Line, name, cmp.Or(strings.Join(f.Environments(), ", "), "none"))
+	}
+	return nil
+}
+
 func (f *File) setEnvironments(node *yaml.Node) error {
 	if node.Kind != yaml.MappingNode || f.environments != nil || f.isEnvironment {
 		return fmt.Errorf("line %d: the \"environments\" key must appear once, at the top level, and map environment names to settings",
@@ -110,6 +124,19 @@ func (c *Comparison) selectEnvironment(name string) (err error) {
 	}
 	c.Base.File, err = c.Base.Select(name)
 	return err
+}
+
+// baseCheck returns the base's settings for the check. An environment that only the head defines keeps its selection of the input.
+func (c *Comparison) baseCheck() File {
+	check := c.Base.File
+	if c.Head.isEnvironment && !check.isEnvironment {
+		check.Name, check.values = cmp.Or(check.Name, c.Head.Name), map[string][]string{}
+		for _, key := range []string{"exclude", "destination"} {
+			check.values[key] = c.Head.values[key]
+		}
+		maps.Copy(check.values, c.Base.values)
+	}
+	return check
 }
 
 // BaseInput returns the input of the base revision: the head's input, with the base's own values for the keys

@@ -24,11 +24,11 @@ import (
 // FileName is the name of a repository's settings file.
 const FileName = ".mesh-audit.yaml"
 
-// Keys are the valid keys. Except for the last two, each is the name of a flag, optionally prefixed with a command.
+// Keys are the valid keys. Except for the last three, each is the name of a flag, optionally prefixed with a command.
 var Keys = []string{
 	"on", "inject", "exclude", "fail-on", "istio-version", "revision", "mesh-config", "set-env", "jwks-bytes",
 	"lint-fail-on", "lint-skip", "lint-severity", "lint-budget", "capacity-fail-on", "accepted",
-	"values", "var", "chart-dir", "known-host", "destination", "remote", "releases", "environments",
+	"values", "var", "chart-dir", "known-host", "destination", "remote", "releases", "environments", defaultEnvironmentKey,
 }
 
 // File is a parsed settings file. The zero value has no settings.
@@ -103,7 +103,7 @@ func Parse(name string, text []byte) (File, error) {
 	for i := 0; err == nil && i+1 < len(entries); i += 2 {
 		err = f.set(entries[i], entries[i+1])
 	}
-	if err != nil {
+	if err = cmp.Or(err, f.checkDefaultEnvironment(entries)); err != nil {
 		return File{}, fmt.Errorf("%s: %w", name, err)
 	}
 	return f, nil
@@ -119,6 +119,8 @@ func (f *File) set(key, value *yaml.Node) error {
 		return f.setEnvironments(cmp.Or(value.Alias, value))
 	case key.Value == "releases":
 		return f.setReleases(cmp.Or(value.Alias, value))
+	case key.Value == defaultEnvironmentKey && f.isEnvironment:
+		return fmt.Errorf("line %d: %s is valid only at the top level", key.Line, key.Value)
 	case !slices.Contains(valid, key.Value):
 		return unknownKey(key, valid)
 	case f.values[key.Value] != nil:

@@ -83,7 +83,7 @@ func Compare(ctx context.Context, name, environment string, sides *input.Sides, 
 		err = c.selectEnvironment(environment)
 	}
 	if fromBase {
-		c.Check = c.Base.File
+		c.Check = c.baseCheck()
 	}
 	c.describeChanges()
 	return c, err

@@ -121,7 +121,7 @@ func (p *plan) run(ctx context.Context, pool *sandbox.Pool) (*Output, error) {
 		case built.Failure == "":
 			p.out.Documents = p.locate(built.Resources)
 			return &p.out, nil
-		case !p.supply(built.Wanted):
+		case !p.supply(built.Wanted) && !p.restoreSchemas(""):
 			return &p.out, p.explain(built.Failure)
 		}
 	}

@@ -25,6 +25,7 @@ type plan struct {
 	kustomizations []*kustomization // the root is first
 	byDir          map[string]*kustomization
 	files          map[string][]byte
+	withSchemas    map[string][]byte // the original text of the files with CustomResourceDefinitions
 	parsed         map[string][]source.Document
 	charts         map[string]renderedChart // shared with a second attempt, so that each release is recorded once
 	offline        error                    // why an earlier attempt with remote resources failed
@@ -125,6 +126,7 @@ func (p *plan) add(k *kustomization, namespace string) {
 		}
 	}
 	p.addAuxiliaryFiles(k)
+	p.restorePatchedSchemas(k)
 	k.Generators = slices.DeleteFunc(k.Generators, func(name string) bool { return p.isSecretPlugin(dir.Join(name)) })
 	p.addCharts(k)
 	k.visiting = false
@@ -172,7 +174,7 @@ func (p *plan) addFile(file source.Path) {
 		p.fail(err)
 		return
 	}
-	p.files[file.Key()] = data
+	p.files[file.Key()] = p.withoutSchemas(file.Key(), data)
 }
 
 // addAuxiliaryFiles adds the patches, generator sources and configuration files.

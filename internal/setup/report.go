@@ -1,0 +1,82 @@
+package setup
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shell"
+	"github.com/mesh-audit/mesh-audit/internal/textui"
+)
+
+// Print describes what was found. Installers come first, because without their output the rest is an incomplete picture.
+func (r *Repository) Print(p *textui.Printer) {
+	for _, installer := range r.Installers {
+		p.Finding(textui.Finding{
+			Style: textui.Warning, Label: "warning", Location: installer.Source.String(),
+			Headline: installer.Tool + " installs Helm charts, and its values are not applied",
+			Notes: []textui.Note{{
+				Label: "fix", Text: `List the charts under "releases" in ` + settings.FileName + ", or render them and pass the output to -f:",
+				Code: installer.Command,
+			}},
+		})
+	}
+	if len(r.Environments) == 0 {
+		return
+	}
+	p.Paragraph("Found " + textui.Count(len(r.Environments), "environment", "environments") + ".")
+	for i, e := range r.Environments {
+		heading := e.Name
+		if i == 0 && len(r.Environments) > 1 {
+			heading += " (default)"
+		}
+		e.print(p.Section("Environment " + heading))
+	}
+	if len(r.Unassigned) > 0 {
+		section := p.Section("Not in any environment")
+		section.Paragraph(some(r.Unassigned, maxPaths))
+		section.Notes(textui.Note{Label: "fix", Text: "If one of these paths is deployed, add it to its environment in " + settings.FileName + "."})
+	}
+	p.Blank()
+}
+
+func (e *Environment) print(p *textui.Printer) {
+	choice := e.Choice
+	choice.Offline = false
+	gateways := "none"
+	if len(e.Gateways) > 0 {
+		gateways = strings.Join(e.Gateways, ", ")
+	}
+	notes := []textui.Note{
+		{Label: "input", Text: shell.Join(choice.Arguments()...)},
+		{Label: "Istio", Text: e.describeVersions()},
+		{Label: "gateways", Text: gateways},
+		{Label: "mesh", Text: textui.Count(e.Proxies, "proxy", "proxies") + ", " + textui.Count(e.Services, "service", "services")},
+	}
+	for _, missing := range e.Missing {
+		notes = append(notes, textui.Note{Label: "missing", Text: missing.What}, textui.Note{Label: "fix", Text: missing.Remedy})
+	}
+	p.Notes(notes...)
+}
+
+func (e *Environment) describeVersions() string {
+	if e.isUpperBound {
+		return fmt.Sprintf("%s (assumed, because newer versions reject %s)", e.Version.Version, e.Version.Source)
+	}
+	if e.Version != nil {
+		return fmt.Sprintf("%s (%s)", e.Version.Version, e.Version.Source)
+	}
+	var versions []string
+	for _, plane := range e.ControlPlanes {
+		switch {
+		case plane.VersionAssumed:
+			versions = append(versions, plane.Version+" (assumed)")
+		case plane.Ref.Source.File != "":
+			versions = append(versions, fmt.Sprintf("%s (%s)", plane.Version, plane.Ref.Source))
+		default:
+			versions = append(versions, plane.Version)
+		}
+	}
+	return strings.Join(slices.Compact(versions), ", ")
+}

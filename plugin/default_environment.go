@@ -1,0 +1,61 @@
+package plugin
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mesh-audit/mesh-audit/internal/settings"
+)
+
+// namesInput reports whether the command line selects an input, so that the default environment does not apply.
+func namesInput(cmd *cobra.Command) bool {
+	flags := cmd.Flags()
+	anyChanged := func(names ...string) bool { return slices.ContainsFunc(names, flags.Changed) }
+	switch {
+	case flags.Lookup("environment") == nil, anyChanged("environment", "filename", "kustomize", "series"):
+		return true
+	case cmd.Name() == "snapshot", cmd.Name() == "verify": // their subject is a running cluster
+		return true
+	case cmd.Name() == "lint" && flags.NArg() > 0: // it describes a rule
+		return true
+	}
+	return anyChanged("context", "kubeconfig", "cluster", "server", "only-namespace") && !anyChanged("on", "base")
+}
+
+// useDefaultEnvironment sets --environment, unless the command line selects another input.
+func (g *global) useDefaultEnvironment(cmd *cobra.Command) error {
+	if namesInput(cmd) {
+		return nil
+	}
+	file, err := settings.Load(g.settingsFile)
+	if err != nil {
+		return usageError("%w", err)
+	}
+	if name := file.DefaultEnvironment(); name != "" {
+		return cmd.Flags().Set("environment", name)
+	}
+	return nil
+}
+
+// useDefaultEnvironment applies the default to Git revisions, and to a comparison that has no other change to analyze.
+func (f *diffFlags) useDefaultEnvironment(cmd *cobra.Command, g *global) error {
+	sides := *f.sides.Sides
+	sides.Filenames = []string{"."} // a side is a revision only if there are files to read from it
+	base, head := sides.Revisions()
+	whatIf := []string{"delete", "head-istio-version", "base-istio-version", "mesh-config", "set-env", "head-remote", "base-remote"}
+	if base == "" && head == "" && (sides.Head != "" || slices.ContainsFunc(whatIf, cmd.Flags().Changed)) || namesInput(cmd) {
+		return nil
+	}
+	if base != "" && f.sides.settingsFrom == "base" { // a change must not choose the environment that checks it
+		both, err := settings.Compare(cmd.Context(), g.settingsFile, "", &sides, true)
+		if err != nil {
+			return usageError("%w", err)
+		}
+		defer both.Close()
+		if name := both.Base.DefaultEnvironment(); name != "" {
+			return cmd.Flags().Set("environment", name)
+		}
+	}
+	return g.useDefaultEnvironment(cmd)
+}
