@@ -3,12 +3,15 @@ package kustomize
 import (
 	"fmt"
 	"net/http"
+	"net/http/cgi"
 	"net/http/httptest"
+	"os/exec"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/fstest"
 
+	"github.com/mesh-audit/mesh-audit/internal/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
@@ -46,6 +49,42 @@ func TestDownloadsNeedPermission(t *testing.T) {
 		patched, err := buildWithTransformer(t, server.URL+"/patch.yaml", network)
 		if patched != network || contacted.Load() != network || (err == nil) != network {
 			t.Errorf("network %t: patched %t, contacted %t, error %v", network, patched, contacted.Load(), err)
+		}
+	}
+}
+
+// TestRemoteBaseCannotNameUnknownHost covers Git, which runs outside the process's HTTP client.
+func TestRemoteBaseCannotNameUnknownHost(t *testing.T) {
+	git, err := exec.LookPath("git")
+	if err != nil {
+		t.Skip(err)
+	}
+	root := t.TempDir()
+	backend := &cgi.Handler{Path: git, Args: []string{"http-backend"}, Env: []string{"GIT_PROJECT_ROOT=" + root, "GIT_HTTP_EXPORT_ALL=1"}}
+	var contacted atomic.Bool
+	known := httptest.NewServer(backend)
+	defer known.Close()
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		contacted.Store(true)
+		backend.ServeHTTP(w, r)
+	}))
+	defer other.Close()
+	for name, text := range map[string]string{"inner": "configMapGenerator: [{name: a}]", "outer": "resources: [" + other.URL + "/a/inner.git]"} {
+		cmd := exec.Command("sh", "-c", `git init -q "$0" && cd "$0" && echo "$1" > kustomization.yaml && git add -A && `+
+			"git -c user.name=a -c user.email=a@example.com commit -qm a", root+"/a/"+name+".git", text)
+		if output, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, output)
+		}
+	}
+	pool := &sandbox.Pool{}
+	defer pool.Close()
+	hosts := &download.Hosts{}
+	for allowed, server := range []*httptest.Server{known, other} {
+		hosts.Known = append(hosts.Known, download.Host(server.URL))
+		dir := source.Open(fstest.MapFS{"kustomization.yaml": {Data: []byte("resources: [" + known.URL + "/a/outer.git]")}}, ".")
+		out, err := (&Build{Network: true, Hosts: hosts, Dir: dir}).Run(t.Context(), pool)
+		if err != nil || len(out.Documents) != allowed || len(out.Omitted) != 1-allowed || contacted.Load() != (allowed == 1) {
+			t.Errorf("known hosts %v: contacted the other host: %t, got %+v, %v", hosts.Known, contacted.Load(), out, err)
 		}
 	}
 }
