@@ -192,7 +192,7 @@ BENCHTIME ?= 2x
 
 bench: ## Run the benchmarks of every stage on large meshes, and istiod's own generators on the same meshes
 	$(GO) test -run - -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) ./internal/bigmesh
-	$(GO) test -run - -bench SuggestAndHTML -benchtime $(BENCHTIME) ./plugin
+	$(GO) test -run - -bench 'SuggestAndHTML|ReleaseCache' -benchtime $(BENCHTIME) ./plugin
 	mkdir -p bin && $(GO) build -o bin/bigmesh ./internal/bigmesh/cmd
 	cd conformance && $(GO) build -o bin/ ./cmd/generate
 	for shape in open scoped; do bin/bigmesh -shape $$shape -format yaml -o bin/$$shape.yaml && \

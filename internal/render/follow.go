@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
@@ -105,7 +106,7 @@ func (r *run) follow(ctx context.Context, pending []*step, known *index) (done [
 	for len(pending) > 0 && ctx.Err() == nil {
 		var wave []*step
 		wave, pending = nextWave(pending, known)
-		inParallel(len(wave), func(i int) { wave[i].reconcile(ctx) })
+		inParallel(len(wave), func(i int) { wave[i].reconcileOnce(ctx) })
 		for _, s := range wave {
 			known.add(s.entry, s.docs)
 			for _, doc := range s.docs {
@@ -178,6 +179,31 @@ func (s *step) mayFollow(child *step, followed int) bool {
 		return false
 	}
 	return true
+}
+
+// reconcileOnce reuses what discovery rendered for an Application. Other controllers depend on which ConfigMaps and sources are deployed.
+func (s *step) reconcileOnce(ctx context.Context) {
+	if s.controller.Kind != "Application" {
+		s.reconcile(ctx)
+		return
+	}
+	type identity struct {
+		entry             *entry
+		object            result.Ref
+		spec, destination string
+		guessed           bool
+	}
+	id := identity{s.entry, s.object, s.spec, s.destination, s.parent != nil && s.parent.guessed}
+	if s.known == &s.candidates {
+		s.reconcile(ctx)
+		s.applications.Store(id, s)
+	} else if earlier, found := s.applications.LoadAndDelete(id); found {
+		parent, known := s.parent, s.known
+		*s = *earlier.(*step)
+		s.parent, s.known = parent, known
+	} else {
+		s.reconcile(ctx)
+	}
 }
 
 // reconcile renders the controller. If it deploys a different version of itself, that version takes effect.

@@ -10,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/release"
@@ -163,7 +164,9 @@ type run struct {
 	served     map[string]bool // API versions and kinds; nil until everything was rendered once
 	released   releasedCharts
 	umbrella   umbrella
-	out        Result
+	// applications are the steps that discovery rendered. See step.reconcileOnce.
+	applications sync.Map
+	out          Result
 }
 
 // Run renders the input. It returns an error if the request itself is invalid, or a *Conflict if the input contains
