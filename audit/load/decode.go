@@ -33,8 +33,10 @@ type parsed struct {
 	diagnostics    []result.Diagnostic
 	ignored        []string // kind.group of each
 	elsewhere      []snapshot.Key
-	gaps           []result.Gap
-	passed         []Passed
+
+	customResources []snapshot.Key
+	gaps            []result.Gap
+	passed          []Passed
 }
 
 // item is one object's text: raw JSON, or a node of YAML.

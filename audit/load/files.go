@@ -202,7 +202,7 @@ func (p *parser) finish() (*Result, error) {
 		r.UnmodelledJSON = append(r.UnmodelledJSON, d.unmodelledJSON...)
 		r.Diagnostics = append(r.Diagnostics, d.diagnostics...)
 		r.Gaps, r.Passed = append(r.Gaps, d.gaps...), append(r.Passed, d.passed...)
-		r.Elsewhere = append(r.Elsewhere, d.elsewhere...)
+		r.Elsewhere, r.CustomResources = append(r.Elsewhere, d.elsewhere...), append(r.CustomResources, d.customResources...)
 		for _, kind := range d.ignored {
 			r.Ignored[kind]++
 		}

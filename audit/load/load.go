@@ -82,10 +82,12 @@ type Result struct {
 	Diagnostics    []result.Diagnostic
 	Ignored        map[string]int // objects of kinds that istiod does not read, by kind.group
 	Elsewhere      []snapshot.Key // see snapshot.Snapshot.Elsewhere
-	Gaps           []result.Gap   // files that could not be read
-	Missing        []string       // names that stand for no file, where that may be
-	Passed         []Passed       // what was found in directories and not read
-	Repeated       int            // objects that are given again, each with a diagnostic
+	// CustomResources are the resources for which an operator might create Services and pods.
+	CustomResources []snapshot.Key
+	Gaps            []result.Gap // files that could not be read
+	Missing         []string     // names that stand for no file, where that may be
+	Passed          []Passed     // what was found in directories and not read
+	Repeated        int          // objects that are given again, each with a diagnostic
 	// Replaced are the objects that were dropped because a later definition has the same name.
 	Replaced []Object
 	// Saved is the saved snapshot that was among the files, which the objects

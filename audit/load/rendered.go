@@ -75,6 +75,8 @@ func (out *parsed) tell(gk groupKind, root *yaml.Node) {
 	k := snapshot.Key{Namespace: cmp.Or(o.Spec.TargetNamespace, o.Spec.Destination.Namespace, o.Spec.Template.Spec.Destination.Namespace, o.Metadata.Namespace, out.namespace)}
 	if gk.Kind == "ServiceAccount" && gk.Group == "" {
 		k.Kind, k.Name = gk.Kind, o.Metadata.Name
+	} else {
+		out.customResources = append(out.customResources, snapshot.Key{Kind: gk.Kind, Namespace: k.Namespace, Name: o.Metadata.Name})
 	}
 	out.elsewhere = append(out.elsewhere, k)
 }

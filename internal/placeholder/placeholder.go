@@ -68,7 +68,7 @@ func AddToPair(base, head Input) {
 		after.meshConfig(before, slices.Concat(before.providers, after.providers)))
 	head.Files.Gaps = slices.Concat(head.Files.Gaps,
 		releaseGaps(base.Files, head.Files, dependents(slices.Concat(backends, replaced), len(gateways)+len(workloads) > 0)),
-		after.providerGaps(before), after.policyGaps(before, kept))
+		after.providerGaps(before), after.policyGaps(before, kept), after.operatorGaps(before, kept))
 }
 
 // assumption is a group of placeholders, with the gap that reports them.

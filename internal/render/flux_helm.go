@@ -74,7 +74,7 @@ func (s *step) helmRelease(ctx context.Context) error {
 	s.destination = cmp.Or(spec.KubeConfig.SecretRef.Name, spec.KubeConfig.ConfigMapRef.Name, s.destination)
 	in := &installation{otherInputs: []any{spec.PostRenderers, spec.CommonMetadata}}
 	if len(spec.PostRenderers) > 0 {
-		in.patches = source.Digest(spec.PostRenderers)
+		in.patches, in.IsPatched = source.Digest(spec.PostRenderers), true
 	}
 	in.Name = shortenReleaseName(cmp.Or(spec.ReleaseName, strings.TrimPrefix(spec.TargetNamespace+"-"+s.controller.Name, "-")))
 	in.Namespace = s.targetNamespace

@@ -63,7 +63,7 @@ func (s *step) kustomizeChart(ctx context.Context, entry *kustomize.Chart) ([]so
 	in := &installation{
 		Request: helm.Request{
 			Name: cmp.Or(entry.ReleaseName, entry.NameTemplate, "release-name"), Namespace: cmp.Or(entry.Namespace, s.targetNamespace),
-			KubeVersion: entry.KubeVersion, APIVersions: entry.ApiVersions,
+			KubeVersion: entry.KubeVersion, APIVersions: entry.ApiVersions, IsPatched: true,
 		},
 		ref:    helm.Reference{Name: entry.Name, Version: entry.Version, Repository: entry.Repo},
 		object: kustomizationRef(entry.File),

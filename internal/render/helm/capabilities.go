@@ -118,6 +118,7 @@ func DefinedAPIs(doc source.Document) (apis []string) {
 			}
 		}
 	}
+	doc.Text = source.DropSchemas(doc.Text)
 	_ = doc.Decode(&definition) // an invalid definition serves nothing
 	for _, version := range definition.Spec.Versions {
 		if api := definition.Spec.Group + "/" + version.Name; version.Served {

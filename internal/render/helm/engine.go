@@ -96,6 +96,9 @@ func runEngine(r *Request) (out engineOutput, err error) {
 		out.Failure = &TemplateError{Message: message, Assumed: assumed, Skipped: skippedTemplates(chart, texts), Values: coalesced}
 	}
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
+		if !r.IsPatched {
+			texts[name] = string(source.DropSchemas([]byte(texts[name])))
+		}
 		if !strings.HasSuffix(name, "NOTES.txt") {
 			out.Templates = append(out.Templates, renderedTemplate{names[name], slices.DeleteFunc(splitOutput(texts[name]), IsTransientHook)})
 		}

@@ -18,6 +18,7 @@ type Request struct {
 	Values          Values
 	IgnoreDefaults  bool // do not use the chart's values.yaml
 	IsUpgrade       bool
+	IsPatched       bool // a patch can refer to the schema of a CustomResourceDefinition, so schemas are kept
 	KubeVersion     string
 	APIVersions     []string
 	// ValuesIncomplete makes a template error affect only that template, as it does when a dependency is missing.

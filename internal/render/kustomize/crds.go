@@ -2,27 +2,24 @@ package kustomize
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
-)
 
-var (
-	crdKind   = regexp.MustCompile(`(?m)^kind: *["']?CustomResourceDefinition["']?\s*$`)
-	schemaKey = []byte("openAPIV3Schema:")
+	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
 // withoutSchemas returns a file with empty schemas in its CustomResourceDefinitions.
 // The analysis does not use schemas, and Kustomize can spend most of a build on copying them.
 func (p *plan) withoutSchemas(key string, text []byte) []byte {
-	if !bytes.Contains(text, schemaKey) {
+	small := source.DropSchemas(text)
+	if bytes.Equal(small, text) {
 		return text
 	}
 	if p.withSchemas == nil {
 		p.withSchemas = map[string][]byte{}
 	}
 	p.withSchemas[key] = text
-	return dropSchemas(text)
+	return small
 }
 
 // restorePatchedSchemas restores the files below a kustomization with a JSON patch for a schema.
@@ -45,34 +42,4 @@ func (p *plan) restoreSchemas(prefix string) (changed bool) {
 		}
 	}
 	return changed
-}
-
-// dropSchemas works on lines, because parsing the schemas is the cost to avoid.
-func dropSchemas(text []byte) (out []byte) {
-	for len(text) > 0 {
-		doc := text
-		if end := bytes.Index(text, []byte("\n---")); end >= 0 {
-			doc = text[:end+1]
-		}
-		text = text[len(doc):]
-		if !crdKind.Match(doc) {
-			out = append(out, doc...)
-			continue
-		}
-		schemaIndent := -1
-		for line := range bytes.Lines(doc) {
-			content := bytes.TrimSpace(line)
-			indent := len(line) - len(bytes.TrimLeft(line, " "))
-			switch {
-			case schemaIndent >= 0 && (indent > schemaIndent || len(content) == 0 || content[0] == '#'):
-			case bytes.Equal(content, schemaKey):
-				schemaIndent = indent
-				out = append(append(out, line[:indent+len(schemaKey)]...), " {}\n"...)
-			default:
-				schemaIndent = -1
-				out = append(out, line...)
-			}
-		}
-	}
-	return out
 }

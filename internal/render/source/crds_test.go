@@ -1,4 +1,4 @@
-package kustomize
+package source
 
 import (
 	"bytes"
@@ -36,7 +36,7 @@ data:
   openAPIV3Schema:
     kept: true
 `
-	if got := string(dropSchemas([]byte(crdWithSchema))); got != want {
+	if got := string(DropSchemas([]byte(crdWithSchema))); got != want {
 		t.Errorf("got:\n%s", got)
 	}
 }
@@ -44,7 +44,7 @@ data:
 func FuzzDropSchemas(f *testing.F) {
 	f.Add([]byte(crdWithSchema))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if got := dropSchemas(text); !bytes.Contains(text, []byte("CustomResourceDefinition")) && !bytes.Equal(got, text) {
+		if got := DropSchemas(text); !bytes.Contains(text, []byte("CustomResourceDefinition")) && !bytes.Equal(got, text) {
 			t.Errorf("a text without a CRD became %q", got)
 		}
 	})
