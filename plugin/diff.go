@@ -48,6 +48,7 @@ Conditions for --fail-on:
 
 With --traffic, the lost condition applies only to observed traffic. The file can be a Prometheus
 query result, a Kiali graph, access logs (kubectl logs --prefix) or NAMESPACE,WORKLOAD,HOST lines.
+If it has methods and paths, diff checks those requests.
 
 To pass a change that is meant to break requests, run diff with --accept REASON and commit the file that
 it writes to the --accepted directory. A file counts only in the comparison that adds or edits it.

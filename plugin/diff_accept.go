@@ -104,7 +104,8 @@ func (o *diffOptions) rootPaths(ctx context.Context) accept.Paths {
 
 func (o *diffOptions) applyAccepted(ctx context.Context, d *result.Diff) {
 	if d.AcceptCommand = o.accept.command; o.accept.dir == "" {
-		d.AcceptCommand += " --accepted " + suggestedAcceptedDir
+		d.AcceptCommand = fmt.Sprintf("# First add \"accepted: %[1]s\" to %[2]s on the target branch.\n%[3]s --accepted %[1]s",
+			suggestedAcceptedDir, settingsName, d.AcceptCommand)
 	}
 	d.AcceptCommand += " --accept 'REASON'"
 	if len(o.accepted) == 0 {

@@ -32,6 +32,9 @@ func describeDiff(t *testing.T, args ...string) (status int, description, stderr
 		fmt.Fprintf(&text, "[%s] %s %s %s → %s because %s\n",
 			c.Fate, describeRequest(&c.Call), describeClient(c), c.Before.Text, c.After.Text, describeCauses(d, c))
 	}
+	if d.Result == result.GatePassed {
+		d.Gates, d.Result = nil, "" // the report of a pass omits the proxy configuration
+	}
 	if err := report.Diff(&text, d, report.DiffOptions{Width: 10000}); err != nil {
 		t.Fatal(err)
 	}

@@ -167,7 +167,7 @@ func TestDiffProperties(t *testing.T) {
 			if saved.NotJudged == "" {
 				t.Error("calls of saved reports are judged")
 			}
-			saved.Calls, saved.NotJudged = there.Calls, there.NotJudged
+			saved.Calls, saved.ClientGroups, saved.Access, saved.NotJudged = there.Calls, there.ClientGroups, there.Access, there.NotJudged
 			saved.Findings = there.Findings
 			// Only a comparison of the sources traces requests, and finds the limits of that analysis.
 			there.Gaps = slices.DeleteFunc(there.Gaps, func(g result.Gap) bool {

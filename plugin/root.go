@@ -125,7 +125,7 @@ func NewCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	g.addFlags(root.PersistentFlags())
 	root.SetFlagErrorFunc(flagError)
 	root.AddGroup(commandGroups...)
-	root.AddCommand(group("answer", newScopeCommand(g), newLintCommand(g), newExplainCommand(g), newDiffCommand(g),
+	root.AddCommand(group("answer", newScopeCommand(g), newLintCommand(g), newExplainCommand(g), newAccessCommand(g), newDiffCommand(g),
 		newTestCommand(g), newVerifyCommand(g), newCapacityCommand(g), newSuggestCommand(g))...)
 	root.AddCommand(group("input", newSnapshotCommand(g), newCompleteCommand(g))...)
 	root.AddCommand(group("plugin", newInitCommand(g), newCompletionCommand(g), newOptionsCommand(g), newVersionCommand(g))...)

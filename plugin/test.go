@@ -35,7 +35,8 @@ FILE is a YAML file, or a directory of YAML files, in this format:
     expect: {status: 403}
 
 "from" and "call" accept the same values as FROM and TARGET in the explain command. A test can also
-set method, headers, sni, client and clientCert.
+set method, headers, sni, client and clientCert. "from" can also be "*" or NAMESPACE/*, and "except"
+lists the clients to skip.
 
 "expect" has exactly one of these keys:
   answeredBy: cart  The request reaches this HOST, HOST:PORT or HOST/SUBSET. Use a list for a traffic
@@ -213,15 +214,9 @@ func readCalls(paths []string) (out []expect.Call, err error) {
 
 // followTest follows one call. An error is one of its file, or of the model.
 func followTest(g *global, m *audit.Mesh, followed *explain.Calls, c *expect.Call) (test result.CallTest, err error) {
-	chosen, err := selectionOf(g, []string{c.From}, "", false)
-	if err != nil {
+	callers, err := testClients(g, m, c)
+	if _, invalid := errors.AsType[invalidNameError](err); invalid {
 		return test, usageError("%s: from: %w", c.Source.String(), err)
-	}
-	callers, err := chosen.named(m, func(m *audit.Mesh, s audit.Selection) []result.Proxy {
-		return append(audit.ProxiesOf(m, s), audit.Unproxied(m, s)...)
-	}, nil)
-	if err != nil && chosen.isSystemClient() {
-		callers, err = []result.Proxy{{Name: chosen.asked}}, nil
 	}
 	if err != nil { // the change that is tested may have done it
 		return expect.NoCaller(c, strings.Join(strings.Fields(err.Error()), " ")), nil
@@ -237,17 +232,18 @@ func followTest(g *global, m *audit.Mesh, followed *explain.Calls, c *expect.Cal
 		return test, usageError("%s: the test's \"call\" value %q is not a URL, HOST or HOST:PORT", c.Source.String(), c.Call)
 	}
 	asked.question.NoFix = true
-	callers = firstOfEach(callers)
-	for i, p := range callers {
+	test = expect.NoCaller(c, "only gateways match "+c.From+", and none of them routes this request")
+	first := true
+	for _, p := range callers {
 		answer, err := followed.Explain(p.Namespace, p.QualifiedName(), asked.question)
 		if err != nil {
 			return test, unreadError(err)
 		}
 		one := expect.Judge(c, answer.Explanation)
-		if i > 0 && !one.WorseThan(&test) {
+		if !expect.Applies(c, answer.Explanation) || !first && !one.WorseThan(&test) {
 			continue
 		}
-		if test = one; len(callers) > 1 && !one.Passed {
+		if test, first = one, false; len(callers) > 1 && !one.Passed {
 			test.Have += ", from " + workloadOf(&p)
 		}
 	}

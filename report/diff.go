@@ -31,7 +31,8 @@ type DiffOptions struct {
 // Diff writes the differences between two meshes, most severe first.
 func Diff(out io.Writer, d *result.Diff, o DiffOptions) error {
 	w := &diffWriter{Printer: textui.New(out, max(o.Width, 80), o.Color), o: o, view: viewOf(OnlyType(d, o.Type))}
-	v := verdictOf(d)
+	w.short = w.view.isShort() && !o.All
+	v := verdictOf(w.view)
 	w.Headline(v.style, v.label, v.text())
 	if w.sharedCause = w.view.sharedCause(); w.sharedCause != "" {
 		w.Headline(textui.Bold, "Cause:", w.sharedCause)
@@ -40,18 +41,57 @@ func Diff(out io.Writer, d *result.Diff, o DiffOptions) error {
 		w.Headline(textui.Warning, "PARTIAL:", "only one namespace was read. Resources in other namespaces are missing.")
 	}
 	w.alerts()
+	if next := w.view.nextStep(); next.text != "" {
+		w.Headline(textui.Bold, "Next:", next.text)
+		if next.command != "" {
+			w.Indent().Indent().Shell(next.command)
+		}
+	}
 	w.unread()
 	w.unknown()
-	w.calls()
+	w.requests(w.view.sections())
+	w.timeouts()
+	w.accepted()
 	w.findings()
+	if w.short {
+		w.order()
+		w.restarts()
+		w.summarize()
+		return w.Err()
+	}
 	w.changes()
 	w.oneSided(removedHeading, result.Lost, w.view.Gone)
 	w.oneSided(addedHeading, result.Gained, w.view.New)
 	w.order()
 	w.push()
 	w.silent()
-	printGaps(w.Printer, nonBlocking(d.Gaps), o.All)
+	if d.Result == result.GatePassed && !o.All {
+		w.summarize()
+	} else {
+		printGaps(w.Printer, nonBlocking(d.Gaps), o.All)
+	}
 	return w.Err()
+}
+
+// summarize ends the report of a pass: the limitations that concern the change, and one line for each omitted part.
+func (w *diffWriter) summarize() {
+	gaps, others := w.view.concerns()
+	printGaps(w.Printer, gaps, false)
+	if w.short && (len(w.view.Changes) > 0 || w.view.Summary.Istiod.Delta() != 0) {
+		w.summary = append(w.summary, w.view.costText())
+	}
+	if n := len(w.view.silent()); w.short && n > 0 {
+		w.summary = append(w.summary, count(n, "changed resource does", "changed resources do")+" not affect proxy configuration.")
+	}
+	if len(others) > 0 {
+		w.summary = append(w.summary, otherGapsText(others)+".")
+	}
+	if len(w.summary) > 0 {
+		p := w.Section("Not shown (use --all to list)")
+		for _, line := range w.summary {
+			p.Text(line)
+		}
+	}
 }
 
 // Headings that the text and Markdown formats share.
@@ -90,7 +130,9 @@ type diffWriter struct {
 	*textui.Printer
 	o           DiffOptions
 	view        *diffView
-	sharedCause string // printed once below the verdict, instead of with each change
+	sharedCause string   // printed once below the verdict, instead of with each change
+	short       bool     // see diffView.isShort
+	summary     []string // of the parts that a short report omits
 }
 
 // changeKinds holds the heading and the Terraform-style marker of each kind of change.
@@ -232,26 +274,35 @@ func pushText(bytes int64, proxies int) string {
 	return bytesText(bytes) + " to " + count(proxies, "proxy", "proxies")
 }
 
-// silent names the inputs that no proxy notices.
-func (w *diffWriter) silent() {
-	var silent []*result.Input
-	for i := range w.view.Inputs {
-		if in := &w.view.Inputs[i]; in.Changes == 0 && !in.Unknown && !w.view.decides[in.ID] {
+// silent returns the inputs that no proxy notices.
+func (v *diffView) silent() (silent []*result.Input) {
+	for i := range v.Inputs {
+		if in := &v.Inputs[i]; in.Changes == 0 && !in.Unknown && !v.decides[in.ID] {
 			silent = append(silent, in)
 		}
 	}
+	return silent
+}
+
+func (w *diffWriter) silent() {
 	title := "Changes that leave proxy configuration the same"
 	if w.view.Filter != "" {
 		title = "Changes that leave the configuration of the selected proxies the same"
 	} else if w.view.Summary.Added+w.view.Summary.Removed > 0 {
 		title = "Changes that leave proxy configuration the same (apart from added or removed proxies)"
 	}
-	w.inputs(title, silent)
-	for _, in := range silent {
+	w.inputs(title, w.view.silent())
+	w.restarts()
+}
+
+// restarts explains why a changed injection label has no effect yet.
+func (w *diffWriter) restarts() {
+	for _, in := range w.view.silent() {
 		if in.Kind == result.InputObject && in.Ref().Kind == "Namespace" && slices.ContainsFunc(in.Fields, func(f result.FieldChange) bool {
 			return strings.HasSuffix(f.Path, ".istio-injection") || strings.Contains(f.Path, "istio.io/rev")
 		}) {
-			w.Indent().Text("The new injection label applies to pods in namespace " + in.Ref().Name + " when they restart.")
+			w.Blank()
+			w.Text("The new injection label applies to pods in namespace " + in.Ref().Name + " when they restart.")
 		}
 	}
 }

@@ -28,12 +28,16 @@ type diffView struct {
 	audiences map[string]*result.Audience
 	decides   map[string]bool // inputs because of which proxies come or go, or calls end otherwise, maybe in between
 	told      map[string]bool // inputs of which the fields that changed are told
+	clients   map[string]result.ClientGroup
+	accessOf  map[*result.CallChange][]*result.AccessChange
 }
 
 func viewOf(d *result.Diff) *diffView {
 	v := &diffView{
 		Diff: d, inputs: map[string]*result.Input{}, groups: map[string]*result.DiffGroup{}, audiences: map[string]*result.Audience{}, decides: map[string]bool{}, told: map[string]bool{},
 	}
+	v.clients = d.ClientsByGroup()
+	v.indexAccess()
 	for _, list := range [][]result.OneSided{d.Gone, d.New} {
 		for i := range list {
 			for _, id := range list[i].Inputs {

@@ -9,38 +9,94 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/textui"
 )
 
-// diffCalls is how many calls of each fate are shown unless all are asked for.
-const diffCalls = 6
+// How many causes, requests of one cause and destinations are shown unless all are asked for.
+const (
+	diffCauses  = 6
+	diffCalls   = 6
+	diffTargets = 20
+)
 
-var fateTitles = map[result.CallFate]string{
-	result.CallFails:     "New failures",
-	result.CallUnjudged:  "Requests whose outcome cannot be predicted",
-	result.CallPassedOn:  "New passthrough traffic (bypasses mesh routing and mTLS)",
-	result.CallUncalled:  "Potential failures (no client is known to send these requests)",
-	result.CallElsewhere: "Rerouted requests",
-	result.CallWorks:     "Requests that now succeed",
-}
-
-// calls lists the requests whose outcome changes.
-func (w *diffWriter) calls() {
-	for _, fate := range result.CallFates {
-		list := slices.DeleteFunc(slices.Clone(w.view.Calls), func(c result.CallChange) bool { return c.Fate != fate })
-		if len(list) == 0 {
+// requests writes the sections about requests.
+func (w *diffWriter) requests(sections []*section) {
+	for _, s := range sections {
+		if s.minor && w.short {
+			w.summary = append(w.summary, s.summary())
 			continue
 		}
-		p := w.Section(fateTitles[fate])
-		printFirst(p, list, w.o.All, diffCalls, func(c result.CallChange) {
-			notes := w.view.callNotes(&c)
-			if w.sharedCause == "" {
-				notes = append(notes, textui.Note{Label: "cause", Text: w.view.causes(&c)})
+		p := w.Section(s.title)
+		printFirst(p, s.groups, w.o.All, diffCauses, func(g *causeGroup) {
+			if w.sharedCause != "" {
+				w.group(p, g)
+				return
 			}
-			if len(c.Why) > 0 && !c.Why[0].Object.IsZero() {
-				notes = append(notes, textui.Note{Label: "detail", Text: causeText(c.Why[0])})
-			}
-			p.Headline(textui.Plain, "", requestText(&c.Call)+similarText(&c))
-			p.Indent().Notes(notes...)
-			p.Blank()
+			p.Headline(textui.Bold, "Cause:", g.cause)
+			w.group(p.Indent(), g)
 		})
+	}
+}
+
+// summary describes a section in one line.
+func (s *section) summary() string {
+	var hosts []string
+	for _, g := range s.groups {
+		for _, it := range g.items {
+			hosts = append(hosts, it.hosts()...)
+		}
+	}
+	return s.title + ": " + listText(distinct(hosts), namedClients)
+}
+
+func (w *diffWriter) group(p *textui.Printer, g *causeGroup) {
+	printFirst(p, g.items, w.o.All, diffCalls, func(it *item) {
+		example, suffix := it.request()
+		p.Headline(textui.Plain, "", example+suffix)
+		p.Indent().Notes(append(w.view.notes(it, limit(w.o.All, namedClients)), w.members(it)...)...)
+		p.Blank()
+	})
+	printFirst(p, g.targets, w.o.All, diffTargets, func(t *targetChanges) {
+		p.Headline(textui.Plain, "", t.title(limit(w.o.All, namedClients)))
+		printFirst(p.Indent(), t.rows, w.o.All, diffTargets, func(a *result.AccessChange) {
+			clients := w.view.changedClients(a, limit(w.o.All, namedClients))
+			p.Indent().Item(textui.Plain, accessMarkers[a.Change], clients+": "+accessChangeText(a, limit(w.o.All, namedRequests)))
+		})
+	})
+	for _, it := range g.examples {
+		p.Notes(w.view.exampleNotes(it)...)
+		if w.o.All {
+			p.Notes(textui.Note{Label: "tried", Text: count(len(it.requests()), "request", "requests"), Code: strings.Join(it.requests(), "\n")})
+		}
+	}
+	p.Blank()
+}
+
+// members lists the clients and the similar requests of an item, if all are asked for.
+func (w *diffWriter) members(it *item) (notes []textui.Note) {
+	if !w.o.All {
+		return nil
+	}
+	if clients := w.view.clientsOf(it); len(clients) > 1 {
+		notes = append(notes, textui.Note{Label: "clients", Text: strings.Join(clients, ", ")})
+	}
+	if requests := it.requests(); len(requests) > 1 {
+		notes = append(notes, textui.Note{Label: "tried", Text: count(len(requests), "request", "requests"), Code: strings.Join(requests, "\n")})
+	}
+	return notes
+}
+
+func (w *diffWriter) timeouts() {
+	if texts := w.view.timeouts(); len(texts) > 0 {
+		p := w.Section(timeoutsHeading)
+		printFirst(p, texts, w.o.All, diffLines, p.Text)
+	}
+}
+
+func (w *diffWriter) accepted() {
+	if changes := w.view.accepted(); len(changes) > 0 {
+		p := w.Section(acceptedHeading)
+		for _, c := range changes {
+			p.Headline(textui.Bold, "Reason:", c.title())
+			printFirst(p.Indent(), c.results, w.o.All, diffLines, p.Indent().Text)
+		}
 	}
 }
 
@@ -69,7 +125,7 @@ func similarText(c *result.CallChange) string {
 	return fmt.Sprintf(" (+%d similar)", c.Alike)
 }
 
-// callNotes returns the client and both outcomes of a request, for every format.
+// callNotes returns the client, both outcomes and the explanation of a request, for every format.
 func (v *diffView) callNotes(c *result.CallChange) []textui.Note {
 	notes := []textui.Note{
 		v.clientNote(c),
@@ -78,6 +134,9 @@ func (v *diffView) callNotes(c *result.CallChange) []textui.Note {
 	}
 	if c.LostProtection != "" {
 		notes = append(notes, textui.Note{Label: "risk", Text: c.LostProtection})
+	}
+	if len(c.Why) > 0 && !c.Why[0].Object.IsZero() {
+		notes = append(notes, textui.Note{Label: "detail", Text: causeText(c.Why[0])})
 	}
 	return notes
 }

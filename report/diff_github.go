@@ -67,11 +67,12 @@ func (a *annotations) close() error {
 
 // Kinds of findings on proxies that only one side has, or that are on neither.
 const (
-	nothing      result.ChangeKind = "nothing compared"
-	bareWorkload result.ChangeKind = "bare"  // runs on without a proxy, as far as is known
-	goneProxies  result.ChangeKind = "gone"  // all of a workload, which is gone or has another name
-	fewerProxies result.ChangeKind = "fewer" // others of the workload are left
-	newProxies   result.ChangeKind = "new"
+	acceptedResult result.ChangeKind = "accepted"
+	nothing        result.ChangeKind = "nothing compared"
+	bareWorkload   result.ChangeKind = "bare"  // runs on without a proxy, as far as is known
+	goneProxies    result.ChangeKind = "gone"  // all of a workload, which is gone or has another name
+	fewerProxies   result.ChangeKind = "fewer" // others of the workload are left
+	newProxies     result.ChangeKind = "new"
 )
 
 // findingLevels are the levels of annotations that are no notices.
@@ -152,7 +153,9 @@ func diffFindings(d *result.Diff, places Places) []diffFinding {
 	f.warnings()
 	f.unknown()
 	f.calls()
-	bare := func(one *result.OneSided) bool { return one.Left == 0 && (one.WithoutProxy > 0 || d.NotJudged != "") }
+	bare := func(one *result.OneSided) bool {
+		return one.Left == 0 && one.Accepted == nil && (one.WithoutProxy > 0 || d.NotJudged != "")
+	}
 	f.oneSided(bareWorkload, d.Gone, bare)
 	for _, b := range f.view.blocks() {
 		f.add(b.kind, b.inputs, b.summary()+" on "+f.view.who(b.audience, diffSubjects))
@@ -206,7 +209,18 @@ func (f *findings) calls() {
 		for _, id := range c.Causes {
 			inputs = append(inputs, f.view.inputs[id])
 		}
-		f.add(callKind(c.Fate), inputs, requestText(&c.Call)+similarText(c)+"; "+strings.Join(noteLines(f.view.callNotes(c)), "; "))
+		switch {
+		case c.Accepted != nil:
+		case f.view.showsAsAccess(c):
+			f.add(callKind(c.Fate), inputs, append(f.view.oneLine(c), noteLines(f.view.exampleNotes(&item{[]*result.CallChange{c}}))...)...)
+		default:
+			f.add(callKind(c.Fate), inputs, requestText(&c.Call)+similarText(c)+"; "+strings.Join(noteLines(f.view.callNotes(c)), "; "))
+		}
+	}
+	for _, c := range f.view.accepted() {
+		f.list = append(f.list, diffFinding{
+			kind: acceptedResult, source: f.places.of(c.Source, false), title: "mesh-audit: accepted (" + c.Reason + ")", lines: c.results,
+		})
 	}
 }
 

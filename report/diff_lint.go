@@ -17,7 +17,11 @@ const (
 func (w *diffWriter) findings() {
 	f := &w.view.Findings
 	w.findingList(newFindings, f.New)
-	w.findingList(fixedFindings, f.Fixed)
+	if w.short && len(f.Fixed) > 0 {
+		w.summary = append(w.summary, fmt.Sprintf("%s: %d", fixedFindings, len(f.Fixed)))
+	} else {
+		w.findingList(fixedFindings, f.Fixed)
+	}
 	if len(f.Known) > 0 {
 		w.Blank()
 		w.Text(fmt.Sprintf("%s: %d (run kubectl mesh-audit lint to list them)", knownFindings, len(f.Known)))

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/textui"
 )
 
 // markdownLimit is how long a comment may become: GitHub refuses one of more
@@ -25,26 +24,30 @@ const (
 // what does not fit is counted.
 func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	m := &markdown{view: viewOf(d), left: markdownLimit - markdownTail}
-	m.add("### mesh-audit diff\n\n" + plain(Verdict(d)) + "\n")
+	m.add("### mesh-audit diff\n\n**" + plain(Verdict(d)) + "**\n")
 	m.alerts()
-	m.unread()
+	m.nextStep()
+	m.unread(d.Diagnostics, d.Gaps)
 	m.unknown()
-	m.calls()
+	m.requests()
 	m.findings()
-	blocks := m.view.blocks()
-	if len(blocks) > 0 || d.Summary.Istiod.Delta() != 0 {
-		m.show(sizeHeading(d.Summary), nil)
-	}
-	for _, kind := range result.ChangeKinds {
-		m.section(kind, blocks)
-	}
+	m.changes()
 	m.oneSided(removedHeading, m.view.Gone)
 	m.oneSided(addedHeading, m.view.New)
 	m.order()
 	m.push()
-	m.gaps()
+	if d.Result == result.GatePassed {
+		m.gaps(m.view.concerns())
+	} else {
+		m.gaps(d.Gaps, nil)
+	}
+	return m.write(out, "diff")
+}
+
+// write ends the comment of a command.
+func (m *markdown) write(out io.Writer, command string) error {
 	if m.dropped > 0 {
-		fmt.Fprintf(&m.text, "\n%d more entries did not fit here. Run `kubectl mesh-audit diff --all` to see them.\n", m.dropped)
+		fmt.Fprintf(&m.text, "\n%d more entries did not fit here. Run `kubectl mesh-audit %s --all` to see them.\n", m.dropped, command)
 	}
 	_, err := io.WriteString(out, m.text.String())
 	return err
@@ -87,40 +90,26 @@ func (m *markdown) unfold(summary string, entries []string) {
 	m.text.WriteString(detailsEnd)
 }
 
-// calls tells of those that end otherwise; those that fail are not folded.
-func (m *markdown) calls() {
-	for _, fate := range result.CallFates {
-		var entries []string
-		for i := range m.view.Calls {
-			if c := &m.view.Calls[i]; c.Fate == fate {
-				notes := append(m.view.callNotes(c), textui.Note{Label: "cause", Text: m.view.causes(c)})
-				entries = append(entries, "- "+code(requestText(&c.Call))+similarText(c)+"\n"+noteList(notes))
-			}
-		}
-		if fate == result.CallFails && len(entries) > 0 {
-			m.show(fateTitles[fate], entries)
-		} else {
-			m.unfold(fmt.Sprintf("%s: %d", fateTitles[fate], len(entries)), entries)
-		}
-	}
-}
-
-func (m *markdown) section(kind result.ChangeKind, blocks []*block) {
+// changes lists the changes to the proxy configuration under their total size.
+func (m *markdown) changes() {
 	var entries []string
-	changes := 0
-	for _, b := range blocks {
-		if b.kind == kind {
-			entries = append(entries, m.block(b))
-			changes += len(b.changes)
-		}
+	for _, b := range m.view.blocks() {
+		entries = append(entries, m.block(b))
 	}
-	summary := fmt.Sprintf("%s: %s", changeKinds[kind].heading, count(changes, "change", "changes"))
-	m.unfold(summary, entries)
+	if len(entries) == 0 && m.view.Summary.Istiod.Delta() != 0 {
+		m.add("\n" + plain(sizeHeading(m.view.Summary)) + "\n")
+	}
+	m.unfold(sizeHeading(m.view.Summary), entries)
 }
 
 // show adds a section of which the first entries are not folded.
 func (m *markdown) show(summary string, entries []string) {
-	m.add("\n**" + plain(summary) + "**\n\n")
+	m.add("\n#### " + plain(summary) + "\n\n")
+	m.list(entries)
+}
+
+// list adds the first entries, and folds the rest.
+func (m *markdown) list(entries []string) {
 	const open = 5
 	for _, e := range entries[:min(open, len(entries))] {
 		m.add(e)
@@ -132,7 +121,7 @@ func (m *markdown) show(summary string, entries []string) {
 
 func (m *markdown) block(b *block) string {
 	var s strings.Builder
-	fmt.Fprintf(&s, "- %s. Cause: %s\n", plain(m.view.who(b.audience, diffWorkloads)), plain(b.why()))
+	fmt.Fprintf(&s, "- %s on %s. Cause: %s\n", changeKinds[b.kind].heading, plain(m.view.who(b.audience, diffWorkloads)), plain(b.why()))
 	if len(b.changes) > diffLines {
 		fmt.Fprintf(&s, "  - %s\n", plain(b.summary()))
 		return s.String()
@@ -183,14 +172,18 @@ func (m *markdown) push() {
 	m.unfold(text, entries)
 }
 
-func (m *markdown) gaps() {
+// gaps lists limitations, and counts the others that do not concern the change.
+func (m *markdown) gaps(gaps, others []result.Gap) {
 	var entries []string
-	for _, g := range m.view.Gaps {
+	for _, g := range gaps {
 		if g.Kind == result.Unmodelled && !g.Blocking() {
 			entries = append(entries, "- "+plain(GapText(g))+"\n")
 		}
 	}
 	m.unfold(gapsHeading, entries)
+	if len(others) > 0 {
+		m.add("\n<sub>Not shown: " + otherGapsText(others) + ". To list them, run `diff --all`.</sub>\n")
+	}
 }
 
 // plain makes text safe in Markdown that GitHub renders: nothing in it is

@@ -33,6 +33,7 @@ var sarifRules = map[result.ChangeKind]struct{ id, level, text string }{
 	result.ResizedOnly:             {"mesh-diff/resized", "note", "Only the size of an xDS resource changes"},
 	goneProxies:                    {"mesh-diff/gone", "note", "A workload and its proxies are removed"},
 	fewerProxies:                   {"mesh-diff/fewer", "note", "A workload has fewer proxies"},
+	acceptedResult:                 {"mesh-diff/accepted", "note", "An intended change is accepted"},
 	newProxies:                     {"mesh-diff/new", "note", "Proxies are added"},
 }
 
@@ -51,7 +52,7 @@ func DiffSARIF(out io.Writer, d *result.Diff, version string, places Places) err
 	run := sarif.NewRunWithInformationURI("mesh-audit", projectURI)
 	run.Tool.Driver.WithVersion(version)
 	for _, kind := range slices.Concat([]result.ChangeKind{unreadInput, reviewWarning, nothing, unknownEffect, bareWorkload},
-		callKinds(), result.ChangeKinds, []result.ChangeKind{goneProxies, fewerProxies, newProxies}) {
+		callKinds(), result.ChangeKinds, []result.ChangeKind{goneProxies, fewerProxies, newProxies, acceptedResult}) {
 		rule := sarifRules[kind]
 		run.AddRule(rule.id).WithDescription(rule.text)
 	}

@@ -14,7 +14,7 @@ const unknownTitle = "Changes with an unknown effect (not modeled by mesh-audit)
 func (v *diffView) unknown() []*result.Input {
 	var out []*result.Input
 	for i := range v.Inputs {
-		if v.Inputs[i].Unknown {
+		if v.Inputs[i].Unknown && v.Inputs[i].Accepted == nil {
 			out = append(out, &v.Inputs[i])
 		}
 	}

@@ -13,12 +13,18 @@ const unreadInput result.ChangeKind = "unread"
 // unreadThing is a document, a file or a setting of either side that the answer
 // needed and that could not be used.
 type unreadThing struct {
-	source result.Source // zero: none known
-	text   string        // with the side, without the place
+	source   result.Source // zero: none known
+	text     string        // with the side, without the place
+	accepted *result.Acceptance
 }
 
 // unreadOf lists what an answer is incomplete for, documents first.
 func unreadOf(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing {
+	return slices.DeleteFunc(allUnread(diagnostics, gaps), func(u unreadThing) bool { return u.accepted != nil })
+}
+
+// allUnread is like unreadOf, but includes what is accepted.
+func allUnread(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing {
 	var out []unreadThing
 	for i := range diagnostics {
 		if x := &diagnostics[i]; x.Blocking() {
@@ -28,7 +34,7 @@ func unreadOf(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing 
 			if !object.IsZero() {
 				text = refText(object) + ": " + text
 			}
-			out = append(out, unreadThing{x.Source, onSide(x.Side) + text})
+			out = append(out, unreadThing{x.Source, onSide(x.Side) + text, x.Accepted})
 		}
 	}
 	for _, g := range gaps {
@@ -41,7 +47,7 @@ func unreadOf(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing 
 			g.Object.Source = result.Source{}
 			text = refText(g.Object) + ": " + text
 		}
-		out = append(out, unreadThing{source, onSide(g.Side) + text})
+		out = append(out, unreadThing{source, onSide(g.Side) + text, g.Accepted})
 	}
 	return out
 }
@@ -86,8 +92,8 @@ func nonBlocking(gaps []result.Gap) []result.Gap {
 
 const incompleteText = "part of the input could not be read or analyzed"
 
-func (m *markdown) unread() {
-	list := unreadOf(m.view.Diagnostics, m.view.Gaps)
+func (m *markdown) unread(diagnostics []result.Diagnostic, gaps []result.Gap) {
+	list := unreadOf(diagnostics, gaps)
 	if len(list) == 0 {
 		return
 	}

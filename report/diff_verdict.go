@@ -14,7 +14,7 @@ const nothingCompared = "the mesh has no proxies before or after the change (no 
 
 // Verdict summarizes a diff in one line.
 func Verdict(d *result.Diff) string {
-	v := verdictOf(d)
+	v := verdictOf(viewOf(d))
 	return strings.TrimSpace(v.label + " " + v.text())
 }
 
@@ -34,7 +34,7 @@ func (v *diffVerdict) add(style textui.Style, label, statement string) {
 	v.statements = append(v.statements, statement+".")
 }
 
-func (v *diffVerdict) incomplete(statement string) { v.add(textui.Warning, "INCOMPLETE:", statement) }
+func (v *diffVerdict) incomplete(statement string) { v.add(textui.Warning, incomplete, statement) }
 
 func (v *diffVerdict) warn(statement string) { v.add(textui.Warning, "WARNING:", statement) }
 
@@ -47,26 +47,34 @@ func (v *diffVerdict) text() string { return strings.Join(v.statements, " ") }
 // upperFirst capitalizes a phrase that starts with an ASCII character.
 func upperFirst(phrase string) string { return strings.ToUpper(phrase[:1]) + phrase[1:] }
 
-func verdictOf(d *result.Diff) *diffVerdict {
-	v := &diffVerdict{}
-	failing := requestsTo(d, hasFate(result.CallFails))
-	if failing != "" && failuresNeedUnreadInput(d) {
-		v.incomplete(failing + " might fail")
-	} else if failing != "" {
-		v.add(textui.Error, "BREAKING:", failing+" will fail")
-	}
+// verdictOf summarizes the results that are not accepted.
+func verdictOf(view *diffView) *diffVerdict {
+	v, d := &diffVerdict{}, view.Unaccepted()
+	v.addFailures(view)
 	if compared(d.Summary) == 0 {
 		v.add(textui.Warning, "NOTHING COMPARED:", nothingCompared)
 	}
-	v.addUnknowns(d)
-	conclusive := v.label == ""
-	v.addWarnings(d)
-	if conclusive && (d.Summary.Changed+d.Summary.ToAmbient > 0 || len(d.Calls) > 0) {
+	v.addUnknowns(view, d)
+	lost := func(g result.Gate) bool { return g.Condition == "lost" && g.Result == result.GateFailed }
+	conclusive := v.label == "" && !slices.ContainsFunc(d.Gates, lost)
+	if n := len(view.accepted()); n > 0 {
+		v.add(textui.Success, "ACCEPTED:", "the results of "+count(n, "intended change are", "intended changes are")+" accepted")
+	}
+	v.addWarnings(view, d)
+	if conclusive && len(view.accepted()) > 0 {
+		v.state("no other failures")
+	} else if conclusive && (d.Summary.Changed+d.Summary.ToAmbient > 0 || len(d.Calls) > 0) {
 		if v.label == "" {
 			v.style, v.label = textui.Success, "No new failures."
 		} else {
 			v.state("no new failures")
 		}
+	}
+	if n := view.hostsOf(isReweighted); n > 0 {
+		v.state("the traffic split changes for " + count(n, "host", "hosts"))
+	}
+	if len(view.timeouts()) > 0 {
+		v.state("timeouts or retries change")
 	}
 	if n := d.Summary.ToAmbient; n > 0 {
 		v.state(count(n, "workload moves", "workloads move") + " from sidecars to ambient mode")
@@ -75,21 +83,68 @@ func verdictOf(d *result.Diff) *diffVerdict {
 	if d.Filter != "" {
 		v.state("only proxies that match \"" + d.Filter + "\" are shown")
 	}
+	v.agreeWith(d)
 	return v
 }
 
-// failuresNeedUnreadInput reports whether an unreadable resource is among the causes of every failure.
-func failuresNeedUnreadInput(d *result.Diff) bool {
-	unread := map[string]bool{}
-	for i := range d.Inputs {
-		unread[d.Inputs[i].ID] = d.Inputs[i].Change == result.InputUnread
+func isReweighted(c *result.CallChange) bool { return c.Fate == result.CallElsewhere && !c.Rerouted() }
+
+func (v *diffVerdict) addFailures(view *diffView) {
+	d, failing := view.Unaccepted(), hasFate(result.CallFails)
+	if view.hostsOf(failing) == 0 {
+		return
 	}
-	return !slices.ContainsFunc(d.Calls, func(c result.CallChange) bool {
-		return c.Fate == result.CallFails && !slices.ContainsFunc(c.Causes, func(id string) bool { return unread[id] })
-	})
+	if !slices.ContainsFunc(d.Proven().Calls, func(c result.CallChange) bool { return failing(&c) }) {
+		v.incomplete(view.requestsTo(failing) + " might fail")
+		return
+	}
+	if view.narrowsAccess() { // nothing shows that clients send the requests that are now denied
+		failing = func(c *result.CallChange) bool { return c.Fate == result.CallFails && !view.showsAsAccess(c) }
+		restricted := view.hostsOf(func(c *result.CallChange) bool { return c.Fate == result.CallFails && view.showsAsAccess(c) })
+		defer v.add(textui.Error, breaking, "policies restrict access to "+count(restricted, "host", "hosts"))
+	}
+	if requests := view.requestsTo(failing); requests != "" {
+		v.add(textui.Error, breaking, requests+" will fail")
+	}
 }
 
-func (v *diffVerdict) addUnknowns(d *result.Diff) {
+// The labels that imply an exit code.
+const (
+	breaking   = "BREAKING:"
+	incomplete = "INCOMPLETE:"
+)
+
+// agreeWith makes the label match the exit code, which also depends on the --fail-on conditions.
+func (v *diffVerdict) agreeWith(d *result.Diff) {
+	relabel := func(style textui.Style, label, statement string) {
+		rest := v.statements
+		if len(rest) > 0 {
+			rest[0] = upperFirst(rest[0])
+		}
+		if strings.HasSuffix(v.label, ".") { // a sentence
+			rest = append([]string{v.label}, rest...)
+		}
+		v.style, v.label, v.statements = style, label, append([]string{statement + "."}, rest...)
+	}
+	var matched []string
+	for _, g := range d.Gates {
+		if g.Result == result.GateFailed {
+			matched = append(matched, g.Condition)
+		}
+	}
+	switch {
+	case d.Result == result.GateIncomplete && v.label == breaking:
+		v.style, v.label = textui.Warning, incomplete
+	case d.Result == result.GatePassed && (v.label == breaking || v.label == incomplete):
+		relabel(textui.Warning, "PASSED:", "no --fail-on condition matches")
+	case len(matched) > 0 && v.label != breaking:
+		relabel(textui.Error, "FAILED:", "the change matches --fail-on "+strings.Join(matched, ","))
+	case d.Result == result.GateFailed && v.label == incomplete:
+		v.label = "WARNING:"
+	}
+}
+
+func (v *diffVerdict) addUnknowns(view *diffView, d *result.Diff) {
 	before := len(v.statements)
 	if n := d.Summary.Unknown; n > 0 {
 		v.incomplete("the effect of " + count(n, "changed resource", "changed resources") + " is unknown")
@@ -97,7 +152,7 @@ func (v *diffVerdict) addUnknowns(d *result.Diff) {
 	if d.NotJudged != "" {
 		v.incomplete("requests were not analyzed (" + d.NotJudged + ")")
 	}
-	if requests := requestsTo(d, hasFate(result.CallUnjudged)); requests != "" {
+	if requests := view.requestsTo(hasFate(result.CallUnjudged)); requests != "" {
 		v.incomplete("the outcome of " + requests + " is unknown")
 	}
 	if len(v.statements) == before && (d.Result == result.GateIncomplete || len(unreadOf(d.Diagnostics, d.Gaps)) > 0) {
@@ -105,11 +160,14 @@ func (v *diffVerdict) addUnknowns(d *result.Diff) {
 	}
 }
 
-func (v *diffVerdict) addWarnings(d *result.Diff) {
-	if requests := requestsTo(d, (*result.CallChange).Rerouted); requests != "" {
+func (v *diffVerdict) addWarnings(view *diffView, d *result.Diff) {
+	if n := view.hostsOf((*result.CallChange).Admitted); n > 0 {
+		v.warn("access to " + count(n, "host", "hosts") + " is opened")
+	}
+	if requests := view.requestsTo((*result.CallChange).Rerouted); requests != "" {
 		v.warn(requests + " will go to a different service")
 	}
-	if requests := requestsTo(d, hasFate(result.CallPassedOn)); requests != "" {
+	if requests := view.requestsTo(hasFate(result.CallPassedOn)); requests != "" {
 		v.warn(requests + " will become passthrough traffic")
 	}
 	if n := d.Summary.WithoutProxy; n > 0 {
@@ -165,18 +223,23 @@ func hasFate(fate result.CallFate) func(*result.CallChange) bool {
 	return func(c *result.CallChange) bool { return c.Fate == fate }
 }
 
-// requestsTo returns "requests to N hosts" for the matching changes, or "" if none match.
-func requestsTo(d *result.Diff, matches func(*result.CallChange) bool) string {
+// hostsOf counts the hosts of the matching changes that are not accepted.
+func (v *diffView) hostsOf(matches func(*result.CallChange) bool) int {
 	hosts := map[string]bool{}
-	for i := range d.Calls {
-		if matches(&d.Calls[i]) {
-			hosts[d.Calls[i].Call.Host] = true
+	for i := range v.Calls {
+		if c := &v.Calls[i]; c.Accepted == nil && matches(c) {
+			hosts[hostOfCall(c)] = true
 		}
 	}
-	if len(hosts) == 0 {
-		return ""
+	return len(hosts)
+}
+
+// requestsTo returns "requests to N hosts" for the matching changes, or "" if none match.
+func (v *diffView) requestsTo(matches func(*result.CallChange) bool) string {
+	if n := v.hostsOf(matches); n > 0 {
+		return "requests to " + count(n, "host", "hosts")
 	}
-	return "requests to " + count(len(hosts), "host", "hosts")
+	return ""
 }
 
 // sharedCause describes the one input that causes every reported change, or returns "" if there is no such input.

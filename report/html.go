@@ -48,16 +48,15 @@ func findingsSection(title string, findings []result.Finding) htmlreport.Section
 // DiffHTML writes the differences between two meshes as a self-contained page, failing requests first.
 // input describes the filters and the traffic data.
 func DiffHTML(out io.Writer, d *result.Diff, input string) error {
-	view, v := viewOf(d), verdictOf(d)
+	view := viewOf(d)
+	v, next := verdictOf(view), view.nextStep()
 	page := &htmlreport.Page{
 		Command: "diff", Subject: d.Base.Label + " → " + d.Head.Label, Input: input,
 		Verdict: htmlreport.Message{Style: v.style, Label: v.label, Text: v.text()},
-		Stats: []htmlreport.Stat{
-			{Label: "Proxies changed", Value: textui.Number(d.Summary.Changed) + " of " + textui.Number(d.Summary.Proxies)},
-			{Label: "Change in total size", Value: signed(d.Summary.Istiod.Delta())},
-			{Label: "Push cost", Value: bytesText(d.Push.Bytes)},
-			{Label: "New lint findings", Value: textui.Number(len(d.Findings.New))},
-		},
+		Stats:   view.stats(),
+	}
+	if len(d.Gates) > 0 || next.command != "" {
+		page.Next = htmlreport.Listing{Title: next.text, Code: next.command}
 	}
 	if d.Base.Mesh.Partial != "" || d.Head.Mesh.Partial != "" {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "PARTIAL:", Text: "Only one namespace was read."})
@@ -65,11 +64,13 @@ func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 	for _, a := range alertsOf(d) {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: a.style, Label: a.label, Text: a.text})
 	}
-	blocking, limitations := htmlreport.Limitations(d.Diagnostics, d.Gaps)
+	open := d.Unaccepted()
+	blocking, limitations := htmlreport.Limitations(open.Diagnostics, open.Gaps)
 	page.Add(blocking)
-	for _, fate := range result.CallFates {
-		page.Add(view.requestsSection(fate))
+	for _, s := range view.sections() {
+		page.Add(view.htmlSection(s))
 	}
+	page.Add(view.timeoutsSection(), view.acceptedSection())
 	var sizes []htmlreport.SizeChange
 	for i := range d.Groups {
 		g := &d.Groups[i]
@@ -81,24 +82,6 @@ func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 		view.changesSection(), view.oneSidedSection(removedHeading, d.Gone), view.oneSidedSection(addedHeading, d.New),
 		findingsSection(fixedFindings, d.Findings.Fixed), limitations)
 	return page.Write(out)
-}
-
-var fateStyles = map[result.CallFate]textui.Style{
-	result.CallFails: textui.Error, result.CallUnjudged: textui.Warning, result.CallPassedOn: textui.Warning,
-	result.CallUncalled: textui.Warning, result.CallElsewhere: textui.Info, result.CallWorks: textui.Success,
-}
-
-func (v *diffView) requestsSection(fate result.CallFate) htmlreport.Section {
-	section := htmlreport.Section{Title: fateTitles[fate]}
-	for i := range v.Calls {
-		if c := &v.Calls[i]; c.Fate == fate {
-			section.Findings = append(section.Findings, textui.Finding{
-				Style: fateStyles[fate], Headline: requestText(&c.Call) + similarText(c),
-				Notes: append(v.callNotes(c), textui.Note{Label: "cause", Text: v.causes(c)}),
-			})
-		}
-	}
-	return section
 }
 
 func (v *diffView) orderSection() htmlreport.Section {
@@ -136,7 +119,7 @@ func (v *diffView) changesSection() htmlreport.Section {
 			table.Add(kind, htmlreport.Text(describe(c)), htmlreport.Int(b.audience.Proxies), cause)
 		}
 	}
-	return table.Section("")
+	return table.Section(v.costText())
 }
 
 func (v *diffView) oneSidedSection(title string, list []result.OneSided) htmlreport.Section {

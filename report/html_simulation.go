@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +19,8 @@ type PodMemory func(istiod, connections int) (peak, available int64)
 // SimulationHTML writes each istiod's connections and memory over time as a self-contained page.
 // input describes the source of the mesh.
 func SimulationHTML(out io.Writer, s *result.Simulation, input string, diagnostics []result.Diagnostic, memory PodMemory) error {
-	page := &htmlreport.Page{Command: "capacity simulate", Subject: "Scenario: " + s.Event, Input: input, Verdict: simulationMessage(s)}
+	page := &htmlreport.Page{Command: "capacity simulate", Subject: "Scenario: " + s.Event, Input: input}
+	page.Verdict, page.Alerts = simulationMessages(s)
 	blocking, limitations := htmlreport.Limitations(diagnostics, s.Gaps)
 	if blocking.Tables[0].Len() > 0 {
 		page.Verdict.Style, page.Verdict.Label = textui.Warning, "INCOMPLETE:"
@@ -47,35 +49,23 @@ func SimulationHTML(out io.Writer, s *result.Simulation, input string, diagnosti
 	return page.Write(out)
 }
 
-// simulationMessage describes the revision with the worst result.
-func simulationMessage(s *result.Simulation) htmlreport.Message {
-	worst, out := 0, htmlreport.Message{Text: "No proxy connects to istiod."}
-	consider := func(severity int, style textui.Style, label, text string) {
-		if severity > worst {
-			worst, out = severity, htmlreport.Message{Style: style, Label: label, Text: text}
-		}
+// simulationMessages returns the first line of the text report for each revision. The worst one is the verdict.
+func simulationMessages(s *result.Simulation) (verdict htmlreport.Message, others []htmlreport.Message) {
+	if len(s.Istiods) == 0 {
+		return htmlreport.Message{Text: "No proxy connects to istiod."}, nil
 	}
-	for i := range s.Istiods {
-		istiod := &s.Istiods[i]
-		load := fmt.Sprintf("the busiest istiod pod reaches %s and has enough memory for %s connections.",
-			textui.Count(istiod.Hottest, "connection", "connections"), textui.Number(istiod.Bears))
-		switch {
-		case istiod.Connections == 0:
-		case istiod.After == 0:
-			consider(5, textui.Error, "OUTAGE:", "no istiod pod is left, so proxies receive no more updates.")
-		case istiod.Outgrown > 0:
-			consider(4, textui.Error, "OUT OF MEMORY:", load)
-		case istiod.Outage > 0:
-			consider(3, textui.Warning, "OUTAGE:", "istiod is unavailable for "+timeText(istiod.Outage)+". Then "+load)
-		case istiod.Hottest > istiod.Comfortable:
-			consider(2, textui.Warning, "TIGHT:", fmt.Sprintf(
-				"the busiest istiod pod reaches %s and uses more than 85%% of its memory. The pod runs out of memory above %s connections.",
-				textui.Count(istiod.Hottest, "connection", "connections"), textui.Number(istiod.Bears)))
-		default:
-			consider(1, textui.Success, "OK:", load)
-		}
+	severity := func(istiod result.Simulated) int {
+		return slices.Index([]bool{
+			istiod.Connections > 0 && istiod.After == 0, istiod.Outgrown > 0, istiod.Outage > 0, istiod.Hottest > istiod.Comfortable,
+			istiod.Connections > 0 && istiod.Even == nil, istiod.Connections > 0, true,
+		}, true)
 	}
-	return out
+	istiods := slices.Clone(s.Istiods)
+	slices.SortStableFunc(istiods, func(a, b result.Simulated) int { return severity(a) - severity(b) })
+	for i := range istiods {
+		others = append(others, htmlreport.Message{Text: simulated(s.Event, &istiods[i]).texts[0]})
+	}
+	return others[0], others[1:]
 }
 
 func simulationStats(s *result.Simulated) []htmlreport.Stat {

@@ -28,6 +28,7 @@ var schemas = map[string]struct {
 	"../docs/scope-report.schema.json":      {&result.Audit{}, "ScopeReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/diff-report.schema.json":       {&result.Diff{}, "DiffReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/explain-report.schema.json":    {&result.Explanation{}, "ExplainReport of mesh-audit (" + result.APIVersion + ")"},
+	"../docs/access-report.schema.json":     {&result.AccessReport{}, "AccessReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/host-report.schema.json":       {&result.HostReport{}, "HostReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/test-report.schema.json":       {&result.TestReport{}, "TestReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/lint-report.schema.json":       {&result.Lint{}, "LintReport of mesh-audit (" + result.APIVersion + ")"},

@@ -21,8 +21,11 @@ import (
 
 // Call is one call with what has to become of it.
 type Call struct {
-	// From is the caller as explain takes it: a pod, TYPE/NAME or NAMESPACE/NAME.
+	// From is the caller as explain takes it: a pod, TYPE/NAME or NAMESPACE/NAME. It can also be
+	// a pattern; see IsPattern.
 	From string `yaml:"from"`
+	// Except are the callers, named like From, that the expectation does not apply to.
+	Except Names `yaml:"except,omitempty,flow"`
 	// Call is what is called, as explain takes it: a URL, HOST or HOST:PORT.
 	Call       string            `yaml:"call"`
 	Name       string            `yaml:"name,omitempty"` // for reports; empty: From and Call
@@ -213,7 +216,7 @@ func readCall(node *yaml.Node) (c Call, err error) {
 	if node.Kind != yaml.MappingNode {
 		return c, errors.New("each test must be a mapping with the fields \"from\", \"call\" and \"expect\"")
 	}
-	if err := known(node, "from", "call", "name", "method", "headers", "sni", "client", "clientCert", "expect"); err != nil {
+	if err := known(node, "from", "except", "call", "name", "method", "headers", "sni", "client", "clientCert", "expect"); err != nil {
 		return c, err
 	}
 	for i := 0; i+1 < len(node.Content); i += 2 {
@@ -225,11 +228,13 @@ func readCall(node *yaml.Node) (c Call, err error) {
 	}
 	if err := node.Decode(&c); err != nil {
 		return c, errors.New("a test field has the wrong type: headers and expect must be mappings, clientCert must be a boolean, " +
-			"and the other fields must be strings")
+			"except must be a list of names, and the other fields must be strings")
 	}
 	switch {
 	case c.From == "":
 		return c, errors.New("the test has no \"from\" field: specify the client workload")
+	case slices.ContainsFunc(append(Names{c.From}, c.Except...), func(name string) bool { return strings.Contains(name, "*") && !IsPattern(name) }):
+		return c, errors.New("a client pattern must be \"*\" or NAMESPACE/*")
 	case c.Call == "":
 		return c, errors.New("the test has no \"call\" field: specify the URL or host to request")
 	case c.Expect.set() != 1:
@@ -247,6 +252,9 @@ func readCall(node *yaml.Node) (c Call, err error) {
 // asked is the call in one line.
 func (c *Call) asked() string {
 	words := []string{c.From, c.Method, c.Call}
+	if len(c.Except) > 0 {
+		words[0] += " except " + strings.Join(c.Except, ", ")
+	}
 	for _, name := range slices.Sorted(maps.Keys(c.Headers)) {
 		words = append(words, name+": "+c.Headers[name])
 	}

@@ -67,6 +67,8 @@ type AccessEntry struct {
 	// The same clients in short: "*" is every workload in the mesh, and NAMESPACE/* is every such workload of a namespace.
 	// Clients that use no gateway to enter the cluster are "(external clients)".
 	ClientPatterns []string `json:"clientPatterns,omitempty"`
+	// If the clients are all workloads in the mesh but a few, those few.
+	ClientsExcept []string `json:"clientsExcept,omitempty"`
 	Permission
 	// The mode of the last connection, as in an explain report. It is omitted if no request is known to arrive.
 	TLS *TLS `json:"tls,omitempty"`
@@ -141,6 +143,8 @@ type ClientGroup struct {
 	Clients []string `json:"clients"`
 	// The same clients in short: "*" is every workload in the mesh, and NAMESPACE/* is every such workload of a namespace.
 	Patterns []string `json:"patterns"`
+	// If the clients are all workloads in the mesh but a few, those few.
+	Except []string `json:"except,omitempty"`
 }
 
 // AffectedRequest is one of the requests that an entry of a diff stands for.

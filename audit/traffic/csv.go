@@ -23,7 +23,15 @@ var columnNames = []struct {
 	{labelService, nil},
 	{labelServiceNamespace, []string{"destination_namespace"}},
 	{labelReporter, nil},
+	{columnMethod, []string{"request_method"}},
+	{columnPath, []string{"request_path", "request_url_path", "url_path"}},
 }
+
+// Optional columns that Istio's metrics do not have.
+const (
+	columnMethod = "method"
+	columnPath   = "path"
+)
 
 // layout maps labels to column indexes.
 type layout struct {
@@ -35,12 +43,14 @@ var (
 	defaultLayout = layout{map[string]int{labelNamespace: 0, labelWorkload: 1, labelHost: 2}, 3}
 	wordBreaks    = regexp.MustCompile(`[\s_-]+`)
 	namespaceName = regexp.MustCompile(`^[a-z0-9-]*$`)
+	methodName    = regexp.MustCompile(`^[A-Z_-]*$`)
 	workloadName  = regexp.MustCompile(`^[a-z0-9._-]*$`)
 )
 
 type row struct {
 	line      int
 	cells     []string // trimmed, in lower case, without trailing empty cells
+	written   []string // the cells in their original case
 	endsEmpty bool
 }
 
@@ -110,14 +120,14 @@ func splitRows(text []byte, separator rune) (rows []row, err error) {
 		if err != nil {
 			return nil, err
 		}
-		width := 0
+		width, written := 0, slices.Clone(cells)
 		for i := range cells {
 			if cells[i] = strings.ToLower(strings.TrimSpace(cells[i])); cells[i] != "" {
 				width = i + 1
 			}
 		}
 		if line, _ := reader.FieldPos(0); width > 0 {
-			rows = append(rows, row{line, cells[:width], width < len(cells)})
+			rows = append(rows, row{line, cells[:width], written, width < len(cells)})
 		}
 	}
 }
@@ -184,7 +194,15 @@ func (l layout) record(r row) (Record, error) {
 	labels[labelWorkload] = cmp.Or(name, first)
 	record := recordOf(labels)
 	record.Source.Line = r.line
-	switch {
+	path := labels[columnPath]
+	if path != "" {
+		path = strings.TrimSpace(r.written[l.columns[columnPath]])
+	}
+	switch record.request = requestOf(labels[columnMethod], path); {
+	case record.request.Path == "" && !slices.Contains([]string{"", "-", "*", unknown}, path):
+		return record, fmt.Errorf("the path %.80q does not start with /", path)
+	case !methodName.MatchString(record.request.Method):
+		return record, fmt.Errorf("%.80q is not an HTTP method. Use one row for each method", record.request.Method)
 	case !namespaceName.MatchString(record.Namespace):
 		return record, fmt.Errorf("%.80q is not a namespace name", record.Namespace)
 	case !workloadName.MatchString(record.Workloads[0]):

@@ -14,6 +14,7 @@ import (
 type excused struct {
 	hosts       []string // as requested, and as routed before the change
 	proxiesOnly bool     // clients without a proxy are not affected
+	replayed    bool     // diff has checked the observed HTTP requests of clients without a proxy
 	deniedPort  int      // set if the server denies the request, which also affects requests to its pod IP
 	namespaces  []string // of the affected clients; nil if they can be anywhere
 }
@@ -93,6 +94,9 @@ func (s *Seen) doubt(r *Record, knownClient, knownNamespace bool, failures []exc
 	candidates := s.candidates(to, r.Namespace)
 	for _, f := range failures {
 		if f.proxiesOnly && r.Workloads[0] == unknown || knownNamespace && f.namespaces != nil && !slices.Contains(f.namespaces, r.Namespace) {
+			continue
+		}
+		if f.replayed && r.client() == UnknownClient && s.matches(to, r.Namespace, f.hosts[0]) && s.hasPaths(UnknownClient, to) {
 			continue
 		}
 		mightBe := candidates
@@ -179,7 +183,7 @@ func excusedFailures(d *result.Diff) (failures []excused) {
 		if c.Fate != result.CallUncalled {
 			continue
 		}
-		f := excused{hosts: []string{c.Call.Host}}
+		f := excused{hosts: []string{c.Call.Host}, replayed: c.After.Reason == result.DeniedByPolicy && c.Call.Path != ""}
 		for _, backend := range c.Before.AnsweredBy {
 			f.hosts = append(f.hosts, backend.Service)
 		}

@@ -20,6 +20,8 @@ type logEntry struct {
 	Start      string  `json:"start_time"`
 	Cluster    *string `json:"upstream_cluster"`
 	Authority  string  `json:"authority"`
+	Method     string  `json:"method"`
+	Path       string  `json:"path"`
 	ServerName string  `json:"requested_server_name"`
 	Address    string  `json:"downstream_local_address"` // the address that the client connected to
 	// Log collectors add the pod, and might keep the original line as a string.
@@ -70,6 +72,7 @@ func (s *Seen) readLogs(text []byte) error {
 			return fmt.Errorf("line %d has no pod name: collect the logs with kubectl logs --prefix, one entry per line", number)
 		}
 		found, record.Host, record.Passthrough = true, host, isPassthrough(cluster)
+		record.request = requestOf(e.Method, e.Path)
 		s.add(record)
 	}
 	if !found {
@@ -178,6 +181,9 @@ func (e *logEntry) parseText(text string) {
 	switch {
 	case len(parts) > defaultQuotes && len(tail) >= 6 && strings.Contains(tail[2], ":"):
 		e.Authority, e.Cluster, e.Address, e.ServerName = parts[len(parts)-4], &tail[0], tail[2], tail[4]
+		if request := strings.Fields(parts[1]); len(request) == 3 { // "METHOD PATH PROTOCOL"
+			e.Method, e.Path = request[0], request[1]
+		}
 	case len(parts) > defaultQuotes && len(tail) == 1 && strings.HasPrefix(tail[0], "outbound"):
 		// The line was cut off, possibly within the hostname.
 	default:

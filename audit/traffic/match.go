@@ -11,24 +11,15 @@ const Unregistered = "*"
 // Called reports whether one of the workloads ("namespace/name") was observed sending traffic to a host.
 // The host is a full hostname, a wildcard such as *.example.com, or Unregistered.
 func (s *Seen) Called(host string, workloads []string) bool {
-	host = strings.TrimSuffix(strings.ToLower(host), ".")
-	for _, workload := range workloads {
-		namespace, _, _ := strings.Cut(workload, "/")
-		for _, client := range ClientNames(workload) {
-			for to := range s.byClient[client] {
-				if s.matches(to, namespace, host) {
-					return true
-				}
-			}
-		}
-	}
-	return false
+	called := false
+	s.eachDestination(host, workloads, func(string, destination) { called = true })
+	return called
 }
 
 // Unseen reports whether a client without a proxy might have sent traffic to a host.
 // Only servers report such traffic, with an unknown source.
 func (s *Seen) Unseen(host string) bool {
-	return !s.serverReports || s.Called(host, []string{unknown + "/" + unknown})
+	return !s.serverReports || s.Called(host, []string{UnknownClient})
 }
 
 // ClientNames returns the names under which Calls can list a workload ("namespace/name").

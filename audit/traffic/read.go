@@ -34,7 +34,7 @@ func ReadFiles(names []string) (*Seen, error) {
 //   - Prometheus query results for istio_requests_total or istio_tcp_connections_opened_total, as JSON
 //   - a Kiali workload graph, as JSON
 //   - Istio access logs, as text or JSON, with the pod name from kubectl logs --prefix or a log collector
-//   - CSV with a namespace, a workload and a host in each row
+//   - CSV with a namespace, a workload and a host in each row, and optionally a method and a path
 //
 // A file without records is an error.
 func (s *Seen) Read(text io.Reader) error {

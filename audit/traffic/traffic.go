@@ -35,7 +35,8 @@ type Record struct {
 	Passthrough     bool   // sent to PassthroughCluster or BlackHoleCluster
 	Source          result.Source
 
-	logged bool // read from an access log
+	logged  bool    // read from an access log
+	request Request // see Seen.Requests
 }
 
 // Seen is the observed traffic. The zero value is empty. Methods that only query it are safe for concurrent use.
@@ -43,6 +44,7 @@ type Seen struct {
 	records  []Record
 	distinct map[recordKey]bool
 	byClient map[string]map[destination]bool // by "namespace/workload", or "/workload"
+	requests map[clientDestination]map[Request]bool
 	// inbound are the hosts whose own proxies logged requests. Such log lines do not name the client.
 	inbound map[string]result.Source
 	// partial are the problems that the data source reported with its own response.
@@ -109,6 +111,8 @@ func (s *Seen) add(r Record) {
 		r.Host = unknown
 	}
 	r.Source.File = s.file
+	s.addRequest(&r)
+	r.request = Request{}
 	key := recordKey{r.client(), r.destination(), r.DestinationOnly}
 	if s.distinct[key] {
 		return

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/access"
 	"github.com/mesh-audit/mesh-audit/internal/coverage"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/netpol"
@@ -71,7 +72,8 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 		return nil, err
 	}
 	d.SummarizeImpact(true)
-	return d, nil
+	nameObservedHosts(d, o.Traffic)
+	return d, access.AddChanges(ctx, d, a.networks[reach.Base], a.networks[reach.Head]) // last, because it refers to d.Calls by position
 }
 
 // Analysis holds the findings of one comparison, with the requests needed to reproduce them.

@@ -33,11 +33,13 @@ type verdict struct {
 	category result.CallFate
 
 	// before and after replace the traced outcomes if a rule infers more than the trace shows.
-	before, after  *result.Outcome
-	lostProtection string
-	observed       bool          // the traffic data has the request
-	outsiders      []string      // clients in the traffic data that are in neither mesh, as namespace/name
-	replacement    *reach.Client // the gateway that takes over from a removed one; can be nil
+	before, after   *result.Outcome
+	lostProtection  string
+	observed        bool          // the traffic data has the request
+	observedRequest bool          // and also its path; see replayObserved
+	observedMethod  string        // of that record
+	outsiders       []string      // clients in the traffic data that are in neither mesh, as namespace/name
+	replacement     *reach.Client // the gateway that takes over from a removed one; can be nil
 	// traced is the outcome in the head mesh before any rule changed it.
 	traced reach.Summary
 }
@@ -90,12 +92,13 @@ type classifier struct {
 	outsiders []string // clients in the traffic data that are in neither mesh
 	absent    *absentClients
 	egress    map[*dataplane.Service]bool
+	replayed  map[replayKey]bool // whether the replay was conclusive
 }
 
 func newClassifier(ctx context.Context, comparison *reach.Comparison, selected selection, seen *traffic.Seen) *classifier {
 	c := &classifier{
 		Comparison: comparison, ctx: ctx, traffic: seen, selected: selected,
-		byWorkload: map[string][]int{}, egress: map[*dataplane.Service]bool{},
+		byWorkload: map[string][]int{}, egress: map[*dataplane.Service]bool{}, replayed: map[replayKey]bool{},
 	}
 	for _, client := range c.Clients {
 		if selected != nil && slices.ContainsFunc(client.Pods[:], selected.has) {

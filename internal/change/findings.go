@@ -46,6 +46,7 @@ type findingKey struct {
 	before, after        string // findings that would read the same are merged
 	lostProtection       string
 	ambient              bool // of the clients
+	observedRequest      bool
 }
 
 type requestKey struct {
@@ -89,6 +90,7 @@ func (c *collector) add(v *verdict) {
 		subject:  subject{hostOf(&v.Difference), call.Port, strings.Join(example.Causes, ",")},
 		category: v.category, clientKind: example.From.Kind, protocol: call.Protocol,
 		before: example.Before.Text, after: example.After.Text, lostProtection: v.lostProtection, ambient: example.From.Ambient,
+		observedRequest: v.observedRequest,
 	}
 	if call.Host == traffic.Unregistered && !v.Request.Source.External { // one finding for all unknown hosts
 		key.port, key.protocol = 0, ""

@@ -11,6 +11,7 @@ import (
 // setExample records the details of the request that a finding shows.
 func (f *finding) setExample(v *verdict) {
 	f.Host, f.PathBefore, f.PathAfter = f.key.host, reach.Steps(v.Before.Worst), reach.Steps(v.After.Worst)
+	f.SeenRequest = v.observedRequest
 }
 
 // addRequest lists a request as one of those that a finding stands for. An acceptance must cover all of them.
@@ -20,6 +21,9 @@ func (c *collector) addRequest(f *finding, v *verdict, call *result.Call, key re
 		return
 	}
 	request := []result.AffectedRequest{{Call: *call, Methods: c.Methods(&v.Difference)}}
+	if v.observedMethod != "" {
+		request[0].Methods = []string{call.Method}
+	}
 	if f.requests[key] {
 		f.Requests = mergeRequests(f.Requests, request)
 	} else {

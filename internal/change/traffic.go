@@ -15,19 +15,25 @@ func (c *classifier) applyTraffic(v *verdict) []*verdict {
 	}
 	var observed reach.Set
 	hosts, relayed := c.reportedHosts(v)
+	var replays []*verdict
 	for id := range v.Clients.All {
 		if relayed || len(v.outsiders) > 0 || c.wasObserved(c.Clients[id], hosts) {
 			observed.Add(id)
 		}
 	}
+	if v.category == broken && !relayed && len(v.outsiders) == 0 {
+		observed, replays = c.narrowToRequests(v, observed, hosts)
+	} else if v.Client.Kind == reach.AnonymousPod && v.category == unused && v.After.Worst.Outcome.Reason == dataplane.DeniedByPolicy {
+		replays, _ = c.replayObserved(v, v.Client, hosts)
+	}
 	if v.observed = !observed.Empty(); v.category != broken && v.category != passthrough {
-		return []*verdict{v}
+		return append(replays, v)
 	}
 	others := *v
 	others.category, others.observed, others.Clients = unused, false, v.Clients.Without(observed)
 	v.Clients = observed
 	c.checkClientMetrics(&others)
-	return slices.DeleteFunc([]*verdict{v, &others}, func(v *verdict) bool { return v.Clients.Empty() })
+	return slices.DeleteFunc(append(replays, v, &others), func(v *verdict) bool { return v.Clients.Empty() })
 }
 
 // checkClientMetrics adds a gap if a Telemetry keeps the clients of an unobserved request out of the traffic data.

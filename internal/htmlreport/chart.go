@@ -13,11 +13,13 @@ import (
 type Chart struct {
 	Title string `json:"-"`
 	// Finding is the chart's message in a sentence. It is the caption and the accessible name.
-	Finding  string       `json:"finding"`
-	Matrix   *Matrix      `json:"matrix,omitempty"`
-	Treemap  *Tile        `json:"treemap,omitempty"`
-	Changes  []SizeChange `json:"changes,omitempty"`
-	Timeline *Timeline    `json:"timeline,omitempty"`
+	Finding  string        `json:"finding"`
+	Matrix   *Matrix       `json:"matrix,omitempty"`
+	Access   *AccessMatrix `json:"access,omitempty"`
+	Graph    []Link        `json:"graph,omitempty"`
+	Treemap  *Tile         `json:"treemap,omitempty"`
+	Changes  []SizeChange  `json:"changes,omitempty"`
+	Timeline *Timeline     `json:"timeline,omitempty"`
 }
 
 // Matrix shows how much configuration the proxies of each namespace receive for the services of each other.

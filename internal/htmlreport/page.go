@@ -22,6 +22,7 @@ type Page struct {
 	Input    string // its source and the filters that apply
 	Verdict  Message
 	Alerts   []Message
+	Next     Listing // the next step, with its command; may be empty
 	Stats    []Stat
 	Sections []Section
 }
@@ -33,7 +34,10 @@ type Message struct {
 }
 
 // Stat is a headline figure.
-type Stat struct{ Value, Label string }
+type Stat struct {
+	Value, Label string
+	Style        textui.Style
+}
 
 // Section is a part of the page. Its fields appear in this order.
 type Section struct {
@@ -41,8 +45,42 @@ type Section struct {
 	Text     string
 	Charts   []Chart
 	Findings []textui.Finding
+	Groups   []Group
 	Tables   []*Table
 	Listings []Listing
+}
+
+// Group has the changed requests with one cause.
+type Group struct {
+	Cause string
+	Items []Item
+}
+
+// Item is a changed request. It opens to show its paths and lists.
+type Item struct {
+	textui.Finding
+	Rows          []AccessRow
+	Request       string   // that takes the paths
+	Before, After []string // the steps of each path
+	Lists         []List
+}
+
+// AccessRow is the access of a group of clients after a change.
+type AccessRow struct{ Change, Clients, Access string }
+
+// List is a list of names under a title.
+type List struct {
+	Title string
+	Lines []string
+}
+
+// Text returns the lines as one text, because an element for each would make a large page slow.
+func (l List) Text() string {
+	lines := make([]string, len(l.Lines))
+	for i, line := range l.Lines {
+		lines[i] = textui.Clean(line)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // Listing is preformatted text that can be collapsed under its title.
@@ -58,7 +96,7 @@ func (p *Page) Add(sections ...Section) {
 		for _, t := range s.Tables {
 			rows += len(t.rows)
 		}
-		if rows+len(s.Charts)+len(s.Findings)+len(s.Listings) > 0 {
+		if rows+len(s.Charts)+len(s.Findings)+len(s.Groups)+len(s.Listings) > 0 {
 			p.Sections = append(p.Sections, s)
 		}
 	}
@@ -81,6 +119,7 @@ var styleClasses = map[textui.Style]string{
 func (p *Page) Write(w io.Writer) error {
 	t, err := template.New("page").Funcs(template.FuncMap{
 		"class": func(s textui.Style) string { return styleClasses[s] }, "anchor": anchor, "text": textui.Clean,
+		"number": textui.Number,
 	}).Parse(pageTemplate)
 	if err != nil {
 		return err

@@ -21,10 +21,16 @@ func TestEveryFieldIsEscaped(t *testing.T) {
 	const name = `"></script><marquee>`
 	table := NewTable(name, name, name)
 	table.Add(Text(name), Number(1, name))
-	p := &Page{Command: name, Subject: name, Input: name, Verdict: Message{Label: name, Text: name}, Stats: []Stat{{name, name}}}
+	p := &Page{Command: name, Subject: name, Input: name, Verdict: Message{Label: name, Text: name}, Next: Listing{Title: name, Code: name}}
+	p.Stats = []Stat{{Label: name, Value: name}}
+	names := []string{name}
 	p.Add(Section{
 		Title: name, Text: name, Tables: []*Table{table}, Listings: []Listing{{Title: name, Code: name}},
-		Charts:   []Chart{{Title: name, Finding: name, Treemap: &Tile{Name: name}}},
+		Charts: []Chart{{Title: name, Finding: name, Treemap: &Tile{Name: name}, Graph: []Link{{Target: name, Path: names}}}},
+		Groups: []Group{{Cause: name, Items: []Item{{
+			Finding: textui.Finding{Headline: name}, Rows: []AccessRow{{name, name, name}}, Request: name, Before: names, After: names,
+			Lists: []List{{name, names}},
+		}}}},
 		Findings: []textui.Finding{{Label: name, Headline: name, Location: name, Notes: []textui.Note{{Label: name, Text: name, Code: name}}}},
 	})
 	page := render(t, p)

@@ -74,6 +74,7 @@ type Comparison struct {
 	Gaps []Gap
 
 	options      Options
+	single       bool // both networks are the same; see Single
 	destinations []*Destination
 	anonymous    []*Client // one for each cluster that both meshes have
 	external     *Client
@@ -98,11 +99,22 @@ func Compare(base, head *dataplane.Network, o Options) *Comparison {
 // Differences calls visit for each difference, in a deterministic order. It stops early, with an
 // error, if the context is canceled.
 func (c *Comparison) Differences(ctx context.Context, visit func(*Difference)) error {
+	all := func(*Destination) bool { return true }
+	err := c.eachGroup(ctx, all, func(d *Destination, g group) error { return c.compare(ctx, d, g, visit) })
+	if err != nil || c.destinations == nil { // there is no control plane
+		return err
+	}
+	return c.compareSystemClients(ctx, visit)
+}
+
+// eachGroup visits the groups of clients that must be traced to each wanted destination.
+func (c *Comparison) eachGroup(ctx context.Context, wanted func(*Destination) bool, visit func(*Destination, group) error) error {
 	if len(c.Networks[Base].Mesh.Views) == 0 || len(c.Networks[Head].Mesh.Views) == 0 {
 		return nil
 	}
 	grouper := newGrouper(c)
 	c.destinations = append(c.ingressDestinations(), c.meshDestinations(grouper.index)...)
+	c.destinations = slices.DeleteFunc(c.destinations, func(d *Destination) bool { return !wanted(d) })
 	for i := 0; i < len(c.destinations); i++ { // the list can grow
 		d := c.destinations[i]
 		if err := ctx.Err(); err != nil {
@@ -113,7 +125,7 @@ func (c *Comparison) Differences(ctx context.Context, visit func(*Difference)) e
 			return err
 		}
 		for _, g := range groups {
-			if err := c.compare(ctx, d, g, visit); err != nil {
+			if err := visit(d, g); err != nil {
 				return err
 			}
 		}
@@ -121,7 +133,13 @@ func (c *Comparison) Differences(ctx context.Context, visit func(*Difference)) e
 			c.options.Progress(i+1, len(c.destinations))
 		}
 	}
-	return c.compareSystemClients(ctx, visit)
+	return nil
+}
+
+func (c *Comparison) addGap(gap Gap) {
+	if !c.gaps[gap] {
+		c.gaps[gap], c.Gaps = true, append(c.Gaps, gap)
+	}
 }
 
 // compare traces the requests of one group of clients to one destination.
@@ -140,8 +158,8 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 		}
 	}
 	e.limited = func(limit Limit) {
-		if gap := (Gap{limit, d.Name(), d.Request.Port}); g.changed && !c.gaps[gap] {
-			c.gaps[gap], c.Gaps = true, append(c.Gaps, gap)
+		if g.changed {
+			c.addGap(Gap{limit, d.Name(), d.Request.Port})
 		}
 	}
 	err := e.run(ctx)

@@ -9,6 +9,8 @@
 //  3. For one client of each group, trace a default request in both meshes. Derive further requests
 //     from the routes and policies that it reaches, until nothing new appears (explore.go).
 //
+// A survey (survey.go) runs the same search to list what gets through, in one mesh or in both.
+//
 // The search is thorough, but it is not a proof: regular expressions are sampled, and header
 // conditions are combined only when each step changes a routing or policy decision. Whether a
 // difference matters is for package change to decide.

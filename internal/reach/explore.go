@@ -45,6 +45,7 @@ type explorer struct {
 	limited        func(Limit)
 	firstPaths     []string                                                              // tried before the destination's own path
 	plausiblePaths bool                                                                  // see repeatsPrefix
+	surveys        bool                                                                  // see Comparison.Survey
 	send           func(*dataplane.Network, dataplane.Request) ([]dataplane.Path, error) // nil means Network.Trace
 
 	hosts     orderedSet
@@ -100,6 +101,9 @@ func (e *explorer) explorePaths(ctx context.Context, r dataplane.Request) error 
 		if err := e.exploreDetails(ctx, r); err != nil {
 			return err
 		}
+		if e.surveys {
+			e.addNeighbors(r.Path)
+		}
 	}
 	return nil
 }
@@ -131,7 +135,7 @@ func (e *explorer) exploreDetails(ctx context.Context, first dataplane.Request) 
 			decisions[key] = true
 			reached := e.learn(t)
 			variants, unobtainable := calls.Variants(t.Request.Call(), choosesAddress(&t.Request), slices.Concat(reached...))
-			if len(reached) > 1 {
+			if len(reached) > 1 && !e.surveys {
 				variants = append(variants, calls.SettingVariants(t.Request.Call(), reached[Base], reached[Head])...)
 			}
 			t.NeedsToken = unobtainable != ""
@@ -145,12 +149,16 @@ func (e *explorer) exploreDetails(ctx context.Context, first dataplane.Request) 
 				enqueue(r)
 			}
 		}
-		t.TestsMethod = testsMethod
+		if t.TestsMethod = testsMethod; e.surveys && testsMethod && (i == 0 || slices.ContainsFunc(t.Paths, succeeds)) {
+			for _, r := range withEachMethod(t.Request) {
+				enqueue(r)
+			}
+		}
 		if converted := t.Request.Scheme != first.Scheme; converted && toGRPC || !converted && (toOther || !toGRPC || first.Scheme.IsGRPC()) {
 			e.visit(t)
 		}
 	}
-	if e.succeeded = e.succeeded || allowed; needsToken && !allowed && len(e.networks) > 1 {
+	if e.succeeded = e.succeeded || allowed; needsToken && !allowed && len(e.networks) > 1 && !e.surveys {
 		e.limited(UnobtainableToken)
 		e.visit(assumeAllowed(initial))
 	}
@@ -206,7 +214,7 @@ func (e *explorer) learnRules(r *dataplane.Request, rules *calls.Rules, earlier 
 	if e.expanded[key] = true; rules.Truncated() {
 		e.limited(TooManyAlternatives)
 	}
-	e.portNamed = e.portNamed || len(e.networks) > 1 && rules.NamesPort(r.Port)
+	e.portNamed = e.portNamed || len(e.networks) > 1 && !e.surveys && rules.NamesPort(r.Port)
 	if e.learnHosts(rules); anyPath {
 		for _, path := range rules.Paths() {
 			e.addOriginalPaths(path, earlier)

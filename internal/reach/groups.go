@@ -104,8 +104,8 @@ func (f *fingerprints) digests() [2]uint64 { return [2]uint64{f[Base].Digest, f[
 
 func (g *grouper) fingerprint(client *Client, d *Destination) (f fingerprints, err error) {
 	for side, network := range g.Networks {
-		if f[side], err = network.Fingerprint(client.Request(d.Request, side)); err != nil {
-			return f, err
+		if f[side], err = network.Fingerprint(client.Request(d.Request, side)); err != nil || g.single {
+			return fingerprints{f[side], {Digest: f[side].Digest}}, err
 		}
 	}
 	return f, nil
@@ -135,7 +135,7 @@ func (g *grouper) groups(d *Destination) (groups []group, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if changed := f[Base].Digest != f[Head].Digest || d.Redeclared(); changed || g.options.Exhaustive {
+		if changed := f[Base].Digest != f[Head].Digest || d.Redeclared(); changed || g.options.Exhaustive || g.single {
 			groups = append(groups, group{SetOf(client.ID), changed})
 		}
 	}
@@ -298,7 +298,7 @@ func (g *grouper) refine(c *candidate, d *Destination) (groups []group) {
 	changed := c.fingerprints[Base].Digest != c.fingerprints[Head].Digest || d.Redeclared()
 	conditional := len(c.fingerprints[Base].Conditions) > 0
 	parts := []Set{c.clients}
-	if !changed && !g.options.Exhaustive {
+	if !changed && !g.options.Exhaustive && !g.single {
 		if !conditional || !c.clients.Overlaps(g.moved) {
 			return nil
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
 // Name returns the name under which reports list the client: NAMESPACE/WORKLOAD, with @CLUSTER in a multicluster mesh.
@@ -23,15 +24,20 @@ func (c *Client) Name() string {
 		namespace, account := ParsePrincipal(c.Sources[Head].Principal)
 		return namespace + "/sa/" + account
 	default:
-		pod := cmp.Or(c.Pods[Head], c.Pods[Base])
-		return pod.Namespace + "/" + result.InCluster(pod.Workload(), pod.Proxy().ClusterName())
+		return WorkloadName(cmp.Or(c.Pods[Head], c.Pods[Base]))
 	}
+}
+
+// WorkloadName returns the name of a pod's workload in reports.
+func WorkloadName(pod *dataplane.Pod) string {
+	return pod.Namespace + "/" + result.InCluster(pod.Workload(), pod.Proxy().ClusterName())
 }
 
 // Names are the names of a set of clients. Equal sets share one read-only value.
 type Names struct {
 	All      []string // sorted
 	Patterns []string // see result.ClientGroup
+	Except   []string // likewise
 	namer    *namer
 }
 
@@ -45,8 +51,10 @@ type namer struct {
 	bySet       map[string]*Names
 }
 
-// Names returns the names of some clients, together with other names.
-func (c *Comparison) Names(clients Set, others ...string) *Names {
+// NameOf is like Client.Name, but does not build the name again.
+func (c *Comparison) NameOf(id int) string { return c.namer().ofClient[id] }
+
+func (c *Comparison) namer() *namer {
 	if c.names == nil {
 		c.names = &namer{inMesh: map[string]bool{}, inNamespace: map[string]int{}, bySet: map[string]*Names{}}
 	}
@@ -58,7 +66,12 @@ func (c *Comparison) Names(clients Set, others ...string) *Names {
 			n.inNamespace[client.Pods[Head].Namespace]++
 		}
 	}
-	key := strings.Join(others, " ") + "\n" + clients.key()
+	return n
+}
+
+// Names returns the names of some clients, together with other names.
+func (c *Comparison) Names(clients Set, others ...string) *Names {
+	n, key := c.namer(), strings.Join(others, " ")+"\n"+clients.key()
 	if n.bySet[key] == nil {
 		names := slices.Clone(others)
 		for id := range clients.All {
@@ -100,6 +113,14 @@ func (n *namer) summarize(all []string) *Names {
 		}
 		names.Patterns = append(names.Patterns, name)
 	}
+	if missing := len(n.inMesh) - total; total == len(names.All) && total > maxListed && missing <= maxListed {
+		for name := range n.inMesh {
+			if _, found := slices.BinarySearch(names.All, name); !found {
+				names.Except = append(names.Except, name)
+			}
+		}
+	}
+	slices.Sort(names.Except)
 	slices.Sort(names.Patterns)
 	names.Patterns = slices.Clone(slices.Compact(names.Patterns))
 	return names
@@ -135,9 +156,20 @@ func (g *ClientGroups) ID(names *Names) string {
 		text := strings.Join(names.Patterns, "\n")
 		if g.byText[text] == "" {
 			g.byText[text] = "c" + strconv.Itoa(len(g.diff.ClientGroups)+1)
-			g.diff.ClientGroups = append(g.diff.ClientGroups, result.ClientGroup{ID: g.byText[text], Clients: names.All, Patterns: names.Patterns})
+			g.diff.ClientGroups = append(g.diff.ClientGroups, result.ClientGroup{
+				ID: g.byText[text], Clients: names.All, Patterns: names.Patterns, Except: names.Except,
+			})
 		}
 		g.byValue[names] = g.byText[text]
 	}
 	return g.byValue[names]
+}
+
+// IsSystemPod reports whether the client is a pod of Kubernetes or of istiod. Those do not call applications.
+func (c *Client) IsSystemPod() bool {
+	if c.Kind != Workload || slices.ContainsFunc(c.Pods[:], (*dataplane.Pod).InMesh) {
+		return false
+	}
+	pod := c.Pods[Head]
+	return pod.Namespace == "kube-system" || pod.Namespace == pod.Proxy().View.RootNamespace
 }

@@ -32,7 +32,7 @@ func actorOf(step *dataplane.Step) string {
 	pod := step.Flow.At
 	name := "outside the cluster"
 	if pod != nil {
-		name = pod.Namespace + "/" + result.InCluster(pod.Workload(), pod.Proxy().ClusterName())
+		name = WorkloadName(pod)
 	}
 	switch {
 	case step.Hop == dataplane.DNS:

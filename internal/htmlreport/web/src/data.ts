@@ -1,8 +1,10 @@
-// The chart data that Go embeds in the page. chart.go documents the fields.
+// The chart data that Go embeds in the page. chart.go and access.go document the fields.
 
 export interface Chart {
   finding: string;
   matrix?: Matrix;
+  access?: AccessMatrix;
+  graph?: Link[];
   treemap?: Tile;
   changes?: SizeChange[];
   timeline?: Timeline;
@@ -25,6 +27,34 @@ export interface MatrixCell {
   largest: [text: number, bytes: number][];
   importedBy: number[];
   explain: [client: number, target: number];
+}
+
+export interface Link {
+  target: string;
+  clients: string;
+  access: "all" | "some" | "unknown";
+  allowed: string;
+  tls: string;
+  path?: string[];
+  policies?: string[];
+  sources?: string[];
+  gateway?: string;
+  members?: string[];
+}
+
+export interface AccessMatrix {
+  rows: string[];
+  columns: string[];
+  cells: AccessCell[];
+  links: Link[];
+}
+
+export interface AccessCell {
+  row: number;
+  column: number;
+  targets: number;
+  links: number[];
+  omitted: number;
 }
 
 export interface Tile {

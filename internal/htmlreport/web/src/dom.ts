@@ -25,3 +25,11 @@ export function image(label: string, options: PlotOptions): Element {
 export function legend(...entries: string[]): HTMLElement {
   return element("div", "legend", ...entries.map((entry) => element("span", "", entry)));
 }
+
+/** The room for the details of a selection, in pixels. */
+export const inspectorWidth = 340;
+
+/** Reports whether the details fit beside a chart. */
+export function isWide(width: number): boolean {
+  return width > 2.5 * inspectorWidth;
+}

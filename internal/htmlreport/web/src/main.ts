@@ -1,16 +1,20 @@
 // Adds charts, sorting and search to a page that is already complete without them.
+import { drawAccessMatrix } from "./access";
 import { drawChanges } from "./changes";
 import type { Chart } from "./data";
 import { element } from "./dom";
+import { drawGraph } from "./graph";
 import { enhanceFindings, enhanceTable } from "./lists";
-import { drawMatrix } from "./matrix";
+import { drawSizeMatrix } from "./sizes";
 import { drawTimeline } from "./timeline";
 import { drawTreemap } from "./treemap";
 
 const minWidth = 150; // hidden and collapsed frames report less
 
 function draw(chart: Chart, width: number, signal: AbortSignal): Node[] {
-  if (chart.matrix) return drawMatrix(chart.matrix, chart.finding, width, signal);
+  if (chart.matrix) return drawSizeMatrix(chart.matrix, chart.finding, width, signal);
+  if (chart.access) return drawAccessMatrix(chart.access, chart.finding, width, signal);
+  if (chart.graph) return drawGraph(chart.graph, chart.finding, width);
   if (chart.treemap) return drawTreemap(chart.treemap, chart.finding, width);
   if (chart.changes) return drawChanges(chart.changes, chart.finding, width);
   if (chart.timeline) return drawTimeline(chart.timeline, chart.finding, width);

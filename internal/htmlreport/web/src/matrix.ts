@@ -1,15 +1,30 @@
 import { cell, frame } from "@observablehq/plot";
-import type { Matrix, MatrixCell } from "./data";
-import { element, image } from "./dom";
-import { bytes, clip, count, integer, textWidth } from "./format";
+import { element, image, inspectorWidth, isWide } from "./dom";
+import { clip, textWidth } from "./format";
 
-const inspectorWidth = 340;
-
-function perProxy(matrix: Matrix, c: MatrixCell): number {
-  return Math.floor(c.bytes / (matrix.proxies[c.row] ?? 1));
+interface Cell {
+  row: number;
+  column: number;
 }
 
-function drawGrid(matrix: Matrix, label: string, width: number): Element {
+/** A matrix of client namespaces and service namespaces. */
+export interface MatrixModel<C extends Cell> {
+  rows: string[];
+  columns: string[];
+  cells: C[];
+  /** The value with the darkest shade. */
+  max: number;
+  /** What a row consists of, in the singular and the plural. */
+  subject: string;
+  subjects: string;
+  legend: string;
+  format(value: number): string;
+  value(c: C): number;
+  tooltip(c: C): string;
+  describe(c?: C): Node[];
+}
+
+function drawGrid<C extends Cell>(matrix: MatrixModel<C>, label: string, width: number): Element {
   const dense = matrix.columns.length > 24;
   const fontSize = dense ? 10 : 12;
   const longest = Math.max(...[...matrix.rows, ...matrix.columns].map((name) => textWidth(name, fontSize)));
@@ -35,7 +50,7 @@ function drawGrid(matrix: Matrix, label: string, width: number): Element {
     marginRight: 2,
     marginBottom: 10,
     x: { ...axis(matrix.columns), axis: "top", label: "Service namespace", tickRotate: rotated ? -90 : 0 },
-    y: { ...axis(matrix.rows), label: "Proxy namespace" },
+    y: { ...axis(matrix.rows), label: `${matrix.subject} namespace` },
     opacity: { domain: [0, matrix.max], range: [0.12, 1], clamp: true },
     marks: [
       frame({ fill: "var(--page)" }),
@@ -45,8 +60,8 @@ function drawGrid(matrix: Matrix, label: string, width: number): Element {
         y: "row",
         inset: dense ? 0.3 : 1,
         fill: "var(--accent)",
-        fillOpacity: (c: MatrixCell) => perProxy(matrix, c),
-        title: (c: MatrixCell) => `${matrix.rows[c.row]} → ${matrix.columns[c.column]}\n${integer(perProxy(matrix, c))} bytes per proxy`,
+        fillOpacity: (c: C) => matrix.value(c),
+        title: (c: C) => `${matrix.rows[c.row]} → ${matrix.columns[c.column]}\n${matrix.tooltip(c)}`,
       }),
     ],
   });
@@ -54,36 +69,9 @@ function drawGrid(matrix: Matrix, label: string, width: number): Element {
   return svg;
 }
 
-function describe(matrix: Matrix, c: MatrixCell | undefined): Node[] {
-  if (!c) return [element("p", "", "These proxies receive no configuration for this namespace.")];
-  const text = (index: number) => matrix.texts[index] ?? "";
-  const row = (name: string, size: number) => {
-    const value = element("td", "", bytes(size));
-    value.dataset.n = String(size);
-    return element("tr", "", element("td", "", name), value);
-  };
-  const rows = c.largest.map(([name, size]) => row(text(name), size));
-  if (c.services > rows.length) {
-    rows.push(
-      row(
-        `${integer(c.services - rows.length)} more`,
-        c.largest.reduce((rest, [, size]) => rest - size, perProxy(matrix, c)),
-      ),
-    );
-  }
-  return [
-    element("h3", "", `${bytes(perProxy(matrix, c))} per proxy for ${count(c.services, "service", "services")}`),
-    element("p", "muted", `Imported by ${c.importedBy.map(text).join(", ")}.`),
-    element("table", "", ...rows),
-    element("p", "muted", "To trace a request, run this command with your input flags:"),
-    element("pre", "", `kubectl mesh-audit explain ${c.explain.map(text).join(" ")}`),
-  ];
-}
-
 /** Draws the matrix with an inspector for the selected cell. The selection is stored in the URL fragment. */
-export function drawMatrix(matrix: Matrix, label: string, width: number, signal: AbortSignal): Node[] {
-  // A large matrix needs the full width to label every row and column.
-  const beside = width > 2.5 * inspectorWidth && matrix.columns.length <= 45;
+export function drawMatrix<C extends Cell>(matrix: MatrixModel<C>, label: string, width: number, signal: AbortSignal): Node[] {
+  const beside = isWide(width);
   const svg = drawGrid(matrix, label, beside ? width - inspectorWidth : width);
   const rects = [...svg.querySelectorAll(".cells rect")];
   const picker = (names: string[]) => element("select", "", ...names.map((name) => new Option(name, name)));
@@ -94,9 +82,9 @@ export function drawMatrix(matrix: Matrix, label: string, width: number, signal:
   const show = () => {
     const selected = matrix.cells.findIndex((c) => c.row === from.selectedIndex && c.column === to.selectedIndex);
     for (const [i, rect] of rects.entries()) rect.classList.toggle("selected", i === selected);
-    details.replaceChildren(...describe(matrix, matrix.cells[selected]));
+    details.replaceChildren(...matrix.describe(matrix.cells[selected]));
   };
-  const pick = (c: MatrixCell | undefined) => {
+  const pick = (c: C | undefined) => {
     from.selectedIndex = c?.row ?? 0;
     to.selectedIndex = c?.column ?? 0;
   };
@@ -114,20 +102,22 @@ export function drawMatrix(matrix: Matrix, label: string, width: number, signal:
   for (const [i, rect] of rects.entries()) {
     rect.addEventListener("click", () => {
       pick(matrix.cells[i]);
+      show();
       save();
+      details.parentElement?.scrollIntoView({ block: "nearest" });
     });
   }
   from.addEventListener("change", save);
   to.addEventListener("change", save);
   addEventListener("hashchange", restore, { signal });
   // Matrices that are side by side start with the same cell, the first one on the diagonal.
-  const initial = (c: MatrixCell) => (beside ? perProxy(matrix, c) === matrix.max : matrix.rows[c.row] === matrix.columns[c.column]);
+  const initial = (c: C) => (beside ? matrix.value(c) === matrix.max : matrix.rows[c.row] === matrix.columns[c.column]);
   pick(matrix.cells.find(initial) ?? matrix.cells[0]);
   show();
   restore();
 
-  const ramp = element("div", "ramp", ...[0, matrix.max / 2, matrix.max].map((tick) => element("span", "", bytes(tick))));
-  const pickers = element("div", "controls", element("label", "", "Proxies in", from), element("label", "", "Services in", to));
-  const grid = element("div", "", svg, element("div", "legend", "Bytes per proxy", ramp));
+  const ramp = element("div", "ramp", ...[0, matrix.max / 2, matrix.max].map((tick) => element("span", "", matrix.format(tick))));
+  const pickers = element("div", "controls", element("label", "", `${matrix.subjects} in`, from), element("label", "", "Services in", to));
+  const grid = element("div", "", svg, element("div", "legend", matrix.legend, ramp));
   return [element("div", "matrix", grid, element("div", "inspector", pickers, details))];
 }

@@ -8,10 +8,11 @@ const demos = {
   scope: { args: ["scope", "--demo"], verdict: /to 27 proxies/, charts: 2 },
   suggest: { args: ["suggest", "--demo"], verdict: /^3 Sidecars would cut/, charts: 3 },
   diff: { args: ["diff", "--demo", "--delete", "svc/shop/cart"], verdict: /^BREAKING/, charts: 1 },
+  access: { args: ["access", "--demo=ambient"], verdict: /^\d+ services: 1 reachable from outside/, charts: 1 },
   lint: { args: ["lint", "--demo"], verdict: /^Found \d+ errors/, charts: 0 },
   simulate: {
     args: ["capacity", "simulate", "lose=2", "--demo", "--pods=4", "--connections=9000", "--runs=3"],
-    verdict: /busiest istiod pod/,
+    verdict: /^istiod revision default, lose=2: /,
     charts: 2,
   },
 };

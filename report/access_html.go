@@ -1,0 +1,74 @@
+package report
+
+import (
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/textui"
+)
+
+// AccessHTML writes an access report as a self-contained page. input describes the source and filters.
+func AccessHTML(out io.Writer, r *result.AccessReport, input string) error {
+	s := r.Summary
+	page := &htmlreport.Page{
+		Command: "access", Subject: "Who can reach whom", Input: input, Verdict: htmlreport.Message{Text: accessHeadline(r)},
+		Stats: []htmlreport.Stat{
+			{Label: "Services", Value: textui.Number(s.Services)},
+			{Label: "Reachable from outside", Value: textui.Number(s.Exposed)},
+			{Label: "Accept plaintext", Value: textui.Number(s.Plaintext)},
+			{Label: "No authorization policy", Value: textui.Number(s.WithoutPolicy)},
+			{Label: "External hosts", Value: textui.Number(s.ExternalHosts)},
+		},
+	}
+	blocking, limitations := htmlreport.Limitations(r.Diagnostics, r.Gaps)
+	if blocking.Tables[0].Len() > 0 {
+		page.Verdict.Style, page.Verdict.Label = textui.Warning, "INCOMPLETE:"
+	}
+	table := htmlreport.NewTable("Access by service", "Service", "Clients", "Allowed", "TLS", "Policies")
+	links := make([]htmlreport.Link, len(r.Entries))
+	for i := range r.Entries {
+		links[i] = linkOf(&r.Entries[i])
+		l := &links[i]
+		table.Add(htmlreport.Text(l.Target), htmlreport.Text(l.Clients), htmlreport.Text(l.Allowed), htmlreport.Text(l.TLS),
+			htmlreport.Text(listText(mapped(r.Entries[i].Policies, refName), namedClients)))
+	}
+	unreachable := htmlreport.NewTable("Not reachable", "Service")
+	for _, target := range r.Unreachable {
+		unreachable.Add(htmlreport.Text(targetText(target, true)))
+	}
+	page.Add(blocking, htmlreport.AccessMap(links), table.Section(""), unreachable.Section("No selected client can reach these ports."), limitations)
+	return page.Write(out)
+}
+
+func linkOf(e *result.AccessEntry) htmlreport.Link {
+	l := htmlreport.Link{
+		Target: targetText(e.AccessTarget, true), Clients: clientsText(e.ClientKind, entryClients(e), namedClients), Access: string(e.Access),
+		Allowed: permissionText(&e.Permission, unlimited), TLS: entryTLSText(e), Path: e.Path, Policies: mapped(e.Policies, refText),
+		Column: e.Namespace, Members: e.Clients,
+	}
+	if l.Column == "" {
+		l.Column = "(external hosts)"
+	}
+	switch l.Sources = []string{l.Clients}; {
+	case e.ClientKind == result.ClientWithoutProxy:
+		l.Row = "(no proxy)"
+	case e.ClientKind == result.ClientExternal:
+		if l.Row, l.Sources, l.Members = "(outside)", []string{"outside the cluster"}, nil; !slices.Contains(e.ClientPatterns, result.ExternalClients) {
+			l.Gateway = strings.Join(e.Clients, ", ")
+		}
+	case len(e.Clients) <= namedClients:
+		l.Sources = e.Clients
+	}
+	return l
+}
+
+func mapped[T any](items []T, text func(T) string) []string {
+	texts := make([]string, len(items))
+	for i, item := range items {
+		texts[i] = text(item)
+	}
+	return texts
+}

@@ -1,0 +1,99 @@
+package report
+
+import (
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/textui"
+)
+
+// stats counts the hosts for each kind of result.
+func (v *diffView) stats() []htmlreport.Stat {
+	stat := func(label string, style textui.Style, n int) htmlreport.Stat {
+		if n == 0 {
+			style = textui.Plain
+		}
+		return htmlreport.Stat{Label: label, Value: textui.Number(n), Style: style}
+	}
+	stats := []htmlreport.Stat{
+		stat("Hosts with new failures", textui.Error, v.hostsOf(hasFate(result.CallFails))),
+		stat("Hosts with opened access", textui.Warning, v.hostsOf((*result.CallChange).Admitted)),
+		stat("Hosts rerouted", textui.Info, v.hostsOf(hasFate(result.CallElsewhere))),
+		stat("New lint findings", textui.Warning, len(v.Findings.New)),
+	}
+	if n := len(v.accepted()); n > 0 {
+		stats = append(stats, stat(acceptedHeading, textui.Info, n))
+	}
+	changed := textui.Number(v.Summary.Changed) + " of " + textui.Number(v.Summary.Proxies)
+	return append(stats, htmlreport.Stat{Label: "Proxies changed", Value: changed})
+}
+
+func (v *diffView) htmlSection(s *section) htmlreport.Section {
+	out := htmlreport.Section{Title: s.title}
+	for _, g := range s.groups {
+		group := htmlreport.Group{Cause: g.cause}
+		for _, it := range g.items {
+			example, suffix := it.request()
+			finding := textui.Finding{Style: s.style, Headline: example + suffix, Notes: v.notes(it, namedClients)}
+			group.Items = append(group.Items, v.htmlItem(finding, it))
+		}
+		for _, t := range g.targets {
+			it := &item{t.calls}
+			entry := v.htmlItem(textui.Finding{Style: s.style, Headline: t.title(namedClients), Notes: v.exampleNotes(it)}, it)
+			entry.Lists = entry.Lists[:0]
+			if len(t.targets) > 1 {
+				entry.Lists = append(entry.Lists, htmlreport.List{Title: "Destinations", Lines: t.targets})
+			}
+			for _, a := range t.rows {
+				clients := v.changedClients(a, namedClients)
+				entry.Rows = append(entry.Rows, htmlreport.AccessRow{Change: string(a.Change), Clients: clients, Access: accessChangeText(a, unlimited)})
+				if members := v.clients[a.ClientGroup].Clients; len(members) > namedClients {
+					entry.Lists = append(entry.Lists, htmlreport.List{Title: "Clients (" + string(a.Change) + ")", Lines: members})
+				}
+			}
+			entry.Lists = append(entry.Lists, htmlreport.List{Title: "Simulated requests", Lines: it.requests()})
+			group.Items = append(group.Items, entry)
+		}
+		out.Groups = append(out.Groups, group)
+	}
+	return out
+}
+
+func (v *diffView) htmlItem(finding textui.Finding, it *item) htmlreport.Item {
+	first := it.calls[0]
+	entry := htmlreport.Item{Finding: finding, Request: requestText(&first.Call), Before: first.PathBefore, After: first.PathAfter}
+	if hosts := it.hosts(); len(hosts) > 1 {
+		entry.Lists = append(entry.Lists, htmlreport.List{Title: "Hosts", Lines: hosts})
+	}
+	entry.Lists = append(entry.Lists,
+		htmlreport.List{Title: "Clients", Lines: v.clientsOf(it)}, htmlreport.List{Title: "Simulated requests", Lines: it.requests()})
+	return entry
+}
+
+func (v *diffView) timeoutsSection() htmlreport.Section {
+	table := htmlreport.NewTable(timeoutsHeading, "Change")
+	for _, text := range v.timeouts() {
+		table.Add(htmlreport.Text(text))
+	}
+	return table.Section("")
+}
+
+func (v *diffView) acceptedSection() htmlreport.Section {
+	table := htmlreport.NewTable(acceptedHeading, "Result", "Reason", "File")
+	for _, c := range v.accepted() {
+		for _, text := range c.results {
+			table.Add(htmlreport.Text(text), htmlreport.Text(c.Reason), htmlreport.Text(c.Source.File))
+		}
+	}
+	return table.Section("")
+}
+
+// costText summarizes the sizes, which matter less than the requests.
+func (v *diffView) costText() string {
+	texts := []string{sizeHeading(v.Summary) + "."}
+	if v.Push.Proxies > 0 {
+		texts = append(texts, "Push cost: "+pushText(v.Push.Bytes, v.Push.Proxies)+".")
+	}
+	return strings.Join(texts, " ")
+}

@@ -1,0 +1,88 @@
+package report
+
+import (
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/textui"
+)
+
+func (m *markdown) nextStep() {
+	next := m.view.nextStep()
+	if next.text == "" || len(m.view.Gates) == 0 && next.command == "" { // a comment has no exit code to explain
+		return
+	}
+	text := "\n**Next:** " + plain(next.text) + "\n"
+	if next.command != "" {
+		fence := "```"
+		for strings.Contains(next.command, fence) {
+			fence += "`"
+		}
+		var block strings.Builder
+		textui.New(&block, commandWidth, false).Shell(next.command)
+		text += "\n" + fence + "sh\n" + block.String() + fence + "\n"
+	}
+	m.add(text)
+}
+
+// commandWidth is the number of columns that a code block in a GitHub comment shows without scrolling.
+const commandWidth = 100
+
+// requests writes the sections about requests. Only the minor ones are collapsed.
+func (m *markdown) requests() {
+	for _, s := range m.view.sections() {
+		if s.minor {
+			m.unfold(s.summary(), mapped(s.groups, m.group))
+			continue
+		}
+		m.add("\n#### " + plain(s.title) + "\n")
+		open := min(len(s.groups), diffCauses)
+		for _, g := range s.groups[:open] {
+			m.add(m.group(g))
+		}
+		m.unfold(count(len(s.groups)-open, "more cause", "more causes"), mapped(s.groups[open:], m.group))
+	}
+	bullet := func(text string) string { return "- " + plain(text) + "\n" }
+	if texts := m.view.timeouts(); len(texts) > 0 {
+		m.add("\n#### " + timeoutsHeading + "\n\n")
+		m.list(mapped(texts, bullet))
+	}
+	for i, c := range m.view.accepted() {
+		if i == 0 {
+			m.add("\n#### " + acceptedHeading + "\n")
+		}
+		m.add("\n**Reason:** " + plain(c.title()) + "\n\n")
+		m.list(mapped(c.results, bullet))
+	}
+}
+
+// markdownRows limits the requests or destinations of one cause, so that one cause cannot fill the comment.
+const markdownRows = 30
+
+func (m *markdown) group(g *causeGroup) string {
+	var s strings.Builder
+	s.WriteString("\n**Cause:** " + plain(g.cause) + "\n\n")
+	for _, it := range g.items[:min(len(g.items), markdownRows)] {
+		example, suffix := it.request()
+		s.WriteString("- " + code(example) + suffix + "\n" + noteList(m.view.notes(it, namedClients)))
+	}
+	if len(g.targets) > 0 {
+		s.WriteString(tableHead("Destination", "Clients", "Access"))
+	}
+	for _, t := range g.targets[:min(len(g.targets), markdownRows)] {
+		title := plain(t.title(namedClients))
+		for _, a := range t.rows[:min(len(t.rows), markdownRows)] {
+			s.WriteString(tableRow(title, plain(m.view.changedClients(a, namedClients)), plain(accessChangeText(a, namedRequests))))
+			title = ""
+		}
+	}
+	if rest := len(g.items) + len(g.targets) - markdownRows; rest > 0 {
+		s.WriteString("\n... and " + withCommas(rest) + " more. Run `kubectl mesh-audit diff --all` to see them.\n")
+	}
+	for _, it := range g.examples {
+		s.WriteString("\n")
+		for _, n := range m.view.exampleNotes(it) {
+			s.WriteString("- " + n.Label + ": " + plain(n.Text) + "\n")
+		}
+	}
+	return s.String()
+}

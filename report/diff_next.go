@@ -1,0 +1,64 @@
+package report
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// nextStep is what to do about a verdict.
+type nextStep struct {
+	text    string
+	command string // follows the text; may be empty
+}
+
+// nextStep returns the zero value if there is nothing to do.
+func (v *diffView) nextStep() nextStep {
+	failed := func(conditions ...string) bool {
+		return slices.ContainsFunc(v.Gates, func(g result.Gate) bool {
+			return g.Result == result.GateFailed && slices.ContainsFunc(conditions, func(c string) bool { return strings.HasPrefix(g.Condition, c) })
+		})
+	}
+	orAccept := func(fix, accept string) nextStep {
+		if v.AcceptCommand == "" {
+			return nextStep{text: fix}
+		}
+		return nextStep{fix + " " + accept + ", run this command and commit the file that it writes:", v.AcceptCommand}
+	}
+	switch {
+	case v.Result == result.GateIncomplete && (compared(v.Summary) == 0 || v.NotJudged != ""):
+		return nextStep{text: "Specify manifests, a snapshot or a cluster that contain the mesh's workloads."}
+	case v.Result == result.GateIncomplete:
+		return orAccept("Supply or correct the input that is named below.", "To accept that it is not analyzed")
+	case v.Result != result.GateFailed:
+		return nextStep{}
+	case len(v.Gates) == 0 && v.hostsOf(hasFate(result.CallFails)) > 0:
+		return nextStep{text: "Fix the cause. If the change is intended, add --fail-on lost to see how to accept it."}
+	case len(v.Gates) == 0:
+		return nextStep{text: "Exit code 1 means that something differs. To fail only on broken requests, add --fail-on lost."}
+	case failed("lost") && v.narrowsAccess():
+		text := "Show that clients send only the requests that stay allowed: pass access logs, or a CSV file with methods and paths, to --traffic."
+		if v.hostsOf(func(c *result.CallChange) bool { return v.isNarrowed(c) && c.From.Kind == result.Pod }) > 0 {
+			text += " For clients without a proxy, use \"unknown\" as the namespace and workload."
+		}
+		return orAccept(text, "To accept the change instead")
+	case failed("lost", "rerouted", "admitted"):
+		return orAccept("Fix the cause.", "If the change is intended")
+	case failed("finding"):
+		return nextStep{text: "Fix the new lint findings, or suppress them with the annotation " + result.IgnoreAnnotation + "."}
+	case failed("unsafe-order"):
+		return nextStep{text: "Split the change into steps that can be applied one after the other."}
+	case failed("bytes", "istiod"):
+		return nextStep{text: "Reduce the growth with a Sidecar or exportTo, or raise the limit."}
+	}
+	return nextStep{text: "Review the changes below."}
+}
+
+// isNarrowed reports whether a failure only means that a policy limits a client to some requests, which may be all that it sends.
+func (v *diffView) isNarrowed(c *result.CallChange) bool {
+	return c.Fate == result.CallFails && c.Accepted == nil && v.showsAsAccess(c) &&
+		slices.ContainsFunc(v.accessOf[c], func(a *result.AccessChange) bool { return a.Change == result.AccessNarrowed })
+}
+
+func (v *diffView) narrowsAccess() bool { return v.hostsOf(v.isNarrowed) > 0 }

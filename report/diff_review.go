@@ -1,0 +1,284 @@
+package report
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/textui"
+)
+
+// section is a part of the report about requests, independent of the output format.
+type section struct {
+	title  string
+	style  textui.Style
+	minor  bool // a reviewer can skip it
+	groups []*causeGroup
+}
+
+// causeGroup has the results of a section that the same changed resources cause.
+type causeGroup struct {
+	cause    string
+	items    []*item
+	targets  []*targetChanges // instead of items, for changes in access
+	examples []*item          // for the targets, without their invented requests
+}
+
+// item is one changed request, or the requests to several hosts that change in the same way.
+type item struct {
+	calls []*result.CallChange
+}
+
+// mergeAbove is the number of requests with one cause that are still easier to read one by one.
+const mergeAbove = 3
+
+var fateTitles = map[result.CallFate]string{
+	result.CallFails:     "New failures",
+	result.CallUnjudged:  "Requests whose outcome cannot be predicted",
+	result.CallPassedOn:  "New passthrough traffic (bypasses mesh routing and mTLS)",
+	result.CallUncalled:  "Potential failures (no client is known to send these requests)",
+	result.CallElsewhere: "Rerouted requests",
+	result.CallWorks:     "Requests that now succeed",
+}
+
+// sections returns the changed requests that are not accepted, the most important first.
+func (v *diffView) sections() []*section {
+	requests := func(title string, style textui.Style, matches func(*result.CallChange) bool) *section {
+		var calls []*result.CallChange
+		for i := range v.Calls {
+			if c := &v.Calls[i]; c.Accepted == nil && !v.showsAsAccess(c) && matches(c) {
+				calls = append(calls, c)
+			}
+		}
+		s := &section{title: title, style: style}
+		for _, sameCause := range groupBy(calls, causeKey) {
+			s.groups = append(s.groups, &causeGroup{cause: v.causes(sameCause[0]), items: itemsOf(sameCause)})
+		}
+		return s
+	}
+	withFate := func(fate result.CallFate, style textui.Style) *section {
+		return requests(fateTitles[fate], style, hasFate(fate))
+	}
+	minor := func(s *section) *section { s.minor = true; return s }
+	all := []*section{
+		withFate(result.CallFails, textui.Error),
+		v.accessSection("Restricted access", textui.Error, result.CallFails),
+		withFate(result.CallUnjudged, textui.Warning),
+		v.accessSection("Opened access", textui.Warning, result.CallWorks),
+		requests("Removed protection", textui.Warning, (*result.CallChange).Admitted),
+		requests(fateTitles[result.CallPassedOn], textui.Warning, func(c *result.CallChange) bool {
+			return c.Fate == result.CallPassedOn && !c.Admitted()
+		}),
+		requests(fateTitles[result.CallElsewhere], textui.Info, func(c *result.CallChange) bool {
+			return c.Fate == result.CallElsewhere && !c.Admitted()
+		}),
+		v.accessSection("Restricted access (no client is known to send the blocked requests)", textui.Warning, result.CallUncalled),
+		minor(withFate(result.CallUncalled, textui.Warning)),
+		minor(requests(fateTitles[result.CallWorks], textui.Success, func(c *result.CallChange) bool {
+			return c.Fate == result.CallWorks && !c.Admitted()
+		})),
+	}
+	return slices.DeleteFunc(all, func(s *section) bool { return len(s.groups) == 0 })
+}
+
+// groupBy groups values by a key, in the order of their first appearance.
+func groupBy[T any, K comparable](values []T, keyOf func(T) K) (groups [][]T) {
+	positions := map[K]int{}
+	for _, value := range values {
+		key := keyOf(value)
+		if _, known := positions[key]; !known {
+			positions[key], groups = len(groups), append(groups, nil)
+		}
+		groups[positions[key]] = append(groups[positions[key]], value)
+	}
+	return groups
+}
+
+func causeKey(c *result.CallChange) string { return fmt.Sprint(c.Causes, c.Together) }
+
+func itemsOf(calls []*result.CallChange) (items []*item) {
+	for _, alike := range groupBy(calls, func(c *result.CallChange) any {
+		if len(calls) <= mergeAbove {
+			return c
+		}
+		return [3]string{c.From.Kind, strings.ReplaceAll(c.After.Text, c.Host, ""), c.LostProtection}
+	}) {
+		items = append(items, &item{alike})
+	}
+	return items
+}
+
+func hostOfCall(c *result.CallChange) string {
+	if c.Host == "" { // a report of an earlier release
+		return c.Call.Host
+	}
+	return c.Host
+}
+
+func distinct(texts []string) []string {
+	return mapped(groupBy(texts, func(text string) string { return text }), func(same []string) string { return same[0] })
+}
+
+func (it *item) hosts() []string { return distinct(mapped(it.calls, hostOfCall)) }
+
+// request returns the example, and a suffix that counts the other requests.
+func (it *item) request() (example, suffix string) {
+	first := it.calls[0]
+	similar := -1
+	for _, c := range it.calls {
+		similar += 1 + c.Alike
+	}
+	switch hosts := len(it.hosts()); {
+	case hosts > 1:
+		suffix = " (and requests to " + count(hosts-1, "more host", "more hosts") + ")"
+	case similar > 0:
+		suffix = " (+" + withCommas(similar) + " similar)"
+	}
+	if first.SeenRequest && len(first.Call.Headers) > 0 { // traffic data has no headers
+		suffix = " (path observed)" + suffix
+	} else if first.SeenRequest {
+		suffix = " (observed)" + suffix
+	}
+	return requestText(&first.Call), suffix
+}
+
+// notes returns the details of an item, with at most most hosts.
+func (v *diffView) notes(it *item, most int) []textui.Note {
+	notes := v.callNotes(it.calls[0])
+	if hosts := it.hosts(); len(hosts) > 1 {
+		notes = append(notes, textui.Note{Label: "hosts", Text: listText(hosts, most)})
+	}
+	return notes
+}
+
+// clientsOf lists every client of an item.
+func (v *diffView) clientsOf(it *item) (clients []string) {
+	for _, id := range distinct(mapped(it.calls, func(c *result.CallChange) string { return c.ClientGroup })) {
+		clients = append(clients, v.clients[id].Clients...)
+	}
+	slices.Sort(clients)
+	return slices.Compact(clients)
+}
+
+// requests lists every simulated request of an item.
+func (it *item) requests() (texts []string) {
+	for _, c := range it.calls {
+		for i := range c.Requests {
+			texts = append(texts, requestText(&c.Requests[i].Call))
+		}
+	}
+	return distinct(texts)
+}
+
+const timeoutsHeading = "Changed timeouts and retries"
+
+var timeoutField = regexp.MustCompile(`(?i)^spec\..*(timeouts?|\.retries|\.retry)(\.|$)`)
+
+// timeouts lists the changed fields that decide how long a request can take. They change no simulated outcome.
+func (v *diffView) timeouts() (texts []string) {
+	for i := range v.Inputs {
+		in := &v.Inputs[i]
+		for _, f := range in.Fields {
+			if in.Changes > 0 && timeoutField.MatchString(f.Path) && !strings.Contains(f.Path, "Probe") {
+				texts = append(texts, refText(in.Ref())+fieldsText([]result.FieldChange{f}))
+			}
+		}
+	}
+	return texts
+}
+
+const acceptedHeading = "Accepted changes"
+
+// acceptedChange has the results that one file accepts.
+type acceptedChange struct {
+	*result.Acceptance
+	results []string
+}
+
+func (a *acceptedChange) title() string { return a.Reason + " (" + a.Source.File + ")" }
+
+func (v *diffView) accepted() (changes []*acceptedChange) {
+	add := func(a *result.Acceptance, texts ...string) {
+		if a == nil {
+			return
+		}
+		i := slices.IndexFunc(changes, func(c *acceptedChange) bool { return c.Source.File == a.Source.File })
+		if i < 0 {
+			i, changes = len(changes), append(changes, &acceptedChange{Acceptance: a})
+		}
+		changes[i].results = append(changes[i].results, texts...)
+	}
+	for i := range v.Calls {
+		if c := &v.Calls[i]; c.Accepted != nil {
+			add(c.Accepted, v.oneLine(c)...)
+		}
+	}
+	for _, u := range allUnread(v.Diagnostics, v.Gaps) {
+		add(u.accepted, "not analyzed: "+u.line())
+	}
+	for i := range v.Inputs {
+		add(v.Inputs[i].Accepted, "unknown effect: "+inputText(&v.Inputs[i]))
+	}
+	for i := range v.Gone {
+		add(v.Gone[i].Accepted, v.Gone[i].WorkloadName()+" runs without a proxy")
+	}
+	for _, c := range changes {
+		c.results = distinct(c.results)
+	}
+	return changes
+}
+
+// oneLine describes a changed request briefly. A change in access has one line for each group of clients.
+func (v *diffView) oneLine(c *result.CallChange) []string {
+	if v.showsAsAccess(c) {
+		return mapped(v.accessOf[c], func(a *result.AccessChange) string {
+			return targetText(a.AccessTarget, false) + " from " + v.changedClients(a, namedClients) + ": " + accessChangeText(a, namedRequests)
+		})
+	}
+	client := v.clientNote(c)
+	return []string{requestText(&c.Call) + similarText(c) + " " + client.Label + " " + client.Text + ": " + withFlagName(c.After.Text)}
+}
+
+// concerns splits the limitations into those that concern the change, and the others.
+func (v *diffView) concerns() (gaps, others []result.Gap) {
+	changed := map[[3]string]bool{}
+	for i := range v.Inputs {
+		ref := v.Inputs[i].Ref()
+		changed[[3]string{ref.Kind, ref.Namespace, ref.Name}] = !ref.IsZero()
+	}
+	for _, g := range nonBlocking(v.Gaps) {
+		aboutAnalysis := g.Object.IsZero() && !g.All && len(g.Proxies) == 0
+		isListed := g.Kind != result.Assumed || g.Counted
+		if isListed && (g.Side != "" || aboutAnalysis || changed[[3]string{g.Object.Kind, g.Object.Namespace, g.Object.Name}]) {
+			gaps = append(gaps, g)
+		} else {
+			others = append(others, g)
+		}
+	}
+	return gaps, others
+}
+
+// otherGapsText counts the limitations that do not concern the change.
+func otherGapsText(gaps []result.Gap) string {
+	assumed := 0
+	for i := range gaps {
+		if gaps[i].Kind == result.Assumed {
+			assumed++
+		}
+	}
+	var counts []string
+	if n := len(gaps) - assumed; n > 0 {
+		counts = append(counts, count(n, "limitation", "limitations"))
+	}
+	if assumed > 0 {
+		counts = append(counts, count(assumed, "assumption", "assumptions"))
+	}
+	return strings.Join(counts, " and ") + " about the mesh in general"
+}
+
+// isShort reports whether a check has passed, so that nobody needs the details of the proxy configuration.
+func (v *diffView) isShort() bool {
+	return v.Result == result.GatePassed && slices.ContainsFunc(v.Gates, func(g result.Gate) bool { return g.Condition != "never" })
+}
