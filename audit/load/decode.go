@@ -37,6 +37,8 @@ type parsed struct {
 	customResources []snapshot.Key
 	gaps            []result.Gap
 	passed          []Passed
+
+	template *replicaTemplate // see replicas
 }
 
 // item is one object's text: raw JSON, or a node of YAML.
@@ -61,6 +63,7 @@ func (it *item) tree() (*yaml.Node, *problem) {
 }
 
 func (out *parsed) document(d document) {
+	defer func() { out.template = nil }()
 	d = d.skipBlank()
 	out.findRemoteSecrets(d)
 	if start, ok := d.isJSON(); ok || d.json {
@@ -320,7 +323,7 @@ func (out *parsed) add(it *item, h head, k kind, ref result.Ref) {
 	switch pod, isPod := obj.(*corev1.Pod); {
 	case k.spec != nil:
 		warnings, p = decodeIstio(it, k, obj)
-	case isPod && !out.whole && decodeRunning(it, pod):
+	case isPod && !out.whole && decodeRunning(it, pod, out.replicas()):
 	default:
 		warnings, p = decodeKubernetes(it, obj)
 	}
@@ -353,6 +356,13 @@ func (out *parsed) add(it *item, h head, k kind, ref result.Ref) {
 		o.TextLines = it.textLines(cm)
 	}
 	out.objects = append(out.objects, o)
+}
+
+func (out *parsed) replicas() *replicaTemplate {
+	if out.template == nil {
+		out.template = &replicaTemplate{}
+	}
+	return out.template
 }
 
 // source is the place of a line.
