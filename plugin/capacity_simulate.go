@@ -111,6 +111,8 @@ func (f *simulateFlags) validate(event string) (*capacity.Simulation, error) {
 		return nil, usageError("--runs=%d: use a number from 1 to 1000", f.runs)
 	case f.input.flags.Changed("pods") && f.pods < 1 || f.input.flags.Changed("connections") && f.connections < 1 || f.connections > mostConnections:
 		return nil, usageError("--pods must be at least 1, and --connections must be from 1 to %d", mostConnections)
+	case f.pods > capacity.MaxSimulatedPods:
+		return nil, usageError("--pods=%d: use a number from 1 to %d", f.pods, capacity.MaxSimulatedPods)
 	case f.readyAfter < 0:
 		return nil, usageError("--ready-after=%s: use a duration such as 30s, or 0 if no new pods start", f.readyAfter)
 	case f.input.flags.Changed("connection-age") && f.age < 0:

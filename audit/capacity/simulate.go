@@ -58,13 +58,13 @@ func ParseEvent(text string) (Event, error) {
 	return e, nil
 }
 
-// mostSimulated bounds the pods of a simulation.
-const mostSimulated = 1000
+// MaxSimulatedPods is the largest number of istiod pods in a simulation.
+const MaxSimulatedPods = 1000
 
 func parsePods(s string) (int, error) {
 	n, err := strconv.Atoi(s)
-	if err != nil || n < 1 || n > mostSimulated {
-		return 0, fmt.Errorf("use a number of pods from 1 to %d", mostSimulated)
+	if err != nil || n < 1 || n > MaxSimulatedPods {
+		return 0, fmt.Errorf("use a number of pods from 1 to %d", MaxSimulatedPods)
 	}
 	return n, nil
 }
@@ -97,11 +97,15 @@ func (s *Simulation) All(list []result.Istiod) ([]result.Simulated, error) {
 
 // Of simulates the event for an istiod as it was estimated.
 func (s *Simulation) Of(i *result.Istiod) result.Simulated {
-	pods := min(int(i.Settings.Replicas.Value), mostSimulated)
+	pods := min(int(i.Settings.Replicas.Value), MaxSimulatedPods)
 	out := result.Simulated{
 		Revision: i.Revision, Pods: pods, Runs: s.Runs, Bears: i.Reach.Connections100, Comfortable: i.Reach.Connections85,
 		Connections: s.Event.Connections.of(i.Load.Connections), ConnectionAge: i.Settings.ConnectionAge, Assumed: i.Assumed,
 		ConnectionsBefore: i.Load.Connections,
+	}
+	if configured := int(i.Settings.Replicas.Value); configured > pods {
+		out.Assumed = append(slices.Clip(out.Assumed), fmt.Sprintf("istiod has %d pods instead of %d, which is more than a simulation supports",
+			pods, configured))
 	}
 	for _, why := range i.Never {
 		out.Assumed = append(slices.Clip(out.Assumed), "the istiod pods can start, although the following problem would stop them in a real "+
@@ -128,7 +132,7 @@ func (s *Simulation) Of(i *result.Istiod) result.Simulated {
 // early simulates the scale-out to as many pods as the estimate found enough.
 func (s *Simulation) early(i *result.Istiod) *result.Early {
 	before := *s
-	before.Event = Event{Scale: min(i.Enough.Pods, mostSimulated)}
+	before.Event = Event{Scale: min(i.Enough.Pods, MaxSimulatedPods)}
 	out := &result.Early{Pods: i.Enough.Pods}
 	if even := before.Of(i).Even; even != nil {
 		out.Seconds = even.Last
