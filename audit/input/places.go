@@ -99,6 +99,9 @@ func (p *Places) rewrite(r *load.Result) {
 	for i := range r.Rendering.Unanalyzed {
 		root(&r.Rendering.Unanalyzed[i].Object.Source)
 	}
+	for i := range r.Rendering.Removed {
+		root(&r.Rendering.Removed[i].Source)
+	}
 	for _, definitions := range r.Rendering.Definitions {
 		for i := range definitions {
 			root(&definitions[i].Source)

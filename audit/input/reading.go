@@ -253,6 +253,7 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 	}
 	if c.baseRead != nil {
 		tolerateUnchangedFailures(c.baseRead.files, r.files)
+		attributeRemovals(c.baseRead.files, r.files)
 		c.tolerateUnchangedReferences(ctx, c.baseRead, r)
 	}
 	for _, inside := range r.files.Missing {

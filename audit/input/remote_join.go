@@ -205,6 +205,7 @@ func (o *Options) completeRemote(
 		complete.Apply(versions[0].files, versions[0].options)
 	case 2:
 		tolerateUnchangedFailures(versions[0].files, versions[1].files)
+		attributeRemovals(versions[0].files, versions[1].files)
 		placeholder.AddToPair(inputs[0], inputs[1])
 		complete.Pair(versions[0].files, versions[1].files, versions[0].options, versions[1].options)
 	}

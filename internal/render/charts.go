@@ -179,6 +179,8 @@ type renderedChart struct {
 	values         []helm.ValuesFile
 	remote         []helm.Found
 	texts          map[string]bool
+	resources      map[source.ID]bool
+	removed        []Removal
 	disabled       map[string]string // see compareDisabledTemplates
 	skipped        []string          // see helm.TemplateError; nil if the whole chart was rendered
 }
@@ -212,9 +214,10 @@ func (s *step) recordChart(r *release.Release, in *installation, docs []source.D
 
 // attributeChanges points changed resources to the changed values file, or to the release, if the templates are unchanged.
 func (s *step) attributeChanges(r *release.Release, current *renderedChart, docs []source.Document) {
-	current.texts = map[string]bool{}
+	current.texts, current.resources = map[string]bool{}, map[source.ID]bool{}
 	for _, doc := range docs {
-		current.texts[string(doc.Text)] = true
+		doc.Namespace = cmp.Or(doc.Namespace, r.Namespace)
+		current.texts[string(doc.Text)], current.resources[doc.ID] = true, true
 	}
 	s.charts = append(s.charts, current)
 	if s.Base == nil || s.Base.charts[current.key] == nil || s.Base.charts[current.key].templates != current.templates {
@@ -231,4 +234,15 @@ func (s *step) attributeChanges(r *release.Release, current *renderedChart, docs
 			docs[i].Source = edited
 		}
 	}
+	for id := range base.resources {
+		if !current.resources[id] {
+			current.removed = append(current.removed, Removal{id, edited})
+		}
+	}
+}
+
+// Removal is a resource of the base revision that a chart no longer renders, with the edit that causes this.
+type Removal struct {
+	source.ID
+	Source result.Source
 }

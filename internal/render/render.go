@@ -128,6 +128,7 @@ type Summary struct {
 	// A comparison uses the following fields. Loading adds the facts that need decoded resources.
 	Unanalyzed  []Unanalyzed
 	Unconfirmed []Unconfirmed
+	Removed     []Removal // in no particular order
 	Definitions map[source.ID][]Definition
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
 
@@ -250,7 +251,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 			summary.outputs[s.key()] = slices.Clone(s.docs)
 		}
 		for _, chart := range s.charts {
-			summary.charts[chart.key] = chart
+			summary.charts[chart.key], summary.Removed = chart, append(summary.Removed, chart.removed...)
 		}
 		s.docs = append(s.docs, s.leftovers...)
 		for i := range s.docs {
