@@ -10,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
 )
@@ -130,7 +131,7 @@ func newRun(m *mesh.Mesh, o Options, base *Computation) (*run, error) {
 			return nil, err
 		}
 	}
-	r.assembly = &assembly{out: out, ledger: newLedger(o.Details), sizes: o.Sizes}
+	r.assembly = &assembly{out: out, ledger: newLedger(o.Details), sizes: o.Sizes, excluded: map[string][]scope.Exclusion{}}
 	if o.Details {
 		r.indexObjects()
 	}
@@ -175,6 +176,7 @@ func (r *run) all() *Computation {
 		done += len(r.chosen[i])
 	}
 	r.finish(r.mesh)
+	c.excluded = r.excluded
 	return c
 }
 
@@ -254,6 +256,8 @@ type assembly struct {
 	members [][]*mesh.Proxy      // of out.Groups
 	objects map[objectKey]uint32 // indexes in out.Objects; nil: without details
 	sizes   bool                 // Options.Sizes
+
+	excluded map[string][]scope.Exclusion // by scope ID
 }
 
 // add takes a projection in; number tells the audit's number of a reason of it;
@@ -295,7 +299,7 @@ func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.Re
 		if a.objects != nil {
 			s.Scope.Uses = a.uses(s)
 		}
-		a.out.Scopes = append(a.out.Scopes, s.Scope)
+		a.out.Scopes, a.excluded[s.ID] = append(a.out.Scopes, s.Scope), s.ListenerExclusions()
 	}
 	a.ledger.add(view, p)
 }

@@ -24,6 +24,7 @@ type Computation struct {
 	options    Options
 	batches    [][]*batch // of each view; nil: parts are another computation's
 	turnedAway []scope.Exclusion
+	excluded   map[string][]scope.Exclusion
 }
 
 // Mesh is the mesh that was computed.
@@ -32,6 +33,9 @@ func (c *Computation) Mesh() *Mesh { return c.mesh }
 // TurnedAway is what the rules of Options.Watch kept from proxies, each decision once.
 // After a Change it may have some that do not hold any more.
 func (c *Computation) TurnedAway() []scope.Exclusion { return c.turnedAway }
+
+// TurnedAwayIn returns the part of TurnedAway that concerns the outbound listeners of one scope.
+func (c *Computation) TurnedAwayIn(scopeID string) []scope.Exclusion { return c.excluded[scopeID] }
 
 // keep takes in what batches turned away.
 func (c *Computation) keep(batches []*batch) {
@@ -278,6 +282,7 @@ func (r *run) from(c *Computation, touched map[string]bool) *Computation {
 		r.progress(done)
 	}
 	r.finish(r.mesh)
+	out.excluded = r.excluded
 	return out
 }
 

@@ -262,6 +262,7 @@ func (o *diffOptions) analyze(ctx context.Context, g *global, base, head *input.
 		return nil, usageError("no proxy in %s or %s matches %s. To compare the proxies of all namespaces, add -A",
 			base.Label, head.Label, filter)
 	}
+	addFindings := o.startLint(before, after, filter != "")
 	d, err := o.compare(ctx, g, before.Side, after.Side)
 	if err != nil {
 		return nil, unreadError(err)
@@ -270,7 +271,7 @@ func (o *diffOptions) analyze(ctx context.Context, g *global, base, head *input.
 		d.Gaps = append(d.Gaps, explain.Failures(after.Mesh, after.Audit, d.Calls)...)
 	}
 	d.Filter = filter
-	o.findings(before, after, filter != "", d)
+	addFindings(d)
 	if o.seen != nil {
 		d.Gaps = append(d.Gaps, o.seen.Gaps(d)...)
 	}

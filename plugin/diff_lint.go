@@ -5,14 +5,17 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
-// findings tells what lint finds in one of the meshes only.
-func (o *diffOptions) findings(before, after diffSide, narrowed bool, d *result.Diff) {
+// startLint begins to compare the lint findings of both sides. The returned function adds them to the report.
+func (o *diffOptions) startLint(before, after diffSide, narrowed bool) func(*result.Diff) {
+	skipped := "lint checks are skipped when diff compares only selected proxies"
 	switch {
 	case narrowed:
-		d.Findings.NotJudged = "lint checks are skipped when diff compares only selected proxies"
 	case before.computed == nil || after.computed == nil:
-		d.Findings.NotJudged = "lint checks cannot run on a saved scope report; compare with a snapshot or manifests instead"
+		skipped = "lint checks cannot run on a saved scope report; compare with a snapshot or manifests instead"
+	case o.seen != nil: // the comparison first attributes the traffic to workloads
+		return func(d *result.Diff) { lint.Compare(before.computed, after.computed, d, o.rules) }
 	default:
-		lint.Compare(before.computed, after.computed, d, o.rules)
+		return lint.Start(before.computed, after.computed, o.rules)
 	}
+	return func(d *result.Diff) { d.Findings.NotJudged = skipped }
 }

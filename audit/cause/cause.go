@@ -10,7 +10,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/audit/sent"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
@@ -41,15 +40,6 @@ func (f *Finder) allClusters() *snapshot.Snapshot {
 		f.combined = f.mesh.Snapshot.Combined()
 	}
 	return f.combined
-}
-
-// config is what a proxy is sent.
-func (f *Finder) config(p *mesh.Proxy) *sent.Config {
-	config, err := f.ways.Config(p)
-	if err != nil {
-		return &sent.Config{} // whoever followed the call has told of it
-	}
-	return config
 }
 
 // Scope is what a proxy sees of the mesh; nil: there is no proxy.
@@ -139,6 +129,9 @@ func NoPort(svc *mesh.Service, port int) result.Cause {
 func (f *Finder) Unread(view *mesh.View, host string) result.Cause {
 	for i := range f.allClusters().Services {
 		svc := &f.allClusters().Services[i]
+		if !strings.HasPrefix(host, svc.Name) {
+			continue
+		}
 		if full := view.KubernetesHost(svc.Name, svc.Namespace); (full == host || strings.HasPrefix(full, host+".") && strings.Contains(host, ".")) && !view.Selected(svc.Namespace) {
 			return result.Cause{
 				Object: svc.Ref(), Word: NamespaceUnread,

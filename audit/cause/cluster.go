@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -28,7 +27,7 @@ func (f *Finder) NoCluster(p *mesh.Proxy, name string, called int) []result.Caus
 		return []result.Cause{f.Unread(p.View, c.Host)}
 	}
 	if c.Subset != "" {
-		if whole := f.cluster(p, withoutSubset(name, c)); whole != nil {
+		if whole := f.ways.Cluster(p, withoutSubset(name, c)); whole != nil {
 			without := result.Cause{
 				Object: svc.Ref, Word: UnknownSubset, Text: "no DestinationRule" + inConfigCluster(p) + " defines subset " + c.Subset,
 			}
@@ -66,20 +65,10 @@ func withoutSubset(name string, c envoy.ClusterName) string {
 // without a port takes, is not known either.
 func hides(causes []result.Cause) bool { return len(causes) > 0 && causes[0].Word == "exportTo" }
 
-// cluster is one that a proxy has; nil: it has not.
-func (f *Finder) cluster(p *mesh.Proxy, name string) *clusterv3.Cluster {
-	for _, m := range f.config(p).Messages["cds"] {
-		if c, ok := m.(*clusterv3.Cluster); ok && c.GetName() == name {
-			return c
-		}
-	}
-	return nil
-}
-
 // OpensTLS tells whether a proxy opens TLS to a cluster as a DestinationRule says so, not by
 // automatic mutual TLS. known: it has the cluster.
 func (f *Finder) OpensTLS(p *mesh.Proxy, name string) (tls, known bool) {
-	c := f.cluster(p, name)
+	c := f.ways.Cluster(p, name)
 	return calls.AlwaysUsesTLS(c), c != nil
 }
 

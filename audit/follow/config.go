@@ -2,7 +2,9 @@ package follow
 
 import (
 	"slices"
+	"strings"
 
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -25,7 +27,49 @@ func (f *Follower) Work() int { return f.work }
 // Exclusions returns the decisions that keep some subjects out of a proxy's configuration.
 func (f *Follower) Exclusions(p *mesh.Proxy, about func(subject string) bool) []scope.Exclusion {
 	f.work += exclusionsCost * len(p.View.Services)
-	return sent.TurnedAway(p, about)
+	// A prediction for all subjects costs about as much as two for a few, and answers every later question.
+	if f.asked[p]++; f.asked[p] <= 2 {
+		return sent.TurnedAway(p, about)
+	}
+	all, known := f.exclusions[p]
+	if !known {
+		if f.keptExclusions > maxKeptExclusions {
+			clear(f.exclusions)
+			clear(f.asked)
+			f.keptExclusions = 0
+		}
+		all = sent.TurnedAway(p, nil)
+		f.exclusions[p], f.keptExclusions = all, f.keptExclusions+len(all)
+	}
+	var wanted []scope.Exclusion
+	for i := range all {
+		if about(all[i].Subject) {
+			wanted = append(wanted, all[i])
+		}
+	}
+	return wanted
+}
+
+// maxKeptExclusions limits the cache of Exclusions to about 50 MB.
+const maxKeptExclusions = 150_000
+
+// Cluster returns one of a proxy's outbound clusters, or nil. If there is an audit, it costs much less than Config.
+func (f *Follower) Cluster(p *mesh.Proxy, name string) *clusterv3.Cluster {
+	if computed, group := f.network.AuditedGroup(p); group != nil {
+		list := computed.ScopeByID(group.Scope).Resources.CDS
+		i, found := slices.BinarySearchFunc(list, name, func(r *result.Resource, name string) int { return strings.Compare(r.Name, name) })
+		if !found {
+			return nil
+		}
+		cluster, _ := list[i].Message.(*clusterv3.Cluster)
+		return cluster
+	}
+	config, err := f.Config(p)
+	if err != nil {
+		return nil // the trace has reported it
+	}
+	cluster, _ := config.Message("cds", name, nil).(*clusterv3.Cluster)
+	return cluster
 }
 
 // Config is like Engine.Config, but reads the audit if there is one. The result then has the

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/sent"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
@@ -23,6 +24,10 @@ type Follower struct {
 	engines map[*mesh.Proxy]*Engine
 	configs map[*mesh.Proxy]*sent.Config
 	work    int
+
+	asked          map[*mesh.Proxy]int // calls of Exclusions
+	exclusions     map[*mesh.Proxy][]scope.Exclusion
+	keptExclusions int
 }
 
 // Engine is a proxy with its complete predicted configuration.
@@ -39,6 +44,7 @@ func FromAudit(m *mesh.Mesh, computed *result.Audit) *Follower {
 	return &Follower{
 		network: dataplane.FromAudit(m, computed), senders: map[*mesh.View]*sent.Sender{},
 		engines: map[*mesh.Proxy]*Engine{}, configs: map[*mesh.Proxy]*sent.Config{},
+		asked: map[*mesh.Proxy]int{}, exclusions: map[*mesh.Proxy][]scope.Exclusion{},
 	}
 }
 

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -12,11 +13,47 @@ import (
 // and what the rules have Watched. A rule that one of the meshes could not be judged by
 // counts for neither.
 func Compare(base, head *audit.Computation, d *result.Diff, o Options) {
+	Start(base, head, o)(d)
+}
+
+// Start is Compare in two steps. It runs the rules in the background, and the returned function waits for them and fills in d.Findings.
+// Until then, the computations must not be changed.
+func Start(base, head *audit.Computation, o Options) (finish func(d *result.Diff)) {
 	if o.Rules == nil {
 		o.Rules = Rules
 	}
-	o.analyzer = calls.NewAnalyzer()
-	before, after := judged(base, &o), judged(head, &o)
+	changed := changedObjects(base.Audit, head.Audit)
+	sameSettings := sameBesideObjects(base.Mesh().Snapshot, head.Mesh().Snapshot)
+	identical := len(changed) == 0 && sameSettings
+	var before, after *Pass
+	passes := sync.OnceFunc(func() { // also passes a panic on to the caller
+		o.analyzer = calls.NewAnalyzer()
+		before, after = newPass(base, &o), newPass(head, &o)
+		if sameSettings && !identical {
+			before.settled = unroutedOnBothSides(before, after, changed)
+			after.settled = before.settled
+		}
+		before.runAll(o.Rules)
+		after.runAll(o.Rules)
+	})
+	go func() {
+		defer func() { _ = recover() }() // finish raises it again
+		if !identical {
+			passes()
+		}
+	}()
+	return func(d *result.Diff) {
+		if identical && len(d.Inputs)+len(d.Changes) == 0 {
+			d.Findings = result.FindingChanges{New: plain(nil), Fixed: plain(nil), Known: plain(nil), Rules: []result.LintRule{}}
+			return
+		}
+		passes()
+		o.base = base
+		compareFindings(before, after, d, &o)
+	}
+}
+
+func compareFindings(before, after *Pass, d *result.Diff, o *Options) {
 	both := func(f *finding) bool {
 		is := func(r *Rule) bool { return r.ID == f.Rule }
 		return slices.ContainsFunc(before.judged, is) && slices.ContainsFunc(after.judged, is)
@@ -30,13 +67,12 @@ func Compare(base, head *audit.Computation, d *result.Diff, o Options) {
 	brought = slices.DeleteFunc(brought, func(f *finding) bool { return !both(f) })
 	fixed = slices.DeleteFunc(fixed, func(f *finding) bool { return !both(f) })
 	known = slices.DeleteFunc(known, func(f *finding) bool { return !changed[placeOf(f.Object)] })
-	o.base = base
 	after.fix(o.again(), brought)
 	d.Findings = result.FindingChanges{New: plain(brought), Fixed: plain(fixed), Known: plain(known), Rules: []result.LintRule{}}
 	told := slices.Concat(brought, fixed, known)
 	for _, r := range o.Rules {
 		if slices.ContainsFunc(told, func(f *finding) bool { return f.Rule == r.ID }) {
-			d.Findings.Rules = append(d.Findings.Rules, r.describe(&o))
+			d.Findings.Rules = append(d.Findings.Rules, r.describe(o))
 		}
 	}
 }

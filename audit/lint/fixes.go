@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/cause"
-	"github.com/mesh-audit/mesh-audit/audit/edit"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -47,8 +46,7 @@ func (p *Pass) fix(o *Options, list []*finding) (untried int) {
 			if e.Field == "" { // a new resource
 				e.Object.Cluster = f.Object.Cluster
 			}
-			edited, err := edit.Apply(p.input(), e)
-			if err != nil || !p.better(edited, o, f) {
+			if !p.resolves(e, f, o) {
 				continue
 			}
 			f.Fix = append(f.Fix, *e)
@@ -69,45 +67,6 @@ func inTurns(list []*finding) []*finding {
 	out := slices.Clone(list)
 	slices.SortStableFunc(out, func(a, b *finding) int { return turn[a] - turn[b] })
 	return out
-}
-
-// better reports that an edited mesh lacks a finding, and has no error that was not there. The
-// finding's own rule is asked first: most edits that are no use leave it.
-func (p *Pass) better(edited *snapshot.Snapshot, o *Options, without *finding) bool {
-	computed, err := compute(edited, o)
-	if err != nil {
-		return false
-	}
-	type place struct{ rule, kind, namespace, name, field string }
-	at := func(f *finding) place {
-		return place{f.Rule, f.Object.Kind, f.Object.Namespace, result.InCluster(f.Object.Name, f.Object.Cluster), f.Field}
-	}
-	more := map[place]int{} // that came, less those that went
-	for _, f := range p.findings {
-		more[at(f)]--
-	}
-	rules := []*Rule{Find(without.Rule)}
-	for _, r := range o.Rules {
-		if r != rules[0] && (r.Severity == result.SeverityError || strings.HasPrefix(r.ID, "MA1")) {
-			rules = append(rules, r)
-		}
-	}
-	after := newPass(computed, o)
-	for i := range rules {
-		known := len(after.findings)
-		after.run(rules[i : i+1])
-		found := after.findings[known:]
-		for _, f := range found {
-			more[at(f)]++
-		}
-		if more[at(without)] >= 0 || slices.ContainsFunc(found, func(f *finding) bool {
-			unchanged := at(f) == at(without) && sameDescription(&f.Finding, &without.Finding)
-			return unchanged || f.Severity == result.SeverityError && more[at(f)] > 0
-		}) {
-			return false
-		}
-	}
-	return true
 }
 
 // reportDeadEnd is Report of a finding whose fixes are, after its own, those of a dead end's

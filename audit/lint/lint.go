@@ -6,6 +6,7 @@ package lint
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
@@ -29,8 +30,9 @@ type Options struct {
 	// Progress is called as proxies are finished; nil: not at all.
 	Progress func(done, total int)
 
-	analyzer *calls.Analyzer    // for the two sides of a diff, which share most messages; can be nil
-	base     *audit.Computation // of a diff, which meshes with a suggested fix can reuse; can be nil
+	observed func() iter.Seq2[string, string] // see Pass.observed
+	analyzer *calls.Analyzer                  // for the two sides of a diff, which share most messages; can be nil
+	base     *audit.Computation               // of a diff, which meshes with a suggested fix can reuse; can be nil
 }
 
 // Watched are the decisions that the rules ask a computation for (audit.Options.Watch).
@@ -85,10 +87,15 @@ func compute(snap *snapshot.Snapshot, o *Options) (*audit.Computation, error) {
 // judged runs the rules on a mesh that is computed.
 func judged(c *audit.Computation, o *Options) *Pass {
 	p := newPass(c, o)
-	p.run(o.Rules)
+	p.runAll(o.Rules)
+	return p
+}
+
+// runAll runs the rules, and notes what none of them could analyze.
+func (p *Pass) runAll(rules []*Rule) {
+	p.run(rules)
 	p.outside()
 	p.listSkipped()
-	return p
 }
 
 // told are the findings, worst first, without those that their objects accept.

@@ -10,7 +10,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/sent"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/yamltext"
 )
@@ -172,7 +171,7 @@ func (p *Pass) misnamed(view *mesh.View, vs *mesh.VirtualService) (found bool) {
 // nobody is there to have one.
 func (p *Pass) notRouted(view *mesh.View, vs *mesh.VirtualService) *result.Reason {
 	why, known := p.unrouted[vs]
-	if !known {
+	if !known && (p.settled == nil || !p.settled(vs)) {
 		why = p.whyNotRouted(view, vs)
 		p.unrouted[vs] = why
 	}
@@ -180,7 +179,6 @@ func (p *Pass) notRouted(view *mesh.View, vs *mesh.VirtualService) *result.Reaso
 }
 
 func (p *Pass) whyNotRouted(view *mesh.View, vs *mesh.VirtualService) *result.Reason {
-	about := func(r *result.Reason) bool { return r.Object == vs.Ref() }
 	names := vs.Spec.GetGateways()
 	if len(names) == 0 || slices.Contains(names, "mesh") {
 		for _, host := range vs.Spec.GetHosts() {
@@ -190,14 +188,14 @@ func (p *Pass) whyNotRouted(view *mesh.View, vs *mesh.VirtualService) *result.Re
 			}
 		}
 		if at := sidecarNear(view, vs.Namespace); at != nil {
-			return p.turnedAwayBy(sent.NotRouted, at, vs.Spec.GetHosts(), about)
+			return p.notRoutedAt(at, vs)
 		}
 		return nil
 	}
 	for _, proxy := range p.gateways() {
 		merged := p.merged(proxy)
 		if proxy.View == view && merged != nil && slices.ContainsFunc(names, func(name string) bool { return slices.Contains(merged.Names, name) }) {
-			return p.turnedAwayBy(sent.NotRouted, proxy, vs.Spec.GetHosts(), about)
+			return p.notRoutedAt(proxy, vs)
 		}
 	}
 	return nil

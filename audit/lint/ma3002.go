@@ -3,9 +3,10 @@ package lint
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
@@ -55,11 +56,10 @@ func (p *Pass) capturingHost(host string, g *result.Group) string {
 
 // conflicting are the groups in whose scope a conflict is.
 func (p *Pass) conflicting(host string, why *result.Reason) (out []*result.Group) {
-	for s, at := range p.scopes() {
-		if at.Kind != mesh.SidecarProxy || !hasHost(s, host) {
-			continue
-		}
-		if p.turnedAway(at, []string{host}, func(r *result.Reason) bool { return r.Rule == why.Rule && r.Object == why.Object }) != nil {
+	for s := range p.scopes() {
+		if slices.ContainsFunc(p.computed.TurnedAwayIn(s.ID), func(e scope.Exclusion) bool {
+			return e.Subject == host && e.Reason.Rule == why.Rule && e.Reason.Object == why.Object
+		}) && hasHost(s, host) {
 			out = append(out, p.groups[s.ID]...)
 		}
 	}

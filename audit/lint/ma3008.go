@@ -29,7 +29,7 @@ var sidecarCutsUsedHost = &Rule{
 				byName[name] = append(byName[name], g)
 			}
 		}
-		for host, caller := range p.traffic.Calls() {
+		for host, caller := range p.observed() {
 			for _, g := range byName[caller] {
 				p.cutOff(g, host, "The traffic data shows requests from "+p.nameOf(g)+" to this host.", result.SeverityError)
 			}
@@ -71,8 +71,11 @@ func (p *Pass) cutOff(g *result.Group, host, why string, severity result.Severit
 		return
 	}
 	outcome := follow.Worst(end).Outcome
+	if outcome.Fate < calls.Refused {
+		return
+	}
 	causes := p.Causes.TurnedAway(at, svc.Host)
-	if outcome.Fate < calls.Refused || len(causes) == 0 || causes[0].Object.Kind != "Sidecar" {
+	if len(causes) == 0 || causes[0].Object.Kind != "Sidecar" {
 		return
 	}
 	site := cause.Site{Proxy: at, Cluster: envoy.ParseClusterName(envoy.OutboundCluster(svc.Ports[0].Number, "", svc.Host)), Host: svc.Host, Port: svc.Ports[0].Number, HTTP: true}
@@ -86,12 +89,15 @@ func (p *Pass) cutOff(g *result.Group, host, why string, severity result.Severit
 // leadsToHost reports that a route or filter chain of a scope leads to a host: a Sidecar may leave it out,
 // and have its clusters by the routes of others.
 func (p *Pass) leadsToHost(s *result.Scope, host string) bool {
-	for cluster := range p.leads(s) {
-		if strings.HasSuffix(cluster, "|"+host) {
-			return true
+	if p.ledHosts[s] == nil {
+		p.ledHosts[s] = map[string]bool{}
+		for cluster := range p.leads(s) {
+			if i := strings.LastIndexByte(cluster, '|'); i >= 0 {
+				p.ledHosts[s][cluster[i+1:]] = true
+			}
 		}
 	}
-	return false
+	return p.ledHosts[s][host]
 }
 
 // callTo is an ordinary call to the first port of a service.

@@ -3,6 +3,7 @@ package lint
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -27,33 +28,42 @@ type Pass struct {
 	// Conflicts are service ports that another one keeps from a listener (LDS-9).
 	Conflicts []scope.Exclusion
 
-	find       func(string) *Rule // Find, which rules cannot call: it knows them all
-	rule       *Rule
-	judged     []*Rule
-	findings   []*finding
-	said       map[saying]*finding
-	notJudged  []result.Unjudged
-	asked      int                        // see ask
-	budget     int64                      // bytes that a connection may have; 0: any
-	severities map[string]result.Severity // instead of the rules' own, by id
-	smallCosts bool                       // tell of them, too
-	traffic    *traffic.Seen              // nil: it is not known who calls whom
-	unused     []unusedRule
-	work       map[string][]workload                   // see workloads
-	lost       map[lostKey][]lostHost                  // see lostHosts
-	calls      *explain.Calls                          // nil: none was explained yet
-	unrouted   map[*mesh.VirtualService]*result.Reason // see notRouted
+	find         func(string) *Rule // Find, which rules cannot call: it knows them all
+	computed     *audit.Computation
+	rule         *Rule
+	judged       []*Rule
+	findings     []*finding
+	said         map[saying]*finding
+	notJudged    []result.Unjudged
+	asked        int                              // see ask
+	budget       int64                            // bytes that a connection may have; 0: any
+	severities   map[string]result.Severity       // instead of the rules' own, by id
+	smallCosts   bool                             // tell of them, too
+	traffic      *traffic.Seen                    // nil: it is not known who calls whom
+	observed     func() iter.Seq2[string, string] // traffic.Calls, shared by the passes of one command
+	unused       []unusedRule
+	work         map[string][]workload                   // see workloads
+	placeholders map[result.Ref]bool                     // see isPlaceholder
+	selections   map[string]selecting                    // see selected
+	lost         map[lostKey][]lostHost                  // see lostHosts
+	calls        *explain.Calls                          // nil: none was explained yet
+	unrouted     map[*mesh.VirtualService]*result.Reason // see notRouted
+	routing      map[routingKey][]scope.Exclusion        // see notRoutedAt
+	// settled reports a VirtualService whose missing routes need no explanation, because they will not be reported. It can be nil.
+	settled  func(*mesh.VirtualService) bool
+	controls map[string]*Pass // see control
 
-	groups  map[string][]*result.Group // by scope; those whose calls all come to their proxies first
-	first   map[string]*mesh.Proxy     // of each group
-	dead    []*deadEnd                 // see deadEnds
-	leading map[result.Ref]bool        // objects whose routes are dead ends; nil: see isDeadEnd
-	swept   bool
-	bound   map[result.Ref]bool               // VirtualServices of gateways; nil: see forGateways
-	led     map[*result.Scope]map[string]bool // see leads
-	routes  map[string]map[string]bool        // see routed
-	routers map[string][]result.Ref           // see routersOfHosts
-	parts   map[string][]placedPart           // see partsOf
+	groups   map[string][]*result.Group // by scope; those whose calls all come to their proxies first
+	first    map[string]*mesh.Proxy     // of each group
+	dead     []*deadEnd                 // see deadEnds
+	leading  map[result.Ref]bool        // objects whose routes are dead ends; nil: see isDeadEnd
+	swept    bool
+	bound    map[result.Ref]bool               // VirtualServices of gateways; nil: see forGateways
+	led      map[*result.Scope]map[string]bool // see leads
+	ledHosts map[*result.Scope]map[string]bool // see leadsToHost
+	routes   map[string]map[string]bool        // see routed
+	routers  map[string][]result.Ref           // see routersOfHosts
+	parts    map[string][]placedPart           // see partsOf
 
 	byNamespace map[string][]*result.Group // "" has all groups; see guarded
 	ambient     func() *ambientMesh
@@ -61,11 +71,16 @@ type Pass struct {
 
 func newPass(c *audit.Computation, o *Options) *Pass {
 	p := &Pass{
+		computed: c, selections: map[string]selecting{}, controls: map[string]*Pass{}, routing: map[routingKey][]scope.Exclusion{},
 		find: Find, Audit: c.Audit, Mesh: c.Mesh(), groups: map[string][]*result.Group{}, Conflicts: c.TurnedAway(),
 		said: map[saying]*finding{}, unrouted: map[*mesh.VirtualService]*result.Reason{}, led: map[*result.Scope]map[string]bool{},
-		lost: map[lostKey][]lostHost{},
+		lost: map[lostKey][]lostHost{}, ledHosts: map[*result.Scope]map[string]bool{},
 	}
 	p.budget, p.severities, p.smallCosts, p.traffic = o.Budget, o.Severities, o.SmallCosts, o.Traffic
+	if o.observed == nil && o.Traffic != nil {
+		o.observed = sync.OnceValue(o.Traffic.Calls)
+	}
+	p.observed = o.observed
 	p.Ways = follow.FromAudit(p.Mesh, p.Audit)
 	if o.analyzer != nil {
 		p.Ways.Network().Analyzer = o.analyzer

@@ -12,11 +12,19 @@ import (
 
 // isPlaceholder reports whether an object only represents a resource that is missing from the input.
 func (p *Pass) isPlaceholder(ref result.Ref) bool {
-	key := snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}
-	return slices.ContainsFunc(p.input().In(ref.Cluster).Tables(), func(t snapshot.Table) bool {
-		m := t.Find(key)
-		return m != nil && m.Placeholder()
-	})
+	if p.placeholders == nil {
+		p.placeholders = map[result.Ref]bool{}
+		for name, cluster := range p.input().Clusters() {
+			for _, table := range cluster.Tables() {
+				for m := range table.All() {
+					if m.Placeholder() {
+						p.placeholders[result.Ref{Kind: m.Kind, Namespace: m.Namespace, Name: m.Name, Cluster: name}] = true
+					}
+				}
+			}
+		}
+	}
+	return p.placeholders[result.Ref{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name, Cluster: ref.Cluster}]
 }
 
 // dependsOnAssumedIdentity records a policy as unchecked if it denies a gateway whose real identity it may allow.

@@ -98,19 +98,48 @@ func sidecarNear(view *mesh.View, namespaces ...string) *mesh.Proxy {
 // each port that others have: it counts only if nothing else was decided. To ask makes the config anew, so that large
 // meshes are asked a limited number of times: what is left is not judged.
 func (p *Pass) turnedAway(at *mesh.Proxy, subjects []string, is func(*result.Reason) bool) *result.Reason {
-	return p.turnedAwayBy(sent.TurnedAway, at, subjects, is)
-}
-
-// exclusionSource is sent.TurnedAway, or a faster function that covers fewer resource types.
-type exclusionSource func(*mesh.Proxy, func(subject string) bool) []scope.Exclusion
-
-func (p *Pass) turnedAwayBy(source exclusionSource, at *mesh.Proxy, subjects []string, is func(*result.Reason) bool) *result.Reason {
 	if !p.ask(at.View) {
 		return nil
 	}
-	turned := source(at, func(subject string) bool {
-		return slices.ContainsFunc(subjects, func(s string) bool { return strings.EqualFold(s, subject) })
-	})
+	return firstAgainst(p.Ways.Exclusions(at, anyOf(subjects)), is)
+}
+
+// anyOf returns a test for some names, in any case.
+func anyOf(names []string) func(string) bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[strings.ToLower(name)] = true
+	}
+	return func(name string) bool { return set[strings.ToLower(name)] }
+}
+
+type routingKey struct {
+	proxy     *mesh.Proxy
+	namespace string
+}
+
+// notRoutedAt is like turnedAway for the routes of a VirtualService. One prediction answers for all unused VirtualServices of
+// its namespace.
+func (p *Pass) notRoutedAt(at *mesh.Proxy, vs *mesh.VirtualService) *result.Reason {
+	key := routingKey{at, vs.Namespace}
+	if _, known := p.routing[key]; !known {
+		if !p.ask(at.View) {
+			return nil
+		}
+		var hosts []string
+		for _, other := range at.View.VirtualServices {
+			if other.Namespace == vs.Namespace && !p.hasRoutes(other) {
+				hosts = append(hosts, other.Spec.GetHosts()...)
+			}
+		}
+		p.routing[key] = sent.NotRouted(at, anyOf(hosts))
+	}
+	about := anyOf(vs.Spec.GetHosts())
+	turned := slices.DeleteFunc(slices.Clone(p.routing[key]), func(e scope.Exclusion) bool { return !about(e.Subject) })
+	return firstAgainst(turned, func(r *result.Reason) bool { return r.Object == vs.Ref() })
+}
+
+func firstAgainst(turned []scope.Exclusion, is func(*result.Reason) bool) *result.Reason {
 	i := slices.IndexFunc(turned, func(e scope.Exclusion) bool { return e.Reason.Rule != "RDS-4" && is(&e.Reason) })
 	if i < 0 {
 		i = slices.IndexFunc(turned, func(e scope.Exclusion) bool { return is(&e.Reason) })

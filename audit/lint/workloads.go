@@ -1,6 +1,8 @@
 package lint
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -66,13 +68,19 @@ type selecting struct {
 
 // selected looks for the workloads of a selector.
 func (p *Pass) selected(namespace string, selector map[string]string) (out selecting) {
+	key := fmt.Sprint(namespace, selector)
+	if known, found := p.selections[key]; found {
+		return known
+	}
+	defer func() { p.selections[key] = out }()
 	if slices.ContainsFunc(p.workloads(namespace), func(w workload) bool { return includes(w.labels, selector) }) {
 		return selecting{any: true, seen: true}
 	}
+	var previous map[string]string
 	for _, w := range p.workloads(namespace) {
 		out.seen = out.seen || !p.madeElsewhere(w.namespace)
-		if out.meant == nil {
-			out.meant = snapshot.NearLabels(w.labels, selector)
+		if out.meant == nil && !maps.Equal(w.labels, previous) { // replicas are adjacent
+			out.meant, previous = snapshot.NearLabels(w.labels, selector), w.labels
 		}
 	}
 	return out

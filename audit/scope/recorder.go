@@ -16,6 +16,7 @@ type Recorder struct {
 	watched    []string                  // rules whose exclusions are kept all the same
 	exclusions []Exclusion
 	seen       map[Exclusion]bool
+	capture    *[]Exclusion // see During
 }
 
 // Exclusion is one thing turned away, and why.
@@ -72,10 +73,21 @@ func (r *Recorder) Excluded(subject string, reason result.Reason) {
 		return
 	}
 	e := Exclusion{subject, reason}
+	if r.capture != nil {
+		*r.capture = append(*r.capture, e)
+	}
 	if !r.seen[e] {
 		r.seen[e] = true
 		r.exclusions = append(r.exclusions, e)
 	}
+}
+
+// During returns the exclusions that are kept while build runs, including those that were already known.
+func (r *Recorder) During(build func()) (exclusions []Exclusion) {
+	r.capture = &exclusions
+	build()
+	r.capture = nil
+	return exclusions
 }
 
 // Reasons are the interned reasons; a ReasonID is an index into them.

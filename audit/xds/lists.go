@@ -52,6 +52,7 @@ type listeners struct {
 	byAddress map[string][]*listener.Listener // those that the proxy with the address does not get
 	routeUses map[string]int                  // by route configuration
 	sizings   map[listener.Sizes]*sizing
+	excluded  []scope.Exclusion
 }
 
 func (b *Builder) listenersOf(s *scope.Scope, all []*listener.Listener) *listeners {

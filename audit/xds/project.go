@@ -24,7 +24,12 @@ type ScopeResult struct {
 	Groups []*GroupResult
 	Fans   []TypeFan // what its resources weigh for each service
 	scope  *scope.Scope
+
+	excluded []scope.Exclusion
 }
+
+// ListenerExclusions returns the watched decisions that keep something out of the scope's outbound listeners.
+func (s *ScopeResult) ListenerExclusions() []scope.Exclusion { return s.excluded }
 
 // Namespace is that of its proxies.
 func (s *ScopeResult) Namespace() string { return s.scope.Namespace }
@@ -99,6 +104,9 @@ func (b *Builder) projectScope(s *scope.Scope, members []*mesh.Proxy) *ScopeResu
 	out := &ScopeResult{Fans: sh.fans, scope: s}
 	out.Resources = sh.Resources
 	out.By, out.Text = describe(s)
+	if sh.listeners != nil {
+		out.excluded = sh.listeners.excluded
+	}
 	own := map[string]*ownPart{}
 	groups := map[groupKey]*GroupResult{}
 	for _, p := range members {
@@ -167,7 +175,8 @@ func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy, common
 		key := b.listeners.KeyOf(s, p)
 		sh.listeners = common.listeners[key]
 		if sh.listeners == nil {
-			sh.listeners = b.listenersOf(s, b.listeners.Outbound(s, p))
+			excluded := b.run.Rec.During(func() { sh.listeners = b.listenersOf(s, b.listeners.Outbound(s, p)) })
+			sh.listeners.excluded = excluded
 			common.listeners[key] = sh.listeners
 		}
 		sh.use("lds", sh.listeners.list)

@@ -46,6 +46,9 @@ func (b *Builder) replicasOf(p *mesh.Proxy) *replicaCache {
 func (b *Builder) sharedClusters(s *scope.Scope, p *mesh.Proxy) (clusters, endpoints *list) {
 	build := func() (*list, *list) {
 		all := b.clusters.Outbound(s, p)
+		if b.run.ExclusionsOnly {
+			return b.listOf(s, all), b.listOf(s, nil)
+		}
 		return b.listOf(s, all), b.listOf(s, b.clusters.LoadAssignments(s, p, all))
 	}
 	if !b.mayHaveReplicas(p) {

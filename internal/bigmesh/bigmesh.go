@@ -36,14 +36,19 @@ type Shape struct {
 	Rules           int // services with a DestinationRule of their own
 	Policies        int // services with an AuthorizationPolicy
 	External        int // ServiceEntries of one host
+	Faults          int // resources with a mistake that lint reports
 
 	Ztunnels int // if not 0, the number of nodes; pods without a sidecar are then in ambient mode, with one waypoint per namespace
 }
 
 // Shapes are the meshes that the project's bars are measured on.
 var Shapes = map[string]Shape{
-	"open":     {Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20},
-	"scoped":   {Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20, Sidecars: 50, Imports: 3},
+	"open":   {Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20},
+	"scoped": {Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20, Sidecars: 50, Imports: 3},
+	"faulty": {
+		Namespaces: 30, Services: 240, Endpoints: 300, Proxies: 300, Rules: 80, VirtualServices: 20, External: 20, Sidecars: 20, Imports: 12,
+		Faults: 200,
+	},
 	"large":    {Namespaces: 1000, Services: 20_000, Endpoints: 200_000, Proxies: 100_000, Rules: 1000, VirtualServices: 1000, External: 100, Sidecars: 1000, Imports: 3},
 	"huge":     {Namespaces: 1000, Services: 20_000, Endpoints: 200_000, Proxies: 1_000_000, Rules: 1000, VirtualServices: 1000, External: 100, Sidecars: 1000, Imports: 3},
 	"flat":     {Namespaces: 1000, Services: 20_000, Endpoints: 200_000, Proxies: 100_000, Rules: 1000, VirtualServices: 1000, External: 100},

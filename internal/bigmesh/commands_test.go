@@ -15,6 +15,7 @@ import (
 
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/bigmesh"
 	"github.com/mesh-audit/mesh-audit/internal/meshtest"
 )
@@ -80,25 +81,31 @@ func (w *workspace) compare(b *testing.B, args, reference, unit string) {
 }
 
 // BenchmarkCommands measures lint and diff relative to scope, on meshes in which a quarter of the
-// services have an AuthorizationPolicy. The shape "large" runs only if BIGMESH_LARGE is set.
+// services have an AuthorizationPolicy. "open" has 250 old faults, and "faulty" has 200 among 300 proxies.
+// The shape "large" runs only if BIGMESH_LARGE is set.
 func BenchmarkCommands(b *testing.B) {
 	w := newWorkspace(b)
 	w.write(b, "policy.yaml", meshtest.Object("AuthorizationPolicy", "shop-0000/read-only", "rules: [{to: [{operation: {methods: [GET]}}]}]"))
 	w.write(b, "sidecar.yaml", meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [./*, istio-system/*]}]"))
 	w.write(b, "strict.yaml", meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}"))
 	w.write(b, "peer.yaml", meshtest.Object("PeerAuthentication", "shop-0000/default", "mtls: {mode: STRICT}"))
-	for _, shape := range []string{"open", "scoped", "edge", "large"} {
+	for _, shape := range []string{"open", "faulty", "scoped", "edge", "large"} {
 		b.Run(shape, func(b *testing.B) {
 			if shape == "large" && os.Getenv("BIGMESH_LARGE") == "" {
 				b.Skip("takes minutes")
 			}
 			file := shape + ".snap"
-			w.run(b, w.generator, fmt.Sprintf("-shape %s -policies %d -format snap -o %s", shape, bigmesh.Shapes[shape].Services/4, file))
+			quarter, faults := bigmesh.Shapes[shape].Services/4, bigmesh.Shapes[shape].Faults
+			if shape == "open" {
+				faults = quarter
+			}
+			w.run(b, w.generator, fmt.Sprintf("-shape %s -policies %d -faults %d -format snap -o %s", shape, quarter, faults, file))
 			w.write(b, "route.yaml", editedRoute(b, bigmesh.Shapes[shape], ""))
 			w.write(b, "subset.yaml", editedRoute(b, bigmesh.Shapes[shape], "missing"))
 			for _, command := range []struct{ name, args string }{
 				{"scope", "scope -f " + file},
 				{"lint", "lint -f " + file},
+				{"unchanged", "diff " + file + " " + file},
 				{"route", "diff --base " + file + " -f route.yaml"},
 				{"policy", "diff --base " + file + " -f policy.yaml"},
 				{"subset", "diff --base " + file + " -f subset.yaml"},
@@ -111,6 +118,43 @@ func BenchmarkCommands(b *testing.B) {
 			}
 		})
 	}
+}
+
+// BenchmarkTraffic measures diff with 6,000 observed pairs of a client and a host, relative to the same diff without them.
+func BenchmarkTraffic(b *testing.B) {
+	const workloads, hostsPerClient, perNamespace = 400, 15, 10
+	var mesh, traffic strings.Builder
+	for i := range workloads {
+		name := fmt.Sprintf("n%d/a%d", i/perNamespace, i)
+		if i%perNamespace == 0 {
+			mesh.WriteString(meshtest.Namespaces(fmt.Sprint("n", i/perNamespace)))
+		}
+		mesh.WriteString(meshtest.Workload{Name: name}.String())
+		mesh.WriteString(meshtest.Object("Service", name, fmt.Sprintf("selector: {app: a%d}", i), "ports: [{name: http, port: 80}]"))
+		for step := range hostsPerClient {
+			to := (i + 23*(step+1)) % workloads
+			fmt.Fprintf(&traffic, "n%d,a%d,a%d.n%d.svc.cluster.local\n", i/perNamespace, i, to, to/perNamespace)
+		}
+	}
+	w := newWorkspace(b)
+	w.write(b, "apps.yaml", mesh.String())
+	w.write(b, "traffic.csv", traffic.String())
+	w.write(b, "own.yaml", meshtest.Object("Sidecar", "n0/default", "outboundTrafficPolicy: {mode: REGISTRY_ONLY}", "egress: [{hosts: [./*]}]"))
+	const diff = "diff --on apps.yaml -f own.yaml"
+	w.compare(b, diff+" --traffic traffic.csv", diff, "times-without")
+}
+
+// BenchmarkJSON measures scope on JSON manifests, relative to a snapshot of the same mesh. The shape is "large" if BIGMESH_LARGE is
+// set, and otherwise a tenth of it.
+func BenchmarkJSON(b *testing.B) {
+	shape := "-shape large"
+	if os.Getenv("BIGMESH_LARGE") == "" {
+		shape += " -namespaces 100 -sidecars 100 -services 2000 -endpoints 20000 -proxies 10000 -rules 100 -virtualservices 100 -external 10"
+	}
+	w := newWorkspace(b)
+	w.run(b, w.generator, shape+" -format json -o mesh.json")
+	w.run(b, w.generator, shape+" -format snap -o mesh.snap")
+	w.compare(b, "scope -f mesh.json", "scope -f mesh.snap", "times-snapshot")
 }
 
 // editedRoute returns the first VirtualService of a mesh without its last route. The other route goes to the given subset.

@@ -74,6 +74,9 @@ func (m *mesh) config() {
 	for i := range m.VirtualServices {
 		m.virtualService(i)
 	}
+	for i := range m.Faults {
+		m.fault(i)
+	}
 	for i := range m.Policies {
 		m.policy(i)
 	}

@@ -24,6 +24,9 @@ func acceptHTTP10() *corev3.Http1ProtocolOptions {
 // build makes the listener of an entry; nil: an EnvoyFilter removes it (SIZE-13,
 // SIZE-14; Istio listener.go buildListenerFromEntry).
 func (o *outboundBuilder) build(e *listenerEntry) *Listener {
+	if o.ExclusionsOnly && !o.patches.RemovesFromListeners() {
+		return outline(e)
+	}
 	key, shared := o.memoKey(e)
 	built := o.listeners.built[key]
 	if !shared || built == nil {
@@ -42,6 +45,18 @@ func (o *outboundBuilder) build(e *listenerEntry) *Listener {
 		out.Service = e.service
 	}
 	return out
+}
+
+// outline returns a listener with only its name and the names of its route configurations.
+func outline(e *listenerEntry) *Listener {
+	l := &Listener{}
+	l.Name = listenerName(e.bind.primary(), e.port.Number)
+	for _, c := range e.chains {
+		if c.http != nil && c.http.rds != "" {
+			l.Routes = append(l.Routes, c.http.rds)
+		}
+	}
+	return l
 }
 
 // message makes an entry's Envoy message; fallthrough filters are for the

@@ -54,6 +54,16 @@ func (e *Set) Of(kind networking.EnvoyFilter_ApplyTo) []*Patch {
 	return e.byApplyTo[kind]
 }
 
+// RemovesFromListeners reports whether a patch can remove a listener, a filter chain or a connection manager.
+func (e *Set) RemovesFromListeners() bool {
+	removes := func(p *Patch) bool {
+		return p.Operation == networking.EnvoyFilter_Patch_REMOVE || p.Operation == networking.EnvoyFilter_Patch_REPLACE
+	}
+	return slices.ContainsFunc(e.Of(networking.EnvoyFilter_LISTENER), removes) ||
+		slices.ContainsFunc(e.Of(networking.EnvoyFilter_FILTER_CHAIN), removes) ||
+		slices.ContainsFunc(e.Of(networking.EnvoyFilter_NETWORK_FILTER), removes)
+}
+
 // adding are the patches that add something of a kind in a context. One for any
 // context does not add to what is inbound.
 func (e *Set) adding(kind networking.EnvoyFilter_ApplyTo, context networking.EnvoyFilter_PatchContext) []*Patch {

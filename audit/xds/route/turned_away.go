@@ -1,6 +1,7 @@
 package route
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -21,7 +22,7 @@ func (b *Builder) tellHosts(x *listenerIndex, ps *portServices) {
 		return
 	}
 	for _, vs := range x.VirtualServices {
-		if b.matches(ps, vs) {
+		if b.cannotExplain(vs) || b.matches(ps, vs) {
 			continue
 		}
 		for _, host := range vs.Spec.GetHosts() {
@@ -32,6 +33,13 @@ func (b *Builder) tellHosts(x *listenerIndex, ps *portServices) {
 			})
 		}
 	}
+}
+
+// cannotExplain reports whether only exclusions are wanted, and a VirtualService has no bearing on their subjects.
+func (b *Builder) cannotExplain(vs *mesh.VirtualService) bool {
+	return b.ExclusionsOnly && !slices.ContainsFunc(vs.Spec.GetHosts(), func(host string) bool {
+		return strings.HasPrefix(host, "*") || b.Rec.ExplainsSubject(b.hostKey(host))
+	})
 }
 
 // routes names the route configuration in a text.
@@ -45,7 +53,7 @@ func (ps *portServices) routes() string {
 // tellProtocols tells which services have the port for something else than HTTP.
 func (b *Builder) tellProtocols(ps *portServices) {
 	for _, svc := range ps.list {
-		if svc.Resolution == mesh.Alias {
+		if svc.Resolution == mesh.Alias || !b.Rec.ExplainsSubject(b.hostKey(svc.Host)) {
 			continue
 		}
 		for _, port := range ps.ports(svc) {

@@ -35,7 +35,7 @@ func (b *Builder) buildHosts(x *listenerIndex, port int) []virtualHost {
 	b.tellHosts(x, ps)
 	groups := make([]hostGroup, 0, len(ps.list))
 	for _, vs := range x.VirtualServices {
-		if port == 80 || b.matches(ps, vs) {
+		if !b.cannotExplain(vs) && (port == 80 || b.matches(ps, vs)) {
 			groups = append(groups, b.hostGroups(current.scope, current.proxy, x, ps, vs)...)
 		}
 	}

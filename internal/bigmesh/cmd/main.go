@@ -72,6 +72,7 @@ func parse(args []string) (*options, error) {
 		{"virtualservices", "VirtualServices", &s.VirtualServices},
 		{"rules", "DestinationRules", &s.Rules},
 		{"policies", "AuthorizationPolicies", &s.Policies},
+		{"faults", "resources with a mistake", &s.Faults},
 		{"external", "ServiceEntries", &s.External},
 	} {
 		fs.Func(f.name, f.usage, func(v string) error {
