@@ -216,7 +216,7 @@ func (s *step) recordChart(r *release.Release, in *installation, docs []source.D
 func (s *step) attributeChanges(r *release.Release, current *renderedChart, docs []source.Document) {
 	current.texts, current.resources = map[string]bool{}, map[source.ID]bool{}
 	for _, doc := range docs {
-		doc.Namespace = cmp.Or(doc.Namespace, r.Namespace)
+		doc.Namespace = cmp.Or(doc.Namespace, r.Namespace, s.Namespace)
 		current.texts[string(doc.Text)], current.resources[doc.ID] = true, true
 	}
 	s.charts = append(s.charts, current)
