@@ -159,6 +159,8 @@ func TestVerdicts(t *testing.T) {
 		"secret.yaml": secretValues("{token: MARKER-1, client: MARKER-web}"),
 	}).with(chartWith("{}", allowOnly("shop/cart", "cluster.local/ns/shop/sa/{{ .Values.client }}")+strings.Replace(
 		storefront["route.yaml"], "timeout: 10s", "headers: {request: {set: {authorization: '{{ .Values.token }}'}}}", 1)))
+	const toCart = "route: [{destination: {host: cart}}]}, {timeout"
+	paths := storefront.edited(t, "route.yaml", "{timeout", "{match: [{uri: {prefix: /cart}}, {uri: {prefix: /pay}}], "+toCart)
 	invalid := storefront.edited(t, "route.yaml", "hosts: [", "hosts: [[")
 	const patch = "{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: edge, name: other}, spec: {template: {spec: {priorityClassName: a}}}}"
 	const pod = "serviceAccountName: web"
@@ -199,8 +201,10 @@ func TestVerdicts(t *testing.T) {
 		"old copy hides an edit": {
 			[]repository{storefront, storefront.edited(t, "cart.yaml", "port: 80,", "port: 81,").with(repository{"old/cart.yaml": storefront["cart.yaml"]})},
 			noVerdict},
-		"scheduling patch": {[]repository{storefront, storefront.with(repository{"patch.yaml": patch})}, passes},
-		"unanalyzed field": {[]repository{storefront, storefront.edited(t, "shop.yaml", pod, pod+", runtimeClassName: gvisor")}, noVerdict},
+		"path falls through to the default": {[]repository{paths, paths.edited(t, "route.yaml", ", {uri: {prefix: /pay}}", "")}, noVerdict},
+		"all paths move to the default":     {[]repository{paths, storefront}, passes},
+		"scheduling patch":                  {[]repository{storefront, storefront.with(repository{"patch.yaml": patch})}, passes},
+		"unanalyzed field":                  {[]repository{storefront, storefront.edited(t, "shop.yaml", pod, pod+", runtimeClassName: gvisor")}, noVerdict},
 		"misspelled release": {
 			[]repository{storefront, wiki.edited(t, "wiki.yaml", "HelmRelease", "Helmrelease")}, noVerdict},
 	} {

@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -156,7 +157,8 @@ func (f *footprint) touches(d *result.Diagnostic) bool {
 	// Without a selector, it validates the same tokens wherever a request goes. Only rules about tokens depend on it.
 	if skipped.kind == "RequestAuthentication" && !words["selector"] && !words["targetRefs"] && !words["targetRef"] &&
 		slices.Contains(f.roots, skipped.namespace) {
-		return f.kinds["RequestAuthentication"] || f.words["requestPrincipals"] || f.words["notRequestPrincipals"] || f.words["auth"]
+		return f.kinds["RequestAuthentication"] || f.words["requestPrincipals"] || f.words["notRequestPrincipals"] ||
+			slices.ContainsFunc(slices.Collect(maps.Keys(f.words)), func(w string) bool { return strings.HasPrefix(w, "request.auth.") })
 	}
 	// After a syntax error, or with a placeholder for its name, the namespace could be any that the text allows.
 	known := skipped.namespace != "" && word.FindString(skipped.namespace) == skipped.namespace

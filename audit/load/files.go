@@ -160,7 +160,7 @@ func (p *parser) parseAt(file string, data []byte, from origin) {
 			if err := p.ctx.Err(); err != nil {
 				return err
 			}
-			if (from.found || from.at != nil) && from.deployer != source.Controller {
+			if from.found || from.at != nil {
 				doc = out.assumeHosts(doc)
 			}
 			out.document(doc)

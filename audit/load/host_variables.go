@@ -44,7 +44,8 @@ func (out *parsed) assumeHosts(d document) document {
 	}
 	for _, host := range hosts {
 		assumed := shellVariable.ReplaceAllStringFunc(host, func(variable string) string {
-			name := shellVariable.FindStringSubmatch(variable)[1]
+			// The prefix distinguishes it from the placeholder of a Flux variable, so that removing postBuild changes the host.
+			name := "unset_" + shellVariable.FindStringSubmatch(variable)[1]
 			if strings.HasSuffix(host, variable) { // it contains the domain
 				return strings.TrimSuffix(source.Placeholder(name+"_host"), "-host.invalid") + ".invalid"
 			}
@@ -53,7 +54,7 @@ func (out *parsed) assumeHosts(d document) document {
 		if assumed != host {
 			d.text = bytes.ReplaceAll(d.text, []byte(host), []byte(assumed))
 			out.gaps = append(out.gaps, result.Gap{Kind: result.Assumed, Text: "Some hosts contain variables that nothing in the input " +
-				"substitutes, so mesh-audit uses placeholder values, such as var-domain.invalid. Use --var KEY=VALUE to set them."})
+				"substitutes, so mesh-audit uses placeholder values, such as var-unset-domain.invalid. Use --var KEY=VALUE to set them."})
 		}
 	}
 	return d

@@ -40,7 +40,10 @@ var skipReasons = map[render.SkipReason]Reason{
 func (out *parsed) skipInvalidGuess() {
 	out.diagnostics = slices.DeleteFunc(out.diagnostics, func(d result.Diagnostic) bool {
 		if !d.Kept {
-			out.passed = append(out.passed, Passed{Source: d.Source, Why: Template, Object: d.Object, document: d.Document})
+			out.passed = append(out.passed, Passed{
+				Source: d.Source, Why: Template, Object: d.Object, document: d.Document,
+				advice: "the resource is invalid with default or placeholder values (" + d.Text + "). Supply the real values with --values or --var",
+			})
 			out.gaps = append(out.gaps, result.Gap{
 				Kind: result.Unmodelled, Object: d.Object, All: true,
 				Text: "the resource was not analyzed, because it is invalid when rendered with default or placeholder values (" +

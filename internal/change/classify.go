@@ -69,6 +69,7 @@ var rules = []func(*classifier, *verdict){
 	(*classifier).skipEgressGateway,
 	(*classifier).skipDeadRedirect,
 	(*classifier).weighUnknownHost,
+	(*classifier).weighInternalName,
 	(*classifier).weighMissingPort,
 	(*classifier).weighNewHeadlessPort,
 	(*classifier).weighSpelling,
@@ -76,6 +77,7 @@ var rules = []func(*classifier, *verdict){
 	(*classifier).weighTargetedDenial,
 	(*classifier).weighAnonymousClient,
 	(*classifier).weighAssumptions,
+	(*classifier).checkDroppedPath,
 }
 
 type classifier struct {

@@ -124,6 +124,20 @@ func (*classifier) weighUnknownHost(v *verdict) {
 	}
 }
 
+// weighInternalName handles a request from outside the cluster for a cluster-local name that no Service has. istiod expands
+// a short host to such a name, but no client can resolve it.
+func (c *classifier) weighInternalName(v *verdict) {
+	if v.category != broken || !v.Request.Source.External {
+		return
+	}
+	for _, view := range c.Networks[reach.Base].Mesh.Views {
+		if !view.OfCluster(v.Request.Host) || len(view.ServicesByHost(v.Request.Host)) > 0 {
+			return
+		}
+	}
+	v.category = unused
+}
+
 // weighMissingPort handles a port that a Service has in neither mesh. A request to it can work by
 // accident, if a VirtualService routes the host and another Service opens a listener on the port.
 // It is no accident if the VirtualService matches on that port.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/reach"
@@ -149,4 +150,42 @@ func gatewaysOf(m *mesh.Mesh, host string) map[string]bool {
 		}
 	}
 	return found
+}
+
+// checkDroppedPath gives no verdict if a gateway stops routing one of a Service's paths, so that the host's default backend
+// receives it. Nothing shows that this backend serves the path. Removing all routes to a Service is a deliberate move.
+func (c *classifier) checkDroppedPath(v *verdict) {
+	if v.category != rerouted || v.Client.Kind != reach.GatewayClient || len(v.Before.Backends) != 1 || len(v.After.Backends) != 1 {
+		return
+	}
+	old, current, svc := v.Before.Backends[0].Host, v.After.Backends[0].Host, v.Before.Worst.BackendService()
+	root := v.Client.Request(v.Request, reach.Base)
+	root.Path = "/"
+	before, ok := trace(c.Networks[reach.Base], root)
+	if !ok || svc == nil || old == current || len(before.Backends) != 1 || before.Backends[0].Host != current ||
+		!c.stillRoutes(v.Request.Host, old) {
+		return
+	}
+	c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: svc.Ref, Text: fmt.Sprintf(
+		"The gateway no longer routes %s to this Service, so those requests go to the default backend %s, which might not serve them. "+
+			"If that is intended, accept it with --accept REASON.", v.Request.Path, current)})
+}
+
+// stillRoutes reports whether a gateway route for a host has a backend in the head mesh.
+func (c *classifier) stillRoutes(host, backend string) bool {
+	for _, view := range c.Networks[reach.Head].Mesh.Views {
+		for _, vs := range view.VirtualServices {
+			if !slices.ContainsFunc(vs.Spec.GetHosts(), func(h string) bool { return hostname.Within(host, h) }) {
+				continue
+			}
+			for _, route := range vs.Spec.GetHttp() {
+				for _, to := range route.GetRoute() {
+					if to.GetDestination().GetHost() == backend {
+						return true
+					}
+				}
+			}
+		}
+	}
+	return false
 }

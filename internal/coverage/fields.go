@@ -67,7 +67,7 @@ func (c *Comparison) takesPartInMesh(w *snapshot.Workload) bool {
 }
 
 func (c *Comparison) checkField(object result.Ref, path, displayed string) {
-	switch row, _ := effect.Of(path); row.Status {
+	switch row := effect.Of(path); row.Status {
 	case effect.NotAnalyzed:
 		c.block(object, "%s changed, and mesh-audit does not analyze this field. %s", displayed,
 			strings.TrimSpace(row.Advice+" Check the change, and then accept it with --accept REASON."))

@@ -29,13 +29,17 @@ type Row struct {
 
 // Of returns the row of a field of a pod spec or Service spec. A path has the form "pod.securityContext.runAsUser",
 // "pod.containers[app].ports[0].hostPort" or "service.ports[0].nodePort". A row covers everything below its field.
-func Of(path string) (row Row, listed bool) {
-	for key := rowKey(path); key != ""; key = key[:max(strings.LastIndexByte(key, '.'), 0)] {
+func Of(path string) Row {
+	key := rowKey(path)
+	if hasRowsBelow[key] { // a whole port is added or removed
+		return Row{Status: Modeled}
+	}
+	for ; key != ""; key = key[:max(strings.LastIndexByte(key, '.'), 0)] {
 		if row, ok := table[key]; ok {
-			return row, true
+			return row
 		}
 	}
-	return Row{}, false
+	return Row{}
 }
 
 // rowKey removes the subscripts of a path. Init containers have the rows of containers.
@@ -72,8 +76,7 @@ func Walk(path string, value reflect.Value, visit func(path string, row Row, val
 	value = reflect.Indirect(value)
 	switch {
 	case !hasRowsBelow[rowKey(path)]:
-		row, _ := Of(path)
-		visit(path, row, value)
+		visit(path, Of(path), value)
 	case value.Kind() == reflect.Slice:
 		for i := range value.Len() {
 			item := path

@@ -95,6 +95,7 @@ func (s *step) helmRelease(ctx context.Context) error {
 	in.Values.Merge(spec.Values)
 	in.Values.KeepIntegers()
 	docs, complete := s.install(ctx, in)
+	s.noteRepeatedKeys(docs)
 	for i := 0; i < len(spec.PostRenderers) && len(docs) > 0; i++ {
 		overrides := spec.PostRenderers[i].Kustomize.overrides()
 		build := &kustomize.Build{Dir: s.entry.top, Generate: true, Documents: docs, Partial: !complete, Overrides: overrides}

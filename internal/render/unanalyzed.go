@@ -5,6 +5,9 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
+
+	yaml "go.yaml.in/yaml/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/release"
@@ -200,4 +203,21 @@ func (s *step) omitManifests(r release.Release, text string) {
 		part.Reason = "It might contain routes or policies that affect the mesh. Use --allow-network to download it."
 	}
 	s.unanalyzed = append(s.unanalyzed, part)
+}
+
+// noteRepeatedKeys records the resources of a HelmRelease that repeat a YAML key. Helm uses the last value, but the post-renderer
+// of Flux's helm-controller can reject the release, depending on its version. An existing repetition evidently does no harm.
+func (s *step) noteRepeatedKeys(docs []source.Document) {
+	for i := range docs {
+		doc := &docs[i]
+		if !s.MayBeMissing || doc.Invalid || !isTrafficManifest.Match(doc.Text) {
+			continue
+		}
+		if err := yaml.Unmarshal(doc.Text, new(any)); err != nil && strings.Contains(err.Error(), "already defined") {
+			s.unanalyzed = append(s.unanalyzed, Unanalyzed{
+				Object: doc.Ref(), Digest: source.Digest(doc.ID), OnlyNew: true,
+				Reason: "The resource repeats a YAML key, so Flux might fail to install the whole release. Remove the repeated key.",
+			})
+		}
+	}
 }

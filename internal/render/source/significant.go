@@ -12,7 +12,9 @@ var (
 	// applicationField matches the container fields that the analysis also ignores in a rendered manifest.
 	applicationField = regexp.MustCompile(
 		`^(image|imagePullPolicy|env|envFrom|command|args|resources|volumeMounts|(liveness|readiness|startup)Probe):`)
-	inlineImage = regexp.MustCompile(`\bimage["']?\s*[:=] *("[^"]*"|'[^']*'|(\{\{.*?\}\}|\$\{.*?\}|[^\s,{}\]])+)`)
+	// releaseLabel matches a label of the resource itself that changes with every version of a chart.
+	releaseLabel = regexp.MustCompile(`^ {1,4}(helm\.sh/chart|app\.kubernetes\.io/version):`)
+	inlineImage  = regexp.MustCompile(`\bimage["']?\s*[:=] *("[^"]*"|'[^']*'|(\{\{.*?\}\}|\$\{.*?\}|[^\s,{}\]])+)`)
 	// The image and environment of Istio's own containers do affect traffic.
 	istioContainer = regexp.MustCompile(`istio-proxy|istiod|istio-cni|ztunnel|proxyv2|/pilot\b`)
 )
@@ -26,7 +28,7 @@ func Significant(text string) string {
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, " \t\r\n")
 		content := strings.TrimLeft(line, " \t")
-		if content == "" || content[0] == '#' && !strings.Contains(content, "{{") && !strings.Contains(content, "{%") {
+		if content == "" || releaseLabel.MatchString(line) || content[0] == '#' && !strings.Contains(content, "{{") && !strings.Contains(content, "{%") {
 			continue
 		}
 		if isApplication && !templateStatement.MatchString(line) {
