@@ -1,0 +1,43 @@
+package snapshot
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+func TestInitCalls(t *testing.T) {
+	env := []corev1.EnvVar{{Name: "DB", Value: "db.data"}, {Name: "UNUSED", Value: "http://other:80"}}
+	for command, want := range map[string]string{
+		"fetch http://store.keys:8200/v1/web":                 "http store.keys 8200",
+		"git clone https://example.com/a.git":                 "https example.com 443",
+		"migrate postgres://admin:p@ss:1234@db:5432/shop":     "tcp db 5432",
+		"until nc -z -w 2 $(DB) 5432; do sleep 1; done":       "tcp db.data 5432",
+		"pg_isready -h ${DB} -p 5432":                         "tcp db.data 5432",
+		"curl -sf cart:8080/ready":                            "tcp cart 8080",
+		"curl -u admin:1234 http://localhost:15021/healthz":   "",
+		"login --password=secret:1234 http://cart:$PORT/path": "",
+		"chown -R app:1000 /data":                             "",
+	} {
+		var got []string
+		for _, call := range initCalls(&corev1.PodSpec{InitContainers: []corev1.Container{{Args: []string{command}, Env: env}}}) {
+			got = append(got, fmt.Sprint(call.Scheme, " ", call.Host, " ", call.Port))
+		}
+		if strings.Join(got, ", ") != want {
+			t.Errorf("%s: got %q, want %q", command, got, want)
+		}
+	}
+}
+
+func FuzzInitCalls(f *testing.F) {
+	f.Add("until nc -z db 5432; do curl http://u:p@cart:80/; done")
+	f.Fuzz(func(t *testing.T, command string) {
+		for _, call := range addressesIn(command) {
+			if !strings.Contains(command, call.Host) || strings.ContainsAny(call.Host, "@:/ ") || call.Port < 1 || call.Port > 65535 {
+				t.Errorf("%q: got %+v", command, call)
+			}
+		}
+	})
+}

@@ -1,0 +1,49 @@
+package injector
+
+import (
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+func viewOf(version string) *mesh.View {
+	return mesh.New(&snapshot.Snapshot{Overrides: snapshot.Overrides{IstioVersion: version}}).Views[0]
+}
+
+// The expected results are those of Istio's pkg/kube/inject/validate.go in each release.
+func TestCheck(t *testing.T) {
+	for _, test := range []struct {
+		version, annotation, value string
+		rejected                   bool
+	}{
+		{"1.31.0", traffic + "excludeOutboundIPRanges", "10.0.0.0/8,fd00::/8", false},
+		{"1.31.0", traffic + "excludeOutboundIPRanges", "10.0.0.0/8, 11.0.0.0/8", true},
+		{"1.31.0", traffic + "excludeOutboundIPRanges", "*", true},
+		{"1.31.0", traffic + "includeOutboundIPRanges", "*", false},
+		{"1.31.0", traffic + "excludeOutboundPorts", " 80, 443", false},
+		{"1.31.0", traffic + "excludeOutboundPorts", "80-90", true},
+		{"1.31.0", traffic + "includeInboundPorts", "", false},
+		{"1.31.0", "sidecar.istio.io/proxyMemory", "128MB", true},
+		{"1.31.0", "proxy.istio.io/config", "concurrency: 2", false},
+		{"1.31.0", "proxy.istio.io/config", "concurrency: two", true},
+		{"1.29.6", traffic + "excludeInterfaces", "eth+", false},
+		{"1.30.0", traffic + "excludeInterfaces", "eth+", true},
+	} {
+		if got := Check(viewOf(test.version), map[string]string{test.annotation: test.value}); (got != nil) != test.rejected {
+			t.Errorf("%+v: got %v", test, got)
+		}
+	}
+}
+
+func FuzzCheck(f *testing.F) {
+	f.Add("10.0.0.0/8,80")
+	view := viewOf("1.31.0")
+	f.Fuzz(func(t *testing.T, value string) {
+		for name := range checks {
+			if got := Check(view, map[string]string{name: value}); got != nil && (got.Annotation != name || got.Problem == "") {
+				t.Errorf("%s: %q: got %+v", name, value, got)
+			}
+		}
+	})
+}
