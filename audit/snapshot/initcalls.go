@@ -28,7 +28,7 @@ var (
 	addressPatterns = []*regexp.Regexp{
 		regexp.MustCompile(`\b(?P<scheme>[a-z][a-z0-9+]*)://(?:\S*@)?` + hostPattern + `(?::(?P<port>\d+))?(?:[/?\s"';)]|$)`),
 		regexp.MustCompile(`\b(?:nc|ncat|netcat)(?: +-[a-z]*w *\d+| +-[a-z]+)* +` + hostPattern + ` +(?P<port>\d+)\b`),
-		regexp.MustCompile(`\b(?:curl|wget|wait-for[-a-z.]*)(?: +-[-a-zA-TV-Z]+)* +` + hostPattern + `:(?P<port>\d+)(?:[/\s"';)]|$)`),
+		regexp.MustCompile(`\b(?:curl|wget|wait-for[-a-z.]*)(?: +-[fkLqsSv]+)* +` + hostPattern + `:(?P<port>\d+)(?:[/\s"';)]|$)`),
 		regexp.MustCompile(`\b(?:pg_isready|psql|redis-cli|mysqladmin ping) +-h *` + hostPattern + ` +-[pP] *(?P<port>\d+)\b`),
 		regexp.MustCompile(`/dev/tcp/` + hostPattern + `/(?P<port>\d+)\b`),
 	}
