@@ -25,7 +25,9 @@ var systemClientBlocked = &Rule{
 				continue
 			}
 			e := follow.Worst(ends)
-			if last := e.Path.Last(); !e.Path.Outcome.Failed() || !last.Flow.At.InMesh() || last.Startup != nil || last.Hop == dataplane.DNS {
+			last := e.Path.Last()
+			isIstiod := r.Target == "" && r.Object.Kind == "Deployment" && last.Block != nil
+			if !e.Path.Outcome.Failed() || !last.Flow.At.InMesh() && !isIstiod || last.Startup != nil || last.Hop == dataplane.DNS {
 				continue
 			}
 			f := result.Finding{Object: r.Object, Field: r.Field, Message: fmt.Sprintf("the API server cannot reach %s:%d", r.Host, r.Port)}

@@ -2,6 +2,7 @@ package change
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -19,16 +20,16 @@ const maxFailoverClients = 200
 // warnLostFailover adds a warning for each service that still responds, but no longer would if one zone or cluster failed.
 func (a *Analysis) warnLostFailover() {
 	base, head := a.networks[reach.Base], a.networks[reach.Head]
-	var candidates []string
+	inputs := map[string][]string{} // that change each Envoy cluster
 	for i := range a.diff.Changes {
 		if c := &a.diff.Changes[i]; (c.Type == "eds" || c.Type == "cds") && isSpread(base.Mesh, c.Resource) {
-			candidates = append(candidates, c.Resource)
+			inputs[c.Resource] = append(inputs[c.Resource], c.Inputs...)
 		}
 	}
-	if slices.Sort(candidates); len(candidates) == 0 {
+	candidates := slices.Sorted(maps.Keys(inputs))
+	if len(candidates) == 0 {
 		return
 	}
-	candidates = slices.Compact(candidates)
 	checked, warned := map[[2]*calls.Proxy]bool{}, map[string]bool{}
 	for _, before := range base.Pods() {
 		after := head.Pod(before.Source())
@@ -49,15 +50,20 @@ func (a *Analysis) warnLostFailover() {
 			host := envoy.ParseClusterName(cluster).Host
 			if loss := lostFailover(old[cluster], current[cluster]); loss != "" && !warned[host] {
 				warned[host] = true
-				a.warn(fmt.Sprintf("Requests from %s to %s %s.", workloadName(after), host, loss))
+				a.warn(inputs[cluster], fmt.Sprintf("Requests from %s to %s %s.", workloadName(after), host, loss))
 			}
 		}
 	}
 }
 
-func (a *Analysis) warn(text string) {
-	a.diff.Gaps = append(a.diff.Gaps, result.Gap{Kind: result.Assumed, Text: text})
-	a.diff.Warnings = append(a.diff.Warnings, result.Warning{Text: text})
+// warn adds a warning at the first of the given inputs.
+func (a *Analysis) warn(causes []string, text string) {
+	var object result.Ref
+	if i := slices.IndexFunc(a.diff.Inputs, func(in result.Input) bool { return slices.Contains(causes, in.ID) }); i >= 0 {
+		object = a.diff.Inputs[i].Ref()
+	}
+	a.diff.Gaps = append(a.diff.Gaps, result.Gap{Kind: result.Assumed, Object: object, Text: text})
+	a.diff.Warnings = append(a.diff.Warnings, result.Warning{Source: object.Source, Text: text})
 }
 
 // lostFailover completes a sentence about requests, or returns "".

@@ -47,7 +47,7 @@ func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
 	n := &Network{
 		Mesh:       m,
 		Analyzer:   calls.NewAnalyzer(),
-		startup:    &startupState{problems: map[*snapshot.Pod][]*StartupProblem{}},
+		startup:    newStartupState(),
 		configs:    newConfigCache(audit),
 		registries: map[*mesh.View]*registry{},
 		ztunnels:   map[*mesh.View]*ztunnelState{},

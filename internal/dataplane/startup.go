@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/injector"
 )
 
 // StartupProblem keeps a pod from starting, staying ready or joining the mesh. It ends every request from or to the pod.
@@ -50,10 +51,15 @@ var startupChecks = []func(*Network, *Pod) *StartupProblem{
 
 // startupState is shared by the Networks of all clusters.
 type startupState struct {
-	problems map[*snapshot.Pod][]*StartupProblem
-	checking bool // all pods are assumed to run, as they are while a check traces a request
+	problems   map[*snapshot.Pod][]*StartupProblem
+	rejections map[injectionKey]*injector.Rejection
+	checking   bool // all pods are assumed to run, as they are while a check traces a request
 	// ignored is not nil during a comparison. See CompareStartup.
 	ignored map[StartupKey]bool
+}
+
+func newStartupState() *startupState {
+	return &startupState{problems: map[*snapshot.Pod][]*StartupProblem{}, rejections: map[injectionKey]*injector.Rejection{}}
 }
 
 // StartupProblems returns the problems that a new replica of a pod would have.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -28,11 +29,22 @@ func (p *Pod) problem(reason Reason, field, cause, fix string) *StartupProblem {
 	return problem
 }
 
-func (*Network) checkInjection(pod *Pod) *StartupProblem {
+// injectionKey is equal for replicas, because a snapshot stores equal annotations once.
+type injectionKey struct {
+	view        *mesh.View
+	annotations uintptr
+}
+
+func (n *Network) checkInjection(pod *Pod) *StartupProblem {
 	if !pod.HasProxy() || !injector.Injected(pod.proxy) {
 		return nil
 	}
-	rejection := injector.Check(pod.view, pod.Annotations)
+	key := injectionKey{pod.view, reflect.ValueOf(pod.Annotations).Pointer()}
+	rejection, known := n.startup.rejections[key]
+	if !known {
+		rejection = injector.Check(pod.view, pod.Annotations)
+		n.startup.rejections[key] = rejection
+	}
 	if rejection == nil {
 		return nil
 	}

@@ -56,6 +56,14 @@ func (n *Network) SystemRequests() (list []SystemRequest) {
 			}})
 		}
 	}
+	for _, view := range n.Mesh.Views { // its injection and validation webhooks
+		if istiod := view.Istiod; istiod != nil && istiod.Cluster == "" && n.Service(istiod.Namespace, istiod.Name) != nil {
+			const webhookPort = 443
+			list = append(list, SystemRequest{Object: istiod.Ref(), Request: Request{
+				Source: n.SystemSource(APIServer), Scheme: HTTPS, Host: view.KubernetesHost(istiod.Name, istiod.Namespace), Port: webhookPort,
+			}})
+		}
+	}
 	for _, pod := range n.firstReplicas() {
 		if probe := annotatedScrape(pod); probe.Port != 0 {
 			object, field := pod.Definition("metadata.annotations[prometheus.io/scrape]")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	appsv1 "k8s.io/api/apps/v1"
@@ -67,4 +68,9 @@ func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapsho
 		}
 		return false
 	})
+}
+
+func isGatewayAPICRD(o load.Object) bool {
+	ref := refOf(o)
+	return ref.Kind == "CustomResourceDefinition" && strings.HasSuffix(ref.Name, ".gateway.networking.k8s.io")
 }
