@@ -42,6 +42,9 @@ var idle = []string{
 	".ScrapeConfig.monitoring.coreos.com", ".AlertmanagerConfig.monitoring.coreos.com",
 }
 
+// knativeService always runs pods that receive requests, so each one is recorded by name.
+const knativeService = "Service.serving.knative.dev"
+
 // tells reports a kind of which snapshot.Snapshot.Elsewhere has something.
 func tells(gk groupKind) bool {
 	if !strings.Contains(gk.Group, ".") {
@@ -79,6 +82,9 @@ func (out *parsed) tell(gk groupKind, root *yaml.Node) {
 		out.customResources = append(out.customResources, snapshot.Key{Kind: gk.Kind, Namespace: k.Namespace, Name: o.Metadata.Name})
 	}
 	out.elsewhere = append(out.elsewhere, k)
+	if kindName(gk) == knativeService {
+		out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: knativeService, Namespace: k.Namespace, Name: o.Metadata.Name})
+	}
 }
 
 // keysElsewhere returns what a release adds to snapshot.Snapshot.Elsewhere. The values of Istio's charts name other namespaces

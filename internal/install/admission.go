@@ -46,6 +46,9 @@ func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapsho
 		return cmp.Compare(a.Version.Minor, b.Version.Minor)
 	})
 	version, isAssumed := oldest.Version, oldest.Istiod == nil && overrides.IstioVersion == "" && r.Rendering != nil
+	if isAssumed { // an assumed version says nothing about the CRDs that istiod needs
+		r.Objects = slices.DeleteFunc(r.Objects, isGatewayAPICRD)
+	}
 	r.Objects = slices.DeleteFunc(r.Objects, func(o load.Object) bool {
 		gateway, ok := o.Obj.(*networkingv1.Gateway)
 		if !ok || gateway.UID != "" { // a stored object is not validated again

@@ -147,9 +147,23 @@ func (x *index) policyGaps(before *index, backends []*backend) []result.Gap {
 		} else if name := x.keptRelease(before, scope); name != "" {
 			gaps = append(gaps, unknownEffect(p.ref,
 				"This policy changed and may apply to the pods of Helm release %s/%s, whose chart was not rendered.", scope, name))
+		} else if service, found := x.keptKnativeService(before, scope); found {
+			gaps = append(gaps, unknownEffect(p.ref,
+				"This policy changed and may apply to the pods of Knative Service %s/%s, which are not analyzed.", service.Namespace, service.Name))
 		}
 	}
 	return gaps
+}
+
+// keptKnativeService returns a Knative Service in the mesh that both revisions have. An empty scope means any namespace.
+func (x *index) keptKnativeService(before *index, scope string) (snapshot.Key, bool) {
+	for _, key := range x.files.Elsewhere {
+		if key.Kind == "Service.serving.knative.dev" && (scope == "" || scope == key.Namespace) && x.mayBeInMesh(key.Namespace) &&
+			slices.Contains(before.files.Elsewhere, key) {
+			return key, true
+		}
+	}
+	return snapshot.Key{}, false
 }
 
 // keptRelease returns the name of an unrendered Helm release that both revisions install in a namespace of the mesh.
