@@ -38,7 +38,8 @@ spec: {selector: {app: {{ .Release.Name }}}, ports: [{name: http, port: {{ .Valu
 			"  labels: {{- include \"labels\" . | nindent 4 }}\ndata:\n"
 		files["values.yaml"] += fmt.Sprintf("part%d:\n  enabled: false\n", i)
 		for j := range 20 {
-			template += fmt.Sprintf("  {{- with .Values.part%d.key%d }}\n  key%[2]d: {{ tpl (toYaml .) $ | default \"none\" | trim | quote }}\n  {{- end }}\n", i, j)
+			template += fmt.Sprintf("  {{- with .Values.part%d.key%d }}\n"+
+				"  key%[2]d: {{ tpl (toYaml .) $ | default \"none\" | trim | quote }}\n  {{- end }}\n", i, j)
 			files["values.yaml"] += fmt.Sprintf("  # The setting number %d.\n  key%[1]d: value\n", j)
 		}
 		files[fmt.Sprintf("templates/part%d.yaml", i)] = template + "{{- end }}\n"

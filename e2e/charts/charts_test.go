@@ -49,8 +49,10 @@ func (u *user) url() string { return u.scheme + "://" + u.host + "/team" }
 
 // logIn writes what "helm repo add" and "docker login" write.
 func (u *user) logIn(password string) {
-	u.write("helm/repositories.yaml", fmt.Sprintf("repositories: [{name: team, url: %q, username: %s, password: %s}]", u.url(), username, password))
-	u.write(".docker/config.json", fmt.Sprintf(`{"auths": {%q: {"auth": %q}}}`, u.host, base64.StdEncoding.EncodeToString([]byte(username+":"+password))))
+	u.write("helm/repositories.yaml",
+		fmt.Sprintf("repositories: [{name: team, url: %q, username: %s, password: %s}]", u.url(), username, password))
+	u.write(".docker/config.json",
+		fmt.Sprintf(`{"auths": {%q: {"auth": %q}}}`, u.host, base64.StdEncoding.EncodeToString([]byte(username+":"+password))))
 }
 
 func (u *user) release(url, version string) {

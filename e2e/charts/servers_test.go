@@ -126,7 +126,8 @@ func httpRepository(t *testing.T) http.Handler {
 	for version := range clients {
 		name, data := "access-"+version+".tgz", chartArchive(t, version)
 		files[name] = data
-		files["index.yaml"] = fmt.Appendf(files["index.yaml"], "  - version: %s\n    digest: %x\n    urls: [%s]\n", version, sha256.Sum256(data), name)
+		files["index.yaml"] = fmt.Appendf(files["index.yaml"], "  - version: %s\n    digest: %x\n    urls: [%s]\n",
+			version, sha256.Sum256(data), name)
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		data, found := files[strings.TrimPrefix(r.URL.Path, "/team/")]

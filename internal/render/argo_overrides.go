@@ -110,8 +110,9 @@ func (s *step) buildEnvironment(spec *applicationSpec, from *argoSource) buildEn
 	}
 	return buildEnvironment{
 		"$":               "$",
-		"ARGOCD_APP_NAME": s.controller.Name, "ARGOCD_APP_NAMESPACE": s.targetNamespace, "ARGOCD_APP_PROJECT_NAME": cmp.Or(spec.Project, "default"),
-		"ARGOCD_APP_REVISION": revision, "ARGOCD_APP_REVISION_SHORT": revision[:min(len(revision), 7)],
+		"ARGOCD_APP_NAME": s.controller.Name, "ARGOCD_APP_NAMESPACE": s.targetNamespace,
+		"ARGOCD_APP_PROJECT_NAME": cmp.Or(spec.Project, "default"),
+		"ARGOCD_APP_REVISION":     revision, "ARGOCD_APP_REVISION_SHORT": revision[:min(len(revision), 7)],
 		"ARGOCD_APP_REVISION_SHORT_8": revision[:min(len(revision), 8)], "ARGOCD_APP_SOURCE_REPO_URL": withoutCredentials(from.RepoURL),
 		"ARGOCD_APP_SOURCE_PATH": from.Path, "ARGOCD_APP_SOURCE_TARGET_REVISION": from.TargetRevision,
 	}

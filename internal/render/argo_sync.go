@@ -34,7 +34,8 @@ func registeredClusters(known *index) (clusters []appset.Cluster) {
 			continue
 		}
 		data, metadata := dataOf(&secret.Document), resource.Metadata
-		if cluster := (appset.Cluster{Name: data["name"], Server: data["server"], Project: data["project"]}); !isEncrypted(cluster.Name + cluster.Server) {
+		cluster := appset.Cluster{Name: data["name"], Server: data["server"], Project: data["project"]}
+		if !isEncrypted(cluster.Name + cluster.Server) {
 			cluster.Labels, cluster.Annotations = metadata.Labels, metadata.Annotations
 			clusters = append(clusters, cluster)
 		}

@@ -64,7 +64,8 @@ func (r *run) readFiles(ctx context.Context) {
 		e.text, e.err = userfile.Decode(e.data)
 		e.text = r.replaceVariables(e.text)
 		e.data = e.text
-		e.controllers = slices.DeleteFunc(e.documents(".toolkit.fluxcd.io/v", "argoproj.io/v", fluxOperatorGroup+"/v"), func(d source.Document) bool {
+		candidates := e.documents(".toolkit.fluxcd.io/v", "argoproj.io/v", fluxOperatorGroup+"/v")
+		e.controllers = slices.DeleteFunc(candidates, func(d source.Document) bool {
 			return !isFollowable(d)
 		})
 	}

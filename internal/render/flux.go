@@ -80,8 +80,8 @@ func (s *step) fluxPath(ctx context.Context, ref fluxReference, from *fluxSource
 	if root.IsZero() && ref.Name == "flux-system" && path.Clean("/"+name) == "/" { // the source that "flux bootstrap" creates
 		root = s.possibleRoots()[0]
 	}
-	if root.IsZero() && (ref.Kind == "OCIRepository" || ref.Kind == "Bucket") {
-		root = s.publishedDirectory(cmp.Or(from.URL, ref.Name), name)
+	if root.IsZero() && ref.Kind != "GitRepository" {
+		root = s.publishedDirectory(name)
 	}
 	if root.IsZero() {
 		return root

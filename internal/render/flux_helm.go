@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
@@ -85,7 +86,7 @@ func (s *step) helmRelease(ctx context.Context) error {
 		s.loadChart(ctx, in) // the values might still be incomplete, and only the chart's paths matter
 		return nil
 	}
-	ownValues := []any{source.Digest(spec.Values), spec.PostRenderers}
+	ownValues := []any{source.Digest(effect.SignificantValues(spec.Values, false)), spec.PostRenderers}
 	for _, ref := range spec.ValuesFrom {
 		ownValues = append(ownValues, s.mergeValuesFrom(in, ref, spec.Values))
 	}
@@ -164,9 +165,7 @@ func (s *step) fluxChart(ctx context.Context, in *installation, release *helmRel
 	default:
 		in.ref = helm.Reference{Name: spec.Chart, Version: spec.Version, Repository: address}
 	}
-	if in.ref.PlainHTTP = from.Insecure; s.known == &s.candidates && s.store.Downloads != nil {
-		return true, nil // discovery needs no archive, and the final pass downloads the charts concurrently
-	}
+	in.ref.PlainHTTP = from.Insecure
 	s.findChart(ctx, in)
 	for _, name := range spec.ValuesFiles {
 		s.mergeChartValues(in, name, spec.IgnoreMissingValuesFiles)

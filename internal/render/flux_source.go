@@ -42,7 +42,7 @@ func asFluxArtifact(root source.Path, fromSpec string) source.Path {
 
 // publishedDirectory finds the root of an artifact that is built from a subdirectory of the repository.
 // It is the outermost directory above the controller's own file that contains the path.
-func (s *step) publishedDirectory(url, name string) (root source.Path) {
+func (s *step) publishedDirectory(name string) (root source.Path) {
 	top := s.entry.path.Root()
 	for dir := s.entry.path; dir != top && top.Contains(dir); dir = dir.Dir() {
 		if target := dir.Join(name); target != dir && dir.Contains(target) && target.IsDir() {
@@ -50,7 +50,7 @@ func (s *step) publishedDirectory(url, name string) (root source.Path) {
 		}
 	}
 	if !root.IsZero() {
-		s.notes = append(s.notes, "mesh-audit assumes that "+withoutCredentials(url)+" is published from the directory "+root.String())
+		s.notes = append(s.notes, "mesh-audit assumes that Flux's artifacts are published from the directory "+root.String())
 	}
 	return root
 }

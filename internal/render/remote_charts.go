@@ -116,7 +116,11 @@ func (s *step) findChart(ctx context.Context, in *installation) {
 	if in.ref.Version != "" { // a name alone is too weak a match for a chart in the repository
 		dirs = append(dirs, s.entry.path.Root().Join("charts"))
 	}
-	in.found = s.store.Find(ctx, in.ref, dirs...)
+	find := s.store.Find
+	if s.known == &s.candidates && s.controller.Kind == "HelmRelease" {
+		find = s.store.FindCopy // discovery needs no archive, and the final pass downloads the charts concurrently
+	}
+	in.found = find(ctx, in.ref, dirs...)
 	in.location, in.ref = in.found.Path, in.found.Reference
 }
 
@@ -167,7 +171,8 @@ func (s *step) compareCopies(current *renderedChart) {
 			return old.Path.Key() == chart.Path.Key() || old.Name == chart.Name && !old.IsCopy && old.Resolved == chart.Resolved
 		}
 		if chart.IsCopy && slices.ContainsFunc(before, sameFile) && !slices.ContainsFunc(before, unchanged) {
-			s.unverified = append(s.unverified, fmt.Sprintf("The release now uses chart %s %s from %s, but %s is the chart from before the change. %s",
+			s.unverified = append(s.unverified, fmt.Sprintf(
+				"The release now uses chart %s %s from %s, but %s is the chart from before the change. %s",
 				chart.Name, chart.Selector(), chart.Repository, chart.Path, s.downloadAdvice(chart)))
 		}
 	}

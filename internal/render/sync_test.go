@@ -23,6 +23,7 @@ type edit struct{ file, before, after string }
 func TestChangesThatControllersTreatSpecially(t *testing.T) {
 	pool := &sandbox.Pool{}
 	defer pool.Close()
+	const server = `server: "https://prod.example.com/"`
 	other, chart := edit{"flux/web.yaml", "80", "81"}, edit{"chart/values.yaml", "80", "81"}
 	for name, c := range map[string]struct {
 		edits            []edit
@@ -32,6 +33,7 @@ func TestChangesThatControllersTreatSpecially(t *testing.T) {
 		"unrelated":             {edits: []edit{other}, doesNotHave: "upgraded"},
 		"chart":                 {edits: []edit{chart}, reports: "raise the version in chart/Chart.yaml"},
 		"chart and more":        {edits: []edit{chart, other}, blocks: "raise the version"},
+		"chart and an image":    {edits: []edit{chart, {"flux/pods.yaml", "web:1", "web:2"}}, reports: "raise the version"},
 		"chart and its values":  {edits: []edit{chart, {"sync.yaml", "client: web", "client: api"}}, blocks: "raise the version"},
 		"chart with a version":  {edits: []edit{chart, other, {"chart/Chart.yaml", "1.0.0", "1.0.1"}}},
 		"chart by revision":     {edits: []edit{chart, other, {"sync.yaml", "chart: ./chart", "reconcileStrategy: Revision, chart: ./chart"}}},
@@ -47,7 +49,7 @@ func TestChangesThatControllersTreatSpecially(t *testing.T) {
 		"undefined variable":    {edits: []edit{{"flux/web.yaml", "80", `"8${B}"`}}, blocks: "undefined Flux variables: B"},
 		"variable with default": {edits: []edit{{"flux/web.yaml", "80", `"8${B:=0}"`}}},
 		"generator revision":    {edits: []edit{{"sync.yaml", "revision: HEAD", "revision: v2"}}, blocks: "revision changed"},
-		"cluster by URL":        {edits: []edit{{"sync.yaml", "{name: prod, namespace: shop}", `{server: "https://prod.example.com/", namespace: shop}`}}},
+		"cluster by URL":        {edits: []edit{{"sync.yaml", "{name: prod, namespace: shop}", "{" + server + ", namespace: shop}"}}},
 		"new endpoints":         {edits: []edit{{"argo/endpoints.yaml", "database", "new"}}, reports: "not to be created", doesNotHave: "new"},
 		"edited endpoints":      {edits: []edit{{"argo/endpoints.yaml", "[]", "[{}]"}, other}, blocks: "excludes Endpoints"},
 	} {
@@ -55,7 +57,7 @@ func TestChangesThatControllersTreatSpecially(t *testing.T) {
 			tree, _ := readRepository(t, "testdata/changes/sync.txtar")
 			run := func(base *render.Summary) *render.Result {
 				o := wholeRepository(tree, render.Settings{Pool: pool, Base: base})
-				o.Analyzed = func(group, _ string) bool { return group == "" || group == "security.istio.io" }
+				o.Analyzed = func(group, _ string) bool { return group == "" || group == "apps" || group == "security.istio.io" }
 				out, err := render.Run(t.Context(), o)
 				if err != nil {
 					t.Fatal(err)
@@ -120,7 +122,8 @@ func TestReleaseCache(t *testing.T) {
 		tree := fstest.MapFS{
 			"chart/Chart.yaml":         {Data: []byte("{apiVersion: v2, name: app, version: 1.0.0}")},
 			"chart/templates/all.yaml": {Data: []byte(c.template)},
-			"secret.yaml":              {Data: []byte("{kind: Secret, metadata: {name: values}, stringData: {values.yaml: 'password: hunter2-hunter2'}}")},
+			"secret.yaml": {Data: []byte("{kind: Secret, metadata: {name: values}, " +
+				"stringData: {values.yaml: 'password: hunter2-hunter2'}}")},
 			"release.yaml": {Data: []byte("{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: app}, spec: {" +
 				"chart: {spec: {chart: ./chart, sourceRef: {kind: GitRepository, name: git}}}, " + c.values + "}}")},
 		}

@@ -4,10 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
+	"sigs.k8s.io/yaml"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
@@ -17,9 +21,8 @@ import (
 
 // syncState is what a later revision needs in order to find the changes that are not applied.
 type syncState struct {
-	files    map[string]bool // digests of the plain files
-	texts    map[string]bool // of the rendered resources
-	ids      map[source.ID]bool
+	files    map[string]bool      // digests of the plain files
+	texts    map[source.ID][]byte // of the rendered resources
 	unpruned []unpruned
 }
 
@@ -41,7 +44,7 @@ type unappliedChange struct {
 
 // checkSync reports the changes that Flux, Argo CD or Helm does not apply.
 func (r *run) checkSync(roots []*entry, steps []*step) {
-	if !slices.ContainsFunc(steps, func(s *step) bool { return s.controller.Kind != "" }) {
+	if r.Tree == nil || !slices.ContainsFunc(steps, func(s *step) bool { return s.controller.Kind != "" }) {
 		return
 	}
 	state := r.recordSync(roots, steps)
@@ -55,14 +58,17 @@ func (r *run) checkSync(roots []*entry, steps []*step) {
 		hasOthers = hasOthers || !before.files[digest]
 	}
 	for _, s := range steps {
-		edited := slices.DeleteFunc(slices.Clone(s.docs), func(d source.Document) bool { return before.texts[string(d.Text)] || !r.isAnalyzed(&d) })
+		edited := slices.DeleteFunc(slices.Clone(s.docs), func(d source.Document) bool {
+			return !r.isAnalyzed(&d) || isEquivalent(&d, before.texts[d.ID]) || s.hadText(d.Text)
+		})
 		if text, valuesChanged := s.staleChart(); text != "" && (len(edited) > 0 || s.lostResources(state)) {
 			changes, hasOthers = append(changes, unappliedChange{step: s, object: s.object, text: text}), hasOthers || valuesChanged
 			continue
 		}
 		for _, doc := range edited {
-			if reason := s.skipsEdits(&doc, before.ids[doc.ID]); reason != "" {
-				changes = append(changes, unappliedChange{step: s, object: doc.Ref(), text: "The change to this resource is not applied, because " + reason + "."})
+			if reason := s.skipsEdits(&doc, before.texts[doc.ID] != nil); reason != "" {
+				text := "The change to this resource is not applied, because " + reason + "."
+				changes = append(changes, unappliedChange{step: s, object: doc.Ref(), text: text})
 			} else {
 				hasOthers = true
 			}
@@ -82,8 +88,25 @@ func (r *run) isAnalyzed(doc *source.Document) bool {
 	return doc.Name != "" && doc.Kind != "ConfigMap" && doc.Kind != "Secret" && !isController(*doc) && r.Analyzed(doc.Group, doc.Kind)
 }
 
+// hadText is for a resource that several steps define differently.
+func (s *step) hadText(text []byte) bool {
+	return slices.ContainsFunc(s.Base.outputs[s.key()], func(old source.Document) bool { return bytes.Equal(old.Text, text) })
+}
+
+// isEquivalent ignores formatting, and the fields of a workload that do not affect traffic, such as its images.
+func isEquivalent(doc *source.Document, earlier []byte) bool {
+	var before, after map[string]any
+	if bytes.Equal(doc.Text, earlier) || earlier == nil || doc.Decode(&after) != nil || yaml.Unmarshal(earlier, &before) != nil {
+		return bytes.Equal(doc.Text, earlier)
+	}
+	if doc.Group == "apps" || doc.Group == "batch" {
+		before, after = effect.SignificantValues(before, false), effect.SignificantValues(after, false)
+	}
+	return reflect.DeepEqual(before, after)
+}
+
 func (r *run) recordSync(roots []*entry, steps []*step) *syncState {
-	state := &syncState{files: map[string]bool{}, texts: map[string]bool{}, ids: map[source.ID]bool{}}
+	state := &syncState{files: map[string]bool{}, texts: map[source.ID][]byte{}}
 	for _, e := range roots {
 		if e.kind == fileEntry && !e.selfManaged {
 			if data, _ := e.withoutControllers(); isMeshManifest.Match(data) || declaresServiceOrTraffic.Match(data) {
@@ -96,7 +119,7 @@ func (r *run) recordSync(roots []*entry, steps []*step) *syncState {
 			if !r.isAnalyzed(&doc) {
 				continue
 			}
-			state.texts[string(doc.Text)], state.ids[doc.ID] = true, true
+			state.texts[doc.ID] = doc.Text
 			if reason := s.keepsResource(&doc); reason != "" || s.noPruning != "" {
 				state.unpruned = append(state.unpruned, unpruned{doc, s.key(), reason, s.noPruning})
 			}
@@ -107,7 +130,7 @@ func (r *run) recordSync(roots []*entry, steps []*step) *syncState {
 
 // lostResources reports whether the step no longer produces a resource that it produced in the base revision.
 func (s *step) lostResources(now *syncState) bool {
-	return slices.ContainsFunc(s.Base.outputs[s.key()], func(d source.Document) bool { return s.isAnalyzed(&d) && !now.ids[d.ID] })
+	return slices.ContainsFunc(s.Base.outputs[s.key()], func(d source.Document) bool { return s.isAnalyzed(&d) && now.texts[d.ID] == nil })
 }
 
 // annotation also accepts a label, as Flux does.
@@ -155,7 +178,9 @@ func (s *step) skipsEdits(doc *source.Document, exists bool) string {
 }
 
 // restrictiveKinds can block requests when they are left behind.
-var restrictiveKinds = []string{"AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication", "NetworkPolicy", "Sidecar", "EnvoyFilter"}
+var restrictiveKinds = []string{
+	"AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication", "NetworkPolicy", "Sidecar", "EnvoyFilter",
+}
 
 type policyScope struct {
 	Action                                       string
@@ -171,7 +196,7 @@ func (r *run) leftovers(now *syncState, roots []*entry, steps []*step) (changes 
 		byKey[s.key()] = s
 	}
 	for _, old := range r.Base.sync.unpruned {
-		if now.ids[old.ID] || isInPlainFile(roots, old.ID) {
+		if now.texts[old.ID] != nil || isInPlainFile(roots, old.ID) {
 			continue
 		}
 		owner := byKey[old.step]

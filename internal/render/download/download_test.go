@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -44,7 +45,9 @@ type fakeNetwork struct {
 	requests []string // HOST/PATH, followed by the user name if there is one
 }
 
-var fakeAddresses = map[string]string{"charts.test": "203.0.113.1", "cdn.test": "203.0.113.2", "a.internal": "10.0.0.1", "b.internal": "10.0.0.2"}
+var fakeAddresses = map[string]string{
+	"charts.test": "203.0.113.1", "cdn.test": "203.0.113.2", "a.internal": "10.0.0.1", "b.internal": "10.0.0.2",
+}
 
 func newFakeNetwork(t *testing.T) *fakeNetwork {
 	for _, name := range []string{"HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"} {
@@ -253,7 +256,8 @@ func TestRegistry(t *testing.T) {
 	n.file("/v2/team/app/tags/list", []byte(`{"tags": ["1.0.0", "1.1.0_b", "2.0.0", "latest"]}`))
 	for tag, version := range map[string]string{"1.0.0": "1.0.0", "1.1.0_b": "1.1.0+b", "2.0.0": "2.0.0", "latest": "1.5.0"} {
 		data := archiveOf(t, version)
-		manifest := fmt.Appendf(nil, `{"layers": [{"mediaType": %q, "digest": "sha256:%s", "size": %d}]}`, chartLayers[0], checksum(data), len(data))
+		manifest := fmt.Appendf(nil, `{"layers": [{"mediaType": %q, "digest": "sha256:%s", "size": %d}]}`,
+			chartLayers[0], checksum(data), len(data))
 		digests[tag] = "sha256:" + checksum(manifest)
 		n.file("/v2/team/app/blobs/sha256:"+checksum(data), data)
 		for _, name := range []string{tag, digests[tag]} {
@@ -301,4 +305,26 @@ func FuzzResponses(f *testing.F) {
 			t.Error("no version")
 		}
 	})
+}
+
+// TestRegistryToken follows the token flow of public registries, with the credentials of "helm registry login".
+func TestRegistryToken(t *testing.T) {
+	n := newFakeNetwork(t)
+	config := `{"auths": {"charts.test": {"username": "me", "password": "p"}}}`
+	if err := os.WriteFile(os.Getenv("HELM_REGISTRY_CONFIG"), []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n.file("/token", []byte(`{"token": "granted"}`))
+	n.HandleFunc("/v2/", func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") == "Bearer granted" {
+			_, _ = w.Write([]byte(`{"tags": ["1.0.0"]}`))
+			return
+		}
+		w.Header().Set("Www-Authenticate", `Bearer realm="http://charts.test/token",service="charts"`)
+		w.WriteHeader(http.StatusUnauthorized)
+	})
+	expect(t, n.client(), Reference{Name: "app", Version: "2.x", Repository: "oci://charts.test", PlainHTTP: true}, "no published version")
+	if !slices.Contains(n.requests, "charts.test/token me") {
+		t.Errorf("got requests %q", n.requests)
+	}
 }

@@ -123,7 +123,7 @@ func (n *network) client(repository, referrer *url.URL, login login) *http.Clien
 		if !sameOrigin(request.URL, repository) {
 			return n.transport(nil).RoundTrip(request)
 		}
-		if login.username != "" {
+		if login.username != "" && request.Header.Get("Authorization") == "" {
 			request.SetBasicAuth(login.username, login.password)
 		}
 		return n.transport(login.tls).RoundTrip(request)

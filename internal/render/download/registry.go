@@ -43,11 +43,12 @@ func (c *Client) openRegistry(client *http.Client, host, path string) (*registry
 		return nil, err
 	}
 	r := &registry{Repository: repository, login: login{command: "helm registry login " + host}}
-	r.Client = &auth.Client{Client: client, Cache: auth.NewCache(), Credential: func(ctx context.Context, host string) (auth.Credential, error) {
+	lookUp := func(ctx context.Context, host string) (auth.Credential, error) {
 		credential, problem := c.userConfig().registryCredential(ctx, host)
 		r.login.username, r.login.problem = cmp.Or(credential.Username, credential.RefreshToken, credential.AccessToken), problem
 		return credential, nil // a public chart needs no credentials
-	}}
+	}
+	r.Client = &auth.Client{Client: client, Cache: auth.NewCache(), Credential: lookUp}
 	return r, nil
 }
 

@@ -22,7 +22,9 @@ import (
 // TaskName identifies chart rendering in a sandbox.Pool.
 const TaskName = "Helm"
 
-var task = sandbox.Task[Request, engineOutput]{Name: TaskName, Func: runEngine, Storable: func(out *engineOutput) bool { return out.Storable }}
+var task = sandbox.Task[Request, engineOutput]{
+	Name: TaskName, Func: runEngine, Storable: func(out *engineOutput) bool { return out.Storable },
+}
 
 func init() { task.ServeIfChild() }
 

@@ -47,9 +47,8 @@ type Found struct {
 
 var chartName = regexp.MustCompile(`^\w[\w.-]*$`)
 
-// Find searches the directories, the store's own directories and the repository. For a range or digest,
-// the repository comes first, because a file name does not show whether the file is the right one.
-func (s *Store) Find(ctx context.Context, ref Reference, dirs ...source.Path) Found {
+// FindCopy searches the directories, and then the store's own directories.
+func (s *Store) FindCopy(ctx context.Context, ref Reference, dirs ...source.Path) Found {
 	ref = s.normalize(ref)
 	s.Hosts.Use(ref.Repository)
 	local := Found{Reference: ref, IsCopy: true}
@@ -64,6 +63,14 @@ func (s *Store) Find(ctx context.Context, ref Reference, dirs ...source.Path) Fo
 	if version := archiveVersion(local.Path.Base(), ref.Name); version != nil {
 		local.Resolved = version.Original()
 	}
+	return local
+}
+
+// Find is FindCopy, followed by a download. For a range or digest, the download takes precedence,
+// because a file name does not show whether the file is the right one.
+func (s *Store) Find(ctx context.Context, ref Reference, dirs ...source.Path) Found {
+	local := s.FindCopy(ctx, ref, dirs...)
+	ref = local.Reference
 	s.searched.LoadOrStore(ref, nil)
 	_, err := ref.URL()
 	if err != nil || s.Downloads == nil || s.suffices(local) {

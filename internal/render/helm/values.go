@@ -115,7 +115,8 @@ func (v *Values) Set(p Parameter) error {
 // KeepIntegers repeats the calls of Set that were not overridden as Parameters, because Merged loses the type of its numbers.
 func (v *Values) KeepIntegers() {
 	for _, p := range v.set {
-		if again, err := (&Values{Merged: v.Merged, Parameters: []Parameter{p}}).Resolve(); err == nil && source.Digest(again) == source.Digest(v.Merged) {
+		again, err := (&Values{Merged: v.Merged, Parameters: []Parameter{p}}).Resolve()
+		if err == nil && source.Digest(again) == source.Digest(v.Merged) {
 			v.Parameters = append(v.Parameters, p)
 		}
 	}

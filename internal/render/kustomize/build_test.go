@@ -69,7 +69,8 @@ func TestRemoteBaseCannotNameUnknownHost(t *testing.T) {
 		backend.ServeHTTP(w, r)
 	}))
 	defer other.Close()
-	for name, text := range map[string]string{"inner": "configMapGenerator: [{name: a}]", "outer": "resources: [" + other.URL + "/a/inner.git]"} {
+	bases := map[string]string{"inner": "configMapGenerator: [{name: a}]", "outer": "resources: [" + other.URL + "/a/inner.git]"}
+	for name, text := range bases {
 		cmd := exec.Command("sh", "-c", `git init -q "$0" && cd "$0" && echo "$1" > kustomization.yaml && git add -A && `+
 			"git -c user.name=a -c user.email=a@example.com commit -qm a", root+"/a/"+name+".git", text)
 		if output, err := cmd.CombinedOutput(); err != nil {
