@@ -43,7 +43,7 @@ type argoSource struct {
 	Directory argoDirectory
 	Plugin    map[string]any
 
-	written     json.RawMessage
+	position    int // in the Application's list of sources
 	environment buildEnvironment
 }
 
@@ -75,14 +75,12 @@ func (s *step) application(ctx context.Context) error {
 	if cluster := cmp.Or(spec.Destination.Name, spec.Destination.Server); !isLocalCluster(cluster) {
 		s.destination = cluster
 	}
-	if spec.Sources, err = sourcesOf(&s.controller, spec); err != nil {
-		return err
-	}
+	spec.Sources = (&argoSources[argoSource]{spec.Source, spec.Sources, spec.SourceHydrator}).list()
 	if policy := spec.SyncPolicy; policy.Automated != nil && !policy.Automated.Prune || slices.Contains(policy.SyncOptions, "Prune=false") {
 		s.noPruning = "Application " + s.controller.Name + " does not prune"
 	}
 	for i := range spec.Sources {
-		spec.Sources[i].environment = s.buildEnvironment(spec, &spec.Sources[i])
+		spec.Sources[i].position, spec.Sources[i].environment = i, s.buildEnvironment(spec, &spec.Sources[i])
 		docs, err := s.argoSource(ctx, &spec.Sources[i], spec.Sources)
 		if err != nil {
 			s.fail(err)

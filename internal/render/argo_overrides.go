@@ -32,14 +32,20 @@ func (a *argoSources[Source]) list() []Source {
 // applySourceFiles merges the .argocd-source files of a directory into a source.
 // See https://argo-cd.readthedocs.io/en/stable/user-guide/parameters/#store-overrides-in-git.
 func (s *step) applySourceFiles(from *argoSource, dir source.Path) error {
-	merged := []byte(from.written)
+	var merged []byte
 	// Outside Argo CD's own namespace, an Application's name has its namespace as a prefix.
 	for _, suffix := range []string{"", "-" + s.controller.Name, "-" + s.controller.Namespace + "_" + s.controller.Name} {
 		file := dir.Join(".argocd-source" + suffix + ".yaml")
 		if !file.IsFile() {
 			continue
 		}
-		s.use(file)
+		if s.use(file); merged == nil {
+			written, err := decodeSpec[argoSources[json.RawMessage]](&s.controller)
+			if err != nil {
+				return err
+			}
+			merged = written.list()[from.position]
+		}
 		patch, err := file.Read()
 		if err != nil {
 			return err
@@ -57,19 +63,6 @@ func (s *step) applySourceFiles(from *argoSource, dir source.Path) error {
 		from.Helm, from.Kustomize, from.Directory, from.Plugin = overridden.Helm, overridden.Kustomize, overridden.Directory, overridden.Plugin
 	}
 	return nil
-}
-
-// sourcesOf returns an Application's sources, each with its original JSON.
-func sourcesOf(application *source.Document, spec *applicationSpec) ([]argoSource, error) {
-	written, err := decodeSpec[argoSources[json.RawMessage]](application)
-	if err != nil {
-		return nil, err
-	}
-	sources := (&argoSources[argoSource]{spec.Source, spec.Sources, spec.SourceHydrator}).list()
-	for i, text := range written.list() {
-		sources[i].written = text
-	}
-	return sources, nil
 }
 
 // checkType rejects a source with the settings of several tools. Argo CD ignores empty settings, except for a plugin.

@@ -133,6 +133,7 @@ type Summary struct {
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
 
 	store          *helm.Store
+	specDigests    *sync.Map // by a controller's text
 	served         map[string]bool
 	sync           *syncState
 	hasUndefined   bool
@@ -178,7 +179,10 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		defer o.Pool.Close()
 	}
 	r := &run{Options: &o, store: o.newStore()}
-	r.out.Summary.store = r.store
+	r.out.Summary.store, r.out.Summary.specDigests = r.store, &sync.Map{}
+	if o.Base != nil && o.Base.specDigests != nil {
+		r.out.Summary.specDigests = o.Base.specDigests
+	}
 	if err := r.walk(); err != nil {
 		return nil, err
 	}
