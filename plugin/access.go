@@ -28,7 +28,7 @@ one namespace. Clients in other namespaces are always included.
 Exit codes:
   0  The report is complete.
   2  The command line or settings are invalid, or the input contains several environments.
-  3  An input could not be read.`
+  3  An input could not be read, or contains a route or policy that could not be rendered.`
 
 const accessExample = `  # Show who can reach the services of a namespace
   kubectl mesh-audit access -n shop --demo
@@ -106,7 +106,7 @@ func (f *accessFlags) run(ctx context.Context, g *global, service string) error 
 	}
 	r.Diagnostics, r.Gaps = in.Diagnostics, slices.Concat(in.Snapshot.AllGaps(), m.Gaps, r.Gaps)
 	r.Gaps = append(r.Gaps, gate.Limits(nil, in.Templates)...)
-	outcome := gate.Mesh(false, r.Diagnostics, r.Gaps)
+	outcome := gate.Access(r)
 	if service != "" && !targets.matched && outcome == result.GatePassed {
 		return usageError("no Service or external host %s found%s%s", service, inNamespace(targets.namespace), didYouMean(service, targets.others))
 	}

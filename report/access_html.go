@@ -33,7 +33,7 @@ func AccessHTML(out io.Writer, r *result.AccessReport, input string) error {
 		links[i] = linkOf(&r.Entries[i])
 		l := &links[i]
 		table.Add(htmlreport.Text(l.Target), htmlreport.Text(l.Clients), htmlreport.Text(l.Allowed), htmlreport.Text(l.TLS),
-			htmlreport.Text(listText(mapped(r.Entries[i].Policies, refName), namedClients)))
+			htmlreport.Text(listText(mapped(r.Entries[i].Policies, func(p result.Ref) string { return p.Name }), namedClients)))
 	}
 	unreachable := htmlreport.NewTable("Not reachable", "Service")
 	for _, target := range r.Unreachable {

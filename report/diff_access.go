@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/textui"
@@ -10,7 +11,7 @@ import (
 
 // targetChanges are the changes in access to one destination, or to several whose changes read the same.
 type targetChanges struct {
-	targets []string
+	targets []result.AccessTarget
 	rows    []*result.AccessChange // of the first target
 	calls   []*result.CallChange   // of all targets
 }
@@ -53,7 +54,7 @@ func (v *diffView) accessSection(title string, style textui.Style, fate result.C
 	}
 	var targets []*targetChanges
 	for _, rows := range groupBy(rows, func(a *result.AccessChange) result.AccessTarget { return a.AccessTarget }) {
-		t := &targetChanges{targets: []string{targetText(rows[0].AccessTarget, false)}, rows: rows}
+		t := &targetChanges{targets: []result.AccessTarget{rows[0].AccessTarget}, rows: rows}
 		for _, row := range rows {
 			t.calls = append(t.calls, v.openCalls(row)...)
 		}
@@ -106,25 +107,48 @@ func (v *diffView) causesOfAll(calls []*result.CallChange) string {
 	for _, c := range calls {
 		all.Causes = append(all.Causes, c.Causes...)
 	}
-	all.Causes = distinct(all.Causes)
+	all.Causes = slices.DeleteFunc(distinct(all.Causes), func(id string) bool { return v.inputs[id] == nil })
+	inputs := mapped(all.Causes, func(id string) *result.Input { return v.inputs[id] })
+	kinds := groupBy(inputs, func(in *result.Input) string { return in.Ref().Kind + " " + in.Change })
+	if len(inputs) > mergeAbove && len(kinds) == 1 && inputs[0].Kind == result.InputObject {
+		names := mapped(inputs, func(in *result.Input) string { return strings.TrimPrefix(refText(in.Ref()), in.Ref().Kind+" ") })
+		return fmt.Sprintf("%d %s resources %s: %s", len(inputs), inputs[0].Ref().Kind, changeText(inputs[0]), listText(names, namedClients))
+	}
 	return v.causes(&all)
 }
 
 // exampleNotes explain the rows of a group, without the simulated request.
 func (v *diffView) exampleNotes(it *item) []textui.Note {
 	first := it.calls[0]
-	hidden := []string{"from", "via", "before"}
+	outcome := textui.Note{Label: "after", Text: withFlagName(first.After.Text) + " for the blocked requests"}
 	if first.Fate == result.CallWorks {
-		hidden = []string{"from", "via", "after"}
+		outcome = textui.Note{Label: "before", Text: withFlagName(first.Before.Text) + " for the requests that are now allowed"}
 	}
-	return slices.DeleteFunc(v.callNotes(first), func(n textui.Note) bool { return slices.Contains(hidden, n.Label) })
+	return append([]textui.Note{outcome}, explanationNotes(first)...)
 }
 
-func (t *targetChanges) title(most int) string {
+// title names the destinations. If there are several, or if short is set, it uses their short names.
+func (t *targetChanges) title(most int, short bool) string {
 	if len(t.targets) == 1 {
-		return t.targets[0]
+		return targetText(t.targets[0], short)
 	}
-	return withCommas(len(t.targets)) + " destinations: " + listText(t.targets, most)
+	return withCommas(len(t.targets)) + " destinations: " + listText(t.names(true), most)
+}
+
+func (t *targetChanges) names(short bool) []string {
+	return mapped(t.targets, func(target result.AccessTarget) string { return targetText(target, short) })
+}
+
+// rowClients describes the clients of a row. It does not repeat those of the rows above as exceptions.
+func (v *diffView) rowClients(t *targetChanges, a *result.AccessChange, most int) string {
+	group, above := v.clients[a.ClientGroup], t.rows[:slices.Index(t.rows, a)]
+	isUnlisted := func(name string) bool {
+		return !slices.ContainsFunc(above, func(row *result.AccessChange) bool { return slices.Contains(v.clients[row.ClientGroup].Clients, name) })
+	}
+	if most != unlimited && len(group.Except) > 0 && !slices.ContainsFunc(group.Except, isUnlisted) {
+		return "every other mesh workload (" + withCommas(len(group.Clients)) + ")"
+	}
+	return v.changedClients(a, most)
 }
 
 func (v *diffView) changedClients(a *result.AccessChange, most int) string {

@@ -54,9 +54,9 @@ func (w *diffWriter) group(p *textui.Printer, g *causeGroup) {
 		p.Blank()
 	})
 	printFirst(p, g.targets, w.o.All, diffTargets, func(t *targetChanges) {
-		p.Headline(textui.Plain, "", t.title(limit(w.o.All, namedClients)))
+		p.Headline(textui.Plain, "", t.title(limit(w.o.All, namedClients), false))
 		printFirst(p.Indent(), t.rows, w.o.All, diffTargets, func(a *result.AccessChange) {
-			clients := w.view.changedClients(a, limit(w.o.All, namedClients))
+			clients := w.view.rowClients(t, a, limit(w.o.All, namedClients))
 			p.Indent().Item(textui.Plain, accessMarkers[a.Change], clients+": "+accessChangeText(a, limit(w.o.All, namedRequests)))
 		})
 	})
@@ -132,6 +132,10 @@ func (v *diffView) callNotes(c *result.CallChange) []textui.Note {
 		{Label: "before", Text: withFlagName(c.Before.Text)},
 		{Label: "after", Text: withFlagName(c.After.Text)},
 	}
+	return append(notes, explanationNotes(c)...)
+}
+
+func explanationNotes(c *result.CallChange) (notes []textui.Note) {
 	if c.LostProtection != "" {
 		notes = append(notes, textui.Note{Label: "risk", Text: c.LostProtection})
 	}

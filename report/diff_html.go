@@ -25,8 +25,7 @@ func (v *diffView) stats() []htmlreport.Stat {
 	if n := len(v.accepted()); n > 0 {
 		stats = append(stats, stat(acceptedHeading, textui.Info, n))
 	}
-	changed := textui.Number(v.Summary.Changed) + " of " + textui.Number(v.Summary.Proxies)
-	return append(stats, htmlreport.Stat{Label: "Proxies changed", Value: changed})
+	return append(stats, stat("Proxies changed", textui.Plain, v.Summary.Changed))
 }
 
 func (v *diffView) htmlSection(s *section) htmlreport.Section {
@@ -40,13 +39,13 @@ func (v *diffView) htmlSection(s *section) htmlreport.Section {
 		}
 		for _, t := range g.targets {
 			it := &item{t.calls}
-			entry := v.htmlItem(textui.Finding{Style: s.style, Headline: t.title(namedClients), Notes: v.exampleNotes(it)}, it)
+			entry := v.htmlItem(textui.Finding{Style: s.style, Headline: t.title(namedClients, false), Notes: v.exampleNotes(it)}, it)
 			entry.Lists = entry.Lists[:0]
 			if len(t.targets) > 1 {
-				entry.Lists = append(entry.Lists, htmlreport.List{Title: "Destinations", Lines: t.targets})
+				entry.Lists = append(entry.Lists, htmlreport.List{Title: "Destinations", Lines: t.names(false)})
 			}
 			for _, a := range t.rows {
-				clients := v.changedClients(a, namedClients)
+				clients := v.rowClients(t, a, namedClients)
 				entry.Rows = append(entry.Rows, htmlreport.AccessRow{Change: string(a.Change), Clients: clients, Access: accessChangeText(a, unlimited)})
 				if members := v.clients[a.ClientGroup].Clients; len(members) > namedClients {
 					entry.Lists = append(entry.Lists, htmlreport.List{Title: "Clients (" + string(a.Change) + ")", Lines: members})

@@ -69,9 +69,9 @@ func (m *markdown) group(g *causeGroup) string {
 		s.WriteString(tableHead("Destination", "Clients", "Access"))
 	}
 	for _, t := range g.targets[:min(len(g.targets), markdownRows)] {
-		title := plain(t.title(namedClients))
-		for _, a := range t.rows[:min(len(t.rows), markdownRows)] {
-			s.WriteString(tableRow(title, plain(m.view.changedClients(a, namedClients)), plain(accessChangeText(a, namedRequests))))
+		title := plain(t.title(namedClients, len(g.targets) > 1))
+		for _, a := range t.rows {
+			s.WriteString(tableRow(title, plain(m.view.rowClients(t, a, namedClients)), plain(accessChangeText(a, namedRequests))))
 			title = ""
 		}
 	}

@@ -103,8 +103,19 @@ func itemsOf(calls []*result.CallChange) (items []*item) {
 		if len(calls) <= mergeAbove {
 			return c
 		}
-		return [3]string{c.From.Kind, strings.ReplaceAll(c.After.Text, c.Host, ""), c.LostProtection}
+		before := "" // how a request worked matters little once it fails
+		if c.After.Works {
+			before = strings.ReplaceAll(c.Before.Text, c.Host, "")
+		}
+		return [4]string{c.From.Kind, before, strings.ReplaceAll(c.After.Text, c.Host, ""), c.LostProtection}
 	}) {
+		// A route also serves ports that its Service lacks. Those make a poor example.
+		usesOwnPort := func(c *result.CallChange) bool {
+			return c.Host == alike[0].Host && len(c.Before.AnsweredBy) > 0 && c.Before.AnsweredBy[0].Port == c.Call.Port
+		}
+		if i := slices.IndexFunc(alike, usesOwnPort); i > 0 {
+			alike[0], alike[i] = alike[i], alike[0]
+		}
 		items = append(items, &item{alike})
 	}
 	return items

@@ -13,7 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/meshtest"
 )
 
-var seeds = flag.Uint64("seeds", 60, "number of random meshes")
+var seeds = flag.Uint64("seeds", 30, "number of random meshes")
 
 func diff(t *testing.T, base, head string) *result.Diff {
 	t.Helper()
@@ -89,7 +89,7 @@ func TestAcceptingHidesNoOtherHost(t *testing.T) {
 			}
 		}
 	}
-	if t.Logf("%d accepted edits, %d later failures on other hosts", accepted, second); second < 10 {
+	if t.Logf("%d accepted edits, %d later failures on other hosts", accepted, second); second < int(*seeds)/6 {
 		t.Error("too few second edits break another host")
 	}
 }

@@ -14,11 +14,17 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/userfile"
 )
 
 // maxEntries limits the entries for one result, so that a reviewer can still read the file. Beyond it, entries get wider.
 const maxEntries = 20
+
+// removals are the outcomes that no client escapes, so a long list of clients would narrow nothing.
+var removals = []result.OutcomeReason{dataplane.NoSuchHost, dataplane.NoServicePort, dataplane.NoEndpoints}
+
+const maxNamedClients = 3
 
 // Narrowest returns the narrowest file that covers the results that are not accepted yet. fails selects the changed
 // requests that fail the check.
@@ -75,6 +81,9 @@ func entriesFor(c *result.CallChange, patterns []string) (entries []Request) {
 		if requests = distinctRequests(c, widen); len(requests) <= maxEntries {
 			break
 		}
+	}
+	if len(patterns) > maxNamedClients && slices.Contains(removals, c.After.Reason) {
+		patterns = nil
 	}
 	for _, from := range fromPatterns(patterns) {
 		for _, r := range requests {

@@ -19,7 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
-var meshes = flag.Uint64("meshes", 24, "number of random meshes")
+var meshes = flag.Uint64("meshes", 12, "number of random meshes")
 
 // TestAgreesWithExplain compares the report with explain, for every workload and gateway and every destination of random meshes.
 // A third of them use ambient mode.

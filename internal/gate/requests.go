@@ -15,3 +15,8 @@ func Blocks(conditions []Condition) func(*result.CallChange) bool {
 		})
 	}
 }
+
+// Access never fails. It is incomplete for the same input as a test.
+func Access(r *result.AccessReport) result.GateResult {
+	return Test(&result.TestReport{Diagnostics: r.Diagnostics, Gaps: r.Gaps})
+}

@@ -63,6 +63,9 @@ function arrange(links: Link[]): { boxes: Box[]; arrows: Arrow[]; width: number;
     for (const source of link.sources ?? []) addArrow(addBox("client", source, link), gateway ?? target, link);
     if (gateway) addArrow(gateway, target, link);
   }
+  for (const box of boxes.values()) {
+    box.width = Math.max(...[...boxes.values()].filter((other) => other.role === box.role).map((other) => other.width));
+  }
   layout(graph);
   return { boxes: [...boxes.values()], arrows: [...arrows.values()], width: graph.graph().width ?? 0, height: graph.graph().height ?? 0 };
 }
