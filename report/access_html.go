@@ -64,11 +64,3 @@ func linkOf(e *result.AccessEntry) htmlreport.Link {
 	}
 	return l
 }
-
-func mapped[T any](items []T, text func(T) string) []string {
-	texts := make([]string, len(items))
-	for i, item := range items {
-		texts[i] = text(item)
-	}
-	return texts
-}

@@ -18,6 +18,14 @@ const (
 	unlimited     = int(^uint(0) >> 1)
 )
 
+func mapped[T, R any](items []T, convert func(T) R) []R {
+	results := make([]R, len(items))
+	for i, item := range items {
+		results[i] = convert(item)
+	}
+	return results
+}
+
 // listText joins the first items, and counts the rest.
 func listText(items []string, most int) string {
 	if len(items) <= most {

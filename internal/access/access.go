@@ -109,13 +109,19 @@ func (b *builder) wants(d *reach.Destination) bool {
 	switch {
 	case !b.options.Target(target), svc != nil && b.network.Host(svc) != target.Host:
 		return false
-	case svc != nil && !slices.ContainsFunc(b.network.Backends(svc), isRelay):
+	case svc != nil && !b.isRelay(target):
 		b.targets[target] = b.targets[target]
 	}
 	return d.Client() != nil || d.Ports[reach.Base] != nil || d.Request.Header == nil && !b.hasService(target.Host, isKubernetes)
 }
 
-func isRelay(pod *dataplane.Pod) bool { return pod.IsGateway() || pod.IsWaypoint() }
+// isRelay reports whether a target is the Service of a gateway or a waypoint.
+func (b *builder) isRelay(target result.AccessTarget) bool {
+	svc := b.service(target.Namespace, target.Service)
+	return svc != nil && slices.ContainsFunc(b.network.In(svc.Cluster).Backends(svc), func(pod *dataplane.Pod) bool {
+		return pod.IsGateway() || pod.IsWaypoint()
+	})
+}
 
 func (b *builder) service(namespace, name string) *dataplane.Service {
 	for cluster := range b.network.Mesh.Snapshot.Clusters() {
@@ -153,6 +159,9 @@ func (b *builder) add(g *reach.Group) {
 		g.Clients = g.Clients.Without(b.targets[result.AccessTarget{Host: "*"}])
 	}
 	arrives := func(p *dataplane.Path) bool { return target.Host != "*" || !isCapturedByService(p) }
+	if b.isRelay(target) { // it is a way to other services, not a destination of its own
+		arrives = func(p *dataplane.Path) bool { return p.Backend().Host != "" && p.Backend().Host != target.Host }
+	}
 	if !g.Clients.Empty() && b.addEntry(g, target, arrives) && g.Client.Kind != reach.ExternalClient {
 		known := b.targets[target]
 		known.AddAll(g.Clients)

@@ -59,6 +59,11 @@ func (c *Comparison) Survey(ctx context.Context, s Survey) error {
 		}
 		found := &Group{Destination: d, Client: c.Clients[g.clients.First()], Clients: g.clients}
 		e, err := c.survey(ctx, d, found)
+		if err == nil && c.single && !e.succeeded && slices.ContainsFunc(found.Traces, encryptsTwice) {
+			plain := *d // the client's proxy originates TLS, so the application must not
+			plain.Request.Scheme, found.Traces = dataplane.HTTP, nil
+			e, err = c.survey(ctx, &plain, found)
+		}
 		if err == nil && !e.succeeded && found.Client.Kind == Workload { // see addHostHeaders
 			slices.Sort(e.foreignHosts)
 			for _, host := range slices.Compact(e.foreignHosts) {
@@ -73,6 +78,10 @@ func (c *Comparison) Survey(ctx context.Context, s Survey) error {
 		}
 		return err
 	})
+}
+
+func encryptsTwice(t *Trace) bool {
+	return !t.Request.Source.External && dataplane.Worst(t.Paths[Base]).Outcome.Reason == dataplane.DoubleTLS
 }
 
 func (c *Comparison) survey(ctx context.Context, d *Destination, g *Group) (*explorer, error) {
