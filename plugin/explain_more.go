@@ -35,7 +35,7 @@ func (o *explainOptions) readDump(g *global) error {
 			break
 		}
 	}
-	o.question.Dump = &actual.Messages
+	o.question.Dump, o.question.DumpNotes = &actual.Messages, actual.Notes
 	if namespace, name := actual.Proxy(); name != "" {
 		o.dumpOf = namespace + "/" + name
 	}

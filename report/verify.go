@@ -266,6 +266,9 @@ func differenceRows(t *result.VerifiedType) [][]string {
 		return nil
 	}
 	var rows [][]string
+	for _, r := range t.Inactive {
+		rows = append(rows, []string{t.Type, r.State, r.Name, r.Detail})
+	}
 	for _, name := range t.Missing {
 		rows = append(rows, []string{t.Type, "missing", name, "predicted, but not present on the proxy"})
 	}
@@ -293,6 +296,9 @@ func partText(p *result.Part) string {
 	add := func(name, value string) { words = append(words, name+" "+value) }
 	if p.Name != "" {
 		add("virtual host", p.Name)
+	}
+	if len(p.Matches) > 0 {
+		add("routes", strings.Join(p.Matches, ", "))
 	}
 	if p.Match != nil {
 		add("chain", cmp.Or(*p.Match, "(matches all)"))

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	tcpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
 )
@@ -22,12 +23,12 @@ func (w *walk) act(t trail, r *request, to chosen) {
 		if code == 0 {
 			code = 301
 		}
-		w.end(t, Outcome{Fate: Answered, Status: code, Details: "direct_response", Location: w.location(action.Redirect, r, to.route.GetMatch())})
+		w.directResponse(t, r, to, code, w.location(action.Redirect, r, to.route.GetMatch()))
 	case *routev3.Route_DirectResponse:
-		w.end(t, byItself(int(action.DirectResponse.GetStatus()), "direct_response"))
+		w.directResponse(t, r, to, int(action.DirectResponse.GetStatus()), "")
 	case nil:
 		if to.secure {
-			w.end(t, Outcome{Fate: Answered, Status: 301, Details: "direct_response", Location: "https://" + r.authority + r.path})
+			w.directResponse(t, r, to, http.StatusMovedPermanently, "https://"+r.authority+r.path)
 			return
 		}
 		w.end(t, Outcome{Fate: Refused, Status: 404, Flag: "NR", Details: "route_not_found"})
@@ -36,13 +37,17 @@ func (w *walk) act(t trail, r *request, to chosen) {
 	}
 }
 
-// byItself is an answer of the proxy.
-func byItself(status int, details string) Outcome {
-	o := Outcome{Fate: Answered, Status: status, Details: details}
-	if status >= http.StatusBadRequest {
-		o.Fate = Refused
+// directResponse responds for a route. The route's response headers can set the location.
+func (w *walk) directResponse(t trail, r *request, to chosen, status int, location string) {
+	if isRedirect := status >= http.StatusMultipleChoices && status < http.StatusBadRequest; isRedirect {
+		for _, option := range to.route.GetResponseHeadersToAdd() {
+			if strings.EqualFold(option.GetHeader().GetKey(), "location") &&
+				(location == "" || appendAction(option) == corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD) {
+				location = headerValue(option)
+			}
+		}
 	}
-	return o
+	w.respond(t, r, Outcome{Status: status, Details: "direct_response", Location: location})
 }
 
 // location is where a redirect leads (Envoy source/common/http/utility.cc).
@@ -73,6 +78,9 @@ func (w *walk) location(to *routev3.RedirectAction, r *request, match *routev3.R
 		only = to.GetPrefixRewrite() + only[min(len(matched(match, only)), len(only)):]
 	case to.GetRegexRewrite() != nil:
 		only = w.proxy.replace(to.GetRegexRewrite(), only)
+	}
+	if only != "" && only[0] != '/' {
+		only = "/" + only
 	}
 	if asks && !to.GetStripQuery() {
 		only += "?" + query
@@ -123,7 +131,7 @@ func (w *walk) forward(t trail, r *request, to chosen, action *routev3.RouteActi
 	}
 	for _, s := range shares {
 		t.effects.weighted = s.weight
-		w.upstream(t.part(s.of), s.cluster, notFound, w.rewritten(r, to, action, s.weight))
+		w.upstream(t.part(s.of).mayBe(unsimulated(s.weight)), s.cluster, notFound, w.rewritten(r, to, action, s.weight, s.cluster))
 	}
 }
 

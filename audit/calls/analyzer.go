@@ -176,6 +176,9 @@ func (a *Analyzer) peerMatchers(c *chain) []*PeerMatcher {
 			if name := principalName(id); name != nil {
 				found[a.identityMatcher(name)] = true
 			}
+			if h := id.GetHeader(); strings.EqualFold(h.GetName(), clientCertHeader) && c.manager != nil && !testsPresence(h) {
+				found[a.clientCertMatcher(h, c.manager.config)] = true
+			}
 			if cidr := cmp.Or(id.GetDirectRemoteIp(), id.GetRemoteIp(), id.GetSourceIp()); cidr != nil {
 				found[a.addressMatcher(cidr)] = true
 			}
@@ -205,6 +208,18 @@ func (a *Analyzer) identityMatcher(m *nameMatcher) *PeerMatcher {
 				return strings.Contains(identity, required) && a.matcher.text(m, identity) != no
 			},
 		}
+	}
+	return a.peers[key]
+}
+
+// clientCertMatcher tests the client's identity through the X-Forwarded-Client-Cert header that the proxy sets.
+func (a *Analyzer) clientCertMatcher(h *routev3.HeaderMatcher, hcm *hcmv3.HttpConnectionManager) *PeerMatcher {
+	details := hcm.GetSetCurrentClientCertDetails()
+	key := fmt.Sprint(clientCertHeader, h, details)
+	if a.peers[key] == nil {
+		a.peers[key] = &PeerMatcher{Key: key, Matches: func(identity string, _ netip.Addr) bool {
+			return a.matcher.headerValue(h, clientCertElement(details, "", identity)) != no
+		}}
 	}
 	return a.peers[key]
 }

@@ -48,6 +48,7 @@ func (w *walk) externalAuthorization(t trail, step Step, config *authzv3.ExtAuth
 		Cluster:       authorizer(config),
 		StatusOnError: cmp.Or(int(config.GetStatusOnError().GetCode()), http.StatusForbidden),
 	}
+	r.supplyHeaders(config)
 	return w.requestCheck(t, step, check, enabled, "request")
 }
 

@@ -68,6 +68,21 @@ type Call struct {
 
 	// Tunnel is nil unless the call arrives over HBONE.
 	Tunnel *Tunnel
+
+	// ProxyHeader is the PROXY protocol header that precedes all other bytes. It is nil if there is none.
+	ProxyHeader *ProxyHeader
+	// FromProxy reports that another Envoy opened the connection. Any other connection is assumed to pass a load balancer that
+	// adds a PROXY protocol header if the listener needs one.
+	FromProxy bool
+	// Receiver is the identity of the proxy that receives the call. It can be empty.
+	Receiver string
+	// Supplied has the headers that an earlier external authorizer may have added. It can be nil.
+	Supplied *SuppliedHeaders
+}
+
+// ProxyHeader is the content of a PROXY protocol header.
+type ProxyHeader struct {
+	Client netip.Addr // not valid: unknown
 }
 
 // GRPC tells whether the call is gRPC's (Envoy source/common/grpc/common.cc).

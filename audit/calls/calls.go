@@ -2,7 +2,7 @@
 // and a request, it returns the steps that the request takes and its outcome. It has no knowledge
 // of the mesh, so it treats predicted resources and a config dump alike.
 //
-// The behavior follows Envoy 1.37's documentation and source. Comments name the source files.
+// The behavior follows Envoy's documentation and source, and recordings of Envoy 1.39. Comments name the source files.
 package calls
 
 import (
@@ -38,6 +38,10 @@ type Proxy struct {
 	// clusterIdentity is equal for proxies that share their cluster and endpoint messages.
 	clusterIdentity uint64
 
+	// Version selects among the behaviors that differ between releases of Envoy.
+	Version Version
+	// LacksRoutes reports that the messages are all that a running proxy has. Requests that need another route configuration get 404.
+	LacksRoutes bool
 	// ClusterDigest replaces the digest that an Analyzer would compute for a cluster and its endpoints. It can be nil.
 	ClusterDigest func(*clusterv3.Cluster, *endpointv3.ClusterLoadAssignment) uint64
 	// Deserted tells of clusters that are not among the messages whether they have no endpoint;

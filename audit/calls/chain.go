@@ -24,6 +24,7 @@ func (l *listener) inspect(c *Call) connection {
 	seen := connection{source: c.Source, destination: c.Destination, transport: "raw_buffer", state: c.State}
 	port := c.Destination.Port()
 	switch {
+	case c.ProxyHeader != nil && l.proxyProtocol(port) == nil: // the inspectors see only that header
 	case len(c.TLS) > 0:
 		if l.has("tls_inspector", port) {
 			seen.transport = "tls"

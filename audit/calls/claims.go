@@ -1,10 +1,10 @@
 package calls
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,36 +43,55 @@ func hasAudience(claims map[string]any, allowed []string) bool {
 
 // removeClaimHeaders keeps a client from forging the headers that carry verified claims (Envoy jwt_authn/extractor.cc).
 func removeClaimHeaders(config *jwtv3.JwtAuthentication, r *request) {
-	r.headers = maps.Clone(r.headers)
+	r.ownHeaders()
 	for _, p := range config.GetProviders() {
-		delete(r.headers, strings.ToLower(p.GetForwardPayloadHeader()))
-		for _, to := range p.GetClaimToHeaders() {
-			delete(r.headers, strings.ToLower(to.GetHeaderName()))
+		for _, name := range claimHeaders(p) {
+			delete(r.headers, name)
+			r.supplied = r.supplied.without(name)
 		}
 	}
 }
 
-// addClaimHeaders copies claims to headers. Lists and objects become base64-encoded JSON (Envoy jwt_authn/authenticator.cc).
-func addClaimHeaders(p *jwtv3.JwtProvider, claims map[string]any, r *request) {
-	encode := func(encoding *base64.Encoding, value any) string {
-		text, _ := json.Marshal(value) // cannot fail: the value was decoded from JSON
-		return encoding.EncodeToString(text)
-	}
+// claimHeaders returns the lowercase names of the headers that a provider copies claims to.
+func claimHeaders(p *jwtv3.JwtProvider) (names []string) {
 	if name := p.GetForwardPayloadHeader(); name != "" {
-		r.headers[strings.ToLower(name)] = encode(base64.RawURLEncoding, claims)
+		names = append(names, strings.ToLower(name))
 	}
 	for _, to := range p.GetClaimToHeaders() {
-		name := strings.ToLower(to.GetHeaderName())
-		switch value := claimOf(claims, strings.ReplaceAll(to.GetClaimName(), ".", claimSeparator)).(type) {
-		case nil:
-		case string:
-			r.headers[name] = value
-		case bool:
-			r.headers[name] = strconv.FormatBool(value)
-		case float64:
-			r.headers[name] = strconv.FormatFloat(value, 'f', -1, 64)
-		default:
-			r.headers[name] = encode(base64.StdEncoding, value)
+		names = append(names, strings.ToLower(to.GetHeaderName()))
+	}
+	return names
+}
+
+// addClaimHeaders copies claims to headers (Envoy jwt_authn/authenticator.cc).
+func addClaimHeaders(p *jwtv3.JwtProvider, token jwt, r *request) {
+	if name := strings.ToLower(p.GetForwardPayloadHeader()); name != "" && p.GetPadForwardPayloadHeader() {
+		r.headers[name] = base64.URLEncoding.EncodeToString(token.payload)
+	} else if name != "" {
+		r.headers[name] = base64.RawURLEncoding.EncodeToString(token.payload)
+	}
+	for _, to := range p.GetClaimToHeaders() {
+		if text := claimText(claimOf(token.claims, strings.ReplaceAll(to.GetClaimName(), ".", claimSeparator))); text != "" {
+			r.headers[strings.ToLower(to.GetHeaderName())] = text
 		}
 	}
+}
+
+// claimText formats a claim for a header. Lists and objects become base64-encoded JSON.
+func claimText(claim any) string {
+	switch value := claim.(type) {
+	case nil:
+		return ""
+	case string:
+		return value
+	case bool:
+		return strconv.FormatBool(value)
+	case float64:
+		return strings.TrimSuffix(strconv.FormatFloat(value, 'f', 6, 64), ".000000")
+	}
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(claim) // cannot fail: the claim was decoded from JSON
+	return base64.StdEncoding.EncodeToString(bytes.TrimSpace(text.Bytes()))
 }

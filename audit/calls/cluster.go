@@ -8,6 +8,7 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	internalv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/internal_upstream/v3"
+	proxyprotocolv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/proxy_protocol/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/upstreams/http/v3"
 	"google.golang.org/protobuf/proto"
@@ -25,6 +26,8 @@ type cluster struct {
 	known     int                                   // all
 	perCall   func(received, sent *Call) []Endpoint // nil: the endpoints are there
 	problem   string                                // a type that is not modelled
+	named     bool                                  // some endpoint is a DNS name
+	uncertain []string                              // fields that are not simulated
 }
 
 // Endpoint is one that takes calls.
@@ -37,6 +40,19 @@ type Endpoint struct {
 	TLS     *tlsv3.UpstreamTlsContext // nil: plaintext
 	// Tunnel is where the HBONE tunnel to Address ends. It is not valid if the proxy connects directly.
 	Tunnel netip.AddrPort
+	// ProxyProtocol reports that the connection starts with a PROXY protocol header.
+	ProxyProtocol bool
+}
+
+// transport is a decoded transport socket.
+type transport struct {
+	tls           *tlsv3.UpstreamTlsContext
+	proxyProtocol bool
+}
+
+func (t transport) to(e Endpoint) Endpoint {
+	e.TLS, e.ProxyProtocol = t.tls, t.proxyProtocol
+	return e
 }
 
 func (p *Proxy) decode(c *cluster) {
@@ -46,6 +62,7 @@ func (p *Proxy) decode(c *cluster) {
 	c.decoded = true
 	options := c.message.GetTypedExtensionProtocolOptions()["envoy.extensions.upstreams.http.v3.HttpProtocolOptions"]
 	c.protocols, _ = unpack(options, (*httpv3.HttpProtocolOptions)(nil)).(*httpv3.HttpProtocolOptions)
+	c.uncertain = unsimulated(c.message, c.protocols, c.protocols.GetUpstreamHttpProtocolOptions(), c.protocols.GetExplicitHttpConfig())
 	c.discover()
 	assignment := c.message.GetLoadAssignment()
 	if c.message.GetType() == clusterv3.Cluster_EDS {
@@ -56,11 +73,11 @@ func (p *Proxy) decode(c *cluster) {
 		assignment = p.assignments[name]
 	}
 	levels := map[uint32][]Endpoint{}
-	sockets := map[string]*tlsv3.UpstreamTlsContext{}
+	sockets := map[string]transport{}
 	for _, locality := range assignment.GetEndpoints() {
 		for _, e := range locality.GetLbEndpoints() {
-			found := newEndpoint(e)
-			found.TLS = c.socket(e.GetMetadata(), locality.GetMetadata(), sockets)
+			found := c.socket(e.GetMetadata(), locality.GetMetadata(), sockets).to(newEndpoint(e))
+			c.named = c.named || found.Name != "" && e.GetEndpoint().GetAddress().GetSocketAddress() != nil
 			levels[locality.GetPriority()] = append(levels[locality.GetPriority()], found)
 			c.known++
 		}
@@ -72,7 +89,7 @@ func (p *Proxy) decode(c *cluster) {
 // discover tells of clusters whose endpoint is in the call: its own address, or the
 // host that it names.
 func (c *cluster) discover() {
-	socket := func() *tlsv3.UpstreamTlsContext { return c.socket(nil, nil, map[string]*tlsv3.UpstreamTlsContext{}) }
+	only := func(e Endpoint) []Endpoint { return []Endpoint{c.socket(nil, nil, map[string]transport{}).to(e)} }
 	if c.message.GetType() == clusterv3.Cluster_ORIGINAL_DST && c.message.GetClusterType() == nil {
 		c.perCall = func(received, _ *Call) []Endpoint {
 			if received.Via == Direct { // it has no other destination than the proxy (Envoy original_dst_cluster.cc)
@@ -82,7 +99,7 @@ func (c *cluster) discover() {
 			if port := c.message.GetOriginalDstLbConfig().GetUpstreamPortOverride(); port != nil {
 				to = netip.AddrPortFrom(to.Addr(), uint16(port.GetValue()))
 			}
-			return []Endpoint{{Address: to, TLS: socket()}}
+			return only(Endpoint{Address: to})
 		}
 	}
 	switch custom := c.message.GetClusterType(); {
@@ -90,9 +107,9 @@ func (c *cluster) discover() {
 	case strings.Contains(custom.GetTypedConfig().GetTypeUrl(), ".clusters.dynamic_forward_proxy."):
 		c.perCall = func(received, sent *Call) []Endpoint {
 			if received.Protocol == TCP && len(received.TLS) > 0 {
-				return []Endpoint{{Name: received.TLS[0].ServerName, TLS: socket()}}
+				return only(Endpoint{Name: received.TLS[0].ServerName})
 			}
-			return []Endpoint{{Name: sent.Authority, TLS: socket()}}
+			return only(Endpoint{Name: sent.Authority})
 		}
 	default:
 		c.problem = "cluster type " + custom.GetName()
@@ -115,18 +132,18 @@ func newEndpoint(e *endpointv3.LbEndpoint) Endpoint {
 }
 
 // socket chooses how to connect to an endpoint: by its metadata, or the cluster's.
-func (c *cluster) socket(own, locality *corev3.Metadata, decoded map[string]*tlsv3.UpstreamTlsContext) *tlsv3.UpstreamTlsContext {
+func (c *cluster) socket(own, locality *corev3.Metadata, decoded map[string]transport) transport {
 	for _, m := range c.message.GetTransportSocketMatches() {
 		if !hasAll(own, m) && !hasAll(locality, m) {
 			continue
 		}
 		if _, known := decoded[m.GetName()]; !known {
-			decoded[m.GetName()] = tlsOf(m.GetTransportSocket())
+			decoded[m.GetName()] = transportOf(m.GetTransportSocket())
 		}
 		return decoded[m.GetName()]
 	}
 	if _, known := decoded[""]; !known {
-		decoded[""] = tlsOf(c.message.GetTransportSocket())
+		decoded[""] = transportOf(c.message.GetTransportSocket())
 	}
 	return decoded[""]
 }
@@ -141,12 +158,17 @@ func hasAll(of *corev3.Metadata, m *clusterv3.Cluster_TransportSocketMatch) bool
 	return true
 }
 
-func tlsOf(s *corev3.TransportSocket) *tlsv3.UpstreamTlsContext {
-	if wrapper, ok := unpack(s.GetTypedConfig(), (*internalv3.InternalUpstreamTransport)(nil)).(*internalv3.InternalUpstreamTransport); ok {
-		s = wrapper.GetTransportSocket()
+func transportOf(s *corev3.TransportSocket) (t transport) {
+	switch config := unpack(s.GetTypedConfig(), (*tlsv3.UpstreamTlsContext)(nil), (*internalv3.InternalUpstreamTransport)(nil),
+		(*proxyprotocolv3.ProxyProtocolUpstreamTransport)(nil)).(type) {
+	case *tlsv3.UpstreamTlsContext:
+		t.tls = config
+	case *internalv3.InternalUpstreamTransport:
+		t = transportOf(config.GetTransportSocket())
+	case *proxyprotocolv3.ProxyProtocolUpstreamTransport:
+		t = transport{transportOf(config.GetTransportSocket()).tls, true}
 	}
-	out, _ := unpack(s.GetTypedConfig(), (*tlsv3.UpstreamTlsContext)(nil)).(*tlsv3.UpstreamTlsContext)
-	return out
+	return t
 }
 
 // speaks is the protocol that the cluster's endpoints are spoken to.
@@ -173,6 +195,7 @@ func (w *walk) upstream(t trail, name string, notFound int, out Call) {
 	step.Message = c.message
 	t = t.step(step)
 	w.proxy.decode(c)
+	t = t.mayBe(c.uncertain)
 	endpoints := c.endpoints
 	if c.perCall != nil {
 		endpoints = c.perCall(&w.call, &out)
@@ -212,6 +235,7 @@ func (w *walk) upstream(t trail, name string, notFound int, out Call) {
 	}
 	w.leave(t, o, &Upstream{
 		Cluster: c.message, Request: out, Endpoints: endpoints, Connection: notFound == 0,
+		client: w.remote(nil), replies: w.replies,
 		httpOptions: c.protocols.GetUpstreamHttpProtocolOptions(),
 		istioALPN:   w.istioALPN && c.message.GetMetadata().GetFilterMetadata()["istio"].GetFields()["alpn_override"].GetStringValue() != "false",
 	})

@@ -126,8 +126,11 @@ func TestNextProxy(t *testing.T) {
 	want := Call{
 		Via: Inbound, Source: source, Destination: netip.MustParseAddrPort("10.0.0.9:8080"), Protocol: HTTP1,
 		TLS:    []TLS{{ServerName: "outbound_.80_._.shop", ALPN: []string{"istio-http/1.1", "istio", "http/1.1"}, Certificate: true, Identity: "spiffe://a/ns/b/sa/c"}},
-		Method: "GET", Authority: "shop.internal", Path: "/new/a?b",
-		Header: map[string][]string{"Cookie": {"c=d"}, "X-Added": {"yes"}, "X-Forwarded-Proto": {"http"}},
+		Method: "GET", Authority: "shop.internal", Path: "/new/a?b", FromProxy: true,
+		Header: map[string][]string{
+			"Cookie": {"c=d"}, "X-Added": {"yes"}, "X-Forwarded-Proto": {"http"}, "X-Request-Id": {generatedRequestID},
+			"X-Envoy-Original-Host": {"shop"}, "X-Envoy-Original-Path": {"/old/a?b"},
+		},
 	}
 	if diff := cmp.Diff(want, got, cmp.Comparer(func(x, y netip.AddrPort) bool { return x == y })); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)

@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -61,6 +62,26 @@ func (b *Branch) RouteAction() *routev3.RouteAction {
 	return messageAt[*routev3.Route](b, Route).GetRoute()
 }
 
+// Timeout returns how long the proxy waits for the response headers of one attempt, or 0 if it has no limit.
+func (b *Branch) Timeout() time.Duration {
+	action := b.RouteAction()
+	if action == nil {
+		return 0
+	}
+	timeout := defaultRouteTimeout
+	if action.GetTimeout() != nil {
+		timeout = action.GetTimeout().AsDuration()
+	}
+	retries := cmp.Or(action.GetRetryPolicy(), messageAt[*routev3.VirtualHost](b, VirtualHost).GetRetryPolicy())
+	if perTry := retries.GetPerTryTimeout().AsDuration(); perTry > 0 && (timeout == 0 || perTry < timeout) {
+		return perTry
+	}
+	return timeout
+}
+
+// defaultRouteTimeout is Envoy's. istiod sets a timeout on every route.
+const defaultRouteTimeout = 15 * time.Second
+
 // Mirrors returns the share of requests, from 0 to 1, that is copied to each cluster.
 func (b *Branch) Mirrors() map[string]float64 {
 	out := map[string]float64{}
@@ -94,13 +115,15 @@ func (h *ResponseHeaders) Apply(b *Branch) {
 	}
 	if b.Outcome.Details == CORSResponse || messageAt[*routev3.Route](b, Route) == nil { // no route finalizes these responses
 		levels = nil
+	} else if messageAt[*routev3.RouteConfiguration](b, Routes).GetMostSpecificHeaderMutationsWins() {
+		slices.Reverse(levels)
 	}
 	for _, level := range levels {
 		for _, name := range level.GetResponseHeadersToRemove() {
 			h.remove(strings.ToLower(name))
 		}
 		for _, option := range level.GetResponseHeadersToAdd() {
-			h.add(strings.ToLower(option.GetHeader().GetKey()), headerValue(option), option.GetAppendAction())
+			h.add(strings.ToLower(option.GetHeader().GetKey()), headerValue(option), appendAction(option))
 		}
 	}
 	if cors := b.Effects.CORS; cors != nil {
@@ -132,6 +155,14 @@ func (h *ResponseHeaders) add(name, value string, action corev3.HeaderValueOptio
 	}
 	into[name] = value
 	delete(h.Removed, name)
+}
+
+// appendAction also reads the deprecated append field.
+func appendAction(option *corev3.HeaderValueOption) corev3.HeaderValueOption_HeaderAppendAction {
+	if legacy := option.GetAppend(); legacy != nil && !legacy.GetValue() { //nolint:staticcheck // EnvoyFilters still set it
+		return corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD
+	}
+	return option.GetAppendAction()
 }
 
 // headerValue unescapes percent signs. Format commands such as %START_TIME% stay as written.

@@ -23,6 +23,8 @@ type chain struct {
 	socket  string                      // a transport socket that is not modelled
 	filters []proto.Message             // nil: not one that decides here
 	manager *manager
+	// uncertain has the fields of the chain and its network filters that are not simulated.
+	uncertain []string
 }
 
 // unpack decodes an extension's configuration if it is one of those given; nil: it
@@ -54,6 +56,10 @@ func (c *chain) decode() {
 		c.filters = append(c.filters, unpack(f.GetTypedConfig(),
 			(*networkrbacv3.RBAC)(nil), (*networkauthzv3.ExtAuthz)(nil), (*tcpv3.TcpProxy)(nil), (*hcmv3.HttpConnectionManager)(nil)))
 	}
+	c.uncertain = unsimulated(c.message)
+	for _, config := range c.filters {
+		c.uncertain = append(c.uncertain, unsimulatedWithin(config)...)
+	}
 }
 
 // enter ends TLS, and takes the connection through the network filters.
@@ -67,6 +73,7 @@ func (w *walk) enter(t trail, c *chain) {
 		w.end(t, Outcome{Fate: Refused, Details: problem})
 		return
 	}
+	t = t.mayBe(c.uncertain)
 	cluster := "" // that a filter has chosen for the TCP proxy
 	var metadata map[string]any
 	for i, f := range c.message.GetFilters() {
@@ -130,6 +137,9 @@ func (w *walk) handshake(server *tlsv3.DownstreamTlsContext) string {
 	if server == nil {
 		return ""
 	}
+	if w.call.ProxyHeader != nil {
+		return UnexpectedProxyHeader
+	}
 	if len(w.call.TLS) == 0 {
 		return TLSRequired
 	}
@@ -143,6 +153,9 @@ func (w *walk) handshake(server *tlsv3.DownstreamTlsContext) string {
 			return WrongClientCertificate
 		}
 	}
+	if !server.GetRequireClientCertificate().GetValue() && server.GetCommonTlsContext().GetValidationContextType() == nil {
+		client.Certificate, client.Identity = false, "" // the server does not ask for it
+	}
 	w.peer, w.call.TLS = &client, w.call.TLS[1:]
 	return ""
 }
@@ -155,6 +168,12 @@ func (w *walk) authorize(t trail, step Step, rules *rbacv3.RBAC, r *request) (on
 	matches, policy := w.policies(rules, r)
 	if rules.GetAction() == rbacv3.RBAC_DENY {
 		matches = matches.not()
+	}
+	if matches == no {
+		if assumed, allows := w.allowsWithSupplied(rules, r); allows {
+			step.Note, step.Rule, step.Allowed = "allows the request if the external authorizer adds the required headers", assumed, true
+			return t.step(step), false
+		}
 	}
 	step.Rule = policy
 	if policy == "" {

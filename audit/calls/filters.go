@@ -7,8 +7,10 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	authzv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_authz/v3"
 	faultv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/fault/v3"
+	healthv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/health_check/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 	httprbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
+	routerv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/genproto/googleapis/rpc/code"
 	"google.golang.org/protobuf/proto"
@@ -17,9 +19,10 @@ import (
 
 // httpFilter is one of a connection manager's filters.
 type httpFilter struct {
-	message *hcmv3.HttpFilter
-	kind    string
-	config  proto.Message // nil: none that decides here
+	message   *hcmv3.HttpFilter
+	kind      string
+	config    proto.Message // nil: none that decides here
+	uncertain []string      // fields that are not simulated
 }
 
 func newFilter(m *hcmv3.HttpFilter) httpFilter {
@@ -27,7 +30,10 @@ func newFilter(m *hcmv3.HttpFilter) httpFilter {
 		message: m,
 		kind:    filterKind(m.GetName(), m.GetTypedConfig()),
 		config: unpack(m.GetTypedConfig(), (*httprbacv3.RBAC)(nil), (*jwtv3.JwtAuthentication)(nil),
-			(*authzv3.ExtAuthz)(nil), (*faultv3.HTTPFault)(nil)),
+			(*authzv3.ExtAuthz)(nil), (*faultv3.HTTPFault)(nil), (*healthv3.HealthCheck)(nil), (*routerv3.Router)(nil)),
+	}
+	if _, onlySome := f.config.(*healthv3.HealthCheck); !onlySome { // see healthCheck
+		f.uncertain = unsimulatedWithin(f.config)
 	}
 	if f.config == nil && (m.GetConfigDiscovery() != nil || f.kind == "rbac" || f.kind == "jwt_authn") {
 		f.kind = "unknown" // its configuration is somewhere else, or damaged
@@ -58,6 +64,7 @@ func (w *walk) filters(t trail, m *manager, r *request, to chosen) {
 			continue
 		}
 		step := Step{Stage: HTTPFilter, Name: f.message.GetName(), Message: f.message, Index: i, Of: len(m.filters)}
+		t = t.mayBe(f.uncertain)
 		ended := false
 		switch config := f.config.(type) {
 		case *httprbacv3.RBAC:
@@ -68,14 +75,18 @@ func (w *walk) filters(t trail, m *manager, r *request, to chosen) {
 			}
 		case *authzv3.ExtAuthz:
 			t, ended = w.externalAuthorization(t, step, config, own, r)
+		case *healthv3.HealthCheck:
+			t, ended = w.healthCheck(t, step, config, r)
 		default:
 			switch {
 			case f.kind == "router":
-				w.act(t, r, to)
+				router, _ := config.(*routerv3.Router)
+				to.quiet = router.GetSuppressEnvoyHeaders()
+				w.act(t.mayBe(unsimulated(to.config, to.host, to.route, to.route.GetRoute(), to.route.GetRedirect())), r, to)
 				return
 			case f.kind == "alpn":
 				w.istioALPN = true
-			case f.kind == "cors":
+			case f.kind == "cors" && to.route.GetRoute() != nil: // Envoy ignores the policy of a redirect or a direct response
 				t, ended = w.cors(t, step, own, r)
 			case f.kind == "fault":
 				t, ended = w.faults(t, step, config, own, r)
@@ -153,7 +164,7 @@ func (r *request) leave(filter string, data map[string]any) {
 func (w *walk) faults(t trail, step Step, config proto.Message, own *anypb.Any, r *request) (trail, bool) {
 	fault, _ := config.(*faultv3.HTTPFault)
 	if per, ok := unpack(own, (*faultv3.HTTPFault)(nil)).(*faultv3.HTTPFault); ok {
-		fault = per
+		fault, t = per, t.mayBe(unsimulatedWithin(per))
 	}
 	if allOf(fault.GetHeaders(), func(h *routev3.HeaderMatcher) verdict { return w.proxy.header(h, r) }) == no {
 		return t, false

@@ -1,8 +1,11 @@
 package calls
 
 import (
+	"net/http"
+
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 )
 
@@ -11,11 +14,17 @@ type manager struct {
 	config  *hcmv3.HttpConnectionManager
 	filters []httpFilter
 	inline  *table // nil: it asks for a route configuration by name
+	step    Step   // of the connection manager itself, for a request that it ends
 }
 
 func (c *chain) http(config *hcmv3.HttpConnectionManager) *manager {
 	if c.manager == nil {
 		c.manager = &manager{config: config}
+		for i, f := range c.message.GetFilters() {
+			if c.filters[i] == proto.Message(config) {
+				c.manager.step = Step{Stage: NetworkFilter, Name: f.GetName(), Message: f, Index: i, Of: len(c.filters)}
+			}
+		}
 		for _, f := range config.GetHttpFilters() {
 			c.manager.filters = append(c.manager.filters, newFilter(f))
 		}
@@ -41,6 +50,7 @@ type chosen struct {
 	host   *routev3.VirtualHost // nil: none
 	route  *routev3.Route       // nil: none
 	secure bool                 // it has to come by TLS, and does not
+	quiet  bool                 // the router does not add x-envoy-original-* headers
 }
 
 // perFilter is the most specific configuration that a route has for a filter.
@@ -57,38 +67,70 @@ func (c *chosen) perFilter(name string) *anypb.Any {
 // then the filters see it, and the last of them sends it where the route leads.
 func (w *walk) http(t trail, m *manager) {
 	w.manager = m
-	if len(w.call.TLS) > 0 || w.call.Protocol == TCP ||
-		m.config.GetCodecType() == hcmv3.HttpConnectionManager_HTTP1 && w.call.Protocol == HTTP2 ||
-		m.config.GetCodecType() == hcmv3.HttpConnectionManager_HTTP2 && w.call.Protocol == HTTP1 {
-		w.end(t, Outcome{Fate: Refused, Status: 400, Flag: "DPE", Details: "codec_error"})
+	if !w.speaksHTTP(m.config) {
+		details := "codec_error"
+		if w.call.ProxyHeader != nil {
+			details = UnexpectedProxyHeader
+		}
+		w.end(t, Outcome{Fate: Refused, Status: http.StatusBadRequest, Flag: "DPE", Details: details})
 		return
 	}
-	r, problem := w.request(m.config)
-	if problem != "" {
-		w.end(t, Outcome{Fate: Refused, Status: 400, Details: problem})
-		return
+	r, failure := w.parse(m.config)
+	if mappers := m.config.GetLocalReplyConfig().GetMappers(); len(mappers) > 0 {
+		w.replies = &replies{w.proxy, mappers, r}
 	}
 	routes := w.proxy.routesOf(m)
-	if routes == nil {
-		name := m.config.GetRds().GetRouteConfigName()
-		w.unjudged(t.step(Step{Stage: Routes, Name: name, Of: len(w.proxy.tables)}), "route configuration "+name)
-		return
+	if failure == nil {
+		failure = w.normalize(m.config, routes, r)
 	}
-	t = t.step(Step{Stage: Routes, Name: routes.message.GetName(), Message: routes.message, Of: len(w.proxy.tables)})
-	w.virtualHost(t, m, r, routes)
+	name := m.config.GetRds().GetRouteConfigName()
+	switch {
+	case failure != nil:
+		w.end(t.step(m.step), *failure)
+	case routes == nil && w.proxy.LacksRoutes && name != "":
+		w.filters(t.step(Step{Stage: Routes, Name: name, Of: len(w.proxy.tables)}), m, r, chosen{})
+	case routes == nil:
+		w.unjudged(t.step(Step{Stage: Routes, Name: name, Of: len(w.proxy.tables)}), "route configuration "+name)
+	default:
+		t = t.step(Step{Stage: Routes, Name: routes.message.GetName(), Message: routes.message, Of: len(w.proxy.tables)})
+		w.virtualHost(t, m, r, routes)
+	}
+}
+
+// normalize prepares a parsed request for routing. It returns the response of the connection manager, or nil. routes can be nil.
+func (w *walk) normalize(hcm *hcmv3.HttpConnectionManager, routes *table, r *request) *Outcome {
+	var config *routev3.RouteConfiguration
+	if routes != nil {
+		config = routes.message
+	}
+	w.manageHeaders(hcm, config, r)
+	r.authority, r.ignoresParameters = normalAuthority(hcm, r.authority, w.call.Destination.Port()), config.GetIgnorePathParametersInPathMatching()
+	var problem string
+	switch r.path, problem = normalPath(hcm, r.path, w.proxy.Version); {
+	case problem == normalizationRedirect && !r.grpc:
+		return &Outcome{Fate: Answered, Status: http.StatusTemporaryRedirect, Details: normalizationFailed, Location: r.path}
+	case problem != "":
+		return &Outcome{Fate: Refused, Status: http.StatusBadRequest, Details: normalizationFailed}
+	}
+	return nil
 }
 
 func (w *walk) virtualHost(t trail, m *manager, r *request, routes *table) {
 	to := chosen{config: routes.message}
 	hosts := routes.message.GetVirtualHosts()
-	i := routes.host(r.authority)
+	authority := r.authority
+	if name := routes.message.GetVhostHeader(); name != "" {
+		authority, _ = r.header(name)
+	}
+	i := routes.host(authority)
 	if i < 0 {
 		w.filters(t.step(Step{Stage: VirtualHost, Of: len(hosts)}), m, r, to)
 		return
 	}
 	to.host = hosts[i]
 	t = t.step(Step{Stage: VirtualHost, Name: to.host.GetName(), Message: to.host, Index: i, Of: len(hosts)})
-	to.secure = r.scheme != "https" && to.host.GetRequireTls() != routev3.VirtualHost_NONE
+	to.secure = r.scheme != "https" && (to.host.GetRequireTls() == routev3.VirtualHost_ALL ||
+		to.host.GetRequireTls() == routev3.VirtualHost_EXTERNAL_ONLY && !r.internal)
 	switch {
 	case to.secure:
 		w.filters(t, m, r, to)
@@ -140,7 +182,10 @@ func (w *walk) again(t trail, r *request, to chosen) (trail, chosen) {
 			to.route = route
 			t = t.step(Step{Stage: Route, Name: route.GetName(), Message: route, Index: i, Of: len(list)})
 		}
-		break
+		return t, to
+	}
+	if to.route != nil {
+		to.route, t = nil, t.step(Step{Stage: Route, Of: len(list)})
 	}
 	return t, to
 }

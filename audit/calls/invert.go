@@ -77,6 +77,8 @@ func slashPositions(path string) (positions []int) {
 	return append(positions, len(path))
 }
 
+var group = regexp.MustCompile(`\\(\d)`)
+
 // solveGroups matches target against the substitution to find the text of each capture group, and
 // returns examples of the pattern with that text. inRange reports whether all of target matched.
 func (p *Proxy) solveGroups(rewrite *matcherv3.RegexMatchAndSubstitute, target string) (guesses []string, inRange bool) {

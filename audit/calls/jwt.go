@@ -1,10 +1,9 @@
 package calls
 
 import (
+	"cmp"
 	"encoding/json"
-	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -38,9 +37,9 @@ func (w *walk) tokens(t trail, step Step, config *jwtv3.JwtAuthentication, r *re
 		if name := rule.GetRequirementName(); name != "" {
 			requires = config.GetRequirementMap()[name]
 		}
+		auth := &authenticator{proxy: w.proxy, providers: config.GetProviders(), request: r, supplied: r.supplied}
 		removeClaimHeaders(config, r)
-		auth := &authenticator{providers: config.GetProviders(), request: r}
-		problem := auth.check(requires, nil)
+		problem := auth.check(requires)
 		t.effects.RemovedTokenIssuer = auth.removedIssuer
 		switch {
 		case v == maybe:
@@ -72,51 +71,48 @@ func clears(config *jwtv3.JwtAuthentication) bool {
 }
 
 type authenticator struct {
+	proxy         *Proxy
 	providers     map[string]*jwtv3.JwtProvider
 	request       *request
-	removedIssuer string // of a verified token that is not forwarded
+	supplied      *SuppliedHeaders // as the filter received them
+	removedIssuer string           // of a verified token that is not forwarded
 }
 
-// check gives what is wrong; empty: nothing. beside are the providers that stand in
-// the same list of alternatives: "may be missing" is about their tokens.
-func (a *authenticator) check(requires *jwtv3.JwtRequirement, beside []string) string {
+// check returns Envoy's error for a requirement, or "" (Envoy jwt_authn/verifier.cc).
+func (a *authenticator) check(requires *jwtv3.JwtRequirement) string {
 	switch kind := requires.GetRequiresType().(type) {
 	case *jwtv3.JwtRequirement_ProviderName:
-		return a.verify(kind.ProviderName, nil)
+		return a.verify(a.providers[kind.ProviderName], nil)
 	case *jwtv3.JwtRequirement_ProviderAndAudiences:
-		return a.verify(kind.ProviderAndAudiences.GetProviderName(), kind.ProviderAndAudiences.GetAudiences())
+		return a.verify(a.providers[kind.ProviderAndAudiences.GetProviderName()], kind.ProviderAndAudiences.GetAudiences())
 	case *jwtv3.JwtRequirement_RequiresAll:
+		problem := ""
 		for _, each := range kind.RequiresAll.GetRequirements() {
-			if problem := a.check(each, nil); problem != "" {
-				return problem
-			}
+			problem = cmp.Or(problem, a.check(each))
 		}
+		return problem
 	case *jwtv3.JwtRequirement_RequiresAny:
 		return a.checkAny(kind.RequiresAny.GetRequirements())
-	case *jwtv3.JwtRequirement_AllowMissing:
-		problem := missing
-		for _, name := range beside {
-			problem = telling(problem, a.verify(name, nil))
-		}
-		if problem != missing {
-			return problem
-		}
 	}
 	return ""
 }
 
-func (a *authenticator) checkAny(list []*jwtv3.JwtRequirement) (problem string) {
-	var names []string
+func (a *authenticator) checkAny(list []*jwtv3.JwtRequirement) string {
+	problem, allowMissing, allowFailed := missing, false, false
 	for _, each := range list {
-		if name := each.GetProviderName() + each.GetProviderAndAudiences().GetProviderName(); name != "" {
-			names = append(names, name)
+		switch {
+		case each.GetAllowMissing() != nil:
+			allowMissing = true
+		case each.GetAllowMissingOrFailed() != nil:
+			allowFailed = true
+		default:
+			if problem = telling(problem, a.check(each)); problem == "" {
+				return ""
+			}
 		}
 	}
-	problem = missing
-	for _, each := range list {
-		if problem = telling(problem, a.check(each, names)); problem == "" {
-			return ""
-		}
+	if allowFailed || allowMissing && problem == missing {
+		return ""
 	}
 	return problem
 }
@@ -130,17 +126,28 @@ func telling(x, y string) string {
 	return y
 }
 
-// verify reads a provider's token and leaves its claims to later filters.
-func (a *authenticator) verify(name string, audiences []string) string {
-	p := a.providers[name]
-	token, header, ok := a.find(p)
-	if !ok {
+// verify checks every token of a provider, starting with the last one (Envoy jwt_authn/authenticator.cc).
+func (a *authenticator) verify(p *jwtv3.JwtProvider, audiences []string) string {
+	tokens := a.request.tokensFor(p)
+	if len(tokens) == 0 {
+		a.supplyToken(p)
 		return missing
 	}
-	claims, problem := claimsIn(token)
+	for _, found := range slices.Backward(tokens) {
+		if problem := a.verifyToken(p, audiences, found); problem != "" {
+			return problem
+		}
+	}
+	return ""
+}
+
+// verifyToken checks one token, and passes its claims to later filters.
+func (a *authenticator) verifyToken(p *jwtv3.JwtProvider, audiences []string, found foundToken) string {
+	token, problem := parseToken(found.text)
 	if problem != "" {
 		return problem
 	}
+	claims := token.claims
 	if issuer, _ := claims["iss"].(string); p.GetIssuer() != "" && issuer != p.GetIssuer() {
 		return wrongIssuer
 	}
@@ -153,11 +160,10 @@ func (a *authenticator) verify(name string, audiences []string) string {
 	if len(audiences) > 0 && !hasAudience(claims, audiences) {
 		return wrongAudience
 	}
-	if keyless(p) {
+	if token.altered || keyless(p) {
 		return forged
 	}
-	a.request.headers = maps.Clone(a.request.headers)
-	addClaimHeaders(p, claims, a.request)
+	addClaimHeaders(p, token, a.request)
 	if key := p.GetPayloadInMetadata(); key != "" {
 		for _, claim := range p.GetNormalizePayloadInMetadata().GetSpaceDelimitedClaims() {
 			if list, ok := claims[claim].(string); ok {
@@ -166,8 +172,13 @@ func (a *authenticator) verify(name string, audiences []string) string {
 		}
 		a.request.leave(jwtFilter, map[string]any{key: claims})
 	}
-	if !p.GetForward() && header != "" {
-		delete(a.request.headers, header)
+	switch {
+	case p.GetForward():
+	case found.header != "":
+		delete(a.request.headers, found.header)
+		a.removedIssuer = p.GetIssuer()
+	case found.parameter != "":
+		a.request.removeParameter(found.parameter)
 		a.removedIssuer = p.GetIssuer()
 	}
 	return ""
@@ -198,32 +209,4 @@ func words(claim any) (out []any) {
 		}
 	}
 	return out
-}
-
-// find looks where a provider's tokens are: by default in the header Authorization
-// and the parameter access_token. header is empty for one that is in no header, or in a cookie.
-func (a *authenticator) find(p *jwtv3.JwtProvider) (token, header string, ok bool) {
-	headers, params := p.GetFromHeaders(), p.GetFromParams()
-	if len(headers)+len(params)+len(p.GetFromCookies()) == 0 {
-		headers, params = []*jwtv3.JwtHeader{{Name: "authorization", ValuePrefix: "Bearer "}}, []string{"access_token"}
-	}
-	for _, h := range headers {
-		value, there := a.request.header(h.GetName())
-		if _, token, ok := strings.Cut(value, h.GetValuePrefix()); there && ok {
-			return token, strings.ToLower(h.GetName()), true
-		}
-	}
-	_, query, _ := strings.Cut(a.request.path, "?")
-	given, _ := url.ParseQuery(query)
-	for _, name := range params {
-		if given.Has(name) {
-			return given.Get(name), "", true
-		}
-	}
-	for pair := range strings.SplitSeq(a.request.headers["cookie"], ";") {
-		if name, value, _ := strings.Cut(strings.TrimSpace(pair), "="); slices.Contains(p.GetFromCookies(), name) {
-			return value, "", true
-		}
-	}
-	return "", "", false
 }

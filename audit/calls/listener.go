@@ -16,11 +16,12 @@ type listener struct {
 	chains  []*chain
 	other   *chain // the default; nil: none
 
-	ranges addressRanges
+	ranges    addressRanges
+	uncertain []string // fields that are not simulated
 }
 
 func (p *Proxy) addListener(m *listenerv3.Listener) {
-	l := &listener{message: m}
+	l := &listener{message: m, uncertain: unsimulated(m)}
 	p.listeners = append(p.listeners, l)
 	for _, fc := range m.GetFilterChains() {
 		l.chains = append(l.chains, &chain{message: fc})
@@ -98,20 +99,32 @@ func (l *listener) has(filter string, port uint16) bool {
 	return false
 }
 
-// readsProxyHeaderTwice reports whether a listener filter requires a PROXY header that an earlier filter has consumed.
-func (l *listener) readsProxyHeaderTwice(port uint16) bool {
-	consumed := false
+// proxyProtocol returns the listener's PROXY protocol filters for a port.
+func (l *listener) proxyProtocol(port uint16) (filters []*proxyprotocolv3.ProxyProtocol) {
 	for _, f := range l.message.GetListenerFilters() {
-		if !strings.Contains(f.GetTypedConfig().GetTypeUrl(), ".listener.proxy_protocol.") || disabled(f.GetFilterDisabled(), port) {
-			continue
+		if (strings.Contains(f.GetTypedConfig().GetTypeUrl(), ".listener.proxy_protocol.") || strings.HasSuffix(f.GetName(), ".proxy_protocol")) &&
+			!disabled(f.GetFilterDisabled(), port) {
+			config, _ := unpack(f.GetTypedConfig(), (*proxyprotocolv3.ProxyProtocol)(nil)).(*proxyprotocolv3.ProxyProtocol)
+			filters = append(filters, config)
 		}
-		config, _ := unpack(f.GetTypedConfig(), (*proxyprotocolv3.ProxyProtocol)(nil)).(*proxyprotocolv3.ProxyProtocol)
-		if consumed && !config.GetAllowRequestsWithoutProxyProtocol() {
-			return true
-		}
-		consumed = true
 	}
-	return false
+	return filters
+}
+
+// readProxyHeader consumes the PROXY protocol header. It returns why the listener closes the connection, or "".
+func (w *walk) readProxyHeader(l *listener) string {
+	for i, filter := range l.proxyProtocol(w.call.Destination.Port()) {
+		switch {
+		case i == 0 && w.call.ProxyHeader != nil:
+			w.proxied, w.call.ProxyHeader = w.call.ProxyHeader, nil
+		case filter.GetAllowRequestsWithoutProxyProtocol():
+		case i > 0:
+			return ProxyProtocolTwice
+		case w.call.FromProxy && w.call.Tunnel == nil:
+			return MissingProxyHeader
+		}
+	}
+	return ""
 }
 
 // disabled evaluates a listener filter's predicate.
@@ -148,8 +161,12 @@ func (w *walk) accept(t trail, l *listener) {
 		return
 	}
 	t = t.step(Step{Stage: Listener, Name: l.message.GetName(), Message: l.message, Of: len(w.proxy.byAddress)})
-	if l.readsProxyHeaderTwice(w.call.Destination.Port()) {
-		w.end(t, Outcome{Fate: Refused, Details: ProxyProtocolTwice})
+	t = t.mayBe(l.uncertain)
+	for _, filter := range l.proxyProtocol(w.call.Destination.Port()) {
+		t = t.mayBe(unsimulated(filter))
+	}
+	if problem := w.readProxyHeader(l); problem != "" {
+		w.end(t, Outcome{Fate: Refused, Details: problem})
 		return
 	}
 	seen := l.inspect(&w.call)

@@ -57,9 +57,10 @@ func (u *Upstream) Origination(to Endpoint) Origination {
 func AlwaysUsesTLS(c *clusterv3.Cluster) bool {
 	socket := c.GetTransportSocket()
 	if matches := c.GetTransportSocketMatches(); len(matches) > 0 {
-		return tlsOf(matches[len(matches)-1].GetTransportSocket()) != nil
+		return transportOf(matches[len(matches)-1].GetTransportSocket()).tls != nil
 	}
-	return tlsOf(socket) != nil || socket != nil && !socket.GetTypedConfig().MessageIs((*internalv3.InternalUpstreamTransport)(nil))
+	t := transportOf(socket)
+	return t.tls != nil || socket != nil && !t.proxyProtocol && !socket.GetTypedConfig().MessageIs((*internalv3.InternalUpstreamTransport)(nil))
 }
 
 // serverName returns the SNI. With auto_sni, Envoy's router uses the request's host unless it is an IP address.

@@ -47,6 +47,8 @@ const (
 	WrongClientCertificate = "the server does not accept the identity in the client certificate"
 	InvalidTrustRoots      = "the CA certificate reference is invalid"
 	ProxyProtocolTwice     = "the listener has two PROXY protocol filters, but a connection has only one PROXY header"
+	UnexpectedProxyHeader  = "the listener does not expect the PROXY protocol header that the client sends"
+	MissingProxyHeader     = "the listener requires a PROXY protocol header, but the client sends none"
 	UpgradeFailed          = "upgrade_failed"
 	CORSResponse           = "cors_response"
 )
@@ -96,7 +98,7 @@ type Branch struct {
 	Steps   []Step
 	Outcome Outcome
 	// Perhaps names filters on the way that may decide otherwise: external
-	// authorisation, rate limits, Lua, Wasm.
+	// authorisation, rate limits, Lua, Wasm. It also names the fields that are not simulated.
 	Perhaps []string
 	// Upstream is what leaves the proxy; nil: nothing does.
 	Upstream *Upstream

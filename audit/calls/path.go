@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -8,27 +9,38 @@ import (
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 )
 
-// normalPath changes a path as the connection manager does before it looks for a
-// route; problem is Envoy's word for a path that it answers with 400
-// (source/common/http/path_utility.cc).
-func normalPath(hcm *hcmv3.HttpConnectionManager, path string) (out, problem string) {
-	if strings.Contains(path, "#") {
-		return path, "path_normalization_failed"
-	}
+// Results of normalPath, as Envoy's response code details.
+const (
+	normalizationFailed   = "path_normalization_failed"
+	normalizationRedirect = "path_normalization_redirect" // Envoy reports this as a failure, too
+)
+
+// normalPath changes a path as the connection manager does before it looks for a route (Envoy source/common/http/path_utility.cc).
+// If problem is set, the connection manager responds itself.
+func normalPath(hcm *hcmv3.HttpConnectionManager, path string, version Version) (out, problem string) {
+	path, _, _ = strings.Cut(path, "#") // Istio's bootstrap turns off http_reject_path_with_fragment
 	path, query, asks := strings.Cut(path, "?")
 	if escaped := escapedSlash.Replace(path); escaped != path {
 		switch hcm.GetPathWithEscapedSlashesAction() {
 		case hcmv3.HttpConnectionManager_REJECT_REQUEST:
-			return path, "path_normalization_failed"
-		case hcmv3.HttpConnectionManager_UNESCAPE_AND_FORWARD, hcmv3.HttpConnectionManager_UNESCAPE_AND_REDIRECT:
+			return path, normalizationFailed
+		case hcmv3.HttpConnectionManager_UNESCAPE_AND_FORWARD:
 			path = escaped
+		case hcmv3.HttpConnectionManager_UNESCAPE_AND_REDIRECT:
+			path, problem = escaped, normalizationRedirect
 		}
 	}
 	if hcm.GetNormalizePath().GetValue() {
 		if strings.Contains(path, "%00") || strings.Contains(path, "\x00") {
-			return path, "path_normalization_failed"
+			return path, normalizationFailed
 		}
-		path = withoutDots(unreserved.ReplaceAllStringFunc(path, unescape))
+		if strings.Contains(path, "%") {
+			path = unreserved.ReplaceAllStringFunc(path, unescape)
+		}
+		if strings.Contains(path, "/.") || strings.Contains(path, `\`) {
+			path = withoutDots(path, version)
+		}
+		path = escapeUnsafe(path)
 	}
 	if hcm.GetMergeSlashes() {
 		path = mergeSlashes(path)
@@ -36,7 +48,7 @@ func normalPath(hcm *hcmv3.HttpConnectionManager, path string) (out, problem str
 	if asks {
 		path += "?" + query
 	}
-	return path, ""
+	return path, problem
 }
 
 var (
@@ -51,12 +63,16 @@ func unescape(escaped string) string {
 }
 
 // withoutDots resolves "." and "..", and turns backslashes round.
-func withoutDots(path string) string {
+func withoutDots(path string, version Version) string {
 	segments := strings.Split(strings.TrimPrefix(strings.ReplaceAll(path, `\`, "/"), "/"), "/")
 	var out []string
 	for i, s := range segments {
 		last := i == len(segments)-1
-		switch s {
+		name := s
+		if version.has(dotSegmentParameters) {
+			name, _, _ = strings.Cut(s, ";")
+		}
+		switch name {
 		case "..":
 			out = out[:max(len(out)-1, 0)]
 		case ".":
@@ -70,6 +86,38 @@ func withoutDots(path string) string {
 	}
 	return "/" + strings.Join(out, "/")
 }
+
+// escapeUnsafe percent-encodes the characters that Chromium's URL library, which Envoy uses, does not allow in a path.
+func escapeUnsafe(path string) string {
+	unsafe := func(c rune) bool { return c >= 0x7f || strings.ContainsRune("\"<>^`{|}", c) }
+	if !strings.ContainsFunc(path, unsafe) {
+		return path
+	}
+	var out []byte
+	for _, c := range []byte(path) {
+		if unsafe(rune(c)) {
+			out = fmt.Appendf(out, "%%%02X", c)
+		} else {
+			out = append(out, c)
+		}
+	}
+	return string(out)
+}
+
+// matchedPath returns the part of the path that routes match.
+func (w *walk) matchedPath(r *request) string {
+	path := withoutQuery(r.path)
+	switch {
+	case !r.ignoresParameters:
+	case w.proxy.Version.has(parametersOfEachSegment):
+		path = pathParameters.ReplaceAllString(path, "")
+	default:
+		path, _, _ = strings.Cut(path, ";")
+	}
+	return path
+}
+
+var pathParameters = regexp.MustCompile(`;[^/]*`)
 
 func mergeSlashes(path string) string {
 	for strings.Contains(path, "//") {

@@ -44,7 +44,7 @@ func TestNormalPath(t *testing.T) {
 		{unescape, "/a%2Fb%5c", `/a/b\`}, // Envoy docs: path_with_escaped_slashes_action
 		{normalize, "/a#b", ""},          // Envoy docs: http_reject_path_with_fragment
 	} {
-		got, problem := normalPath(test.hcm, test.in)
+		got, problem := normalPath(test.hcm, test.in, 0)
 		if problem != "" {
 			got = ""
 		}

@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"fmt"
 	"net/netip"
 	"regexp"
 	"strings"
@@ -31,7 +32,7 @@ func accepted(c *tlsv3.CommonTlsContext) (out []*nameMatcher) {
 func (w *walk) policies(rules *rbacv3.RBAC, r *request) (verdict, string) {
 	v, which := no, ""
 	index := w.proxy.policyIndex(rules)
-	for _, i := range index.candidates(r.orEmpty().authority, r.orEmpty().path) {
+	for _, i := range index.candidates(r.orEmpty().authority, w.policyPath(r.orEmpty())) {
 		name := index.names[i]
 		p := rules.GetPolicies()[name]
 		holds := min(
@@ -64,7 +65,7 @@ func (w *walk) permits(p *rbacv3.Permission, r *request) verdict {
 	case *rbacv3.Permission_Any:
 		return is(p.Any)
 	case *rbacv3.Permission_Header:
-		return w.proxy.header(p.Header, r.orEmpty())
+		return w.proxy.eachHeader(p.Header, r.orEmpty(), rbacMatchesEachValue)
 	case *rbacv3.Permission_UrlPath:
 		return w.path(p.UrlPath, r)
 	case *rbacv3.Permission_DestinationIp:
@@ -76,9 +77,9 @@ func (w *walk) permits(p *rbacv3.Permission, r *request) verdict {
 	case *rbacv3.Permission_RequestedServerName:
 		return w.proxy.text(p.RequestedServerName, w.sni)
 	case *rbacv3.Permission_Metadata:
-		return w.proxy.metadata(p.Metadata, r.orEmpty().data)
+		return w.requestMetadata(p.Metadata, r.orEmpty())
 	case *rbacv3.Permission_UriTemplate:
-		return w.proxy.template(p.UriTemplate, r.orEmpty().path)
+		return w.proxy.template(p.UriTemplate, w.policyPath(r.orEmpty()))
 	}
 	return maybe
 }
@@ -110,15 +111,15 @@ func (w *walk) identifies(p *rbacv3.Principal, r *request) verdict {
 		}
 		return within(p.DirectRemoteIp, w.call.Source.Addr())
 	case *rbacv3.Principal_SourceIp:
-		return within(p.SourceIp, w.call.Source.Addr())
+		return within(p.SourceIp, w.remote(nil))
 	case *rbacv3.Principal_RemoteIp:
 		return within(p.RemoteIp, w.remote(r))
 	case *rbacv3.Principal_Header:
-		return w.proxy.header(p.Header, r.orEmpty())
+		return w.proxy.eachHeader(p.Header, r.orEmpty(), rbacMatchesEachValue)
 	case *rbacv3.Principal_UrlPath:
 		return w.path(p.UrlPath, r)
 	case *rbacv3.Principal_Metadata:
-		return w.proxy.metadata(p.Metadata, r.orEmpty().data)
+		return w.requestMetadata(p.Metadata, r.orEmpty())
 	}
 	return maybe
 }
@@ -137,7 +138,15 @@ func (w *walk) path(m *matcherv3.PathMatcher, r *request) verdict {
 	if r == nil {
 		return no
 	}
-	return w.proxy.text(m.GetPath(), withoutQuery(r.path))
+	return w.proxy.text(m.GetPath(), w.policyPath(r))
+}
+
+// policyPath returns the part of the path that policies match.
+func (w *walk) policyPath(r *request) string {
+	if w.proxy.Version.has(parametersOfEachSegment) {
+		return w.matchedPath(r)
+	}
+	return withoutQuery(r.path)
 }
 
 // orEmpty is what network filters see: no headers at all.
@@ -174,6 +183,10 @@ func expression(config *corev3.TypedExtensionConfig) string {
 		return ""
 	}
 	return variable.ReplaceAllStringFunc(regexp.QuoteMeta(m.GetPathTemplate()), func(s string) string {
+		format := "%s"
+		if name, named := strings.CutPrefix(s, `\{`); named {
+			format = "(?P<" + name[:strings.IndexAny(name, `=\`)] + ">%s)"
+		}
 		if _, pattern, ok := strings.Cut(s, "="); ok {
 			s = strings.TrimSuffix(pattern, `\}`)
 		}
@@ -181,6 +194,6 @@ func expression(config *corev3.TypedExtensionConfig) string {
 		if strings.HasPrefix(s, `\{`) {
 			s = `\*`
 		}
-		return strings.ReplaceAll(strings.ReplaceAll(s, `\*`, oneSegment), "\x00", anySegments)
+		return fmt.Sprintf(format, strings.ReplaceAll(strings.ReplaceAll(s, `\*`, oneSegment), "\x00", anySegments))
 	})
 }

@@ -1,23 +1,29 @@
 package calls
 
 import (
-	"net/http"
+	"maps"
 	"net/netip"
-	"slices"
+	"strconv"
 	"strings"
 
-	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 )
 
 // request is an HTTP request as the filters see it.
 type request struct {
 	method, authority, path string
-	scheme                  string // as X-Forwarded-Proto tells it
-	headers                 map[string]string
+	scheme                  string              // as X-Forwarded-Proto tells it
+	headers                 map[string]string   // by lowercase name; the values of a repeated header are joined with commas
+	repeated                map[string][]string // the separate values; read them with request.values
 	grpc                    bool
 	data                    map[string]any // dynamic metadata, by filter
 	remote                  netip.Addr     // the client's, as proxies before have told it; not valid: it is not known
+	internal                bool           // it comes from an address in internal_address_config
+	ignoresParameters       bool           // ignore_path_parameters_in_path_matching
+
+	supplied        *SuppliedHeaders
+	suppliedToken   bool // a supplied header can contain a token that this proxy verifies
+	assumesSupplied bool // see allowsWithSupplied
 }
 
 // fresh is the request as it was before any filter saw it.
@@ -43,71 +49,44 @@ func (r *request) header(name string) (string, bool) {
 	return value, ok
 }
 
-// request makes the request of a call; problem is Envoy's word for what it refuses
-// with 400 (source/common/http/conn_manager_utility.cc).
-func (w *walk) request(hcm *hcmv3.HttpConnectionManager) (r *request, problem string) {
-	r = &request{
-		method: w.call.Method, authority: w.call.Authority, path: w.call.Path, scheme: "http",
-		headers: make(map[string]string, len(w.call.Header)), grpc: w.call.GRPC(), data: map[string]any{},
+// values returns each value of a header that is still repeated, or nil.
+func (r *request) values(name string) []string {
+	if len(r.repeated) == 0 {
+		return nil
 	}
-	if r.method == "" {
-		r.method = "GET"
+	name = strings.ToLower(name)
+	if values := r.repeated[name]; len(values) > 0 && strings.Join(values, ",") == r.headers[name] {
+		return values
 	}
-	tunnel := r.method == http.MethodConnect && r.path == ""
-	if r.path == "" {
-		r.path = "/"
-	}
-	for name, values := range w.call.Header {
-		r.headers[strings.ToLower(name)] = strings.Join(values, ",")
-	}
-	if w.peer != nil {
-		r.scheme = "https"
-	}
-	if given := r.headers["x-forwarded-proto"]; given != "" && (!hcm.GetUseRemoteAddress().GetValue() || hcm.GetXffNumTrustedHops() > 0) {
-		r.scheme = strings.ToLower(given)
-	}
-	w.forwarded(hcm, r)
-	r.authority = normalAuthority(hcm, r.authority)
-	r.path, problem = normalPath(hcm, r.path)
-	if tunnel { // has no path
-		r.path = ""
-	}
-	return r, problem
+	return nil
 }
 
-// ExternalAddressHeader carries the client address. A gateway overwrites any value that the client sends.
-const ExternalAddressHeader = "x-envoy-external-address"
-
-// unknownAddress stands for the client address in headers if that address is unknown.
-var unknownAddress = netip.Addr{}.String()
-
-// forwarded finds the client's address, and notes it for the proxies that follow (Envoy docs,
-// http_conn_man/headers: x-forwarded-for).
-func (w *walk) forwarded(hcm *hcmv3.HttpConnectionManager, r *request) {
-	const name = "x-forwarded-for"
-	r.remote = w.call.Source.Addr()
-	hops, edge := int(hcm.GetXffNumTrustedHops()), hcm.GetUseRemoteAddress().GetValue()
-	if !edge {
-		hops++
+// cookie returns the first value of a cookie in any Cookie header.
+func (r *request) cookie(name string) (string, bool) {
+	all := r.headers["cookie"]
+	if values := r.values("cookie"); values != nil {
+		all = strings.Join(values, ";")
 	}
-	if list := addresses(r.headers[name]); hops > 0 && len(list) >= hops {
-		r.remote = list[len(list)-hops]
+	for pair := range strings.SplitSeq(all, ";") {
+		if key, value, ok := strings.Cut(strings.TrimSpace(pair), "="); ok && key == name {
+			return strings.Trim(value, `"`), true
+		}
 	}
-	isInternal := func(cidr *corev3.CidrRange) bool { return r.headers[name] == "" && inRange(cidr, r.remote) }
-	if edge && !slices.ContainsFunc(hcm.GetInternalAddressConfig().GetCidrRanges(), isInternal) {
-		r.headers[ExternalAddressHeader] = r.remote.String()
-	}
-	if edge && !hcm.GetSkipXffAppend() {
-		r.headers[name] = strings.TrimPrefix(r.headers[name]+","+w.call.Source.Addr().String(), ",")
-	}
+	return "", false
 }
+
+// ownHeaders copies the headers, which the branches of a walk share, before a filter changes them.
+func (r *request) ownHeaders() { r.headers = maps.Clone(r.headers) }
 
 // remote is the address of the client that makes a call; r is nil for a connection.
 func (w *walk) remote(r *request) netip.Addr {
-	if r == nil {
-		return w.call.Source.Addr()
+	switch {
+	case r != nil:
+		return r.remote
+	case w.proxied != nil:
+		return w.proxied.Client
 	}
-	return r.remote
+	return w.call.Source.Addr()
 }
 
 // set gives a request a header by its name in lower case.
@@ -126,12 +105,13 @@ func (r *request) set(name, value string) {
 	}
 }
 
-func normalAuthority(hcm *hcmv3.HttpConnectionManager, authority string) string {
+// normalAuthority changes the authority as the connection manager does for a connection to a local port.
+func normalAuthority(hcm *hcmv3.HttpConnectionManager, authority string, local uint16) string {
 	host, port := splitPort(authority)
 	if hcm.GetStripTrailingHostDot() {
 		host = strings.TrimSuffix(host, ".")
 	}
-	if hcm.GetStripAnyHostPort() {
+	if hcm.GetStripAnyHostPort() || hcm.GetStripMatchingHostPort() && port == ":"+strconv.Itoa(int(local)) {
 		port = ""
 	}
 	return host + port

@@ -17,7 +17,7 @@ func (w *walk) matches(m *routev3.RouteMatch, r *request) (v verdict, share floa
 	}
 	v = min(w.pathMatches(m, r),
 		is(m.GetGrpc() == nil || r.grpc),
-		allOf(m.GetHeaders(), func(h *routev3.HeaderMatcher) verdict { return w.proxy.header(h, r) }),
+		allOf(m.GetHeaders(), func(h *routev3.HeaderMatcher) verdict { return w.proxy.eachHeader(h, r, routesMatchEachValue) }),
 		w.query(m.GetQueryParameters(), r.path),
 		allOf(m.GetCookies(), func(c *routev3.CookieMatcher) verdict { return w.cookie(c, r) }),
 		allOf(m.GetDynamicMetadata(), func(d *matcherv3.MetadataMatcher) verdict { return w.proxy.metadata(d, r.data) }))
@@ -33,7 +33,7 @@ func (w *walk) matches(m *routev3.RouteMatch, r *request) (v verdict, share floa
 }
 
 func (w *walk) pathMatches(m *routev3.RouteMatch, r *request) verdict {
-	path := withoutQuery(r.path)
+	path := w.matchedPath(r)
 	if path == "" && m.GetConnectMatcher() == nil { // only these take requests without a path
 		return no
 	}
@@ -86,11 +86,8 @@ func (w *walk) query(list []*routev3.QueryParameterMatcher, path string) verdict
 
 func (w *walk) cookie(m *routev3.CookieMatcher, r *request) verdict {
 	v := no
-	for pair := range strings.SplitSeq(r.headers["cookie"], ";") {
-		if name, value, _ := strings.Cut(strings.TrimSpace(pair), "="); name == m.GetName() {
-			v = w.proxy.text(m.GetStringMatch(), strings.Trim(value, `"`))
-			break
-		}
+	if value, present := r.cookie(m.GetName()); present {
+		v = w.proxy.text(m.GetStringMatch(), value)
 	}
 	if m.GetInvertMatch() {
 		return v.not()

@@ -202,7 +202,7 @@ func (a *Analyzer) Rules(received *Call, b *Branch) (Rules, bool) {
 	r := Rules{analyzer: a, received: received, route: messageAt[*routev3.Route](b, Route)}
 	r.chain, r.authority, r.destination = a.chain(message), received.Authority, received.Destination
 	if r.chain.manager != nil {
-		r.authority = normalAuthority(r.chain.manager.config, r.authority)
+		r.authority = normalAuthority(r.chain.manager.config, r.authority, received.Destination.Port())
 	}
 	if len(received.TLS) > 0 {
 		r.sni, r.peer, r.hasPeer = received.TLS[0].ServerName, received.TLS[0].Identity, r.chain.tls != nil
@@ -237,7 +237,7 @@ func (r *Rules) value(a attribute) any {
 	case a.of == ofPort:
 		return uint32(r.destination.Port())
 	case a.of == ofPath && r.chain.manager != nil:
-		path, _ := normalPath(r.chain.manager.config, withoutQuery(cmp.Or(r.received.Path, "/")))
+		path, _ := normalPath(r.chain.manager.config, withoutQuery(strings.TrimSpace(cmp.Or(r.received.Path, "/"))), 0)
 		return path
 	}
 	return nil

@@ -152,6 +152,9 @@ func (c *Call) set(a attribute, value any) {
 			if c.Header.Del(a.name); value != nil {
 				c.Header.Set(a.name, textOf(value))
 			}
+			if a.name == "upgrade" && value != nil { // otherwise Envoy removes the header
+				c.Header.Set("Connection", "Upgrade")
+			}
 		}
 	case ofQuery:
 		c.Path = withParameter(c.Path, a.name, value)
@@ -179,11 +182,14 @@ func (c Call) For(client netip.Addr) Call {
 	return c
 }
 
+// perHop are the headers that proxies add or change on the way of every request.
+var perHop = []string{"X-Forwarded-Client-Cert", "X-Request-Id", "X-Envoy-Attempt-Count", "X-Envoy-Original-Path", "X-Envoy-Original-Host"}
+
 // Differing are the names of headers that differ, but for what proxies tell of the client.
 func Differing(x, y http.Header) (names []string) {
 	for _, h := range []http.Header{x, y} {
 		for name := range h {
-			if !slices.Equal(x[name], y[name]) && !slices.Contains(names, name) && name != forwardedFor {
+			if !slices.Equal(x[name], y[name]) && !slices.Contains(names, name) && name != forwardedFor && !slices.Contains(perHop, name) {
 				names = append(names, name)
 			}
 		}

@@ -64,8 +64,8 @@ func (a *Analyzer) survey(p *Proxy, c *Call, sameHost bool, sni string) (s Surve
 		}
 		s.Digest = mix(s.Digest, a.digestWithout(routes.message, "virtual_hosts"))
 		hosts := routes.message.GetVirtualHosts()
-		if sameHost {
-			i := routes.host(normalAuthority(chain.manager.config, c.Authority))
+		if sameHost && routes.message.GetVhostHeader() == "" {
+			i := routes.host(normalAuthority(chain.manager.config, c.Authority, c.Destination.Port()))
 			hosts = hosts[max(i, 0) : i+1]
 		}
 		for _, message := range hosts {
@@ -142,6 +142,9 @@ func (a *Analyzer) Cluster(p *Proxy, name string) *ClusterSurvey {
 	}
 	return survey
 }
+
+// HasNamedEndpoints reports whether the proxy resolves some endpoint with DNS.
+func (c *ClusterSurvey) HasNamedEndpoints() bool { return c.decoded.named }
 
 // DependsOnCall reports whether the cluster forwards to the address or host of each request.
 func (c *ClusterSurvey) DependsOnCall() bool { return c.decoded.perCall != nil }

@@ -1,7 +1,6 @@
 package calls
 
 import (
-	"encoding/base64"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -55,27 +54,6 @@ func claimsFor(p *jwtv3.JwtProvider, value func(attribute) any) map[string]any {
 		}
 	}
 	return claims
-}
-
-// claimsIn reads the claims of a token: of its second part, or of one that is given as its
-// claims alone, as in {"iss":"https://id.example.com"}. problem is Envoy's word for one that
-// does not do.
-func claimsIn(token string) (claims map[string]any, problem string) {
-	text := []byte(token)
-	if !strings.HasPrefix(token, "{") {
-		parts := strings.Split(token, ".")
-		if len(parts) != 3 {
-			return nil, malformed
-		}
-		var err error
-		if text, err = base64.RawURLEncoding.DecodeString(strings.TrimRight(parts[1], "=")); err != nil {
-			return nil, "Jwt payload is an invalid JSON"
-		}
-	}
-	if json.Unmarshal(text, &claims) != nil || claims == nil {
-		return nil, "Jwt payload is an invalid JSON"
-	}
-	return claims, ""
 }
 
 // tokens are a call with a token of each provider.

@@ -8,10 +8,10 @@ import (
 )
 
 // upgradeAllowed is false if the request asks for a protocol upgrade that neither the route nor the listener enables
-// (Envoy conn_manager_impl.cc). The HTTP/1 codec ignores an upgrade to h2c.
+// (Envoy conn_manager_impl.cc).
 func upgradeAllowed(hcm *hcmv3.HttpConnectionManager, route *routev3.Route, r *request) bool {
-	protocol := r.headers["upgrade"]
-	if protocol == "" || strings.EqualFold(protocol, "h2c") || !strings.Contains(strings.ToLower(r.headers["connection"]), "upgrade") {
+	protocol := r.upgrade()
+	if protocol == "" {
 		return true
 	}
 	for _, config := range route.GetRoute().GetUpgradeConfigs() {

@@ -21,6 +21,8 @@ type Upstream struct {
 	Endpoints   []Endpoint
 	istioALPN   bool
 	httpOptions *corev3.UpstreamHttpProtocolOptions
+	client      netip.Addr // for a PROXY protocol header
+	replies     *replies
 	// Connection tells that the proxy passes bytes on: it makes no response of its own.
 	Connection bool
 }
@@ -30,11 +32,14 @@ type Upstream struct {
 func (u *Upstream) Call(to Endpoint, source netip.AddrPort, identity string) Call {
 	c := u.Request
 	c.Via, c.Source, c.Destination, c.State = Inbound, source, to.Address, nil
+	if c.FromProxy = true; to.ProxyProtocol {
+		c.ProxyHeader = &ProxyHeader{u.client}
+	}
 	if c.Tunnel = nil; to.Tunnel.IsValid() {
 		c.Tunnel = &Tunnel{to.Tunnel, identity}
 	}
 	if to.TLS != nil {
-		c.TLS = append([]TLS{u.client(to.TLS, identity)}, c.TLS...)
+		c.TLS = append([]TLS{u.clientTLS(to.TLS, identity)}, c.TLS...)
 	}
 	return c
 }
@@ -57,8 +62,8 @@ func OfMesh(config *tlsv3.UpstreamTlsContext) bool {
 	return trustRoots(config) == "ROOTCA"
 }
 
-// client is how the proxy opens TLS.
-func (u *Upstream) client(config *tlsv3.UpstreamTlsContext, identity string) TLS {
+// clientTLS is how the proxy opens TLS.
+func (u *Upstream) clientTLS(config *tlsv3.UpstreamTlsContext, identity string) TLS {
 	common := config.GetCommonTlsContext()
 	out := TLS{ServerName: u.serverName(config), ALPN: common.GetAlpnProtocols()}
 	if len(common.GetTlsCertificates())+len(common.GetTlsCertificateSdsSecretConfigs()) > 0 {
@@ -90,9 +95,9 @@ func (o Outcome) Behind(server Branch, u *Upstream, to Endpoint) Outcome {
 	out := server.Outcome
 	out.Cluster = o.Cluster
 	switch {
-	case out.Fate == Answered || out.Fate == PassedOn:
+	case out.Fate == Answered && out.Status == 0 || out.Fate == PassedOn:
 		return o
-	case out.Fate == NotJudged || out.Status != 0 && out.Flag != "DPE":
+	case out.Fate == NotJudged || out.Status != 0 && (out.Flag != "DPE" || out.InvalidRequest() != ""):
 		out.Flag = "" // the caller's proxy passes a response on, without a flag of its own
 		return out
 	case u.Connection || u.Request.Protocol == TCP || len(u.Request.TLS) > 0: // what is inside of TLS the proxy does not see
@@ -100,11 +105,13 @@ func (o Outcome) Behind(server Branch, u *Upstream, to Endpoint) Outcome {
 		return out
 	case server.Outcome.Fate == NotReached:
 		out.Flag = "UF" // the connection is refused
+	case out.Details == NoClientCertificate || out.Details == WrongClientCertificate:
+		out.Flag = "UC" // in TLS 1.3, the client completes the handshake before the server checks its certificate
 	case to.TLS != nil && (len(server.Steps) == 0 || server.Steps[len(server.Steps)-1].Stage <= Chain):
 		out.Flag = "UF" // the handshake fails: there is no connection
 	default:
 		out.Flag = "UC"
 	}
 	out.Status = 503
-	return out
+	return u.replies.mapped(out)
 }

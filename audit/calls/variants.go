@@ -234,9 +234,12 @@ func (c *Call) claims(p *jwtv3.JwtProvider) map[string]any {
 	for name := range c.Header {
 		r.headers[strings.ToLower(name)] = c.Header.Get(name)
 	}
-	token, _, _ := (&authenticator{request: r}).find(p)
-	claims, _ := claimsIn(token)
-	return claims
+	for _, found := range r.tokensFor(p) {
+		if token, _ := parseToken(found.text); token.claims != nil {
+			return token.claims
+		}
+	}
+	return nil
 }
 
 // withParameter sets a query parameter, or removes it if value is nil.

@@ -97,13 +97,31 @@ func (p *Proxy) text(m *matcherv3.StringMatcher, s string) verdict {
 	return maybe
 }
 
+// eachHeader is like header, but matches the values of a repeated header separately in the releases that do so.
+func (p *Proxy) eachHeader(m *routev3.HeaderMatcher, r *request, since Version) verdict {
+	values := r.values(m.GetName())
+	if values == nil || !p.Version.has(since) || testsPresence(m) {
+		return p.header(m, r)
+	}
+	v := anyOf(values, func(value string) verdict { return p.headerValue(m, value) })
+	if m.GetInvertMatch() {
+		return v.not()
+	}
+	return v
+}
+
+func testsPresence(m *routev3.HeaderMatcher) bool {
+	_, explicit := m.GetHeaderMatchSpecifier().(*routev3.HeaderMatcher_PresentMatch)
+	return explicit || m.GetHeaderMatchSpecifier() == nil
+}
+
 // header matches one header of a request (Envoy source/common/http/header_utility.cc).
 func (p *Proxy) header(m *routev3.HeaderMatcher, r *request) verdict {
 	value, there := r.header(m.GetName())
-	present, aboutPresence := true, m.GetHeaderMatchSpecifier() == nil
-	if about, ok := m.GetHeaderMatchSpecifier().(*routev3.HeaderMatcher_PresentMatch); ok {
-		present, aboutPresence = about.PresentMatch, true
+	if !there && r.assumesSupplied && r.supplied.has(p, m.GetName()) {
+		return maybe
 	}
+	present, aboutPresence := m.GetHeaderMatchSpecifier() == nil || m.GetPresentMatch(), testsPresence(m)
 	if !there && !m.GetTreatMissingHeaderAsEmpty() {
 		return is(aboutPresence && present == m.GetInvertMatch())
 	}
@@ -112,7 +130,9 @@ func (p *Proxy) header(m *routev3.HeaderMatcher, r *request) verdict {
 		return maybe
 	}
 	if !aboutPresence {
-		v = p.headerValue(m, value)
+		if v = p.headerValue(m, value); value == generatedRequestID && v != p.headerValue(m, otherRequestID) {
+			return maybe
+		}
 	}
 	if m.GetInvertMatch() {
 		return v.not()

@@ -8,6 +8,9 @@ type walk struct {
 	call  Call // what is left of it: layers of TLS go, paths are normalised
 	peer  *TLS // the last layer that the proxy ended; nil: none
 	sni   string
+	// proxied is the PROXY protocol header that a listener filter consumed. It can be nil.
+	proxied *ProxyHeader
+	replies *replies // nil: the proxy's own responses are not changed
 	// istioALPN is whether Istio's filter names the protocol inside of TLS upstream.
 	istioALPN bool
 	manager   *manager // nil: of a connection
@@ -38,13 +41,21 @@ func (t trail) may(filter string) trail {
 	return t
 }
 
+// mayBe is like may, for several filters or fields.
+func (t trail) mayBe(names []string) trail {
+	if len(names) > 0 {
+		t.perhaps = append(slices.Clip(t.perhaps), names...)
+	}
+	return t
+}
+
 // part is the trail of so much of its calls.
 func (t trail) part(of float64) trail {
 	t.share *= of
 	return t
 }
 
-func (w *walk) end(t trail, o Outcome) { w.leave(t, o, nil) }
+func (w *walk) end(t trail, o Outcome) { w.leave(t, w.replies.mapped(o), nil) }
 
 func (w *walk) leave(t trail, o Outcome, up *Upstream) {
 	w.branches = append(w.branches, Branch{

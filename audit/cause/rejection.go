@@ -31,7 +31,7 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 	}
 	for _, vs := range p.View.VirtualServices {
 		for i, route := range vs.Spec.GetHttp() {
-			if problem := dataplane.RouteProblem(route); problem != nil && problem.Value == r.Value {
+			if problem := dataplane.RouteProblem(route); problem != nil && problem.Value == r.Value && (r.Value != "" || problem.Text == r.Text) {
 				object, field := vs.Route("http", i, "")
 				if header := envoycheck.HeaderValue(r.Value); header != nil && *header == *problem {
 					field, _, _ = strings.Cut(field, ".matches[") // the value is in a filter of the rule or of a backend

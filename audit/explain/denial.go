@@ -111,7 +111,7 @@ func (x *explainer) trustedProxies() result.Cause {
 // rewrites returns the routes that change a request attribute before the last proxy sees it.
 func (x *explainer) rewrites(e *follow.End, key string) (out []result.Cause) {
 	value := func(c *calls.Call) string {
-		if name, isHeader := strings.CutPrefix(key, "request.headers["); isHeader && !setByEnvoy(strings.TrimSuffix(name, "]")) {
+		if name, isHeader := strings.CutPrefix(key, "request.headers["); isHeader && !calls.ManagedHeader(strings.TrimSuffix(name, "]")) {
 			return c.Header.Get(strings.TrimSuffix(name, "]"))
 		}
 		return map[string]string{"request.path": cmp.Or(c.Path, "/"), "request.host": c.Authority}[key]

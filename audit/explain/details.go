@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -126,16 +125,12 @@ func redacted(headers map[string]string) map[string]string {
 	return out
 }
 
-func setByEnvoy(header string) bool {
-	return header == "x-forwarded-for" || header == "x-forwarded-proto" || header == calls.ExternalAddressHeader
-}
-
-// lowercaseHeaders omits Host, and any header whose value contains an unknown client address.
+// lowercaseHeaders omits Host, and any header whose value is not known, such as a generated request ID.
 func lowercaseHeaders(h http.Header) map[string]string {
 	out := map[string]string{}
 	for name, values := range h {
 		name, value := strings.ToLower(name), strings.Join(values, ",")
-		if name != "host" && !(setByEnvoy(name) && strings.Contains(value, netip.Addr{}.String())) {
+		if name != "host" && !calls.UnpredictableHeader(name, value) {
 			out[name] = value
 		}
 	}
@@ -169,12 +164,12 @@ func backendRequest(e *follow.End, tls *result.TLS) *result.BackendRequest {
 		r.Changes = append(r.Changes, "path is rewritten to "+r.Path)
 	}
 	for _, name := range slices.Sorted(maps.Keys(after)) {
-		if after[name] != before[name] && !setByEnvoy(name) {
+		if after[name] != before[name] && !calls.ManagedHeader(name) {
 			r.Changes = append(r.Changes, "header "+name+" is set to "+r.Headers[name])
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if _, kept := after[name]; !kept && !setByEnvoy(name) {
+		if _, kept := after[name]; !kept && !calls.ManagedHeader(name) {
 			r.Changes = append(r.Changes, "header "+name+" is removed")
 		}
 	}

@@ -239,6 +239,32 @@ var examples = map[dataplane.Reason]example{
 		mesh: edited(shop, "name: http, port: 80,", "name: mariadb, port: 3307,"), request: "shop/web tcp://cart:3307", blames: "Service cart",
 	},
 
+	dataplane.InvalidRequest: {mesh: shop + cartRoute(toCart+", rewrite: {uri: items}"), request: webToCart, blames: "VirtualService cart"},
+	dataplane.RequestTimeout: {
+		mesh: edited(shop, "{host: cart}}]", "{host: cart}}], fault: {delay: {fixedDelay: 2s, percentage: {value: 100}}}") +
+			object("VirtualService", "shop/edge", "hosts: [ingress.edge.svc.cluster.local]",
+				"http: [{timeout: 1s, rewrite: {authority: shop.example.com}, route: [{destination: {host: ingress.edge.svc.cluster.local}}]}]"),
+		request: "shop/web http://ingress.edge", blames: "VirtualService edge",
+	},
+	dataplane.ProxyProtocolMismatch: {
+		mesh:    shop + object("DestinationRule", "shop/cart", "host: cart", "trafficPolicy: {proxyProtocol: {version: V1}}"),
+		request: webToCart, blames: "DestinationRule cart",
+	},
+	dataplane.MTLSNotTerminated: {
+		mesh: edited(shop, "name: http, port: 80,", "name: tcp, port: 80,") + edited(strict, "STRICT", "DISABLE") +
+			tlsTo("cart", "mode: ISTIO_MUTUAL"),
+		request: "shop/web tcp://cart:80", blames: "DestinationRule tls",
+	},
+	dataplane.OriginalDestination: {
+		mesh: edited(shop, cartService, edited(cartService, "ports:", "clusterIP: None, ports:")) + external("number: 80, protocol: HTTP") +
+			object("VirtualService", "shop/api", "hosts: [api.example.org]", "http: [{"+toCart+"}]"),
+		request: webToAPI, blames: "Service cart",
+	},
+	dataplane.EndpointNotResolved: {
+		mesh:    shop + edited(external("number: 80, protocol: HTTP"), "resolution: DNS", "resolution: DNS, endpoints: [{address: gone.shop.svc}]"),
+		request: webToAPI, blames: "ServiceEntry api",
+	},
+
 	dataplane.AmbientMode: {
 		mesh: edited(ambientShop, "client: default", "ambient.istio.io/redirection: enabled") +
 			istiod("{name: PILOT_ENABLE_AMBIENT, value: 'false'}"),

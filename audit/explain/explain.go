@@ -36,6 +36,8 @@ type Question struct {
 	Saw string
 	// Dump is what the caller's proxy really has; nil: what istiod would send.
 	Dump *calls.Messages
+	// DumpNotes describe the resources in the dump that are rejected, warming or draining.
+	DumpNotes []string
 	// NoFix leaves out what would let the call through: it takes most of the time.
 	NoFix bool
 	// Refused asks Variants for calls, too, that policies refuse beside those that they admit.
@@ -81,6 +83,7 @@ func (x *explainer) call(q Question) (*Answer, error) {
 		}
 	}
 	out := x.answer(ends, q.NoFix || q.Dump != nil) // an edit changes what istiod sends, not what a dump has
+	out.Outcome.Notes = append(out.Outcome.Notes, q.DumpNotes...)
 	out.Saw = sighting(q.Saw, ends)
 	out.Why = append(x.runtimeLimits(q.Saw, ends), out.Why...)
 	if predicted != nil && (predicted.Outcome.Status != out.Outcome.Status || predicted.Outcome.Flag != out.Outcome.Flag || predicted.Outcome.Works != out.Outcome.Works) {

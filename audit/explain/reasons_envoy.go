@@ -74,6 +74,9 @@ func closedCauses(t *traced) (out []result.Cause) {
 }
 
 func noRouteText(t *traced) string {
+	if routes := t.last.Branch.At(calls.Routes); routes != nil && routes.Message == nil {
+		return t.at() + " does not have route configuration " + routes.Name + ". Envoy rejected it, or has not received it yet"
+	}
 	if t.last.Branch.At(calls.Route) == nil {
 		return t.at() + " has no virtual host for " + t.target.virtualHost()
 	}
@@ -204,7 +207,12 @@ func protocolCauses(t *traced) []result.Cause {
 	return closedCauses(t)
 }
 
-func directResponseText(t *traced) string { return t.at() + " responds directly" }
+func directResponseText(t *traced) string {
+	if location := t.response().Location; location != "" && t.target.gRPC() {
+		return t.at() + " redirects the client to " + location + ", but gRPC clients do not follow redirects"
+	}
+	return t.at() + " responds directly"
+}
 
 func directResponseCauses(t *traced) []result.Cause {
 	if t.end.Path.Outcome.Failed() {
@@ -241,8 +249,7 @@ func redirectLoopCauses(t *traced) []result.Cause {
 }
 
 func configRejectedText(t *traced) string {
-	return "Envoy on " + t.at() + " rejects " + t.step.Rejection.Resource() + ". Running proxies keep their previous configuration, " +
-		"but after a restart, every request that depends on the rejected configuration fails"
+	return "Envoy on " + t.at() + " rejects " + t.step.Rejection.Resource() + ". " + t.step.Rejection.Effect()
 }
 
 func configRejectedCauses(t *traced) []result.Cause {

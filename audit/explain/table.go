@@ -66,6 +66,14 @@ func init() {
 		dataplane.RejectedByProxy:     {text: rejectedText, causes: rejectedCauses, fixes: editCause, mistake: true, excused: rejectsClient},
 		dataplane.NotModeled:          {text: notModeledText, causes: afterBypass(notModeledCauses)},
 
+		// What one proxy sends to the next hop.
+		dataplane.InvalidRequest:        {text: invalidRequestText, causes: invalidRequestCauses},
+		dataplane.RequestTimeout:        {text: timeoutText, causes: timeoutCauses},
+		dataplane.ProxyProtocolMismatch: {text: proxyProtocolText, causes: proxyProtocolCauses},
+		dataplane.MTLSNotTerminated:     {text: notTerminatedText, causes: notTerminatedCauses},
+		dataplane.OriginalDestination:   {text: originalDestinationText, causes: originalDestinationCauses, mistake: true},
+		dataplane.EndpointNotResolved:   {text: unresolvedText, causes: unresolvedCauses},
+
 		// Authentication and authorization.
 		dataplane.DeniedByPolicy:   {text: deniedText, causes: deniedCauses, fixes: editCause},
 		dataplane.InvalidToken:     {text: invalidTokenText, causes: afterBypass(invalidTokenCauses), fixes: editCause},

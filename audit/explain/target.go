@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 )
@@ -77,6 +78,14 @@ func ParseTarget(text string) (Target, error) {
 	if !strings.Contains(text, "://") {
 		whole = "//" + text
 	}
+	if strings.ContainsFunc(text, unicode.IsControl) {
+		return t, fmt.Errorf("%q contains a control character", text)
+	}
+	path := "/"
+	start := strings.Index(whole, "//") + len("//")
+	if i := strings.IndexAny(whole[start:], "/?#"); i >= 0 {
+		whole, path = whole[:start+i], requestPath(whole[start+i:])
+	}
 	u, err := url.Parse(whole)
 	if err != nil {
 		return t, fmt.Errorf("%q: %w", text, errors.Unwrap(err))
@@ -92,7 +101,7 @@ func ParseTarget(text string) (Target, error) {
 	case u.Hostname() == "":
 		return t, fmt.Errorf("%q has no host name", text)
 	}
-	t = Target{Scheme: u.Scheme, Host: u.Hostname(), Path: u.RequestURI()}
+	t = Target{Scheme: u.Scheme, Host: u.Hostname(), Path: path}
 	if port := u.Port(); port != "" {
 		n, err := strconv.ParseUint(port, 10, 16)
 		if err != nil || n == 0 {
@@ -101,6 +110,21 @@ func ParseTarget(text string) (Target, error) {
 		t.Port = int(n)
 	}
 	return t, nil
+}
+
+// requestPath returns the path and query of a URL as curl sends them: without the fragment, and otherwise unchanged except for
+// the bytes that a request line cannot contain.
+func requestPath(text string) string {
+	text, _, _ = strings.Cut(text, "#")
+	path := []byte("/")
+	for _, c := range []byte(strings.TrimPrefix(text, "/")) {
+		if c <= ' ' || c >= 0x7f {
+			path = fmt.Appendf(path, "%%%02X", c)
+		} else {
+			path = append(path, c)
+		}
+	}
+	return string(path)
 }
 
 // IsResource tells the name of an xDS resource from a target that is called: it has

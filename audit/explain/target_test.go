@@ -14,6 +14,7 @@ func TestParseTarget(t *testing.T) {
 		"grpc://cart.shop:9000/S/Get": {Scheme: "grpc", Host: "cart.shop", Port: 9000, Path: "/S/Get"},
 		"grpcs://cart.example/S/Get":  {Scheme: "grpcs", Host: "cart.example", Path: "/S/Get"},
 		"tcp://[fd00::1]:6379":        {Scheme: "tcp", Host: "fd00::1", Port: 6379, Path: "/"},
+		`http://cart/a\b|%zz c`:       {Scheme: "http", Host: "cart", Path: `/a\b|%zz%20c`},
 		"cart.shop":                   {Host: "cart.shop", Path: "/"},
 		"cart.shop:80":                {Host: "cart.shop", Port: 80, Path: "/"},
 		"HTTP://cart/a#top":           {Scheme: "http", Host: "cart", Path: "/a"},
@@ -25,7 +26,7 @@ func TestParseTarget(t *testing.T) {
 			t.Errorf("%s: %+v, %v, want %+v", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"", "http://", "http:///a", "ftp://a", "a:0", "a:65536", "a:b", "http://a b/", "http://u@a/", "http://u:p@a/", "http://[::1", "http://a/%zz", "a.b:8080:9", "http://a/\x00"} {
+	for _, text := range []string{"", "http://", "http:///a", "ftp://a", "a:0", "a:65536", "a:b", "http://a b/", "http://u@a/", "http://u:p@a/", "http://[::1", "a.b:8080:9", "http://a/\x00"} {
 		if got, err := explain.ParseTarget(text); err == nil {
 			t.Errorf("%q is taken for %+v", text, got)
 		}

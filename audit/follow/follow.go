@@ -94,7 +94,9 @@ func (f *Follower) Replace(p *mesh.Proxy, has calls.Messages) error {
 	if err != nil {
 		return err
 	}
-	f.use(p, &Engine{Proxy: calls.New(has), Config: e.Config})
+	running := calls.New(has)
+	running.Version, running.LacksRoutes = e.Version, true
+	f.use(p, &Engine{Proxy: running, Config: e.Config})
 	return nil
 }
 

@@ -65,6 +65,16 @@ type VerifiedType struct {
 	Differing   []VerifiedParts   `json:"differing,omitempty"` // xDS resources whose content differs from the prediction
 	Resized     []VerifiedResized `json:"resized,omitempty"`   // xDS resources that differ from the prediction only in size
 	Bytes       *ByteComparison   `json:"bytes,omitempty"`     // predicted and actual size; omitted if sizes cannot be compared
+
+	// xDS resources whose latest version the proxy has received, but does not use.
+	Inactive []VerifiedInactive `json:"inactive,omitempty"`
+}
+
+// VerifiedInactive is an xDS resource whose latest version is not in use.
+type VerifiedInactive struct {
+	Name   string `json:"name"`
+	State  string `json:"state"`  // "rejected" or "warming"
+	Detail string `json:"detail"` // Envoy's error, or what the resource waits for
 }
 
 // ByteComparison is a predicted and an actual size.
@@ -89,5 +99,6 @@ type VerifiedResized struct {
 
 // Differs reports whether a type that was compared is not as predicted.
 func (t *VerifiedType) Differs() bool {
-	return t.NotCompared == "" && (len(t.Missing) > 0 || len(t.Extra) > 0 || len(t.Differing) > 0 || t.Bytes != nil && !t.Bytes.Within)
+	return t.NotCompared == "" && (len(t.Missing) > 0 || len(t.Extra) > 0 || len(t.Differing) > 0 || len(t.Inactive) > 0 ||
+		t.Bytes != nil && !t.Bytes.Within)
 }

@@ -98,6 +98,7 @@ func ask(from string, get func(query string) ([]byte, error)) (*Actual, error) {
 			return nil, fmt.Errorf("%s: %w", q.query, err)
 		}
 		dump.actual.add(q.xdsType, nil)
+		dump.warmingClusters = strings.HasSuffix(q.query, "warming_clusters")
 		if err := dump.Add(text); err != nil {
 			return nil, fmt.Errorf("%s: %w", q.query, err)
 		}

@@ -49,7 +49,7 @@ func Compare(a *result.Audit, p *result.Proxy, actual *Actual) result.Verified {
 		total.Within = within(total.Predicted, total.Actual)
 		v.Equal = v.Equal && total.Within
 	}
-	v.May = slices.Clone(actual.Notes)
+	v.May = slices.DeleteFunc(slices.Clone(actual.Notes), func(note string) bool { return slices.Contains(actual.inactiveNotes, note) })
 	if !v.Equal {
 		v.May = append(v.May, explanations(a, p, actual)...)
 	}
@@ -66,13 +66,16 @@ func compareType(xdsType string, predicted []*result.Resource, actual *Actual) r
 		}
 		return c
 	}
-	c.Actual = len(have)
+	c.Actual, c.Inactive = len(have), actual.Inactive[xdsType]
 	bytes := result.ByteComparison{}
 	names := map[string]bool{}
 	for _, r := range predicted {
 		names[r.Name] = true
 		bytes.Predicted += r.Bytes
 		real := have[r.Name]
+		if slices.ContainsFunc(c.Inactive, func(i result.VerifiedInactive) bool { return i.Name == r.Name }) {
+			continue // its content is known to differ
+		}
 		if real == nil {
 			c.Missing = append(c.Missing, r.Name)
 			continue
@@ -112,6 +115,7 @@ func within(predicted, actual int64) bool {
 func canonical(p *result.Part) string {
 	text, _ := json.Marshal(result.Part{
 		Name: p.Name, Match: p.Match, Domains: p.Domains, To: p.To, Type: p.Type, Rule: p.Rule, Endpoints: p.Endpoints, Hosts: p.Hosts,
+		Matches: p.Matches,
 	})
 	return string(text)
 }

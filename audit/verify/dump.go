@@ -27,6 +27,8 @@ type Dump struct {
 	edsNames    map[string]bool
 	clusters    bool // told
 	parts       bool // the answers are for one ?resource= each, and may be empty
+	// warmingClusters reports that the current answer is for ?resource=dynamic_warming_clusters.
+	warmingClusters bool
 }
 
 // NewDump begins a collection; from says for people where it is read.
@@ -110,7 +112,12 @@ func (d *Dump) reader(name string) (proto.Message, func() error) {
 		return m, func() error { return d.addClusters(m.GetDynamicActiveClusters(), m.GetDynamicWarmingClusters()) }
 	case "ClustersConfigDump.DynamicCluster":
 		m := &adminv3.ClustersConfigDump_DynamicCluster{}
-		return m, func() error { return d.addClusters([]*adminv3.ClustersConfigDump_DynamicCluster{m}, nil) }
+		return m, func() error {
+			if d.warmingClusters {
+				return d.addClusters(nil, []*adminv3.ClustersConfigDump_DynamicCluster{m})
+			}
+			return d.addClusters([]*adminv3.ClustersConfigDump_DynamicCluster{m}, nil)
+		}
 	case "EndpointsConfigDump":
 		m := &adminv3.EndpointsConfigDump{}
 		return m, func() error { return d.endpoints(m.GetDynamicEndpointConfigs()) }

@@ -4,23 +4,36 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	adminv3 "github.com/envoyproxy/go-control-plane/envoy/admin/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	"google.golang.org/protobuf/types/known/anypb"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
 func (d *Dump) listeners(list []*adminv3.ListenersConfigDump_DynamicListener) error {
 	d.actual.add("lds", nil)
 	for _, l := range list {
-		if failed := l.GetErrorState(); failed != nil {
-			d.refused("listener", l.GetName(), failed)
+		if failed := l.GetErrorState(); failed != nil && l.GetName() != "" {
+			d.refused("lds", l.GetName(), failed)
+		} else if failed != nil && !slices.ContainsFunc(list, func(other *adminv3.ListenersConfigDump_DynamicListener) bool {
+			return other.GetName() != "" && other.GetErrorState().GetDetails() == failed.GetDetails()
+		}) { // an entry without a name usually repeats an error
+			d.refused("lds", "", failed)
 		}
 		state := l.GetActiveState()
 		switch {
-		case state == nil && l.GetWarmingState() != nil:
-			d.actual.note("listener %s is warming: Envoy is waiting for its dependencies", l.GetName())
-			state = l.GetWarmingState()
+		case l.GetWarmingState().GetListener() != nil:
+			d.warming("lds", l.GetName(), "its routes, secrets or extensions")
+			if state == nil {
+				r, _, err := takeApart("lds", l.GetName(), l.GetWarmingState().GetListener())
+				if err != nil {
+					return err
+				}
+				d.actual.add("lds", r)
+			}
 		case state == nil && l.GetDrainingState() != nil:
 			d.actual.note("listener %s is draining after a recent removal", l.GetName())
 		}
@@ -38,7 +51,7 @@ func (d *Dump) routes(list []*adminv3.RoutesConfigDump_DynamicRouteConfig) error
 	d.actual.add("rds", nil)
 	for _, r := range list {
 		if failed := r.GetErrorState(); failed != nil {
-			d.refused("route configuration", "", failed)
+			d.refused("rds", "", failed)
 		}
 		if r.GetRouteConfig() == nil {
 			continue
@@ -56,7 +69,7 @@ func (d *Dump) addClusters(active, warming []*adminv3.ClustersConfigDump_Dynamic
 	d.actual.add("cds", nil)
 	for i, c := range slices.Concat(warming, active) {
 		if failed := c.GetErrorState(); failed != nil {
-			d.refused("cluster", "", failed)
+			d.refused("cds", "", failed)
 		}
 		if c.GetCluster() == nil {
 			continue
@@ -66,13 +79,14 @@ func (d *Dump) addClusters(active, warming []*adminv3.ClustersConfigDump_Dynamic
 			return err
 		}
 		if i < len(warming) {
-			d.actual.note("cluster %s is warming: Envoy is waiting for its endpoints", r.Name)
+			d.warming("cds", r.Name, "its endpoints or secrets")
+		} else {
+			d.actual.keep(refs.message)
 		}
 		for _, name := range refs.endpoints {
 			d.edsNames[name] = true
 		}
 		d.actual.add("cds", r)
-		d.actual.keep(refs.message)
 	}
 	return nil
 }
@@ -116,12 +130,23 @@ func (d *Dump) take(xdsType, name string, message *anypb.Any) error {
 	return nil
 }
 
-// refused notes an update that Envoy did not accept.
-func (d *Dump) refused(what, name string, failed *adminv3.UpdateFailureState) {
-	if name != "" {
-		what += " " + name
+var resourceNames = map[string]string{"lds": "listener", "rds": "route configuration", "cds": "cluster"}
+
+// refused records an update that Envoy did not accept. If name is empty, it comes from the rejected resource.
+func (d *Dump) refused(xdsType, name string, failed *adminv3.UpdateFailureState) {
+	if r, _, err := takeApart(xdsType, name, failed.GetFailedConfiguration()); err == nil {
+		name = r.Name
 	}
-	d.actual.note("Envoy rejected an update of %s: %s", what, cmp.Or(failed.GetDetails(), "no details"))
+	details := cmp.Or(failed.GetDetails(), "no details")
+	d.actual.inactive(xdsType, result.VerifiedInactive{Name: name, State: "rejected", Detail: details},
+		"Envoy rejected an update of "+strings.TrimSpace(resourceNames[xdsType]+" "+name)+": "+details)
+}
+
+// warming records a resource that Envoy does not use until it has received what the resource depends on.
+func (d *Dump) warming(xdsType, name, dependencies string) {
+	detail := "Envoy is waiting for " + dependencies
+	d.actual.inactive(xdsType, result.VerifiedInactive{Name: name, State: "warming", Detail: detail},
+		resourceNames[xdsType]+" "+name+" is warming: "+detail)
 }
 
 // Actual ends the collection.

@@ -36,10 +36,15 @@ type Actual struct {
 	Messages calls.Messages
 	// Cluster is the CLUSTER_ID in the node metadata of a config dump, if any.
 	Cluster string
+	// Inactive has the rejected and warming resources of each type. Messages has only the versions that are in use.
+	Inactive map[string][]result.VerifiedInactive
+
+	inactiveNotes []string // the Notes that repeat Inactive
 }
 
 func newActual(from string) *Actual {
-	return &Actual{From: from, Types: map[string]map[string]*result.Resource{}, NotTold: map[string]string{}}
+	return &Actual{From: from, Types: map[string]map[string]*result.Resource{}, NotTold: map[string]string{},
+		Inactive: map[string][]result.VerifiedInactive{}}
 }
 
 // Proxy returns the namespace and name in the node's id; empty if it is not told.
@@ -83,6 +88,15 @@ func (a *Actual) keep(m proto.Message) {
 func (a *Actual) note(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(a.Notes, text) {
 		a.Notes = append(a.Notes, text)
+	}
+}
+
+// inactive records a resource whose latest version is not in use.
+func (a *Actual) inactive(xdsType string, r result.VerifiedInactive, note string) {
+	a.note("%s", note)
+	a.inactiveNotes = append(a.inactiveNotes, note)
+	if !slices.Contains(a.Inactive[xdsType], r) {
+		a.Inactive[xdsType] = append(a.Inactive[xdsType], r)
 	}
 }
 

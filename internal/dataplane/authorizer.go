@@ -3,85 +3,29 @@ package dataplane
 import (
 	"cmp"
 	"net/http"
-	"net/netip"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // authorizerHop starts the check request from a proxy to its external authorizer.
 type authorizerHop struct{}
 
 func (authorizerHop) forward(n *Network, f *Flow) []branch {
-	branches := n.branchesOf(f, n.EnvoyFor(f).Send(f.authorizers[len(f.authorizers)-1], f.Call))
-	for i := range branches {
-		if b := &branches[i]; b.flow != nil {
-			if _, inCluster := n.resolveEndpoint(f.At, b.flow.Endpoint); inCluster {
-				b.next = endpointDNSHop{}
-			}
-		}
-	}
-	return branches
+	return n.branchesOf(f, n.EnvoyFor(f).Send(f.authorizers[len(f.authorizers)-1], f.Call))
 }
 
 // inspect has nothing to add: envoyHop inspects the authorizers of every filter chain.
 func (authorizerHop) inspect(*Network, *Flow, *Fingerprint) {}
-
-// endpointDNSHop resolves an authorizer's endpoint that names a Kubernetes Service.
-type endpointDNSHop struct{}
-
-func (endpointDNSHop) forward(n *Network, f *Flow) (branches []branch) {
-	answer, _ := n.resolveEndpoint(f.From, f.Endpoint)
-	step := Step{Object: answer.Object}
-	if answer.Failure != "" {
-		return finish(step, answer.Failure)
-	}
-	for _, group := range n.groupReplicas(answer.Records) {
-		next, flow := n.connect(*f.to(resolvedAddress(group.endpoint, f.Endpoint)))
-		branches = append(branches, branch{group.share, &step, next, flow})
-	}
-	return branches
-}
-
-// inspect has nothing to add: see inspectAuthorizer.
-func (endpointDNSHop) inspect(*Network, *Flow, *Fingerprint) {}
-
-// resolveEndpoint looks up the DNS name of an endpoint. inCluster is false if the input does not show where the name leads.
-func (n *Network) resolveEndpoint(proxy *Pod, e *calls.Endpoint) (answer Answer, inCluster bool) {
-	if e == nil || e.Name == "" || endpointPort(e) == 0 {
-		return answer, false
-	}
-	answer = n.Resolve(proxy, e.Name, int(endpointPort(e)))
-	if answer.Registered != nil {
-		for _, backend := range proxy.view.EndpointsOfAllPorts(answer.Registered) {
-			if backend.Labels.Include(map[string]string{snapshot.PlaceholderLabel: "true"}) {
-				return answer, false
-			}
-		}
-	}
-	return answer, answer.Service != nil || answer.Failure == NoSuchHost
-}
-
-func resolvedAddress(record, named *calls.Endpoint) netip.AddrPort {
-	return netip.AddrPortFrom(record.Address.Addr(), uint16(endpointPort(named)))
-}
 
 // inspectAuthorizer adds the cluster of an external authorizer, and everything behind its endpoints.
 func (n *Network) inspectAuthorizer(f *Flow, name string, fp *Fingerprint) {
 	cluster := n.Analyzer.Cluster(n.Envoy(f.At, calls.Outbound), name)
 	fp.add(cluster.Digest)
 	for _, group := range n.groupReplicas(cluster.Endpoints(&f.Call)) {
-		answer, inCluster := n.resolveEndpoint(f.At, group.endpoint)
-		if !inCluster {
-			fp.postpone(relay{cluster: n.cluster, address: group.endpoint.Address, tunnel: group.endpoint.Tunnel})
-			continue
-		}
-		fp.addText(string(answer.Failure))
-		for _, record := range n.groupReplicas(answer.Records) {
-			fp.postpone(relay{cluster: n.cluster, address: resolvedAddress(record.endpoint, group.endpoint)})
-		}
+		fp.postpone(relay{cluster: n.cluster, address: group.endpoint.Address, tunnel: group.endpoint.Tunnel})
 	}
+	n.inspectNamedEndpoints(f, cluster, fp)
 }
 
 // Authorizer returns the destination of a check request. For a cluster that an EnvoyFilter adds, that is the DNS name of its

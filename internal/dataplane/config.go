@@ -141,9 +141,18 @@ func (n *Network) SetEnvoy(proxy *mesh.Proxy, config *calls.Proxy) { n.PodOf(pro
 // NewEnvoy loads messages that were predicted for a proxy. They can be a part of its configuration.
 func (n *Network) NewEnvoy(proxy *mesh.Proxy, m calls.Messages) *calls.Proxy {
 	config := n.Analyzer.Load(m)
+	config.Version = EnvoyVersion(proxy)
 	config.Deserted = func(cluster string) bool { return n.lacksEndpoints(proxy, cluster) }
 	n.rejections.byConfig[config] = sync.OnceValue(func() []*Rejection { return n.findRejections(proxy, m) })
 	return config
+}
+
+// EnvoyVersion returns the release of Envoy in a proxy: Istio 1.N includes Envoy 1.N+8.
+func EnvoyVersion(proxy *mesh.Proxy) calls.Version {
+	if proxy.Version.IsZero() {
+		return 0
+	}
+	return calls.Version(proxy.Version.Minor + 8)
 }
 
 // lacksEndpoints reports whether a proxy does not receive a service's cluster, or the cluster is empty.

@@ -28,10 +28,14 @@ type application struct {
 
 func (containerHop) forward(n *Network, f *Flow) []branch {
 	app := n.application(f)
-	branches := finish(Step{}, app.problem(f))
+	problem := app.problem(f)
+	if n.misdirected(f) {
+		problem = OriginalDestination
+	}
+	branches := finish(Step{}, problem)
 	outcome := &branches[0].step.Outcome
 	switch outcome.Reason {
-	case MTLSWithoutSidecar, MTLSToExternalHost, TLSToPlaintextPort:
+	case MTLSWithoutSidecar, MTLSToExternalHost, TLSToPlaintextPort, OriginalDestination:
 		outcome.Flag = "UF"
 	case HeadlessTargetPort:
 		if (f.Origin != nil || f.Proxied) && f.Protocol != calls.TCP && len(f.TLS) == 0 {
@@ -70,7 +74,7 @@ func (app application) problem(f *Flow) Reason {
 	layers, meshTLS := len(f.TLS), false
 	if f.Origin != nil {
 		expected = expectationsOf(f.From.view, f.Origin.Outcome.Cluster)
-		meshTLS = !f.Proxied && calls.OfMesh(f.Endpoint.TLS)
+		meshTLS = calls.OfMesh(f.Endpoint.TLS) && (!f.Proxied || layers > len(f.Origin.Envoy.Upstream.Request.TLS))
 	}
 	if meshTLS {
 		layers--
@@ -78,6 +82,8 @@ func (app application) problem(f *Flow) Reason {
 	switch origination := originationProblem(f); {
 	case app.withoutMTLS != "" && !meshTLS && (layers == 0 || !f.TLS[0].Certificate):
 		return app.withoutMTLS
+	case meshTLS && f.Proxied:
+		return MTLSNotTerminated
 	case meshTLS && app.hasSidecar:
 		return MTLSToExcludedPort
 	case meshTLS && app.lacksSidecar:

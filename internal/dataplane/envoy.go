@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/netip"
 
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 )
 
@@ -25,7 +27,9 @@ func (envoyHop) forward(n *Network, f *Flow) []branch {
 		}
 		return loop
 	}
-	return n.branchesOf(f, n.EnvoyFor(f).Follow(f.Call))
+	call := f.Call
+	call.Receiver = f.At.Identity()
+	return n.branchesOf(f, n.EnvoyFor(f).Follow(call))
 }
 
 // branchesOf turns Envoy's decisions into outcomes and upstream connections.
@@ -40,13 +44,19 @@ func (n *Network) branchesOf(f *Flow, walk calls.Walk) (branches []branch) {
 		}
 		step.applyRejections(n.Rejections(n.EnvoyFor(f)))
 		n.authorize(f, step)
+		share := b.Share
+		if late := timedOut(f, step); late.share > 0 {
+			if branches, share = append(branches, late), share-late.share; share <= 0 {
+				continue
+			}
+		}
 		if step.Envoy.Upstream == nil {
-			branches = append(branches, branch{share: b.Share, step: step})
+			branches = append(branches, branch{share: share, step: step})
 			continue
 		}
 		for _, group := range n.groupReplicas(n.forwardTargets(f, b.Upstream.Endpoints)) {
 			next, flow := n.upstream(f, step, group.endpoint)
-			branches = append(branches, branch{b.Share * group.share, step, next, flow})
+			branches = append(branches, branch{share * group.share, step, next, flow})
 		}
 	}
 	return branches
@@ -65,7 +75,23 @@ func (n *Network) upstream(f *Flow, step *Step, endpoint *calls.Endpoint) (Hop, 
 		return Container, &next
 	}
 	next.From, next.Origin, next.Endpoint = f.At, step, endpoint
-	return n.connect(next)
+	hop, flow := n.connect(next)
+	if _, inCluster := n.resolveEndpoint(f.At, endpoint); inCluster {
+		hop = endpointDNSHop{}
+	}
+	return hop, flow
+}
+
+// misdirected reports whether a sidecar routed a request for another host to a headless Service. Its cluster has no endpoints
+// of its own, so the connection goes to the address of that other host.
+func (n *Network) misdirected(f *Flow) bool {
+	if f.At != nil || f.Origin == nil || f.Origin.Flow.Via != calls.Outbound || f.Request.Host == "" || literalAddress(f.Request.Host).IsValid() ||
+		f.Origin.Envoy.Upstream.Cluster.GetType() != clusterv3.Cluster_ORIGINAL_DST || !calls.OfMesh(f.Endpoint.TLS) {
+		return false
+	}
+	backend := f.Origin.Backend()
+	svc, called := PreferredService(f.From.view.ServicesByHost(backend.Host), backend.Port), n.Resolve(f.From, f.Request.Host, f.Request.Port)
+	return svc != nil && svc.Kubernetes && called.Service == nil && (called.Registered == nil || !called.Registered.Kubernetes)
 }
 
 func (envoyHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
@@ -85,6 +111,7 @@ func (envoyHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 
 func (n *Network) inspectEnvoy(f *Flow, survey *calls.Survey, fp *Fingerprint) {
 	fp.add(survey.Digest)
+	addValue(fp, n.EnvoyFor(f).Version.Simulated())
 	fp.add(n.egressDigest(f.At))
 	for _, rejected := range n.Rejections(n.EnvoyFor(f)) {
 		fp.addText(rejected.Resource())
@@ -126,6 +153,7 @@ func (n *Network) inspectCluster(f *Flow, cluster *calls.ClusterSurvey, fp *Fing
 		n.inspectEndpoints(n.groupReplicas(cluster.Endpoints(&f.Call)), fp)
 		return
 	}
+	n.inspectNamedEndpoints(f, cluster, fp)
 	inspectOnce(n.fingerprints.clusters, cluster, fp, func(fp *Fingerprint) {
 		addValue(fp, len(cluster.Endpoints(&f.Call)) == 0 && mayRunElsewhere(f.At, cluster.Name))
 		addValue(fp, expectationsOf(f.At.view, cluster.Name))

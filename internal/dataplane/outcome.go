@@ -95,6 +95,16 @@ const (
 	ZtunnelUntrusted     Reason = "ZtunnelUntrusted"
 )
 
+// Reasons why the next hop cannot process what a proxy sends.
+const (
+	InvalidRequest        Reason = "InvalidRequest"
+	RequestTimeout        Reason = "RequestTimeout"
+	ProxyProtocolMismatch Reason = "ProxyProtocolMismatch"
+	MTLSNotTerminated     Reason = "MTLSNotTerminated"
+	OriginalDestination   Reason = "OriginalDestination"
+	EndpointNotResolved   Reason = "EndpointNotResolved"
+)
+
 // Reasons for outcomes in meshes with several clusters.
 const (
 	EndpointsNotInInput   Reason = "EndpointsNotInInput"
@@ -146,6 +156,11 @@ var outcomes = map[Reason]struct {
 	AmbientMode:         {Unknown, "how ztunnel behaves when istiod does not have ambient mode enabled (PILOT_ENABLE_AMBIENT)"},
 	UnknownToZtunnel:    {Rejected, "istiod ignores an ambient pod, because discoverySelectors exclude its namespace"},
 	WaypointUnavailable: {Rejected, "the waypoint has no ready pods"},
+
+	RequestTimeout:      {Rejected, "an injected delay exceeds the timeout of an earlier proxy"},
+	MTLSNotTerminated:   {Rejected, "the server's sidecar passes Istio mTLS to the application"},
+	OriginalDestination: {Rejected, "a route to a headless Service sends the request to the address that the client requested"},
+	EndpointNotResolved: {Rejected, "the DNS name of the endpoint does not resolve"},
 
 	PlaintextToStrictVM:  {Rejected, "plaintext to a virtual machine whose sidecar requires mutual TLS"},
 	PlaintextToGuardedVM: {Unknown, "whether the virtual machine's AuthorizationPolicies allow a client without an identity"},
@@ -215,6 +230,12 @@ func envoyReason(received *calls.Call, b *calls.Branch) Reason {
 		return NoListener
 	case b.Upstream != nil:
 		return ""
+	case o.InvalidRequest() != "":
+		return InvalidRequest
+	case o.Details == calls.UnexpectedProxyHeader, o.Details == calls.MissingProxyHeader:
+		return ProxyProtocolMismatch
+	case o.Location != "" && o.Fate == Rejected: // a gRPC client cannot follow it
+		return DirectResponse
 	case o.Location == "https://"+host+cmp.Or(received.Path, "/"):
 		return RedirectedToHTTPS
 	case o.Location != "":

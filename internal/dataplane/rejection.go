@@ -31,6 +31,19 @@ type Rejection struct {
 // Resource describes the rejected resource, for example "listener 0.0.0.0_8443".
 func (r *Rejection) Resource() string { return r.Stage.String() + " " + r.Name }
 
+// AffectsAll reports whether a proxy that starts also lacks all other resources of the same type. Envoy loads listeners and clusters
+// one by one, but only after it has decoded the whole response. It stops loading route configurations at the first error.
+func (r *Rejection) AffectsAll() bool { return r.Stage == calls.Routes || r.Undecodable }
+
+// Effect describes what running and restarted proxies have after the rejection.
+func (r *Rejection) Effect() string {
+	if r.AffectsAll() {
+		return "Running proxies keep their previous " + r.Stage.String() + "s, but a restarted proxy has no " + r.Stage.String() +
+			"s at all, because Envoy rejects the whole update"
+	}
+	return "Running proxies keep the previous version of this " + r.Stage.String() + ", but a restarted proxy lacks it"
+}
+
 type rejectionCache struct {
 	checker       envoycheck.Checker
 	byConfig      map[*calls.Proxy]func() []*Rejection
@@ -98,8 +111,11 @@ func EnvoyFiltersOf(proxy *mesh.Proxy) (out []*snapshot.EnvoyFilter) {
 	return out
 }
 
-// RouteProblem returns the first regular expression or header value of a route that Envoy rejects, or nil.
+// RouteProblem returns the first redirect code, regular expression or header value of a route that Envoy rejects, or nil.
 func RouteProblem(route *networking.HTTPRoute) (first *envoycheck.Problem) {
+	if code := route.GetRedirect().GetRedirectCode(); code != 0 && !slices.Contains([]uint32{301, 302, 303, 307, 308}, code) {
+		return &envoycheck.Problem{Text: envoycheck.NoAction} // istiod generates a route without one
+	}
 	matchers := slices.Clone(route.GetCorsPolicy().GetAllowOrigins())
 	for _, m := range route.GetMatch() {
 		matchers = append(matchers, m.GetUri(), m.GetAuthority(), m.GetMethod(), m.GetScheme())
@@ -161,7 +177,7 @@ func (n *Network) findRejections(proxy *mesh.Proxy, m calls.Messages) (out []*Re
 func (s *Step) applyRejections(rejections []*Rejection) {
 	for i, used := range s.Envoy.Steps {
 		for _, r := range rejections {
-			if r.Stage != used.Stage || r.Name != used.Name {
+			if r.Stage != used.Stage || r.Name != used.Name && !r.AffectsAll() {
 				continue
 			}
 			o := calls.Outcome{Fate: Rejected, Details: "Envoy rejects " + r.Resource()}
@@ -171,7 +187,7 @@ func (s *Step) applyRejections(rejections []*Rejection) {
 			case r.Stage == calls.Routes:
 				o.Status, o.Flag = http.StatusNotFound, "NR"
 			case s.Envoy.At(calls.Routes) != nil:
-				o.Status, o.Flag, o.Cluster = http.StatusServiceUnavailable, "NC", r.Name
+				o.Status, o.Flag, o.Cluster = http.StatusServiceUnavailable, "NC", used.Name
 			}
 			s.Rejection = r
 			s.endAt(i, "(rejected)", Outcome{Outcome: o, Reason: ConfigRejected})

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/netip"
 	"strconv"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -122,7 +123,7 @@ func (r *Request) Call() calls.Call {
 		call.Protocol = calls.HTTP1
 	}
 	if r.Scheme.IsTLS() {
-		call.TLS = []calls.TLS{{ServerName: cmp.Or(r.SNI, r.Host), ALPN: alpn[r.Scheme], Certificate: r.Certificate, Identity: r.Subject}}
+		call.TLS = []calls.TLS{{ServerName: cmp.Or(r.SNI, strings.TrimSuffix(r.Host, ".")), ALPN: alpn[r.Scheme], Certificate: r.Certificate, Identity: r.Subject}}
 	}
 	return call
 }

@@ -40,7 +40,7 @@ func (n *Network) clientOutcome(steps []*Step) Outcome {
 // relayedOutcome returns the outcome that a proxy reports for the outcome of its upstream server.
 func relayedOutcome(proxy *Step, endpoint *calls.Endpoint, server *Step, upstream Outcome) Outcome {
 	if upstream.Succeeded() {
-		if server.Flow.At.IsWaypoint() && upstream.Status != 0 { // a redirect or a direct response
+		if upstream.Status != 0 { // a later proxy responded, for example with a redirect
 			return upstream
 		}
 		relayed := proxy.Outcome
@@ -49,6 +49,9 @@ func relayedOutcome(proxy *Step, endpoint *calls.Endpoint, server *Step, upstrea
 			relayed.Reason = UndeclaredPort
 		}
 		return relayed
+	}
+	if server.Hop == (endpointDNSHop{}) && upstream.Reason == EndpointNotResolved {
+		return unresolvedOutcome(proxy, upstream)
 	}
 	seen := calls.Branch{Outcome: upstream.Outcome}
 	if server.Envoy != nil {
@@ -60,6 +63,10 @@ func relayedOutcome(proxy *Step, endpoint *calls.Endpoint, server *Step, upstrea
 	relayed := upstream
 	relayed.Outcome = proxy.Envoy.Outcome.Behind(seen, proxy.Envoy.Upstream, *endpoint)
 	switch {
+	case upstream.Reason == RequestTimeout:
+		relayed.Flag = upstream.Flag
+	case upstream.Reason == MTLSNotTerminated && relayed.Flag == "UC":
+		relayed.Flag = "UF" // the handshake fails
 	case (server.Hop == KubeProxy || server.Block != nil || server.Startup != nil || server.Rejection != nil) && relayed.Status == http.StatusServiceUnavailable:
 		relayed.Fate = Rejected // the client did reach its own proxy
 	case (server.Hop == CrossCluster || server.Flow.EastWest) && relayed.Status == http.StatusServiceUnavailable:
@@ -73,10 +80,13 @@ func relayedOutcome(proxy *Step, endpoint *calls.Endpoint, server *Step, upstrea
 // unproxiedOutcome returns the outcome for an application that connects without a sidecar.
 func unproxiedOutcome(o Outcome, expected bool) Outcome {
 	if !o.Succeeded() {
-		if o.Flag == "DPE" { // the client does not speak HTTP, so it sees no status
+		if o.Flag == "DPE" && o.Reason != InvalidRequest { // the client does not speak HTTP, so it sees no status
 			o.Status = 0
 		}
 		o.Flag, o.Cluster = "", ""
+		return o
+	}
+	if o.Status != 0 { // the server's proxy responded
 		return o
 	}
 	direct := outcomeFor(NotCaptured)

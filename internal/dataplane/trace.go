@@ -85,7 +85,7 @@ var ErrNoSource = errors.New("client not found")
 func (n *Network) Trace(r Request) ([]Path, error) {
 	paths, err := n.traceOnce(r)
 	for i := range paths {
-		if paths[i].Outcome.Location != "" {
+		if paths[i].Outcome.Location != "" && paths[i].Outcome.Succeeded() {
 			n.followRedirects(r, &paths[i])
 		}
 	}

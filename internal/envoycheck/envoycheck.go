@@ -24,6 +24,8 @@ type Problem struct {
 	Value string
 	// MissingCluster is set if the resource requires a cluster that the proxy lacks.
 	MissingCluster string
+	// Undecodable is set if the resource violates a constraint of the API outside its extensions.
+	Undecodable bool
 }
 
 func problemf(value, format string, args ...any) *Problem {
@@ -54,7 +56,9 @@ func (c *Checker) Check(resource proto.Message, hasCluster func(name string) boo
 	}
 	f, cached := c.resources[resource]
 	if !cached {
-		f = c.inspect(resource)
+		if f = c.inspect(resource); f.problem != nil && violation(resource) != nil {
+			f.problem = &Problem{Text: f.problem.Text, Value: f.problem.Value, Undecodable: true}
+		}
 		c.resources[resource] = f
 	}
 	// Clusters with other names may be defined in the bootstrap configuration.
@@ -66,12 +70,20 @@ func (c *Checker) Check(resource proto.Message, hasCluster func(name string) boo
 
 func (c *Checker) inspect(m proto.Message) (f findings) {
 	c.visit(m.ProtoReflect(), &f)
-	if v, ok := m.(interface{ Validate() error }); ok && f.problem == nil {
-		if err := v.Validate(); err != nil {
-			f.problem = &Problem{Text: rootCause(err).Error()}
-		}
+	if f.problem == nil {
+		f.problem = violation(m)
 	}
 	return f
+}
+
+// violation returns the first constraint of the API that a message violates, or nil.
+func violation(m proto.Message) *Problem {
+	if v, ok := m.(interface{ Validate() error }); ok {
+		if err := v.Validate(); err != nil {
+			return &Problem{Text: rootCause(err).Error()}
+		}
+	}
+	return nil
 }
 
 // rootCause skips the errors that only name the enclosing messages.

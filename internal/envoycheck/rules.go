@@ -24,6 +24,9 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 )
 
+// NoAction is the problem of a route without an action.
+const NoAction = "a route has no action; a redirect must use status 301, 302, 303, 307 or 308"
+
 // loadTimeProblem applies the checks that Envoy makes while it builds an object from m.
 func loadTimeProblem(m proto.Message) *Problem {
 	switch m := m.(type) {
@@ -40,6 +43,9 @@ func loadTimeProblem(m proto.Message) *Problem {
 	case *routev3.VirtualHost:
 		return checkHeaderNames(m)
 	case *routev3.Route:
+		if m.GetAction() == nil {
+			return &Problem{Text: NoAction}
+		}
 		return checkHeaderNames(m)
 	case *routev3.WeightedCluster_ClusterWeight:
 		return checkHeaderNames(m)
