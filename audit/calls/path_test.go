@@ -27,7 +27,7 @@ func TestNormalPath(t *testing.T) {
 		{normalize, "/%5c%25", "/%5c%25"},
 		{normalize, "/a/b/%2E%2E/c", "/a/c"},
 		{normalize, "/a/b/%2e./c", "/a/c"},
-		{normalize, "..", "/"},
+		{normalize, "/..", "/"},
 		{normalize, "/A/B/C", "/A/B/C"},
 		{normalize, "/a/%2F%2f/c", "/a/%2F%2f/c"},
 		{normalize, "/a/../b?x=../y", "/b?x=../y"},
@@ -42,7 +42,7 @@ func TestNormalPath(t *testing.T) {
 		{merge, "/a//b?a=///c", "/a/b?a=///c"},
 		{merge, "/a//b?", "/a/b?"},
 		{unescape, "/a%2Fb%5c", `/a/b\`}, // Envoy docs: path_with_escaped_slashes_action
-		{normalize, "/a#b", ""},          // Envoy docs: http_reject_path_with_fragment
+		{normalize, "/a#b", "/a"},        // Istio turns off http_reject_path_with_fragment
 	} {
 		got, problem := normalPath(test.hcm, test.in, 0)
 		if problem != "" {
