@@ -103,6 +103,7 @@ type diffFlags struct {
 	traffic       []string
 	lint          ruleFlags
 	accept        acceptFlags
+	envoy         envoyFlag
 }
 
 // diffOptions are what a run needs.
@@ -156,6 +157,7 @@ func newDiffCommand(g *global) *cobra.Command {
 		"File with observed traffic (repeatable). Limits \"--fail-on lost\" to the hosts that each client uses")
 	f.lint.add(cmd, "lint-")
 	f.accept.add(cmd)
+	f.envoy.add(cmd)
 	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")
 	fixedCompletion(cmd, "show", "summary", "all")
@@ -262,6 +264,9 @@ func (o *diffOptions) analyze(ctx context.Context, g *global, base, head *input.
 		return nil, usageError("no proxy in %s or %s matches %s. To compare the proxies of all namespaces, add -A",
 			base.Label, head.Label, filter)
 	}
+	if o.rules.Validator, err = o.envoy.open(ctx); err != nil {
+		return nil, err
+	}
 	addFindings := o.startLint(before, after, filter != "")
 	d, err := o.compare(ctx, g, before.Side, after.Side)
 	if err != nil {
@@ -272,6 +277,9 @@ func (o *diffOptions) analyze(ctx context.Context, g *global, base, head *input.
 	}
 	d.Filter = filter
 	addFindings(d)
+	if err := o.envoy.finish(g, &d.Gaps); err != nil {
+		return nil, err
+	}
 	if o.seen != nil {
 		d.Gaps = append(d.Gaps, o.seen.Gaps(d)...)
 	}
@@ -298,7 +306,7 @@ func (o *diffOptions) compare(ctx context.Context, g *global, base, head change.
 			bar.printf("%s: %d of %d destinations checked", stage, done, total)
 		}
 	}
-	options := change.Options{Select: o.selection.Selection, Traffic: o.seen, Progress: progress}
+	options := change.Options{Select: o.selection.Selection, Traffic: o.seen, Validator: o.rules.Validator, Progress: progress}
 	d, err := change.Diff(ctx, base, head, options)
 	if err == nil && gate.NeedsVerifiedOrder(o.gates) {
 		err = change.VerifyOrder(ctx, base, head, d, options)

@@ -74,6 +74,7 @@ type lintFlags struct {
 	traffic    []string
 	all        bool
 	list       bool
+	envoy      envoyFlag
 }
 
 func newLintCommand(g *global) *cobra.Command {
@@ -107,6 +108,7 @@ func newLintCommand(g *global) *cobra.Command {
 	flags.StringVar(&f.failOn, "fail-on", string(result.SeverityError),
 		"Lowest severity that causes exit code 1: error, warning, info or never")
 	f.rules.add(cmd, "")
+	f.envoy.add(cmd)
 	flags.StringVarP(&f.selector, "selector", "l", "", "Report only findings that affect proxies with these pod labels")
 	flags.StringSliceVar(&f.namespaces, "filter-namespace", nil, "Report only findings on resources in these namespaces (the -n flag does "+
 		"not filter findings)")
@@ -209,6 +211,9 @@ func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
 	if o.Filter, err = f.filter(g, in.Snapshot); err != nil {
 		return err
 	}
+	if o.Validator, err = f.envoy.open(ctx); err != nil {
+		return err
+	}
 	bar := g.newProgress()
 	o.Progress = func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) }
 	result.RenameCluster(audit.LocalCluster(in.Snapshot), "", o.Known)
@@ -216,6 +221,9 @@ func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
 	bar.done()
 	if err != nil {
 		return unreadError(err)
+	}
+	if err := f.envoy.finish(g, &answer.Gaps); err != nil {
+		return err
 	}
 	answer.Diagnostics = in.Diagnostics
 	gate.NoteTemplates(answer, in.Templates)

@@ -14,6 +14,7 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/proto"
 )
 
 // Messages are what one proxy was sent. They are read only.
@@ -22,6 +23,13 @@ type Messages struct {
 	Routes      []*routev3.RouteConfiguration
 	Clusters    []*clusterv3.Cluster
 	Assignments []*endpointv3.ClusterLoadAssignment
+}
+
+// Validator decides whether a real Envoy accepts the resources of a proxy.
+type Validator interface {
+	// Rejections returns Envoy's error, or "", for each listener, route configuration and cluster. version is the minor version of the
+	// proxy's Envoy, or 0. hasCluster reports whether the proxy receives an outbound cluster.
+	Rejections(resources []proto.Message, version int, hasCluster func(name string) bool) []string
 }
 
 // Proxy is an Envoy with its messages, ready for many calls. What a call needs is

@@ -7,7 +7,10 @@ import (
 	"sort"
 	"strings"
 
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	"google.golang.org/protobuf/proto"
+	security "istio.io/api/security/v1beta1"
+	telemetry "istio.io/api/telemetry/v1alpha1"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -50,8 +53,12 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 	if len(out) > 0 {
 		return out
 	}
-	if filter, index := breakingPatch(p, r); filter != nil {
+	if filter, index := f.breakingPatch(p, r); filter != nil {
 		add(filter.Ref(), fmt.Sprintf("spec.configPatches[%d]", index))
+		return out
+	}
+	if object := f.sourceOf(p, r); !object.IsZero() {
+		add(object, "")
 		return out
 	}
 	names := func(hosts []string) bool {
@@ -80,12 +87,14 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 
 // breakingPatch bisects a proxy's EnvoyFilter patches for the one that introduces a rejection. It returns nil if
 // Envoy also rejects the unpatched resource.
-func breakingPatch(p *mesh.Proxy, r *dataplane.Rejection) (*snapshot.EnvoyFilter, int) {
+func (f *Finder) breakingPatch(p *mesh.Proxy, r *dataplane.Rejection) (*snapshot.EnvoyFilter, int) {
 	filters, total := dataplane.EnvoyFiltersOf(p), 0
 	for _, filter := range filters {
 		total += len(filter.Spec.GetConfigPatches())
 	}
-	count := sort.Search(total, func(n int) bool { return rejectedWith(p, r, firstPatches(filters, n)) })
+	count := sort.Search(total, func(n int) bool {
+		return f.rejectedWith(p, r, func(view *mesh.View) { view.EnvoyFilters = firstPatches(filters, n) })
+	})
 	if count == 0 {
 		return nil, 0
 	}
@@ -104,18 +113,47 @@ func firstPatches(filters []*snapshot.EnvoyFilter, n int) (out []*snapshot.Envoy
 	return out
 }
 
-func rejectedWith(p *mesh.Proxy, r *dataplane.Rejection, filters []*snapshot.EnvoyFilter) bool {
+// sourceOf returns the policy that introduces the rejection of a listener, or the DestinationRule of a rejected cluster.
+func (f *Finder) sourceOf(p *mesh.Proxy, r *dataplane.Rejection) result.Ref {
+	if cluster, ok := r.Message.(*clusterv3.Cluster); ok {
+		return Named(p.View, cluster.GetMetadata())
+	}
+	if r.Stage != calls.Listener || r.Value != "" {
+		return result.Ref{}
+	}
+	if ref := breaking(f, p, r, func(v *mesh.View) *[]*snapshot.Config[*telemetry.Telemetry] { return &v.Policies.Telemetries }); !ref.IsZero() {
+		return ref
+	}
+	if ref := breaking(f, p, r, func(v *mesh.View) *[]*snapshot.Config[*security.RequestAuthentication] {
+		return &v.Policies.RequestAuthentications
+	}); !ref.IsZero() {
+		return ref
+	}
+	return breaking(f, p, r, func(v *mesh.View) *[]*snapshot.Config[*security.AuthorizationPolicy] {
+		return &v.Policies.AuthorizationPolicies
+	})
+}
+
+// breaking bisects one list of a view for the resource that introduces a rejection. It returns the zero value if there is none.
+func breaking[S proto.Message](f *Finder, p *mesh.Proxy, r *dataplane.Rejection, list func(*mesh.View) *[]*snapshot.Config[S]) result.Ref {
+	all := *list(p.View)
+	count := sort.Search(len(all), func(n int) bool { return f.rejectedWith(p, r, func(view *mesh.View) { *list(view) = all[:n] }) })
+	if count == 0 {
+		return result.Ref{}
+	}
+	return all[count-1].Ref()
+}
+
+// rejectedWith reports whether Envoy rejects a resource for the same reason after an edit to a copy of the proxy's view.
+func (f *Finder) rejectedWith(p *mesh.Proxy, r *dataplane.Rejection, edit func(*mesh.View)) bool {
 	view, proxy := *p.View, *p
-	view.EnvoyFilters, proxy.View = filters, &view
+	edit(&view)
+	proxy.View = &view
 	config, err := sent.NewSender(&view).To(&proxy)
 	if err != nil {
 		return false
 	}
 	xdsType, name := sent.Named(r.Message)
-	message := config.Message(xdsType, name, nil)
-	if message == nil {
-		return false
-	}
-	problem := new(envoycheck.Checker).Check(message, func(string) bool { return true })
-	return problem != nil && *problem == *r.Problem
+	edited := &dataplane.Rejection{Message: config.Message(xdsType, name, nil)}
+	return edited.Message != nil && len(f.ways.Network().Check(p, edited)) > 0 && edited.Text == r.Text && edited.Value == r.Value
 }

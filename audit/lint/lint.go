@@ -27,6 +27,8 @@ type Options struct {
 	SmallCosts bool          // tell of costs (MA4) below 1 MB of a connection, too
 	Traffic    *traffic.Seen // the calls that are known to happen; nil: none is
 	Filter     Filter        // used by Run only
+	// Validator checks the generated configuration with a real Envoy. It can be nil.
+	Validator calls.Validator
 	// Progress is called as proxies are finished; nil: not at all.
 	Progress func(done, total int)
 

@@ -3,29 +3,24 @@ package lint
 import (
 	"bytes"
 	"fmt"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
-// Envoy refuses a listener whose Zipkin collector has no cluster (source/extensions/
-// tracers/zipkin/zipkin_tracer_impl.cc); other tracers only lose their spans.
+// Envoy rejects a listener whose Zipkin or Datadog collector has no cluster. Other tracers only lose their spans.
 var providerClusterMissing = &Rule{
 	ID: "MA1001", Name: "provider-cluster-missing", Severity: result.SeverityError, Since: "0.1.0",
 	Needs: []string{"Service", "ServiceEntry", "Telemetry"},
 	Run: func(p *Pass) {
 		for _, view := range p.Mesh.Views {
 			for _, provider := range view.Config.GetExtensionProviders() {
-				if zipkin := provider.GetZipkin(); zipkin != nil {
-					_, host, qualified := strings.Cut(zipkin.GetService(), "/")
-					if !qualified {
-						host = zipkin.GetService()
-					}
-					p.withoutTracer(view, provider.GetName(), envoy.OutboundCluster(int(zipkin.GetPort()), "", host))
+				if host, port := dataplane.RequiredCollector(provider); host != "" {
+					p.withoutTracer(view, provider.GetName(), envoy.OutboundCluster(port, "", host))
 				}
 			}
 		}

@@ -25,7 +25,10 @@ var envoyRejectsConfig = &Rule{
 				}
 				for _, via := range []calls.Via{calls.Outbound, calls.Inbound} {
 					key := patchProfile(proxy, s, via == calls.Inbound) + fmt.Sprint(network.InvalidSettings(proxy))
-					if _, done := checked[key]; !done && budget.spend(proxy, s, via == calls.Inbound) {
+					if network.HasValidator() { // any policy can make a difference
+						key = fmt.Sprintf("%p", network.EnvoyOf(proxy, via))
+					}
+					if _, done := checked[key]; !done && (network.HasValidator() || budget.spend(proxy, s, via == calls.Inbound)) {
 						checked[key] = p.reportRejections(proxy, network.Rejections(network.EnvoyOf(proxy, via)))
 					} else if !done {
 						p.NotJudged(result.Ref{}, "the mesh is too large to check whether Envoy accepts the configuration of every sidecar")
@@ -66,8 +69,7 @@ func (p *Pass) reportRejections(proxy *mesh.Proxy, rejections []*dataplane.Rejec
 			out = append(out, p.Report(result.Finding{
 				Object: c.Object, Field: c.Field, Message: "Envoy rejects the generated " + r.Stage.String(), Symptom: "an outage after the next " +
 					"proxy restart",
-				Cause: fmt.Sprintf("%s Proxies that are already running keep using the last version of %s that Envoy accepted. "+
-					"New and restarted proxies start without this configuration, so traffic that depends on it fails.", sentence(c.Text), resource),
+				Cause: fmt.Sprintf("%s Envoy rejects %s. %s.", sentence(c.Text), resource, r.Effect()),
 			}))
 		}
 	}

@@ -82,6 +82,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 	}
 	p.observed = o.observed
 	p.Ways = follow.FromAudit(p.Mesh, p.Audit)
+	p.Ways.Network().UseValidator(o.Validator)
 	if o.analyzer != nil {
 		p.Ways.Network().Analyzer = o.analyzer
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -41,6 +42,8 @@ type Options struct {
 	Select audit.Selection
 	// Traffic has the observed requests. If it is nil, any request can occur.
 	Traffic *traffic.Seen
+	// Validator checks the generated configuration with a real Envoy. It can be nil.
+	Validator calls.Validator
 	// Progress can be nil. The total is 0 if it is not known in advance.
 	Progress func(stage string, done, total int)
 }
@@ -131,6 +134,7 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.Network {
 	network := dataplane.FromAudit(m, computed)
 	network.CompareStartup(a.lastingProblems)
+	network.UseValidator(a.options.Validator)
 	if a.policiesUnread {
 		network.IgnoreNetworkPolicies()
 	} else if len(a.incompletePolicies) > 0 {

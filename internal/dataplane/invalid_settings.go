@@ -20,7 +20,7 @@ type InvalidSetting struct {
 	Field  string
 }
 
-// InvalidSettings returns the invalid log formats and JWKS that a proxy may receive.
+// InvalidSettings returns the invalid log formats, TLS parameters and JWKS that a proxy may receive.
 func (n *Network) InvalidSettings(proxy *mesh.Proxy) (out []InvalidSetting) {
 	if n.rejections.settings == nil {
 		n.rejections.settings = map[*mesh.View][]InvalidSetting{}
@@ -31,12 +31,20 @@ func (n *Network) InvalidSettings(proxy *mesh.Proxy) (out []InvalidSetting) {
 		n.rejections.settings[proxy.View] = all
 	}
 	for _, s := range all {
+		if s.In(int(EnvoyVersion(proxy))) == nil {
+			continue
+		}
 		p := s.Policy
 		if p == nil || (p.Namespace == proxy.Namespace || p.Namespace == proxy.View.RootNamespace) && scope.Attaches(p.Spec, p.Namespace, proxy) {
 			out = append(out, s)
 		}
 	}
 	return out
+}
+
+func tlsDefaultsProblem(view *mesh.View) *envoycheck.Problem {
+	defaults := view.Config.GetTlsDefaults()
+	return envoycheck.TLSParameters(defaults.GetCipherSuites(), defaults.GetEcdhCurves())
 }
 
 func invalidSettings(view *mesh.View) (out []InvalidSetting) {
@@ -46,6 +54,12 @@ func invalidSettings(view *mesh.View) (out []InvalidSetting) {
 	}
 	if problem := envoycheck.LogFormat(text, fields); problem != nil {
 		out = append(out, InvalidSetting{problem, nil, "accessLogFormat"})
+	}
+	if problem := tlsDefaultsProblem(view); problem != nil {
+		out = append(out, InvalidSetting{problem, nil, "tlsDefaults"})
+	}
+	if problem := envoycheck.TLSParameters(view.Config.GetMeshMTLS().GetCipherSuites(), nil); problem != nil {
+		out = append(out, InvalidSetting{problem, nil, "meshMTLS.cipherSuites"})
 	}
 	for _, provider := range view.Config.GetExtensionProviders() {
 		format := provider.GetEnvoyFileAccessLog().GetLogFormat()

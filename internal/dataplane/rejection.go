@@ -9,6 +9,7 @@ import (
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
+	meshconfig "istio.io/api/mesh/v1alpha1"
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -45,11 +46,23 @@ func (r *Rejection) Effect() string {
 }
 
 type rejectionCache struct {
-	checker       envoycheck.Checker
-	byConfig      map[*calls.Proxy]func() []*Rejection
-	invalidRoutes map[*mesh.View]bool
-	settings      map[*mesh.View][]InvalidSetting
+	checker         envoycheck.Checker
+	validator       calls.Validator // can be nil
+	unusualClusters map[*mesh.View]bool
+	byConfig        map[*calls.Proxy]func() []*Rejection
+	invalidRoutes   map[*mesh.View]bool
+	settings        map[*mesh.View][]InvalidSetting
 }
+
+// UseValidator adds the checks of a real Envoy, which can be nil. Call it before the first trace.
+func (n *Network) UseValidator(v calls.Validator) {
+	for _, cluster := range n.clusters {
+		cluster.rejections.validator = v
+	}
+}
+
+// HasValidator reports whether a real Envoy checks every resource.
+func (n *Network) HasValidator() bool { return n.rejections.validator != nil }
 
 // Rejections returns the resources of a proxy's configuration that Envoy rejects. A config dump has none.
 func (n *Network) Rejections(config *calls.Proxy) []*Rejection {
@@ -65,6 +78,9 @@ type Risk struct{ Listeners, Routes, Clusters bool }
 
 // RejectionRisk returns the types of resources that need a check.
 func (n *Network) RejectionRisk(proxy *mesh.Proxy) Risk {
+	if n.HasValidator() {
+		return Risk{true, true, true}
+	}
 	view, gateway := proxy.View, proxy.Kind == mesh.RouterProxy
 	invalid, known := n.rejections.invalidRoutes[view]
 	if !known {
@@ -72,12 +88,12 @@ func (n *Network) RejectionRisk(proxy *mesh.Proxy) Risk {
 			return slices.ContainsFunc(vs.Spec.GetHttp(), func(route *networking.HTTPRoute) bool { return RouteProblem(route) != nil })
 		})
 		n.rejections.invalidRoutes[view] = invalid
+		n.rejections.unusualClusters[view] = slices.ContainsFunc(view.DestinationRules, setsHashTable) || tlsDefaultsProblem(view) != nil
 	}
-	risk := Risk{Listeners: gateway || len(n.InvalidSettings(proxy)) > 0, Routes: gateway || invalid}
+	risk := Risk{Listeners: gateway || len(n.InvalidSettings(proxy)) > 0, Routes: gateway || invalid, Clusters: n.rejections.unusualClusters[view]}
 	for _, provider := range view.Config.GetExtensionProviders() {
-		if zipkin := provider.GetZipkin(); zipkin != nil {
-			host := zipkin.GetService()[strings.IndexByte(zipkin.GetService(), '/')+1:]
-			hidden := len(view.ServicesByHost(host)) > 0 && !n.imports(proxy, envoy.OutboundCluster(int(zipkin.GetPort()), "", host))
+		if host, port := RequiredCollector(provider); host != "" {
+			hidden := len(view.ServicesByHost(host)) > 0 && !n.imports(proxy, envoy.OutboundCluster(port, "", host))
 			risk.Listeners = risk.Listeners || hidden
 		}
 	}
@@ -94,6 +110,26 @@ func (n *Network) RejectionRisk(proxy *mesh.Proxy) Risk {
 		}
 	}
 	return risk
+}
+
+// RequiredCollector returns the service of a tracing provider without which Envoy rejects listeners, or "".
+func RequiredCollector(provider *meshconfig.MeshConfig_ExtensionProvider) (host string, port int) {
+	service := cmp.Or(provider.GetZipkin().GetService(), provider.GetDatadog().GetService())
+	return service[strings.IndexByte(service, '/')+1:], int(cmp.Or(provider.GetZipkin().GetPort(), provider.GetDatadog().GetPort()))
+}
+
+// setsHashTable reports whether a DestinationRule sets the size of a hash ring or a Maglev table, which istiod does not limit.
+func setsHashTable(rule *snapshot.Config[*networking.DestinationRule]) bool {
+	sized := func(lb *networking.LoadBalancerSettings) bool {
+		hash := lb.GetConsistentHash()
+		return hash.GetHashAlgorithm() != nil || hash.GetMinimumRingSize() != 0 //nolint:staticcheck // istiod still reads it
+	}
+	sets := func(policy *networking.TrafficPolicy) bool {
+		return sized(policy.GetLoadBalancer()) || slices.ContainsFunc(policy.GetPortLevelSettings(),
+			func(port *networking.TrafficPolicy_PortTrafficPolicy) bool { return sized(port.GetLoadBalancer()) })
+	}
+	return sets(rule.Spec.GetTrafficPolicy()) ||
+		slices.ContainsFunc(rule.Spec.GetSubsets(), func(s *networking.Subset) bool { return sets(s.GetTrafficPolicy()) })
 }
 
 // EnvoyFiltersOf returns the EnvoyFilters that select a proxy and have a patch for its kind.
@@ -150,27 +186,49 @@ func (n *Network) imports(proxy *mesh.Proxy, cluster string) bool {
 	return svc != nil && svc.Port(name.Port) != nil
 }
 
-func (n *Network) findRejections(proxy *mesh.Proxy, m calls.Messages) (out []*Rejection) {
+func (n *Network) findRejections(proxy *mesh.Proxy, m calls.Messages) []*Rejection {
 	risk := n.RejectionRisk(proxy)
-	check := func(needed bool, stage calls.Stage, name string, message proto.Message) {
-		if !needed {
-			return
-		}
-		if problem := n.rejections.checker.Check(message, func(cluster string) bool { return n.imports(proxy, cluster) }); problem != nil {
-			out = append(out, &Rejection{problem, stage, name, message})
+	var candidates []*Rejection
+	add := func(needed bool, stage calls.Stage, name string, message proto.Message) {
+		if needed {
+			candidates = append(candidates, &Rejection{nil, stage, name, message})
 		}
 	}
 	matchesSNI := func(c *listenerv3.FilterChain) bool { return len(c.GetFilterChainMatch().GetServerNames()) > 0 }
 	for _, l := range m.Listeners {
-		check(risk.Listeners || slices.ContainsFunc(l.GetFilterChains(), matchesSNI), calls.Listener, l.GetName(), l)
+		add(risk.Listeners || slices.ContainsFunc(l.GetFilterChains(), matchesSNI), calls.Listener, l.GetName(), l)
 	}
 	for _, routes := range m.Routes {
-		check(risk.Routes, calls.Routes, routes.GetName(), routes)
+		add(risk.Routes, calls.Routes, routes.GetName(), routes)
 	}
 	for _, c := range m.Clusters {
-		check(risk.Clusters, calls.Cluster, c.GetName(), c)
+		add(risk.Clusters, calls.Cluster, c.GetName(), c)
 	}
-	return out
+	return n.Check(proxy, candidates...)
+}
+
+// Check sets the Problem of each resource that a proxy's Envoy rejects, and returns those resources.
+func (n *Network) Check(proxy *mesh.Proxy, candidates ...*Rejection) (rejected []*Rejection) {
+	version, hasCluster := int(EnvoyVersion(proxy)), func(cluster string) bool { return n.imports(proxy, cluster) }
+	var passed []*Rejection
+	var messages []proto.Message
+	for _, r := range candidates {
+		if r.Problem = n.rejections.checker.Check(r.Message, version, hasCluster); r.Problem != nil {
+			rejected = append(rejected, r)
+		} else if n.HasValidator() {
+			passed, messages = append(passed, r), append(messages, r.Message)
+		}
+	}
+	if len(passed) == 0 {
+		return rejected
+	}
+	for i, text := range n.rejections.validator.Rejections(messages, version, hasCluster) {
+		if text != "" {
+			passed[i].Problem = &envoycheck.Problem{Text: text}
+			rejected = append(rejected, passed[i])
+		}
+	}
+	return rejected
 }
 
 // applyRejections ends a step at the first rejected resource that it uses.

@@ -1,20 +1,20 @@
 // Package envoycheck decides whether Envoy would accept a listener, route configuration or cluster.
 //
-// It applies the constraints in Envoy's API definitions and the most common load-time checks. Envoy has more checks,
-// so a resource that passes may still be rejected. Extensions of an unknown type are not inspected.
+// Checker applies the constraints in Envoy's API definitions and the most common load-time checks. Envoy has more checks,
+// so a resource that passes may still be rejected. Binary asks Envoy itself.
 package envoycheck
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
-	"google.golang.org/protobuf/types/known/structpb"
 )
 
 // Problem is a reason for Envoy to reject a resource.
@@ -26,6 +26,27 @@ type Problem struct {
 	MissingCluster string
 	// Undecodable is set if the resource violates a constraint of the API outside its extensions.
 	Undecodable bool
+	// AcceptedFrom is the first minor version of Envoy that may accept the resource, or 0 if none does.
+	AcceptedFrom int
+}
+
+// In returns the problem if a minor version of Envoy has it, and otherwise nil. Version 0 is the newest known one. p can be nil.
+func (p *Problem) In(version int) *Problem {
+	if p == nil || p.AcceptedFrom != 0 && cmp.Or(version, newestKnown) >= p.AcceptedFrom {
+		return nil
+	}
+	return p
+}
+
+// worse returns the problem that more versions have. Of equal ones it returns the first in alphabetical order. Both can be nil.
+func worse(a, b *Problem) *Problem {
+	if a == nil || b == nil {
+		return cmp.Or(a, b)
+	}
+	if cmp.Or(cmp.Compare(cmp.Or(b.AcceptedFrom, math.MaxInt), cmp.Or(a.AcceptedFrom, math.MaxInt)), strings.Compare(a.Text, b.Text)) > 0 {
+		return b
+	}
+	return a
 }
 
 func problemf(value, format string, args ...any) *Problem {
@@ -49,8 +70,9 @@ type findings struct {
 	collector string // cluster that a tracer requires
 }
 
-// Check returns the first problem in a resource, or nil. hasCluster reports whether the proxy receives an outbound cluster.
-func (c *Checker) Check(resource proto.Message, hasCluster func(name string) bool) *Problem {
+// Check returns the first problem in a resource, or nil. version is the minor version of Envoy, or 0.
+// hasCluster reports whether the proxy receives an outbound cluster.
+func (c *Checker) Check(resource proto.Message, version int, hasCluster func(name string) bool) *Problem {
 	if c.resources == nil {
 		c.resources, c.extensions = map[proto.Message]findings{}, map[extensionKey]findings{}
 	}
@@ -62,7 +84,7 @@ func (c *Checker) Check(resource proto.Message, hasCluster func(name string) boo
 		c.resources[resource] = f
 	}
 	// Clusters with other names may be defined in the bootstrap configuration.
-	if f.problem == nil && strings.HasPrefix(f.collector, "outbound|") && !hasCluster(f.collector) {
+	if f.problem = f.problem.In(version); f.problem == nil && strings.HasPrefix(f.collector, "outbound|") && !hasCluster(f.collector) {
 		return &Problem{Text: "the tracing provider's cluster " + f.collector + " is missing", MissingCluster: f.collector}
 	}
 	return f.problem
@@ -70,8 +92,8 @@ func (c *Checker) Check(resource proto.Message, hasCluster func(name string) boo
 
 func (c *Checker) inspect(m proto.Message) (f findings) {
 	c.visit(m.ProtoReflect(), &f)
-	if f.problem == nil {
-		f.problem = violation(m)
+	if f.problem == nil || f.problem.AcceptedFrom != 0 {
+		f.problem = worse(f.problem, violation(m))
 	}
 	return f
 }
@@ -125,9 +147,7 @@ func (c *Checker) visit(m protoreflect.Message, f *findings) {
 }
 
 func (f *findings) merge(other findings) {
-	if other.problem != nil && (f.problem == nil || other.problem.Text < f.problem.Text) {
-		f.problem = other.problem
-	}
+	f.problem = worse(f.problem, other.problem)
 	f.collector = max(f.collector, other.collector)
 }
 
@@ -138,26 +158,13 @@ func (c *Checker) extension(config *anypb.Any) findings {
 		return f
 	}
 	if m, err := config.UnmarshalNew(); err == nil {
-		f = c.inspect(unwrap(m))
+		if typed, ok := m.(typedStruct); ok {
+			m, f.problem = decodeStruct(typed)
+		}
+		if m != nil {
+			f = c.inspect(m)
+		}
 	}
 	c.extensions[key] = f
 	return f
-}
-
-// unwrap returns the message inside a TypedStruct, which istiod passes to Envoy without validation. It returns m if the
-// content cannot be decoded, because Envoy's JSON parser is more lenient than Go's.
-func unwrap(m proto.Message) proto.Message {
-	typed, ok := m.(interface {
-		GetTypeUrl() string
-		GetValue() *structpb.Struct
-	})
-	if !ok {
-		return m
-	}
-	inner, typeErr := (&anypb.Any{TypeUrl: typed.GetTypeUrl()}).UnmarshalNew()
-	text, err := protojson.Marshal(typed.GetValue())
-	if typeErr != nil || err != nil || protojson.Unmarshal(text, inner) != nil {
-		return m
-	}
-	return inner
 }

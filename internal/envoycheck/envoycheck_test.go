@@ -79,7 +79,7 @@ func TestCheck(t *testing.T) {
 		{routes, header("a", "%RESPONSE_STATUS%"), "did you mean RESPONSE_CODE?"},
 		{routes, header("a", "%DOWNSTREAM_REMOTE_IP%"), "did you mean DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT?"},
 		{routes, header("a", "%QUERY_PARAMS% %GRPC_STATUS% %DOWNSTREAM_PEER_IP_SAN%"), ""},
-		{routes, header("a", "%UPSTREAM_FUTURE_FIELD% %TLS_JA5_FINGERPRINT%"), ""},
+		{routes, header("a", "%UPSTREAM_FUTURE_FIELD% %TLS_JA5_FINGERPRINT%"), "not an Envoy command operator"},
 		{routes, header("Host", "a"), "header Host cannot be added"},
 		{routes, `virtual_hosts: [{name: a, domains: [a], request_headers_to_remove: [":path"]}]`, "header :path cannot be added"},
 		{routes, header("x-forwarded-host", "a"), ""},
@@ -101,7 +101,7 @@ func TestCheck(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", c.yaml, err)
 		}
-		got := checker.Check(proto.Clone(c.into), func(name string) bool { return name == "outbound|1||present" })
+		got := checker.Check(proto.Clone(c.into), 39, func(name string) bool { return name == "outbound|1||present" })
 		if (got == nil) != (c.want == "") || got != nil && !strings.Contains(got.Text, c.want) {
 			t.Errorf("%s\ngot %+v, want %q", c.yaml, got, c.want)
 		}

@@ -1,7 +1,6 @@
 package envoycheck
 
 import (
-	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -21,7 +20,7 @@ func LogFormat(text string, fields *structpb.Struct) *Problem {
 	problem := checkFormat("a log format", strings.TrimSuffix(text, "\n")) // istiod appends the newline
 	for _, name := range slices.Sorted(maps.Keys(fields.GetFields())) {
 		value := fields.GetFields()[name]
-		problem = cmp.Or(problem, LogFormat(value.GetStringValue(), value.GetStructValue()))
+		problem = worse(problem, LogFormat(value.GetStringValue(), value.GetStructValue()))
 	}
 	return problem
 }
@@ -34,15 +33,14 @@ func checkFormat(subject, value string) *Problem {
 	if strings.Contains(formatCommand.ReplaceAllString(value, ""), "%") {
 		return &Problem{Value: value, Text: subject + ` contains a "%" that is not escaped as "%%"`}
 	}
+	var worst *Problem
 	for _, match := range formatCommand.FindAllStringSubmatch(value, -1) {
 		if match[1] == "" {
 			continue
 		}
-		if meant, supported := checkOperator(match[1]); meant != "" {
-			return problemf(value, "%s contains %s, which is not an Envoy command operator (did you mean %s?)", subject, match[0], meant)
-		} else if !supported {
-			return problemf(value, "%s contains %s, which is not an Envoy command operator", subject, match[0])
+		if text, acceptedFrom := checkOperator(match[1], strings.Trim(match[2], "()")); text != "" {
+			worst = worse(worst, &Problem{Text: subject + " contains " + match[0] + ", which " + text, Value: value, AcceptedFrom: acceptedFrom})
 		}
 	}
-	return nil
+	return worst
 }

@@ -1,6 +1,7 @@
 package envoycheck
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -51,20 +52,61 @@ var synonyms = [][2]string{
 	{"REQ_ID", "STREAM_ID"}, {"REQUEST_ID", "STREAM_ID"},
 }
 
-// checkOperator reports whether Envoy may support a command operator. If not, it also returns the operator that was probably
-// meant, or "". Most releases add operators, so an unlisted name in a known family is accepted unless it resembles a listed one.
-func checkOperator(name string) (meant string, supported bool) {
-	if slices.Contains(operators, name) {
-		return "", true
+// newestKnown is the last minor version of Envoy whose operators are listed.
+const newestKnown = 40
+
+// addedOperators has the operators that "envoy --mode validate" accepts from each minor version on. Versions before 1.36 are
+// assumed to have the operators of 1.36.
+var addedOperators = map[int][]string{
+	37: strings.Fields(`DOWNSTREAM_DIRECT_LOCAL_ADDRESS_ENDPOINT_ID DOWNSTREAM_LOCAL_ADDRESS_ENDPOINT_ID UPSTREAM_REMOTE_ADDRESS_ENDPOINT_ID`),
+	38: strings.Fields(`DOWNSTREAM_DETECTED_CLOSE_TYPE DOWNSTREAM_LOCAL_CLOSE_REASON DOWNSTREAM_PEER_ISSUER_FINGERPRINT_256
+		DOWNSTREAM_PEER_ISSUER_SERIAL QUERY_PARAMS SPAN_ID UPSTREAM_CONNECTION_IDS_ATTEMPTED UPSTREAM_DETECTED_CLOSE_TYPE
+		UPSTREAM_HOSTS_ATTEMPTED UPSTREAM_HOSTS_ATTEMPTED_WITHOUT_PORT UPSTREAM_HOST_NAMES_ATTEMPTED
+		UPSTREAM_HOST_NAMES_ATTEMPTED_WITHOUT_PORT UPSTREAM_LOCAL_CLOSE_REASON`),
+	39: strings.Fields(`DOWNSTREAM_TLS_GROUP UPSTREAM_SERVER_NAME UPSTREAM_TLS_GROUP`),
+	40: strings.Fields(`DOWNSTREAM_CX_RTT LISTENER_NAME ROUTE_RESOLUTION_COUNT ROUTE_RESOLUTION_TIME_US`),
+}
+
+// The operators that require an argument in parentheses, and those that can have one. The others take none.
+var (
+	requireArgument = strings.Fields(`CEL CLUSTER_METADATA COALESCE COMMON_DURATION DYNAMIC_METADATA ENVIRONMENT FILE_CONTENT FILTER_STATE
+		METADATA PER_REQUEST_STATE QUERY_PARAM REQ REQUEST_HEADER REQ_WITHOUT_QUERY RESP RESPONSE_HEADER RESPONSE_TRAILER SECRET
+		STREAM_INFO_REQ TRAILER TYPED_CEL UPSTREAM_FILTER_STATE UPSTREAM_METADATA XFCC_VALUE`)
+	allowArgument = strings.Fields(`DOWNSTREAM_DIRECT_LOCAL_ADDRESS_WITHOUT_PORT DOWNSTREAM_DIRECT_REMOTE_ADDRESS_WITHOUT_PORT
+		DOWNSTREAM_LOCAL_ADDRESS_WITHOUT_PORT DOWNSTREAM_PEER_CERT_V_END DOWNSTREAM_PEER_CERT_V_START DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT
+		EMIT_TIME EMIT_TIME_LOCAL GRPC_STATUS PATH QUERY_PARAMS REQUESTED_SERVER_NAME RESPONSE_CODE_DETAILS START_TIME START_TIME_LOCAL
+		UPSTREAM_LOCAL_ADDRESS_WITHOUT_PORT UPSTREAM_PEER_CERT_V_END UPSTREAM_PEER_CERT_V_START UPSTREAM_REMOTE_ADDRESS_WITHOUT_PORT`)
+)
+
+// checkOperator returns what is wrong with a command operator, or "", and the first version of Envoy that may accept it, or 0.
+func checkOperator(name, argument string) (problem string, acceptedFrom int) {
+	const unknown = "is not an Envoy command operator"
+	for version, names := range addedOperators {
+		if slices.Contains(names, name) {
+			problem, acceptedFrom = fmt.Sprintf("requires Envoy 1.%d (Istio 1.%d)", version, version-8), version
+		}
+	}
+	switch required := slices.Contains(requireArgument, name); {
+	case required && argument == "":
+		return "requires an argument in parentheses", 0
+	case required:
+		return "", 0
+	case acceptedFrom == 0 && !slices.Contains(operators, name):
+	case argument != "" && !slices.Contains(allowArgument, name):
+		return "takes no argument", newestKnown + 1
+	default:
+		return problem, acceptedFrom
 	}
 	for _, known := range operators {
 		if isMisspelling(name, known) ||
 			slices.ContainsFunc(synonyms, func(s [2]string) bool { return strings.Replace(name, s[0], s[1], 1) == known }) {
-			return known, false
+			return unknown + " (did you mean " + known + "?)", 0
 		}
 	}
-	family, _, _ := strings.Cut(name, "_")
-	return "", slices.Contains(commandFamilies, family)
+	if family, _, _ := strings.Cut(name, "_"); slices.Contains(commandFamilies, family) {
+		return unknown, newestKnown + 1 // most releases add operators
+	}
+	return unknown, 0
 }
 
 // isMisspelling reports whether two names differ by one added, missing or replaced letter, or by two swapped letters.

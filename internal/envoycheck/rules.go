@@ -2,26 +2,30 @@ package envoycheck
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
+	"maps"
 	"regexp/syntax"
 	"slices"
 	"strings"
 	"time"
 
+	accesslogv3 "github.com/envoyproxy/go-control-plane/envoy/config/accesslog/v3"
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	tracev3 "github.com/envoyproxy/go-control-plane/envoy/config/trace/v3"
+	filelogv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/access_loggers/file/v3"
+	limitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 	httplimitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/local_ratelimit/v3"
+	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	networklimitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/local_ratelimit/v3"
+	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/anypb"
 )
 
 // NoAction is the problem of a route without an action.
@@ -39,34 +43,54 @@ func loadTimeProblem(m proto.Message) *Problem {
 	case *clusterv3.Cluster:
 		return checkEndpoints(m)
 	case *routev3.RouteConfiguration:
-		return cmp.Or(checkDomains(m), checkHeaderNames(m))
+		return cmp.Or(checkDomains(m), checkHeaderNames(m), checkPerRoute(m.GetTypedPerFilterConfig()))
 	case *routev3.VirtualHost:
-		return checkHeaderNames(m)
+		return cmp.Or(checkHeaderNames(m), checkPerRoute(m.GetTypedPerFilterConfig()))
 	case *routev3.Route:
 		if m.GetAction() == nil {
 			return &Problem{Text: NoAction}
 		}
-		return checkHeaderNames(m)
+		return cmp.Or(checkHeaderNames(m), checkPerRoute(m.GetTypedPerFilterConfig()))
 	case *routev3.WeightedCluster_ClusterWeight:
 		return checkHeaderNames(m)
 	case *httplimitv3.LocalRateLimit:
+		return checkTokenBucket(m.GetTokenBucket())
+	case *limitv3.LocalRateLimitDescriptor:
 		return checkTokenBucket(m.GetTokenBucket())
 	case *networklimitv3.LocalRateLimit:
 		return checkTokenBucket(m.GetTokenBucket())
 	case *routev3.RouteAction:
 		return checkAction(m)
 	case *listenerv3.ListenerFilter:
-		return checkFilterType(m, "listener")
+		return checkFilterType(m, "listener filter")
 	case *listenerv3.Filter:
-		return checkFilterType(m, "network")
+		return checkFilterType(m, "network filter")
 	case *hcmv3.HttpFilter:
 		if !m.GetIsOptional() {
-			return checkFilterType(m, "http")
+			return checkFilterType(m, "http filter")
 		}
+	case *accesslogv3.AccessLog:
+		return checkCategory(m, "access logger")
+	case *corev3.TransportSocket:
+		return checkCategory(m, "transport socket")
+	case *tracev3.Tracing_Http:
+		return checkCategory(m, "tracer")
+	case *tlsv3.TlsParameters:
+		return TLSParameters(m.GetCipherSuites(), m.GetEcdhCurves())
+	case *luav3.Lua:
+		problem := cmp.Or(checkLua(m.GetDefaultSourceCode().GetInlineString()), checkLua(m.GetInlineCode())) //nolint:staticcheck // still common
+		for _, name := range slices.Sorted(maps.Keys(m.GetSourceCodes())) {
+			problem = cmp.Or(problem, checkLua(m.GetSourceCodes()[name].GetInlineString()))
+		}
+		return problem
+	case *luav3.LuaPerRoute:
+		return checkLua(m.GetSourceCode().GetInlineString())
+	case *filelogv3.FileAccessLog:
+		return LogFormat(m.GetFormat(), cmp.Or(m.GetJsonFormat(), m.GetTypedJsonFormat())) //nolint:staticcheck // still common
 	case *jwtv3.JwtProvider:
 		return JWKS(m.GetLocalJwks().GetInlineString())
 	case *corev3.SubstitutionFormatString:
-		return LogFormat(m.GetTextFormatSource().GetInlineString(), m.GetJsonFormat())
+		return LogFormat(m.GetTextFormatSource().GetInlineString()+m.GetTextFormat(), m.GetJsonFormat()) //nolint:staticcheck // still common
 	case *matcherv3.RegexMatcher:
 		return Regex(m.GetRegex())
 	case *corev3.HeaderValueOption:
@@ -76,10 +100,11 @@ func loadTimeProblem(m proto.Message) *Problem {
 }
 
 // requiredCollector returns the cluster of a tracer that fails to load without it. Other tracers only drop spans
-// (Envoy source/extensions/tracers/zipkin/zipkin_tracer_impl.cc).
+// (Envoy source/extensions/tracers/zipkin/zipkin_tracer_impl.cc and datadog/tracer.cc).
 func requiredCollector(m proto.Message) string {
 	zipkin, _ := m.(*tracev3.ZipkinConfig)
-	return cmp.Or(zipkin.GetCollectorService().GetHttpUri().GetCluster(), zipkin.GetCollectorCluster())
+	datadog, _ := m.(*tracev3.DatadogConfig)
+	return cmp.Or(zipkin.GetCollectorService().GetHttpUri().GetCluster(), zipkin.GetCollectorCluster(), datadog.GetCollectorCluster())
 }
 
 // Regex returns a problem if RE2 cannot parse the pattern. Go has the same syntax, except for \C and its size limits.
@@ -90,57 +115,6 @@ func Regex(pattern string) *Problem {
 		return nil
 	}
 	return problemf(pattern, "%q is not a valid RE2 regular expression (%s)", pattern, invalid.Code)
-}
-
-type filter interface {
-	GetName() string
-	GetTypedConfig() *anypb.Any
-	GetConfigDiscovery() *corev3.ExtensionConfigSource
-}
-
-// checkFilterType follows getFactory in Envoy's source/common/config/utility.h, which finds a filter by its type and never by its name.
-func checkFilterType(f filter, category string) *Problem {
-	if f.GetTypedConfig() == nil && f.GetConfigDiscovery() == nil {
-		return problemf(f.GetName(), "filter %s has no typed_config, which Envoy needs to find the filter's implementation", f.GetName())
-	}
-	_, kind, _ := strings.Cut(f.GetTypedConfig().GetTypeUrl(), "/envoy.extensions.filters.")
-	if actual, _, _ := strings.Cut(kind, "."); actual != category && slices.Contains([]string{"http", "network"}, actual) {
-		return problemf(f.GetName(), "%s filter %s is inserted into a list that accepts only %s filters", actual, f.GetName(), category)
-	}
-	return nil
-}
-
-// JWKS returns a problem if an inline JWKS is a single key. Istio's validation accepts that, and Envoy's jwt_authn filter does not.
-func JWKS(text string) *Problem {
-	var fields map[string]json.RawMessage
-	if json.Unmarshal([]byte(text), &fields) == nil && fields["kty"] != nil && fields["keys"] == nil {
-		return &Problem{Value: text, Text: `the JWKS is a single key instead of a key set of the form {"keys": [...]}`}
-	}
-	return nil
-}
-
-var (
-	terminalFilters = []string{
-		"http.router", "network.http_connection_manager", "network.tcp_proxy", "network.redis_proxy", "network.thrift_proxy",
-		"network.dubbo_proxy", "network.direct_response", "network.echo", "network.generic_proxy",
-	}
-	// Filters in neither list may have any position.
-	nonTerminalFilters = []string{"http.cors", "http.fault", "http.grpc_stats", "http.lua", "http.rbac", "network.rbac", "network.ext_authz"}
-)
-
-// checkFilterOrder follows validateTerminalFilters in Envoy's source/common/config/utility.h.
-func checkFilterOrder[F filter](filters []F) *Problem {
-	for i, f := range filters {
-		is := func(kind string) bool { return strings.Contains(f.GetTypedConfig().GetTypeUrl(), ".filters."+kind+".") }
-		switch last := i == len(filters)-1; {
-		case !last && slices.ContainsFunc(terminalFilters, is):
-			next := filters[i+1].GetName()
-			return problemf(next, "filter %s follows the terminal filter %s, which must be last", next, f.GetName())
-		case last && (slices.ContainsFunc(nonTerminalFilters, is) || f.GetName() == "istio.stats"):
-			return problemf("", "the filter chain ends with %s, which is not a terminal filter such as the router or TCP proxy", f.GetName())
-		}
-	}
-	return nil
 }
 
 // checkChainMatches follows Envoy's filter_chain_manager_impl.cc.

@@ -1,0 +1,115 @@
+package envoycheck
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/known/anypb"
+)
+
+// categories names the kinds of extensions by the start of their packages. Envoy finds an extension by its type, among those of the
+// category that the field accepts (getFactory in source/common/config/utility.h).
+var categories = map[string]string{
+	"envoy.extensions.filters.listener.":  "listener filter",
+	"envoy.extensions.filters.network.":   "network filter",
+	"envoy.extensions.filters.http.":      "http filter",
+	"envoy.extensions.access_loggers.":    "access logger",
+	"envoy.extensions.transport_sockets.": "transport socket",
+	"envoy.extensions.compression.":       "compression library",
+	"envoy.config.trace.":                 "tracer",
+}
+
+// extensionType returns the type of an extension's configuration, also inside a TypedStruct.
+func extensionType(config *anypb.Any) protoreflect.FullName {
+	name := typeName(config.GetTypeUrl())
+	if name.Name() == "TypedStruct" {
+		if m, err := config.UnmarshalNew(); err == nil {
+			if typed, ok := m.(typedStruct); ok {
+				return typeName(typed.GetTypeUrl())
+			}
+		}
+	}
+	return name
+}
+
+func categoryOf(name protoreflect.FullName) string {
+	for prefix, category := range categories {
+		if strings.HasPrefix(string(name), prefix) {
+			return category
+		}
+	}
+	return ""
+}
+
+type extension interface {
+	GetName() string
+	GetTypedConfig() *anypb.Any
+}
+
+func checkCategory(e extension, accepted string) *Problem {
+	if actual := categoryOf(extensionType(e.GetTypedConfig())); actual != "" && actual != accepted {
+		return problemf(e.GetName(), "%s %s is inserted into a list that accepts only %ss", actual, e.GetName(), accepted)
+	}
+	return nil
+}
+
+type filter interface {
+	extension
+	GetConfigDiscovery() *corev3.ExtensionConfigSource
+}
+
+func checkFilterType(f filter, category string) *Problem {
+	if f.GetTypedConfig() == nil && f.GetConfigDiscovery() == nil {
+		return problemf(f.GetName(), "filter %s has no typed_config, which Envoy needs to find the filter's implementation", f.GetName())
+	}
+	return checkCategory(f, category)
+}
+
+// checkPerRoute returns a problem if typed_per_filter_config has the main configuration of a filter that has another type for routes.
+// Envoy does not decode an empty message.
+func checkPerRoute(configs map[string]*anypb.Any) *Problem {
+	for _, key := range slices.Sorted(maps.Keys(configs)) {
+		known, err := protoregistry.GlobalTypes.FindMessageByURL(configs[key].GetTypeUrl())
+		if err != nil || len(configs[key].GetValue()) == 0 {
+			continue
+		}
+		given := known.Descriptor()
+		if categoryOf(given.FullName()) != "http filter" || strings.Contains(string(given.Name()), "PerRoute") {
+			continue
+		}
+		for i, siblings := 0, given.ParentFile().Messages(); i < siblings.Len(); i++ {
+			if name := siblings.Get(i).Name(); strings.Contains(string(name), "PerRoute") {
+				return problemf(key, "typed_per_filter_config of %s has type %s, but routes need %s", key, given.Name(), name)
+			}
+		}
+	}
+	return nil
+}
+
+// terminalFilters end a filter chain. Envoy's other HTTP filters do not, except for routers and dynamic modules.
+var terminalFilters = []string{
+	"http.router", "network.http_connection_manager", "network.tcp_proxy", "network.redis_proxy", "network.thrift_proxy",
+	"network.dubbo_proxy", "network.direct_response", "network.echo", "network.generic_proxy",
+}
+
+// checkFilterOrder follows validateTerminalFilters in Envoy's source/common/config/utility.h.
+func checkFilterOrder[F filter](filters []F) *Problem {
+	for i, f := range filters {
+		name := string(extensionType(f.GetTypedConfig()))
+		is := func(kind string) bool { return strings.Contains(name, ".filters."+kind+".") }
+		nonTerminal := f.GetName() == "istio.stats" || is("network.rbac") || is("network.ext_authz") ||
+			is("http") && !strings.Contains(name, "router") && !is("http.dynamic_modules")
+		switch last := i == len(filters)-1; {
+		case !last && slices.ContainsFunc(terminalFilters, is):
+			next := filters[i+1].GetName()
+			return problemf(next, "filter %s follows the terminal filter %s, which must be last", next, f.GetName())
+		case last && nonTerminal:
+			return problemf("", "the filter chain ends with %s, which is not a terminal filter such as the router or TCP proxy", f.GetName())
+		}
+	}
+	return nil
+}
