@@ -147,6 +147,7 @@ func breaking[S proto.Message](f *Finder, p *mesh.Proxy, r *dataplane.Rejection,
 // rejectedWith reports whether Envoy rejects a resource for the same reason after an edit to a copy of the proxy's view.
 func (f *Finder) rejectedWith(p *mesh.Proxy, r *dataplane.Rejection, edit func(*mesh.View)) bool {
 	view, proxy := *p.View, *p
+	view.Policies = new(*view.Policies)
 	edit(&view)
 	proxy.View = &view
 	config, err := sent.NewSender(&view).To(&proxy)

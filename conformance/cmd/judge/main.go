@@ -21,20 +21,21 @@ import (
 
 // options are the command's flags.
 type options struct {
-	files   []string
-	remotes []string
-	then    []string
-	without []string
-	out     string
-	repeat  int
-	dump    string
-	serve   string
-	lenient bool
-	calls   bool
-	whole   string
-	sent    string
-	verbose bool
-	args    []string
+	files     []string
+	remotes   []string
+	then      []string
+	without   []string
+	out       string
+	repeat    int
+	dump      string
+	serve     string
+	lenient   bool
+	calls     bool
+	whole     string
+	sent      string
+	bootstrap string
+	verbose   bool
+	args      []string
 }
 
 func main() {
@@ -83,6 +84,7 @@ func parse(args []string) (*options, error) {
 	fs.BoolVar(&o.calls, "calls", false, "compare audit/calls with Istio's own simulation, on calls that each proxy's messages tell apart")
 	fs.StringVar(&o.whole, "messages", "", "compare each message, field by field, with this `file` of predictions (bin/messages); with the calls, too")
 	fs.StringVar(&o.sent, "sent", "", "write all that each proxy is sent into this `folder`, for bin/edits -calls")
+	fs.StringVar(&o.bootstrap, "bootstrap", "", "with -sent, also write each proxy's bootstrap configuration from this `template`")
 	fs.BoolVar(&o.lenient, "lenient", false, "take configuration that Istio's validation refuses")
 	fs.BoolVar(&o.verbose, "v", false, "print warnings, and Istio's log, to standard error")
 	if err := fs.Parse(args); err != nil {
@@ -133,7 +135,7 @@ func child(o *options) error {
 		return follow(m, o.whole)
 	}
 	if o.sent != "" {
-		return judge.Save(m, o.sent)
+		return judge.Save(m, o.sent, o.bootstrap)
 	}
 	if o.serve != "" {
 		return judge.Serve(m, o.serve, func() { fmt.Fprintln(os.Stderr, "serving on", o.serve) }, make(chan struct{}))

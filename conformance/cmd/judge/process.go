@@ -218,7 +218,7 @@ func childArgs(o *options) []string {
 		args = append(args, "-dump", o.dump)
 	}
 	if o.sent != "" {
-		args = append(args, "-sent", o.sent)
+		args = append(args, "-sent", o.sent, "-bootstrap", o.bootstrap)
 	}
 	if o.serve != "" {
 		args = append(args, "-serve", o.serve)

@@ -30,6 +30,8 @@ type client struct {
 	pod  *corev1.Pod
 	kind string
 	node *core.Node
+	// agent is the node as the agent has it, for the bootstrap configuration.
+	agent *model.Node
 	// dns is whether the agent asks for the name table.
 	dns bool
 	// discoversWorkloads is whether Envoy's bootstrap subscribes to all workloads (AMB-20).
@@ -72,10 +74,11 @@ func newClient(pod *corev1.Pod, mc *meshconfig.MeshConfig) (*client, error) {
 		return nil, fmt.Errorf("pod %s/%s: %w", pod.Namespace, pod.Name, err)
 	}
 	return &client{
-		pod:  pod,
-		kind: kind,
-		node: &core.Node{Id: node.ID, Cluster: serviceCluster(node.Metadata), Metadata: meta, Locality: node.Locality},
-		dns:  servesDNS(kind, meta),
+		pod:   pod,
+		kind:  kind,
+		agent: node,
+		node:  &core.Node{Id: node.ID, Cluster: serviceCluster(node.Metadata), Metadata: meta, Locality: node.Locality},
+		dns:   servesDNS(kind, meta),
 
 		discoversWorkloads: kind == "waypoint" || bool(*node.Metadata.MetadataDiscovery) && env.bool("ISTIO_DELTA_XDS", true),
 	}, nil

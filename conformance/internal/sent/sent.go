@@ -28,6 +28,8 @@ type Proxy struct {
 	Identity  string // URI SAN of its certificate
 	// Resources is a DeltaDiscoveryResponse with those of all types.
 	Resources []byte
+	// Bootstrap is Envoy's bootstrap configuration as JSON. It can be empty.
+	Bootstrap string
 }
 
 // Write puts a proxy into a file of its own.

@@ -1,0 +1,154 @@
+//go:build linux
+
+// Command envoys sends requests through real Envoys and records what happens. It needs root.
+//
+// Each argument is a directory with mesh.yaml and observed.json, whose requests it sends again. With -n, it first generates
+// such directories. TestEnvoyRecordings in audit/explain compares them with the simulation.
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"istio.io/istio/pkg/log"
+	iptables "istio.io/istio/tools/istio-iptables/pkg/cmd"
+
+	"github.com/mesh-audit/mesh-audit/conformance/internal/live"
+	"github.com/mesh-audit/mesh-audit/conformance/internal/mesh"
+	"github.com/mesh-audit/mesh-audit/conformance/internal/scenario"
+	"github.com/mesh-audit/mesh-audit/conformance/internal/sent"
+)
+
+var (
+	envoy     = flag.String("envoy", os.Getenv("ENVOY"), "Envoy `binary`, which user 1337 must be able to run")
+	plugin    = flag.String("plugin", "../bin/kubectl-mesh_audit", "mesh-audit `binary`, which synthesizes the Pods")
+	judge     = flag.String("judge", "bin/judge", "`binary` that runs istiod's generator")
+	bootstrap = flag.String("bootstrap", "", "Istio's bootstrap template (tools/packaging/common/envoy_bootstrap.json)")
+	seed      = flag.Uint64("seed", 1, "seed of the first random mesh")
+	meshes    = flag.Uint64("n", 0, "number of random meshes")
+	requests  = flag.Int("requests", 250, "number of requests for each random mesh")
+	output    = flag.String("o", "bin/envoy-seeds", "`directory` for the random meshes")
+	isolated  = flag.String("isolated", "", "for internal use: the temporary `directory` of a process that runs one mesh")
+)
+
+func main() {
+	var err error
+	if len(os.Args) > 1 && os.Args[1] == "iptables" {
+		command := iptables.GetCommand(log.DefaultOptions())
+		command.SetArgs(os.Args[2:])
+		err = command.Execute()
+	} else if flag.Parse(); *isolated != "" {
+		err = record(context.Background(), flag.Arg(0))
+	} else {
+		err = recordAll(context.Background())
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "envoys:", err)
+		os.Exit(1)
+	}
+}
+
+func recordAll(ctx context.Context) error {
+	if *envoy == "" || *bootstrap == "" {
+		return errors.New("specify -bootstrap, and -envoy or ENVOY")
+	}
+	dirs := flag.Args()
+	for i := range *meshes {
+		dir := filepath.Join(*output, fmt.Sprint("random-", *seed+i))
+		manifests, list := scenario.New(*seed+i, *requests)
+		if err := errors.Join(os.MkdirAll(dir, 0o750), os.WriteFile(filepath.Join(dir, "mesh.yaml"), []byte(manifests), 0o600),
+			writeRequests(dir, list)); err != nil {
+			return err
+		}
+		dirs = append(dirs, dir)
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		temporary, err := os.MkdirTemp("", "envoys")
+		if err != nil {
+			return err
+		}
+		cmd := live.Isolate(exec.CommandContext(ctx, self, "-envoy", *envoy, "-plugin", *plugin, "-judge", *judge, "-bootstrap", *bootstrap,
+			"-isolated", temporary, dir))
+		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+		if err := errors.Join(cmd.Run(), os.RemoveAll(temporary)); err != nil {
+			return fmt.Errorf("%s: %w", dir, err)
+		}
+	}
+	return nil
+}
+
+// record runs one mesh. The process has no network, so istiod's generator cannot fetch anything either.
+func record(ctx context.Context, dir string) error {
+	var list []live.Request
+	text, err := os.ReadFile(filepath.Join(dir, "observed.json"))
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(text, &list); err != nil {
+		return err
+	}
+	objects, proxies, err := generate(ctx, filepath.Join(dir, "mesh.yaml"))
+	if err != nil {
+		return err
+	}
+	m, err := live.Start(ctx, live.Options{Envoy: *envoy, IPTables: []string{"/proc/self/exe", "iptables"}, Dir: *isolated}, objects, proxies)
+	if err != nil {
+		return err
+	}
+	if err := m.Send(ctx, list); err != nil {
+		return err
+	}
+	fmt.Printf("%s: %d requests, %d rejected updates\n", dir, len(list), len(m.Rejections()))
+	return writeRequests(dir, list)
+}
+
+// generate returns the objects of a mesh, with Pods, and the configuration that istiod sends to its proxies.
+func generate(ctx context.Context, manifests string) ([]mesh.Object, []*sent.Proxy, error) {
+	complete, saved := filepath.Join(*isolated, "complete.yaml"), filepath.Join(*isolated, "sent")
+	text, err := outputOf(exec.CommandContext(ctx, *plugin, "complete", "-f", manifests))
+	if err = errors.Join(err, os.WriteFile(complete, text, 0o600), os.Mkdir(saved, 0o700)); err != nil {
+		return nil, nil, err
+	}
+	if _, err := outputOf(exec.CommandContext(ctx, *judge, "-f", complete, "-sent", saved, "-bootstrap", *bootstrap)); err != nil {
+		return nil, nil, err
+	}
+	objects, err := mesh.Read([]string{complete})
+	if err != nil {
+		return nil, nil, err
+	}
+	proxies, err := sent.Read(saved)
+	return objects, proxies, err
+}
+
+func outputOf(cmd *exec.Cmd) ([]byte, error) {
+	var messages bytes.Buffer
+	cmd.Stderr = &messages
+	text, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w: %s", cmd.Path, err, &messages)
+	}
+	return text, nil
+}
+
+// writeRequests writes a JSON list with one request in each line.
+func writeRequests(dir string, list []live.Request) error {
+	lines := make([][]byte, len(list))
+	for i := range list {
+		var err error
+		if lines[i], err = json.Marshal(&list[i]); err != nil {
+			return err
+		}
+	}
+	return os.WriteFile(filepath.Join(dir, "observed.json"), fmt.Appendf(nil, "[\n%s\n]\n", bytes.Join(lines, []byte(",\n"))), 0o600)
+}
