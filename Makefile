@@ -180,6 +180,15 @@ conformance-full: conformance-build ## Compare on $(FULL) random meshes with fre
 	$(CONFORM) -bytes-bars bin/full/*
 	cd conformance && MESH_AUDIT_JUDGE=$(CURDIR)/conformance/bin/judge $(GO) test -vet=off -v -timeout 30m -run TestSuggest . -suggest-meshes 100
 
+ENVOY_SEED   ?= $(BASE)
+ENVOY_MESHES ?= 20
+
+.PHONY: envoy-conformance
+envoy-conformance: conformance-build ## Compare the request simulation with real Envoys on random meshes (needs root and ENVOY=BINARY)
+	cd conformance && rm -rf bin/envoy-seeds && bin/envoys -envoy '$(abspath $(ENVOY))' -seed $(ENVOY_SEED) -n $(ENVOY_MESHES) \
+	  -bootstrap "$$($(GO) list -m -f '{{.Dir}}' istio.io/istio)/tools/packaging/common/envoy_bootstrap.json"
+	$(GO) test -vet=off -count=1 -v -run TestEnvoyRecordings ./audit/explain -recordings $(CURDIR)/conformance/bin/envoy-seeds -agreement 99.5
+
 conformance-record: ## Record istiod's output for make test (testdata/oracle, regressions, multicluster)
 	conformance/record.sh 1 $(SEEDS)
 	conformance/record-clusters.sh

@@ -23,6 +23,9 @@ inputs:
   accepted:
     description: Directory of accepted changes. Defaults to the "accepted" setting in the base revision of .mesh-audit.yaml.
     default: ""
+  envoy:
+    description: Path of an Envoy binary that also validates the configuration. It runs the Lua code in the pull request's EnvoyFilters.
+    default: ""
   allow-network:
     description: >-
       What may be downloaded. "known" downloads Helm charts and Kustomize resources only from the hosts that the base revision uses.
@@ -180,6 +183,7 @@ runs:
         "ON": ${{ inputs.on }}
         FAIL_ON: ${{ inputs.fail-on }}
         ACCEPTED: ${{ inputs.accepted }}
+        ENVOY: ${{ inputs.envoy }}
         NETWORK: ${{ inputs.allow-network }}
         CACHE_NAME: mesh-audit-charts-${{ github.job }}
         RESTORED: ${{ steps.restore.outputs.cache-matched-key }}
@@ -201,6 +205,7 @@ runs:
         add "$ON" --on
         add "$FAIL_ON" --fail-on
         add "$ACCEPTED" --accepted
+        add "$ENVOY" --envoy
         if [ -n "$NETWORK" ]; then
           args+=("--allow-network=$NETWORK")
           export MESH_AUDIT_CACHE_DIR="$RUNNER_TEMP/mesh-audit/cache"

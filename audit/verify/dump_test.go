@@ -87,6 +87,26 @@ func TestDump(t *testing.T) {
 	}
 }
 
+// TestInactiveResources checks that rejected and warming resources are differences, and that requests do not use warming ones.
+func TestInactiveResources(t *testing.T) {
+	const warming = "outbound|81||cart.shop.svc.cluster.local"
+	a := read(t, dumpText(t))
+	if got := a.Inactive["lds"]; !slices.Contains(got, result.VerifiedInactive{Name: "0.0.0.0_80", State: "rejected", Detail: "no such filter"}) {
+		t.Errorf("the inactive listeners are %+v", got)
+	}
+	if got := a.Inactive["cds"]; len(got) != 1 || got[0].Name != warming || got[0].State != "warming" {
+		t.Errorf("the inactive clusters are %+v", got)
+	}
+	for _, c := range a.Messages.Clusters {
+		if c.GetName() == warming {
+			t.Error("requests can use the warming cluster")
+		}
+	}
+	if compared := (result.VerifiedType{Inactive: a.Inactive["cds"]}); !compared.Differs() {
+		t.Error("a warming cluster is not a difference")
+	}
+}
+
 // TestDumpWithoutEndpoints: without include_eds there is nothing to compare, not nothing there.
 func TestDumpWithoutEndpoints(t *testing.T) {
 	text, _, _ := strings.Cut(dumpText(t), `{"@type": "type.googleapis.com/envoy.admin.v3.SecretsConfigDump"`)
