@@ -51,8 +51,7 @@ func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
 		configs:    newConfigCache(audit),
 		registries: map[*mesh.View]*registry{},
 		ztunnels:   map[*mesh.View]*ztunnelState{},
-		rejections: rejectionCache{byConfig: map[*calls.Proxy]func() []*Rejection{}, invalidRoutes: map[*mesh.View]bool{},
-			unusualClusters: map[*mesh.View]bool{}},
+		rejections: rejectionCache{byConfig: map[*calls.Proxy]func() []*Rejection{}, risks: map[*mesh.View]Risk{}},
 	}
 	return n.addClusters()
 }

@@ -46,12 +46,11 @@ func (r *Rejection) Effect() string {
 }
 
 type rejectionCache struct {
-	checker         envoycheck.Checker
-	validator       calls.Validator // can be nil
-	unusualClusters map[*mesh.View]bool
-	byConfig        map[*calls.Proxy]func() []*Rejection
-	invalidRoutes   map[*mesh.View]bool
-	settings        map[*mesh.View][]InvalidSetting
+	checker   envoycheck.Checker
+	validator calls.Validator // can be nil
+	byConfig  map[*calls.Proxy]func() []*Rejection
+	risks     map[*mesh.View]Risk
+	settings  map[*mesh.View][]InvalidSetting
 }
 
 // UseValidator adds the checks of a real Envoy, which can be nil. Call it before the first trace.
@@ -82,15 +81,12 @@ func (n *Network) RejectionRisk(proxy *mesh.Proxy) Risk {
 		return Risk{true, true, true}
 	}
 	view, gateway := proxy.View, proxy.Kind == mesh.RouterProxy
-	invalid, known := n.rejections.invalidRoutes[view]
+	risk, known := n.rejections.risks[view]
 	if !known {
-		invalid = slices.ContainsFunc(view.VirtualServices, func(vs *mesh.VirtualService) bool {
-			return slices.ContainsFunc(vs.Spec.GetHttp(), func(route *networking.HTTPRoute) bool { return RouteProblem(route) != nil })
-		})
-		n.rejections.invalidRoutes[view] = invalid
-		n.rejections.unusualClusters[view] = slices.ContainsFunc(view.DestinationRules, setsHashTable) || tlsDefaultsProblem(view) != nil
+		risk = meshRisk(view)
+		n.rejections.risks[view] = risk
 	}
-	risk := Risk{Listeners: gateway || len(n.InvalidSettings(proxy)) > 0, Routes: gateway || invalid, Clusters: n.rejections.unusualClusters[view]}
+	risk.Listeners, risk.Routes = risk.Listeners || gateway || len(n.InvalidSettings(proxy)) > 0, risk.Routes || gateway
 	for _, provider := range view.Config.GetExtensionProviders() {
 		if host, port := RequiredCollector(provider); host != "" {
 			hidden := len(view.ServicesByHost(host)) > 0 && !n.imports(proxy, envoy.OutboundCluster(port, "", host))
@@ -110,6 +106,18 @@ func (n *Network) RejectionRisk(proxy *mesh.Proxy) Risk {
 		}
 	}
 	return risk
+}
+
+// meshRisk returns the types of resources that need a check in every proxy of a view.
+func meshRisk(view *mesh.View) Risk {
+	partialWildcard := func(svc *mesh.Service) bool { return len(svc.Host) > 1 && svc.Host[0] == '*' && svc.Host[1] != '.' }
+	return Risk{
+		Listeners: slices.ContainsFunc(view.Services, partialWildcard),
+		Routes: slices.ContainsFunc(view.VirtualServices, func(vs *mesh.VirtualService) bool {
+			return slices.ContainsFunc(vs.Spec.GetHttp(), func(route *networking.HTTPRoute) bool { return RouteProblem(route) != nil })
+		}),
+		Clusters: slices.ContainsFunc(view.DestinationRules, setsHashTable) || tlsDefaultsProblem(view) != nil,
+	}
 }
 
 // RequiredCollector returns the service of a tracing provider without which Envoy rejects listeners, or "".
