@@ -61,7 +61,7 @@ func ambientChanges() map[string]ambientChange {
 	origination := object("DestinationRule", "shop/api", "host: api.example.net", "trafficPolicy: {tls: {mode: SIMPLE}}") +
 		object("ServiceEntry", "shop/api", "hosts: [api.example.net]", "resolution: DNS",
 			"ports: [{name: http, number: 80, targetPort: 443, protocol: HTTP}]")
-	jwt := object("RequestAuthentication", "shop/jwt", pods, `jwtRules: [{issuer: example, jwks: '{"keys": []}'}]`) +
+	jwt := object("RequestAuthentication", "shop/jwt", pods, `jwtRules: [{issuer: example, jwks: '{"keys": [{"kty": "oct", "k": "YQ"}]}'}]`) +
 		deny("from: [{source: {notRequestPrincipals: ['*']}}]")
 	exposed := object("Service", "shop/public", "type: LoadBalancer", "selector: {app: cart}", "ports: [{name: http, port: 8080}]")
 	tcp := object("Service", "shop/queue", "selector: {app: next}", "ports: [{name: tcp, port: 5672}]")

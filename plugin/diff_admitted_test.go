@@ -8,7 +8,7 @@ import (
 )
 
 // logon takes tokens of an issuer at edge's gateway.
-const logon = "{selector: {matchLabels: {app: gateway}}, jwtRules: [{issuer: me, audiences: [shop], fromHeaders: [{name: x-token}], jwks: '{\"keys\": []}'}]}"
+const logon = "{selector: {matchLabels: {app: gateway}}, jwtRules: [{issuer: me, audiences: [shop], fromHeaders: [{name: x-token}], jwks: '{\"keys\": [{\"kty\": \"oct\", \"k\": \"YQ\"}]}'}]}"
 
 // gate is edge with a policy for its gateway, whose route leads to a subset or not.
 func gate(policies, subset string) string {
@@ -60,8 +60,8 @@ func TestDiffRefused(t *testing.T) {
 		leading = edge + routed("one", "a.example.com", "{route: [{destination: {host: info, port: {number: 90}}}]}")
 		readers = served("rules: [{to: [{operation: {methods: [GET], paths: ['/*']}}]}]")
 		handed  = edge + other + routed("one", "a.example.com", "{match: [{uri: {prefix: /other}}], route: [{destination: {host: other, port: {number: 80}}}]}, "+onlyPath) +
-			policy("RequestAuthentication", "logon", "{selector: {matchLabels: {app: gateway}}, jwtRules: [{issuer: me, jwks: '{\"keys\": []}', forwardOriginalToken: true, outputClaimToHeaders: [{header: x-user, claim: sub}]}]}")
-		tokened  = handed + policy("RequestAuthentication", "info", "{selector: {matchLabels: {app: info}}, jwtRules: [{issuer: me, jwks: '{\"keys\": []}'}]}") + policy("AuthorizationPolicy", "info", "{selector: {matchLabels: {app: info}}, rules: [{from: [{source: {requestPrincipals: ['*']}}]}]}")
+			policy("RequestAuthentication", "logon", "{selector: {matchLabels: {app: gateway}}, jwtRules: [{issuer: me, jwks: '{\"keys\": [{\"kty\": \"oct\", \"k\": \"YQ\"}]}', forwardOriginalToken: true, outputClaimToHeaders: [{header: x-user, claim: sub}]}]}")
+		tokened  = handed + policy("RequestAuthentication", "info", "{selector: {matchLabels: {app: info}}, jwtRules: [{issuer: me, jwks: '{\"keys\": [{\"kty\": \"oct\", \"k\": \"YQ\"}]}'}]}") + policy("AuthorizationPolicy", "info", "{selector: {matchLabels: {app: info}}, rules: [{from: [{source: {requestPrincipals: ['*']}}]}]}")
 		headed   = handed + policy("AuthorizationPolicy", "info", "{selector: {matchLabels: {app: info}}, rules: [{when: [{key: 'request.headers[x-user]', values: ['*']}]}]}")
 		anybody  = served("action: DENY, rules: [{from: [{source: {notPrincipals: ['*']}}]}]")
 		callers  = pair + onlyGet
@@ -74,7 +74,7 @@ func TestDiffRefused(t *testing.T) {
 		"another issuer":              {asked, edit(asked, "issuer: me", "issuer: you"), token + "→ 401 because RequestAuthentication web/logon"},
 		"another audience":            {asked, edit(asked, "[shop]", "[pay]"), token + "→ 40[13] because RequestAuthentication web/logon"},
 		"another header of the token": {asked, edit(asked, "name: x-token", "name: x-other"), token + "→ 403 because RequestAuthentication web/logon"},
-		"one issuer more":             {asked, edit(asked, "jwtRules: [", "jwtRules: [{issuer: you, jwks: '{\"keys\": []}'}, "), ""},
+		"one issuer more":             {asked, edit(asked, "jwtRules: [", "jwtRules: [{issuer: you, jwks: '{\"keys\": [{\"kty\": \"oct\", \"k\": \"YQ\"}]}'}, "), ""},
 		"a claim more":                {asked, edit(asked, "notRequestPrincipals: ['*']}}]", "notRequestPrincipals: ['*']}}]}, {when: [{key: 'request.auth.claims[group]', notValues: [staff]}]"), token + "→ 403 because AuthorizationPolicy web/gate"},
 		"a token that the gateway keeps from its second server": {
 			tokened, edit(tokened, ", forwardOriginalToken: true", ""), `GET http://a\.example\.com/hostname -H 'Authorization: .*' at gateway \S+ .*routed to info\S+ → 403 because RequestAuthentication web/logon`,

@@ -11,7 +11,7 @@ import (
 
 const (
 	// byToken takes tokens of an issuer.
-	byToken = "\n---\napiVersion: security.istio.io/v1\nkind: RequestAuthentication\nmetadata: {name: srv, namespace: a}\nspec: {selector: {matchLabels: {app: srv}}, jwtRules: [{issuer: me, jwks: '{\"keys\": []}'}]}"
+	byToken = "\n---\napiVersion: security.istio.io/v1\nkind: RequestAuthentication\nmetadata: {name: srv, namespace: a}\nspec: {selector: {matchLabels: {app: srv}}, jwtRules: [{issuer: me, jwks: '{\"keys\": [{\"kty\": \"oct\", \"k\": \"YQ\"}]}'}]}"
 	// manual is a mesh config without automatic mutual TLS.
 	manual = "\n---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: istio, namespace: istio-system}\ndata: {mesh: 'enableAutoMtls: false'}"
 	// stable is one more Service for the pods of srv, which callers send plaintext to.

@@ -23,12 +23,12 @@ spec:
 apiVersion: security.istio.io/v1
 kind: RequestAuthentication
 metadata: {name: one, namespace: shop}
-spec: {jwtRules: [{issuer: one.example, jwks: '{"keys": []}'}]}
+spec: {jwtRules: [{issuer: one.example, jwks: '{"keys": [{"kty": "oct", "k": "YQ"}]}'}]}
 ---
 apiVersion: security.istio.io/v1
 kind: RequestAuthentication
 metadata: {name: two, namespace: shop}
-spec: {jwtRules: [{issuer: two.example, jwks: '{"keys": []}'}]}
+spec: {jwtRules: [{issuer: two.example, jwks: '{"keys": [{"kty": "oct", "k": "YQ"}]}'}]}
 ---
 # 10189: a wildcard rule defines subsets, too; 4218: one that no route uses may be empty.
 apiVersion: networking.istio.io/v1
