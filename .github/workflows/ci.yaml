@@ -6,6 +6,19 @@ on:
 permissions:
   contents: read
 jobs:
+  # Reports the most common failures long before the other jobs finish.
+  fast:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The linter compares with the latest release.
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+          cache-dependency-path: "**/go.sum"
+      - run: make lint test
   check:
     runs-on: ubuntu-latest
     timeout-minutes: 90
