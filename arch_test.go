@@ -147,3 +147,15 @@ func TestArchitectureNamesWhatExists(t *testing.T) {
 		}
 	}
 }
+
+// Analysis code must ask the inventory what the input lacks, so that all commands agree.
+func TestOnlyInventoryReadsElsewhere(t *testing.T) {
+	for pkg, stage := range stages(t) {
+		files, _ := filepath.Glob(pkg + "/*.go") // the pattern is valid
+		for _, file := range files {
+			if text, err := os.ReadFile(file); stage == "Analyze" && (err != nil || strings.Contains(string(text), ".Elsewhere[")) {
+				t.Errorf("%s reads Snapshot.Elsewhere, or is unreadable: %v", file, err)
+			}
+		}
+	}
+}

@@ -206,7 +206,7 @@ func (s *step) omitManifests(r release.Release, text string) {
 }
 
 // noteRepeatedKeys records the resources of a HelmRelease that repeat a YAML key. Helm uses the last value, but the post-renderer
-// of Flux's helm-controller can reject the release, depending on its version. An existing repetition evidently does no harm.
+// of Flux's helm-controller can reject the release (fluxcd/helm-controller#283). Only a new repetition blocks a comparison.
 func (s *step) noteRepeatedKeys(docs []source.Document) {
 	for i := range docs {
 		doc := &docs[i]
