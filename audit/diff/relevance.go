@@ -63,9 +63,10 @@ func (c *comparer) maySelect(field result.FieldChange) bool {
 	return !strings.HasPrefix(field.Path, "metadata.") && !strings.HasPrefix(field.Path, "spec.template.metadata.annotations")
 }
 
-var tuningField = regexp.MustCompile(`^spec\.(http|rules)\[\d+\]\.(timeouts?|retries|retry|name)\b`)
+var tuningField = regexp.MustCompile(`^spec\.(http|rules)\[\d+\]\.(timeouts?|retries|retry|name)\b|` +
+	`^metadata\.labels\["(helm\.sh/chart|app\.kubernetes\.io/version)"\]$`)
 
-// onlyTunes reports an edit to the timeouts or retries of a route, which keeps every request on its path.
+// onlyTunes reports an edit to a route's timeouts or retries, or to a chart's version labels. It keeps every request on its path.
 func onlyTunes(in *result.Input) bool {
 	return len(in.Fields) > 0 && !slices.ContainsFunc(in.Fields, func(f result.FieldChange) bool { return !tuningField.MatchString(f.Path) })
 }

@@ -120,7 +120,7 @@ func (s *step) noteDisabledTemplates(in *installation, name string, docs []sourc
 		s.unanalyzed = append(s.unanalyzed, part)
 	}
 	if !slices.ContainsFunc(docs, func(doc source.Document) bool { return s.Analyzed(doc.Group, doc.Kind) }) &&
-		(len(disabled) > 0 || len(docs) == 0) {
+		(len(disabled) > 0 || len(templatesMatching(in.location, definesBackend)) > 0 || in.location.IsFile() && len(docs) == 0) {
 		values, _ := in.Values.Resolve() // the release was rendered with them
 		part.Subject, part.Digest = "Release "+name, source.Digest(name, in.Namespace, effect.SignificantValues(values, false))
 		s.unanalyzed = append(s.unanalyzed, part)
