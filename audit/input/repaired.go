@@ -44,11 +44,12 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// failures returns the location and the message of everything that could not be read.
+// failures returns the location and the message of everything that is invalid. An unreadable file, such as a Git LFS pointer,
+// might be valid.
 func failures(files *load.Result) (out []result.Diagnostic) {
 	out = slices.DeleteFunc(slices.Clone(files.Diagnostics), func(d result.Diagnostic) bool { return !d.Blocking() })
 	for _, gap := range files.Gaps {
-		if gap.Kind == result.Unread {
+		if gap.Kind == result.Unread && gap.Object.Kind != "File" {
 			out = append(out, result.Diagnostic{Source: gap.Object.Source, Text: gap.Text})
 		}
 	}

@@ -90,10 +90,10 @@ func (out *parsed) tell(gk groupKind, root *yaml.Node) {
 // keysElsewhere returns what a release adds to snapshot.Snapshot.Elsewhere. The values of Istio's charts name other namespaces
 // without deploying to them.
 func keysElsewhere(r *release.Release) (keys []snapshot.Key) {
-	if r.Rendered {
+	if r.Rendered && !r.MayDeployMore {
 		return nil
 	}
-	if r.MayBeIstio() {
+	if r.Rendered || r.MayBeIstio() {
 		return []snapshot.Key{{Namespace: r.Namespace}}
 	}
 	for _, namespace := range r.Namespaces() {

@@ -21,9 +21,9 @@ var table = []row{
 	{(*Inventory).addedOrDeleted, Absent, ""},
 	{(*Inventory).hasVariable, Unknown, "its name depends on a variable. Set the variable with --var KEY=VALUE"},
 	{(*Inventory).inUnreadNamespace, Unknown, "namespace NAMESPACE was not read. Remove --only-namespace"},
-	{(*Inventory).mistyped, Absent, ""},
 	{(*Inventory).inOtherCluster, Unknown, "it might be in a cluster that is not in the input. Add that cluster with --remote"},
 	{(*Inventory).complete, Absent, ""},
+	{(*Inventory).mistyped, Absent, ""},
 	{(*Inventory).unusedAccount, Unknown, "its ServiceAccount is still defined. Delete the ServiceAccount, or add the workload with -f"},
 	{(*Inventory).managed, Unknown, "an operator or an unrendered release might create it. " +
 		"Download the chart with --allow-network, or use --on with a cluster snapshot"},
@@ -53,12 +53,9 @@ func (inv *Inventory) inUnreadNamespace(key snapshot.Key) bool {
 	return inv.facts.OnlyNamespace != "" && key.Namespace != inv.facts.OnlyNamespace
 }
 
-// mistyped also covers a Gateway that is looked up in the wrong namespace, which is how an unqualified reference fails.
 func (inv *Inventory) mistyped(key snapshot.Key) bool {
-	isGateway := strings.HasPrefix(key.Kind, "Gateway")
 	return key.Name != "" && slices.ContainsFunc(inv.names[key.Kind], func(other snapshot.Key) bool {
-		return isGateway && other.Name == key.Name ||
-			other.Namespace == key.Namespace && snapshot.Nearly(other.Name, key.Name) ||
+		return other.Namespace == key.Namespace && snapshot.Nearly(other.Name, key.Name) ||
 			other.Name == key.Name && snapshot.Nearly(other.Namespace, key.Namespace)
 	})
 }
@@ -90,8 +87,18 @@ func (inv *Inventory) describesNamespace(key snapshot.Key) bool {
 	return (inv.defined[namespace] || inv.inOther[namespace]) && inv.hasOthersOfKind(key) && !inv.Managed("")
 }
 
-// hasOthersOfKind also counts Services for waypoints and ReferenceGrants, which a team stores with its Services.
+// hasOthersOfKind also counts the resources that a team stores together, and a Gateway with the same name in another namespace.
 func (inv *Inventory) hasOthersOfKind(key snapshot.Key) bool {
-	hasServices := inv.hasKind[snapshot.Key{Kind: "Service", Namespace: key.Namespace}]
-	return key.Namespace != "" && inv.hasKind[kindIn(key)] || hasServices && (key.Kind == "ReferenceGrant" || key.Kind == Waypoint)
+	has := func(kind string) bool {
+		return key.Namespace != "" && inv.hasKind[snapshot.Key{Kind: kind, Namespace: key.Namespace}]
+	}
+	switch key.Kind {
+	case "Service":
+		return has(key.Kind) || has(Workload)
+	case "ReferenceGrant", Waypoint:
+		return has(key.Kind) || has("Service")
+	case "Gateway", snapshot.GatewayKind:
+		return has(key.Kind) || slices.ContainsFunc(inv.names[key.Kind], func(other snapshot.Key) bool { return other.Name == key.Name })
+	}
+	return has(key.Kind)
 }

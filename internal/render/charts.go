@@ -146,10 +146,10 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 		s.omit(r, result.Unread, fmt.Sprintf("cannot render chart %s: %v", in.location, err))
 	default:
 		r.Rendered = true
-		s.releases = append(s.releases, r)
 		if in.guessed && !in.optional {
-			s.noteDisabledTemplates(in, r.Name, docs)
+			s.noteDisabledTemplates(in, &r, docs)
 		}
+		s.releases = append(s.releases, r)
 		s.recordChart(&r, in, docs, nil)
 	}
 	return docs, err == nil && len(missing) == 0

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/effect"
+	"github.com/mesh-audit/mesh-audit/internal/release"
 	"github.com/mesh-audit/mesh-audit/internal/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
@@ -106,7 +107,10 @@ func mentionsInTrafficField(value any, text string) bool {
 }
 
 // noteDisabledTemplates records what a release might deploy with its missing values, although it renders nothing without them.
-func (s *step) noteDisabledTemplates(in *installation, name string, docs []source.Document) {
+func (s *step) noteDisabledTemplates(in *installation, r *release.Release, docs []source.Document) {
+	name, isEmptyArchive := r.Name, in.location.IsFile() && len(docs) == 0
+	r.MayDeployMore = !slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.Kind == "Service" }) &&
+		(isEmptyArchive || len(templatesMatching(in.location, definesBackend)) > 0)
 	disabled := templatesMatching(in.location, mentionsTrafficAPI)
 	maps.DeleteFunc(disabled, func(file, _ string) bool {
 		return slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.Source.File == file })
@@ -120,7 +124,7 @@ func (s *step) noteDisabledTemplates(in *installation, name string, docs []sourc
 		s.unanalyzed = append(s.unanalyzed, part)
 	}
 	if !slices.ContainsFunc(docs, func(doc source.Document) bool { return s.Analyzed(doc.Group, doc.Kind) }) &&
-		(len(disabled) > 0 || len(templatesMatching(in.location, definesBackend)) > 0 || in.location.IsFile() && len(docs) == 0) {
+		(len(disabled) > 0 || r.MayDeployMore) {
 		values, _ := in.Values.Resolve() // the release was rendered with them
 		part.Subject, part.Digest = "Release "+name, source.Digest(name, in.Namespace, effect.SignificantValues(values, false))
 		s.unanalyzed = append(s.unanalyzed, part)
