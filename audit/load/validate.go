@@ -116,6 +116,9 @@ func validateMeta(obj runtime.Object, m metav1.Object) *problem {
 		}
 	}
 	labels := m.GetLabels()
+	if plainLabels(labels) {
+		return nil
+	}
 	for _, k := range sortedKeys(labels) {
 		if errs := validation.IsQualifiedName(k); len(errs) > 0 {
 			return problemf(0, "metadata.labels: key %q: %s", k, errs[0])
