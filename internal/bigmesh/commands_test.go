@@ -15,7 +15,6 @@ import (
 
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/bigmesh"
 	"github.com/mesh-audit/mesh-audit/internal/meshtest"
 )
