@@ -11,6 +11,7 @@ var exported = []string{
 	"namespaces", "nodes", "services", "pods", "endpointslices.discovery.k8s.io", "deployments.apps", "statefulsets.apps", "daemonsets.apps",
 	"replicasets.apps", "jobs.batch", "cronjobs.batch", "ingresses.networking.k8s.io", "ingressclasses.networking.k8s.io",
 	"mutatingwebhookconfigurations.admissionregistration.k8s.io", "networkpolicies.networking.k8s.io",
+	"validatingwebhookconfigurations.admissionregistration.k8s.io",
 	"serviceentries.networking.istio.io", "workloadentries.networking.istio.io", "workloadgroups.networking.istio.io",
 	"destinationrules.networking.istio.io", "virtualservices.networking.istio.io", "gateways.networking.istio.io", "sidecars.networking.istio.io",
 	"envoyfilters.networking.istio.io", "proxyconfigs.networking.istio.io", "peerauthentications.security.istio.io",

@@ -289,12 +289,14 @@ var examples = map[dataplane.Reason]example{
 		mesh: edited(shop, "server: default", "traffic.sidecar.istio.io/excludeInboundPorts: 1-9"), request: webToCart, blames: "Deployment cart",
 	},
 	dataplane.InitContainerBlocked: {
-		mesh:    shop + strict + client("sidecar.istio.io/nativeSidecar: 'false'", "initContainers: [{name: i, image: i, args: ['http://cart']}]"),
+		mesh: shop + strict + client("sidecar.istio.io/nativeSidecar: 'false'",
+			"initContainers: [{name: i, image: i, args: ['http://cart']}]"),
 		request: "shop/app http://cart", blames: "spec.template.spec.initContainers[0]",
 	},
 	dataplane.NoClusterDNS: {mesh: shop + client("", "dnsPolicy: Default"), request: "shop/app http://cart", blames: "Deployment app"},
 	dataplane.NodeDNSUnknown: {
-		mesh:    shop + edited(client("", "hostNetwork: true"), "name: app, image: app", "name: istio-proxy, image: auto, args: [proxy, sidecar]"),
+		mesh: shop + edited(client("", "hostNetwork: true"), "name: app, image: app",
+			"name: istio-proxy, image: auto, args: [proxy, sidecar]"),
 		request: "shop/app http://cart", blames: "Deployment app", compared: true,
 	},
 	dataplane.ProbeFails: {

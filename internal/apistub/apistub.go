@@ -43,6 +43,7 @@ var resources = map[string]struct {
 	"DestinationRule": {"destinationrules", true}, "VirtualService": {"virtualservices", true}, "Gateway": {"gateways", true}, "Sidecar": {"sidecars", true},
 	"EnvoyFilter": {"envoyfilters", true}, "ProxyConfig": {"proxyconfigs", true}, "PeerAuthentication": {"peerauthentications", true},
 	"RequestAuthentication": {"requestauthentications", true}, "AuthorizationPolicy": {"authorizationpolicies", true}, "Telemetry": {"telemetries", true},
+	"ValidatingWebhookConfiguration": {"validatingwebhookconfigurations", false}, "PodMonitor": {"podmonitors", true},
 	"NetworkPolicy": {"networkpolicies", true},
 	"WasmPlugin":    {"wasmplugins", true}, "HTTPRoute": {"httproutes", true}, "InferencePool": {"inferencepools", true},
 	"HorizontalPodAutoscaler": {"horizontalpodautoscalers", true}, "PodDisruptionBudget": {"poddisruptionbudgets", true}, "ScaledObject": {"scaledobjects", true},

@@ -42,9 +42,8 @@ func (n *Network) WithOutage(place string) *snapshot.Snapshot {
 				entry.Spec.Resolution = networking.ServiceEntry_STATIC // otherwise, the host itself becomes the endpoint
 			}
 		}
-		changed.WorkloadEntries = slices.DeleteFunc(slices.Clone(cluster.WorkloadEntries), func(e snapshot.Config[*networking.WorkloadEntry]) bool {
-			return entryDown(e.Spec)
-		})
+		changed.WorkloadEntries = slices.DeleteFunc(slices.Clone(cluster.WorkloadEntries),
+			func(e snapshot.Config[*networking.WorkloadEntry]) bool { return entryDown(e.Spec) })
 		out = out.WithCluster(name, &changed)
 	}
 	if !found {

@@ -113,8 +113,9 @@ func annotatedScrape(pod *Pod) snapshot.Probe {
 	if pod.Checks == nil || pod.Checks.Scrape == nil {
 		return snapshot.Probe{}
 	}
-	merge := pod.view.Config.GetEnablePrometheusMerge()
-	if pod.hasSidecar() && !pod.ObservedReady() && pod.booleanAnnotation("prometheus.istio.io/merge-metrics", merge == nil || merge.GetValue()) {
+	setting := pod.view.Config.GetEnablePrometheusMerge()
+	merged := pod.booleanAnnotation("prometheus.istio.io/merge-metrics", setting == nil || setting.GetValue())
+	if merged && pod.hasSidecar() && !pod.ObservedReady() {
 		return snapshot.Probe{Scheme: string(HTTP), Port: agentPort, Path: "/stats/prometheus"}
 	}
 	probe := *pod.Checks.Scrape

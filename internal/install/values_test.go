@@ -70,7 +70,8 @@ spec: {version: v1.30.1, targetRef: {kind: IstioRevision, name: blue}}`).Snapsho
 		t.Fatalf("got %+v", snap.Istiods)
 	}
 	ztunnel := snapshot.Find(snap.Workloads, snapshot.Key{Kind: "DaemonSet", Namespace: "ztunnel", Name: "ztunnel"})
-	if want := (snapshot.EnvVar{Name: "XDS_ADDRESS", Value: "istiod-blue.mesh.svc:15012"}); !slices.Contains(ztunnel.Template.Proxy.Env, want) {
+	want := snapshot.EnvVar{Name: "XDS_ADDRESS", Value: "istiod-blue.mesh.svc:15012"}
+	if !slices.Contains(ztunnel.Template.Proxy.Env, want) {
 		t.Errorf("got %v", ztunnel.Template.Proxy.Env)
 	}
 }
