@@ -67,7 +67,8 @@ func relayedOutcome(proxy *Step, endpoint *calls.Endpoint, server *Step, upstrea
 		relayed.Flag = upstream.Flag
 	case upstream.Reason == MTLSNotTerminated && relayed.Flag == "UC":
 		relayed.Flag = "UF" // the handshake fails
-	case (server.Hop == KubeProxy || server.Block != nil || server.Startup != nil || server.Rejection != nil) && relayed.Status == http.StatusServiceUnavailable:
+	case (server.Hop == KubeProxy || server.Block != nil || server.Startup != nil || server.Rejection != nil) &&
+		relayed.Status == http.StatusServiceUnavailable:
 		relayed.Fate = Rejected // the client did reach its own proxy
 	case (server.Hop == CrossCluster || server.Flow.EastWest) && relayed.Status == http.StatusServiceUnavailable:
 		relayed.Fate = Rejected
