@@ -182,6 +182,10 @@ func (s *step) compareCopies(current *renderedChart) {
 // A chart that the base revision has is an error, because its resources would otherwise look deleted.
 func (s *step) omitUnavailable(r release.Release, chart helm.Reference, inBase bool, prefix string) {
 	text, failed := prefix+s.store.Unavailable(chart), s.store.Failure(chart) != nil
+	if failed { // a report that passes does not list its limitations
+		s.notes = append(s.notes, withoutCredentials(fmt.Sprintf("a chart download from %s failed: %v",
+			cmp.Or(download.Host(chart.Repository), chart.Repository), s.store.Failure(chart))))
+	}
 	if failed && inBase {
 		s.omit(r, result.Unread, text)
 		return
