@@ -29,7 +29,8 @@ type acceptFlags struct {
 }
 
 func (f *acceptFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.dir, "accepted", "", "Directory of accepted changes. Results that a new or edited file covers do not fail the check")
+	cmd.Flags().StringVar(&f.dir, "accepted", "",
+		"Directory of accepted changes. Results that a new or edited file covers do not fail the check")
 	cmd.Flags().StringVar(&f.reason, "accept", "", "Accept the current results for this reason, by writing a file to the --accepted directory")
 	_ = cmd.MarkFlagDirname("accepted")
 }

@@ -316,7 +316,8 @@ func TestDiffCalls(t *testing.T) {
 			`requests to 1 host will fail.* 1 workload will run without a proxy.* GET http://srv\S+/ from a/web-\S+.* → connection ` +
 				`closed\S* .*because Deployment a/web .* whose pods keep running without a proxy`,
 		},
-		"a sidecar less, where plaintext will do": {pair, uninjected, `^FAILED: the change matches --fail-on lost\. 1 workload will run without a proxy\. Of 2`},
+		"a sidecar less, where plaintext will do": {pair, uninjected,
+			`^FAILED: the change matches --fail-on lost\. 1 workload will run without a proxy\. Of 2`},
 		"a Deployment renamed": {
 			pair, strings.Replace(pair, "kind: Deployment\nmetadata: {name: web,", "kind: Deployment\nmetadata: {name: web-v2,", 1), "",
 		},

@@ -39,7 +39,8 @@ func AccessHTML(out io.Writer, r *result.AccessReport, input string) error {
 	for _, target := range r.Unreachable {
 		unreachable.Add(htmlreport.Text(targetText(target, true)))
 	}
-	page.Add(blocking, htmlreport.AccessMap(links), table.Section(""), unreachable.Section("No selected client can reach these ports."), limitations)
+	page.Add(blocking, htmlreport.AccessMap(links), table.Section(""),
+		unreachable.Section("No selected client can reach these ports."), limitations)
 	return page.Write(out)
 }
 
@@ -56,7 +57,8 @@ func linkOf(e *result.AccessEntry) htmlreport.Link {
 	case e.ClientKind == result.ClientWithoutProxy:
 		l.Row = "(no proxy)"
 	case e.ClientKind == result.ClientExternal:
-		if l.Row, l.Sources, l.Members = "(outside)", []string{"outside the cluster"}, nil; !slices.Contains(e.ClientPatterns, result.ExternalClients) {
+		l.Row, l.Sources, l.Members = "(outside)", []string{"outside the cluster"}, nil
+		if !slices.Contains(e.ClientPatterns, result.ExternalClients) {
 			l.Gateway = strings.Join(e.Clients, ", ")
 		}
 	case len(e.Clients) <= namedClients:

@@ -143,7 +143,9 @@ func (t *targetChanges) names(short bool) []string {
 func (v *diffView) rowClients(t *targetChanges, a *result.AccessChange, most int) string {
 	group, above := v.clients[a.ClientGroup], t.rows[:slices.Index(t.rows, a)]
 	isUnlisted := func(name string) bool {
-		return !slices.ContainsFunc(above, func(row *result.AccessChange) bool { return slices.Contains(v.clients[row.ClientGroup].Clients, name) })
+		return !slices.ContainsFunc(above, func(row *result.AccessChange) bool {
+			return slices.Contains(v.clients[row.ClientGroup].Clients, name)
+		})
 	}
 	if most != unlimited && len(group.Except) > 0 && !slices.ContainsFunc(group.Except, isUnlisted) {
 		return "every other mesh workload (" + withCommas(len(group.Clients)) + ")"

@@ -46,7 +46,9 @@ func (v *diffView) htmlSection(s *section) htmlreport.Section {
 			}
 			for _, a := range t.rows {
 				clients := v.rowClients(t, a, namedClients)
-				entry.Rows = append(entry.Rows, htmlreport.AccessRow{Change: string(a.Change), Clients: clients, Access: accessChangeText(a, unlimited)})
+				entry.Rows = append(entry.Rows, htmlreport.AccessRow{
+					Change: string(a.Change), Clients: clients, Access: accessChangeText(a, unlimited),
+				})
 				if members := v.clients[a.ClientGroup].Clients; len(members) > namedClients {
 					entry.Lists = append(entry.Lists, htmlreport.List{Title: "Clients (" + string(a.Change) + ")", Lines: members})
 				}

@@ -38,7 +38,8 @@ func (v *diffView) nextStep() nextStep {
 	case len(v.Gates) == 0:
 		return nextStep{text: "Exit code 1 means that something differs. To fail only on broken requests, add --fail-on lost."}
 	case failed("lost") && v.narrowsAccess():
-		text := "Show that clients send only the requests that stay allowed: pass access logs, or a CSV file with methods and paths, to --traffic."
+		text := "Show that clients send only the requests that stay allowed: " +
+			"pass access logs, or a CSV file with methods and paths, to --traffic."
 		if v.hostsOf(func(c *result.CallChange) bool { return v.isNarrowed(c) && c.From.Kind == result.Pod }) > 0 {
 			text += " For clients without a proxy, use \"unknown\" as the namespace and workload."
 		}

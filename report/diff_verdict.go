@@ -57,11 +57,12 @@ func verdictOf(view *diffView) *diffVerdict {
 	v.addUnknowns(view, d)
 	lost := func(g result.Gate) bool { return g.Condition == "lost" && g.Result == result.GateFailed }
 	conclusive := v.label == "" && !slices.ContainsFunc(d.Gates, lost)
-	if n := len(view.accepted()); n > 0 {
-		v.add(textui.Success, "ACCEPTED:", "the results of "+count(n, "intended change are", "intended changes are")+" accepted")
+	accepted := len(view.accepted()) > 0
+	if accepted {
+		v.add(textui.Success, "ACCEPTED:", view.acceptedText())
 	}
 	v.addWarnings(view, d)
-	if conclusive && len(view.accepted()) > 0 {
+	if conclusive && accepted {
 		v.state("no other failures")
 	} else if conclusive && (d.Summary.Changed+d.Summary.ToAmbient > 0 || len(d.Calls) > 0) {
 		if v.label == "" {
@@ -85,6 +86,19 @@ func verdictOf(view *diffView) *diffVerdict {
 	}
 	v.agreeWith(d)
 	return v
+}
+
+func (v *diffView) acceptedText() string {
+	hosts := map[string]bool{}
+	for i := range v.Calls {
+		if c := &v.Calls[i]; c.Accepted != nil {
+			hosts[hostOfCall(c)] = true
+		}
+	}
+	if len(hosts) == 0 {
+		return "the results under \"" + acceptedHeading + "\" are intended"
+	}
+	return "the effect on requests to " + count(len(hosts), "host", "hosts") + " is intended"
 }
 
 func isReweighted(c *result.CallChange) bool { return c.Fate == result.CallElsewhere && !c.Rerouted() }

@@ -27,6 +27,7 @@ func TestHeadlineAgreesWithExitCode(t *testing.T) {
 		func(d *result.Diff) { d.Findings.New = []result.Finding{{Severity: result.SeverityError}} },
 		func(d *result.Diff) { d.Summary.WithoutProxy = 1 },
 	}
+	implied := map[string]result.GateResult{"BREAKING": result.GateFailed, "FAILED": result.GateFailed, "INCOMPLETE": result.GateIncomplete}
 	for _, name := range gate.Names() {
 		condition, err := gate.Parse(name)
 		if err != nil {
@@ -41,7 +42,7 @@ func TestHeadlineAgreesWithExitCode(t *testing.T) {
 			}
 			want := gate.Diff(d, []gate.Condition{condition})
 			label, _, _ := strings.Cut(report.Verdict(d), ":")
-			got := map[string]result.GateResult{"BREAKING": result.GateFailed, "FAILED": result.GateFailed, "INCOMPLETE": result.GateIncomplete}[label]
+			got := implied[label]
 			if got != want && (got != "" || want != result.GatePassed) {
 				t.Errorf("--fail-on %s with results %b is %s, but the headline is %q", name, chosen, want, report.Verdict(d))
 			}

@@ -233,7 +233,7 @@ func readCall(node *yaml.Node) (c Call, err error) {
 	switch {
 	case c.From == "":
 		return c, errors.New("the test has no \"from\" field: specify the client workload")
-	case slices.ContainsFunc(append(Names{c.From}, c.Except...), func(name string) bool { return strings.Contains(name, "*") && !IsPattern(name) }):
+	case slices.ContainsFunc(append(Names{c.From}, c.Except...), isInvalidPattern):
 		return c, errors.New("a client pattern must be \"*\" or NAMESPACE/*")
 	case c.Call == "":
 		return c, errors.New("the test has no \"call\" field: specify the URL or host to request")

@@ -13,6 +13,8 @@ var clientPattern = regexp.MustCompile(`^([a-z0-9-]+/)?\*$`)
 // IsPattern reports whether a client name is "*" for every client, or NAMESPACE/* for those of one namespace.
 func IsPattern(name string) bool { return clientPattern.MatchString(name) }
 
+func isInvalidPattern(name string) bool { return strings.Contains(name, "*") && !IsPattern(name) }
+
 // Applies reports whether a test concerns the client of a traced request. A pattern includes a gateway only if the gateway
 // routes the request to the service that it names. Otherwise, the request is not one that the gateway's clients send.
 func Applies(c *Call, e *result.Explanation) bool {

@@ -66,7 +66,8 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 
 // isAcceptable reports whether a changed request can match a --fail-on condition or prevent a verdict.
 func isAcceptable(c *result.CallChange) bool {
-	return c.Fate == result.CallFails || c.Fate == result.CallUnjudged || c.Fate == result.CallPassedOn && c.Seen || c.Rerouted() || c.Admitted()
+	return c.Fate == result.CallFails || c.Fate == result.CallUnjudged || c.Fate == result.CallPassedOn && c.Seen ||
+		c.Rerouted() || c.Admitted()
 }
 
 func hostOf(c *result.CallChange) string { return strings.ToLower(cmp.Or(c.Host, c.Call.Host)) }

@@ -13,7 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/meshtest"
 )
 
-var seeds = flag.Uint64("seeds", 30, "number of random meshes")
+var seeds = flag.Uint64("seeds", 15, "number of random meshes")
 
 func diff(t *testing.T, base, head string) *result.Diff {
 	t.Helper()

@@ -46,7 +46,7 @@ func permissionOf(g *reach.Group, side int, arrives func(*dataplane.Path) bool) 
 	p.Perhaps = slices.Compact(p.Perhaps)
 	atGateway := g.Client.Kind == reach.GatewayClient
 	if some && (!all || atGateway) {
-		p.Allowed = allowedByHost(hosts, samples, atGateway)
+		p.Allowed = allowedByHost(g, hosts, samples)
 	}
 	switch {
 	case p.DependsOn != "":
@@ -96,7 +96,8 @@ func hostOf(g *reach.Group, r *dataplane.Request) string {
 	return host
 }
 
-func allowedByHost(hosts []string, samples map[string]map[string][]sample, alwaysNamed bool) (allowed []result.AllowedRequests) {
+// allowedByHost generalizes the samples of each host. The first host is the destination's own name.
+func allowedByHost(g *reach.Group, hosts []string, samples map[string]map[string][]sample) (allowed []result.AllowedRequests) {
 	byHost := make([][]result.AllowedRequests, len(hosts))
 	var exceptions []string
 	for i, host := range hosts {
@@ -104,7 +105,9 @@ func allowedByHost(hosts []string, samples map[string]map[string][]sample, alway
 			exceptions = append(exceptions, host)
 		}
 	}
-	if len(exceptions) == 0 && !alwaysNamed {
+	if g.Client.Kind == reach.GatewayClient { // its hosts are always named
+		exceptions = append(exceptions, g.Destination.Exceptions()...)
+	} else if len(exceptions) == 0 {
 		return byHost[0]
 	}
 	isWildcard := strings.HasPrefix(hosts[0], "*")
@@ -114,12 +117,20 @@ func allowedByHost(hosts []string, samples map[string]map[string][]sample, alway
 		}
 		for _, a := range byHost[i] {
 			if a.Hosts = []string{host}; i == 0 && isWildcard && len(exceptions) > 0 {
-				a.Conditions = append(slices.Clip(a.Conditions), "not for host "+strings.Join(exceptions, " or "))
+				a.Conditions = append(slices.Clip(a.Conditions), exceptHosts(exceptions))
 			}
 			allowed = append(allowed, a)
 		}
 	}
 	return mergeHosts(allowed)
+}
+
+func exceptHosts(hosts []string) string {
+	const maxNamed = 10
+	if len(hosts) > maxNamed {
+		return fmt.Sprintf("not for %d hosts that have their own routes or policies", len(hosts))
+	}
+	return "not for host " + strings.Join(hosts, " or ")
 }
 
 // mergeHosts joins the entries that differ only in their hosts.

@@ -62,7 +62,9 @@ func AccessMap(links []Link) Section {
 	case edges == 0:
 		return Section{}
 	case edges <= maxGraphEdges:
-		return Section{Title: "Access map", Charts: []Chart{{Graph: links, Finding: "Arrows lead from clients to the destinations that they can reach."}}}
+		return Section{Title: "Access map", Charts: []Chart{{
+			Graph: links, Finding: "Arrows lead from clients to the destinations that they can reach.",
+		}}}
 	}
 	return Section{Title: "Access map", Charts: []Chart{{
 		Access: accessMatrix(links), Finding: "Each cell counts the destinations in one namespace that the clients of another can reach.",

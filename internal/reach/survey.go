@@ -26,6 +26,20 @@ func Single(n *dataplane.Network, o Options) *Comparison {
 // Client returns the only client of a destination that is reached from outside, or nil.
 func (d *Destination) Client() *Client { return d.client }
 
+// Exceptions returns the hosts and wildcards under a destination's wildcard that are destinations of their own.
+func (d *Destination) Exceptions() (hosts []string) {
+	suffix, isWildcard := strings.CutPrefix(d.Pattern, "*")
+	if !isWildcard || d.siblings == nil {
+		return nil
+	}
+	for _, host := range d.siblings.list {
+		if host != d.Pattern && strings.HasSuffix(host, suffix) {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
+}
+
 // Survey selects the requests to list.
 type Survey struct {
 	Destination func(*Destination) bool

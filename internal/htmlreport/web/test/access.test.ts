@@ -12,18 +12,15 @@ const policy = (namespace: string, name: string, spec: object) =>
 /** Returns a number of applications, spread over 50 namespaces. */
 const applications = (n: number) => Array.from({ length: n }, (_, i) => application(`team-${i % 50}`, `app-${i}`)).join("");
 
-// Kubernetes does not validate the name in an owner reference, which becomes the workload's name.
-const oddPod = JSON.stringify({
-  apiVersion: "v1",
-  kind: "Pod",
-  spec: { containers: [{ name: "app", image: "app" }] },
-  metadata: {
-    name: "odd",
-    namespace: "shop",
-    ownerReferences: [{ apiVersion: "v1", kind: "App", name: markup, uid: "1", controller: true }],
-  },
+// Istio validates neither the paths nor the principals of a policy. The principal becomes a client, because its namespace is missing.
+const oddPolicy = policy("shop", "api", {
+  rules: [
+    {
+      from: [{ source: { principals: [`cluster.local/ns/other/sa/${markup}`] } }],
+      to: [{ operation: { methods: ["POST"], paths: [`/${markup}`] } }],
+    },
+  ],
 });
-const oddPolicy = policy("shop", "api", { rules: [{ to: [{ operation: { methods: ["POST"], paths: [`/${markup}`] } }] }] });
 
 async function assertInView(page: Page, locator: Locator): Promise<void> {
   const box = await locator.boundingBox();
@@ -90,8 +87,8 @@ test("one deny-all policy is one item that lists every host and client", async (
 });
 
 test("names with markup stay text", async (t) => {
-  const base = save("odd.json", application("shop", "api") + oddPod);
-  const head = save("odd-head.json", application("shop", "api") + oddPolicy + oddPod);
+  const base = save("odd.json", application("shop", "api"));
+  const head = save("odd-head.json", application("shop", "api") + oddPolicy);
   const accepted = save(
     "accepted/a.yaml",
     JSON.stringify({
@@ -101,18 +98,18 @@ test("names with markup stay text", async (t) => {
       requests: [{ host: "api.shop.svc.cluster.local" }],
     }),
   );
-  const many = save("odd-many.json", applications(80) + application("shop", "api") + oddPolicy + oddPod);
+  const many = save("odd-many.json", applications(80) + application("shop", "api") + oddPolicy);
   const diff = ["diff", base, head, "--fail-on", "lost"];
   for (const [args, selector] of [
     [["access", "-f", head], ".inspector"],
-    [["access", "-f", many, "--from", "shop/odd"], "main"],
+    [["access", "-f", many], "main"],
     [diff, ".rows"],
     [[...diff, "--accepted", dirname(accepted)], "#accepted-changes"],
   ] as const) {
     const page = await open(t, report("html", [...args, "--inject", "all"]), { viewport: { width: 400, height: 800 } });
     if (selector === ".inspector") await page.getByLabel("Show access").selectOption("To api.shop:80");
     const text = (await page.locator(selector).allTextContents()).join("\n");
-    assert.ok(text.includes(`shop/${markup}`) && text.includes(`POST /${markup}`), `${args.join(" ")}: ${text.slice(0, 500)}`);
+    assert.ok(text.includes(`other/sa/${markup}`) && text.includes(`POST /${markup}`), `${args.join(" ")}: ${text.slice(0, 500)}`);
     assert.equal(await page.locator("img").count(), 0);
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 400);
   }
