@@ -5,9 +5,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
-// The rule needs no kind to be complete: an invalid proxy.istio.io/config annotation itself marks a Pod as unread.
+// The rule does not need every Pod: an invalid proxy.istio.io/config annotation itself marks a Pod as unread.
 var podCannotStart = &Rule{
 	ID: "MA1080", Name: "pod-cannot-start", Severity: result.SeverityError, Since: "0.1.0",
+	Needs: []string{"Namespace"},
 	Run: func(p *Pass) {
 		network, reported := p.Ways.Network(), map[dataplane.StartupKey]bool{}
 		for _, pod := range network.Pods() {
