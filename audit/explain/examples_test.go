@@ -17,7 +17,8 @@ var shop = meshtest.Namespaces("shop", "edge") + meshtest.MeshConfig("trustDomai
 	meshtest.GatewayWorkload("edge/ingress") +
 	object("Service", "edge/ingress", "selector: {app: ingress}", "ports: [{name: http2, port: 80, targetPort: 8000}]") +
 	object("Gateway", "shop/public", "selector: {app: ingress}", "servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]") +
-	object("VirtualService", "shop/public", "hosts: [shop.example.com]", "gateways: [public]", "http: [{route: [{destination: {host: cart}}]}]")
+	object("VirtualService", "shop/public", "hosts: [shop.example.com]", "gateways: [public]",
+		"http: [{route: [{destination: {host: cart}}]}]")
 
 var (
 	cartService = object("Service", "shop/cart", "selector: {app: cart}", "ports: [{name: http, port: 80, targetPort: 8080}]")
@@ -56,8 +57,9 @@ func gatewayAPI(kind, name string, spec ...string) string {
 }
 
 func istiod(env string) string {
-	return object("Deployment", "istio-system/istiod", "selector: {matchLabels: {app: istiod}}", "template: {metadata: {labels: {app: istiod}}, "+
-		"spec: {containers: [{name: discovery, image: 'istio/pilot:1.31.0', args: [discovery], env: ["+env+"]}]}}")
+	return object("Deployment", "istio-system/istiod", "selector: {matchLabels: {app: istiod}}",
+		"template: {metadata: {labels: {app: istiod}}, "+
+			"spec: {containers: [{name: discovery, image: 'istio/pilot:1.31.0', args: [discovery], env: ["+env+"]}]}}")
 }
 
 // client returns the workload shop/app, which has a readiness probe, with annotations and further fields of its pods.
@@ -113,7 +115,8 @@ var examples = map[dataplane.Reason]example{
 		mesh: shop + object("Sidecar", "shop/own", "egress: [{hosts: [edge/*]}]"), request: webToCart, blames: "Sidecar own",
 	},
 	dataplane.NotCaptured: {
-		mesh: edited(shop, "client: default", "traffic.sidecar.istio.io/excludeOutboundPorts: '80'"), request: webToCart, blames: "Deployment web",
+		mesh:    edited(shop, "client: default", "traffic.sidecar.istio.io/excludeOutboundPorts: '80'"),
+		request: webToCart, blames: "Deployment web",
 	},
 	dataplane.UndeclaredPort: {mesh: edited(shop, "containerPort: 8080", "containerPort: 90"), request: webToCart, blames: "Service cart"},
 
@@ -124,7 +127,9 @@ var examples = map[dataplane.Reason]example{
 		blames: "ServiceEntry api",
 	},
 	dataplane.NoServicePort: {mesh: shop, request: "shop/job http://cart:81", blames: "Service cart"},
-	dataplane.NoEndpoints:   {mesh: edited(shop, "selector: {app: cart}", "selector: {app: none}"), request: jobToCart, blames: "Service cart"},
+	dataplane.NoEndpoints: {
+		mesh: edited(shop, "selector: {app: cart}", "selector: {app: none}"), request: jobToCart, blames: "Service cart",
+	},
 	dataplane.HeadlessTargetPort: {
 		mesh: edited(shop, "selector: {app: cart}", "selector: {app: cart}, clusterIP: None"), request: jobToCart, blames: "Service cart",
 	},
@@ -146,7 +151,9 @@ var examples = map[dataplane.Reason]example{
 		request: viaEdge, blames: "NetworkPolicy office",
 	},
 
-	dataplane.NoListener:    {mesh: edited(shop, "number: 80, name: http", "number: 81, name: http"), request: viaEdge, blames: "Gateway public"},
+	dataplane.NoListener: {
+		mesh: edited(shop, "number: 80, name: http", "number: 81, name: http"), request: viaEdge, blames: "Gateway public",
+	},
 	dataplane.NoFilterChain: {mesh: shop + strict, request: jobToCart, blames: "PeerAuthentication strict"},
 	dataplane.NoRoute:       {mesh: shop, request: "edge/ingress http://blog.example.com", blames: "Gateway public"},
 	dataplane.NoCluster: {
@@ -155,7 +162,9 @@ var examples = map[dataplane.Reason]example{
 	dataplane.NoHealthyUpstream: {
 		mesh: edited(shop, "selector: {app: cart}", "selector: {app: none}"), request: webToCart, blames: "Service cart",
 	},
-	dataplane.RegistryOnly: {mesh: withConfig(shop, "outboundTrafficPolicy: {mode: REGISTRY_ONLY}"), request: webToAPI, blames: "ConfigMap istio"},
+	dataplane.RegistryOnly: {
+		mesh: withConfig(shop, "outboundTrafficPolicy: {mode: REGISTRY_ONLY}"), request: webToAPI, blames: "ConfigMap istio",
+	},
 	dataplane.CapturedByOtherHost: {
 		mesh: shop + external("number: 443, protocol: TCP"), request: "shop/web tls://www.example.org", blames: "ServiceEntry api",
 	},
@@ -184,7 +193,9 @@ var examples = map[dataplane.Reason]example{
 		request: viaEdge,
 	},
 
-	dataplane.DeniedByPolicy: {mesh: shop + object("AuthorizationPolicy", "shop/deny"), request: webToCart, blames: "AuthorizationPolicy deny"},
+	dataplane.DeniedByPolicy: {
+		mesh: shop + object("AuthorizationPolicy", "shop/deny"), request: webToCart, blames: "AuthorizationPolicy deny",
+	},
 	dataplane.InvalidToken: {
 		mesh:    shop + object("RequestAuthentication", "shop/jwt", `jwtRules: [{issuer: a, jwks: '{"keys": [{"kty": "oct", "k": "YQ"}]}'}]`),
 		request: webToCart + " Authorization:Bearer x", blames: "RequestAuthentication jwt",
@@ -200,7 +211,8 @@ var examples = map[dataplane.Reason]example{
 		mesh: shop + tlsTo("cart", "mode: ISTIO_MUTUAL, subjectAltNames: [other]"), request: webToCart, blames: "DestinationRule tls",
 	},
 	dataplane.MTLSWithoutSidecar: {
-		mesh: edited(shop, "tier: api", meshtest.NoSidecar) + tlsTo("cart", "mode: ISTIO_MUTUAL"), request: webToCart, blames: "DestinationRule tls",
+		mesh:    edited(shop, "tier: api", meshtest.NoSidecar) + tlsTo("cart", "mode: ISTIO_MUTUAL"),
+		request: webToCart, blames: "DestinationRule tls",
 	},
 	dataplane.MTLSToExcludedPort: {
 		mesh: edited(shop, "server: default", "traffic.sidecar.istio.io/excludeInboundPorts: '8080'"), request: webToCart,
@@ -211,8 +223,9 @@ var examples = map[dataplane.Reason]example{
 		blames: "DestinationRule tls",
 	},
 	dataplane.DoubleTLS: {
-		mesh: shop + external("number: 443, protocol: TLS") + tlsTo("api.example.org", "mode: SIMPLE"), request: "shop/web https://api.example.org",
-		blames: "DestinationRule tls",
+		mesh:    shop + external("number: 443, protocol: TLS") + tlsTo("api.example.org", "mode: SIMPLE"),
+		request: "shop/web https://api.example.org",
+		blames:  "DestinationRule tls",
 	},
 	dataplane.InvalidTrustRoots: {
 		mesh: shop + gatewayAPI("BackendTLSPolicy", "shop/cart", "targetRefs: [{group: '', kind: Service, name: cart}]",
@@ -261,7 +274,8 @@ var examples = map[dataplane.Reason]example{
 		request: webToAPI, blames: "Service cart",
 	},
 	dataplane.EndpointNotResolved: {
-		mesh:    shop + edited(external("number: 80, protocol: HTTP"), "resolution: DNS", "resolution: DNS, endpoints: [{address: gone.shop.svc}]"),
+		mesh: shop + edited(external("number: 80, protocol: HTTP"), "resolution: DNS",
+			"resolution: DNS, endpoints: [{address: gone.shop.svc}]"),
 		request: webToAPI, blames: "ServiceEntry api",
 	},
 
@@ -282,7 +296,8 @@ var examples = map[dataplane.Reason]example{
 	},
 	dataplane.PlaintextToStrictVM: {mesh: ambientShop + vm + strict, request: "shop/web http://vm.example.org", blames: "WorkloadEntry vm"},
 	dataplane.PlaintextToGuardedVM: {
-		mesh: ambientShop + vm + object("AuthorizationPolicy", "shop/deny"), request: "shop/web http://vm.example.org", blames: "WorkloadEntry vm",
+		mesh:    ambientShop + vm + object("AuthorizationPolicy", "shop/deny"),
+		request: "shop/web http://vm.example.org", blames: "WorkloadEntry vm",
 	},
 
 	dataplane.InjectionRejected: {

@@ -170,7 +170,8 @@ func TestFixMustChangeTheOutcome(t *testing.T) {
 
 func TestOtherCauses(t *testing.T) {
 	https := func(host string) string {
-		return "{port: {number: 80, name: " + host + ", protocol: HTTPS}, tls: {mode: SIMPLE, credentialName: cert}, hosts: [" + host + ".example.com]}"
+		return "{port: {number: 80, name: " + host + ", protocol: HTTPS}, tls: {mode: SIMPLE, credentialName: cert}, hosts: [" +
+			host + ".example.com]}"
 	}
 	for name, c := range map[string]struct {
 		example

@@ -55,7 +55,9 @@ func droppedSettings(port *networking.TrafficPolicy_PortTrafficPolicy, policy, p
 	return dropped
 }
 
-func (p *Pass) reportDroppedSettings(rule *destinationRule, services []*mesh.Service, field string, policy, parent *networking.TrafficPolicy) {
+func (p *Pass) reportDroppedSettings(
+	rule *destinationRule, services []*mesh.Service, field string, policy, parent *networking.TrafficPolicy,
+) {
 	entries := policy.GetPortLevelSettings()
 	entryFor := func(port mesh.Port) int {
 		return slices.IndexFunc(entries, func(e *networking.TrafficPolicy_PortTrafficPolicy) bool {

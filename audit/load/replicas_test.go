@@ -28,7 +28,8 @@ func TestReplicasKeepTheirOwnFields(t *testing.T) {
 	var got []string
 	for _, o := range read.Objects {
 		if pod, ok := o.Obj.(*corev1.Pod); ok {
-			got = append(got, fmt.Sprint(pod.Name, " ", pod.Spec.NodeName, " ", pod.Labels["port"], " ", pod.Spec.Containers[0].Ports[0].ContainerPort))
+			got = append(got, fmt.Sprint(pod.Name, " ", pod.Spec.NodeName, " ", pod.Labels["port"], " ",
+				pod.Spec.Containers[0].Ports[0].ContainerPort))
 			pod.Labels["port"] = "edited"
 		}
 	}

@@ -138,7 +138,8 @@ func BenchmarkTraffic(b *testing.B) {
 	w := newWorkspace(b)
 	w.write(b, "apps.yaml", mesh.String())
 	w.write(b, "traffic.csv", traffic.String())
-	w.write(b, "own.yaml", meshtest.Object("Sidecar", "n0/default", "outboundTrafficPolicy: {mode: REGISTRY_ONLY}", "egress: [{hosts: [./*]}]"))
+	w.write(b, "own.yaml", meshtest.Object("Sidecar", "n0/default", "outboundTrafficPolicy: {mode: REGISTRY_ONLY}",
+		"egress: [{hosts: [./*]}]"))
 	const diff = "diff --on apps.yaml -f own.yaml"
 	w.compare(b, diff+" --traffic traffic.csv", diff, "times-without")
 }
