@@ -119,7 +119,11 @@ func (w *walk) matchedPath(r *request) string {
 
 var pathParameters = regexp.MustCompile(`;[^/]*`)
 
+// mergeSlashes keeps a leading and a trailing slash, so a path of slashes only becomes "//", as in Envoy.
 func mergeSlashes(path string) string {
+	if len(path) > 1 && strings.Trim(path, "/") == "" {
+		return "//"
+	}
 	for strings.Contains(path, "//") {
 		path = strings.ReplaceAll(path, "//", "/")
 	}

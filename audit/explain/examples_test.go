@@ -273,6 +273,11 @@ var examples = map[dataplane.Reason]example{
 			object("VirtualService", "shop/api", "hosts: [api.example.org]", "http: [{"+toCart+"}]"),
 		request: webToAPI, blames: "Service cart",
 	},
+	dataplane.UpgradeOverHTTP2: {
+		mesh: edited(shop, "tier: api", meshtest.NoSidecar, "name: http, port: 80,", "name: http2, port: 80,") +
+			cartRoute(toCart+", headers: {request: {set: {connection: upgrade, upgrade: websocket}}}"),
+		request: webToCart, blames: "Service cart",
+	},
 	dataplane.EndpointNotResolved: {
 		mesh: shop + edited(external("number: 80, protocol: HTTP"), "resolution: DNS",
 			"resolution: DNS, endpoints: [{address: gone.shop.svc}]"),

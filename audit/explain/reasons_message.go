@@ -31,19 +31,29 @@ func invalidRequestCauses(t *traced) (out []result.Cause) {
 			object, field := t.routeObject(r, at)
 			out = append(out, result.Cause{Object: object, Field: field, Text: "this route rewrites the path or the host"})
 		}
-		if r.Call.Protocol != calls.HTTP1 || next.Protocol != calls.HTTP2 || next.Header.Get("Upgrade") == "" {
-			continue
-		}
-		text := nameOf(r.Proxy) + " forwards the request over HTTP/2, and Istio's proxies do not accept an upgrade there"
-		if rule := appliedRule(r); rule != nil {
-			out = append(out, result.Cause{Object: rule.Ref(), Field: rule.Field("spec.trafficPolicy"), Text: text})
-		} else {
-			out = append(out, result.Cause{Object: t.serviceRef(r.Proxy, t.end.Path.Backend().Host), Field: "spec.ports", Text: text})
-		}
 	}
-	return t.orElse(out, func(t *traced) []result.Cause {
+	return t.orElse(append(out, upgradeCauses(t)...), func(t *traced) []result.Cause {
 		return []result.Cause{{Object: t.causes.Owner(t.last.Proxy.Pod), Text: "the proxy of this workload parses the request"}}
 	})
+}
+
+// upgradeCauses names the settings that make a proxy forward an upgrade request over HTTP/2.
+func upgradeCauses(t *traced) (out []result.Cause) {
+	for i := range t.end.Rounds {
+		r := &t.end.Rounds[i]
+		up := r.Branch.Upstream
+		if up == nil || r.Call.Protocol != calls.HTTP1 || up.Request.Protocol != calls.HTTP2 || up.Request.Header.Get("Upgrade") == "" {
+			continue
+		}
+		c := result.Cause{Text: "because of this setting, " + nameOf(r.Proxy) + " forwards the upgrade request over HTTP/2"}
+		if rule := appliedRule(r); rule != nil {
+			c.Object, c.Field = rule.Ref(), rule.Field("spec.trafficPolicy")
+		} else {
+			c.Object, c.Field = t.serviceRef(r.Proxy, t.end.Path.Backend().Host), "spec.ports"
+		}
+		out = append(out, c)
+	}
+	return out
 }
 
 // roundOf returns the round of an Envoy step.

@@ -72,6 +72,7 @@ func init() {
 		dataplane.ProxyProtocolMismatch: {text: proxyProtocolText, causes: proxyProtocolCauses},
 		dataplane.MTLSNotTerminated:     {text: notTerminatedText, causes: notTerminatedCauses},
 		dataplane.OriginalDestination:   {text: originalDestinationText, causes: originalDestinationCauses, mistake: true},
+		dataplane.UpgradeOverHTTP2:      {text: dependsOn, causes: upgradeCauses},
 		dataplane.EndpointNotResolved:   {text: unresolvedText, causes: unresolvedCauses},
 
 		// Authentication and authorization.

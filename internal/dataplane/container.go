@@ -100,6 +100,8 @@ func (app application) problem(f *Flow) Reason {
 		return HeadlessTargetPort
 	case sendsPlaintextHTTP(f) && (expected.tls || expected.external && endpointPort(f.Endpoint) == 443):
 		return PlaintextToTLSPort
+	case f.Protocol == calls.HTTP2 && f.Header.Get("Upgrade") != "":
+		return UpgradeOverHTTP2
 	case app.declaresOthers && !app.declaresPort:
 		return UndeclaredPort
 	}

@@ -103,6 +103,7 @@ const (
 	MTLSNotTerminated     Reason = "MTLSNotTerminated"
 	OriginalDestination   Reason = "OriginalDestination"
 	EndpointNotResolved   Reason = "EndpointNotResolved"
+	UpgradeOverHTTP2      Reason = "UpgradeOverHTTP2"
 )
 
 // Reasons for outcomes in meshes with several clusters.
@@ -160,6 +161,7 @@ var outcomes = map[Reason]struct {
 	RequestTimeout:      {Rejected, "an injected delay exceeds the timeout of an earlier proxy"},
 	MTLSNotTerminated:   {Rejected, "the server's sidecar passes Istio mTLS to the application"},
 	OriginalDestination: {Rejected, "a route to a headless Service sends the request to the address that the client requested"},
+	UpgradeOverHTTP2:    {Unknown, "whether the application accepts a protocol upgrade, such as WebSocket, over HTTP/2 (RFC 8441)"},
 	EndpointNotResolved: {Rejected, "the DNS name of the endpoint does not resolve"},
 
 	PlaintextToStrictVM:  {Rejected, "plaintext to a virtual machine whose sidecar requires mutual TLS"},

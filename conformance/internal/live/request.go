@@ -68,6 +68,14 @@ func (m *Mesh) Send(ctx context.Context, requests []Request) error {
 		})
 	}
 	group.Wait()
+	// An invalid HTTP/2 request closes a connection that other requests share, so each failure is repeated alone.
+	for i := range requests {
+		if seen := &requests[i].Observed; errs[i] == nil && (seen.Status > http.StatusNotFound && seen.Status != http.StatusGatewayTimeout ||
+			cmp.Or(seen.GRPCStatus, "0") != "0") {
+			probes[i] = i + 2*len(requests)
+			errs[i] = m.send(ctx, &requests[i], probes[i])
+		}
+	}
 	time.Sleep(time.Second) // lets Envoy flush its logs
 	logs, err := m.accessLogs()
 	for i := range requests {
