@@ -73,6 +73,8 @@ func (w *walk) parse(hcm *hcmv3.HttpConnectionManager) (r *request, failure *Out
 			return fail(0, upgradeOverHTTP2)
 		case !r.hasValidPath() || !validAuthority(r.authority):
 			return fail(0, "http2.invalid.header.field")
+		case c.FromProxy && (c.Header.Get("Keep-Alive") != "" || c.Header.Get("Proxy-Connection") != ""):
+			return fail(0, "http2.invalid.header.field") // a route added a header that HTTP/2 forbids (RFC 9113, section 8.2.2)
 		case tooLarge || tooMany:
 			return fail(0, "http2.too_many_headers")
 		case underscore:

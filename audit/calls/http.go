@@ -55,7 +55,8 @@ type chosen struct {
 
 // perFilter is the most specific configuration that a route has for a filter.
 func (c *chosen) perFilter(name string) *anypb.Any {
-	for _, configs := range []map[string]*anypb.Any{c.route.GetTypedPerFilterConfig(), c.host.GetTypedPerFilterConfig(), c.config.GetTypedPerFilterConfig()} {
+	for _, configs := range []map[string]*anypb.Any{c.route.GetTypedPerFilterConfig(), c.host.GetTypedPerFilterConfig(),
+		c.config.GetTypedPerFilterConfig()} {
 		if config := configs[name]; config != nil {
 			return config
 		}
@@ -104,7 +105,8 @@ func (w *walk) normalize(hcm *hcmv3.HttpConnectionManager, routes *table, r *req
 		config = routes.message
 	}
 	w.manageHeaders(hcm, config, r)
-	r.authority, r.ignoresParameters = normalAuthority(hcm, r.authority, w.call.Destination.Port()), config.GetIgnorePathParametersInPathMatching()
+	r.authority, r.ignoresParameters = normalAuthority(hcm, r.authority, w.call.Destination.Port()),
+		config.GetIgnorePathParametersInPathMatching()
 	var problem string
 	switch r.path, problem = normalPath(hcm, r.path, w.proxy.Version); {
 	case problem == normalizationRedirect && !r.grpc:

@@ -102,7 +102,8 @@ func (l *listener) has(filter string, port uint16) bool {
 // proxyProtocol returns the listener's PROXY protocol filters for a port.
 func (l *listener) proxyProtocol(port uint16) (filters []*proxyprotocolv3.ProxyProtocol) {
 	for _, f := range l.message.GetListenerFilters() {
-		if (strings.Contains(f.GetTypedConfig().GetTypeUrl(), ".listener.proxy_protocol.") || strings.HasSuffix(f.GetName(), ".proxy_protocol")) &&
+		if (strings.Contains(f.GetTypedConfig().GetTypeUrl(), ".listener.proxy_protocol.") ||
+			strings.HasSuffix(f.GetName(), ".proxy_protocol")) &&
 			!disabled(f.GetFilterDisabled(), port) {
 			config, _ := unpack(f.GetTypedConfig(), (*proxyprotocolv3.ProxyProtocol)(nil)).(*proxyprotocolv3.ProxyProtocol)
 			filters = append(filters, config)

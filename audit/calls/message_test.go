@@ -16,7 +16,8 @@ import (
 // managed returns a proxy with connection manager settings and routes to the cluster here.
 func managed(t testing.TB, settings, routes string) *Proxy {
 	t.Helper()
-	chains := strings.Replace(manage(""), "normalize_path: true", "normalize_path: true"+strings.ReplaceAll("\n"+settings, "\n", "\n      "), 1)
+	chains := strings.Replace(manage(""), "normalize_path: true", "normalize_path: true"+strings.ReplaceAll("\n"+settings, "\n", "\n      "),
+		1)
 	if routes == "" {
 		routes = "{match: {prefix: /}, route: {cluster: here}}"
 	}

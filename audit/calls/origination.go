@@ -60,7 +60,8 @@ func AlwaysUsesTLS(c *clusterv3.Cluster) bool {
 		return transportOf(matches[len(matches)-1].GetTransportSocket()).tls != nil
 	}
 	t := transportOf(socket)
-	return t.tls != nil || socket != nil && !t.proxyProtocol && !socket.GetTypedConfig().MessageIs((*internalv3.InternalUpstreamTransport)(nil))
+	return t.tls != nil || socket != nil && !t.proxyProtocol &&
+		!socket.GetTypedConfig().MessageIs((*internalv3.InternalUpstreamTransport)(nil))
 }
 
 // serverName returns the SNI. With auto_sni, Envoy's router uses the request's host unless it is an IP address.

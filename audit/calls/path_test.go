@@ -34,6 +34,7 @@ func TestNormalPath(t *testing.T) {
 		{normalize, "/xyz/.%00../abc", ""},
 		{normalize, "/a//b", "/a//b"},
 		{merge, "", ""},
+		{merge, "//", "//"},
 		{merge, "a//b/c", "a/b/c"},
 		{merge, "/a//b/c/", "/a/b/c/"},
 		{merge, "//a/b/c", "/a/b/c"},

@@ -20,7 +20,8 @@ type headerLevel interface {
 }
 
 // rewritten is the request as it leaves the proxy (finalizeRequestHeaders in Envoy's source/common/router/config_impl.cc).
-func (w *walk) rewritten(r *request, to chosen, action *routev3.RouteAction, weight *routev3.WeightedCluster_ClusterWeight, cluster string) Call {
+func (w *walk) rewritten(r *request, to chosen, action *routev3.RouteAction, weight *routev3.WeightedCluster_ClusterWeight,
+	cluster string) Call {
 	out := w.call
 	out.Method, out.Authority, out.Path, out.Header, out.Supplied = r.method, r.authority, r.path, r.outgoingHeader(), r.supplied
 	if to.host.GetIncludeRequestAttemptCount() {
@@ -74,7 +75,8 @@ func (r *request) outgoingHeader() http.Header {
 }
 
 // rewrittenHost returns the new authority, or "" if the route keeps it.
-func (w *walk) rewrittenHost(r *request, out *Call, action *routev3.RouteAction, weight *routev3.WeightedCluster_ClusterWeight, cluster string) string {
+func (w *walk) rewrittenHost(r *request, out *Call, action *routev3.RouteAction, weight *routev3.WeightedCluster_ClusterWeight,
+	cluster string) string {
 	switch {
 	case action.GetHostRewriteHeader() != "":
 		return out.Header.Get(action.GetHostRewriteHeader())

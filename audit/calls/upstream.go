@@ -103,6 +103,13 @@ func (o Outcome) Behind(server Branch, u *Upstream, to Endpoint) Outcome {
 	case u.Connection || u.Request.Protocol == TCP || len(u.Request.TLS) > 0: // what is inside of TLS the proxy does not see
 		out.Status = 0
 		return out
+	case out.Details == UnexpectedProxyHeader && out.Status != 0 && to.TLS == nil: // the server responds in HTTP/1.1
+		out.Flag = ""
+		if u.Request.Protocol != HTTP2 {
+			return out
+		}
+		out.Status, out.Flag = 502, "UPE"
+		return u.replies.mapped(out)
 	case server.Outcome.Fate == NotReached:
 		out.Flag = "UF" // the connection is refused
 	case out.Details == NoClientCertificate || out.Details == WrongClientCertificate:

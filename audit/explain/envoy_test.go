@@ -21,8 +21,9 @@ import (
 )
 
 var (
-	recordings = flag.String("recordings", "../../testdata/envoy", "directory with the meshes and requests that conformance/bin/envoys recorded")
-	agreement  = flag.Float64("agreement", 100, "percentage of the recorded requests that must agree")
+	recordings = flag.String("recordings", "../../testdata/envoy",
+		"directory with the meshes and requests that conformance/bin/envoys recorded")
+	agreement = flag.Float64("agreement", 100, "percentage of the recorded requests that must agree")
 )
 
 // recordedRequest is live.Request of the conformance module.
@@ -168,7 +169,8 @@ func (r *recordedRequest) difference(o *result.Outcome) string {
 func (r *recordedRequest) backendDifference(a *result.Answer) string {
 	seen, suffix := r.Observed.Backend, "|"+a.Subset+"|"+a.Service
 	switch {
-	case len(r.Observed.Clusters) > 0 && !slices.ContainsFunc(r.Observed.Clusters, func(c string) bool { return strings.HasSuffix(c, suffix) }):
+	case len(r.Observed.Clusters) > 0 && !slices.ContainsFunc(r.Observed.Clusters,
+		func(c string) bool { return strings.HasSuffix(c, suffix) }):
 		return "backend " + a.Service + " " + a.Subset
 	case a.Request == nil || seen.Path == "":
 		return ""
@@ -186,7 +188,8 @@ func (r *recordedRequest) backendDifference(a *result.Answer) string {
 	}
 	for name := range r.Headers {
 		name = strings.ToLower(name)
-		if _, predicted := a.Request.Headers[name]; !predicted && seen.Headers[name] != "" && a.Request.Path != "" && !strings.HasPrefix(name, "x-forwarded-") {
+		if _, predicted := a.Request.Headers[name]; !predicted && seen.Headers[name] != "" && a.Request.Path != "" &&
+			!strings.HasPrefix(name, "x-forwarded-") {
 			return "no header " + name
 		}
 	}

@@ -71,7 +71,8 @@ func timeoutCauses(t *traced) (out []result.Cause) {
 	for i, r := range []*follow.Round{t.last, t.roundOf(t.step.Waiting())} {
 		if at := r.Branch.At(calls.Route); at != nil && at.Message != nil {
 			object, field := t.routeObject(r, at)
-			out = append(out, result.Cause{Object: object, Field: field, Text: []string{"this route injects the delay", "this route sets the timeout"}[i]})
+			out = append(out, result.Cause{Object: object, Field: field,
+				Text: []string{"this route injects the delay", "this route sets the timeout"}[i]})
 		}
 	}
 	return t.orElse(out, decidingObject)

@@ -85,7 +85,8 @@ func (n *Network) upstream(f *Flow, step *Step, endpoint *calls.Endpoint) (Hop, 
 // misdirected reports whether a sidecar routed a request for another host to a headless Service. Its cluster has no endpoints
 // of its own, so the connection goes to the address of that other host.
 func (n *Network) misdirected(f *Flow) bool {
-	if f.At != nil || f.Origin == nil || f.Origin.Flow.Via != calls.Outbound || f.Request.Host == "" || literalAddress(f.Request.Host).IsValid() ||
+	if f.At != nil || f.Origin == nil || f.Origin.Flow.Via != calls.Outbound || f.Request.Host == "" ||
+		literalAddress(f.Request.Host).IsValid() ||
 		f.Origin.Envoy.Upstream.Cluster.GetType() != clusterv3.Cluster_ORIGINAL_DST || !calls.OfMesh(f.Endpoint.TLS) {
 		return false
 	}

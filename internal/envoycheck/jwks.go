@@ -56,7 +56,8 @@ func usableKey(value any) bool {
 	case "EC":
 		for name, curve := range namedCurves {
 			if crv := text("crv"); (crv == name || crv == "") && allows(curve.algorithm) {
-				if _, err := curve.NewPublicKey(slices.Concat([]byte{4}, padded(decoded("x"), curve.size), padded(decoded("y"), curve.size))); err == nil {
+				if _, err := curve.NewPublicKey(slices.Concat([]byte{4}, padded(decoded("x"), curve.size),
+					padded(decoded("y"), curve.size))); err == nil {
 					return true
 				}
 			}

@@ -45,7 +45,8 @@ func at(value any, path ...string) string {
 	return text
 }
 
-// adapt makes istiod's resources run on upstream Envoy, and adds an access log. It removes Istio's own filters, and imitates its ALPN filter.
+// adapt makes istiod's resources run on upstream Envoy, and adds an access log.
+// It removes Istio's own filters, and imitates its ALPN filter.
 func adapt(all *discovery.DeltaDiscoveryResponse, logFile string) error {
 	text, err := protojson.Marshal(all)
 	if err != nil {

@@ -76,7 +76,8 @@ func Start(ctx context.Context, o Options, objects []mesh.Object, proxies []*sen
 	if err := m.addHosts(objects, proxies); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(m.addServices(objects), replaceResolver(o.Dir, m.names), m.startApplication("internet", m.internet, 80, 443)); err != nil {
+	if err := errors.Join(m.addServices(objects), replaceResolver(o.Dir, m.names),
+		m.startApplication("internet", m.internet, 80, 443)); err != nil {
 		return nil, err
 	}
 	for _, p := range m.pods {

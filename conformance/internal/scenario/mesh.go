@@ -68,8 +68,9 @@ func join(items ...string) string {
 
 var apiVersions = map[string]string{
 	"Service": "v1", "Deployment": "apps/v1", "EnvoyFilter": "networking.istio.io/v1alpha3",
-	"PeerAuthentication": "security.istio.io/v1", "RequestAuthentication": "security.istio.io/v1", "AuthorizationPolicy": "security.istio.io/v1",
-	"Gateway": "networking.istio.io/v1", "VirtualService": "networking.istio.io/v1", "DestinationRule": "networking.istio.io/v1",
+	"PeerAuthentication": "security.istio.io/v1", "RequestAuthentication": "security.istio.io/v1",
+	"AuthorizationPolicy": "security.istio.io/v1",
+	"Gateway":             "networking.istio.io/v1", "VirtualService": "networking.istio.io/v1", "DestinationRule": "networking.istio.io/v1",
 	"ServiceEntry": "networking.istio.io/v1",
 }
 
