@@ -189,6 +189,19 @@ envoy-conformance: conformance-build ## Compare the request simulation with real
 	  -bootstrap "$$($(GO) list -m -f '{{.Dir}}' istio.io/istio)/tools/packaging/common/envoy_bootstrap.json"
 	$(GO) test -vet=off -count=1 -v -run TestEnvoyRecordings ./audit/explain -recordings $(CURDIR)/conformance/bin/envoy-seeds -agreement 99.5
 
+.PHONY: proxy-memory proxy-memory-fit
+proxy-memory: conformance-build ## Measure real Envoys again and fit the proxy memory model (needs root and ENVOY=BINARY)
+	set -e; for set in fitted unseen; do \
+	  rm -rf bin/shapes; $(GO) run ./internal/proxymem/cmd internal/proxymem/testdata/$$set.jsonl bin/shapes; \
+	  (cd conformance && bin/envoys -memory -envoy '$(abspath $(ENVOY))' \
+	    -bootstrap "$$($(GO) list -m -f '{{.Dir}}' istio.io/istio)/tools/packaging/common/envoy_bootstrap.json" ../bin/shapes/*) > bin/$$set.jsonl; \
+	  mv bin/$$set.jsonl internal/proxymem/testdata/; done
+	$(MAKE) proxy-memory-fit
+
+proxy-memory-fit: ## Fit the proxy memory model to the recorded measurements, and print its errors
+	$(GO) test -vet=off -count=1 -v -run TestFit ./internal/proxymem -update
+	$(GO) test -vet=off -count=1 -v -run TestUnseenMeshes ./internal/proxymem
+
 conformance-record: ## Record istiod's output for make test (testdata/oracle, regressions, multicluster)
 	conformance/record.sh 1 $(SEEDS)
 	conformance/record-clusters.sh

@@ -51,7 +51,7 @@ func (e entries) add(rest string, bytes int64) *entry {
 
 // add counts a view's proxies: what those of a scope share, and what each group
 // has beside it, is without, or has in other sizes.
-func (l *ledger) add(view *mesh.View, p *xds.Projection) {
+func (l *ledger) add(view *mesh.View, p *xds.Projection, rates []memoryRates) {
 	services := make([]*result.Service, len(p.Services)) // nil: no scope has it yet
 	counted := make([]int, len(services))                // the last scope of which the proxies were counted, from 1
 	for i, s := range p.Scopes {
@@ -62,11 +62,13 @@ func (l *ledger) add(view *mesh.View, p *xds.Projection) {
 		}
 		rest, subscribes := entries{}, s.Groups[0].Members[0].DiscoversWorkloads()
 		for _, fan := range s.Fans {
+			rate := rates[i][fan.Type]
 			for j, id := range fan.Services {
 				if services[id] == nil {
 					services[id] = l.service(view, p.Services[id])
 				}
 				services[id].Total += fan.Bytes[j] * int64(proxies)
+				services[id].MemoryBytes += fan.Bytes[j] * rate
 				if counted[id] != i+1 {
 					counted[id] = i + 1
 					services[id].Proxies += proxies
@@ -212,6 +214,7 @@ func (l *ledger) lists() ([]result.Service, []result.Remainder) {
 	var services []result.Service
 	for _, f := range l.services {
 		f.Bytes = mean(f.Total, f.Proxies)
+		f.MemoryBytes /= 1000 // see memoryRates
 		services = append(services, *f)
 	}
 	slices.SortFunc(services, func(x, y result.Service) int {

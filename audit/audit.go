@@ -253,6 +253,7 @@ func sortProxies(list []result.Proxy) {
 type assembly struct {
 	out     *result.Audit
 	ledger  *ledger
+	memory  memoryLedger
 	members [][]*mesh.Proxy      // of out.Groups
 	objects map[objectKey]uint32 // indexes in out.Objects; nil: without details
 	sizes   bool                 // Options.Sizes
@@ -286,7 +287,9 @@ func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.Re
 		groups += len(s.Groups)
 	}
 	a.out.Groups, a.members = slices.Grow(a.out.Groups, groups), slices.Grow(a.members, groups)
-	for _, s := range p.Scopes {
+	rates := make([]memoryRates, len(p.Scopes))
+	for i, s := range p.Scopes {
+		rates[i] = a.memory.add(s, len(a.out.Groups))
 		s.ID = fmt.Sprintf("s%d", len(a.out.Scopes)+1)
 		renumber(&s.Resources)
 		for _, g := range s.Groups {
@@ -301,7 +304,7 @@ func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.Re
 		}
 		a.out.Scopes, a.excluded[s.ID] = append(a.out.Scopes, s.Scope), s.ListenerExclusions()
 	}
-	a.ledger.add(view, p)
+	a.ledger.add(view, p, rates)
 }
 
 // finish tells the proxies and the totals, and sorts all lists.
@@ -314,9 +317,13 @@ func (a *assembly) finish(m *mesh.Mesh) {
 	out.Proxies = make([]result.Proxy, 0, proxies)
 	for i := range out.Groups {
 		g := &out.Groups[i]
-		for _, p := range a.members[i] {
+		memory := a.memory.ofMembers[i]
+		for j, p := range a.members[i] {
 			proxy := proxyOf(p)
-			proxy.Group = g.ID
+			if proxy.Group = g.ID; memory != nil {
+				proxy.Memory = memory[j]
+				out.Mesh.Totals.MemoryBytes += memory[j].StartBytes
+			}
 			out.Proxies = append(out.Proxies, proxy)
 		}
 		n := int64(g.Proxies)

@@ -42,6 +42,7 @@ Conditions for --fail-on:
   gained        Proxy configuration is added.
   changed       Proxy configuration is modified or moved.
   bytes>10%     The configuration of any proxy grows by more than this percentage, or a size such as 200KiB.
+  memory>10%    The start-up memory of any proxy grows by more than this percentage, or a size such as 20MiB.
   istiod>5%     The total configuration of all proxies grows by more than this percentage or size.
   any           There is any difference.
   never         Never matches. Use it to report differences without failing.
@@ -162,7 +163,7 @@ func newDiffCommand(g *global) *cobra.Command {
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")
 	fixedCompletion(cmd, "show", "summary", "all")
 	fixedCompletion(cmd, "fail-on", "lost", "rerouted", "admitted", "gained", "changed", "any", "unsafe-order",
-		"finding", "never", "bytes>10%", "bytes>200KiB", "istiod>5%")
+		"finding", "never", "bytes>10%", "bytes>200KiB", "memory>10%", "istiod>5%")
 	return cmd
 }
 

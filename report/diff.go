@@ -53,6 +53,9 @@ func Diff(out io.Writer, d *result.Diff, o DiffOptions) error {
 	w.timeouts()
 	w.accepted()
 	w.findings()
+	if text := memoryChangeText(d.Summary.Memory); text != "" {
+		w.Section(text)
+	}
 	if w.short {
 		w.order()
 		w.restarts()

@@ -92,6 +92,9 @@ func (m *markdown) unfold(summary string, entries []string) {
 
 // changes lists the changes to the proxy configuration under their total size.
 func (m *markdown) changes() {
+	if text := memoryChangeText(m.view.Summary.Memory); text != "" {
+		m.add("\n" + plain(text) + "\n")
+	}
 	var entries []string
 	for _, b := range m.view.blocks() {
 		entries = append(entries, m.block(b))

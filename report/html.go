@@ -119,7 +119,7 @@ func (v *diffView) changesSection() htmlreport.Section {
 			table.Add(kind, htmlreport.Text(describe(c)), htmlreport.Int(b.audience.Proxies), cause)
 		}
 	}
-	return table.Section(v.costText())
+	return table.Section(strings.TrimSpace(v.costText() + " " + memoryChangeText(v.Summary.Memory)))
 }
 
 func (v *diffView) oneSidedSection(title string, list []result.OneSided) htmlreport.Section {

@@ -39,6 +39,7 @@ func Proxy(out io.Writer, a *result.Audit, p *result.Proxy, o ProxyOptions) erro
 	}
 	w.Text("Scope: " + scope)
 	w.Text(resourceCounts(g) + "; " + bytesText(g.Bytes.Total) + " in total")
+	printProxyMemory(w, a, p.Memory)
 	if p.Kind == result.Waypoint && o.Type == "" && o.Host == "" {
 		printWaypointServices(w, s)
 	}

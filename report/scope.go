@@ -57,6 +57,7 @@ func Scope(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	t := a.Mesh.Totals
 	w.Text(fmt.Sprintf("A full push from istiod to %s sends %s, including %s.",
 		count(t.Connections, "proxy", "proxies"), bytesText(t.Bytes), count(int(t.EndpointRows), "endpoint", "endpoints")))
+	printMeshMemory(w, &a.Mesh)
 	w.Text("To check the mesh for problems, run: kubectl mesh-audit lint")
 	idle(w, a.Idle, o.All)
 	printIncomplete(w, a.Diagnostics, nil, o.All)
@@ -124,6 +125,7 @@ type row struct {
 	bytes                                 result.Bytes // in a wide table only
 	proxies                               int
 	total                                 int64
+	memory                                int64 // of the largest proxy
 }
 
 // scopeLabel names the scope of a kind of proxy for display.
@@ -135,9 +137,10 @@ func scopeLabel(kind string, s *result.Scope) string {
 }
 
 func groupRowsOf(a *result.Audit, wide bool) []row {
-	first := map[string]*result.Proxy{}
+	first, memory := map[string]*result.Proxy{}, map[string]int64{}
 	for i := range a.Proxies {
-		if p := &a.Proxies[i]; first[p.Group] == nil {
+		p := &a.Proxies[i]
+		if memory[p.Group] = max(memory[p.Group], p.Memory.StartBytes); first[p.Group] == nil {
 			first[p.Group] = p
 		}
 	}
@@ -167,6 +170,7 @@ func groupRowsOf(a *result.Audit, wide bool) []row {
 			rows = append(rows, r)
 		}
 		rows[at].proxies += g.Proxies
+		rows[at].memory = max(rows[at].memory, memory[g.ID])
 		rows[at].total += g.Bytes.Total * int64(g.Proxies)
 	}
 	slices.SortStableFunc(rows, func(x, y row) int {
@@ -185,7 +189,7 @@ func noProxies(a *result.Audit) string {
 }
 
 // narrow is the width below which the table of proxies has fewer columns.
-const narrow = 114
+const narrow = 123
 
 func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	all := groupRowsOf(a, o.Wide)
@@ -201,7 +205,7 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 		w.Text(noProxies(a))
 		return
 	}
-	rows := [][]string{{"PROXIES", "WORKLOAD", "LISTENERS", "ROUTES", "CLUSTERS", "ENDPOINTS", "BYTES/PROXY", "TOTAL", "SCOPE"}}
+	rows := [][]string{{"PROXIES", "WORKLOAD", "LISTENERS", "ROUTES", "CLUSTERS", "ENDPOINTS", "BYTES/PROXY", "TOTAL", "MEMORY", "SCOPE"}}
 	types := result.Types
 	if !slices.ContainsFunc(all, func(r row) bool { return r.counts.WDS > 0 }) {
 		types = types[:slices.Index(types, "wds")]
@@ -211,7 +215,7 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 		for _, t := range types {
 			rows[0] = append(rows[0], strings.ToUpper(t))
 		}
-		rows[0] = append(rows[0], "TOTAL", "SCOPE", "KIND", "REVISION", "VERSION")
+		rows[0] = append(rows[0], "TOTAL", "MEMORY", "SCOPE", "KIND", "REVISION", "VERSION")
 	}
 	for _, r := range shown {
 		cells := []string{fmt.Sprint(r.proxies), r.where, fmt.Sprint(r.counts.LDS), fmt.Sprint(r.counts.RDS),
@@ -224,7 +228,7 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 				cells = append(cells, fmt.Sprint(*r.bytes.Of(t)))
 			}
 		}
-		cells = append(cells, bytesText(r.total), r.scope)
+		cells = append(cells, bytesText(r.total), memoryCell(r.memory), r.scope)
 		if o.Wide {
 			cells = append(cells, r.kind, r.revision, r.version)
 		}
@@ -232,7 +236,7 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	}
 	if !o.Wide && o.tableWidth() > 0 && o.Width < narrow {
 		for i, r := range rows { // without listeners, routes and endpoint rows
-			rows[i] = []string{r[0], r[1], r[4], r[6], r[7], r[8]}
+			rows[i] = []string{r[0], r[1], r[4], r[6], r[7], r[8], r[9]}
 		}
 	}
 	if len(a.Mesh.Clusters) > 0 {
@@ -285,9 +289,9 @@ func fit(rows []row, o ScopeOptions) {
 	if o.tableWidth() == 0 || o.Wide {
 		return
 	}
-	room := o.Width - 74 // for both columns; the others take the rest
+	room := o.Width - 83 // for both columns; the others take the rest
 	if o.Width < narrow {
-		room = o.Width - 44
+		room = o.Width - 53
 	}
 	const scope = 10 // columns at the least
 	longest := len("WORKLOAD")

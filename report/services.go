@@ -24,7 +24,7 @@ func Fanout(out io.Writer, a *result.Audit, o ScopeOptions) error {
 // services writes the n heaviest services; rest asks for what no single service
 // accounts for, and the sum.
 func services(w *textui.Printer, a *result.Audit, n, width int, title string, rest bool) {
-	rows := [][]string{{title, "ADDRESSES", "PROXIES", "BYTES/PROXY", "TOTAL"}}
+	rows := [][]string{{title, "ADDRESSES", "PROXIES", "BYTES/PROXY", "TOTAL", "TOTAL MEMORY"}}
 	all := a.Services
 	if !rest { // istiod's own is nothing that one could trim
 		all = slices.DeleteFunc(slices.Clone(all), func(s result.Service) bool { return s.Istiod })
@@ -39,23 +39,26 @@ func services(w *textui.Printer, a *result.Audit, n, width int, title string, re
 			name += " (istiod)"
 		}
 		if width > 0 {
-			room := max(20, width-44)
+			room := max(20, width-58)
 			if textui.Width(name) > room {
 				name = strings.Replace(name, ".svc.cluster.local", "", 1)
 			}
 			name = shorten(Clean(name), room)
 		}
-		rows = append(rows, []string{name, fmt.Sprint(s.Addresses), fmt.Sprint(s.Proxies), bytesText(s.Bytes), bytesText(s.Total)})
+		rows = append(rows, []string{
+			name, fmt.Sprint(s.Addresses), fmt.Sprint(s.Proxies), bytesText(s.Bytes), bytesText(s.Total), memoryCell(s.MemoryBytes),
+		})
 	}
 	left := all[len(shown):]
-	var leftBytes int64
+	var leftBytes, leftMemory int64
 	for _, s := range left {
 		leftBytes += s.Total
+		leftMemory += s.MemoryBytes
 	}
 	more := "... and " + count(len(left), "more service", "more services")
 	if rest {
 		if len(left) > 0 {
-			rows = append(rows, []string{more + " (--all)", "", "", "", bytesText(leftBytes)})
+			rows = append(rows, []string{more + " (--all)", "", "", "", bytesText(leftBytes), memoryCell(leftMemory)})
 		}
 		rows = append(rows, remainderRows(a)...)
 	}
@@ -69,10 +72,10 @@ func services(w *textui.Printer, a *result.Audit, n, width int, title string, re
 func remainderRows(a *result.Audit) [][]string {
 	var rows [][]string
 	for _, r := range a.Remainder {
-		rows = append(rows, []string{"(" + r.Name + ")", "-", fmt.Sprint(r.Proxies), bytesText(r.Bytes), bytesText(r.Total)})
+		rows = append(rows, []string{"(" + r.Name + ")", "-", fmt.Sprint(r.Proxies), bytesText(r.Bytes), bytesText(r.Total), "-"})
 	}
 	t := a.Mesh.Totals
-	return append(rows, []string{"(total)", "-", fmt.Sprint(t.Connections), bytesText(meanOf(t)), bytesText(t.Bytes)})
+	return append(rows, []string{"(total)", "-", fmt.Sprint(t.Connections), bytesText(meanOf(t)), bytesText(t.Bytes), memoryCell(t.MemoryBytes)})
 }
 
 // remainderLine tells in one line what is left beside the services that one could

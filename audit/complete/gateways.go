@@ -134,6 +134,9 @@ func (c *completer) deploy(g item[*gatewayv1.Gateway], kind string, deployment *
 		service, bad = patched(service, overlay.Data["service"])
 		unfit("service")
 	}
+	if proxy, _ := snapshot.FindProxyContainer(&deployment.Spec.Template.Spec); proxy != nil && kind == result.Router {
+		c.setDefaultLimits(&deployment.Spec.Template.ObjectMeta, proxy, revision)
+	}
 	c.add(deployment, g.source)
 	c.add(service, g.source)
 	c.services = append(c.services, item[*corev1.Service]{service, g.source})

@@ -109,6 +109,9 @@ func (c *completer) inject(pod *corev1.Pod, workload, revision string) {
 		k.Args = []string{"proxy", role, "--domain", "$(POD_NAMESPACE).svc.cluster.local"}
 	}
 	c.environment(pod, k, workload, revision, gateway)
+	if !gateway {
+		c.setSidecarLimits(&pod.ObjectMeta, k, revision)
+	}
 	if !gateway && slices.Contains(k.Env, corev1.EnvVar{Name: hboneVariable, Value: "true"}) {
 		set(&pod.Labels, "networking.istio.io/tunnel", "http") // AMB-9
 	}

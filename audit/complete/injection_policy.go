@@ -9,13 +9,16 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 )
 
+// injectorConfigMap is followed by the revision, if there is one.
+const injectorConfigMap = "istio-sidecar-injector"
+
 // injectsOnlyOnRequest reports whether every injector in the input has the policy "disabled" (global.proxy.autoInject).
 // A pod then gets a sidecar only if it asks for one (Istio pkg/kube/inject/inject.go, injectRequired).
 func injectsOnlyOnRequest(inputs ...*load.Result) bool {
 	disabled, injectors := 0, 0
 	for _, r := range inputs {
 		for _, o := range r.Objects {
-			if cm, ok := o.Obj.(*corev1.ConfigMap); ok && strings.HasPrefix(cm.Name, "istio-sidecar-injector") {
+			if cm, ok := o.Obj.(*corev1.ConfigMap); ok && strings.HasPrefix(cm.Name, injectorConfigMap) {
 				var config struct{ Policy string }
 				if injectors++; yaml.Unmarshal([]byte(cm.Data["config"]), &config) == nil && config.Policy == "disabled" {
 					disabled++

@@ -39,8 +39,9 @@ type meshFacts struct {
 	domain  string // DNS suffix of Services
 	cni     cniSettings
 
-	injectByDefault bool // sidecarInjectorWebhook.enableNamespacesByDefault
-	injectOnRequest bool // see injectsOnlyOnRequest
+	injectByDefault bool                           // sidecarInjectorWebhook.enableNamespacesByDefault
+	injectOnRequest bool                           // see injectsOnlyOnRequest
+	proxyLimits     map[string]corev1.ResourceList // see injectorLimits
 }
 
 // findMesh reads them from the istiod Deployments, the mesh ConfigMaps and the
@@ -89,7 +90,7 @@ func findMesh(r *load.Result, o snapshot.Overrides) meshFacts {
 	}
 	f.version = cmp.Or(f.version, snapshot.DefaultVersion)
 	f.cluster = cmp.Or(env["CLUSTER_ID"], "Kubernetes")
-	f.injectOnRequest = injectsOnlyOnRequest(r)
+	f.injectOnRequest, f.proxyLimits = injectsOnlyOnRequest(r), injectorLimits(r)
 	f.readGateways(env)
 	f.readAmbient(r, o)
 	f.namespace = "istio-system"

@@ -211,6 +211,7 @@ func (c *comparer) finish() {
 			BaseBytes: p.base.Bytes, HeadBytes: p.head.Bytes, Was: p.was, Cluster: p.head.Cluster,
 		})
 	}
+	out.Summary.Memory = compareMemory(c.base.Audit, c.head.Audit)
 	out.Summary.Istiod = result.Growth{Base: c.base.Mesh.Totals.Bytes, Head: c.head.Mesh.Totals.Bytes}
 	slices.SortFunc(c.entries, func(x, y *entry) int { return compareChanges(&x.change, &y.change) })
 	audiences, counted := map[string]int{}, map[[2]string]bool{}

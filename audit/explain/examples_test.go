@@ -308,6 +308,9 @@ var examples = map[dataplane.Reason]example{
 	dataplane.InjectionRejected: {
 		mesh: edited(shop, "server: default", "traffic.sidecar.istio.io/excludeInboundPorts: 1-9"), request: webToCart, blames: "Deployment cart",
 	},
+	dataplane.ProxyOutOfMemory: {
+		mesh: shop + client("sidecar.istio.io/proxyMemoryLimit: 10Mi", ""), request: "shop/app http://cart", blames: "proxyMemoryLimit",
+	},
 	dataplane.InitContainerBlocked: {
 		mesh: shop + strict + client("sidecar.istio.io/nativeSidecar: 'false'",
 			"initContainers: [{name: i, image: i, args: ['http://cart']}]"),

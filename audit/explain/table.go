@@ -101,6 +101,7 @@ func init() {
 		dataplane.PlaintextToGuardedVM: {text: dependsOn, causes: virtualMachineCauses},
 
 		// The client or the server cannot start or stay ready.
+		dataplane.ProxyOutOfMemory:     {text: startupText, causes: startupCauses},
 		dataplane.InjectionRejected:    {text: startupText, causes: startupCauses},
 		dataplane.InitContainerBlocked: {text: startupText, causes: startupCauses},
 		dataplane.NoClusterDNS:         {text: startupText, causes: startupCauses},

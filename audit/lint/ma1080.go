@@ -16,7 +16,7 @@ var podCannotStart = &Rule{
 				continue
 			}
 			for _, problem := range network.StartupProblems(pod) {
-				if !reported[problem.Key()] {
+				if !reported[problem.Key()] && problem.Reason != dataplane.ProxyOutOfMemory { // see MA4006
 					reported[problem.Key()] = true
 					p.Report(startupFinding(problem))
 				}

@@ -119,6 +119,7 @@ var Rules = []*Rule{
 	gatewayUnfiltered,
 	portSniffed,
 	overBudget,
+	proxyOutOfMemory,
 }
 
 // Find returns the rule with an id or a name; nil: there is none.

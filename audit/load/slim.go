@@ -32,7 +32,7 @@ func decodeRunning(it *item, pod *corev1.Pod, last *replicaTemplate) bool {
 func slim(list []corev1.Container, proxy *corev1.Container) []corev1.Container {
 	for i := range list {
 		if c := &list[i]; c != proxy {
-			c.Command, c.Args, c.Env = nil, nil, nil
+			c.Command, c.Args, c.Env, c.Resources.Limits = nil, nil, nil, nil
 		}
 	}
 	return slices.Clone(list)

@@ -225,6 +225,7 @@ func (l *laying) injectsAnew(namespace string) bool {
 
 func sameInjection(a, b *snapshot.Pod) bool {
 	same := maps.Equal(a.Annotations, b.Annotations) && sameProxy(a.Proxy, b.Proxy) && a.HostNetwork == b.HostNetwork
+	same = same && (a.ProxyLimits == nil || b.ProxyLimits == nil || *a.ProxyLimits == *b.ProxyLimits)
 	for _, label := range []string{"sidecar.istio.io/inject", "istio.io/rev"} {
 		same = same && a.Labels[label] == b.Labels[label]
 	}

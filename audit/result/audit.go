@@ -49,6 +49,8 @@ type Totals struct {
 	Connections  int   `json:"connections"`
 	EndpointRows int64 `json:"endpointRows"` // endpoints sent, summed over all connections
 	Bytes        int64 `json:"bytes"`        // configuration size, summed over all proxies
+	// Start-up memory, summed over all sidecars and gateways.
+	MemoryBytes int64 `json:"memoryBytes,omitempty"`
 }
 
 // ControlPlane is one istiod revision.
@@ -91,6 +93,8 @@ type Proxy struct {
 	Assumed   bool   `json:"assumed,omitempty"` // true if the pod was synthesized
 	// The cluster ID, if the mesh has several clusters.
 	Cluster string `json:"cluster,omitempty"`
+	// Omitted for waypoints and ztunnel.
+	Memory ProxyMemory `json:"memory,omitzero"`
 }
 
 // Counts are the numbers of xDS resources that one proxy receives, by type.
@@ -164,6 +168,8 @@ type Service struct {
 	Bytes     int64  `json:"bytes"`     // mean size per receiving proxy, rounded down
 	Total     int64  `json:"total"`     // size summed over all proxies
 	Addresses int    `json:"addresses"` // distinct endpoint addresses
+	// Start-up memory for the service, summed over all sidecars and gateways.
+	MemoryBytes int64 `json:"memoryBytes,omitempty"`
 	// True for istiod's own Service, which every proxy receives although applications do not use it.
 	Istiod bool `json:"istiod,omitempty"`
 	// PeerAuthentication mode: STRICT, PERMISSIVE, DISABLE or MIXED; empty if no endpoint has a proxy.

@@ -67,9 +67,10 @@ type DiffSummary struct {
 	// Number of changed resources whose effect cannot be predicted. If it is not 0, the other counts may be too low.
 	Unknown int `json:"unknown,omitempty"`
 	// The smallest size change of any proxy in both meshes; mostGrowth is the largest.
-	LeastGrowth Growth `json:"leastGrowth"`
-	MostGrowth  Growth `json:"mostGrowth"`
-	Istiod      Growth `json:"istiod"` // total configuration size of all proxies, before and after the change
+	LeastGrowth Growth       `json:"leastGrowth"`
+	MostGrowth  Growth       `json:"mostGrowth"`
+	Istiod      Growth       `json:"istiod"` // total configuration size of all proxies, before and after the change
+	Memory      MemoryChange `json:"memory,omitzero"`
 	// Number of changes that remove an xDS resource, virtual host or filter chain.
 	Lost    int `json:"lost"`
 	Gained  int `json:"gained"`

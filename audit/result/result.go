@@ -97,6 +97,8 @@ type Resource struct {
 	// Message is the read-only Envoy message, if the audit retained it. Proxies share messages, so
 	// tracing tags and operation names can be those of another workload.
 	Message any `json:"-"`
+	// Objects are set for clusters and route configurations.
+	Objects EnvoyObjects `json:"-"`
 }
 
 // Divide tells what the resource's bytes are sent for: add gets the host name of each

@@ -17,6 +17,7 @@ const (
 	keyProxy
 	keyStartup
 	keyChecks
+	keyLimits
 )
 
 func portsKey(list []snapshot.ContainerPort) []byte {

@@ -352,7 +352,12 @@ func pod(c *coder, p *snapshot.Pod) {
 	if c.format >= 10 {
 		sharedOptional(c, &p.Startup, keyStartup, podStartup)
 		sharedOptional(c, &p.Checks, keyChecks, podChecks)
+		sharedOptional(c, &p.ProxyLimits, keyLimits, proxyLimits)
 	}
+}
+
+func proxyLimits(c *coder, l *snapshot.ProxyLimits) {
+	c.row(&l.CPU, &l.Memory, &l.CPUOrigin, &l.MemoryOrigin)
 }
 
 func ports(c *coder, v *[]snapshot.ContainerPort) {

@@ -15,12 +15,13 @@ type interner struct {
 
 	startups map[string]*PodStartup
 	checks   map[string]*PodChecks
+	limits   map[ProxyLimits]*ProxyLimits
 }
 
 func newInterner() interner {
 	return interner{
 		strings: map[string]string{}, sets: map[string]map[string]string{}, configs: map[string]string{},
-		startups: map[string]*PodStartup{}, checks: map[string]*PodChecks{},
+		startups: map[string]*PodStartup{}, checks: map[string]*PodChecks{}, limits: map[ProxyLimits]*ProxyLimits{},
 	}
 }
 

@@ -47,6 +47,7 @@ func (b *Builder) podOf(m *metav1.ObjectMeta, spec *corev1.PodSpec, src result.S
 		Hostname:       strings.Clone(spec.Hostname),
 		Subdomain:      b.intern.string(spec.Subdomain),
 		Proxy:          b.proxyOf(spec),
+		ProxyLimits:    b.proxyLimitsOf(m.Annotations, spec),
 	}
 	for i := range spec.Containers {
 		p.Ports = b.appendPorts(p.Ports, &spec.Containers[i])

@@ -314,6 +314,8 @@ type Pod struct {
 	Proxy               *ProxyContainer // nil: the pod has no Istio proxy
 	Assumed             bool            // made by completion from a workload's template
 
+	// ProxyLimits is nil without a proxy, and in a snapshot of format 9 or less.
+	ProxyLimits *ProxyLimits `json:"-"`
 	// Startup is nil for most pods, and in a snapshot of format 9 or less.
 	Startup *PodStartup `json:",omitempty"`
 	// Checks can be nil. It is not part of the digest, so that an earlier snapshot still equals its manifests.

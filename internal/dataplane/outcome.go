@@ -90,6 +90,7 @@ const (
 	InitContainerBlocked Reason = "InitContainerBlocked"
 	NoClusterDNS         Reason = "NoClusterDNS"
 	NodeDNSUnknown       Reason = "NodeDNSUnknown"
+	ProxyOutOfMemory     Reason = "ProxyOutOfMemory"
 	ProbeFails           Reason = "ProbeFails"
 	ProbeMayBeBlocked    Reason = "ProbeMayBeBlocked"
 	ZtunnelUntrusted     Reason = "ZtunnelUntrusted"
@@ -133,6 +134,7 @@ var outcomes = map[Reason]struct {
 	InitContainerBlocked: {Unreachable, "a pod cannot start, because its init container needs the sidecar"},
 	NoClusterDNS:         {Unreachable, "a pod does not use the cluster's DNS"},
 	NodeDNSUnknown:       {Unknown, "whether the node's resolver knows the name of istiod"},
+	ProxyOutOfMemory:     {Unreachable, "a proxy cannot start within its memory limit"},
 	ProbeFails:           {Unreachable, "a pod is never ready, because its sidecar rejects the kubelet's probe"},
 	ProbeMayBeBlocked:    {Unknown, "whether the network plugin applies NetworkPolicies to the kubelet's probes"},
 	ZtunnelUntrusted:     {Unreachable, "istiod issues no certificates to ztunnel"},

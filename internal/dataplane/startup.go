@@ -47,10 +47,12 @@ var startupChecks = []func(*Network, *Pod) *StartupProblem{
 	(*Network).checkSidecarProbes,
 	(*Network).checkZtunnel,
 	(*Network).checkAmbientProbes,
+	(*Network).checkMemory,
 }
 
 // startupState is shared by the Networks of all clusters.
 type startupState struct {
+	memory     memoryCache
 	problems   map[*snapshot.Pod][]*StartupProblem
 	rejections map[injectionKey]*injector.Rejection
 	checking   bool // all pods are assumed to run, as they are while a check traces a request

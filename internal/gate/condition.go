@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/textui"
 )
 
 // subject is the part of the analysis that a condition depends on.
@@ -16,6 +17,7 @@ const (
 	proxyConfig subject = iota
 	requests
 	findings
+	proxyMemory
 )
 
 // Condition is one value of diff --fail-on.
@@ -66,7 +68,7 @@ var namedConditions = []Condition{
 	{"never", proxyConfig, func(*result.Diff) string { return "" }},
 }
 
-// Parse reads the name of a condition, bytes>AMOUNT or istiod>AMOUNT. AMOUNT is a percentage or a size.
+// Parse reads the name of a condition, bytes>AMOUNT, memory>AMOUNT or istiod>AMOUNT. AMOUNT is a percentage or a size.
 func Parse(text string) (Condition, error) {
 	for _, c := range namedConditions {
 		if c.text == text {
@@ -74,12 +76,23 @@ func Parse(text string) (Condition, error) {
 		}
 	}
 	measure, limit, found := strings.Cut(text, ">")
-	if !found || measure != "bytes" && measure != "istiod" {
-		return Condition{}, errors.New("use " + strings.Join(Names(), ", ") + ", bytes>10%, bytes>200KiB or istiod>5%")
+	if !found || measure != "bytes" && measure != "memory" && measure != "istiod" {
+		return Condition{}, errors.New("use " + strings.Join(Names(), ", ") + ", bytes>10%, bytes>200KiB, memory>10% or istiod>5%")
 	}
 	exceeds, err := parseLimit(limit)
 	if err != nil {
 		return Condition{}, err
+	}
+	if measure == "memory" {
+		return Condition{text, proxyMemory, func(d *result.Diff) string {
+			for _, most := range []result.ProxyGrowth{d.Summary.Memory.MostPercent, d.Summary.Memory.MostBytes} {
+				if exceeds(most.Bytes) {
+					return fmt.Sprintf("the proxy memory of %s grows from %s to %s", most.Workload,
+						textui.Memory(most.Bytes.Base), textui.Memory(most.Bytes.Head))
+				}
+			}
+			return ""
+		}}, nil
 	}
 	if measure == "istiod" {
 		return Condition{text, proxyConfig, func(d *result.Diff) string {

@@ -92,6 +92,8 @@ func (c *Condition) obstacle(d *result.Diff) string {
 		return unknownEffects(d)
 	case c.subject == findings:
 		return d.Findings.NotJudged
+	case c.subject == proxyMemory && d.Summary.Memory.Unknown:
+		return "a saved report has no memory estimates. Save it again with this version of mesh-audit"
 	case c.subject != requests:
 		return ""
 	case d.Summary.Proxies+d.Summary.Added == 0:

@@ -9,6 +9,7 @@ import (
 const gatewayDefaults = `
 kind: Deployment
 serviceAccount: {create: true}
+resources: {limits: {cpu: 2000m, memory: 1024Mi}}
 autoscaling: {enabled: true, minReplicas: 1, maxReplicas: 5}
 labels: {istio.io/dataplane-mode: none}
 podAnnotations: {inject.istio.io/templates: gateway, sidecar.istio.io/inject: "true"}
@@ -50,6 +51,7 @@ func (c *chart) gateway() ([]tree, error) {
 		account = name
 	}
 	proxy := tree{"name": "istio-proxy", "image": "auto", "ports": []any{metricsPort()}, "env": append(envList(env), list(v, "envVarFrom")...)}
+	copyTruthy(proxy, v, "resources")
 	pod := tree{
 		"serviceAccountName": cmp.Or(text(v, "serviceAccount.name"), account),
 		"containers":         append([]any{proxy}, list(v, "additionalContainers")...),
@@ -92,11 +94,11 @@ global: {proxy: {image: proxyv2, clusterDomain: cluster.local}}
 meshConfig: {trustDomain: cluster.local}
 gateways:
   istio-ingressgateway:
-    {autoscaleEnabled: true, autoscaleMin: 1, autoscaleMax: 5, type: LoadBalancer,
+    {autoscaleEnabled: true, autoscaleMin: 1, autoscaleMax: 5, type: LoadBalancer, resources: {limits: {cpu: 2000m, memory: 1024Mi}},
      labels: {app: istio-ingressgateway, istio: ingressgateway},
      ports: [{name: status-port, port: 15021}, {name: http2, port: 80, targetPort: 8080}, {name: https, port: 443, targetPort: 8443}]}
   istio-egressgateway:
-    {autoscaleEnabled: true, autoscaleMin: 1, autoscaleMax: 5, type: ClusterIP,
+    {autoscaleEnabled: true, autoscaleMin: 1, autoscaleMax: 5, type: ClusterIP, resources: {limits: {cpu: 2000m, memory: 1024Mi}},
      labels: {app: istio-egressgateway, istio: egressgateway},
      ports: [{name: http2, port: 80, targetPort: 8080}, {name: https, port: 443, targetPort: 8443}]}
 `
@@ -138,6 +140,7 @@ func (c *chart) operatorGateway(role string) ([]tree, error) {
 		env = merge(proxyIdentity(name, v), env, subtree(v, "meshConfig.defaultConfig.proxyMetadata"))
 	}
 	proxy["env"] = envList(env)
+	copyTruthy(proxy, g, "resources")
 	pod := tree{"serviceAccountName": name + "-service-account", "containers": []any{proxy}}
 	out := c.scale(c.manifest("apps/v1", "Deployment", name, labels, workloadSpec(selector, podLabels, annotations, pod)), g)
 	out = append(out, c.networkPolicy(name, v, selector, gatewayPolicyPorts(list(g, "ports")))...)

@@ -12,7 +12,8 @@ const istiodDefaults = `
  rollingMaxSurge: 100%, rollingMaxUnavailable: 25%, resources: {requests: {cpu: 500m, memory: 2048Mi}},
  image: pilot, traceSampling: 1, keepaliveMaxServerConnectionAge: 30m, configMap: true, pdb: {minAvailable: 1},
  meshConfig: {enablePrometheusMerge: true}, telemetry: {enabled: true, v2: {enabled: true, prometheus: {enabled: true}}},
- global: {istioNamespace: istio-system, defaultPodDisruptionBudget: {enabled: true}, proxy: {clusterDomain: cluster.local}}}
+ global: {istioNamespace: istio-system, defaultPodDisruptionBudget: {enabled: true},
+  proxy: {clusterDomain: cluster.local, resources: {limits: {cpu: 2000m, memory: 1024Mi}}}}}
 `
 
 const istiodPorts = `
@@ -120,10 +121,11 @@ func (c *chart) configMaps(v tree) []tree {
 		}
 		out = append(out, c.manifest("v1", "ConfigMap", name, tree{revisionLabel: revisionOf(v)}, tree{"data": data}))
 	}
-	if text(v, "global.proxy.autoInject") == "disabled" {
-		data := tree{"config": "policy: disabled\n"}
-		out = append(out, c.manifest("v1", "ConfigMap", revisioned("istio-sidecar-injector", v), nil, tree{"data": data}))
+	injector := tree{
+		"config": toYAML(tree{"policy": cmp.Or(text(v, "global.proxy.autoInject"), "enabled")}),
+		"values": toYAML(tree{"global": tree{"proxy": tree{"resources": tree{"limits": subtree(v, "global.proxy.resources.limits")}}}}),
 	}
+	out = append(out, c.manifest("v1", "ConfigMap", revisioned("istio-sidecar-injector", v), nil, tree{"data": injector}))
 	classes := subtree(v, "gatewayClasses")
 	for _, class := range slices.Sorted(maps.Keys(classes)) {
 		data := tree{}

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/htmlreport"
 	"github.com/mesh-audit/mesh-audit/internal/textui"
+	"github.com/mesh-audit/mesh-audit/report"
 )
 
 // ScopeHTML writes the size of every proxy's configuration and the services that cause it. input describes the source and filters.
@@ -25,6 +26,9 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
 		page.Verdict.Text = fmt.Sprintf("istiod sends %s of configuration to %s.",
 			textui.Bytes(a.Mesh.Totals.Bytes), textui.Count(n, "proxy", "proxies"))
 		page.Stats = scopeStats(a)
+	}
+	if total := a.Mesh.Totals.MemoryBytes; total > 0 {
+		page.Stats = append(page.Stats, htmlreport.Stat{Label: "Memory of all proxies, at least", Value: textui.Memory(total)})
 	}
 	blocking, limitations := htmlreport.Limitations(a.Diagnostics, a.Gaps)
 	if blocking.Tables[0].Len() > 0 {
@@ -86,20 +90,21 @@ func services(a *result.Audit) htmlreport.Section {
 	type cost struct {
 		namespace string
 		result.Remainder
+		memory int64
 	}
 	var costs []cost
 	for _, s := range a.Services {
-		costs = append(costs, cost{s.Namespace, result.Remainder{Name: s.Host, Proxies: s.Proxies, Bytes: s.Bytes, Total: s.Total}})
+		costs = append(costs, cost{s.Namespace, result.Remainder{Name: s.Host, Proxies: s.Proxies, Bytes: s.Bytes, Total: s.Total}, s.MemoryBytes})
 	}
 	for _, r := range a.Remainder {
-		costs = append(costs, cost{notService, r})
+		costs = append(costs, cost{notService, r, 0})
 	}
 	slices.SortStableFunc(costs, func(a, b cost) int { return cmp.Compare(b.Total, a.Total) })
-	table := htmlreport.NewTable("Size by service", "Service or shared part", "Namespace", "Proxies", "Per proxy", "Total")
+	table := htmlreport.NewTable("Size by service", "Service or shared part", "Namespace", "Proxies", "Per proxy", "Total", "Total memory")
 	tiles := map[string][]htmlreport.Tile{}
 	for _, c := range costs {
 		table.Add(htmlreport.Text(c.Name), htmlreport.Text(c.namespace), htmlreport.Int(c.Proxies),
-			htmlreport.Bytes(c.Bytes), htmlreport.Bytes(c.Total))
+			htmlreport.Bytes(c.Bytes), htmlreport.Bytes(c.Total), memoryCell(c.memory))
 		tiles[c.namespace] = append(tiles[c.namespace], htmlreport.Tile{Name: c.Name, Bytes: c.Total})
 	}
 	section := table.Section("")
@@ -140,6 +145,7 @@ func proxies(a *result.Audit) htmlreport.Section {
 	type key struct{ workload, scope, cluster string }
 	groups, scopes := groupsByID(a), scopesByID(a)
 	largest, count := map[key]*result.Group{}, map[key]int{}
+	memory := map[key]int64{}
 	var keys []key
 	for i := range a.Proxies {
 		g := groups[a.Proxies[i].Group]
@@ -147,12 +153,13 @@ func proxies(a *result.Audit) htmlreport.Section {
 		if count[k]++; count[k] == 1 {
 			keys = append(keys, k)
 		}
+		memory[k] = max(memory[k], a.Proxies[i].Memory.StartBytes)
 		if largest[k] == nil || g.Bytes.Total > largest[k].Bytes.Total {
 			largest[k] = g
 		}
 	}
 	slices.SortStableFunc(keys, func(a, b key) int { return cmp.Compare(largest[b].Bytes.Total, largest[a].Bytes.Total) })
-	columns := []string{"Workload", "Scope", "Proxies", "Listeners", "Clusters", "Endpoints", "Per proxy"}
+	columns := []string{"Workload", "Scope", "Proxies", "Listeners", "Clusters", "Endpoints", "Per proxy", "Memory"}
 	if len(a.Mesh.Clusters) > 0 {
 		columns[slices.Index(columns, "Clusters")] = "Envoy clusters"
 		columns = slices.Insert(columns, 1, "Cluster")
@@ -161,14 +168,21 @@ func proxies(a *result.Audit) htmlreport.Section {
 	for _, k := range keys {
 		g := largest[k]
 		cells := []htmlreport.Cell{htmlreport.Text(k.workload), htmlreport.Text(k.scope), htmlreport.Int(count[k]), htmlreport.Int(g.Counts.LDS),
-			htmlreport.Int(g.Counts.CDS), htmlreport.Int(g.Counts.Endpoints), htmlreport.Bytes(g.Bytes.Total)}
+			htmlreport.Int(g.Counts.CDS), htmlreport.Int(g.Counts.Endpoints), htmlreport.Bytes(g.Bytes.Total), memoryCell(memory[k])}
 		if len(a.Mesh.Clusters) > 0 {
 			cells = slices.Insert(cells, 1, htmlreport.Text(k.cluster))
 		}
 		table.Add(cells...)
 	}
-	return table.Section("For each workload, the table shows the proxy with the largest configuration. " +
-		"To reduce these sizes, run: kubectl mesh-audit suggest")
+	return table.Section("For each workload, the table shows the proxy with the largest configuration. " + report.MemoryCaveat(&a.Mesh) +
+		" To reduce these sizes, run: kubectl mesh-audit suggest")
+}
+
+func memoryCell(bytes int64) htmlreport.Cell {
+	if bytes == 0 {
+		return htmlreport.Number(0, "-")
+	}
+	return htmlreport.Number(bytes, textui.Memory(bytes))
 }
 
 func groupsByID(a *result.Audit) map[string]*result.Group {

@@ -24,6 +24,7 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command, input string) error {
 		titles, meshes = []string{"Before", "After"}, append(meshes, after)
 		n := int64(max(len(before.Audit.Proxies), 1))
 		page.Stats = []htmlreport.Stat{
+			{Label: "Proxy memory saved", Value: textui.Memory(r.Selected.Saving.ProxyMemory)},
 			{Label: "Configuration saved", Value: textui.Bytes(r.Selected.Saving.Bytes)},
 			{Label: "Average proxy before", Value: textui.Bytes(r.Bytes / n)},
 			{Label: "Average proxy after", Value: textui.Bytes(after.Audit.Mesh.Totals.Bytes / n)},
@@ -72,14 +73,15 @@ func riskAlert(r *suggest.Report) []htmlreport.Message {
 
 func proposalSections(r *suggest.Report) (proposals, risks htmlreport.Section, err error) {
 	table := htmlreport.NewTable("Proposed Sidecars",
-		"Sidecar", "Action", "Saving", "istiod memory", "Proxies", "Hosts", "Workloads without observed traffic")
+		"Sidecar", "Action", "Proxy memory", "Saving", "istiod memory", "Proxies", "Hosts", "Workloads without observed traffic")
 	outcomes := htmlreport.NewTable("Risks", "Sidecar", "Outcome", "Hosts", "Example")
 	omitted := htmlreport.NewTable("All hosts that the Sidecars would stop importing", "Sidecar", "Host", "Outcome")
 	omitted.Collapsed = true
 	for i := range r.Proposals {
 		p := &r.Proposals[i]
 		name := htmlreport.Text(proposalName(p))
-		table.Add(name, htmlreport.Text(action(p)), htmlreport.Bytes(p.Saving.Bytes), htmlreport.Number(p.Saving.IstiodMemory, memory(p.Saving)),
+		table.Add(name, htmlreport.Text(action(p)), memoryCell(p.Saving.ProxyMemory),
+			htmlreport.Bytes(p.Saving.Bytes), htmlreport.Number(p.Saving.IstiodMemory, memory(p.Saving)),
 			htmlreport.Int(p.Proxies), htmlreport.Int(len(p.Hosts)), htmlreport.Text(silentText(p.Silent)))
 		for _, risk := range p.Risks {
 			outcomes.Add(name, htmlreport.Text(outcomeTexts[risk.Outcome]), htmlreport.Int(risk.Hosts), htmlreport.Text(risk.Example))

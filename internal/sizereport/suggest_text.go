@@ -76,16 +76,17 @@ func printProposals(p *textui.Printer, r *suggest.Report) {
 	if len(r.Proposals) == 0 {
 		return
 	}
-	rows := [][]string{{"SIDECAR", "ACTION", "SAVING", "ISTIOD MEMORY", "PROXIES", "PER PROXY", "HOSTS"}}
+	rows := [][]string{{"SIDECAR", "ACTION", "MEMORY", "SAVING", "ISTIOD MEMORY", "PROXIES", "PER PROXY", "HOSTS"}}
 	for i := range r.Proposals {
 		s := &r.Proposals[i]
 		rows = append(rows, []string{
-			proposalName(s), action(s), textui.Bytes(s.Saving.Bytes), memory(s.Saving), textui.Number(s.Proxies),
-			textui.Bytes(s.PerProxy.Base) + " -> " + textui.Bytes(s.PerProxy.Head), textui.Number(len(s.Hosts)),
+			proposalName(s), action(s), textui.Memory(s.Saving.ProxyMemory), textui.Bytes(s.Saving.Bytes), memory(s.Saving),
+			textui.Number(s.Proxies), textui.Bytes(s.PerProxy.Base) + " -> " + textui.Bytes(s.PerProxy.Head), textui.Number(len(s.Hosts)),
 		})
 	}
 	p.Table(rows)
-	p.Text("SAVING is the total reduction in proxy configuration. ISTIOD MEMORY is the estimated memory saved per istiod pod.")
+	p.Text("MEMORY and SAVING are the total reductions in proxy memory and configuration. " +
+		"ISTIOD MEMORY is the estimated memory saved per istiod pod.")
 	var section *textui.Printer
 	abridged := false
 	for i := range r.Proposals {

@@ -34,9 +34,11 @@ func verdict(r *suggest.Report) htmlreport.Message {
 	case selected.Saving.Bytes <= 0:
 		m.Text = fmt.Sprintf("%s would add %s of proxy configuration.", subject, textui.Bytes(-selected.Saving.Bytes))
 	case r.Traffic == nil:
-		m.Text = fmt.Sprintf("%s could cut proxy configuration by up to %s %s.", subject, percent(selected.Saving.Bytes, r.Bytes), sizes)
+		m.Text = fmt.Sprintf("%s could save up to %s of proxy memory, and cut proxy configuration by up to %s %s.",
+			subject, textui.Memory(selected.Saving.ProxyMemory), percent(selected.Saving.Bytes, r.Bytes), sizes)
 	default:
-		m.Text = fmt.Sprintf("%s would cut proxy configuration by %s %s.", subject, percent(selected.Saving.Bytes, r.Bytes), sizes)
+		m.Text = fmt.Sprintf("%s would save %s of proxy memory, and cut proxy configuration by %s %s.",
+			subject, textui.Memory(selected.Saving.ProxyMemory), percent(selected.Saving.Bytes, r.Bytes), sizes)
 	}
 	if selected.Sidecars > 0 && available.Sidecars > selected.Sidecars && available.Saving.Bytes > 0 {
 		m.Text += fmt.Sprintf(" Applying all %d available Sidecars (use --all to list) would cut proxy configuration by %s.",

@@ -9,15 +9,15 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
-// pushLoad is the part of istiod's work that scoping changes, summed over proxies.
-type pushLoad struct{ clusters, bytes int64 }
+// pushLoad is the part of istiod's work and of the proxies' memory that scoping changes, summed over proxies.
+type pushLoad struct{ clusters, bytes, memory int64 }
 
 // loads has an entry for each istiod revision.
 type loads map[string]pushLoad
 
 func (l loads) add(other loads, sign int64) loads {
 	for revision, o := range other {
-		l[revision] = pushLoad{l[revision].clusters + sign*o.clusters, l[revision].bytes + sign*o.bytes}
+		l[revision] = pushLoad{l[revision].clusters + sign*o.clusters, l[revision].bytes + sign*o.bytes, l[revision].memory + sign*o.memory}
 	}
 	return l
 }
@@ -47,8 +47,9 @@ func (s sizes) of(clients []*client) loads {
 	out := loads{}
 	for _, c := range clients {
 		for _, proxy := range c.proxies {
-			g := s.groups[s.audit.Find(proxy.Namespace, proxy.QualifiedName()).Group]
-			out.add(loads{proxy.View.Revision: {int64(g.Counts.CDS), g.Bytes.Total}}, 1)
+			audited := s.audit.Find(proxy.Namespace, proxy.QualifiedName())
+			g := s.groups[audited.Group]
+			out.add(loads{proxy.View.Revision: {int64(g.Counts.CDS), g.Bytes.Total, audited.Memory.StartBytes}}, 1)
 		}
 	}
 	return out
@@ -57,6 +58,9 @@ func (s sizes) of(clients []*client) loads {
 // saving reports the memory of the revision that is affected most.
 func (p *planner) saving(saved loads) Saving {
 	out := Saving{Bytes: saved.bytes()}
+	for _, one := range saved {
+		out.ProxyMemory += one.memory
+	}
 	for i := range p.capacity.Istiods {
 		istiod := &p.capacity.Istiods[i]
 		if istiod.Cluster != p.current.Mesh().LocalName() {

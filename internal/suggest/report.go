@@ -46,10 +46,12 @@ type TrafficSummary struct {
 	WindowSeconds  int64 `json:"windowSeconds,omitempty"` // length of the period that the traffic data covers; omitted if unknown
 }
 
-// Saving is the proxy configuration and istiod memory that a proposed change saves.
+// Saving is the proxy configuration and the memory that a proposed change saves.
 // Values are negative if the configuration grows.
 type Saving struct {
 	Bytes int64 `json:"bytes"` // configuration saved, summed over all proxies
+	// ProxyMemory is the estimated reduction of start-up memory, summed over all proxies.
+	ProxyMemory int64 `json:"proxyMemoryBytes"`
 	// IstiodMemory is the estimated reduction of peak memory on one istiod pod.
 	IstiodMemory int64 `json:"istiodMemoryBytes"`
 }

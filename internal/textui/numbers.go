@@ -36,3 +36,16 @@ func Count(n int, one, many string) string {
 	}
 	return Number(n) + " " + many
 }
+
+// Memory formats an amount of memory in units of 1024, as Kubernetes limits count.
+func Memory(n int64) string {
+	switch size := max(n, -n); {
+	case size < 1<<20:
+		return fmt.Sprintf("%.0f KiB", float64(n)/(1<<10))
+	case size < 10<<20:
+		return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20))
+	case size < 10<<30:
+		return fmt.Sprintf("%.0f MiB", float64(n)/(1<<20))
+	}
+	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
+}

@@ -280,6 +280,7 @@ func (cb *clusterBuilder) resource(c *clusterv3.Cluster, host string, rule *scop
 		part.By = ruleRef(rule)
 	}
 	r = result.Resource{Name: c.GetName(), Bytes: cb.Size(c), Service: host, Parts: parts, Message: cb.Retained(c)}
+	r.Objects = envoy.ClusterObjects(c)
 	if part.Endpoints != nil {
 		r.Endpoints = *part.Endpoints
 	}

@@ -28,6 +28,7 @@ type namespaceHosts struct {
 	bytes     []int64  // of each
 	fan       *run.Fan // without rest
 	sum       int64
+	objects   result.EnvoyObjects
 	delegates []result.ReasonID
 	own       map[string][]int // positions by the namespace whose proxies know a host by its short name
 	taken     map[int32]int    // position by domain, in lower case
@@ -107,7 +108,7 @@ func (b *Builder) newNamespaceHosts(hosts []virtualHost, namespace string) *name
 			c.own[own] = append(c.own[own], i)
 		}
 	}
-	c.fan = b.Fans.Done(fan)
+	c.fan, c.objects = b.Fans.Done(fan), objectsOf(hosts)
 	return c
 }
 
@@ -162,11 +163,11 @@ func (b *Builder) briefRoute(s *scope.Scope, p *mesh.Proxy, r routeName) *result
 	out := &result.Resource{Name: r.name, Bytes: int64(proto.Size(sidecarConfiguration(r.name)))}
 	base, changed, ok := b.hostsInCommon(r)
 	if !ok {
-		sum, fan, origins := b.replicaHosts(s, p, r)
+		sum, fan, origins := b.replicaHosts(s, p, r, &out.Objects)
 		if fan == nil {
 			hosts := b.routeHosts(r)
 			sum, fan = b.sumOf(s, hosts)
-			origins = b.originsOf(hosts)
+			origins, out.Objects = b.originsOf(hosts), objectsOf(hosts)
 		}
 		out.Bytes, out.Because = out.Bytes+sum, origins
 		b.noteFans(out, fan)
@@ -179,7 +180,8 @@ func (b *Builder) briefRoute(s *scope.Scope, p *mesh.Proxy, r routeName) *result
 		sum += more
 		b.Fans.Add(fan, b.ServiceID(s, c.host.service.Host), more)
 	}
-	out.Bytes += base.sum + sum
+	out.Bytes, out.Objects = out.Bytes+base.sum+sum, objectsOf(last)
+	out.Objects.Add(base.objects)
 	out.Because = slices.Clone(base.delegates)
 	b.noteFans(out, base.fan, b.Fans.Done(fan))
 	return out

@@ -208,6 +208,7 @@ func (r *gatewayRoute) resource(rc *routev3.RouteConfiguration, hosts []*routerV
 		}
 	}
 	out := &result.Resource{Name: rc.GetName(), Bytes: r.Size(rc), Parts: r.Digests.RouteParts(rc), Digest: r.Digests.Configuration(rc)}
+	out.Objects = envoy.RouteConfigurationObjects(rc)
 	out.Message = r.Retained(rc)
 	made := map[string][]string{}
 	for _, vh := range rc.GetVirtualHosts() {

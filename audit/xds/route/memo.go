@@ -82,6 +82,7 @@ func (m *routeMemo) hashID(hash *networking.LoadBalancerSettings_ConsistentHashL
 // routeSet is the routes of a virtual host, measured.
 type routeSet struct {
 	bytes   int64 // as the field of a virtual host
+	objects result.EnvoyObjects
 	to      []string
 	matches []string
 	from    []string // result.Part.From
@@ -93,7 +94,7 @@ type routeSet struct {
 
 func measureRoutes(on envoy.Digests, routes []*routev3.Route, build func() []*routev3.Route) *routeSet {
 	set := &routeSet{to: envoy.RouteTargets(routes), matches: envoy.RouteMatches(routes), build: build, digest: on.Routes(routes)}
-	set.fails = on.RouteFailures(routes)
+	set.fails, set.objects = on.RouteFailures(routes), envoy.RouteObjects(routes)
 	for _, r := range routes {
 		set.bytes += envoy.FieldBytes(int64(proto.Size(r)))
 	}

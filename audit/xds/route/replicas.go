@@ -30,11 +30,14 @@ type replicaRoute struct {
 	bytes    []int64          // of each virtual host
 	names    map[string]bool  // the other domains that an address could equal
 	origins  []result.ReasonID
+	objects  result.EnvoyObjects
 }
 
 // replicaHosts returns the size of a route's virtual hosts and their origins, based on the same route in another cluster.
 // It returns a nil Fan if the virtual hosts have to be built.
-func (b *Builder) replicaHosts(s *scope.Scope, p *mesh.Proxy, r routeName) (int64, *run.Fan, []result.ReasonID) {
+func (b *Builder) replicaHosts(
+	s *scope.Scope, p *mesh.Proxy, r routeName, objects *result.EnvoyObjects,
+) (int64, *run.Fan, []result.ReasonID) {
 	if !b.View.Multicluster() || r.port == 0 {
 		return 0, nil, nil
 	}
@@ -64,7 +67,10 @@ func (b *Builder) replicaHosts(s *scope.Scope, p *mesh.Proxy, r routeName) (int6
 			sizes[i] += envoy.FieldBytes(int64(len(domain)))
 		}
 	}
-	sum, fan := b.virtualHostPartBytes(new(b.lastResort(s, p))), &run.Fan{}
+	last := []virtualHost{b.lastResort(s, p)}
+	objects.Add(known.objects)
+	objects.Add(objectsOf(last))
+	sum, fan := b.virtualHostPartBytes(&last[0]), &run.Fan{}
 	for i, svc := range known.services {
 		bytes := envoy.FieldBytes(sizes[i])
 		sum += bytes
@@ -80,7 +86,7 @@ func (b *Builder) newReplicaRoute(p *mesh.Proxy, r routeName) *replicaRoute {
 	if b.routes.current.lost[r.port] {
 		return nil
 	}
-	out := &replicaRoute{names: map[string]bool{}, origins: b.originsOf(hosts)}
+	out := &replicaRoute{names: map[string]bool{}, origins: b.originsOf(hosts), objects: objectsOf(hosts)}
 	for i := range hosts {
 		vh := &hosts[i]
 		bytes, addresses := b.virtualHostBytes(vh), addressDomains(p, vh.service, r.port)

@@ -101,7 +101,7 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 		added := b.patcher.Routes(rc, patches, networking.EnvoyFilter_SIDECAR_OUTBOUND, nil)
 		out.Name = rc.GetName()
 		out.Bytes, out.Message = b.Size(rc), b.Retained(rc)
-		out.Digest = b.Digests.Configuration(rc)
+		out.Digest, out.Objects = b.Digests.Configuration(rc), envoy.RouteConfigurationObjects(rc)
 		out.Parts = originParts(b.Digests, rc, hosts, added)
 		return out
 	}
@@ -118,6 +118,7 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 	}
 	rc := sidecarConfiguration(name)
 	out.Bytes, out.Digest, out.Message = int64(proto.Size(rc)), b.Digests.Of(rc), b.Retained(rc)
+	out.Objects = objectsOf(hosts)
 	parts := make([]*result.Part, len(hosts)) // pointers are much faster to sort
 	for i := range hosts {
 		host := b.sharedHost(&hosts[i])
@@ -131,6 +132,17 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 	out.Parts = make([]result.Part, len(parts))
 	for i, part := range parts {
 		out.Parts[i] = *part
+	}
+	return out
+}
+
+func objectsOf(hosts []virtualHost) (out result.EnvoyObjects) {
+	for i := range hosts {
+		if vh := &hosts[i]; vh.message != nil {
+			out.Add(envoy.RouteObjects(vh.message.GetRoutes()))
+		} else {
+			out.Add(vh.routes.objects)
+		}
 	}
 	return out
 }

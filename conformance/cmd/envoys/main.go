@@ -35,6 +35,7 @@ var (
 	meshes    = flag.Uint64("n", 0, "number of random meshes")
 	requests  = flag.Int("requests", 250, "number of requests for each random mesh")
 	output    = flag.String("o", "bin/envoy-seeds", "`directory` for the random meshes")
+	memory    = flag.Bool("memory", false, "measure the memory of each mesh's proxy instead of sending requests")
 	isolated  = flag.String("isolated", "", "for internal use: the temporary `directory` of a process that runs one mesh")
 )
 
@@ -44,7 +45,9 @@ func main() {
 		command := iptables.GetCommand(log.DefaultOptions())
 		command.SetArgs(os.Args[2:])
 		err = command.Execute()
-	} else if flag.Parse(); *isolated != "" {
+	} else if flag.Parse(); *isolated != "" && *memory {
+		err = measure(context.Background(), flag.Arg(0))
+	} else if *isolated != "" {
 		err = record(context.Background(), flag.Arg(0))
 	} else {
 		err = recordAll(context.Background())
@@ -79,7 +82,7 @@ func recordAll(ctx context.Context) error {
 			return err
 		}
 		cmd := live.Isolate(exec.CommandContext(ctx, self, "-envoy", *envoy, "-plugin", *plugin, "-judge", *judge, "-bootstrap", *bootstrap,
-			"-isolated", temporary, dir))
+			fmt.Sprint("-memory=", *memory), "-isolated", temporary, dir))
 		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 		if err := errors.Join(cmd.Run(), os.RemoveAll(temporary)); err != nil {
 			return fmt.Errorf("%s: %w", dir, err)
@@ -115,7 +118,7 @@ func record(ctx context.Context, dir string) error {
 
 // generate returns the objects of a mesh, with Pods, and the configuration that istiod sends to its proxies.
 func generate(ctx context.Context, manifests string) ([]mesh.Object, []*sent.Proxy, error) {
-	complete, saved := filepath.Join(*isolated, "complete.yaml"), filepath.Join(*isolated, "sent")
+	complete, saved := filepath.Join(*isolated, "complete.yaml"), filepath.Join(*isolated, "sent-"+filepath.Base(manifests))
 	text, err := outputOf(exec.CommandContext(ctx, *plugin, "complete", "-f", manifests))
 	if err = errors.Join(err, os.WriteFile(complete, text, 0o600), os.Mkdir(saved, 0o700)); err != nil {
 		return nil, nil, err

@@ -76,7 +76,7 @@ func adapt(all *discovery.DeltaDiscoveryResponse, logFile string) error {
 			configs["istio.alpn"] = object{"@type": typePrefix + "envoy.config.route.v3.FilterConfig", "disabled": true}
 			o["typedPerFilterConfig"] = configs
 		}
-		if strings.HasSuffix(at(o, "@type"), ".HttpConnectionManager") {
+		if logFile != "" && strings.HasSuffix(at(o, "@type"), ".HttpConnectionManager") {
 			o["accessLog"] = []any{accessLog(logFile)}
 		}
 	})

@@ -42,11 +42,13 @@ type Options struct {
 	Envoy    string   // user 1337 must be able to run it
 	IPTables []string // the command that runs istio-iptables
 	Dir      string   // an empty directory for sockets and logs
+	Workers  int      // 0 means 2
 }
 
 // Mesh is a running mesh. It stops when the process exits.
 type Mesh struct {
 	Options
+	withoutLogs       bool // they take memory
 	authority         *authority
 	pods              []*pod
 	services          []*corev1.Service
@@ -221,7 +223,11 @@ func (m *Mesh) file(p *pod, extension string) string {
 
 func (m *Mesh) startEnvoy(ctx context.Context, p *pod) error {
 	all := &discovery.DeltaDiscoveryResponse{}
-	if err := errors.Join(proto.Unmarshal(p.proxy.Resources, all), adapt(all, m.file(p, ".access"))); err != nil {
+	accessLog := m.file(p, ".access")
+	if m.withoutLogs {
+		accessLog = ""
+	}
+	if err := errors.Join(proto.Unmarshal(p.proxy.Resources, all), adapt(all, accessLog)); err != nil {
 		return err
 	}
 	p.server = &xdsServer{resources: all.GetResources(), secret: func(name string) (*anypb.Any, error) {
@@ -246,7 +252,7 @@ func (m *Mesh) startEnvoy(ctx context.Context, p *pod) error {
 	}
 	defer log.Close()
 	p.envoy = exec.CommandContext(ctx, m.Envoy, "-c", m.file(p, ".json"), "--disable-hot-restart", "--allow-unknown-static-fields",
-		"--concurrency", "2", "--file-flush-interval-msec", "100", "-l", "warning")
+		"--concurrency", fmt.Sprint(cmp.Or(m.Workers, 2)), "--file-flush-interval-msec", "100", "-l", "warning")
 	p.envoy.Env, p.envoy.Stderr = []string{}, log
 	p.envoy.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: proxyUser, Gid: proxyUser}}
 	return p.do(p.envoy.Start)

@@ -22,6 +22,9 @@ type xdsServer struct {
 
 	mutex      sync.Mutex
 	rejections []string
+
+	sending sync.Mutex // guards resources and stream
+	stream  discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesServer
 }
 
 // DeltaAggregatedResources responds once to each subscription.
@@ -40,16 +43,26 @@ func (s *xdsServer) DeltaAggregatedResources(stream discovery.AggregatedDiscover
 		url := request.GetTypeUrl()
 		all := !subscribed[url] && (strings.HasSuffix(url, ".Cluster") || strings.HasSuffix(url, ".Listener"))
 		subscribed[url] = true
-		response := &discovery.DeltaDiscoveryResponse{TypeUrl: url, Nonce: "1"}
-		if response.Resources, err = s.lookUp(url, request.GetResourceNamesSubscribe(), all); err != nil {
+		if err := s.respond(stream, request, all); err != nil {
 			return err
 		}
-		if all || len(response.GetResources()) > 0 {
-			if err := stream.Send(response); err != nil {
-				return err
-			}
-		}
 	}
+}
+
+func (s *xdsServer) respond(
+	stream discovery.AggregatedDiscoveryService_DeltaAggregatedResourcesServer, request *discovery.DeltaDiscoveryRequest, all bool,
+) (err error) {
+	s.sending.Lock()
+	defer s.sending.Unlock()
+	s.stream = stream
+	response := &discovery.DeltaDiscoveryResponse{TypeUrl: request.GetTypeUrl(), Nonce: "1"}
+	if response.Resources, err = s.lookUp(response.GetTypeUrl(), request.GetResourceNamesSubscribe(), all); err != nil {
+		return err
+	}
+	if !all && len(response.GetResources()) == 0 {
+		return nil
+	}
+	return stream.Send(response)
 }
 
 func (s *xdsServer) lookUp(url string, names []string, all bool) (found []*discovery.Resource, err error) {

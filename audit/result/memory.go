@@ -1,0 +1,42 @@
+package result
+
+// ProxyMemory is the estimated memory of an idle Envoy. It excludes the agent, Istio's metrics and traffic,
+// so it is a lower bound for the container.
+type ProxyMemory struct {
+	StartBytes int64 `json:"startBytes"` // after start-up
+	PeakBytes  int64 `json:"peakBytes"`  // after a change that replaces all clusters and listeners
+	Workers    int   `json:"workers"`    // number of worker threads
+	// The container's memory limit; omitted if it has none, or if a snapshot does not record it.
+	LimitBytes int64 `json:"limitBytes,omitempty"`
+	// True if the number of workers depends on a node or an Istio installation that is not in the input.
+	WorkersAssumed bool `json:"workersAssumed,omitempty"`
+	// True if the limit is Istio's default, because the installation is not in the input.
+	LimitAssumed bool `json:"limitAssumed,omitempty"`
+}
+
+// EnvoyObjects counts the parts of an xDS resource that take much more memory than their size suggests.
+type EnvoyObjects struct{ TLSContexts, Routes, Regexes int32 }
+
+// Add adds the counts of another resource or part.
+func (o *EnvoyObjects) Add(other EnvoyObjects) {
+	o.TLSContexts += other.TLSContexts
+	o.Routes += other.Routes
+	o.Regexes += other.Regexes
+}
+
+// MemoryChange compares the start-up memory of sidecars and gateways.
+type MemoryChange struct {
+	Total Growth `json:"total"` // summed over all proxies
+	// The proxy whose memory grows by the largest percentage; omitted if none grows.
+	MostPercent ProxyGrowth `json:"mostPercent,omitzero"`
+	// The proxy whose memory grows by the most bytes; omitted if none grows.
+	MostBytes ProxyGrowth `json:"mostBytes,omitzero"`
+	// True if one side is a saved report without memory estimates.
+	Unknown bool `json:"unknown,omitempty"`
+}
+
+// ProxyGrowth is the start-up memory of one proxy before and after a change.
+type ProxyGrowth struct {
+	Workload string `json:"workload"` // as "namespace/name"
+	Bytes    Growth `json:"bytes"`
+}

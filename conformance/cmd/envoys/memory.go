@@ -1,0 +1,46 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/mesh-audit/mesh-audit/conformance/internal/live"
+	"github.com/mesh-audit/mesh-audit/conformance/internal/sent"
+)
+
+// measure prints the memory of the only proxy of a mesh, as a line of JSON. internal/proxymem/cmd writes the directory.
+func measure(ctx context.Context, dir string) error {
+	var description struct {
+		Shape   string
+		Workers int
+	}
+	text, err := os.ReadFile(filepath.Join(dir, "shape.json"))
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(text, &description); err != nil {
+		return err
+	}
+	var versions []*sent.Proxy
+	for _, name := range []string{"mesh.yaml", "changed.yaml"} {
+		_, proxies, err := generate(ctx, filepath.Join(dir, name))
+		if err != nil {
+			return err
+		}
+		if len(proxies) != 1 {
+			return fmt.Errorf("%s has %d proxies instead of one", name, len(proxies))
+		}
+		versions = append(versions, proxies[0])
+	}
+	memory, err := live.MeasureMemory(ctx, live.Options{Envoy: *envoy, Dir: *isolated, Workers: description.Workers}, versions[0], versions[1])
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Printf("{\"shape\":%q,\"anonMiB\":%.1f,\"peakMiB\":%.1f}\n", description.Shape, memory.Start, memory.Peak)
+	return err
+}
