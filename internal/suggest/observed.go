@@ -22,10 +22,11 @@ const (
 
 // Query is the PromQL that exports traffic data. It uses last_over_time because the counter
 // of a job that sends one request starts at 1 and never increases. The last term adds a series with the
-// age of the oldest data in days, which shows a shorter retention.
+// age of the oldest data in days, which shows a shorter retention. Server-side series are included
+// because diff has no other record of clients without a proxy.
 const Query = `group by (reporter, source_workload_namespace, source_workload, destination_service, destination_service_name) (
-  last_over_time(istio_requests_total{reporter="source"}[35d])
-  or last_over_time(istio_tcp_connections_opened_total{reporter="source"}[35d])
+  last_over_time(istio_requests_total[35d])
+  or last_over_time(istio_tcp_connections_opened_total[35d])
 )
 or label_replace(ceil((time() - min_over_time(
   timestamp(count(last_over_time(istio_requests_total{reporter="source"}[1d])))[35d:1d]
