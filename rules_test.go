@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// TestRulesListed checks that docs/rules.md has every rule that the code gives
+// TestRulesListed checks that conformance/rules.md has every rule that the code gives
 // as a reason or names in a comment.
 func TestRulesListed(t *testing.T) {
-	list, err := os.ReadFile("docs/rules.md")
+	list, err := os.ReadFile("conformance/rules.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func TestRulesListed(t *testing.T) {
 		for _, rule := range id.FindAllString(string(text), -1) {
 			found++
 			if !strings.Contains(string(list), "| "+rule+" |") {
-				t.Errorf("%s names %s, which docs/rules.md does not list", path, rule)
+				t.Errorf("%s names %s, which conformance/rules.md does not list", path, rule)
 			}
 		}
 		return err

@@ -18,7 +18,7 @@ import (
 
 // TestLint: lint finds in a cluster what it finds in the files of the project's cases,
 // each with a finding on the object that is to blame or none. istioctl analyze runs beside
-// it; docs/comparison.md has what it tells.
+// it; docs/accuracy.md has what it tells.
 func TestLint(t *testing.T) {
 	c, err := startCluster(filepath.Join(scratch, "cases"), anyAccount)
 	if err != nil {

@@ -103,7 +103,7 @@ func get(t testing.TB, c *cluster, kubeconfig string) (took time.Duration) {
 }
 
 // TestLarge reads a large mesh, with no more requests than kubectl get of the
-// same objects. How long each takes is for people: see docs/comparison.md.
+// same objects. How long each takes is for people: see conformance/measurements.md.
 func TestLarge(t *testing.T) {
 	c, err := large()
 	if err != nil {

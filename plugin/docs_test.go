@@ -18,6 +18,7 @@ import (
 var (
 	docTranscript = regexp.MustCompile("(?s)```\n\\$ kubectl mesh-audit ([^\n]*)\n(.*?)```")
 	docExample    = regexp.MustCompile(`(?m)^ *kubectl mesh-audit (.*--demo.*)$`)
+	docComment    = regexp.MustCompile(`<!-- kubectl mesh-audit (.*) -->\n((?:>.*\n)+)`)
 	docArgument   = regexp.MustCompile(`'([^']*)'|"([^"]*)"|(\S+)`)
 )
 
@@ -87,6 +88,33 @@ func TestDocTranscripts(t *testing.T) {
 	}
 	if count == 0 {
 		t.Error("no transcripts found")
+	}
+}
+
+// TestDocTranscriptsQuoted checks that the README quotes the first paragraphs of a real pull request comment.
+func TestDocTranscriptsQuoted(t *testing.T) {
+	t.Setenv("COLUMNS", "")
+	const file = "README.md"
+	text := manualPages(t)[file]
+	m := docComment.FindStringSubmatch(text)
+	if m == nil {
+		t.Fatal("no quoted comment found")
+	}
+	command, shown := m[1], m[2]
+	status, out, errs := run(t, docArguments(command)...)
+	if status != plugin.ExitYes {
+		t.Fatalf("%s: exit code %d, want %d\n%s", command, status, plugin.ExitYes, errs)
+	}
+	paragraphs := strings.Split(out, "\n\n")
+	paragraphs = paragraphs[:min(len(paragraphs), strings.Count(shown, "\n>\n")+1)]
+	var quoted strings.Builder
+	for line := range strings.Lines(strings.Join(paragraphs, "\n\n")) {
+		quoted.WriteString(strings.TrimSpace("> "+line) + "\n")
+	}
+	if diff := cmp.Diff(shown, quoted.String()); diff != "" && *update {
+		write(t, file, strings.Replace(text, shown, quoted.String(), 1))
+	} else if diff != "" {
+		t.Errorf("%s is out of date; run 'make generate' (-page +command):\n%s", file, diff)
 	}
 }
 

@@ -156,7 +156,7 @@ func TestEvent(t *testing.T) {
 	if event.Connections != 137 || event.Pods != 38 {
 		t.Errorf("the event: %+v, want 137 connections on the fullest of 38 pods", event)
 	}
-	// Each has 15 + 3 × 645 kB = 1.95 MB of config then. The peak in MiB (docs/accuracy.md):
+	// Each has 15 + 3 × 645 kB = 1.95 MB of config then. The peak in MiB (conformance/measurements.md):
 	// 126 + 0.0155 × 9000 + 136.84 × (0.27 + 0.00042 × 1000) + 2.9 × 25 × 1.95 + 0.16 MB × 136.84.
 	want := 126 + 139.5 + 136.84*0.69 + 2.9*25*1.95 + 0.16*136.84*1e6/(1<<20)
 	if have := float64(event.Peak) / (1 << 20); math.Abs(have-want) > 1 {

@@ -18,11 +18,11 @@ type point struct {
 	live, quiet, peak float64 // MB, MiB, MiB
 }
 
-// rows reads the numbers of a table of docs/accuracy.md whose lines begin with one of
+// rows reads the numbers of a table of conformance/measurements.md whose lines begin with one of
 // the names, and have as many cells.
 func rows(t *testing.T, cells int, names ...string) (out []string, numbers [][]float64) {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/accuracy.md")
+	text, err := os.ReadFile("../../conformance/measurements.md")
 	if err != nil {
 		t.Fatal(err)
 	}

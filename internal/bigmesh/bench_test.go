@@ -34,7 +34,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-// shapes are those that take less than a second or two each; docs/performance.md has
+// shapes are those that take less than a second or two each; docs/accuracy.md has
 // the figures of the larger ones, which are measured as processes.
 var shapes = []string{"open", "scoped", "shared", "unshared", "edge", "headless"}
 

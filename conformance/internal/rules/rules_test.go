@@ -92,7 +92,7 @@ func TestRead(t *testing.T) {
 
 // TestList reads the project's own list.
 func TestList(t *testing.T) {
-	if _, err := Read("../../../docs/rules.md"); err != nil {
+	if _, err := Read("../../rules.md"); err != nil {
 		t.Error(err)
 	}
 }
