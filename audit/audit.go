@@ -32,7 +32,7 @@ type Options struct {
 	WithZtunnels bool
 	// Sizes is for sums alone: the answer has no reasons, whatever its resources name.
 	Sizes bool
-	// Watch names rules of docs/rules.md of which Computation.TurnedAway tells.
+	// Watch names rules of conformance/rules.md of which Computation.TurnedAway tells.
 	Watch []string
 	// Progress is called as proxies are finished; nil: not at all.
 	Progress func(done, total int)

@@ -1,6 +1,6 @@
 // Package capacity estimates istiod's memory and CPU needs from its settings and the predicted proxy configuration.
 //
-// The coefficients come from measurements (docs/accuracy.md), and every input value records its source.
+// The coefficients come from measurements (conformance/measurements.md), and every input value records its source.
 package capacity
 
 import (

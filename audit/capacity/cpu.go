@@ -4,7 +4,7 @@ import "github.com/mesh-audit/mesh-audit/audit/result"
 
 // pushCost is the CPU time in seconds of one push of everything to everybody on
 // the pod, by the two fits to what was measured, which hold equally well
-// (docs/accuracy.md): by cluster names, and by bytes.
+// (conformance/measurements.md): by cluster names, and by bytes.
 func (l *podLoad) pushCost() (byNames, byBytes float64) {
 	return l.connections * (0.0014 + 0.000015*l.names), l.connections * 0.0091 * l.bytes / mega
 }

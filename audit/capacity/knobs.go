@@ -105,5 +105,5 @@ func (e *istiod) knobs(others []Other, loads []map[controlPlane]result.Load) {
 // lowThrottle is a push throttle below what istiod chooses with any processors.
 const lowThrottle = 10
 
-// lowGC is the GOGC that was measured beside Go's own of 100 (docs/accuracy.md).
+// lowGC is the GOGC that was measured beside Go's own of 100 (conformance/measurements.md).
 const lowGC = 50

@@ -27,7 +27,7 @@ type podLoad struct {
 }
 
 // The coefficients are fits to 35 measurements of a real istiod with up to 1,000
-// connections and 6,000 endpoints (docs/accuracy.md).
+// connections and 6,000 endpoints (conformance/measurements.md).
 
 // What was measured at the most.
 const (

@@ -85,7 +85,7 @@ type Behaviours struct {
 
 // behaviour is one row: from which exact versions a behaviour holds.
 type behaviour struct {
-	rule  string    // of docs/rules.md
+	rule  string    // of conformance/rules.md
 	since []Version // first release of each line that has it, newest line last
 	set   func(*Behaviours)
 }

@@ -235,7 +235,7 @@ type Gap struct {
 type Idle struct {
 	Object Ref    `json:"object"`
 	Field  string `json:"field,omitempty"` // the field that has no effect, such as "spec.parentRefs[0]"; empty for the entire resource
-	Rule   string `json:"rule"`            // ID of the istiod behavior in docs/rules.md
+	Rule   string `json:"rule"`            // ID of the istiod behavior in conformance/rules.md
 	Text   string `json:"text"`            // why the resource has no effect
 	By     Ref    `json:"by,omitzero"`     // the resource that rejects this one, such as a Gateway, if any
 	// A required resource that is not in the input. For a missing ReferenceGrant, the name is that of the resource it must allow.

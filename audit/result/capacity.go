@@ -20,7 +20,7 @@ type Origin string
 const (
 	Given     Origin = "given"     // the user's own: written in an object or on the command line
 	Predicted Origin = "predicted" // by the model of what istiod sends
-	Measured  Origin = "measured"  // of a real istiod, by this project (docs/accuracy.md)
+	Measured  Origin = "measured"  // of a real istiod, by this project (conformance/measurements.md)
 	Published Origin = "published" // by Istio: a default of its binary or chart, or a rule of its source
 	Presumed  Origin = "assumed"
 )

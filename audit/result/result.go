@@ -39,7 +39,7 @@ type ReasonID uint32
 
 // Reason explains why a proxy receives a resource: the istiod behavior, and the input field that triggers it.
 type Reason struct {
-	Rule string `json:"rule"` // ID of the istiod behavior in docs/rules.md, such as "VIS-2"
+	Rule string `json:"rule"` // ID of the istiod behavior in conformance/rules.md, such as "VIS-2"
 	// Stable keyword for the kind of reason, such as "exportTo" or "destinationrule-lookup"; may be empty.
 	Word   string `json:"word,omitempty"`
 	Object Ref    `json:"object,omitzero"` // the responsible resource; not set if the reason is an istiod default

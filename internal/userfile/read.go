@@ -14,7 +14,7 @@ import (
 // Limit is the maximum size of an input, in bytes.
 type Limit int64
 
-// The size limits. docs/limits.md lists them for users.
+// The size limits. docs/inputs.md#limits lists them for users.
 const (
 	Settings Limit = 64 << 10 // .mesh-audit.yaml, which is read on every run
 	Config   Limit = 64 << 20 // mesh configuration, values, tests, calibration

@@ -1,4 +1,4 @@
-// Package rules reads docs/rules.md and finds the Istio behaviors that a mesh exercises.
+// Package rules reads conformance/rules.md and finds the Istio behaviors that a mesh exercises.
 package rules
 
 import (
