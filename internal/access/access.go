@@ -110,7 +110,7 @@ func (b *builder) wants(d *reach.Destination) bool {
 	case !b.options.Target(target), svc != nil && b.network.Host(svc) != target.Host:
 		return false
 	case svc != nil && !b.isRelay(target):
-		b.targets[target] = b.targets[target]
+		b.targets[target] = nil // destinations are selected before any is traced
 	}
 	return d.Client() != nil || d.Ports[reach.Base] != nil || d.Request.Header == nil && !b.hasService(target.Host, isKubernetes)
 }
