@@ -50,7 +50,7 @@ func fill(t *testing.T, v reflect.Value) {
 		fill(t, v.Elem())
 	case reflect.String:
 		v.SetString("<a & b>\u2028")
-	case reflect.Int, reflect.Int64:
+	case reflect.Int, reflect.Int32, reflect.Int64:
 		v.SetInt(7)
 	case reflect.Uint32, reflect.Uint64:
 		v.SetUint(7)

@@ -6,7 +6,7 @@ import { application, manifest, open, report, save, screenshot } from "./harness
 
 const demos = {
   scope: { args: ["scope", "--demo"], verdict: /to 27 proxies/, charts: 2 },
-  suggest: { args: ["suggest", "--demo"], verdict: /^3 Sidecars would cut/, charts: 3 },
+  suggest: { args: ["suggest", "--demo"], verdict: /^3 Sidecars would save/, charts: 3 },
   diff: { args: ["diff", "--demo", "--delete", "svc/shop/cart"], verdict: /^BREAKING/, charts: 1 },
   access: { args: ["access", "--demo=ambient"], verdict: /^\d+ services: 1 reachable from outside/, charts: 1 },
   lint: { args: ["lint", "--demo"], verdict: /^Found \d+ errors/, charts: 0 },
