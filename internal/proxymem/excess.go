@@ -40,8 +40,8 @@ func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
 	var source string
 	e.Field, source = limitSource(p, s)
 	largest, byWorkers := largestCause(c, s)
-	e.Cause = fmt.Sprintf("Envoy needs at least %s, but %s limits it to %s. The largest part is for %s",
-		need, source, textui.Memory(s.Limit), largest)
+	e.Cause = fmt.Sprintf("Envoy needs at least %s, but %s limits it to %s. Beyond the %s of an empty Envoy, the largest part is for %s",
+		need, source, textui.Memory(s.Limit), textui.Memory(StartBytes(&Counts{Process: 1}, Settings{})), largest)
 	// The suggestion leaves half again for the agent, metrics and traffic.
 	const step = 32 << 20
 	e.Fix = fmt.Sprintf("Raise the limit to %dMi", int64(math.Ceil(1.5*float64(likely.PeakBytes)/step))*step>>20)
@@ -79,7 +79,6 @@ func largestCause(c *Counts, s Settings) (text string, byWorkers bool) {
 		units     []Unit // the first one is named
 		one, many string
 	}{
-		{[]Unit{Process}, "Envoy process", "Envoy processes"},
 		{[]Unit{Cluster, UpstreamTLS}, "cluster", "clusters"},
 		{[]Unit{Endpoint}, "endpoint", "endpoints"},
 		{[]Unit{FilterChain, Listener, ListenerKB, HTTPChain, DownstreamTLS}, "filter chain", "filter chains"},
