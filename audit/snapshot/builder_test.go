@@ -88,6 +88,8 @@ func TestPod(t *testing.T) {
 		IPs: []string{"10.0.0.1", "fd00::1"}, Ready: true,
 		Ports: []snapshot.ContainerPort{{Name: "http", Port: 8080, Protocol: "TCP", Container: "web"}, {Port: 9, Protocol: "UDP", Container: "side"}},
 		Proxy: &snapshot.ProxyContainer{Env: []snapshot.EnvVar{{Name: "ISTIO_META_A", Value: "1"}, {Name: "ISTIO_META_B", From: "fieldRef metadata.name"}}},
+
+		ProxyLimits: &snapshot.ProxyLimits{},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
