@@ -57,7 +57,8 @@ func newBootstrap() (*bootstrapv3.Bootstrap, error) {
 	if err != nil {
 		return nil, err
 	}
-	template := &x509.Certificate{NotBefore: time.Now(), NotAfter: time.Now().Add(24 * time.Hour)}
+	// Envoy rejects a server certificate that has no name.
+	template := &x509.Certificate{DNSNames: []string{"validation.invalid"}, NotBefore: time.Now(), NotAfter: time.Now().Add(24 * time.Hour)}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return nil, err
