@@ -27,22 +27,23 @@ func (g *global) restConfig() (*rest.Config, error) {
 	name := cmp.Or(*g.config.Context, raw.CurrentContext)
 	switch {
 	case rawErr != nil:
-		return nil, noCluster(fmt.Errorf("kubeconfig: %w", rawErr))
+		return nil, g.noCluster(fmt.Errorf("kubeconfig: %w", rawErr))
 	case name != "" && raw.Contexts[name] == nil && len(raw.Contexts) > 0:
-		return nil, noCluster(fmt.Errorf("there is no context %q in the kubeconfig. Available contexts: %s",
+		return nil, g.noCluster(fmt.Errorf("there is no context %q in the kubeconfig. Available contexts: %s",
 			name, strings.Join(slices.Sorted(maps.Keys(raw.Contexts)), ", ")))
 	case len(raw.Clusters) == 0 && (err != nil || config.Host == unconfigured) && *g.config.APIServer == "":
 		files := strings.Join(loader.ConfigAccess().GetLoadingPrecedence(), ", ")
-		return nil, noCluster(errors.New("no cluster is configured in " + files + ". To use another file, set --kubeconfig or KUBECONFIG"))
+		return nil, g.noCluster(errors.New("no cluster is configured in " + files + ". To use another file, set --kubeconfig or KUBECONFIG"))
 	case errors.Is(err, io.EOF):
-		return nil, noCluster(errors.New("the kubeconfig has no credentials for the cluster, and no user name was entered"))
+		return nil, g.noCluster(errors.New("the kubeconfig has no credentials for the cluster, and no user name was entered"))
 	case err != nil:
-		return nil, noCluster(err)
+		return nil, g.noCluster(err)
 	}
 	return config, nil
 }
 
 // noCluster shows the ways out where the cluster cannot be read.
-func noCluster(err error) error {
-	return unreadError(fmt.Errorf("%w\nTo audit files instead, use -f FILE or -k DIR. To see an example, use --demo", err))
+func (g *global) noCluster(err error) error {
+	return unreadError(fmt.Errorf("%w\n%s", err, cmp.Or(g.withoutCluster,
+		"To audit files instead, use -f FILE or -k DIR. To see an example, use --demo")))
 }

@@ -298,6 +298,9 @@ func (o *explainOptions) print(g *global, document any, text func() error) error
 func (o *explainOptions) runHost(g *global, m *audit.Mesh, outcome result.GateResult) error {
 	h := explain.Host(m, o.host)
 	if h == nil {
+		h = explain.Host(m, qualifiedHost(m, o.host, g.namespace()))
+	}
+	if h == nil {
 		text := "the mesh has no host " + o.host + ": no Service, ServiceEntry or VirtualService defines it"
 		if alike := audit.Alike(m, o.host); len(alike) > 0 {
 			text += ". Did you mean " + strings.Join(alike[:min(len(alike), 3)], " or ") + "?"
@@ -308,4 +311,20 @@ func (o *explainOptions) runHost(g *global, m *audit.Mesh, outcome result.GateRe
 		return err
 	}
 	return exitFor(outcome)
+}
+
+// qualifiedHost expands a URL, HOST:PORT or Service name. Without a namespace, the name must be unique in the mesh.
+func qualifiedHost(m *audit.Mesh, name, namespace string) string {
+	if target, err := explain.ParseTarget(name); err == nil {
+		name = target.Host
+	}
+	switch alike := audit.Alike(m, name); {
+	case strings.Contains(name, "."):
+		return name
+	case namespace != "":
+		return name + "." + namespace
+	case len(alike) == 1:
+		return alike[0]
+	}
+	return name
 }

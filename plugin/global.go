@@ -34,7 +34,9 @@ type global struct {
 	remotes      []input.Remote           // from the settings file
 	remoteStats  sync.Map                 // *result.APIStats by kubeconfig context
 	environments []string                 // names in the settings file, if none is selected
-	told         map[string]bool          // diagnostics that are on the error output
+	// withoutCluster is the advice for an unreadable cluster, if the default of using -f does not apply.
+	withoutCluster string
+	told           map[string]bool // diagnostics that are on the error output
 }
 
 func (g *global) addFlags(flags *pflag.FlagSet) {
@@ -42,7 +44,7 @@ func (g *global) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&g.color, "color", "auto", "When to use color: auto, always or never (auto respects NO_COLOR)")
 	flags.StringVar(&g.settingsFile, "settings", "", "Path of the settings file, or \"none\" to use no file (default: the nearest "+
 		settingsName+" in the repository)")
-	flags.BoolVarP(&g.verbose, "verbose", "v", false, "List every warning and every ignored file and resource")
+	flags.BoolVarP(&g.verbose, "verbose", "v", false, "List every warning and every ignored file and resource. With --help, list all flags")
 }
 
 // namespace is the one given with -n; empty if none was.

@@ -15,21 +15,37 @@ import (
 // section is a part of a command's help: flags that serve one purpose.
 type section struct {
 	title string
+	input bool // the flags select or describe the mesh
 	flags []string
 }
 
-// sections are the flags that few calls need. All others come first.
+// sections are the flags that few users need. The help describes them only with --verbose.
 var sections = []section{
-	{"Manifest flags", []string{
+	{"Manifest flags", true, []string{
 		"exclude", "inject", "values", "chart-dir", "var", "destination", "allow-network", "known-host", "environment",
 	}},
-	{"Control plane flags (override the values found in the input)", []string{
+	{"Control plane flags (override the values found in the input)", true, []string{
 		"istio-version", "revision", "mesh-config", "set-env", "jwks-bytes",
 		"base-istio-version", "base-mesh-config", "base-set-env", "head-istio-version",
 	}},
-	{"Multicluster flags", []string{"remote", "base-remote", "head-remote"}},
-	{"Cluster access flags", []string{"only-namespace", "timeout", "qps", "burst", "chunk-size", "api-stats"}},
+	{"Multicluster flags", true, []string{"remote", "base-remote", "head-remote"}},
+	{"Cluster access flags", true, []string{"only-namespace", "timeout", "qps", "burst", "chunk-size", "api-stats"}},
+	{"Lint flags", false, []string{"lint-budget", "lint-rule", "lint-severity", "lint-skip"}},
+	{"Less common flags", false, []string{"show", "settings-from", "prune", "envoy"}},
 }
+
+// sectionOf returns the section of a flag, or the zero value for a flag that the help always shows.
+func sectionOf(flag string) section {
+	for _, s := range sections {
+		if slices.Contains(s.flags, flag) {
+			return s
+		}
+	}
+	return section{}
+}
+
+// shortHelpExamples is the number of examples that the help shows without --verbose.
+const shortHelpExamples = 4
 
 // help prints a command's help, wrapped to the output. As in kubectl, "options" lists the global flags.
 func (g *global) help(cmd *cobra.Command, _ []string) {
@@ -48,18 +64,37 @@ func (g *global) help(cmd *cobra.Command, _ []string) {
 	for _, group := range slices.Concat(cmd.Groups(), []*cobra.Group{{Title: "Commands:"}}) {
 		printCommands(p, cmd, group)
 	}
+	abridged := false
 	if cmd.HasExample() {
 		p.Section("Examples:")
-		p.Shell(cmd.Example)
+		examples := strings.Split(cmd.Example, "\n\n")
+		if abridged = !g.verbose && cmd.HasParent() && len(examples) > shortHelpExamples; abridged {
+			examples = examples[:shortHelpExamples]
+		}
+		p.Shell(strings.Join(examples, "\n\n"))
 	}
 	flags := cmd.LocalNonPersistentFlags()
-	printFlags(p, "Flags", flags, func(name string) bool {
-		return name != "help" && !slices.ContainsFunc(sections, func(s section) bool { return slices.Contains(s.flags, name) })
-	})
+	printFlags(p, "Flags", flags, func(name string) bool { return name != "help" && sectionOf(name).title == "" })
+	// The short help names every flag, because the GitHub Action searches it for the features of a version.
+	var others []string
 	for _, s := range sections {
-		printFlags(p, s.title, flags, func(name string) bool { return slices.Contains(s.flags, name) })
+		if g.verbose {
+			printFlags(p, s.title, flags, func(name string) bool { return slices.Contains(s.flags, name) })
+			continue
+		}
+		for _, name := range s.flags {
+			if flags.Lookup(name) != nil {
+				others = append(others, "--"+name)
+			}
+		}
+	}
+	if len(others) > 0 {
+		p.Section("Other flags:").Paragraph(strings.Join(others, ", "))
 	}
 	p.Blank()
+	if abridged || len(others) > 0 {
+		p.Paragraph(`Run "` + cmd.CommandPath() + ` --help -v" for all flags and examples.`)
+	}
 	if cmd.HasAvailableSubCommands() {
 		p.Paragraph(`Run "` + cmd.CommandPath() + ` COMMAND --help" for details about a command.`)
 	}

@@ -25,7 +25,7 @@ func helpPages(t *testing.T, columns string) (pages []helpPage) {
 	t.Setenv("KUBECACHEDIR", "~/.kube/cache") // shown as a default
 	var visit func(cmd *cobra.Command, path []string)
 	visit = func(cmd *cobra.Command, path []string) {
-		args := slices.Concat(path, []string{"--help"})
+		args := slices.Concat(path, []string{"--help", "--verbose"})
 		if cmd.Name() == "options" {
 			args = path
 		}
@@ -91,7 +91,7 @@ func TestHelpExamples(t *testing.T) {
 func TestHelpReference(t *testing.T) {
 	const file = "../docs/cli.md"
 	var doc strings.Builder
-	doc.WriteString("# CLI reference\n\nThis page is generated from `--help` by `make generate`.\n")
+	doc.WriteString("# CLI reference\n\nThis page is generated from `--help -v` by `make generate`.\n")
 	firstUse := map[string]string{}
 	for _, page := range helpPages(t, "") {
 		var blocks, links []string

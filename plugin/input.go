@@ -210,6 +210,15 @@ func (f *inputFlags) readLive(ctx context.Context, g *global) (*snapshot.Snapsho
 	if n := g.namespace(); f.onlyNamespace != "" && n != "" && n != f.onlyNamespace {
 		return nil, usageError("-n %s conflicts with --only-namespace %s", n, f.onlyNamespace)
 	}
+	switch {
+	case f.cmd.Name() == "diff" && f.Files():
+		g.withoutCluster = "diff compares your manifests with the cluster. To compare without a cluster, " +
+			"add --base with a Git revision or directory, such as --base HEAD"
+	case f.cmd.Name() == "diff":
+		g.withoutCluster = "To compare files instead, use --base DIR or --base REVISION -f DIR. To see an example, use --demo"
+	case f.Files():
+		g.withoutCluster = "To audit the manifests without a cluster, remove --on or set it to a snapshot file"
+	}
 	config, err := g.restConfig()
 	if err != nil {
 		return nil, err
@@ -234,7 +243,7 @@ func (f *inputFlags) readLive(ctx context.Context, g *global) (*snapshot.Snapsho
 	case ctx.Err() != nil && !errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return nil, unreadError(err)
 	case err != nil:
-		return nil, noCluster(err)
+		return nil, g.noCluster(err)
 	}
 	return snap, nil
 }

@@ -98,9 +98,24 @@ func (f *inputFlags) validateRendering() error {
 // commandWithoutPaths returns the current command without -f, -R and -k, for suggesting other inputs.
 // It omits the kubectl flags that can hold credentials.
 func commandWithoutPaths(cmd *cobra.Command) string {
-	args := slices.Clone(cmd.Flags().Args())
-	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		if slices.Contains([]string{"filename", "recursive", "kustomize", "token", "password"}, flag.Name) {
+	flags := flagArguments(cmd.Flags(), func(name string) bool {
+		return !slices.Contains([]string{"filename", "recursive", "kustomize", "token", "password"}, name)
+	})
+	return strings.TrimSpace(cmd.CommandPath() + " " + shell.Join(slices.Concat(cmd.Flags().Args(), flags)...))
+}
+
+// inputArguments returns the flags that select the mesh, for suggesting another command on the same input.
+func inputArguments(flags *pflag.FlagSet) string {
+	return shell.Join(flagArguments(flags, func(name string) bool {
+		common := []string{"filename", "recursive", "kustomize", "demo", "on", "base", "namespace", "context", "kubeconfig", "settings"}
+		return (slices.Contains(common, name) || sectionOf(name).input) && flags.Lookup(name).Annotations[fromSettings] == nil
+	})...)
+}
+
+// flagArguments returns the included flags that are set, as command-line arguments.
+func flagArguments(flags *pflag.FlagSet, include func(name string) bool) (args []string) {
+	flags.Visit(func(flag *pflag.Flag) {
+		if !include(flag.Name) {
 			return
 		}
 		values := []string{flag.Value.String()}
@@ -118,5 +133,5 @@ func commandWithoutPaths(cmd *cobra.Command) string {
 			}
 		}
 	})
-	return strings.TrimSpace(cmd.CommandPath() + " " + shell.Join(args...))
+	return args
 }

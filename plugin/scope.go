@@ -254,7 +254,7 @@ func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snaps
 		return report.YAML(out, a, data)
 	}
 	table := g.textOptions(o.all)
-	table.Wide = o.output == "wide"
+	table.Wide, table.InputFlags = o.output == "wide", inputArguments(o.input.flags)
 	switch {
 	case o.by == "service":
 		return report.Fanout(out, a, table)

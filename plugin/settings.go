@@ -111,6 +111,9 @@ func (f *diffFlags) settings(cmd *cobra.Command, g *global) error {
 	return nil
 }
 
+// fromSettings annotates a flag that the settings file has set.
+const fromSettings = "mesh-audit/from-settings"
+
 // applySettings sets the flags that are not on the command line, and reports them. The caller applies the keys in except.
 func (g *global) applySettings(cmd *cobra.Command, file settings.File, keys, except []string) error {
 	flags := cmd.Flags()
@@ -133,6 +136,7 @@ func (g *global) applySettings(cmd *cobra.Command, file settings.File, keys, exc
 			if err := flags.Set(flag.Name, value); err != nil {
 				return usageError("%s: %s: %w", file.Name, key, err)
 			}
+			_ = flags.SetAnnotation(flag.Name, fromSettings, []string{key})
 		}
 	}
 	if len(applied) > 0 {

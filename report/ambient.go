@@ -34,7 +34,7 @@ func printWaypointServices(w *textui.Printer, s *result.Scope) {
 		service := &s.WaypointFor[i]
 		rows = append(rows, []string{service.Host, service.Label, refText(service.LabeledObject)})
 	}
-	w.Table(rows)
+	w.AnnotatedTable(rows)
 }
 
 // printAmbientSizes explains the bytes that the columns of the scope table do not account for.

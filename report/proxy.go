@@ -59,11 +59,11 @@ func Proxy(out io.Writer, a *result.Audit, p *result.Proxy, o ProxyOptions) erro
 				count(len(list), "workload", "workloads"), bytesText(g.Bytes.WDS)))
 			continue
 		}
-		rows := because.rows(t, list)
 		if o.Wide && t != "wds" && t != "wads" {
-			rows = wideRows(t, list, o.Host)
+			w.Table(wideRows(t, list, o.Host))
+		} else {
+			w.AnnotatedTable(because.rows(t, list))
 		}
-		w.Table(rows)
 	}
 	if empty {
 		w.Blank()

@@ -30,6 +30,8 @@ type ScopeOptions struct {
 	Width int
 	// FullTables keeps every column and complete names in tables, whatever the Width.
 	FullTables bool
+	// InputFlags are the shell-quoted flags that selected the input. Suggested commands repeat them.
+	InputFlags string
 }
 
 // tableWidth returns the width that tables must fit, or 0 for no limit.
@@ -58,7 +60,7 @@ func Scope(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	w.Text(fmt.Sprintf("A full push from istiod to %s sends %s, including %s.",
 		count(t.Connections, "proxy", "proxies"), bytesText(t.Bytes), count(int(t.EndpointRows), "endpoint", "endpoints")))
 	printMeshMemory(w, &a.Mesh)
-	w.Text("To check the mesh for problems, run: kubectl mesh-audit lint")
+	w.Code(strings.TrimSpace("To check the mesh for problems, run: kubectl mesh-audit lint " + o.InputFlags))
 	idle(w, a.Idle, o.All)
 	printIncomplete(w, a.Diagnostics, nil, o.All)
 	printGaps(w, a.Gaps, o.All)
@@ -126,6 +128,7 @@ type row struct {
 	proxies                               int
 	total                                 int64
 	memory                                int64 // of the largest proxy
+	ownerless                             bool  // where is the name of the first pod
 }
 
 // scopeLabel names the scope of a kind of proxy for display.
@@ -156,6 +159,7 @@ func groupRowsOf(a *result.Audit, wide bool) []row {
 		if p := first[g.ID]; p != nil {
 			r.revision, r.version = p.Revision, p.Version
 			r.where = g.Namespace + "/" + cmp.Or(g.Workload, p.Name)
+			r.ownerless = g.Workload == ""
 		}
 		if s := scopes[g.Scope]; s != nil {
 			r.scope = scopeLabel(g.Kind, s)
@@ -272,6 +276,9 @@ func nameRows(rows []row, o ScopeOptions) {
 	for i := range rows {
 		if short := where(rows[i].where, o); !several[short] {
 			rows[i].where = short
+		}
+		if rows[i].ownerless && rows[i].proxies > 1 {
+			rows[i].where += fmt.Sprintf(" and %d more", rows[i].proxies-1)
 		}
 	}
 }

@@ -106,10 +106,27 @@ func (p *Printer) Table(rows [][]string) {
 	}
 }
 
-// Columns writes a table without a header.
-func (p *Printer) Columns(rows [][]string) {
-	for _, line := range align(rows) {
-		p.line(Plain, "", p.margin+line)
+// Columns writes a table without a header, whose last column is a note. A note that does not fit wraps below its row.
+func (p *Printer) Columns(rows [][]string) { p.annotated(rows, Plain) }
+
+// AnnotatedTable is like Columns, but the first row is the header.
+func (p *Printer) AnnotatedTable(rows [][]string) { p.annotated(rows, Bold) }
+
+func (p *Printer) annotated(rows [][]string, style Style) {
+	const noteIndent = 4
+	for i, line := range align(rows) {
+		row := rows[i]
+		if note := prose(row[len(row)-1]); p.width == 0 || Width(p.margin+line) <= p.width || len(row) == 1 {
+			p.line(style, p.margin+line, "")
+		} else {
+			if cells := strings.TrimRight(strings.TrimSuffix(line, note), " "); cells != "" {
+				p.line(style, p.margin+cells, "")
+			}
+			if note != "" {
+				p.indentBy(noteIndent).Text(note)
+			}
+		}
+		style = Plain
 	}
 }
 

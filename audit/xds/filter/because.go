@@ -45,7 +45,7 @@ func (b *Builder) policyReasons(p *mesh.Proxy, class Class, svc *mesh.Service, r
 	}
 	if class == Inbound && p.Kind != mesh.WaypointProxy {
 		for _, policy := range b.View.PeerAuthentications(p.Namespace, p.Labels) {
-			add("IN-5", policy.Ref(), "this PeerAuthentication sets the mTLS mode")
+			add("IN-5", policy.Ref(), "this PeerAuthentication sets the mTLS mode to "+policy.Spec.GetMtls().GetMode().String())
 		}
 	}
 	namespaces := lookedInto(p.Namespace, b.View.RootNamespace, namespaceOf(svc))
