@@ -8,8 +8,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
-// OtherMethod stands for the methods that no rule names.
-const OtherMethod = "OTHER"
+// OtherMethod stands for the methods that no rule names. It is a real but rare method, because Envoy rejects unknown ones.
+const OtherMethod = "UNBIND"
 
 // commonMethods are tried one by one where the exact set of methods matters.
 var commonMethods = []string{
