@@ -10,6 +10,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
+// schedulingValues are values of Istio's charts that never affect routing, whatever they contain.
+var schedulingValues = []string{
+	"autoscaling", "tolerations", "affinity", "nodeSelector", "topologySpreadConstraints", "podDisruptionBudget",
+	"priorityClassName", "imagePullPolicy", "imagePullSecrets", "terminationGracePeriodSeconds", "strategy", "minReadySeconds",
+}
+
 // FuzzHostsAndValues checks the parsers of host templates, of references to Gateways and Services, and of installers' files.
 func FuzzHostsAndValues(f *testing.F) {
 	f.Add("shop.var-domain.invalid", "*.example.com", "service: {type: NodePort}\nreplicaCount: 2\nresources: {}")
@@ -17,11 +23,12 @@ func FuzzHostsAndValues(f *testing.F) {
 	f.Add("shop.example.com", "var-a.invalid.var-b.invalid", "releases:\n- chart: istio/gateway\n{{ if .Values.a }}")
 	f.Add("cart.shop.svc.cluster.local", "edge/public", "labels: {istio: ingressgateway}")
 	f.Add("cart", "shop", "")
+	f.Add("cart", "shop", "labels: {istio: ingressgateway}\ntolerations: []\nresources: {limits: {cpu: 1}}")
 	f.Fuzz(func(t *testing.T, host, other, file string) {
 		checkHostValues(t, host, other)
 		checkReferences(t, host, other)
-		for key := range gatewayValues("istio-gateway.yaml", []byte(file)) {
-			if slices.Contains(schedulingValues, key) {
+		for key, value := range gatewayValues("istio-gateway.yaml", []byte(file)) {
+			if slices.Contains(schedulingValues, key) || key == "resources" && isRequestsAndLimits(value) {
 				t.Errorf("the scheduling value %s was kept", key)
 			}
 		}
@@ -36,6 +43,15 @@ func FuzzHostsAndValues(f *testing.F) {
 			t.Errorf("the last release is %v", last)
 		}
 	})
+}
+
+// isRequestsAndLimits distinguishes a container's resources from the manifests that some charts accept under the same key.
+func isRequestsAndLimits(value any) bool {
+	fields, ok := value.(map[string]any)
+	for key := range fields {
+		ok = ok && (key == "requests" || key == "limits")
+	}
+	return ok && len(fields) > 0
 }
 
 func checkHostValues(t *testing.T, host, server string) {
