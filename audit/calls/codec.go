@@ -144,10 +144,10 @@ var inlineHeaders = strings.Fields(`accept accept-encoding access-control-reques
 	x-forwarded-client-cert x-forwarded-for x-forwarded-host x-forwarded-port x-forwarded-proto x-request-id`)
 
 func (r *request) hasValidPath() bool {
-	switch {
-	case r.path == "":
+	switch r.path {
+	case "":
 		return r.method == http.MethodConnect
-	case r.path == "*":
+	case "*":
 		return r.method == http.MethodOptions
 	}
 	return r.path[0] == '/' && !strings.ContainsFunc(r.path, func(c rune) bool { return c <= ' ' || c == 0x7f })

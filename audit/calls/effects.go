@@ -159,7 +159,7 @@ func (h *ResponseHeaders) add(name, value string, action corev3.HeaderValueOptio
 
 // appendAction also reads the deprecated append field.
 func appendAction(option *corev3.HeaderValueOption) corev3.HeaderValueOption_HeaderAppendAction {
-	if legacy := option.GetAppend(); legacy != nil && !legacy.GetValue() { //nolint:staticcheck // EnvoyFilters still set it
+	if legacy := option.GetAppend(); legacy != nil && !legacy.GetValue() {
 		return corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD
 	}
 	return option.GetAppendAction()

@@ -59,7 +59,7 @@ func (out *parsed) addCaller(it *item, h head) {
 
 // decodeCaller sets the kind, which the items of a list can lack, and drops the schemas of a CRD.
 func decodeCaller(gk groupKind, text []byte) (runtime.Object, error) {
-	if nestedDeeper(text, maxDepth) {
+	if nestedTooDeep(text) {
 		return nil, fmt.Errorf("the resource is nested more than %d levels deep", maxDepth)
 	}
 	u := &unstructured.Unstructured{}

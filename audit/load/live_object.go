@@ -16,7 +16,7 @@ import (
 // decodeTyped decodes an object of a kind that client-go does not know.
 func (k kind) decodeTyped(version string) func([]byte) (runtime.Object, error) {
 	return func(text []byte) (runtime.Object, error) {
-		if nestedDeeper(text, maxDepth) {
+		if nestedTooDeep(text) {
 			return nil, fmt.Errorf("the resource is nested more than %d levels deep", maxDepth)
 		}
 		obj := k.versions[version]()
@@ -32,7 +32,7 @@ func (k kind) decodeTyped(version string) func([]byte) (runtime.Object, error) {
 // is none.
 func (k kind) decodeStored(version string) func([]byte) (runtime.Object, error) {
 	return func(text []byte) (runtime.Object, error) {
-		if nestedDeeper(text, maxDepth) {
+		if nestedTooDeep(text) {
 			return nil, fmt.Errorf("the resource is nested more than %d levels deep", maxDepth)
 		}
 		var stored struct {
@@ -57,9 +57,9 @@ func (k kind) decodeStored(version string) func([]byte) (runtime.Object, error) 
 	}
 }
 
-// nestedDeeper reports whether lists and objects of a JSON text stand in each other
-// more than so many times. Decoding takes the time of the square of the depth.
-func nestedDeeper(text []byte, most int) bool {
+// nestedTooDeep reports whether the lists and objects of a JSON text are nested
+// more than maxDepth levels deep. Decoding time is quadratic in the depth.
+func nestedTooDeep(text []byte) bool {
 	depth, quoted := 0, false
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
@@ -69,7 +69,7 @@ func nestedDeeper(text []byte, most int) bool {
 			quoted = !quoted
 		case quoted:
 		case c == '{' || c == '[':
-			if depth++; depth > most {
+			if depth++; depth > maxDepth {
 				return true
 			}
 		case c == '}' || c == ']':

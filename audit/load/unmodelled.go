@@ -20,7 +20,7 @@ type unmodelledObject struct {
 }
 
 func decodeUnmodelled(text []byte) (runtime.Object, error) {
-	if nestedDeeper(text, maxDepth) {
+	if nestedTooDeep(text) {
 		return nil, fmt.Errorf("the resource is nested more than %d levels deep", maxDepth)
 	}
 	o := &unmodelledObject{}

@@ -130,7 +130,7 @@ func RequiredCollector(provider *meshconfig.MeshConfig_ExtensionProvider) (host 
 func setsHashTable(rule *snapshot.Config[*networking.DestinationRule]) bool {
 	sized := func(lb *networking.LoadBalancerSettings) bool {
 		hash := lb.GetConsistentHash()
-		return hash.GetHashAlgorithm() != nil || hash.GetMinimumRingSize() != 0 //nolint:staticcheck // istiod still reads it
+		return hash.GetHashAlgorithm() != nil || hash.GetMinimumRingSize() != 0
 	}
 	sets := func(policy *networking.TrafficPolicy) bool {
 		return sized(policy.GetLoadBalancer()) || slices.ContainsFunc(policy.GetPortLevelSettings(),

@@ -273,7 +273,7 @@ func (b *Binary) execute(config []byte, args ...string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }()
 	if err := os.WriteFile(filepath.Join(dir, configFile), config, 0o600); err != nil {
 		return "", err
 	}

@@ -78,7 +78,7 @@ func loadTimeProblem(m proto.Message) *Problem {
 	case *tlsv3.TlsParameters:
 		return TLSParameters(m.GetCipherSuites(), m.GetEcdhCurves())
 	case *luav3.Lua:
-		problem := cmp.Or(checkLua(m.GetDefaultSourceCode().GetInlineString()), checkLua(m.GetInlineCode())) //nolint:staticcheck // still common
+		problem := cmp.Or(checkLua(m.GetDefaultSourceCode().GetInlineString()), checkLua(m.GetInlineCode()))
 		for _, name := range slices.Sorted(maps.Keys(m.GetSourceCodes())) {
 			problem = cmp.Or(problem, checkLua(m.GetSourceCodes()[name].GetInlineString()))
 		}
@@ -86,11 +86,11 @@ func loadTimeProblem(m proto.Message) *Problem {
 	case *luav3.LuaPerRoute:
 		return checkLua(m.GetSourceCode().GetInlineString())
 	case *filelogv3.FileAccessLog:
-		return LogFormat(m.GetFormat(), cmp.Or(m.GetJsonFormat(), m.GetTypedJsonFormat())) //nolint:staticcheck // still common
+		return LogFormat(m.GetFormat(), cmp.Or(m.GetJsonFormat(), m.GetTypedJsonFormat()))
 	case *jwtv3.JwtProvider:
 		return JWKS(m.GetLocalJwks().GetInlineString())
 	case *corev3.SubstitutionFormatString:
-		return LogFormat(m.GetTextFormatSource().GetInlineString()+m.GetTextFormat(), m.GetJsonFormat()) //nolint:staticcheck // still common
+		return LogFormat(m.GetTextFormatSource().GetInlineString()+m.GetTextFormat(), m.GetJsonFormat())
 	case *matcherv3.RegexMatcher:
 		return Regex(m.GetRegex())
 	case *corev3.HeaderValueOption:

@@ -228,10 +228,10 @@ func (inv *inventory) waitsFor(a, b *part) bool {
 func (r *run) findConflict(roots []*entry, steps []*step) *Conflict {
 	inv := r.newInventory(roots, steps)
 	conflict := cmp.Or(inv.ofEntries, inv.ofDestinations)
-	switch {
-	case conflict == nil:
+	switch conflict {
+	case nil:
 		return nil
-	case conflict == inv.ofEntries:
+	case inv.ofEntries:
 		conflict.Choices = inv.choices()
 	default:
 		for _, name := range destinations(steps) {

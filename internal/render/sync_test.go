@@ -144,7 +144,7 @@ func TestReleaseCache(t *testing.T) {
 		if !c.stored {
 			continue
 		}
-		if encoded := fmt.Sprint([]byte("aHVudGVyMi1odW50ZXIy")); strings.Contains(first, strings.Trim(encoded, "[]")) {
+		if encoded := fmt.Sprintf("%d", []byte("aHVudGVyMi1odW50ZXIy")); strings.Contains(first, strings.Trim(encoded, "[]")) {
 			t.Error("the stored release contains the password")
 		}
 		if err := os.Truncate(filepath.Join(dir, entries[0]), 40); err != nil {
