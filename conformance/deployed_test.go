@@ -2,6 +2,7 @@ package conformance_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -119,14 +120,15 @@ func ofDeployment(d *appsv1.Deployment) map[string]any {
 	return map[string]any{
 		"labels": d.Labels, "selector": d.Spec.Selector.MatchLabels, "pod": pod.Labels, "annotations": written(pod.Annotations),
 		"account": pod.Spec.ServiceAccountName, "role": proxy.Args[:2], "env": env, "replicas": replicas, "ports": proxy.Ports,
+		"milliCPULimit": proxy.Resources.Limits.Cpu().MilliValue(), "memoryLimit": proxy.Resources.Limits.Memory().Value(),
 	}
 }
 
-// written are annotations but for the mark of what was made.
+// written returns the annotations, except the two in which the plugin records its assumptions.
 func written(annotations map[string]string) map[string]string {
 	out := map[string]string{}
 	for k, v := range annotations {
-		if k != "mesh-audit/assumed" {
+		if k != "mesh-audit/assumed" && k != "mesh-audit/proxy-limits" {
 			out[k] = v
 		}
 	}
@@ -190,7 +192,8 @@ func injection(t *testing.T) func() inject.WebhookConfig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(filepath.Join(string(bytes.TrimSpace(dir)), "manifests/charts/istio-control/istio-discovery/files/kube-gateway.yaml"))
+	chart := filepath.Join(string(bytes.TrimSpace(dir)), "manifests/charts/istio-control/istio-discovery")
+	text, err := os.ReadFile(filepath.Join(chart, "files/kube-gateway.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +201,16 @@ func injection(t *testing.T) func() inject.WebhookConfig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	values, err := inject.NewValuesConfig("global: {hub: h, tag: t, proxy: {clusterDomain: cluster.local}}")
+	var defaults struct {
+		Values struct {
+			Global struct {
+				Proxy struct{ Resources json.RawMessage }
+			}
+		} `json:"_internal_defaults_do_not_set"`
+	}
+	read(t, string(must(os.ReadFile(filepath.Join(chart, "values.yaml")))), &defaults)
+	values, err := inject.NewValuesConfig(fmt.Sprintf("global: {hub: h, tag: t, proxy: {clusterDomain: cluster.local, resources: %s}}",
+		defaults.Values.Global.Proxy.Resources))
 	if err != nil {
 		t.Fatal(err)
 	}
