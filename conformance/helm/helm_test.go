@@ -108,10 +108,41 @@ func TestRenderingEqualsHelmTemplate(t *testing.T) {
 			want, _ := w.helmTemplate(t, r)
 			got, _ := w.render(t, r)
 			expected := resources(t, want)
+			emptySchemas(expected)
 			if diff := cmp.Diff(expected, resources(t, got)); diff != "" || len(expected) == 0 {
 				t.Errorf("%d resources (-helm +mesh-audit):\n%s", len(expected), diff)
 			}
 		})
+	}
+}
+
+// emptySchemas empties the schemas of CustomResourceDefinitions, as the renderer does for a release without patches.
+func emptySchemas(resources map[string]any) {
+	for name, resource := range resources {
+		if !strings.HasPrefix(name, "CustomResourceDefinition ") {
+			continue
+		}
+		spec := resource.(map[string]any)["spec"].(map[string]any)
+		for _, version := range spec["versions"].([]any) {
+			version.(map[string]any)["schema"].(map[string]any)["openAPIV3Schema"] = map[string]any{}
+		}
+	}
+}
+
+// A patch can refer to a schema, so a release with patches keeps its schemas.
+func TestPatchedReleaseEqualsHelmTemplateWithSchemas(t *testing.T) {
+	w := newWorkspace(t)
+	want, _ := w.helmTemplate(t, release{"base", "base", "{}"})
+	got, _ := w.run(t, "./render", w.write(t, "releases.yaml", `
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: base, namespace: istio-system}
+spec:
+  chart: {spec: {chart: charts/base, sourceRef: {kind: GitRepository, name: flux-system}}}
+  postRenderers: [{kustomize: {images: [{name: unused, newTag: v2}]}}]
+`))
+	if diff := cmp.Diff(resources(t, want), resources(t, got)); diff != "" || !strings.Contains(want, "openAPIV3Schema:") {
+		t.Errorf("-helm +mesh-audit:\n%s", diff)
 	}
 }
 
