@@ -309,7 +309,7 @@ var examples = map[dataplane.Reason]example{
 		mesh: edited(shop, "server: default", "traffic.sidecar.istio.io/excludeInboundPorts: 1-9"), request: webToCart, blames: "Deployment cart",
 	},
 	dataplane.ProxyOutOfMemory: {
-		mesh: shop + client("sidecar.istio.io/proxyMemoryLimit: 10Mi", ""), request: "shop/app http://cart", blames: "proxyMemoryLimit",
+		mesh: shop + client("sidecar.istio.io/proxyMemoryLimit: 10Mi", ""), request: "shop/app http://cart", blames: "Deployment app",
 	},
 	dataplane.InitContainerBlocked: {
 		mesh: shop + strict + client("sidecar.istio.io/nativeSidecar: 'false'",
