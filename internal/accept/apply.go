@@ -72,6 +72,10 @@ func isAcceptable(c *result.CallChange) bool {
 
 func hostOf(c *result.CallChange) string { return strings.ToLower(cmp.Or(c.Host, c.Call.Host)) }
 
+func answeredBefore(c *result.CallChange, host string) bool {
+	return slices.ContainsFunc(c.Before.AnsweredBy, func(a result.Answer) bool { return strings.EqualFold(a.Service, host) })
+}
+
 func requestsOf(c *result.CallChange) []result.AffectedRequest {
 	if len(c.Requests) == 0 {
 		return []result.AffectedRequest{{Call: c.Call}}
@@ -98,7 +102,8 @@ func coverCall(c *result.CallChange, clients []string, entries []*entry) (first 
 	for _, r := range requestsOf(c) {
 		for _, method := range orAny(r.Methods) {
 			matching := slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool {
-				return e.Port != 0 && e.Port != r.Port || !strings.HasPrefix(r.Path, e.Path) || e.Method != "" && !strings.EqualFold(e.Method, method)
+				return e.Port != 0 && e.Port != r.Port || !strings.HasPrefix(r.Path, e.Path) || e.Method != "" && !strings.EqualFold(e.Method, method) ||
+					e.Backend != "" && !answeredBefore(c, e.Backend)
 			})
 			for _, client := range orAny(clients) {
 				acceptance := cover(matching, func(e *entry) bool { return matchesClient(e.From, client) })

@@ -41,7 +41,9 @@ type Request struct {
 	Path   string `yaml:"path,omitempty"` // a prefix
 	Method string `yaml:"method,omitempty"`
 	From   string `yaml:"from,omitempty"` // NAMESPACE/NAME of a workload or gateway, or NAMESPACE/*
-	Line   int    `yaml:"-"`
+	// Backend is the host that answered before the change. It separates a default route from the other routes under its prefix.
+	Backend string `yaml:"backend,omitempty"`
+	Line    int    `yaml:"-"`
 }
 
 // Name is an entry that consists of one string.
@@ -177,13 +179,13 @@ var (
 )
 
 func parseRequest(node *yaml.Node) (Request, error) {
-	fields, err := fieldsOf(node, "host", "port", "path", "method", "from")
+	fields, err := fieldsOf(node, "host", "port", "path", "method", "from", "backend")
 	if err != nil {
 		return Request{}, err
 	}
 	r := Request{
 		Host: strings.ToLower(textOf(fields["host"])), Path: textOf(fields["path"]), Method: textOf(fields["method"]),
-		From: textOf(fields["from"]), Line: node.Line,
+		From: textOf(fields["from"]), Backend: strings.ToLower(textOf(fields["backend"])), Line: node.Line,
 	}
 	port, portErr := strconv.ParseUint(textOf(fields["port"]), 10, 16)
 	switch r.Port = int(port); {
@@ -195,6 +197,8 @@ func parseRequest(node *yaml.Node) (Request, error) {
 		err = errorAt(fields["path"].Line, "path must be a prefix that starts with /")
 	case fields["method"] != nil && !methodPattern.MatchString(r.Method):
 		err = errorAt(fields["method"].Line, "method must be one HTTP method, such as POST")
+	case fields["backend"] != nil && !hostPattern.MatchString(r.Backend):
+		err = errorAt(fields["backend"].Line, "backend must be a full hostname, such as cart.shop.svc.cluster.local")
 	case fields["from"] != nil && r.From != "*" && !clientPattern.MatchString(r.From):
 		err = errorAt(fields["from"].Line, "from must be NAMESPACE/NAME of a workload or gateway, or NAMESPACE/*")
 	}

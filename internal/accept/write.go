@@ -67,7 +67,8 @@ func withoutRedundant(entries []Request) []Request {
 	return slices.DeleteFunc(entries, func(r Request) bool {
 		return slices.ContainsFunc(byHost[r.Host], func(wide Request) bool {
 			return wide != r && wide.Port == r.Port && strings.HasPrefix(r.Path, wide.Path) &&
-				(wide.Method == "" || wide.Method == r.Method) && matchesClient(wide.From, r.From)
+				(wide.Backend == "" || wide.Backend == r.Backend) && (wide.Method == "" || wide.Method == r.Method) &&
+				matchesClient(wide.From, r.From)
 		})
 	})
 }
@@ -87,11 +88,22 @@ func entriesFor(c *result.CallChange, patterns []string) (entries []Request) {
 	}
 	for _, from := range fromPatterns(patterns) {
 		for _, r := range requests {
-			r.From = from
+			r.From, r.Backend = from, routedBackend(c)
 			entries = append(entries, r)
 		}
 	}
 	return entries
+}
+
+// routedBackend returns a host that answered before the change, or "" if the requested host itself did.
+func routedBackend(c *result.CallChange) string {
+	if len(c.Before.AnsweredBy) == 0 || answeredBefore(c, hostOf(c)) {
+		return ""
+	}
+	if backend := strings.ToLower(c.Before.AnsweredBy[0].Service); strings.Contains(backend, ".svc.") {
+		return backend
+	}
+	return ""
 }
 
 func distinctRequests(c *result.CallChange, widen func(*Request)) (requests []Request) {
