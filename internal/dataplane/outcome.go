@@ -130,7 +130,7 @@ var outcomes = map[Reason]struct {
 	NetworkGatewayDown:    {Unreachable, "the east-west gateway has no ready pods"},
 	NetworkGatewayUnknown: {Unknown, "whether the destination's network has an east-west gateway that is not in the input"},
 
-	InjectionRejected:    {Unreachable, "the sidecar injector rejects a pod"},
+	InjectionRejected:    {Unreachable, "a pod is rejected at admission"},
 	InitContainerBlocked: {Unreachable, "a pod cannot start, because its init container needs the sidecar"},
 	NoClusterDNS:         {Unreachable, "a pod does not use the cluster's DNS"},
 	NodeDNSUnknown:       {Unknown, "whether the node's resolver knows the name of istiod"},

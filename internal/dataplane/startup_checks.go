@@ -45,11 +45,15 @@ func (n *Network) checkInjection(pod *Pod) *StartupProblem {
 		rejection = injector.Check(pod.view, pod.Annotations)
 		n.startup.rejections[key] = rejection
 	}
+	component := "the sidecar injector"
+	if rejection == nil {
+		component, rejection = "the API server", injector.RequestAboveLimit(pod.Annotations)
+	}
 	if rejection == nil {
 		return nil
 	}
 	return pod.problem(InjectionRejected, "metadata.annotations["+rejection.Annotation+"]",
-		"the sidecar injector rejects every new pod, because "+rejection.Problem, "Correct or remove the annotation")
+		component+" rejects every new pod, because "+rejection.Problem, "Correct or remove the annotation")
 }
 
 // checkInitContainers follows the connections that init containers open before the sidecar runs. Istio's CNI plugin has already

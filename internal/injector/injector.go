@@ -68,6 +68,19 @@ func Check(view *mesh.View, annotations map[string]string) *Rejection {
 	return nil
 }
 
+// RequestAboveLimit returns an annotation that requests more for the proxy than another one allows, or nil.
+// The injector accepts such a pod, and the API server then rejects it.
+func RequestAboveLimit(annotations map[string]string) *Rejection {
+	for _, name := range []string{"sidecar.istio.io/proxyCPU", "sidecar.istio.io/proxyMemory"} {
+		request, requestErr := resource.ParseQuantity(annotations[name])
+		limit, limitErr := resource.ParseQuantity(annotations[name+"Limit"])
+		if requestErr == nil && limitErr == nil && request.Cmp(limit) > 0 {
+			return &Rejection{name, fmt.Sprintf("the proxy's request of %s exceeds its limit of %s", annotations[name], annotations[name+"Limit"])}
+		}
+	}
+	return nil
+}
+
 // Injected reports whether the injector processes the pod of a proxy. Other proxies are part of their pod's template.
 func Injected(p *mesh.Proxy) bool {
 	const key = "sidecar.istio.io/inject"
