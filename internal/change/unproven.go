@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+	networking "istio.io/api/networking/v1alpha3"
+
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -163,17 +166,26 @@ func (c *classifier) checkDroppedPath(v *verdict) {
 	root.Path = "/"
 	before, ok := trace(c.Networks[reach.Base], root)
 	if !ok || svc == nil || old == current || len(before.Backends) != 1 || before.Backends[0].Host != current ||
-		!c.stillRoutes(v.Request.Host, old) {
+		!c.losesSomeMatches(v.Request.Host, old) {
 		return
 	}
 	c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: svc.Ref, Text: fmt.Sprintf(
-		"The gateway no longer routes %s to this Service, so those requests go to the default backend %s, which might not serve them. "+
-			"If that is intended, accept it with --accept REASON.", v.Request.Path, current)})
+		"The gateway no longer routes some paths of %s to this Service. They go to the default backend %s, which might not serve them. "+
+			"If that is intended, accept it with --accept REASON.", v.Request.Host, current)})
 }
 
-// stillRoutes reports whether a gateway route for a host has a backend in the head mesh.
-func (c *classifier) stillRoutes(host, backend string) bool {
-	for _, view := range c.Networks[reach.Head].Mesh.Views {
+// losesSomeMatches reports whether the routes from a host to a backend remain, but without one of their match conditions.
+func (c *classifier) losesSomeMatches(host, backend string) bool {
+	before, _ := matchesTo(c.Networks[reach.Base], host, backend)
+	after, remains := matchesTo(c.Networks[reach.Head], host, backend)
+	return remains && slices.ContainsFunc(before, func(old *networking.HTTPMatchRequest) bool {
+		return !slices.ContainsFunc(after, func(current *networking.HTTPMatchRequest) bool { return proto.Equal(old, current) })
+	})
+}
+
+// matchesTo returns the match conditions of the routes from a host to a backend, and whether there is such a route.
+func matchesTo(n *dataplane.Network, host, backend string) (matches []*networking.HTTPMatchRequest, found bool) {
+	for _, view := range n.Mesh.Views {
 		for _, vs := range view.VirtualServices {
 			if !slices.ContainsFunc(vs.Spec.GetHosts(), func(h string) bool { return hostname.Within(host, h) }) {
 				continue
@@ -181,11 +193,11 @@ func (c *classifier) stillRoutes(host, backend string) bool {
 			for _, route := range vs.Spec.GetHttp() {
 				for _, to := range route.GetRoute() {
 					if to.GetDestination().GetHost() == backend {
-						return true
+						matches, found = append(matches, route.GetMatch()...), true
 					}
 				}
 			}
 		}
 	}
-	return false
+	return matches, found
 }
