@@ -182,6 +182,10 @@ func TestUnreadable(t *testing.T) {
 	git(t, dir, "clone", "-q", dir, sub)
 	git(t, sub, "submodule", "add", "-q", dir, "vendored")
 	git(t, sub, "commit", "-q", "-m", "submodule")
+	if _, err := fs.ReadFile(open(t, sub, "HEAD"), "vendored/mesh/a.yaml"); err != nil {
+		t.Errorf("a submodule that is checked out: %v", err)
+	}
+	git(t, sub, "submodule", "deinit", "-q", "vendored")
 	tree := open(t, sub, "HEAD")
 	for _, name := range []string{"vendored", "vendored/mesh/a.yaml"} {
 		if _, err := fs.ReadFile(tree, name); err == nil || !strings.Contains(err.Error(), "vendored is a submodule, whose files are in another repository") {

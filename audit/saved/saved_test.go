@@ -99,6 +99,8 @@ func (f *filler) fill(v reflect.Value, path string) {
 		f.fill(reflect.ValueOf(&at.Meta).Elem(), path+".Meta")
 		at.Kind, at.Spec = "HTTPRoute", &gatewayv1.HTTPRouteSpec{Hostnames: []gatewayv1.Hostname{gatewayv1.Hostname(fmt.Sprint("h", f.n))}}
 		return
+	case **result.Acceptance: // only the result of a comparison has one
+		return
 	case **snapshot.Origin: // Meta.MadeOf, which nothing has that was read
 		return
 	case *metav1.LabelSelector:
