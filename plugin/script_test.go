@@ -58,7 +58,9 @@ func TestScripts(t *testing.T) {
 			env.Setenv("TESTDATA", recorded)
 			return nil
 		},
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"status": status, "action": action, "commit": commitOf, "link": link, "serve": serve},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"status": status, "action": action, "commit": commitOf, "link": link, "serve": serve,
+		},
 	})
 }
 

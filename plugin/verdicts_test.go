@@ -91,7 +91,8 @@ func helmRelease(name, spec string) string {
 
 func remoteRelease(name, values string) string {
 	_, chart, _ := strings.Cut(name, "/")
-	return helmRelease(name, "chart: {spec: {chart: "+chart+", version: 1.0.0, sourceRef: {kind: HelmRepository, name: vendor}}}, values: "+values)
+	spec := "chart: {spec: {chart: " + chart + ", version: 1.0.0, sourceRef: {kind: HelmRepository, name: vendor}}}"
+	return helmRelease(name, spec+", values: "+values)
 }
 
 func localRelease(name, valuesFrom string) string {
@@ -152,7 +153,9 @@ func TestVerdicts(t *testing.T) {
 	required := storefront.with(repository{"route.yaml": ""}).with(chartWith("{port: 80, note: a}", strings.NewReplacer(
 		"www.example.com", `{{ required "host is required" .Values.host }}`, "number: 80", "number: {{ .Values.port }} ",
 	).Replace(storefront["route.yaml"])))
-	switchedOff := storefront.with(repository{"route.yaml": "", "release.yaml": localRelease("shop/routes", "{kind: ConfigMap, name: absent}")}).
+	switchedOff := storefront.with(repository{
+		"route.yaml": "", "release.yaml": localRelease("shop/routes", "{kind: ConfigMap, name: absent}"),
+	}).
 		with(chartWith("{enabled: false}", "{{ if .Values.enabled }}\n"+storefront["route.yaml"]+"{{ end }}"))
 	secret := storefront.with(repository{
 		"route.yaml": "", "release.yaml": localRelease("shop/routes", "{kind: Secret, name: values}"),
@@ -162,30 +165,34 @@ func TestVerdicts(t *testing.T) {
 	const toCart = "route: [{destination: {host: cart}}]}, {timeout"
 	paths := storefront.edited(t, "route.yaml", "{timeout", "{match: [{uri: {prefix: /cart}}, {uri: {prefix: /pay}}], "+toCart)
 	invalid := storefront.edited(t, "route.yaml", "hosts: [", "hosts: [[")
-	const patch = "{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: edge, name: other}, spec: {template: {spec: {priorityClassName: a}}}}"
+	const patch = "{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: edge, name: other}, " +
+		"spec: {template: {spec: {priorityClassName: a}}}}"
 	const pod = "serviceAccountName: web"
 
 	for name, c := range map[string]struct {
 		history []repository
 		want    int
 	}{
-		"environment of an unrendered release":  {[]repository{wiki, wiki.edited(t, "wiki.yaml", "info", "debug")}, passes},
-		"port of an unrendered release":         {[]repository{wiki, wiki.edited(t, "wiki.yaml", "port: 80", "port: 81")}, noVerdict},
-		"unrendered release scaled to zero":     {[]repository{wiki, wiki.edited(t, "wiki.yaml", "replicas: 1", "replicas: 0")}, noVerdict},
-		"new release and route":                 {[]repository{storefront, wiki}, passes},
-		"new release with its own host":         {[]repository{storefront, ownRoute}, passes},
-		"new release with a served host":        {[]repository{storefront, ownRoute.edited(t, "wiki.yaml", "wiki.example", "www.example")}, noVerdict},
-		"route moves into values":               {[]repository{wiki, ownRoute}, noVerdict},
-		"route is deleted":                      {[]repository{wiki, wiki.with(repository{"wiki-route.yaml": ""})}, breaks},
-		"another unknown backend":               {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", "host: wiki,", "host: pages,")}, noVerdict},
-		"another port of an unknown backend":    {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", "number: 80", "number: 81")}, noVerdict},
-		"absent backend":                        {[]repository{wiki, wiki.edited(t, "route.yaml", "host: web,", "host: pages,")}, breaks},
-		"release behind another controller":     {[]repository{cilium, cilium.edited(t, "wiki.yaml", "1.0.0", "2.0.0")}, passes},
-		"variable host, new timeout":            {[]repository{variable, variable.edited(t, "route.yaml", "10s", "20s")}, passes},
-		"variable host, wrong port":             {[]repository{variable, variable.edited(t, "route.yaml", "number: 80", "number: 81")}, breaks},
-		"inferred trust domain":                 {[]repository{managed, managed.with(repository{"allow.yaml": ""})}, breaks},
-		"unknown namespace labels":              {[]repository{discovery, discovery.with(repository{"route.yaml": ""})}, breaks},
-		"spare overlay, wrong selector":         {[]repository{frozen, frozen.edited(t, "cart/all.yaml", "{app: cart}", "{app: bag}")}, noVerdict},
+		"environment of an unrendered release": {[]repository{wiki, wiki.edited(t, "wiki.yaml", "info", "debug")}, passes},
+		"port of an unrendered release":        {[]repository{wiki, wiki.edited(t, "wiki.yaml", "port: 80", "port: 81")}, noVerdict},
+		"unrendered release scaled to zero":    {[]repository{wiki, wiki.edited(t, "wiki.yaml", "replicas: 1", "replicas: 0")}, noVerdict},
+		"new release and route":                {[]repository{storefront, wiki}, passes},
+		"new release with its own host":        {[]repository{storefront, ownRoute}, passes},
+		"new release with a served host": {
+			[]repository{storefront, ownRoute.edited(t, "wiki.yaml", "wiki.example", "www.example")}, noVerdict},
+		"route moves into values": {[]repository{wiki, ownRoute}, noVerdict},
+		"route is deleted":        {[]repository{wiki, wiki.with(repository{"wiki-route.yaml": ""})}, breaks},
+		"another unknown backend": {
+			[]repository{wiki, wiki.edited(t, "wiki-route.yaml", "host: wiki,", "host: pages,")}, noVerdict},
+		"another port of an unknown backend": {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", "number: 80", "number: 81")}, noVerdict},
+		"absent backend":                     {[]repository{wiki, wiki.edited(t, "route.yaml", "host: web,", "host: pages,")}, breaks},
+		"release behind another controller":  {[]repository{cilium, cilium.edited(t, "wiki.yaml", "1.0.0", "2.0.0")}, passes},
+		"variable host, new timeout":         {[]repository{variable, variable.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"variable host, wrong port":          {[]repository{variable, variable.edited(t, "route.yaml", "number: 80", "number: 81")}, breaks},
+		"inferred trust domain":              {[]repository{managed, managed.with(repository{"allow.yaml": ""})}, breaks},
+		"unknown namespace labels":           {[]repository{discovery, discovery.with(repository{"route.yaml": ""})}, breaks},
+		"spare overlay, wrong selector": {
+			[]repository{frozen, frozen.edited(t, "cart/all.yaml", "{app: cart}", "{app: bag}")}, noVerdict},
 		"spare overlay, new timeout":            {[]repository{frozen, frozen.edited(t, "route.yaml", "10s", "20s")}, passes},
 		"draft policy, wrong port":              {[]repository{draft, draft.edited(t, "live/all.yaml", "number: 80", "number: 81")}, noVerdict},
 		"draft policy, new timeout":             {[]repository{draft, draft.edited(t, "live/all.yaml", "10s", "20s")}, passes},
@@ -199,12 +206,14 @@ func TestVerdicts(t *testing.T) {
 		"repair with a wrong port": {
 			[]repository{storefront, invalid, storefront.edited(t, "route.yaml", "number: 80", "number: 81")}, breaks},
 		"old copy hides an edit": {
-			[]repository{storefront, storefront.edited(t, "cart.yaml", "port: 80,", "port: 81,").with(repository{"old/cart.yaml": storefront["cart.yaml"]})},
+			[]repository{storefront,
+				storefront.edited(t, "cart.yaml", "port: 80,", "port: 81,").with(repository{"old/cart.yaml": storefront["cart.yaml"]})},
 			noVerdict},
 		"path falls through to the default": {[]repository{paths, paths.edited(t, "route.yaml", ", {uri: {prefix: /pay}}", "")}, noVerdict},
 		"all paths move to the default":     {[]repository{paths, storefront}, passes},
 		"scheduling patch":                  {[]repository{storefront, storefront.with(repository{"patch.yaml": patch})}, passes},
-		"unanalyzed field":                  {[]repository{storefront, storefront.edited(t, "shop.yaml", pod, pod+", runtimeClassName: gvisor")}, noVerdict},
+		"unanalyzed field": {
+			[]repository{storefront, storefront.edited(t, "shop.yaml", pod, pod+", runtimeClassName: gvisor")}, noVerdict},
 		"misspelled release": {
 			[]repository{storefront, wiki.edited(t, "wiki.yaml", "HelmRelease", "Helmrelease")}, noVerdict},
 	} {

@@ -75,7 +75,9 @@ func remainderRows(a *result.Audit) [][]string {
 		rows = append(rows, []string{"(" + r.Name + ")", "-", fmt.Sprint(r.Proxies), bytesText(r.Bytes), bytesText(r.Total), "-"})
 	}
 	t := a.Mesh.Totals
-	return append(rows, []string{"(total)", "-", fmt.Sprint(t.Connections), bytesText(meanOf(t)), bytesText(t.Bytes), memoryCell(t.MemoryBytes)})
+	return append(rows, []string{
+		"(total)", "-", fmt.Sprint(t.Connections), bytesText(meanOf(t)), bytesText(t.Bytes), memoryCell(t.MemoryBytes),
+	})
 }
 
 // remainderLine tells in one line what is left beside the services that one could

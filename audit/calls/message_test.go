@@ -70,8 +70,9 @@ func TestManagedHeaders(t *testing.T) {
 	sent := get("a", "/", "x-envoy-original-path", "/admin", "x-envoy-retry-on", "5xx", "x-envoy-internal", "true", "keep-alive", "5",
 		"connection", "x-hop", "x-hop", "1", "x-forwarded-client-cert", "URI=forged", "x-request-id", "mine", "x-kept", "1")
 	for settings, want := range map[string]string{
-		"":                         "X-Envoy-Original-Path: /admin|X-Forwarded-Proto: http|X-Kept: 1|X-Request-Id: mine|",
-		"use_remote_address: true": "X-Envoy-External-Address: 10.0.0.1|X-Forwarded-For: 10.0.0.1|X-Forwarded-Proto: http|X-Kept: 1|" + "X-Request-Id: " + generatedRequestID + "|",
+		"": "X-Envoy-Original-Path: /admin|X-Forwarded-Proto: http|X-Kept: 1|X-Request-Id: mine|",
+		"use_remote_address: true": "X-Envoy-External-Address: 10.0.0.1|X-Forwarded-For: 10.0.0.1|X-Forwarded-Proto: http|X-Kept: 1|" +
+			"X-Request-Id: " + generatedRequestID + "|",
 	} {
 		var got strings.Builder
 		if err := managed(t, settings, "").Follow(sent)[0].Upstream.Request.Header.Write(&got); err != nil {

@@ -121,7 +121,8 @@ func (f *Finder) sourceOf(p *mesh.Proxy, r *dataplane.Rejection) result.Ref {
 	if r.Stage != calls.Listener || r.Value != "" {
 		return result.Ref{}
 	}
-	if ref := breaking(f, p, r, func(v *mesh.View) *[]*snapshot.Config[*telemetry.Telemetry] { return &v.Policies.Telemetries }); !ref.IsZero() {
+	telemetries := func(v *mesh.View) *[]*snapshot.Config[*telemetry.Telemetry] { return &v.Policies.Telemetries }
+	if ref := breaking(f, p, r, telemetries); !ref.IsZero() {
 		return ref
 	}
 	if ref := breaking(f, p, r, func(v *mesh.View) *[]*snapshot.Config[*security.RequestAuthentication] {

@@ -26,7 +26,10 @@ func TestParseTarget(t *testing.T) {
 			t.Errorf("%s: %+v, %v, want %+v", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"", "http://", "http:///a", "ftp://a", "a:0", "a:65536", "a:b", "http://a b/", "http://u@a/", "http://u:p@a/", "http://[::1", "a.b:8080:9", "http://a/\x00"} {
+	for _, text := range []string{
+		"", "http://", "http:///a", "ftp://a", "a:0", "a:65536", "a:b", "http://a b/",
+		"http://u@a/", "http://u:p@a/", "http://[::1", "a.b:8080:9", "http://a/\x00",
+	} {
 		if got, err := explain.ParseTarget(text); err == nil {
 			t.Errorf("%q is taken for %+v", text, got)
 		}

@@ -91,7 +91,8 @@ func TestDump(t *testing.T) {
 func TestInactiveResources(t *testing.T) {
 	const warming = "outbound|81||cart.shop.svc.cluster.local"
 	a := read(t, dumpText(t))
-	if got := a.Inactive["lds"]; !slices.Contains(got, result.VerifiedInactive{Name: "0.0.0.0_80", State: "rejected", Detail: "no such filter"}) {
+	rejected := result.VerifiedInactive{Name: "0.0.0.0_80", State: "rejected", Detail: "no such filter"}
+	if got := a.Inactive["lds"]; !slices.Contains(got, rejected) {
 		t.Errorf("the inactive listeners are %+v", got)
 	}
 	if got := a.Inactive["cds"]; len(got) != 1 || got[0].Name != warming || got[0].State != "warming" {

@@ -43,8 +43,10 @@ type Shape struct {
 
 // Shapes are the meshes that the project's bars are measured on.
 var Shapes = map[string]Shape{
-	"open":   {Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20},
-	"scoped": {Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20, Sidecars: 50, Imports: 3},
+	"open": {Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20},
+	"scoped": {
+		Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20, Sidecars: 50, Imports: 3,
+	},
 	"faulty": {
 		Namespaces: 30, Services: 240, Endpoints: 300, Proxies: 300, Rules: 80, VirtualServices: 20, External: 20, Sidecars: 20, Imports: 12,
 		Faults: 200,

@@ -123,7 +123,9 @@ func (r *Request) Call() calls.Call {
 		call.Protocol = calls.HTTP1
 	}
 	if r.Scheme.IsTLS() {
-		call.TLS = []calls.TLS{{ServerName: cmp.Or(r.SNI, strings.TrimSuffix(r.Host, ".")), ALPN: alpn[r.Scheme], Certificate: r.Certificate, Identity: r.Subject}}
+		call.TLS = []calls.TLS{{
+			ServerName: cmp.Or(r.SNI, strings.TrimSuffix(r.Host, ".")), ALPN: alpn[r.Scheme], Certificate: r.Certificate, Identity: r.Subject,
+		}}
 	}
 	return call
 }

@@ -44,7 +44,8 @@ func HiddenBy(paths []string, without *result.Diff, conditions []Condition) []re
 		return nil
 	}
 	return []result.Gap{{
-		Kind: result.Unmodelled, Blocks: result.BlocksAll, Object: result.Ref{Kind: "File", Name: paths[0], Source: result.Source{File: paths[0]}},
+		Kind: result.Unmodelled, Blocks: result.BlocksAll,
+		Object: result.Ref{Kind: "File", Name: paths[0], Source: result.Source{File: paths[0]}},
 		Text: fmt.Sprintf("Nothing in the input shows that %s is deployed. Without it, %s. If it is deployed, name it with -f. "+
 			"Otherwise, skip it with --exclude.", strings.Join(paths, " or "), outcomes[i].Reason),
 	}}

@@ -44,7 +44,8 @@ func (r *run) chartNamespace(e *entry) string {
 }
 
 // hostReference matches a name that is followed by a namespace, or that stands alone as a value or in a URL.
-var hostReference = regexp.MustCompile(`(?m)([a-z0-9-]+)\.([a-z0-9-]+)\.svc\b|(?:host: +["']?|name: +["']?|- +["']?|://)([a-z0-9-]+)(?:[:/"',}\s]|$)`)
+var hostReference = regexp.MustCompile(`(?m)([a-z0-9-]+)\.([a-z0-9-]+)\.svc\b|` +
+	`(?:host: +["']?|name: +["']?|- +["']?|://)([a-z0-9-]+)(?:[:/"',}\s]|$)`)
 
 // referrer is a root with the Services and Gateways that it defines and those that it mentions.
 type referrer struct {

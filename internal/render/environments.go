@@ -202,7 +202,8 @@ func groupAround(first *part, ranked []*part) *group {
 	extend := func(belongs func(*part) bool) {
 		for _, p := range ranked {
 			isForeign := func(name string) bool { return p.hasName(name) && !first.hasName(name) }
-			if p.named && !g.has(p) || (first.isSample() || !p.isSample()) && g.accepts(p) && !slices.ContainsFunc(foreign, isForeign) && belongs(p) {
+			if p.named && !g.has(p) || (first.isSample() || !p.isSample()) && g.accepts(p) &&
+				!slices.ContainsFunc(foreign, isForeign) && belongs(p) {
 				g.add(p)
 				_, others := namesOf(p)
 				foreign = append(foreign, slices.DeleteFunc(others, func(name string) bool { return p.hasName(name) })...)

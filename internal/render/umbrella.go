@@ -60,7 +60,8 @@ func (r *run) skipVariants(explored *entry, later []*entry, referenced *claims) 
 	u.settled = true
 	g := newGroup(u.part)
 	for _, e := range later {
-		if p := newPart(e); (p.isSample() || g.passedOver(p)) && !e.named && !referenced.include(e) && 2*countIncluded(e.path, map[string]bool{}) < u.size {
+		if p := newPart(e); (p.isSample() || g.passedOver(p)) && !e.named && !referenced.include(e) &&
+			2*countIncluded(e.path, map[string]bool{}) < u.size {
 			referenced.add(e.key, withheld)
 			u.skipped = append(u.skipped, e)
 		}

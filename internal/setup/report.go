@@ -36,7 +36,9 @@ func (r *Repository) Print(p *textui.Printer) {
 	if len(r.Unassigned) > 0 {
 		section := p.Section("Not in any environment")
 		section.Paragraph(some(r.Unassigned, maxPaths))
-		section.Notes(textui.Note{Label: "fix", Text: "If one of these paths is deployed, add it to its environment in " + settings.FileName + "."})
+		section.Notes(textui.Note{
+			Label: "fix", Text: "If one of these paths is deployed, add it to its environment in " + settings.FileName + ".",
+		})
 	}
 	p.Blank()
 }

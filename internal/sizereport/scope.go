@@ -94,7 +94,8 @@ func services(a *result.Audit) htmlreport.Section {
 	}
 	var costs []cost
 	for _, s := range a.Services {
-		costs = append(costs, cost{s.Namespace, result.Remainder{Name: s.Host, Proxies: s.Proxies, Bytes: s.Bytes, Total: s.Total}, s.MemoryBytes})
+		size := result.Remainder{Name: s.Host, Proxies: s.Proxies, Bytes: s.Bytes, Total: s.Total}
+		costs = append(costs, cost{s.Namespace, size, s.MemoryBytes})
 	}
 	for _, r := range a.Remainder {
 		costs = append(costs, cost{notService, r, 0})

@@ -130,7 +130,8 @@ func run(r *request, clones string) (out response, err error) {
 	}
 	built, failure := krusty.MakeKustomizer(options).Run(files, r.Dir)
 	if failure != nil {
-		return response{Failure: withoutGeneratorData(failure.Error()), Wanted: files.wanted}, nil //nolint:nilerr // the parent can supply the files and retry
+		//nolint:nilerr // the parent can supply the files and retry
+		return response{Failure: withoutGeneratorData(failure.Error()), Wanted: files.wanted}, nil
 	}
 	for _, resource := range built.Resources() {
 		origin, originErr := resource.GetOrigin()

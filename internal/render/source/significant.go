@@ -28,7 +28,8 @@ func Significant(text string) string {
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, " \t\r\n")
 		content := strings.TrimLeft(line, " \t")
-		if content == "" || releaseLabel.MatchString(line) || content[0] == '#' && !strings.Contains(content, "{{") && !strings.Contains(content, "{%") {
+		if content == "" || releaseLabel.MatchString(line) ||
+			content[0] == '#' && !strings.Contains(content, "{{") && !strings.Contains(content, "{%") {
 			continue
 		}
 		if isApplication && !templateStatement.MatchString(line) {
