@@ -101,7 +101,10 @@ func (v *diffView) acceptedText() string {
 	return "the effect on requests to " + count(len(hosts), "host", "hosts") + " is intended"
 }
 
-func isReweighted(c *result.CallChange) bool { return c.Fate == result.CallElsewhere && !c.Rerouted() }
+// isReweighted excludes a passthrough request that gains a route, because it had no traffic split.
+func isReweighted(c *result.CallChange) bool {
+	return c.Fate == result.CallElsewhere && !c.Rerouted() && len(c.Before.AnsweredBy) > 0
+}
 
 func (v *diffVerdict) addFailures(view *diffView) {
 	d, failing := view.Unaccepted(), hasFate(result.CallFails)
