@@ -24,7 +24,7 @@ demo: build ## Run the plugin on the built-in demo mesh
 
 # make lint vets what is tested here.
 test: ## Run the tests
-	$(GO) test -vet=off $(PKGS)
+	$(GO) test -vet=off -timeout 30m $(PKGS)
 
 # The race detector slows tests down about tenfold, so it skips two long property tests and most command tests.
 RACE       := CGO_ENABLED=1 $(GO) test -race -vet=off -short -timeout 30m

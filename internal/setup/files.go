@@ -110,11 +110,7 @@ func (r *Repository) Settings() File {
 			fmt.Fprintf(&text, "    destination: %s\n", scalar(e.Destination))
 		}
 		if e.Version != nil {
-			comment := "keep equal to"
-			if e.isUpperBound {
-				comment = "replace with the real version; newer versions reject"
-			}
-			fmt.Fprintf(&text, "    istio-version: %s # %s %s\n", e.Version.Version, comment, textui.Clean(r.fromRoot(e.Version.Source.File)))
+			fmt.Fprintf(&text, "    istio-version: %s # keep equal to %s\n", e.Version.Version, textui.Clean(r.fromRoot(e.Version.Source.File)))
 		}
 		list("var: # placeholders; replace them with the real values", e.Variables, unchanged)
 	}

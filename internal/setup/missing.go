@@ -32,7 +32,7 @@ func some(names []string, limit int) string {
 
 // missingMesh lists the facts about the mesh that the manifests do not contain.
 func (e *Environment) missingMesh(files *load.Result, hints []render.VersionHint) (out []Missing) {
-	if e.versionIsAssumed() || e.isUpperBound {
+	if e.versionIsAssumed() {
 		what := "The manifests do not specify the Istio version."
 		for _, hint := range hints[:min(len(hints), maxNames)] {
 			what += fmt.Sprintf(" %s mentions %s.", hint.Source, hint.Version)

@@ -63,9 +63,6 @@ func (e *Environment) print(p *textui.Printer) {
 }
 
 func (e *Environment) describeVersions() string {
-	if e.isUpperBound {
-		return fmt.Sprintf("%s (assumed, because newer versions reject %s)", e.Version.Version, e.Version.Source)
-	}
 	if e.Version != nil {
 		return fmt.Sprintf("%s (%s)", e.Version.Version, e.Version.Source)
 	}

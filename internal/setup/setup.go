@@ -16,7 +16,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/render"
 	"github.com/mesh-audit/mesh-audit/internal/render/sandbox"
 )
@@ -34,8 +33,6 @@ type Environment struct {
 	render.Environment
 	// Version is set if the manifests do not specify the Istio version, but there is other evidence.
 	Version *render.VersionHint
-	// isUpperBound reports that Version is only the newest version that accepts the resource at its Source.
-	isUpperBound bool
 
 	ControlPlanes     []result.ControlPlane
 	Gateways          []string // namespace/name of each gateway workload
@@ -145,12 +142,13 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 	if err != nil {
 		return err
 	}
-	if e.ControlPlanes = audit.Describe(mesh.Snapshot).ControlPlanes; e.versionIsAssumed() {
-		if e.inferVersion(ctx, options, mesh, d.hints); e.Version != nil {
-			files, options.Istiod.Version = nil, e.Version.Version
-			if mesh, err = options.Read(ctx); err != nil {
-				return err
-			}
+	e.ControlPlanes = audit.Describe(mesh.Snapshot).ControlPlanes
+	// Use the only version that other files mention.
+	if e.versionIsAssumed() && len(d.hints) == 1 && audit.CheckVersion(d.hints[0].Version) == nil {
+		e.Version = &d.hints[0]
+		files, options.Istiod.Version = nil, e.Version.Version
+		if mesh, err = options.Read(ctx); err != nil {
+			return err
 		}
 	}
 	info := audit.Describe(mesh.Snapshot)
@@ -165,36 +163,6 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 	e.Gateways = slices.Compact(e.Gateways)
 	e.Missing = slices.Concat(e.missingMesh(files, d.hints), missingSources(files))
 	return nil
-}
-
-// oldestMinor is the oldest Istio 1.x that inferVersion tries.
-const oldestMinor = 24
-
-// inferVersion uses the only version that other files mention. Otherwise, if the newest Istio rejects resources that
-// an older one accepts, it uses that one: the manifests are presumably deployed.
-func (e *Environment) inferVersion(ctx context.Context, options input.Options, mesh *input.Mesh, hints []render.VersionHint) {
-	if len(hints) == 1 && audit.CheckVersion(hints[0].Version) == nil {
-		e.Version = &hints[0]
-		return
-	}
-	if !result.LeftOut(mesh.Diagnostics) {
-		return
-	}
-	options.Loaded = func(*load.Result) {}
-	for minor := oldestMinor; ; minor++ {
-		options.Istiod.Version = fmt.Sprintf("1.%d.0", minor)
-		older, err := options.Read(ctx)
-		if err != nil || options.Istiod.Version == snapshot.DefaultVersion {
-			return
-		}
-		accepted := slices.IndexFunc(mesh.Diagnostics, func(d result.Diagnostic) bool {
-			return !d.Kept && !slices.ContainsFunc(older.Diagnostics, func(o result.Diagnostic) bool { return !o.Kept && o.Source == d.Source })
-		})
-		if accepted < 0 {
-			return
-		}
-		e.Version, e.isUpperBound = &render.VersionHint{Version: options.Istiod.Version, Source: mesh.Diagnostics[accepted].Source}, true
-	}
 }
 
 func (e *Environment) versionIsAssumed() bool {

@@ -68,22 +68,6 @@ func TestPathsStayText(t *testing.T) {
 	}
 }
 
-// Istio 1.27 began to reject a server with both credentialName and certificate paths.
-func TestVersionAcceptsTheManifests(t *testing.T) {
-	file := discover(t, map[string]string{"gateway.yaml": `apiVersion: networking.istio.io/v1
-kind: Gateway
-metadata: {name: public}
-spec:
-  selector: {istio: ingress}
-  servers:
-  - port: {number: 443, name: https, protocol: HTTPS}
-    hosts: [shop.example.com]
-    tls: {mode: SIMPLE, credentialName: shop, privateKey: sds, serverCertificate: sds}`})
-	if got := valueOf(t, file, "default", "istio-version"); got != "1.26.0" {
-		t.Errorf("istio-version: %s", got)
-	}
-}
-
 func TestCreateWritesAllOrNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := setup.Create([]setup.File{{Name: "old", Text: "old"}}); err != nil {
