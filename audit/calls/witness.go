@@ -237,6 +237,15 @@ func under(domain string) string {
 	return domain
 }
 
+// requestableDomains omits the domains that no valid Host header matches, such as a ServiceEntry's CIDR address.
+func requestableDomains(domains []string) []string {
+	invalid := func(domain string) bool { return !validAuthority(domain) }
+	if !slices.ContainsFunc(domains, invalid) {
+		return domains
+	}
+	return slices.DeleteFunc(slices.Clone(domains), invalid)
+}
+
 // manager has what the virtual hosts of a route configuration tell apart.
 func (w *witnesses) manager(call Call, m *manager, whole bool) {
 	routes := w.proxy.routesOf(m)
@@ -248,7 +257,7 @@ func (w *witnesses) manager(call Call, m *manager, whole bool) {
 	for _, host := range routes.message.GetVirtualHosts() {
 		changed := w.about.VirtualHost != nil && w.about.VirtualHost(routes.message.GetName(), host.GetName())
 		w.routes = host.GetRoutes()
-		for i, domain := range host.GetDomains() {
+		for i, domain := range requestableDomains(host.GetDomains()) {
 			call := call
 			call.Authority = under(domain)
 			if changed || whole && i == 0 {

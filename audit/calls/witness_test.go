@@ -65,3 +65,32 @@ virtual_hosts:
 		t.Errorf("%d witnesses for 15 routes and chains", n)
 	}
 }
+
+// Envoy rejects a Host header with a slash, so the routes must be probed with another domain.
+func TestWitnessesUseValidHosts(t *testing.T) {
+	p := New(Messages{
+		Listeners: []*listenerv3.Listener{listen(t, manage(""))},
+		Routes: []*routev3.RouteConfiguration{message(t, `
+name: edge
+virtual_hosts:
+- name: external
+  domains: [198.51.100.0/24, api.example]
+  routes:
+  - {name: first, match: {path: /a}, route: {cluster: a}}
+  - {name: second, match: {path: /b}, route: {cluster: b}}`, &routev3.RouteConfiguration{})},
+	})
+	reached := map[string]bool{}
+	for call := range p.Witnesses() {
+		if strings.Contains(call.Authority, "/") {
+			t.Errorf("a witness has the invalid host %q", call.Authority)
+		}
+		for _, step := range p.Follow(call)[0].Steps {
+			if step.Stage == Route {
+				reached[step.Name] = true
+			}
+		}
+	}
+	if !reached["first"] || !reached["second"] {
+		t.Errorf("witnesses reach the routes %v, want first and second", reached)
+	}
+}
