@@ -47,7 +47,8 @@ func run(args []string) (failed bool, err error) {
 	sizes := fs.Int("max-sizes", 20, "how many resources with wrong bytes to print")
 	quiet := fs.Bool("q", false, "print only the meshes that fail")
 	bars := fs.Bool("bytes-bars", false, "fail if the bytes miss their bars")
-	list := fs.String("rules", "", "print in how many meshes each rule of this `list` is touched, and fail if one is in none (conformance/rules.md)")
+	list := fs.String("rules", "",
+		"print in how many meshes each rule of this `list` is touched, and fail if one is in none (conformance/rules.md)")
 	shrink := fs.String("shrink", "", "`folder` for the smallest meshes that still show the first difference, or the first wrong bytes, with the judge's answers")
 	if err := fs.Parse(args); err != nil {
 		return false, err

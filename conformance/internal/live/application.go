@@ -80,7 +80,7 @@ func (a *application) detect(raw net.Conn) {
 			_ = json.NewEncoder(conn).Encode(Backend{App: a.name}) // the client notices a failure
 		}
 	}
-	raw.Close()
+	_ = raw.Close()
 }
 
 // ServeHTTP echoes the request.

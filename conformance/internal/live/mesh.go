@@ -250,7 +250,7 @@ func (m *Mesh) startEnvoy(ctx context.Context, p *pod) error {
 	if err = errors.Join(err, writeShared(m.file(p, ".json"), bootstrap), os.Chown(m.file(p, ".sock"), proxyUser, proxyUser)); err != nil {
 		return err
 	}
-	defer log.Close()
+	defer func() { _ = log.Close() }()
 	p.envoy = exec.CommandContext(ctx, m.Envoy, "-c", m.file(p, ".json"), "--disable-hot-restart", "--allow-unknown-static-fields",
 		"--concurrency", fmt.Sprint(cmp.Or(m.Workers, 2)), "--file-flush-interval-msec", "100", "-l", "warning")
 	p.envoy.Env, p.envoy.Stderr = []string{}, log

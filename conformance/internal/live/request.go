@@ -144,7 +144,7 @@ func (m *Mesh) send(ctx context.Context, r *Request, probe int) error {
 	defer cancel()
 	r.Observed = Observed{}
 	if conn, err := client.dial(ctx, address); err == nil {
-		context.AfterFunc(ctx, func() { conn.Close() })
+		context.AfterFunc(ctx, func() { _ = conn.Close() })
 		header := map[string]string{probeHeader: strconv.Itoa(probe)}
 		maps.Copy(header, r.Headers)
 		switch scheme {
@@ -195,8 +195,8 @@ func exchangeHTTP(conn net.Conn, method, authority, path string, header map[stri
 	if err != nil {
 		return response{}
 	}
-	conn.Close() // otherwise closing the body waits for its end
-	r.Body.Close()
+	_ = conn.Close() // otherwise closing the body waits for its end
+	_ = r.Body.Close()
 	return response{r.StatusCode, r.Header}
 }
 
@@ -217,7 +217,7 @@ func exchangeGRPC(ctx context.Context, conn net.Conn, target string, header map[
 	if err != nil {
 		return response{}
 	}
-	r.Body.Close()
+	_ = r.Body.Close()
 	return response{r.StatusCode, r.Header}
 }
 
@@ -238,7 +238,7 @@ func (m *Mesh) Admin(ctx context.Context, name, path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer r.Body.Close()
+	defer func() { _ = r.Body.Close() }()
 	text, err := io.ReadAll(r.Body)
 	return string(text), err
 }

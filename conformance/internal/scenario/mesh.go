@@ -256,7 +256,8 @@ func (g *generator) patches() {
 		setting := g.maybe(40, "max_request_headers_kb: 96", "max_request_headers_kb: 4", "strip_any_host_port: true", "via: mesh",
 			"common_http_protocol_options: {headers_with_underscores_action: "+g.pick("REJECT_REQUEST", "DROP_HEADER")+"}",
 			"path_with_escaped_slashes_action: "+g.pick("REJECT_REQUEST", "UNESCAPE_AND_REDIRECT"),
-			"http2_protocol_options: {allow_connect: true}", "internal_address_config: {cidr_ranges: [{address_prefix: 203.0.113.0, prefix_len: 24}]}",
+			"http2_protocol_options: {allow_connect: true}",
+			"internal_address_config: {cidr_ranges: [{address_prefix: 203.0.113.0, prefix_len: 24}]}",
 			"local_reply_config: {mappers: [{filter: {response_flag_filter: {flags: [NR, UF]}}, status_code: 421}]}")
 		if setting == "" {
 			continue
