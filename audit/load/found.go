@@ -64,7 +64,7 @@ func (out *parsed) settle(d document, found bool) {
 	}
 	for i := range out.diagnostics {
 		if !out.diagnostics[i].Kept {
-			out.diagnostics[i].Document = text
+			out.diagnostics[i].Document = source.Significant(text)
 		}
 	}
 }
