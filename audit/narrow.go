@@ -17,6 +17,9 @@ func (s *Selection) Narrow(a *result.Audit) *result.Audit {
 		}
 	}
 	out.Mesh.Totals = result.Totals{}
+	for i := range out.Proxies {
+		out.Mesh.Totals.MemoryBytes += out.Proxies[i].Memory.StartBytes
+	}
 	scopes := map[string]bool{}
 	for i := range a.Groups {
 		g := a.Groups[i]
