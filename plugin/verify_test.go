@@ -77,7 +77,7 @@ func TestVerifyDumps(t *testing.T) {
 				e["dynamicListeners"] = append(e["dynamicListeners"].([]any), entry{"name": "err", "errorState": entry{"details": "bad"}})
 			}
 			return true
-		}), plugin.ExitOK, []string{"1 equal, 0 differ", "note: Envoy rejected an update of listener err: bad (shop/" + proxy + ")"}},
+		}), plugin.ExitYes, []string{"0 equal, 1 differ", "lds   rejected    err   bad"}},
 	} {
 		file := filepath.Join(t.TempDir(), "dump.json")
 		if err := os.WriteFile(file, []byte(c.dump), 0o600); err != nil {

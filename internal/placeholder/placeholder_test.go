@@ -86,7 +86,7 @@ func TestAddToPair(t *testing.T) {
 			input(t, route("cart"), db, release.Release{Digest: "1"}), input(t, route("cart"), db, release.Release{Digest: "2"}), "shop/cart", false,
 		},
 		"release removed":          {input(t, site, cart), input(t, site), "", true},
-		"new missing destination":  {input(t, route("web")+service("web"), db), input(t, site, db), "", false},
+		"new missing destination":  {input(t, route("web")+service("web"), db), input(t, site, db), "shop/cart", false},
 		"Service removed":          {input(t, site+service("cart"), db), input(t, site, db), "", false},
 		"Service moved to a chart": {input(t, site+service("cart")), input(t, site, cart), "shop/cart", true},
 	} {
