@@ -102,7 +102,8 @@ func coverCall(c *result.CallChange, clients []string, entries []*entry) (first 
 	for _, r := range requestsOf(c) {
 		for _, method := range orAny(r.Methods) {
 			matching := slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool {
-				return e.Port != 0 && e.Port != r.Port || !strings.HasPrefix(r.Path, e.Path) || e.Method != "" && !strings.EqualFold(e.Method, method) ||
+				return e.Port != 0 && e.Port != r.Port || !strings.HasPrefix(r.Path, e.Path) ||
+					e.Method != "" && !strings.EqualFold(e.Method, method) ||
 					e.Backend != "" && !answeredBefore(c, e.Backend)
 			})
 			for _, client := range orAny(clients) {
