@@ -13,11 +13,12 @@ const policy = (namespace: string, name: string, spec: object) =>
 const applications = (n: number) => Array.from({ length: n }, (_, i) => application(`team-${i % 50}`, `app-${i}`)).join("");
 
 // Istio validates neither the paths nor the principals of a policy. The principal becomes a client, because its namespace is missing.
+// Envoy percent-encodes the markup in a request path, so a rule that allowed only this path would match no request.
 const oddPolicy = policy("shop", "api", {
   rules: [
     {
       from: [{ source: { principals: [`cluster.local/ns/other/sa/${markup}`] } }],
-      to: [{ operation: { methods: ["POST"], paths: [`/${markup}`] } }],
+      to: [{ operation: { methods: ["POST"], notPaths: [`/${markup}`] } }],
     },
   ],
 });
@@ -109,7 +110,9 @@ test("names with markup stay text", async (t) => {
     const page = await open(t, report("html", [...args, "--inject", "all"]), { viewport: { width: 400, height: 800 } });
     if (selector === ".inspector") await page.getByLabel("Show access").selectOption("To api.shop:80");
     const text = (await page.locator(selector).allTextContents()).join("\n");
-    assert.ok(text.includes(`other/sa/${markup}`) && text.includes(`POST /${markup}`), `${args.join(" ")}: ${text.slice(0, 500)}`);
+    for (const expected of [`other/sa/${markup}`, `POST requests except /${markup}`]) {
+      assert.ok(text.includes(expected), `${args.join(" ")}: ${text.slice(0, 500)}`);
+    }
     assert.equal(await page.locator("img").count(), 0);
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 400);
   }
