@@ -183,7 +183,7 @@ func memoryCell(bytes int64) htmlreport.Cell {
 	if bytes == 0 {
 		return htmlreport.Number(0, "-")
 	}
-	return htmlreport.Number(bytes, textui.Memory(bytes))
+	return htmlreport.Number(bytes/1024, textui.Memory(bytes)) // KiB are enough for sorting, and keep a large page small
 }
 
 func groupsByID(a *result.Audit) map[string]*result.Group {
