@@ -86,9 +86,10 @@ func entriesFor(c *result.CallChange, patterns []string) (entries []Request) {
 	if len(patterns) > maxNamedClients && slices.Contains(removals, c.After.Reason) {
 		patterns = nil
 	}
+	backend := routedBackend(c)
 	for _, from := range fromPatterns(patterns) {
 		for _, r := range requests {
-			r.From, r.Backend = from, routedBackend(c)
+			r.From, r.Backend = from, backend
 			entries = append(entries, r)
 		}
 	}

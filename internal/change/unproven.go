@@ -135,12 +135,16 @@ func (c *classifier) movesFromAssumedGateway(v *verdict) string {
 		"Add the previous Gateway with -f, or use --on with a cluster snapshot"
 }
 
+func coversHost(patterns []string, host string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return hostname.Within(host, pattern) })
+}
+
 // gatewaysOf returns the Gateways that have a route for a host, and whether each is a placeholder.
 func gatewaysOf(m *mesh.Mesh, host string) map[string]bool {
 	found := map[string]bool{}
 	for _, view := range m.Views {
 		for _, vs := range view.VirtualServices {
-			if !slices.ContainsFunc(vs.Spec.GetHosts(), func(h string) bool { return hostname.Within(host, h) }) {
+			if !coversHost(vs.Spec.GetHosts(), host) {
 				continue
 			}
 			for _, gateway := range view.Gateways {
@@ -187,7 +191,7 @@ func (c *classifier) losesSomeMatches(host, backend string) bool {
 func matchesTo(n *dataplane.Network, host, backend string) (matches []*networking.HTTPMatchRequest, found bool) {
 	for _, view := range n.Mesh.Views {
 		for _, vs := range view.VirtualServices {
-			if !slices.ContainsFunc(vs.Spec.GetHosts(), func(h string) bool { return hostname.Within(host, h) }) {
+			if !coversHost(vs.Spec.GetHosts(), host) {
 				continue
 			}
 			for _, route := range vs.Spec.GetHttp() {
