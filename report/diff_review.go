@@ -289,7 +289,7 @@ func otherGapsText(gaps []result.Gap) string {
 	return strings.Join(counts, " and ") + " about the mesh in general"
 }
 
-// isShort reports whether a check has passed, so that nobody needs the details of the proxy configuration.
+// isShort reports whether the report omits the details of the proxy configuration, because the check passed.
 func (v *diffView) isShort() bool {
 	return v.Result == result.GatePassed && slices.ContainsFunc(v.Gates, func(g result.Gate) bool { return g.Condition != "never" })
 }

@@ -13,7 +13,7 @@ type row struct {
 	causes func(*traced) []result.Cause
 	// fixes proposes edits for one of the causes. An edit is printed only if it changes the outcome. nil proposes nothing.
 	fixes func(*traced, *result.Cause) []result.Fix
-	// mistake marks a failure that nobody configures on purpose. lint reports a route whose requests always end this way.
+	// mistake marks a failure that is always a configuration error. lint reports a route whose requests always end this way.
 	mistake bool
 	// excused exempts some cases of a mistake, given their main cause. It can be nil.
 	excused func(*traced, *result.Cause) bool

@@ -46,7 +46,7 @@ func Causes(ways *follow.Follower, e *follow.End) []result.Cause {
 	return explainerOf(ways, e).why(e)
 }
 
-// Mistake returns the causes of a failure that nobody configures on purpose, and nil for any other outcome.
+// Mistake returns the causes of a failure that is always a configuration error, and nil for any other outcome.
 // The path must come from ways.Trace.
 func Mistake(ways *follow.Follower, e *follow.End) []result.Cause {
 	if !table[e.Path.Outcome.Reason].mistake {

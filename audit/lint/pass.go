@@ -38,7 +38,7 @@ type Pass struct {
 	asked        int                              // see ask
 	budget       int64                            // bytes that a connection may have; 0: any
 	severities   map[string]result.Severity       // instead of the rules' own, by id
-	smallCosts   bool                             // tell of them, too
+	smallCosts   bool                             // whether to report small costs
 	traffic      *traffic.Seen                    // nil: it is not known who calls whom
 	observed     func() iter.Seq2[string, string] // traffic.Calls, shared by the passes of one command
 	unused       []unusedRule
