@@ -39,6 +39,8 @@ RELEASE := 73b13ba
 STRICT  := lll,exhaustive,nilerr
 # To avoid compiling golangci-lint, set LINTER to an installed binary.
 LINTER  ?= $$($(TOOL) -n golangci-lint)
+# The linter's cache stores absolute paths, so checkouts that share one report each other's files.
+export GOLANGCI_LINT_CACHE ?= $(CURDIR)/bin/.lint-cache
 
 lint: ## Lint the main module
 	$(LINTER) run
