@@ -47,14 +47,18 @@ func Diff(out io.Writer, d *result.Diff, o DiffOptions) error {
 			w.Indent().Indent().Shell(next.command)
 		}
 	}
+	memory := memoryChangeText(d.Summary.Memory)
+	if failsOnlyOnMemory(d) && memory != "" {
+		w.Section(memory)
+	}
 	w.unread()
 	w.unknown()
 	w.requests(w.view.sections())
 	w.timeouts()
 	w.accepted()
 	w.findings()
-	if text := memoryChangeText(d.Summary.Memory); text != "" {
-		w.Section(text)
+	if !failsOnlyOnMemory(d) && memory != "" {
+		w.Section(memory)
 	}
 	if w.short {
 		w.order()

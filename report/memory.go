@@ -2,6 +2,8 @@ package report
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/textui"
@@ -61,4 +63,10 @@ func memoryChangeText(m result.MemoryChange) string {
 		text += fmt.Sprintf("; %s grows most, from %s to %s", most.Workload, textui.Memory(most.Bytes.Base), textui.Memory(most.Bytes.Head))
 	}
 	return text
+}
+
+// failsOnlyOnMemory reports whether all --fail-on conditions that match are about memory. The report then starts with it.
+func failsOnlyOnMemory(d *result.Diff) bool {
+	failed := slices.DeleteFunc(slices.Clone(d.Gates), func(g result.Gate) bool { return g.Result != result.GateFailed })
+	return len(failed) > 0 && !slices.ContainsFunc(failed, func(g result.Gate) bool { return !strings.HasPrefix(g.Condition, "memory>") })
 }

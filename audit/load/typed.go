@@ -94,6 +94,9 @@ func (it *item) typeError(err error) *problem {
 	if ok, offset := kjson.SyntaxErrorOffset(err); ok && it.raw != nil {
 		return problemf(it.line+lines(it.raw[:min(int(offset), len(it.raw))]), "not valid JSON: %s", err)
 	}
+	if p := it.quantityError(err); p != nil {
+		return p
+	}
 	text := strings.TrimPrefix(err.Error(), "json: ")
 	if m := typeField.FindStringSubmatch(text); m != nil {
 		value, _, _ := strings.Cut(m[1], " ")

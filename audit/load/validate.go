@@ -51,6 +51,10 @@ func validate(obj runtime.Object) *problem {
 		return validateService(&o.Spec)
 	case *discoveryv1.EndpointSlice:
 		return validateSlice(o)
+	case *corev1.ConfigMap:
+		if p := validateInjectorValues(o); p != nil {
+			return p
+		}
 	case *corev1.Pod:
 		return validatePod(o)
 	case *appsv1.Deployment:

@@ -42,18 +42,14 @@ func (n *Network) checkInjection(pod *Pod) *StartupProblem {
 	key := injectionKey{pod.view, reflect.ValueOf(pod.Annotations).Pointer()}
 	rejection, known := n.startup.rejections[key]
 	if !known {
-		rejection = injector.Check(pod.view, pod.Annotations)
+		rejection = cmp.Or(injector.Check(pod.view, pod.Annotations), injector.RequestAboveLimit(pod.Annotations))
 		n.startup.rejections[key] = rejection
-	}
-	component := "the sidecar injector"
-	if rejection == nil {
-		component, rejection = "the API server", injector.RequestAboveLimit(pod.Annotations)
 	}
 	if rejection == nil {
 		return nil
 	}
 	return pod.problem(InjectionRejected, "metadata.annotations["+rejection.Annotation+"]",
-		component+" rejects every new pod, because "+rejection.Problem, "Correct or remove the annotation")
+		rejection.By+" rejects every new pod, because "+rejection.Problem, "Correct or remove the annotation")
 }
 
 // checkInitContainers follows the connections that init containers open before the sidecar runs. Istio's CNI plugin has already

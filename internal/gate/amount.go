@@ -13,13 +13,14 @@ var limitUnits = []struct {
 	suffix string
 	bytes  float64
 }{
+	{"Ki", 1 << 10}, {"Mi", 1 << 20}, {"Gi", 1 << 30}, // as in a Kubernetes resource limit
 	{"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"kB", 1e3}, {"KB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"B", 1},
 }
 
 // parseLimit reads "10%", "200KiB", "5MB" or a number of bytes.
 func parseLimit(text string) (func(result.Growth) bool, error) {
-	if number, ok := strings.CutSuffix(text, "%"); ok {
-		limit, err := parseAmount(number)
+	if strings.HasSuffix(text, "%") {
+		limit, err := parseAmount(text, "%")
 		if err != nil {
 			return nil, err
 		}
@@ -40,18 +41,18 @@ func parseLimit(text string) (func(result.Growth) bool, error) {
 // ParseBytes reads "200KiB", "5MB" or a number of bytes.
 func ParseBytes(text string) (float64, error) {
 	for _, unit := range limitUnits {
-		if number, ok := strings.CutSuffix(text, unit.suffix); ok {
-			amount, err := parseAmount(number)
+		if strings.HasSuffix(text, unit.suffix) {
+			amount, err := parseAmount(text, unit.suffix)
 			return amount * unit.bytes, err
 		}
 	}
-	return parseAmount(text)
+	return parseAmount(text, "")
 }
 
-func parseAmount(text string) (float64, error) {
-	n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+func parseAmount(text, unit string) (float64, error) {
+	n, err := strconv.ParseFloat(strings.TrimSpace(strings.TrimSuffix(text, unit)), 64)
 	if err != nil || n < 0 || math.IsNaN(n) || n > 1e18 {
-		return 0, fmt.Errorf("invalid amount %q: specify a percentage such as 10%% or a size such as 200KiB", text)
+		return 0, fmt.Errorf("invalid amount %q: specify a percentage such as 10%% or a size in B, kB, MB, GB, KiB, MiB or GiB", text)
 	}
 	return n, nil
 }

@@ -22,6 +22,7 @@ import (
 type Rejection struct {
 	Annotation string
 	Problem    string // a sentence without a final period
+	By         string // "the sidecar injector" or "the API server"
 }
 
 const traffic = "traffic.sidecar.istio.io/"
@@ -62,7 +63,7 @@ func Check(view *mesh.View, annotations map[string]string) *Rejection {
 			err = interfaces(value)
 		}
 		if err != nil {
-			return &Rejection{name, err.Error()}
+			return &Rejection{name, err.Error(), "the sidecar injector"}
 		}
 	}
 	return nil
@@ -75,7 +76,8 @@ func RequestAboveLimit(annotations map[string]string) *Rejection {
 		request, requestErr := resource.ParseQuantity(annotations[name])
 		limit, limitErr := resource.ParseQuantity(annotations[name+"Limit"])
 		if requestErr == nil && limitErr == nil && request.Cmp(limit) > 0 {
-			return &Rejection{name, fmt.Sprintf("the proxy's request of %s exceeds its limit of %s", annotations[name], annotations[name+"Limit"])}
+			problem := fmt.Sprintf("the proxy's request of %s exceeds its limit of %s", annotations[name], annotations[name+"Limit"])
+			return &Rejection{name, problem, "the API server"}
 		}
 	}
 	return nil

@@ -45,7 +45,11 @@ func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
 	// The suggestion leaves half again for the agent, metrics and traffic.
 	const step = 32 << 20
 	e.Fix = fmt.Sprintf("Raise the limit to %dMi", int64(math.Ceil(1.5*float64(likely.PeakBytes)/step))*step>>20)
+	const wrongUnit = 16 << 10 // no one intends a limit of up to this many bytes
 	switch {
+	case s.Limit <= wrongUnit:
+		e.Cause = fmt.Sprintf("Envoy needs at least %s, but %s limits it to %s", need, source, textui.Count(int(s.Limit), "byte", "bytes"))
+		e.Fix = "Write mebibytes with the suffix Mi, as in 512Mi. Kubernetes reads 512 as bytes, and 512m as thousandths of a byte"
 	case byWorkers:
 		e.Fix += `, or use fewer workers with the pod annotation proxy.istio.io/config: "concurrency: 2"`
 	case p.Kind == mesh.SidecarProxy && least.StartBytes > 2*StartBytes(&Counts{Process: 1}, s):
