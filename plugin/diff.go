@@ -34,7 +34,7 @@ The report starts with the requests whose outcome changes, and the resources tha
 lists new lint findings, proxy configuration changes, a safe apply order and the push cost.
 
 Conditions for --fail-on:
-  lost          A request starts to fail, or a workload loses its proxy.
+  lost          A request starts to fail, Envoy rejects an update, or a workload loses its proxy.
   rerouted      A request is routed to a different service.
   admitted      A request that a policy denied is now allowed.
   finding       There is a new lint error or warning.

@@ -19,6 +19,8 @@ var update = flag.Bool("update", false, "write what the commands print into the 
 
 var keepGoing = flag.Bool("continue", false, "report every failing line of a script instead of the first")
 
+var realEnvoy = flag.String("envoy", "", "absolute `path` of an Envoy binary for the scripts that need one")
+
 // noWrapping is a value of COLUMNS that keeps each message on one line, so that tests can match it.
 const noWrapping = "10000"
 
@@ -56,7 +58,14 @@ func TestScripts(t *testing.T) {
 			env.Setenv("COLUMNS", noWrapping)
 			env.Setenv("HOME", env.WorkDir)
 			env.Setenv("TESTDATA", recorded)
+			env.Setenv("ENVOY", *realEnvoy)
 			return nil
+		},
+		Condition: func(name string) (bool, error) {
+			if name != "envoy" {
+				return false, errors.New("unknown condition " + name)
+			}
+			return *realEnvoy != "", nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"status": status, "action": action, "commit": commitOf, "link": link, "serve": serve,

@@ -37,6 +37,8 @@ func (v *diffView) nextStep() nextStep {
 		return nextStep{text: "Fix the cause. If the change is intended, add --fail-on lost to see how to accept it."}
 	case len(v.Gates) == 0:
 		return nextStep{text: "Exit code 1 means that something differs. To fail only on broken requests, add --fail-on lost."}
+	case failed("lost") && v.Summary.Rejected > 0:
+		return nextStep{text: "Correct the field that finding MA1033 names. After a rejection, a restarted proxy may never become ready."}
 	case failed("lost") && v.narrowsAccess():
 		text := "Show that clients send only the requests that stay allowed: " +
 			"pass access logs, or a CSV file with methods and paths, to --traffic."
@@ -50,6 +52,8 @@ func (v *diffView) nextStep() nextStep {
 		return nextStep{text: "Fix the new lint findings, or suppress them with the annotation " + result.IgnoreAnnotation + "."}
 	case failed("unsafe-order"):
 		return nextStep{text: "Split the change into steps that can be applied one after the other."}
+	case failed("memory"):
+		return nextStep{text: "Reduce the growth with a Sidecar, exportTo or fewer worker threads, or raise the --fail-on limit."}
 	case failed("bytes", "istiod"):
 		return nextStep{text: "Reduce the growth with a Sidecar or exportTo, or raise the limit."}
 	}

@@ -51,6 +51,9 @@ func upperFirst(phrase string) string { return strings.ToUpper(phrase[:1]) + phr
 func verdictOf(view *diffView) *diffVerdict {
 	v, d := &diffVerdict{}, view.Unaccepted()
 	v.addFailures(view)
+	if d.Proven().Summary.Rejected > 0 {
+		v.add(textui.Error, breaking, "Envoy will reject the new configuration")
+	}
 	if compared(d.Summary) == 0 {
 		v.add(textui.Warning, "NOTHING COMPARED:", nothingCompared)
 	}
@@ -154,6 +157,8 @@ func (v *diffVerdict) agreeWith(d *result.Diff) {
 		v.style, v.label = textui.Warning, incomplete
 	case d.Result == result.GatePassed && (v.label == breaking || v.label == incomplete):
 		relabel(textui.Warning, "PASSED:", "no --fail-on condition matches")
+	case failsOnlyOnMemory(d) && v.label != breaking:
+		relabel(textui.Error, "FAILED:", "proxy memory grows by more than --fail-on "+strings.Join(matched, ",")+" allows")
 	case len(matched) > 0 && v.label != breaking:
 		relabel(textui.Error, "FAILED:", "the change matches --fail-on "+strings.Join(matched, ","))
 	case d.Result == result.GateFailed && v.label == incomplete:
@@ -223,7 +228,7 @@ func (v *diffVerdict) addProxies(d *result.Diff) {
 		v.state(fmt.Sprintf("%s of %s %s", withCommas(s.Changed), proxies, verb(s.Changed, "changes", "change")))
 	case s.Unknown > 0:
 		v.state("no known difference for " + proxies)
-	case len(d.Calls) > 0 || changesSourceRanges(d):
+	case len(d.Calls) > 0 || changesSourceRanges(d) || memoryChangeText(s.Memory) != "":
 		v.state("the configuration of " + proxies + " is unchanged")
 	default:
 		v.state("no difference for " + proxies)

@@ -61,6 +61,7 @@ func impactText(f *result.Finding) string {
 // flagNames spells out the most common Envoy response flags.
 var flagNames = map[string]string{
 	"NC": "no cluster", "NR": "no route", "UH": "no healthy upstream", "UO": "upstream overflow",
+	"UR": "upstream remote reset", "NFCF": "no filter configuration",
 	"UF": "upstream connection failure", "UC": "upstream connection termination", "UPE": "upstream protocol error",
 }
 

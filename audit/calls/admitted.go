@@ -72,7 +72,8 @@ func (w *witnesses) routed(c Call, m *manager) (out []Call) {
 	}
 	routes := w.proxy.routesOf(m)
 	for i, host := range routes.message.GetVirtualHosts() {
-		if c.Authority != Unknown && routes.host(c.Authority) != i || len(host.GetDomains()) == 0 || len(out) == mostHosts {
+		domains := requestableDomains(host.GetDomains())
+		if c.Authority != Unknown && routes.host(c.Authority) != i || len(domains) == 0 || len(out) == mostHosts {
 			continue
 		}
 		route, path := w.taking(host.GetRoutes(), c)
@@ -81,7 +82,7 @@ func (w *witnesses) routed(c Call, m *manager) (out []Call) {
 		}
 		match, as := route.GetMatch(), c
 		if c.Authority == Unknown {
-			as.Authority = under(host.GetDomains()[0])
+			as.Authority = under(domains[0])
 		}
 		as.Path = path
 		w.asked(&as, match, 0)

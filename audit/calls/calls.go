@@ -10,6 +10,7 @@ import (
 	"regexp"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
@@ -23,12 +24,13 @@ type Messages struct {
 	Routes      []*routev3.RouteConfiguration
 	Clusters    []*clusterv3.Cluster
 	Assignments []*endpointv3.ClusterLoadAssignment
+	Extensions  []*corev3.TypedExtensionConfig // validated, but not simulated
 }
 
 // Validator decides whether a real Envoy accepts the resources of a proxy.
 type Validator interface {
-	// Rejections returns Envoy's error, or "", for each listener, route configuration and cluster. version is the minor version of the
-	// proxy's Envoy, or 0. hasCluster reports whether the proxy receives an outbound cluster.
+	// Rejections returns Envoy's error, or "", for each listener, route configuration, cluster and filter. version is the minor version of
+	// the proxy's Envoy, or 0. hasCluster reports whether the proxy receives an outbound cluster.
 	Rejections(resources []proto.Message, version int, hasCluster func(name string) bool) []string
 }
 

@@ -73,8 +73,8 @@ func (w *walk) parse(hcm *hcmv3.HttpConnectionManager) (r *request, failure *Out
 			return fail(0, upgradeOverHTTP2)
 		case !r.hasValidPath() || !validAuthority(r.authority):
 			return fail(0, "http2.invalid.header.field")
-		case c.FromProxy && (c.Header.Get("Keep-Alive") != "" || c.Header.Get("Proxy-Connection") != ""):
-			return fail(0, "http2.invalid.header.field") // a route added a header that HTTP/2 forbids (RFC 9113, section 8.2.2)
+		case c.ForbiddenHeader() != "":
+			return fail(0, "http2.invalid.header.field")
 		case tooLarge || tooMany:
 			return fail(0, "http2.too_many_headers")
 		case underscore:
@@ -103,6 +103,17 @@ func (w *walk) parse(hcm *hcmv3.HttpConnectionManager) (r *request, failure *Out
 	}
 	r.removeConnectionOptions(w.proxy, hcm.GetHttpProtocolOptions())
 	return r, nil
+}
+
+// ForbiddenHeader returns a header that a route added to an HTTP/2 request, and that every server must reject
+// (RFC 9113, section 8.2.2). It returns "" if there is none.
+func (c *Call) ForbiddenHeader() string {
+	for _, name := range []string{"Keep-Alive", "Proxy-Connection"} {
+		if c.Protocol == HTTP2 && c.FromProxy && c.Header.Get(name) != "" {
+			return name
+		}
+	}
+	return ""
 }
 
 func isNumber(text string) bool {

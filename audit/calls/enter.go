@@ -107,7 +107,8 @@ func (w *walk) enter(t trail, c *chain) {
 			switch kind := filterKind(f.GetName(), f.GetTypedConfig()); {
 			case kind == "sni_cluster":
 				cluster = w.sni
-			case kind == "ext_authz" || strings.Contains(kind, "ratelimit") || kind == "wasm" || kind == "connection_limit" || kind == "lua":
+			case kind == "ext_authz" || strings.Contains(kind, "ratelimit") || kind == "wasm" || kind == "connection_limit" || kind == "lua",
+				f.GetConfigDiscovery() != nil && i < len(c.filters)-1:
 				step.Note = "may deny the connection"
 				t = t.step(step).may(f.GetName())
 			case i == len(c.filters)-1 || kind == "rbac": // one that is not modelled, or damaged

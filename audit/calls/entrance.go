@@ -65,7 +65,7 @@ func (a *Analyzer) chainEntrances(p *Proxy, c *chainAnalysis, call Call, wanted 
 		if len(e.Paths) == 0 {
 			continue
 		}
-		for _, domain := range slices.Concat(host.GetDomains(), a.routesOf(host).hosts) {
+		for _, domain := range requestableDomains(slices.Concat(host.GetDomains(), a.routesOf(host).hosts)) {
 			call.Authority = under(domain)
 			sni, _ := splitPort(call.Authority)
 			if names[0] != "" && serverName(names, strings.ToLower(sni)) < 0 {

@@ -112,6 +112,8 @@ func (o Outcome) Behind(server Branch, u *Upstream, to Endpoint) Outcome {
 		return u.replies.mapped(out)
 	case server.Outcome.Fate == NotReached:
 		out.Flag = "UF" // the connection is refused
+	case out.Details == "http2.unexpected_underscore" || out.Details == "http2.too_many_headers":
+		out.Flag = "UR" // the server resets only this stream
 	case out.Details == NoClientCertificate || out.Details == WrongClientCertificate:
 		out.Flag = "UC" // in TLS 1.3, the client completes the handshake before the server checks its certificate
 	case to.TLS != nil && (len(server.Steps) == 0 || server.Steps[len(server.Steps)-1].Stage <= Chain):

@@ -9,6 +9,7 @@ import (
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	"google.golang.org/protobuf/proto"
+	networking "istio.io/api/networking/v1alpha3"
 	security "istio.io/api/security/v1beta1"
 	telemetry "istio.io/api/telemetry/v1alpha1"
 
@@ -31,6 +32,10 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 		if c := (result.Cause{Object: object, Field: field, Text: r.Text}); !slices.Contains(out, c) {
 			out = append(out, c)
 		}
+	}
+	if r.IsExtension() {
+		add(extensionPatch(p, r.Name))
+		return out
 	}
 	for _, vs := range p.View.VirtualServices {
 		for i, route := range vs.Spec.GetHttp() {
@@ -83,6 +88,19 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 		add(result.Ref{}, "")
 	}
 	return out
+}
+
+// extensionPatch returns the EnvoyFilter and the field that add an extension configuration to a proxy.
+func extensionPatch(p *mesh.Proxy, name string) (object result.Ref, field string) {
+	for _, filter := range dataplane.EnvoyFiltersOf(p) {
+		for i, patch := range filter.Spec.GetConfigPatches() {
+			value := patch.GetPatch().GetValue().GetFields()
+			if patch.GetApplyTo() == networking.EnvoyFilter_EXTENSION_CONFIG && value["name"].GetStringValue() == name {
+				return filter.Ref(), fmt.Sprintf("spec.configPatches[%d]", i)
+			}
+		}
+	}
+	return result.Ref{}, ""
 }
 
 // breakingPatch bisects a proxy's EnvoyFilter patches for the one that introduces a rejection. It returns nil if

@@ -105,6 +105,12 @@ var codes = []result.Code{
 		Runtime: "the client or a load balancer in front of the gateway timed out",
 	},
 	{
+		Name: "NFCF", Status: "500", Title: "no filter configuration", Means: "A filter has not received its extension configuration (ECDS).",
+		Causes: []string{
+			"Envoy rejects the EXTENSION_CONFIG patch of an EnvoyFilter", "no EXTENSION_CONFIG patch has the name of a filter with config_discovery",
+		}, Runtime: stale,
+	},
+	{
 		Name: "FI", Title: "fault injected", Means: "Fault injection aborted the request.",
 		Causes: []string{"a VirtualService route sets fault.abort"},
 	},

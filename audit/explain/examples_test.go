@@ -278,6 +278,11 @@ var examples = map[dataplane.Reason]example{
 			cartRoute(toCart+", headers: {request: {set: {connection: upgrade, upgrade: websocket}}}"),
 		request: webToCart, blames: "Service cart",
 	},
+	dataplane.MalformedHTTP2: {
+		mesh: edited(shop, "tier: api", meshtest.NoSidecar, "name: http, port: 80,", "name: http2, port: 80,") +
+			cartRoute(toCart+", headers: {request: {set: {keep-alive: '5'}}}"),
+		request: webToCart, blames: "VirtualService cart",
+	},
 	dataplane.EndpointNotResolved: {
 		mesh: shop + edited(external("number: 80, protocol: HTTP"), "resolution: DNS",
 			"resolution: DNS, endpoints: [{address: gone.shop.svc}]"),

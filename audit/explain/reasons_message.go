@@ -37,6 +37,22 @@ func invalidRequestCauses(t *traced) (out []result.Cause) {
 	})
 }
 
+func malformedText(t *traced) string {
+	return "the application rejects the request, because HTTP/2 forbids the header " + t.step.Flow.ForbiddenHeader()
+}
+
+func malformedCauses(t *traced) (out []result.Cause) {
+	name := t.step.Flow.ForbiddenHeader()
+	for i := range t.end.Rounds {
+		r := &t.end.Rounds[i]
+		if at, up := r.Branch.At(calls.Route), r.Branch.Upstream; at != nil && up != nil && up.Request.Header.Get(name) != "" {
+			object, field := t.routeObject(r, at)
+			out = append(out, result.Cause{Object: object, Field: field, Text: "this route adds the header"})
+		}
+	}
+	return out
+}
+
 // upgradeCauses names the settings that make a proxy forward an upgrade request over HTTP/2.
 func upgradeCauses(t *traced) (out []result.Cause) {
 	for i := range t.end.Rounds {

@@ -73,6 +73,7 @@ func init() {
 		dataplane.MTLSNotTerminated:     {text: notTerminatedText, causes: notTerminatedCauses},
 		dataplane.OriginalDestination:   {text: originalDestinationText, causes: originalDestinationCauses, mistake: true},
 		dataplane.UpgradeOverHTTP2:      {text: dependsOn, causes: upgradeCauses},
+		dataplane.MalformedHTTP2:        {text: malformedText, causes: malformedCauses},
 		dataplane.EndpointNotResolved:   {text: unresolvedText, causes: unresolvedCauses},
 
 		// Authentication and authorization.

@@ -4,6 +4,7 @@ package follow
 
 import (
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -84,6 +85,7 @@ func (f *Follower) Engine(p *mesh.Proxy) (*Engine, error) {
 		Routes:      ofType[*routev3.RouteConfiguration](config.Messages["rds"]),
 		Clusters:    ofType[*clusterv3.Cluster](config.Messages["cds"]),
 		Assignments: ofType[*endpointv3.ClusterLoadAssignment](config.Messages["eds"]),
+		Extensions:  ofType[*corev3.TypedExtensionConfig](config.Messages["ecds"]),
 	})})
 	return f.engines[p], nil
 }

@@ -69,6 +69,7 @@ func compareFindings(before, after *Pass, d *result.Diff, o *Options) {
 	known = slices.DeleteFunc(known, func(f *finding) bool { return !changed[placeOf(f.Object)] })
 	after.fix(o.again(), brought)
 	d.Findings = result.FindingChanges{New: plain(brought), Fixed: plain(fixed), Known: plain(known), Rules: []result.LintRule{}}
+	d.Summary.Rejected = untracedRejections(brought, d.Calls)
 	told := slices.Concat(brought, fixed, known)
 	for _, r := range o.Rules {
 		if slices.ContainsFunc(told, func(f *finding) bool { return f.Rule == r.ID }) {

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -74,4 +75,18 @@ func (p *Pass) reportRejections(proxy *mesh.Proxy, rejections []*dataplane.Rejec
 		}
 	}
 	return out
+}
+
+// untracedRejections counts the new rejections of a change that breaks no request. Even an unused listener or cluster matters:
+// a proxy becomes ready only after it accepts a whole update (Istio pilot/cmd/pilot-agent/status/ready/probe.go).
+func untracedRejections(added []*finding, changes []result.CallChange) (n int) {
+	if slices.ContainsFunc(changes, func(c result.CallChange) bool { return c.Fate == result.CallFails }) {
+		return 0
+	}
+	for _, f := range added {
+		if f.Rule == envoyRejectsConfig.ID {
+			n++
+		}
+	}
+	return n
 }

@@ -62,6 +62,8 @@ type DiffSummary struct {
 	Emptied int `json:"emptied"`
 	// Number of workloads that lose all proxies while their pods keep running; 0 when comparing with a saved report.
 	WithoutProxy int `json:"withoutProxy,omitempty"`
+	// Number of new findings about configuration that Envoy rejects. It is set only if no request fails.
+	Rejected int `json:"rejected,omitempty"`
 	// Number of workloads that move from a sidecar to ambient mode; 0 when comparing with a saved report.
 	ToAmbient int `json:"toAmbient,omitempty"`
 	// Number of changed resources whose effect cannot be predicted. If it is not 0, the other counts may be too low.

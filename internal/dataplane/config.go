@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -72,7 +73,7 @@ func (c *configCache) source(proxy *mesh.Proxy, inbound bool) (key any, load fun
 		if audited := c.audit.Find(proxy.Namespace, proxy.QualifiedName()); audited != nil {
 			group := c.groups[audited.Group]
 			if inbound {
-				if key = group; len(group.Resources.LDS) > 0 {
+				if key = group; len(group.Resources.LDS) > 0 && len(group.Resources.ECDS)+len(c.scopes[group.Scope].Resources.ECDS) == 0 {
 					key = group.Resources.LDS[0] // the replicas of a headless Service are separate groups, but share this
 				}
 				return key, func() result.Resources { return c.inboundResources(group) }
@@ -87,7 +88,7 @@ func (c *configCache) source(proxy *mesh.Proxy, inbound bool) (key any, load fun
 	return b.scoper.For(proxy), func() result.Resources { return b.Outbound(proxy) }
 }
 
-// inboundResources returns a group's own resources and the passthrough clusters of its scope.
+// inboundResources returns a group's own resources and the passthrough clusters and extension configurations of its scope.
 func (c *configCache) inboundResources(group *result.Group) result.Resources {
 	shared := c.scopes[group.Scope]
 	if c.fixed[shared] == nil {
@@ -99,6 +100,7 @@ func (c *configCache) inboundResources(group *result.Group) result.Resources {
 	}
 	resources := group.Resources
 	resources.CDS = slices.Concat(resources.CDS, c.fixed[shared])
+	resources.ECDS = slices.Concat(resources.ECDS, shared.Resources.ECDS)
 	return resources
 }
 
@@ -120,6 +122,7 @@ func (n *Network) Envoy(pod *Pod, via calls.Via) *calls.Proxy {
 			Routes:      messages[*routev3.RouteConfiguration](resources.RDS),
 			Clusters:    messages[*clusterv3.Cluster](resources.CDS),
 			Assignments: messages[*endpointv3.ClusterLoadAssignment](resources.EDS),
+			Extensions:  messages[*corev3.TypedExtensionConfig](resources.ECDS),
 		})
 		n.configs.envoys[key].ClusterDigest = clusterDigests(resources.CDS, resources.EDS)
 	}

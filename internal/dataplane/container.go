@@ -37,6 +37,8 @@ func (containerHop) forward(n *Network, f *Flow) []branch {
 	switch outcome.Reason {
 	case MTLSWithoutSidecar, MTLSToExternalHost, TLSToPlaintextPort, OriginalDestination:
 		outcome.Flag = "UF"
+	case MalformedHTTP2:
+		outcome.Status = http.StatusBadRequest // some servers only reset the stream
 	case HeadlessTargetPort:
 		if (f.Origin != nil || f.Proxied) && f.Protocol != calls.TCP && len(f.TLS) == 0 {
 			outcome.Status = http.StatusServiceUnavailable
@@ -100,6 +102,8 @@ func (app application) problem(f *Flow) Reason {
 		return HeadlessTargetPort
 	case sendsPlaintextHTTP(f) && (expected.tls || expected.external && endpointPort(f.Endpoint) == 443):
 		return PlaintextToTLSPort
+	case f.ForbiddenHeader() != "":
+		return MalformedHTTP2
 	case f.Protocol == calls.HTTP2 && f.Header.Get("Upgrade") != "":
 		return UpgradeOverHTTP2
 	case app.declaresOthers && !app.declaresPort:

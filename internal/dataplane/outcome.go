@@ -105,6 +105,7 @@ const (
 	OriginalDestination   Reason = "OriginalDestination"
 	EndpointNotResolved   Reason = "EndpointNotResolved"
 	UpgradeOverHTTP2      Reason = "UpgradeOverHTTP2"
+	MalformedHTTP2        Reason = "MalformedHTTP2"
 )
 
 // Reasons for outcomes in meshes with several clusters.
@@ -164,6 +165,7 @@ var outcomes = map[Reason]struct {
 	MTLSNotTerminated:   {Rejected, "the server's sidecar passes Istio mTLS to the application"},
 	OriginalDestination: {Rejected, "a route to a headless Service sends the request to the address that the client requested"},
 	UpgradeOverHTTP2:    {Unknown, "whether the application accepts a protocol upgrade, such as WebSocket, over HTTP/2 (RFC 8441)"},
+	MalformedHTTP2:      {Rejected, "a route adds a header that HTTP/2 forbids"},
 	EndpointNotResolved: {Rejected, "the DNS name of the endpoint does not resolve"},
 
 	PlaintextToStrictVM:  {Rejected, "plaintext to a virtual machine whose sidecar requires mutual TLS"},

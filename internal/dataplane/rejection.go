@@ -24,21 +24,36 @@ import (
 // that starts afterward, and so has none.
 type Rejection struct {
 	*envoycheck.Problem
-	Stage   calls.Stage // Listener, Routes or Cluster
+	Stage   calls.Stage // Listener, Routes or Cluster; HTTPFilter or NetworkFilter for an extension configuration
 	Name    string
 	Message proto.Message
+
+	hasDefault bool // a filter's default configuration replaces the rejected one
 }
 
 // Resource describes the rejected resource, for example "listener 0.0.0.0_8443".
 func (r *Rejection) Resource() string { return r.Stage.String() + " " + r.Name }
 
+// IsExtension reports whether the resource is an extension configuration (ECDS).
+func (r *Rejection) IsExtension() bool {
+	return r.Stage == calls.HTTPFilter || r.Stage == calls.NetworkFilter
+}
+
 // AffectsAll reports whether a proxy that starts also lacks all other resources of the same type. Envoy loads listeners and clusters
 // one by one, but only after it has decoded the whole response. It stops loading route configurations at the first error.
-func (r *Rejection) AffectsAll() bool { return r.Stage == calls.Routes || r.Undecodable }
+func (r *Rejection) AffectsAll() bool {
+	return r.Stage == calls.Routes || r.Undecodable && !r.IsExtension()
+}
 
 // Effect describes what running and restarted proxies have after the rejection.
 func (r *Rejection) Effect() string {
-	if r.AffectsAll() {
+	const keepsFilter = "Running proxies keep the filter's previous configuration, but a restarted proxy "
+	switch {
+	case r.hasDefault:
+		return keepsFilter + "uses its default_config"
+	case r.IsExtension():
+		return keepsFilter + "fails all requests that reach the filter"
+	case r.AffectsAll():
 		return "Running proxies keep their previous " + r.Stage.String() + "s, but a restarted proxy has no " + r.Stage.String() +
 			"s at all, because Envoy rejects the whole update"
 	}
@@ -199,7 +214,7 @@ func (n *Network) findRejections(proxy *mesh.Proxy, m calls.Messages) []*Rejecti
 	var candidates []*Rejection
 	add := func(needed bool, stage calls.Stage, name string, message proto.Message) {
 		if needed {
-			candidates = append(candidates, &Rejection{nil, stage, name, message})
+			candidates = append(candidates, &Rejection{Stage: stage, Name: name, Message: message})
 		}
 	}
 	matchesSNI := func(c *listenerv3.FilterChain) bool { return len(c.GetFilterChainMatch().GetServerNames()) > 0 }
@@ -212,6 +227,13 @@ func (n *Network) findRejections(proxy *mesh.Proxy, m calls.Messages) []*Rejecti
 	for _, c := range m.Clusters {
 		add(risk.Clusters, calls.Cluster, c.GetName(), c)
 	}
+	for _, f := range n.rejections.checker.DiscoveredFilters(m.Listeners, m.Extensions) {
+		r := &Rejection{Problem: f.Problem, Stage: calls.HTTPFilter, Name: f.Name, Message: f.Message, hasDefault: f.HasDefault}
+		if _, isNetwork := f.Message.(*listenerv3.Filter); isNetwork {
+			r.Stage = calls.NetworkFilter
+		}
+		candidates = append(candidates, r)
+	}
 	return n.Check(proxy, candidates...)
 }
 
@@ -221,7 +243,7 @@ func (n *Network) Check(proxy *mesh.Proxy, candidates ...*Rejection) (rejected [
 	var passed []*Rejection
 	var messages []proto.Message
 	for _, r := range candidates {
-		if r.Problem = n.rejections.checker.Check(r.Message, version, hasCluster); r.Problem != nil {
+		if r.Problem = cmp.Or(r.Problem, n.rejections.checker.Check(r.Message, version, hasCluster)); r.Problem != nil {
 			rejected = append(rejected, r)
 		} else if n.HasValidator() {
 			passed, messages = append(passed, r), append(messages, r.Message)
@@ -243,8 +265,11 @@ func (n *Network) Check(proxy *mesh.Proxy, candidates ...*Rejection) (rejected [
 func (s *Step) applyRejections(rejections []*Rejection) {
 	for i, used := range s.Envoy.Steps {
 		for _, r := range rejections {
-			if r.Stage != used.Stage || r.Name != used.Name && !r.AffectsAll() {
+			if r.Stage != used.Stage || r.Name != used.Name && !r.AffectsAll() || r.hasDefault {
 				continue
+			}
+			if r.Stage == calls.Routes && (s.Outcome.Reason == InvalidToken || s.Outcome.Reason == DeniedByPolicy) {
+				return // these filters also run for a request without a route
 			}
 			o := calls.Outcome{Fate: Rejected, Details: "Envoy rejects " + r.Resource()}
 			switch {
@@ -252,7 +277,9 @@ func (s *Step) applyRejections(rejections []*Rejection) {
 				o.Fate = Unreachable
 			case r.Stage == calls.Routes:
 				o.Status, o.Flag = http.StatusNotFound, "NR"
-			case s.Envoy.At(calls.Routes) != nil:
+			case r.Stage == calls.HTTPFilter:
+				o.Status, o.Flag = http.StatusInternalServerError, "NFCF"
+			case r.Stage == calls.Cluster && s.Envoy.At(calls.Routes) != nil:
 				o.Status, o.Flag, o.Cluster = http.StatusServiceUnavailable, "NC", used.Name
 			}
 			s.Rejection = r

@@ -118,7 +118,7 @@ func (b *Binary) note(format string, args ...any) {
 	}
 }
 
-// Rejections returns Envoy's error, or "", for each listener, route configuration and cluster of a proxy.
+// Rejections returns Envoy's error, or "", for each listener, route configuration, cluster and discovered filter of a proxy.
 // version is the minor version of the proxy's Envoy, or 0.
 func (b *Binary) Rejections(resources []proto.Message, version int, hasCluster func(string) bool) []string {
 	b.mutex.Lock()
@@ -174,9 +174,10 @@ func (b *Binary) validate(resources []proto.Message, limit int) (rejected int) {
 	return min(len(rejection), 1)
 }
 
-// requiredClusters returns the stubs that a listener names. Only outbound clusters count: the bootstrap can define others.
+// requiredClusters returns the stubs that a listener or a filter names. Only outbound clusters count: the bootstrap can define others.
 func (b *Binary) requiredClusters(m proto.Message) (names []string) {
-	if _, isListener := m.(*listenerv3.Listener); !isListener || len(b.static.stubs) == 0 {
+	_, isListener := m.(*listenerv3.Listener)
+	if _, isFilter := m.(filter); !isListener && !isFilter || len(b.static.stubs) == 0 {
 		return nil
 	}
 	encoded, _ := proto.Marshal(m) // it was encoded before, for its digest

@@ -1,4 +1,4 @@
-// Package envoycheck decides whether Envoy would accept a listener, route configuration or cluster.
+// Package envoycheck decides whether Envoy would accept a listener, route configuration, cluster or extension configuration.
 //
 // Checker applies the constraints in Envoy's API definitions and the most common load-time checks. Envoy has more checks,
 // so a resource that passes may still be rejected. Binary asks Envoy itself.
@@ -12,6 +12,7 @@ import (
 	"math"
 	"strings"
 
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
@@ -58,6 +59,8 @@ func problemf(value, format string, args ...any) *Problem {
 type Checker struct {
 	extensions map[extensionKey]findings
 	resources  map[proto.Message]findings
+
+	subscribers map[*listenerv3.Listener]map[string]filter
 }
 
 type extensionKey struct {

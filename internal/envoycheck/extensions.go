@@ -96,6 +96,11 @@ var terminalFilters = []string{
 	"network.dubbo_proxy", "network.direct_response", "network.echo", "network.generic_proxy",
 }
 
+func isTerminal(f filter) bool {
+	name := string(extensionType(f.GetTypedConfig()))
+	return slices.ContainsFunc(terminalFilters, func(kind string) bool { return strings.Contains(name, ".filters."+kind+".") })
+}
+
 // checkFilterOrder follows validateTerminalFilters in Envoy's source/common/config/utility.h.
 func checkFilterOrder[F filter](filters []F) *Problem {
 	for i, f := range filters {
@@ -104,7 +109,7 @@ func checkFilterOrder[F filter](filters []F) *Problem {
 		nonTerminal := f.GetName() == "istio.stats" || is("network.rbac") || is("network.ext_authz") ||
 			is("http") && !strings.Contains(name, "router") && !is("http.dynamic_modules")
 		switch last := i == len(filters)-1; {
-		case !last && slices.ContainsFunc(terminalFilters, is):
+		case !last && isTerminal(f):
 			next := filters[i+1].GetName()
 			return problemf(next, "filter %s follows the terminal filter %s, which must be last", next, f.GetName())
 		case last && nonTerminal:

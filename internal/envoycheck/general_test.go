@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -132,4 +133,16 @@ func FuzzParsers(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestClusterConstraints(t *testing.T) {
+	for text, want := range map[string]string{
+		"type: ORIGINAL_DST, lb_policy: CLUSTER_PROVIDED":                                   "",
+		"type: ORIGINAL_DST, lb_policy: LEAST_REQUEST":                                      "not LEAST_REQUEST",
+		"dns_failure_refresh_rate: {base_interval: 2s}":                                     "",
+		"dns_failure_refresh_rate: {base_interval: 2s, max_interval: 2s}":                   "",
+		"type: STRICT_DNS, dns_failure_refresh_rate: {base_interval: 2s, max_interval: 1s}": "less than its base_interval",
+	} {
+		expect(t, text, new(Checker).Check(decoded(t, "{name: a, "+text+"}", &clusterv3.Cluster{}), 0, anyCluster), want)
+	}
 }

@@ -26,6 +26,7 @@ import (
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
 )
 
 // NoAction is the problem of a route without an action.
@@ -41,7 +42,9 @@ func loadTimeProblem(m proto.Message) *Problem {
 	case *hcmv3.HttpConnectionManager:
 		return cmp.Or(checkFilterOrder(m.GetHttpFilters()), checkUpgrades(m))
 	case *clusterv3.Cluster:
-		return checkEndpoints(m)
+		return cmp.Or(checkEndpoints(m), checkLoadBalancer(m))
+	case backOff:
+		return checkBackOff(m)
 	case *routev3.RouteConfiguration:
 		return cmp.Or(checkDomains(m), checkHeaderNames(m), checkPerRoute(m.GetTypedPerFilterConfig()))
 	case *routev3.VirtualHost:
@@ -202,6 +205,21 @@ func checkUpgrades(m *hcmv3.HttpConnectionManager) *Problem {
 			return problemf("", "upgrade type %q appears twice in upgrade_configs", name)
 		}
 		seen[name] = true
+	}
+	return nil
+}
+
+// backOff is any message with the intervals of an exponential back-off. Envoy's API requires the same order of them everywhere.
+type backOff interface {
+	GetBaseInterval() *durationpb.Duration
+	GetMaxInterval() *durationpb.Duration
+}
+
+// checkBackOff compares whole milliseconds, as Envoy does.
+func checkBackOff(m backOff) *Problem {
+	base, limit := m.GetBaseInterval().AsDuration(), m.GetMaxInterval().AsDuration()
+	if m.GetMaxInterval() != nil && max(limit.Milliseconds(), 1) < base.Milliseconds() {
+		return problemf("", "the max_interval of a back-off is %s, which is less than its base_interval of %s", limit, base)
 	}
 	return nil
 }

@@ -100,13 +100,11 @@ func (s *staticCopy) bootstrap(resources []proto.Message) *bootstrapv3.Bootstrap
 		static.Clusters = append(static.Clusters, &clusterv3.Cluster{Name: name})
 	}
 	for i, resource := range resources {
-		resource = proto.Clone(resource)
+		resource = proto.Clone(loadable(resource, fmt.Sprint("resource-", i)))
 		s.adapt(resource.ProtoReflect())
 		switch m := resource.(type) {
 		case *listenerv3.Listener:
 			static.Listeners = append(static.Listeners, m)
-		case *routev3.RouteConfiguration:
-			static.Listeners = append(static.Listeners, listenerFor(m, fmt.Sprint("routes-", i)))
 		case *clusterv3.Cluster:
 			m.Name = clusterPrefix + m.GetName()
 			static.Clusters = append(static.Clusters, m)
@@ -115,21 +113,37 @@ func (s *staticCopy) bootstrap(resources []proto.Message) *bootstrapv3.Bootstrap
 	return out
 }
 
-// listenerFor wraps a route configuration in an internal listener, which needs no address.
-func listenerFor(routes *routev3.RouteConfiguration, name string) *listenerv3.Listener {
+// loadable returns a listener or a cluster. It wraps other resources in an internal listener, which needs no address.
+func loadable(resource proto.Message, name string) proto.Message {
 	packed := func(m proto.Message) *anypb.Any {
 		config, _ := anypb.New(m) // the resource was encoded before, for its digest
 		return config
 	}
-	manager := &hcmv3.HttpConnectionManager{
-		StatPrefix: name, RouteSpecifier: &hcmv3.HttpConnectionManager_RouteConfig{RouteConfig: routes},
-		HttpFilters: []*hcmv3.HttpFilter{{Name: "router", ConfigType: &hcmv3.HttpFilter_TypedConfig{TypedConfig: packed(&routerv3.Router{})}}},
+	routes, router := &routev3.RouteConfiguration{}, &hcmv3.HttpFilter_TypedConfig{TypedConfig: packed(&routerv3.Router{})}
+	var httpFilters []*hcmv3.HttpFilter
+	var filters []*listenerv3.Filter
+	switch m := resource.(type) {
+	case *routev3.RouteConfiguration:
+		routes = m
+	case *hcmv3.HttpFilter:
+		httpFilters = append(httpFilters, m)
+	case *listenerv3.Filter:
+		filters = append(filters, m)
+	default:
+		return resource
+	}
+	if f, isFilter := resource.(filter); !isFilter || !isTerminal(f) {
+		httpFilters = append(httpFilters, &hcmv3.HttpFilter{Name: "router", ConfigType: router})
+	}
+	if len(filters) == 0 || !isTerminal(filters[0]) {
+		manager := &hcmv3.HttpConnectionManager{
+			StatPrefix: name, RouteSpecifier: &hcmv3.HttpConnectionManager_RouteConfig{RouteConfig: routes}, HttpFilters: httpFilters,
+		}
+		filters = append(filters, &listenerv3.Filter{Name: "http", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: packed(manager)}})
 	}
 	return &listenerv3.Listener{
 		Name: name, ListenerSpecifier: &listenerv3.Listener_InternalListener{InternalListener: &listenerv3.Listener_InternalListenerConfig{}},
-		FilterChains: []*listenerv3.FilterChain{{Filters: []*listenerv3.Filter{
-			{Name: "http", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: packed(manager)}},
-		}}},
+		FilterChains: []*listenerv3.FilterChain{{Filters: filters}},
 	}
 }
 

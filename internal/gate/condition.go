@@ -30,7 +30,8 @@ type Condition struct {
 var namedConditions = []Condition{
 	{"lost", requests, func(d *result.Diff) string {
 		return join(count(FailingRequests(d), "request will fail", "requests will fail"),
-			count(d.Summary.WithoutProxy, "workload will run without a proxy", "workloads will run without a proxy"))
+			count(d.Summary.WithoutProxy, "workload will run without a proxy", "workloads will run without a proxy"),
+			count(d.Summary.Rejected, "setting makes Envoy reject its configuration", "settings make Envoy reject its configuration"))
 	}},
 	{"rerouted", requests, func(d *result.Diff) string {
 		n := countRequests(d, (*result.CallChange).Rerouted)

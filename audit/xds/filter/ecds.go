@@ -68,7 +68,7 @@ func (b *Builder) ExtensionConfigs(p *mesh.Proxy, listeners []*result.Resource) 
 	add := func(config *corev3.TypedExtensionConfig, reason result.Reason) {
 		out = append(out, &result.Resource{
 			Name: config.GetName(), Bytes: b.Size(config), Because: []result.ReasonID{b.Rec.Included(reason)},
-			Digest: b.Digests.Of(config),
+			Digest: b.Digests.Of(config), Message: b.Retained(config),
 		})
 	}
 	for _, patch := range b.patcher.For(p).Of(networking.EnvoyFilter_EXTENSION_CONFIG) {

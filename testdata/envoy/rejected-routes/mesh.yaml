@@ -1,0 +1,316 @@
+apiVersion: v1
+kind: Namespace
+metadata: {name: shop, labels: {istio-injection: enabled}}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: istio, namespace: istio-system}
+data:
+  mesh: |
+    pathNormalization: {normalization: NONE}
+    extensionProviders:
+    - name: sso
+      envoyExtAuthzHttp: {service: sso.shop.svc.cluster.local, port: 80, headersToUpstreamOnAllow: [x-other]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: shop}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}, annotations: {}}
+    spec: {serviceAccountName: web, containers: [{name: app, image: app}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: cron, namespace: shop}
+spec:
+  selector: {matchLabels: {app: cron}}
+  template:
+    metadata: {labels: {app: cron, sidecar.istio.io/inject: "false"}, annotations: {}}
+    spec: {serviceAccountName: cron, containers: [{name: app, image: app}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: legacy, namespace: shop}
+spec:
+  selector: {matchLabels: {app: legacy}}
+  template:
+    metadata: {labels: {app: legacy, sidecar.istio.io/inject: "false"}, annotations: {}}
+    spec: {serviceAccountName: legacy, containers: [{name: app, image: app, ports: [{containerPort: 8080}, {containerPort: 8081}, {containerPort: 9000}]}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: cart, namespace: shop}
+spec:
+  selector: {matchLabels: {app: cart}}
+  template:
+    metadata: {labels: {app: cart}, annotations: {}}
+    spec: {serviceAccountName: cart, containers: [{name: app, image: app, ports: [{containerPort: 8080}, {containerPort: 8081}, {containerPort: 9000}]}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: stock, namespace: shop}
+spec:
+  selector: {matchLabels: {app: stock}}
+  template:
+    metadata: {labels: {app: stock}, annotations: {}}
+    spec: {serviceAccountName: stock, containers: [{name: app, image: app, ports: [{containerPort: 8080}, {containerPort: 8081}, {containerPort: 9000}]}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: cart, namespace: shop}
+spec:
+  selector: {app: cart}
+  ports: [{name: http, port: 8080}, {name: grpc, port: 8081}, {name: tcp, port: 9000}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: stock, namespace: shop}
+spec:
+  selector: {app: stock}
+  ports: [{name: http, port: 8080}, {name: grpc, port: 8081}, {name: tcp, port: 9000}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: legacy, namespace: shop}
+spec:
+  selector: {app: legacy}
+  ports: [{name: http, port: 8080}, {name: grpc, port: 8081}, {name: tcp, port: 9000}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: sso, namespace: shop}
+spec:
+  selector: {app: legacy}
+  ports: [{name: http, port: 80, targetPort: 8080}]
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: outer, namespace: shop}
+spec:
+  selector: {matchLabels: {app: outer}}
+  template:
+    metadata: {labels: {app: outer}, annotations: {inject.istio.io/templates: gateway, proxy.istio.io/config: "{gatewayTopology: {numTrustedProxies: 1}}"}}
+    spec: {serviceAccountName: outer, containers: [{name: istio-proxy, image: auto}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: outer, namespace: shop}
+spec:
+  type: LoadBalancer
+  externalTrafficPolicy: Local
+  selector: {app: outer}
+  ports: [{name: http, port: 80, targetPort: 8000}, {name: https, port: 443, targetPort: 8443}]
+---
+apiVersion: networking.istio.io/v1
+kind: Gateway
+metadata: {name: outer, namespace: shop}
+spec:
+  selector: {app: outer}
+  servers:
+  - {port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}
+  - {port: {number: 443, name: https, protocol: HTTPS}, hosts: ['*'], tls: {mode: SIMPLE, credentialName: shop}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: inner, namespace: shop}
+spec:
+  selector: {matchLabels: {app: inner}}
+  template:
+    metadata: {labels: {app: inner}, annotations: {inject.istio.io/templates: gateway, proxy.istio.io/config: "{gatewayTopology: {}}"}}
+    spec: {serviceAccountName: inner, containers: [{name: istio-proxy, image: auto}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: inner, namespace: shop}
+spec:
+  type: LoadBalancer
+  externalTrafficPolicy: Local
+  selector: {app: inner}
+  ports: [{name: http, port: 80, targetPort: 8000}, {name: https, port: 443, targetPort: 8443}]
+---
+apiVersion: networking.istio.io/v1
+kind: Gateway
+metadata: {name: inner, namespace: shop}
+spec:
+  selector: {app: inner}
+  servers:
+  - {port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}
+  - {port: {number: 443, name: https, protocol: HTTPS}, hosts: ['*'], tls: {mode: SIMPLE, credentialName: shop}}
+---
+apiVersion: networking.istio.io/v1
+kind: ServiceEntry
+metadata: {name: api, namespace: shop}
+spec:
+  hosts: [api.example.org, front.example.org]
+  resolution: DNS
+  ports: [{name: http, number: 80, protocol: HTTP}]
+---
+apiVersion: networking.istio.io/v1
+kind: ServiceEntry
+metadata: {name: alias, namespace: shop}
+spec:
+  hosts: [alias.example.org]
+  resolution: DNS
+  endpoints: [{address: gone.shop.svc.cluster.local}]
+  ports: [{name: http, number: 80, targetPort: 8080, protocol: HTTP}]
+---
+apiVersion: networking.istio.io/v1
+kind: VirtualService
+metadata: {name: outer, namespace: shop}
+spec:
+  hosts: ['*']
+  gateways: [outer]
+  http:
+  - {match: [{uri: {prefix: /old}}], redirect: {uri: /new, redirectCode: 304}}
+  - {match: [{uri: {prefix: /shop.Cart}}], route: [{destination: {host: cart, port: {number: 8081}}}]}
+  - {match: [{uri: {prefix: /r0}}], route: [{destination: {host: legacy, port: {number: 8080}}}], rewrite: {uriRegexRewrite: {match: '^/r0(.*)$', rewrite: '/v2\1'}}}
+  - {match: [{uri: {prefix: /r1}}], directResponse: {status: 410}}
+  - {match: [{uri: {prefix: /r2}}], route: [{destination: {host: inner, port: {number: 80}}}], rewrite: {authority: other.example.com}, headers: {request: {remove: [x-group, authorization]}}, corsPolicy: {allowOrigins: [{exact: 'https://app.example.com'}]}}
+  - {match: [{uri: {prefix: /r3}}], route: [{destination: {host: inner, port: {number: 80}}}], rewrite: {authority: 'https://other.example.com'}, timeout: 2s}
+  - {match: [{uri: {prefix: /r4}}], route: [{destination: {host: api.example.org, port: {number: 80}}}], rewrite: {uriRegexRewrite: {match: '^/r4(.*)$', rewrite: '/v2\2'}}}
+  - {match: [{uri: {prefix: /r5}}], route: [{destination: {host: stock, port: {number: 8080}}}], corsPolicy: {allowOrigins: [{exact: 'https://app.example.com'}]}}
+  - {match: [{uri: {prefix: /r6}}], route: [{destination: {host: cart, port: {number: 8080}}}], fault: {abort: {httpStatus: 503, percentage: {value: 100}}}}
+  - {match: [{uri: {prefix: /r7}, withoutHeaders: {x-group: {prefix: be}}}], route: [{destination: {host: legacy, port: {number: 8080}}}]}
+  - {match: [{uri: {prefix: /r8}}], route: [{destination: {host: api.example.org, port: {number: 80}}}], corsPolicy: {allowOrigins: [{exact: 'https://app.example.com'}]}}
+  - {match: [{uri: {prefix: /r9}}], route: [{destination: {host: cart, port: {number: 8080}}}], fault: {abort: {httpStatus: 503, percentage: {value: 100}}}, headers: {request: {set: {x-group: beta}}}}
+---
+apiVersion: networking.istio.io/v1
+kind: VirtualService
+metadata: {name: inner, namespace: shop}
+spec:
+  hosts: ['*']
+  gateways: [inner]
+  http:
+  - {match: [{uri: {prefix: /shop.Cart}}], route: [{destination: {host: cart, port: {number: 8081}}}]}
+  - {match: [{uri: {prefix: /r0}}], directResponse: {status: 302}, headers: {response: {set: {location: 'https://www.example.net/'}}}}
+  - {match: [{uri: {prefix: /r1}}], route: [{destination: {host: alias.example.org, port: {number: 80}}}], headers: {request: {remove: [x-group, authorization]}}}
+  - {match: [{uri: {prefix: /r2}}], route: [{destination: {host: stock, port: {number: 8080}}}]}
+  - {match: [{uri: {prefix: /r3}}], route: [{destination: {host: stock, port: {number: 8080}}}], headers: {request: {set: {tenant_id: blue, keep-alive: '5'}}}}
+  - {match: [{uri: {prefix: /r4}}], route: [{destination: {host: api.example.org, port: {number: 80}}}]}
+  - {match: [{uri: {prefix: /r5}}], route: [{destination: {host: alias.example.org, port: {number: 80}}}]}
+  - {match: [{uri: {prefix: /r6}}], route: [{destination: {host: legacy, port: {number: 8080}}}], rewrite: {uri: /r1}, headers: {request: {add: {x-group: staff}}}}
+  - {match: [{uri: {prefix: /r7}}], redirect: {authority: www.example.net, scheme: https, redirectCode: 302}}
+  - {match: [{uri: {prefix: /r8}, headers: {x-request-id: {}}}], route: [{destination: {host: cart, port: {number: 8080}}}], rewrite: {uri: /admin}}
+  - {match: [{uri: {prefix: /r9}}], route: [{destination: {host: cart, port: {number: 8080}}}], rewrite: {uriRegexRewrite: {match: '^/r9(.*)$', rewrite: '/v2\2'}}, fault: {delay: {fixedDelay: 3s, percentage: {value: 100}}}}
+---
+apiVersion: networking.istio.io/v1
+kind: VirtualService
+metadata: {name: front, namespace: shop}
+spec:
+  hosts: [front.example.org]
+  gateways: [mesh]
+  http:
+  - {match: [{uri: {prefix: /shop.Cart}}], route: [{destination: {host: cart, port: {number: 8081}}}]}
+  - {match: [{uri: {prefix: /r0}}], route: [{destination: {host: inner, port: {number: 80}}}], retries: {attempts: 1, perTryTimeout: 2s, retryOn: connect-failure}}
+  - {match: [{uri: {prefix: /r1}, headers: {x-group: {exact: beta}}}], route: [{destination: {host: legacy, port: {number: 8080}}}], rewrite: {uri: /}, corsPolicy: {allowOrigins: [{exact: 'https://app.example.com'}]}}
+  - {match: [{uri: {prefix: /r2}}], route: [{destination: {host: legacy, port: {number: 8080}}}], rewrite: {uriRegexRewrite: {match: '^/r2(.*)$', rewrite: '/v2\1'}}, headers: {request: {set: {x-group: beta}}}}
+  - {match: [{uri: {prefix: /r3}}], route: [{destination: {host: cart, port: {number: 8080}}}], headers: {request: {set: {tenant_id: blue, keep-alive: '5'}}}}
+  - {match: [{uri: {prefix: /r4}}], route: [{destination: {host: cart, port: {number: 8080}}}], rewrite: {uriRegexRewrite: {match: '^/r4(.*)$', rewrite: '/v2\2'}}, headers: {request: {set: {tenant_id: blue, keep-alive: '5'}}}}
+  - {match: [{uri: {prefix: /r5}}], route: [{destination: {host: inner, port: {number: 80}}}], rewrite: {uri: r2}, timeout: 2s, headers: {request: {set: {x-group: beta}}}}
+  - {match: [{uri: {prefix: /r6}}], route: [{destination: {host: api.example.org, port: {number: 80}}}], rewrite: {uriRegexRewrite: {match: '^/r6(.*)$', rewrite: '/v2\1'}}}
+  - {match: [{uri: {prefix: /r7}, headers: {x-envoy-internal: {}}}], route: [{destination: {host: api.example.org, port: {number: 80}}}]}
+  - {match: [{uri: {prefix: /r8}}], route: [{destination: {host: cart, port: {number: 8080}}}]}
+  - {match: [{uri: {prefix: /r9}, withoutHeaders: {x-group: {prefix: be}}}], route: [{destination: {host: inner, port: {number: 80}}}]}
+---
+apiVersion: networking.istio.io/v1
+kind: DestinationRule
+metadata: {name: cart, namespace: shop}
+spec:
+  host: cart
+  trafficPolicy: {loadBalancer: {}, connectionPool: {http: {h2UpgradePolicy: UPGRADE}}}
+---
+apiVersion: networking.istio.io/v1
+kind: DestinationRule
+metadata: {name: stock, namespace: shop}
+spec:
+  host: stock
+  trafficPolicy: {loadBalancer: {}, proxyProtocol: {version: V1}}
+---
+apiVersion: networking.istio.io/v1
+kind: DestinationRule
+metadata: {name: legacy, namespace: shop}
+spec:
+  host: legacy
+  trafficPolicy: {loadBalancer: {}, tls: {mode: ISTIO_MUTUAL}, connectionPool: {http: {h2UpgradePolicy: UPGRADE}}}
+---
+apiVersion: networking.istio.io/v1
+kind: DestinationRule
+metadata: {name: inner, namespace: shop}
+spec:
+  host: inner
+  trafficPolicy: {loadBalancer: {}, tls: {mode: DISABLE}}
+---
+apiVersion: security.istio.io/v1
+kind: PeerAuthentication
+metadata: {name: default, namespace: shop}
+spec:
+  mtls: {mode: PERMISSIVE}
+---
+apiVersion: security.istio.io/v1
+kind: RequestAuthentication
+metadata: {name: outer, namespace: shop}
+spec:
+  selector: {matchLabels: {app: outer}}
+  jwtRules: [{issuer: 'https://id.example.com', jwks: '{"keys":[{"kty":"oct","alg":"HS256","k":"YSB0ZXN0IGtleSB0aGF0IHByb3RlY3RzIG5vdGhpbmc"}]}', outputClaimToHeaders: [{header: x-group, claim: group}]}]
+---
+apiVersion: security.istio.io/v1
+kind: AuthorizationPolicy
+metadata: {name: outer-deny, namespace: shop}
+spec:
+  selector: {matchLabels: {app: outer}}
+  action: DENY
+  rules: [{to: [{operation: {paths: [/admin*], ports: ['8000', '8443', '8080']}}]}]
+---
+apiVersion: security.istio.io/v1
+kind: RequestAuthentication
+metadata: {name: inner, namespace: shop}
+spec:
+  selector: {matchLabels: {app: inner}}
+  jwtRules: [{issuer: 'https://id.example.com', jwks: '{"keys":[{"kty":"oct","alg":"HS256","k":"YSB0ZXN0IGtleSB0aGF0IHByb3RlY3RzIG5vdGhpbmc"}]}', forwardOriginalToken: true, fromParams: [access_token], fromCookies: [session]}]
+---
+apiVersion: security.istio.io/v1
+kind: RequestAuthentication
+metadata: {name: cart, namespace: shop}
+spec:
+  selector: {matchLabels: {app: cart}}
+  jwtRules: [{issuer: 'https://id.example.com', jwks: '{"keys":[{"kty":"oct","alg":"HS256","k":"YSB0ZXN0IGtleSB0aGF0IHByb3RlY3RzIG5vdGhpbmc"}]}', forwardOriginalToken: true, outputClaimToHeaders: [{header: x-group, claim: group}], fromParams: [access_token], fromCookies: [session]}]
+---
+apiVersion: security.istio.io/v1
+kind: AuthorizationPolicy
+metadata: {name: cart-deny, namespace: shop}
+spec:
+  selector: {matchLabels: {app: cart}}
+  action: DENY
+  rules: [{to: [{operation: {paths: [/admin*], ports: ['8000', '8443', '8080']}}]}]
+---
+apiVersion: security.istio.io/v1
+kind: AuthorizationPolicy
+metadata: {name: cart, namespace: shop}
+spec:
+  selector: {matchLabels: {app: cart}}
+  rules:
+  - to: [{operation: {ports: ['9000', '8081']}}]
+  - to: [{operation: {paths: [/r0*, /r1*, /r2*, /shop*]}}]
+  - from: [{source: {requestPrincipals: ['*']}}]
+  - when: [{key: 'request.headers[x-forwarded-client-cert]', values: ['*URI=spiffe://cluster.local/ns/shop/sa/web']}]
+---
+apiVersion: security.istio.io/v1
+kind: AuthorizationPolicy
+metadata: {name: stock-deny, namespace: shop}
+spec:
+  selector: {matchLabels: {app: stock}}
+  action: DENY
+  rules: [{to: [{operation: {paths: [/admin*], ports: ['8000', '8443', '8080']}}]}]
+---
+apiVersion: networking.istio.io/v1alpha3
+kind: EnvoyFilter
+metadata: {name: outer, namespace: shop}
+spec:
+  workloadSelector: {labels: {app: outer}}
+  configPatches:
+  - applyTo: NETWORK_FILTER
+    match: {listener: {filterChain: {filter: {name: envoy.filters.network.http_connection_manager}}}}
+    patch: {operation: MERGE, value: {typed_config: {max_request_headers_kb: 4,
+      '@type': type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager}}}
