@@ -182,21 +182,27 @@ conformance-full: conformance-build ## Compare on $(FULL) random meshes with fre
 	$(CONFORM) -bytes-bars bin/full/*
 	cd conformance && MESH_AUDIT_JUDGE=$(CURDIR)/conformance/bin/judge $(GO) test -vet=off -v -timeout 30m -run TestSuggest . -suggest-meshes 100
 
-ENVOY_SEED   ?= $(BASE)
+ENVOY_SEED   := $(or $(ENVOY_SEED),$(BASE))
 ENVOY_MESHES ?= 20
 
-.PHONY: envoy-conformance
-envoy-conformance: conformance-build ## Compare the request simulation with real Envoys on random meshes (needs root and ENVOY=BINARY)
-	cd conformance && rm -rf bin/envoy-seeds && bin/envoys -envoy '$(abspath $(ENVOY))' -seed $(ENVOY_SEED) -n $(ENVOY_MESHES) \
-	  -bootstrap "$$($(GO) list -m -f '{{.Dir}}' istio.io/istio)/tools/packaging/common/envoy_bootstrap.json"
-	$(GO) test -vet=off -count=1 -v -run TestEnvoyRecordings ./audit/explain -recordings $(CURDIR)/conformance/bin/envoy-seeds -agreement 99.5
+# Network namespaces need root.
+AS_ROOT = $(if $(filter 0,$(shell id -u)),,sudo)
+ENVOYS  = $(AS_ROOT) bin/envoys -envoy '$(abspath $(ENVOY))' \
+  -bootstrap "$$($(GO) list -m -f '{{.Dir}}' istio.io/istio)/tools/packaging/common/envoy_bootstrap.json"
 
+.PHONY: envoy-conformance
+envoy-conformance: conformance-build ## Compare the request simulation with real Envoys on random meshes (needs ENVOY=BINARY, and root or sudo)
+	@echo "to repeat this run: make envoy-conformance ENVOY_SEED=$(ENVOY_SEED) ENVOY_MESHES=$(ENVOY_MESHES)"
+	cd conformance && $(AS_ROOT) rm -rf bin/envoy-seeds && $(ENVOYS) -seed $(ENVOY_SEED) -n $(ENVOY_MESHES)
+	$(GO) test -vet=off -count=1 -v -run TestEnvoyRecordings ./audit/explain -recordings $(CURDIR)/conformance/bin/envoy-seeds -agreement 99.5
+	$(GO) test -vet=off -count=1 -exec '$(AS_ROOT) unshare --net' -run TestScripts/envoy-real ./plugin -envoy '$(abspath $(ENVOY))'
+
+# A measurement mostly waits for Envoy to become idle, so several run concurrently.
 .PHONY: proxy-memory proxy-memory-fit
-proxy-memory: conformance-build ## Measure real Envoys again and fit the proxy memory model (needs root and ENVOY=BINARY)
+proxy-memory: conformance-build ## Measure real Envoys again and fit the proxy memory model (needs ENVOY=BINARY, and root or sudo)
 	set -e; for set in fitted unseen; do \
 	  rm -rf bin/shapes; $(GO) run ./internal/proxymem/cmd internal/proxymem/testdata/$$set.jsonl bin/shapes; \
-	  (cd conformance && bin/envoys -memory -envoy '$(abspath $(ENVOY))' \
-	    -bootstrap "$$($(GO) list -m -f '{{.Dir}}' istio.io/istio)/tools/packaging/common/envoy_bootstrap.json" ../bin/shapes/*) > bin/$$set.jsonl; \
+	  (cd conformance && $(ENVOYS) -memory -jobs 3 ../bin/shapes/*) > bin/$$set.jsonl; \
 	  mv bin/$$set.jsonl internal/proxymem/testdata/; done
 	$(MAKE) proxy-memory-fit
 

@@ -16,6 +16,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"sync"
 
 	"istio.io/istio/pkg/log"
 	iptables "istio.io/istio/tools/istio-iptables/pkg/cmd"
@@ -27,7 +29,7 @@ import (
 )
 
 var (
-	envoy     = flag.String("envoy", os.Getenv("ENVOY"), "Envoy `binary`, which user 1337 must be able to run")
+	envoy     = flag.String("envoy", os.Getenv("ENVOY"), "Envoy `binary`")
 	plugin    = flag.String("plugin", "../bin/kubectl-mesh_audit", "mesh-audit `binary`, which synthesizes the Pods")
 	judge     = flag.String("judge", "bin/judge", "`binary` that runs istiod's generator")
 	bootstrap = flag.String("bootstrap", "", "Istio's bootstrap template (tools/packaging/common/envoy_bootstrap.json)")
@@ -35,9 +37,13 @@ var (
 	meshes    = flag.Uint64("n", 0, "number of random meshes")
 	requests  = flag.Int("requests", 250, "number of requests for each random mesh")
 	output    = flag.String("o", "bin/envoy-seeds", "`directory` for the random meshes")
+	jobs      = flag.Int("jobs", 1, "number of meshes that run concurrently")
 	memory    = flag.Bool("memory", false, "measure the memory of each mesh's proxy instead of sending requests")
 	isolated  = flag.String("isolated", "", "for internal use: the temporary `directory` of a process that runs one mesh")
 )
+
+// Other users must be able to read the recordings that root writes.
+const directoryMode, fileMode = 0o755, 0o644
 
 func main() {
 	var err error
@@ -66,29 +72,48 @@ func recordAll(ctx context.Context) error {
 	for i := range *meshes {
 		dir := filepath.Join(*output, fmt.Sprint("random-", *seed+i))
 		manifests, list := scenario.New(*seed+i, *requests)
-		if err := errors.Join(os.MkdirAll(dir, 0o750), os.WriteFile(filepath.Join(dir, "mesh.yaml"), []byte(manifests), 0o600),
+		if err := errors.Join(os.MkdirAll(dir, directoryMode), os.WriteFile(filepath.Join(dir, "mesh.yaml"), []byte(manifests), fileMode),
 			writeRequests(dir, list)); err != nil {
 			return err
 		}
 		dirs = append(dirs, dir)
 	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	for _, dir := range dirs {
-		temporary, err := os.MkdirTemp("", "envoys")
-		if err != nil {
-			return err
+	return runAll(ctx, dirs)
+}
+
+// runAll runs each mesh in its own namespaces, and prints the results in order.
+func runAll(ctx context.Context, dirs []string) error {
+	for batch := range slices.Chunk(dirs, max(*jobs, 1)) {
+		results, errs := make([][]byte, len(batch)), make([]error, len(batch))
+		var group sync.WaitGroup
+		for i, dir := range batch {
+			group.Go(func() { results[i], errs[i] = runIsolated(ctx, dir) })
 		}
-		cmd := live.Isolate(exec.CommandContext(ctx, self, "-envoy", *envoy, "-plugin", *plugin, "-judge", *judge, "-bootstrap", *bootstrap,
-			fmt.Sprint("-memory=", *memory), "-isolated", temporary, dir))
-		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-		if err := errors.Join(cmd.Run(), os.RemoveAll(temporary)); err != nil {
-			return fmt.Errorf("%s: %w", dir, err)
+		group.Wait()
+		_, err := os.Stdout.Write(bytes.Join(results, nil))
+		if err = errors.Join(append(errs, err)...); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+func runIsolated(ctx context.Context, dir string) ([]byte, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	// TMPDIR can be unreadable for Envoy's user, or too long for the name of a socket.
+	temporary, err := os.MkdirTemp("/tmp", "envoys")
+	if err != nil {
+		return nil, err
+	}
+	result, err := outputOf(live.Isolate(exec.CommandContext(ctx, self, "-envoy", *envoy, "-plugin", *plugin, "-judge", *judge,
+		"-bootstrap", *bootstrap, fmt.Sprint("-memory=", *memory), "-isolated", temporary, dir)))
+	if err = errors.Join(err, os.RemoveAll(temporary)); err != nil {
+		return nil, fmt.Errorf("%s: %w", dir, err)
+	}
+	return result, nil
 }
 
 // record runs one mesh. The process has no network, so istiod's generator cannot fetch anything either.
@@ -153,5 +178,5 @@ func writeRequests(dir string, list []live.Request) error {
 			return err
 		}
 	}
-	return os.WriteFile(filepath.Join(dir, "observed.json"), fmt.Appendf(nil, "[\n%s\n]\n", bytes.Join(lines, []byte(",\n"))), 0o600)
+	return os.WriteFile(filepath.Join(dir, "observed.json"), fmt.Appendf(nil, "[\n%s\n]\n", bytes.Join(lines, []byte(",\n"))), fileMode)
 }

@@ -29,10 +29,7 @@ type Memory struct {
 func MeasureMemory(ctx context.Context, o Options, before, after *sent.Proxy) (out Memory, err error) {
 	m, p := &Mesh{Options: o, withoutLogs: true}, &pod{Pod: &corev1.Pod{}, proxy: before}
 	p.Namespace, p.Name, _ = strings.Cut(before.Name, "/")
-	if err := errors.Join(becomeRouter(), os.Chmod(o.Dir, 0o777)); err != nil { //nolint:gosec // Envoy's user reads its files there
-		return out, err
-	}
-	if m.authority, err = newAuthority(); err != nil {
+	if err := m.prepare(); err != nil {
 		return out, err
 	}
 	if p.host, err = newHost("pod", "10.0.0.1"); err != nil {

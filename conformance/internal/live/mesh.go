@@ -39,7 +39,7 @@ const (
 
 // Options name the programs that run a mesh.
 type Options struct {
-	Envoy    string   // user 1337 must be able to run it
+	Envoy    string   // the path of the binary
 	IPTables []string // the command that runs istio-iptables
 	Dir      string   // an empty directory for sockets and logs
 	Workers  int      // 0 means 2
@@ -69,10 +69,7 @@ func (p *pod) id() string { return p.Namespace + "/" + p.Name }
 // Start runs the Pods and Services among some objects. It returns when every proxy is ready.
 func Start(ctx context.Context, o Options, objects []mesh.Object, proxies []*sent.Proxy) (m *Mesh, err error) {
 	m = &Mesh{Options: o, names: map[string]string{}}
-	if err := errors.Join(becomeRouter(), os.Chmod(o.Dir, 0o777)); err != nil { //nolint:gosec // Envoy's user writes its logs there
-		return nil, err
-	}
-	if m.authority, err = newAuthority(); err != nil {
+	if err := m.prepare(); err != nil {
 		return nil, err
 	}
 	if err := m.addHosts(objects, proxies); err != nil {
@@ -93,6 +90,21 @@ func Start(ctx context.Context, o Options, objects []mesh.Object, proxies []*sen
 		}
 	}
 	return m, nil
+}
+
+// prepare sets up the router, the CA and a directory in which Envoy's user can run the binary and write logs.
+func (m *Mesh) prepare() (err error) {
+	if err := becomeRouter(); err != nil {
+		return err
+	}
+	reachable := filepath.Join(m.Dir, "envoy")
+	if err := errors.Join(os.Chmod(m.Dir, 0o777), writeShared(reachable, nil), //nolint:gosec // test data only
+		syscall.Mount(m.Envoy, reachable, "", syscall.MS_BIND, "")); err != nil {
+		return fmt.Errorf("mounting %s: %w", m.Envoy, err)
+	}
+	m.Envoy = reachable
+	m.authority, err = newAuthority()
+	return err
 }
 
 func (m *Mesh) addHosts(objects []mesh.Object, proxies []*sent.Proxy) (err error) {

@@ -60,7 +60,7 @@ func (m *Mesh) Send(ctx context.Context, requests []Request) error {
 		slots <- struct{}{}
 		group.Go(func() {
 			defer func() { <-slots }()
-			for _, probes[i] = range []int{i, i + len(requests)} { // a busy machine can cause a timeout, but rarely twice
+			for _, probes[i] = range []int{i, i + len(requests), i + 2*len(requests)} { // a busy machine can cause a timeout
 				if errs[i] = m.send(ctx, &requests[i], probes[i]); requests[i].Observed.Status != http.StatusGatewayTimeout {
 					break
 				}
@@ -71,8 +71,8 @@ func (m *Mesh) Send(ctx context.Context, requests []Request) error {
 	// An invalid HTTP/2 request closes a connection that other requests share, so each failure is repeated alone.
 	for i := range requests {
 		if seen := &requests[i].Observed; errs[i] == nil && (seen.Status > http.StatusNotFound && seen.Status != http.StatusGatewayTimeout ||
-			cmp.Or(seen.GRPCStatus, "0") != "0") {
-			probes[i] = i + 2*len(requests)
+			cmp.Or(seen.GRPCStatus, "0") != "0" || seen.Status == 0 && seen.Backend == nil) {
+			probes[i] = i + 3*len(requests)
 			errs[i] = m.send(ctx, &requests[i], probes[i])
 		}
 	}

@@ -36,6 +36,7 @@ func New(seed uint64, requests int) (string, []live.Request) {
 	g.routing()
 	g.security()
 	g.patches()
+	g.rejectedResource()
 	list := make([]live.Request, requests)
 	for i := range list {
 		list[i] = g.request()
