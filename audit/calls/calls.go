@@ -63,6 +63,7 @@ type Proxy struct {
 	policyIndexes map[*rbacv3.RBAC]*policyIndex
 	formulas      map[ruling]formula
 	admissions    map[string]admission // by the call
+	memo          *memo
 }
 
 // New makes a Proxy. Of messages with one name the last is taken, as in Envoy.
@@ -77,6 +78,7 @@ func New(m Messages) *Proxy {
 		policyIndexes: map[*rbacv3.RBAC]*policyIndex{},
 		formulas:      map[ruling]formula{},
 		admissions:    map[string]admission{},
+		memo:          &memo{},
 	}
 	for _, l := range m.Listeners {
 		p.addListener(l)

@@ -82,7 +82,7 @@ func (w *walk) filters(t trail, m *manager, r *request, to chosen) {
 			case f.kind == "router":
 				router, _ := config.(*routerv3.Router)
 				to.quiet = router.GetSuppressEnvoyHeaders()
-				w.act(t.mayBe(unsimulated(to.config, to.host, to.route, to.route.GetRoute(), to.route.GetRedirect())), r, to)
+				w.act(t.mayBe(w.proxy.memo.unsimulatedIn(&to)), r, to)
 				return
 			case f.kind == "alpn":
 				w.istioALPN = true

@@ -2,6 +2,7 @@ package calls
 
 import (
 	"net/http"
+	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
@@ -108,7 +109,11 @@ func (w *walk) normalize(hcm *hcmv3.HttpConnectionManager, routes *table, r *req
 	r.authority, r.ignoresParameters = normalAuthority(hcm, r.authority, w.call.Destination.Port()),
 		config.GetIgnorePathParametersInPathMatching()
 	var problem string
-	switch r.path, problem = normalPath(hcm, r.path, w.proxy.Version); {
+	var version Version
+	if strings.Contains(r.path, ";") {
+		version = w.proxy.version()
+	}
+	switch r.path, problem = normalPath(hcm, r.path, version); {
 	case problem == normalizationRedirect && !r.grpc:
 		return &Outcome{Fate: Answered, Status: http.StatusTemporaryRedirect, Details: normalizationFailed, Location: r.path}
 	case problem != "":

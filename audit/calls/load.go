@@ -37,6 +37,7 @@ func (a *Analyzer) Load(m Messages) *Proxy {
 	upstream := a.loadPart(a.loaded.clusters, p.clusterIdentity, Messages{Clusters: m.Clusters, Assignments: m.Assignments})
 	p.clusters, p.assignments = upstream.clusters, upstream.assignments
 	p.expressions, p.exampleCache, p.policyIndexes = a.matcher.expressions, a.matcher.exampleCache, a.matcher.policyIndexes
+	p.memo = a.matcher.memo
 	p.formulas, p.admissions, p.tables = map[ruling]formula{}, map[string]admission{}, make(map[string]*table, len(m.Routes))
 	for _, routes := range m.Routes {
 		if a.loaded.tables[routes] == nil {
@@ -63,3 +64,6 @@ func (a *Analyzer) loadPart(cache map[uint64]partialProxy, key uint64, m Message
 	cache[key] = partialProxy{p, m}
 	return p
 }
+
+// ClusterIdentity is equal for proxies from Load that share all their cluster and endpoint messages. It is 0 for other proxies.
+func (p *Proxy) ClusterIdentity() uint64 { return p.clusterIdentity }

@@ -20,7 +20,7 @@ const (
 func normalPath(hcm *hcmv3.HttpConnectionManager, path string, version Version) (out, problem string) {
 	path, _, _ = strings.Cut(path, "#") // Istio's bootstrap turns off http_reject_path_with_fragment
 	path, query, asks := strings.Cut(path, "?")
-	if escaped := escapedSlash.Replace(path); escaped != path {
+	if escaped := unescapeSlashes(path); escaped != path {
 		switch hcm.GetPathWithEscapedSlashesAction() {
 		case hcmv3.HttpConnectionManager_REJECT_REQUEST:
 			return path, normalizationFailed
@@ -56,6 +56,13 @@ var (
 	// unreserved are letters, digits and - . _ ~, which mean the same escaped (RFC 3986 6.2.2.2).
 	unreserved = regexp.MustCompile(`%(2[dDeE]|3\d|4[1-9a-fA-F]|5[\daAfF]|6[1-9a-fA-F]|7[\daAeE])`)
 )
+
+func unescapeSlashes(path string) string {
+	if !strings.Contains(path, "%") {
+		return path
+	}
+	return escapedSlash.Replace(path)
+}
 
 func unescape(escaped string) string {
 	c, _ := strconv.ParseUint(escaped[1:], 16, 8)
@@ -108,8 +115,8 @@ func escapeUnsafe(path string) string {
 func (w *walk) matchedPath(r *request) string {
 	path := withoutQuery(r.path)
 	switch {
-	case !r.ignoresParameters:
-	case w.proxy.Version.has(parametersOfEachSegment):
+	case !r.ignoresParameters || !strings.Contains(path, ";"):
+	case w.proxy.version().has(parametersOfEachSegment):
 		path = pathParameters.ReplaceAllString(path, "")
 	default:
 		path, _, _ = strings.Cut(path, ";")

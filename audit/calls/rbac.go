@@ -143,7 +143,7 @@ func (w *walk) path(m *matcherv3.PathMatcher, r *request) verdict {
 
 // policyPath returns the part of the path that policies match.
 func (w *walk) policyPath(r *request) string {
-	if w.proxy.Version.has(parametersOfEachSegment) {
+	if strings.Contains(r.path, ";") && w.proxy.version().has(parametersOfEachSegment) {
 		return w.matchedPath(r)
 	}
 	return withoutQuery(r.path)

@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"bytes"
 	"cmp"
 	"iter"
 	"maps"
@@ -260,4 +261,17 @@ func (a *Analyzer) chainMatch(p *Proxy, l *listener, address netip.AddrPort, c *
 		}
 	}
 	return m
+}
+
+// MayDeny reports whether a connection can lack a filter chain, or meet an RBAC filter. It is much cheaper than Follow.
+func (p *Proxy) MayDeny(c *Call) bool {
+	l := p.listenerFor(c)
+	if l == nil || c.Tunnel != nil || len(l.proxyProtocol(c.Destination.Port())) > 0 {
+		return true
+	}
+	chains := l.candidates(c, true)
+	return len(chains) == 0 || slices.ContainsFunc(chains[0].message.GetFilters(), func(f *listenerv3.Filter) bool {
+		config := f.GetTypedConfig() // includes the type URLs of the HTTP filters
+		return strings.Contains(config.GetTypeUrl(), ".rbac.") || bytes.Contains(config.GetValue(), []byte(".rbac."))
+	})
 }

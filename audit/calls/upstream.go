@@ -52,7 +52,7 @@ func (u *Upstream) Trusts(to Endpoint, identity string) bool {
 		return true
 	}
 	names := accepted(to.TLS.GetCommonTlsContext())
-	reader := &Proxy{expressions: map[string]*regexp.Regexp{}}
+	reader := &Proxy{expressions: map[string]*regexp.Regexp{}, memo: &memo{}}
 	return len(names) == 0 || slices.ContainsFunc(names, func(m *nameMatcher) bool { return reader.text(m, identity) != no })
 }
 

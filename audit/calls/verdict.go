@@ -69,11 +69,16 @@ func (p *Proxy) compile(text string) *regexp.Regexp {
 
 // full matches whole strings, as all of Envoy's matchers do.
 func (p *Proxy) full(text, s string) verdict {
-	re := p.compile(`\A(?:` + text + `)\z`)
-	if re == nil {
-		return maybe
+	key := [2]string{text, s}
+	v, known := p.memo.matches[key]
+	if !known {
+		v = maybe
+		if re := p.compile(`\A(?:` + text + `)\z`); re != nil {
+			v = is(re.MatchString(s))
+		}
+		remember(&p.memo.matches, key, v)
 	}
-	return is(re.MatchString(s))
+	return v
 }
 
 // text matches a string (Envoy source/common/common/matchers.cc).
@@ -100,7 +105,7 @@ func (p *Proxy) text(m *matcherv3.StringMatcher, s string) verdict {
 // eachHeader is like header, but matches the values of a repeated header separately in the releases that do so.
 func (p *Proxy) eachHeader(m *routev3.HeaderMatcher, r *request, since Version) verdict {
 	values := r.values(m.GetName())
-	if values == nil || !p.Version.has(since) || testsPresence(m) {
+	if values == nil || !p.version().has(since) || testsPresence(m) {
 		return p.header(m, r)
 	}
 	v := anyOf(values, func(value string) verdict { return p.headerValue(m, value) })

@@ -20,3 +20,13 @@ func (v Version) Simulated() Version {
 	}
 	return min(max(v, rbacMatchesEachValue-1), routesMatchEachValue)
 }
+
+// version returns the proxy's release for a decision that depends on it. The simulation must read the release only through this method.
+func (p *Proxy) version() Version {
+	p.memo.versionReads++
+	return p.Version
+}
+
+// VersionReads counts the decisions that have depended on the Version of a proxy from Load. If a request leaves the count unchanged,
+// it has the same outcome in every release.
+func (a *Analyzer) VersionReads() int { return a.matcher.memo.versionReads }

@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/edits"
 )
 
 // Compare fills in d.Findings, of a comparison of two computations that have all proxies
@@ -22,19 +23,25 @@ func Start(base, head *audit.Computation, o Options) (finish func(d *result.Diff
 	if o.Rules == nil {
 		o.Rules = Rules
 	}
-	changed := changedObjects(base.Audit, head.Audit)
-	sameSettings := sameBesideObjects(base.Mesh().Snapshot, head.Mesh().Snapshot)
+	changed, sameSettings := editsOf(base, head)
 	identical := len(changed) == 0 && sameSettings
 	var before, after *Pass
 	passes := sync.OnceFunc(func() { // also passes a panic on to the caller
 		o.analyzer = calls.NewAnalyzer()
 		before, after = newPass(base, &o), newPass(head, &o)
-		if sameSettings && !identical {
-			before.settled = unroutedOnBothSides(before, after, changed)
-			after.settled = before.settled
+		if !sameSettings || identical {
+			runBoth(before, after, nil, o.Rules)
+			return
 		}
-		before.runAll(o.Rules)
-		after.runAll(o.Rules)
+		before.settled = unroutedOnBothSides(before, after, changed)
+		after.settled = before.settled
+		f := newFocus(before, after, changed)
+		if runBoth(before, after, f, o.Rules); f != nil && !f.suffices(before, after) {
+			settled := before.settled
+			before, after = newPass(base, &o), newPass(head, &o)
+			before.settled, after.settled = settled, settled
+			runBoth(before, after, nil, o.Rules)
+		}
 	})
 	go func() {
 		defer func() { _ = recover() }() // finish raises it again
@@ -53,6 +60,18 @@ func Start(base, head *audit.Computation, o Options) (finish func(d *result.Diff
 	}
 }
 
+func editsOf(base, head *audit.Computation) (changed []result.Ref, complete bool) {
+	return edits.Between(
+		edits.Side{Snapshot: base.Mesh().Snapshot, Audit: base.Audit}, edits.Side{Snapshot: head.Mesh().Snapshot, Audit: head.Audit})
+}
+
+func runBoth(before, after *Pass, f *focus, rules []*Rule) {
+	for _, p := range []*Pass{before, after} {
+		p.focus = f
+		p.runAll(rules)
+	}
+}
+
 func compareFindings(before, after *Pass, d *result.Diff, o *Options) {
 	both := func(f *finding) bool {
 		is := func(r *Rule) bool { return r.ID == f.Rule }
@@ -67,6 +86,8 @@ func compareFindings(before, after *Pass, d *result.Diff, o *Options) {
 	brought = slices.DeleteFunc(brought, func(f *finding) bool { return !both(f) })
 	fixed = slices.DeleteFunc(fixed, func(f *finding) bool { return !both(f) })
 	known = slices.DeleteFunc(known, func(f *finding) bool { return !changed[placeOf(f.Object)] })
+	before.nameExamples(fixed)
+	after.nameExamples(slices.Concat(brought, known))
 	after.fix(o.again(), brought)
 	d.Findings = result.FindingChanges{New: plain(brought), Fixed: plain(fixed), Known: plain(known), Rules: []result.LintRule{}}
 	d.Summary.Rejected = untracedRejections(brought, d.Calls)

@@ -135,7 +135,7 @@ func (p *Pass) suspects(s *result.Scope) (out []suspect) {
 	for _, list := range [][]*result.Resource{s.Resources.RDS, s.Resources.LDS} {
 		for _, r := range list {
 			for i := range r.Parts {
-				if r.Parts[i].By.IsZero() || !p.called(&r.Parts[i], r.Name) {
+				if r.Parts[i].By.IsZero() || p.focus.skipsRoutes(&r.Parts[i]) || !p.called(&r.Parts[i], r.Name) {
 					continue
 				}
 				for _, to := range r.Parts[i].To {
@@ -165,11 +165,31 @@ func (p *Pass) called(part *result.Part, routes string) bool {
 // onPort tells whether services have the hosts of a virtual host, and one of them the port
 // of its route configuration. Those of gateways have no port in their name, and all.
 func (p *Pass) onPort(part *result.Part, routes string) (known, has bool) {
+	key := portKey{service: part.Service, routes: routes, domains: len(part.Domains)}
+	if len(part.Domains) > 0 {
+		key.first = &part.Domains[0]
+	}
+	answer, found := p.ports[key]
+	if !found {
+		answer[0], answer[1] = p.hostsOnPort(append([]string{part.Service}, part.Domains...), routes)
+		p.ports[key] = answer
+	}
+	return answer[0], answer[1]
+}
+
+// portKey identifies a virtual host in a route configuration. Scopes share the lists of domains.
+type portKey struct {
+	service, routes string
+	first           *string
+	domains         int
+}
+
+func (p *Pass) hostsOnPort(hosts []string, routes string) (known, has bool) {
 	port, err := strconv.Atoi(routes)
 	if err != nil {
 		return true, true
 	}
-	for _, host := range append([]string{part.Service}, part.Domains...) {
+	for _, host := range hosts {
 		for _, view := range p.Mesh.Views {
 			for _, service := range view.ServicesByHost(host) {
 				if known = true; service.Port(port) != nil {

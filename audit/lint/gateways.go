@@ -12,7 +12,15 @@ import (
 )
 
 // gateways are the groups of routers, each with its first proxy.
-func (p *Pass) gateways() iter.Seq2[*result.Group, *mesh.Proxy] { return p.ofKind(result.Router) }
+func (p *Pass) gateways() iter.Seq2[*result.Group, *mesh.Proxy] {
+	return func(yield func(*result.Group, *mesh.Proxy) bool) {
+		for _, g := range p.gatewayGroups {
+			if !yield(g, p.Proxy(g)) {
+				return
+			}
+		}
+	}
+}
 
 // sidecars are the groups of sidecars, each with its first proxy.
 func (p *Pass) sidecars() iter.Seq2[*result.Group, *mesh.Proxy] { return p.ofKind(result.Sidecar) }

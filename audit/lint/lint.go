@@ -62,6 +62,7 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Lint, error) {
 		out.Known = all - len(findings)
 	}
 	findings = o.Filter.apply(p, findings, out)
+	p.nameExamples(findings)
 	out.Untried = p.fix(o.again(), findings)
 	out.Findings = plain(findings)
 	for _, gap := range p.Audit.Gaps {
@@ -111,7 +112,9 @@ func (p *Pass) told() (findings, accepted []*finding) {
 			continue
 		}
 		f.Severity = cmp.Or(p.severities[f.Rule], f.Severity)
-		p.count(f)
+		for g := range f.touched {
+			f.Proxies += g.Proxies
+		}
 		findings = append(findings, f)
 	}
 	slices.SortStableFunc(findings, func(x, y *finding) int { return compare(&x.Finding, &y.Finding) })

@@ -23,6 +23,9 @@ var httpRuleOnTCP = &Rule{
 	Needs: []string{"AuthorizationPolicy", "Service", "Pod"},
 	Run: func(p *Pass) {
 		for view, policy := range p.enforced() {
+			if p.focus.skipsPolicy(view, policy) {
+				continue
+			}
 			for i, rule := range policy.Spec.GetRules() {
 				if condition := ofHTTP(rule); condition != "" {
 					servers := p.guarded(view, policy, result.Sidecar, result.Waypoint)

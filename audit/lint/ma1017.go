@@ -80,25 +80,33 @@ func (p *Pass) tellsCallers(server *mesh.Proxy) bool {
 
 // plaintextTo reports a cluster to which DestinationRules have all callers send plaintext.
 func (p *Pass) plaintextTo(view *mesh.View, cluster string) bool {
-	callers := 0
+	var plain, others []*result.Scope
 	for s, at := range p.scopes() {
-		if at.View != view || !p.leadsTo(s, cluster) {
+		if at.View != view {
 			continue
 		}
-		name := ruleOf(s, cluster)
-		if name == "" {
-			return false
+		if p.disablesTLS(s, cluster) {
+			plain = append(plain, s)
+		} else {
+			others = append(others, s)
 		}
-		rule := p.ruleNamed(s, name)
-		if rule == nil {
-			return false
-		}
-		if says := cause.TLSFor(rule, envoy.ParseClusterName(cluster)); says.ClientTLSSettings == nil || says.GetMode() != networking.ClientTLSSettings_DISABLE {
-			return false
-		}
-		callers++
 	}
-	return callers > 0
+	leads := func(s *result.Scope) bool { return p.leadsTo(s, cluster) }
+	return slices.ContainsFunc(plain, leads) && !slices.ContainsFunc(others, leads)
+}
+
+// disablesTLS reports whether the DestinationRule of a cluster in a scope has the TLS mode DISABLE.
+func (p *Pass) disablesTLS(s *result.Scope, cluster string) bool {
+	name := ruleOf(s, cluster)
+	if name == "" {
+		return false
+	}
+	rule := p.ruleNamed(s, name)
+	if rule == nil {
+		return false
+	}
+	says := cause.TLSFor(rule, envoy.ParseClusterName(cluster))
+	return says.ClientTLSSettings != nil && says.GetMode() == networking.ClientTLSSettings_DISABLE
 }
 
 // unknownCaller is a principal or namespace that nobody has.

@@ -74,10 +74,26 @@ func (p *Pass) serviceSamples() (samples []*serviceSample) {
 		empty                  bool
 	}
 	known := map[way]*serviceSample{}
+	type clusterLists struct {
+		way
+		clusters, endpoints **result.Resource // the first elements; scopes without a Sidecar share the lists
+	}
+	byLists := map[clusterLists][]*serviceSample{}
 	for s, client := range p.scopes() {
-		if client.Kind != mesh.SidecarProxy || client.Pod.Placeholder() {
+		if client.Kind != mesh.SidecarProxy || client.Pod.Placeholder() || len(s.Resources.CDS) == 0 {
 			continue
 		}
+		lists := clusterLists{way: way{view: client.View, clientCluster: client.Cluster, network: client.Network}, clusters: &s.Resources.CDS[0]}
+		if len(s.Resources.EDS) > 0 {
+			lists.endpoints = &s.Resources.EDS[0]
+		}
+		if shared, seen := byLists[lists]; seen {
+			for _, sample := range shared {
+				sample.scopes = append(sample.scopes, s)
+			}
+			continue
+		}
+		byLists[lists] = nil
 		empty := map[string]bool{}
 		for _, r := range s.Resources.EDS {
 			if r.Endpoints == 0 {
@@ -100,7 +116,7 @@ func (p *Pass) serviceSamples() (samples []*serviceSample) {
 				known[w] = sample
 			}
 			if sample != nil {
-				sample.scopes = append(sample.scopes, s)
+				sample.scopes, byLists[lists] = append(sample.scopes, s), append(byLists[lists], sample)
 			}
 		}
 	}
@@ -109,6 +125,9 @@ func (p *Pass) serviceSamples() (samples []*serviceSample) {
 
 // sampleOf returns nil for a service that workloads are not expected to call.
 func (p *Pass) sampleOf(client *mesh.Proxy, g *result.Group, to envoy.ClusterName) *serviceSample {
+	if p.focus.skipsService(to.Host, to.Port) {
+		return nil
+	}
 	svc := p.Causes.Service(client, to.Host)
 	if svc == nil || svc.Port(to.Port) == nil || isSystemService(client.View, svc) || p.isPlaceholder(svc.Ref) || p.ofGateway(svc) {
 		return nil

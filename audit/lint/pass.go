@@ -51,7 +51,8 @@ type Pass struct {
 	routing      map[routingKey][]scope.Exclusion        // see notRoutedAt
 	// settled reports a VirtualService whose missing routes need no explanation, because they will not be reported. It can be nil.
 	settled  func(*mesh.VirtualService) bool
-	controls map[string]*Pass // see control
+	focus    *focus           // nil if every check runs
+	controls map[string]*Pass // see control; "" is the whole mesh
 
 	groups   map[string][]*result.Group // by scope; those whose calls all come to their proxies first
 	first    map[string]*mesh.Proxy     // of each group
@@ -65,8 +66,10 @@ type Pass struct {
 	routers  map[string][]result.Ref           // see routersOfHosts
 	parts    map[string][]placedPart           // see partsOf
 
-	byNamespace map[string][]*result.Group // "" has all groups; see guarded
-	ambient     func() *ambientMesh
+	byNamespace   map[string][]*result.Group // "" has all groups; see guarded
+	gatewayGroups []*result.Group            // see gateways
+	ports         map[portKey][2]bool        // see onPort
+	ambient       func() *ambientMesh
 }
 
 func newPass(c *audit.Computation, o *Options) *Pass {
@@ -74,7 +77,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 		computed: c, selections: map[string]selecting{}, controls: map[string]*Pass{}, routing: map[routingKey][]scope.Exclusion{},
 		find: Find, Audit: c.Audit, Mesh: c.Mesh(), groups: map[string][]*result.Group{}, Conflicts: c.TurnedAway(),
 		said: map[saying]*finding{}, unrouted: map[*mesh.VirtualService]*result.Reason{}, led: map[*result.Scope]map[string]bool{},
-		lost: map[lostKey][]lostHost{}, ledHosts: map[*result.Scope]map[string]bool{},
+		lost: map[lostKey][]lostHost{}, ledHosts: map[*result.Scope]map[string]bool{}, ports: map[portKey][2]bool{},
 	}
 	p.budget, p.severities, p.smallCosts, p.traffic = o.Budget, o.Severities, o.SmallCosts, o.Traffic
 	if o.observed == nil && o.Traffic != nil {
@@ -91,7 +94,9 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 	p.Mesh = withAllClusters(p.Mesh)
 	for i := range p.Audit.Groups {
 		g := &p.Audit.Groups[i]
-		p.groups[g.Scope] = append(p.groups[g.Scope], g)
+		if p.groups[g.Scope] = append(p.groups[g.Scope], g); g.Kind == result.Router {
+			p.gatewayGroups = append(p.gatewayGroups, g)
+		}
 	}
 	for _, groups := range p.groups {
 		slices.SortStableFunc(groups, func(a, b *result.Group) int { return cmp.Compare(p.redirected(a), p.redirected(b)) })
@@ -190,16 +195,21 @@ type finding struct {
 	fallback bool         // omitted if another rule reports failures for the same object
 }
 
-// count counts and names the proxies that a finding touches.
-func (p *Pass) count(f *finding) {
-	var names []string
-	for g := range f.touched {
-		f.Proxies += g.Proxies
-		names = append(names, p.nameOf(g))
+// nameExamples names the first workloads that each finding affects.
+func (p *Pass) nameExamples(findings []*finding) {
+	nameOf := map[*result.Group]string{}
+	for _, f := range findings {
+		var first []string // sorted; one more than is shown
+		for g := range f.touched {
+			if nameOf[g] == "" {
+				nameOf[g] = p.nameOf(g)
+			}
+			if i, found := slices.BinarySearch(first, nameOf[g]); !found && i <= mostExamples {
+				first = slices.Insert(first[:min(len(first), mostExamples)], i, nameOf[g])
+			}
+		}
+		f.Examples, f.More = first[:min(len(first), mostExamples)], len(first) > mostExamples
 	}
-	slices.Sort(names)
-	names = slices.Compact(names)
-	f.Examples, f.More = names[:min(len(names), mostExamples)], len(names) > mostExamples
 }
 
 // mostExamples is how many workloads a finding names.

@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/bigmesh"
+	"github.com/mesh-audit/mesh-audit/internal/meshtest"
 )
 
 // faultyMesh has more clusters than maxClustersPerTry.
@@ -73,5 +74,49 @@ func TestCompareAgreesWithCompletePasses(t *testing.T) {
 		if len(want.Findings.New)+len(want.Findings.Fixed) == 0 || !reflect.DeepEqual(got.Findings, want.Findings) {
 			t.Errorf("got %+v, want %+v", got.Findings, want.Findings)
 		}
+	}
+}
+
+// A focused comparison must report what two complete passes give. Each resource has its own file, or no resource would be out of focus.
+func TestFocusAgreesWithCompletePasses(t *testing.T) {
+	focused, reported := 0, 0
+	for seed := range uint64(16) {
+		m := meshtest.NewRandom(seed)
+		texts := []string{m.String()}
+		for _, kind := range []string{"VirtualService", "VirtualService", "VirtualService", "AuthorizationPolicy"} {
+			texts = append(texts, m.EditKinds(kind).String())
+		}
+		var sides []*audit.Computation
+		for _, snap := range meshtest.Load(t, texts...) {
+			for _, table := range snap.Tables() {
+				for meta := range table.All() {
+					meta.Source = result.Source{File: meta.Kind + "/" + meta.Namespace + "/" + meta.Name}
+				}
+			}
+			computed, err := audit.Compute(snap, audit.Options{Details: true, Messages: true, Watch: Watched})
+			if err != nil {
+				t.Fatal(err)
+			}
+			sides = append(sides, computed)
+		}
+		for i, head := range sides[1:] {
+			base, o := sides[0], &Options{Rules: Rules}
+			if i%2 == 1 {
+				base, head = head, base
+			}
+			got := audit.Compare(base.Audit, head.Audit, "base", "head")
+			want := *got
+			Compare(base, head, got, *o)
+			compareFindings(judged(base, o), judged(head, o), &want, o)
+			if !reflect.DeepEqual(got.Findings, want.Findings) {
+				t.Errorf("seed %d, edit %d: got %+v, want %+v", seed, i, got.Findings, want.Findings)
+			}
+			if changed, _ := editsOf(base, head); newFocus(newPass(base, o), newPass(head, o), changed) != nil {
+				focused, reported = focused+1, reported+len(want.Findings.New)+len(want.Findings.Fixed)+len(want.Findings.Known)
+			}
+		}
+	}
+	if focused < 40 || reported < 10 {
+		t.Errorf("only %d comparisons had a focus, with %d findings", focused, reported)
 	}
 }

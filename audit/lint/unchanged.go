@@ -1,7 +1,6 @@
 package lint
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 
@@ -13,45 +12,15 @@ import (
 
 // This file finds the work that a comparison can skip, because it can only lead to findings that are the same on both sides.
 
-// changedObjects returns the objects that are added, removed or edited. An edited one appears once for each side.
-func changedObjects(base, head *result.Audit) (changed []result.Ref) {
-	type version struct {
-		key     snapshot.Key
-		cluster string
-		digest  string
-		assumed bool
-	}
-	versionOf := func(o *result.Object) version { return version{objectKey(o.Ref), o.Cluster, o.Digest, o.Assumed} }
-	for _, sides := range [][2]*result.Audit{{base, head}, {head, base}} {
-		other := make(map[version]bool, len(sides[1].Objects))
-		for i := range sides[1].Objects {
-			other[versionOf(&sides[1].Objects[i])] = true
-		}
-		for i := range sides[0].Objects {
-			if o := &sides[0].Objects[i]; !other[versionOf(o)] {
-				changed = append(changed, o.Ref)
-			}
-		}
-		if len(other) == 0 { // the audit does not list its objects
-			changed = append(changed, result.Ref{})
+// listedPlaces returns the places whose old findings a diff lists. For an edited resource, that is its place in the head.
+func listedPlaces(changed []result.Ref) map[result.Ref]bool {
+	places := map[result.Ref]bool{}
+	for i, object := range changed {
+		if i+1 == len(changed) || objectKey(changed[i+1]) != objectKey(object) {
+			places[placeOf(object)] = true
 		}
 	}
-	return changed
-}
-
-// sameBesideObjects reports whether two snapshots are equal in everything but their tables of objects, such as overrides and gaps.
-func sameBesideObjects(base, head *snapshot.Snapshot) bool {
-	all := func(*snapshot.Meta) bool { return true }
-	rest := func(s *snapshot.Snapshot) reflect.Value { return reflect.ValueOf(*s.With(all, &snapshot.Snapshot{})) }
-	x, y := rest(base), rest(head)
-	for i := range x.NumField() {
-		a, b := x.Field(i), y.Field(i)
-		if empty := a.Kind() == reflect.Slice && a.Len()+b.Len() == 0; !empty && a.CanInterface() &&
-			!reflect.DeepEqual(a.Interface(), b.Interface()) {
-			return false
-		}
-	}
-	return len(base.Remotes) == 0
+	return places
 }
 
 // keepRoutes are the kinds that cannot change why a VirtualService has no routes.
@@ -61,10 +30,10 @@ var keepRoutes = []string{
 
 // unroutedOnBothSides returns a function for Pass.settled, or nil if the change can affect any VirtualService.
 func unroutedOnBothSides(before, after *Pass, changed []result.Ref) func(*mesh.VirtualService) bool {
-	places := map[result.Ref]bool{} // whose existing findings a diff lists
+	places := listedPlaces(changed)
 	var hosts []string
 	for _, object := range changed {
-		if places[placeOf(object)] = true; slices.Contains(keepRoutes, object.Kind) {
+		if slices.Contains(keepRoutes, object.Kind) {
 			continue
 		}
 		if object.Kind != "VirtualService" {

@@ -30,6 +30,12 @@ func (p *Pass) resolves(e *result.Fix, f *finding, o *Options) bool {
 			before, snap, predict = control, control.input(), part.compute
 		}
 	}
+	if before == p && (p.focus != nil || p.settled != nil) { // it has skipped findings that the edited mesh also has
+		if p.controls[""] == nil {
+			p.controls[""] = newPass(p.computed, o)
+		}
+		before = p.controls[""]
+	}
 	edited, err := edit.Apply(snap, e)
 	if err != nil {
 		return false

@@ -89,7 +89,7 @@ func valuesOf(env []snapshot.EnvVar) map[string]string {
 func viewOf(snap *snapshot.Snapshot, istiod *snapshot.Istiod) *View {
 	view := &View{
 		Istiod: istiod, Revision: DefaultRevision, filter: DefaultRevision,
-		Namespace: systemDefault, Domain: "cluster.local", Cluster: defaultCluster,
+		Namespace: systemDefault, Domain: "cluster.local", Cluster: defaultCluster, versionTests: &versionTests{},
 	}
 	env := map[string]string{}
 	if istiod != nil {

@@ -53,6 +53,7 @@ type View struct {
 	remote         bool    // this is the registry of a cluster other than the config cluster
 	trustDomain    string  // of such a cluster's pods; empty: istiod's own
 	clusterAliases map[string]string
+	versionTests   *versionTests
 
 	Namespaces map[string]*snapshot.Namespace // all, selected or not
 	Nodes      map[string]*snapshot.Node

@@ -1,8 +1,13 @@
 package snapshot
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
 var variablePlaceholder = regexp.MustCompile(`(^|[^a-z0-9])var-[a-z0-9]`)
 
 // HasVariable reports whether a name contains the placeholder value of a Flux variable, so that the real name is unknown.
-func HasVariable(name string) bool { return variablePlaceholder.MatchString(name) }
+func HasVariable(name string) bool {
+	return strings.Contains(name, "var-") && variablePlaceholder.MatchString(name)
+}

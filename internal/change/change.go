@@ -92,6 +92,8 @@ type Analysis struct {
 	incompletePolicies []string
 	// lastingProblems are the start-up problems that both meshes have; see skipLastingStartupProblems.
 	lastingProblems map[dataplane.StartupKey]bool
+	// unchanged lets the second phase of an upgrade skip the requests of the first. It is nil for other changes.
+	unchanged *reach.Unchanged
 }
 
 // Analyze adds request outcomes to the comparison of two audits. The causes that it reports come
@@ -110,14 +112,18 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 		return nil, err
 	}
 	a.skipLastingStartupProblems()
+	if changesVersion(base.Mesh, head.Mesh) {
+		a.unchanged = &reach.Unchanged{}
+	}
 	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], newEvidence(d), "tracing requests")
 	if err != nil {
 		return nil, err
 	}
 	a.findings, d.Gaps = findings, append(append(d.Gaps, gaps...), inputAssumptions(d.Inputs)...)
-	if err := a.addOtherPhase(ctx); err != nil {
+	if err := a.addOtherPhase(ctx, head); err != nil {
 		return nil, err
 	}
+	a.unchanged = nil // later comparisons report gaps
 	setCalls(d, a.findings)
 	countRemovedSidecars(d, a.networks[reach.Head])
 	countUnenrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
@@ -150,6 +156,7 @@ func (a *Analysis) compare(ctx context.Context, head *dataplane.Network, e *evid
 	comparison := reach.Compare(a.networks[reach.Base], head, reach.Options{
 		StillFails: assumed.checkRequest,
 		MayExist:   absent.mayExist,
+		Unchanged:  a.unchanged,
 		Progress:   func(done, total int) { a.options.progress(stage, done, total) },
 	})
 	assumed.checkUnattached()

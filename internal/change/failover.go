@@ -47,8 +47,11 @@ func (a *Analysis) warnLostFailover() {
 		}
 		old, current := base.Failovers(before), head.Failovers(after)
 		for _, cluster := range candidates {
-			host := envoy.ParseClusterName(cluster).Host
-			if loss := lostFailover(old[cluster], current[cluster]); loss != "" && !warned[host] {
+			loss := lostFailover(old[cluster], current[cluster])
+			if loss == "" {
+				continue
+			}
+			if host := envoy.ParseClusterName(cluster).Host; !warned[host] {
 				warned[host] = true
 				a.warn(inputs[cluster], fmt.Sprintf("Requests from %s to %s %s.", workloadName(after), host, loss))
 			}

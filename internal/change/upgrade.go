@@ -18,12 +18,17 @@ const (
 )
 
 // addOtherPhase adds the findings that appear only in the phase of an upgrade that the head mesh does not show.
-func (a *Analysis) addOtherPhase(ctx context.Context) error {
-	snap, phase := otherPhase(a.networks[reach.Base].Mesh, a.networks[reach.Head].Mesh)
+func (a *Analysis) addOtherPhase(ctx context.Context, head Side) error {
+	snap, phase := otherPhase(a.networks[reach.Base].Mesh, head.Mesh)
 	if snap == nil {
 		return nil
 	}
-	network := a.newNetwork(mesh.New(snap), nil)
+	other, computed := mesh.New(snap), head.Audit
+	if !sameConfiguration(head.Mesh, other) {
+		computed = nil
+	}
+	network := a.newNetwork(other, computed)
+	network.Analyzer = a.networks[reach.Head].Analyzer
 	findings, _, err := a.compare(ctx, network, newEvidence(a.diff), "tracing requests "+phase)
 	known := map[findingKey]bool{}
 	identity := func(f *finding) findingKey {
@@ -42,6 +47,22 @@ func (a *Analysis) addOtherPhase(ctx context.Context) error {
 	}
 	slices.SortStableFunc(a.findings, func(x, y *finding) int { return slices.Compare(x.rank[:], y.rank[:]) })
 	return err
+}
+
+// sameConfiguration reports whether the configuration that was generated for a mesh also applies to a copy with other proxy versions.
+func sameConfiguration(generated, other *mesh.Mesh) bool {
+	return slices.EqualFunc(generated.Views, other.Views, func(view, otherView *mesh.View) bool {
+		return slices.EqualFunc(view.Proxies, otherView.Proxies, func(p, q *mesh.Proxy) bool {
+			return p.Version == q.Version || !view.DistinguishedVersions(p.Version, q.Version)
+		})
+	})
+}
+
+// changesVersion reports whether any istiod has another version in the head mesh.
+func changesVersion(base, head *mesh.Mesh) bool {
+	return slices.ContainsFunc(head.Views, func(view *mesh.View) bool {
+		return slices.ContainsFunc(base.Views, func(v *mesh.View) bool { return v.Revision == view.Revision && v.Version != view.Version })
+	})
 }
 
 // otherPhase returns the head mesh with the proxies of the other phase, or nil if no istiod changes its version.

@@ -8,6 +8,8 @@ import (
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
 )
 
 // Failover describes where a proxy can send the requests for one Envoy cluster, at any priority.
@@ -19,8 +21,12 @@ type Failover struct {
 	Detects   bool // the cluster has outlier detection
 }
 
-// Failovers returns the failover of each outbound Envoy cluster of a pod's proxy, by name.
+// Failovers returns the failover of each outbound Envoy cluster of a pod's proxy, by name. The result is read-only.
 func (n *Network) Failovers(pod *Pod) map[string]Failover {
+	identity := n.Envoy(pod, calls.Outbound).ClusterIdentity()
+	if known := n.failovers.byProxy[identity]; known != nil && identity != 0 {
+		return known
+	}
 	_, load := n.configs.source(pod.proxy, false)
 	resources, assignments := load(), map[string]*endpointv3.ClusterLoadAssignment{}
 	for _, assignment := range messages[*endpointv3.ClusterLoadAssignment](resources.EDS) {
@@ -28,9 +34,24 @@ func (n *Network) Failovers(pod *Pod) map[string]Failover {
 	}
 	all := map[string]Failover{}
 	for _, c := range messages[*clusterv3.Cluster](resources.CDS) {
-		all[c.GetName()] = failoverOf(c, cmp.Or(assignments[c.GetName()], c.GetLoadAssignment()))
+		key := failoverKey{c, cmp.Or(assignments[c.GetName()], c.GetLoadAssignment())}
+		if _, known := n.failovers.byCluster[key]; !known {
+			n.failovers.byCluster[key] = failoverOf(c, key.assignment)
+		}
+		all[c.GetName()] = n.failovers.byCluster[key]
 	}
+	n.failovers.byProxy[identity] = all
 	return all
+}
+
+type failoverCache struct {
+	byProxy   map[uint64]map[string]Failover // by calls.Proxy.ClusterIdentity
+	byCluster map[failoverKey]Failover
+}
+
+type failoverKey struct {
+	cluster    *clusterv3.Cluster
+	assignment *endpointv3.ClusterLoadAssignment
 }
 
 func failoverOf(c *clusterv3.Cluster, assignment *endpointv3.ClusterLoadAssignment) Failover {

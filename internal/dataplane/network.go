@@ -28,6 +28,7 @@ type Network struct {
 	istiods      map[*mesh.View]netpol.Peer
 	rejections   rejectionCache
 	startup      *startupState
+	failovers    failoverCache
 
 	ztunnelDaemonSets func() []*snapshot.Workload
 
@@ -48,6 +49,7 @@ func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
 		Mesh:       m,
 		Analyzer:   calls.NewAnalyzer(),
 		startup:    newStartupState(),
+		failovers:  failoverCache{map[uint64]map[string]Failover{}, map[failoverKey]Failover{}},
 		configs:    newConfigCache(audit),
 		registries: map[*mesh.View]*registry{},
 		ztunnels:   map[*mesh.View]*ztunnelState{},

@@ -42,14 +42,16 @@ func PreferredService(services []*mesh.Service, port int) *mesh.Service {
 type registry struct {
 	wildcards []*mesh.Service // longest host first
 	tcpRouted []string        // hosts of the VirtualServices that have TCP or TLS routes
-	hosts     uint64          // digest of all hosts
+
+	variablePrincipals bool   // see hasVariablePrincipals
+	hosts              uint64 // digest of all hosts
 }
 
 func (n *Network) registry(view *mesh.View) *registry {
 	if known := n.registries[view]; known != nil {
 		return known
 	}
-	r := &registry{tcpRouted: tcpRoutedHosts(view)}
+	r := &registry{tcpRouted: tcpRoutedHosts(view), variablePrincipals: hasVariablePrincipals(view)}
 	for _, svc := range view.Services {
 		r.hosts += maphash.String(seed, svc.Host)
 		if hostname.IsWildcard(svc.Host) {

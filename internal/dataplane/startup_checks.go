@@ -120,6 +120,9 @@ func (n *Network) checkSidecarProbes(pod *Pod) *StartupProblem {
 		r := &Request{Scheme: Scheme(probe.Scheme), Host: pod.Address.String(), Port: probe.Port, Path: probe.Path}
 		f := &Flow{Call: r.Call(), Request: r, At: pod}
 		f.Via, f.Destination = calls.Inbound, netip.AddrPortFrom(pod.Address, uint16(probe.Port))
+		if hop, flow := (inboundCaptureHop{}).route(n, f); hop != Envoy || !n.EnvoyFor(flow).MayDeny(&flow.Call) {
+			continue
+		}
 		why := map[Reason]string{
 			NoFilterChain: "the sidecar requires mutual TLS", DeniedByPolicy: "an AuthorizationPolicy denies the request",
 		}[Worst(n.trace(InboundCapture, f)).Last().Outcome.Reason]

@@ -2,8 +2,10 @@ package dataplane
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/inventory"
 )
@@ -51,6 +53,9 @@ func (n *Network) weighUnknowns(f *Flow, step *Step) {
 			step.Outcome = outcomeFor(ServiceNotInInput)
 		}
 	case DeniedByPolicy:
+		if !n.registry(view).variablePrincipals {
+			return
+		}
 		for _, pattern := range namedClients(f.At) {
 			if _, account, _ := strings.Cut(pattern.text, "/"); snapshot.HasVariable(account) && !n.Inventory().Complete() {
 				step.Outcome = notModeled("the secret or unset value in principal " + pattern.text)
@@ -58,4 +63,23 @@ func (n *Network) weighUnknowns(f *Flow, step *Step) {
 		}
 	default:
 	}
+}
+
+// hasVariablePrincipals reports whether any AuthorizationPolicy names a client with the placeholder of a variable.
+func hasVariablePrincipals(view *mesh.View) bool {
+	if view.Policies == nil {
+		return false
+	}
+	for _, policy := range view.Policies.AuthorizationPolicies {
+		for _, rule := range policy.Spec.GetRules() {
+			for _, from := range rule.GetFrom() {
+				s := from.GetSource()
+				names := slices.Concat(s.GetPrincipals(), s.GetNotPrincipals(), s.GetNamespaces(), s.GetNotNamespaces())
+				if slices.ContainsFunc(names, snapshot.HasVariable) {
+					return true
+				}
+			}
+		}
+	}
+	return false
 }

@@ -59,6 +59,20 @@ func (r *Random) Edit() *Random {
 	return edited
 }
 
+// EditKinds is like Edit, but changes one resource, which has one of the given kinds.
+func (r *Random) EditKinds(kinds ...string) *Random {
+	for {
+		slot, other := r.rng.IntN(len(r.slots)), r.generate()
+		if other[slot] != r.slots[slot] && slices.ContainsFunc(kinds, func(kind string) bool {
+			return strings.Contains(other[slot]+r.slots[slot], "\nkind: "+kind+"\n")
+		}) {
+			edited := &Random{r.rng, slices.Clone(r.slots), r.ambient}
+			edited.slots[slot] = other[slot]
+			return edited
+		}
+	}
+}
+
 // Shuffled returns the same objects in another order.
 func (r *Random) Shuffled() string {
 	shuffled := &Random{slots: slices.Clone(r.slots), ambient: r.ambient}

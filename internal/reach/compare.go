@@ -31,6 +31,8 @@ type Options struct {
 	// MayExist reports whether a workload outside the input can use a service account that a policy of the base mesh names.
 	// It is not called for a namespace that manifests omit entirely: such accounts are always clients. It can be nil.
 	MayExist func(namespace, account string) bool
+	// Unchanged is shared by comparisons that have the same base and the same Analyzer. It can be nil.
+	Unchanged *Unchanged
 }
 
 // Difference is a request whose outcome differs between the meshes, or cannot be shown to be the same.
@@ -114,7 +116,13 @@ func (c *Comparison) eachGroup(ctx context.Context, wanted func(*Destination) bo
 	}
 	grouper := newGrouper(c)
 	c.destinations = append(c.ingressDestinations(), c.meshDestinations(grouper.index)...)
-	c.destinations = slices.DeleteFunc(c.destinations, func(d *Destination) bool { return !wanted(d) })
+	var impact *dataplane.Impact
+	if !c.single && !c.options.Exhaustive {
+		impact = dataplane.NewImpact(c.Networks[Base], c.Networks[Head])
+	}
+	c.destinations = slices.DeleteFunc(c.destinations, func(d *Destination) bool {
+		return !wanted(d) || d.client == nil && d.Request.Header == nil && impact.Spares(d.Request.Host, d.Request.Port)
+	})
 	for i := 0; i < len(c.destinations); i++ { // the list can grow
 		d := c.destinations[i]
 		if err := ctx.Err(); err != nil {
@@ -145,10 +153,17 @@ func (c *Comparison) addGap(gap Gap) {
 // compare traces the requests of one group of clients to one destination.
 func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit func(*Difference)) error {
 	client := c.Clients[g.clients.First()]
+	// Inside the mesh, a destination is identified by its request. The destinations of gateways are few.
+	key, remembers := searchKeyOf(d, client, g), c.options.Unchanged != nil && d.client == nil && g.changed
+	if remembers && c.options.Unchanged.searches[key] {
+		return nil
+	}
+	versionReads := c.Networks[Head].Analyzer.VersionReads()
 	e := explorer{networks: c.Networks[:], sources: client.Sources[:], destination: d, budget: c.options.Budget}
 	e.visit = func(t *Trace) {
 		before, after := Summarize(t.Paths[Base]), Summarize(t.Paths[Head])
 		if !before.Equal(&after) || g.changed && inDoubt(d, &before, &after) {
+			remembers = false
 			visit(&Difference{
 				Destination: d, Request: t.Request, Client: client, Clients: g.clients, Before: before, After: after, TestsMethod: t.TestsMethod,
 			})
@@ -165,6 +180,10 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 	err := e.run(ctx)
 	if g.changed && !e.succeeded && client.Kind == Workload {
 		c.addHostHeaders(d, e.foreignHosts)
+		remembers = remembers && len(e.foreignHosts) == 0
+	}
+	if remembers && err == nil && versionReads == c.Networks[Head].Analyzer.VersionReads() {
+		c.options.Unchanged.add(key)
 	}
 	return err
 }

@@ -11,7 +11,8 @@ import (
 // group is a set of clients that get the same outcome for every request to one destination.
 type group struct {
 	clients Set
-	changed bool // something on their paths differs between the meshes
+	changed bool      // something on their paths differs between the meshes
+	configs [2]uint64 // the Config of their fingerprints
 }
 
 // class is a set of workloads that have the same profile in each mesh.
@@ -102,6 +103,8 @@ type fingerprints [2]dataplane.Fingerprint
 
 func (f *fingerprints) digests() [2]uint64 { return [2]uint64{f[Base].Digest, f[Head].Digest} }
 
+func (f *fingerprints) configs() [2]uint64 { return [2]uint64{f[Base].Config, f[Head].Config} }
+
 func (g *grouper) fingerprint(client *Client, d *Destination) (f fingerprints, err error) {
 	for side, network := range g.Networks {
 		if f[side], err = network.Fingerprint(client.Request(d.Request, side)); err != nil || g.single {
@@ -136,7 +139,7 @@ func (g *grouper) groups(d *Destination) (groups []group, err error) {
 			return nil, err
 		}
 		if changed := f[Base].Digest != f[Head].Digest || d.Redeclared(); changed || g.options.Exhaustive || g.single {
-			groups = append(groups, group{SetOf(client.ID), changed})
+			groups = append(groups, group{SetOf(client.ID), changed, f.configs()})
 		}
 	}
 	return groups, nil
@@ -310,7 +313,7 @@ func (g *grouper) refine(c *candidate, d *Destination) (groups []group) {
 		}
 	}
 	for _, clients := range parts {
-		groups = append(groups, group{clients, changed || conditional && clients.Overlaps(g.modified)})
+		groups = append(groups, group{clients, changed || conditional && clients.Overlaps(g.modified), c.configs()})
 	}
 	return groups
 }

@@ -122,7 +122,7 @@ func (b *Builder) wasmConfig(p *mesh.Proxy, plugin *snapshot.Config[*extensions.
 		Vm:            &wasmv3.PluginConfig_VmConfig{VmConfig: wasmVM(plugin, address)},
 	}
 	switch strategy := spec.GetFailStrategy(); {
-	case !b.View.Behaviours.WasmFailurePolicyAll && !(b.View.Behaviours.WasmFailurePolicy && p.Version.AtLeast(1, 25, 0)):
+	case !b.View.Behaviours.WasmFailurePolicyAll && !(b.View.Behaviours.WasmFailurePolicy && p.VersionAtLeast(1, 25, 0)):
 		config.FailOpen = strategy == extensions.FailStrategy_FAIL_OPEN
 	case strategy == extensions.FailStrategy_FAIL_OPEN:
 		config.FailurePolicy = wasmv3.FailurePolicy_FAIL_OPEN

@@ -192,7 +192,7 @@ func tunnelStateFilter(p *mesh.Proxy) *hcmv3.HttpFilter {
 }
 
 func stringFactory(p *mesh.Proxy) string {
-	if p.View.Behaviours.HBONE.HashableState && p.Version.AtLeast(1, 29, 2) {
+	if p.View.Behaviours.HBONE.HashableState && p.VersionAtLeast(1, 29, 2) {
 		return "istio.hashable_string"
 	}
 	return "envoy.string"

@@ -65,7 +65,7 @@ func (b *Builder) tracing(p *mesh.Proxy, class Class, applied []*telemetry.Telem
 	if n := set.GetMaxPathTagLength(); t.MaxPathTagLength == nil && n != 0 {
 		t.MaxPathTagLength = wrapperspb.UInt32(n)
 	}
-	t.NoContextPropagation = spec.noPropagation && p.Version.AtLeast(1, 30, 0)
+	t.NoContextPropagation = spec.noPropagation && p.VersionAtLeast(1, 30, 0)
 	return t, requestIDExtension(spec.requestID)
 }
 
@@ -171,7 +171,7 @@ func setTags(t *hcmv3.HttpConnectionManager_Tracing, p *mesh.Proxy, istioTags bo
 	}
 	if len(custom) > 0 {
 		for _, name := range slices.Sorted(maps.Keys(custom)) {
-			if tag := telemetryTag(name, custom[name], p.Version.AtLeast(1, 29, 0)); tag != nil {
+			if tag := telemetryTag(name, custom[name], p.VersionAtLeast(1, 29, 0)); tag != nil {
 				tags = append(tags, tag)
 			}
 		}

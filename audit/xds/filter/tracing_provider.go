@@ -94,7 +94,7 @@ func (b *Builder) zipkinConfig(p *mesh.Proxy, set *meshconfig.MeshConfig_Extensi
 		TraceId_128Bit:           !set.GetEnable_64BitTraceId(),
 		SharedSpanContext:        wrapperspb.Bool(false),
 	}
-	if b.View.Behaviours.ZipkinCollectorService && p.Version.AtLeast(1, 29, 0) {
+	if b.View.Behaviours.ZipkinCollectorService && p.VersionAtLeast(1, 29, 0) {
 		timeout := set.GetTimeout()
 		if timeout == nil {
 			timeout = &durationpb.Duration{Seconds: 5}
@@ -103,7 +103,7 @@ func (b *Builder) zipkinConfig(p *mesh.Proxy, set *meshconfig.MeshConfig_Extensi
 	} else {
 		config.CollectorCluster, config.CollectorEndpoint, config.CollectorHostname = cluster, path, host
 	}
-	if p.Version.AtLeast(1, 28, 0) &&
+	if p.VersionAtLeast(1, 28, 0) &&
 		set.GetTraceContextOption() == meshconfig.MeshConfig_ExtensionProvider_ZipkinTracingProvider_USE_B3_WITH_W3C_PROPAGATION {
 		config.TraceContextOption = tracev3.ZipkinConfig_USE_B3_WITH_W3C_PROPAGATION
 	}

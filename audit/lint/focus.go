@@ -1,0 +1,157 @@
+package lint
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	networking "istio.io/api/networking/v1alpha3"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+)
+
+// focus limits the expensive checks of a comparison to the surroundings of changed HTTP routes and AuthorizationPolicies.
+// A skipped check has the same findings on both sides, and none of them is on a resource in focus. A nil focus skips nothing.
+type focus struct {
+	impact     *dataplane.Impact
+	namespaces []string              // whose AuthorizationPolicies are in focus
+	routes     map[snapshot.Key]bool // the VirtualServices in focus
+	hosts      []string              // theirs, and those of their destinations
+	neighbors  map[snapshot.Key]bool // the VirtualServices that name one of the hosts
+}
+
+// newFocus covers the changed resources and the others in their files, because diff also lists the old findings of those.
+// It returns nil if any of them can affect more than a focus covers.
+func newFocus(before, after *Pass, changed []result.Ref) *focus {
+	f, places := &focus{routes: map[snapshot.Key]bool{}, neighbors: map[snapshot.Key]bool{}}, listedPlaces(changed)
+	objects := slices.Clone(changed)
+	for i := range after.Audit.Objects {
+		if object := after.Audit.Objects[i].Ref; places[placeOf(object)] {
+			objects = append(objects, object)
+		}
+	}
+	for _, object := range objects {
+		switch object.Kind {
+		case "AuthorizationPolicy":
+			f.namespaces = append(f.namespaces, object.Namespace)
+		case "VirtualService":
+			f.routes[objectKey(object)] = true
+		default:
+			return nil
+		}
+	}
+	slices.Sort(f.namespaces)
+	f.namespaces = slices.Compact(f.namespaces)
+	if !f.addHosts(before) || !f.addHosts(after) {
+		return nil
+	}
+	for _, p := range []*Pass{before, after} {
+		for view, vs := range p.written() {
+			if slices.ContainsFunc(namedHosts(view, vs.Namespace, vs.Spec), f.hasHost) {
+				f.neighbors[objectKey(vs.Ref())] = true
+			}
+		}
+	}
+	if f.impact = dataplane.NewImpact(before.Ways.Network(), after.Ways.Network(), f.namespaces...); f.impact == nil {
+		return nil
+	}
+	return f
+}
+
+// addHosts returns false for delegation, and for TCP and TLS routes, which compete for a port regardless of their hosts.
+func (f *focus) addHosts(p *Pass) bool {
+	for key := range f.routes {
+		vs := snapshot.Find(p.Mesh.Snapshot.VirtualServices, key)
+		if vs == nil {
+			continue
+		}
+		delegates := slices.ContainsFunc(vs.Spec.GetHttp(), func(r *networking.HTTPRoute) bool { return r.GetDelegate() != nil })
+		if delegates || len(vs.Spec.GetHosts()) == 0 || len(vs.Spec.GetTcp())+len(vs.Spec.GetTls()) > 0 {
+			return false
+		}
+		for _, view := range p.Mesh.Views {
+			f.hosts = append(f.hosts, namedHosts(view, vs.Namespace, vs.Spec)...)
+		}
+	}
+	slices.Sort(f.hosts)
+	f.hosts = slices.Compact(f.hosts)
+	return true
+}
+
+// namedHosts returns the hosts and the destinations of a VirtualService. A route can make a Sidecar import its destinations.
+func namedHosts(view *mesh.View, namespace string, spec *networking.VirtualService) []string {
+	hosts := slices.Clone(spec.GetHosts())
+	for _, route := range spec.GetHttp() {
+		for _, to := range route.GetRoute() {
+			hosts = append(hosts, to.GetDestination().GetHost())
+		}
+		for _, to := range route.GetMirrors() {
+			hosts = append(hosts, to.GetDestination().GetHost())
+		}
+		if to := route.GetMirror(); to != nil {
+			hosts = append(hosts, to.GetHost())
+		}
+	}
+	for _, route := range spec.GetTcp() {
+		for _, to := range route.GetRoute() {
+			hosts = append(hosts, to.GetDestination().GetHost())
+		}
+	}
+	for _, route := range spec.GetTls() {
+		for _, to := range route.GetRoute() {
+			hosts = append(hosts, to.GetDestination().GetHost())
+		}
+	}
+	for i, host := range hosts {
+		hosts[i] = strings.ToLower(view.ResolveHost(host, namespace))
+	}
+	return hosts
+}
+
+func (f *focus) hasHost(host string) bool {
+	return slices.ContainsFunc(f.hosts, func(other string) bool { return hostname.Overlap(host, other) })
+}
+
+// skipsPolicy reports whether the servers of a policy have the same policies on both sides.
+func (f *focus) skipsPolicy(view *mesh.View, policy *authorizationPolicy) bool {
+	return f != nil && policy.Namespace != view.RootNamespace && !slices.Contains(f.namespaces, policy.Namespace)
+}
+
+// skipsRoutes reports whether the dead ends of a virtual host or a filter chain are the same on both sides.
+func (f *focus) skipsRoutes(part *result.Part) bool {
+	return f != nil && (len(f.routes) == 0 || part.By.Kind == "VirtualService" && len(part.From) == 0 && !f.neighbors[objectKey(part.By)])
+}
+
+// skipsService reports whether the requests to a service port take the same paths on both sides, past no resource in focus.
+func (f *focus) skipsService(host string, port int) bool {
+	return f != nil && !f.hasHost(host) && f.impact.Spares(host, port)
+}
+
+// suffices reports whether the findings of two focused passes differ only on resources in focus.
+// On any other resource, a skipped finding could hide a new one, or be hidden by it.
+func (f *focus) suffices(before, after *Pass) bool {
+	type outline struct {
+		saying
+		severity          result.Severity
+		general           int
+		fallback, touches bool
+	}
+	outside := func(p *Pass) map[outline]bool {
+		all := map[outline]bool{}
+		for _, found := range p.findings {
+			object := found.Object
+			if f.routes[objectKey(object)] || object.Kind == "AuthorizationPolicy" && slices.Contains(f.namespaces, object.Namespace) {
+				continue
+			}
+			object.Source = result.Source{}
+			said := saying{found.Rule, object, found.Field, found.Message, found.Cause}
+			all[outline{said, found.Severity, found.general, found.fallback, len(found.touched) > 0}] = true
+		}
+		return all
+	}
+	return maps.Equal(outside(before), outside(after))
+}

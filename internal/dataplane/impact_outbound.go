@@ -1,0 +1,213 @@
+package dataplane
+
+import (
+	"cmp"
+	"iter"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// outboundComparer adds the affected parts of sidecars' outbound configurations to an Impact.
+type outboundComparer struct {
+	*Impact
+	byLists     map[[4]**result.Resource]map[string]bool // see clusters
+	byEndpoints map[any]bool                             // by load assignment
+}
+
+// addScope returns false if any destination can be affected.
+func (c *outboundComparer) addScope(before, after *result.Resources) bool {
+	clusters, routes := c.clusters(before, after), map[string][]string{} // the affected domains of each route configuration
+	if clusters == nil || !slices.EqualFunc(before.ECDS, after.ECDS, sameResource) {
+		return false
+	}
+	for old, current := range pairsByName(before.RDS, after.RDS) {
+		if old == nil || current == nil || old.Digest == 0 || old.Digest != current.Digest {
+			routes[cmp.Or(old, current).Name] = []string{"*"}
+			continue
+		}
+		for part := range affectedParts(old.Parts, current.Parts, clusters) {
+			routes[old.Name] = append(routes[old.Name], part.Domains...)
+		}
+	}
+	for old, current := range pairsByName(before.LDS, after.LDS) {
+		var domains []string
+		if !sameResource(old, current) {
+			domains = []string{"*"}
+		} else {
+			for i := range current.Parts {
+				if leadsToAny(&current.Parts[i], clusters) {
+					domains = append(domains, "*")
+				}
+				for _, to := range current.Parts[i].To {
+					if name, isRoutes := strings.CutPrefix(to, "rds "); isRoutes {
+						domains = append(domains, routes[name]...)
+					}
+				}
+			}
+		}
+		if !c.addListener(old, domains) || !c.addListener(current, domains) {
+			return false
+		}
+	}
+	return true
+}
+
+// addListener marks some domains of a listener, which can be nil. It returns false if the listener takes connections for any port.
+func (c *outboundComparer) addListener(r *result.Resource, domains []string) bool {
+	if r == nil || len(domains) == 0 {
+		return true
+	}
+	l, _ := r.Message.(*listenerv3.Listener)
+	if l.GetAddress().GetSocketAddress() == nil || l.GetUseOriginalDst().GetValue() {
+		return false
+	}
+	addresses := []*corev3.Address{l.GetAddress()}
+	for _, more := range l.GetAdditionalAddresses() {
+		addresses = append(addresses, more.GetAddress())
+	}
+	for _, a := range addresses {
+		address, err := netip.ParseAddr(a.GetSocketAddress().GetAddress())
+		port := int(a.GetSocketAddress().GetPortValue())
+		for _, domain := range domains {
+			if err == nil && !address.IsUnspecified() {
+				c.targets[hostPort{address.Unmap().String(), port}] = true
+				break
+			}
+			c.addDomain(domain, port)
+		}
+	}
+	return true
+}
+
+func (c *outboundComparer) addDomain(domain string, port int) {
+	if strings.Contains(domain, ":") {
+		if host, _, err := net.SplitHostPort(domain); err == nil {
+			domain = host
+		}
+	}
+	domain = strings.ToLower(domain)
+	if strings.HasSuffix(domain, "*") {
+		domain = "*"
+	}
+	if target := (hostPort{domain, port}); !c.targets[target] {
+		if c.targets[target] = true; strings.HasPrefix(domain, "*") {
+			c.wildcards = append(c.wildcards, hostPort{domain[1:], port})
+		}
+	}
+}
+
+// clusters returns the names of the affected clusters. It returns nil if a cluster differs that inbound listeners can also use.
+func (c *outboundComparer) clusters(before, after *result.Resources) map[string]bool {
+	var key [4]**result.Resource // scopes without a Sidecar share their lists
+	for i, list := range [][]*result.Resource{before.CDS, before.EDS, after.CDS, after.EDS} {
+		if len(list) > 0 {
+			key[i] = &list[0]
+		}
+	}
+	if known := c.byLists[key]; known != nil {
+		return known
+	}
+	affected := map[string]bool{}
+	for old, current := range pairsByName(before.EDS, after.EDS) {
+		if r := cmp.Or(old, current); !sameResource(old, current) || c.reachesAffectedPod(r.Message) {
+			affected[r.Name] = true
+		}
+	}
+	for old, current := range pairsByName(before.CDS, after.CDS) {
+		r, same := cmp.Or(old, current), sameResource(old, current)
+		if !same && r.Service == "" {
+			return nil
+		}
+		cluster, _ := r.Message.(*clusterv3.Cluster)
+		if !same || cluster == nil || cluster.GetClusterType() != nil || cluster.GetOriginalDstLbConfig() != nil ||
+			affected[cluster.GetEdsClusterConfig().GetServiceName()] || c.reachesAffectedPod(cluster.GetLoadAssignment()) {
+			affected[r.Name] = true
+		}
+	}
+	c.byLists[key] = affected
+	return affected
+}
+
+func (c *outboundComparer) reachesAffectedPod(message any) bool {
+	affected, known := c.byEndpoints[message]
+	if !known {
+		assignment, retained := message.(*endpointv3.ClusterLoadAssignment)
+		affected = !retained || slices.ContainsFunc(assignment.GetEndpoints(), func(group *endpointv3.LocalityLbEndpoints) bool {
+			return slices.ContainsFunc(group.GetLbEndpoints(), func(e *endpointv3.LbEndpoint) bool {
+				return c.affects(literalAddress(e.GetEndpoint().GetAddress().GetSocketAddress().GetAddress()))
+			})
+		})
+		c.byEndpoints[message] = affected
+	}
+	return affected
+}
+
+// affectedParts yields the virtual hosts that only one list has, and those that lead to the given clusters. The lists are sorted by name.
+func affectedParts(before, after []result.Part, clusters map[string]bool) iter.Seq[*result.Part] {
+	return func(yield func(*result.Part) bool) {
+		for len(before)+len(after) > 0 {
+			var part *result.Part
+			switch {
+			case len(before) > 0 && len(after) > 0 && before[0].Digest == after[0].Digest && before[0].Digest != 0:
+				if leadsToAny(&after[0], clusters) {
+					part = &after[0]
+				}
+				before, after = before[1:], after[1:]
+			case len(after) == 0 || len(before) > 0 && before[0].Name <= after[0].Name:
+				part, before = &before[0], before[1:]
+			default:
+				part, after = &after[0], after[1:]
+			}
+			if part != nil && !yield(part) {
+				return
+			}
+		}
+	}
+}
+
+// leadsToAny reports whether a virtual host or a filter chain can select one of the clusters.
+func leadsToAny(part *result.Part, clusters map[string]bool) bool {
+	return slices.ContainsFunc(part.To, func(to string) bool {
+		return clusters[strings.TrimPrefix(to, "cluster ")] || strings.HasPrefix(to, "inline-route") || strings.HasPrefix(to, "header ") ||
+			to == "plugin"
+	})
+}
+
+// pairsByName merges two lists that are sorted by name. A resource that only one list has is paired with nil.
+func pairsByName(before, after []*result.Resource) iter.Seq2[*result.Resource, *result.Resource] {
+	return func(yield func(old, current *result.Resource) bool) {
+		for len(before)+len(after) > 0 {
+			var old, current *result.Resource
+			if len(after) == 0 || len(before) > 0 && before[0].Name <= after[0].Name {
+				old, before = before[0], before[1:]
+			}
+			if len(after) > 0 && (old == nil || old.Name == after[0].Name) {
+				current, after = after[0], after[1:]
+			}
+			if !yield(old, current) {
+				return
+			}
+		}
+	}
+}
+
+func sameResources(a, b *result.Resources) bool {
+	return !slices.ContainsFunc(result.Types, func(xdsType string) bool {
+		return !slices.EqualFunc(*a.Of(xdsType), *b.Of(xdsType), sameResource)
+	})
+}
+
+// sameResource compares the contents of two resources, which can be nil. The digest of a listener excludes its filter chains.
+func sameResource(a, b *result.Resource) bool {
+	return a != nil && b != nil && (a == b || a.Digest != 0 && a.Digest == b.Digest && a.Name == b.Name &&
+		slices.EqualFunc(a.Parts, b.Parts, func(x, y result.Part) bool { return x.Digest == y.Digest }))
+}
