@@ -33,8 +33,8 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 			out = append(out, c)
 		}
 	}
-	if r.IsExtension() {
-		add(extensionPatch(p, r.Name))
+	if patch := dataplane.AddedBy(p, networking.EnvoyFilter_EXTENSION_CONFIG)[r.Name]; patch.Filter != nil && r.IsExtension() {
+		add(patch.Filter.Ref(), fmt.Sprintf("spec.configPatches[%d]", patch.Index))
 		return out
 	}
 	for _, vs := range p.View.VirtualServices {
@@ -56,6 +56,11 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 		}
 	}
 	if len(out) > 0 {
+		return out
+	}
+	added := dataplane.AddedBy(p, networking.EnvoyFilter_LISTENER)[r.Name]
+	if added.Filter != nil && r.Stage == calls.Listener && len(f.ways.Network().Check(p, &dataplane.Rejection{Message: r.Message})) == 0 {
+		add(added.Filter.Ref(), fmt.Sprintf("spec.configPatches[%d]", added.Index)) // it is valid alone, but conflicts with another listener
 		return out
 	}
 	if filter, index := f.breakingPatch(p, r); filter != nil {
@@ -88,19 +93,6 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 		add(result.Ref{}, "")
 	}
 	return out
-}
-
-// extensionPatch returns the EnvoyFilter and the field that add an extension configuration to a proxy.
-func extensionPatch(p *mesh.Proxy, name string) (object result.Ref, field string) {
-	for _, filter := range dataplane.EnvoyFiltersOf(p) {
-		for i, patch := range filter.Spec.GetConfigPatches() {
-			value := patch.GetPatch().GetValue().GetFields()
-			if patch.GetApplyTo() == networking.EnvoyFilter_EXTENSION_CONFIG && value["name"].GetStringValue() == name {
-				return filter.Ref(), fmt.Sprintf("spec.configPatches[%d]", i)
-			}
-		}
-	}
-	return result.Ref{}, ""
 }
 
 // breakingPatch bisects a proxy's EnvoyFilter patches for the one that introduces a rejection. It returns nil if

@@ -170,6 +170,25 @@ func EnvoyFiltersOf(proxy *mesh.Proxy) (out []*snapshot.EnvoyFilter) {
 	return out
 }
 
+// Patch is an entry of an EnvoyFilter's configPatches.
+type Patch struct {
+	Filter *snapshot.EnvoyFilter
+	Index  int
+}
+
+// AddedBy returns the patches that add resources of one type to a proxy, by the name of the resource.
+func AddedBy(proxy *mesh.Proxy, resourceType networking.EnvoyFilter_ApplyTo) map[string]Patch {
+	out := map[string]Patch{}
+	for _, filter := range EnvoyFiltersOf(proxy) {
+		for i, p := range filter.Spec.GetConfigPatches() {
+			if p.GetApplyTo() == resourceType && p.GetPatch().GetOperation() == networking.EnvoyFilter_Patch_ADD {
+				out[p.GetPatch().GetValue().GetFields()["name"].GetStringValue()] = Patch{filter, i}
+			}
+		}
+	}
+	return out
+}
+
 // RouteProblem returns the first redirect code, regular expression or header value of a route that Envoy rejects, or nil.
 func RouteProblem(route *networking.HTTPRoute) (first *envoycheck.Problem) {
 	if code := route.GetRedirect().GetRedirectCode(); code != 0 && !slices.Contains([]uint32{301, 302, 303, 307, 308}, code) {
@@ -220,6 +239,13 @@ func (n *Network) findRejections(proxy *mesh.Proxy, m calls.Messages) []*Rejecti
 	matchesSNI := func(c *listenerv3.FilterChain) bool { return len(c.GetFilterChainMatch().GetServerNames()) > 0 }
 	for _, l := range m.Listeners {
 		add(risk.Listeners || slices.ContainsFunc(l.GetFilterChains(), matchesSNI), calls.Listener, l.GetName(), l)
+	}
+	if risk.Listeners {
+		added := AddedBy(proxy, networking.EnvoyFilter_LISTENER)
+		conflicts := envoycheck.AddressConflicts(m.Listeners, func(name string) bool { return added[name] != Patch{} })
+		for _, r := range candidates {
+			r.Problem = conflicts[r.Name]
+		}
 	}
 	for _, routes := range m.Routes {
 		add(risk.Routes, calls.Routes, routes.GetName(), routes)

@@ -156,15 +156,18 @@ func (b *Binary) validate(resources []proto.Message, limit int) (rejected int) {
 		return 0
 	}
 	rejection := ""
-	for again := limit > 0; again; again = b.err == nil && b.workAround(rejection) {
+	for again := limit > 0; again; again = b.err == nil && b.workAround(rejection, resources) {
 		rejection, b.err = b.run(resources)
 	}
 	if rejection != "" && len(resources) > 1 {
 		half := len(resources) / 2
 		rejected = b.validate(resources[:half], limit)
-		return rejected + b.validate(resources[half:], limit-rejected)
+		if rejected += b.validate(resources[half:], limit-rejected); rejected == 0 && !dependsOnSetup(rejection) {
+			b.note("Envoy accepts each resource of a proxy, but not all of them together: %s", rejection)
+		}
+		return rejected
 	}
-	if rejection != "" && (missingFile.MatchString(rejection) || missingExtension.MatchString(rejection)) {
+	if rejection != "" && dependsOnSetup(rejection) {
 		b.note("a resource is not checked: %s", rejection)
 		rejection = ""
 	}
@@ -197,16 +200,44 @@ var (
 		`failed to load [\w ]+ from):? '?(/[^\s']+)`)
 )
 
+func dependsOnSetup(rejection string) bool {
+	return missingFile.MatchString(rejection) || missingExtension.MatchString(rejection)
+}
+
+var (
+	// scriptDefect matches the errors of a Lua script that do not depend on where it runs.
+	scriptDefect = regexp.MustCompile(`module '.*' not found| near |no loop to break`)
+	podFunctions = []string{"os.getenv", "io.open", "io.lines", "io.popen", "dofile", "loadfile"}
+)
+
+// podAccess returns a Lua function that may have failed only because it did not run in the pod, or "".
+func (b *Binary) podAccess(rejection string, resources []proto.Message) string {
+	if !strings.Contains(rejection, "script load error") || scriptDefect.MatchString(rejection) {
+		return ""
+	}
+	for _, m := range resources {
+		encoded, _ := proto.Marshal(m) // it was encoded before, for its digest
+		for _, name := range podFunctions {
+			if bytes.Contains(encoded, []byte(name)) && !slices.Contains(b.static.omitted, omission{podInput: name}) {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
 // workAround changes the static copy so that Envoy gets past an error. It returns false if it cannot.
-func (b *Binary) workAround(rejection string) bool {
+func (b *Binary) workAround(rejection string, resources []proto.Message) bool {
 	if m := missingCluster.FindStringSubmatch(rejection); m != nil && !slices.Contains(b.static.stubs, m[1]) {
 		b.static.stubs = append(b.static.stubs, m[1])
 		return true
 	}
 	var o omission
 	if m := missingFile.FindStringSubmatch(rejection); m != nil {
-		o.file = m[1]
-		b.note("extensions that read %s are not checked, because the file exists only in the pod", o.file)
+		o.podInput = m[1]
+		b.note("extensions that read %s are not checked, because the file exists only in the pod", o.podInput)
+	} else if o.podInput = b.podAccess(rejection, resources); o.podInput != "" {
+		b.note("Lua scripts that call %s are not checked, because they read the pod's files or environment", o.podInput)
 	} else if m := missingExtension.FindStringSubmatch(rejection); m != nil {
 		o.extensionType = protoreflect.FullName(m[1])
 		if m[1] == "" && strings.Contains(strings.ToLower(rejection), "wasm") {
@@ -261,6 +292,8 @@ func summary(message string) string {
 	if i := strings.LastIndex(message, "| caused by "); i >= 0 {
 		message = strings.TrimSuffix(message[i+len("| caused by "):], ")")
 	}
+	message, _, _ = strings.Cut(message, "goo.gle/debug") // starts the text of a protobuf message
+	message = strings.TrimSuffix(strings.TrimRight(message, ": "), " in")
 	message = strings.ReplaceAll(strings.Join(strings.Fields(message), " "), clusterPrefix, "")
 	if len(message) > maxMessage {
 		message = strings.ToValidUTF8(message[:maxMessage], "") + "..."

@@ -27,10 +27,14 @@ func checkEndpoints(c *clusterv3.Cluster) *Problem {
 	return nil
 }
 
-// checkLoadBalancer follows Envoy's original_dst_cluster.cc. Such a cluster has no endpoints that another policy could choose from.
+// checkLoadBalancer follows Envoy's original_dst_cluster.cc and cluster_manager_impl.cc.
 func checkLoadBalancer(c *clusterv3.Cluster) *Problem {
 	if c.GetType() == clusterv3.Cluster_ORIGINAL_DST && c.GetLbPolicy() != clusterv3.Cluster_CLUSTER_PROVIDED {
 		return problemf("", "an ORIGINAL_DST cluster must have the lb_policy CLUSTER_PROVIDED, not %s", c.GetLbPolicy())
+	}
+	if c.GetType() != clusterv3.Cluster_ORIGINAL_DST && c.GetLbPolicy() == clusterv3.Cluster_CLUSTER_PROVIDED &&
+		c.GetClusterType() == nil && c.GetLoadBalancingPolicy() == nil {
+		return problemf("", "the lb_policy is CLUSTER_PROVIDED, but a cluster of type %s provides no load balancer", c.GetType())
 	}
 	return nil
 }

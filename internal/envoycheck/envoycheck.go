@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/types/known/durationpb"
 )
 
 // Problem is a reason for Envoy to reject a resource.
@@ -126,6 +127,10 @@ func (c *Checker) visit(m protoreflect.Message, f *findings) {
 	if extension, ok := m.Interface().(*anypb.Any); ok {
 		f.merge(c.extension(extension))
 		return
+	}
+	// Envoy checks every duration in a resource (validateDurationFields in source/common/protobuf/utility.cc).
+	if d, ok := m.Interface().(*durationpb.Duration); ok && (d.GetSeconds() < 0 || d.GetNanos() < 0) {
+		f.merge(findings{problem: problemf("", "the duration %s is negative", d.AsDuration())})
 	}
 	if m.Descriptor().ParentFile().Package() == "google.protobuf" {
 		return

@@ -57,6 +57,14 @@ func checkCategory(e extension, accepted string) *Problem {
 	return nil
 }
 
+// checkDirection separates the two categories of transport sockets, which share their packages.
+func checkDirection(socket *corev3.TransportSocket, wrong, owner string) *Problem {
+	if name := string(extensionType(socket.GetTypedConfig()).Name()); strings.Contains(name, wrong) {
+		return problemf("", "%s cannot be the transport socket of a %s", name, owner)
+	}
+	return nil
+}
+
 type filter interface {
 	extension
 	GetConfigDiscovery() *corev3.ExtensionConfigSource

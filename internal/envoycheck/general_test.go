@@ -136,13 +136,37 @@ func FuzzParsers(f *testing.F) {
 }
 
 func TestClusterConstraints(t *testing.T) {
+	const tlsType = "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3."
 	for text, want := range map[string]string{
-		"type: ORIGINAL_DST, lb_policy: CLUSTER_PROVIDED":                                   "",
-		"type: ORIGINAL_DST, lb_policy: LEAST_REQUEST":                                      "not LEAST_REQUEST",
-		"dns_failure_refresh_rate: {base_interval: 2s}":                                     "",
-		"dns_failure_refresh_rate: {base_interval: 2s, max_interval: 2s}":                   "",
-		"type: STRICT_DNS, dns_failure_refresh_rate: {base_interval: 2s, max_interval: 1s}": "less than its base_interval",
+		"type: ORIGINAL_DST, lb_policy: CLUSTER_PROVIDED":                                             "",
+		"type: ORIGINAL_DST, lb_policy: LEAST_REQUEST":                                                "not LEAST_REQUEST",
+		"lb_policy: CLUSTER_PROVIDED":                                                                 "provides no load balancer",
+		"common_lb_config: {update_merge_window: -1s}":                                                "-1s is negative",
+		`transport_socket: {name: tls, typed_config: {"@type": ` + tlsType + `DownstreamTlsContext}}`: "cannot be the transport socket",
+		`transport_socket: {name: tls, typed_config: {"@type": ` + tlsType + `UpstreamTlsContext}}`:   "",
+		"dns_failure_refresh_rate: {base_interval: 2s}":                                               "",
+		"dns_failure_refresh_rate: {base_interval: 2s, max_interval: 2s}":                             "",
+		"type: STRICT_DNS, dns_failure_refresh_rate: {base_interval: 2s, max_interval: 1s}":           "less than its base_interval",
 	} {
 		expect(t, text, new(Checker).Check(decoded(t, "{name: a, "+text+"}", &clusterv3.Cluster{}), 0, anyCluster), want)
+	}
+}
+
+func TestAddressRanges(t *testing.T) {
+	for prefix, want := range map[string]string{"10.0.0.0": "", "fd00::": "", "10.0.0.0/8": "not an IP address"} {
+		text := `filter_chains: [{filter_chain_match: {prefix_ranges: [{address_prefix: "` + prefix + `"}]}}]`
+		expect(t, text, new(Checker).Check(decoded(t, text, &listenerv3.Listener{}), 0, anyCluster), want)
+	}
+}
+
+func TestLuaEscapes(t *testing.T) {
+	for code, want := range map[string]string{
+		`x = ("a.b"):match("a\.b")`:     `escape sequence \.`,
+		`x = 'it\'s' .. "\\d\n\65\x41"`: "",
+		`x = [[\d]] -- "\d"`:            "",
+		`x = "--" .. '\d'`:              `escape sequence \d`,
+		`x = [=[ ]] "\d" ]=]`:           "",
+	} {
+		expect(t, code, checkLua(code), want)
 	}
 }

@@ -38,11 +38,13 @@ func loadTimeProblem(m proto.Message) *Problem {
 	case *listenerv3.Listener:
 		return checkChainMatches(m)
 	case *listenerv3.FilterChain:
-		return checkFilterOrder(m.GetFilters())
+		return cmp.Or(checkFilterOrder(m.GetFilters()), checkDirection(m.GetTransportSocket(), "Upstream", "filter chain"))
 	case *hcmv3.HttpConnectionManager:
 		return cmp.Or(checkFilterOrder(m.GetHttpFilters()), checkUpgrades(m))
 	case *clusterv3.Cluster:
-		return cmp.Or(checkEndpoints(m), checkLoadBalancer(m))
+		return cmp.Or(checkEndpoints(m), checkLoadBalancer(m), checkDirection(m.GetTransportSocket(), "Downstream", "cluster"))
+	case *corev3.CidrRange:
+		return checkRange(m)
 	case backOff:
 		return checkBackOff(m)
 	case *routev3.RouteConfiguration:

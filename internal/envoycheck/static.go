@@ -76,12 +76,12 @@ func newBootstrap() (*bootstrapv3.Bootstrap, error) {
 // omission selects extensions that the binary cannot load for a reason that does not apply to the proxy.
 type omission struct {
 	extensionType protoreflect.FullName
-	file          string // a path in the pod
+	podInput      string // a path in the pod, or a Lua function that reads from the pod
 }
 
 func (o omission) selects(config *anypb.Any) bool {
-	if o.file != "" {
-		return bytes.Contains(config.GetValue(), []byte(o.file))
+	if o.podInput != "" {
+		return bytes.Contains(config.GetValue(), []byte(o.podInput))
 	}
 	return extensionType(config) == o.extensionType
 }
