@@ -98,7 +98,7 @@ func (c *completer) inject(pod *corev1.Pod, workload, revision string) {
 	}
 	i := slices.IndexFunc(pod.Spec.Containers, func(k corev1.Container) bool { return k.Name == proxyContainer })
 	if i < 0 {
-		pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: proxyContainer})
+		pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: proxyContainer, Resources: nativeResources(&pod.Spec)})
 		i = len(pod.Spec.Containers) - 1
 	}
 	k := &pod.Spec.Containers[i]

@@ -43,6 +43,16 @@ func injectorLimits(r *load.Result) map[string]corev1.ResourceList {
 	return out
 }
 
+// nativeResources returns the resources of an istio-proxy init container, with which a pod can customize a native sidecar.
+func nativeResources(pod *corev1.PodSpec) corev1.ResourceRequirements {
+	for i := range pod.InitContainers {
+		if pod.InitContainers[i].Name == proxyContainer {
+			return pod.InitContainers[i].Resources
+		}
+	}
+	return corev1.ResourceRequirements{}
+}
+
 // setSidecarLimits follows the "resources" block of Istio's injection-template.yaml: one annotation replaces all defaults.
 func (c *completer) setSidecarLimits(pod *metav1.ObjectMeta, proxy *corev1.Container, revision string) {
 	const prefix = "sidecar.istio.io/proxy"
@@ -53,7 +63,7 @@ func (c *completer) setSidecarLimits(pod *metav1.ObjectMeta, proxy *corev1.Conta
 		return
 	}
 	for name, annotation := range map[corev1.ResourceName]string{corev1.ResourceCPU: "CPULimit", corev1.ResourceMemory: "MemoryLimit"} {
-		if limit, err := resource.ParseQuantity(pod.Annotations[prefix+annotation]); err == nil { // lint reports an invalid one
+		if limit, err := resource.ParseQuantity(pod.Annotations[prefix+annotation]); err == nil && limit.Sign() >= 0 { // lint reports an invalid one
 			setLimit(proxy, name, limit)
 		}
 	}

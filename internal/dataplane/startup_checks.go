@@ -42,7 +42,7 @@ func (n *Network) checkInjection(pod *Pod) *StartupProblem {
 	key := injectionKey{pod.view, reflect.ValueOf(pod.Annotations).Pointer()}
 	rejection, known := n.startup.rejections[key]
 	if !known {
-		rejection = cmp.Or(injector.Check(pod.view, pod.Annotations), injector.RequestAboveLimit(pod.Annotations))
+		rejection = cmp.Or(injector.Check(pod.view, pod.Annotations), injector.InvalidResources(pod.Annotations))
 		n.startup.rejections[key] = rejection
 	}
 	if rejection == nil {

@@ -69,13 +69,18 @@ func Check(view *mesh.View, annotations map[string]string) *Rejection {
 	return nil
 }
 
-// RequestAboveLimit returns an annotation that requests more for the proxy than another one allows, or nil.
+// InvalidResources returns an annotation that is negative, or requests more for the proxy than another one allows, or nil.
 // The injector accepts such a pod, and the API server then rejects it.
-func RequestAboveLimit(annotations map[string]string) *Rejection {
+func InvalidResources(annotations map[string]string) *Rejection {
 	for _, name := range []string{"sidecar.istio.io/proxyCPU", "sidecar.istio.io/proxyMemory"} {
 		request, requestErr := resource.ParseQuantity(annotations[name])
 		limit, limitErr := resource.ParseQuantity(annotations[name+"Limit"])
-		if requestErr == nil && limitErr == nil && request.Cmp(limit) > 0 {
+		switch {
+		case request.Sign() < 0:
+			return &Rejection{name, "the proxy's request of " + annotations[name] + " is negative", "the API server"}
+		case limit.Sign() < 0:
+			return &Rejection{name + "Limit", "the proxy's limit of " + annotations[name+"Limit"] + " is negative", "the API server"}
+		case requestErr == nil && limitErr == nil && request.Cmp(limit) > 0:
 			problem := fmt.Sprintf("the proxy's request of %s exceeds its limit of %s", annotations[name], annotations[name+"Limit"])
 			return &Rejection{name, problem, "the API server"}
 		}

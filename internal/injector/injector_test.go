@@ -49,13 +49,13 @@ func FuzzCheck(f *testing.F) {
 }
 
 // Kubernetes requires that a request is less than or equal to its limit.
-func TestRequestAboveLimit(t *testing.T) {
+func TestInvalidResources(t *testing.T) {
 	for _, test := range []struct {
 		request, limit string
 		rejected       bool
-	}{{"256Mi", "128Mi", true}, {"1Gi", "1024Mi", false}, {"1Gi", "1G", true}, {"256Mi", "", false}} {
+	}{{"256Mi", "128Mi", true}, {"1Gi", "1024Mi", false}, {"1Gi", "1G", true}, {"256Mi", "", false}, {"", "-1Gi", true}, {"-1", "", true}} {
 		annotations := map[string]string{"sidecar.istio.io/proxyMemory": test.request, "sidecar.istio.io/proxyMemoryLimit": test.limit}
-		if got := RequestAboveLimit(annotations); (got != nil) != test.rejected {
+		if got := InvalidResources(annotations); (got != nil) != test.rejected {
 			t.Errorf("request %s, limit %s: got %v", test.request, test.limit, got)
 		}
 	}

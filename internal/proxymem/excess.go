@@ -50,7 +50,7 @@ func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
 	case s.Limit <= wrongUnit:
 		e.Cause = fmt.Sprintf("Envoy needs at least %s, but %s limits it to %s", need, source, textui.Count(int(s.Limit), "byte", "bytes"))
 		e.Fix = "Write mebibytes with the suffix Mi, as in 512Mi. Kubernetes reads 512 as bytes, and 512m as thousandths of a byte"
-	case byWorkers:
+	case byWorkers && StartBytes(c, Settings{Workers: assumedWorkers, Stats: s.Stats}) <= s.Limit:
 		e.Fix += `, or use fewer workers with the pod annotation proxy.istio.io/config: "concurrency: 2"`
 	case p.Kind == mesh.SidecarProxy && least.StartBytes > 2*StartBytes(&Counts{Process: 1}, s):
 		e.Fix += ", or import fewer hosts with a Sidecar (kubectl mesh-audit suggest)"
