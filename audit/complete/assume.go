@@ -90,13 +90,17 @@ func Unsaid(inputs ...*load.Result) []string {
 			if ns, ok := o.Obj.(*corev1.Namespace); ok {
 				said[ns.Name] = true
 			}
+			if p, ok := o.Obj.(*corev1.Pod); ok && p.Status.Phase != "" {
+				said[p.Namespace] = true
+				continue
+			}
 			t := podTemplate(o.Obj)
 			if t == nil {
 				continue
 			}
 			namespace := o.Obj.(metav1.Object).GetNamespace()
 			out[namespace] = out[namespace] || !isGateway(t.Annotations) && t.Labels[labelInject] != "false"
-			if p, ok := o.Obj.(*corev1.Pod); optsIn(t) || ok && p.Status.Phase != "" {
+			if optsIn(t) {
 				said[namespace] = true
 			}
 		}

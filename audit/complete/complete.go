@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
@@ -147,7 +148,10 @@ func (c *completer) index() {
 
 func sortItems[T metav1.Object](items []item[T]) {
 	slices.SortStableFunc(items, func(x, y item[T]) int {
-		return cmp.Or(cmp.Compare(x.obj.GetNamespace(), y.obj.GetNamespace()), cmp.Compare(x.obj.GetName(), y.obj.GetName()))
+		if order := strings.Compare(x.obj.GetNamespace(), y.obj.GetNamespace()); order != 0 {
+			return order
+		}
+		return strings.Compare(x.obj.GetName(), y.obj.GetName())
 	})
 }
 

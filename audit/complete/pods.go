@@ -95,7 +95,7 @@ func (c *completer) pods() {
 	for _, ip := range c.assigned.pods {
 		ips.use(ip)
 	}
-	names := map[target]bool{}
+	names := make(map[target]bool, len(c.podItems))
 	for _, p := range c.podItems {
 		names[target{"Pod", p.obj.Namespace, p.obj.Name}] = true
 		ips.use(p.obj.Status.PodIP)

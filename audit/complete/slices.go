@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -19,7 +20,7 @@ import (
 func (c *completer) endpointSlices() {
 	c.mirrorEndpoints()
 	sortItems(c.podItems)
-	pods := indexPods(c.podItems, c.selectorKeys(nil))
+	pods := sync.OnceValue(func() *podIndex { return indexPods(c.podItems, c.selectorKeys(nil)) }) // an export has all its slices
 	for _, s := range c.services {
 		spec := &s.obj.Spec
 		if len(spec.Selector) == 0 || spec.Type == corev1.ServiceTypeExternalName || c.sliced[target{"Service", s.obj.Namespace, s.obj.Name}] {
@@ -28,7 +29,7 @@ func (c *completer) endpointSlices() {
 		if c.around.Sliced != nil && c.around.Sliced(s.obj.Namespace, s.obj.Name) {
 			continue
 		}
-		candidates := pods.candidates(s.obj.Namespace, spec.Selector)
+		candidates := pods().candidates(s.obj.Namespace, spec.Selector)
 		if len(c.standbyPods) > 0 {
 			candidates = slices.DeleteFunc(slices.Clone(candidates), func(pod *corev1.Pod) bool { return !c.serves(s.obj, pod) })
 		}

@@ -31,6 +31,9 @@ func (r *Result) dropDuplicates() {
 		ids[i] = identity{o.Obj.GetObjectKind().GroupVersionKind().GroupKind(), m.GetNamespace(), m.GetName()}
 		last[ids[i]] = i
 	}
+	if len(last) == len(r.Objects) {
+		return
+	}
 	compatible := map[int]bool{}
 	for i, o := range slices.Backward(r.Objects) {
 		if earlier, ok := o.Obj.(*corev1.Namespace); ok && last[ids[i]] != i {

@@ -1,8 +1,8 @@
 package load
 
 import (
-	"encoding/json"
 	"reflect"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -13,7 +13,7 @@ import (
 // the names, and what is read of each. nil: all of it.
 type fields struct {
 	read  map[string]*fields
-	known map[string]bool // the names of all fields that the type has
+	known map[string][]int // all fields that the type has, as arguments for reflect.Value.FieldByIndex
 }
 
 // field tells what is read of a field, and whether any of it is; unknown: the
@@ -23,26 +23,26 @@ func (f *fields) field(name string) (of *fields, read, unknown bool) {
 		return nil, true, false
 	}
 	of, read = f.read[name]
-	return of, read, !f.known[name]
+	return of, read, f.known[name] == nil
 }
 
 // fieldsOf are some fields of the struct T.
 func fieldsOf[T any](read map[string]*fields) *fields {
-	f := &fields{read: read, known: map[string]bool{}}
-	addNames(f.known, reflect.TypeFor[T]())
+	f := &fields{read: read, known: map[string][]int{}}
+	addNames(f.known, reflect.TypeFor[T](), nil)
 	return f
 }
 
 // addNames adds the names of a struct's fields in JSON.
-func addNames(to map[string]bool, t reflect.Type) {
+func addNames(to map[string][]int, t reflect.Type, parent []int) {
 	for i := range t.NumField() {
-		field := t.Field(i)
+		field, index := t.Field(i), append(slices.Clip(parent), i)
 		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if name == "" && (field.Anonymous || strings.Contains(options, "inline")) {
-			addNames(to, field.Type)
+			addNames(to, field.Type, index)
 			continue
 		}
-		to[name] = true
+		to[name] = index
 	}
 }
 
@@ -69,8 +69,8 @@ var container = fieldsOf[corev1.Container](map[string]*fields{
 	"securityContext": fieldsOf[corev1.SecurityContext](map[string]*fields{"runAsUser": nil, "runAsGroup": nil}),
 })
 
-// json is the item as JSON, with what is read of it: nil is all. It is a problem if
-// not all that is passed over is known to be harmless.
+// json returns the item as JSON. From YAML, it converts only the given fields, or all if read is nil.
+// It is a problem if an omitted field is not known to be harmless.
 func (it *item) json(read *fields) ([]byte, *problem) {
 	if it.raw == nil {
 		e := encoder{buf: make([]byte, 0, 2048)}
@@ -78,13 +78,7 @@ func (it *item) json(read *fields) ([]byte, *problem) {
 		it.warnings = e.warnings
 		return e.buf, p
 	}
-	if read == nil {
-		return it.raw, nil
-	}
-	if text, ok := appendOnly(make([]byte, 0, len(it.raw)), it.raw, read); ok && json.Valid(it.raw) {
-		return text, nil
-	}
-	return nil, problemf(0, "internal error: mesh-audit could not decode the complete resource. Please report this as a bug")
+	return it.raw, nil
 }
 
 // appendOnly appends what is read of a JSON value to buf, unless it has a key

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"runtime"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -196,6 +197,11 @@ func (p *parser) finish() (*Result, error) {
 	}
 	r := &p.result
 	r.Ignored = map[string]int{}
+	objects := 0
+	for _, d := range p.parsed {
+		objects += len(d.objects)
+	}
+	r.Objects = slices.Grow(r.Objects, objects)
 	for _, d := range p.parsed {
 		r.Objects = append(r.Objects, d.objects...)
 		r.Unmodelled = append(r.Unmodelled, d.unmodelled...)

@@ -73,17 +73,19 @@ func jsonHead(it *item) (h head, p *problem) {
 // keySet tells keys that occur twice; most objects have so few that a list is
 // faster than a map.
 type keySet struct {
-	few  [][]byte
-	many map[string]bool
+	few   [16][]byte
+	count int // of few
+	many  map[string]bool
 }
 
 // add reports false for a key that was added before.
 func (s *keySet) add(key []byte) bool {
-	if s.many == nil && len(s.few) < 16 {
-		if slices.ContainsFunc(s.few, func(k []byte) bool { return bytes.Equal(k, key) }) {
+	if s.count < len(s.few) {
+		if slices.ContainsFunc(s.few[:s.count], func(k []byte) bool { return bytes.Equal(k, key) }) {
 			return false
 		}
-		s.few = append(s.few, key)
+		s.few[s.count] = key
+		s.count++
 		return true
 	}
 	if s.many == nil {

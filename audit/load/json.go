@@ -2,7 +2,9 @@ package load
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
+	"math/bits"
 
 	yaml "go.yaml.in/yaml/v3"
 )
@@ -12,6 +14,10 @@ import (
 func jsonEnd(b []byte, i int) int {
 	depth := 0
 	for i < len(b) {
+		if depth > 0 && !structural[b[i]] {
+			i++
+			continue
+		}
 		switch c := b[i]; c {
 		case '"':
 			end := stringEnd(b, i)
@@ -27,11 +33,7 @@ func jsonEnd(b []byte, i int) int {
 			depth--
 			i++
 		case ',', ':', ' ', '\t', '\r', '\n':
-			if depth == 0 {
-				return -1
-			}
-			i++
-			continue
+			return -1
 		default:
 			for i < len(b) && !endsScalar(b[i]) {
 				i++
@@ -47,6 +49,8 @@ func jsonEnd(b []byte, i int) int {
 	return -1
 }
 
+var structural = [256]bool{'"': true, '{': true, '[': true, '}': true, ']': true}
+
 func endsScalar(c byte) bool {
 	switch c {
 	case ',', ':', '{', '}', '[', ']', '"', ' ', '\t', '\r', '\n':
@@ -57,11 +61,22 @@ func endsScalar(c byte) bool {
 
 // stringEnd returns the index after the string that starts at i, or -1.
 func stringEnd(b []byte, i int) int {
+	const ones, highBits = 0x0101010101010101, 0x8080808080808080
 	for i++; i < len(b); i++ {
-		switch b[i] {
-		case '\\':
+		for i+8 <= len(b) { // skips to the next quote or backslash, eight bytes at a time
+			word := binary.LittleEndian.Uint64(b[i:])
+			quotes, backslashes := word^'"'*ones, word^'\\'*ones
+			if found := ((quotes-ones)&^quotes | (backslashes-ones)&^backslashes) & highBits; found != 0 {
+				i += bits.TrailingZeros64(found) / 8
+				break
+			}
+			i += 8
+		}
+		switch {
+		case i == len(b):
+		case b[i] == '\\':
 			i++
-		case '"':
+		case b[i] == '"':
 			return i + 1
 		}
 	}

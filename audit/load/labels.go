@@ -25,11 +25,16 @@ func plainLabels(labels map[string]string) bool {
 
 func plainDomain(domain string) bool {
 	for part := range strings.SplitSeq(domain, ".") {
-		if !plainWord(part, func(c byte) bool { return c == '-' }) || part != strings.ToLower(part) {
+		if !plainLabel(part) {
 			return false
 		}
 	}
 	return true
+}
+
+// plainLabel reports whether a name is a DNS label (RFC 1123).
+func plainLabel(name string) bool {
+	return plainWord(name, func(c byte) bool { return c == '-' }) && name == strings.ToLower(name)
 }
 
 func isLabelPunctuation(c byte) bool { return c == '-' || c == '_' || c == '.' }

@@ -2,7 +2,9 @@ package load
 
 import (
 	"bytes"
+	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,91 +17,190 @@ import (
 // more than what is read of it. It reports false for any other Pod, which
 // completion would start and needs all of, and where anything is wrong.
 func decodeRunning(it *item, pod *corev1.Pod, last *replicaTemplate) bool {
-	raw, p := it.json(runningPod)
-	if p != nil || len(it.warnings) > 0 {
+	raw := it.raw
+	if raw == nil {
+		var p *problem
+		if raw, p = it.json(runningPod); p != nil || len(it.warnings) > 0 {
+			return false
+		}
+	}
+	if !last.update(raw) || last.pod.Status.Phase == "" {
 		return false
 	}
-	if !last.decode(raw, pod) || pod.Status.Phase == "" {
-		*pod = corev1.Pod{}
-		return false
-	}
-	pod.Status.Conditions = slices.DeleteFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type != corev1.PodReady })
-	return true
-}
-
-// slim is the containers in no more memory than they need: arguments and
-// variables are read only of the proxy and of init containers.
-func slim(list []corev1.Container, proxy *corev1.Container) []corev1.Container {
-	for i := range list {
-		if c := &list[i]; c != proxy {
+	*pod = last.pod
+	pod.Labels, pod.Annotations, pod.OwnerReferences = maps.Clone(pod.Labels), maps.Clone(pod.Annotations), slices.Clone(pod.OwnerReferences)
+	pod.Spec.Containers, pod.Spec.InitContainers = slices.Clone(pod.Spec.Containers), slices.Clone(pod.Spec.InitContainers)
+	pod.Status.PodIPs = slices.Clone(pod.Status.PodIPs)
+	pod.Status.Conditions = slices.DeleteFunc(slices.Clone(pod.Status.Conditions), func(c corev1.PodCondition) bool { return c.Type != corev1.PodReady })
+	proxy, _ := snapshot.FindProxyContainer(&pod.Spec)
+	for i := range pod.Spec.Containers { // arguments and variables are read only of the proxy and of init containers
+		if c := &pod.Spec.Containers[i]; c != proxy {
 			c.Command, c.Args, c.Env, c.Resources.Limits = nil, nil, nil, nil
 		}
 	}
-	return slices.Clone(list)
+	return true
 }
 
-// replicaTemplate is the part of the previous Pod that its replicas have in common. It makes up most of a Pod, and lists are
-// sorted by name, so it is decoded about once for each workload.
+// replicaTemplate holds the previous Pod with its text. Lists are sorted by name, so the next Pod is usually a replica, and only
+// the few fields whose text differs have to be checked and decoded.
 type replicaTemplate struct {
-	text []byte
-	pod  corev1.Pod
-
-	own, shared []byte // buffers for split
+	pod     corev1.Pod
+	members []knownMember
+	buffer  []byte
 }
 
-// decode fills a Pod from JSON that has only the fields of runningPod. It reports false if anything is wrong.
-func (t *replicaTemplate) decode(raw []byte, pod *corev1.Pod) bool {
-	strictly := func(text []byte, into *corev1.Pod) bool {
-		strict, err := kjson.UnmarshalStrict(text, into)
-		return err == nil && len(strict) == 0
+// knownMember is a member of the previous Pod, or of its metadata, spec or status.
+type knownMember struct {
+	key    string
+	text   []byte        // the value, as it was written
+	read   []byte        // the part of text that was decoded, if it is only a part
+	of     *fields       // that are read of it
+	target reflect.Value // not valid if the member is not read
+
+	members []knownMember // of the metadata, spec and status
+}
+
+// update decodes the fields of runningPod into t.pod. It reports false if the text is not valid, or has an unknown or repeated field.
+func (t *replicaTemplate) update(raw []byte) bool {
+	decode := func() bool {
+		return t.object(raw, 0, reflect.ValueOf(&t.pod).Elem(), runningPod, &t.members) == len(raw)
 	}
-	if !t.split(raw) {
+	if t.members != nil && decode() {
+		return true
+	}
+	t.pod, t.members = corev1.Pod{}, nil
+	if !decode() {
+		t.members = nil
+	}
+	return t.members != nil
+}
+
+// object decodes the JSON object at i, and returns the index after it, or -1. If there are known members, it must have the same keys.
+func (t *replicaTemplate) object(b []byte, i int, into reflect.Value, read *fields, known *[]knownMember) int {
+	if i >= len(b) || b[i] != '{' {
+		return -1
+	}
+	first := *known == nil
+	for n := 0; ; n++ {
+		key, start := memberKey(b, skipSpace(b, i+1))
+		if start < 0 {
+			return -1
+		}
+		if first && !addMember(known, string(key), into, read) || n >= len(*known) || (*known)[n].key != string(key) {
+			return -1
+		}
+		if m := &(*known)[n]; read == runningPod && m.of != nil {
+			i = t.object(b, start, m.target, m.of, &m.members)
+		} else {
+			i = t.value(b, start, m)
+		}
+		if i < 0 {
+			return -1
+		}
+		switch i = skipSpace(b, i); {
+		case i < len(b) && b[i] == '}' && n+1 == len(*known):
+			return i + 1
+		case i == len(b) || b[i] != ',':
+			return -1
+		}
+	}
+}
+
+// memberKey returns the key at i and the index of its value, or -1.
+func memberKey(b []byte, i int) (key []byte, value int) {
+	if i >= len(b) || b[i] != '"' {
+		return nil, -1
+	}
+	end := stringEnd(b, i)
+	if end < 0 {
+		return nil, -1
+	}
+	key, ok := unquote(b[i:end])
+	if end = skipSpace(b, end); !ok || end >= len(b) || b[end] != ':' {
+		return nil, -1
+	}
+	return key, skipSpace(b, end+1)
+}
+
+// addMember reports false for an unknown or repeated key.
+func addMember(known *[]knownMember, key string, parent reflect.Value, read *fields) bool {
+	of, isRead, unknown := read.field(key)
+	if unknown || slices.ContainsFunc(*known, func(m knownMember) bool { return m.key == key }) {
 		return false
 	}
-	if !bytes.Equal(t.shared, t.text) {
-		if t.text, t.pod = t.text[:0], (corev1.Pod{}); !strictly(t.shared, &t.pod) {
-			return false
-		}
-		proxy, _ := snapshot.FindProxyContainer(&t.pod.Spec)
-		t.pod.Spec.Containers = slim(t.pod.Spec.Containers, proxy)
-		t.text = append(t.text, t.shared...)
+	m := knownMember{key: key, of: of}
+	if isRead {
+		m.target = parent.FieldByIndex(read.known[key])
 	}
-	pod.Labels, pod.Annotations = maps.Clone(t.pod.Labels), maps.Clone(t.pod.Annotations)
-	pod.OwnerReferences = slices.Clone(t.pod.OwnerReferences)
-	pod.Spec.Containers, pod.Spec.InitContainers = slices.Clone(t.pod.Spec.Containers), slices.Clone(t.pod.Spec.InitContainers)
-	return strictly(t.own, pod)
+	*known = append(*known, m)
+	return true
 }
 
-// split divides a Pod into two JSON objects: the fields that replicas share, and the others.
-func (t *replicaTemplate) split(raw []byte) bool {
-	add := func(to, text []byte) []byte {
-		if to[len(to)-1] != '{' {
-			to = append(to, ',')
-		}
-		return append(to, text...)
+// value decodes the value at i unless the member already has it. It returns the index after the value, or -1.
+func (t *replicaTemplate) value(b []byte, i int, m *knownMember) int {
+	if end := i + len(m.text); m.text != nil && end < len(b) && bytes.Equal(b[i:end], m.text) && endsScalar(b[end]) {
+		return end
 	}
-	t.own, t.shared = append(t.own[:0], '{'), append(t.shared[:0], '{')
-	ok := true
-	bad := eachMember(raw, func(top member) bool {
-		value := raw[top.start:top.end]
-		if key := string(top.key); key != "metadata" && key != "spec" || value[0] != '{' {
-			t.own = add(t.own, raw[top.keyAt:top.end])
-			return true
+	end := jsonEnd(b, i)
+	if end < 0 {
+		return -1
+	}
+	text := b[i:end]
+	if m.text = text; (!m.target.IsValid() || m.of != nil) && !json.Valid(text) {
+		return -1
+	}
+	if !m.target.IsValid() {
+		return end
+	}
+	if m.of != nil { // replicas often differ only in fields that are not read, such as the names of their volumes
+		var ok bool
+		if t.buffer, ok = appendOnly(t.buffer[:0], text, m.of); !ok {
+			return -1
 		}
-		opening := raw[top.keyAt : top.start+1]
-		t.own, t.shared = add(t.own, opening), add(t.shared, opening)
-		ok = eachMember(value, func(m member) bool {
-			switch string(m.key) {
-			case "labels", "annotations", "ownerReferences", "containers", "initContainers":
-				t.shared = add(t.shared, value[m.keyAt:m.end])
-			default:
-				t.own = add(t.own, value[m.keyAt:m.end])
-			}
-			return true
-		}) < 0
-		t.own, t.shared = append(t.own, '}'), append(t.shared, '}')
-		return ok
-	})
-	t.own, t.shared = append(t.own, '}'), append(t.shared, '}')
-	return ok && bad < 0
+		if bytes.Equal(t.buffer, m.read) {
+			return end
+		}
+		m.read = append(m.read[:0], t.buffer...)
+		text = m.read
+	}
+	if m.target.Kind() == reflect.String && text[0] == '"' {
+		s, ok := unquote(text)
+		if m.target.SetString(string(s)); !ok {
+			return -1
+		}
+		return end
+	}
+	if ips, ok := m.target.Addr().Interface().(*[]corev1.PodIP); ok { // differs for every Pod
+		if ip := singleIP(text); ip != nil {
+			*ips = []corev1.PodIP{{IP: string(ip)}}
+			return end
+		}
+	}
+	m.target.SetZero() // earlier Pods keep the old value
+	if strict, err := kjson.UnmarshalStrict(text, m.target.Addr().Interface()); err != nil || len(strict) > 0 {
+		return -1
+	}
+	return end
+}
+
+// singleIP returns the address in [{"ip": "10.0.0.1"}], or nil for a list of another form.
+func singleIP(text []byte) (ip []byte) {
+	i := 0
+	for _, token := range []string{"[", "{", `"ip"`, ":", "", "}", "]"} {
+		if i = skipSpace(text, i); !bytes.HasPrefix(text[i:], []byte(token)) || i == len(text) {
+			return nil
+		}
+		if i += len(token); token != "" {
+			continue
+		}
+		end, ok := stringEnd(text, i), false
+		if text[i] != '"' || end < 0 {
+			return nil
+		}
+		if ip, ok = unquote(text[i:end]); !ok {
+			return nil
+		}
+		i = end
+	}
+	return ip
 }

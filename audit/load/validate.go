@@ -111,10 +111,12 @@ func validateMeta(obj runtime.Object, m metav1.Object) *problem {
 	case *corev1.Service:
 		check = validation.IsDNS1123Label // Kubernetes before 1.34 also wants a letter first
 	}
-	if errs := check(m.GetName()); len(errs) > 0 {
-		return problemf(0, "metadata.name %q: %s", m.GetName(), errs[0])
+	if name := m.GetName(); !plainLabel(name) {
+		if errs := check(name); len(errs) > 0 {
+			return problemf(0, "metadata.name %q: %s", name, errs[0])
+		}
 	}
-	if ns := m.GetNamespace(); ns != "" {
+	if ns := m.GetNamespace(); ns != "" && !plainLabel(ns) {
 		if errs := validation.IsDNS1123Label(ns); len(errs) > 0 {
 			return problemf(0, "metadata.namespace %q: %s", ns, errs[0])
 		}
@@ -285,6 +287,9 @@ func validatePod(o *corev1.Pod) *problem {
 				return problemf(0, "%s[%d].name is missing", list.field, i)
 			}
 			for j, p := range c.Ports {
+				if portRange(p.ContainerPort, "") == nil && protocol(p.Protocol, "") == nil {
+					continue
+				}
 				field := fmt.Sprintf("%s[%d].ports[%d]", list.field, i, j)
 				if e := portRange(p.ContainerPort, field+".containerPort"); e != nil {
 					return e

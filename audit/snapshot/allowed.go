@@ -106,7 +106,7 @@ var variableReference = regexp.MustCompile(`\$\(([-._a-zA-Z][-._a-zA-Z0-9]*)\)`)
 func agentEnvironment(env []corev1.EnvVar) []corev1.EnvVar {
 	wanted := map[string]bool{}
 	keep := func(name string) bool {
-		return agentVariables[name] || wanted[name] || strings.HasPrefix(name, "ISTIO_META_") || strings.HasPrefix(name, "ISTIO_METAJSON_")
+		return strings.HasPrefix(name, "ISTIO_META_") || strings.HasPrefix(name, "ISTIO_METAJSON_") || agentVariables[name] || wanted[name]
 	}
 	n := 0
 	for i := len(env) - 1; i >= 0; i-- { // a reference is to a variable before it

@@ -35,6 +35,7 @@ func (b *Builder) addSlice(o *discoveryv1.EndpointSlice, src result.Source) {
 		}
 		s.Ports = append(s.Ports, port)
 	}
+	s.Endpoints = slices.Grow(s.Endpoints, len(o.Endpoints))
 	for i := range o.Endpoints {
 		s.Endpoints = append(s.Endpoints, b.sliceEndpoint(&o.Endpoints[i]))
 	}

@@ -16,6 +16,11 @@ type interner struct {
 	startups map[string]*PodStartup
 	checks   map[string]*PodChecks
 	limits   map[ProxyLimits]*ProxyLimits
+
+	// The values of the previous object, which is usually a replica of the next.
+	lastLabels, lastAnnotations map[string]string
+	lastStartup                 *PodStartup
+	lastChecks                  *PodChecks
 }
 
 func newInterner() interner {
@@ -50,16 +55,36 @@ func (in *interner) config(text string) string {
 
 // labels returns a map equal to m that must not be changed; nil if m is empty.
 func (in *interner) labels(m map[string]string) map[string]string {
-	return in.annotations(m, func(string) bool { return true })
+	return in.set(m, func(string) bool { return true }, &in.lastLabels)
 }
 
 // annotations is labels for the keys that keep lets through.
 func (in *interner) annotations(m map[string]string, keep func(string) bool) map[string]string {
-	keys := slices.Sorted(maps.Keys(m))
-	keys = slices.DeleteFunc(keys, func(k string) bool { return !keep(k) })
-	if len(keys) == 0 {
+	return in.set(m, keep, &in.lastAnnotations)
+}
+
+func (in *interner) set(m map[string]string, keep func(string) bool, last *map[string]string) map[string]string {
+	kept, same := 0, true
+	for k, v := range m {
+		if keep(k) {
+			known, found := (*last)[k]
+			kept, same = kept+1, same && found && known == v && k != proxyConfigAnnotation
+		}
+	}
+	if kept == 0 {
 		return nil
 	}
+	if !same || kept != len(*last) {
+		*last = in.lookUp(m, keep)
+	}
+	return *last
+}
+
+const proxyConfigAnnotation = "proxy.istio.io/config"
+
+func (in *interner) lookUp(m map[string]string, keep func(string) bool) map[string]string {
+	keys := slices.Sorted(maps.Keys(m))
+	keys = slices.DeleteFunc(keys, func(k string) bool { return !keep(k) })
 	var text strings.Builder
 	for _, k := range keys {
 		text.WriteString(k)
@@ -73,7 +98,7 @@ func (in *interner) annotations(m map[string]string, keep func(string) bool) map
 	set := make(map[string]string, len(keys))
 	for _, k := range keys {
 		v := m[k]
-		if k == "proxy.istio.io/config" {
+		if k == proxyConfigAnnotation {
 			v = in.config(v)
 		}
 		set[in.string(k)] = in.string(v)

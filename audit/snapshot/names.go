@@ -11,7 +11,7 @@ import (
 // another one, two that change places, or a hyphen. Names that differ so on purpose are others:
 // team-a and team-b, db1 and db2, api and app.
 func Nearly(a, b string) bool {
-	if strings.ReplaceAll(a, "-", "") == strings.ReplaceAll(b, "-", "") {
+	if len(a)-strings.Count(a, "-") == len(b)-strings.Count(b, "-") && strings.ReplaceAll(a, "-", "") == strings.ReplaceAll(b, "-", "") {
 		return true
 	}
 	start, end := 0, 0 // how much they have in common

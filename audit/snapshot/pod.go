@@ -34,7 +34,7 @@ func (b *Builder) addPod(o *corev1.Pod, src result.Source) {
 	p.Ready = podReady(&o.Status)
 	p.Terminating = o.DeletionTimestamp != nil
 	p.Assumed = o.Annotations[AssumedAnnotation] == "true"
-	b.snap.Pods = append(b.snap.Pods, p)
+	b.snap.Pods = appendDoubling(b.snap.Pods, p)
 }
 
 // podOf keeps what the model reads of a pod, or of a template of pods, before it runs.
@@ -154,6 +154,7 @@ func (b *Builder) proxyOf(spec *corev1.PodSpec) *ProxyContainer {
 		return nil
 	}
 	p := &ProxyContainer{Image: b.intern.string(c.Image), Native: native, Env: b.env(append(agentEnvironment(c.Env), ztunnelAddresses(c)...))}
+	p.Args = slices.Grow(p.Args, len(c.Args))
 	for _, a := range c.Args {
 		p.Args = append(p.Args, b.intern.string(a))
 	}

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
 )
 
 // PodStartup has the uncommon pod settings that can keep a pod in the mesh from starting or from using its proxy.
@@ -48,18 +49,29 @@ func (b *Builder) addStartup(p *Pod, m *metav1.ObjectMeta, spec *corev1.PodSpec)
 	checks := PodChecks{Probes: probesOf(spec), Scrape: scrapeOf(m.Annotations)}
 	startup := PodStartup{NodeDNS: nodeDNS(spec, p.Proxy != nil), InitCalls: initCalls(spec)}
 	if i := slices.IndexFunc(spec.Containers, isApplication); i >= 0 {
-		startup.ProxyUser = proxyUser(spec, &spec.Containers[i], fmt.Sprintf("containers[%d]", i))
+		startup.ProxyUser = proxyUser(spec, &spec.Containers[i], "containers["+strconv.Itoa(i)+"]")
 	}
 	rewrite, err := strconv.ParseBool(m.Annotations["sidecar.istio.io/rewriteAppHTTPProbers"])
 	if err == nil && !rewrite || m.Annotations["sidecar.istio.io/status"] != "" {
 		startup.DirectProbes = checks.Probes
 	}
 	if startup.ProxyUser+startup.NodeDNS != "" || len(startup.InitCalls)+len(startup.DirectProbes) > 0 {
-		p.Startup = share(b.intern.startups, fmt.Sprintf("%#v", startup), &startup)
+		if !startup.equal(b.intern.lastStartup) {
+			b.intern.lastStartup = share(b.intern.startups, fmt.Sprintf("%#v", startup), new(startup))
+		}
+		p.Startup = b.intern.lastStartup
 	}
 	if len(checks.Probes) > 0 || checks.Scrape != nil {
-		p.Checks = share(b.intern.checks, fmt.Sprint(checks.Probes, checks.Scrape), &checks)
+		if last := b.intern.lastChecks; last == nil || !slices.Equal(last.Probes, checks.Probes) || !ptr.Equal(last.Scrape, checks.Scrape) {
+			b.intern.lastChecks = share(b.intern.checks, fmt.Sprint(checks.Probes, checks.Scrape), new(checks))
+		}
+		p.Checks = b.intern.lastChecks
 	}
+}
+
+func (s *PodStartup) equal(other *PodStartup) bool {
+	return other != nil && s.ProxyUser == other.ProxyUser && s.NodeDNS == other.NodeDNS &&
+		slices.Equal(s.InitCalls, other.InitCalls) && slices.Equal(s.DirectProbes, other.DirectProbes)
 }
 
 // share returns the first value that was stored under a key, so that replicas use one copy.
@@ -122,7 +134,7 @@ func probesOf(spec *corev1.PodSpec) (probes []Probe) {
 				continue
 			}
 			if probe := probeOf(c, written); probe.Port != 0 && probe.Port != proxyStatus && !strings.HasPrefix(probe.Path, rewrittenProbe) {
-				probe.Field = fmt.Sprintf("containers[%d].%sProbe", i, [...]string{"startup", "readiness", "liveness"}[j])
+				probe.Field = "containers[" + strconv.Itoa(i) + "]." + [...]string{"startupProbe", "readinessProbe", "livenessProbe"}[j]
 				probes = append(probes, probe)
 			}
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"sort"
+	"strings"
 )
 
 // Tables lists the tables of objects, always in the same order. This is the one
@@ -54,7 +56,10 @@ func (m *Meta) Key() Key { return Key{m.Kind, m.Namespace, m.Name} }
 
 // Compare orders by namespace, name and kind.
 func (k Key) Compare(o Key) int {
-	return cmp.Or(cmp.Compare(k.Namespace, o.Namespace), cmp.Compare(k.Name, o.Name), cmp.Compare(k.Kind, o.Kind))
+	if k.Namespace != o.Namespace {
+		return cmp.Compare(k.Namespace, o.Namespace)
+	}
+	return cmp.Or(strings.Compare(k.Name, o.Name), strings.Compare(k.Kind, o.Kind))
 }
 
 func compareMeta(a, b *Meta) int { return a.Key().Compare(b.Key()) }
@@ -74,7 +79,7 @@ func tableOf[T any, P row[T]](list *[]T) Table { return table[T, P]{list} }
 
 // Find returns the row of an object in one list of a Snapshot; nil: it is not there.
 func Find[T any, P row[T]](list []T, k Key) *T {
-	i, found := slices.BinarySearchFunc(list, k, func(row T, k Key) int { return P(&row).meta().Key().Compare(k) })
+	i, found := sort.Find(len(list), func(i int) int { return k.Compare(P(&list[i]).meta().Key()) })
 	if !found {
 		return nil
 	}
@@ -181,7 +186,11 @@ func (t table[T, P]) settle() {
 }
 
 func (t table[T, P]) absorb(other Table) {
-	*t.list = append(*t.list, *other.(table[T, P]).list...)
+	if rows := *other.(table[T, P]).list; len(*t.list) == 0 && len(rows) > 0 {
+		*t.list = rows
+	} else {
+		*t.list = append(*t.list, rows...)
+	}
 }
 
 func (t table[T, P]) digest(d *digester) {
@@ -189,4 +198,12 @@ func (t table[T, P]) digest(d *digester) {
 		row := P(&(*t.list)[i])
 		d.row(row.meta(), row)
 	}
+}
+
+// appendDoubling is append for long lists of large rows, which append would copy five times on average.
+func appendDoubling[T any](list []T, row T) []T {
+	if len(list) == cap(list) {
+		list = slices.Grow(list, len(list))
+	}
+	return append(list, row)
 }

@@ -44,7 +44,11 @@ func Of(path string) Row {
 
 // rowKey removes the subscripts of a path. Init containers have the rows of containers.
 func rowKey(path string) string {
+	if !strings.Contains(path, "[") {
+		return strings.Replace(path, "pod.initContainers", "pod.containers", 1)
+	}
 	var key strings.Builder
+	key.Grow(len(path))
 	for rest := path; rest != ""; {
 		name, after, _ := strings.Cut(rest, "[")
 		key.WriteString(name)
