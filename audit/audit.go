@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -110,9 +111,13 @@ type run struct {
 
 	sameInbound  [][]*batch // of each view of a mesh that differs only in keepsInbound kinds; nil: none
 	sameClusters [][]*batch // the same for keepsClusters
+	sameRoutes   [][]*batch // the same for keepsRoutes
+
+	// listObjects fills in the audit's objects, or waits until that is done.
+	listObjects func() error
 }
 
-func newRun(m *mesh.Mesh, o Options, base *Computation) (*run, error) {
+func newRun(m *mesh.Mesh, o Options, base *Computation) *run {
 	r, snap := &run{o: o, mesh: m}, m.Snapshot
 	out := &result.Audit{
 		APIVersion: result.APIVersion, Kind: result.KindScopeReport,
@@ -120,21 +125,21 @@ func newRun(m *mesh.Mesh, o Options, base *Computation) (*run, error) {
 	}
 	out.Gaps = append(append(out.Gaps, snap.AllGaps()...), r.mesh.Gaps...)
 	out.Idle = r.mesh.Idle
-	var err error
-	if r.o.Brief = o.Brief && !o.Details; !r.o.Brief {
-		if base == nil {
+	r.o.Brief = o.Brief && !o.Details
+	r.assembly = &assembly{out: out, ledger: newLedger(o.Details), sizes: o.Sizes, excluded: map[string][]scope.Exclusion{}}
+	r.listObjects = sync.OnceValue(func() (err error) {
+		switch {
+		case o.Brief && !o.Details:
+		case base == nil:
 			out.Objects, err = snap.Objects(o.Details)
-		} else {
+		default:
 			out.Objects, err = snap.ObjectsSince(base.mesh.Snapshot, base.Audit.Objects, o.Details)
 		}
-		if err != nil {
-			return nil, err
+		if o.Details {
+			r.indexObjects()
 		}
-	}
-	r.assembly = &assembly{out: out, ledger: newLedger(o.Details), sizes: o.Sizes, excluded: map[string][]scope.Exclusion{}}
-	if o.Details {
-		r.indexObjects()
-	}
+		return err
+	})
 	r.chosen = make([][]*mesh.Proxy, len(r.mesh.Views))
 	for i, view := range r.mesh.Views {
 		for _, p := range view.Proxies {
@@ -144,7 +149,7 @@ func newRun(m *mesh.Mesh, o Options, base *Computation) (*run, error) {
 		}
 		r.total += len(r.chosen[i])
 	}
-	return r, nil
+	return r
 }
 
 func (r *run) progress(done int) {
@@ -154,7 +159,11 @@ func (r *run) progress(done int) {
 }
 
 // all computes all chosen proxies.
-func (r *run) all() *Computation {
+func (r *run) all() (*Computation, error) {
+	go func() {
+		defer func() { _ = recover() }() // the next call raises it again
+		_ = r.listObjects()
+	}()
 	c := &Computation{Audit: r.out, mesh: r.mesh, options: r.o}
 	done := 0
 	for i, view := range r.mesh.Views {
@@ -167,6 +176,9 @@ func (r *run) all() *Computation {
 		}
 		r.reuse(i, batches)
 		project(batches, func(n int) { r.progress(done + n) })
+		if err := r.listObjects(); err != nil {
+			return nil, err
+		}
 		first := len(r.out.Groups)
 		r.addBatches(view, batches)
 		r.addAmbient(view, first)
@@ -177,7 +189,7 @@ func (r *run) all() *Computation {
 	}
 	r.finish(r.mesh)
 	c.excluded = r.excluded
-	return c
+	return c, r.listObjects()
 }
 
 // Mesh is a snapshot as istiods see it, for questions about single proxies.

@@ -17,12 +17,18 @@ var (
 	mostBatches = min(runtime.GOMAXPROCS(0), 8)
 )
 
+// concurrentInbound reports whether a single batch gains from a second goroutine, given how many of its proxies have a Sidecar.
+var concurrentInbound = func(proxies, scoped int) bool {
+	return proxies >= 500 && 2*scoped < proxies && runtime.GOMAXPROCS(0) > 1
+}
+
 // batch is some of a view's proxies with what was computed for them.
 type batch struct {
 	proxies    []*mesh.Proxy
 	rec        *scope.Recorder
 	builder    *xds.Builder
 	projection *xds.Projection
+	concurrent bool // see concurrentInbound
 }
 
 // chosenBatches cuts proxies, sorted by namespace, between namespaces into batches that
@@ -41,7 +47,7 @@ func chosenBatches(view *mesh.View, proxies []*mesh.Proxy) []*batch {
 	}
 	n := min(own/leastBatch, mostBatches)
 	if 2*own < len(proxies) || n < 2 {
-		return []*batch{{proxies: proxies}}
+		return []*batch{{proxies: proxies, concurrent: concurrentInbound(len(proxies), own)}}
 	}
 	var out []*batch
 	for start := 0; start < len(proxies); {
@@ -91,6 +97,9 @@ func (p *batch) prepare(view *mesh.View, o *Options) {
 	p.rec = scope.NewRecorder()
 	p.rec.Watch(o.Watch...)
 	p.builder = xds.New(view, scope.NewScoper(view, p.rec), p.rec)
+	if p.concurrent {
+		p.builder.BuildInboundConcurrently()
+	}
 	if o.Details {
 		p.builder.DigestContents()
 	}

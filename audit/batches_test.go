@@ -1,6 +1,8 @@
 package audit_test
 
 import (
+	"encoding/json"
+	"path/filepath"
 	"testing"
 
 	gocmp "github.com/google/go-cmp/cmp"
@@ -51,5 +53,31 @@ func TestBatchesMakeNoDifference(t *testing.T) {
 				t.Errorf("%d proxies are done of %d", done, len(whole.Proxies))
 			}
 		})
+	}
+}
+
+func TestConcurrentInboundMakesNoDifference(t *testing.T) {
+	files, err := filepath.Glob("../testdata/oracle/1.31/*.yaml.gz")
+	if err != nil || len(files) < 20 {
+		t.Fatalf("%d meshes, %v", len(files), err)
+	}
+	for i := 0; i < len(files); i += 2 {
+		snap, o := readSnapshot(t, files[i]), []audit.Options{{Brief: true}, {Details: true, Messages: true}, {}}[i%3]
+		encoded := func() string {
+			a, err := audit.Run(snap, o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			text, err := json.Marshal(a)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(text)
+		}
+		want, undo := encoded(), audit.BuildInboundConcurrently()
+		got := encoded()
+		if undo(); got != want {
+			t.Errorf("%s: the reports differ", filepath.Base(files[i]))
+		}
 	}
 }

@@ -49,11 +49,7 @@ func Compute(snap *snapshot.Snapshot, o Options) (*Computation, error) {
 	if o.Details && o.Messages {
 		o.pool = &xds.MessagePool{}
 	}
-	r, err := newRun(mesh.New(snap), o, nil)
-	if err != nil {
-		return nil, err
-	}
-	return r.all(), nil
+	return newRun(mesh.New(snap), o, nil).all()
 }
 
 // WithSidecars audits the selected proxies, with the same options, in a mesh that differs
@@ -61,12 +57,13 @@ func Compute(snap *snapshot.Snapshot, o Options) (*Computation, error) {
 func (c *Computation) WithSidecars(snap *snapshot.Snapshot, s Selection) (*result.Audit, error) {
 	o := c.options
 	o.Select = s
-	r, err := newRun(c.mesh.WithSidecars(snap), o, nil)
+	r := newRun(c.mesh.WithSidecars(snap), o, nil)
+	r.like = c.batches
+	computed, err := r.all()
 	if err != nil {
 		return nil, err
 	}
-	r.like = c.batches
-	return r.all().Audit, nil
+	return computed.Audit, nil
 }
 
 // namespaced are the kinds that, outside the root namespace, change what the
@@ -82,6 +79,9 @@ var keepsInbound = map[string]bool{"VirtualService": true, "DestinationRule": tr
 // keepsClusters are the kinds that affect neither the content of a cluster nor its endpoints.
 var keepsClusters = map[string]bool{"VirtualService": true, "AuthorizationPolicy": true}
 
+// keepsRoutes are the kinds that do not affect the route configurations of sidecars.
+var keepsRoutes = map[string]bool{"AuthorizationPolicy": true, "PeerAuthentication": true, "RequestAuthentication": true}
+
 // reuse lets the batches of a view take what the change cannot affect from the earlier computation.
 func (r *run) reuse(view int, batches []*batch) {
 	builders := func(earlier [][]*batch) (list []*xds.Builder) {
@@ -95,6 +95,9 @@ func (r *run) reuse(view int, batches []*batch) {
 		for _, other := range builders(r.sameInbound) {
 			b.builder.ReuseInbound(other)
 		}
+		for i := 0; r.sameRoutes != nil && i < len(r.sameRoutes[view]); i++ {
+			b.builder.ReuseRoutes(r.sameRoutes[view][i].projection)
+		}
 	}
 }
 
@@ -105,13 +108,13 @@ func (r *run) reuse(view int, batches []*batch) {
 func (c *Computation) Change(snap *snapshot.Snapshot, progress func(done, total int)) (*Computation, error) {
 	o := c.options
 	o.Progress = progress
-	r, err := newRun(mesh.New(snap), o, c)
-	if err != nil {
+	r := newRun(mesh.New(snap), o, c)
+	if err := r.listObjects(); err != nil {
 		return nil, err
 	}
 	touched, few := c.touched(r)
 	if !few {
-		return r.all(), nil
+		return r.all()
 	}
 	return r.from(c, touched), nil
 }
@@ -132,6 +135,9 @@ func (c *Computation) touched(r *run) (namespaces map[string]bool, few bool) {
 	}
 	if !slices.ContainsFunc(changed, func(o result.Object) bool { return !keepsClusters[o.Kind] }) {
 		r.sameClusters = c.batches
+	}
+	if !slices.ContainsFunc(changed, func(o result.Object) bool { return !keepsRoutes[o.Kind] }) {
+		r.sameRoutes = c.batches
 	}
 	for _, o := range changed {
 		switch key := (snapshot.Key{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}); {

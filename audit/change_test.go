@@ -92,6 +92,13 @@ func changes(snap *snapshot.Snapshot) map[string]*snapshot.Snapshot {
 		})
 	}
 	// Kinds that reach further.
+	strict := snapshot.Config[*security.PeerAuthentication]{
+		Meta: snapshot.Meta{Kind: "PeerAuthentication", Namespace: "istio-system", Name: "strict"},
+		Spec: &security.PeerAuthentication{Mtls: &security.PeerAuthentication_MutualTLS{Mode: security.PeerAuthentication_MutualTLS_STRICT}},
+	}
+	add("replace all with", &strict.Meta, func(s *snapshot.Snapshot) {
+		s.PeerAuthentications = []snapshot.Config[*security.PeerAuthentication]{strict}
+	})
 	for i := range min(2, len(snap.PeerAuthentications)) {
 		add("delete", &snap.PeerAuthentications[i].Meta, func(s *snapshot.Snapshot) { s.PeerAuthentications = without(s.PeerAuthentications, i) })
 	}

@@ -15,9 +15,16 @@ func SetBatches(proxies int) (undo func()) {
 // Touches is which namespaces' proxies Change computes for a mesh, and whether
 // those alone.
 func (c *Computation) Touches(snap *snapshot.Snapshot) (map[string]bool, bool) {
-	r, err := newRun(mesh.New(snap), c.options, nil)
-	if err != nil {
+	r := newRun(mesh.New(snap), c.options, nil)
+	if err := r.listObjects(); err != nil {
 		return nil, false
 	}
 	return c.touched(r)
+}
+
+// BuildInboundConcurrently makes every run use a second goroutine for inbound resources, until undo is called.
+func BuildInboundConcurrently() (undo func()) {
+	previous := concurrentInbound
+	concurrentInbound = func(int, int) bool { return true }
+	return func() { concurrentInbound = previous }
 }

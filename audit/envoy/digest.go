@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"strconv"
+	"strings"
 
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
@@ -43,12 +44,16 @@ func (on Digests) Join(parts []result.Digest, texts ...string) result.Digest {
 	if !on {
 		return 0
 	}
-	var b []byte
+	b := make([]byte, 0, 512)
 	for _, p := range parts {
 		b = binary.BigEndian.AppendUint64(b, uint64(p))
 	}
 	for _, t := range texts {
-		b = strconv.AppendQuote(b, t)
+		if strings.ContainsFunc(t, func(c rune) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' }) {
+			b = strconv.AppendQuote(b, t)
+		} else { // the same, much faster
+			b = append(append(append(b, '"'), t...), '"')
+		}
 	}
 	return sum(b)
 }

@@ -1,8 +1,10 @@
 package envoy
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
@@ -46,7 +48,23 @@ func chainFailures(fc *listenerv3.FilterChain, managers []*hcmv3.HttpConnectionM
 func filterDeniesAll(f *hcmv3.HttpFilter) bool {
 	rules := &httprbacv3.RBAC{}
 	config := f.GetTypedConfig()
-	return config.MessageIs(rules) && config.UnmarshalTo(rules) == nil && deniesAll(rules.GetRules())
+	if !config.MessageIs(rules) {
+		return false
+	}
+	last := lastRBAC.Load()
+	if last == nil || !bytes.Equal(last.encoded, config.GetValue()) {
+		last = &checkedRBAC{config.GetValue(), config.UnmarshalTo(rules) == nil && deniesAll(rules.GetRules())}
+		lastRBAC.Store(last)
+	}
+	return last.deniesAll
+}
+
+// lastRBAC saves decoding the same filter for each filter chain of a listener.
+var lastRBAC atomic.Pointer[checkedRBAC]
+
+type checkedRBAC struct {
+	encoded   []byte
+	deniesAll bool
 }
 
 // deniesAll reports whether the rules deny every request. Envoy does not enforce nil rules.

@@ -9,6 +9,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -90,9 +91,32 @@ func compute(snap *snapshot.Snapshot, o *Options) (*audit.Computation, error) {
 // judged runs the rules on a mesh that is computed.
 func judged(c *audit.Computation, o *Options) *Pass {
 	p := newPass(c, o)
-	p.runAll(o.Rules)
+	var local, delegated []*Rule
+	for _, rule := range o.Rules {
+		if slices.Contains(separableRules, rule.ID) && !p.unread(rule.Needs) {
+			delegated = append(delegated, rule)
+		} else {
+			local = append(local, rule)
+		}
+	}
+	other := sync.OnceValue(func() *Pass {
+		other := newPass(c, o)
+		other.run(delegated)
+		return other
+	})
+	go func() {
+		defer func() { _ = recover() }() // the next call raises it again
+		other()
+	}()
+	p.runAll(local)
+	p.findings = append(p.findings, other().findings...)
+	p.judged = slices.DeleteFunc(slices.Clone(o.Rules), func(r *Rule) bool { return p.unread(r.Needs) })
 	return p
 }
+
+// separableRules run concurrently with the others, in a pass of their own. They trace many requests, but
+// do not call Pass.ask or Pass.NotJudged, whose results depend on the order of the rules.
+var separableRules = []string{"MA1016", "MA1031", "MA1070"}
 
 // runAll runs the rules, and notes what none of them could analyze.
 func (p *Pass) runAll(rules []*Rule) {

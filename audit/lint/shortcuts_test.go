@@ -2,6 +2,7 @@ package lint
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit"
@@ -51,6 +52,32 @@ func TestExcerptAgreesWithWholeMesh(t *testing.T) {
 	}
 	if verdicts[true] == 0 || verdicts[false] == 0 || len(p.controls) == 0 {
 		t.Errorf("got the verdicts %v from %d excerpts, want some of each", verdicts, len(p.controls))
+	}
+}
+
+func TestConcurrentRulesAgreeWithOnePass(t *testing.T) {
+	snapshots, separated := []*snapshot.Snapshot{faultyMesh()}, 0
+	for seed := range uint64(20) {
+		snapshots = append(snapshots, meshtest.Load(t, meshtest.NewRandom(seed).String())...)
+	}
+	for i, snap := range snapshots {
+		o := &Options{Rules: Rules}
+		computed, err := compute(snap, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		concurrent, single := judged(computed, o), newPass(computed, o)
+		single.runAll(Rules)
+		got, _ := concurrent.told()
+		want, _ := single.told()
+		if !reflect.DeepEqual(plain(got), plain(want)) || !slices.Equal(concurrent.notJudged, single.notJudged) ||
+			!slices.Equal(concurrent.judged, single.judged) {
+			t.Errorf("mesh %d: got %+v, want %+v", i, plain(got), plain(want))
+		}
+		separated += len(slices.DeleteFunc(want, func(f *finding) bool { return !slices.Contains(separableRules, f.Rule) }))
+	}
+	if separated == 0 {
+		t.Error("the separable rules have no findings")
 	}
 }
 

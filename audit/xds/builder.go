@@ -11,6 +11,7 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds/cluster"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
@@ -32,6 +33,9 @@ type Builder struct {
 	keys      workloadKeys
 	replicas  replicaCache
 	commons   map[commonKey]*commonLists
+
+	concurrent    bool                          // see BuildInboundConcurrently
+	earlierRoutes map[string][]*result.Resource // by proxyID; see ReuseRoutes
 }
 
 // New makes a Builder that tells rec of each decision.

@@ -68,6 +68,7 @@ func (s *ScopeResult) Uses() []result.Ref {
 // Project computes the given proxies of the builder's view: each distinct
 // scope once, each distinct inbound part once.
 func (b *Builder) Project(proxies []*mesh.Proxy, progress func(done int)) *Projection {
+	worker := b.startInbound(proxies)
 	byScope := map[*scope.Scope][]*mesh.Proxy{}
 	var order []*scope.Scope
 	for _, p := range proxies {
@@ -79,10 +80,21 @@ func (b *Builder) Project(proxies []*mesh.Proxy, progress func(done int)) *Proje
 	}
 	out := &Projection{}
 	done := 0
+	var pending []*shared
 	for _, s := range order {
-		out.Scopes = append(out.Scopes, b.projectScope(s, byScope[s]))
+		if sh := b.share(s, byScope[s][0]); worker != nil {
+			pending = append(pending, sh)
+		} else {
+			out.Scopes = append(out.Scopes, b.projectScope(s, byScope[s], sh, nil))
+		}
 		done += len(byScope[s])
 		progress(done)
+	}
+	if worker != nil {
+		b.await(worker)
+		for i, s := range order {
+			out.Scopes = append(out.Scopes, b.projectScope(s, byScope[s], pending[i], worker))
+		}
 	}
 	out.Services = b.run.Fans.Names
 	out.Gaps = slices.Concat(b.run.Gaps, b.run.Scoper.Gaps())
@@ -99,8 +111,8 @@ type shared struct {
 	fans      []TypeFan
 }
 
-func (b *Builder) projectScope(s *scope.Scope, members []*mesh.Proxy) *ScopeResult {
-	sh := b.share(s, members[0])
+// projectScope groups the members of a scope. The worker can be nil.
+func (b *Builder) projectScope(s *scope.Scope, members []*mesh.Proxy, sh *shared, worker *inboundWorker) *ScopeResult {
 	out := &ScopeResult{Fans: sh.fans, scope: s}
 	out.Resources = sh.Resources
 	out.By, out.Text = describe(s)
@@ -115,7 +127,11 @@ func (b *Builder) projectScope(s *scope.Scope, members []*mesh.Proxy) *ScopeResu
 		if part == nil {
 			part = &ownPart{groups: map[string]*GroupResult{}}
 			own[string(key)] = part
-			part.Resources = b.sharedInbound(s, p, sh)
+			if worker != nil {
+				part.Resources = b.adopt(worker, p, sh)
+			} else {
+				part.Resources = b.sharedInbound(s, p, sh)
+			}
 			part.text = identity(&part.Resources)
 		}
 		without := sh.ofOwnAddress(p)
@@ -180,7 +196,11 @@ func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy, common
 			common.listeners[key] = sh.listeners
 		}
 		sh.use("lds", sh.listeners.list)
+		earlier := b.earlierRoutes[proxyID(p)]
 		sh.useRoutes(b.routesOf(s, p, sh.listeners.names, func(s *scope.Scope, p *mesh.Proxy, name string) *result.Resource {
+			if reused := b.routes.Reuse(s, p, name, earlier); reused != nil {
+				return reused
+			}
 			return b.routes.Sidecar(s, p, name, common.routes)
 		}))
 	default:

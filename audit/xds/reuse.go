@@ -1,6 +1,7 @@
 package xds
 
 import (
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds/cluster"
 	"github.com/mesh-audit/mesh-audit/audit/xds/run"
 )
@@ -43,3 +44,14 @@ func (b *Builder) ReuseClusters(others []*Builder) {
 // ReuseInbound takes over the inbound listeners of a finished builder with the same options, whose
 // mesh differs only in its VirtualServices, DestinationRules, Sidecars and PeerAuthentications.
 func (b *Builder) ReuseInbound(other *Builder) { b.listeners.ReuseInbound(other.listeners) }
+
+// ReuseRoutes takes over the route configurations of sidecars from a projection with the same options, whose mesh
+// differs only in its security policies.
+func (b *Builder) ReuseRoutes(earlier *Projection) {
+	if b.earlierRoutes == nil {
+		b.earlierRoutes = map[string][]*result.Resource{}
+	}
+	for _, s := range earlier.Scopes {
+		b.earlierRoutes[proxyID(s.Groups[0].Members[0])] = s.Resources.RDS
+	}
+}

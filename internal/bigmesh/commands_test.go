@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 
@@ -68,13 +69,17 @@ func (w *workspace) run(b *testing.B, program, args string) (seconds, megabytes 
 func (w *workspace) compare(b *testing.B, args, reference, unit string) {
 	b.Helper()
 	var total, referenceTotal, peak float64
+	var elapsed time.Duration
 	for b.Loop() {
 		referenceSeconds, _ := w.run(b, w.plugin, reference)
+		start := time.Now()
 		seconds, megabytes := w.run(b, w.plugin, args)
+		elapsed += time.Since(start)
 		total, referenceTotal, peak = total+seconds, referenceTotal+referenceSeconds, max(peak, megabytes)
 	}
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(total/float64(b.N), "cpu-s")
+	b.ReportMetric(total/elapsed.Seconds(), "cpu/wall") // the number of busy cores; meaningful only on an idle machine
 	b.ReportMetric(peak, "peak-MB")
 	b.ReportMetric(total/referenceTotal, unit)
 }

@@ -316,12 +316,16 @@ func (b *Builder) routeReason(e *scope.EgressListener) result.ReasonID {
 	if known, ok := current.reasons[e]; ok {
 		return known
 	}
-	reason := result.Reason{Rule: "RDS-1", Text: "a listener uses this route configuration"}
-	if e != nil && e.Spec != nil && current.scope.Sidecar != nil {
-		reason.Object = current.scope.Sidecar.Ref()
-		reason.Field = "spec.egress[" + strconv.Itoa(e.Index) + "]"
-	}
-	id := b.Rec.Included(reason)
+	id := b.Rec.Included(egressReason(current.scope, e))
 	current.reasons[e] = id
 	return id
+}
+
+func egressReason(s *scope.Scope, e *scope.EgressListener) result.Reason {
+	reason := result.Reason{Rule: "RDS-1", Text: "a listener uses this route configuration"}
+	if e != nil && e.Spec != nil && s.Sidecar != nil {
+		reason.Object = s.Sidecar.Ref()
+		reason.Field = "spec.egress[" + strconv.Itoa(e.Index) + "]"
+	}
+	return reason
 }
