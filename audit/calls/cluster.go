@@ -23,6 +23,7 @@ type cluster struct {
 	decoded   bool
 	protocols *httpv3.HttpProtocolOptions
 	endpoints []Endpoint                            // those that take calls
+	standby   []Endpoint                            // healthy, but at a priority that receives no traffic
 	known     int                                   // all
 	perCall   func(received, sent *Call) []Endpoint // nil: the endpoints are there
 	problem   string                                // a type that is not modelled
@@ -83,6 +84,7 @@ func (p *Proxy) decode(c *cluster) {
 		}
 	}
 	c.endpoints = activeEndpoints(c.message, assignment.GetPolicy(), levels)
+	c.standby = standbyEndpoints(levels, c.endpoints)
 	c.discoverTunnels()
 }
 
@@ -235,7 +237,7 @@ func (w *walk) upstream(t trail, name string, notFound int, out Call) {
 	}
 	w.leave(t, o, &Upstream{
 		Cluster: c.message, Request: out, Endpoints: endpoints, Connection: notFound == 0,
-		client: w.remote(nil), replies: w.replies,
+		client: w.remote(nil), replies: w.replies, standby: c.standby,
 		httpOptions: c.protocols.GetUpstreamHttpProtocolOptions(),
 		istioALPN:   w.istioALPN && c.message.GetMetadata().GetFilterMetadata()["istio"].GetFields()["alpn_override"].GetStringValue() != "false",
 	})

@@ -48,6 +48,24 @@ func activeEndpoints(c *clusterv3.Cluster, policy *endpointv3.ClusterLoadAssignm
 	return degraded
 }
 
+// Standby returns the healthy endpoints that receive traffic only when those of a higher priority fail.
+func (u *Upstream) Standby() []Endpoint { return u.standby }
+
+// standbyEndpoints returns the healthy endpoints of the priority levels after the last active one.
+func standbyEndpoints(levels map[uint32][]Endpoint, active []Endpoint) (standby []Endpoint) {
+	if len(levels) < 2 || len(active) == 0 {
+		return nil
+	}
+	passed, last := false, active[len(active)-1].Message
+	for _, priority := range slices.Sorted(maps.Keys(levels)) {
+		if passed {
+			standby = append(standby, levels[priority]...)
+		}
+		passed = passed || slices.ContainsFunc(levels[priority], func(e Endpoint) bool { return e.Message == last })
+	}
+	return slices.DeleteFunc(standby, unhealthy)
+}
+
 func unhealthy(e Endpoint) bool {
 	h := e.Message.GetHealthStatus()
 	return h != corev3.HealthStatus_HEALTHY && h != corev3.HealthStatus_UNKNOWN && h != corev3.HealthStatus_DEGRADED

@@ -19,6 +19,7 @@ type Upstream struct {
 	// Endpoints take the call, at least one. Some clusters have none of their own:
 	// the call goes to the address that was called, or to the host that it names.
 	Endpoints   []Endpoint
+	standby     []Endpoint
 	istioALPN   bool
 	httpOptions *corev3.UpstreamHttpProtocolOptions
 	client      netip.Addr // for a PROXY protocol header

@@ -19,6 +19,13 @@ const maxFailoverClients = 200
 
 // warnLostFailover adds a warning for each service that still responds, but no longer would if one zone or cluster failed.
 func (a *Analysis) warnLostFailover() {
+	warned := map[string]bool{} // by host
+	a.warnLostEndpoints(warned)
+	a.warnBrokenStandby(warned)
+}
+
+// warnLostEndpoints compares the endpoints that clients receive.
+func (a *Analysis) warnLostEndpoints(warned map[string]bool) {
 	base, head := a.networks[reach.Base], a.networks[reach.Head]
 	inputs := map[string][]string{} // that change each Envoy cluster
 	for i := range a.diff.Changes {
@@ -30,7 +37,7 @@ func (a *Analysis) warnLostFailover() {
 	if len(candidates) == 0 {
 		return
 	}
-	checked, warned := map[[2]*calls.Proxy]bool{}, map[string]bool{}
+	checked := map[[2]*calls.Proxy]bool{}
 	for _, before := range base.Pods() {
 		after := head.Pod(before.Source())
 		if !before.HasProxy() || !after.HasProxy() {

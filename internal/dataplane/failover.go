@@ -80,3 +80,23 @@ func Zone(locality string) string {
 	parts := strings.SplitN(locality, "/", 3)
 	return strings.TrimSuffix(strings.Join(parts[:min(len(parts), 2)], "/"), "/")
 }
+
+// TraceStandby continues a path at the standby endpoints of its first proxy that has any.
+// These are the paths that the request takes once the preferred endpoints have failed.
+func (n *Network) TraceStandby(p *Path) (paths []Path) {
+	i := slices.IndexFunc(p.Steps, func(s *Step) bool {
+		return s.Envoy != nil && s.Envoy.Upstream != nil && len(s.Envoy.Upstream.Standby()) > 0
+	})
+	if i < 0 {
+		return nil
+	}
+	step := p.Steps[i]
+	home := n.at(step.Flow)
+	for _, group := range home.groupReplicas(step.Envoy.Upstream.Standby()) {
+		for _, rest := range home.trace(home.upstream(step.Flow, step, group.endpoint)) {
+			steps := slices.Concat(p.Steps[:i+1], rest.Steps)
+			paths = append(paths, Path{Share: group.share * rest.Share, Steps: steps, Outcome: home.clientOutcome(steps)})
+		}
+	}
+	return paths
+}
