@@ -56,6 +56,9 @@ var alwaysFails = &Rule{
 		for _, sample := range p.serviceSamples() {
 			check(sample.probe, sample.scopes...)
 		}
+		for _, r := range p.waypointSamples() {
+			check(r)
+		}
 	},
 }
 
@@ -136,4 +139,17 @@ func (p *Pass) sampleOf(client *mesh.Proxy, g *result.Group, to envoy.ClusterNam
 		Source: p.Ways.Network().PodOf(client).Source(), Scheme: dataplane.SchemeOf(svc.Port(to.Port).Protocol),
 		Host: strings.Replace(to.Host, "*", calls.Anything, 1), Port: to.Port,
 	}}}
+}
+
+// waypointSamples returns a request from an ambient client to each service port that has a waypoint.
+// ztunnel applies no routes or traffic policies, so the other ports of ambient clients need no sample.
+func (p *Pass) waypointSamples() (samples []probe) {
+	for _, view := range p.Mesh.Views {
+		for i := 0; view.Ambient != nil && i < len(view.Ambient.Services); i++ {
+			if svc := view.Ambient.Services[i]; !p.isPlaceholder(svc.Ref) {
+				samples = append(samples, p.waypointProbes(view, svc)...)
+			}
+		}
+	}
+	return samples
 }
