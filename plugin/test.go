@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/gate"
+	"github.com/mesh-audit/mesh-audit/internal/injector"
 	"github.com/mesh-audit/mesh-audit/internal/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -126,7 +127,7 @@ func (f *testFlags) run(ctx context.Context, g *global, files []string) error {
 	}
 	m := audit.Open(in.Snapshot)
 	followed := explain.NewCalls(m)
-	gaps := gate.Limits(nil, in.Templates, in.Snapshot.AllGaps(), m.Gaps)
+	gaps := gate.Limits(nil, in.Templates, in.Snapshot.AllGaps(), injector.ResolveGaps(m.Gaps, m))
 	if len(f.write) > 0 {
 		if err := f.record(g, m, followed); err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/injector"
 )
 
 type gateway = snapshot.Config[*networking.Gateway]
@@ -177,7 +178,7 @@ func (x *explainer) gaps(e *follow.End) []result.Gap {
 
 // gapsOf are the gaps that may touch one of the proxies, but for what is assumed.
 func (x *explainer) gapsOf(proxies ...*mesh.Proxy) (out []result.Gap) {
-	all := append(x.mesh.Snapshot.AllGaps(), x.mesh.Gaps...)
+	all := append(x.mesh.Snapshot.AllGaps(), injector.ResolveGaps(x.mesh.Gaps, x.mesh)...)
 	for _, p := range proxies {
 		all = append(all, x.config(p).Gaps...)
 	}

@@ -66,7 +66,7 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Lint, error) {
 	p.nameExamples(findings)
 	out.Untried = p.fix(o.again(), findings)
 	out.Findings = plain(findings)
-	for _, gap := range p.Audit.Gaps {
+	for _, gap := range p.gaps {
 		if gap.Kind == result.Unread || gap.Blocks == result.BlocksAll {
 			out.Gaps = append(out.Gaps, gap)
 		}

@@ -5,7 +5,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
-// The rule does not need every Pod: an invalid proxy.istio.io/config annotation itself marks a Pod as unread.
+// The rule checks each pod on its own, so it also runs if some Pods are unread.
 var podCannotStart = &Rule{
 	ID: "MA1080", Name: "pod-cannot-start", Severity: result.SeverityError, Since: "0.1.0",
 	Needs: []string{"Namespace"},

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/injector"
 )
 
 // Pass is all that a rule sees of a mesh. What several rules need is found once.
@@ -30,6 +31,7 @@ type Pass struct {
 
 	find         func(string) *Rule // Find, which rules cannot call: it knows them all
 	computed     *audit.Computation
+	gaps         []result.Gap // of the audit, as they apply to lint
 	rule         *Rule
 	judged       []*Rule
 	findings     []*finding
@@ -89,6 +91,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 	if o.analyzer != nil {
 		p.Ways.Network().Analyzer = o.analyzer
 	}
+	p.gaps = injector.ResolveGaps(p.Audit.Gaps, p.Mesh)
 	p.ambient = sync.OnceValue(p.indexAmbient)
 	p.Causes = cause.New(p.Mesh, p.Ways)
 	p.Mesh = withAllClusters(p.Mesh)
@@ -145,7 +148,7 @@ var independentRules = []string{"MA1050", "MA1053", "MA2018", "MA2024", "MA2031"
 
 // unread reports that objects of one of the kinds could not be read.
 func (p *Pass) unread(kinds []string) bool {
-	return slices.ContainsFunc(p.Audit.Gaps, func(gap result.Gap) bool {
+	return slices.ContainsFunc(p.gaps, func(gap result.Gap) bool {
 		return gap.Kind == result.Unread && slices.Contains(kinds, gap.Object.Kind)
 	})
 }

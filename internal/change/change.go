@@ -20,6 +20,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/access"
 	"github.com/mesh-audit/mesh-audit/internal/coverage"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/injector"
 	"github.com/mesh-audit/mesh-audit/internal/netpol"
 	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
@@ -100,6 +101,7 @@ type Analysis struct {
 // from the traced paths alone; FindCauses refines them.
 func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*Analysis, error) {
 	a := &Analysis{diff: d, options: o, selected: selectionOf(base, head, o.Select)}
+	d.Gaps = injector.ResolveGaps(d.Gaps, base.Mesh, head.Mesh)
 	if a.policiesUnread = base.Mesh.Snapshot.AnyNetworkPoliciesUnread() || head.Mesh.Snapshot.AnyNetworkPoliciesUnread(); a.policiesUnread {
 		d.Gaps = append(d.Gaps, result.Gap{Kind: result.Assumed, Text: netpol.UnreadNote})
 	}
