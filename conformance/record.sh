@@ -5,7 +5,7 @@
 # the answers beside the meshes of testdata/regressions.
 # Usage: conformance/record.sh FIRST_SEED LAST_SEED
 # The answers of other versions, in folders beside this one's, are kept as they are.
-# Of these, the meshes named gateway-api-* have the Gateway API and Ingresses, and waypoints-* use ambient mode.
+# In each folder, the meshes named gateway-api-* have the Gateway API and Ingresses, and waypoints-* use ambient mode.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 first=${1:-1} last=${2:-50} bin=conformance/bin

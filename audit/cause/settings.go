@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	meshconfig "istio.io/api/mesh/v1alpha1"
+
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -70,6 +72,9 @@ func (f *Finder) RegistryOnly(p *mesh.Proxy) result.Cause {
 	const text = "the outbound traffic policy is REGISTRY_ONLY, so the proxy blocks any host that is not in its configuration"
 	if s := f.Scope(p); s != nil && s.Sidecar != nil && s.Sidecar.Spec.GetOutboundTrafficPolicy() != nil {
 		return result.Cause{Object: s.Sidecar.Ref(), Field: "spec.outboundTrafficPolicy.mode", Text: text}
+	}
+	if mode := p.View.Config.GetOutboundTrafficPolicy().GetMode(); mode == meshconfig.MeshConfig_OutboundTrafficPolicy_ALLOW_ANY_DYNAMIC_DNS {
+		return f.MeshSetting(p.View, "outboundTrafficPolicy.mode", "before Istio 1.31, "+mode.String()+" blocks unknown hosts, like REGISTRY_ONLY")
 	}
 	return f.MeshSetting(p.View, "outboundTrafficPolicy.mode", text)
 }

@@ -45,9 +45,9 @@ type Flags struct {
 type Behaviours struct {
 	StableGateways     bool // GWA-14: GatewayClasses, Gateways and HTTPRoutes are read at v1, not at v1beta1
 	ListenerConflicts  bool // GWA-20: of listeners in conflict the first is kept
-	ListenerSets       bool // GWA-13: ListenerSets are read without the alpha flag
-	StableTLS          bool // GWA-13: TLSRoutes are read without the alpha flag
-	StableTCP          bool // GWA-13: TCPRoutes are read without the alpha flag
+	ListenerSets       bool // GWA-13: ListenerSets are read; before, only the experimental kind XListenerSet
+	StableTLS          bool // GWA-13: TLSRoutes and TLS listeners need no alpha flag
+	StableTCP          bool // GWA-13: TCPRoutes and TCP listeners need no alpha flag
 	StableBackendTLS   bool // GWA-13: BackendTLSPolicies are read without the alpha flag
 	TildeNames         bool // GWA-22: "~" between the parts of made Gateways' names, not "-"
 	MergedKinds        bool // GWA-41: HTTPRoutes and GRPCRoutes of one host are one VirtualService
@@ -61,6 +61,9 @@ type Behaviours struct {
 	JointConversion    bool // GWA-41: HTTPRoutes and GRPCRoutes of one host are converted together
 	WaypointOwners     bool // GWA-44: a Service whose waypoint is another controller's is no parent
 	PolicySections     bool // GWA-49: sectionName and ServiceEntries in BackendTLSPolicies
+	AlphaListeners     bool // GWA-13: a listener is not opened if its kind of route needs the alpha flag
+	TerminateModeWins  bool // GWA-24: the option tls-terminate-mode overrides the mode that client validation sets
+	InsecureFallback   bool // GWA-24: the validation mode AllowInsecureFallback is read
 }
 
 // Output is what istiod has instead. All are in no particular order.

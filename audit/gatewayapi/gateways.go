@@ -88,12 +88,13 @@ func (t *translation) gateway(o object[*gw.GatewaySpec], sets []object[*gw.Liste
 	for i := range o.spec.Listeners {
 		b.listen("Gateway", o.Meta, i, o.spec.Listeners[i])
 	}
-	if !t.Behaviours.ListenerSets && !t.Flags.Alpha {
-		return
-	}
 	for _, set := range sets {
 		ref := &set.spec.ParentRef
 		if string(ref.Name) != o.Name || string(or(ref.Namespace, gw.Namespace(set.Namespace))) != o.Namespace || or(ref.Kind, "Gateway") != "Gateway" {
+			continue
+		}
+		if !t.Behaviours.ListenerSets {
+			t.idle(set.Meta, "", "GWA-13", false, "istiod reads ListenerSets only from Istio 1.30")
 			continue
 		}
 		if !Admits(o.spec, o.Namespace, set.Namespace, t.labels(set.Namespace)) {

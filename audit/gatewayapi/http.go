@@ -55,7 +55,9 @@ func (t *translation) httpRoutes() {
 		t.collect(parts[t.hidden(o.Meta, len(parts), taken[snapshot.Key{Namespace: o.Namespace, Name: o.Name}]):])
 	}
 	for key, parts := range t.merged {
-		t.merge(key, parts)
+		for _, group := range t.byKind(parts) {
+			t.merge(key, group)
+		}
 	}
 }
 
@@ -119,19 +121,27 @@ func (t *translation) httpParts(kind string, m *snapshot.Meta, refs []gw.ParentR
 	return parts
 }
 
+// byKind groups the routes for a host into those of each VirtualService, oldest first (GWA-41). Some versions make one
+// for each kind, in the namespace of its oldest route. Both have the same name, so in one namespace the GRPCRoutes' is lost.
+func (t *translation) byKind(parts []*httpPart) [][]*httpPart {
+	slices.SortStableFunc(parts, func(a, b *httpPart) int { return byAge(a.of, b.of) })
+	http := slices.DeleteFunc(slices.Clone(parts), func(p *httpPart) bool { return p.kind != httpRoute })
+	grpc := slices.DeleteFunc(slices.Clone(parts), func(p *httpPart) bool { return p.kind != grpcRoute })
+	switch {
+	case t.Behaviours.MergedKinds, t.Behaviours.JointConversion, len(http) == 0, len(grpc) == 0:
+		return [][]*httpPart{parts}
+	case http[0].of.Namespace != grpc[0].of.Namespace:
+		return [][]*httpPart{http, grpc}
+	}
+	for _, p := range grpc {
+		t.idle(p.of, "", "GWA-41", true, fmt.Sprintf("HTTPRoute %s/%s has the same hostname on this listener. "+
+			"Istio 1.26.2 to 1.29 serves only one kind of route for a hostname", http[0].of.Namespace, http[0].of.Name))
+	}
+	return [][]*httpPart{http}
+}
+
 // merge makes the VirtualService of all routes for a host (GWA-41, GWA-42).
 func (t *translation) merge(key string, parts []*httpPart) {
-	if !t.Behaviours.MergedKinds && !t.Behaviours.JointConversion { // of two VirtualServices with one name the GRPCRoutes' is lost
-		kind := parts[0].kind
-		for _, p := range parts {
-			if p.kind != kind {
-				t.idle(p.of, "", "GWA-41", true, fmt.Sprintf("%s %s/%s has the same hostname on this listener. "+
-					"Istio 1.26.2 to 1.29 serves only one kind of route for a hostname", kind, parts[0].of.Namespace, parts[0].of.Name))
-			}
-		}
-		parts = slices.DeleteFunc(slices.Clone(parts), func(p *httpPart) bool { return p.kind != kind })
-	}
-	slices.SortStableFunc(parts, func(a, b *httpPart) int { return byAge(a.of, b.of) })
 	first := parts[0]
 	var routes []madeRoute
 	var parents []string

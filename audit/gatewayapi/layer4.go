@@ -19,7 +19,7 @@ func refusing() []*networking.RouteDestination {
 
 // tcpRoutes makes a VirtualService of each listener that takes a TCPRoute (GWA-40).
 func (t *translation) tcpRoutes() {
-	if !t.Behaviours.StableTCP && !t.Flags.Alpha {
+	if t.needsAlpha(gw.TCPProtocolType) {
 		return
 	}
 	for _, o := range of[*gw.TCPRouteSpec](t) {
@@ -62,7 +62,7 @@ func (t *translation) tcpRoutes() {
 // tlsRoutes makes a VirtualService of each host of each listener that takes a
 // TLSRoute (GWA-40, GWA-47).
 func (t *translation) tlsRoutes() {
-	if !t.Behaviours.StableTLS && !t.Flags.Alpha {
+	if t.needsAlpha(gw.TLSProtocolType) {
 		return
 	}
 	for _, o := range of[*gw.TLSRouteSpec](t) {

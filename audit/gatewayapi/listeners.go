@@ -6,6 +6,7 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
@@ -58,6 +59,12 @@ func (b *binding) listen(kind string, m *snapshot.Meta, i int, l gw.Listener) {
 		of: m, gateway: m.Namespace + "/" + name, admits: admits, host: string(or(l.Hostname, "")), section: string(l.Name),
 		port: l.Port, protocol: l.Protocol, kinds: b.routeKinds(&l),
 	})
+	if b.Behaviours.AlphaListeners && b.needsAlpha(l.Protocol) {
+		b.tellIdle(result.Idle{Object: m.Ref(), Field: field + ".protocol", Rule: "GWA-13", Fails: "no connection",
+			Text: "this Istio version supports protocol " + string(l.Protocol) + " only if istiod has PILOT_ENABLE_ALPHA_GATEWAY_API=true, " +
+				"so listener " + string(l.Name) + " is not opened"})
+		return
+	}
 	tls, works := b.serverTLS(kind, m, &l)
 	known := slices.Contains([]gw.ProtocolType{gw.HTTPProtocolType, gw.HTTPSProtocolType, gw.TLSProtocolType, gw.TCPProtocolType}, l.Protocol)
 	if !works || !known {
@@ -76,6 +83,11 @@ func (b *binding) listen(kind string, m *snapshot.Meta, i int, l gw.Listener) {
 		Port:  &networking.Port{Name: "default", Number: uint32(l.Port), Protocol: string(l.Protocol)},
 		Hosts: admits, Tls: tls,
 	})
+}
+
+// needsAlpha reports whether istiod ignores the routes for a protocol, because it lacks the alpha flag (GWA-13).
+func (t *translation) needsAlpha(p gw.ProtocolType) bool {
+	return !t.Flags.Alpha && (p == gw.TCPProtocolType && !t.Behaviours.StableTCP || p == gw.TLSProtocolType && !t.Behaviours.StableTLS)
 }
 
 // conflict reports listeners that cannot both be on a port.

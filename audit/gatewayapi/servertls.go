@@ -55,7 +55,7 @@ func (b *binding) serverTLS(kind string, m *snapshot.Meta, l *gw.Listener) (*net
 		out.CredentialNames = names
 	}
 	works := len(names) > 0 && b.clientValidation(kind, m.Namespace, l.Port, out) || len(l.TLS.CertificateRefs) == 0
-	if mode, asked := clientModes[option]; asked {
+	if mode, asked := clientModes[option]; asked && (b.Behaviours.TerminateModeWins || out.CaCertCredentialName == "") {
 		out.Mode = mode
 		if out.InsecureSkipVerify != nil {
 			out.InsecureSkipVerify = wrapperspb.Bool(false)
@@ -149,7 +149,7 @@ func (b *binding) clientValidation(kind, namespace string, port gw.PortNumber, o
 		return false
 	}
 	out.CaCertCredentialName = scheme + space + "/" + string(ref.Name) + "-cacert"
-	insecure := v.Mode == gw.AllowInsecureFallback
+	insecure := b.Behaviours.InsecureFallback && v.Mode == gw.AllowInsecureFallback
 	out.Mode, out.InsecureSkipVerify = networking.ServerTLSSettings_MUTUAL, wrapperspb.Bool(insecure)
 	if insecure {
 		out.Mode = networking.ServerTLSSettings_OPTIONAL_MUTUAL

@@ -135,6 +135,9 @@ func (v *View) indexAmbientServices() {
 	chosen := make(map[HostNamespace]*Service, len(v.Services))
 	for _, s := range v.Services {
 		key := HostNamespace{s.Host, s.Namespace}
+		if s.Entry != nil && !v.Behaviours.Ambient.ServiceCIDRs && slices.ContainsFunc(s.Entry.Spec.GetAddresses(), isRange) {
+			continue
+		}
 		if s.Resolution != Alias && s.Visibility != Hidden && (chosen[key] == nil || s.Kubernetes) {
 			chosen[key] = s
 		}
@@ -164,6 +167,11 @@ func (v *View) indexAmbientServices() {
 			v.attachWorkload(&object, endpoint.GetAddress())
 		}
 	}
+}
+
+func isRange(address string) bool {
+	prefix, err := netip.ParsePrefix(address)
+	return err == nil && !prefix.IsSingleIP()
 }
 
 // Object returns the metadata of the Service or ServiceEntry that defines s.

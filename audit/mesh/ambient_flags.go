@@ -11,7 +11,8 @@ type AmbientBehaviors struct {
 	AppProtocols               bool // ZT-3: service ports have their HTTP protocol
 	PassthroughServices        bool // ZT-3: resolution NONE becomes the load balancing mode PASSTHROUGH
 	CanonicalServices          bool // ZT-3: one service for each host name is marked as canonical
-	ServiceCIDRs               bool // ZT-3: service addresses can be ranges
+	ServiceCIDRs               bool // ZT-3: service addresses can be ranges; before, ambient mode ignores such a ServiceEntry
+	DynamicDNSWorkloads        bool // ZT-2: the host of a DYNAMIC_DNS ServiceEntry is also a workload
 	ServiceIngressField        bool // ZT-3: services have ingress_use_waypoint
 	TCPAppProtocols            bool // ZT-3: service ports also have the protocols TCP and TLS
 }

@@ -38,12 +38,16 @@ type Behaviours struct {
 	WorkloadHealth        bool // REG-14, REG-20: what WorkloadEntries and pods of a ServiceEntry have is their health, and where unhealthy endpoints are sent, unhealthy ones count
 	SelectorWithoutLabels bool // REG-20: an empty workloadSelector selects nothing
 
+	DefaultAddressFamily bool // REG-21: a proxy gets no address of a Service that has none in the proxy's IP family
+
 	EntriesByAge        bool // REG-18: of ServiceEntries of one host the oldest counts first, not that which istiod saw first
 	NamesOfAllPorts     bool // SIZE-26: a name without an address has the endpoints of all ports, not of the first
 	DNSConnectStrategy  bool // REG-18: the annotation istio.io/connect-strategy is read
 	DynamicDNSBalancing bool // CDS-4: dynamic forward proxy clusters have load balancing settings, and so outlier detection
 	DynamicDNSFamily    bool // CDS-4: the DNS caches of DYNAMIC_DNS follow the proxy's address families
 	DynamicDNSClusters  bool // CDS-4: wildcard DYNAMIC_DNS hosts have a dynamic forward proxy cluster
+	DynamicDNSModeKnown bool // SC-23: the mesh config can have the outbound mode ALLOW_ANY_DYNAMIC_DNS
+	DynamicDNSMode      bool // SC-23: that mode is implemented; before, it blocks like REGISTRY_ONLY
 	DNSJitter           bool // SIZE-8: clusters that resolve by DNS have dns_jitter
 	DNSResolverConfig   bool // SIZE-8: … and a typed c-ares resolver
 	MeshTrafficPolicy   bool // FLAG-89: meshConfig.defaultTrafficPolicy is a base under every DestinationRule
@@ -105,8 +109,11 @@ var behaviours = []behaviour{
 	{"REG-9", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.NamespaceTrafficDistribution = true }},
 	{"REG-14", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.WorkloadHealth = true }},
 	{"REG-20", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.SelectorWithoutLabels = true }},
+	{"REG-21", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.DefaultAddressFamily = true }},
 	{"REG-18", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.DNSConnectStrategy, b.EntriesByAge = true, true }},
 	{"CDS-4", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.DynamicDNSClusters = true }},
+	{"SC-23", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.DynamicDNSModeKnown = true }},
+	{"SC-23", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.DynamicDNSMode = true }},
 	{"SIZE-8", []Version{{1, 25, 0, ""}}, func(b *Behaviours) { b.DNSJitter = true }},
 	{"SIZE-8", []Version{{1, 26, 0, ""}}, func(b *Behaviours) { b.DNSResolverConfig = true }},
 	{"FLAG-89", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.MeshTrafficPolicy, b.ZoneAwareLB = true, true }},
@@ -142,6 +149,7 @@ var behaviours = []behaviour{
 	{"SIZE-27", []Version{{1, 25, 0, ""}}, func(b *Behaviours) { b.WasmFailurePolicy = true }},
 	{"SIZE-27", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.WasmFailurePolicyAll = true }},
 	{"EDS-6", []Version{{1, 25, 0, ""}}, func(b *Behaviours) { b.HiddenWithoutEndpoints = true }},
+	{"GWA-13", []Version{{1, 25, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.AlphaListeners = true }},
 	{"GWA-13", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableBackendTLS = true }},
 	{"GWA-13", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableTLS, b.GatewayAPI.ListenerSets = true, true }},
 	{"GWA-13", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableTCP = true }},
@@ -149,6 +157,8 @@ var behaviours = []behaviour{
 	{"GWA-51", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.BackendPolicyBelow = true }},
 	{"GWA-20", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.ListenerConflicts = true }},
 	{"GWA-22", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.TildeNames = true }},
+	{"GWA-24", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.TerminateModeWins = true }},
+	{"GWA-24", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.InsecureFallback = true }},
 	{"GWA-36", []Version{{1, 26, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.CORS, b.GatewayAPI.LenientMirrors = true, true }},
 	{"GWA-36", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.HeaderValues = true }},
 	{"GWA-37", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.EmptyBackends404 = true }},
@@ -178,6 +188,7 @@ var behaviours = []behaviour{
 	{"ZT-3", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.Ambient.ServiceCIDRs = true }},
 	{"ZT-3", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.Ambient.ServiceIngressField = true }},
 	{"ZT-3", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.Ambient.TCPAppProtocols = true }},
+	{"ZT-2", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.Ambient.DynamicDNSWorkloads = true }},
 	{"AMB-10", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.HBONE.IdleTimeout = true }},
 	{"AMB-11", []Version{{1, 26, 0, ""}}, func(b *Behaviours) { b.HBONE.DisableExchange = true }},
 	{"AMB-13", []Version{{1, 25, 0, ""}}, func(b *Behaviours) { b.HBONE.AuthorityState = true }},
@@ -192,6 +203,8 @@ var behaviours = []behaviour{
 	{"WP-8", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.HBONE.DynamicDNSForTLS = true }},
 	{"WP-11", []Version{{1, 28, 7, ""}, {1, 29, 1, ""}}, func(b *Behaviours) { b.HBONE.InspectorForTLSPorts = true }},
 	{"WP-11", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.HBONE.ClientIdentityHeader = true }},
+	{"WP-11", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.HBONE.SkipUnaddressed = true }},
+	{"WP-13", []Version{{1, 30, 3, ""}}, func(b *Behaviours) { b.HBONE.ServiceExtensions = true }},
 	{"WP-12", []Version{{1, 25, 0, ""}}, func(b *Behaviours) { b.HBONE.DropSourceLabels = true }},
 	{"WP-12", []Version{{1, 26, 0, ""}}, func(b *Behaviours) { b.HBONE.SidecarRouteSemantics = true }},
 	{"WP-12", []Version{{1, 26, 0, ""}}, func(b *Behaviours) { b.HBONE.TCPRoutes = true }},

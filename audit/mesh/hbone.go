@@ -31,6 +31,8 @@ type HBONEBehaviors struct {
 	MergedRoutes            bool // WP-12: all matching VirtualServices apply, not only the first
 	OutboundDefaultRoute    bool // WP-12: the default route has a client's retry policy
 	DefaultRouteHash        bool // WP-12: the default route has the DestinationRule's consistent hash
+	SkipUnaddressed         bool // WP-11: a service without an address in the waypoint's IP family has no matcher; before, an invalid one
+	ServiceExtensions       bool // WP-13: ECDS serves the WasmPlugins in the namespaces of a waypoint's services
 	GatewayClassPolicies    bool // WP-13: targetRefs can name the GatewayClass
 	EnvoyFilterTargetRefs   bool // WP-13: EnvoyFilters attach by targetRefs, not by workloadSelector
 	PeerTraceTags           bool // WP-13: spans describe the source and destination workloads

@@ -150,7 +150,7 @@ func (s *Service) AddressesFor(p *Proxy) []string {
 		return addresses
 	case s.Address == "":
 		return nil
-	case s.Kubernetes:
+	case s.Kubernetes && p.View.Behaviours.DefaultAddressFamily:
 		return ofFamilies([]string{s.Address}, p)
 	}
 	return []string{s.Address}

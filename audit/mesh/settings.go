@@ -109,6 +109,10 @@ func (v *View) applyConfig(t configText, g *gaps) {
 	if len(refused) == 0 {
 		refused = validation.MeshConfig(known(v.Version, cfg))
 	}
+	if mode := cfg.GetOutboundTrafficPolicy().GetMode(); !v.Behaviours.DynamicDNSModeKnown &&
+		mode == meshconfig.MeshConfig_OutboundTrafficPolicy_ALLOW_ANY_DYNAMIC_DNS {
+		refused = append(refused, validation.Problem{Field: "outboundTrafficPolicy.mode", Text: mode.String() + " requires Istio 1.31"})
+	}
 	if t.refused(g, refused); len(refused) == 0 {
 		v.Config = cfg
 	}

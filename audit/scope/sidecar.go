@@ -3,6 +3,7 @@ package scope
 import (
 	"strconv"
 
+	meshconfig "istio.io/api/mesh/v1alpha1"
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -194,6 +195,9 @@ func (s *Scoper) outboundPolicy(cfg *sidecarConfig) *networking.OutboundTrafficP
 		return nil
 	}
 	mode := s.view.Config.GetOutboundTrafficPolicy().GetMode()
+	if mode == meshconfig.MeshConfig_OutboundTrafficPolicy_ALLOW_ANY_DYNAMIC_DNS && !s.view.Behaviours.DynamicDNSMode {
+		mode = meshconfig.MeshConfig_OutboundTrafficPolicy_REGISTRY_ONLY
+	}
 	return &networking.OutboundTrafficPolicy{Mode: networking.OutboundTrafficPolicy_Mode(mode)}
 }
 

@@ -26,10 +26,6 @@ var appProtocols = map[mesh.Protocol]uint8{mesh.HTTP: 1, mesh.HTTP2: 2, mesh.GRP
 func (b *builder) addServices() {
 	for _, model := range b.view.Ambient.Services {
 		s := b.newService(model)
-		hasRange := slices.ContainsFunc(s.Addresses, func(p netip.Prefix) bool { return !p.IsSingleIP() })
-		if hasRange && !b.view.Behaviours.Ambient.ServiceCIDRs {
-			continue
-		}
 		b.Services = append(b.Services, s)
 		b.servicesByHost[s.Hostname] = append(b.servicesByHost[s.Hostname], s)
 		b.selectingServices.add(s.Namespace, model.Selector, s)

@@ -178,7 +178,9 @@ func (b *builder) addServiceEntry(entry *snapshot.ServiceEntry, services []*Serv
 		byAddress[endpoint.GetAddress()] = b.newEndpoint(&entry.Meta, "/"+endpoint.GetAddress(), endpoint, t)
 	}
 	resolution := services[0].Model.Resolution
-	if len(byAddress) == 0 && entry.Spec.GetWorkloadSelector() == nil && resolution != mesh.ClientSideLB && resolution != mesh.Passthrough {
+	resolves := resolution != mesh.ClientSideLB && resolution != mesh.Passthrough &&
+		(resolution != mesh.DynamicDNS || b.view.Behaviours.Ambient.DynamicDNSWorkloads)
+	if len(byAddress) == 0 && entry.Spec.GetWorkloadSelector() == nil && resolves {
 		for _, s := range services {
 			t := b.newTemplate(&entry.Meta, nil, entry.Name, resolvePorts([]*Service{s}, nil, false))
 			byAddress[s.Hostname] = b.newEndpoint(&entry.Meta, "/"+s.Hostname, &networking.WorkloadEntry{Address: s.Hostname}, t)

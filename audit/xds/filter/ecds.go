@@ -81,7 +81,8 @@ func (b *Builder) ExtensionConfigs(p *mesh.Proxy, listeners []*result.Resource) 
 	plugins := b.wasmPlugins(p, nil)
 	for _, svc := range p.WaypointServices() {
 		for _, plugin := range b.wasmPlugins(p, svc) {
-			if !slices.Contains(plugins, plugin) {
+			served := b.View.Behaviours.HBONE.ServiceExtensions || plugin.Namespace == p.Namespace || plugin.Namespace == b.View.RootNamespace
+			if served && !slices.Contains(plugins, plugin) {
 				plugins = append(plugins, plugin)
 			}
 		}

@@ -48,8 +48,12 @@ func (m *chainMatcher) addService(addresses []string, ports []portChains) {
 		}
 		m.protocols[port.Number] = class
 	}
-	if len(ports) > 0 {
-		m.addAddresses(envoy.SortedSet(slices.Clone(addresses)), matchExactly(extension("port", &inputsv3.DestinationPortInput{}), byPort, nil))
+	switch then := matchExactly(extension("port", &inputsv3.DestinationPortInput{}), byPort, nil); {
+	case len(ports) == 0:
+	case len(addresses) == 0 && !m.view.Behaviours.HBONE.SkipUnaddressed: // as for a headless Service on IPv6 (istio/istio#60310)
+		m.addresses = append(m.addresses, &xdsmatcherv3.IPMatcher_IPRangeMatcher{OnMatch: then})
+	default:
+		m.addAddresses(envoy.SortedSet(slices.Clone(addresses)), then)
 	}
 }
 

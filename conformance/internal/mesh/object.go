@@ -2,6 +2,7 @@
 package mesh
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 
@@ -80,10 +81,9 @@ func editMeta(raw []byte, edit func(map[string]any)) ([]byte, error) {
 // serve gives an object of the Gateway API the version at which istiod asks for it, as
 // an API server does.
 func (o *Object) serve() error {
-	served := map[string]string{"ReferenceGrant": gvk.ReferenceGrant.Version}[o.Kind]
-	if served == "" {
-		served = gvk.HTTPRoute.Version
-	}
+	served := cmp.Or(map[string]string{
+		"ReferenceGrant": gvk.ReferenceGrant.Version, "TCPRoute": gvk.TCPRoute.Version, "TLSRoute": gvk.TLSRoute.Version,
+	}[o.Kind], gvk.HTTPRoute.Version)
 	if version := gvk.HTTPRoute.Group + "/" + served; o.GVK().Group == gvk.HTTPRoute.Group && o.APIVersion != version {
 		var m map[string]any
 		if err := json.Unmarshal(o.JSON, &m); err != nil {
