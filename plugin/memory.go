@@ -14,7 +14,7 @@ func tuneCollector(snap *snapshot.Snapshot) (restore func()) {
 	const (
 		manyPods, veryManyPods = 1000, 100_000
 		// Nearly everything that a diff allocates at first stays alive, so an early collection is wasted.
-		firstGrowthPercent = 300
+		firstGrowthPercent = 400
 		// By default, the heap grows to twice the gigabytes that a very large diff keeps alive.
 		smallGrowthPercent = 35
 	)

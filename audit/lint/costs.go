@@ -49,12 +49,14 @@ func (p *Pass) weighTypes(view *mesh.View, kind string, types []string, of func(
 		sums := map[string]int64{}
 		for _, xdsType := range types {
 			for _, r := range *s.Resources.Of(xdsType) {
-				if r.Service != "" {
-					sums[of(s, r)] += r.Bytes
+				if r.Service == "" {
+					continue
+				}
+				if key := of(s, r); key != "" {
+					sums[key] += r.Bytes
 				}
 			}
 		}
-		delete(sums, "")
 		for key, sum := range sums {
 			for _, g := range groups {
 				if !p.costs(g, sum) {

@@ -89,7 +89,7 @@ scopes:
 			continue
 		}
 		for _, r := range s.Resources.CDS {
-			if len(r.Parts) == 0 {
+			if len(r.Parts) == 0 || len(past) == 0 && (r.Parts[0].Rule == nil || *r.Parts[0].Rule == "") {
 				continue
 			}
 			m := mismatch{}

@@ -23,6 +23,9 @@ var callerUnknown = &Rule{
 	Needs: []string{"AuthorizationPolicy", "Pod", "Deployment", "StatefulSet", "Namespace"},
 	Run: func(p *Pass) {
 		for view, policy := range p.enforced() {
+			if p.focus.skipsPolicy(view, policy) && len(p.focus.routes) == 0 { // routes decide which clients use mTLS
+				continue
+			}
 			touched := p.guarded(view, policy, result.Sidecar, result.Waypoint)
 			if len(touched)+len(p.ambient().byPolicy[policy.Ref()]) == 0 && (p.whole() || len(p.guarded(view, policy, result.Router)) > 0) {
 				continue // else whom it is for may be elsewhere

@@ -73,7 +73,7 @@ func (s *Scoper) selectRules(ns string, services []*Service) map[string]foundRul
 		if len(found.rules) > 0 {
 			out[svc.Host] = found
 		}
-		if s.explains {
+		if s.explains && s.rec.ExplainsSubject(svc.Host) {
 			s.tellUnusedRules(ns, svc.Service, found)
 		}
 	}

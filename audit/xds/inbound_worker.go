@@ -19,7 +19,7 @@ type inboundWorker struct {
 }
 
 // startInbound returns nil if the builder has to build the inbound resources itself.
-func (b *Builder) startInbound(proxies []*mesh.Proxy) *inboundWorker {
+func (b *Builder) startInbound(scopes []*scopeMembers) *inboundWorker {
 	view := b.run.View
 	if !b.concurrent || view.Multicluster() || b.run.Keep != nil || b.run.Rec.Explains() {
 		return nil
@@ -32,15 +32,12 @@ func (b *Builder) startInbound(proxies []*mesh.Proxy) *inboundWorker {
 	w.ReuseInbound(b)
 	go func() {
 		defer func() { w.done <- recover() }()
-		seen := map[*scope.Scope]map[string]bool{}
-		for _, p := range proxies {
-			s := w.run.Scoper.For(p)
-			if seen[s] == nil {
-				seen[s] = map[string]bool{}
-			}
-			if key := w.workloadKey(s, p); !seen[s][string(key)] {
-				seen[s][string(key)] = true
-				w.built[p] = w.inbound(s, p, &shared{})
+		for _, members := range scopes {
+			s := w.run.Scoper.For(members.proxies[0])
+			for i, p := range members.proxies {
+				if members.replicaOf[i] == p {
+					w.built[p] = w.inbound(s, p, &shared{})
+				}
 			}
 		}
 	}()

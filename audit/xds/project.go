@@ -68,37 +68,57 @@ func (s *ScopeResult) Uses() []result.Ref {
 // Project computes the given proxies of the builder's view: each distinct
 // scope once, each distinct inbound part once.
 func (b *Builder) Project(proxies []*mesh.Proxy, progress func(done int)) *Projection {
-	worker := b.startInbound(proxies)
-	byScope := map[*scope.Scope][]*mesh.Proxy{}
-	var order []*scope.Scope
-	for _, p := range proxies {
-		s := b.run.Scoper.For(p)
-		if byScope[s] == nil {
-			order = append(order, s)
-		}
-		byScope[s] = append(byScope[s], p)
-	}
-	out := &Projection{}
-	done := 0
+	scopes := b.membersByScope(proxies)
+	worker, out, done := b.startInbound(scopes), &Projection{}, 0
 	var pending []*shared
-	for _, s := range order {
-		if sh := b.share(s, byScope[s][0]); worker != nil {
+	for _, members := range scopes {
+		if sh := b.share(members.scope, members.proxies[0]); worker != nil {
 			pending = append(pending, sh)
 		} else {
-			out.Scopes = append(out.Scopes, b.projectScope(s, byScope[s], sh, nil))
+			out.Scopes = append(out.Scopes, b.projectScope(members, sh, nil))
 		}
-		done += len(byScope[s])
+		done += len(members.proxies)
 		progress(done)
 	}
 	if worker != nil {
 		b.await(worker)
-		for i, s := range order {
-			out.Scopes = append(out.Scopes, b.projectScope(s, byScope[s], pending[i], worker))
+		for i, members := range scopes {
+			out.Scopes = append(out.Scopes, b.projectScope(members, pending[i], worker))
 		}
 	}
 	out.Services = b.run.Fans.Names
 	out.Gaps = slices.Concat(b.run.Gaps, b.run.Scoper.Gaps())
 	return out
+}
+
+// scopeMembers are the proxies of one scope.
+type scopeMembers struct {
+	scope     *scope.Scope
+	proxies   []*mesh.Proxy
+	replicaOf []*mesh.Proxy // for each proxy, the first one with the same workload key
+}
+
+func (b *Builder) membersByScope(proxies []*mesh.Proxy) (scopes []*scopeMembers) {
+	byScope := map[*scope.Scope]*scopeMembers{}
+	for _, p := range proxies {
+		s := b.run.Scoper.For(p)
+		if byScope[s] == nil {
+			byScope[s] = &scopeMembers{scope: s}
+			scopes = append(scopes, byScope[s])
+		}
+		byScope[s].proxies = append(byScope[s].proxies, p)
+	}
+	for _, members := range scopes {
+		first := map[string]*mesh.Proxy{}
+		members.replicaOf = make([]*mesh.Proxy, len(members.proxies))
+		for i, p := range members.proxies {
+			key := b.workloadKey(members.scope, p)
+			if members.replicaOf[i] = first[string(key)]; members.replicaOf[i] == nil {
+				first[string(key)], members.replicaOf[i] = p, p
+			}
+		}
+	}
+	return scopes
 }
 
 // shared is what a scope's proxies have in common, with what is needed to tell
@@ -112,21 +132,21 @@ type shared struct {
 }
 
 // projectScope groups the members of a scope. The worker can be nil.
-func (b *Builder) projectScope(s *scope.Scope, members []*mesh.Proxy, sh *shared, worker *inboundWorker) *ScopeResult {
+func (b *Builder) projectScope(members *scopeMembers, sh *shared, worker *inboundWorker) *ScopeResult {
+	s := members.scope
 	out := &ScopeResult{Fans: sh.fans, scope: s}
 	out.Resources = sh.Resources
 	out.By, out.Text = describe(s)
 	if sh.listeners != nil {
 		out.excluded = sh.listeners.excluded
 	}
-	own := map[string]*ownPart{}
+	own := map[*mesh.Proxy]*ownPart{}
 	groups := map[groupKey]*GroupResult{}
-	for _, p := range members {
-		key := b.workloadKey(s, p)
-		part := own[string(key)]
+	for i, p := range members.proxies {
+		part := own[members.replicaOf[i]]
 		if part == nil {
 			part = &ownPart{groups: map[string]*GroupResult{}}
-			own[string(key)] = part
+			own[p] = part
 			if worker != nil {
 				part.Resources = b.adopt(worker, p, sh)
 			} else {

@@ -90,6 +90,9 @@ func (w *workspace) compare(b *testing.B, args, reference, unit string) {
 func BenchmarkCommands(b *testing.B) {
 	w := newWorkspace(b)
 	w.write(b, "policy.yaml", meshtest.Object("AuthorizationPolicy", "shop-0000/read-only", "rules: [{to: [{operation: {methods: [GET]}}]}]"))
+	// The first policy also denies the probes of TCP servers, which changes their requests to every host. This one does not.
+	w.write(b, "deny.yaml", meshtest.Object("AuthorizationPolicy", "shop-0000/no-admin", "action: DENY",
+		"rules: [{to: [{operation: {ports: ['8080'], paths: ['/admin*']}}]}]"))
 	w.write(b, "sidecar.yaml", meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [./*, istio-system/*]}]"))
 	w.write(b, "strict.yaml", meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}"))
 	w.write(b, "peer.yaml", meshtest.Object("PeerAuthentication", "shop-0000/default", "mtls: {mode: STRICT}"))
@@ -112,6 +115,7 @@ func BenchmarkCommands(b *testing.B) {
 				{"unchanged", "diff " + file + " " + file},
 				{"route", "diff --base " + file + " -f route.yaml"},
 				{"policy", "diff --base " + file + " -f policy.yaml"},
+				{"deny", "diff --base " + file + " -f deny.yaml"},
 				{"subset", "diff --base " + file + " -f subset.yaml"},
 				{"peer", "diff --base " + file + " -f peer.yaml"},
 				{"upgrade", "diff --base " + file + " --head-istio-version 1.30.3"},

@@ -168,11 +168,29 @@ func withoutEqualFields(a, b proto.Message) (reduced [2]proto.Message) {
 	for i, m := range pair {
 		rest := m.New()
 		for field, value := range m.Range {
-			if other := pair[1-i]; !other.Has(field) || !value.Equal(other.Get(field)) {
+			if other := pair[1-i]; !other.Has(field) || !equalValues(field, value, other.Get(field)) {
 				rest.Set(field, value)
 			}
 		}
 		reduced[i] = rest.Interface()
 	}
 	return reduced
+}
+
+// equalValues is like Value.Equal, but uses the much faster proto.Equal for messages.
+func equalValues(field protoreflect.FieldDescriptor, a, b protoreflect.Value) bool {
+	switch {
+	case field.Message() == nil || field.IsMap():
+		return a.Equal(b)
+	case !field.IsList():
+		return proto.Equal(a.Message().Interface(), b.Message().Interface())
+	case a.List().Len() != b.List().Len():
+		return false
+	}
+	for i := range a.List().Len() {
+		if !proto.Equal(a.List().Get(i).Message().Interface(), b.List().Get(i).Message().Interface()) {
+			return false
+		}
+	}
+	return true
 }

@@ -20,7 +20,8 @@ import (
 func (o *outboundBuilder) tcpChains(a addition) []*chain {
 	var applying []*mesh.VirtualService
 	for _, vs := range a.virtualServices {
-		if slices.ContainsFunc(vs.Spec.GetHosts(), func(h string) bool { return hostname.Overlap(h, a.service.Host) }) {
+		if len(vs.Spec.GetTcp())+len(vs.Spec.GetTls()) > 0 &&
+			slices.ContainsFunc(vs.Spec.GetHosts(), func(h string) bool { return hostname.Overlap(h, a.service.Host) }) {
 			applying = append(applying, vs)
 		}
 	}
