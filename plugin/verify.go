@@ -250,8 +250,8 @@ func (o *verifyOptions) fromIstiod(ctx context.Context, istiod *verify.Istiod, n
 				return actual, err
 			}
 		}
-		return nil, fmt.Errorf("cannot request the configuration of proxy %s/%s from istiod, "+
-			"because mesh-audit does not know the node metadata that identifies this proxy to istiod", p.Namespace, p.Name)
+		return nil, fmt.Errorf("cannot request the configuration of proxy %s/%s from istiod, because its xDS node metadata is unknown. "+
+			"To verify this proxy, use --live or --config-dump instead of --xds", p.Namespace, p.Name)
 	}
 }
 

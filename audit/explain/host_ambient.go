@@ -37,7 +37,7 @@ func ambientReason(key groupKey) result.Cause {
 	case key.gate == gateZtunnel && key.knows:
 		return result.Cause{Text: "ztunnel receives every service, regardless of exportTo"}
 	case key.gate == gateZtunnel:
-		return result.Cause{Text: "istiod sends ztunnel only Services and ServiceEntries, and omits Services of type ExternalName"}
+		return result.Cause{Text: "ztunnel receives a host only if a ServiceEntry or a non-ExternalName Service defines it"}
 	case key.gate == gateWaypoint:
 		return result.Cause{Text: "the label istio.io/use-waypoint sends the service's traffic through this waypoint"}
 	case key.kind == mesh.WaypointProxy && !key.knows:

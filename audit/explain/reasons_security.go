@@ -148,7 +148,7 @@ func noSidecarCauses(t *traced) []result.Cause {
 }
 
 func excludedPortText(t *traced) string {
-	return "the application of " + t.at() + " receives Istio mutual TLS directly, because the port bypasses its sidecar"
+	return "this port bypasses the sidecar of " + t.at() + ", so the application receives Istio mutual TLS traffic that it cannot decrypt"
 }
 
 func excludedPortCauses(t *traced) []result.Cause { return t.redirection(t.last) }

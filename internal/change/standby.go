@@ -57,8 +57,8 @@ func (a *Analysis) checkStandby(r *dataplane.Request, clients []*dataplane.Pod) 
 			continue
 		}
 		if after := standbyPaths(a.networks[reach.Head], r); len(after) > 0 && !slices.ContainsFunc(after, succeeds) {
-			a.warn(nil, fmt.Sprintf("Requests from %s to %s no longer fail over, so they fail if cluster %s is down. "+
-				"At the standby endpoints, the outcome is: %s.",
+			a.warn(nil, fmt.Sprintf("Requests from %s to %s can no longer fail over to another cluster, so they will fail if cluster %s is down. "+
+				"After a failover, they would have this outcome: %s.",
 				workloadName(client), r.Host, client.Proxy().Home.Name, problemText(&dataplane.Worst(after).Outcome)))
 			return true
 		}

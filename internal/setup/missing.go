@@ -43,7 +43,10 @@ func (e *Environment) missingMesh(files *load.Result, hints []render.VersionHint
 		out = append(out, Missing{"The manifests have no Istio gateway, so requests from outside the mesh are not checked.", useSnapshot})
 	}
 	if slices.ContainsFunc(files.Gaps, func(g result.Gap) bool { return g.Kind == result.Assumed && g.Object.Kind == "Gateway" }) {
-		out = append(out, Missing{"Some Gateways select a workload that is not in the manifests, so its ports are assumed.", useSnapshot})
+		out = append(out, Missing{
+			"Some Gateways select gateway pods that are not in the manifests, so mesh-audit assumes which ports those gateways expose.",
+			useSnapshot,
+		})
 	}
 	if len(e.Variables) > 0 {
 		var names []string
