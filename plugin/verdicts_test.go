@@ -157,6 +157,12 @@ func TestVerdicts(t *testing.T) {
 		"route.yaml": "", "release.yaml": localRelease("shop/routes", "{kind: ConfigMap, name: absent}"),
 	}).
 		with(chartWith("{enabled: false}", "{{ if .Values.enabled }}\n"+storefront["route.yaml"]+"{{ end }}"))
+	const template = "chart/templates/all.yaml"
+	needsHost := switchedOff.edited(t, template, ".Values.enabled", ".Values.host")
+	enabledByDefault := switchedOff.edited(t, "chart/values.yaml", "false", "true")
+	invalidTemplate := switchedOff.with(repository{"chart/templates/app.yaml": "{{ if .Values.enabled }}\n" + appWithService("shop/pay") + "{{ end }}"}).
+		edited(t, template, "timeout: 10s", `timeout: {{ index (split "/" "10s/20s") 0 }}`)
+	repairedTemplate := invalidTemplate.edited(t, template, "(split ", "(splitList ")
 	secret := storefront.with(repository{
 		"route.yaml": "", "release.yaml": localRelease("shop/routes", "{kind: Secret, name: values}"),
 		"secret.yaml": secretValues("{token: MARKER-1, client: MARKER-web}"),
@@ -193,12 +199,21 @@ func TestVerdicts(t *testing.T) {
 		"unknown namespace labels":           {[]repository{discovery, discovery.with(repository{"route.yaml": ""})}, breaks},
 		"spare overlay, wrong selector": {
 			[]repository{frozen, frozen.edited(t, "cart/all.yaml", "{app: cart}", "{app: bag}")}, noVerdict},
-		"spare overlay, new timeout":            {[]repository{frozen, frozen.edited(t, "route.yaml", "10s", "20s")}, passes},
-		"draft policy, wrong port":              {[]repository{draft, draft.edited(t, "live/all.yaml", "number: 80", "number: 81")}, noVerdict},
-		"draft policy, new timeout":             {[]repository{draft, draft.edited(t, "live/all.yaml", "10s", "20s")}, passes},
-		"required value, unrelated value":       {[]repository{required, required.edited(t, "chart/values.yaml", "note: a", "note: b")}, passes},
-		"required value, wrong port":            {[]repository{required, required.edited(t, "chart/values.yaml", "80", "81")}, breaks},
-		"release that renders nothing":          {[]repository{switchedOff, switchedOff.with(repository{"release.yaml": ""})}, noVerdict},
+		"spare overlay, new timeout":         {[]repository{frozen, frozen.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"draft policy, wrong port":           {[]repository{draft, draft.edited(t, "live/all.yaml", "number: 80", "number: 81")}, noVerdict},
+		"draft policy, new timeout":          {[]repository{draft, draft.edited(t, "live/all.yaml", "10s", "20s")}, passes},
+		"required value, unrelated value":    {[]repository{required, required.edited(t, "chart/values.yaml", "note: a", "note: b")}, passes},
+		"required value, wrong port":         {[]repository{required, required.edited(t, "chart/values.yaml", "80", "81")}, breaks},
+		"release that renders nothing":       {[]repository{needsHost, needsHost.with(repository{"release.yaml": ""})}, noVerdict},
+		"missing switch, release is deleted": {[]repository{switchedOff, switchedOff.with(repository{"release.yaml": ""})}, breaks},
+		"missing switch, new timeout":        {[]repository{switchedOff, switchedOff.edited(t, template, "10s", "20s")}, passes},
+		"missing switch, wrong port":         {[]repository{switchedOff, switchedOff.edited(t, template, "number: 80", "number: 81")}, breaks},
+		"change turns the switch off":        {[]repository{enabledByDefault, switchedOff}, breaks},
+		"template stays invalid":             {[]repository{invalidTemplate, invalidTemplate.edited(t, template, ") 0", ") 1")}, passes},
+		"template becomes invalid":           {[]repository{repairedTemplate, invalidTemplate}, noVerdict},
+		"template is repaired":               {[]repository{repairedTemplate, invalidTemplate, repairedTemplate}, passes},
+		"template is repaired with a wrong port": {
+			[]repository{repairedTemplate, invalidTemplate, repairedTemplate.edited(t, template, "number: 80", "number: 81")}, breaks},
 		"rotated token":                         {[]repository{secret, secret.edited(t, "secret.yaml", "MARKER-1", "MARKER-2")}, passes},
 		"secret client":                         {[]repository{secret, secret.edited(t, "secret.yaml", "MARKER-web", "MARKER-api")}, noVerdict},
 		"repair":                                {[]repository{storefront, invalid, storefront}, passes},

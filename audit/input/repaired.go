@@ -53,6 +53,11 @@ func failures(files *load.Result) (out []result.Diagnostic) {
 			out = append(out, result.Diagnostic{Source: gap.Object.Source, Text: gap.Text})
 		}
 	}
+	for i := range files.Releases {
+		for _, file := range files.Releases[i].InvalidTemplates {
+			out = append(out, result.Diagnostic{Source: result.Source{File: file}})
+		}
+	}
 	return out
 }
 

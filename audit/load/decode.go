@@ -390,7 +390,7 @@ func (out *parsed) note(ref result.Ref, line int, p *problem, kept bool) {
 	out.diagnostics = append(out.diagnostics, result.Diagnostic{
 		Source: out.source(line),
 		Object: ref,
-		Text:   p.text,
+		Text:   withoutPattern(p.text),
 		Kept:   kept,
 	})
 }

@@ -29,6 +29,20 @@ func renderAdvice(document string) string {
 	return toRender
 }
 
+// namePattern matches the example and the regular expression that Kubernetes appends to an error about a name.
+var namePattern = regexp.MustCompile(` \(e\.g\. .*regex used for validation is '.*'\)`)
+
+// withoutPattern shortens an error about a name, and names the remedy if the cause is a variable.
+func withoutPattern(text string) string {
+	short := namePattern.ReplaceAllString(text, "")
+	if m := shellVariable.FindStringSubmatchIndex(short); m != nil && short != text {
+		if end := strings.Index(short[m[1]:], `": `); end >= 0 {
+			return short[:m[1]+end] + `" contains an unset variable. Set it with --var ` + short[m[2]:m[3]] + "=VALUE"
+		}
+	}
+	return short
+}
+
 // addTemplateFile records the resources in a file such as route.yaml.j2, exactly like templates in YAML files.
 func (r *Result) addTemplateFile(file render.File) {
 	if scaffoldVariable.Match(file.Data) {

@@ -37,6 +37,8 @@ type Release struct {
 	// OmitsRoutes and OmitsBackends report that the templates that were not rendered define routes or policies,
 	// and Services or workloads. They are false if the chart is not available.
 	OmitsRoutes, OmitsBackends bool
+	// InvalidTemplates are the files of a partly rendered chart that fail with any values.
+	InvalidTemplates []string
 	// MayDeployMore reports that a rendered release has no Service, but might have one with the values that the input lacks.
 	MayDeployMore bool
 	// ControlPlane marks Istio installation settings that could not be translated. They can affect every proxy.

@@ -25,6 +25,7 @@ type installation struct {
 	gitPath  string      // set if the chart is in a different Git repository
 	// guessed reports that some values are unknown, so a template error does not mean that the release is broken.
 	guessed     bool
+	lacksValues bool   // a whole source of values is missing
 	optional    bool   // nothing refers to the chart, so it might be a skeleton or an example
 	otherInputs []any  // for the digest
 	patches     string // see release.Release.Patches
@@ -34,6 +35,7 @@ type installation struct {
 	declared        result.Source
 	packaged        *packagedChart // set if Flux builds the chart from Git
 	hidden          []hiddenValue
+	assumedSwitch   string // see renderEnabled
 }
 
 func (in *installation) check(err error) {
@@ -118,7 +120,7 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 		in.CacheDir = filepath.Join(s.CacheDir, "releases")
 	}
 	in.declared = r.Object.Source
-	rendered, err := s.renderChart(ctx, in, s.isUpgrade(&r))
+	rendered, err := s.renderEnabled(ctx, in, &r)
 	docs, missing := rendered.Documents, rendered.Missing
 	for _, dependency := range missing {
 		s.omitDependency(r, in, dependency)
@@ -126,7 +128,7 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 	s.dependsOnHidden(in, docs)
 	failure, isTemplateError := errors.AsType[*helm.TemplateError](err)
 	for i := range docs {
-		docs[i].Guessed = in.guessed || isTemplateError
+		docs[i].Guessed, s.usedTemplates = in.guessed || isTemplateError, append(s.usedTemplates, docs[i].Source.File)
 	}
 	switch {
 	case isTemplateError && failure.Assumed && !s.renderedInBase(&r):
@@ -137,11 +139,16 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 	case err != nil && (in.guessed || len(missing) > 0) && !s.renderedInBase(&r):
 		if isTemplateError {
 			describeSkipped(&r, failure, in.otherInputs)
+			s.usedTemplates = append(s.usedTemplates, failure.Invalid...)
 			if r.Partial = len(docs) > 0 && len(missing) == 0; r.Partial {
 				s.recordChart(&r, in, docs, failure.Skipped)
 			}
 		}
-		s.omit(r, result.Unmodelled, fmt.Sprintf("chart %s was not fully rendered (missing values or dependencies): %v", in.location, err))
+		format := "chart %s was not fully rendered (missing values or dependencies): %v"
+		if len(r.InvalidTemplates) > 0 {
+			format = "chart %s has an invalid template, so Helm cannot install this version of it: %v"
+		}
+		s.omit(r, result.Unmodelled, fmt.Sprintf(format, in.location, err))
 	case err != nil:
 		s.omit(r, result.Unread, fmt.Sprintf("cannot render chart %s: %v", in.location, err))
 	default:
@@ -176,6 +183,7 @@ type renderedChart struct {
 	key, templates string
 	digest         string // of the release
 	packaged       *packagedChart
+	assumedSwitch  string
 	values         []helm.ValuesFile
 	remote         []helm.Found
 	texts          map[string]bool
@@ -204,7 +212,7 @@ func (s *step) isUpgrade(r *release.Release) bool {
 func (s *step) recordChart(r *release.Release, in *installation, docs []source.Document, skipped []string) {
 	templates, defaults := in.Chart.Digests()
 	chart := &renderedChart{key: s.chartKey(r), templates: templates, values: append(defaults, in.Values.Files...), skipped: skipped}
-	chart.remote, chart.digest, chart.packaged = in.remoteCharts(), r.Digest, in.packaged
+	chart.remote, chart.digest, chart.packaged, chart.assumedSwitch = in.remoteCharts(), r.Digest, in.packaged, in.assumedSwitch
 	if p := chart.packaged; p != nil {
 		p.trigger, p.content = source.Digest(p.trigger, r.Version), source.Digest(p.content, in.Chart)
 	}

@@ -116,6 +116,9 @@ func (d definition) conflictsWith(other definition) bool {
 	if d.doc.Kind == "Namespace" { // components add their own labels, and only Istio's distinguish environments
 		return labels.Conflicts(istioLabels(d.doc), istioLabels(other.doc))
 	}
+	if outer, inner := d.step.entry.path, other.step.entry.path; outer != inner && (outer.Contains(inner) || inner.Contains(outer)) {
+		return !isEquivalent(d.doc, other.doc.Text) // only directories side by side can be environments that differ in an image
+	}
 	var a, b any
 	return d.doc.Decode(&a) == nil && other.doc.Decode(&b) == nil && !reflect.DeepEqual(a, b)
 }

@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/internal/effect"
-	"github.com/mesh-audit/mesh-audit/internal/release"
 	"github.com/mesh-audit/mesh-audit/internal/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
@@ -104,29 +102,4 @@ func mentionsInTrafficField(value any, text string) bool {
 		return strconv.FormatFloat(v, 'f', -1, 64) == text
 	}
 	return mentions(value, text)
-}
-
-// noteDisabledTemplates records what a release might deploy with its missing values, although it renders nothing without them.
-func (s *step) noteDisabledTemplates(in *installation, r *release.Release, docs []source.Document) {
-	name, isEmptyArchive := r.Name, in.location.IsFile() && len(docs) == 0
-	r.MayDeployMore = !slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.Kind == "Service" }) &&
-		(isEmptyArchive || len(templatesMatching(in.location, definesBackend)) > 0)
-	disabled := templatesMatching(in.location, mentionsTrafficAPI)
-	maps.DeleteFunc(disabled, func(file, _ string) bool {
-		return slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.Source.File == file })
-	})
-	part := Unanalyzed{
-		Object: s.object, Subject: "A template of release " + name, OnlyExisting: true,
-		Reason: "It renders nothing without the values that are missing from the input. Add the ConfigMap or Secret with those values.",
-	}
-	for _, digest := range slices.Sorted(maps.Values(disabled)) {
-		part.Digest = source.Digest(name, in.Namespace, digest)
-		s.unanalyzed = append(s.unanalyzed, part)
-	}
-	if !slices.ContainsFunc(docs, func(doc source.Document) bool { return s.Analyzed(doc.Group, doc.Kind) }) &&
-		(len(disabled) > 0 || r.MayDeployMore) {
-		values, _ := in.Values.Resolve() // the release was rendered with them
-		part.Subject, part.Digest = "Release "+name, source.Digest(name, in.Namespace, effect.SignificantValues(values, false))
-		s.unanalyzed = append(s.unanalyzed, part)
-	}
 }

@@ -100,7 +100,7 @@ func (s *step) kustomizeChart(ctx context.Context, entry *kustomize.Chart) ([]so
 
 // skipValues reports values that are remote, encrypted or created in the cluster.
 func (s *step) skipValues(in *installation, from string) {
-	in.guessed, in.otherInputs = true, append(in.otherInputs, from)
+	in.guessed, in.lacksValues, in.otherInputs = true, true, append(in.otherInputs, from)
 	s.dependsOn(unavailableValues, from)
 	s.assume("the Helm values in %s are not available, so the release was evaluated without them", from)
 }

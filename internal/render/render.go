@@ -269,6 +269,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		summary.Notes = append(summary.Notes, slices.DeleteFunc(s.notes, func(note string) bool { return !isNew(note) })...)
 		summary.Deprecations = append(summary.Deprecations, s.deprecations...)
 	}
+	summary.Unanalyzed = append(summary.Unanalyzed, disabledTemplates(steps)...)
 	if gap := placeholderGap(steps); gap != nil {
 		out.Gaps = append(out.Gaps, *gap)
 	}

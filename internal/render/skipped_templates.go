@@ -16,6 +16,7 @@ var definesBackend = regexp.MustCompile(`(?m)^kind: *["']?(\{\{|(Service|Deploym
 // describeSkipped records what a release's failed templates might define. The digest then covers only the inputs of those templates,
 // because a comparison sees the effect of the other templates.
 func describeSkipped(r *release.Release, failure *helm.TemplateError, otherInputs []any) {
+	r.InvalidTemplates = failure.Invalid
 	r.OmitsRoutes = slices.ContainsFunc(failure.Skipped, mentionsTrafficAPI.MatchString)
 	r.OmitsBackends = slices.ContainsFunc(failure.Skipped, definesBackend.MatchString)
 	if !r.MayBeIstio() {

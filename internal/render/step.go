@@ -35,6 +35,8 @@ type step struct {
 	unanalyzed      []Unanalyzed
 	charts          []*renderedChart
 	unevaluated     unevaluatedDigests
+	disabled        []disabledTemplate
+	usedTemplates   []string    // the files that produced a resource, or an error with any values
 	valuesFiles     fileDigests // not applied to the chart
 	unverified      []string    // changes of chart references that were rendered from the same local file
 	installations   []*installation

@@ -70,16 +70,23 @@ type ChartFacts struct {
 	UnknownAPIs     []string // that templates appear to test for, and that the request does not serve
 	DefinedAPIs     []string // by the crds directories
 	TestsForUpgrade bool
+	Switches        []string // the values that templates read and whose names suggest that they enable something; not those of subcharts
 }
 
 var (
 	quotedAPI     = regexp.MustCompile(`"([a-z0-9-]+(?:\.[a-z0-9-]+)+/v\d\w*(?:/[A-Z]\w*)?)"`)
 	readsAPIs     = regexp.MustCompile(`(?i)\.APIVersions`)
+	switchValue   = regexp.MustCompile(`\.Values\.((?:\w+\.)*\w*(?:[eE]nabled?|[iI]nstall|[dD]eploy))\b(?:[^.]|$)`)
 	readsRevision = regexp.MustCompile(`Release\.(IsUpgrade|IsInstall)`)
 )
 
 func (f *ChartFacts) add(chart *chartv2.Chart, served common.VersionSet) {
 	for _, template := range chart.Templates {
+		if chart.IsRoot() {
+			for _, match := range switchValue.FindAllSubmatch(template.Data, -1) {
+				f.Switches = append(f.Switches, string(match[1]))
+			}
+		}
 		f.TestsForUpgrade = f.TestsForUpgrade || bytes.Contains(template.Data, []byte("Release.Is")) && readsRevision.Match(template.Data)
 		if !bytes.Contains(template.Data, []byte("Versions")) || !readsAPIs.Match(template.Data) {
 			continue
@@ -102,6 +109,10 @@ func (f *ChartFacts) add(chart *chartv2.Chart, served common.VersionSet) {
 		f.add(subchart, served)
 	}
 	slices.Sort(f.UnknownAPIs)
+	slices.SortFunc(f.Switches, func(a, b string) int { // top-level switches first
+		return cmp.Or(strings.Count(a, ".")-strings.Count(b, "."), strings.Compare(a, b))
+	})
+	f.Switches = slices.Compact(f.Switches)
 }
 
 // DefinedAPIs returns the APIs that a CustomResourceDefinition serves. It returns nil for any other document.

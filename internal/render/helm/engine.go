@@ -87,15 +87,19 @@ func runEngine(r *Request) (out engineOutput, err error) {
 	out.inspect(chart, "", coalesced, names)
 	texts, failure := renderTemplates(chart, top, nil)
 	if failure != nil {
+		var invalid []string
 		assumed := false
 		if len(out.Missing) > 0 || r.ValuesIncomplete {
 			texts, err = renderTemplates(chart, top, withoutChecks)
 			if assumed = err == nil; !assumed {
-				texts = renderSeparately(chart, top)
+				texts, invalid = renderSeparately(chart, top)
 			}
 		}
 		message := strings.Join(strings.Fields(failure.Error()), " ")
 		out.Failure = &TemplateError{Message: message, Assumed: assumed, Skipped: skippedTemplates(chart, texts), Values: coalesced}
+		for _, name := range invalid {
+			out.Failure.Invalid = append(out.Failure.Invalid, names[name])
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		if !r.IsPatched {

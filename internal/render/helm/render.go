@@ -34,6 +34,9 @@ type TemplateError struct {
 	Assumed bool
 	// Skipped has the text of the templates that produced no output because of an error, and of all helper templates.
 	Skipped []string
+	// Invalid names the template files with an error that no missing value explains. They are not in Skipped:
+	// Helm installs nothing from them.
+	Invalid []string
 	Values  map[string]any // including the chart's defaults
 }
 
@@ -68,6 +71,13 @@ func Render(ctx context.Context, pool *sandbox.Pool, r *Request, declared result
 		failure := *out.Failure
 		if dir, ok := r.Chart.Dirs[""]; ok {
 			failure.Message = strings.ReplaceAll(failure.Message, r.Chart.Metadata.Name+"/templates/", dir.Join("templates").String()+"/")
+		}
+		failure.Invalid = nil
+		for _, name := range out.Failure.Invalid {
+			if file := r.Chart.file(name); !file.IsZero() {
+				name = file.String()
+			}
+			failure.Invalid = append(failure.Invalid, name)
 		}
 		err = &failure
 	}

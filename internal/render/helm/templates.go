@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"text/template"
@@ -34,8 +35,12 @@ var withoutChecks = template.FuncMap{
 	},
 }
 
-// renderSeparately returns the templates of a chart and its subcharts that work in spite of a missing value or dependency.
-func renderSeparately(root *chartv2.Chart, values common.Values) map[string]string {
+// templateBug matches the errors of text/template that a missing value cannot cause.
+var templateBug = regexp.MustCompile(`parse error|wrong number of args|error calling index: value has type|argument to non-function`)
+
+// renderSeparately returns the templates of a chart and its subcharts that work in spite of a missing value or dependency,
+// and Helm's names of those that fail whatever is missing.
+func renderSeparately(root *chartv2.Chart, values common.Values) (_ map[string]string, invalid []string) {
 	manifests, out := map[*chartv2.Chart][]*common.File{}, map[string]string{}
 	charts := []*chartv2.Chart{root}
 	for i := 0; i < len(charts); i++ {
@@ -50,11 +55,14 @@ func renderSeparately(root *chartv2.Chart, values common.Values) map[string]stri
 		helpers := chart.Templates
 		for _, file := range manifests[chart] {
 			chart.Templates = append(slices.Clip(helpers), file)
+			name := path.Join(chart.ChartFullPath(), file.Name)
 			if texts, err := renderTemplates(root, values, withoutChecks); err == nil {
 				maps.Copy(out, texts)
+			} else if templateBug.MatchString(err.Error()) && strings.Contains(err.Error(), name) && !strings.Contains(err.Error(), "/_") {
+				out[name], invalid = "", append(invalid, name)
 			}
 		}
 		chart.Templates = helpers
 	}
-	return out
+	return out, invalid
 }

@@ -2,6 +2,7 @@ package source
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -15,17 +16,20 @@ var (
 	// releaseLabel matches a label of the resource itself that changes with every version of a chart.
 	releaseLabel = regexp.MustCompile(`^ {1,4}(helm\.sh/chart|app\.kubernetes\.io/version):`)
 	inlineImage  = regexp.MustCompile(`\bimage["']?\s*[:=] *("[^"]*"|'[^']*'|(\{\{.*?\}\}|\$\{.*?\}|[^\s,{}\]])+)`)
-	// The image and environment of Istio's own containers do affect traffic.
-	istioContainer = regexp.MustCompile(`istio-proxy|istiod|istio-cni|ztunnel|proxyv2|/pilot\b`)
+	// The image and environment of Istio's own workloads, and of the proxy in any workload, do affect traffic.
+	istioWorkload  = regexp.MustCompile(`istiod|istio-cni|ztunnel|/pilot\b`)
+	proxyContainer = regexp.MustCompile(`istio-proxy|proxyv2`)
 )
 
 // Significant returns the lines of a manifest or template that can affect traffic. It omits comments, and the images,
 // environment and resource requests of application containers. The text does not have to be valid YAML.
 func Significant(text string) string {
 	var out strings.Builder
-	isApplication := !istioContainer.MatchString(text)
+	isApplication, hasProxy := !istioWorkload.MatchString(text), proxyContainer.MatchString(text)
 	containers, omitted := -1, -1 // the columns of the enclosing keys
-	for line := range strings.Lines(text) {
+	items, inProxy := -1, false   // the indentation of the list of containers, and whether the current one is a proxy
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
 		line = strings.TrimRight(line, " \t\r\n")
 		content := strings.TrimLeft(line, " \t")
 		if content == "" || releaseLabel.MatchString(line) ||
@@ -42,17 +46,35 @@ func Significant(text string) string {
 			if omitted = -1; endsBlock(containers) {
 				containers = -1
 			}
-			if containerList.MatchString(key) {
-				containers = column
-			} else if containers >= 0 && applicationField.MatchString(key) {
+			if containers >= 0 && column > indent && (items < 0 || items == indent) {
+				items, inProxy = indent, hasProxy && proxyContainer.MatchString(listItem(lines[i:], indent))
+			}
+			switch {
+			case containerList.MatchString(key):
+				containers, items, inProxy = column, -1, hasProxy
+			case containers >= 0 && inProxy, containers < 0 && hasProxy:
+			case containers >= 0 && applicationField.MatchString(key):
 				omitted = column
 				continue
+			default:
+				line = inlineImage.ReplaceAllString(line, "image:")
 			}
-			line = inlineImage.ReplaceAllString(line, "image:")
 		}
 		out.WriteString(line + "\n")
 	}
 	return out.String()
+}
+
+// listItem returns the item of a block sequence that starts on the first line.
+func listItem(lines []string, indent int) string {
+	length := slices.IndexFunc(lines[1:], func(line string) bool {
+		content := strings.TrimSpace(line)
+		return content != "" && content[0] != '#' && strings.Index(line, content) <= indent && !templateStatement.MatchString(line)
+	})
+	if length < 0 {
+		length = len(lines) - 1
+	}
+	return strings.Join(lines[:length+1], "\n")
 }
 
 // Statements returns the lines of a template that contain only template logic.

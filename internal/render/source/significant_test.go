@@ -45,3 +45,21 @@ resources:
 		t.Error("the image of an Istio proxy was ignored")
 	}
 }
+
+func TestSignificantBesideProxy(t *testing.T) {
+	const pod = `containers:
+- image: app:1
+  name: app
+- image: custom:1
+  env:
+  - {name: ISTIO_META_DNS_CAPTURE, value: "1"}
+  name: istio-proxy
+- name: logger
+  image: logger:1
+`
+	for old, matters := range map[string]bool{"app:1": false, "custom:1": true, `value: "1`: true, "logger:1": false} {
+		if differs := Significant(strings.Replace(pod, old, old+"0", 1)) != Significant(pod); differs != matters {
+			t.Errorf("editing %q: differs = %v, want %v", old, differs, matters)
+		}
+	}
+}
