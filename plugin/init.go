@@ -68,7 +68,7 @@ func (f *initFlags) run(ctx context.Context, g *global) error {
 		out = g.streams.ErrOut
 	}
 	p := textui.New(out, columns(out), g.colored() && !f.dryRun)
-	files, err := f.generate(ctx, p)
+	repo, files, err := f.generate(ctx, p)
 	if err != nil {
 		return err
 	}
@@ -89,32 +89,31 @@ func (f *initFlags) run(ctx context.Context, g *global) error {
 		p.Paragraph("Wrote " + file.Name + ". " + file.NextStep)
 	}
 	p.Paragraph("To check your uncommitted changes, run:")
-	p.Indent().Code("kubectl mesh-audit diff --base HEAD --fail-on lost")
+	p.Indent().Code(repo.CheckCommand())
 	return p.Err()
 }
 
 // generate returns the files to write, and prints what discovery found.
-func (f *initFlags) generate(ctx context.Context, p *textui.Printer) (files []setup.File, err error) {
+func (f *initFlags) generate(ctx context.Context, p *textui.Printer) (repo *setup.Repository, files []setup.File, err error) {
 	root := setup.Root()
 	var environments []string
 	switch existing := setup.ExistingSettings(root); {
 	case existing != "" && f.ci != "":
 		file, err := settings.Load(existing)
 		if err != nil {
-			return nil, usageError("%w", err)
+			return nil, nil, usageError("%w", err)
 		}
 		if environments = file.Environments(); len(environments) == 0 {
-			return nil, usageError("%s already exists, but defines no environments. Add those that \"init --dry-run\" prints", existing)
+			return nil, nil, usageError("%s already exists, but defines no environments. Add those that \"init --dry-run\" prints", existing)
 		}
 	case existing != "" && !f.dryRun:
-		return nil, usageError("%s already exists. Use --dry-run to print the new content", existing)
+		return nil, nil, usageError("%s already exists. Use --dry-run to print the new content", existing)
 	default:
-		repo, err := setup.Discover(ctx, root, f.exclude)
-		if err != nil {
-			return nil, unreadError(err)
+		if repo, err = setup.Discover(ctx, root, f.exclude); err != nil {
+			return nil, nil, unreadError(err)
 		}
 		if repo.Print(p); len(repo.Environments) == 0 {
-			return nil, unreadError(errors.New("no workloads, Services or Istio resources found in this repository"))
+			return nil, nil, unreadError(errors.New("no workloads, Services or Istio resources found in this repository"))
 		}
 		for _, e := range repo.Environments {
 			environments = append(environments, e.Name)
@@ -124,5 +123,5 @@ func (f *initFlags) generate(ctx context.Context, p *textui.Printer) (files []se
 	if f.ci != "" {
 		files = append(files, setup.Jobs(f.ci, root, environments, version()))
 	}
-	return files, nil
+	return repo, files, nil
 }

@@ -3,7 +3,6 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +17,8 @@ type Installer struct {
 	Tool    string // "helmfile", "Zarf" or "a script"
 	Source  result.Source
 	Command string // prints the manifests
+	// Release is set if a script shows the namespace and all values files. Its paths are relative to the current directory.
+	Release *DeclaredRelease
 
 	namespaces map[string]string // by the key of a local chart's directory; empty if the namespace is unknown
 }
@@ -71,9 +72,9 @@ func (r *run) findInstallers() (out []Installer) {
 				}
 			}
 		case file.Base() == "zarf.yaml":
-			out = append(out, Installer{"Zarf", at, "zarf dev inspect manifests " + shell.Quote(file.Dir().String()), chartNamespaces(file, text)})
+			out = append(out, Installer{"Zarf", at, "zarf dev inspect manifests " + shell.Quote(file.Dir().String()), nil, chartNamespaces(file, text)})
 		default:
-			out = append(out, Installer{"helmfile", at, "helmfile --file " + shell.Quote(at.File) + " template", chartNamespaces(file, text)})
+			out = append(out, Installer{"helmfile", at, "helmfile --file " + shell.Quote(at.File) + " template", nil, chartNamespaces(file, text)})
 		}
 	}
 	return out
@@ -107,55 +108,6 @@ func chartNamespaces(file source.Path, text []byte) map[string]string {
 			if key := file.Dir().Join(cmp.Or(c.LocalPath, c.Chart)).Key(); out[key] == "" {
 				out[key] = namespaceName.FindString(c.Namespace)
 			}
-		}
-	}
-	return out
-}
-
-var (
-	helmInstall     = regexp.MustCompile(`(?m)^[^\n#"']*\bhelm +(?:upgrade|install) +((?:.*\\\r?\n)*.*)`)
-	shellAssignment = regexp.MustCompile(`(?m)^[ \t]*(?:export +)?(\w+) *[?:]?= *["']?(?:\$\{\w+:?-)?([\w.-]+)\}?["']?[ \t]*$`)
-	shellVariable   = regexp.MustCompile(`\$[{(]?(\w+)[})]?`)
-	// unknownDirectory matches the start of a path that leads to the repository or to the script.
-	unknownDirectory = regexp.MustCompile(`^(\$[^/]*/|\.\.?/)+`)
-)
-
-// scriptInstallers finds the helm commands that install one of the charts. It omits their --set flags, which can contain credentials.
-func scriptInstallers(file source.Path, text string, charts []source.Path) (out []Installer) {
-	if !strings.Contains(text, "helm ") {
-		return nil
-	}
-	variables := map[string]string{}
-	for _, match := range shellAssignment.FindAllStringSubmatch(text, -1) {
-		variables[match[1]] = cmp.Or(variables[match[1]], match[2])
-	}
-	for _, match := range helmInstall.FindAllStringSubmatchIndex(text, -1) {
-		line := shellVariable.ReplaceAllStringFunc(text[match[2]:match[3]], func(reference string) string {
-			return cmp.Or(variables[shellVariable.FindStringSubmatch(reference)[1]], reference)
-		})
-		args := strings.Fields(strings.NewReplacer(`"`, "", `'`, "", `\`, " ", "--namespace=", "-n ", "--values=", "-f ").Replace(line))
-		var chart source.Path
-		var name, namespace string
-		var flags []string
-		for i := 1; i < len(args); i++ {
-			relative := path.Clean(unknownDirectory.ReplaceAllString(args[i], ""))
-			found := slices.IndexFunc(charts, func(c source.Path) bool { return c.From(c.Root()) == relative || c == file.Dir().Join(relative) })
-			switch previous := args[i-1]; {
-			case previous == "-n" || previous == "--namespace":
-				namespace = namespaceName.FindString(args[i])
-				flags = append(flags, "--namespace", cmp.Or(namespace, "NAMESPACE"))
-			case previous == "-f" || previous == "--values":
-				flags = append(flags, "--values", relative)
-			case found >= 0 && chart.IsZero() && !slices.Contains([]string{"--install", "-i"}, previous):
-				chart, name = charts[found], cmp.Or(namespaceName.FindString(previous), charts[found].Base())
-			}
-		}
-		if !chart.IsZero() {
-			out = append(out, Installer{
-				Tool: "a script", Source: result.Source{File: file.String(), Line: 1 + strings.Count(text[:match[0]], "\n")},
-				Command:    shell.Join(append([]string{"helm", "template", name, chart.String()}, flags...)...),
-				namespaces: map[string]string{chart.Key(): namespace},
-			})
 		}
 	}
 	return out

@@ -60,7 +60,7 @@ func (s *step) standaloneChart(ctx context.Context) {
 		return
 	case optional && s.released.lackIstioFrom(&metadata):
 		in.Namespace = "istio-system"
-	case optional && s.released.anyLocal && !declaresControllers(e.path) && !s.hadOutput():
+	case optional && s.released.anyLocal && !declaresControllers(e.path) && !s.hadOutput() && !s.isInstalledByTool():
 		// Default values are a poor guess in a repository that declares releases for its charts.
 		s.omitChart(s.unreferencedChart(), "no Helm release refers to this chart")
 		return

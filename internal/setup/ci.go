@@ -27,12 +27,16 @@ func Jobs(system, root string, environments []string, version string) File {
 		version = latestRelease
 	}
 	if system == "github" {
-		return File{Name: filepath.Join(root, ".github", "workflows", "mesh-audit.yaml"), Text: githubWorkflow(environments, version)}
+		return File{
+			Name: filepath.Join(root, ".github", "workflows", "mesh-audit.yaml"), Text: githubWorkflow(environments, version),
+			NextStep: "Merge it with the settings file, and then make each of its jobs a required status check.",
+		}
 	}
 	file := File{Name: filepath.Join(root, ".gitlab-ci.yml"), Text: gitlabJobs(environments, version)}
+	file.NextStep = "Merge it with the settings file, and then require pipelines to succeed."
 	if exists(file.Name) {
 		file.Name = filepath.Join(root, ".gitlab", "mesh-audit.yml")
-		file.NextStep = `Add "local: .gitlab/mesh-audit.yml" to the "include" list in .gitlab-ci.yml.`
+		file.NextStep = `Add "local: .gitlab/mesh-audit.yml" to the "include" list in .gitlab-ci.yml. ` + file.NextStep
 	}
 	return file
 }

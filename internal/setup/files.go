@@ -112,6 +112,7 @@ func (r *Repository) Settings() File {
 		if e.Version != nil {
 			fmt.Fprintf(&text, "    istio-version: %s # keep equal to %s\n", e.Version.Version, textui.Clean(r.fromRoot(e.Version.Source.File)))
 		}
+		r.writeReleases(&text, e)
 		list("var: # placeholders; replace them with the real values", e.Variables, unchanged)
 	}
 	return File{Name: filepath.Join(r.Root, settings.FileName), Text: text.String()}

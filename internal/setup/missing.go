@@ -18,7 +18,8 @@ const (
 	maxNames = 3
 	maxPaths = 10
 
-	useSnapshot = `Run "kubectl mesh-audit snapshot -o mesh.snap" against the cluster, and set "on: mesh.snap" in ` + settings.FileName + "."
+	allowDownloads = "Add --allow-network to your commands."
+	useSnapshot    = `Run "kubectl mesh-audit snapshot -o mesh.snap" against the cluster, and set "on: mesh.snap" in ` + settings.FileName + "."
 )
 
 // some lists the first few distinct names.
@@ -40,7 +41,7 @@ func (e *Environment) missingMesh(files *load.Result, hints []render.VersionHint
 		out = append(out, Missing{what, `Set "istio-version" in ` + settings.FileName + "."})
 	}
 	if len(e.Gateways) == 0 {
-		out = append(out, Missing{"The manifests have no Istio gateway, so requests from outside the mesh are not checked.", useSnapshot})
+		out = append(out, Missing{"The manifests have no Istio gateway. If routes refer to one, a placeholder stands in for it.", useSnapshot})
 	}
 	if slices.ContainsFunc(files.Gaps, func(g result.Gap) bool { return g.Kind == result.Assumed && g.Object.Kind == "Gateway" }) {
 		out = append(out, Missing{
@@ -108,9 +109,9 @@ func missingSources(files *load.Result) (out []Missing) {
 		}
 	}
 	const showDetails = `Run "kubectl mesh-audit scope --all" to see why.`
-	add(charts, "remote Helm chart is not downloaded", "remote Helm charts are not downloaded", "Add --allow-network to your commands.")
+	add(charts, "remote Helm chart is not downloaded", "remote Helm charts are not downloaded", allowDownloads)
 	add(remotes, "kustomization has remote resources", "kustomizations have remote resources",
-		"Add --allow-network to your commands.")
+		allowDownloads)
 	add(repositories, "source is in another repository", "sources are in other repositories", useSnapshot)
 	add(unreleased, "chart has no release with its namespace and values", "charts have no release with their namespace and values",
 		`List each release under "releases" in `+settings.FileName+".")

@@ -13,13 +13,15 @@ import (
 // Print describes what was found. Installers come first, because without their output the rest is an incomplete picture.
 func (r *Repository) Print(p *textui.Printer) {
 	for _, installer := range r.Installers {
+		headline := installer.Tool + " installs Helm charts, and its values are not applied"
+		fix := `List the charts under "releases" in ` + settings.FileName + ", or render them and pass the output to -f:"
+		if r.declares(&installer) {
+			headline = installer.Tool + " installs a Helm chart. Its namespace, values files and Boolean values are copied to the settings"
+			fix = `Add its other values under "releases" in ` + settings.FileName + ", and keep them up to date. The copy is equivalent to:"
+		}
 		p.Finding(textui.Finding{
-			Style: textui.Warning, Label: "warning", Location: installer.Source.String(),
-			Headline: installer.Tool + " installs Helm charts, and its values are not applied",
-			Notes: []textui.Note{{
-				Label: "fix", Text: `List the charts under "releases" in ` + settings.FileName + ", or render them and pass the output to -f:",
-				Code: installer.Command,
-			}},
+			Style: textui.Warning, Label: "warning", Location: installer.Source.String(), Headline: headline,
+			Notes: []textui.Note{{Label: "fix", Text: fix, Code: installer.Command}},
 		})
 	}
 	if len(r.Environments) == 0 {
@@ -78,4 +80,13 @@ func (e *Environment) describeVersions() string {
 		}
 	}
 	return strings.Join(slices.Compact(versions), ", ")
+}
+
+// CheckCommand returns the command that checks uncommitted changes. r is nil if the settings file already existed.
+func (r *Repository) CheckCommand() string {
+	const command = "kubectl mesh-audit diff --base HEAD --fail-on lost"
+	if r == nil || r.Environments[0].needsDownloads {
+		return command + " --allow-network=known"
+	}
+	return command
 }

@@ -33,13 +33,15 @@ type Environment struct {
 	render.Environment
 	// Version is set if the manifests do not specify the Istio version, but there is other evidence.
 	Version *render.VersionHint
+	// Releases are copied from the helm commands of scripts.
+	Releases []render.DeclaredRelease
 
 	ControlPlanes     []result.ControlPlane
 	Gateways          []string // namespace/name of each gateway workload
 	Proxies, Services int
 	Missing           []Missing
 
-	assumesSidecars bool
+	assumesSidecars, needsDownloads bool
 }
 
 // Missing is an input that the analysis lacks.
@@ -47,9 +49,10 @@ type Missing struct{ What, Remedy string }
 
 // discovery is the state of one call of Discover.
 type discovery struct {
-	pool    *sandbox.Pool // the environments reuse what the survey rendered
-	exclude []string
-	hints   []render.VersionHint
+	pool       *sandbox.Pool // the environments reuse what the survey rendered
+	exclude    []string
+	hints      []render.VersionHint
+	installers []render.Installer
 }
 
 // Discover finds the environments below root. It downloads nothing.
@@ -63,7 +66,7 @@ func Discover(ctx context.Context, root string, exclude []string) (*Repository, 
 	if err != nil {
 		return nil, err
 	}
-	d.hints = survey.Versions
+	d.hints, d.installers = survey.Versions, survey.Installers
 	repo := &Repository{Root: root, Installers: survey.Installers, Unassigned: survey.Unassigned}
 	for _, found := range survey.Environments {
 		found.Exclude = slices.Concat(exclude, found.Exclude)
@@ -142,6 +145,12 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 	if err != nil {
 		return err
 	}
+	for releases := scriptedReleases(d.installers, files); len(releases) != len(e.Releases); releases = withoutFailures(releases, files) {
+		files, e.Releases, options.Rendering.Releases = nil, releases, releases
+		if mesh, err = options.Read(ctx); err != nil {
+			return err
+		}
+	}
 	e.ControlPlanes = audit.Describe(mesh.Snapshot).ControlPlanes
 	// Use the only version that other files mention.
 	if e.versionIsAssumed() && len(d.hints) == 1 && audit.CheckVersion(d.hints[0].Version) == nil {
@@ -162,6 +171,7 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 	slices.Sort(e.Gateways)
 	e.Gateways = slices.Compact(e.Gateways)
 	e.Missing = slices.Concat(e.missingMesh(files, d.hints), missingSources(files))
+	e.needsDownloads = slices.ContainsFunc(e.Missing, func(m Missing) bool { return m.Remedy == allowDownloads })
 	return nil
 }
 
