@@ -105,7 +105,7 @@ func (f *accessFlags) run(ctx context.Context, g *global, service string) error 
 	if bar.done(); err != nil {
 		return unreadError(err)
 	}
-	r.Diagnostics, r.Gaps = in.Diagnostics, slices.Concat(in.Snapshot.AllGaps(), injector.ResolveGaps(m.Gaps, m), r.Gaps)
+	r.From, r.Diagnostics, r.Gaps = f.from, in.Diagnostics, slices.Concat(in.Snapshot.AllGaps(), injector.ResolveGaps(m.Gaps, m), r.Gaps)
 	r.Gaps = append(r.Gaps, gate.Limits(nil, in.Templates)...)
 	outcome := gate.Access(r)
 	if service != "" && !targets.matched && outcome == result.GatePassed {

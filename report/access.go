@@ -21,8 +21,12 @@ func accessHeadline(r *result.AccessReport) string {
 	} else if s.Services == 0 {
 		return count(s.ExternalHosts, "external host", "external hosts") + " reachable"
 	}
+	subject := count(s.Services, "service", "services")
+	if r.From != "" {
+		subject += ", counting only requests from " + r.From
+	}
 	text := fmt.Sprintf("%s: %s reachable from outside the cluster, %s plaintext, %s no authorization policy",
-		count(s.Services, "service", "services"), withCommas(s.Exposed), count(s.Plaintext, "accepts", "accept"),
+		subject, withCommas(s.Exposed), count(s.Plaintext, "accepts", "accept"),
 		count(s.WithoutPolicy, "has", "have"))
 	if s.Unknown > 0 {
 		text += ", " + withCommas(s.Unknown) + " with unknown access"

@@ -7,9 +7,11 @@ const KindAccessReport = "AccessReport"
 
 // AccessReport lists the clients that can reach each destination.
 type AccessReport struct {
-	APIVersion string        `json:"apiVersion"`
-	Kind       string        `json:"kind"`
-	Summary    AccessSummary `json:"summary"`
+	APIVersion string `json:"apiVersion"`
+	Kind       string `json:"kind"`
+	// From is the selected client. The summary then counts only what that client can reach. It is empty if all are selected.
+	From    string        `json:"from,omitempty"`
+	Summary AccessSummary `json:"summary"`
 	// One entry for each destination and group of clients that can reach it, sorted by namespace, host and port.
 	Entries []AccessEntry `json:"entries"`
 	// The Service ports that none of the selected clients can reach.

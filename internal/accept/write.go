@@ -101,7 +101,7 @@ func routedBackend(c *result.CallChange) string {
 	if len(c.Before.AnsweredBy) == 0 || answeredBefore(c, hostOf(c)) {
 		return ""
 	}
-	if backend := strings.ToLower(c.Before.AnsweredBy[0].Service); strings.Contains(backend, ".svc.") {
+	if backend := strings.ToLower(c.Before.AnsweredBy[0].Service); hostPattern.MatchString(backend) && !strings.Contains(backend, "*") {
 		return backend
 	}
 	return ""
