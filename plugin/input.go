@@ -193,6 +193,7 @@ func (f *inputFlags) mesh(ctx context.Context, g *global) (*input.Mesh, error) {
 func (f *inputFlags) bind(g *global) {
 	f.Stdin, f.Namespace, f.Notef = g.streams.In, g.namespace(), g.notef
 	f.Command, f.Environments, f.Rendering.Releases = commandWithoutPaths(f.cmd), g.environments, g.releases
+	f.AssumeGateways = slices.Contains([]string{"explain", "test", "access"}, f.cmd.Name())
 	f.bindCaches(g)
 	f.Loaded = func(read *load.Result) {
 		g.tell(read)

@@ -86,6 +86,11 @@ func (f *inputFlags) validateRendering() error {
 			return usageError("--known-host: %w", err)
 		}
 	}
+	for _, value := range []string{"known", "false"} { // without "=", the flag allows every host
+		if f.Rendering.Network == render.NetworkAllowed && slices.Contains(f.flags.Args(), value) {
+			return usageError("--allow-network needs an equals sign before its value: --allow-network=%s", value)
+		}
+	}
 	downloads := f.Rendering.Network == render.NetworkAllowed || f.Rendering.Network == render.NetworkKnown
 	for _, dir := range f.Rendering.ChartDirs {
 		if info, err := os.Stat(dir); (err != nil || !info.IsDir()) && !downloads {

@@ -132,6 +132,16 @@ func TestVerdicts(t *testing.T) {
 		meshtest.Object("Gateway", "docs/lan", "gatewayClassName: cilium", "listeners: [{name: http, port: 80, protocol: HTTP}]")+
 			meshtest.Object("HTTPRoute", "docs/wiki", "parentRefs: [{name: lan}]", "rules: [{backendRefs: [{name: wiki, port: 80}]}]"),
 		"networking.istio.io", "gateway.networking.k8s.io")})
+	const selector = "allowedRoutes: {namespaces: {from: Selector, selector: {matchLabels: {shared: member}}}}"
+	selected := repository{"shop.yaml": appWithService("shop/web"), "route.yaml": strings.ReplaceAll(meshtest.Namespaces("edge")+
+		meshtest.Object("Gateway", "edge/shared", "gatewayClassName: istio", "listeners: [{name: http, port: 80, protocol: HTTP, "+selector+"}]")+
+		meshtest.Object("HTTPRoute", "shop/web", "parentRefs: [{name: shared, namespace: edge}]",
+			"rules: [{timeouts: {request: 10s}, backendRefs: [{name: web, port: 80}]}]"),
+		"networking.istio.io", "gateway.networking.k8s.io")}
+	const https = "{port: {number: 443, name: https, protocol: HTTPS}, hosts: ['*'], tls: {mode: SIMPLE, credentialName: tls}}"
+	platform := storefront.with(repository{"route.yaml": meshtest.Object("VirtualService", "edge/redirect", "hosts: ['*']", "gateways: [public]",
+		"http: [{match: [{port: 80}], redirect: {scheme: https}}]")}).
+		edited(t, "edge.yaml", "servers: [", "servers: ["+https+", ").edited(t, "edge.yaml", "[{name: http, port: 80}", "[{name: https, port: 443}, {name: http, port: 80}")
 	variable := storefront.with(repository{"route.yaml": publicRoute("shop/web", "www.${DOMAIN}", "web")})
 	managed := storefront.with(repository{
 		"deny.yaml":  meshtest.Object("AuthorizationPolicy", "shop/deny"),
@@ -190,13 +200,17 @@ func TestVerdicts(t *testing.T) {
 		"route is deleted":        {[]repository{wiki, wiki.with(repository{"wiki-route.yaml": ""})}, breaks},
 		"another unknown backend": {
 			[]repository{wiki, wiki.edited(t, "wiki-route.yaml", "host: wiki,", "host: pages,")}, noVerdict},
-		"another port of an unknown backend": {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", "number: 80", "number: 81")}, noVerdict},
-		"absent backend":                     {[]repository{wiki, wiki.edited(t, "route.yaml", "host: web,", "host: pages,")}, breaks},
-		"release behind another controller":  {[]repository{cilium, cilium.edited(t, "wiki.yaml", "1.0.0", "2.0.0")}, passes},
-		"variable host, new timeout":         {[]repository{variable, variable.edited(t, "route.yaml", "10s", "20s")}, passes},
-		"variable host, wrong port":          {[]repository{variable, variable.edited(t, "route.yaml", "number: 80", "number: 81")}, breaks},
-		"inferred trust domain":              {[]repository{managed, managed.with(repository{"allow.yaml": ""})}, breaks},
-		"unknown namespace labels":           {[]repository{discovery, discovery.with(repository{"route.yaml": ""})}, breaks},
+		"another port of an unknown backend":       {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", "number: 80", "number: 81")}, noVerdict},
+		"absent backend":                           {[]repository{wiki, wiki.edited(t, "route.yaml", "host: web,", "host: pages,")}, breaks},
+		"release behind another controller":        {[]repository{cilium, cilium.edited(t, "wiki.yaml", "1.0.0", "2.0.0")}, passes},
+		"selected namespace, new timeout":          {[]repository{selected, selected.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"selected namespace, wrong port":           {[]repository{selected, selected.edited(t, "route.yaml", "web, port: 80", "web, port: 81")}, breaks},
+		"selected namespace, new selector":         {[]repository{selected, selected.edited(t, "route.yaml", "member", "other")}, breaks},
+		"redirect to routes in other repositories": {[]repository{platform, platform.with(repository{"route.yaml": ""})}, breaks},
+		"variable host, new timeout":               {[]repository{variable, variable.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"variable host, wrong port":                {[]repository{variable, variable.edited(t, "route.yaml", "number: 80", "number: 81")}, breaks},
+		"inferred trust domain":                    {[]repository{managed, managed.with(repository{"allow.yaml": ""})}, breaks},
+		"unknown namespace labels":                 {[]repository{discovery, discovery.with(repository{"route.yaml": ""})}, breaks},
 		"spare overlay, wrong selector": {
 			[]repository{frozen, frozen.edited(t, "cart/all.yaml", "{app: cart}", "{app: bag}")}, noVerdict},
 		"spare overlay, new timeout":         {[]repository{frozen, frozen.edited(t, "route.yaml", "10s", "20s")}, passes},
@@ -224,9 +238,11 @@ func TestVerdicts(t *testing.T) {
 			[]repository{storefront,
 				storefront.edited(t, "cart.yaml", "port: 80,", "port: 81,").with(repository{"old/cart.yaml": storefront["cart.yaml"]})},
 			noVerdict},
-		"path falls through to the default": {[]repository{paths, paths.edited(t, "route.yaml", ", {uri: {prefix: /pay}}", "")}, noVerdict},
-		"all paths move to the default":     {[]repository{paths, storefront}, passes},
-		"scheduling patch":                  {[]repository{storefront, storefront.with(repository{"patch.yaml": patch})}, passes},
+		"path falls through to the default":  {[]repository{paths, paths.edited(t, "route.yaml", ", {uri: {prefix: /pay}}", "")}, noVerdict},
+		"only route of a Service is removed": {[]repository{paths, storefront}, noVerdict},
+		"Service is removed with its route":  {[]repository{paths, storefront.with(repository{"cart.yaml": ""})}, breaks},
+		"paths move to the default backend":  {[]repository{paths, paths.edited(t, "route.yaml", "host: cart", "host: web")}, passes},
+		"scheduling patch":                   {[]repository{storefront, storefront.with(repository{"patch.yaml": patch})}, passes},
 		"unanalyzed field": {
 			[]repository{storefront, storefront.edited(t, "shop.yaml", pod, pod+", runtimeClassName: gvisor")}, noVerdict},
 		"misspelled release": {
@@ -282,5 +298,22 @@ func TestCommandsAgreeOnMissingService(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestLintAllowsForLabelsFromOperator(t *testing.T) {
+	const operator = "---\n{apiVersion: agents.example.com/v1, kind: AgentRuntime, metadata: {name: web, namespace: shop}}\n"
+	extraLabel := storefront.edited(t, "shop.yaml", "selector: {app: web}", "selector: {app: web, example.com/type: agent}")
+	for name, c := range map[string]struct {
+		files   repository
+		isError bool
+	}{
+		"without an operator": {extraLabel, true},
+		"with an operator":    {extraLabel.with(repository{"operator.yaml": operator}), false},
+		"with another value":  {extraLabel.edited(t, "shop.yaml", "{app: web, ex", "{app: wbe, ex").with(repository{"operator.yaml": operator}), true},
+	} {
+		if status, stdout, _ := run(t, "lint", "-f", c.files.write(t, t.TempDir())); (status == 1) != c.isError {
+			t.Errorf("%s: exit code %d, want an error: %v\n%s", name, status, c.isError, stdout)
+		}
 	}
 }

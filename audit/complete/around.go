@@ -20,6 +20,8 @@ type Assigned struct {
 	services map[target]string
 	pods     map[podSlot]string
 	entries  map[entryHost][2]string // IPv4, IPv6
+
+	routeLabels map[string]map[string]string // by namespace
 }
 
 // podSlot is one of a workload's pods: a changed template changes its name.
@@ -35,7 +37,10 @@ type entryHost struct {
 
 // NewAssigned has none yet.
 func NewAssigned() *Assigned {
-	return &Assigned{services: map[target]string{}, pods: map[podSlot]string{}, entries: map[entryHost][2]string{}}
+	return &Assigned{
+		services: map[target]string{}, pods: map[podSlot]string{}, entries: map[entryHost][2]string{},
+		routeLabels: map[string]map[string]string{},
+	}
 }
 
 // Pod gives the address that the numbered pod of a workload is to have.

@@ -24,6 +24,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"k8s.io/apimachinery/pkg/labels"
 )
 
 // AssumedAnnotation marks an object that completion made.
@@ -182,6 +183,7 @@ func (c *completer) namespaces(unknown []string) {
 			wanted[m.GetNamespace()] = true
 		}
 	}
+	forRoutes := c.routeLabels()
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		if c.namespace[name] != nil {
 			continue
@@ -190,12 +192,17 @@ func (c *completer) namespaces(unknown []string) {
 			TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Namespace"},
 			ObjectMeta: metav1.ObjectMeta{Name: name},
 		}
-		if len(c.mesh.discovered) > 0 && c.around.Running == nil && name != c.mesh.root {
-			ns.Labels = maps.Clone(c.mesh.discovered)
-			c.read.Gaps = append(c.read.Gaps, result.Gap{
-				Kind: result.Assumed, Object: result.Ref{Kind: "Namespace", Name: name},
-				Text: "the Namespace is not in the input, so it is assumed to have the labels that discoverySelectors require",
-			})
+		assume := func(required map[string]string, requirer string) {
+			if len(required) > 0 && c.around.Running == nil {
+				ns.Labels = labels.Merge(ns.Labels, required)
+				c.read.Gaps = append(c.read.Gaps, result.Gap{
+					Kind: result.Assumed, Object: result.Ref{Kind: "Namespace", Name: name},
+					Text: "the Namespace is not in the input, so it is assumed to have the labels that " + requirer + " require",
+				})
+			}
+		}
+		if assume(forRoutes[name], "the Gateways of its routes"); name != c.mesh.root {
+			assume(c.mesh.discovered, "discoverySelectors")
 		}
 		c.namespace[name] = ns
 		c.add(ns, result.Source{})

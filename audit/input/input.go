@@ -27,6 +27,9 @@ type Options struct {
 	// Inject is --inject: namespaces whose workloads are taken to have a sidecar,
 	// or "all" or "none" of those that say nothing of it; empty: all if none does.
 	Inject []string
+	// AssumeGateways adds a placeholder for each Gateway that routes refer to and that another repository might define,
+	// so that requests can be traced through it. A comparison of manifests always does this.
+	AssumeGateways bool
 	// Live reads the cluster.
 	Live func(context.Context) (*snapshot.Snapshot, error)
 	// Loaded is told what was read of files, before anything is made of it.

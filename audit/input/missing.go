@@ -27,7 +27,7 @@ func (o *Options) discover(ctx context.Context, files *load.Result) error {
 func (o *Options) wholeMesh(ctx context.Context, files *load.Result, overrides snapshot.Overrides) (placeholder.Input, error) {
 	err := install.AddManaged(ctx, files)
 	install.Validate(files, overrides, nil)
-	return placeholder.Input{Files: files, Overrides: overrides, OtherClusters: o.remoteFiles()}, err
+	return placeholder.Input{Files: files, Overrides: overrides, OtherClusters: o.remoteFiles(), AssumeGateways: o.AssumeGateways}, err
 }
 
 // assumeInPair adds the same placeholders to two revisions.

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	networking "istio.io/api/networking/v1alpha3"
@@ -66,6 +67,10 @@ func (p *Pass) withoutPods(view *mesh.View, svc *mesh.Service, found selecting) 
 	if len(view.EndpointsByPort(svc, svc.Ports[0].Number)) > 0 {
 		return
 	}
+	if p.madeElsewhere(svc.Namespace) && p.onlyLacksLabels(svc) {
+		p.NotJudged(svc.Ref, "no workload in the input has all the labels %s, but an operator might add them", labels.FormatLabels(svc.Selector))
+		return
+	}
 	f := result.Finding{
 		Object: svc.Ref, Field: "spec.selector", Symptom: "503 UH",
 		Message: "Service selects no pods",
@@ -89,6 +94,21 @@ func (p *Pass) withoutPods(view *mesh.View, svc *mesh.Service, found selecting) 
 		f.Cause += fmt.Sprintf(" %s routes to this Service.", refText(by))
 		p.Report(f, touched...)
 	}
+}
+
+// onlyLacksLabels reports whether a workload has some labels of a Service's selector, and nothing that resembles the others.
+func (p *Pass) onlyLacksLabels(svc *mesh.Service) bool {
+	return slices.ContainsFunc(p.workloads(svc.Namespace), func(w workload) bool {
+		shared := 0
+		for key, value := range svc.Selector {
+			if w.labels[key] == value {
+				shared++
+			} else if slices.ContainsFunc(slices.Collect(maps.Keys(w.labels)), func(k string) bool { return k == key || snapshot.Nearly(k, key) }) {
+				return false
+			}
+		}
+		return shared > 0
+	})
 }
 
 // namesake are labels of the workload that is named like a service; nil: there is none.

@@ -130,6 +130,11 @@ func (f *assumedFailures) backendDoubt(p *dataplane.Path) string {
 		return notInInput("Service "+name, inv.Object(svc.Key()))
 	case reason == dataplane.NoCluster && svc.Port(backend.Port) == nil:
 		return ""
+	case len(f.base.Backends(svc)) == 0 && slices.ContainsFunc(f.base.Mesh.Snapshot.Workloads, func(w snapshot.Workload) bool {
+		return w.Namespace == svc.Namespace && w.Replicas == 0 && snapshot.Selects(svc.Spec.Selector, w.PodLabels)
+	}) && inv.Workloads(svc.Namespace).Reason != "":
+		return "the workload of Service " + name + " has no replicas in the input, but something else might scale it up. " +
+			"Use --on with a cluster snapshot"
 	case len(f.base.Backends(svc)) == 0:
 		return notInInput("the workload of Service "+name, inv.Workloads(svc.Namespace))
 	case reason == dataplane.NoCluster && backend.Subset != "" && inv.Managed(svc.Namespace):

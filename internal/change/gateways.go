@@ -105,9 +105,24 @@ func (c *classifier) checkRedirect(v *verdict) {
 
 // skipDeadRedirect ignores the loss or gain of a redirect to a URL that the same gateway rejects.
 func (c *classifier) skipDeadRedirect(v *verdict) {
-	if v.category == broken && c.redirectFails(v, reach.Base, &v.Before) || v.category == fixed && c.redirectFails(v, reach.Head, &v.After) {
+	if v.category == broken && c.redirectFails(v, reach.Base, &v.Before) && !routesAreElsewhere(c.Networks[reach.Base]) ||
+		v.category == fixed && c.redirectFails(v, reach.Head, &v.After) {
 		v.category = ignored
 	}
+}
+
+// routesAreElsewhere reports whether no gateway route in the manifests has a backend. Other repositories then define those routes.
+func routesAreElsewhere(n *dataplane.Network) bool {
+	hasBackend := func(route *networking.HTTPRoute) bool { return len(route.GetRoute()) > 0 }
+	for _, view := range n.Mesh.Views {
+		for _, vs := range view.VirtualServices {
+			if slices.ContainsFunc(vs.Spec.GetGateways(), func(name string) bool { return name != "mesh" }) &&
+				slices.ContainsFunc(vs.Spec.GetHttp(), hasBackend) {
+				return false
+			}
+		}
+	}
+	return !n.Inventory().Complete()
 }
 
 func (c *classifier) redirectFails(v *verdict, side int, redirect *reach.Summary) bool {

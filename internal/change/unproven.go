@@ -160,7 +160,8 @@ func gatewaysOf(m *mesh.Mesh, host string) map[string]bool {
 }
 
 // checkDroppedPath gives no verdict if a gateway stops routing one of a Service's paths, so that the host's default backend
-// receives it. Nothing shows that this backend serves the path. Removing all routes to a Service is a deliberate move.
+// receives it. Nothing shows that this backend serves the path. Removing the Service too, or editing the route's destination,
+// is a deliberate move.
 func (c *classifier) checkDroppedPath(v *verdict) {
 	if v.category != rerouted || v.Client.Kind != reach.GatewayClient || len(v.Before.Backends) != 1 || len(v.After.Backends) != 1 {
 		return
@@ -170,7 +171,7 @@ func (c *classifier) checkDroppedPath(v *verdict) {
 	root.Path = "/"
 	before, ok := trace(c.Networks[reach.Base], root)
 	if !ok || svc == nil || old == current || len(before.Backends) != 1 || before.Backends[0].Host != current ||
-		!c.losesSomeMatches(v.Request.Host, old) {
+		c.Networks[reach.Head].Service(svc.Namespace, svc.ObjectName) == nil || !c.losesMatch(v.Request.Host, old, current) {
 		return
 	}
 	c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: svc.Ref, Text: fmt.Sprintf(
@@ -178,17 +179,16 @@ func (c *classifier) checkDroppedPath(v *verdict) {
 			"If that is intended, accept it with --accept REASON.", v.Request.Host, current)})
 }
 
-// losesSomeMatches reports whether the routes from a host to a backend remain, but without one of their match conditions.
-func (c *classifier) losesSomeMatches(host, backend string) bool {
-	before, _ := matchesTo(c.Networks[reach.Base], host, backend)
-	after, remains := matchesTo(c.Networks[reach.Head], host, backend)
-	return remains && slices.ContainsFunc(before, func(old *networking.HTTPMatchRequest) bool {
-		return !slices.ContainsFunc(after, func(current *networking.HTTPMatchRequest) bool { return proto.Equal(old, current) })
+// losesMatch reports whether a match condition of the routes from a host to the old backend leads to neither backend in the head.
+func (c *classifier) losesMatch(host, old, current string) bool {
+	after := slices.Concat(matchesTo(c.Networks[reach.Head], host, old), matchesTo(c.Networks[reach.Head], host, current))
+	return slices.ContainsFunc(matchesTo(c.Networks[reach.Base], host, old), func(before *networking.HTTPMatchRequest) bool {
+		return !slices.ContainsFunc(after, func(match *networking.HTTPMatchRequest) bool { return proto.Equal(before, match) })
 	})
 }
 
-// matchesTo returns the match conditions of the routes from a host to a backend, and whether there is such a route.
-func matchesTo(n *dataplane.Network, host, backend string) (matches []*networking.HTTPMatchRequest, found bool) {
+// matchesTo returns the match conditions of the routes from a host to a backend.
+func matchesTo(n *dataplane.Network, host, backend string) (matches []*networking.HTTPMatchRequest) {
 	for _, view := range n.Mesh.Views {
 		for _, vs := range view.VirtualServices {
 			if !coversHost(vs.Spec.GetHosts(), host) {
@@ -197,11 +197,11 @@ func matchesTo(n *dataplane.Network, host, backend string) (matches []*networkin
 			for _, route := range vs.Spec.GetHttp() {
 				for _, to := range route.GetRoute() {
 					if to.GetDestination().GetHost() == backend {
-						matches, found = append(matches, route.GetMatch()...), true
+						matches = append(matches, route.GetMatch()...)
 					}
 				}
 			}
 		}
 	}
-	return matches, found
+	return matches
 }

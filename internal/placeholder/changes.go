@@ -80,6 +80,9 @@ func releaseGaps(base, head *load.Result, dependsOn dependency) []result.Gap {
 			text = "The settings for the external manifest source " + r.Name + " changed, but its manifests were not rendered, " +
 				"so the effect of the change is unknown."
 		}
+		if r.Gap.Kind == result.Unread { // the earlier resources stand in for it, so its dependents are not known
+			unused = ""
+		}
 		if _, listed := position[id]; !listed {
 			position[id] = len(gaps)
 			gaps = append(gaps, result.Gap{Kind: result.Unmodelled, Object: r.Object, Text: text + unused})
@@ -293,6 +296,8 @@ func remedy(r *release.Release) string {
 	switch {
 	case r.Partial || r.Object.Kind == "Chart" && r.Repository == "":
 		return " Supply the chart's values with --values, or in the \"releases\" list of .mesh-audit.yaml."
+	case r.DownloadFailed:
+		return " Fix the download of the chart, or supply it with --chart-dir."
 	case r.Chart != "":
 		return " Download the chart with --allow-network, or supply it with --chart-dir."
 	}

@@ -27,12 +27,18 @@ type Input struct {
 	Overrides snapshot.Overrides
 	// OtherClusters are the other clusters of the mesh, in any revision.
 	OtherClusters []*load.Result
+	// AssumeGateways makes Add supply the Gateways that another repository might define.
+	AssumeGateways bool
 }
 
 // Add adds placeholders to a single mesh. It does nothing for a cluster export, where a missing resource does not exist.
 func Add(in Input) {
 	for _, x := range inferredIndexes(in) {
-		x.add(x.gatewayWorkloads(nil), x.backendsFor(x.unknownBackends(false)), x.meshConfig(x, x.providers))
+		var gateways []assumption
+		if in.AssumeGateways {
+			gateways = x.assumeGateways()
+		}
+		x.add(gateways, x.gatewayWorkloads(nil), x.backendsFor(x.unknownBackends(false)), x.meshConfig(x, x.providers))
 	}
 }
 

@@ -32,6 +32,8 @@ type Release struct {
 	Patches string
 	// Rendered reports whether the release's resources are in the input.
 	Rendered bool
+	// DownloadFailed reports that downloads were allowed, but that the chart could not be downloaded.
+	DownloadFailed bool
 	// Partial reports that the whole chart is available, and that only some of its templates failed.
 	Partial bool
 	// OmitsRoutes and OmitsBackends report that the templates that were not rendered define routes or policies,

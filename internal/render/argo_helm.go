@@ -44,7 +44,7 @@ func (s *step) argoRelease(ctx context.Context, in *installation, from *argoSour
 	for _, p := range options.FileParameters {
 		file := s.argoFile(ctx, in, from.environment.expandPath(p.Path), all)
 		if file.IsZero() {
-			s.skipValues(in, p.Path)
+			s.skipValues(in, p.Path, "are not in the input", p.Path)
 			continue
 		}
 		s.use(file)
@@ -77,7 +77,7 @@ func (s *step) mergeArgoValuesFiles(ctx context.Context, in *installation, from 
 				}
 			}
 		case strings.HasPrefix(name, "$") || strings.Contains(name, "://"):
-			s.skipValues(in, name)
+			s.skipValues(in, name, "are not in the input", name)
 		default:
 			s.mergeChartValues(in, name, options.IgnoreMissingValueFiles)
 		}

@@ -141,7 +141,7 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 			describeSkipped(&r, failure, in.otherInputs)
 			s.usedTemplates = append(s.usedTemplates, failure.Invalid...)
 			if r.Partial = len(docs) > 0 && len(missing) == 0; r.Partial {
-				s.recordChart(&r, in, docs, failure.Skipped)
+				s.recordChart(&r, in, docs, append([]string{}, failure.Skipped...))
 			}
 		}
 		format := "chart %s was not fully rendered (missing values or dependencies): %v"

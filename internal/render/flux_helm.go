@@ -189,9 +189,11 @@ func (s *step) mergeValuesFrom(in *installation, ref valuesReference, inline map
 		s.assume("the Helm value %s is secret, so the release was evaluated with a placeholder for it", ref.TargetPath)
 		set(in.hide(ref.TargetPath, text), false)
 	case !found || strings.HasPrefix(text, "ENC["):
-		in.otherInputs = append(in.otherInputs, text)
-		s.dependsOn(unavailableValues, ref, text)
-		s.skipValues(in, ref.Kind+" "+ref.Name)
+		if from := ref.Kind + " " + s.controller.Namespace + "/" + ref.Name; found {
+			s.skipValues(in, from, "are encrypted", text, ref.TargetPath)
+		} else {
+			s.skipValues(in, from, "are not in the input", ref)
+		}
 		if ref.TargetPath != "" {
 			set(source.Placeholder(ref.TargetPath), false)
 		}

@@ -122,7 +122,7 @@ func (r *run) follow(ctx context.Context, pending []*step, known *index) (done [
 				}
 				if doc.Kind == "FluxInstance" && s.controller.Kind == "HelmRelease" { // discovery does not render releases
 					sync, _ := decodeSpec[struct{ Sync any }](&doc) // an invalid spec has no source
-					s.dependsOn(sourceRevision, sync)
+					s.dependsOn(sourceChanged, sync)
 					continue
 				}
 				child := r.newStep(s.entry, s, doc)

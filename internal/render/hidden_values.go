@@ -79,7 +79,7 @@ func (s *step) dependsOnHidden(in *installation, docs []source.Document) {
 			}
 		}
 		if matters || !appears && !credentialName.MatchString(h.path) {
-			s.dependsOn(unavailableValues, h.path, h.digest)
+			s.dependsOnValues("the Helm value "+h.path+", which is encrypted or comes from a Secret", h.path, h.digest)
 		}
 	}
 }

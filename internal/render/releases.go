@@ -75,7 +75,7 @@ func (s *step) kustomizeChart(ctx context.Context, entry *kustomize.Chart) ([]so
 	}
 	mergeFile := func(name string) {
 		if strings.Contains(name, "://") {
-			s.skipValues(in, name)
+			s.skipValues(in, name, "are not in the input", name)
 		} else if name != "" {
 			s.mergeValuesFile(in, entry.File.Dir().Join(name), false)
 		}
@@ -98,9 +98,9 @@ func (s *step) kustomizeChart(ctx context.Context, entry *kustomize.Chart) ([]so
 	return s.install(ctx, in)
 }
 
-// skipValues reports values that are remote, encrypted or created in the cluster.
-func (s *step) skipValues(in *installation, from string) {
-	in.guessed, in.lacksValues, in.otherInputs = true, true, append(in.otherInputs, from)
-	s.dependsOn(unavailableValues, from)
+// skipValues reports values that are remote, encrypted or created in the cluster. The identity changes if they might.
+func (s *step) skipValues(in *installation, from, problem string, identity ...any) {
+	in.guessed, in.lacksValues, in.otherInputs = true, true, append(in.otherInputs, identity...)
+	s.dependsOnValues("the Helm values in "+from+", which "+problem, identity...)
 	s.assume("the Helm values in %s are not available, so the release was evaluated without them", from)
 }

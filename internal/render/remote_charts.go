@@ -171,9 +171,9 @@ func (s *step) compareCopies(current *renderedChart) {
 			return old.Path.Key() == chart.Path.Key() || old.Name == chart.Name && !old.IsCopy && old.Resolved == chart.Resolved
 		}
 		if chart.IsCopy && slices.ContainsFunc(before, sameFile) && !slices.ContainsFunc(before, unchanged) {
-			s.unverified = append(s.unverified, fmt.Sprintf(
+			s.unverified = append(s.unverified, unevaluatedInput{text: fmt.Sprintf(
 				"The release now uses chart %s %s from %s, but %s is the chart from before the change. %s",
-				chart.Name, chart.Selector(), chart.Repository, chart.Path, s.downloadAdvice(chart)))
+				chart.Name, chart.Selector(), chart.Repository, chart.Path, s.downloadAdvice(chart))})
 		}
 	}
 }
@@ -190,10 +190,11 @@ func (s *step) omitUnavailable(r release.Release, chart helm.Reference, inBase b
 		s.omit(r, result.Unread, text)
 		return
 	}
-	if s.omit(r, result.Unmodelled, text); failed {
+	r.DownloadFailed = failed
+	if s.omit(r, result.Unmodelled, text); failed && !r.MayBeIstio() { // Istio's charts are translated from their values
 		s.unanalyzed = append(s.unanalyzed, Unanalyzed{
 			Object: r.Object, Subject: "Release " + r.Name, Digest: r.Digest, Namespace: cmp.Or(r.Namespace, s.targetNamespace),
-			Reason: "The download of its chart failed.",
+			Reason: withoutCredentials(fmt.Sprintf("The download of its chart failed: %v.", s.store.Failure(chart))),
 		})
 	}
 }

@@ -144,8 +144,7 @@ type Summary struct {
 	hasDestination bool
 	downloaded     map[result.Ref]bool // by step.key
 	charts         map[string]*renderedChart
-	unevaluated    map[result.Ref][]unevaluatedDigests
-	valuesFiles    map[result.Ref]fileDigests
+	unevaluated    map[result.Ref][][]unevaluatedInput
 	outputs        map[result.Ref][]source.Document // by step.key
 
 	chartNamespaces map[string]string // of unreferenced charts, by entry.key
@@ -191,7 +190,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 	r.downloadAhead(ctx)
-	r.out.Summary.Installers = r.findInstallers()
+	r.out.Summary.Installers = slices.DeleteFunc(r.findInstallers(), r.compareWithSettings)
 	roots, err := r.discover(ctx)
 	if err != nil {
 		return nil, err
@@ -237,7 +236,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		}
 	}
 	summary.charts, summary.outputs = map[string]*renderedChart{}, map[result.Ref][]source.Document{}
-	summary.unevaluated, summary.valuesFiles = map[result.Ref][]unevaluatedDigests{}, map[result.Ref]fileDigests{}
+	summary.unevaluated = map[result.Ref][][]unevaluatedInput{}
 	summary.downloaded = map[result.Ref]bool{}
 	r.useDeclaredHosts()
 	summary.deployed = r.deployedIDs(steps)

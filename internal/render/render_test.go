@@ -143,7 +143,7 @@ func TestChangesWithUnknownEffect(t *testing.T) {
 		{"argo", "argocd/manifests.yaml", "destination: {", "destination: {name: west, ", "cluster that this resource deploys to has changed"},
 		{"flux", "clusters/prod/apps.yaml", "GitRepository, name: flux-system", "GitRepository, name: other", "revision changed"},
 		{"flux-helm", "releases.yaml", "values: {revision: blue}", "valuesFrom: [{kind: Secret, name: s}]",
-			"encrypted or missing from the input"},
+			"the Helm values in Secret flux-system/s, which are not in the input"},
 		{"unreferenced-charts", "env/prod.yaml", "host: a", "host: b", "values file changed"},
 		{"unreferenced-charts", "env/prod.yaml", "image: a", "image: b", ""},
 	} {

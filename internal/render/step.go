@@ -34,11 +34,11 @@ type step struct {
 	releases        []release.Release
 	unanalyzed      []Unanalyzed
 	charts          []*renderedChart
-	unevaluated     unevaluatedDigests
+	unevaluated     []unevaluatedInput
 	disabled        []disabledTemplate
-	usedTemplates   []string    // the files that produced a resource, or an error with any values
-	valuesFiles     fileDigests // not applied to the chart
-	unverified      []string    // changes of chart references that were rendered from the same local file
+	usedTemplates   []string           // the files that produced a resource, or an error with any values
+	hasValuesFiles  bool               // that are not applied to the chart
+	unverified      []unevaluatedInput // changes of chart references that were rendered from the same local file
 	installations   []*installation
 	gaps            []result.Gap
 	claims          claims

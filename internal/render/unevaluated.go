@@ -10,64 +10,71 @@ import (
 )
 
 // unevaluatedInput affects a real deployment but not the rendered result, so a comparison cannot see its effect.
-// The value is the message for a change.
-type unevaluatedInput string
-
-const (
-	sourceRevision unevaluatedInput = "The GitOps source repository or revision changed, " +
-		"but mesh-audit does not fetch the new repository or revision. Both the old and the new manifests were read from the local repository."
-	destinationCluster unevaluatedInput = "The cluster that this resource deploys to has changed. " +
-		"Use --destination to compare the resources of one cluster."
-	unavailableValues unevaluatedInput = "The change modifies Helm values that are encrypted or missing from the input, " +
-		"so its effect cannot be analyzed."
-)
-
-type unevaluatedDigests map[unevaluatedInput]string
-
-func (s *step) dependsOn(input unevaluatedInput, values ...any) {
-	if s.unevaluated == nil {
-		s.unevaluated = unevaluatedDigests{}
-	}
-	s.unevaluated[input] = source.Digest(s.unevaluated[input], values)
+type unevaluatedInput struct {
+	digest string
+	file   string // set if the input is a file of its own
+	text   string // the message if only one revision has this digest
 }
+
+func (s *step) dependsOn(text string, values ...any) {
+	s.unevaluated = append(s.unevaluated, unevaluatedInput{digest: source.Digest(values...), text: text})
+}
+
+// dependsOnValues records Helm values that the analysis cannot use. The description is a noun phrase.
+func (s *step) dependsOnValues(description string, content ...any) {
+	s.dependsOn("The effect of the change is unknown, because it involves "+description+".", content...)
+}
+
+const sourceChanged = "The GitOps source repository or revision changed, " +
+	"but mesh-audit does not fetch the new repository or revision. Both the old and the new manifests were read from the local repository."
 
 // dependsOnRevision treats the usual names of the default branch as equal.
 func (s *step) dependsOnRevision(url, revision string) {
 	if isDefaultBranch(revision) {
 		revision = ""
 	}
-	s.dependsOn(sourceRevision, normalizeGitURL(url), revision)
+	s.dependsOn(sourceChanged, normalizeGitURL(url), revision)
 }
 
 func isDefaultBranch(revision string) bool {
 	return slices.Contains([]string{"", "HEAD", "main", "master"}, revision)
 }
 
-// compareUnevaluated makes the result incomplete if such an input differs from every version in the base revision.
+// compareUnevaluated makes the result incomplete if such inputs differ from every version of the step in the base revision.
 func (s *step) compareUnevaluated(summary *Summary) {
-	s.dependsOn(destinationCluster, s.destination)
+	s.dependsOn("The cluster that this resource deploys to has changed. Use --destination to compare the resources of one cluster.",
+		s.destination)
 	key := s.key()
 	key.Source = result.Source{} // the controller can move to another file
 	summary.unevaluated[key] = append(summary.unevaluated[key], s.unevaluated)
-	summary.valuesFiles[key] = s.valuesFiles
 	if s.Base == nil || s.Base.unevaluated[key] == nil || !s.affectsMesh() {
 		return
 	}
-	s.compareValuesFiles(s.Base.valuesFiles[key])
-	for _, text := range s.unverified {
-		s.block(text)
+	var differences [][]unevaluatedInput
+	for _, before := range s.Base.unevaluated[key] {
+		differences = append(differences, slices.Concat(missingFrom(before, s.unevaluated), missingFrom(s.unevaluated, before)))
 	}
-	for _, input := range []unevaluatedInput{sourceRevision, destinationCluster, unavailableValues} {
-		if !slices.ContainsFunc(s.Base.unevaluated[key], func(base unevaluatedDigests) bool { return base[input] == s.unevaluated[input] }) {
-			s.block(string(input))
+	changed := slices.MinFunc(differences, func(a, b []unevaluatedInput) int { return len(a) - len(b) })
+	for _, input := range slices.Concat(changed, s.unverified) {
+		if input.file != "" {
+			s.block(fileRef(input.file), input.text)
+		} else {
+			s.block(s.object, input.text)
 		}
 	}
 }
 
 // block reports a part of the change whose effect is unknown.
-func (s *step) block(text string) {
+func (s *step) block(object result.Ref, text string) {
 	s.gaps = append(s.gaps, result.Gap{
-		Kind: result.Unmodelled, Object: s.object, All: true, Blocks: result.BlocksRequests, Text: withoutCredentials(text),
+		Kind: result.Unmodelled, Object: object, All: true, Blocks: result.BlocksRequests, Text: withoutCredentials(text),
+	})
+}
+
+// missingFrom returns the inputs whose content the other side does not have under any name.
+func missingFrom(other, inputs []unevaluatedInput) []unevaluatedInput {
+	return slices.DeleteFunc(slices.Clone(inputs), func(input unevaluatedInput) bool {
+		return slices.ContainsFunc(other, func(o unevaluatedInput) bool { return o.digest == input.digest })
 	})
 }
 

@@ -2,14 +2,12 @@ package render
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
@@ -31,7 +29,6 @@ func (s *step) findValuesFiles() {
 	chart := s.entry.path
 	var defaults helm.Values
 	_ = defaults.MergeFile(chart.Join("values.yaml")) // a chart does not need defaults
-	s.valuesFiles = fileDigests{}
 	consider := func(file source.Path) {
 		var values helm.Values
 		if !isManifestName(file.Base()) || values.MergeFile(file) != nil || values.Merged["apiVersion"] != nil ||
@@ -43,7 +40,9 @@ func (s *step) findValuesFiles() {
 			values.Merged = effect.SignificantValues(values.Merged, false)
 		}
 		if len(values.Merged) > 0 {
-			s.valuesFiles[file.String()] = source.Digest(values.Merged)
+			text := "This Helm values file changed, but it was not used: chart " + s.entry.name + " was rendered with its default values. " +
+				declareRelease + " If the file does not contain Helm values, skip it with --exclude."
+			s.hasValuesFiles, s.unevaluated = true, append(s.unevaluated, unevaluatedInput{source.Digest(values.Merged), file.String(), text})
 		}
 	}
 	_ = chart.Walk(func(file source.Path, _ bool) bool { // loading the chart reports errors
@@ -78,19 +77,6 @@ func isValuesFile(file, chart source.Path, values, defaults map[string]any) bool
 
 var valuesPath = regexp.MustCompile(`(?i)values|helm|overrides|\b(envs|environments|prod|production|staging)\b`)
 
-// compareValuesFiles reports the unapplied values files that were added, edited or removed.
-func (s *step) compareValuesFiles(before fileDigests) {
-	changed := slices.Concat(s.valuesFiles.missingFrom(before), before.missingFrom(s.valuesFiles))
-	slices.Sort(changed)
-	for _, name := range slices.Compact(changed) {
-		s.gaps = append(s.gaps, result.Gap{
-			Kind: result.Unmodelled, Object: fileRef(name), All: true, Blocks: result.BlocksRequests,
-			Text: fmt.Sprintf("This Helm values file changed, but it was not used: chart %s was rendered with its default values. %s "+
-				"If the file does not contain Helm values, skip it with --exclude.", s.entry.name, declareRelease),
-		})
-	}
-}
-
 // readsCluster matches the template expressions whose results differ between rendering and a real upgrade.
 var readsCluster = regexp.MustCompile(`\{\{[^}]*(\blookup\s|\.Release\.(IsUpgrade|IsInstall|Revision))`)
 
@@ -106,7 +92,7 @@ func (s *step) compareDisabledTemplates(docs []source.Document) {
 	maps.DeleteFunc(chart.disabled, func(name, digest string) bool {
 		onlyIncluded := strings.HasPrefix(path.Base(name), "_")
 		failed := slices.ContainsFunc(chart.skipped, func(text string) bool { return source.Digest([]byte(text)) == digest })
-		return onlyIncluded || failed || len(s.valuesFiles) == 0 && conditional[name] == ""
+		return onlyIncluded || failed || !s.hasValuesFiles && conditional[name] == ""
 	})
 	for _, doc := range docs {
 		delete(chart.disabled, doc.Source.File)
@@ -117,10 +103,10 @@ func (s *step) compareDisabledTemplates(docs []source.Document) {
 	before := fileDigests(s.Base.charts[chart.key].disabled)
 	for _, name := range slices.Concat(fileDigests(chart.disabled).missingFrom(before), before.missingFrom(all)) {
 		text := "This Helm template changed, but it was not analyzed, because the chart's default values disable it. " + declareRelease
-		if conditional[name] != "" || len(s.valuesFiles) == 0 {
+		if conditional[name] != "" || !s.hasValuesFiles {
 			text = "This Helm template changed, but it was not analyzed, because its output depends on the cluster or on an earlier release. " +
 				"Render the chart with \"helm upgrade --dry-run=server\", and pass the manifests with -f."
 		}
-		s.gaps = append(s.gaps, result.Gap{Kind: result.Unmodelled, Object: fileRef(name), Blocks: result.BlocksRequests, Text: text})
+		s.block(fileRef(name), text)
 	}
 }

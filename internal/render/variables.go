@@ -162,7 +162,8 @@ func (r *run) checkUndefinedVariables(roots []*entry, steps []*step) {
 	for _, s := range affected {
 		names := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.undefined))), ", ")
 		if r.Base != nil && !r.Base.hasUndefined {
-			s.block("The change uses undefined Flux variables: " + names + ". Since kustomize-controller 1.9, that fails the whole Kustomization. " +
+			s.block(s.object, "The change uses undefined Flux variables: "+names+". "+
+				"Since kustomize-controller 1.9, that fails the whole Kustomization. "+
 				"Define each variable, give it a default as in ${NAME:=value}, or escape it as $${NAME}.")
 		} else {
 			s.assume("undefined Flux variables are assumed to be empty, as before kustomize-controller 1.9: %s", names)
