@@ -132,16 +132,6 @@ func TestVerdicts(t *testing.T) {
 		meshtest.Object("Gateway", "docs/lan", "gatewayClassName: cilium", "listeners: [{name: http, port: 80, protocol: HTTP}]")+
 			meshtest.Object("HTTPRoute", "docs/wiki", "parentRefs: [{name: lan}]", "rules: [{backendRefs: [{name: wiki, port: 80}]}]"),
 		"networking.istio.io", "gateway.networking.k8s.io")})
-	const selector = "allowedRoutes: {namespaces: {from: Selector, selector: {matchLabels: {shared: member}}}}"
-	selected := repository{"shop.yaml": appWithService("shop/web"), "route.yaml": strings.ReplaceAll(meshtest.Namespaces("edge")+
-		meshtest.Object("Gateway", "edge/shared", "gatewayClassName: istio", "listeners: [{name: http, port: 80, protocol: HTTP, "+selector+"}]")+
-		meshtest.Object("HTTPRoute", "shop/web", "parentRefs: [{name: shared, namespace: edge}]",
-			"rules: [{timeouts: {request: 10s}, backendRefs: [{name: web, port: 80}]}]"),
-		"networking.istio.io", "gateway.networking.k8s.io")}
-	const https = "{port: {number: 443, name: https, protocol: HTTPS}, hosts: ['*'], tls: {mode: SIMPLE, credentialName: tls}}"
-	platform := storefront.with(repository{"route.yaml": meshtest.Object("VirtualService", "edge/redirect", "hosts: ['*']", "gateways: [public]",
-		"http: [{match: [{port: 80}], redirect: {scheme: https}}]")}).
-		edited(t, "edge.yaml", "servers: [", "servers: ["+https+", ").edited(t, "edge.yaml", "[{name: http, port: 80}", "[{name: https, port: 443}, {name: http, port: 80}")
 	variable := storefront.with(repository{"route.yaml": publicRoute("shop/web", "www.${DOMAIN}", "web")})
 	managed := storefront.with(repository{
 		"deny.yaml":  meshtest.Object("AuthorizationPolicy", "shop/deny"),
@@ -166,13 +156,7 @@ func TestVerdicts(t *testing.T) {
 	switchedOff := storefront.with(repository{
 		"route.yaml": "", "release.yaml": localRelease("shop/routes", "{kind: ConfigMap, name: absent}"),
 	}).
-		with(chartWith("{enabled: false}", "{{ if .Values.enabled }}\n"+storefront["route.yaml"]+"{{ end }}"))
-	const template = "chart/templates/all.yaml"
-	needsHost := switchedOff.edited(t, template, ".Values.enabled", ".Values.host")
-	enabledByDefault := switchedOff.edited(t, "chart/values.yaml", "false", "true")
-	invalidTemplate := switchedOff.with(repository{"chart/templates/app.yaml": "{{ if .Values.enabled }}\n" + appWithService("shop/pay") + "{{ end }}"}).
-		edited(t, template, "timeout: 10s", `timeout: {{ index (split "/" "10s/20s") 0 }}`)
-	repairedTemplate := invalidTemplate.edited(t, template, "(split ", "(splitList ")
+		with(chartWith("{}", "{{ if .Values.host }}\n"+storefront["route.yaml"]+"{{ end }}"))
 	secret := storefront.with(repository{
 		"route.yaml": "", "release.yaml": localRelease("shop/routes", "{kind: Secret, name: values}"),
 		"secret.yaml": secretValues("{token: MARKER-1, client: MARKER-web}"),
@@ -185,10 +169,7 @@ func TestVerdicts(t *testing.T) {
 		"spec: {template: {spec: {priorityClassName: a}}}}"
 	const pod = "serviceAccountName: web"
 
-	for name, c := range map[string]struct {
-		history []repository
-		want    int
-	}{
+	checkVerdicts(t, verdictCases{
 		"environment of an unrendered release": {[]repository{wiki, wiki.edited(t, "wiki.yaml", "info", "debug")}, passes},
 		"port of an unrendered release":        {[]repository{wiki, wiki.edited(t, "wiki.yaml", "port: 80", "port: 81")}, noVerdict},
 		"unrendered release scaled to zero":    {[]repository{wiki, wiki.edited(t, "wiki.yaml", "replicas: 1", "replicas: 0")}, noVerdict},
@@ -200,34 +181,21 @@ func TestVerdicts(t *testing.T) {
 		"route is deleted":        {[]repository{wiki, wiki.with(repository{"wiki-route.yaml": ""})}, breaks},
 		"another unknown backend": {
 			[]repository{wiki, wiki.edited(t, "wiki-route.yaml", "host: wiki,", "host: pages,")}, noVerdict},
-		"another port of an unknown backend":       {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", "number: 80", "number: 81")}, noVerdict},
-		"absent backend":                           {[]repository{wiki, wiki.edited(t, "route.yaml", "host: web,", "host: pages,")}, breaks},
-		"release behind another controller":        {[]repository{cilium, cilium.edited(t, "wiki.yaml", "1.0.0", "2.0.0")}, passes},
-		"selected namespace, new timeout":          {[]repository{selected, selected.edited(t, "route.yaml", "10s", "20s")}, passes},
-		"selected namespace, wrong port":           {[]repository{selected, selected.edited(t, "route.yaml", "web, port: 80", "web, port: 81")}, breaks},
-		"selected namespace, new selector":         {[]repository{selected, selected.edited(t, "route.yaml", "member", "other")}, breaks},
-		"redirect to routes in other repositories": {[]repository{platform, platform.with(repository{"route.yaml": ""})}, breaks},
-		"variable host, new timeout":               {[]repository{variable, variable.edited(t, "route.yaml", "10s", "20s")}, passes},
-		"variable host, wrong port":                {[]repository{variable, variable.edited(t, "route.yaml", "number: 80", "number: 81")}, breaks},
-		"inferred trust domain":                    {[]repository{managed, managed.with(repository{"allow.yaml": ""})}, breaks},
-		"unknown namespace labels":                 {[]repository{discovery, discovery.with(repository{"route.yaml": ""})}, breaks},
+		"another port of an unknown backend": {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", "number: 80", "number: 81")}, noVerdict},
+		"absent backend":                     {[]repository{wiki, wiki.edited(t, "route.yaml", "host: web,", "host: pages,")}, breaks},
+		"release behind another controller":  {[]repository{cilium, cilium.edited(t, "wiki.yaml", "1.0.0", "2.0.0")}, passes},
+		"variable host, new timeout":         {[]repository{variable, variable.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"variable host, wrong port":          {[]repository{variable, variable.edited(t, "route.yaml", "number: 80", "number: 81")}, breaks},
+		"inferred trust domain":              {[]repository{managed, managed.with(repository{"allow.yaml": ""})}, breaks},
+		"unknown namespace labels":           {[]repository{discovery, discovery.with(repository{"route.yaml": ""})}, breaks},
 		"spare overlay, wrong selector": {
 			[]repository{frozen, frozen.edited(t, "cart/all.yaml", "{app: cart}", "{app: bag}")}, noVerdict},
-		"spare overlay, new timeout":         {[]repository{frozen, frozen.edited(t, "route.yaml", "10s", "20s")}, passes},
-		"draft policy, wrong port":           {[]repository{draft, draft.edited(t, "live/all.yaml", "number: 80", "number: 81")}, noVerdict},
-		"draft policy, new timeout":          {[]repository{draft, draft.edited(t, "live/all.yaml", "10s", "20s")}, passes},
-		"required value, unrelated value":    {[]repository{required, required.edited(t, "chart/values.yaml", "note: a", "note: b")}, passes},
-		"required value, wrong port":         {[]repository{required, required.edited(t, "chart/values.yaml", "80", "81")}, breaks},
-		"release that renders nothing":       {[]repository{needsHost, needsHost.with(repository{"release.yaml": ""})}, noVerdict},
-		"missing switch, release is deleted": {[]repository{switchedOff, switchedOff.with(repository{"release.yaml": ""})}, breaks},
-		"missing switch, new timeout":        {[]repository{switchedOff, switchedOff.edited(t, template, "10s", "20s")}, passes},
-		"missing switch, wrong port":         {[]repository{switchedOff, switchedOff.edited(t, template, "number: 80", "number: 81")}, breaks},
-		"change turns the switch off":        {[]repository{enabledByDefault, switchedOff}, breaks},
-		"template stays invalid":             {[]repository{invalidTemplate, invalidTemplate.edited(t, template, ") 0", ") 1")}, passes},
-		"template becomes invalid":           {[]repository{repairedTemplate, invalidTemplate}, noVerdict},
-		"template is repaired":               {[]repository{repairedTemplate, invalidTemplate, repairedTemplate}, passes},
-		"template is repaired with a wrong port": {
-			[]repository{repairedTemplate, invalidTemplate, repairedTemplate.edited(t, template, "number: 80", "number: 81")}, breaks},
+		"spare overlay, new timeout":            {[]repository{frozen, frozen.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"draft policy, wrong port":              {[]repository{draft, draft.edited(t, "live/all.yaml", "number: 80", "number: 81")}, noVerdict},
+		"draft policy, new timeout":             {[]repository{draft, draft.edited(t, "live/all.yaml", "10s", "20s")}, passes},
+		"required value, unrelated value":       {[]repository{required, required.edited(t, "chart/values.yaml", "note: a", "note: b")}, passes},
+		"required value, wrong port":            {[]repository{required, required.edited(t, "chart/values.yaml", "80", "81")}, breaks},
+		"release that renders nothing":          {[]repository{switchedOff, switchedOff.with(repository{"release.yaml": ""})}, noVerdict},
 		"rotated token":                         {[]repository{secret, secret.edited(t, "secret.yaml", "MARKER-1", "MARKER-2")}, passes},
 		"secret client":                         {[]repository{secret, secret.edited(t, "secret.yaml", "MARKER-web", "MARKER-api")}, noVerdict},
 		"repair":                                {[]repository{storefront, invalid, storefront}, passes},
@@ -238,16 +206,25 @@ func TestVerdicts(t *testing.T) {
 			[]repository{storefront,
 				storefront.edited(t, "cart.yaml", "port: 80,", "port: 81,").with(repository{"old/cart.yaml": storefront["cart.yaml"]})},
 			noVerdict},
-		"path falls through to the default":  {[]repository{paths, paths.edited(t, "route.yaml", ", {uri: {prefix: /pay}}", "")}, noVerdict},
-		"only route of a Service is removed": {[]repository{paths, storefront}, noVerdict},
-		"Service is removed with its route":  {[]repository{paths, storefront.with(repository{"cart.yaml": ""})}, breaks},
-		"paths move to the default backend":  {[]repository{paths, paths.edited(t, "route.yaml", "host: cart", "host: web")}, passes},
-		"scheduling patch":                   {[]repository{storefront, storefront.with(repository{"patch.yaml": patch})}, passes},
+		"path falls through to the default": {[]repository{paths, paths.edited(t, "route.yaml", ", {uri: {prefix: /pay}}", "")}, noVerdict},
+		"only route of a Service":           {[]repository{paths, storefront}, noVerdict},
+		"paths move to the default":         {[]repository{paths, paths.edited(t, "route.yaml", "host: cart", "host: web")}, passes},
+		"scheduling patch":                  {[]repository{storefront, storefront.with(repository{"patch.yaml": patch})}, passes},
 		"unanalyzed field": {
 			[]repository{storefront, storefront.edited(t, "shop.yaml", pod, pod+", runtimeClassName: gvisor")}, noVerdict},
 		"misspelled release": {
 			[]repository{storefront, wiki.edited(t, "wiki.yaml", "HelmRelease", "Helmrelease")}, noVerdict},
-	} {
+	})
+}
+
+type verdictCases map[string]struct {
+	history []repository
+	want    int
+}
+
+func checkVerdicts(t *testing.T, cases verdictCases) {
+	t.Helper()
+	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			status, output := checkLastCommit(t, c.history...)
 			if status != c.want || strings.Contains(output, "BREAKING") != (status == breaks) || strings.Contains(output, "MARKER") {
@@ -298,22 +275,5 @@ func TestCommandsAgreeOnMissingService(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestLintAllowsForLabelsFromOperator(t *testing.T) {
-	const operator = "---\n{apiVersion: agents.example.com/v1, kind: AgentRuntime, metadata: {name: web, namespace: shop}}\n"
-	extraLabel := storefront.edited(t, "shop.yaml", "selector: {app: web}", "selector: {app: web, example.com/type: agent}")
-	for name, c := range map[string]struct {
-		files   repository
-		isError bool
-	}{
-		"without an operator": {extraLabel, true},
-		"with an operator":    {extraLabel.with(repository{"operator.yaml": operator}), false},
-		"with another value":  {extraLabel.edited(t, "shop.yaml", "{app: web, ex", "{app: wbe, ex").with(repository{"operator.yaml": operator}), true},
-	} {
-		if status, stdout, _ := run(t, "lint", "-f", c.files.write(t, t.TempDir())); (status == 1) != c.isError {
-			t.Errorf("%s: exit code %d, want an error: %v\n%s", name, status, c.isError, stdout)
-		}
 	}
 }

@@ -37,7 +37,10 @@ func (c *completer) routeLabels() map[string]map[string]string {
 		labels := map[string]string{}
 		slices.SortStableFunc(refs, func(a, b gatewayv1.ParentReference) int { return cmp.Compare(a.Name, b.Name) })
 		for _, ref := range refs {
-			parent := target{string(ptr.Deref(ref.Kind, "Gateway")), string(ptr.Deref(ref.Namespace, gatewayv1.Namespace(namespace))), string(ref.Name)}
+			parent := target{string(ptr.Deref(ref.Kind, "Gateway")), namespace, string(ref.Name)}
+			if ref.Namespace != nil {
+				parent.namespace = string(*ref.Namespace)
+			}
 			if gateway := gateways[parent]; gateway != nil {
 				maps.Copy(labels, requiredLabels(gateway, ref.SectionName))
 			}

@@ -72,7 +72,8 @@ func (r *run) findInstallers() (out []Installer) {
 				}
 			}
 		case file.Base() == "zarf.yaml":
-			out = append(out, Installer{"Zarf", at, "zarf dev inspect manifests " + shell.Quote(file.Dir().String()), nil, chartNamespaces(file, text)})
+			command := "zarf dev inspect manifests " + shell.Quote(file.Dir().String())
+			out = append(out, Installer{"Zarf", at, command, nil, chartNamespaces(file, text)})
 		default:
 			out = append(out, Installer{"helmfile", at, "helmfile --file " + shell.Quote(at.File) + " template", nil, chartNamespaces(file, text)})
 		}

@@ -19,7 +19,8 @@ const (
 	maxPaths = 10
 
 	allowDownloads = "Add --allow-network to your commands."
-	useSnapshot    = `Run "kubectl mesh-audit snapshot -o mesh.snap" against the cluster, and set "on: mesh.snap" in ` + settings.FileName + "."
+
+	useSnapshot = `Run "kubectl mesh-audit snapshot -o mesh.snap" against the cluster, and set "on: mesh.snap" in ` + settings.FileName + "."
 )
 
 // some lists the first few distinct names.
