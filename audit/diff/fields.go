@@ -2,7 +2,9 @@ package diff
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -52,6 +54,8 @@ func templatePaths(template map[string]any) map[string]any {
 		switch path := podPaths[key]; {
 		case key == "Ports":
 			containerPorts(out, value)
+		case key == "Startup":
+			startupFields(out, value)
 		case key == "Proxy":
 			out[path] = asWritten(value)
 		case path != "":
@@ -61,6 +65,25 @@ func templatePaths(template map[string]any) map[string]any {
 		}
 	}
 	return out
+}
+
+// startupFields adds the fields of a pod's spec from which snapshot.PodStartup is derived.
+func startupFields(out map[string]any, value any) {
+	startup, _ := value.(map[string]any)
+	out["spec.dnsPolicy"] = startup["NodeDNS"]
+	if field, found := startup["ProxyUser"].(string); found {
+		out["spec."+field] = "1337"
+	}
+	for _, key := range []string{"InitCalls", "DirectProbes"} {
+		list, _ := startup[key].([]any)
+		for _, item := range list {
+			request, _ := item.(map[string]any)
+			text := func(name string) string { return fmt.Sprint(cmp.Or[any](request[name], "")) }
+			path := "spec." + text("Field")
+			known, _ := out[path].(string)
+			out[path] = strings.TrimSpace(known + " " + text("Scheme") + "://" + text("Host") + ":" + text("Port") + text("Path"))
+		}
+	}
 }
 
 // containerPorts adds the ports of each container.
