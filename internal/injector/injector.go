@@ -3,6 +3,7 @@
 package injector
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -50,6 +51,9 @@ var checks = map[string]func(string) error{
 
 var interfaceAnnotations = []string{traffic + "excludeInterfaces", traffic + "kubevirtInterfaces", "istio.io/reroute-virtual-interfaces"}
 
+// volumeAnnotations are not validated, but the sidecar template fails if it cannot iterate over their JSON.
+var volumeAnnotations = []string{"sidecar.istio.io/userVolume", "sidecar.istio.io/userVolumeMount"}
+
 // Check returns the first annotation, by name, that the injector of a control plane rejects, or nil.
 func Check(view *mesh.View, annotations map[string]string) *Rejection {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
@@ -61,6 +65,8 @@ func Check(view *mesh.View, annotations map[string]string) *Rejection {
 			err = view.CheckProxyConfig(value)
 		case view.Behaviours.InterfaceNamesChecked && slices.Contains(interfaceAnnotations, name):
 			err = interfaces(value)
+		case slices.Contains(volumeAnnotations, name) && usesSidecarTemplate(annotations):
+			err = jsonCollection(value)
 		}
 		if err != nil {
 			return &Rejection{name, err.Error(), "the sidecar injector"}
@@ -114,6 +120,23 @@ func StartsFirst(snap *snapshot.Snapshot, p *mesh.Proxy) bool {
 		return native
 	}
 	return p.View.Behaviours.NativeSidecars
+}
+
+func usesSidecarTemplate(annotations map[string]string) bool {
+	names, set := annotations["inject.istio.io/templates"]
+	return !set || slices.Contains(strings.Split(strings.ReplaceAll(names, " ", ""), ","), "sidecar")
+}
+
+func jsonCollection(text string) error {
+	var value any
+	if err := json.Unmarshal([]byte(text), &value); err != nil {
+		return fmt.Errorf("the value is not valid JSON: %w", err)
+	}
+	switch value.(type) {
+	case nil, map[string]any, []any:
+		return nil
+	}
+	return errors.New("the value is not a JSON object or array")
 }
 
 func interceptionMode(mode string) error {

@@ -27,6 +27,11 @@ func TestCheck(t *testing.T) {
 		{"1.31.0", "sidecar.istio.io/proxyMemory", "128MB", true},
 		{"1.31.0", "proxy.istio.io/config", "concurrency: 2", false},
 		{"1.31.0", "proxy.istio.io/config", "concurrency: two", true},
+		// The template in injection-template.yaml ranges over the result of fromJSON, which is a string after an error.
+		{"1.31.0", "sidecar.istio.io/userVolume", `{"certs": {"secret": {"secretName": "certs"}}}`, false},
+		{"1.31.0", "sidecar.istio.io/userVolume", `[{"name": "certs", "emptyDir": {}}]`, false},
+		{"1.31.0", "sidecar.istio.io/userVolume", `{certs: {emptyDir: {}}}`, true},
+		{"1.31.0", "sidecar.istio.io/userVolumeMount", `"certs"`, true},
 		{"1.29.6", traffic + "excludeInterfaces", "eth+", false},
 		{"1.30.0", traffic + "excludeInterfaces", "eth+", true},
 	} {
