@@ -67,6 +67,12 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 		add(filter.Ref(), fmt.Sprintf("spec.configPatches[%d]", index))
 		return out
 	}
+	for _, svc := range p.WaypointServices() {
+		if r.Stage == calls.Listener && len(svc.AddressesFor(p)) == 0 && !p.View.Behaviours.HBONE.SkipUnaddressed {
+			return []result.Cause{{Object: svc.Ref,
+				Text: "before Istio 1.31, a service without an address in its waypoint's IP family makes the waypoint's listener invalid"}}
+		}
+	}
 	if object := f.sourceOf(p, r); !object.IsZero() {
 		add(object, "")
 		return out

@@ -73,8 +73,9 @@ func (f *Finder) RegistryOnly(p *mesh.Proxy) result.Cause {
 	if s := f.Scope(p); s != nil && s.Sidecar != nil && s.Sidecar.Spec.GetOutboundTrafficPolicy() != nil {
 		return result.Cause{Object: s.Sidecar.Ref(), Field: "spec.outboundTrafficPolicy.mode", Text: text}
 	}
-	if mode := p.View.Config.GetOutboundTrafficPolicy().GetMode(); mode == meshconfig.MeshConfig_OutboundTrafficPolicy_ALLOW_ANY_DYNAMIC_DNS {
-		return f.MeshSetting(p.View, "outboundTrafficPolicy.mode", "before Istio 1.31, "+mode.String()+" blocks unknown hosts, like REGISTRY_ONLY")
+	if p.View.Config.GetOutboundTrafficPolicy().GetMode() == meshconfig.MeshConfig_OutboundTrafficPolicy_ALLOW_ANY_DYNAMIC_DNS {
+		return f.MeshSetting(p.View, "outboundTrafficPolicy.mode",
+			"before Istio 1.31, ALLOW_ANY_DYNAMIC_DNS blocks unknown hosts, like REGISTRY_ONLY")
 	}
 	return f.MeshSetting(p.View, "outboundTrafficPolicy.mode", text)
 }

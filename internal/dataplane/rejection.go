@@ -102,6 +102,8 @@ func (n *Network) RejectionRisk(proxy *mesh.Proxy) Risk {
 		n.rejections.risks[view] = risk
 	}
 	risk.Listeners, risk.Routes = risk.Listeners || gateway || len(n.InvalidSettings(proxy)) > 0, risk.Routes || gateway
+	// An IPv6 waypoint can get an empty address matcher for a headless Service.
+	risk.Listeners = risk.Listeners || proxy.Kind == mesh.WaypointProxy && !proxy.IPv4 && !view.Behaviours.HBONE.SkipUnaddressed
 	for _, provider := range view.Config.GetExtensionProviders() {
 		if host, port := RequiredCollector(provider); host != "" {
 			hidden := len(view.ServicesByHost(host)) > 0 && !n.imports(proxy, envoy.OutboundCluster(port, "", host))
