@@ -197,13 +197,14 @@ envoy-conformance: conformance-build ## Compare the request simulation with real
 	$(GO) test -vet=off -count=1 -v -run TestEnvoyRecordings ./audit/explain -recordings $(CURDIR)/conformance/bin/envoy-seeds -agreement 99.5
 	$(GO) test -vet=off -count=1 -exec '$(AS_ROOT) unshare --net' -run TestScripts/envoy-real ./plugin -envoy '$(abspath $(ENVOY))'
 
-# A measurement mostly waits for Envoy to become idle, so several run concurrently.
+# A measurement mostly waits for Envoy to become idle, so several run concurrently. An interrupted run resumes from bin/shapes.
 .PHONY: proxy-memory proxy-memory-fit
 proxy-memory: conformance-build ## Measure real Envoys again and fit the proxy memory model (needs ENVOY=BINARY, and root or sudo)
 	set -e; for set in fitted unseen; do \
-	  rm -rf bin/shapes; $(GO) run ./internal/proxymem/cmd internal/proxymem/testdata/$$set.jsonl bin/shapes; \
-	  (cd conformance && $(ENVOYS) -memory -jobs 3 ../bin/shapes/*) > bin/$$set.jsonl; \
+	  $(GO) run ./internal/proxymem/cmd internal/proxymem/testdata/$$set.jsonl bin/shapes/$$set; \
+	  (cd conformance && $(ENVOYS) -memory -jobs 3 ../bin/shapes/$$set/*) > bin/$$set.jsonl; \
 	  mv bin/$$set.jsonl internal/proxymem/testdata/; done
+	rm -rf bin/shapes
 	$(MAKE) proxy-memory-fit
 
 proxy-memory-fit: ## Fit the proxy memory model to the recorded measurements, and print its errors

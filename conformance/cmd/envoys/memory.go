@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,7 +15,13 @@ import (
 )
 
 // measure prints the memory of the only proxy of a mesh, as a line of JSON. internal/proxymem/cmd writes the directory.
+// The result is also kept there, so that an interrupted run can resume.
 func measure(ctx context.Context, dir string) error {
+	kept := filepath.Join(dir, "measured.json")
+	if line, err := os.ReadFile(kept); err == nil {
+		_, err = os.Stdout.Write(line)
+		return err
+	}
 	var description struct {
 		Shape   string
 		Workers int
@@ -41,6 +48,7 @@ func measure(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Printf("{\"shape\":%q,\"anonMiB\":%.1f,\"peakMiB\":%.1f}\n", description.Shape, memory.Start, memory.Peak)
-	return err
+	line := fmt.Appendf(nil, "{\"shape\":%q,\"anonMiB\":%.1f,\"peakMiB\":%.1f}\n", description.Shape, memory.Start, memory.Peak)
+	_, err = os.Stdout.Write(line)
+	return errors.Join(err, os.WriteFile(kept, line, fileMode))
 }

@@ -32,6 +32,9 @@ func MeasureMemory(ctx context.Context, o Options, before, after *sent.Proxy) (o
 	if err := m.prepare(); err != nil {
 		return out, err
 	}
+	if err := replaceResolver(o.Dir, nil); err != nil { // each lookup fails immediately, instead of delaying the start
+		return out, err
+	}
 	if p.host, err = newHost("pod", "10.0.0.1"); err != nil {
 		return out, err
 	}

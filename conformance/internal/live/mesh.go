@@ -277,7 +277,8 @@ func (m *Mesh) waitUntilReady(ctx context.Context, p *pod) error {
 		}
 		if time.Since(start) > startLimit {
 			log, err := os.ReadFile(m.file(p, ".log"))
-			return errors.Join(err, fmt.Errorf("the Envoy of %s is not ready after %s:\n%s", p.id(), startLimit, log))
+			const tail = 4 << 10
+			return errors.Join(err, fmt.Errorf("the Envoy of %s is not ready after %s:\n%s", p.id(), startLimit, log[max(0, len(log)-tail):]))
 		}
 	}
 	return nil
