@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -80,6 +81,18 @@ func (p *Proxy) listenerFor(c *Call) *listener {
 		return p.outbound
 	}
 	return nil
+}
+
+// WithoutListener returns a copy of a sidecar's configuration in which another listener handles the addresses of the named one.
+// It returns nil if that listener is missing or binds a port, because no other listener then accepts its connections.
+func (p *Proxy) WithoutListener(name string) *Proxy {
+	rest := *p
+	rest.byAddress = maps.Clone(p.byAddress)
+	maps.DeleteFunc(rest.byAddress, func(_ netip.AddrPort, l *listener) bool { return l.message.GetName() == name && !l.binds() })
+	if len(rest.byAddress) == len(p.byAddress) {
+		return nil
+	}
+	return &rest
 }
 
 // binds tells whether the listener has a port of its own.

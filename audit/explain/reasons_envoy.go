@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
 // This file has the rows for Envoy's listeners, routes and clusters.
@@ -250,6 +251,17 @@ func redirectLoopCauses(t *traced) []result.Cause {
 
 func configRejectedText(t *traced) string {
 	return "Envoy on " + t.at() + " rejects " + t.step.Rejection.Resource() + ". " + t.step.Rejection.Effect()
+}
+
+// withoutListener blames the rejection of a listener for whatever then happens to its requests.
+func withoutListener(usual row, step *dataplane.Step) row {
+	proxy := step.Flow.At.Proxy()
+	return row{
+		text: func(t *traced) string {
+			return usual.text(t) + ". Envoy on " + nameOf(proxy) + " rejects " + step.Lacking.Resource() + ". " + step.Lacking.Effect()
+		},
+		causes: func(t *traced) []result.Cause { return t.causes.Rejected(proxy, step.Lacking) },
+	}
 }
 
 func configRejectedCauses(t *traced) []result.Cause {

@@ -25,6 +25,9 @@ func (x *explainer) traced(e *follow.End) (*traced, row) {
 	if !known {
 		r = row{text: message, causes: decidingObject}
 	}
+	if step := e.Path.LackingListener(); step != nil && e.Path.Outcome.Reason != dataplane.ConfigRejected {
+		r = withoutListener(r, step)
+	}
 	return &traced{explainer: x, end: e, last: e.Last(), step: e.Path.Last()}, r
 }
 

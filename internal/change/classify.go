@@ -54,6 +54,7 @@ var rules = []func(*classifier, *verdict){
 	// What happens to it?
 	(*classifier).useReplacementGateway,
 	(*classifier).compareOutcomes,
+	(*classifier).checkRejectedListener,
 	(*classifier).checkContainerPort,
 	(*classifier).checkVirtualAddress,
 	(*classifier).checkRedirect,

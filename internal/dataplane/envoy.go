@@ -29,7 +29,12 @@ func (envoyHop) forward(n *Network, f *Flow) []branch {
 	}
 	call := f.Call
 	call.Receiver = f.At.Identity()
-	return n.branchesOf(f, n.EnvoyFor(f).Follow(call))
+	walk, lacking := n.followAccepted(n.EnvoyFor(f), &call)
+	branches := n.branchesOf(f, walk)
+	for _, b := range branches {
+		b.step.Lacking = lacking
+	}
+	return branches
 }
 
 // branchesOf turns Envoy's decisions into outcomes and upstream connections.

@@ -289,6 +289,34 @@ func (n *Network) Check(proxy *mesh.Proxy, candidates ...*Rejection) (rejected [
 	return rejected
 }
 
+// followAccepted sends a request through a proxy. A captured connection whose listener is rejected goes to the next best listener,
+// usually as passthrough traffic. It also returns the first such rejection, or nil.
+func (n *Network) followAccepted(config *calls.Proxy, call *calls.Call) (walk calls.Walk, lacking *Rejection) {
+	rejections := n.Rejections(config)
+	for {
+		walk = config.Follow(*call)
+		i := slices.IndexFunc(rejections, func(r *Rejection) bool {
+			used := walk[0].At(calls.Listener)
+			return call.Via == calls.Outbound && r.Stage == calls.Listener && !r.AffectsAll() && used != nil && used.Name == r.Name
+		})
+		if i < 0 {
+			return walk, lacking
+		}
+		if config = config.WithoutListener(rejections[i].Name); config == nil {
+			return walk, lacking
+		}
+		lacking = cmp.Or(lacking, rejections[i])
+	}
+}
+
+// LackingListener returns the first step in which a request misses a rejected listener and continues without it, or nil.
+func (p *Path) LackingListener() *Step {
+	if i := slices.IndexFunc(p.Steps, func(s *Step) bool { return s.Lacking != nil }); i >= 0 {
+		return p.Steps[i]
+	}
+	return nil
+}
+
 // applyRejections ends a step at the first rejected resource that it uses.
 func (s *Step) applyRejections(rejections []*Rejection) {
 	for i, used := range s.Envoy.Steps {
