@@ -148,6 +148,9 @@ func (f *Finder) missing(p *mesh.Proxy, svc *mesh.Service, name string) string {
 	case len(all) == 0 && f.targetName(svc, c.Port) != "":
 		return fmt.Sprintf("port %d has targetPort %s, but no selected pod has a container port with that name", c.Port,
 			f.targetName(svc, c.Port))
+	case !slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return len(p.View.EndpointsByPort(svc, port.Number)) > 0 }) &&
+		len(all) == 0 && svc.Kubernetes && len(svc.Selector) > 0:
+		return "pods match the selector, but the Service has no endpoints: the pods are not running, or their zone or cluster is down"
 	case len(all) == 0:
 		return fmt.Sprintf("no endpoint has port %d", c.Port)
 	case len(ready) == 0:

@@ -58,6 +58,16 @@ func validateInjectorValues(cm *corev1.ConfigMap) *problem {
 		if p := invalidQuantity(&values.Global.Proxy.Resources, "global.proxy.resources", "", ""); p != nil && !strings.Contains(p.text, "${") {
 			return problemf(0, "data.values: %s", p.text)
 		}
+		var resources struct{ Requests, Limits map[string]string }
+		_ = values.Global.Proxy.Resources.Decode(&resources) // other shapes have nothing to compare
+		for _, name := range []string{"cpu", "memory"} {
+			request, requestErr := resource.ParseQuantity(resources.Requests[name])
+			limit, limitErr := resource.ParseQuantity(resources.Limits[name])
+			if requestErr == nil && limitErr == nil && request.Cmp(limit) > 0 {
+				return problemf(0, "data.values: global.proxy.resources requests more %s (%s) than its limit (%s), "+
+					"so the API server rejects every pod with a sidecar", name, resources.Requests[name], resources.Limits[name])
+			}
+		}
 	}
 	return nil
 }

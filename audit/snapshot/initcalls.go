@@ -28,10 +28,19 @@ var (
 	addressPatterns = []*regexp.Regexp{
 		regexp.MustCompile(`\b(?P<scheme>[a-z][a-z0-9+]*)://(?:\S*@)?` + hostPattern + `(?::(?P<port>\d+))?(?:[/?\s"';)]|$)`),
 		regexp.MustCompile(`\b(?:nc|ncat|netcat)(?: +-[a-z]*w *\d+| +-[a-z]+)* +` + hostPattern + ` +(?P<port>\d+)\b`),
-		regexp.MustCompile(`\b(?:curl|wget|wait-for[-a-z.]*)(?: +-[fkLqsSv]+)* +` + hostPattern + `:(?P<port>\d+)(?:[/\s"';)]|$)`),
+		regexp.MustCompile(`\bwait-for[-a-z.]* +` + hostPattern + `:(?P<port>\d+)(?:[/\s"';)]|$)`),
 		regexp.MustCompile(`\b(?:pg_isready|psql|redis-cli|mysqladmin ping) +-h *` + hostPattern + ` +-[pP] *(?P<port>\d+)\b`),
 		regexp.MustCompile(`/dev/tcp/` + hostPattern + `/(?P<port>\d+)\b`),
 	}
+	// bareURL matches curl or wget up to a URL without a scheme, after the options whose arguments are known.
+	bareURL = regexp.MustCompile(`((?:^|[;|(!]|\b(?:until|while|if|do|then|sh +-\w*c) )\s*(?:curl|wget)` +
+		`(?: +-[a-zA-Z]*[oO] *(?:-|/\S+)| +-[mTt] *\d+| +--(?:max-time|retry|connect-timeout) \d+|` +
+		` +--(?:fail|silent|spider|quiet)| +-[fIkLqsSv]+)* +["']?)(` + hostPattern + `(?::\d+)?(?:[/\s"';)]|$))`)
+	commandEnd = regexp.MustCompile(`[;\n]|&&`)
+	// textCommand matches a command that only prints or stores an address, and ignoredFailure one that cannot fail.
+	textCommand    = regexp.MustCompile(`^\s*(?:\S*sh +-\w*c +)?(?:(?:do|then|else) +)?(?:#|(?:echo|printf|sed|export) [^|(\x60]*$)`)
+	ignoredFailure = regexp.MustCompile(`\|\| *(?:true|:|exit 0|echo [^|]*)\s*$`)
+
 	variableUse = regexp.MustCompile(`\$[({]?([A-Za-z_]\w*)[)}]?`)
 	urlPorts    = map[string]string{"http": "80", "https": "443"}
 )
@@ -66,7 +75,11 @@ func commandOf(c *corev1.Container) string {
 	})
 }
 
-func addressesIn(command string) (calls []InitCall) {
+func addressesIn(script string) (calls []InitCall) {
+	required := slices.DeleteFunc(commandEnd.Split(script, -1), func(command string) bool {
+		return textCommand.MatchString(command) || ignoredFailure.MatchString(command)
+	})
+	command := bareURL.ReplaceAllString(strings.Join(required, ";"), "${1}http://$2")
 	for _, pattern := range addressPatterns {
 		for _, match := range pattern.FindAllStringSubmatch(command, maxInitCalls) {
 			call := InitCall{Scheme: "tcp", Host: strings.Clone(match[pattern.SubexpIndex("host")])}

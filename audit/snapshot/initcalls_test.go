@@ -16,9 +16,15 @@ func TestInitCalls(t *testing.T) {
 		"migrate postgres://admin:p@ss:1234@db:5432/shop":     "tcp db 5432",
 		"until nc -z -w 2 $(DB) 5432; do sleep 1; done":       "tcp db.data 5432",
 		"pg_isready -h ${DB} -p 5432":                         "tcp db.data 5432",
-		"curl -sf cart:8080/ready":                            "tcp cart 8080",
+		"curl -sf cart:8080/ready":                            "http cart 8080",
+		"until wget -qO- api.shop/health; do sleep 1; done":   "http api.shop 80",
+		"curl -o config http://store/app":                     "http store 80",
+		"sh -c echo http://api.shop/ > /config/url":           "",
+		"echo $(curl http://api.shop/) > /config/key":         "http api.shop 80",
+		"curl -f http://metrics/ || true; nc -z db 5432":      "tcp db 5432",
 		"curl -u admin:1234 http://localhost:15021/healthz":   "",
 		"login --password=secret:1234 http://cart:$PORT/path": "",
+		"apk add curl jq":                                     "",
 		"chown -R app:1000 /data":                             "",
 	} {
 		var got []string

@@ -95,6 +95,7 @@ func TestOperators(t *testing.T) {
 func TestTLSParameters(t *testing.T) {
 	expect(t, "valid", TLSParameters([]string{"[ECDHE-ECDSA-AES128-GCM-SHA256|ECDHE-ECDSA-CHACHA20-POLY1305]", "HIGH"}, []string{"P-256"}), "")
 	expect(t, "TLS 1.3", TLSParameters([]string{"TLS_AES_128_GCM_SHA256"}, nil), "not a TLS 1.2 cipher suite")
+	expect(t, "unknown alias", TLSParameters([]string{"STRONG"}, nil), "not a TLS 1.2 cipher suite")
 	expect(t, "curve", TLSParameters(nil, []string{"secp256r1"}), "not an ECDH curve")
 }
 

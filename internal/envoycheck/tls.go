@@ -9,6 +9,8 @@ import (
 var (
 	curves = strings.Fields(`P-224 P-256 P-384 P-521 X25519 X25519MLKEM768 X25519Kyber768Draft00 MLKEM1024 secp224r1 prime256v1 secp384r1
 		secp521r1 x25519`)
+	cipherAliases = strings.Fields(`DEFAULT ALL HIGH FIPS kRSA kECDHE kEECDH ECDH kPSK aRSA aECDSA ECDSA aPSK ECDHE EECDH RSA PSK 3DES AES
+		AES128 AES256 AESGCM CHACHA20 SHA SHA1 SSLv3 TLSv1 TLSv1.2`)
 	cipherSuites = strings.Fields(`ECDHE-ECDSA-AES128-GCM-SHA256 ECDHE-RSA-AES128-GCM-SHA256 ECDHE-ECDSA-AES256-GCM-SHA384
 		ECDHE-RSA-AES256-GCM-SHA384 ECDHE-ECDSA-CHACHA20-POLY1305 ECDHE-RSA-CHACHA20-POLY1305 ECDHE-PSK-CHACHA20-POLY1305
 		ECDHE-ECDSA-AES128-SHA ECDHE-RSA-AES128-SHA ECDHE-PSK-AES128-CBC-SHA ECDHE-ECDSA-AES256-SHA ECDHE-RSA-AES256-SHA
@@ -24,11 +26,11 @@ var (
 		TLS_RSA_WITH_AES_128_GCM_SHA256 TLS_RSA_WITH_AES_256_CBC_SHA TLS_RSA_WITH_AES_256_GCM_SHA384`)
 )
 
-// TLSParameters returns a problem if BoringSSL does not know a cipher suite or a curve. It does not check aliases such as HIGH,
-// or rules that start with an operator.
+// TLSParameters returns a problem if BoringSSL does not know a cipher suite or a curve. It does not check rules with an operator.
 func TLSParameters(suites, ecdhCurves []string) *Problem {
 	for _, name := range strings.FieldsFunc(strings.Join(suites, ":"), func(c rune) bool { return strings.ContainsRune(":[|]", c) }) {
-		if strings.IndexAny(name, "-_") > 0 && !strings.ContainsAny(name, "!+@") && !slices.Contains(cipherSuites, name) {
+		isRule := name[0] == '-' || strings.ContainsAny(name, "!+@")
+		if !isRule && !slices.Contains(cipherSuites, name) && !slices.Contains(cipherAliases, name) {
 			return problemf(name, "%q is not a TLS 1.2 cipher suite that Envoy supports", name)
 		}
 	}

@@ -123,7 +123,7 @@ func (c *chart) configMaps(v tree) []tree {
 	}
 	injector := tree{
 		"config": toYAML(tree{"policy": cmp.Or(text(v, "global.proxy.autoInject"), "enabled")}),
-		"values": toYAML(tree{"global": tree{"proxy": tree{"resources": tree{"limits": subtree(v, "global.proxy.resources.limits")}}}}),
+		"values": toYAML(tree{"global": tree{"proxy": tree{"resources": subtree(v, "global.proxy.resources")}}}),
 	}
 	out = append(out, c.manifest("v1", "ConfigMap", revisioned("istio-sidecar-injector", v), nil, tree{"data": injector}))
 	classes := subtree(v, "gatewayClasses")
