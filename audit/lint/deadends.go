@@ -112,7 +112,8 @@ func (p *Pass) judgeSuspect(s *suspect, known map[endKey]*deadEnd) *deadEnd {
 
 // suspects compares what the routes of a scope lead to with its clusters.
 func (p *Pass) suspects(s *result.Scope) (out []suspect) {
-	if g := p.groups[s.ID][0]; g.Kind == result.Waypoint {
+	g := p.groups[s.ID][0]
+	if g.Kind == result.Waypoint {
 		return p.waypointSuspects(s, p.Proxy(g))
 	}
 	seen := map[suspectKey]int{} // places in out
@@ -135,7 +136,7 @@ func (p *Pass) suspects(s *result.Scope) (out []suspect) {
 	for _, list := range [][]*result.Resource{s.Resources.RDS, s.Resources.LDS} {
 		for _, r := range list {
 			for i := range r.Parts {
-				if r.Parts[i].By.IsZero() || p.focus.skipsRoutes(&r.Parts[i]) || !p.called(&r.Parts[i], r.Name) {
+				if r.Parts[i].By.IsZero() || p.focus.skipsRoutes(g.Kind, &r.Parts[i]) || !p.called(&r.Parts[i], r.Name) {
 					continue
 				}
 				for _, to := range r.Parts[i].To {

@@ -46,7 +46,9 @@ func newFocus(before, after *Pass, changed []result.Ref) *focus {
 	}
 	slices.Sort(f.namespaces)
 	f.namespaces = slices.Compact(f.namespaces)
-	if !f.addHosts(before) || !f.addHosts(after) {
+	// The clients of a DYNAMIC_DNS service enforce the policies of its namespace.
+	dynamic := func(v *mesh.View) bool { return slices.ContainsFunc(v.Services, v.DynamicWildcard) }
+	if slices.ContainsFunc(after.Mesh.Views, dynamic) || !f.addHosts(before) || !f.addHosts(after) {
 		return nil
 	}
 	for _, p := range []*Pass{before, after} {
@@ -122,8 +124,10 @@ func (f *focus) skipsPolicy(view *mesh.View, policy *authorizationPolicy) bool {
 }
 
 // skipsRoutes reports whether the dead ends of a virtual host or a filter chain are the same on both sides.
-func (f *focus) skipsRoutes(part *result.Part) bool {
-	return f != nil && (len(f.routes) == 0 || part.By.Kind == "VirtualService" && len(part.From) == 0 && !f.neighbors[objectKey(part.By)])
+// The policies of a gateway can deny a request before it reaches a dead end.
+func (f *focus) skipsRoutes(proxyKind string, part *result.Part) bool {
+	return f != nil && (proxyKind == result.Sidecar || len(f.namespaces) == 0) &&
+		(len(f.routes) == 0 || part.By.Kind == "VirtualService" && len(part.From) == 0 && !f.neighbors[objectKey(part.By)])
 }
 
 // skipsService reports whether the requests to a service port take the same paths on both sides, past no resource in focus.

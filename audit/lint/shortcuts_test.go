@@ -106,13 +106,23 @@ func TestCompareAgreesWithCompletePasses(t *testing.T) {
 
 // A focused comparison must report what two complete passes give. Each resource has its own file, or no resource would be out of focus.
 func TestFocusAgreesWithCompletePasses(t *testing.T) {
-	focused, reported := 0, 0
+	// The policy hides a dead end of the gateway.
+	gateway := meshtest.Namespaces("edge") + meshtest.GatewayWorkload("edge/ingress") +
+		meshtest.Object("Service", "edge/ingress", "selector: {app: ingress}", "ports: [{name: http, port: 80, targetPort: 8080}]") +
+		meshtest.Object("Gateway", "edge/public", "selector: {app: ingress}",
+			"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]") +
+		meshtest.Object("VirtualService", "edge/web", "hosts: [web.example.com]", "gateways: [public]",
+			"http: [{route: [{destination: {host: ingress, port: {number: 81}}}]}]")
+	meshes, focused, reported := [][]string{{gateway, gateway + meshtest.Object("AuthorizationPolicy", "edge/deny-all")}}, 0, 0
 	for seed := range uint64(16) {
 		m := meshtest.NewRandom(seed)
 		texts := []string{m.String()}
 		for _, kind := range []string{"VirtualService", "VirtualService", "VirtualService", "AuthorizationPolicy"} {
 			texts = append(texts, m.EditKinds(kind).String())
 		}
+		meshes = append(meshes, texts)
+	}
+	for n, texts := range meshes {
 		var sides []*audit.Computation
 		for _, snap := range meshtest.Load(t, texts...) {
 			for _, table := range snap.Tables() {
@@ -135,8 +145,8 @@ func TestFocusAgreesWithCompletePasses(t *testing.T) {
 			want := *got
 			Compare(base, head, got, *o)
 			compareFindings(judged(base, o), judged(head, o), &want, o)
-			if !reflect.DeepEqual(got.Findings, want.Findings) {
-				t.Errorf("seed %d, edit %d: got %+v, want %+v", seed, i, got.Findings, want.Findings)
+			if !reflect.DeepEqual(got.Findings, want.Findings) || n == 0 && len(want.Findings.Fixed) == 0 {
+				t.Errorf("mesh %d, edit %d: got %+v, want %+v", n, i, got.Findings, want.Findings)
 			}
 			if changed, _ := editsOf(base, head); newFocus(newPass(base, o), newPass(head, o), changed) != nil {
 				focused, reported = focused+1, reported+len(want.Findings.New)+len(want.Findings.Fixed)+len(want.Findings.Known)
