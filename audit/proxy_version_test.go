@@ -15,7 +15,8 @@ func TestUndistinguishedProxyVersionsHaveEqualConfiguration(t *testing.T) {
 		"spec: {tracing: [{providers: [{name: zipkin}], disableContextPropagation: true}]}\n"
 	app := meshtest.Namespaces("shop") + meshtest.Workload{Name: "shop/web"}.String()
 	texts := []string{
-		app + telemetry + meshtest.MeshConfig("extensionProviders: [{name: zipkin, zipkin: {service: zipkin.shop.svc.cluster.local, port: 80}}]") +
+		app + telemetry +
+			meshtest.MeshConfig("extensionProviders: [{name: zipkin, zipkin: {service: zipkin.shop.svc.cluster.local, port: 80}}]") +
 			meshtest.Object("Service", "shop/zipkin", "ports: [{name: http, port: 80}]"),
 		app + meshtest.Object("EnvoyFilter", "shop/new", `configPatches: [{applyTo: CLUSTER, match: {proxy: {proxyVersion: '^1\.31'}},`+
 			" patch: {operation: MERGE, value: {connect_timeout: 3s}}}]"),

@@ -22,7 +22,8 @@ var policyWithoutCall = &Rule{
 	Run: func(p *Pass) {
 		closed := map[*result.Group]bool{}
 		for view, policy := range p.enforced() {
-			if policy.Spec.GetAction() != security.AuthorizationPolicy_ALLOW || len(policy.Spec.GetRules()) == 0 || p.focus.skipsPolicy(view, policy) {
+			if policy.Spec.GetAction() != security.AuthorizationPolicy_ALLOW || len(policy.Spec.GetRules()) == 0 ||
+				p.focus.skipsPolicy(view, policy) {
 				continue
 			}
 			servers := slices.DeleteFunc(p.guarded(view, policy, result.Sidecar), func(g *result.Group) bool { return len(p.Proxy(g).Targets) == 0 })

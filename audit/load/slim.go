@@ -31,7 +31,8 @@ func decodeRunning(it *item, pod *corev1.Pod, last *replicaTemplate) bool {
 	pod.Labels, pod.Annotations, pod.OwnerReferences = maps.Clone(pod.Labels), maps.Clone(pod.Annotations), slices.Clone(pod.OwnerReferences)
 	pod.Spec.Containers, pod.Spec.InitContainers = slices.Clone(pod.Spec.Containers), slices.Clone(pod.Spec.InitContainers)
 	pod.Status.PodIPs = slices.Clone(pod.Status.PodIPs)
-	pod.Status.Conditions = slices.DeleteFunc(slices.Clone(pod.Status.Conditions), func(c corev1.PodCondition) bool { return c.Type != corev1.PodReady })
+	pod.Status.Conditions = slices.DeleteFunc(slices.Clone(pod.Status.Conditions),
+		func(c corev1.PodCondition) bool { return c.Type != corev1.PodReady })
 	proxy, _ := snapshot.FindProxyContainer(&pod.Spec)
 	for i := range pod.Spec.Containers { // arguments and variables are read only of the proxy and of init containers
 		if c := &pod.Spec.Containers[i]; c != proxy {

@@ -43,7 +43,8 @@ var configKinds = []string{"VirtualService", "DestinationRule", "AuthorizationPo
 func NewImpact(base, head *Network, namespaces ...string) *Impact {
 	changed, complete := edits.Between(
 		edits.Side{Snapshot: base.Mesh.Snapshot, Audit: base.configs.audit}, edits.Side{Snapshot: head.Mesh.Snapshot, Audit: head.configs.audit})
-	if !complete || len(head.clusters) > 1 || slices.ContainsFunc(changed, func(o result.Ref) bool { return !slices.Contains(configKinds, o.Kind) }) {
+	if !complete || len(head.clusters) > 1 ||
+		slices.ContainsFunc(changed, func(o result.Ref) bool { return !slices.Contains(configKinds, o.Kind) }) {
 		return nil
 	}
 	for _, object := range changed {
@@ -126,9 +127,8 @@ func customPolicies(meshes ...*mesh.Mesh) func(*mesh.Proxy) bool {
 
 // Spares reports whether every client has the same Fingerprint for a host and port in both meshes. The Impact can be nil.
 func (x *Impact) Spares(host string, port int) bool {
-	if x == nil || x.targets[hostPort{host, port}] || x.targets[hostPort{"*", port}] || slices.ContainsFunc(x.wildcards, func(w hostPort) bool {
-		return w.port == port && strings.HasSuffix(host, w.host)
-	}) {
+	if x == nil || x.targets[hostPort{host, port}] || x.targets[hostPort{"*", port}] ||
+		slices.ContainsFunc(x.wildcards, func(w hostPort) bool { return w.port == port && strings.HasSuffix(host, w.host) }) {
 		return false
 	}
 	n := x.network

@@ -27,7 +27,8 @@ func auditedNetworks(t *testing.T, texts ...string) (networks []*dataplane.Netwo
 	return networks
 }
 
-// checkImpact compares the fingerprints of all clients for each Service port that the Impact spares. It returns the names of those Services.
+// checkImpact compares the fingerprints of all clients for each Service port that the Impact spares.
+// It returns the names of those Services.
 func checkImpact(t *testing.T, base, head *dataplane.Network) (spared []string) {
 	t.Helper()
 	impact, sources := dataplane.NewImpact(base, head), []dataplane.Source{{}}
@@ -81,10 +82,12 @@ func TestImpactFollowsIndirectPaths(t *testing.T) {
 	object, apps := meshtest.Object, meshtest.Namespaces("shop")
 	for _, name := range []string{"a", "b", "c"} {
 		port := map[string]string{"a": "{name: http, port: 80}", "b": "{name: http, port: 80}", "c": "{name: http, port: 81}"}[name]
-		apps += meshtest.Workload{Name: "shop/" + name}.String() + object("Service", "shop/"+name, "selector: {app: "+name+"}", "ports: ["+port+"]")
+		apps += meshtest.Workload{Name: "shop/" + name}.String() +
+			object("Service", "shop/"+name, "selector: {app: "+name+"}", "ports: ["+port+"]")
 	}
 	route := func(host, to string) string {
-		return object("VirtualService", "shop/route", "hosts: ['"+host+"']", "http: [{route: [{destination: {host: "+to+", port: {number: 80}}}]}]")
+		return object("VirtualService", "shop/route", "hosts: ['"+host+"']",
+			"http: [{route: [{destination: {host: "+to+", port: {number: 80}}}]}]")
 	}
 	const b = "b.shop.svc.cluster.local"
 	for name, c := range map[string]struct{ objects, spared string }{
@@ -98,10 +101,12 @@ func TestImpactFollowsIndirectPaths(t *testing.T) {
 		"egress proxy": {object("Sidecar", "shop/default", "egress: [{hosts: [./"+b+"]}]",
 			"outboundTrafficPolicy: {mode: ALLOW_ANY, egressProxy: {host: "+b+", port: {number: 80}}}"), ""},
 		"authorizer": {meshtest.MeshConfig("extensionProviders: [{name: b, envoyExtAuthzHttp: {service: "+b+", port: 80}}]") +
-			object("AuthorizationPolicy", "shop/a", "selector: {matchLabels: {app: a}}", "action: CUSTOM", "provider: {name: b}", "rules: [{}]"), "c"},
+			object("AuthorizationPolicy", "shop/a", "selector: {matchLabels: {app: a}}", "action: CUSTOM",
+				"provider: {name: b}", "rules: [{}]"), "c"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			networks := auditedNetworks(t, apps+c.objects, apps+c.objects+object("AuthorizationPolicy", "shop/b", "selector: {matchLabels: {app: b}}"))
+			networks := auditedNetworks(t, apps+c.objects,
+				apps+c.objects+object("AuthorizationPolicy", "shop/b", "selector: {matchLabels: {app: b}}"))
 			if got := strings.Join(checkImpact(t, networks[0], networks[1]), " "); got != c.spared {
 				t.Errorf("got the spared Services %q, want %q", got, c.spared)
 			}

@@ -41,7 +41,8 @@ func TestUnchangedSkipsNoDifference(t *testing.T) {
 	// The first head differs only in a policy that matches nothing. Only newer releases remove the parameter from the path.
 	parameters := shop + meshtest.Workload{Name: "shop/web"}.String() +
 		allowPaths("/api/..;v=1/open")
-	pairs := [][2]string{{parameters, parameters + object("AuthorizationPolicy", "shop/unused", "rules: [{to: [{operation: {ports: ['1']}}]}]")}}
+	unused := object("AuthorizationPolicy", "shop/unused", "rules: [{to: [{operation: {ports: ['1']}}]}]")
+	pairs := [][2]string{{parameters, parameters + unused}}
 	for seed := range uint64(15) {
 		m := meshtest.NewRandom(seed)
 		pairs = append(pairs, [2]string{m.String(), m.Edit().String()})

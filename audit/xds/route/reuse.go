@@ -22,7 +22,8 @@ func (b *Builder) Reuse(s *scope.Scope, p *mesh.Proxy, name string, earlier []*r
 	i, found := slices.BinarySearchFunc(earlier, name, func(r *result.Resource, name string) int { return strings.Compare(r.Name, name) })
 	r, valid := parseRouteName(name)
 	// The reasons for delegates and patches, and the gaps of patches, are recorded only while building.
-	if !found || !valid || len(earlier[i].Because) != 1 || b.patcher.ChangesRoute(b.patcher.For(p), networking.EnvoyFilter_SIDECAR_OUTBOUND, name) {
+	if !found || !valid || len(earlier[i].Because) != 1 ||
+		b.patcher.ChangesRoute(b.patcher.For(p), networking.EnvoyFilter_SIDECAR_OUTBOUND, name) {
 		return nil
 	}
 	key := reusedKey{earlier[i], b.Rec.Included(egressReason(s, s.EgressFor(r.port, name)))}
