@@ -63,7 +63,8 @@ func (c *completer) setSidecarLimits(pod *metav1.ObjectMeta, proxy *corev1.Conta
 		return
 	}
 	for name, annotation := range map[corev1.ResourceName]string{corev1.ResourceCPU: "CPULimit", corev1.ResourceMemory: "MemoryLimit"} {
-		if limit, err := resource.ParseQuantity(pod.Annotations[prefix+annotation]); err == nil && limit.Sign() >= 0 { // lint reports an invalid one
+		limit, err := resource.ParseQuantity(pod.Annotations[prefix+annotation])
+		if err == nil && limit.Sign() >= 0 { // lint reports an invalid one
 			setLimit(proxy, name, limit)
 		}
 	}

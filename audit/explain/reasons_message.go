@@ -33,7 +33,8 @@ func invalidRequestCauses(t *traced) (out []result.Cause) {
 		}
 	}
 	return t.orElse(append(out, upgradeCauses(t)...), func(t *traced) []result.Cause {
-		return []result.Cause{{Object: t.causes.Owner(t.last.Proxy.Pod), Text: "the proxy of this workload applies Envoy's limits and syntax rules to each request"}}
+		const text = "the proxy of this workload applies Envoy's limits and syntax rules to each request"
+		return []result.Cause{{Object: t.causes.Owner(t.last.Proxy.Pod), Text: text}}
 	})
 }
 

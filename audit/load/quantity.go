@@ -24,7 +24,7 @@ func (it *item) quantityError(err error) *problem {
 	}
 	root, p := it.tree()
 	if p != nil {
-		return nil
+		return p
 	}
 	return invalidQuantity(root, "", "", "")
 }
@@ -48,7 +48,7 @@ func invalidQuantity(n *yaml.Node, path, parent, key string) (p *problem) {
 	return p
 }
 
-// validateInjectorValues checks the default resources of a sidecar. With an invalid quantity, the injector rejects every pod that uses them.
+// validateInjectorValues checks the default resources of a sidecar. If they are invalid, no pod that uses them is created.
 func validateInjectorValues(cm *corev1.ConfigMap) *problem {
 	var values struct {
 		Global struct{ Proxy struct{ Resources yaml.Node } }

@@ -23,10 +23,12 @@ func TestCoverage(t *testing.T) {
 	for subject, patterns := range map[string][]string{
 		"two gateways":          {`host: inner, port`, `timeout: 2s`, `fixedDelay`},
 		"messages between hops": {`h2UpgradePolicy`, `upgrade:websocket`, `proxyProtocol`, `uri: r2|uri: ' '`, `x-large`, `host: alias`},
-		"Envoy's fields":        {`max_request_headers_kb|headers_with_underscores_action`, `local_reply_config|path_with_escaped_slashes_action`},
-		"tokens":                {`fromCookies`, `access_token=`, `outputClaimToHeaders`, `action: CUSTOM`},
-		"capture":               {`exclude(Out|In)bound`},
-		"rejections":            {`name: rejected`},
+		"Envoy's fields": {
+			`max_request_headers_kb|headers_with_underscores_action`, `local_reply_config|path_with_escaped_slashes_action`,
+		},
+		"tokens":     {`fromCookies`, `access_token=`, `outputClaimToHeaders`, `action: CUSTOM`},
+		"capture":    {`exclude(Out|In)bound`},
+		"rejections": {`name: rejected`},
 	} {
 		for _, pattern := range patterns {
 			if !regexp.MustCompile(pattern).MatchString(text.String()) {
