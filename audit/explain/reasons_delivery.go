@@ -35,7 +35,7 @@ func deliveryCauses(t *traced) []result.Cause {
 
 func passthroughText(t *traced) string {
 	if t.ztunnel() != nil {
-		return "ztunnel passes the connection to " + t.called() + " through, without Istio routing or mutual TLS"
+		return "ztunnel forwards the connection to " + t.called() + " as passthrough traffic, without Istio routing or mutual TLS"
 	}
 	return nameOf(t.end.Rounds[0].Proxy) + " has no configuration for " + t.called() +
 		", so it passes the request through without Istio routing or mutual TLS"

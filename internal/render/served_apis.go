@@ -60,7 +60,7 @@ func (r *run) serveInstalledAPIs(ctx context.Context, roots []*entry, steps []*s
 	}
 	for _, s := range steps {
 		if missing := slices.DeleteFunc(slices.Clone(s.unknownAPIs), irrelevantAPI.MatchString); len(missing) > 0 && !s.failed() {
-			s.assume("the chart tests for APIs that the input neither installs nor uses, so they are assumed to be missing: %s",
+			s.assume("the chart checks whether some APIs exist. The input neither installs nor uses them, so they are assumed to be missing: %s",
 				strings.Join(slices.Compact(slices.Sorted(slices.Values(missing))), ", "))
 		}
 	}
