@@ -93,7 +93,7 @@ func (n *Network) Skeleton(pod *Pod) uint64 {
 	}
 	config := n.Envoy(pod, calls.Outbound)
 	fp := Fingerprint{Digest: n.Analyzer.Skeleton(config)}
-	for _, rejected := range n.Rejections(config) {
+	for _, rejected := range n.rejectionsAt(pod, config) {
 		fp.addText(rejected.Resource())
 	}
 	return fp.Digest

@@ -47,7 +47,7 @@ func (n *Network) branchesOf(f *Flow, walk calls.Walk) (branches []branch) {
 			next, flow := n.connect(f.withAutoMTLS())
 			return proceed(Step{}, next, flow)
 		}
-		step.applyRejections(n.Rejections(n.EnvoyFor(f)))
+		step.applyRejections(n.rejectionsAt(f.At, n.EnvoyFor(f)))
 		n.authorize(f, step)
 		share := b.Share
 		if late := timedOut(f, step); late.share > 0 {
@@ -119,7 +119,7 @@ func (n *Network) inspectEnvoy(f *Flow, survey *calls.Survey, fp *Fingerprint) {
 	fp.add(survey.Digest)
 	fp.addRelease(uint64(n.EnvoyFor(f).Version.Simulated()))
 	fp.add(n.egressDigest(f.At))
-	for _, rejected := range n.Rejections(n.EnvoyFor(f)) {
+	for _, rejected := range n.rejectionsAt(f.At, n.EnvoyFor(f)) {
 		fp.addText(rejected.Resource())
 	}
 	for _, peer := range survey.Peers {

@@ -97,7 +97,7 @@ func NewImpact(base, head *Network, namespaces ...string) *Impact {
 }
 
 func (n *Network) rejectsOutbound(pod *Pod) bool {
-	return n.RejectionRisk(pod.proxy) != Risk{} && len(n.Rejections(n.Envoy(pod, calls.Outbound))) > 0
+	return n.RejectionRisk(pod.proxy) != Risk{} && len(n.rejectionsAt(pod, n.Envoy(pod, calls.Outbound))) > 0
 }
 
 // patchesOutbound reports whether an EnvoyFilter can change a sidecar's outbound configuration, which an audit then cannot summarize.

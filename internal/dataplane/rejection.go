@@ -66,6 +66,8 @@ type rejectionCache struct {
 	byConfig  map[*calls.Proxy]func() []*Rejection
 	risks     map[*mesh.View]Risk
 	settings  map[*mesh.View][]InvalidSetting
+
+	undecodable map[*Pod][]*Rejection // see rejectionsAt
 }
 
 // UseValidator adds the checks of a real Envoy, which can be nil. Call it before the first trace.
@@ -84,6 +86,40 @@ func (n *Network) Rejections(config *calls.Proxy) []*Rejection {
 		return find()
 	}
 	return nil
+}
+
+// rejectionsAt returns the rejections that affect one of a pod's configurations. A sidecar receives its inbound and outbound
+// resources in the same update, so a resource that Envoy cannot decode also takes those of the other direction with it.
+func (n *Network) rejectionsAt(pod *Pod, config *calls.Proxy) []*Rejection {
+	own := n.Rejections(config)
+	if !pod.hasSidecar() || n.rejections.byConfig[config] == nil {
+		return own
+	}
+	shared, known := n.rejections.undecodable[pod]
+	if !known {
+		if n.mayBeUndecodable(pod.proxy) {
+			both := slices.Concat(n.Rejections(n.Envoy(pod, calls.Outbound)), n.Rejections(n.Envoy(pod, calls.Inbound)))
+			shared = slices.DeleteFunc(both, func(r *Rejection) bool { return !r.AffectsAll() || r.Stage == calls.Routes })
+		}
+		if n.rejections.undecodable == nil {
+			n.rejections.undecodable = map[*Pod][]*Rejection{}
+		}
+		n.rejections.undecodable[pod] = shared
+	}
+	if len(shared) == 0 {
+		return own
+	}
+	return slices.Concat(own, shared)
+}
+
+// mayBeUndecodable reports whether unvalidated input can reach a proxy's clusters, or its listeners outside their extensions.
+func (n *Network) mayBeUndecodable(proxy *mesh.Proxy) bool {
+	patchesListener := func(p *networking.EnvoyFilter_EnvoyConfigObjectPatch) bool {
+		return p.GetApplyTo() == networking.EnvoyFilter_LISTENER || p.GetApplyTo() == networking.EnvoyFilter_FILTER_CHAIN
+	}
+	return n.RejectionRisk(proxy).Clusters || slices.ContainsFunc(EnvoyFiltersOf(proxy), func(f *snapshot.EnvoyFilter) bool {
+		return slices.ContainsFunc(f.Spec.GetConfigPatches(), patchesListener)
+	})
 }
 
 // Risk lists the types of a proxy's resources that can contain unvalidated input. Checking a resource costs more than
