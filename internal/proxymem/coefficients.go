@@ -3,22 +3,22 @@
 package proxymem
 
 var startModel = Model{
-	Process:       {Fixed: 15187700, PerWorker: 83871, Stats: 0},
-	Cluster:       {Fixed: 22515, PerWorker: 2625, Stats: 16112},
-	UpstreamTLS:   {Fixed: 28219, PerWorker: 0, Stats: 0},
-	Endpoint:      {Fixed: 8149, PerWorker: 0, Stats: 0},
-	Listener:      {Fixed: 7409, PerWorker: 2620, Stats: 14143},
-	ListenerKB:    {Fixed: 24033, PerWorker: 0, Stats: 0},
-	HTTPChain:     {Fixed: 0, PerWorker: 0, Stats: 13182},
-	DownstreamTLS: {Fixed: 38516, PerWorker: 0, Stats: 0},
-	Route:         {Fixed: 8085, PerWorker: 0, Stats: 0},
-	Regex:         {Fixed: 6165, PerWorker: 0, Stats: 0},
+	Process:       {Fixed: 15250547, PerWorker: 83866, Stats: 0},
+	Cluster:       {Fixed: 22140, PerWorker: 2664, Stats: 16500},
+	UpstreamTLS:   {Fixed: 29112, PerWorker: 0, Stats: 0},
+	Endpoint:      {Fixed: 8110, PerWorker: 0, Stats: 0},
+	Listener:      {Fixed: 7423, PerWorker: 2599, Stats: 14039},
+	ListenerKB:    {Fixed: 24100, PerWorker: 0, Stats: 0},
+	HTTPChain:     {Fixed: 0, PerWorker: 0, Stats: 13563},
+	DownstreamTLS: {Fixed: 19484, PerWorker: 0, Stats: 0},
+	Route:         {Fixed: 8017, PerWorker: 0, Stats: 0},
+	Regex:         {Fixed: 6205, PerWorker: 0, Stats: 0},
 }
 
 var replacementModel = Model{
-	Cluster:     {Fixed: 13842, PerWorker: 0, Stats: 0},
-	UpstreamTLS: {Fixed: 30342, PerWorker: 0, Stats: 0},
-	Endpoint:    {Fixed: 560, PerWorker: 0, Stats: 0},
-	Listener:    {Fixed: 5692, PerWorker: 1263, Stats: 0},
-	ListenerKB:  {Fixed: 14355, PerWorker: 0, Stats: 0},
+	Cluster:     {Fixed: 30554, PerWorker: 0, Stats: 0},
+	UpstreamTLS: {Fixed: 17401, PerWorker: 0, Stats: 0},
+	Endpoint:    {Fixed: 937, PerWorker: 0, Stats: 0},
+	Listener:    {Fixed: 12384, PerWorker: 471, Stats: 0},
+	ListenerKB:  {Fixed: 14324, PerWorker: 0, Stats: 0},
 }

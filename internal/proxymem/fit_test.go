@@ -56,9 +56,7 @@ func readSamples(t *testing.T, name string) (samples []sample) {
 			t.Fatal(err)
 		}
 		s.counts, s.estimate = proxymem.CountProxy(&c.Audit.Scopes[0].Resources, &c.Audit.Groups[0].Resources), c.Audit.Proxies[0].Memory
-		if s.stats = float64(parameters["allstats"]); parameters["subsets"] > 0 {
-			s.PeakMiB = 0 // the measured change does not replace these clusters
-		}
+		s.stats = float64(parameters["allstats"])
 		samples = append(samples, s)
 	}
 	return samples
@@ -72,10 +70,7 @@ func TestUnseenMeshes(t *testing.T) {
 		t.Fatalf("only %d measurements", len(samples))
 	}
 	for _, s := range samples {
-		start, peak := float64(s.estimate.StartBytes)/(1<<20)/s.AnonMiB-1, 0.0
-		if s.PeakMiB > 0 {
-			peak = float64(s.estimate.PeakBytes)/(1<<20)/s.PeakMiB - 1
-		}
+		start, peak := float64(s.estimate.StartBytes)/(1<<20)/s.AnonMiB-1, float64(s.estimate.PeakBytes)/(1<<20)/s.PeakMiB-1
 		t.Logf("start-up %+5.1f%%, peak %+5.1f%%: %s", 100*start, 100*peak, s.Shape)
 		if math.Abs(start) > proxymem.Error || math.Abs(peak) > peakError {
 			t.Errorf("%s is not within the model's error", s.Shape)
@@ -153,7 +148,8 @@ func TestFit(t *testing.T) {
 	if !*update {
 		t.Skip("run make proxy-memory-fit")
 	}
-	samples := readSamples(t, "testdata/fitted.jsonl")
+	// With another xDS server, the same Envoy took about 32 KiB more for each gateway certificate. The fit lies between the two.
+	samples := slices.Concat(readSamples(t, "testdata/fitted.jsonl"), readSamples(t, "testdata/other-server.jsonl"))
 	names := [proxymem.Units]string{
 		"Process", "Cluster", "UpstreamTLS", "Endpoint", "Listener", "ListenerKB", "FilterChain", "HTTPChain", "DownstreamTLS",
 		"Route", "Regex",

@@ -47,10 +47,9 @@ func writeMesh(measurement []byte, dir string) error {
 	if err != nil {
 		return err
 	}
-	manifests := shape.Mesh(parameters)
 	description := fmt.Appendf(nil, `{"shape": %q, "workers": %d}`, m.Shape, parameters["concurrency"])
 	return errors.Join(os.MkdirAll(dir, 0o750),
 		os.WriteFile(filepath.Join(dir, "shape.json"), description, 0o600),
-		os.WriteFile(filepath.Join(dir, "mesh.yaml"), manifests, 0o600),
-		os.WriteFile(filepath.Join(dir, "changed.yaml"), append(manifests, shape.MeshWideChange...), 0o600))
+		os.WriteFile(filepath.Join(dir, "mesh.yaml"), shape.Mesh(parameters), 0o600),
+		os.WriteFile(filepath.Join(dir, "changed.yaml"), shape.ChangedMesh(parameters), 0o600))
 }

@@ -25,6 +25,7 @@ type generator struct {
 	p         map[string]int
 	out       bytes.Buffer
 	addresses int
+	changed   bool
 }
 
 // Parse reads a shape.
@@ -43,8 +44,13 @@ func Parse(shape string) (map[string]int, error) {
 }
 
 // Mesh returns the manifests of a parsed shape.
-func Mesh(p map[string]int) []byte {
-	g := &generator{p: p}
+func Mesh(p map[string]int) []byte { return (&generator{p: p}).mesh() }
+
+// ChangedMesh is like Mesh, with a connection timeout and an access log that replace every cluster and listener.
+func ChangedMesh(p map[string]int) []byte { return (&generator{p: p, changed: true}).mesh() }
+
+func (g *generator) mesh() []byte {
+	p := g.p
 	g.client()
 	for _, kind := range Parameters[:4] {
 		for i := range p[kind] {
@@ -66,19 +72,6 @@ func Mesh(p map[string]int) []byte {
 	}
 	return g.out.Bytes()
 }
-
-// MeshWideChange replaces every listener, and every cluster without a DestinationRule of its own.
-const MeshWideChange = `---
-apiVersion: networking.istio.io/v1
-kind: DestinationRule
-metadata: {name: all, namespace: istio-system}
-spec: {host: "*.local", trafficPolicy: {connectionPool: {tcp: {maxConnections: 100}}}}
----
-apiVersion: telemetry.istio.io/v1
-kind: Telemetry
-metadata: {name: all, namespace: istio-system}
-spec: {accessLogging: [{providers: [{name: envoy}]}]}
-`
 
 const (
 	networking = "networking.istio.io/v1"
@@ -150,7 +143,11 @@ func (g *generator) client() {
 	for i := range teams {
 		g.add("v1", "Namespace", "", fmt.Sprint("team-", i), object{})
 	}
-	g.add("v1", "ConfigMap", "istio-system", "istio", object{"data": object{"mesh": fmt.Sprint("enableAutoMtls: ", g.p["plaintext"] == 0)}})
+	meshConfig := fmt.Sprint("enableAutoMtls: ", g.p["plaintext"] == 0)
+	if g.changed {
+		meshConfig += "\nconnectTimeout: 7s\naccessLogFile: /dev/stdout"
+	}
+	g.add("v1", "ConfigMap", "istio-system", "istio", object{"data": object{"mesh": meshConfig}})
 	config := fmt.Sprint("concurrency: ", g.p["concurrency"])
 	if g.p["allstats"] > 0 {
 		config += "\nproxyStatsMatcher: {inclusionRegexps: ['.*']}"
