@@ -16,7 +16,7 @@ import (
 const maxSwitches = 12
 
 // renderEnabled renders a release. If the release has no workload, Service, route or policy without its missing values,
-// the switch that adds the most of them is assumed to be on: nobody declares a release in order to install nothing.
+// the switch that adds the most of them is assumed to be on, because a declared release is expected to install something.
 func (s *step) renderEnabled(ctx context.Context, in *installation, r *release.Release) (*helm.Output, error) {
 	best, bestErr := s.renderChart(ctx, in, s.isUpgrade(r))
 	if !in.lacksValues || bestErr != nil || meshResources(best.Documents) > 0 {
