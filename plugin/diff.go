@@ -236,7 +236,7 @@ func (o *diffOptions) run(ctx context.Context, g *global) error {
 		err = o.checkOtherNamespaces(ctx, g, base, head, d)
 	}
 	if err == nil {
-		err = o.checkUnconfirmed(ctx, g, d)
+		err = o.checkAssumptions(ctx, g, d)
 	}
 	if err != nil {
 		return err

@@ -124,7 +124,7 @@ func (o *diffOptions) writeAccepted(ctx context.Context, g *global, base, head *
 	}
 	d, err := o.analyze(ctx, g, base, head)
 	if err == nil {
-		err = o.checkUnconfirmed(ctx, g, d)
+		err = o.checkAssumptions(ctx, g, d)
 	}
 	if err != nil {
 		return err

@@ -138,6 +138,10 @@ func (x *index) policyGaps(before *index, backends []*backend) []result.Gap {
 		if scope == x.control.root {
 			scope = ""
 		}
+		if x.hasUnknownTargetPorts(scope) && namesPorts(p.spec) {
+			gaps = append(gaps, unknownEffect(p.ref, "This policy changed and refers to ports, "+
+				"but the ports of some pods depend on a secret or missing value. Use --on with a cluster snapshot."))
+		}
 		if len(p.selector) > 0 && (before.hasWorkload(scope, p.selector) || x.hasWorkload(scope, p.selector)) {
 			continue
 		}

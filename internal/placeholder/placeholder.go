@@ -34,6 +34,7 @@ type Input struct {
 // Add adds placeholders to a single mesh. It does nothing for a cluster export, where a missing resource does not exist.
 func Add(in Input) {
 	for _, x := range inferredIndexes(in) {
+		inferPorts(x)
 		var gateways []assumption
 		if in.AssumeGateways {
 			gateways = x.assumeGateways()
@@ -46,6 +47,7 @@ func Add(in Input) {
 // every removed route, so it also assumes Gateways and Services that other repositories might define.
 func AddToBase(in Input) {
 	if x := newIndex(in); x != nil { // no inference, because it would not apply to the overlay
+		inferPorts(x)
 		gateways := x.assumeGateways()
 		x.add(gateways, x.gatewayWorkloads(nil), x.backendsFor(x.unknownBackends(true)), x.meshConfig(x, x.providers))
 	}
@@ -74,7 +76,7 @@ func AddToPair(base, head Input) {
 		after.meshConfig(before, slices.Concat(before.providers, after.providers)))
 	head.Files.Gaps = slices.Concat(head.Files.Gaps,
 		releaseGaps(base.Files, head.Files, dependents(slices.Concat(backends, replaced), len(gateways)+len(workloads) > 0)),
-		after.providerGaps(before), after.policyGaps(before, kept), after.operatorGaps(before, kept))
+		inferPorts(before, after), after.providerGaps(before), after.policyGaps(before, kept), after.operatorGaps(before, kept))
 }
 
 // assumption is a group of placeholders, with the gap that reports them.

@@ -35,7 +35,8 @@ type installation struct {
 	declared        result.Source
 	packaged        *packagedChart // set if Flux builds the chart from Git
 	hidden          []hiddenValue
-	assumedSwitch   string // see renderEnabled
+	missingPaths    []string // of the values that a missing ConfigMap or Secret sets
+	assumedSwitch   string   // see renderEnabled
 }
 
 func (in *installation) check(err error) {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
@@ -32,8 +33,8 @@ func (s *step) mergeValues(in *installation, own *helm.Values, isSecret bool) {
 	}
 }
 
-// hideBelow replaces the hidden values in place, and returns the result. The switches and numbers of a Secret stay,
-// because they shape the release.
+// hideBelow replaces the hidden values in place, and returns the result. The Booleans, zeros and empty strings of a Secret stay,
+// because they switch parts of the release on or off.
 func (in *installation) hideBelow(path string, value any, isSecret bool) any {
 	switch v := value.(type) {
 	case map[string]any:
@@ -49,8 +50,8 @@ func (in *installation) hideBelow(path string, value any, isSecret bool) any {
 			return in.hide(path, v)
 		}
 	case float64:
-		if isSecret && credentialName.MatchString(path) {
-			return in.hide(path, v)
+		if isSecret && v != 0 {
+			return in.hideNumber(path, v)
 		}
 	}
 	return value
@@ -63,6 +64,38 @@ func (in *installation) hide(path string, value any) string {
 		in.otherInputs = append(in.otherInputs, h.digest)
 	}
 	return h.placeholder
+}
+
+// hideNumber keeps the type, because templates compare and add numbers. An edit of an inert number, such as a replica count, is ignored.
+func (in *installation) hideNumber(path string, value float64) float64 {
+	placeholder, err := strconv.ParseFloat(source.Placeholder(path), 64)
+	if err != nil {
+		placeholder = float64(source.PlaceholderNumber(path))
+	}
+	if key := path[strings.LastIndexByte(path, '.')+1:]; len(effect.SignificantValues(map[string]any{key: value}, false)) > 0 {
+		in.hide(path, value)
+		in.hidden[len(in.hidden)-1].placeholder = strconv.Itoa(int(placeholder))
+	}
+	return placeholder
+}
+
+// recordPlaceholders adds the placeholders that the step used.
+func (s *step) recordPlaceholders(summary *Summary) {
+	names := slices.Clone(s.placeholders)
+	for _, in := range s.installations {
+		names = append(names, in.missingPaths...)
+		for _, h := range in.hidden {
+			summary.placeholders[h.placeholder] = true
+		}
+	}
+	for _, name := range names {
+		summary.placeholders[source.Placeholder(name)] = true
+	}
+}
+
+// IsPlaceholder reports whether a number stands in for a secret or missing value. The summary can be nil.
+func (s *Summary) IsPlaceholder(number int32) bool {
+	return s != nil && s.placeholders[strconv.Itoa(int(number))]
 }
 
 // dependsOnHidden records the hidden values whose change could affect traffic: those in a field that routes or selects,

@@ -60,6 +60,8 @@ type Settings struct {
 	Base *Summary
 	// Copy reports that a named directory might be a copy of the repository, as with "diff --base DIR".
 	Copy bool
+	// ValuesTrial replaces the default values of some charts in a Git revision.
+	ValuesTrial ValuesTrial
 }
 
 // Options specify what to render. load.Options documents the fields that it shares.
@@ -147,7 +149,10 @@ type Summary struct {
 	unevaluated    map[result.Ref][][]unevaluatedInput
 	outputs        map[result.Ref][]source.Document // by step.key
 
-	chartNamespaces map[string]string // of unreferenced charts, by entry.key
+	chartNamespaces map[string]string       // of unreferenced charts, by entry.key
+	unusedValues    map[string]unusedValues // of unreferenced charts, by name
+	placeholders    map[string]bool         // the texts that stand in for secret or missing values
+	awaitsTrials    map[string]bool         // by file name
 }
 
 // run is the state of one call of Run.
@@ -238,6 +243,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 	summary.charts, summary.outputs = map[string]*renderedChart{}, map[result.Ref][]source.Document{}
 	summary.unevaluated = map[result.Ref][][]unevaluatedInput{}
 	summary.downloaded = map[result.Ref]bool{}
+	summary.unusedValues, summary.awaitsTrials, summary.placeholders = map[string]unusedValues{}, map[string]bool{}, map[string]bool{}
 	r.useDeclaredHosts()
 	summary.deployed = r.deployedIDs(steps)
 	seen := map[string]bool{}
@@ -250,6 +256,8 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		summary.count(s)
 		summary.downloaded[s.key()] = s.downloaded
 		s.compareUnevaluated(summary)
+		s.recordUnusedValues(summary)
+		s.recordPlaceholders(summary)
 		if !s.failed() {
 			summary.outputs[s.key()] = slices.Clone(s.docs)
 		}

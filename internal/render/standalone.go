@@ -67,7 +67,7 @@ func (s *step) standaloneChart(ctx context.Context) {
 	case optional:
 		in.Namespace = s.chartNamespace(e)
 	}
-	if s.mergeValuesFlag(in); len(s.Values) == 0 && s.Tree != nil {
+	if s.mergeValuesFlag(in); len(s.Values) == 0 && s.Tree != nil && !s.mergeTrialValues(in) {
 		s.findValuesFiles()
 	}
 	isGuess := optional && in.Namespace != "istio-system" && s.installedNamespace(e) == ""

@@ -37,7 +37,7 @@ type step struct {
 	unevaluated     []unevaluatedInput
 	disabled        []disabledTemplate
 	usedTemplates   []string           // the files that produced a resource, or an error with any values
-	hasValuesFiles  bool               // that are not applied to the chart
+	valuesFiles     fileDigests        // that are not applied to the chart; nil if none were looked for
 	unverified      []unevaluatedInput // changes of chart references that were rendered from the same local file
 	installations   []*installation
 	gaps            []result.Gap

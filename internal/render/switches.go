@@ -19,14 +19,16 @@ const maxSwitches = 12
 // the switch that adds the most of them is assumed to be on, because a declared release is expected to install something.
 func (s *step) renderEnabled(ctx context.Context, in *installation, r *release.Release) (*helm.Output, error) {
 	best, bestErr := s.renderChart(ctx, in, s.isUpgrade(r))
-	if !in.lacksValues || bestErr != nil || meshResources(best.Documents) > 0 {
+	if !in.lacksValues || bestErr != nil {
 		return best, bestErr
 	}
-	candidates := best.Switches[:min(len(best.Switches), maxSwitches)]
-	if s.Base != nil && s.Base.charts[s.chartKey(r)] != nil { // a different assumption would hide that the change disables the release
+	var candidates []string
+	if s.Base != nil && s.Base.charts[s.chartKey(r)] != nil { // with a different assumption, resources would appear to come or go
 		candidates = slices.DeleteFunc(slices.Clone(best.Switches), func(name string) bool {
 			return name != s.Base.charts[s.chartKey(r)].assumedSwitch
 		})
+	} else if meshResources(best.Documents) == 0 {
+		candidates = best.Switches[:min(len(best.Switches), maxSwitches)]
 	}
 	for _, name := range candidates {
 		trial := *in

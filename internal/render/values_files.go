@@ -27,6 +27,7 @@ func (d fileDigests) missingFrom(other fileDigests) []string {
 // findValuesFiles records the files that look like values for the step's chart, which is rendered without them.
 func (s *step) findValuesFiles() {
 	chart := s.entry.path
+	s.valuesFiles = fileDigests{}
 	var defaults helm.Values
 	_ = defaults.MergeFile(chart.Join("values.yaml")) // a chart does not need defaults
 	consider := func(file source.Path) {
@@ -42,7 +43,8 @@ func (s *step) findValuesFiles() {
 		if len(values.Merged) > 0 {
 			text := "This Helm values file changed, but it was not used: chart " + s.entry.name + " was rendered with its default values. " +
 				declareRelease + " If the file does not contain Helm values, skip it with --exclude."
-			s.hasValuesFiles, s.unevaluated = true, append(s.unevaluated, unevaluatedInput{source.Digest(values.Merged), file.String(), text})
+			s.valuesFiles[file.String()] = source.Digest(values.Merged)
+			s.unevaluated = append(s.unevaluated, unevaluatedInput{s.valuesFiles[file.String()], file.String(), text})
 		}
 	}
 	_ = chart.Walk(func(file source.Path, _ bool) bool { // loading the chart reports errors
@@ -92,7 +94,7 @@ func (s *step) compareDisabledTemplates(docs []source.Document) {
 	maps.DeleteFunc(chart.disabled, func(name, digest string) bool {
 		onlyIncluded := strings.HasPrefix(path.Base(name), "_")
 		failed := slices.ContainsFunc(chart.skipped, func(text string) bool { return source.Digest([]byte(text)) == digest })
-		return onlyIncluded || failed || !s.hasValuesFiles && conditional[name] == ""
+		return onlyIncluded || failed || len(s.valuesFiles) == 0 && conditional[name] == ""
 	})
 	for _, doc := range docs {
 		delete(chart.disabled, doc.Source.File)
@@ -103,7 +105,7 @@ func (s *step) compareDisabledTemplates(docs []source.Document) {
 	before := fileDigests(s.Base.charts[chart.key].disabled)
 	for _, name := range slices.Concat(fileDigests(chart.disabled).missingFrom(before), before.missingFrom(all)) {
 		text := "This Helm template changed, but it was not analyzed, because the chart's default values disable it. " + declareRelease
-		if conditional[name] != "" || !s.hasValuesFiles {
+		if conditional[name] != "" || len(s.valuesFiles) == 0 {
 			text = "This Helm template changed, but it was not analyzed, because its output depends on the cluster or on an earlier release. " +
 				"Render the chart with \"helm upgrade --dry-run=server\", and pass the manifests with -f."
 		}

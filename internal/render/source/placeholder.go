@@ -23,7 +23,7 @@ func Placeholder(name string) string {
 		case "cidr", "subnet":
 			return fmt.Sprintf("198.19.%d.0/24", hash%256)
 		case "port":
-			return fmt.Sprint(30000 + hash%2768) // also valid as a node port
+			return fmt.Sprint(PlaceholderNumber(name))
 		case "replicas", "count":
 			return "1"
 		case "host", "hostname", "fqdn", "dns", "zone", "tld", "url":
@@ -35,3 +35,6 @@ func Placeholder(name string) string {
 	}
 	return label
 }
+
+// PlaceholderNumber returns a stable number for a name. It is valid as a port, and as a node port.
+func PlaceholderNumber(name string) int { return 30000 + int(crc32.ChecksumIEEE([]byte(name))%2768) }

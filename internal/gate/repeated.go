@@ -1,0 +1,75 @@
+package gate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// evaluate returns a copy of the report with the outcomes of the conditions.
+func evaluate(d *result.Diff, conditions []Condition) *result.Diff {
+	out := *d
+	out.Gaps, out.Warnings, out.Gates = slices.Clone(d.Gaps), nil, nil
+	Diff(&out, conditions)
+	return &out
+}
+
+// Passes reports whether Diff would pass. It does not modify the report.
+func Passes(d *result.Diff, conditions []Condition) bool {
+	return evaluate(d, conditions).Result == result.GatePassed
+}
+
+// OutsideNamespace returns a blocking gap for a report on one namespace, unless the comparison of all proxies passes too.
+func OutsideNamespace(unfiltered *result.Diff, conditions []Condition, namespace string) []result.Gap {
+	if Passes(unfiltered, conditions) {
+		return nil
+	}
+	reason := failure(unfiltered, conditions)
+	if reason != "" {
+		reason = " (" + reason + ")"
+	}
+	return []result.Gap{{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf(
+		"The change affects proxies outside namespace %s%s, but -n %[1]s omits them from this report. Add -A to include them.",
+		namespace, reason)}}
+}
+
+// failure returns the reason of the first condition that fails, or "". It does not modify the report.
+func failure(d *result.Diff, conditions []Condition) string {
+	for _, outcome := range evaluate(d, conditions).Gates {
+		if outcome.Result == result.GateFailed {
+			return outcome.Reason
+		}
+	}
+	return ""
+}
+
+// HiddenBy returns a blocking gap for a passing report, if the comparison fails without some paths that might not be deployed.
+func HiddenBy(paths []string, without *result.Diff, conditions []Condition) []result.Gap {
+	return failsIf(paths[0], failure(without, conditions), "Nothing in the input shows that %s is deployed. Without it, %s. "+
+		"If it is deployed, name it with -f. Otherwise, skip it with --exclude.", strings.Join(paths, " or "))
+}
+
+// FailsWithValues returns a blocking gap if the comparison fails with Helm values files that might be deployed.
+func FailsWithValues(files []string, trial *result.Diff, conditions []Condition) []result.Gap {
+	return failsIf(files[0], failure(trial, conditions), "With the Helm values in %s, %s. Nothing in the input shows which values are deployed. "+
+		"To see the result for these values, use --values, or add the chart to the \"releases\" list in .mesh-audit.yaml.",
+		strings.Join(files, " and "))
+}
+
+// PassesWithValues states the assumption of a comparison that passes with every values file.
+func PassesWithValues() []result.Gap {
+	return []result.Gap{{Kind: result.Assumed, Text: "The change edits a Helm chart that no release refers to, or its values. " +
+		"The check also passes with the chart's values files in the repository. This report shows the result for the default values."}}
+}
+
+func failsIf(file, reason, format, condition string) []result.Gap {
+	if reason == "" {
+		return nil
+	}
+	return []result.Gap{{
+		Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf(format, condition, reason),
+		Object: result.Ref{Kind: "File", Name: file, Source: result.Source{File: file}},
+	}}
+}

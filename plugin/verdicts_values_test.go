@@ -1,0 +1,83 @@
+package plugin_test
+
+import (
+	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+	"strings"
+	"testing"
+)
+
+// A chart that no release refers to is compared with each values file that might be deployed.
+func TestVerdictsWithValuesFiles(t *testing.T) {
+	route := strings.NewReplacer("www.example.com", "{{ .Values.host }}", "10s", "{{ .Values.timeout }} ").Replace(storefront["route.yaml"])
+	chart := storefront.with(repository{"route.yaml": ""}).
+		with(chartWith("{public: false, host: www.example.com, timeout: 10s}", "{{ if .Values.public }}\n"+route+"{{ end }}"))
+	environments := chart.with(repository{
+		"chart/values-dev.yaml": "{public: false, timeout: 1s}", "chart/values-prod.yaml": "{public: true, timeout: 5s}",
+	})
+	layers := chart.with(repository{
+		"chart/values-common.yaml": "{public: false, host: shop.example.com}",
+		"chart/values-public.yaml": "{public: true}",
+	})
+	const template, prod = "chart/templates/all.yaml", "chart/values-prod.yaml"
+	checkVerdicts(t, verdictCases{
+		"new timeout":        {[]repository{environments, environments.edited(t, prod, "5s", "6s")}, passes},
+		"route switched off": {[]repository{environments, environments.edited(t, prod, "true", "false")}, noVerdict},
+		"new environment":    {[]repository{chart, environments}, passes},
+		"harmless template edit": {
+			[]repository{environments, environments.edited(t, template, "timeout:", "name: main, timeout:")}, passes},
+		"wrong port in the template": {[]repository{environments, environments.edited(t, template, "number: 80", "number: 81")}, noVerdict},
+		"default that only one environment uses": {
+			[]repository{environments, environments.edited(t, "chart/values.yaml", "www.", "w3.")}, noVerdict},
+		"host in a lower layer": {[]repository{layers, layers.edited(t, "chart/values-common.yaml", "shop.", "store.")}, noVerdict},
+		"renamed file and wrong port": {[]repository{environments, environments.edited(t, template, "number: 80", "number: 81").
+			with(repository{prod: "", "chart/values-live.yaml": environments[prod]})}, noVerdict},
+	})
+}
+
+func TestVerdictsWithAssumedSwitch(t *testing.T) {
+	const template = "chart/templates/all.yaml"
+	base := storefront.with(repository{"route.yaml": "", "release.yaml": localRelease("shop/routes", "{kind: ConfigMap, name: absent}")}).
+		with(chartWith("{}", "{{ if .Values.enabled }}\n"+storefront["route.yaml"]+"{{ end }}"))
+	checkVerdicts(t, verdictCases{
+		"new workload without a switch": {
+			[]repository{base, base.edited(t, template, "{{ end }}", "{{ end }}\n"+appWithService("shop/search"))}, passes},
+		"wrong port": {[]repository{base, base.edited(t, template, "number: 80", "number: 81")}, breaks},
+	})
+}
+
+// The placeholder of an encrypted value can make a request fail in both revisions. That must not hide a real failure.
+func TestVerdictsWithEncryptedValues(t *testing.T) {
+	const encrypted = `"ENC[AES256_GCM,data:AAAA,iv:aaaa,tag:bbbb,type:str]"`
+	released := func(values, template string) repository {
+		return storefront.with(chartWith("{}", template)).with(repository{
+			"release.yaml": localRelease("shop/app", "{kind: Secret, name: values}"), "secret.yaml": secretValues(values),
+			"route.yaml": publicRoute("shop/web", "www.example.com", "pay"),
+		})
+	}
+	pay := appWithService("shop/pay")
+	port := released("{port: "+encrypted+"}", strings.Replace(pay, "port: 80,", "port: {{ .Values.port }} ,", 1))
+	client := released("{client: "+encrypted+"}", pay+allowOnly("shop/pay", "cluster.local/ns/edge/sa/{{ .Values.client }}"))
+	principal := released("{client: "+encrypted+"}", pay+allowOnly("shop/pay", "{{ .Values.client }}"))
+	number := released("{account: 987654321}", pay+strings.Replace(publicRoute("shop/pay", "pay.example.com", "pay"),
+		"timeout: 10s", `headers: {request: {set: {x-account: '{{ if eq (int .Values.account) 987654321 }}MARKER{{ end }}'}}}`, 1))
+	target := released("{port: 18443}", strings.ReplaceAll(pay, "Port: 8080", "Port: {{ .Values.port }} "))
+	denyPort := meshtest.Object("AuthorizationPolicy", "shop/deny", "action: DENY", "rules: [{to: [{operation: {ports: ['18443']}}]}]")
+	gateway := released("{port: 80}", pay+strings.Replace(storefront["edge.yaml"], "port: 80}", "port: {{ .Values.port }} }", 1)).
+		with(repository{"edge.yaml": ""})
+	replicas := released("{replicas: 2}", strings.Replace(pay, "replicas: 1", "replicas: {{ .Values.replicas }} ", 1))
+	unrouted := repository{"route.yaml": ""}
+	checkVerdicts(t, verdictCases{
+		"port, new timeout":              {[]repository{port, port.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"port, route deleted":            {[]repository{port, port.with(unrouted)}, breaks},
+		"port, route to another port":    {[]repository{port, port.edited(t, "route.yaml", "number: 80", "number: 81")}, noVerdict},
+		"port, gateway denied":           {[]repository{port, port.with(repository{"allow.yaml": allowOnly("shop/pay", "cluster.local/ns/shop/*")})}, breaks},
+		"target port, policy for a port": {[]repository{target, target.with(repository{"deny.yaml": denyPort})}, noVerdict},
+		"target port, new number":        {[]repository{target, target.edited(t, "secret.yaml", "18443", "18444")}, noVerdict},
+		"gateway port, route deleted":    {[]repository{gateway, gateway.with(unrouted)}, breaks},
+		"gateway port, new timeout":      {[]repository{gateway, gateway.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"more replicas":                  {[]repository{replicas, replicas.edited(t, "secret.yaml", "2", "3")}, passes},
+		"client, route deleted":          {[]repository{client, client.with(unrouted)}, breaks},
+		"principal, route deleted":       {[]repository{principal, principal.with(unrouted)}, noVerdict},
+		"number in a header":             {[]repository{number, number.edited(t, "chart/templates/all.yaml", "x-account", "x-customer")}, passes},
+	})
+}
