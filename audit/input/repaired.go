@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/release"
 )
 
 // maxEarlierVersions limits how often the base is rendered again in search of a valid version.
@@ -22,26 +23,53 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 	}
 	changed := c.repo.Changed(ctx, base.revision, head.revision)
 	repaired := invalidAmong(base.files, changed)
-	if len(repaired) == 0 || len(invalidAmong(head.files, repaired)) > 0 {
+	builds := failedBuilds(base.files, func(r *release.Release) bool { return !buildFails(head.files, r) })
+	if len(repaired)+len(builds) == 0 || len(invalidAmong(head.files, repaired)) > 0 {
 		return nil
+	}
+	outdated, names := slices.Clone(repaired), slices.Clone(repaired)
+	for _, r := range builds { // since the build began to fail, no edit of its files has reached the cluster
+		outdated = append(outdated, r.BuildInputs...)
+		if len(repaired) == 0 {
+			names = append(names, r.Object.Source.File)
+		}
+	}
+	stillFails := func(earlier *load.Result) bool {
+		return len(invalidAmong(earlier, repaired)) > 0 || slices.ContainsFunc(builds, func(r *release.Release) bool { return buildFails(earlier, r) })
 	}
 	loaded := c.Loaded
 	c.Loaded = func(*load.Result) {} // the user has seen what both revisions contain
 	defer func() { c.Loaded = loaded }()
-	for commit, tree := range c.repo.EarlierVersions(ctx, base.revision, repaired, maxEarlierVersions) {
+	for commit, tree := range c.repo.EarlierVersions(ctx, base.revision, outdated, maxEarlierVersions) {
 		c.repo.opened, c.baseRead = append(c.repo.opened, tree), nil
 		earlier, err := c.readTree(ctx, &reading{label: base.label, tree: tree, revision: base.revision, submodules: base.submodules})
-		if err != nil || len(invalidAmong(earlier.files, repaired)) > 0 {
+		if err != nil || stillFails(earlier.files) {
 			continue
 		}
 		c.baseRead = earlier
-		c.repairs = []result.Warning{{Source: result.Source{File: repaired[0]}, Text: fmt.Sprintf(
-			"The change repairs %s. It was compared with the last valid version, from before commit %.8s.", strings.Join(repaired, ", "), commit)}}
+		c.repairs = []result.Warning{{Source: result.Source{File: names[0]}, Text: fmt.Sprintf(
+			"The change repairs %s. It was compared with the last valid version, from before commit %.8s.", strings.Join(names, ", "), commit)}}
 		c.headRead, err = c.readTree(ctx, &reading{label: head.label, tree: head.tree, revision: head.revision, submodules: head.submodules})
 		return err
 	}
 	c.baseRead = base
 	return ctx.Err()
+}
+
+// failedBuilds returns the kustomizations, and the Flux and Argo CD resources, that cannot be built and that match a filter.
+func failedBuilds(files *load.Result, matches func(*release.Release) bool) (failed []*release.Release) {
+	for i := range files.Releases {
+		if r := &files.Releases[i]; r.Gap.Kind == result.Unread && len(r.BuildInputs) > 0 && matches(r) {
+			failed = append(failed, r)
+		}
+	}
+	return failed
+}
+
+func buildFails(files *load.Result, r *release.Release) bool {
+	return len(failedBuilds(files, func(other *release.Release) bool {
+		return other.Object.Kind == r.Object.Kind && other.Object.Namespace == r.Object.Namespace && other.Object.Name == r.Object.Name
+	})) > 0
 }
 
 // failures returns the location and the message of everything that is invalid. An unreadable file, such as a Git LFS pointer,

@@ -123,6 +123,8 @@ var kinds = map[groupKind]kind{
 	{Group: "autoscaling", Kind: "HorizontalPodAutoscaler"}: {versions: map[string]func() runtime.Object{
 		"v1": of[autoscalingv1.HorizontalPodAutoscaler],
 		"v2": of[autoscalingv2.HorizontalPodAutoscaler],
+		// Kubernetes served this version, which has the same fields as v2, until 1.26.
+		"v2beta2": of[autoscalingv2.HorizontalPodAutoscaler],
 	}},
 	{Group: "policy", Kind: "PodDisruptionBudget"}:                       core(of[policyv1.PodDisruptionBudget]),
 	{Group: flowcontrolv1.GroupName, Kind: "FlowSchema"}:                 clusterScoped(of[flowcontrolv1.FlowSchema]),

@@ -3,6 +3,7 @@ package revision
 import (
 	"context"
 	"iter"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,7 +35,8 @@ func (r *Repo) commits(ctx context.Context, revisions ...string) (commits []stri
 }
 
 // EarlierVersions yields the commits that changed some files, newest first. Each comes with the tree of rev in which those files
-// are as they were before that commit. It stops where a shallow clone ends. The caller must close each tree.
+// are as they were before that commit. The name of a directory stands for the files directly in it.
+// It stops where a shallow clone ends. The caller must close each tree.
 func (r *Repo) EarlierVersions(ctx context.Context, rev string, names []string, limit int) iter.Seq2[string, *Tree] {
 	return func(yield func(string, *Tree) bool) {
 		tip, err := r.commit(ctx, rev)
@@ -43,12 +45,13 @@ func (r *Repo) EarlierVersions(ctx context.Context, rev string, names []string, 
 		}
 		args := []string{"log", "--first-parent", "--no-show-signature", "--format=%H", "-n", strconv.Itoa(limit), tip, "--"}
 		for _, name := range names {
-			args = append(args, ":(top,literal)"+name)
+			args = append(args, ":(top,literal)"+strings.TrimSuffix(name, "."))
 		}
+		isNamed := func(name string) bool { return slices.Contains(names, name) || slices.Contains(names, path.Dir(name)) }
 		log, _ := r.git(ctx, args...) // no history is the same as no earlier version
-		others, err := r.listFiles(ctx, tip, func(name string) bool { return !slices.Contains(names, name) })
+		others, err := r.listFiles(ctx, tip, func(name string) bool { return !isNamed(name) })
 		for commit := range strings.FieldsSeq(string(log)) {
-			earlier, missing := r.listFiles(ctx, commit+"^", func(name string) bool { return slices.Contains(names, name) })
+			earlier, missing := r.listFiles(ctx, commit+"^", isNamed)
 			if err != nil || missing != nil && r.isShallow(ctx) { // otherwise, it is the first commit
 				return
 			}

@@ -20,6 +20,9 @@ import (
 // weighAssumptions gives no verdict if a request worked before the change, and its new outcome rests on an assumption.
 // An assumption proves neither a failure nor a success.
 func (c *classifier) weighAssumptions(v *verdict) {
+	if v.category == broken && c.isNewService(v) {
+		v.category = ignored
+	}
 	if v.category == uncertain || v.Before.Shares[dataplane.Delivered] == 0 {
 		return
 	}
@@ -32,6 +35,14 @@ func (c *classifier) weighAssumptions(v *verdict) {
 		outcome.Judged, outcome.Text = false, outcome.Text+", "+condition
 		v.category, v.after = uncertain, &outcome
 	}
+}
+
+// isNewService reports a request that was not known to work, to a Service that the change adds. Another cluster might have had that Service.
+func (c *classifier) isNewService(v *verdict) bool {
+	has := func(side int) bool {
+		return c.Networks[side].Service(v.Destination.Namespace, v.Destination.Service) != nil
+	}
+	return v.Before.Worst.Outcome.Reason == dataplane.ServiceNotInInput && has(reach.Head) && !has(reach.Base)
 }
 
 // assumedService returns the Service of a host if a placeholder stands in for its pods, or nil.

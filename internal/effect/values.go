@@ -17,6 +17,7 @@ var valueRows = []struct {
 	{regexp.MustCompile(`^image$`), isImage, false},
 	{regexp.MustCompile(`^((extra)?[eE]nv(s|Vars?|From|ironment(Variables)?)?)$`), func(v any) bool { return !isScalar(v) }, false},
 	{regexp.MustCompile(`^((extra)?[vV]olume(s|Mounts)|persistence|pvcs?|mounts?)$`), isAny, false},
+	{regexp.MustCompile(`^(serviceMonitors?|podMonitors?|prometheusRules?)$`), isAny, false},
 	{regexp.MustCompile(`^resources$`), isResources, true},
 	{regexp.MustCompile(`^(replicas|replicaCount|(min|max)Replicas)$`), func(v any) bool { n, _ := v.(float64); return n > 0 }, true},
 	{regexp.MustCompile(`^(nodeSelector|tolerations|affinity|topologySpreadConstraints|priorityClassName|podDisruptionBudget|autoscaling|` +
@@ -37,8 +38,15 @@ func isImage(value any) bool {
 	return hasOnlyKeys(value, "registry", "repository", "name", "tag", "version", "digest", "sha", "pullPolicy", "pullSecrets")
 }
 
-// isResources excludes the lists of manifests that some charts accept under the same key.
-func isResources(value any) bool { return hasOnlyKeys(value, "limits", "requests", "claims") }
+// isResources accepts requests and limits, also for each of several components. It excludes the lists of manifests that some charts
+// accept under the same key.
+func isResources(value any) bool {
+	components, ok := value.(map[string]any)
+	for _, component := range components {
+		ok = ok && hasOnlyKeys(component, "limits", "requests")
+	}
+	return ok || hasOnlyKeys(value, "limits", "requests", "claims")
+}
 
 func hasOnlyKeys(value any, keys ...string) bool {
 	fields, ok := value.(map[string]any)

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
@@ -69,4 +70,20 @@ func (x *index) withChangedPorts(backends []*backend) (out []*backend) {
 		}
 	}
 	return out
+}
+
+// droppedPortGaps reports the routes that stop naming the port of an unknown Service. That works only if the Service has a single port,
+// or the port on which the request arrived.
+func (x *index) droppedPortGaps(before *index, backends []*backend) (gaps []result.Gap) {
+	for _, b := range backends {
+		omitsPort := func(r reference) bool { return r.service == b.key && r.port == 0 }
+		for _, r := range x.references {
+			sameRoute := func(old reference) bool { return old.service == b.key && compareRefs(old.from, r.from) == 0 }
+			if b.service == nil && omitsPort(r) && slices.ContainsFunc(before.references, sameRoute) && !slices.ContainsFunc(before.references, omitsPort) {
+				gaps = append(gaps, unknownEffect(r.from, "The route no longer names a port of Service %s/%s, which is not in the input. "+
+					"That can fail if the Service has several ports. Name the port, or add the Service with -f.", b.key.Namespace, b.key.Name))
+			}
+		}
+	}
+	return gaps
 }

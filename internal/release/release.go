@@ -41,6 +41,8 @@ type Release struct {
 	OmitsRoutes, OmitsBackends bool
 	// InvalidTemplates are the files of a partly rendered chart that fail with any values.
 	InvalidTemplates []string
+	// BuildInputs are the file that declares a failed build, and the directories of the files that it reads, from the repository's root.
+	BuildInputs []string
 	// MayDeployMore reports that a rendered release has no Service, but might have one with the values that the input lacks.
 	MayDeployMore bool
 	// ControlPlane marks Istio installation settings that could not be translated. They can affect every proxy.

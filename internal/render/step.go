@@ -109,7 +109,17 @@ func (s *step) assume(format string, args ...any) {
 
 // fail reports an error. The directories might contain more inputs than the step has read.
 func (s *step) fail(err error, dirs ...source.Path) {
-	s.omit(release.Release{Digest: s.inputDigest(dirs...)}, result.Unread, err.Error())
+	r := release.Release{Digest: s.inputDigest(dirs...), BuildInputs: []string{s.object.Source.File}}
+	for key := range s.claims {
+		at := s.entry.path.At(key)
+		if at.IsFile() {
+			at = at.Dir()
+		}
+		r.BuildInputs = append(r.BuildInputs, at.From(at.Root()))
+	}
+	slices.Sort(r.BuildInputs)
+	r.BuildInputs = slices.Compact(r.BuildInputs)
+	s.omit(r, result.Unread, err.Error())
 }
 
 func (s *step) failed() bool {
@@ -179,8 +189,9 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 		}
 	}
 	for i := first; i < len(s.releases); i++ {
-		s.releases[i].Digest = source.Digest(s.releases[i].Digest, s.releases[i].Namespace, out.OmittedPatches)
-		s.releases[i].Patches += out.OmittedPatches
+		r := &s.releases[i]
+		patches := out.OmittedPatches[r.Object.Source.File]
+		r.Digest, r.Patches = source.Digest(r.Digest, r.Namespace, patches), r.Patches+patches
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot build the kustomization %s: %w", b.Dir, err)

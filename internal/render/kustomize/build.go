@@ -54,8 +54,8 @@ type Output struct {
 	Documents []source.Document
 	Inputs    []source.Path // the files that were read
 	Omitted   []Remote
-	// OmittedPatches is a digest of the patches and settings that would apply to the omitted parts.
-	OmittedPatches string
+	// OmittedPatches has digests of the patches and settings that would apply to the omitted parts, by the kustomization file that lists them.
+	OmittedPatches map[string]string
 	Deprecations   []string
 	Downloaded     bool // the build includes remote resources
 }

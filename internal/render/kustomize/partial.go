@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/yaml"
 
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
@@ -28,27 +29,38 @@ func (a available) has(kind, name string) bool {
 type pruner struct {
 	*plan
 	done    map[*kustomization]available
-	omitted []any
+	omitted []any // of the kustomization that is being pruned
+	// applied has the omitted entries that apply to the resources of each kustomization, by its file name.
+	applied map[string][]any
+	// included has the file names of each kustomization, and of those that it includes.
+	included map[*kustomization][]string
 }
 
 func (p *plan) omitDanglingReferences() {
-	pr := &pruner{plan: p, done: map[*kustomization]available{}}
-	pr.prune(p.kustomizations[0], available{})
-	if len(pr.omitted) > 0 {
-		p.out.OmittedPatches = source.Digest(pr.omitted...)
+	pr := &pruner{plan: p, done: map[*kustomization]available{}, applied: map[string][]any{}, included: map[*kustomization][]string{}}
+	pr.prune(p.kustomizations[0], available{}, nil)
+	p.out.OmittedPatches = map[string]string{}
+	for file, entries := range pr.applied {
+		if len(entries) > 0 {
+			p.out.OmittedPatches[file] = source.Digest(entries...)
+		}
 	}
 }
 
-// prune starts from the resources of the parent if k is a Component, and returns the resources after k.
-func (p *pruner) prune(k *kustomization, resources available) available {
+// prune starts from the resources and kustomization files of the parent if k is a Component, and returns the resources after k.
+func (p *pruner) prune(k *kustomization, resources available, parents []string) available {
 	if known := p.done[k]; known != nil {
+		for _, file := range parents { // a Component that is used again
+			p.applied[file] = append(p.applied[file], p.applied[k.file.String()]...)
+		}
 		return known
 	}
-	p.done[k] = resources
+	p.done[k], p.included[k] = resources, append(slices.Clone(parents), k.file.String())
 	dir := k.file.Dir()
 	for _, name := range k.Resources {
 		if child := p.byDir[dir.Join(name).Key()]; child != nil {
-			maps.Copy(resources, p.prune(child, available{}))
+			maps.Copy(resources, p.prune(child, available{}, nil))
+			p.include(k, child)
 		}
 		for _, doc := range p.documents(dir.Join(name).Key()) {
 			resources[doc.ID] = true
@@ -66,7 +78,8 @@ func (p *pruner) prune(k *kustomization, resources available) available {
 	}
 	for _, name := range k.Components {
 		if child := p.byDir[dir.Join(name).Key()]; child != nil {
-			maps.Copy(resources, p.prune(child, resources))
+			maps.Copy(resources, p.prune(child, resources, p.included[k]))
+			p.include(k, child)
 		}
 	}
 	for id := range maps.Clone(resources) {
@@ -77,12 +90,30 @@ func (p *pruner) prune(k *kustomization, resources available) available {
 	p.pruneReplacements(k, resources)
 	k.Replicas = slices.DeleteFunc(k.Replicas, func(r Replica) bool {
 		scalable := []string{"Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"}
-		return p.omitUnless(slices.ContainsFunc(scalable, func(kind string) bool { return resources.has(kind, r.Name) }), r)
+		return p.omitUnless(slices.ContainsFunc(scalable, func(kind string) bool { return resources.has(kind, r.Name) }), r.Name, r.Count > 0)
 	})
 	if k.NamePrefix != "" || k.NameSuffix != "" {
 		p.omitted = append(p.omitted, k.NamePrefix, k.NameSuffix)
 	}
+	for _, file := range p.included[k] {
+		p.applied[file] = append(p.applied[file], p.omitted...)
+	}
+	p.omitted = nil
 	return resources
+}
+
+func (p *pruner) include(parent, child *kustomization) {
+	p.included[parent] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.included[parent], p.included[child]))))
+}
+
+// omitPatch records the parts of a patch that can affect traffic.
+func (p *pruner) omitPatch(kind, name string, target any, text []byte) {
+	var patch any
+	if yaml.Unmarshal(text, &patch) != nil || len(source.Cut("", text)) > 1 {
+		p.omitted = append(p.omitted, target, text)
+	} else if fields := effect.SignificantPatch(kind, name, patch); len(fields) > 0 {
+		p.omitted = append(p.omitted, target, fields)
+	}
 }
 
 func (p *pruner) omitUnless(found bool, entry ...any) bool {
@@ -104,15 +135,16 @@ func (p *pruner) prunePatches(k *kustomization, resources available) {
 		for _, doc := range source.Split("", text) {
 			if doc.Invalid || resources.has(doc.Kind, doc.Name) {
 				kept = append(kept, doc.Text)
-			} else if !onlySetsResources(doc.Text) {
-				p.omitted = append(p.omitted, doc.Text)
+			} else {
+				p.omitPatch(doc.Kind, doc.Name, doc.ID, doc.Text)
 			}
 		}
 		return string(bytes.Join(kept, []byte("\n---\n")))
 	}
 	for _, patch := range slices.Concat(k.Patches, k.PatchesJson6902) {
-		if target := patch.Target; target != nil { // a selector may match nothing, so the patch only affects the digest
-			p.omitUnless(target.Name != "" && resources.has(target.Kind, target.Name), target, textOf(patch.Path, patch.Patch))
+		// A selector may match nothing, so the patch only affects the digest.
+		if target := patch.Target; target != nil && (target.Name == "" || !resources.has(target.Kind, target.Name)) {
+			p.omitPatch(target.Kind, target.Name+target.Namespace+target.LabelSelector, target, textOf(patch.Path, patch.Patch))
 		}
 	}
 	for i, patch := range k.Patches {
@@ -126,28 +158,6 @@ func (p *pruner) prunePatches(k *kustomization, resources available) {
 	}
 	k.PatchesStrategicMerge = slices.DeleteFunc(k.PatchesStrategicMerge, func(patch types.PatchStrategicMerge) bool { return patch == "" })
 	k.Vars = slices.DeleteFunc(k.Vars, func(v types.Var) bool { return p.omitUnless(resources.has(v.ObjRef.Kind, v.ObjRef.Name), v) })
-}
-
-// onlySetsResources reports whether a strategic merge patch sets nothing but container requests and limits, which do not affect routing.
-func onlySetsResources(text []byte) bool {
-	type container struct {
-		Name      string
-		Resources map[string]any
-	}
-	var patch struct {
-		APIVersion, Kind string
-		Metadata         struct{ Name, Namespace string }
-		Spec             struct {
-			Template struct {
-				Spec struct{ Containers, InitContainers []container }
-			}
-		}
-	}
-	if yaml.UnmarshalStrict(text, &patch) != nil {
-		return false
-	}
-	containers := slices.Concat(patch.Spec.Template.Spec.Containers, patch.Spec.Template.Spec.InitContainers)
-	return len(containers) > 0 && !slices.ContainsFunc(containers, func(c container) bool { return c.Resources == nil })
 }
 
 func (p *pruner) pruneReplacements(k *kustomization, resources available) {

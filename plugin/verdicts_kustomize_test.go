@@ -1,0 +1,70 @@
+package plugin_test
+
+import (
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+)
+
+func application(name, path string) string {
+	return "---\n{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: " + name + ", namespace: argocd}, spec: {" +
+		"syncPolicy: {automated: {prune: true}}, destination: {name: in-cluster}, " +
+		"source: {repoURL: 'https://git.example.com/deploy.git', path: " + path + "}}}\n"
+}
+
+// A patch of a remote base is classified by its fields, and concerns only the bases of its own kustomization.
+func TestVerdictsForPatchesOfRemoteBases(t *testing.T) {
+	const patch, kustomization = "apps/wiki/patch.yaml", "apps/wiki/kustomization.yaml"
+	base := storefront.with(repository{
+		"wiki-route.yaml":              publicRoute("docs/wiki", "wiki.example.com", "wiki"),
+		"apps/kustomization.yaml":      "resources: [wiki, jobs]",
+		"apps/jobs/kustomization.yaml": "{namespace: jobs, resources: ['https://git.invalid/jobs'], namePrefix: a-}",
+		kustomization: "namespace: docs\nresources: ['https://git.invalid/wiki']\npatches:\n- path: patch.yaml\n" +
+			"- {target: {kind: Deployment, name: wiki}, patch: '- {op: replace, path: /spec/template/spec/containers/0/image, value: v1}'}\n",
+		patch: "{apiVersion: apps/v1, kind: Deployment, metadata: {name: wiki}, spec: {replicas: 1, " +
+			"template: {spec: {serviceAccountName: wiki, containers: [{name: app, image: v1}]}}}}",
+	})
+	const secret = "\n---\n{apiVersion: v1, kind: Secret, metadata: {name: wiki}, stringData: {token: MARKER}}"
+	checkVerdicts(t, verdictCases{
+		"image":                 {[]repository{base, base.edited(t, patch, "image: v1", "image: v2")}, passes},
+		"image in a JSON patch": {[]repository{base, base.edited(t, kustomization, "value: v1", "value: v2")}, passes},
+		"Secret":                {[]repository{base, base.with(repository{patch: base[patch] + secret})}, passes},
+		"another base":          {[]repository{base, base.edited(t, "apps/jobs/kustomization.yaml", "a-", "b-")}, passes},
+		"service account":       {[]repository{base, base.edited(t, patch, "AccountName: wiki", "AccountName: docs")}, noVerdict},
+		"no replicas":           {[]repository{base, base.edited(t, patch, "replicas: 1", "replicas: 0")}, noVerdict},
+		"deleted workload":      {[]repository{base, base.edited(t, patch, "{apiVersion", "{$patch: delete, apiVersion")}, noVerdict},
+		"port in a JSON patch":  {[]repository{base, base.edited(t, kustomization, "0/image", "0/ports/0/name")}, noVerdict},
+		"prefix in a parent":    {[]repository{base, base.edited(t, "apps/kustomization.yaml", "]", "]\nnamePrefix: a-")}, noVerdict},
+	})
+}
+
+// While a build fails, the cluster keeps everything that the last successful build deployed.
+func TestVerdictsForRepairedBuilds(t *testing.T) {
+	const kustomization = "shop/kustomization.yaml"
+	valid := storefront.with(repository{
+		"cart.yaml": "", "argo.yaml": application("cart", "shop"), "shop/cart.yaml": storefront["cart.yaml"],
+		kustomization: "resources: [cart.yaml]",
+	})
+	broken := valid.with(repository{kustomization: "resources: [cart.yaml, typo.yaml]", "shop/cart.yaml": appWithService("shop/basket")})
+	early := storefront.with(repository{"argo.yaml": application("search", "search")})
+	checkVerdicts(t, verdictCases{
+		"revert":                    {[]repository{valid, broken, valid}, passes},
+		"repair releases a removal": {[]repository{valid, broken, broken.with(repository{kustomization: valid[kustomization]})}, breaks},
+		"missing path is added": {
+			[]repository{storefront, early, early.with(repository{"search/all.yaml": appWithService("shop/search")})}, passes},
+	})
+}
+
+func TestVerdictsForUnknownServices(t *testing.T) {
+	wiki := storefront.with(repository{"wiki-route.yaml": publicRoute("docs/wiki", "wiki.example.com", "wiki")})
+	multicluster := storefront.with(repository{"istio.yaml": "{apiVersion: install.istio.io/v1alpha1, kind: IstioOperator, " +
+		"metadata: {name: istio, namespace: istio-system}, spec: {profile: minimal, " +
+		"meshConfig: {defaultConfig: {proxyMetadata: {ISTIO_META_DNS_CAPTURE: 'true'}}}, " +
+		"values: {global: {meshID: mesh, network: east, multiCluster: {clusterName: east}}}}}"})
+	unusedPort := meshtest.GatewayWorkload("edge/internal") +
+		meshtest.Object("Service", "edge/internal", "selector: {app: internal}", "ports: [{name: tls, port: 8443}]")
+	checkVerdicts(t, verdictCases{
+		"route drops its port":         {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", ", port: {number: 80}", "")}, noVerdict},
+		"new Service with a dead port": {[]repository{multicluster, multicluster.with(repository{"internal.yaml": unusedPort})}, passes},
+	})
+}
