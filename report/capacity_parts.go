@@ -30,13 +30,13 @@ func (p *part) assume(assumptions []string) {
 func printParts(out io.Writer, parts []part, limitations []result.Gap, o ScopeOptions) error {
 	w := textui.New(out, o.Width, o.Color)
 	for i := range parts {
-		parts[i].print(w)
+		parts[i].print(w, o.Width)
 	}
 	printGaps(w, limitations, o.All)
 	return w.Err()
 }
 
-func (p *part) print(w *textui.Printer) {
+func (p *part) print(w *textui.Printer, width int) {
 	w.Blank()
 	if p.title != "" {
 		w = w.Section(p.title)
@@ -52,7 +52,7 @@ func (p *part) print(w *textui.Printer) {
 		if len(p.texts) > 0 {
 			w.Blank()
 		}
-		w.Table(p.rows)
+		w.Table(wrapLastColumn(p.rows, width))
 	}
 	for _, note := range p.notes {
 		w.Text(note)
@@ -118,4 +118,18 @@ func (e *errWriter) markdownGaps(list []result.Gap) {
 			e.linef("- %s", plain(GapText(g)))
 		}
 	}
+}
+
+// wrapLastColumn fits an indented table to a width, unless that is 0 or leaves too little room.
+func wrapLastColumn(rows [][]string, width int) [][]string {
+	const margin, gap, narrowest = 2, 2, 30
+	widths, free := make([]int, len(rows[0])), width-margin
+	for i := range len(widths) - 1 {
+		free -= columnWidth(rows, i) + gap
+	}
+	if free < narrowest {
+		return rows
+	}
+	widths[len(widths)-1] = free
+	return wrapCells(rows, widths...)
 }

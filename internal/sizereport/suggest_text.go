@@ -84,7 +84,7 @@ func printProposals(p *textui.Printer, r *suggest.Report) {
 			textui.Number(s.Proxies), textui.Bytes(s.PerProxy.Base) + " -> " + textui.Bytes(s.PerProxy.Head), textui.Number(len(s.Hosts)),
 		})
 	}
-	p.Table(rows)
+	p.Table(rows, "PER PROXY")
 	p.Text("MEMORY and SAVING are the total reductions in proxy memory and configuration. " +
 		"ISTIOD MEMORY is the estimated memory saved per istiod pod.")
 	var section *textui.Printer

@@ -5,6 +5,7 @@ package textui
 
 import (
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/fatih/color"
@@ -96,7 +97,13 @@ func (p *Printer) Code(code string) {
 }
 
 // Table writes aligned columns, as kubectl does. The first row is the header. Cells are not wrapped.
-func (p *Printer) Table(rows [][]string) {
+// While the table is too wide, the columns with the optional headers are omitted, in that order.
+func (p *Printer) Table(rows [][]string, optional ...string) {
+	for _, header := range optional {
+		if p.width > 0 && slices.ContainsFunc(align(rows), func(line string) bool { return Width(p.margin+line) > p.width }) {
+			rows = withoutColumn(rows, slices.Index(rows[0], header))
+		}
+	}
 	for i, line := range align(rows) {
 		if i == 0 {
 			p.line(Bold, p.margin+line, "")
@@ -104,6 +111,13 @@ func (p *Printer) Table(rows [][]string) {
 			p.line(Plain, "", p.margin+line)
 		}
 	}
+}
+
+func withoutColumn(rows [][]string, column int) (out [][]string) {
+	for _, row := range rows {
+		out = append(out, slices.Delete(slices.Clone(row), column, column+1))
+	}
+	return out
 }
 
 // Columns writes a table without a header, whose last column is a note. A note that does not fit wraps below its row.

@@ -120,3 +120,18 @@ five.
 		t.Error(diff)
 	}
 }
+
+func TestTableOmitsOptionalColumns(t *testing.T) {
+	for width, want := range map[int]string{
+		0:  "NAME  AGE  NOTE\nweb   3d   ready\n",
+		16: "NAME  AGE  NOTE\nweb   3d   ready\n",
+		15: "NAME  NOTE\nweb   ready\n",
+		5:  "NAME\nweb\n",
+	} {
+		var out strings.Builder
+		textui.New(&out, width, false).Table([][]string{{"NAME", "AGE", "NOTE"}, {"web", "3d", "ready"}}, "AGE", "NOTE")
+		if out.String() != want {
+			t.Errorf("width %d: got %q, want %q", width, out.String(), want)
+		}
+	}
+}
