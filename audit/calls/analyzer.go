@@ -75,7 +75,7 @@ type hostAnalysis struct {
 func (a *Analyzer) entry(message *listenerv3.FilterChain) *chainAnalysis {
 	c := a.chains[message]
 	if c == nil {
-		c = &chainAnalysis{chain: &chain{message: message}}
+		c = &chainAnalysis{chain: &chain{message: message, memo: a.matcher.memo}}
 		a.chains[message] = c
 	}
 	return c

@@ -62,7 +62,7 @@ func (p *Proxy) decode(c *cluster) {
 	}
 	c.decoded = true
 	options := c.message.GetTypedExtensionProtocolOptions()["envoy.extensions.upstreams.http.v3.HttpProtocolOptions"]
-	c.protocols, _ = unpack(options, (*httpv3.HttpProtocolOptions)(nil)).(*httpv3.HttpProtocolOptions)
+	c.protocols, _ = p.memo.unpack(options, (*httpv3.HttpProtocolOptions)(nil)).message.(*httpv3.HttpProtocolOptions)
 	c.uncertain = unsimulated(c.message, c.protocols, c.protocols.GetUpstreamHttpProtocolOptions(), c.protocols.GetExplicitHttpConfig())
 	c.discover()
 	assignment := c.message.GetLoadAssignment()

@@ -18,6 +18,7 @@ import (
 // chain is a filter chain with its configuration decoded, once a call needs it.
 type chain struct {
 	message *listenerv3.FilterChain
+	memo    *memo // can be nil
 	decoded bool
 	tls     *tlsv3.DownstreamTlsContext // nil: plaintext
 	socket  string                      // a transport socket that is not modelled
@@ -48,17 +49,16 @@ func (c *chain) decode() {
 	}
 	c.decoded = true
 	if socket := c.message.GetTransportSocket(); socket != nil && !strings.HasSuffix(socket.GetName(), "raw_buffer") {
-		if c.tls, _ = unpack(socket.GetTypedConfig(), (*tlsv3.DownstreamTlsContext)(nil)).(*tlsv3.DownstreamTlsContext); c.tls == nil {
+		config := c.memo.unpack(socket.GetTypedConfig(), (*tlsv3.DownstreamTlsContext)(nil))
+		if c.tls, _ = config.message.(*tlsv3.DownstreamTlsContext); c.tls == nil {
 			c.socket = socket.GetName()
 		}
 	}
-	for _, f := range c.message.GetFilters() {
-		c.filters = append(c.filters, unpack(f.GetTypedConfig(),
-			(*networkrbacv3.RBAC)(nil), (*networkauthzv3.ExtAuthz)(nil), (*tcpv3.TcpProxy)(nil), (*hcmv3.HttpConnectionManager)(nil)))
-	}
 	c.uncertain = unsimulated(c.message)
-	for _, config := range c.filters {
-		c.uncertain = append(c.uncertain, unsimulatedWithin(config)...)
+	for _, f := range c.message.GetFilters() {
+		config := c.memo.unpack(f.GetTypedConfig(),
+			(*networkrbacv3.RBAC)(nil), (*networkauthzv3.ExtAuthz)(nil), (*tcpv3.TcpProxy)(nil), (*hcmv3.HttpConnectionManager)(nil))
+		c.filters, c.uncertain = append(c.filters, config.message), append(c.uncertain, config.uncertain...)
 	}
 }
 

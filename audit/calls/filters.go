@@ -25,15 +25,12 @@ type httpFilter struct {
 	uncertain []string      // fields that are not simulated
 }
 
-func newFilter(m *hcmv3.HttpFilter) httpFilter {
-	f := httpFilter{
-		message: m,
-		kind:    filterKind(m.GetName(), m.GetTypedConfig()),
-		config: unpack(m.GetTypedConfig(), (*httprbacv3.RBAC)(nil), (*jwtv3.JwtAuthentication)(nil),
-			(*authzv3.ExtAuthz)(nil), (*faultv3.HTTPFault)(nil), (*healthv3.HealthCheck)(nil), (*routerv3.Router)(nil)),
-	}
+func newFilter(m *hcmv3.HttpFilter, memo *memo) httpFilter {
+	config := memo.unpack(m.GetTypedConfig(), (*httprbacv3.RBAC)(nil), (*jwtv3.JwtAuthentication)(nil),
+		(*authzv3.ExtAuthz)(nil), (*faultv3.HTTPFault)(nil), (*healthv3.HealthCheck)(nil), (*routerv3.Router)(nil))
+	f := httpFilter{message: m, kind: filterKind(m.GetName(), m.GetTypedConfig()), config: config.message}
 	if _, onlySome := f.config.(*healthv3.HealthCheck); !onlySome { // see healthCheck
-		f.uncertain = unsimulatedWithin(f.config)
+		f.uncertain = config.uncertain
 	}
 	if f.config == nil && (m.GetConfigDiscovery() != nil || f.kind == "rbac" || f.kind == "jwt_authn") {
 		f.kind = "unknown" // its configuration is somewhere else, or damaged

@@ -27,7 +27,7 @@ func (c *chain) http(config *hcmv3.HttpConnectionManager) *manager {
 			}
 		}
 		for _, f := range config.GetHttpFilters() {
-			c.manager.filters = append(c.manager.filters, newFilter(f))
+			c.manager.filters = append(c.manager.filters, newFilter(f, c.memo))
 		}
 		if rc := config.GetRouteConfig(); rc != nil {
 			c.manager.inline = &table{message: rc}

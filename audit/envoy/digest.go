@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
@@ -32,12 +33,16 @@ func (on Digests) Of(m proto.Message) result.Digest {
 	if !on {
 		return 0
 	}
-	encoded, err := deterministic.Marshal(m)
-	if err != nil {
+	buffer, _ := buffers.Get().(*[]byte)
+	defer buffers.Put(buffer)
+	var err error
+	if *buffer, err = deterministic.MarshalAppend((*buffer)[:0], m); err != nil {
 		return 0
 	}
-	return sum(encoded)
+	return sum(*buffer)
 }
+
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Join digests what is made of several digests and texts.
 func (on Digests) Join(parts []result.Digest, texts ...string) result.Digest {

@@ -181,13 +181,7 @@ func (p *Pass) notRouted(view *mesh.View, vs *mesh.VirtualService) *result.Reaso
 func (p *Pass) whyNotRouted(view *mesh.View, vs *mesh.VirtualService) *result.Reason {
 	names := vs.Spec.GetGateways()
 	if len(names) == 0 || slices.Contains(names, "mesh") {
-		for _, host := range vs.Spec.GetHosts() {
-			if view.OfCluster(host) && !p.holds(host) {
-				p.NotJudged(vs.Ref(), "host %s is not defined in the input", host)
-				return nil
-			}
-		}
-		if at := sidecarNear(view, vs.Namespace); at != nil {
+		if at := sidecarNear(view, vs.Namespace); !p.noteUndefinedHost(view, vs) && at != nil {
 			return p.notRoutedAt(at, vs)
 		}
 		return nil
@@ -199,4 +193,15 @@ func (p *Pass) whyNotRouted(view *mesh.View, vs *mesh.VirtualService) *result.Re
 		}
 	}
 	return nil
+}
+
+// noteUndefinedHost reports whether a VirtualService names a Service that the input may omit, and notes that it was not analyzed.
+func (p *Pass) noteUndefinedHost(view *mesh.View, vs *mesh.VirtualService) bool {
+	for _, host := range vs.Spec.GetHosts() {
+		if view.OfCluster(host) && !p.holds(host) {
+			p.NotJudged(vs.Ref(), "host %s is not defined in the input", host)
+			return true
+		}
+	}
+	return false
 }

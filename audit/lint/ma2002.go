@@ -3,7 +3,9 @@ package lint
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -17,7 +19,9 @@ var virtualServiceShadowed = &Rule{
 				continue
 			}
 			if !p.hasRoutes(vs) {
-				if why := p.notRouted(view, vs); why != nil && why.Word == "host-shadowed" {
+				if !sharesHost(view, vs) { // nothing can shadow it, and finding the real cause is expensive
+					p.noteUndefinedHost(view, vs)
+				} else if why := p.notRouted(view, vs); why != nil && why.Word == "host-shadowed" {
 					p.shadowed(vs, "spec.hosts", "sidecars ignore this VirtualService", p.winner(vs.Ref(), vs.Spec.GetHosts()...))
 				}
 				continue
@@ -29,6 +33,21 @@ var virtualServiceShadowed = &Rule{
 			}
 		}
 	},
+}
+
+// sharesHost reports whether a host of a VirtualService overlaps with another of its hosts, or with a host of another VirtualService.
+func sharesHost(view *mesh.View, vs *mesh.VirtualService) bool {
+	for i, host := range vs.Spec.GetHosts() {
+		for _, other := range view.VirtualServices {
+			for j, otherHost := range other.Spec.GetHosts() {
+				if (other != vs || i != j) && (strings.EqualFold(host, otherHost) || hostname.IsWildcard(host) || hostname.IsWildcard(otherHost) &&
+					hostname.Overlap(strings.ToLower(host), strings.ToLower(otherHost))) {
+					return true
+				}
+			}
+		}
+	}
+	return false
 }
 
 func (p *Pass) shadowed(vs *mesh.VirtualService, field, message string, by result.Ref) {

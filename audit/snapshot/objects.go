@@ -49,8 +49,7 @@ func (d *digester) cluster(s, base *Snapshot, known []result.Object) {
 		d.istiods[s.Istiods[i].Key()] = true
 	}
 	for i, t := range s.Tables() {
-		_, workloads := t.(table[Workload, *Workload]) // some are told as istiods
-		if alike && !workloads && t.shares(before[i]) {
+		if alike && t.shares(before[i]) {
 			d.take(t, known)
 		} else {
 			t.digest(d)
@@ -66,7 +65,11 @@ func compareObjects(a, b result.Object) int {
 // take adds a table's objects of those that are known.
 func (d *digester) take(t Table, known []result.Object) {
 	next := 0 // both lists have the same order, so a search is rarely needed
+	_, workloads := t.(table[Workload, *Workload])
 	for meta := range t.All() {
+		if workloads && d.istiods[meta.Key()] {
+			continue
+		}
 		found := next < len(known) && known[next].Ref == meta.Ref()
 		if !found {
 			next, found = slices.BinarySearchFunc(known, result.Object{Ref: meta.Ref()}, compareObjects)

@@ -15,7 +15,7 @@ import (
 var denials = []dataplane.Reason{dataplane.DeniedByPolicy, dataplane.InvalidToken, dataplane.BlockedByNetworkPolicy}
 
 // AddChanges describes the requests of a diff that policies start or stop denying as changes in access. It sets d.Access.
-func AddChanges(ctx context.Context, d *result.Diff, base, head *dataplane.Network) error {
+func AddChanges(ctx context.Context, d *result.Diff, compared *reach.Comparison) error {
 	c := &changes{diff: d, byHost: map[string][]int{}, ports: map[int]bool{}, byKey: map[changeKey]*change{}, members: map[string]*members{}}
 	groups := d.ClientsByGroup()
 	for i := range d.Calls {
@@ -33,7 +33,7 @@ func AddChanges(ctx context.Context, d *result.Diff, base, head *dataplane.Netwo
 	for _, group := range d.ClientGroups {
 		c.members[group.ID] = &members{names: group.Clients}
 	}
-	c.Comparison = reach.Compare(base, head, reach.Options{})
+	c.Comparison = compared.Restart()
 	wanted := func(d *reach.Destination) bool {
 		return c.ports[d.Request.Port] && (d.Pattern != "" || c.byHost[d.Request.Host] != nil)
 	}

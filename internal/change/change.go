@@ -77,7 +77,7 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 	}
 	d.SummarizeImpact(true)
 	nameObservedHosts(d, o.Traffic)
-	return d, access.AddChanges(ctx, d, a.networks[reach.Base], a.networks[reach.Head]) // last, because it refers to d.Calls by position
+	return d, access.AddChanges(ctx, d, a.comparison) // last, because it refers to d.Calls by position
 }
 
 // Analysis holds the findings of one comparison, with the requests needed to reproduce them.
@@ -87,6 +87,8 @@ type Analysis struct {
 	networks [2]*dataplane.Network
 	selected selection
 	findings []*finding
+	// comparison is that of the base and the head. It is nil if there are no proxies.
+	comparison *reach.Comparison
 	// policiesUnread reports that one side lacks its NetworkPolicies, so those of both are ignored.
 	policiesUnread bool
 	// incompletePolicies lists the namespaces whose NetworkPolicies are not enforced; see skipIncompletePolicies.
@@ -161,7 +163,9 @@ func (a *Analysis) compare(ctx context.Context, head *dataplane.Network, e *evid
 		Unchanged:  a.unchanged,
 		Progress:   func(done, total int) { a.options.progress(stage, done, total) },
 	})
-	assumed.checkUnattached()
+	if assumed.checkUnattached(); head == a.networks[reach.Head] {
+		a.comparison = comparison
+	}
 	c, found := newClassifier(ctx, comparison, a.selected, a.options.Traffic), newCollector(comparison, e)
 	c.absent = absent
 	if err := comparison.Differences(ctx, func(d *reach.Difference) {

@@ -3,16 +3,12 @@ package change
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
-	"github.com/mesh-audit/mesh-audit/audit/fields"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/sent"
@@ -29,7 +25,7 @@ func addContentChanges(ctx context.Context, d *result.Diff, base, head Side) err
 	for _, audience := range d.Audiences {
 		audiences[audience.ID] = groups[audience.Groups[0]]
 	}
-	comparer := contentComparer{newMessageSource(base), newMessageSource(head), map[[2]proto.Message][]result.FieldChange{}}
+	comparer := contentComparer{newMessageSource(base), newMessageSource(head), map[[2]proto.Message][]result.FieldChange{}, fieldCache{}}
 	for i := 0; i < len(d.Changes) && ctx.Err() == nil; i++ {
 		if c := &d.Changes[i]; slices.Contains(c.Fields, "content") && c.Type != "nds" {
 			var err error
@@ -44,6 +40,7 @@ func addContentChanges(ctx context.Context, d *result.Diff, base, head Side) err
 type contentComparer struct {
 	base, head *messageSource
 	known      map[[2]proto.Message][]result.FieldChange
+	fields     fieldCache
 }
 
 // compare prefers the messages that the audits retained. Workloads share those, so they cannot show
@@ -57,7 +54,7 @@ func (cc *contentComparer) compare(c *result.Change, g *result.DiffGroup) (chang
 	shared := [2]proto.Message{cc.base.retained(was, c), cc.head.retained(is, c)}
 	changes, known := cc.known[shared]
 	if !known {
-		changes, err = compareMessages(envoy.WithoutWorkloadNames(shared[0]), envoy.WithoutWorkloadNames(shared[1]))
+		changes, err = cc.fields.compare(envoy.WithoutWorkloadNames(shared[0]), envoy.WithoutWorkloadNames(shared[1]))
 		cc.known[shared] = changes
 	}
 	if len(changes) > 0 || err != nil {
@@ -71,7 +68,7 @@ func (cc *contentComparer) compare(c *result.Change, g *result.DiffGroup) (chang
 	if err != nil {
 		return nil, err
 	}
-	return compareMessages(before, after)
+	return cc.fields.compare(before, after)
 }
 
 // messageSource returns the resource or part that a change is about, or nil if a proxy does not have it.
@@ -134,63 +131,4 @@ func (s *messageSource) predicted(pod podName, c *result.Change) (m proto.Messag
 		}
 	}
 	return m, err
-}
-
-func compareMessages(before, after proto.Message) ([]result.FieldChange, error) {
-	if before == nil || after == nil {
-		return nil, nil
-	}
-	var decoded [2]any
-	for i, m := range withoutEqualFields(before, after) {
-		text, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(m)
-		if err != nil {
-			return nil, err
-		}
-		if err := json.Unmarshal(text, &decoded[i]); err != nil {
-			return nil, err
-		}
-	}
-	return fieldChanges(decoded[0], decoded[1]), nil
-}
-
-func fieldChanges(before, after any) []result.FieldChange {
-	changes := fields.Changes("", before, after)
-	for i := range changes {
-		changes[i].Path = strings.TrimPrefix(changes[i].Path, ".")
-	}
-	return changes
-}
-
-// withoutEqualFields returns shallow copies that have only the fields that differ. They are much
-// cheaper to convert to JSON.
-func withoutEqualFields(a, b proto.Message) (reduced [2]proto.Message) {
-	pair := [2]protoreflect.Message{a.ProtoReflect(), b.ProtoReflect()}
-	for i, m := range pair {
-		rest := m.New()
-		for field, value := range m.Range {
-			if other := pair[1-i]; !other.Has(field) || !equalValues(field, value, other.Get(field)) {
-				rest.Set(field, value)
-			}
-		}
-		reduced[i] = rest.Interface()
-	}
-	return reduced
-}
-
-// equalValues is like Value.Equal, but uses the much faster proto.Equal for messages.
-func equalValues(field protoreflect.FieldDescriptor, a, b protoreflect.Value) bool {
-	switch {
-	case field.Message() == nil || field.IsMap():
-		return a.Equal(b)
-	case !field.IsList():
-		return proto.Equal(a.Message().Interface(), b.Message().Interface())
-	case a.List().Len() != b.List().Len():
-		return false
-	}
-	for i := range a.List().Len() {
-		if !proto.Equal(a.List().Get(i).Message().Interface(), b.List().Get(i).Message().Interface()) {
-			return false
-		}
-	}
-	return true
 }

@@ -86,6 +86,10 @@ type Comparison struct {
 	sidecarIn    map[string]*Client // by namespace; "" has one from any namespace
 	gaps         map[Gap]bool
 	names        *namer // built on first use
+
+	listed  int      // the number of Clients before the search adds any
+	grouper *grouper // built on first use
+	impact  *dataplane.Impact
 }
 
 // Compare prepares a comparison of two revisions of a mesh.
@@ -95,7 +99,20 @@ func Compare(base, head *dataplane.Network, o Options) *Comparison {
 	o.Budget = cmp.Or(o.Budget, DefaultBudget)
 	c := &Comparison{Networks: [2]*dataplane.Network{base, head}, options: o, principals: map[principalKey]*Client{}, gaps: map[Gap]bool{}}
 	c.listClients()
+	c.listed = len(c.Clients)
 	return c
+}
+
+// Restart is like Compare with the same networks and default options, but reuses the indexes of a comparison that is not exhaustive.
+func (c *Comparison) Restart() *Comparison {
+	next := *c
+	next.Clients, next.Gaps, next.options = slices.Clone(c.Clients[:c.listed]), nil, Options{Budget: DefaultBudget}
+	next.destinations, next.principals, next.gaps, next.names = nil, map[principalKey]*Client{}, map[Gap]bool{}, nil
+	if c.grouper != nil {
+		next.grouper = new(*c.grouper)
+		next.grouper.Comparison = &next
+	}
+	return &next
 }
 
 // Differences calls visit for each difference, in a deterministic order. It stops early, with an
@@ -114,21 +131,21 @@ func (c *Comparison) eachGroup(ctx context.Context, wanted func(*Destination) bo
 	if len(c.Networks[Base].Mesh.Views) == 0 || len(c.Networks[Head].Mesh.Views) == 0 {
 		return nil
 	}
-	grouper := newGrouper(c)
-	c.destinations = append(c.ingressDestinations(), c.meshDestinations(grouper.index)...)
-	var impact *dataplane.Impact
-	if !c.single && !c.options.Exhaustive {
-		impact = dataplane.NewImpact(c.Networks[Base], c.Networks[Head])
+	if c.grouper == nil {
+		if c.grouper = newGrouper(c); !c.single && !c.options.Exhaustive {
+			c.impact = dataplane.NewImpact(c.Networks[Base], c.Networks[Head])
+		}
 	}
+	c.destinations = append(c.ingressDestinations(), c.meshDestinations(c.grouper.index)...)
 	c.destinations = slices.DeleteFunc(c.destinations, func(d *Destination) bool {
-		return !wanted(d) || d.client == nil && d.Request.Header == nil && impact.Spares(d.Request.Host, d.Request.Port)
+		return !wanted(d) || d.client == nil && d.Request.Header == nil && c.impact.Spares(d.Request.Host, d.Request.Port)
 	})
 	for i := 0; i < len(c.destinations); i++ { // the list can grow
 		d := c.destinations[i]
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		groups, err := grouper.groups(d)
+		groups, err := c.grouper.groups(d)
 		if err != nil {
 			return err
 		}

@@ -78,15 +78,15 @@ func (b *Builder) nameHosts(groups []hostGroup, port int) []virtualHost {
 		}
 	}
 	out := make([]virtualHost, 0, len(groups))
-	taken := make(map[string]bool, len(groups))
+	taken := make(map[string]*scope.Service, len(groups))
 	add := func(g *hostGroup, host string, svc *scope.Service) {
 		vh := virtualHost{name: envoy.HostPort(host, g.port), routes: g.routes, service: svc, by: g.by}
-		if taken[vh.name] {
-			names.lost = true
+		if first, isTaken := taken[vh.name]; isTaken {
+			names.lost = names.lost || first != svc // a second VirtualService for a host is shadowed in every namespace
 			b.tellTaken(g, host)
 			return
 		}
-		taken[vh.name] = true
+		taken[vh.name] = svc
 		var e *expansion
 		if svc != nil {
 			e = b.expand(b.routes.current.proxy, svc, port, g.port)
