@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/background"
 )
 
 // Options narrow a run.
@@ -160,10 +161,7 @@ func (r *run) progress(done int) {
 
 // all computes all chosen proxies.
 func (r *run) all() (*Computation, error) {
-	go func() {
-		defer func() { _ = recover() }() // the next call raises it again
-		_ = r.listObjects()
-	}()
+	r.listObjects = background.Start(r.listObjects)
 	c := &Computation{Audit: r.out, mesh: r.mesh, options: r.o}
 	done := 0
 	for i, view := range r.mesh.Views {
@@ -271,6 +269,10 @@ type assembly struct {
 	sizes   bool                 // Options.Sizes
 
 	excluded map[string][]scope.Exclusion // by scope ID
+	lastUses struct {                     // see uses
+		first   *result.Ref
+		indexes []uint32
+	}
 }
 
 // add takes a projection in; number tells the audit's number of a reason of it;

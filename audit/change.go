@@ -106,9 +106,14 @@ func (r *run) reuse(view int, batches []*batch) {
 // changed touches the proxies of few namespaces, only those are computed.
 // progress is called as proxies are finished; nil: not at all.
 func (c *Computation) Change(snap *snapshot.Snapshot, progress func(done, total int)) (*Computation, error) {
+	return c.ChangeTo(mesh.New(snap), progress)
+}
+
+// ChangeTo is like Change, for a mesh from Open.
+func (c *Computation) ChangeTo(m *Mesh, progress func(done, total int)) (*Computation, error) {
 	o := c.options
 	o.Progress = progress
-	r := newRun(mesh.New(snap), o, c)
+	r := newRun(m, o, c)
 	if err := r.listObjects(); err != nil {
 		return nil, err
 	}

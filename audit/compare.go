@@ -41,14 +41,21 @@ func (a *assembly) indexObjects() {
 
 // uses are the objects that a scope depends on, sorted.
 func (a *assembly) uses(s *xds.ScopeResult) []uint32 {
+	refs := s.Uses()
+	if len(refs) > 0 && &refs[0] == a.lastUses.first { // similar scopes share the list
+		return a.lastUses.indexes
+	}
 	var out []uint32
-	for _, ref := range s.Uses() {
+	for _, ref := range refs {
 		if i, ok := a.objects[objectKey{ref.Kind, ref.Namespace, ref.Name, ref.Cluster}]; ok {
 			out = append(out, i)
 		}
 	}
 	slices.Sort(out)
-	return slices.Compact(out)
+	if out = slices.Clip(slices.Compact(out)); len(refs) > 0 {
+		a.lastUses.first, a.lastUses.indexes = &refs[0], out
+	}
+	return out
 }
 
 // meshConfigDigests has a digest for each top-level field that is set.

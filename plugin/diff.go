@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/accept"
+	"github.com/mesh-audit/mesh-audit/internal/background"
 	"github.com/mesh-audit/mesh-audit/internal/change"
 	"github.com/mesh-audit/mesh-audit/internal/gate"
 	"github.com/mesh-audit/mesh-audit/report"
@@ -338,13 +339,17 @@ func (o *diffOptions) audits(g *global, base, head *input.Mesh) (before, after d
 		computed.Audit.Diagnostics, computed.Audit.Templates = m.Diagnostics, m.Templates
 		return diffSide{change.SideOf(computed, m.Label), computed}, nil
 	}
+	var headMesh func() *audit.Mesh
+	if base.Report == nil && head.Report == nil {
+		headMesh = background.Start(func() *audit.Mesh { return audit.Open(head.Snapshot) })
+	}
 	before, err = side(base, func(p progressFunc) (*audit.Computation, error) { return audit.Compute(base.Snapshot, options(p)) })
 	if err != nil {
 		return before, after, err
 	}
 	after, err = side(head, func(p progressFunc) (*audit.Computation, error) {
 		if before.computed != nil {
-			return before.computed.Change(head.Snapshot, p)
+			return before.computed.ChangeTo(headMesh(), p)
 		}
 		return audit.Compute(head.Snapshot, options(p))
 	})

@@ -91,7 +91,13 @@ func (p *Proxy) decode(c *cluster) {
 // discover tells of clusters whose endpoint is in the call: its own address, or the
 // host that it names.
 func (c *cluster) discover() {
-	only := func(e Endpoint) []Endpoint { return []Endpoint{c.socket(nil, nil, map[string]transport{}).to(e)} }
+	var socket *transport // decoded on first use
+	only := func(e Endpoint) []Endpoint {
+		if socket == nil {
+			socket = new(c.socket(nil, nil, map[string]transport{}))
+		}
+		return []Endpoint{socket.to(e)}
+	}
 	if c.message.GetType() == clusterv3.Cluster_ORIGINAL_DST && c.message.GetClusterType() == nil {
 		c.perCall = func(received, _ *Call) []Endpoint {
 			if received.Via == Direct { // it has no other destination than the proxy (Envoy original_dst_cluster.cc)

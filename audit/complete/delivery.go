@@ -17,6 +17,9 @@ const rolloutHash = "rollouts-pod-template-hash"
 // delivery makes the workloads and Services that Argo Rollouts and Flagger make, where the
 // input lacks them.
 func (c *completer) delivery() {
+	if !slices.ContainsFunc(c.read.Objects, func(o load.Object) bool { _, is := o.Obj.(*unstructured.Unstructured); return is }) {
+		return
+	}
 	deployments, have := map[target]*appsv1.Deployment{}, map[target]int{}
 	var written []item[*unstructured.Unstructured]
 	for i, o := range c.read.Objects {

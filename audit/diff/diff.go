@@ -27,7 +27,7 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 		scopes: map[scopePair][]*found{}, index: map[changeKey]int{}, complete: map[scopePair][]int{},
 		references: map[*result.Scope]*references{}, facts: map[*result.Scope]*scopeFacts{}, gained: map[scopePair]*gains{},
 		found: map[hazard]string{}, ambient: map[ambientKey]*ambientChanges{},
-		listFacts: map[[2]listID]*scopeFacts{}, equalLists: map[[2]listID]bool{},
+		listFacts: map[[2]listID]*scopeFacts{}, lists: map[[2]listID]*listChanges{},
 		out: &result.Diff{
 			APIVersion: result.APIVersion, Kind: result.KindDiffReport,
 			Base: result.DiffSide{Label: o.BaseLabel, Mesh: base.Mesh}, Head: result.DiffSide{Label: o.HeadLabel, Mesh: head.Mesh},
@@ -93,8 +93,8 @@ type comparer struct {
 	references map[*result.Scope]*references
 	interest   interest
 	facts      map[*result.Scope]*scopeFacts
-	listFacts  map[[2]listID]*scopeFacts // by clusters and endpoints
-	equalLists map[[2]listID]bool        // by base and head
+	listFacts  map[[2]listID]*scopeFacts  // by clusters and endpoints
+	lists      map[[2]listID]*listChanges // by base and head
 	gained     map[scopePair]*gains
 	refused    map[object][]refusal // see refusals; nil: not asked for
 	found      map[hazard]string    // what callers would see in between
@@ -126,6 +126,11 @@ func (e *entry) appendPairs(pairs []int) []int {
 	return slices.Compact(pairs)
 }
 
+// samePairs reports whether two entries list the same pairs in the same way.
+func (e *entry) samePairs(other *entry) bool {
+	return slices.Equal(e.pairs, other.pairs) && slices.EqualFunc(e.blocks, other.blocks, func(a, b []int) bool { return &a[0] == &b[0] })
+}
+
 type scopePair struct{ base, head *result.Scope }
 
 // compare tells what changes for the proxies of one pair of groups.
@@ -141,10 +146,8 @@ func (c *comparer) compare(p *pair) {
 	if !known {
 		whole := &pairView{base: groupView{scope: key.base}, head: groupView{scope: key.head}, configCluster: x.configCluster}
 		for _, t := range result.Types {
-			before, after := *whole.base.shared(t), *whole.head.shared(t)
-			if lists := [2]listID{idOfList(before), idOfList(after)}; !c.equalLists[lists] && !isAmbientType(t) {
-				changes := whole.list(t, before, after)
-				shared, c.equalLists[lists] = append(shared, changes...), len(changes) == 0
+			if !isAmbientType(t) {
+				shared = append(shared, c.sharedList(whole, t)...)
 			}
 		}
 		shared = c.moves(whole, shared)
@@ -174,6 +177,9 @@ func (c *comparer) compare(p *pair) {
 
 // add notes a change for a pair.
 func (c *comparer) add(p *pair, f *found) {
+	if like := f.like; f.entry == nil && like != nil && f.Kind != result.Moved && like.Kind == f.Kind && slices.Equal(like.Inputs, f.Inputs) {
+		f.entry = like.entry
+	}
 	if f.entry == nil {
 		key := keyOf(&f.Change)
 		if _, ok := c.index[key]; !ok {
@@ -217,9 +223,13 @@ func (c *comparer) finish() {
 	audiences, counted := map[string]int{}, map[[2]string]bool{}
 	out.Changes = slices.Grow(out.Changes, len(c.entries))
 	touched := make([]map[int]bool, len(out.Inputs))
-	for _, e := range c.entries {
-		pairs = e.appendPairs(pairs[:0])
-		e.change.Audience = c.audience(audiences, ids, pairs)
+	for n, e := range c.entries {
+		if n > 0 && e.samePairs(c.entries[n-1]) {
+			e.change.Audience = c.entries[n-1].change.Audience
+		} else {
+			pairs = e.appendPairs(pairs[:0])
+			e.change.Audience = c.audience(audiences, ids, pairs)
+		}
 		for _, input := range e.change.Inputs {
 			i := c.inputs.index[input]
 			out.Inputs[i].Changes++

@@ -13,6 +13,35 @@ type found struct {
 	result.Change
 	base, head *result.Resource // nil: not there
 	entry      *entry           // that it was added to; nil: none yet
+	like       *found           // the same change in an earlier pair of scopes, if it is known
+}
+
+// listChanges are the changes between two lists, for all the scopes that share those lists.
+type listChanges struct {
+	first    []*found // of the first pair of scopes
+	template []found  // made for the second pair
+}
+
+// sharedList compares the resources of one type in two scopes. The caller can modify the changes.
+func (c *comparer) sharedList(x *pairView, xdsType string) []*found {
+	base, head := *x.base.shared(xdsType), *x.head.shared(xdsType)
+	key := [2]listID{idOfList(base), idOfList(head)}
+	known := c.lists[key]
+	if known == nil {
+		c.lists[key] = &listChanges{first: x.list(xdsType, base, head)}
+		return c.lists[key].first
+	}
+	if len(known.template) < len(known.first) {
+		for i, f := range x.list(xdsType, base, head) {
+			f.like = known.first[i]
+			known.template = append(known.template, *f)
+		}
+	}
+	copies, out := slices.Clone(known.template), make([]*found, len(known.template))
+	for i := range copies {
+		out[i] = &copies[i]
+	}
+	return out
 }
 
 // list compares the resources of one type, both sorted by name.

@@ -9,13 +9,13 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/background"
 )
 
 // Options narrow a run.
@@ -99,15 +99,11 @@ func judged(c *audit.Computation, o *Options) *Pass {
 			local = append(local, rule)
 		}
 	}
-	other := sync.OnceValue(func() *Pass {
+	other := background.Start(func() *Pass {
 		other := newPass(c, o)
 		other.run(delegated)
 		return other
 	})
-	go func() {
-		defer func() { _ = recover() }() // the next call raises it again
-		other()
-	}()
 	p.runAll(local)
 	p.findings = append(p.findings, other().findings...)
 	p.judged = slices.DeleteFunc(slices.Clone(o.Rules), func(r *Rule) bool { return p.unread(r.Needs) })

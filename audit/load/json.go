@@ -12,44 +12,67 @@ import (
 // jsonEnd returns the index after the JSON value that starts at i, or -1. It
 // only looks for the end: what is inside is checked when it is decoded.
 func jsonEnd(b []byte, i int) int {
-	depth := 0
-	for i < len(b) {
-		if depth > 0 && !structural[b[i]] {
-			i++
-			continue
-		}
-		switch c := b[i]; c {
-		case '"':
-			end := stringEnd(b, i)
-			if end < 0 {
-				return -1
+	switch {
+	case i >= len(b):
+		return -1
+	case b[i] == '"':
+		return stringEnd(b, i)
+	case b[i] == '{' || b[i] == '[':
+		return containerEnd(b, i)
+	case endsScalar(b[i]):
+		return -1
+	}
+	for i < len(b) && !endsScalar(b[i]) {
+		i++
+	}
+	return i
+}
+
+// containerEnd returns the index after the object or array that starts at i, or -1. It reads eight bytes at a time, and
+// stops only at brackets and backslashes. Those are inside a string if an odd number of quotes precedes them.
+func containerEnd(b []byte, i int) int {
+	const bracketsToBraces = 0x20 * everyByte
+	for depth, quotesSeen := 0, 0; i < len(b); {
+		word, next := wordAt(b, i), i+8
+		quotes := bytesEqual(word, '"')
+		stops := bytesEqual(word|bracketsToBraces, '{') | bytesEqual(word|bracketsToBraces, '}') | bytesEqual(word, '\\')
+		for ; stops != 0; stops &= stops - 1 {
+			at, before := i+bits.TrailingZeros64(stops)/8, stops&-stops-1
+			switch inString := (quotesSeen+bits.OnesCount64(quotes&before))%2 == 1; {
+			case inString && b[at] == '\\': // continues after the escaped byte
+				quotes, stops, next = quotes&before, 0, at+2
+			case inString || b[at] == '\\':
+			case b[at] == '{' || b[at] == '[':
+				depth++
+			case depth == 1:
+				return at + 1
+			default:
+				depth--
 			}
-			i = end
-		case '{', '[':
-			depth++
-			i++
-			continue
-		case '}', ']':
-			depth--
-			i++
-		case ',', ':', ' ', '\t', '\r', '\n':
-			return -1
-		default:
-			for i < len(b) && !endsScalar(b[i]) {
-				i++
-			}
 		}
-		if depth == 0 {
-			return i
-		}
-		if depth < 0 {
-			return -1
-		}
+		i, quotesSeen = next, quotesSeen+bits.OnesCount64(quotes)
 	}
 	return -1
 }
 
-var structural = [256]bool{'"': true, '{': true, '[': true, '}': true, ']': true}
+const everyByte = 0x0101010101010101
+
+// wordAt returns the eight bytes at i, padded with zeros.
+func wordAt(b []byte, i int) uint64 {
+	if i+8 <= len(b) {
+		return binary.LittleEndian.Uint64(b[i:])
+	}
+	var tail [8]byte
+	copy(tail[:], b[i:])
+	return binary.LittleEndian.Uint64(tail[:])
+}
+
+// bytesEqual sets the high bit in each byte of a word that equals c.
+func bytesEqual(word uint64, c byte) uint64 {
+	const lowBits = 0x7f * everyByte
+	word ^= uint64(c) * everyByte
+	return ^(word&lowBits + lowBits | word | lowBits)
+}
 
 func endsScalar(c byte) bool {
 	switch c {
@@ -61,23 +84,15 @@ func endsScalar(c byte) bool {
 
 // stringEnd returns the index after the string that starts at i, or -1.
 func stringEnd(b []byte, i int) int {
-	const ones, highBits = 0x0101010101010101, 0x8080808080808080
-	for i++; i < len(b); i++ {
-		for i+8 <= len(b) { // skips to the next quote or backslash, eight bytes at a time
-			word := binary.LittleEndian.Uint64(b[i:])
-			quotes, backslashes := word^'"'*ones, word^'\\'*ones
-			if found := ((quotes-ones)&^quotes | (backslashes-ones)&^backslashes) & highBits; found != 0 {
-				i += bits.TrailingZeros64(found) / 8
-				break
-			}
-			i += 8
-		}
-		switch {
-		case i == len(b):
-		case b[i] == '\\':
-			i++
+	for i++; i < len(b); {
+		word := wordAt(b, i)
+		found := bytesEqual(word, '"') | bytesEqual(word, '\\')
+		switch i += bits.TrailingZeros64(found) / 8; {
+		case found == 0:
 		case b[i] == '"':
 			return i + 1
+		default:
+			i += 2
 		}
 	}
 	return -1

@@ -9,6 +9,7 @@ import (
 // plainLabels reports true only for valid labels. It is many times faster than the regular expressions of Kubernetes, which
 // decide about all others.
 func plainLabels(labels map[string]string) bool {
+	const alphanumeric, punctuation = lowerOrDigit | upper, hyphen | dotOrUnderscore
 	for key, value := range labels {
 		prefix, name, qualified := strings.Cut(key, "/")
 		if !qualified {
@@ -16,7 +17,7 @@ func plainLabels(labels map[string]string) bool {
 		} else if len(prefix) > validation.DNS1123SubdomainMaxLength || !plainDomain(prefix) {
 			return false
 		}
-		if !plainWord(name, isLabelPunctuation) || value != "" && !plainWord(value, isLabelPunctuation) {
+		if !plainWord(name, alphanumeric, punctuation) || value != "" && !plainWord(value, alphanumeric, punctuation) {
 			return false
 		}
 	}
@@ -33,20 +34,34 @@ func plainDomain(domain string) bool {
 }
 
 // plainLabel reports whether a name is a DNS label (RFC 1123).
-func plainLabel(name string) bool {
-	return plainWord(name, func(c byte) bool { return c == '-' }) && name == strings.ToLower(name)
-}
+func plainLabel(name string) bool { return plainWord(name, lowerOrDigit, hyphen) }
 
-func isLabelPunctuation(c byte) bool { return c == '-' || c == '_' || c == '.' }
+// Classes of characters.
+const (
+	lowerOrDigit = 1 << iota
+	upper
+	hyphen
+	dotOrUnderscore
+)
 
-// plainWord reports whether a word has 1 to 63 ASCII letters, digits and inner punctuation marks.
-func plainWord(word string, punctuation func(byte) bool) bool {
+var characterClasses = func() (classes [256]uint8) {
+	for class, characters := range map[uint8]string{
+		lowerOrDigit: "abcdefghijklmnopqrstuvwxyz0123456789", upper: "ABCDEFGHIJKLMNOPQRSTUVWXYZ", hyphen: "-", dotOrUnderscore: "._",
+	} {
+		for _, c := range characters {
+			classes[c] = class
+		}
+	}
+	return classes
+}()
+
+// plainWord reports whether a word has 1 to 63 characters of the given classes, without punctuation at its ends.
+func plainWord(word string, alphanumeric, punctuation uint8) bool {
 	for i := range len(word) {
-		c := word[i]
-		alphanumeric := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
-		if !alphanumeric && (i == 0 || i == len(word)-1 || !punctuation(c)) {
+		if characterClasses[word[i]]&(alphanumeric|punctuation) == 0 {
 			return false
 		}
 	}
-	return word != "" && len(word) <= validation.LabelValueMaxLength
+	return word != "" && len(word) <= validation.LabelValueMaxLength &&
+		(characterClasses[word[0]]|characterClasses[word[len(word)-1]])&punctuation == 0
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	kjson "sigs.k8s.io/json"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -164,44 +163,8 @@ func (t *replicaTemplate) value(b []byte, i int, m *knownMember) int {
 		m.read = append(m.read[:0], t.buffer...)
 		text = m.read
 	}
-	if m.target.Kind() == reflect.String && text[0] == '"' {
-		s, ok := unquote(text)
-		if m.target.SetString(string(s)); !ok {
-			return -1
-		}
-		return end
-	}
-	if ips, ok := m.target.Addr().Interface().(*[]corev1.PodIP); ok { // differs for every Pod
-		if ip := singleIP(text); ip != nil {
-			*ips = []corev1.PodIP{{IP: string(ip)}}
-			return end
-		}
-	}
-	m.target.SetZero() // earlier Pods keep the old value
-	if strict, err := kjson.UnmarshalStrict(text, m.target.Addr().Interface()); err != nil || len(strict) > 0 {
+	if m.target.SetZero(); !decodePlain(text, m.target) { // earlier Pods keep the old value
 		return -1
 	}
 	return end
-}
-
-// singleIP returns the address in [{"ip": "10.0.0.1"}], or nil for a list of another form.
-func singleIP(text []byte) (ip []byte) {
-	i := 0
-	for _, token := range []string{"[", "{", `"ip"`, ":", "", "}", "]"} {
-		if i = skipSpace(text, i); !bytes.HasPrefix(text[i:], []byte(token)) || i == len(text) {
-			return nil
-		}
-		if i += len(token); token != "" {
-			continue
-		}
-		end, ok := stringEnd(text, i), false
-		if text[i] != '"' || end < 0 {
-			return nil
-		}
-		if ip, ok = unquote(text[i:end]); !ok {
-			return nil
-		}
-		i = end
-	}
-	return ip
 }

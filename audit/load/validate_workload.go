@@ -19,9 +19,11 @@ func validateWorkload(number *int32, field string, t *corev1.PodTemplateSpec) *p
 	if len(t.Spec.Containers) == 0 {
 		return problemf(0, "spec.template.spec.containers is missing")
 	}
-	for _, k := range sortedKeys(t.Labels) {
-		if errs := validation.IsQualifiedName(k); len(errs) > 0 {
-			return problemf(0, "spec.template.metadata.labels: key %q: %s", k, errs[0])
+	if !plainLabels(t.Labels) {
+		for _, k := range sortedKeys(t.Labels) {
+			if errs := validation.IsQualifiedName(k); len(errs) > 0 {
+				return problemf(0, "spec.template.metadata.labels: key %q: %s", k, errs[0])
+			}
 		}
 	}
 	for i := range t.Spec.Containers {

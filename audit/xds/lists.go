@@ -85,7 +85,8 @@ type commonKey struct {
 type commonLists struct {
 	clusters, endpoints *list
 	listeners           map[listener.Key]*listeners
-	routes              *route.Alike // nil: the scope has no like
+	routes              *route.Alike        // nil: the scope has no like
+	uses                func() []result.Ref // see ScopeResult.Uses
 }
 
 // common finds the lists that a scope shares with others; empty ones if it

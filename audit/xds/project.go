@@ -3,6 +3,7 @@ package xds
 import (
 	"cmp"
 	"slices"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -26,6 +27,7 @@ type ScopeResult struct {
 	scope  *scope.Scope
 
 	excluded []scope.Exclusion
+	uses     func() []result.Ref // shared with similar scopes; can be nil
 }
 
 // ListenerExclusions returns the watched decisions that keep something out of the scope's outbound listeners.
@@ -43,8 +45,15 @@ func (s *ScopeResult) NamespaceOf(host string) string {
 	return ""
 }
 
-// Uses are the objects that result.Scope.Uses is about.
+// Uses are the objects that result.Scope.Uses is about. The list must not be changed.
 func (s *ScopeResult) Uses() []result.Ref {
+	if s.uses != nil {
+		return s.uses()
+	}
+	return s.listUses()
+}
+
+func (s *ScopeResult) listUses() []result.Ref {
 	if s.scope.Kind != mesh.SidecarProxy {
 		return nil
 	}
@@ -129,6 +138,7 @@ type shared struct {
 	counts    result.Counts
 	bytes     result.Bytes
 	fans      []TypeFan
+	common    *commonLists
 }
 
 // projectScope groups the members of a scope. The worker can be nil.
@@ -137,6 +147,10 @@ func (b *Builder) projectScope(members *scopeMembers, sh *shared, worker *inboun
 	out := &ScopeResult{Fans: sh.fans, scope: s}
 	out.Resources = sh.Resources
 	out.By, out.Text = describe(s)
+	if sh.common.routes != nil && sh.common.uses == nil {
+		sh.common.uses = sync.OnceValue(out.listUses)
+	}
+	out.uses = sh.common.uses
 	if sh.listeners != nil {
 		out.excluded = sh.listeners.excluded
 	}
@@ -176,8 +190,8 @@ func (b *Builder) projectScope(members *scopeMembers, sh *shared, worker *inboun
 
 // share builds what all proxies of the scope get, with p as their representative.
 func (b *Builder) share(s *scope.Scope, p *mesh.Proxy) *shared {
-	sh := &shared{}
 	common := b.common(s, p)
+	sh := &shared{common: common}
 	if common.clusters == nil {
 		common.clusters, common.endpoints = b.sharedClusters(s, p)
 	}

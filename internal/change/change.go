@@ -115,6 +115,7 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 	if err := a.skipIncompletePolicies(ctx, [2]Side{base, head}); err != nil {
 		return nil, err
 	}
+	addContentChanges := startContentChanges(ctx, d, base, head)
 	a.skipLastingStartupProblems()
 	if changesVersion(base.Mesh, head.Mesh) {
 		a.unchanged = &reach.Unchanged{}
@@ -132,7 +133,7 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 	countRemovedSidecars(d, a.networks[reach.Head])
 	countUnenrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
 	countEnrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
-	err = addContentChanges(ctx, d, base, head)
+	err = addContentChanges()
 	a.warnLostFailover()
 	coverage.Account(&coverage.Comparison{
 		Diff: d, Base: a.networks[reach.Base], Head: a.networks[reach.Head],

@@ -12,12 +12,25 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/sent"
+	"github.com/mesh-audit/mesh-audit/internal/background"
 	"github.com/mesh-audit/mesh-audit/internal/wds"
 )
 
-// addContentChanges lists the Envoy fields that differ, for each change that names and parts do not
-// explain. One proxy stands for the change's audience.
-func addContentChanges(ctx context.Context, d *result.Diff, base, head Side) error {
+// startContentChanges lists the Envoy fields that differ, for each change that names and parts do not
+// explain. One proxy stands for the change's audience. It works in the background, and the returned function adds the fields to d.
+func startContentChanges(ctx context.Context, d *result.Diff, base, head Side) (finish func() error) {
+	content := make([][]result.FieldChange, len(d.Changes))
+	wait := background.Start(func() error { return findContentChanges(ctx, d, base, head, content) })
+	return func() error {
+		err := wait()
+		for i := range content {
+			d.Changes[i].Content = content[i]
+		}
+		return err
+	}
+}
+
+func findContentChanges(ctx context.Context, d *result.Diff, base, head Side, content [][]result.FieldChange) error {
 	groups, audiences := map[string]*result.DiffGroup{}, map[string]*result.DiffGroup{}
 	for i := range d.Groups {
 		groups[d.Groups[i].ID] = &d.Groups[i]
@@ -29,7 +42,7 @@ func addContentChanges(ctx context.Context, d *result.Diff, base, head Side) err
 	for i := 0; i < len(d.Changes) && ctx.Err() == nil; i++ {
 		if c := &d.Changes[i]; slices.Contains(c.Fields, "content") && c.Type != "nds" {
 			var err error
-			if c.Content, err = comparer.compare(c, audiences[c.Audience]); err != nil {
+			if content[i], err = comparer.compare(c, audiences[c.Audience]); err != nil {
 				return err
 			}
 		}

@@ -24,6 +24,7 @@ import (
 // if it differs or leads to an affected cluster. A Service is spared if its requests can meet none of these.
 type Impact struct {
 	network *Network // the head
+	none    bool     // see SparesAll
 	pods    map[*Pod]bool
 	// targets has the domains and addresses of affected virtual hosts and listeners. The host "*" stands for the whole port.
 	targets   map[hostPort]bool
@@ -56,6 +57,9 @@ func NewImpact(base, head *Network, namespaces ...string) *Impact {
 	isRoot := func(view *mesh.View) bool { return slices.Contains(namespaces, view.RootNamespace) }
 	if len(before) != len(after) || slices.ContainsFunc(head.Mesh.Views, isRoot) {
 		return nil
+	}
+	if len(changed)+len(namespaces) == 0 && sameEgress(base, head) {
+		return &Impact{none: true}
 	}
 	x := &Impact{network: head, pods: map[*Pod]bool{}, targets: map[hostPort]bool{}}
 	scopes := map[[2]*result.Scope]bool{}
@@ -96,6 +100,20 @@ func NewImpact(base, head *Network, namespaces ...string) *Impact {
 	return x
 }
 
+// sameEgress reports whether two networks with the same pods make the same assumptions about their NetworkPolicies and start-up.
+func sameEgress(base, head *Network) bool {
+	before, after := base.pods().all, head.pods().all
+	for i := range after {
+		if base.egressDigest(&before[i]) != head.egressDigest(&after[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// SparesAll reports whether the meshes have the same resources, so that no request can differ. The Impact can be nil.
+func (x *Impact) SparesAll() bool { return x != nil && x.none }
+
 func (n *Network) rejectsOutbound(pod *Pod) bool {
 	return n.RejectionRisk(pod.proxy) != Risk{} && len(n.rejectionsAt(pod, n.Envoy(pod, calls.Outbound))) > 0
 }
@@ -127,7 +145,10 @@ func customPolicies(meshes ...*mesh.Mesh) func(*mesh.Proxy) bool {
 
 // Spares reports whether every client has the same Fingerprint for a host and port in both meshes. The Impact can be nil.
 func (x *Impact) Spares(host string, port int) bool {
-	if x == nil || x.targets[hostPort{host, port}] || x.targets[hostPort{"*", port}] ||
+	if x == nil || x.none {
+		return x.SparesAll()
+	}
+	if x.targets[hostPort{host, port}] || x.targets[hostPort{"*", port}] ||
 		slices.ContainsFunc(x.wildcards, func(w hostPort) bool { return w.port == port && strings.HasSuffix(host, w.host) }) {
 		return false
 	}

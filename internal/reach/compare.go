@@ -120,7 +120,7 @@ func (c *Comparison) Restart() *Comparison {
 func (c *Comparison) Differences(ctx context.Context, visit func(*Difference)) error {
 	all := func(*Destination) bool { return true }
 	err := c.eachGroup(ctx, all, func(d *Destination, g group) error { return c.compare(ctx, d, g, visit) })
-	if err != nil || c.destinations == nil { // there is no control plane
+	if err != nil || c.destinations == nil { // there is no control plane, or no change
 		return err
 	}
 	return c.compareSystemClients(ctx, visit)
@@ -132,9 +132,13 @@ func (c *Comparison) eachGroup(ctx context.Context, wanted func(*Destination) bo
 		return nil
 	}
 	if c.grouper == nil {
-		if c.grouper = newGrouper(c); !c.single && !c.options.Exhaustive {
+		if !c.single && !c.options.Exhaustive {
 			c.impact = dataplane.NewImpact(c.Networks[Base], c.Networks[Head])
 		}
+		if c.impact.SparesAll() {
+			return nil
+		}
+		c.grouper = newGrouper(c)
 	}
 	c.destinations = append(c.ingressDestinations(), c.meshDestinations(c.grouper.index)...)
 	c.destinations = slices.DeleteFunc(c.destinations, func(d *Destination) bool {

@@ -101,6 +101,12 @@ func (in *inboundBuilder) buildShape() *inboundShape {
 		message: in.Retained(l),
 	}
 	shape.tags.conventional = in.filters.ConventionalNames(in.p, filter.Inbound)
+	if in.filters.MayDiscover() {
+		shape.discovered = envoy.ExtensionNames(l)
+	}
+	if in.ExclusionsOnly {
+		return shape
+	}
 	parts, chains := envoy.ListenerChains(l, origins)
 	for i, fc := range chains {
 		c := inboundChain{part: parts[i], port: -1, size: proto.Size(fc)}
@@ -115,9 +121,6 @@ func (in *inboundBuilder) buildShape() *inboundShape {
 		}
 		c.content, c.operations, c.part.Fails = in.Digests.ChainDetails(fc, managers)
 		shape.chains = append(shape.chains, c)
-	}
-	if in.filters.MayDiscover() {
-		shape.discovered = envoy.ExtensionNames(l)
 	}
 	return shape
 }

@@ -1,0 +1,30 @@
+package background_test
+
+import (
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/background"
+)
+
+func TestWorkRunsOnceWithoutWaiting(t *testing.T) {
+	started, runs := make(chan struct{}), 0
+	wait := background.Start(func() int {
+		runs++
+		close(started)
+		return runs
+	})
+	<-started
+	if first, second := wait(), wait(); first != 1 || second != 1 {
+		t.Errorf("got %d and %d, want 1 twice", first, second)
+	}
+}
+
+func TestPanicReachesTheCaller(t *testing.T) {
+	wait := background.Start(func() int { panic("broken") })
+	defer func() {
+		if got := recover(); got != "broken" {
+			t.Errorf("recovered %v, want broken", got)
+		}
+	}()
+	wait()
+}
