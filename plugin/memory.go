@@ -14,10 +14,6 @@ import (
 func tuneCollector(snap *snapshot.Snapshot) (restore func()) {
 	const (
 		manyPods, veryManyPods = 1000, 100_000
-		// Nearly everything that a diff allocates at first stays alive, so an early collection is wasted.
-		// The first one runs at this heap size, which includes the ballast and keeps the process within 1 GB.
-		firstCollectionBytes = 800 << 20
-		maxGrowthPercent     = 500
 		// By default, the heap grows to twice the gigabytes that a very large diff keeps alive.
 		smallGrowthPercent = 35
 	)
@@ -28,11 +24,40 @@ func tuneCollector(snap *snapshot.Snapshot) (restore func()) {
 		previous := debug.SetGCPercent(smallGrowthPercent)
 		return func() { debug.SetGCPercent(previous) }
 	}
+	c := &collectorTuner{previous: debug.SetGCPercent(defaultGrowthPercent)}
+	c.collectAt(firstCollectionBytes)
+	return c.restore
+}
+
+// Nearly everything that a diff allocates at first stays alive, so an early collection is wasted. These heap
+// sizes include the ballast, and keep the process within 1 GB. The heap grows past the first during that collection.
+const firstCollectionBytes, laterCollectionBytes = 800 << 20, 880 << 20
+
+const defaultGrowthPercent, maxGrowthPercent = 100, 500
+
+// collectorTuner delays collections until the heap has a certain size, unless it has outgrown half of that size.
+type collectorTuner struct {
+	mu       sync.Mutex
+	previous int
+	restored bool
+}
+
+func (c *collectorTuner) collectAt(heapBytes uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.restored {
+		return
+	}
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	growth := int(100*firstCollectionBytes/max(live[0].Value.Uint64(), 1<<20)) - 100 //nolint:gosec // at most 80,000
-	previous := debug.SetGCPercent(min(max(growth, 100), maxGrowthPercent))
-	restore = sync.OnceFunc(func() { debug.SetGCPercent(previous) })
-	runtime.AddCleanup(new(*int), func(restore func()) { restore() }, restore) // runs after the next collection
-	return restore
+	growth := int(100*heapBytes/max(live[0].Value.Uint64(), 1<<20)) - 100 //nolint:gosec // at most 90,000
+	debug.SetGCPercent(min(max(growth, defaultGrowthPercent), maxGrowthPercent))
+	runtime.AddCleanup(new(*int), c.collectAt, laterCollectionBytes) // runs after the next collection
+}
+
+func (c *collectorTuner) restore() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.restored = true
+	debug.SetGCPercent(c.previous)
 }

@@ -161,7 +161,7 @@ func sorted(set map[typeName]bool) []typeName {
 
 // resourcesOf returns the resources that changes name. The value is false for the target of a move.
 func resourcesOf(changes []*found) map[typeName]bool {
-	names := map[typeName]bool{}
+	names := make(map[typeName]bool, len(changes))
 	for _, f := range changes {
 		if target := (typeName{f.Type, f.To}); f.To != "" && !names[target] {
 			names[target] = false

@@ -72,6 +72,7 @@ type Pass struct {
 	gatewayGroups []*result.Group            // see gateways
 	ports         map[portKey][2]bool        // see onPort
 	ambient       func() *ambientMesh
+	toTLSPorts    func() []*tlsPort
 }
 
 func newPass(c *audit.Computation, o *Options) *Pass {
@@ -92,7 +93,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 		p.Ways.Network().Analyzer = o.analyzer
 	}
 	p.gaps = injector.ResolveGaps(p.Audit.Gaps, p.Mesh)
-	p.ambient = sync.OnceValue(p.indexAmbient)
+	p.ambient, p.toTLSPorts = sync.OnceValue(p.indexAmbient), sync.OnceValue(p.findTLSPorts)
 	p.Causes = cause.New(p.Mesh, p.Ways)
 	p.Mesh = withAllClusters(p.Mesh)
 	for i := range p.Audit.Groups {

@@ -157,3 +157,32 @@ func TestFocusAgreesWithCompletePasses(t *testing.T) {
 		t.Errorf("only %d comparisons had a focus, with %d findings", focused, reported)
 	}
 }
+
+func TestOnlySharedHostsAreShadowed(t *testing.T) {
+	snapshots, shadowed, skipped := []*snapshot.Snapshot{faultyMesh()}, 0, 0
+	for seed := range uint64(30) {
+		snapshots = append(snapshots, meshtest.Load(t, meshtest.NewRandom(seed).String())...)
+	}
+	for i, snap := range snapshots {
+		o := &Options{Rules: Rules}
+		computed, err := compute(snap, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := newPass(computed, o)
+		p.rule = virtualServiceShadowed
+		for view, vs := range p.written() {
+			switch why := p.whyNotRouted(view, vs); {
+			case why != nil && why.Word == "host-shadowed":
+				if shadowed++; !sharesHost(view, vs) {
+					t.Errorf("mesh %d: %s is shadowed, but shares no host", i, refText(vs.Ref()))
+				}
+			case !sharesHost(view, vs):
+				skipped++
+			}
+		}
+	}
+	if shadowed == 0 || skipped == 0 {
+		t.Errorf("%d VirtualServices are shadowed and %d share no host, want some of each", shadowed, skipped)
+	}
+}

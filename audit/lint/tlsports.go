@@ -24,9 +24,9 @@ type leading struct {
 	by    result.Ref // whose route it is; zero: the service's own
 }
 
-// toTLSPorts are the clusters for ports that are declared HTTPS or TLS, in the order in which
+// findTLSPorts returns the clusters for ports that are declared HTTPS or TLS, in the order in which
 // scopes lead to them.
-func (p *Pass) toTLSPorts() []*tlsPort {
+func (p *Pass) findTLSPorts() []*tlsPort {
 	known := map[string]*tlsPort{}
 	var out []*tlsPort
 	add := func(at *mesh.Proxy, name string) *tlsPort {
@@ -120,8 +120,9 @@ func ruleOf(s *result.Scope, cluster string) string {
 
 // ruleNamed finds a DestinationRule, "namespace/name", where a scope's proxies are; nil: none.
 func (p *Pass) ruleNamed(s *result.Scope, name string) *destinationRule {
+	namespace, name, _ := strings.Cut(name, "/")
 	for _, rule := range p.Proxy(p.groups[s.ID][0]).View.DestinationRules {
-		if rule.Namespace+"/"+rule.Name == name {
+		if rule.Name == name && rule.Namespace == namespace {
 			return rule
 		}
 	}

@@ -113,3 +113,19 @@ func TestImpactFollowsIndirectPaths(t *testing.T) {
 		})
 	}
 }
+
+func TestImpactSparesAllOfAnIdenticalMesh(t *testing.T) {
+	for seed := range uint64(8) {
+		m := meshtest.NewRandom(seed)
+		if seed%2 == 1 {
+			m = meshtest.NewRandomAmbient(seed)
+		}
+		networks := auditedNetworks(t, m.String(), m.Shuffled(), m.String()+meshtest.Object("AuthorizationPolicy", "istio-system/none"))
+		if !dataplane.NewImpact(networks[0], networks[1]).SparesAll() || len(checkImpact(t, networks[0], networks[1])) == 0 {
+			t.Errorf("seed %d: the order of the resources affects some requests", seed)
+		}
+		if dataplane.NewImpact(networks[0], networks[2]).SparesAll() {
+			t.Errorf("seed %d: a policy that denies everything affects no request", seed)
+		}
+	}
+}
