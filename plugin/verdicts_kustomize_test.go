@@ -1,6 +1,7 @@
 package plugin_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/internal/meshtest"
@@ -63,7 +64,27 @@ func TestVerdictsForUnknownServices(t *testing.T) {
 		"values: {global: {meshID: mesh, network: east, multiCluster: {clusterName: east}}}}}"})
 	unusedPort := meshtest.GatewayWorkload("edge/internal") +
 		meshtest.Object("Service", "edge/internal", "selector: {app: internal}", "ports: [{name: tls, port: 8443}]")
+	subset := wiki.edited(t, "wiki-route.yaml", "host: wiki,", "host: wiki, subset: v1,")
+	rule := meshtest.Object("DestinationRule", "docs/wiki", "host: wiki", "subsets: [{name: v1, labels: {version: v1}}]")
+	isolated := wiki.with(repository{"deny.yaml": meshtest.Object("NetworkPolicy", "docs/deny", "podSelector: {}")})
+	admit := meshtest.Object("NetworkPolicy", "docs/admit", "podSelector: {matchLabels: {app: wiki}}", "ingress: [{}]")
+	patched := wiki.with(repository{"wiki.yaml": strings.Replace(remoteRelease("docs/wiki", "{}"), "values: {}",
+		"postRenderers: [{kustomize: {patches: [{patch: '{kind: Deployment, metadata: {name: wiki}, "+
+			"spec: {template: {spec: {priorityClassName: a}}}}'}]}}]", 1)})
 	checkVerdicts(t, verdictCases{
+		"subset, new timeout":           {[]repository{subset, subset.edited(t, "wiki-route.yaml", "10s", "20s")}, passes},
+		"subset, route deleted":         {[]repository{subset, storefront}, breaks},
+		"another subset":                {[]repository{subset, subset.edited(t, "wiki-route.yaml", "subset: v1", "subset: v2")}, noVerdict},
+		"first subset":                  {[]repository{wiki, subset}, noVerdict},
+		"DestinationRule is added":      {[]repository{subset, subset.with(repository{"rule.yaml": rule})}, passes},
+		"DestinationRule is deleted":    {[]repository{subset.with(repository{"rule.yaml": rule}), subset}, breaks},
+		"first NetworkPolicy":           {[]repository{wiki, isolated}, noVerdict},
+		"second NetworkPolicy":          {[]repository{isolated, isolated.with(repository{"admit.yaml": admit})}, passes},
+		"last NetworkPolicy is deleted": {[]repository{isolated, wiki}, passes},
+		"Sidecar": {[]repository{wiki, wiki.with(repository{"sidecar.yaml": meshtest.Object("Sidecar", "docs/default", "egress: [{hosts: [./*]}]")})},
+			noVerdict},
+		"post-renderer, scheduling":    {[]repository{patched, patched.edited(t, "wiki.yaml", "ClassName: a", "ClassName: b")}, passes},
+		"post-renderer, identity":      {[]repository{patched, patched.edited(t, "wiki.yaml", "priorityClass", "serviceAccount")}, noVerdict},
 		"route drops its port":         {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", ", port: {number: 80}", "")}, noVerdict},
 		"new Service with a dead port": {[]repository{multicluster, multicluster.with(repository{"internal.yaml": unusedPort})}, passes},
 	})

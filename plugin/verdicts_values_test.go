@@ -8,6 +8,7 @@ import (
 
 // A chart that no release refers to is compared with each values file that might be deployed.
 func TestVerdictsWithValuesFiles(t *testing.T) {
+	const template, prod = "chart/templates/all.yaml", "chart/values-prod.yaml"
 	route := strings.NewReplacer("www.example.com", "{{ .Values.host }}", "10s", "{{ .Values.timeout }} ").Replace(storefront["route.yaml"])
 	chart := storefront.with(repository{"route.yaml": ""}).
 		with(chartWith("{public: false, host: www.example.com, timeout: 10s}", "{{ if .Values.public }}\n"+route+"{{ end }}"))
@@ -18,11 +19,15 @@ func TestVerdictsWithValuesFiles(t *testing.T) {
 		"chart/values-common.yaml": "{public: false, host: shop.example.com}",
 		"chart/values-public.yaml": "{public: true}",
 	})
-	const template, prod = "chart/templates/all.yaml", "chart/values-prod.yaml"
+	noDefaults := environments.with(repository{"chart/values.yaml": "", prod: "{route: {port: 80}}", "chart/values-dev.yaml": "{route: {port: 80}}",
+		template: strings.Replace(storefront["route.yaml"], "number: 80", "number: {{ .Values.route.port }} ", 1)})
 	checkVerdicts(t, verdictCases{
-		"new timeout":        {[]repository{environments, environments.edited(t, prod, "5s", "6s")}, passes},
-		"route switched off": {[]repository{environments, environments.edited(t, prod, "true", "false")}, noVerdict},
-		"new environment":    {[]repository{chart, environments}, passes},
+		"new timeout":              {[]repository{environments, environments.edited(t, prod, "5s", "6s")}, passes},
+		"route switched off":       {[]repository{environments, environments.edited(t, prod, "true", "false")}, noVerdict},
+		"new environment":          {[]repository{chart, environments}, passes},
+		"new private environment":  {[]repository{environments, environments.with(repository{"chart/values-qa.yaml": "{public: false}"})}, passes},
+		"no defaults, wrong port":  {[]repository{noDefaults, noDefaults.edited(t, prod, "80", "81")}, noVerdict},
+		"no defaults, new timeout": {[]repository{noDefaults, noDefaults.edited(t, template, "10s", "20s")}, passes},
 		"harmless template edit": {
 			[]repository{environments, environments.edited(t, template, "timeout:", "name: main, timeout:")}, passes},
 		"wrong port in the template": {[]repository{environments, environments.edited(t, template, "number: 80", "number: 81")}, noVerdict},
@@ -61,7 +66,8 @@ func TestVerdictsWithEncryptedValues(t *testing.T) {
 	number := released("{account: 987654321}", pay+strings.Replace(publicRoute("shop/pay", "pay.example.com", "pay"),
 		"timeout: 10s", `headers: {request: {set: {x-account: '{{ if eq (int .Values.account) 987654321 }}MARKER{{ end }}'}}}`, 1))
 	target := released("{port: 18443}", strings.ReplaceAll(pay, "Port: 8080", "Port: {{ .Values.port }} "))
-	denyPort := meshtest.Object("AuthorizationPolicy", "shop/deny", "action: DENY", "rules: [{to: [{operation: {ports: ['18443']}}]}]")
+	denyPort := meshtest.Object("AuthorizationPolicy", "shop/deny", "action: DENY", "selector: {matchLabels: {app: pay}}",
+		"rules: [{to: [{operation: {ports: ['18443']}}]}]")
 	gateway := released("{port: 80}", pay+strings.Replace(storefront["edge.yaml"], "port: 80}", "port: {{ .Values.port }} }", 1)).
 		with(repository{"edge.yaml": ""})
 	replicas := released("{replicas: 2}", strings.Replace(pay, "replicas: 1", "replicas: {{ .Values.replicas }} ", 1))
@@ -70,14 +76,42 @@ func TestVerdictsWithEncryptedValues(t *testing.T) {
 		"port, new timeout":              {[]repository{port, port.edited(t, "route.yaml", "10s", "20s")}, passes},
 		"port, route deleted":            {[]repository{port, port.with(unrouted)}, breaks},
 		"port, route to another port":    {[]repository{port, port.edited(t, "route.yaml", "number: 80", "number: 81")}, noVerdict},
-		"port, gateway denied":           {[]repository{port, port.with(repository{"allow.yaml": allowOnly("shop/pay", "cluster.local/ns/shop/*")})}, breaks},
+		"port, gateway denied":           {[]repository{port, port.with(repository{"allow.yaml": allowOnly("shop/pay", "cluster.local/ns/shop/*")})}, noVerdict},
 		"target port, policy for a port": {[]repository{target, target.with(repository{"deny.yaml": denyPort})}, noVerdict},
-		"target port, new number":        {[]repository{target, target.edited(t, "secret.yaml", "18443", "18444")}, noVerdict},
-		"gateway port, route deleted":    {[]repository{gateway, gateway.with(unrouted)}, breaks},
-		"gateway port, new timeout":      {[]repository{gateway, gateway.edited(t, "route.yaml", "10s", "20s")}, passes},
-		"more replicas":                  {[]repository{replicas, replicas.edited(t, "secret.yaml", "2", "3")}, passes},
-		"client, route deleted":          {[]repository{client, client.with(unrouted)}, breaks},
-		"principal, route deleted":       {[]repository{principal, principal.with(unrouted)}, noVerdict},
-		"number in a header":             {[]repository{number, number.edited(t, "chart/templates/all.yaml", "x-account", "x-customer")}, passes},
+		"target port, policy allows it": {[]repository{target, target.with(repository{"allow.yaml": strings.Replace(denyPort, "DENY", "ALLOW", 1)})},
+			noVerdict},
+		"target port, new number":     {[]repository{target, target.edited(t, "secret.yaml", "18443", "18444")}, noVerdict},
+		"gateway port, route deleted": {[]repository{gateway, gateway.with(unrouted)}, breaks},
+		"gateway port, new timeout":   {[]repository{gateway, gateway.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"more replicas":               {[]repository{replicas, replicas.edited(t, "secret.yaml", "2", "3")}, passes},
+		"client, route deleted":       {[]repository{client, client.with(unrouted)}, breaks},
+		"principal, route deleted":    {[]repository{principal, principal.with(unrouted)}, noVerdict},
+		"number in a header":          {[]repository{number, number.edited(t, "chart/templates/all.yaml", "x-account", "x-customer")}, passes},
 	})
+}
+
+func TestVerdictsForUnknownVariables(t *testing.T) {
+	const flux = "{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: apps, namespace: shop}, spec: {" +
+		"path: ./apps, sourceRef: {kind: GitRepository, name: deploy}, postBuild: {substituteFrom: [{kind: Secret, name: prod}]}}}"
+	missing := storefront.with(repository{"route.yaml": "", "flux.yaml": flux, "apps/route.yaml": publicRoute("shop/web", "www.${DOMAIN}", "web")})
+	secret := missing.with(repository{"secret.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: prod, namespace: shop}, " +
+		"stringData: {DOMAIN: MARKER.example, OWNER: MARKER-a}}"})
+	checkVerdicts(t, verdictCases{
+		"another source":    {[]repository{missing, missing.edited(t, "flux.yaml", "prod", "staging")}, noVerdict},
+		"additional source": {[]repository{missing, missing.edited(t, "flux.yaml", "[{", "[{kind: Secret, name: db}, {")}, passes},
+		"secret hostname":   {[]repository{secret, secret.edited(t, "secret.yaml", ".example", ".test")}, noVerdict},
+		"unused variable":   {[]repository{secret, secret.edited(t, "secret.yaml", "MARKER-a", "MARKER-b")}, passes},
+	})
+}
+
+// Istio's charts are modeled without rendering them, but Argo CD still cannot sync a release whose values file is missing.
+func TestVerdictForIstioChartWithoutValuesFile(t *testing.T) {
+	base := storefront.with(repository{"values/gateway.yaml": "service: {ports: [{name: http, port: 8082}]}",
+		"gateway.yaml": "{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: internal, namespace: argocd}, spec: {" +
+			"destination: {name: in-cluster, namespace: edge}, sources: [{repoURL: 'https://git.example.com/deploy.git', ref: values}, " +
+			"{repoURL: 'https://charts.invalid/istio', chart: gateway, targetRevision: 1.28.0, helm: {valueFiles: [$values/values/gateway.yaml]}}]}}"})
+	status, output := checkLastCommit(t, base, base.edited(t, "gateway.yaml", "values/gateway.yaml", "values/typo.yaml"))
+	if status != noVerdict || !strings.Contains(output, "cannot read values/typo.yaml") {
+		t.Errorf("exit code %d, want no verdict because of the values file:\n%s", status, output)
+	}
 }

@@ -27,7 +27,7 @@ func (v *diffView) nextStep() nextStep {
 		return nextStep{fix + " " + accept + ", run this command and commit the file that it writes:", v.AcceptCommand}
 	}
 	switch {
-	case v.Result == result.GateIncomplete && (compared(v.Summary) == 0 || v.NotJudged != ""):
+	case v.Result == result.GateIncomplete && (compared(v.Summary) == 0 || v.NotJudged != "") && len(unreadOf(v.Diagnostics, v.Gaps)) == 0:
 		return nextStep{text: "Specify manifests, a snapshot or a cluster that contain the mesh's workloads."}
 	case v.Result == result.GateIncomplete:
 		return orAccept("Supply or correct the input that is named below.", "To accept that it is not analyzed")

@@ -23,7 +23,7 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 	}
 	changed := c.repo.Changed(ctx, base.revision, head.revision)
 	repaired := invalidAmong(base.files, changed)
-	builds := failedBuilds(base.files, func(r *release.Release) bool { return !buildFails(head.files, r) })
+	builds := repairedBuilds(base.files, head.files)
 	if len(repaired)+len(builds) == 0 || len(invalidAmong(head.files, repaired)) > 0 {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 		}
 	}
 	stillFails := func(earlier *load.Result) bool {
-		return len(invalidAmong(earlier, repaired)) > 0 || slices.ContainsFunc(builds, func(r *release.Release) bool { return buildFails(earlier, r) })
+		return len(invalidAmong(earlier, repaired)) > 0 || len(repairedBuilds(earlier, head.files)) > 0
 	}
 	loaded := c.Loaded
 	c.Loaded = func(*load.Result) {} // the user has seen what both revisions contain
@@ -56,20 +56,14 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// failedBuilds returns the kustomizations, and the Flux and Argo CD resources, that cannot be built and that match a filter.
-func failedBuilds(files *load.Result, matches func(*release.Release) bool) (failed []*release.Release) {
-	for i := range files.Releases {
-		if r := &files.Releases[i]; r.Gap.Kind == result.Unread && len(r.BuildInputs) > 0 && matches(r) {
-			failed = append(failed, r)
-		}
-	}
-	return failed
-}
-
-func buildFails(files *load.Result, r *release.Release) bool {
-	return len(failedBuilds(files, func(other *release.Release) bool {
-		return other.Object.Kind == r.Object.Kind && other.Object.Namespace == r.Object.Namespace && other.Object.Name == r.Object.Name
-	})) > 0
+// repairedBuilds returns the kustomizations, and the Flux and Argo CD resources, that cannot be built in base but do not fail in head.
+func repairedBuilds(base, head *load.Result) []release.Release {
+	fails := func(r release.Release) bool { return r.Gap.Kind == result.Unread && len(r.BuildInputs) > 0 }
+	return slices.DeleteFunc(slices.Clone(base.Releases), func(r release.Release) bool {
+		return !fails(r) || slices.ContainsFunc(head.Releases, func(other release.Release) bool {
+			return fails(other) && other.Object.Kind == r.Object.Kind && other.Object.Namespace == r.Object.Namespace && other.Name == r.Name
+		})
+	})
 }
 
 // failures returns the location and the message of everything that is invalid. An unreadable file, such as a Git LFS pointer,

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
@@ -28,7 +29,7 @@ func (c *classifier) weighAssumptions(v *verdict) {
 	}
 	condition := c.unknownNewBackend(v)
 	if v.category == broken {
-		condition = cmp.Or(c.unknownPodLabels(v), c.unknownIdentity(v), c.routeInChart(v), c.movesFromAssumedGateway(v))
+		condition = cmp.Or(c.unknownPodLabels(v), c.unknownPorts(v), c.unknownIdentity(v), c.routeInChart(v), c.movesFromAssumedGateway(v))
 	}
 	if condition != "" {
 		outcome := describeOutcome(&v.After)
@@ -56,7 +57,7 @@ func assumedService(network *dataplane.Network, host string) *dataplane.Service 
 	return network.Service(namespace, name)
 }
 
-// unknownNewBackend finds a placeholder, or a port of one, that only the change refers to.
+// unknownNewBackend finds a placeholder, or a port or subset of one, that only the change refers to.
 func (c *classifier) unknownNewBackend(v *verdict) string {
 	for _, backend := range v.After.Backends {
 		svc := assumedService(c.Networks[reach.Head], backend.Host)
@@ -68,6 +69,31 @@ func (c *classifier) unknownNewBackend(v *verdict) string {
 			return fmt.Sprintf("if Service %s/%s and its pods exist. %s", svc.Namespace, svc.Name, supplyBackend)
 		case old.Placeholder() && old.Port(backend.Port) == nil:
 			return fmt.Sprintf("if Service %s/%s has port %d. %s", svc.Namespace, svc.Name, backend.Port, supplyBackend)
+		case assumesSubset(c.Networks[reach.Head], svc, backend.Subset) && !assumesSubset(c.Networks[reach.Base], svc, backend.Subset):
+			return fmt.Sprintf("if Service %s/%s has subset %s. %s", svc.Namespace, svc.Name, backend.Subset, supplyBackend)
+		}
+	}
+	return ""
+}
+
+func assumesSubset(network *dataplane.Network, svc *dataplane.Service, name string) bool {
+	for i := range network.Mesh.Snapshot.DestinationRules {
+		if rule := &network.Mesh.Snapshot.DestinationRules[i]; rule.Placeholder() && rule.Namespace == svc.Namespace && rule.Spec.GetHost() == svc.Name {
+			return slices.ContainsFunc(rule.Spec.GetSubsets(), func(s *networking.Subset) bool { return s.GetName() == name })
+		}
+	}
+	return false
+}
+
+// unknownPorts covers a failure at a Service whose port numbers are placeholders.
+func (c *classifier) unknownPorts(v *verdict) string {
+	namespace, name := v.Destination.Namespace, v.Destination.Service
+	if backend := v.After.Worst.BackendService(); backend != nil {
+		namespace, name = backend.Namespace, backend.ObjectName
+	}
+	for _, network := range c.Networks {
+		if svc := network.Service(namespace, name); svc != nil && svc.Labels[placeholder.UnknownPortsLabel] != "" && !v.losesGatewayRoute() {
+			return fmt.Sprintf("but the ports of Service %s/%s depend on a secret or missing value. Use --on with a cluster snapshot", namespace, name)
 		}
 	}
 	return ""

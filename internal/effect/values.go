@@ -16,7 +16,7 @@ var valueRows = []struct {
 	{regexp.MustCompile(`^(image|tag|imageTag)$`), isScalar, false},
 	{regexp.MustCompile(`^image$`), isImage, false},
 	{regexp.MustCompile(`^((extra)?[eE]nv(s|Vars?|From|ironment(Variables)?)?)$`), func(v any) bool { return !isScalar(v) }, false},
-	{regexp.MustCompile(`^((extra)?[vV]olume(s|Mounts)|persistence|pvcs?|mounts?)$`), isAny, false},
+	{regexp.MustCompile(`^((extra)?[vV]olume(s|Mounts)|persistence|pvcs?|mounts?|storageClass(Name)?|volumeClaimTemplates?)$`), isAny, false},
 	{regexp.MustCompile(`^(serviceMonitors?|podMonitors?|prometheusRules?)$`), isAny, false},
 	{regexp.MustCompile(`^resources$`), isResources, true},
 	{regexp.MustCompile(`^(replicas|replicaCount|(min|max)Replicas)$`), func(v any) bool { n, _ := v.(float64); return n > 0 }, true},

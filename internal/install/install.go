@@ -66,7 +66,9 @@ func takeReleases(r *load.Result) []*installation {
 			continue
 		}
 		rel.Rendered = true
-		r.Gaps = slices.DeleteFunc(r.Gaps, func(g result.Gap) bool { return g.Object == rel.Gap.Object && g.Text == rel.Gap.Text })
+		if !rel.Invalid {
+			r.Gaps = slices.DeleteFunc(r.Gaps, func(g result.Gap) bool { return g.Object == rel.Gap.Object && g.Text == rel.Gap.Text })
+		}
 		if at := slices.Index(r.Elsewhere, snapshot.Key{Namespace: rel.Namespace}); at >= 0 {
 			r.Elsewhere = slices.Delete(r.Elsewhere, at, at+1)
 		}

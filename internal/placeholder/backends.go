@@ -26,7 +26,9 @@ type backend struct {
 	service *corev1.Service   // set if only the pods are missing
 	owners  []release.Release // the unrendered releases that may create it
 
-	defaultPort int32 // set if nothing names a port
+	defaultPort int32                           // set if nothing names a port
+	subsets     []string                        // that routes name, if no DestinationRule in the input is for the Service
+	newRules    []*networkingv1.DestinationRule // that the change adds for those subsets
 }
 
 // unknownBackends returns the missing destinations that an unrendered release or an operator might create.
@@ -47,6 +49,9 @@ func (x *index) unknownBackends(otherRepositories bool) []*backend {
 			b.defaultPort = cmp.Or(defaultPorts[r.protocol], 80)
 			b.ports[b.defaultPort] = r.protocol
 		}
+	}
+	for _, b := range out {
+		b.subsets = x.unknownSubsets(b, x.references)
 	}
 	return out
 }
@@ -137,11 +142,12 @@ func (x *index) backendsFor(backends []*backend) []assumption {
 			objects, problem = append(objects, service), "is not in the input"
 		}
 		objects = append(objects, endpoint(service, service.Name, nil))
-		for _, rule := range x.rules {
-			if key, ok := x.serviceOf(rule.Namespace, rule.Spec.GetHost()); ok && key == b.key {
-				for _, subset := range rule.Spec.GetSubsets() {
-					objects = append(objects, endpoint(service, service.Name+"."+subset.GetName(), subset.GetLabels()))
-				}
+		if len(b.subsets) > 0 {
+			objects = append(objects, assumedRule(b))
+		}
+		for _, rule := range append(x.rulesFor(b), b.newRules...) {
+			for _, subset := range rule.Spec.GetSubsets() {
+				objects = append(objects, endpoint(service, service.Name+"."+subset.GetName(), subset.GetLabels()))
 			}
 		}
 		creator := "a Kubernetes operator or a manifest outside the input"

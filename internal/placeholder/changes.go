@@ -7,13 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/release"
 )
 
@@ -134,11 +133,14 @@ func (x *index) providerGaps(before *index) []result.Gap {
 func (x *index) policyGaps(before *index, backends []*backend) []result.Gap {
 	var gaps []result.Gap
 	for _, p := range changedPolicies(before.policies, x.policies) {
-		scope := p.ref.Namespace
-		if scope == x.control.root {
+		scope, isNetworkPolicy := p.ref.Namespace, p.ref.Kind == "NetworkPolicy"
+		if isNetworkPolicy && x.onlyAdmitsMore(before, p) {
+			continue
+		}
+		if scope == x.control.root && !isNetworkPolicy {
 			scope = ""
 		}
-		if x.hasUnknownTargetPorts(scope) && namesPorts(p.spec) {
+		if x.listensOnUnknownPort(scope) && p.namesPorts() {
 			gaps = append(gaps, unknownEffect(p.ref, "This policy changed and refers to ports, "+
 				"but the ports of some pods depend on a secret or missing value. Use --on with a cluster snapshot."))
 		}
@@ -146,7 +148,7 @@ func (x *index) policyGaps(before *index, backends []*backend) []result.Gap {
 			continue
 		}
 		backendInScope := func(b *backend) bool {
-			return (scope == "" || scope == b.key.Namespace) && x.mayBeInMesh(b.key.Namespace)
+			return (scope == "" || scope == b.key.Namespace) && (isNetworkPolicy || x.mayBeInMesh(b.key.Namespace))
 		}
 		if i := slices.IndexFunc(backends, backendInScope); i >= 0 {
 			gaps = append(gaps, unknownEffect(p.ref, "This policy changed and may apply to the pods of Service %s/%s, which are not in the input.",
@@ -160,6 +162,15 @@ func (x *index) policyGaps(before *index, backends []*backend) []result.Gap {
 		}
 	}
 	return gaps
+}
+
+// onlyAdmitsMore reports a new NetworkPolicy for pods that another one already isolates, and the removal of a namespace's last one.
+func (x *index) onlyAdmitsMore(before *index, changed policy) bool {
+	isSibling := func(p policy) bool { return p.ref.Kind == changed.ref.Kind && p.ref.Namespace == changed.ref.Namespace }
+	isolates := func(p policy) bool {
+		return isSibling(p) && (len(p.selector) == 0 || snapshot.Selects(p.selector, changed.selector))
+	}
+	return !slices.ContainsFunc(x.policies, isSibling) || !before.defined[inventory.KeyOf(changed.ref)] && slices.ContainsFunc(before.policies, isolates)
 }
 
 // keptKnativeService returns a Knative Service in the mesh that both revisions have. An empty scope means any namespace.
@@ -192,7 +203,7 @@ func changedPolicies(base, head []policy) []policy {
 	byRef := func(a, b policy) int { return compareRefs(a.ref, b.ref) }
 	var out []policy
 	for _, p := range head {
-		if i, found := slices.BinarySearchFunc(base, p, byRef); !found || !proto.Equal(base[i].spec, p.spec) {
+		if i, found := slices.BinarySearchFunc(base, p, byRef); !found || base[i].content != p.content {
 			out = append(out, p)
 		}
 	}

@@ -38,7 +38,7 @@ func (x *index) indexAuthorizerClusters() {
 			address, _ := socket["address"].(string)
 			for _, port := range nestedFields[float64](socket, "port_value", "portValue") {
 				if host := x.qualifiedHost(cluster.from.Namespace, address); host != "" {
-					x.addHost(cluster.from, protocolHTTP, host, uint32(port))
+					x.addHost(cluster.from, protocolHTTP, host, uint32(port), "")
 				}
 			}
 		}

@@ -2,11 +2,11 @@ package placeholder
 
 import (
 	"cmp"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
 	security "istio.io/api/security/v1beta1"
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	networkingv1alpha3 "istio.io/client-go/pkg/apis/networking/v1alpha3"
@@ -24,6 +24,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/release"
+	k8snetworkingv1 "k8s.io/api/networking/v1"
 )
 
 // index contains what one revision defines and what it refers to.
@@ -53,11 +54,17 @@ type index struct {
 	authorizerClusters []string
 }
 
-// policy is a security policy that applies to workloads by selector.
+// policy is a resource that applies to workloads by selector and can block their requests.
 type policy struct {
 	ref      result.Ref
 	selector map[string]string
-	spec     proto.Message
+	spec     any
+	content  string // the spec as JSON
+}
+
+func (x *index) addPolicy(ref result.Ref, selector map[string]string, spec any) {
+	content, _ := json.Marshal(spec) // it was decoded from JSON
+	x.policies = append(x.policies, policy{ref, selector, spec, string(content)})
 }
 
 // newIndex returns nil if the input has running pods.
@@ -155,11 +162,17 @@ func (x *index) indexConfig(ref result.Ref, obj runtime.Object) {
 		x.indexEnvoyFilter(ref, &o.Spec)
 	case *networkingv1.Gateway:
 		x.gateways = append(x.gateways, gateway{ref, &o.Spec})
+	case *networkingv1.Sidecar:
+		x.addPolicy(ref, o.Spec.GetWorkloadSelector().GetLabels(), &o.Spec)
+	case *k8snetworkingv1.NetworkPolicy:
+		if len(o.Spec.PolicyTypes) == 0 || slices.Contains(o.Spec.PolicyTypes, k8snetworkingv1.PolicyTypeIngress) {
+			x.addPolicy(ref, o.Spec.PodSelector.MatchLabels, []any{o.Spec.PodSelector, o.Spec.Ingress})
+		}
 	case *securityv1.PeerAuthentication:
-		x.policies = append(x.policies, policy{ref, o.Spec.GetSelector().GetMatchLabels(), &o.Spec})
+		x.addPolicy(ref, o.Spec.GetSelector().GetMatchLabels(), &o.Spec)
 	case *securityv1.AuthorizationPolicy:
 		if o.Spec.GetTargetRef() == nil && len(o.Spec.GetTargetRefs()) == 0 {
-			x.policies = append(x.policies, policy{ref, o.Spec.GetSelector().GetMatchLabels(), &o.Spec})
+			x.addPolicy(ref, o.Spec.GetSelector().GetMatchLabels(), &o.Spec)
 		}
 		if o.Spec.GetAction() == security.AuthorizationPolicy_CUSTOM {
 			x.providers = append(x.providers, provider{ref, o.Spec.GetProvider().GetName()})

@@ -77,7 +77,7 @@ func (x *index) observedReferences(after *index, observed []Observed) (out []ref
 		if o.Port == defaultPorts[protocolTLS] {
 			protocol = protocolTLS
 		}
-		out = append(out, reference{from, service, o.Port, protocol})
+		out = append(out, reference{from, service, o.Port, protocol, ""})
 	}
 	return out
 }

@@ -67,7 +67,7 @@ func AddToPair(base, head Input) {
 	gateways := before.assumeGateways()
 	workloads := before.gatewayWorkloads(after.gateways)
 	backends := before.unknownBackends(true)
-	kept := after.withChangedPorts(after.keptBackends(before, backends))
+	kept := after.withChangedUse(before, after.keptBackends(before, backends))
 	added := after.newBackends(before, backends, changed)
 	replaced := slices.DeleteFunc(slices.Clone(added), func(b *backend) bool { return !before.defined[b.key] })
 

@@ -56,11 +56,16 @@ func addPorts(backends []*backend, references []reference) {
 	}
 }
 
-// withChangedPorts returns the backends with the ports that the change starts to use. The real ports of a placeholder are unknown.
-func (x *index) withChangedPorts(backends []*backend) (out []*backend) {
+// withChangedUse returns the backends with the ports and subsets that the change starts to use. The real ones are unknown.
+func (x *index) withChangedUse(before *index, backends []*backend) (out []*backend) {
 	for _, old := range backends {
 		b := *old
 		b.ports, out = maps.Clone(old.ports), append(out, &b)
+		if b.subsets = x.unknownSubsets(old, slices.Concat(before.references, x.references)); len(before.rulesFor(old)) > 0 {
+			b.subsets = nil // the change deletes the DestinationRule
+		} else if len(old.subsets) > 0 {
+			b.newRules = x.rulesFor(old)
+		}
 	}
 	addPorts(out, slices.Concat(x.references, x.providerPorts()))
 	for _, b := range out {

@@ -64,7 +64,7 @@ func findControlPlane(objects []load.Object, overrides snapshot.Overrides) contr
 func (x *index) indexProviderServices() {
 	add := func(from result.Ref, protocol, service string, port uint32) {
 		if host := service[strings.Index(service, "/")+1:]; strings.Contains(host, ".") {
-			x.addHost(from, protocol, host, port)
+			x.addHost(from, protocol, host, port, "")
 		}
 	}
 	for _, view := range x.control.views {

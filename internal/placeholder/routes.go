@@ -29,6 +29,7 @@ type reference struct {
 	service  snapshot.Key
 	port     int32 // 0 if the route has none
 	protocol string
+	subset   string
 }
 
 // parent is a route's reference to a Gateway of either API.
@@ -96,7 +97,7 @@ func indexIstioRoute[M routeMatch, D routeDestination](
 	x *index, ref result.Ref, spec *networking.VirtualService, protocol string, matches []M, destinations []D,
 ) {
 	for _, d := range destinations {
-		x.addHost(ref, protocol, d.GetDestination().GetHost(), d.GetDestination().GetPort().GetNumber())
+		x.addHost(ref, protocol, d.GetDestination().GetHost(), d.GetDestination().GetPort().GetNumber(), d.GetDestination().GetSubset())
 	}
 	for _, name := range spec.GetGateways() {
 		if name == "mesh" {
@@ -135,9 +136,9 @@ func (x *index) serviceOf(namespace, host string) (snapshot.Key, bool) {
 	return serviceKey(namespace, name), ok && name != "" && name != "*" && !strings.Contains(namespace, ".")
 }
 
-func (x *index) addHost(from result.Ref, protocol, host string, port uint32) {
+func (x *index) addHost(from result.Ref, protocol, host string, port uint32, subset string) {
 	if service, ok := x.serviceOf(from.Namespace, host); ok {
-		x.references = append(x.references, reference{from, service, int32(port), protocol})
+		x.references = append(x.references, reference{from, service, int32(port), protocol, subset})
 	}
 }
 
@@ -145,7 +146,7 @@ func (x *index) addBackendRefs(from result.Ref, protocol string, backends ...gat
 	for _, b := range backends {
 		if ptr.Deref(b.Group, "") == "" && ptr.Deref(b.Kind, "Service") == "Service" {
 			service := serviceKey(string(ptr.Deref(b.Namespace, gatewayv1.Namespace(from.Namespace))), string(b.Name))
-			x.references = append(x.references, reference{from, service, ptr.Deref(b.Port, 0), protocol})
+			x.references = append(x.references, reference{from, service, ptr.Deref(b.Port, 0), protocol, ""})
 		}
 	}
 }
@@ -174,7 +175,7 @@ func (x *index) indexIngress(ref result.Ref, ingress *k8snetworkingv1.Ingress) {
 	for _, rule := range ingress.Spec.Rules {
 		for _, path := range ptr.Deref(rule.HTTP, k8snetworkingv1.HTTPIngressRuleValue{}).Paths {
 			if s := path.Backend.Service; s != nil && s.Port.Number != 0 {
-				x.references = append(x.references, reference{ref, serviceKey(ref.Namespace, s.Name), s.Port.Number, protocolHTTP})
+				x.references = append(x.references, reference{ref, serviceKey(ref.Namespace, s.Name), s.Port.Number, protocolHTTP, ""})
 			}
 		}
 	}

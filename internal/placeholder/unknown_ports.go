@@ -11,9 +11,10 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"google.golang.org/protobuf/encoding/prototext"
-	"google.golang.org/protobuf/proto"
 )
+
+// UnknownPortsLabel marks a Service in which a port or target port is the placeholder of a secret or missing value.
+const UnknownPortsLabel = "mesh-audit/unknown-ports"
 
 // unknownPort returns the first port of a Service whose number stands in for a secret or missing value, or nil.
 func (x *index) unknownPort(service *corev1.Service) *corev1.ServicePort {
@@ -56,10 +57,14 @@ func inferPorts(revisions ...*index) (gaps []result.Gap) {
 	for side, x := range revisions {
 		for i, o := range x.files.Objects {
 			written, ok := o.Obj.(*corev1.Service)
-			if !ok || x.unknownPort(written) == nil {
+			if !ok || x.unknownPort(written) == nil && !x.hasUnknownTargetPort(written) {
 				continue
 			}
 			service := written.DeepCopy()
+			service.Labels, x.files.Objects[i].Obj = union(service.Labels, map[string]string{UnknownPortsLabel: "true"}), service
+			if x.unknownPort(written) == nil {
+				continue
+			}
 			for _, user := range revisions {
 				for _, r := range user.wantedPorts(service) {
 					if addPort(service, *x.unknownPort(written), r); user != revisions[0] && side == 0 {
@@ -68,7 +73,6 @@ func inferPorts(revisions ...*index) (gaps []result.Gap) {
 					}
 				}
 			}
-			x.files.Objects[i].Obj = service
 		}
 	}
 	return gaps
@@ -87,23 +91,25 @@ func addPort(service *corev1.Service, port corev1.ServicePort, wanted reference)
 	service.Spec.Ports = append(service.Spec.Ports, port)
 }
 
-// hasUnknownTargetPorts reports whether a namespace, or any namespace if it is empty, has pods that listen on an unknown port.
-func (x *index) hasUnknownTargetPorts(namespace string) bool {
-	isUnknown := func(p corev1.ServicePort) bool {
+func (x *index) hasUnknownTargetPort(service *corev1.Service) bool {
+	return slices.ContainsFunc(service.Spec.Ports, func(p corev1.ServicePort) bool {
 		return x.files.Rendering.IsPlaceholder(cmp.Or(p.TargetPort.IntVal, p.Port))
-	}
+	})
+}
+
+// listensOnUnknownPort reports whether a namespace, or any namespace if it is empty, has pods with an unknown port.
+func (x *index) listensOnUnknownPort(namespace string) bool {
 	for name, services := range x.services {
-		for _, service := range services {
-			if (namespace == "" || namespace == name) && slices.ContainsFunc(service.Spec.Ports, isUnknown) {
-				return true
-			}
+		if (namespace == "" || namespace == name) && slices.ContainsFunc(services, x.hasUnknownTargetPort) {
+			return true
 		}
 	}
 	return false
 }
 
-// namesPorts reports whether a security policy treats some ports differently from others.
-func namesPorts(spec proto.Message) bool {
-	text := prototext.Format(spec)
-	return strings.Contains(text, "ports:") || strings.Contains(text, "port_level_mtls") || strings.Contains(text, "destination.port")
+// namesPorts reports whether a policy treats some ports differently from others.
+func (p *policy) namesPorts() bool {
+	return slices.ContainsFunc([]string{`"ports"`, "portLevelMtls", "destination.port"}, func(field string) bool {
+		return strings.Contains(p.content, field)
+	})
 }

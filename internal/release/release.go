@@ -34,6 +34,8 @@ type Release struct {
 	Rendered bool
 	// DownloadFailed reports that downloads were allowed, but that the chart could not be downloaded.
 	DownloadFailed bool
+	// Invalid reports that the release's chart or values could not be read. Values are then those of the base revision, if it has any.
+	Invalid bool
 	// Partial reports that the whole chart is available, and that only some of its templates failed.
 	Partial bool
 	// OmitsRoutes and OmitsBackends report that the templates that were not rendered define routes or policies,

@@ -100,7 +100,10 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 	}
 	switch {
 	case in.err != nil:
-		r.Digest = source.Digest(r.Digest, s.inputDigest())
+		r.Digest, r.Invalid = source.Digest(r.Digest, s.inputDigest()), true
+		if s.Base != nil && s.Base.values[s.chartKey(&r)] != nil { // a failed upgrade leaves the release as it was
+			r.Values = s.Base.values[s.chartKey(&r)]
+		}
 		kind := result.Unread
 		if in.optional && !s.hadOutput() {
 			kind = result.Unmodelled

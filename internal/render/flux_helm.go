@@ -73,7 +73,12 @@ func (s *step) helmRelease(ctx context.Context) error {
 	}
 	s.targetNamespace = cmp.Or(spec.TargetNamespace, s.controller.Namespace)
 	s.destination = cmp.Or(spec.KubeConfig.SecretRef.Name, spec.KubeConfig.ConfigMapRef.Name, s.destination)
-	in := &installation{otherInputs: []any{spec.PostRenderers, spec.CommonMetadata}}
+	in := &installation{otherInputs: []any{spec.CommonMetadata}}
+	for _, renderer := range spec.PostRenderers {
+		for _, patch := range renderer.Kustomize.overrides().Patches {
+			in.otherInputs = append(in.otherInputs, kustomize.SignificantPatch(patch.Target, []byte(patch.Patch))...)
+		}
+	}
 	if len(spec.PostRenderers) > 0 {
 		in.patches, in.IsPatched = source.Digest(spec.PostRenderers), true
 	}

@@ -147,6 +147,8 @@ type Summary struct {
 	downloaded     map[result.Ref]bool // by step.key
 	charts         map[string]*renderedChart
 	unevaluated    map[result.Ref][][]unevaluatedInput
+	variables      map[result.Ref]*variables        // by step.key
+	values         map[string]map[string]any        // of each release, by step.chartKey
 	outputs        map[result.Ref][]source.Document // by step.key
 
 	chartNamespaces map[string]string       // of unreferenced charts, by entry.key
@@ -241,8 +243,8 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		}
 	}
 	summary.charts, summary.outputs = map[string]*renderedChart{}, map[result.Ref][]source.Document{}
-	summary.unevaluated = map[result.Ref][][]unevaluatedInput{}
-	summary.downloaded = map[result.Ref]bool{}
+	summary.unevaluated, summary.values = map[result.Ref][][]unevaluatedInput{}, map[string]map[string]any{}
+	summary.downloaded, summary.variables = map[result.Ref]bool{}, map[result.Ref]*variables{}
 	summary.unusedValues, summary.awaitsTrials, summary.placeholders = map[string]unusedValues{}, map[string]bool{}, map[string]bool{}
 	r.useDeclaredHosts()
 	summary.deployed = r.deployedIDs(steps)
@@ -258,8 +260,12 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		s.compareUnevaluated(summary)
 		s.recordUnusedValues(summary)
 		s.recordPlaceholders(summary)
+		s.compareVariables(summary)
 		if !s.failed() {
 			summary.outputs[s.key()] = slices.Clone(s.docs)
+		}
+		for i := range s.releases {
+			summary.values[s.chartKey(&s.releases[i])] = s.releases[i].Values
 		}
 		for _, chart := range s.charts {
 			summary.charts[chart.key], summary.Removed = chart, append(summary.Removed, chart.removed...)

@@ -11,13 +11,15 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/userfile"
 )
 
+var mayDeployRoutes = regexp.MustCompile(trafficGroups + `|(?m)^kind: *["']?(Application(Set)?|HelmRelease|Kustomization)\b`)
+
 var definesBackend = regexp.MustCompile(`(?m)^kind: *["']?(\{\{|(Service|Deployment|StatefulSet|DaemonSet|Rollout)\b)`)
 
 // describeSkipped records what a release's failed templates might define. The digest then covers only the inputs of those templates,
 // because a comparison sees the effect of the other templates.
 func describeSkipped(r *release.Release, failure *helm.TemplateError, otherInputs []any) {
 	r.InvalidTemplates = failure.Invalid
-	r.OmitsRoutes = slices.ContainsFunc(failure.Skipped, mentionsTrafficAPI.MatchString)
+	r.OmitsRoutes = slices.ContainsFunc(failure.Skipped, mayDeployRoutes.MatchString)
 	r.OmitsBackends = slices.ContainsFunc(failure.Skipped, definesBackend.MatchString)
 	if !r.MayBeIstio() {
 		r.Digest = source.Digest(r.Name, r.Namespace, failure.Skipped, effect.SignificantValues(failure.Values, false), otherInputs)

@@ -45,6 +45,7 @@ type step struct {
 	skipped         []Skipped
 
 	notes, deprecations, placeholders []string
+	substitution                      *variables
 	undefined                         []string // Flux variables
 	unknownAPIs, definedAPIs          []string // see helm.Output
 

@@ -22,7 +22,8 @@ func (s *step) dependsOn(text string, values ...any) {
 
 // dependsOnValues records Helm values that the analysis cannot use. The description is a noun phrase.
 func (s *step) dependsOnValues(description string, content ...any) {
-	s.dependsOn("The effect of the change is unknown, because it involves "+description+".", content...)
+	s.dependsOn("The effect of the change is unknown, because it involves "+description+". "+
+		"To check it, render the release with its real values in both revisions, and compare the output.", content...)
 }
 
 const sourceChanged = "The GitOps source repository or revision changed, " +
@@ -82,5 +83,7 @@ func missingFrom(other, inputs []unevaluatedInput) []unevaluatedInput {
 func (s *step) affectsMesh() bool {
 	return slices.ContainsFunc(s.docs, func(d source.Document) bool { return isController(d) || s.Analyzed(d.Group, d.Kind) }) ||
 		slices.ContainsFunc(s.charts, func(c *renderedChart) bool { return len(c.disabled) > 0 }) ||
-		slices.ContainsFunc(s.releases, func(r release.Release) bool { return strings.Contains(r.Repository+r.Chart+r.Name, "istio") })
+		slices.ContainsFunc(s.releases, func(r release.Release) bool {
+			return r.OmitsRoutes || strings.Contains(r.Repository+r.Chart+r.Name, "istio")
+		})
 }

@@ -40,11 +40,10 @@ func (s *step) findValuesFiles() {
 		if !strings.Contains(chart.String(), "istio") { // in Istio's charts, "tag" selects the Istio version
 			values.Merged = effect.SignificantValues(values.Merged, false)
 		}
-		if len(values.Merged) > 0 {
+		if digest := source.Digest(values.Merged); !s.isNewEnvironment(file.String(), digest) {
 			text := "This Helm values file changed, but it was not used: chart " + s.entry.name + " was rendered with its default values. " +
 				declareRelease + " If the file does not contain Helm values, skip it with --exclude."
-			s.valuesFiles[file.String()] = source.Digest(values.Merged)
-			s.unevaluated = append(s.unevaluated, unevaluatedInput{s.valuesFiles[file.String()], file.String(), text})
+			s.valuesFiles[file.String()], s.unevaluated = digest, append(s.unevaluated, unevaluatedInput{digest, file.String(), text})
 		}
 	}
 	_ = chart.Walk(func(file source.Path, _ bool) bool { // loading the chart reports errors
@@ -59,6 +58,18 @@ func (s *step) findValuesFiles() {
 			consider(e.path)
 		}
 	}
+}
+
+// isNewEnvironment reports a values file that the change adds and that is not a renamed one. Nothing ran with it, so it loses no request.
+func (s *step) isNewEnvironment(name, digest string) bool {
+	if s.Base == nil {
+		return false
+	}
+	before, known := s.Base.unusedValues[s.entry.name]
+	for old, content := range before.files {
+		known = known && old != name && (content != digest || !source.Open(s.Tree, old).IsMissing())
+	}
+	return known
 }
 
 // isValuesFile compares a file's top-level keys with a chart's defaults. Many other files have a key such as "service",

@@ -61,18 +61,16 @@ func layerings(before, after unusedValues) (out [][]string) {
 		}
 	}
 	kept := slices.DeleteFunc(slices.Sorted(maps.Keys(after.files)), func(name string) bool { return before.files[name] == "" })
-	edited := after.files.missingFrom(before.files)
 	if before.chart != after.chart {
-		for name := range after.files {
-			if !slices.Contains(kept, name) && !slices.Contains(edited, name) { // a renamed file cannot be tried in both revisions
-				return nil
-			}
+		if len(kept) < len(after.files) { // a renamed file cannot be tried in both revisions
+			return nil
 		}
 		for _, name := range kept {
 			add(name)
 		}
 		add(kept...)
 	}
+	edited := slices.DeleteFunc(slices.Clone(kept), func(name string) bool { return before.files[name] == after.files[name] })
 	for _, name := range slices.Concat(edited, before.files.missingFrom(after.files)) {
 		others := slices.DeleteFunc(slices.Clone(kept), func(other string) bool { return other == name })
 		add(name)
@@ -82,9 +80,10 @@ func layerings(before, after unusedValues) (out [][]string) {
 	return out
 }
 
-// AwaitsValuesTrials reports whether a gap is about a values file or a disabled template whose effect ValuesTrials shows.
+// AwaitsValuesTrials reports whether a gap is about a chart, values file or disabled template whose effect ValuesTrials shows.
 func (s *Summary) AwaitsValuesTrials(g result.Gap) bool {
-	return g.Object.Cluster == "" && s.awaitsTrials[g.Object.Name] && strings.Contains(g.Text, declareRelease)
+	return g.Object.Cluster == "" && s.awaitsTrials[g.Object.Name] && g.Blocks == result.BlocksRequests &&
+		(g.Object.Kind == "Chart" || strings.Contains(g.Text, declareRelease))
 }
 
 // mergeTrialValues reports whether a trial selects the values of the step's chart. It skips the files that this revision lacks.
@@ -98,7 +97,7 @@ func (s *step) mergeTrialValues(in *installation) bool {
 
 // recordUnusedValues adds what ValuesTrials needs to know about the step's chart.
 func (s *step) recordUnusedValues(summary *Summary) {
-	if s.valuesFiles == nil || len(s.charts) != 1 {
+	if s.valuesFiles == nil {
 		return
 	}
 	now := unusedValues{source.Digest(s.installations[0].Chart), s.valuesFiles}
@@ -107,6 +106,7 @@ func (s *step) recordUnusedValues(summary *Summary) {
 		return
 	}
 	if before, ok := s.Base.unusedValues[s.entry.name]; ok && len(layerings(before, now)) > 0 {
+		summary.awaitsTrials[s.object.Name] = true
 		for _, gap := range s.gaps {
 			summary.awaitsTrials[gap.Object.Name] = true
 		}

@@ -31,6 +31,10 @@ type variables struct {
 	placeholders []string
 	undefined    []string // used without a default
 	substituted  int
+
+	missing []string          // the sources that are not in the input
+	secrets map[string]string // digests of the secret values, by name
+	routing []string          // the variables whose placeholders are in a route or policy
 }
 
 func (s *step) lacksVariables() bool {
@@ -41,13 +45,15 @@ func (s *step) lacksVariables() bool {
 }
 
 func (s *step) variables(spec *postBuild) *variables {
-	v := &variables{values: map[string]string{}, always: spec.SubstituteStrategy == "Always"}
+	v := &variables{values: map[string]string{}, secrets: map[string]string{}, always: spec.SubstituteStrategy == "Always"}
 	for _, ref := range spec.SubstituteFrom {
 		data := dataOf(s.lookup(ref.Kind, s.controller.Namespace, ref.Name))
-		v.incomplete = v.incomplete || data == nil
+		if data == nil {
+			v.incomplete, v.missing = true, append(v.missing, ref.Kind+" "+s.controller.Namespace+"/"+ref.Name)
+		}
 		for name, value := range data {
 			if v.values[name] = value; ref.Kind == "Secret" || isEncrypted(value) {
-				v.values[name] = source.Placeholder(name)
+				v.values[name], v.secrets[name] = source.Placeholder(name), source.Digest(value)
 			}
 		}
 	}
@@ -81,6 +87,9 @@ func (v *variables) substitute(doc *source.Document) error {
 		}
 		if value == source.Placeholder(name) && doc.Kind != "Secret" && doc.Kind != "ConfigMap" {
 			v.placeholders, doc.Guessed = append(v.placeholders, name), true
+			if isTrafficManifest.MatchString(written) && !credentialName.MatchString(name) {
+				v.routing = append(v.routing, name)
+			}
 		}
 		if v.substituted += len(value); v.substituted > maxSubstituted {
 			return "", false
@@ -95,6 +104,26 @@ func (v *variables) substitute(doc *source.Document) error {
 	}
 	setText(doc, []byte(text))
 	return nil
+}
+
+// compareVariables reports a variable of a route or policy whose unknown value might change, although its placeholder does not.
+func (s *step) compareVariables(summary *Summary) {
+	if s.substitution == nil {
+		return
+	}
+	summary.variables[s.key()] = s.substitution
+	if s.Base == nil || s.Base.variables[s.key()] == nil {
+		return
+	}
+	before, after := s.Base.variables[s.key()], s.substitution
+	keepsSources := !slices.ContainsFunc(before.missing, func(name string) bool { return !slices.Contains(after.missing, name) })
+	for _, name := range after.routing {
+		if slices.Contains(before.routing, name) && (before.secrets[name] != after.secrets[name] || before.secrets[name] == "" && !keepsSources) {
+			s.block(s.object, "A route or policy uses the Flux variable "+name+", and the change edits or replaces the source of its value, "+
+				"which is secret or not in the input. To check the new value, render both revisions with \"flux build\" and compare the output.")
+			return
+		}
+	}
 }
 
 // evaluate turns the library's panics, such as for a substring out of range, into errors.

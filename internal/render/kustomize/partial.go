@@ -106,14 +106,30 @@ func (p *pruner) include(parent, child *kustomization) {
 	p.included[parent] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.included[parent], p.included[child]))))
 }
 
-// omitPatch records the parts of a patch that can affect traffic.
-func (p *pruner) omitPatch(kind, name string, target any, text []byte) {
-	var patch any
-	if yaml.Unmarshal(text, &patch) != nil || len(source.Cut("", text)) > 1 {
-		p.omitted = append(p.omitted, target, text)
-	} else if fields := effect.SignificantPatch(kind, name, patch); len(fields) > 0 {
-		p.omitted = append(p.omitted, target, fields)
+func (p *pruner) omitPatch(target *Selector, text []byte) {
+	p.omitted = append(p.omitted, SignificantPatch(target, text)...)
+}
+
+// SignificantPatch returns the parts of a patch that can affect traffic, for a digest. Without a target, the patch names its own.
+func SignificantPatch(target *Selector, text []byte) (parts []any) {
+	add := func(kind, name string, target any, text []byte) {
+		var patch any
+		if yaml.Unmarshal(text, &patch) != nil {
+			parts = append(parts, target, text)
+		} else if fields := effect.SignificantPatch(kind, name, patch); len(fields) > 0 {
+			parts = append(parts, target, fields)
+		}
 	}
+	for _, doc := range source.Cut("", text) {
+		if target != nil {
+			add(target.Kind, target.Name+target.Namespace+target.LabelSelector, target, doc.Text)
+			continue
+		}
+		for _, own := range doc.Identify() {
+			add(own.Kind, own.Name, own.ID, own.Text)
+		}
+	}
+	return parts
 }
 
 func (p *pruner) omitUnless(found bool, entry ...any) bool {
@@ -136,7 +152,7 @@ func (p *pruner) prunePatches(k *kustomization, resources available) {
 			if doc.Invalid || resources.has(doc.Kind, doc.Name) {
 				kept = append(kept, doc.Text)
 			} else {
-				p.omitPatch(doc.Kind, doc.Name, doc.ID, doc.Text)
+				p.omitPatch(nil, doc.Text)
 			}
 		}
 		return string(bytes.Join(kept, []byte("\n---\n")))
@@ -144,7 +160,7 @@ func (p *pruner) prunePatches(k *kustomization, resources available) {
 	for _, patch := range slices.Concat(k.Patches, k.PatchesJson6902) {
 		// A selector may match nothing, so the patch only affects the digest.
 		if target := patch.Target; target != nil && (target.Name == "" || !resources.has(target.Kind, target.Name)) {
-			p.omitPatch(target.Kind, target.Name+target.Namespace+target.LabelSelector, target, textOf(patch.Path, patch.Patch))
+			p.omitPatch(target, textOf(patch.Path, patch.Patch))
 		}
 	}
 	for i, patch := range k.Patches {

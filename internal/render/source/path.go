@@ -174,6 +174,9 @@ func access[T any](p Path, operation func(name string) (T, error)) (out T, err e
 	default:
 		out, err = operation(p.abs)
 	}
+	if errors.Is(err, fs.ErrNotExist) { // the disk and a revision word this differently, and a comparison lists each distinct message
+		err = fs.ErrNotExist
+	}
 	if err != nil {
 		err = &fs.PathError{Op: "cannot read", Path: p.String(), Err: Cause(err)}
 	}
