@@ -83,13 +83,25 @@ func Describe(g result.Gate) string {
 
 func hasProxies(d *result.Diff) bool { return d.Summary.Proxies+d.Summary.Added+d.Summary.Removed > 0 }
 
+// whyUnknown returns a sentence with the limitation behind the first changed resource whose effect is unknown, if there is one.
+func whyUnknown(d *result.Diff) string {
+	for i := range d.Inputs {
+		for j := 0; d.Inputs[i].Unknown && j < len(d.Gaps); j++ {
+			if g := &d.Gaps[j]; g.Kind == result.Unmodelled && !g.Beside && g.Side != "base" && g.Object == d.Inputs[i].Ref() {
+				return ". " + subjectOf(g) + g.Text
+			}
+		}
+	}
+	return ""
+}
+
 // obstacle returns a reason, other than a recorded gap, why the condition cannot be ruled out.
 func (c *Condition) obstacle(d *result.Diff) string {
 	switch {
 	case !hasProxies(d):
 		return "the mesh has no proxies before or after the change"
 	case d.Summary.Unknown > 0:
-		return unknownEffects(d)
+		return unknownEffects(d) + whyUnknown(d)
 	case c.subject == findings:
 		return d.Findings.NotJudged
 	case c.subject == proxyMemory && d.Summary.Memory.Unknown:

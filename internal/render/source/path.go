@@ -3,6 +3,7 @@
 package source
 
 import (
+	"syscall"
 	"errors"
 	"io/fs"
 	"os"
@@ -174,7 +175,7 @@ func access[T any](p Path, operation func(name string) (T, error)) (out T, err e
 	default:
 		out, err = operation(p.abs)
 	}
-	if errors.Is(err, fs.ErrNotExist) { // the disk and a revision word this differently, and a comparison lists each distinct message
+	if errors.Is(err, syscall.ENOENT) { // the disk and a revision word this differently, and a comparison lists each distinct message
 		err = fs.ErrNotExist
 	}
 	if err != nil {
