@@ -67,6 +67,7 @@ func TestVerdictsForUnknownServices(t *testing.T) {
 	subset := wiki.edited(t, "wiki-route.yaml", "host: wiki,", "host: wiki, subset: v1,")
 	rule := meshtest.Object("DestinationRule", "docs/wiki", "host: wiki", "subsets: [{name: v1, labels: {version: v1}}]")
 	isolated := wiki.with(repository{"deny.yaml": meshtest.Object("NetworkPolicy", "docs/deny", "podSelector: {}")})
+	sidecar := meshtest.Object("Sidecar", "docs/default", "egress: [{hosts: [./*]}]")
 	admit := meshtest.Object("NetworkPolicy", "docs/admit", "podSelector: {matchLabels: {app: wiki}}", "ingress: [{}]")
 	patched := wiki.with(repository{"wiki.yaml": strings.Replace(remoteRelease("docs/wiki", "{}"), "values: {}",
 		"postRenderers: [{kustomize: {patches: [{patch: '{kind: Deployment, metadata: {name: wiki}, "+
@@ -81,11 +82,10 @@ func TestVerdictsForUnknownServices(t *testing.T) {
 		"first NetworkPolicy":           {[]repository{wiki, isolated}, noVerdict},
 		"second NetworkPolicy":          {[]repository{isolated, isolated.with(repository{"admit.yaml": admit})}, passes},
 		"last NetworkPolicy is deleted": {[]repository{isolated, wiki}, passes},
-		"Sidecar": {[]repository{wiki, wiki.with(repository{"sidecar.yaml": meshtest.Object("Sidecar", "docs/default", "egress: [{hosts: [./*]}]")})},
-			noVerdict},
-		"post-renderer, scheduling":    {[]repository{patched, patched.edited(t, "wiki.yaml", "ClassName: a", "ClassName: b")}, passes},
-		"post-renderer, identity":      {[]repository{patched, patched.edited(t, "wiki.yaml", "priorityClass", "serviceAccount")}, noVerdict},
-		"route drops its port":         {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", ", port: {number: 80}", "")}, noVerdict},
-		"new Service with a dead port": {[]repository{multicluster, multicluster.with(repository{"internal.yaml": unusedPort})}, passes},
+		"Sidecar":                       {[]repository{wiki, wiki.with(repository{"sidecar.yaml": sidecar})}, noVerdict},
+		"post-renderer, scheduling":     {[]repository{patched, patched.edited(t, "wiki.yaml", "ClassName: a", "ClassName: b")}, passes},
+		"post-renderer, identity":       {[]repository{patched, patched.edited(t, "wiki.yaml", "priorityClass", "serviceAccount")}, noVerdict},
+		"route drops its port":          {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", ", port: {number: 80}", "")}, noVerdict},
+		"new Service with a dead port":  {[]repository{multicluster, multicluster.with(repository{"internal.yaml": unusedPort})}, passes},
 	})
 }

@@ -19,13 +19,15 @@ func TestVerdictsWithValuesFiles(t *testing.T) {
 		"chart/values-common.yaml": "{public: false, host: shop.example.com}",
 		"chart/values-public.yaml": "{public: true}",
 	})
-	noDefaults := environments.with(repository{"chart/values.yaml": "", prod: "{route: {port: 80}}", "chart/values-dev.yaml": "{route: {port: 80}}",
+	noDefaults := environments.with(repository{
+		"chart/values.yaml": "", prod: "{route: {port: 80}}", "chart/values-dev.yaml": "{route: {port: 80}}",
 		template: strings.Replace(storefront["route.yaml"], "number: 80", "number: {{ .Values.route.port }} ", 1)})
 	checkVerdicts(t, verdictCases{
-		"new timeout":              {[]repository{environments, environments.edited(t, prod, "5s", "6s")}, passes},
-		"route switched off":       {[]repository{environments, environments.edited(t, prod, "true", "false")}, noVerdict},
-		"new environment":          {[]repository{chart, environments}, passes},
-		"new private environment":  {[]repository{environments, environments.with(repository{"chart/values-qa.yaml": "{public: false}"})}, passes},
+		"new timeout":        {[]repository{environments, environments.edited(t, prod, "5s", "6s")}, passes},
+		"route switched off": {[]repository{environments, environments.edited(t, prod, "true", "false")}, noVerdict},
+		"new environment":    {[]repository{chart, environments}, passes},
+		"new private environment": {
+			[]repository{environments, environments.with(repository{"chart/values-qa.yaml": "{public: false}"})}, passes},
 		"no defaults, wrong port":  {[]repository{noDefaults, noDefaults.edited(t, prod, "80", "81")}, noVerdict},
 		"no defaults, new timeout": {[]repository{noDefaults, noDefaults.edited(t, template, "10s", "20s")}, passes},
 		"harmless template edit": {
@@ -73,12 +75,14 @@ func TestVerdictsWithEncryptedValues(t *testing.T) {
 	replicas := released("{replicas: 2}", strings.Replace(pay, "replicas: 1", "replicas: {{ .Values.replicas }} ", 1))
 	unrouted := repository{"route.yaml": ""}
 	checkVerdicts(t, verdictCases{
-		"port, new timeout":              {[]repository{port, port.edited(t, "route.yaml", "10s", "20s")}, passes},
-		"port, route deleted":            {[]repository{port, port.with(unrouted)}, breaks},
-		"port, route to another port":    {[]repository{port, port.edited(t, "route.yaml", "number: 80", "number: 81")}, noVerdict},
-		"port, gateway denied":           {[]repository{port, port.with(repository{"allow.yaml": allowOnly("shop/pay", "cluster.local/ns/shop/*")})}, noVerdict},
+		"port, new timeout":           {[]repository{port, port.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"port, route deleted":         {[]repository{port, port.with(unrouted)}, breaks},
+		"port, route to another port": {[]repository{port, port.edited(t, "route.yaml", "number: 80", "number: 81")}, noVerdict},
+		"port, gateway denied": {
+			[]repository{port, port.with(repository{"allow.yaml": allowOnly("shop/pay", "cluster.local/ns/shop/*")})}, noVerdict},
 		"target port, policy for a port": {[]repository{target, target.with(repository{"deny.yaml": denyPort})}, noVerdict},
-		"target port, policy allows it": {[]repository{target, target.with(repository{"allow.yaml": strings.Replace(denyPort, "DENY", "ALLOW", 1)})},
+		"target port, policy allows it": {
+			[]repository{target, target.with(repository{"allow.yaml": strings.Replace(denyPort, "DENY", "ALLOW", 1)})},
 			noVerdict},
 		"target port, new number":     {[]repository{target, target.edited(t, "secret.yaml", "18443", "18444")}, noVerdict},
 		"gateway port, route deleted": {[]repository{gateway, gateway.with(unrouted)}, breaks},
@@ -93,7 +97,8 @@ func TestVerdictsWithEncryptedValues(t *testing.T) {
 func TestVerdictsForUnknownVariables(t *testing.T) {
 	const flux = "{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: apps, namespace: shop}, spec: {" +
 		"path: ./apps, sourceRef: {kind: GitRepository, name: deploy}, postBuild: {substituteFrom: [{kind: Secret, name: prod}]}}}"
-	missing := storefront.with(repository{"route.yaml": "", "flux.yaml": flux, "apps/route.yaml": publicRoute("shop/web", "www.${DOMAIN}", "web")})
+	missing := storefront.with(repository{"route.yaml": "", "flux.yaml": flux,
+		"apps/route.yaml": publicRoute("shop/web", "www.${DOMAIN}", "web")})
 	secret := missing.with(repository{"secret.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: prod, namespace: shop}, " +
 		"stringData: {DOMAIN: MARKER.example, OWNER: MARKER-a}}"})
 	checkVerdicts(t, verdictCases{
@@ -109,7 +114,8 @@ func TestVerdictForIstioChartWithoutValuesFile(t *testing.T) {
 	base := storefront.with(repository{"values/gateway.yaml": "service: {ports: [{name: http, port: 8082}]}",
 		"gateway.yaml": "{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: internal, namespace: argocd}, spec: {" +
 			"destination: {name: in-cluster, namespace: edge}, sources: [{repoURL: 'https://git.example.com/deploy.git', ref: values}, " +
-			"{repoURL: 'https://charts.invalid/istio', chart: gateway, targetRevision: 1.28.0, helm: {valueFiles: [$values/values/gateway.yaml]}}]}}"})
+			"{repoURL: 'https://charts.invalid/istio', chart: gateway, targetRevision: 1.28.0, " +
+			"helm: {valueFiles: [$values/values/gateway.yaml]}}]}}"})
 	status, output := checkLastCommit(t, base, base.edited(t, "gateway.yaml", "values/gateway.yaml", "values/typo.yaml"))
 	if status != noVerdict || !strings.Contains(output, "cannot read values/typo.yaml") {
 		t.Errorf("exit code %d, want no verdict because of the values file:\n%s", status, output)

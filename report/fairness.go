@@ -82,8 +82,8 @@ func seating(l *result.PriorityLevel, need int) string {
 		return fmt.Sprintf("a busy API server may reject requests. %s Only %d seats are guaranteed, and the priority level has no queue.",
 			takes, l.Least)
 	case need <= l.Seats:
-		return fmt.Sprintf("the API server may queue requests while other priority levels borrow capacity from this priority level. "+
-			"%s Only %d seats are guaranteed.", takes, l.Least)
+		return fmt.Sprintf("the API server may queue istiod's requests. %s "+
+			"Only %d seats are guaranteed, because other priority levels can borrow the rest.", takes, l.Least)
 	}
 	return "a busy API server will queue requests. " + takes
 }

@@ -79,8 +79,8 @@ func checkLocalID(snap *snapshot.Snapshot) error {
 	}
 	for _, remote := range snap.Remotes {
 		if slices.Contains(ids, remote.Name) {
-			return misuse("the input sets the local cluster's ID to %s, but that ID belongs to a remote cluster in the snapshot. To replace the "+
-				"remote cluster, use --remote %[1]s=PATH. With diff, you can also use --head-remote %[1]s=PATH", remote.Name)
+			return misuse("these manifests are for cluster %s, but that ID belongs to a remote cluster in the snapshot. "+
+				"Pass them with --remote %[1]s=PATH, or with diff --head-remote %[1]s=PATH to apply them only after the change", remote.Name)
 		}
 	}
 	return nil

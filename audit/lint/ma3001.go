@@ -63,7 +63,7 @@ func (p *Pass) takenPort(s *result.Scope, l *result.Resource) {
 		}
 		if routes := named(s.Resources.RDS, port); routes != nil && slices.ContainsFunc(routes.Parts, func(part result.Part) bool { return part.Name == "block_all" }) {
 			f.Severity, f.Symptom = result.SeverityError, "HTTP 502 or traffic sent to the wrong destination"
-			f.Cause += fmt.Sprintf(" HTTP requests to %s also have no route.", host)
+			f.Cause += fmt.Sprintf(" In addition, HTTP requests to %s get a 502 response, because the host has no HTTP route.", host)
 		}
 		p.Report(f, p.groups[s.ID]...)
 		return

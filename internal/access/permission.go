@@ -128,7 +128,7 @@ func allowedByHost(g *reach.Group, hosts []string, samples map[string]map[string
 func exceptHosts(hosts []string) string {
 	const maxNamed = 10
 	if len(hosts) > maxNamed {
-		return fmt.Sprintf("not for %d hosts that have their own routes or policies", len(hosts))
+		return fmt.Sprintf("excluding %d hosts that have their own routes or policies", len(hosts))
 	}
 	return "not for host " + strings.Join(hosts, " or ")
 }

@@ -38,7 +38,8 @@ func (c *classifier) weighAssumptions(v *verdict) {
 	}
 }
 
-// isNewService reports a request that was not known to work, to a Service that the change adds. Another cluster might have had that Service.
+// isNewService reports a request that was not known to work, to a Service that the change adds.
+// Another cluster might have had that Service.
 func (c *classifier) isNewService(v *verdict) bool {
 	has := func(side int) bool {
 		return c.Networks[side].Service(v.Destination.Namespace, v.Destination.Service) != nil
@@ -78,7 +79,8 @@ func (c *classifier) unknownNewBackend(v *verdict) string {
 
 func assumesSubset(network *dataplane.Network, svc *dataplane.Service, name string) bool {
 	for i := range network.Mesh.Snapshot.DestinationRules {
-		if rule := &network.Mesh.Snapshot.DestinationRules[i]; rule.Placeholder() && rule.Namespace == svc.Namespace && rule.Spec.GetHost() == svc.Name {
+		rule := &network.Mesh.Snapshot.DestinationRules[i]
+		if rule.Placeholder() && rule.Namespace == svc.Namespace && rule.Spec.GetHost() == svc.Name {
 			return slices.ContainsFunc(rule.Spec.GetSubsets(), func(s *networking.Subset) bool { return s.GetName() == name })
 		}
 	}
@@ -93,7 +95,8 @@ func (c *classifier) unknownPorts(v *verdict) string {
 	}
 	for _, network := range c.Networks {
 		if svc := network.Service(namespace, name); svc != nil && svc.Labels[placeholder.UnknownPortsLabel] != "" && !v.losesGatewayRoute() {
-			return fmt.Sprintf("but the ports of Service %s/%s depend on a secret or missing value. Use --on with a cluster snapshot", namespace, name)
+			return fmt.Sprintf("but the ports of Service %s/%s depend on a secret or missing value. Use --on with a cluster snapshot",
+				namespace, name)
 		}
 	}
 	return ""

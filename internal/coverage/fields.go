@@ -108,7 +108,8 @@ func (c *Comparison) checkServicesWithoutPods() {
 			continue
 		}
 		if pods := head.Inventory().Workloads(ref.Namespace); pods.Presence == inventory.Unknown {
-			c.block(in.Ref(), "The change can disconnect this Service from its pods. Their workload is not in the input, and %s.", pods.Reason)
+			c.block(in.Ref(), "The change removes this Service or edits its selector or ports, so requests might no longer reach its pods. "+
+				"The workload of those pods is not in the input, and %s.", pods.Reason)
 		}
 	}
 }

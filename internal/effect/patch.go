@@ -13,7 +13,7 @@ var (
 	}
 )
 
-// SignificantPatch returns the parts of a strategic merge patch or JSON patch that can affect traffic. The result is empty if there are none.
+// SignificantPatch returns the parts of a strategic merge patch or JSON patch that can affect traffic. The result can be empty.
 // kind and name describe the target, whose manifest is not available.
 func SignificantPatch(kind, name string, patch any) map[string]any {
 	fields := map[string]any{}

@@ -170,7 +170,8 @@ func (x *index) onlyAdmitsMore(before *index, changed policy) bool {
 	isolates := func(p policy) bool {
 		return isSibling(p) && (len(p.selector) == 0 || snapshot.Selects(p.selector, changed.selector))
 	}
-	return !slices.ContainsFunc(x.policies, isSibling) || !before.defined[inventory.KeyOf(changed.ref)] && slices.ContainsFunc(before.policies, isolates)
+	return !slices.ContainsFunc(x.policies, isSibling) ||
+		!before.defined[inventory.KeyOf(changed.ref)] && slices.ContainsFunc(before.policies, isolates)
 }
 
 // keptKnativeService returns a Knative Service in the mesh that both revisions have. An empty scope means any namespace.

@@ -84,7 +84,8 @@ func (x *index) droppedPortGaps(before *index, backends []*backend) (gaps []resu
 		omitsPort := func(r reference) bool { return r.service == b.key && r.port == 0 }
 		for _, r := range x.references {
 			sameRoute := func(old reference) bool { return old.service == b.key && compareRefs(old.from, r.from) == 0 }
-			if b.service == nil && omitsPort(r) && slices.ContainsFunc(before.references, sameRoute) && !slices.ContainsFunc(before.references, omitsPort) {
+			if b.service == nil && omitsPort(r) && slices.ContainsFunc(before.references, sameRoute) &&
+				!slices.ContainsFunc(before.references, omitsPort) {
 				gaps = append(gaps, unknownEffect(r.from, "The route no longer names a port of Service %s/%s, which is not in the input. "+
 					"That can fail if the Service has several ports. Name the port, or add the Service with -f.", b.key.Namespace, b.key.Name))
 			}

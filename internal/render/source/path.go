@@ -3,7 +3,6 @@
 package source
 
 import (
-	"syscall"
 	"errors"
 	"io/fs"
 	"os"
@@ -11,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/mesh-audit/mesh-audit/internal/userfile"
 )
