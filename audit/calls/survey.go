@@ -270,8 +270,15 @@ func (p *Proxy) MayDeny(c *Call) bool {
 		return true
 	}
 	chains := l.candidates(c, true)
-	return len(chains) == 0 || slices.ContainsFunc(chains[0].message.GetFilters(), func(f *listenerv3.Filter) bool {
-		config := f.GetTypedConfig() // includes the type URLs of the HTTP filters
-		return strings.Contains(config.GetTypeUrl(), ".rbac.") || bytes.Contains(config.GetValue(), []byte(".rbac."))
-	})
+	return len(chains) == 0 || chains[0].mentionsRBAC()
+}
+
+func (c *chain) mentionsRBAC() bool {
+	if c.rbac == nil {
+		c.rbac = new(slices.ContainsFunc(c.message.GetFilters(), func(f *listenerv3.Filter) bool {
+			config := f.GetTypedConfig() // includes the type URLs of the HTTP filters
+			return strings.Contains(config.GetTypeUrl(), ".rbac.") || bytes.Contains(config.GetValue(), []byte(".rbac."))
+		}))
+	}
+	return *c.rbac
 }

@@ -126,6 +126,9 @@ func divided(xdsType string) bool { return xdsType == "lds" || xdsType == "rds" 
 // unmatched pairs the parts of a resource and returns those that are not the
 // same: alone on a side, or under the same name with another content.
 func unmatched(base, head []result.Part) (gone, come []*result.Part, altered [][2]*result.Part) {
+	if len(base) == len(head) && (len(base) == 0 || &base[0] == &head[0]) {
+		return nil, nil, nil
+	}
 	for len(base) > 0 && len(head) > 0 && samePart(&base[0], &head[0]) && sameContent(&base[0], &head[0]) {
 		base, head = base[1:], head[1:]
 	}

@@ -15,7 +15,10 @@ import (
 
 // faultyMesh has more clusters than maxClustersPerTry.
 func faultyMesh() *snapshot.Snapshot {
-	shape := bigmesh.Shape{Namespaces: 24, Services: 200, Endpoints: 200, Proxies: 200, Rules: 60, Policies: 20, Faults: 40}
+	return snapshotOf(bigmesh.Shape{Namespaces: 24, Services: 200, Endpoints: 200, Proxies: 200, Rules: 60, Policies: 20, Faults: 40})
+}
+
+func snapshotOf(shape bigmesh.Shape) *snapshot.Snapshot {
 	b := snapshot.NewBuilder()
 	for o := range shape.Objects() {
 		b.Add(o, result.Source{})
@@ -159,7 +162,8 @@ func TestFocusAgreesWithCompletePasses(t *testing.T) {
 }
 
 func TestOnlySharedHostsAreShadowed(t *testing.T) {
-	snapshots, shadowed, skipped := []*snapshot.Snapshot{faultyMesh()}, 0, 0
+	shape := bigmesh.Shape{Namespaces: 5, Services: 40, Endpoints: 40, Proxies: 40, Rules: 20, VirtualServices: 20, Faults: 20}
+	snapshots, shadowed, skipped := []*snapshot.Snapshot{snapshotOf(shape)}, 0, 0
 	for seed := range uint64(30) {
 		snapshots = append(snapshots, meshtest.Load(t, meshtest.NewRandom(seed).String())...)
 	}

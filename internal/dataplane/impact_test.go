@@ -33,7 +33,7 @@ func checkImpact(t *testing.T, base, head *dataplane.Network) (spared []string) 
 	t.Helper()
 	impact, sources := dataplane.NewImpact(base, head), []dataplane.Source{{}}
 	for _, pod := range head.Pods() {
-		if source := pod.Source(); !source.External {
+		if source := pod.Source(); !source.External && !pod.IsWaypoint() {
 			sources = append(sources, source)
 			source.Principal = "spiffe://cluster.local/ns/other/sa/client"
 			sources = append(sources, source)

@@ -119,20 +119,17 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 	rc := sidecarConfiguration(name)
 	out.Bytes, out.Digest, out.Message = int64(proto.Size(rc)), b.Digests.Of(rc), b.Retained(rc)
 	out.Objects = objectsOf(hosts)
-	parts := make([]*result.Part, len(hosts)) // pointers are much faster to sort
+	built := make([]*builtHost, len(hosts))
+	if b.Retain {
+		rc.VirtualHosts = slices.Grow(rc.VirtualHosts, len(hosts))
+	}
 	for i := range hosts {
-		host := b.sharedHost(&hosts[i])
-		out.Bytes += host.part.Bytes
-		parts[i] = &host.part
-		if b.Retain {
-			rc.VirtualHosts = append(rc.VirtualHosts, host.message)
+		built[i] = b.sharedHost(&hosts[i])
+		if out.Bytes += built[i].part.Bytes; b.Retain {
+			rc.VirtualHosts = append(rc.VirtualHosts, built[i].message)
 		}
 	}
-	slices.SortStableFunc(parts, envoy.CompareVirtualHostParts)
-	out.Parts = make([]result.Part, len(parts))
-	for i, part := range parts {
-		out.Parts[i] = *part
-	}
+	out.Parts = b.partsOf(name, built)
 	return out
 }
 

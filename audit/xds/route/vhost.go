@@ -158,8 +158,9 @@ func (vh *virtualHost) keepWithPort() {
 
 // builtHost is a measured virtual host. Its message is nil unless the run retains messages.
 type builtHost struct {
-	part    result.Part
-	message *routev3.VirtualHost
+	part     result.Part
+	message  *routev3.VirtualHost
+	identity uint64 // see identityOf
 }
 
 // builtHostKey holds everything that the virtual host of a service is built from.
@@ -184,7 +185,7 @@ func (b *Builder) sharedHost(vh *virtualHost) *builtHost {
 		}
 	}
 	built := &builtHost{part: b.virtualHostPart(vh)}
-	if b.Retain {
+	if built.identity = identityOf(&built.part); b.Retain {
 		built.message, _ = b.Pool.Intern(vh.name, built.part.Digest, b.virtualHostMessage(vh)).(*routev3.VirtualHost)
 	}
 	if vh.service != nil {
