@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/accept"
 	"github.com/mesh-audit/mesh-audit/internal/gate"
@@ -31,27 +32,39 @@ func (o *diffOptions) tryValuesFiles(ctx context.Context, g *global, d *result.D
 	if settled.Gaps = slices.DeleteFunc(slices.Clone(d.Gaps), awaitsTrials); !gate.Passes(&settled, o.gates) {
 		return
 	}
-	allPass := true
+	var failures []result.Gap
+	allConclusive := true
 	for _, trial := range trials {
-		var with *result.Diff
-		base, head, err := trial.Read(ctx)
-		if err == nil {
-			with, err = o.analyze(ctx, g, base, head)
-		}
-		if err != nil {
-			allPass = false
-			continue
-		}
-		if gaps := gate.FailsWithValues(trial.Files, with, o.gates); len(gaps) > 0 {
-			d.Gaps = slices.Concat(settled.Gaps, gaps)
-			accept.Apply(d, o.accepted, o.rootPaths(ctx))
-			return
-		}
-		allPass = allPass && gate.Passes(with, o.gates)
+		gaps, conclusive := o.runTrial(ctx, g, trial)
+		failures, allConclusive = append(failures, gaps...), allConclusive && conclusive
 	}
-	if allPass {
-		d.Gaps = slices.Concat(settled.Gaps, gate.PassesWithValues())
+	if allConclusive {
+		d.Gaps = settled.Gaps
 	}
+	if allConclusive && len(failures) == 0 {
+		d.Gaps = append(d.Gaps, gate.PassesWithValues()...)
+	}
+	d.Gaps = append(d.Gaps, failures...)
+	accept.Apply(d, o.accepted, o.rootPaths(ctx))
+}
+
+// runTrial returns the gaps that report a failure with the trial's values. A trial that neither fails nor passes is not conclusive.
+func (o *diffOptions) runTrial(ctx context.Context, g *global, trial input.ValuesTrial) (failures []result.Gap, conclusive bool) {
+	base, head, err := trial.Read(ctx)
+	if err != nil {
+		return nil, false
+	}
+	with, err := o.analyze(ctx, g, base, head)
+	if err != nil {
+		return nil, false
+	}
+	if !gate.Passes(with, o.gates) {
+		failures = gate.FailsWithValues(trial.Files, with, o.gates)
+		return failures, len(failures) > 0
+	}
+	known := len(with.Gaps)
+	err = o.checkOtherNamespaces(ctx, g, base, head, with)
+	return with.Gaps[known:], err == nil
 }
 
 // omitUnconfirmed leaves out the paths that nothing is known to deploy. An input that makes no sense without them confirms them.

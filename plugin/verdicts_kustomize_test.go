@@ -47,10 +47,19 @@ func TestVerdictsForRepairedBuilds(t *testing.T) {
 		kustomization: "resources: [cart.yaml]",
 	})
 	broken := valid.with(repository{kustomization: "resources: [cart.yaml, typo.yaml]", "shop/cart.yaml": appWithService("shop/basket")})
+	shared := valid.with(repository{
+		"argo.yaml":                  valid["argo.yaml"] + application("staging", "staging"),
+		"staging/kustomization.yaml": "{namespace: staging, resources: [../shop]}",
+	})
+	brokenOverlay := shared.edited(t, "staging/kustomization.yaml", "../shop", "../shop, typo.yaml")
+	renamed := repository{"shop/cart.yaml": appWithService("shop/basket")}
+	grown := brokenOverlay.with(repository{"shop/cart.yaml": valid["shop/cart.yaml"] + renamed["shop/cart.yaml"]})
 	early := storefront.with(repository{"argo.yaml": application("search", "search")})
 	checkVerdicts(t, verdictCases{
-		"revert":                    {[]repository{valid, broken, valid}, passes},
-		"repair releases a removal": {[]repository{valid, broken, broken.with(repository{kustomization: valid[kustomization]})}, breaks},
+		"revert":                         {[]repository{valid, broken, valid}, passes},
+		"repair releases a removal":      {[]repository{valid, broken, broken.with(repository{kustomization: valid[kustomization]})}, breaks},
+		"shared base was edited earlier": {[]repository{shared, brokenOverlay, brokenOverlay.with(renamed), shared.with(renamed)}, passes},
+		"shared base is edited too":      {[]repository{shared, brokenOverlay, grown, shared}, breaks},
 		"missing path is added": {
 			[]repository{storefront, early, early.with(repository{"search/all.yaml": appWithService("shop/search")})}, passes},
 	})
@@ -67,6 +76,7 @@ func TestVerdictsForUnknownServices(t *testing.T) {
 	subset := wiki.edited(t, "wiki-route.yaml", "host: wiki,", "host: wiki, subset: v1,")
 	rule := meshtest.Object("DestinationRule", "docs/wiki", "host: wiki", "subsets: [{name: v1, labels: {version: v1}}]")
 	isolated := wiki.with(repository{"deny.yaml": meshtest.Object("NetworkPolicy", "docs/deny", "podSelector: {}")})
+	otherPods := isolated.edited(t, "deny.yaml", "{}", "{matchExpressions: [{key: app, operator: In, values: [db]}]}")
 	sidecar := meshtest.Object("Sidecar", "docs/default", "egress: [{hosts: [./*]}]")
 	admit := meshtest.Object("NetworkPolicy", "docs/admit", "podSelector: {matchLabels: {app: wiki}}", "ingress: [{}]")
 	patched := wiki.with(repository{"wiki.yaml": strings.Replace(remoteRelease("docs/wiki", "{}"), "values: {}",
@@ -81,6 +91,7 @@ func TestVerdictsForUnknownServices(t *testing.T) {
 		"DestinationRule is deleted":    {[]repository{subset.with(repository{"rule.yaml": rule}), subset}, breaks},
 		"first NetworkPolicy":           {[]repository{wiki, isolated}, noVerdict},
 		"second NetworkPolicy":          {[]repository{isolated, isolated.with(repository{"admit.yaml": admit})}, passes},
+		"NetworkPolicy for other pods":  {[]repository{otherPods, otherPods.with(repository{"admit.yaml": admit})}, noVerdict},
 		"last NetworkPolicy is deleted": {[]repository{isolated, wiki}, passes},
 		"Sidecar":                       {[]repository{wiki, wiki.with(repository{"sidecar.yaml": sidecar})}, noVerdict},
 		"post-renderer, scheduling":     {[]repository{patched, patched.edited(t, "wiki.yaml", "ClassName: a", "ClassName: b")}, passes},

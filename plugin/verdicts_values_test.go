@@ -22,14 +22,25 @@ func TestVerdictsWithValuesFiles(t *testing.T) {
 	noDefaults := environments.with(repository{
 		"chart/values.yaml": "", prod: "{route: {port: 80}}", "chart/values-dev.yaml": "{route: {port: 80}}",
 		template: strings.Replace(storefront["route.yaml"], "number: 80", "number: {{ .Values.route.port }} ", 1)})
+	twoCharts := environments.with(repository{
+		"shop.yaml": meshtest.Namespaces("shop"), "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+		"web/values.yaml": "{policy: false}", "web/values-prod.yaml": "{policy: false, replicas: 2}",
+		"web/templates/all.yaml": appWithService("shop/web") + "{{ if .Values.policy }}\n" +
+			meshtest.Object("AuthorizationPolicy", "shop/deny", "action: DENY", "rules: [{to: [{operation: {hosts: ['www.*']}}]}]") + "{{ end }}",
+	})
 	checkVerdicts(t, verdictCases{
-		"new timeout":        {[]repository{environments, environments.edited(t, prod, "5s", "6s")}, passes},
-		"route switched off": {[]repository{environments, environments.edited(t, prod, "true", "false")}, noVerdict},
-		"new environment":    {[]repository{chart, environments}, passes},
+		"policy for another chart's route": {[]repository{twoCharts, twoCharts.edited(t, "web/values-prod.yaml", "false", "true")}, noVerdict},
+		"new timeout":                      {[]repository{environments, environments.edited(t, prod, "5s", "6s")}, passes},
+		"route switched off":               {[]repository{environments, environments.edited(t, prod, "true", "false")}, noVerdict},
+		"new environment":                  {[]repository{chart, environments}, passes},
 		"new private environment": {
 			[]repository{environments, environments.with(repository{"chart/values-qa.yaml": "{public: false}"})}, passes},
 		"no defaults, wrong port":  {[]repository{noDefaults, noDefaults.edited(t, prod, "80", "81")}, noVerdict},
 		"no defaults, new timeout": {[]repository{noDefaults, noDefaults.edited(t, template, "10s", "20s")}, passes},
+		"new layer": {
+			[]repository{environments, environments.with(repository{"chart/values-prod-eu.yaml": "{host: eu.example.com}"})}, noVerdict},
+		"renamed and edited file": {
+			[]repository{environments, environments.with(repository{prod: "", "chart/values-live.yaml": "{public: true}"})}, noVerdict},
 		"harmless template edit": {
 			[]repository{environments, environments.edited(t, template, "timeout:", "name: main, timeout:")}, passes},
 		"wrong port in the template": {[]repository{environments, environments.edited(t, template, "number: 80", "number: 81")}, noVerdict},
@@ -39,6 +50,17 @@ func TestVerdictsWithValuesFiles(t *testing.T) {
 		"renamed file and wrong port": {[]repository{environments, environments.edited(t, template, "number: 80", "number: 81").
 			with(repository{prod: "", "chart/values-live.yaml": environments[prod]})}, noVerdict},
 	})
+}
+
+func TestEveryFailingValuesFileIsReported(t *testing.T) {
+	base := storefront.with(chartWith("{public: false}", "{{ if .Values.public }}\n"+storefront["route.yaml"]+"{{ end }}")).
+		with(repository{"route.yaml": "", "chart/values-dev.yaml": "{public: true}", "chart/values-prod.yaml": "{public: true}"})
+	status, output := checkLastCommit(t, base, base.edited(t, "chart/templates/all.yaml", "number: 80", "number: 81"))
+	for _, file := range []string{"chart/values-dev.yaml", "chart/values-prod.yaml"} {
+		if status != noVerdict || !strings.Contains(output, "With the Helm values in "+file+", ") {
+			t.Errorf("exit code %d, want no verdict because of %s:\n%s", status, file, output)
+		}
+	}
 }
 
 func TestVerdictsWithAssumedSwitch(t *testing.T) {
@@ -73,6 +95,8 @@ func TestVerdictsWithEncryptedValues(t *testing.T) {
 	gateway := released("{port: 80}", pay+strings.Replace(storefront["edge.yaml"], "port: 80}", "port: {{ .Values.port }} }", 1)).
 		with(repository{"edge.yaml": ""})
 	replicas := released("{replicas: 2}", strings.Replace(pay, "replicas: 1", "replicas: {{ .Values.replicas }} ", 1))
+	mirror := released("{percent: 50}", pay+strings.Replace(publicRoute("shop/pay", "pay.example.com", "pay"),
+		"timeout: 10s", "mirror: {host: web}, mirrorPercentage: {value: {{ .Values.percent }} }", 1))
 	unrouted := repository{"route.yaml": ""}
 	checkVerdicts(t, verdictCases{
 		"port, new timeout":           {[]repository{port, port.edited(t, "route.yaml", "10s", "20s")}, passes},
@@ -87,6 +111,7 @@ func TestVerdictsWithEncryptedValues(t *testing.T) {
 		"target port, new number":     {[]repository{target, target.edited(t, "secret.yaml", "18443", "18444")}, noVerdict},
 		"gateway port, route deleted": {[]repository{gateway, gateway.with(unrouted)}, breaks},
 		"gateway port, new timeout":   {[]repository{gateway, gateway.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"percentage, wrong port":      {[]repository{mirror, mirror.edited(t, "chart/templates/all.yaml", "number: 80", "number: 81")}, breaks},
 		"more replicas":               {[]repository{replicas, replicas.edited(t, "secret.yaml", "2", "3")}, passes},
 		"client, route deleted":       {[]repository{client, client.with(unrouted)}, breaks},
 		"principal, route deleted":    {[]repository{principal, principal.with(unrouted)}, noVerdict},

@@ -71,7 +71,7 @@ func (s *Sides) ValuesTrials() (trials []ValuesTrial, awaitsTrials func(result.G
 	for _, trial := range s.last.trials {
 		again := s.again()
 		again.Rendering.ValuesTrial = trial
-		trials = append(trials, ValuesTrial{trial.Files(), again.Read})
+		trials = append(trials, ValuesTrial{trial.Files, again.Read})
 	}
 	return trials, s.last.awaitsTrials
 }

@@ -1,13 +1,15 @@
 package effect
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
 
 var (
-	workloadKinds = []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Rollout", "Job"}
-	inertKinds    = []string{
+	workloadKinds   = []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Rollout", "Job"}
+	wholeContainers = regexp.MustCompile(`^/spec(/template(/spec(/(initC|c)ontainers(/[^/]+)?)?)?)?$`)
+	inertKinds      = []string{
 		"Secret", "ExternalSecret", "SealedSecret", "Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding", "PersistentVolumeClaim",
 		"PodDisruptionBudget", "ServiceMonitor", "PodMonitor", "PrometheusRule",
 	}
@@ -26,6 +28,9 @@ func SignificantPatch(kind, name string, patch any) map[string]any {
 			operation, _ := item.(map[string]any)
 			pointer, _ := operation["path"].(string)
 			edited := map[string]any{}
+			if wholeContainers.MatchString(pointer) { // unlike a merge, this drops the fields that the value omits
+				edited[pointer] = operation["value"]
+			}
 			if addSignificant(edited, pathOf(pointer), operation["value"]); len(edited) > 0 || operation["from"] != nil {
 				earlier, _ := fields[""].([]any)
 				fields[""] = append(earlier, []any{operation["op"], operation["from"], edited})

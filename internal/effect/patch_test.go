@@ -26,6 +26,7 @@ func TestSignificantPatch(t *testing.T) {
 		{"Deployment", "web", "[{op: remove, path: /spec/template/spec/containers/0}]", true},
 		{"Deployment", "web", "[{op: replace, path: /spec/replicas, value: 0}]", true},
 		{"Deployment", "web", "[{op: replace, path: /metadata/namespace, value: other}]", true},
+		{"Deployment", "web", "[{op: replace, path: /spec/template/spec/containers/0, value: {name: app, image: a}}]", true},
 		{"Service", "web", "{spec: {type: NodePort}}", true},
 		{"", "", "[{op: remove, path: /spec/resources}]", true},
 	} {

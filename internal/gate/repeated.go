@@ -53,7 +53,7 @@ func HiddenBy(paths []string, without *result.Diff, conditions []Condition) []re
 
 // FailsWithValues returns a blocking gap if the comparison fails with Helm values files that might be deployed.
 func FailsWithValues(files []string, trial *result.Diff, conditions []Condition) []result.Gap {
-	return failsIf(files[0], failure(trial, conditions),
+	return failsIf(files[len(files)-1], failure(trial, conditions),
 		"With the Helm values in %s, %s. Nothing in the input shows which values are deployed. "+
 			"To see the result for these values, use --values, or add the chart to the \"releases\" list in .mesh-audit.yaml.",
 		strings.Join(files, " and "))

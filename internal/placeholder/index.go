@@ -166,7 +166,11 @@ func (x *index) indexConfig(ref result.Ref, obj runtime.Object) {
 		x.addPolicy(ref, o.Spec.GetWorkloadSelector().GetLabels(), &o.Spec)
 	case *k8snetworkingv1.NetworkPolicy:
 		if len(o.Spec.PolicyTypes) == 0 || slices.Contains(o.Spec.PolicyTypes, k8snetworkingv1.PolicyTypeIngress) {
-			x.addPolicy(ref, o.Spec.PodSelector.MatchLabels, []any{o.Spec.PodSelector, o.Spec.Ingress})
+			selector := union(o.Spec.PodSelector.MatchLabels)
+			for _, expression := range o.Spec.PodSelector.MatchExpressions {
+				selector[expression.String()] = "" // no known workload matches, so the policy might select unknown pods
+			}
+			x.addPolicy(ref, selector, []any{o.Spec.PodSelector, o.Spec.Ingress})
 		}
 	case *securityv1.PeerAuthentication:
 		x.addPolicy(ref, o.Spec.GetSelector().GetMatchLabels(), &o.Spec)

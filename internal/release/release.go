@@ -43,7 +43,7 @@ type Release struct {
 	OmitsRoutes, OmitsBackends bool
 	// InvalidTemplates are the files of a partly rendered chart that fail with any values.
 	InvalidTemplates []string
-	// BuildInputs are the file that declares a failed build, and the directories of the files that it reads, from the repository's root.
+	// BuildInputs are the directories that only this failed build reads, or else the file that declares it, from the repository's root.
 	BuildInputs []string
 	// MayDeployMore reports that a rendered release has no Service, but might have one with the values that the input lacks.
 	MayDeployMore bool

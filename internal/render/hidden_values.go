@@ -17,6 +17,8 @@ import (
 // so it cannot reach a report, a snapshot or an error, whatever a template does with it.
 type hiddenValue struct{ path, placeholder, digest string }
 
+var portName = regexp.MustCompile(`(^|[._-])ports?\b|Ports?\b`)
+
 var credentialName = regexp.MustCompile(`(?i)passw|secret|token|key|credential|cert|salt|dsn|\bpin\b`)
 
 // mergeValues adds values from a file, ConfigMap or Secret.
@@ -68,9 +70,11 @@ func (in *installation) hide(path string, value any) string {
 
 // hideNumber keeps the type, because templates compare and add numbers. An edit of an inert number, such as a replica count, is ignored.
 func (in *installation) hideNumber(path string, value float64) float64 {
-	placeholder, err := strconv.ParseFloat(source.Placeholder(path), 64)
-	if err != nil {
+	placeholder := 17.0 // valid as a percentage, weight or count, and rare enough to be found in the output
+	if portName.MatchString(path) {
 		placeholder = float64(source.PlaceholderNumber(path))
+	} else if number, err := strconv.ParseFloat(source.Placeholder(path), 64); err == nil {
+		placeholder = number
 	}
 	if key := path[strings.LastIndexByte(path, '.')+1:]; len(effect.SignificantValues(map[string]any{key: value}, false)) > 0 {
 		in.hide(path, value)

@@ -247,6 +247,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 	summary.downloaded, summary.variables = map[result.Ref]bool{}, map[result.Ref]*variables{}
 	summary.unusedValues, summary.awaitsTrials, summary.placeholders = map[string]unusedValues{}, map[string]bool{}, map[string]bool{}
 	r.useDeclaredHosts()
+	recordBuildInputs(steps)
 	summary.deployed = r.deployedIDs(steps)
 	seen := map[string]bool{}
 	isNew := func(values ...any) bool {

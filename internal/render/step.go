@@ -110,17 +110,43 @@ func (s *step) assume(format string, args ...any) {
 
 // fail reports an error. The directories might contain more inputs than the step has read.
 func (s *step) fail(err error, dirs ...source.Path) {
-	r := release.Release{Digest: s.inputDigest(dirs...), BuildInputs: []string{s.object.Source.File}}
+	s.omit(release.Release{Digest: s.inputDigest(dirs...)}, result.Unread, err.Error())
+}
+
+// directories returns those of the files that the step reads, from the repository's root.
+func (s *step) directories() (dirs []string) {
 	for key := range s.claims {
 		at := s.entry.path.At(key)
 		if at.IsFile() {
 			at = at.Dir()
 		}
-		r.BuildInputs = append(r.BuildInputs, at.From(at.Root()))
+		dirs = append(dirs, at.From(at.Root()))
 	}
-	slices.Sort(r.BuildInputs)
-	r.BuildInputs = slices.Compact(r.BuildInputs)
-	s.omit(r, result.Unread, err.Error())
+	return slices.Compact(slices.Sorted(slices.Values(dirs)))
+}
+
+// recordBuildInputs sets Release.BuildInputs. It leaves out a shared base, whose edits another build has deployed.
+func recordBuildInputs(steps []*step) {
+	if !slices.ContainsFunc(steps, (*step).failed) {
+		return
+	}
+	deployed := map[string]bool{}
+	for _, s := range slices.DeleteFunc(slices.Clone(steps), (*step).failed) {
+		for _, dir := range s.directories() {
+			deployed[dir] = true
+		}
+	}
+	for _, s := range steps {
+		for i := range s.releases {
+			switch r := &s.releases[i]; {
+			case r.Gap.Kind != result.Unread || r.Chart != "":
+			case len(s.claims) == 0: // its path does not exist
+				r.BuildInputs = []string{s.object.Source.File}
+			default:
+				r.BuildInputs = slices.DeleteFunc(s.directories(), func(dir string) bool { return deployed[dir] })
+			}
+		}
+	}
 }
 
 func (s *step) failed() bool {

@@ -40,7 +40,7 @@ func (s *step) findValuesFiles() {
 		if !strings.Contains(chart.String(), "istio") { // in Istio's charts, "tag" selects the Istio version
 			values.Merged = effect.SignificantValues(values.Merged, false)
 		}
-		if digest := source.Digest(values.Merged); !s.isNewEnvironment(file.String(), digest) {
+		if digest := source.Digest(values.Merged); !s.isNewEnvironment(file.String()) {
 			text := "This Helm values file changed, but it was not used: chart " + s.entry.name + " was rendered with its default values. " +
 				declareRelease + " If the file does not contain Helm values, skip it with --exclude."
 			s.valuesFiles[file.String()], s.unevaluated = digest, append(s.unevaluated, unevaluatedInput{digest, file.String(), text})
@@ -60,16 +60,17 @@ func (s *step) findValuesFiles() {
 	}
 }
 
-// isNewEnvironment reports a values file that the change adds and that is not a renamed one. Nothing ran with it, so it loses no request.
-func (s *step) isNewEnvironment(name, digest string) bool {
+// isNewEnvironment reports an added values file that neither replaces nor extends another, as values-prod-eu.yaml extends values-prod.yaml.
+// Nothing ran with such a file, so it loses no request.
+func (s *step) isNewEnvironment(name string) bool {
 	if s.Base == nil {
 		return false
 	}
-	before, known := s.Base.unusedValues[s.entry.name]
-	for old, content := range before.files {
-		known = known && old != name && (content != digest || !source.Open(s.Tree, old).IsMissing())
+	before, isNew := s.Base.unusedValues[s.entry.name]
+	for old := range before.files {
+		isNew = isNew && !strings.HasPrefix(name, strings.TrimSuffix(old, path.Ext(old))) && !source.Open(s.Tree, old).IsMissing()
 	}
-	return known
+	return isNew
 }
 
 // isValuesFile compares a file's top-level keys with a chart's defaults. Many other files have a key such as "service",

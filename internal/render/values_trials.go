@@ -2,6 +2,7 @@ package render
 
 import (
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -12,15 +13,10 @@ import (
 // maxValuesTrials limits how often a comparison is repeated with other values files.
 const maxValuesTrials = 10
 
-// ValuesTrial selects values files for the charts that no release refers to. It is indexed by chart. Later files take precedence.
-type ValuesTrial map[string][]string
-
-// Files returns the names of the trial's values files.
-func (t ValuesTrial) Files() (names []string) {
-	for _, chart := range slices.Sorted(maps.Keys(t)) {
-		names = append(names, t[chart]...)
-	}
-	return names
+// ValuesTrial selects values files for the charts that no release refers to.
+type ValuesTrial struct {
+	Files   []string            // of the changed charts
+	byChart map[string][]string // later files take precedence
 }
 
 // unusedValues are the values files of a chart that was rendered with its defaults.
@@ -44,12 +40,31 @@ func ValuesTrials(base, head *Summary) []ValuesTrial {
 	}
 	trials := make([]ValuesTrial, count)
 	for i := range trials {
-		trials[i] = ValuesTrial{}
-		for chart, layerings := range byChart {
-			trials[i][chart] = layerings[i%len(layerings)]
+		trial := &trials[i]
+		trial.byChart = map[string][]string{}
+		for _, chart := range slices.Sorted(maps.Keys(byChart)) {
+			files := byChart[chart][i%len(byChart[chart])]
+			trial.byChart[chart], trial.Files = files, append(trial.Files, files...)
+		}
+		for chart, unused := range head.unusedValues {
+			if byChart[chart] == nil {
+				trial.byChart[chart] = unused.namedLike(trial.Files)
+			}
 		}
 	}
 	return trials
+}
+
+// namedLike returns the files with the same base names as others, which suggests that they are for the same environment.
+func (u unusedValues) namedLike(others []string) (files []string) {
+	for _, other := range others {
+		for _, name := range slices.Sorted(maps.Keys(u.files)) {
+			if path.Base(name) == path.Base(other) && !slices.Contains(files, name) {
+				files = append(files, name)
+			}
+		}
+	}
+	return files
 }
 
 // layerings lists the combinations of files to try. Nothing shows whether the files are alternatives, such as one for each environment,
@@ -61,10 +76,15 @@ func layerings(before, after unusedValues) (out [][]string) {
 		}
 	}
 	kept := slices.DeleteFunc(slices.Sorted(maps.Keys(after.files)), func(name string) bool { return before.files[name] == "" })
-	if before.chart != after.chart {
-		if len(kept) < len(after.files) { // a renamed file cannot be tried in both revisions
-			return nil
+	if len(kept) < len(after.files) && len(kept) < len(before.files) { // a renamed file cannot be tried in both revisions
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(after.files)) {
+		for i := 0; before.files[name] == "" && i < len(kept); i++ { // a new layer
+			add(kept[i], name)
 		}
+	}
+	if before.chart != after.chart {
 		for _, name := range kept {
 			add(name)
 		}
@@ -88,7 +108,7 @@ func (s *Summary) AwaitsValuesTrials(g result.Gap) bool {
 
 // mergeTrialValues reports whether a trial selects the values of the step's chart. It skips the files that this revision lacks.
 func (s *step) mergeTrialValues(in *installation) bool {
-	files := s.ValuesTrial[s.entry.name]
+	files := s.ValuesTrial.byChart[s.entry.name]
 	for _, name := range files {
 		s.mergeValuesFile(in, source.Open(s.Tree, name).ConfinedOnlyInGit(), true)
 	}

@@ -13,7 +13,7 @@ import (
 // Print describes what was found. Installers come first, because without their output the rest is an incomplete picture.
 func (r *Repository) Print(p *textui.Printer) {
 	for _, installer := range r.Installers {
-		headline := installer.Tool + " installs Helm charts, and its values are not applied"
+		headline := installer.Tool + " installs Helm charts with values that mesh-audit does not use"
 		fix := `List the charts under "releases" in ` + settings.FileName + ", or render them and pass the output to -f:"
 		if r.declares(&installer) {
 			headline = installer.Tool + " installs a Helm chart. Its namespace, values files and Boolean values are copied to the settings"
