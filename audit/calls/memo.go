@@ -15,7 +15,7 @@ type memo struct {
 	versionReads int
 }
 
-// maxMemoEntries limits each map of a memo to a few megabytes.
+// maxMemoEntries limits the size of each map of a memo.
 const maxMemoEntries = 1 << 15
 
 func remember[K comparable, V any](results *map[K]V, key K, value V) {

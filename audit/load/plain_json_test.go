@@ -15,14 +15,17 @@ import (
 )
 
 var plainSamples = map[reflect.Type]string{
-	reflect.TypeFor[appsv1.Deployment](): `{"kind": "Deployment", "metadata": {"name": "wéb\n", "labels": {"a": "b", "c": null}, "annotations": {},
-		"creationTimestamp": null, "deletionTimestamp": "2026-01-02T03:04:05Z", "generation": 7}, "spec": {"replicas": -1, "paused": true,
+	reflect.TypeFor[appsv1.Deployment](): `{"kind": "Deployment", "metadata": {"name": "wéb\n", "labels": {"a": "b", "c": null},
+		"annotations": {}, "creationTimestamp": null, "deletionTimestamp": "2026-01-02T03:04:05Z", "generation": 7},
+		"spec": {"replicas": -1, "paused": true,
 		"strategy": {"rollingUpdate": {"maxSurge": "25%", "maxUnavailable": 0}}, "template": {"spec": {"volumes": [{"name": "v", "emptyDir": {}}],
-		"containers": [{"args": [], "env": null, "resources": {"limits": {"cpu": "1", "memory": 1e3}}, "readinessProbe": {"httpGet": {"port": 80}}}]}}}}`,
+		"containers": [{"args": [], "env": null, "resources": {"limits": {"cpu": "1", "memory": 1e3}},
+		"readinessProbe": {"httpGet": {"port": 80}}}]}}}}`,
 	reflect.TypeFor[corev1.Service](): `{"spec": {"ports": [{"port": 80, "targetPort": "http"}, null], "selector": {"\u0061pp": "\ud83d"}}}`,
 	reflect.TypeFor[discoveryv1.EndpointSlice](): `{"addressType": "IPv4", "endpoints": [{"addresses": ["10.0.0.1"], ` +
 		`"conditions": {"ready": false}}]}`,
-	reflect.TypeFor[gatewayv1.HTTPRoute](): `{"spec": {"parentRefs": [{"name": "edge"}], "rules": [{"backendRefs": [{"name": "web", "weight": 1}]}]}}`,
+	reflect.TypeFor[gatewayv1.HTTPRoute](): `{"spec": {"parentRefs": [{"name": "edge"}],
+		"rules": [{"backendRefs": [{"name": "web", "weight": 1}]}]}}`,
 }
 
 // checkPlain compares decodePlain with kjson for every sample type. It returns the number of types that decodePlain accepted.
