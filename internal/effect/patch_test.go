@@ -39,3 +39,22 @@ func TestSignificantPatch(t *testing.T) {
 		}
 	}
 }
+
+// No edit of a pod's labels is inert, whatever else the patch does.
+func FuzzSignificantPatch(f *testing.F) {
+	f.Add("/spec/template/spec/containers/0/env/-", "{name: A}")
+	f.Add("//[/-1", "[{containers: [1]}]")
+	f.Fuzz(func(t *testing.T, pointer, text string) {
+		var value any
+		if yaml.Unmarshal([]byte(text), &value) != nil {
+			return
+		}
+		patch := []any{
+			map[string]any{"op": "add", "path": pointer, "value": value},
+			map[string]any{"op": "remove", "path": "/spec/template/metadata/labels/app"},
+		}
+		if len(effect.SignificantPatch("Deployment", "web", patch)) == 0 {
+			t.Errorf("the patch is inert: %v", patch)
+		}
+	})
+}
