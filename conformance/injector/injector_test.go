@@ -4,14 +4,17 @@ package injector_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 
 	"istio.io/istio/pkg/kube/inject"
+	"k8s.io/apimachinery/pkg/api/resource"
 )
 
 const plugin = "../../bin/kubectl-mesh_audit"
@@ -54,11 +57,23 @@ func TestAnnotations(t *testing.T) {
 		}}})
 	rejected := rejectedPods(t, object{"apiVersion": "v1", "kind": "List", "items": items})
 	for name, c := range cases {
-		if err := inject.AnnotationValidation[c[0]](c[1]); (err != nil) != rejected[name] {
-			t.Errorf("%s: %q: the injector returns %v, but the plugin reports a rejection: %t", c[0], c[1], err, rejected[name])
+		if err := admit(c[0], c[1]); (err != nil) != rejected[name] {
+			t.Errorf("%s: %q: admission returns %v, but the plugin reports a rejection: %t", c[0], c[1], err, rejected[name])
 		}
 	}
 	t.Logf("%d values, of which %d are rejected", len(cases), len(rejected))
+}
+
+// admit applies the injector's validation, and then the API server's rule that a request or limit must not be negative.
+func admit(annotation, value string) error {
+	if err := inject.AnnotationValidation[annotation](value); err != nil {
+		return err
+	}
+	setsResources := strings.Contains(annotation, "/proxyCPU") || strings.Contains(annotation, "/proxyMemory")
+	if quantity, err := resource.ParseQuantity(value); setsResources && err == nil && quantity.Sign() < 0 {
+		return errors.New("must be greater than or equal to 0")
+	}
+	return nil
 }
 
 func rejectedPods(t *testing.T, list any) map[string]bool {
