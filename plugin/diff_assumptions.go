@@ -58,8 +58,7 @@ func (o *diffOptions) runTrial(ctx context.Context, g *global, trial input.Value
 	if err != nil {
 		return nil, false
 	}
-	if !gate.Passes(with, o.gates) {
-		failures = gate.FailsWithValues(trial.Files, with, o.gates)
+	if passes, failures := gate.WithValues(trial.Files, with, o.gates); !passes {
 		return failures, len(failures) > 0
 	}
 	known := len(with.Gaps)

@@ -2,33 +2,29 @@ package input
 
 import (
 	"cmp"
-	"fmt"
 	"path"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/render"
 )
 
 // identityGaps reports the policies with an unresolved variable in a principal that might name a workload whose
 // service account changes. Such a principal matches nothing in the analysis, which would hide the effect.
 func identityGaps(parts []render.Unanalyzed, base, head *snapshot.Snapshot) (gaps []result.Gap) {
-	workloadOf := func(pod *snapshot.Pod) snapshot.Key {
-		kind, name := mesh.OwnerOf(pod)
-		return snapshot.Key{Kind: kind, Namespace: pod.Namespace, Name: name}
-	}
 	identityOf := func(pod *snapshot.Pod) string { return pod.Namespace + "/" + cmp.Or(pod.ServiceAccount, "default") }
 	if !slices.ContainsFunc(parts, func(part render.Unanalyzed) bool { return len(part.Identities) > 0 }) {
 		return nil
 	}
 	before := map[snapshot.Key]string{}
 	for i := range base.Pods {
-		before[workloadOf(&base.Pods[i])] = identityOf(&base.Pods[i])
+		before[inventory.WorkloadOf(&base.Pods[i])] = identityOf(&base.Pods[i])
 	}
 	for i := range head.Pods {
-		workload, is := workloadOf(&head.Pods[i]), identityOf(&head.Pods[i])
+		workload, is := inventory.WorkloadOf(&head.Pods[i]), identityOf(&head.Pods[i])
 		was := cmp.Or(before[workload], is)
 		if was == is {
 			continue
@@ -41,9 +37,9 @@ func identityGaps(parts []render.Unanalyzed, base, head *snapshot.Snapshot) (gap
 		}
 		for _, part := range parts {
 			if slices.ContainsFunc(part.Identities, mayDiffer) {
-				gaps = append(gaps, incomplete(part.Object, fmt.Sprintf(
+				gaps = append(gaps, effect.Unknown(part.Object,
 					"The service account of %s/%s changes, and this policy might refer to the old or the new service account. %s",
-					workload.Namespace, workload.Name, part.Reason)))
+					workload.Namespace, workload.Name, part.Reason))
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/render"
 )
 
@@ -46,20 +47,16 @@ func hiddenChanges(before, after *render.Summary, base, head *snapshot.Snapshot)
 		unanalyzedGaps(before, after, true, base, head), identityGaps(after.Unanalyzed, base, head))
 }
 
-func incomplete(object result.Ref, text string) result.Gap {
-	return result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: text}
-}
-
 // emptyBaseGaps detects paths that no revision contains, such as a directory of generated manifests.
 // Every resource in them would look new in every comparison, so no request could be lost.
 func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
 	const advice = " If the manifests are generated, generate them for both revisions and compare the two directories."
 	for _, name := range c.untracked {
-		gaps = append(gaps, incomplete(result.Ref{}, "Git ignores "+name+", so it has no earlier version to compare with."+advice))
+		gaps = append(gaps, effect.Unknown(result.Ref{}, "Git ignores %s, so it has no earlier version to compare with."+advice, name))
 	}
 	if len(gaps) == 0 && c.On == "" && len(c.baseRead.missing) > 0 && len(c.baseRead.summary().Definitions) == 0 {
-		text := "The input has no workloads or routes in " + c.baseRead.label + ", so there are no requests to check against the change."
-		gaps = append(gaps, incomplete(result.Ref{}, text+advice))
+		const text = "The input has no workloads or routes in %s, so there are no requests to check against the change."
+		gaps = append(gaps, effect.Unknown(result.Ref{}, text+advice, c.baseRead.label))
 	}
 	return gaps
 }
@@ -67,16 +64,12 @@ func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
 func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...*snapshot.Snapshot) (gaps []result.Gap) {
 	reported := map[result.Ref]bool{}
 	report := func(side, other *render.Summary, verb string) {
-		unchanged := map[string]bool{}
-		for _, part := range other.Unanalyzed {
-			unchanged[part.Digest] = true
-		}
-		for _, part := range side.Unanalyzed {
+		for _, part := range effect.Unmatched(side.Unanalyzed, other.Unanalyzed, func(part render.Unanalyzed) string { return part.Digest }) {
 			id := part.Object
 			id.Source = result.Source{}
 			text := cmp.Or(part.Subject, "This input") + " was " + verb + ", but not analyzed. " + part.Reason
 			switch {
-			case unchanged[part.Digest], reported[id], part.OnlyExisting && side == after, part.OnlyNew && side == before:
+			case reported[id], part.OnlyExisting && side == after, part.OnlyNew && side == before:
 			case part.Scope == render.AffectsNothing && side == after:
 				gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: part.Object, Counted: true, Text: part.Reason})
 			case part.Scope == render.NotRequested:
@@ -84,7 +77,7 @@ func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...
 				gaps = append(gaps, result.Gap{Kind: result.Unmodelled, Object: part.Object, Text: text})
 			case slices.ContainsFunc(meshes, func(m *snapshot.Snapshot) bool { return mayAffect(&part, m) }):
 				reported[id] = true
-				gaps = append(gaps, incomplete(part.Object, text))
+				gaps = append(gaps, effect.Unknown(part.Object, "%s", text))
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package change
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -19,11 +18,10 @@ type absentClients struct {
 	networks [2]*dataplane.Network
 	// observedIn has the namespaces of the clients that only the traffic data contains. "" is an unknown namespace.
 	observedIn map[string]bool
-	reasons    map[[2]string]string // by namespace and service account
 }
 
 func newAbsentClients(networks [2]*dataplane.Network, seen *traffic.Seen) *absentClients {
-	a := &absentClients{networks: networks, observedIn: map[string]bool{}, reasons: map[[2]string]string{}}
+	a := &absentClients{networks: networks, observedIn: map[string]bool{}}
 	for _, name := range unknownClients(networks, seen) {
 		a.observedIn[name[:max(strings.IndexByte(name, '/'), 0)]] = true
 	}
@@ -40,15 +38,7 @@ func unknownClients(networks [2]*dataplane.Network, seen *traffic.Seen) (names [
 
 // mayExist requires evidence in both meshes, so that a change can remove a release together with its principal.
 func (a *absentClients) mayExist(namespace, account string) bool {
-	key := [2]string{namespace, account}
-	reason, known := a.reasons[key]
-	if !known {
-		if a.reason(a.networks[reach.Base], namespace, account) != "" {
-			reason = a.reason(a.networks[reach.Head], namespace, account)
-		}
-		a.reasons[key] = reason
-	}
-	return reason != ""
+	return a.reason(a.networks[reach.Base], namespace, account) != "" && a.reason(a.networks[reach.Head], namespace, account) != ""
 }
 
 // reason explains why one mesh may lack a workload that uses a service account. It returns "" if nothing suggests that.
@@ -77,9 +67,9 @@ func (c *classifier) weighUnconfirmedClient(v *verdict) {
 	case c.traffic == nil:
 		v.category = unused
 		namespace, account := reach.ParsePrincipal(v.Client.Sources[reach.Base].Principal)
-		c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
+		c.gaps.Block(result.Ref{},
 			"The change breaks requests from service account %s/%s, which is listed in an AuthorizationPolicy. "+
 				"No pod in the input uses this service account, but %s. To show that the client sends no requests, use --traffic.",
-			namespace, account, c.absent.reasons[[2]string{namespace, account}])})
+			namespace, account, c.absent.reason(c.absent.networks[reach.Head], namespace, account))
 	}
 }

@@ -1,13 +1,13 @@
 package change
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
@@ -19,7 +19,7 @@ type assumedFailures struct {
 	base    *dataplane.Network
 	enabled bool
 	altered []*result.Input // the routes and Gateways that the change removes or alters
-	gaps    gapList
+	gaps    effect.Gaps
 }
 
 // newAssumedFailures returns a check that finds nothing for a cluster export, or for a state between the base and the head.
@@ -38,10 +38,10 @@ func (a *Analysis) newAssumedFailures(head *dataplane.Network) *assumedFailures 
 }
 
 func (f *assumedFailures) report(object result.Ref, subject, reason string) {
-	f.gaps.add(result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
+	f.gaps.Block(object,
 		"The change removes or alters the route for %s, and mesh-audit cannot check the effect. mesh-audit predicts that the route already "+
 			"fails without the change, but the route might work in your cluster. Reason for the predicted failure: %s.",
-		subject, reason)})
+		subject, reason)
 }
 
 // checkRequest examines a gateway request that fails in both meshes.

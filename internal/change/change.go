@@ -176,7 +176,7 @@ func (a *Analysis) compare(ctx context.Context, head *dataplane.Network, e *evid
 	}); err != nil {
 		return nil, nil, err
 	}
-	return found.findings(), slices.Concat(c.gaps.list, assumed.gaps.list, searchGaps(comparison.Gaps)), nil
+	return found.findings(), slices.Concat(c.gaps.List, assumed.gaps.List, searchGaps(comparison.Gaps)), nil
 }
 
 // selection holds the selected workloads and standalone pods, by namespace and name. nil selects all.

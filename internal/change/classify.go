@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
@@ -86,7 +87,7 @@ type classifier struct {
 	ctx      context.Context //nolint:containedctx // lives for one comparison
 	traffic  *traffic.Seen
 	selected selection
-	gaps     gapList
+	gaps     effect.Gaps
 
 	// Sets of clients.
 	selectedClients, systemPods, renamed reach.Set
@@ -273,8 +274,8 @@ func hasCertificate(f *dataplane.Flow) bool {
 func (c *classifier) checkUnmodeled(v *verdict) {
 	i := slices.IndexFunc(v.After.Paths, func(p dataplane.Path) bool { return p.Outcome.Reason == dataplane.NotModeled })
 	if i >= 0 && v.category != broken && v.category != uncertain {
-		c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
+		c.gaps.Block(result.Ref{},
 			"the change affects requests to %s, but their outcome cannot be predicted because it depends on %s, which is not modeled",
-			v.Destination.Name(), v.After.Paths[i].Outcome.Details)})
+			v.Destination.Name(), v.After.Paths[i].Outcome.Details)
 	}
 }

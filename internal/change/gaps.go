@@ -10,26 +10,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
-// gapList collects gaps without duplicates.
-type gapList struct {
-	list []result.Gap
-	seen map[gapKey]bool
-}
-
-type gapKey struct {
-	object result.Ref
-	text   string
-}
-
-func (l *gapList) add(gap result.Gap) {
-	if l.seen == nil {
-		l.seen = map[gapKey]bool{}
-	}
-	if key := (gapKey{gap.Object, gap.Text}); !l.seen[key] {
-		l.seen[key], l.list = true, append(l.list, gap)
-	}
-}
-
 var limitMessages = map[reach.Limit]string{
 	reach.BudgetExhausted: "not all requests to %s were checked: the host's routes and policies have too many combinations of match " +
 		"conditions",

@@ -81,7 +81,7 @@ func (c *classifier) checkRemovedFilters(v *verdict) {
 		if protection := c.authFilter(name); protection != "" && !replaced {
 			v.category, v.lostProtection = cmp.Or(v.category, fixed), protection+" no longer applies"
 		} else {
-			c.gaps.add(result.Gap{Kind: result.Assumed, Text: "some requests no longer pass through Envoy filter " + name +
+			c.gaps.Add(result.Gap{Kind: result.Assumed, Text: "some requests no longer pass through Envoy filter " + name +
 				". The filter is not simulated, and is assumed not to control access"})
 		}
 	}

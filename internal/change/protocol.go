@@ -46,7 +46,7 @@ func (c *classifier) checkProtocol(v *verdict) {
 			Text: fmt.Sprintf("connection closed (the port appears to serve a database or message broker, but now declares protocol %s)", required),
 		}
 	default:
-		c.gaps.add(result.Gap{Kind: result.Assumed, Object: v.After.Worst.Steps[0].Object, Text: fmt.Sprintf(
+		c.gaps.Add(result.Gap{Kind: result.Assumed, Object: v.After.Worst.Steps[0].Object, Text: fmt.Sprintf(
 			"the application on port %d is assumed to support %s, the newly declared protocol. If it does not, "+
 				"all requests to this port will fail", before.Number, required)})
 	}

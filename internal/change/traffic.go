@@ -58,7 +58,7 @@ func (c *classifier) checkClientMetrics(v *verdict) {
 			problem, remedy = "filters or disables access logs", "metrics"
 		}
 		if !by.IsZero() {
-			c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: by, Text: "This Telemetry " + problem +
+			c.gaps.Add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: by, Text: "This Telemetry " + problem +
 				" in namespace " + pod.Namespace + ", so the traffic data cannot show whether the change affects requests from that namespace. " +
 				"Add the clients' " + remedy + " with --traffic."})
 		}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/placeholder"
@@ -78,13 +77,10 @@ func (c *classifier) unknownNewBackend(v *verdict) string {
 }
 
 func assumesSubset(network *dataplane.Network, svc *dataplane.Service, name string) bool {
-	for i := range network.Mesh.Snapshot.DestinationRules {
-		rule := &network.Mesh.Snapshot.DestinationRules[i]
-		if rule.Placeholder() && rule.Namespace == svc.Namespace && rule.Spec.GetHost() == svc.Name {
-			return slices.ContainsFunc(rule.Spec.GetSubsets(), func(s *networking.Subset) bool { return s.GetName() == name })
-		}
-	}
-	return false
+	return slices.ContainsFunc(network.Mesh.Snapshot.DestinationRules, func(rule snapshot.Config[*networking.DestinationRule]) bool {
+		return rule.Placeholder() && rule.Namespace == svc.Namespace && rule.Spec.GetHost() == svc.Name &&
+			slices.ContainsFunc(rule.Spec.GetSubsets(), func(s *networking.Subset) bool { return s.GetName() == name })
+	})
 }
 
 // unknownPorts covers a failure at a Service whose port numbers are placeholders.
@@ -175,18 +171,18 @@ func (c *classifier) movesFromAssumedGateway(v *verdict) string {
 		"Add the previous Gateway with -f, or use --on with a cluster snapshot"
 }
 
-func coversHost(patterns []string, host string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool { return hostname.Within(host, pattern) })
+// routesOf returns the VirtualServices that cover a host.
+func routesOf(view *mesh.View, host string) []*mesh.VirtualService {
+	return slices.DeleteFunc(slices.Clone(view.VirtualServices), func(vs *mesh.VirtualService) bool {
+		return !slices.ContainsFunc(vs.Spec.GetHosts(), func(pattern string) bool { return hostname.Within(host, pattern) })
+	})
 }
 
 // gatewaysOf returns the Gateways that have a route for a host, and whether each is a placeholder.
 func gatewaysOf(m *mesh.Mesh, host string) map[string]bool {
 	found := map[string]bool{}
 	for _, view := range m.Views {
-		for _, vs := range view.VirtualServices {
-			if !coversHost(vs.Spec.GetHosts(), host) {
-				continue
-			}
+		for _, vs := range routesOf(view, host) {
 			for _, gateway := range view.Gateways {
 				if name := gateway.Namespace + "/" + gateway.Name; slices.Contains(vs.Spec.GetGateways(), name) {
 					ref := gateway.Ref()
@@ -214,9 +210,9 @@ func (c *classifier) checkDroppedPath(v *verdict) {
 		c.Networks[reach.Head].Service(svc.Namespace, svc.ObjectName) == nil || !c.losesMatch(v.Request.Host, old, current) {
 		return
 	}
-	c.gaps.add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: svc.Ref, Text: fmt.Sprintf(
+	c.gaps.Block(svc.Ref,
 		"The gateway no longer routes some paths of %s to this Service. They go to the default backend %s, which might not serve them. "+
-			"If that is intended, accept it with --accept REASON.", v.Request.Host, current)})
+			"If that is intended, accept it with --accept REASON.", v.Request.Host, current)
 }
 
 // losesMatch reports whether a match condition of the routes from a host to the old backend leads to neither backend in the head.
@@ -230,10 +226,7 @@ func (c *classifier) losesMatch(host, old, current string) bool {
 // matchesTo returns the match conditions of the routes from a host to a backend.
 func matchesTo(n *dataplane.Network, host, backend string) (matches []*networking.HTTPMatchRequest) {
 	for _, view := range n.Mesh.Views {
-		for _, vs := range view.VirtualServices {
-			if !coversHost(vs.Spec.GetHosts(), host) {
-				continue
-			}
+		for _, vs := range routesOf(view, host) {
 			for _, route := range vs.Spec.GetHttp() {
 				for _, to := range route.GetRoute() {
 					if to.GetDestination().GetHost() == backend {

@@ -15,41 +15,39 @@ import (
 
 // checkAmbient reports each change whose effect on ambient traffic no trace can show.
 func (c *Comparison) checkAmbient() {
-	base, head, networks := c.Base.Mesh, c.Head.Mesh, [2]*dataplane.Network{c.Base, c.Head}
+	base, head := c.Base.Mesh, c.Head.Mesh
 	if !slices.ContainsFunc(slices.Concat(base.Views, head.Views), func(view *mesh.View) bool { return view.Ambient != nil }) {
 		return
 	}
-	c.add(unknownWaypointGaps(c.Diff, base, head), cniPolicyGaps(networks), nodeAgentGaps(base, c.Head))
+	c.checkUnknownWaypoints()
+	c.checkCNIPolicies()
+	c.checkNodeAgents()
 	if base.Snapshot.Whole() {
 		return
 	}
-	workloads := newAmbientCoverage(networks)
+	workloads := newAmbientCoverage([2]*dataplane.Network{c.Base, c.Head})
 	for i := range c.Diff.Inputs {
 		if text := workloads.missingFor(&c.Diff.Inputs[i]); text != "" {
-			c.block(c.Diff.Inputs[i].Ref(), "%s. Add the workloads to the input, or use --on with a cluster snapshot", text)
+			c.gaps.Block(c.Diff.Inputs[i].Ref(), "%s. Add the workloads to the input, or use --on with a cluster snapshot", text)
 		}
 	}
 }
 
-// cniPolicyGaps returns a blocking gap for each unevaluated network policy that may select a workload that enters or leaves
+// checkCNIPolicies reports each unevaluated network policy that may select a workload that enters or leaves
 // ambient mode. The workload's traffic then uses other ports, whether or not the policy changed.
-func cniPolicyGaps(networks [2]*dataplane.Network) (gaps []result.Gap) {
+func (c *Comparison) checkCNIPolicies() {
 	moved := map[string]string{} // an example workload by namespace; "" is for the whole cluster
-	for _, pod := range networks[reach.Head].Pods() {
-		if before := networks[reach.Base].Pod(pod.Source()); before != nil && before.Ambient != pod.Ambient {
+	for _, pod := range c.Head.Pods() {
+		if before := c.Base.Pod(pod.Source()); before != nil && before.Ambient != pod.Ambient {
 			moved[pod.Namespace], moved[""] = workloadName(pod), workloadName(pod)
 		}
 	}
-	for _, gap := range networks[reach.Head].Mesh.Snapshot.Gaps {
+	for _, gap := range c.Head.Mesh.Snapshot.Gaps {
 		if isPolicy, _ := snapshot.CNIPolicyKind(gap.Object.Kind); isPolicy && moved[gap.Object.Namespace] != "" {
-			gaps = append(gaps, result.Gap{
-				Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: gap.Object,
-				Text: "mesh-audit does not evaluate this kind of network policy. The policy may block " + moved[gap.Object.Namespace] +
-					" after the workload's data plane mode changes. Ambient mode uses TCP port 15008 instead of the application's ports",
-			})
+			c.gaps.Block(gap.Object, "mesh-audit does not evaluate this kind of network policy. The policy may block %s after the workload's "+
+				"data plane mode changes. Ambient mode uses TCP port 15008 instead of the application's ports", moved[gap.Object.Namespace])
 		}
 	}
-	return gaps
 }
 
 // ambientCoverage describes which workloads the manifests of either side contain.
@@ -208,21 +206,16 @@ var waypointKinds = []string{
 	"AuthorizationPolicy", "RequestAuthentication", "WasmPlugin", "EnvoyFilter", "NetworkPolicy",
 }
 
-// unknownWaypointGaps returns a blocking gap for each change that can affect a waypoint whose configuration is predicted
-// in neither mesh. No trace shows such a change.
-func unknownWaypointGaps(d *result.Diff, base, head *mesh.Mesh) (gaps []result.Gap) {
-	before, after := unknownWaypoints(base), unknownWaypoints(head)
-	for i := range d.Inputs {
-		ref := d.Inputs[i].Ref()
+// checkUnknownWaypoints reports each change that can affect a waypoint whose configuration is predicted in neither mesh.
+func (c *Comparison) checkUnknownWaypoints() {
+	before, after := unknownWaypoints(c.Base.Mesh), unknownWaypoints(c.Head.Mesh)
+	for i := range c.Diff.Inputs {
+		ref := c.Diff.Inputs[i].Ref()
 		if waypoint := after[ref.Namespace]; waypoint != "" && before[ref.Namespace] != "" && slices.Contains(waypointKinds, ref.Kind) {
-			gaps = append(gaps, result.Gap{
-				Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: ref,
-				Text: "this change can affect requests through waypoint " + waypoint + ", which cannot be analyzed. " +
-					"The input must contain the waypoint's Gateway, and its class must be istio-waypoint",
-			})
+			c.gaps.Block(ref, "this change can affect requests through waypoint %s, which cannot be analyzed. "+
+				"The input must contain the waypoint's Gateway, and its class must be istio-waypoint", waypoint)
 		}
 	}
-	return gaps
 }
 
 // unknownWaypoints returns the name of one such waypoint for each namespace that can configure it.

@@ -5,42 +5,36 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
-// nodeAgentGaps returns a blocking gap for each change that probably stops ztunnel or the CNI plugin. Traces assume that
+// checkNodeAgents reports each change that probably stops ztunnel or the CNI plugin. Traces assume that
 // both run, because another repository can install them.
-func nodeAgentGaps(base *mesh.Mesh, head *dataplane.Network) (gaps []result.Gap) {
-	if !head.Mesh.Snapshot.UsesAmbient() || !slices.ContainsFunc(head.Mesh.Views, func(v *mesh.View) bool { return v.Ambient != nil }) {
-		return nil
-	}
-	block := func(w *snapshot.Workload, text string) {
-		gaps = append(gaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: w.Ref(), Text: text})
+func (c *Comparison) checkNodeAgents() {
+	base, head := c.Base.Mesh, c.Head.Mesh
+	if !head.Snapshot.UsesAmbient() || !slices.ContainsFunc(head.Views, func(v *mesh.View) bool { return v.Ambient != nil }) {
+		return
 	}
 	isCNI := func(w *snapshot.Workload) bool { return w.Name == snapshot.CNIDaemonSet }
-	if removed := findDaemonSet(base, isCNI); removed != nil && findDaemonSet(head.Mesh, isCNI) == nil &&
-		slices.ContainsFunc(head.Pods(), func(p *dataplane.Pod) bool { return p.Ambient }) {
-		block(removed, "istio-cni is removed. Unless it is installed elsewhere, new pods are not added to ambient mode")
+	if removed := findDaemonSet(base, isCNI); removed != nil && findDaemonSet(head, isCNI) == nil &&
+		slices.ContainsFunc(c.Head.Pods(), func(p *dataplane.Pod) bool { return p.Ambient }) {
+		c.gaps.Block(removed.Ref(), "istio-cni is removed. Unless it is installed elsewhere, new pods are not added to ambient mode")
 	}
-	before, after := findDaemonSet(base, dataplane.IsZtunnel), findDaemonSet(head.Mesh, dataplane.IsZtunnel)
-	if before == nil {
-		return gaps
-	}
-	if after == nil {
-		block(before, "ztunnel is removed. Unless it is installed elsewhere, all traffic of the pods in ambient mode fails")
-		return gaps
-	}
-	for _, name := range []string{"XDS_ADDRESS", "CA_ADDRESS"} {
-		was, is := dataplane.ZtunnelSetting(before, name), dataplane.ZtunnelSetting(after, name)
-		if was != "" && is != "" && !matchesIstiod(head.Mesh, is) && (was != is || matchesIstiod(base, was)) {
-			block(after, "ztunnel has "+name+"="+is+", which matches no istiod in the input. "+
-				"If ztunnel cannot connect, all traffic of the pods in ambient mode fails")
-			break
+	switch before, after := findDaemonSet(base, dataplane.IsZtunnel), findDaemonSet(head, dataplane.IsZtunnel); {
+	case before == nil:
+	case after == nil:
+		c.gaps.Block(before.Ref(), "ztunnel is removed. Unless it is installed elsewhere, all traffic of the pods in ambient mode fails")
+	default:
+		for _, name := range []string{"XDS_ADDRESS", "CA_ADDRESS"} {
+			was, is := dataplane.ZtunnelSetting(before, name), dataplane.ZtunnelSetting(after, name)
+			if was != "" && is != "" && !matchesIstiod(head, is) && (was != is || matchesIstiod(base, was)) {
+				c.gaps.Block(after.Ref(), "ztunnel has %s=%s, which matches no istiod in the input. "+
+					"If ztunnel cannot connect, all traffic of the pods in ambient mode fails", name, is)
+				break
+			}
 		}
 	}
-	return gaps
 }
 
 func findDaemonSet(m *mesh.Mesh, matches func(*snapshot.Workload) bool) *snapshot.Workload {

@@ -11,9 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 )
 
 const (
@@ -21,23 +19,22 @@ const (
 	podsElsewhere    = ", but the Service's pods run in clusters that are not in the input. Add those clusters with --remote"
 )
 
-// missingClusterGaps reports the changes that can break requests from or to clusters outside the input.
+// checkMissingClusters reports the changes that can break requests from or to clusters outside the input.
 // Tracing cannot find them, because one end of each request is unknown.
-func missingClusterGaps(baseNetwork, headNetwork *dataplane.Network) []result.Gap {
-	var gaps []result.Gap
-	base, head := baseNetwork.Mesh, headNetwork.Mesh
-	if base.Snapshot.Remotes != nil || len(head.Views) == 0 {
-		return nil
+func (c *Comparison) checkMissingClusters() {
+	base, head := c.Base.Mesh, c.Head.Mesh
+	views := slices.DeleteFunc(slices.Clone(base.Views), func(v *mesh.View) bool { return v.MissingClusters == nil })
+	if base.Snapshot.Remotes != nil || len(head.Views) == 0 || len(views) == 0 {
+		return
 	}
-	for _, before := range base.Views {
-		if before.MissingClusters == nil {
-			continue
-		}
+	for _, before := range views {
 		after := sameView(head, before)
-		gaps = slices.Concat(gaps, eastWestGatewayGaps(before, head), eastWestServiceGaps(before, after),
-			networkAccessGaps(before, after), remotePodGaps(before, after))
+		c.checkEastWestGateways(before, head)
+		c.checkEastWestServices(before, after)
+		c.checkNetworkAccess(before, after)
+		c.checkRemotePods(before, after)
 	}
-	return append(gaps, gatewayAccessGaps(baseNetwork, headNetwork)...)
+	c.checkGatewayAccess(views[0], sameView(head, views[0]))
 }
 
 // sameView returns the view of a mesh that corresponds to a view of another version of the mesh, or the first view.
@@ -47,22 +44,21 @@ func sameView(m *mesh.Mesh, other *mesh.View) *mesh.View {
 	}), 0)]
 }
 
-// eastWestGatewayGaps reports edited and removed east-west Gateways. A view also has the listeners of Gateway API Gateways.
-func eastWestGatewayGaps(before *mesh.View, head *mesh.Mesh) (gaps []result.Gap) {
+// checkEastWestGateways reports edited and removed east-west Gateways. A view also has the listeners of Gateway API Gateways.
+func (c *Comparison) checkEastWestGateways(before *mesh.View, head *mesh.Mesh) {
 	for _, old := range before.Gateways {
 		same := func(g *snapshot.Config[*networking.Gateway]) bool {
 			return g.Key() == old.Key() && proto.Equal(g.Spec, old.Spec)
 		}
 		keeps := func(v *mesh.View) bool { return slices.ContainsFunc(v.Gateways, same) }
 		if mesh.IsEastWest(old.Spec) && !slices.ContainsFunc(head.Views, keeps) {
-			gaps = append(gaps, unknownEffect(old.Ref(), "the change modifies this east-west Gateway resource"+clientsElsewhere))
+			c.gaps.Block(old.Ref(), "the change modifies this east-west Gateway resource"+clientsElsewhere)
 		}
 	}
-	return gaps
 }
 
-// eastWestServiceGaps reports the east-west gateway Services that lose a port, their pods, their address or their network.
-func eastWestServiceGaps(before, after *mesh.View) (gaps []result.Gap) {
+// checkEastWestServices reports the east-west gateway Services that lose a port, their pods, their address or their network.
+func (c *Comparison) checkEastWestServices(before, after *mesh.View) {
 	for _, old := range before.Services {
 		if !before.IsEastWestService(old) {
 			continue
@@ -78,14 +74,13 @@ func eastWestServiceGaps(before, after *mesh.View) (gaps []result.Gap) {
 			})
 		}
 		if !kept {
-			gaps = append(gaps, unknownEffect(old.Ref, "the change modifies or removes this east-west gateway"+clientsElsewhere))
+			c.gaps.Block(old.Ref, "the change modifies or removes this east-west gateway"+clientsElsewhere)
 		}
 	}
-	return gaps
 }
 
-// remotePodGaps reports the changes to how proxies select, or connect to, the pods of a Service that has none in this cluster.
-func remotePodGaps(before, after *mesh.View) (gaps []result.Gap) {
+// checkRemotePods reports the changes to how proxies select, or connect to, the pods of a Service that has none in this cluster.
+func (c *Comparison) checkRemotePods(before, after *mesh.View) {
 	for _, old := range before.Services {
 		now := sameService(after, old)
 		if now == nil || len(old.Selector) == 0 || hasEndpoints(after, now) || !before.MayRunElsewhere(old) {
@@ -93,21 +88,20 @@ func remotePodGaps(before, after *mesh.View) (gaps []result.Gap) {
 		}
 		for _, port := range old.Ports {
 			if renamed := now.Port(port.Number); renamed != nil && renamed.Name != port.Name { // MC-6
-				gaps = append(gaps, unknownEffect(now.Ref, "port %d of this Service is renamed. "+
-					"The new name must match the port name in the other clusters"+podsElsewhere, port.Number))
+				c.gaps.Block(now.Ref, "port %d of this Service is renamed. "+
+					"The new name must match the port name in the other clusters"+podsElsewhere, port.Number)
 			}
 		}
 		was, is := clientSettings(before, old.Host), clientSettings(after, old.Host)
 		if !maps.Equal(was.tls, is.tls) {
-			gaps = append(gaps, unknownEffect(now.Ref, "a DestinationRule changes the TLS mode for this Service"+podsElsewhere))
+			c.gaps.Block(now.Ref, "a DestinationRule changes the TLS mode for this Service"+podsElsewhere)
 		}
 		for _, name := range slices.Sorted(maps.Keys(was.subsets)) {
 			if labels, kept := is.subsets[name]; kept && !maps.Equal(labels, was.subsets[name]) {
-				gaps = append(gaps, unknownEffect(now.Ref, "a DestinationRule changes the labels of this Service's subset %s"+podsElsewhere, name))
+				c.gaps.Block(now.Ref, "a DestinationRule changes the labels of this Service's subset %s"+podsElsewhere, name)
 			}
 		}
 	}
-	return gaps
 }
 
 // destinationSettings are the parts of a host's DestinationRules whose effect depends on the destination pods.

@@ -23,16 +23,11 @@ var accessLosses = map[dataplane.Access]string{
 	dataplane.AccessUncertain: "a NetworkPolicy may block requests through the east-west gateway to %s",
 }
 
-// gatewayAccessGaps reports the local pods that clusters outside the input can no longer reach through an east-west gateway
+// checkGatewayAccess reports the local pods that clusters outside the input can no longer reach through an east-west gateway
 // (NET-10, NET-11). There is one gap for each reason.
-func gatewayAccessGaps(base, head *dataplane.Network) (gaps []result.Gap) {
-	i := slices.IndexFunc(base.Mesh.Views, func(v *mesh.View) bool { return v.MissingClusters != nil })
-	if i < 0 {
-		return nil
-	}
-	before, after := base.Mesh.Views[i], sameView(head.Mesh, base.Mesh.Views[i])
-	now, lost := head.EastWestAccess(head.Pods()), map[dataplane.Access]map[string]result.Ref{}
-	for backend, was := range base.EastWestAccess(base.Pods()) {
+func (c *Comparison) checkGatewayAccess(before, after *mesh.View) {
+	now, lost := c.Head.EastWestAccess(c.Head.Pods()), map[dataplane.Access]map[string]result.Ref{}
+	for backend, was := range c.Base.EastWestAccess(c.Base.Pods()) {
 		is := now[backend]
 		// If the pods themselves are removed, the other clusters stop sending requests to this gateway.
 		if is >= was || is == dataplane.AccessNoEndpoints && !hasReadyPods(after, backend) {
@@ -52,9 +47,8 @@ func gatewayAccessGaps(base, head *dataplane.Network) (gaps []result.Gap) {
 		if len(hosts) > 1 {
 			services = fmt.Sprintf("%d Services, including this one", len(hosts))
 		}
-		gaps = append(gaps, unknownEffect(lost[level][hosts[0]], accessLosses[level]+clientsElsewhere, services))
+		c.gaps.Block(lost[level][hosts[0]], accessLosses[level]+clientsElsewhere, services)
 	}
-	return gaps
 }
 
 func hasReadyPods(view *mesh.View, backend dataplane.Backend) bool {
@@ -66,28 +60,27 @@ func hasReadyPods(view *mesh.View, backend dataplane.Backend) bool {
 	})
 }
 
-// networkAccessGaps reports the changes to how local clients reach other networks.
-func networkAccessGaps(before, after *mesh.View) (gaps []result.Gap) {
+// checkNetworkAccess reports the changes to how local clients reach other networks.
+func (c *Comparison) checkNetworkAccess(before, after *mesh.View) {
 	const elsewhere = ", which affects requests to clusters that are not in the input. Add those clusters with --remote"
 	networks := before.Networks.GetNetworks()
 	for _, name := range slices.Sorted(maps.Keys(networks)) {
 		if !proto.Equal(networks[name], after.Networks.GetNetworks()[name]) {
-			gaps = append(gaps, unknownEffect(result.Ref{}, "network %s changes in meshNetworks"+elsewhere, name))
+			c.gaps.Block(result.Ref{}, "network %s changes in meshNetworks"+elsewhere, name)
 		}
 	}
 	if before.Config.GetEnableAutoMtls().GetValue() && !after.Config.GetEnableAutoMtls().GetValue() {
-		gaps = append(gaps, unknownEffect(after.SettingSource(after.Home.Snapshot, "enableAutoMtls"), "enableAutoMtls is turned off"+elsewhere))
+		c.gaps.Block(after.SettingSource(after.Home.Snapshot, "enableAutoMtls"), "enableAutoMtls is turned off"+elsewhere)
 	}
 	was, is := networkViews(before), networkViews(after)
 	for _, name := range slices.Sorted(maps.Keys(is)) {
 		old, existed := was[name]
 		hidden := func(network string) bool { return !slices.Contains(is[name], network) }
 		if existed && len(is[name]) > 0 && (len(old) == 0 || slices.ContainsFunc(old, hidden)) {
-			gaps = append(gaps, unknownEffect(result.Ref{}, "ISTIO_META_REQUESTED_NETWORK_VIEW now limits %s to endpoints in network %s"+elsewhere,
-				name, strings.Join(is[name], ", ")))
+			c.gaps.Block(result.Ref{}, "ISTIO_META_REQUESTED_NETWORK_VIEW now limits %s to endpoints in network %s"+elsewhere,
+				name, strings.Join(is[name], ", "))
 		}
 	}
-	return gaps
 }
 
 // networkViews returns the networks that each client workload can see. An empty list means all networks.
@@ -102,24 +95,23 @@ func networkViews(view *mesh.View) map[string][]string {
 	return views
 }
 
-// fixedAddressGaps reports the addresses in meshNetworks and remotePilotAddress that may no longer lead to a gateway.
+// checkFixedAddresses reports the addresses in meshNetworks and remotePilotAddress that may no longer lead to a gateway.
 // Proxies connect to exactly those addresses, but a load balancer or DNS name outside the input can provide them.
-func fixedAddressGaps(base, head *mesh.Mesh) []result.Gap {
-	var gaps []result.Gap
+func (c *Comparison) checkFixedAddresses() {
+	base, head := c.Base.Mesh, c.Head.Mesh
 	was, is := fixedAddresses(base), fixedAddresses(head)
 	for _, address := range slices.Sorted(maps.Keys(is)) {
 		old, now := serviceWithAddress(base, address), serviceWithAddress(head, address)
 		switch use := is[address]; {
 		case old != nil && (now == nil || !declaresAddress(now.Spec, address)) && changesAddresses(old, head.Snapshot):
-			gaps = append(gaps, unknownEffect(old.Ref(), "this Service no longer has the address %s, but %s still refers to that address. "+
-				"Connections to it fail unless another load balancer takes it over", address, use.setting))
+			c.gaps.Block(old.Ref(), "this Service no longer has the address %s, but %s still refers to that address. "+
+				"Connections to it fail unless another load balancer takes it over", address, use.setting)
 		case now == nil && was[address] == fixedAddress{} && use.network != "" && head.Multicluster() &&
 			slices.Contains(slices.Collect(maps.Values(was)), use):
-			gaps = append(gaps, unknownEffect(result.Ref{}, "meshNetworks now lists %s as a gateway address of network %s, "+
-				"but no Service in the input has that address. Check that the address belongs to the east-west gateway", address, use.network))
+			c.gaps.Block(result.Ref{}, "meshNetworks now lists %s as a gateway address of network %s, "+
+				"but no Service in the input has that address. Check that the address belongs to the east-west gateway", address, use.network)
 		}
 	}
-	return gaps
 }
 
 // fixedAddress is the setting that contains an address. The network is empty unless that setting is meshNetworks.

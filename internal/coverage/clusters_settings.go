@@ -12,19 +12,18 @@ import (
 
 const controlPlaneClusters = "topology.istio.io/controlPlaneClusters"
 
-// membershipGaps reports changes to the settings that join a cluster to the mesh. Their effect depends on remote secrets,
+// checkMembership reports changes to the settings that join a cluster to the mesh. Their effect depends on remote secrets,
 // on the connection to istiod or on pod restarts, none of which is modeled.
-func membershipGaps(base, head *mesh.Mesh) (gaps []result.Gap) {
+func (c *Comparison) checkMembership() {
+	base, head := c.Base.Mesh, c.Head.Mesh
 	for _, after := range head.Clusters {
-		i := slices.IndexFunc(base.Clusters, func(c *mesh.Cluster) bool { return c.RemoteName() == after.RemoteName() })
+		i := slices.IndexFunc(base.Clusters, func(old *mesh.Cluster) bool { return old.RemoteName() == after.RemoteName() })
 		if i < 0 || len(base.Views) == 0 || len(head.Views) == 0 {
 			continue
 		}
 		before := base.Clusters[i]
 		was, is := before.Snapshot.Membership(), after.Snapshot.Membership()
-		report := func(format string, args ...any) {
-			gaps = append(gaps, unknownEffect(cmp.Or(is.Object, was.Object), format, args...))
-		}
+		report := func(format string, args ...any) { c.gaps.Block(cmp.Or(is.Object, was.Object), format, args...) }
 		hasPeers := head.Multicluster() || base.Views[0].MissingClusters != nil
 		renamed := was.ClusterID != "" && was.ClusterID != is.ClusterID && (is.ClusterID != "" || is.Role == snapshot.RoleRemote)
 		if hasPeers && renamed && (after.RemoteName() == "" || is.ClusterID != after.Name) {
@@ -44,14 +43,14 @@ func membershipGaps(base, head *mesh.Mesh) (gaps []result.Gap) {
 			report("the certificate authority (global.caAddress) changes. Requests between clusters fail unless all clusters " +
 				"share a root certificate, which mesh-audit cannot check")
 		}
-		gaps = append(gaps, removedSecretGaps(before.Snapshot, after.Snapshot)...)
-		servesRemotes := !head.Multicluster() || slices.ContainsFunc(head.Clusters, func(c *mesh.Cluster) bool { return !c.Primary })
+		c.checkRemoteSecrets(before.Snapshot, after.Snapshot)
+		servesRemotes := !head.Multicluster() || slices.ContainsFunc(head.Clusters, func(other *mesh.Cluster) bool { return !other.Primary })
 		if was.Role == snapshot.RoleExternal && is.Role != snapshot.RoleExternal && after.Primary && servesRemotes {
 			report("externalIstiod is turned off, so istiod stops managing the webhooks and root certificates of remote clusters")
 		}
 		if ns := managedNamespace(base, before); ns != nil && !after.Primary && managedNamespace(head, after) == nil {
-			gaps = append(gaps, unknownEffect(ns.Ref(), "annotation %s no longer names the primary cluster, "+
-				"so the primary cluster's istiod stops managing this cluster's webhooks and root certificates", controlPlaneClusters))
+			c.gaps.Block(ns.Ref(), "annotation %s no longer names the primary cluster, "+
+				"so the primary cluster's istiod stops managing this cluster's webhooks and root certificates", controlPlaneClusters)
 		}
 		if p := proxyInOldNetwork(head, after, was.Networks, is.Networks); p != nil {
 			report("the change moves pods to a different network when they restart. The effect is unknown, because mesh-audit does not simulate "+
@@ -61,37 +60,34 @@ func membershipGaps(base, head *mesh.Mesh) (gaps []result.Gap) {
 				"Add those clusters with --remote")
 		}
 	}
-	return gaps
 }
 
-// removedSecretGaps reports the remote secrets that a change removes from a cluster's manifests.
-func removedSecretGaps(before, after *snapshot.Snapshot) (gaps []result.Gap) {
+// checkRemoteSecrets reports the remote secrets that a change removes from a cluster's manifests.
+func (c *Comparison) checkRemoteSecrets(before, after *snapshot.Snapshot) {
 	kept := after.RemoteSecrets()
 	for _, old := range before.RemoteSecrets() {
 		same := func(r result.Ref) bool { return r.Namespace == old.Namespace && r.Name == old.Name }
 		if !slices.ContainsFunc(kept, same) && !after.Running() { // Secrets are not read from a running cluster
-			gaps = append(gaps, unknownEffect(old, "this remote secret is removed or loses its istio/multiCluster label. "+
-				"Unless another Secret replaces it, istiod stops discovering the Services and endpoints of that cluster"))
+			c.gaps.Block(old, "this remote secret is removed or loses its istio/multiCluster label. "+
+				"Unless another Secret replaces it, istiod stops discovering the Services and endpoints of that cluster")
 		}
 	}
-	return gaps
 }
 
-// mergedNetworkGaps reports the clusters whose proxies used east-west gateways to reach each other, and now connect directly.
-func mergedNetworkGaps(base, head *mesh.Mesh) (gaps []result.Gap) {
-	before, after := clusterNetworks(base), clusterNetworks(head)
-	for i, a := range head.Clusters {
-		for _, b := range head.Clusters[i+1:] {
+// checkMergedNetworks reports the clusters whose proxies used east-west gateways to reach each other, and now connect directly.
+func (c *Comparison) checkMergedNetworks() {
+	before, after, clusters := clusterNetworks(c.Base.Mesh), clusterNetworks(c.Head.Mesh), c.Head.Mesh.Clusters
+	for i, a := range clusters {
+		for _, b := range clusters[i+1:] {
 			wasA, wasB := before[a.RemoteName()], before[b.RemoteName()]
 			isA, hasA := after[a.RemoteName()]
 			isB, hasB := after[b.RemoteName()]
 			if wasA != "" && wasB != "" && wasA != wasB && hasA && hasB && (isA == isB || isA == "" || isB == "") {
-				gaps = append(gaps, unknownEffect(result.Ref{}, "clusters %s and %s are no longer in different networks, so requests between "+
-					"them fail unless their pods can connect directly", a.Name, b.Name))
+				c.gaps.Block(result.Ref{}, "clusters %s and %s are no longer in different networks, so requests between "+
+					"them fail unless their pods can connect directly", a.Name, b.Name)
 			}
 		}
 	}
-	return gaps
 }
 
 // clusterNetworks returns the network of each cluster's first sidecar, by Cluster.RemoteName.

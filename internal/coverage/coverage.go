@@ -4,10 +4,10 @@ package coverage
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/inventory"
 )
 
@@ -17,6 +17,8 @@ type Comparison struct {
 	Base, Head *dataplane.Network
 	// Selects reports whether the comparison includes a pod.
 	Selects func(*dataplane.Pod) bool
+
+	gaps effect.Gaps
 }
 
 // rules find the edits whose effect no trace can show. A rule cannot approve an edit: only a row of package effect does.
@@ -24,7 +26,12 @@ var rules = []func(*Comparison){
 	(*Comparison).checkFields,
 	(*Comparison).checkServicesWithoutPods,
 	(*Comparison).checkDNSProxy,
-	(*Comparison).checkClusters,
+	(*Comparison).checkUnknownPrimary,
+	(*Comparison).checkAmbientClusters,
+	(*Comparison).checkMembership,
+	(*Comparison).checkMergedNetworks,
+	(*Comparison).checkFixedAddresses,
+	(*Comparison).checkMissingClusters,
 	(*Comparison).checkAmbient,
 	(*Comparison).checkHiddenProviders,
 	(*Comparison).checkUnverifiable,
@@ -36,33 +43,12 @@ func Account(c *Comparison) {
 	for _, rule := range rules {
 		rule(c)
 	}
-}
-
-// add records gaps, without duplicates.
-func (c *Comparison) add(groups ...[]result.Gap) {
-	type identity struct {
-		object result.Ref
-		text   string
-	}
-	seen := map[identity]bool{}
-	for _, gap := range slices.Concat(groups...) {
-		if id := (identity{gap.Object, gap.Text}); !seen[id] {
-			seen[id], c.Diff.Gaps = true, append(c.Diff.Gaps, gap)
-		}
-	}
-}
-
-func (c *Comparison) block(object result.Ref, format string, args ...any) {
-	c.Diff.Gaps = append(c.Diff.Gaps, unknownEffect(object, format, args...))
-}
-
-func unknownEffect(object result.Ref, format string, args ...any) result.Gap {
-	return result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(format, args...)}
+	c.Diff.Gaps = append(c.Diff.Gaps, c.gaps.List...)
 }
 
 // warn reports an edit that can cause an outage, although no input could complete its analysis.
 func (c *Comparison) warn(object result.Ref, text string) {
-	c.Diff.Gaps = append(c.Diff.Gaps, result.Gap{Kind: result.Assumed, Object: object, Text: text})
+	c.gaps.Add(result.Gap{Kind: result.Assumed, Object: object, Text: text})
 	if !object.IsZero() {
 		text = fmt.Sprintf("%s %s/%s: %s", object.Kind, object.Namespace, object.Name, text)
 	}

@@ -18,7 +18,7 @@ func (c *Comparison) checkDNSProxy() {
 		}
 		for _, svc := range after.Proxy().View.Services {
 			if svc.Entry != nil && (len(svc.Entry.Spec.GetEndpoints()) > 0 || svc.Entry.Spec.GetWorkloadSelector() != nil) {
-				c.block(svc.Ref, "DNS proxying is turned off for %s, so %s is reachable by name only if the cluster's DNS can resolve it",
+				c.gaps.Block(svc.Ref, "DNS proxying is turned off for %s, so %s is reachable by name only if the cluster's DNS can resolve it",
 					workloadName(pod), svc.Host)
 			}
 		}

@@ -36,7 +36,7 @@ func (c *Comparison) checkFields() {
 func (c *Comparison) checkTemplate(before, after *snapshot.Workload) {
 	if before.Untraced == nil || after.Untraced == nil {
 		if len(before.Untraced)+len(after.Untraced) > 0 {
-			c.Diff.Gaps = append(c.Diff.Gaps, result.Gap{Kind: result.Assumed, Object: after.Ref(),
+			c.gaps.Add(result.Gap{Kind: result.Assumed, Object: after.Ref(),
 				Text: "The snapshot predates the check of pod fields such as hostAliases, so they are assumed to be unchanged. Take a new snapshot."})
 		}
 		return
@@ -69,7 +69,7 @@ func (c *Comparison) takesPartInMesh(w *snapshot.Workload) bool {
 func (c *Comparison) checkField(object result.Ref, path, displayed string) {
 	switch row := effect.Of(path); row.Status {
 	case effect.NotAnalyzed:
-		c.block(object, "%s changed, and mesh-audit does not analyze this field. %s", displayed,
+		c.gaps.Block(object, "%s changed, and mesh-audit does not analyze this field. %s", displayed,
 			strings.TrimSpace(row.Advice+" Check the change, and then accept it with --accept REASON."))
 	case effect.Unverifiable:
 		c.warn(object, displayed+" changed. "+row.Advice)
@@ -108,7 +108,7 @@ func (c *Comparison) checkServicesWithoutPods() {
 			continue
 		}
 		if pods := head.Inventory().Workloads(ref.Namespace); pods.Presence == inventory.Unknown {
-			c.block(in.Ref(), "The change removes this Service or edits its selector or ports, so requests might no longer reach its pods. "+
+			c.gaps.Block(in.Ref(), "The change removes this Service or edits its selector or ports, so requests might no longer reach its pods. "+
 				"The workload of those pods is not in the input, and %s.", pods.Reason)
 		}
 	}

@@ -27,7 +27,6 @@ func (c *Comparison) checkHiddenProviders() {
 		}
 		return scopers[p.View].For(p)
 	}
-	var gaps []result.Gap
 	for _, pod := range c.Head.Pods() {
 		name := result.InCluster(workloadName(pod), pod.Cluster)
 		previous := before[name]
@@ -41,12 +40,11 @@ func (c *Comparison) checkHiddenProviders() {
 		}
 		if s := scopeOf(pod.Proxy()); s.Sidecar != nil && stopsImporting(scopeOf(previous), s) {
 			by := uses[0].By
-			gaps = append(gaps, unknownEffect(s.Sidecar.Ref(),
+			c.gaps.Block(s.Sidecar.Ref(),
 				"This Sidecar no longer imports some services, and extension provider %s (used by %s %s/%s) might need one of them. To check this, "+
-					"supply the mesh configuration with --mesh-config.", uses[0].Name, by.Kind, by.Namespace, by.Name))
+					"supply the mesh configuration with --mesh-config.", uses[0].Name, by.Kind, by.Namespace, by.Name)
 		}
 	}
-	c.add(gaps)
 }
 
 // stopsImporting reports whether a scope loses a service that is still in the mesh.

@@ -30,7 +30,7 @@ func (c *Comparison) checkSourceRanges() {
 		case narrowed:
 			text += "The load balancer drops connections from other addresses. Check that the ranges include every client."
 			if slices.ContainsFunc(head.In(ref.Cluster).Backends(after), (*dataplane.Pod).IsGateway) {
-				c.block(ref, "%s", text)
+				c.gaps.Block(ref, "%s", text)
 				continue
 			}
 		case !coversRanges(was, is):

@@ -1,5 +1,6 @@
 // Package effect classifies the fields of pods, Services and Helm values by their effect on traffic.
 // A field without a row is not analyzed, so an edit to it cannot pass a check of requests.
+// The package also builds the gaps that report such edits.
 package effect
 
 import (
@@ -44,17 +45,13 @@ func Of(path string) Row {
 
 // rowKey removes the subscripts of a path. Init containers have the rows of containers.
 func rowKey(path string) string {
-	if !strings.Contains(path, "[") {
-		return strings.Replace(path, "pod.initContainers", "pod.containers", 1)
-	}
-	var key strings.Builder
-	key.Grow(len(path))
+	key := ""
 	for rest := path; rest != ""; {
 		name, after, _ := strings.Cut(rest, "[")
-		key.WriteString(name)
+		key += name
 		_, rest, _ = strings.Cut(after, "]")
 	}
-	return strings.Replace(key.String(), "pod.initContainers", "pod.containers", 1)
+	return strings.Replace(key, "pod.initContainers", "pod.containers", 1)
 }
 
 // Untraced returns the NotAnalyzed and Unverifiable fields that a pod spec sets, as JSON by path. It is never nil.

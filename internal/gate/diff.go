@@ -23,8 +23,7 @@ func decideDiff(d *result.Diff, conditions []Condition) result.GateResult {
 		d.Warnings = append(d.Warnings, result.Warning{Text: invalidBaseAdvice})
 	}
 	if len(conditions) == 0 {
-		d.Result = decide(differs(d) && !unread, unread || d.NotJudged != "" || firstBlocking(d.Gaps, true) != nil)
-		return d.Result
+		return decide(differs(d) && !unread, unread || d.NotJudged != "" || firstBlocking(d.Gaps, true) != nil)
 	}
 	proven := d.Proven()
 	var failed, incomplete bool
@@ -48,8 +47,8 @@ func decideDiff(d *result.Diff, conditions []Condition) result.GateResult {
 		failed, incomplete = failed || outcome.Result == result.GateFailed, incomplete || outcome.Result == result.GateIncomplete
 		d.Gates = append(d.Gates, outcome)
 	}
-	d.Gaps, d.Result = append(d.Gaps, newGaps...), decide(failed, incomplete)
-	return d.Result
+	d.Gaps = append(d.Gaps, newGaps...)
+	return decide(failed, incomplete)
 }
 
 // subjectOf returns the prefix that names the resource or file of a gap, if it has one.

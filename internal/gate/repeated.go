@@ -8,25 +8,29 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
-// evaluate returns a copy of the report with the outcomes of the conditions.
-func evaluate(d *result.Diff, conditions []Condition) *result.Diff {
+// evaluate returns the result of Diff and the reason of the first condition that fails, if any. It does not modify the report.
+func evaluate(d *result.Diff, conditions []Condition) (passes bool, failure string) {
 	out := *d
 	out.Gaps, out.Warnings, out.Gates = slices.Clone(d.Gaps), nil, nil
-	Diff(&out, conditions)
-	return &out
+	passes = Diff(&out, conditions) == result.GatePassed
+	if i := slices.IndexFunc(out.Gates, func(g result.Gate) bool { return g.Result == result.GateFailed }); i >= 0 {
+		failure = out.Gates[i].Reason
+	}
+	return passes, failure
 }
 
 // Passes reports whether Diff would pass. It does not modify the report.
 func Passes(d *result.Diff, conditions []Condition) bool {
-	return evaluate(d, conditions).Result == result.GatePassed
+	passes, _ := evaluate(d, conditions)
+	return passes
 }
 
 // OutsideNamespace returns a blocking gap for a report on one namespace, unless the comparison of all proxies passes too.
 func OutsideNamespace(unfiltered *result.Diff, conditions []Condition, namespace string) []result.Gap {
-	if Passes(unfiltered, conditions) {
+	passes, reason := evaluate(unfiltered, conditions)
+	if passes {
 		return nil
 	}
-	reason := failure(unfiltered, conditions)
 	if reason != "" {
 		reason = " (" + reason + ")"
 	}
@@ -35,25 +39,17 @@ func OutsideNamespace(unfiltered *result.Diff, conditions []Condition, namespace
 		namespace, reason)}}
 }
 
-// failure returns the reason of the first condition that fails, or "". It does not modify the report.
-func failure(d *result.Diff, conditions []Condition) string {
-	for _, outcome := range evaluate(d, conditions).Gates {
-		if outcome.Result == result.GateFailed {
-			return outcome.Reason
-		}
-	}
-	return ""
-}
-
 // HiddenBy returns a blocking gap for a passing report, if the comparison fails without some paths that might not be deployed.
 func HiddenBy(paths []string, without *result.Diff, conditions []Condition) []result.Gap {
-	return failsIf(paths[0], failure(without, conditions), "Nothing in the input shows that %s is deployed. Without it, %s. "+
+	_, reason := evaluate(without, conditions)
+	return failsIf(paths[0], reason, "Nothing in the input shows that %s is deployed. Without it, %s. "+
 		"If it is deployed, name it with -f. Otherwise, skip it with --exclude.", strings.Join(paths, " or "))
 }
 
-// FailsWithValues returns a blocking gap if the comparison fails with Helm values files that might be deployed.
-func FailsWithValues(files []string, trial *result.Diff, conditions []Condition) []result.Gap {
-	return failsIf(files[len(files)-1], failure(trial, conditions),
+// WithValues evaluates a comparison with Helm values files that might be deployed. It returns a blocking gap if a condition fails.
+func WithValues(files []string, trial *result.Diff, conditions []Condition) (passes bool, failures []result.Gap) {
+	passes, reason := evaluate(trial, conditions)
+	return passes, failsIf(files[len(files)-1], reason,
 		"With the Helm values in %s, %s. Nothing in the input shows which values are deployed. "+
 			"To see the result for these values, use --values, or add the chart to the \"releases\" list in .mesh-audit.yaml.",
 		strings.Join(files, " and "))

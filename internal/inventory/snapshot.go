@@ -15,6 +15,12 @@ func KeyOf(ref result.Ref) snapshot.Key {
 	return snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}
 }
 
+// WorkloadOf returns the key of a pod's workload.
+func WorkloadOf(pod *snapshot.Pod) snapshot.Key {
+	kind, name := mesh.OwnerOf(pod)
+	return snapshot.Key{Kind: kind, Namespace: pod.Namespace, Name: name}
+}
+
 // Of returns the inventory of a mesh: all its clusters together.
 func Of(m *mesh.Mesh) *Inventory {
 	running := m.Snapshot.Running()

@@ -12,26 +12,22 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/release"
 )
 
-// unknownEffect reports a change that keeps a gate on requests from passing.
-func unknownEffect(object result.Ref, format string, args ...any) result.Gap {
-	return result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(format, args...)}
-}
-
 // changedReleases returns the unrendered releases that only one revision has, those of head first.
 // An edited release appears twice.
 func changedReleases(base, head []release.Release) []release.Release {
-	only := func(in, other []release.Release) []release.Release {
-		return slices.DeleteFunc(slices.Clone(in), func(r release.Release) bool { return r.Rendered || containsRelease(other, &r) })
-	}
-	return append(only(head, base), only(base, head)...)
+	changed := append(effect.Unmatched(head, base, versionOf), effect.Unmatched(base, head, versionOf)...)
+	return slices.DeleteFunc(changed, func(r release.Release) bool { return r.Rendered })
 }
 
+func versionOf(r release.Release) [2]string { return [2]string{r.Namespace, r.Digest} }
+
 func containsRelease(list []release.Release, r *release.Release) bool {
-	return slices.ContainsFunc(list, func(other release.Release) bool { return other.Digest == r.Digest && other.Namespace == r.Namespace })
+	return slices.ContainsFunc(list, func(other release.Release) bool { return versionOf(other) == versionOf(*r) })
 }
 
 // noun describes the kind of a release. Remote Kustomize resources and paths in other repositories have no chart.
@@ -89,13 +85,13 @@ func releaseGaps(base, head *load.Result, dependsOn dependency) []result.Gap {
 		gap := &gaps[position[id]]
 		switch reason := dependsOn(r); {
 		case r.ControlPlane:
-			*gap = unknownEffect(gap.Object, "The Istio installation changed, but mesh-audit cannot predict the effect. %s", r.Gap.Text)
+			*gap = effect.Unknown(gap.Object, "The Istio installation changed, but mesh-audit cannot predict the effect. %s", r.Gap.Text)
 		case reason != "":
-			*gap = unknownEffect(gap.Object, "%s %s%s", text, reason, remedy(r))
+			*gap = effect.Unknown(gap.Object, "%s %s%s", text, reason, remedy(r))
 		case r.OmitsRoutes:
-			*gap = unknownEffect(gap.Object, "%s The templates that were not rendered define routes or policies.%s", text, remedy(r))
+			*gap = effect.Unknown(gap.Object, "%s The templates that were not rendered define routes or policies.%s", text, remedy(r))
 		case !r.Partial && mayAlterRoutes(r, base):
-			*gap = unknownEffect(gap.Object, "%s The change might affect routes that are defined in the release's Helm values.%s",
+			*gap = effect.Unknown(gap.Object, "%s The change might affect routes that are defined in the release's Helm values.%s",
 				text, remedy(r))
 		}
 	}
@@ -116,12 +112,11 @@ func OverlayGaps(base, head *load.Result, on *snapshot.Snapshot) []result.Gap {
 }
 
 // providerGaps reports the providers that cannot be checked, and that were not already assumed in the previous revision.
-func (x *index) providerGaps(before *index) []result.Gap {
-	var gaps []result.Gap
+func (x *index) providerGaps(before *index) (gaps []result.Gap) {
 	for _, p := range x.providers {
 		assumedBefore := !before.control.configKnown && slices.ContainsFunc(before.providers, func(q provider) bool { return q.name == p.name })
 		if !x.control.configKnown && !assumedBefore {
-			gaps = append(gaps, unknownEffect(p.from, "Authorization provider %s cannot be checked, "+
+			gaps = append(gaps, effect.Unknown(p.from, "Authorization provider %s cannot be checked, "+
 				"because the mesh configuration is not in the input. If the provider is undefined, "+
 				"istiod denies the requests that this policy matches.", p.name))
 		}
@@ -130,8 +125,7 @@ func (x *index) providerGaps(before *index) []result.Gap {
 }
 
 // policyGaps reports the changed security policies that may apply to the pods of an unknown backend or an unrendered release.
-func (x *index) policyGaps(before *index, backends []*backend) []result.Gap {
-	var gaps []result.Gap
+func (x *index) policyGaps(before *index, backends []*backend) (gaps []result.Gap) {
 	for _, p := range changedPolicies(before.policies, x.policies) {
 		scope, isNetworkPolicy := p.ref.Namespace, p.ref.Kind == "NetworkPolicy"
 		if isNetworkPolicy && x.onlyAdmitsMore(before, p) {
@@ -140,25 +134,15 @@ func (x *index) policyGaps(before *index, backends []*backend) []result.Gap {
 		if scope == x.control.root && !isNetworkPolicy {
 			scope = ""
 		}
-		if x.listensOnUnknownPort(scope) && p.namesPorts() {
-			gaps = append(gaps, unknownEffect(p.ref, "This policy changed and refers to ports, "+
+		if x.listensOnUnknownPort(scope) && portField.MatchString(p.content()) {
+			gaps = append(gaps, effect.Unknown(p.ref, "This policy changed and refers to ports, "+
 				"but the ports of some pods depend on a secret or missing value. Use --on with a cluster snapshot."))
 		}
 		if len(p.selector) > 0 && (before.hasWorkload(scope, p.selector) || x.hasWorkload(scope, p.selector)) {
 			continue
 		}
-		backendInScope := func(b *backend) bool {
-			return (scope == "" || scope == b.key.Namespace) && (isNetworkPolicy || x.mayBeInMesh(b.key.Namespace))
-		}
-		if i := slices.IndexFunc(backends, backendInScope); i >= 0 {
-			gaps = append(gaps, unknownEffect(p.ref, "This policy changed and may apply to the pods of Service %s/%s, which are not in the input.",
-				backends[i].key.Namespace, backends[i].key.Name))
-		} else if name := x.keptRelease(before, scope); name != "" {
-			gaps = append(gaps, unknownEffect(p.ref,
-				"This policy changed and may apply to the pods of Helm release %s/%s, whose chart was not rendered.", scope, name))
-		} else if service, found := x.keptKnativeService(before, scope); found {
-			gaps = append(gaps, unknownEffect(p.ref,
-				"This policy changed and may apply to the pods of Knative Service %s/%s, which are not analyzed.", service.Namespace, service.Name))
+		if owner := x.unknownPods(before, backends, scope, isNetworkPolicy); owner != "" {
+			gaps = append(gaps, effect.Unknown(p.ref, "This policy changed and may apply to the pods of %s.", owner))
 		}
 	}
 	return gaps
@@ -174,46 +158,36 @@ func (x *index) onlyAdmitsMore(before *index, changed policy) bool {
 		!before.defined[inventory.KeyOf(changed.ref)] && slices.ContainsFunc(before.policies, isolates)
 }
 
-// keptKnativeService returns a Knative Service in the mesh that both revisions have. An empty scope means any namespace.
-func (x *index) keptKnativeService(before *index, scope string) (snapshot.Key, bool) {
-	for _, key := range x.files.Elsewhere {
-		if key.Kind == "Service.serving.knative.dev" && (scope == "" || scope == key.Namespace) && x.mayBeInMesh(key.Namespace) &&
-			slices.Contains(before.files.Elsewhere, key) {
-			return key, true
+// unknownPods describes a backend, unrendered release or Knative Service that both revisions have in a namespace, or in any namespace
+// if scope is empty. It returns "" if there is none. withoutProxy includes the backends outside the mesh.
+func (x *index) unknownPods(before *index, backends []*backend, scope string, withoutProxy bool) string {
+	inScope := func(namespace string) bool { return scope == "" || scope == namespace }
+	for _, b := range backends {
+		if inScope(b.key.Namespace) && (withoutProxy || x.mayBeInMesh(b.key.Namespace)) {
+			return "Service " + b.key.Namespace + "/" + b.key.Name + ", which are not in the input"
 		}
 	}
-	return snapshot.Key{}, false
-}
-
-// keptRelease returns the name of an unrendered Helm release that both revisions install in a namespace of the mesh.
-func (x *index) keptRelease(before *index, namespace string) string {
-	if x.namespaces[namespace] == nil || !x.mayBeInMesh(namespace) {
-		return ""
-	}
 	for _, r := range x.unrendered {
-		isSame := func(old release.Release) bool { return old.Namespace == namespace && old.Name == r.Name }
-		if r.Namespace == namespace && r.Chart != "" && (!r.Partial || r.OmitsBackends) && slices.ContainsFunc(before.unrendered, isSame) {
-			return r.Name
+		isSame := func(old release.Release) bool { return old.Namespace == scope && old.Name == r.Name }
+		if r.Namespace == scope && x.namespaces[scope] != nil && x.mayBeInMesh(scope) && r.Chart != "" && (!r.Partial || r.OmitsBackends) &&
+			slices.ContainsFunc(before.unrendered, isSame) {
+			return "Helm release " + scope + "/" + r.Name + ", whose chart was not rendered"
+		}
+	}
+	for _, key := range x.files.Elsewhere {
+		if key.Kind == "Service.serving.knative.dev" && inScope(key.Namespace) && x.mayBeInMesh(key.Namespace) &&
+			slices.Contains(before.files.Elsewhere, key) {
+			return "Knative Service " + key.Namespace + "/" + key.Name + ", which are not analyzed"
 		}
 	}
 	return ""
 }
 
-// changedPolicies returns the added, edited and removed policies. Both lists must be sorted.
+// changedPolicies returns the added, edited and removed policies.
 func changedPolicies(base, head []policy) []policy {
-	byRef := func(a, b policy) int { return compareRefs(a.ref, b.ref) }
-	var out []policy
-	for _, p := range head {
-		if i, found := slices.BinarySearchFunc(base, p, byRef); !found || base[i].content != p.content {
-			out = append(out, p)
-		}
-	}
-	for _, p := range base {
-		if _, found := slices.BinarySearchFunc(head, p, byRef); !found {
-			out = append(out, p)
-		}
-	}
-	return out
+	name := func(p policy) snapshot.Key { return inventory.KeyOf(p.ref) }
+	version := func(p policy) [2]any { return [2]any{name(p), p.content()} }
+	return append(effect.Unmatched(head, base, version), effect.Unmatched(base, head, name)...)
 }
 
 func (x *index) mayBeInMesh(namespace string) bool {
@@ -241,7 +215,7 @@ func InjectorGaps(base, head *snapshot.Snapshot) []result.Gap {
 		ns := &head.Namespaces[i]
 		previous, revision := snapshot.Find(base.Namespaces, ns.Key()), requestedRevision(ns.Labels)
 		if previous != nil && before[requestedRevision(previous.Labels)] && revision != "" && !after[revision] {
-			gaps = append(gaps, unknownEffect(ns.Ref(),
+			gaps = append(gaps, effect.Unknown(ns.Ref(),
 				"No istiod in the input serves revision %s. "+
 					"Unless that revision is installed separately, new pods in this namespace get no sidecar.", revision))
 		}
@@ -251,22 +225,18 @@ func InjectorGaps(base, head *snapshot.Snapshot) []result.Gap {
 
 // workloadRevisionGaps covers the workloads that select a revision with their own labels, as gateways do.
 func workloadRevisionGaps(base, head *snapshot.Snapshot, before, after map[string]bool) (gaps []result.Gap) {
-	workloadOf := func(pod *snapshot.Pod) snapshot.Key {
-		kind, name := mesh.OwnerOf(pod)
-		return snapshot.Key{Kind: kind, Namespace: pod.Namespace, Name: name}
-	}
 	served := map[snapshot.Key]bool{}
 	for i := range base.Pods {
 		if pod := &base.Pods[i]; before[cmp.Or(namespaceRevision(base, pod), podRevision(pod))] {
-			served[workloadOf(pod)] = true
+			served[inventory.WorkloadOf(pod)] = true
 		}
 	}
 	for i := range head.Pods {
 		pod := &head.Pods[i]
-		key, revision := workloadOf(pod), podRevision(pod)
+		key, revision := inventory.WorkloadOf(pod), podRevision(pod)
 		if pod.Assumed && served[key] && revision != "" && !after[revision] && namespaceRevision(head, pod) == "" {
 			served[key] = false // one gap for all replicas
-			gaps = append(gaps, unknownEffect(result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Source: pod.Source},
+			gaps = append(gaps, effect.Unknown(result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Source: pod.Source},
 				"No istiod in the input serves revision %s. "+
 					"Unless that revision is installed separately, this workload's new pods get no working proxy.",
 				revision))
@@ -345,8 +315,8 @@ func mayAlterRoutes(r *release.Release, base *load.Result) bool {
 // inertValueGaps states the assumption for the unrendered releases in which only inert values changed.
 func inertValueGaps(base, head []release.Release) (gaps []result.Gap) {
 	for _, r := range head {
-		sameDigest := func(old release.Release) bool { return old.Digest == r.Digest && old.Namespace == r.Namespace }
-		if i := slices.IndexFunc(base, sameDigest); i >= 0 && !r.Rendered && !r.Partial && !reflect.DeepEqual(base[i].Values, r.Values) {
+		i := slices.IndexFunc(base, func(old release.Release) bool { return versionOf(old) == versionOf(r) })
+		if i >= 0 && !r.Rendered && !r.Partial && !reflect.DeepEqual(base[i].Values, r.Values) {
 			gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: r.Object, Text: "The chart of release " + r.Name + " was not rendered. " +
 				"The changed values, such as images, resources and environment variables, are assumed to affect only the application."})
 		}

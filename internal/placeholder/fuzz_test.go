@@ -27,7 +27,11 @@ func FuzzHostsAndValues(f *testing.F) {
 	f.Fuzz(func(t *testing.T, host, other, file string) {
 		checkHostValues(t, host, other)
 		checkReferences(t, host, other)
-		for key, value := range gatewayValues("istio-gateway.yaml", []byte(file)) {
+		values, isValid := comparedValues([]byte(file), true).(map[string]any)
+		if hasGatewayValues("istio-gateway.yaml", []byte(file)) && !isValid {
+			t.Error("an invalid file has gateway values")
+		}
+		for key, value := range values {
 			if slices.Contains(schedulingValues, key) || key == "resources" && isRequestsAndLimits(value) {
 				t.Errorf("the scheduling value %s was kept", key)
 			}

@@ -59,12 +59,16 @@ type policy struct {
 	ref      result.Ref
 	selector map[string]string
 	spec     any
-	content  string // the spec as JSON
 }
 
 func (x *index) addPolicy(ref result.Ref, selector map[string]string, spec any) {
-	content, _ := json.Marshal(spec) // it was decoded from JSON
-	x.policies = append(x.policies, policy{ref, selector, spec, string(content)})
+	x.policies = append(x.policies, policy{ref, selector, spec})
+}
+
+// content returns the spec as JSON.
+func (p *policy) content() string {
+	text, _ := json.Marshal(p.spec) // it was decoded from JSON
+	return string(text)
 }
 
 // newIndex returns nil if the input has running pods.

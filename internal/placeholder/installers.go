@@ -17,20 +17,17 @@ var (
 	istioChartLine  = regexp.MustCompile(`(?m)chart:.*istio.*(istiod|gateway)`)
 )
 
-// gatewayValues returns the settings that can affect routing if a file has values for Istio's gateway chart. Otherwise, it returns nil.
-func gatewayValues(file string, content []byte) map[string]any {
+// hasGatewayValues reports whether a file has values for Istio's gateway chart.
+func hasGatewayValues(file string, content []byte) bool {
 	var values map[string]any
 	if yaml.Unmarshal(content, &values) != nil {
-		return nil
+		return false
 	}
 	labels, _ := values["labels"].(map[string]any)
 	hasChartKey := slices.ContainsFunc([]string{"service", "labels", "revision", "networkGateway"}, func(key string) bool {
 		return values[key] != nil
 	})
-	if labels["istio"] == nil && (!hasChartKey || !gatewayFileName.MatchString(filepath.ToSlash(file))) {
-		return nil
-	}
-	return effect.SignificantValues(values, true)
+	return labels["istio"] != nil || hasChartKey && gatewayFileName.MatchString(filepath.ToSlash(file))
 }
 
 // comparedValues returns the part of a values file that a comparison checks, or the complete text if it is not valid YAML.

@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 )
 
 // ForUnreadNamespaces supports comparisons that read only one namespace of a cluster. It returns placeholders for the
@@ -21,7 +22,7 @@ func ForUnreadNamespaces(base, head *snapshot.Snapshot) (*load.Result, []result.
 	for _, r := range x.references[len(known):] {
 		if !slices.ContainsFunc(known, func(k reference) bool { return k.service == r.service && k.port == r.port }) {
 			known = append(known, r)
-			gaps = append(gaps, unknownEffect(r.from,
+			gaps = append(gaps, effect.Unknown(r.from,
 				"The new route destination %s/%s cannot be checked, because only namespace %s was read.",
 				r.service.Namespace, r.service.Name, head.Partial))
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 )
 
 // operatorGaps reports the assumed backends that are named after a custom resource that the change removes or renames.
@@ -19,7 +20,7 @@ func (x *index) operatorGaps(before *index, kept []*backend) (gaps []result.Gap)
 		removed := slices.IndexFunc(before.files.CustomResources, mayCreate)
 		if used >= 0 && removed >= 0 && !slices.ContainsFunc(x.files.CustomResources, mayCreate) {
 			resource := before.files.CustomResources[removed]
-			gaps = append(gaps, unknownEffect(x.references[used].from,
+			gaps = append(gaps, effect.Unknown(x.references[used].from,
 				"The change removes or renames %s %s/%s, whose operator might create Service %s. This resource still refers to that Service.",
 				resource.Kind, resource.Namespace, resource.Name, b.key.Name))
 		}

@@ -3,14 +3,15 @@ package placeholder
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 )
 
 // UnknownPortsLabel marks a Service in which a port or target port is the placeholder of a secret or missing value.
@@ -68,7 +69,7 @@ func inferPorts(revisions ...*index) (gaps []result.Gap) {
 			for _, user := range revisions {
 				for _, r := range user.wantedPorts(service) {
 					if addPort(service, *x.unknownPort(written), r); user != revisions[0] && side == 0 {
-						gaps = append(gaps, unknownEffect(r.from, "The change uses port %d of Service %s/%s, "+
+						gaps = append(gaps, effect.Unknown(r.from, "The change uses port %d of Service %s/%s, "+
 							"whose ports depend on a secret or missing value. Use --on with a cluster snapshot.", r.port, service.Namespace, service.Name))
 					}
 				}
@@ -107,9 +108,5 @@ func (x *index) listensOnUnknownPort(namespace string) bool {
 	return false
 }
 
-// namesPorts reports whether a policy treats some ports differently from others.
-func (p *policy) namesPorts() bool {
-	return slices.ContainsFunc([]string{`"ports"`, "portLevelMtls", "destination.port"}, func(field string) bool {
-		return strings.Contains(p.content, field)
-	})
-}
+// portField matches the JSON of a policy that treats some ports differently from others.
+var portField = regexp.MustCompile(`"ports"|portLevelMtls|destination\.port`)

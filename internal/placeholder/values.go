@@ -49,29 +49,24 @@ func AddValuesReleases(r *load.Result, tree fs.FS) {
 			}
 			r.Gaps, r.Releases = append(r.Gaps, rel.Gap), append(r.Releases, rel)
 		}
-		if helmfileName.MatchString(filepath.Base(file)) {
+		switch {
+		case helmfileName.MatchString(filepath.Base(file)):
 			if entries := helmfileReleases(content); len(entries) > 0 && !x.control.configKnown {
 				add(release.Release{Name: "helmfile", ControlPlane: true}, entries)
 			}
-			continue
-		}
-		if !x.control.configKnown && istiodValuesKey.Match(content) {
+		case !x.control.configKnown && istiodValuesKey.Match(content):
 			add(release.Release{Name: "istiod", ControlPlane: true}, comparedValues(content, true))
-			continue
-		}
-		if values := gatewayValues(file, content); values != nil && x.lacksGatewayWorkload() {
-			add(release.Release{Name: "gateway", ControlPlane: true}, values)
-			continue
-		}
-		namespaces := map[string]bool{}
-		for _, ref := range x.references {
-			namespace := ref.service.Namespace
-			if x.defined[ref.service] || namespaces[namespace] || filepath.Dir(ref.from.Source.File) != filepath.Dir(file) {
-				continue
+		case hasGatewayValues(file, content) && x.lacksGatewayWorkload():
+			add(release.Release{Name: "gateway", ControlPlane: true}, comparedValues(content, true))
+		default:
+			namespaces := map[string]bool{}
+			for _, ref := range x.references {
+				namespace := ref.service.Namespace
+				if !x.defined[ref.service] && !namespaces[namespace] && filepath.Dir(ref.from.Source.File) == filepath.Dir(file) {
+					namespaces[namespace], r.Elsewhere = true, append(r.Elsewhere, snapshot.Key{Namespace: namespace})
+					add(release.Release{Name: ref.service.Name, Namespace: namespace}, comparedValues(content, false))
+				}
 			}
-			namespaces[namespace] = true
-			r.Elsewhere = append(r.Elsewhere, snapshot.Key{Namespace: namespace})
-			add(release.Release{Name: ref.service.Name, Namespace: namespace}, comparedValues(content, false))
 		}
 	}
 }

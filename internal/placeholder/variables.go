@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 )
 
 // hostVariable matches the placeholder value of a Flux variable that contains a host or domain name.
@@ -72,7 +73,7 @@ func (v hostValues) infer(x *index) {
 		served[p.from] = append(served[p.from], hosts[p.gateway]...)
 	}
 	for _, route := range slices.SortedFunc(maps.Keys(served), compareRefs) {
-		for _, host := range hosts[snapshot.Key{Kind: route.Kind, Namespace: route.Namespace, Name: route.Name}] {
+		for _, host := range hosts[inventory.KeyOf(route)] {
 			if !slices.ContainsFunc(served[route], func(s string) bool { return hostname.Overlap(v.expand(s), v.expand(host)) }) {
 				v.match(host, served[route])
 			}

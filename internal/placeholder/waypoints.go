@@ -3,6 +3,7 @@ package placeholder
 import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 )
 
 // WaypointGaps reports the waypoints that select an unknown revision in head. Only the selected istiod deploys a Gateway.
@@ -24,7 +25,7 @@ func WaypointGaps(base, head *snapshot.Snapshot) (gaps []result.Gap) {
 	}
 	for i := range head.Routing {
 		if gateway := &head.Routing[i]; gateway.IsWaypoint() && !known[gateway.Labels[revisionLabel]] {
-			gaps = append(gaps, unknownEffect(gateway.Ref(), "No istiod in the input serves revision %s. "+
+			gaps = append(gaps, effect.Unknown(gateway.Ref(), "No istiod in the input serves revision %s. "+
 				"Unless that revision is installed separately, this waypoint will not be deployed.", gateway.Labels[revisionLabel]))
 		}
 	}

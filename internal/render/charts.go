@@ -35,8 +35,7 @@ type installation struct {
 	declared        result.Source
 	packaged        *packagedChart // set if Flux builds the chart from Git
 	hidden          []hiddenValue
-	missingPaths    []string // of the values that a missing ConfigMap or Secret sets
-	assumedSwitch   string   // see renderEnabled
+	assumedSwitch   string // see renderEnabled
 }
 
 func (in *installation) check(err error) {
@@ -193,18 +192,26 @@ type renderedChart struct {
 	texts          map[string]bool
 	resources      map[source.ID]bool
 	removed        []Removal
-	disabled       map[string]string // see compareDisabledTemplates
-	skipped        []string          // see helm.TemplateError; nil if the whole chart was rendered
+	disabled       fileDigests // see compareDisabledTemplates
+	skipped        []string    // see helm.TemplateError; nil if the whole chart was rendered
 }
 
 func (s *step) chartKey(r *release.Release) string {
 	return source.Digest(s.destination, r.Object.Kind, r.Object.Name, r.Namespace, r.Name, r.Chart)
 }
 
+// baseChart returns what the base revision rendered for a release, or nil.
+func (s *step) baseChart(key string) *renderedChart {
+	if s.Base == nil {
+		return nil
+	}
+	return s.Base.charts[key]
+}
+
 // renderedInBase reports whether the base revision rendered the whole chart.
 func (s *step) renderedInBase(r *release.Release) bool {
-	key := s.chartKey(r)
-	return s.Base != nil && s.Base.charts[key] != nil && s.Base.charts[key].skipped == nil
+	before := s.baseChart(s.chartKey(r))
+	return before != nil && before.skipped == nil
 }
 
 // isUpgrade reports a changed release that Helm itself manages. Argo CD and Kustomize always render a first installation.
@@ -232,10 +239,10 @@ func (s *step) attributeChanges(r *release.Release, current *renderedChart, docs
 		current.texts[string(doc.Text)], current.resources[doc.ID] = true, true
 	}
 	s.charts = append(s.charts, current)
-	if s.Base == nil || s.Base.charts[current.key] == nil || s.Base.charts[current.key].templates != current.templates {
+	base, edited := s.baseChart(current.key), r.Object.Source
+	if base == nil || base.templates != current.templates {
 		return
 	}
-	base, edited := s.Base.charts[current.key], r.Object.Source
 	for _, file := range current.values {
 		if !slices.ContainsFunc(base.values, func(old helm.ValuesFile) bool { return old.Digest == file.Digest }) {
 			edited = file.Source

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
 
@@ -45,11 +46,8 @@ func CompareDefinitions(base, head *Summary) (gaps []result.Gap) {
 			hiddenRemovals = append(hiddenRemovals, ref)
 		} else if i := slices.IndexFunc(after, func(d Definition) bool { return isHiddenChange(d, used, before) }); i >= 0 {
 			ref.Source = after[i].Source
-			gaps = append(gaps, result.Gap{
-				Kind: result.Unmodelled, Object: ref, Blocks: result.BlocksRequests,
-				Text: fmt.Sprintf("This resource was added or changed, but it was not analyzed, because a resource with the same name at %s "+
-					"overrides it. Rename one of the resources, or skip the unused copy with --exclude.", used.Source),
-			})
+			gaps = append(gaps, effect.Unknown(ref, "This resource was added or changed, but it was not analyzed, because a resource "+
+				"with the same name at %s overrides it. Rename one of the resources, or skip the unused copy with --exclude.", used.Source))
 		}
 	}
 	if len(hiddenRemovals) > 0 {
@@ -84,8 +82,5 @@ func hiddenRemovalGap(resources []result.Ref) result.Gap {
 	if len(resources) > 1 {
 		text += fmt.Sprintf(" In total, %d resources have this problem.", len(resources))
 	}
-	return result.Gap{
-		Kind: result.Unmodelled, Object: resources[0], Blocks: result.BlocksRequests,
-		Text: text + " Select one environment with -f or -k, or skip copies that are not deployed with --exclude.",
-	}
+	return effect.Unknown(resources[0], "%s Select one environment with -f or -k, or skip copies that are not deployed with --exclude.", text)
 }

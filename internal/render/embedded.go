@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -111,14 +112,21 @@ func appliesToOwnNamespace(apiVersion, kind string) bool {
 	return strings.HasPrefix(apiVersion, "security.istio.io/") || kind == "NetworkPolicy"
 }
 
-func mentions(value any, word string) bool {
+// mentions reports whether a decoded value contains a text or number, outside the skipped fields.
+func mentions(value any, text string, skipped ...string) bool {
 	switch v := value.(type) {
 	case string:
-		return strings.Contains(v, word)
+		return strings.Contains(v, text)
+	case float64:
+		return strconv.FormatFloat(v, 'f', -1, 64) == text
 	case []any:
-		return slices.ContainsFunc(v, func(item any) bool { return mentions(item, word) })
+		return slices.ContainsFunc(v, func(item any) bool { return mentions(item, text, skipped...) })
 	case map[string]any:
-		return mentions(slices.Collect(maps.Values(v)), word)
+		for key, field := range v {
+			if !slices.Contains(skipped, key) && mentions(field, text, skipped...) {
+				return true
+			}
+		}
 	}
 	return false
 }

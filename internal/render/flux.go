@@ -158,7 +158,7 @@ func (s *step) fluxKustomization(ctx context.Context) error {
 		}
 		s.docs = append(s.docs, doc)
 	}
-	s.placeholders, s.undefined, s.substitution = variables.placeholders, variables.undefined, variables
+	s.substitution = *variables
 	return nil
 }
 

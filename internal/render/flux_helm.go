@@ -200,7 +200,7 @@ func (s *step) mergeValuesFrom(in *installation, ref valuesReference, inline map
 			s.skipValues(in, from, "are not in the input", ref)
 		}
 		if ref.TargetPath != "" {
-			in.missingPaths = append(in.missingPaths, ref.TargetPath)
+			s.missingPaths = append(s.missingPaths, ref.TargetPath)
 			set(source.Placeholder(ref.TargetPath), false)
 		}
 	case ref.TargetPath == "":

@@ -85,14 +85,12 @@ func (in *installation) hideNumber(path string, value float64) float64 {
 
 // recordPlaceholders adds the placeholders that the step used.
 func (s *step) recordPlaceholders(summary *Summary) {
-	names := slices.Clone(s.placeholders)
 	for _, in := range s.installations {
-		names = append(names, in.missingPaths...)
 		for _, h := range in.hidden {
 			summary.placeholders[h.placeholder] = true
 		}
 	}
-	for _, name := range names {
+	for _, name := range slices.Concat(s.substitution.placeholders, s.missingPaths) {
 		summary.placeholders[source.Placeholder(name)] = true
 	}
 }
@@ -112,7 +110,7 @@ func (s *step) dependsOnHidden(in *installation, docs []source.Document) {
 			if doc := &docs[i]; bytes.Contains(doc.Text, []byte(h.placeholder)) {
 				appears = true
 				matters = matters || s.Analyzed(doc.Group, doc.Kind) && (doc.Kind != "ConfigMap" || strings.HasPrefix(doc.Name, "istio")) &&
-					(doc.Decode(&content) != nil || mentionsInTrafficField(content, h.placeholder))
+					(doc.Decode(&content) != nil || mentions(content, h.placeholder, payloadFields...))
 			}
 		}
 		if matters || !appears && !credentialName.MatchString(h.path) {
@@ -123,20 +121,3 @@ func (s *step) dependsOnHidden(in *installation, docs []source.Document) {
 
 // payloadFields carry text to the application, such as the value of an added header.
 var payloadFields = []string{"set", "add", "env", "args", "command", "image"}
-
-func mentionsInTrafficField(value any, text string) bool {
-	switch v := value.(type) {
-	case []any:
-		return slices.ContainsFunc(v, func(item any) bool { return mentionsInTrafficField(item, text) })
-	case map[string]any:
-		for key, field := range v {
-			if !slices.Contains(payloadFields, key) && mentionsInTrafficField(field, text) {
-				return true
-			}
-		}
-		return false
-	case float64:
-		return strconv.FormatFloat(v, 'f', -1, 64) == text
-	}
-	return mentions(value, text)
-}

@@ -154,7 +154,7 @@ type Summary struct {
 	chartNamespaces map[string]string       // of unreferenced charts, by entry.key
 	unusedValues    map[string]unusedValues // of unreferenced charts, by name
 	placeholders    map[string]bool         // the texts that stand in for secret or missing values
-	awaitsTrials    map[string]bool         // by file name
+	awaitsTrials    []result.Gap            // a chart's entry stands for all its gaps
 }
 
 // run is the state of one call of Run.
@@ -245,7 +245,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 	summary.charts, summary.outputs = map[string]*renderedChart{}, map[result.Ref][]source.Document{}
 	summary.unevaluated, summary.values = map[result.Ref][][]unevaluatedInput{}, map[string]map[string]any{}
 	summary.downloaded, summary.variables = map[result.Ref]bool{}, map[result.Ref]*variables{}
-	summary.unusedValues, summary.awaitsTrials, summary.placeholders = map[string]unusedValues{}, map[string]bool{}, map[string]bool{}
+	summary.unusedValues, summary.placeholders = map[string]unusedValues{}, map[string]bool{}
 	r.useDeclaredHosts()
 	recordBuildInputs(steps)
 	summary.deployed = r.deployedIDs(steps)

@@ -41,13 +41,14 @@ type step struct {
 	unverified      []unevaluatedInput // changes of chart references that were rendered from the same local file
 	installations   []*installation
 	gaps            []result.Gap
+	awaitsTrials    []result.Gap // see blockUntilTrials
 	claims          claims
 	skipped         []Skipped
 
-	notes, deprecations, placeholders []string
-	substitution                      *variables
-	undefined                         []string // Flux variables
-	unknownAPIs, definedAPIs          []string // see helm.Output
+	notes, deprecations      []string
+	substitution             variables
+	missingPaths             []string // of the Helm values that a missing ConfigMap or Secret sets
+	unknownAPIs, definedAPIs []string // see helm.Output
 
 	noPruning         string            // why removed resources stay in the cluster; empty if they do not
 	excludesEndpoints bool              // Argo CD does not apply them

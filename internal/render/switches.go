@@ -23,10 +23,8 @@ func (s *step) renderEnabled(ctx context.Context, in *installation, r *release.R
 		return best, bestErr
 	}
 	var candidates []string
-	if s.Base != nil && s.Base.charts[s.chartKey(r)] != nil { // with a different assumption, resources would appear to come or go
-		candidates = slices.DeleteFunc(slices.Clone(best.Switches), func(name string) bool {
-			return name != s.Base.charts[s.chartKey(r)].assumedSwitch
-		})
+	if before := s.baseChart(s.chartKey(r)); before != nil { // with a different assumption, resources would appear to come or go
+		candidates = slices.DeleteFunc(slices.Clone(best.Switches), func(name string) bool { return name != before.assumedSwitch })
 	} else if meshResources(best.Documents) == 0 {
 		candidates = best.Switches[:min(len(best.Switches), maxSwitches)]
 	}
@@ -67,16 +65,12 @@ func (s *step) noteDisabledTemplates(in *installation, r *release.Release, docs 
 	name, isEmptyArchive := r.Name, in.location.IsFile() && len(docs) == 0
 	r.MayDeployMore = !slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.Kind == "Service" }) &&
 		(isEmptyArchive || len(templatesMatching(in.location, definesBackend)) > 0)
-	disabled := templatesMatching(in.location, mentionsTrafficAPI)
-	maps.DeleteFunc(disabled, func(file, _ string) bool {
-		return slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.Source.File == file })
-	})
+	disabled := silentTemplates(in.location, docs)
 	part := Unanalyzed{
-		Object: s.object, Subject: "A template of release " + name, OnlyExisting: true,
+		Object: s.object, Subject: "A template of release " + name, Digest: source.Digest(name, in.Namespace), OnlyExisting: true,
 		Reason: "It renders nothing without the values that are missing from the input. Add the ConfigMap or Secret with those values.",
 	}
 	for _, file := range slices.Sorted(maps.Keys(disabled)) {
-		part.Digest = source.Digest(name, in.Namespace)
 		s.disabled = append(s.disabled, disabledTemplate{part, file, disabled[file]})
 	}
 	if !slices.ContainsFunc(docs, func(doc source.Document) bool { return s.Analyzed(doc.Group, doc.Kind) }) &&
@@ -95,15 +89,9 @@ type disabledTemplate struct {
 
 // disabledTemplates makes an edit to such a template count only if no other release shows its effect.
 func disabledTemplates(steps []*step) (parts []Unanalyzed) {
-	used := map[string]bool{}
-	for _, s := range steps {
-		for _, file := range s.usedTemplates {
-			used[file] = true
-		}
-	}
 	for _, s := range steps {
 		for _, template := range s.disabled {
-			if !used[template.file] {
+			if !slices.ContainsFunc(steps, func(other *step) bool { return slices.Contains(other.usedTemplates, template.file) }) {
 				template.Digest = source.Digest(template.Digest, template.contentDigest)
 			}
 			parts = append(parts, template.Unanalyzed)

@@ -128,8 +128,8 @@ func (r *run) noteBesideTemplates(chart, top source.Path) {
 var readsChartFiles = regexp.MustCompile(`\.Files\b`)
 
 // templatesMatching returns the digests of the chart's matching templates, by file name.
-func templatesMatching(chart source.Path, pattern *regexp.Regexp) map[string]string {
-	digests := map[string]string{}
+func templatesMatching(chart source.Path, pattern *regexp.Regexp) fileDigests {
+	digests := fileDigests{}
 	_ = chart.Join("templates").Walk(func(file source.Path, _ bool) bool { // rendering reports errors
 		if text, err := file.Read(); err == nil && pattern.Match(text) {
 			digests[file.String()] = source.Digest(text)

@@ -2,9 +2,9 @@ package render
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/effect"
 	"github.com/mesh-audit/mesh-audit/internal/release"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
 )
@@ -12,7 +12,7 @@ import (
 // unevaluatedInput affects a real deployment but not the rendered result, so a comparison cannot see its effect.
 type unevaluatedInput struct {
 	digest string
-	file   string // set if the input is a file of its own
+	file   string // set if the input is a values file
 	text   string // the message if only one revision has this digest
 }
 
@@ -51,14 +51,15 @@ func (s *step) compareUnevaluated(summary *Summary) {
 	if s.Base == nil || s.Base.unevaluated[key] == nil || !s.affectsMesh() {
 		return
 	}
+	content := func(input unevaluatedInput) string { return input.digest }
 	var differences [][]unevaluatedInput
 	for _, before := range s.Base.unevaluated[key] {
-		differences = append(differences, slices.Concat(missingFrom(before, s.unevaluated), missingFrom(s.unevaluated, before)))
+		differences = append(differences, append(effect.Unmatched(s.unevaluated, before, content), effect.Unmatched(before, s.unevaluated, content)...))
 	}
 	changed := slices.MinFunc(differences, func(a, b []unevaluatedInput) int { return len(a) - len(b) })
 	for _, input := range slices.Concat(changed, s.unverified) {
 		if input.file != "" {
-			s.block(fileRef(input.file), input.text)
+			s.blockUntilTrials(input.file, input.text)
 		} else {
 			s.block(s.object, input.text)
 		}
@@ -67,23 +68,14 @@ func (s *step) compareUnevaluated(summary *Summary) {
 
 // block reports a part of the change whose effect is unknown.
 func (s *step) block(object result.Ref, text string) {
-	s.gaps = append(s.gaps, result.Gap{
-		Kind: result.Unmodelled, Object: object, All: true, Blocks: result.BlocksRequests, Text: withoutCredentials(text),
-	})
-}
-
-// missingFrom returns the inputs whose content the other side does not have under any name.
-func missingFrom(other, inputs []unevaluatedInput) []unevaluatedInput {
-	return slices.DeleteFunc(slices.Clone(inputs), func(input unevaluatedInput) bool {
-		return slices.ContainsFunc(other, func(o unevaluatedInput) bool { return o.digest == input.digest })
-	})
+	gap := effect.Unknown(object, "%s", withoutCredentials(text))
+	gap.All = true
+	s.gaps = append(s.gaps, gap)
 }
 
 // affectsMesh is false for an unrendered release other than Istio's, whose changes are detected by its digest.
 func (s *step) affectsMesh() bool {
 	return slices.ContainsFunc(s.docs, func(d source.Document) bool { return isController(d) || s.Analyzed(d.Group, d.Kind) }) ||
 		slices.ContainsFunc(s.charts, func(c *renderedChart) bool { return len(c.disabled) > 0 }) ||
-		slices.ContainsFunc(s.releases, func(r release.Release) bool {
-			return r.OmitsRoutes || strings.Contains(r.Repository+r.Chart+r.Name, "istio")
-		})
+		slices.ContainsFunc(s.releases, func(r release.Release) bool { return r.OmitsRoutes || r.MayBeIstio() })
 }

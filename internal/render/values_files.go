@@ -94,33 +94,39 @@ var valuesPath = regexp.MustCompile(`(?i)values|helm|overrides|\b(envs|environme
 // readsCluster matches the template expressions whose results differ between rendering and a real upgrade.
 var readsCluster = regexp.MustCompile(`\{\{[^}]*(\blookup\s|\.Release\.(IsUpgrade|IsInstall|Revision))`)
 
+// silentTemplates returns the route and policy templates of a chart that produced none of the resources.
+func silentTemplates(chart source.Path, docs []source.Document) fileDigests {
+	templates := templatesMatching(chart, mentionsTrafficAPI)
+	for i := range docs {
+		delete(templates, docs[i].Source.File)
+	}
+	return templates
+}
+
 // compareDisabledTemplates reports changed route and policy templates that produce nothing with the chart's defaults,
 // if a values file in the repository or the state of the cluster might enable them.
 func (s *step) compareDisabledTemplates(docs []source.Document) {
 	if len(s.charts) != 1 {
 		return
 	}
-	chart, all := s.charts[0], templatesMatching(s.entry.path, mentionsTrafficAPI)
-	conditional := templatesMatching(s.entry.path, readsCluster)
-	chart.disabled = maps.Clone(all)
+	chart, conditional := s.charts[0], templatesMatching(s.entry.path, readsCluster)
+	chart.disabled = silentTemplates(s.entry.path, docs)
 	maps.DeleteFunc(chart.disabled, func(name, digest string) bool {
 		onlyIncluded := strings.HasPrefix(path.Base(name), "_")
 		failed := slices.ContainsFunc(chart.skipped, func(text string) bool { return source.Digest([]byte(text)) == digest })
 		return onlyIncluded || failed || len(s.valuesFiles) == 0 && conditional[name] == ""
 	})
-	for _, doc := range docs {
-		delete(chart.disabled, doc.Source.File)
-	}
-	if s.Base == nil || s.Base.charts[chart.key] == nil || s.Base.charts[chart.key].templates == chart.templates {
+	if before := s.baseChart(chart.key); before == nil || before.templates == chart.templates {
 		return
 	}
-	before := fileDigests(s.Base.charts[chart.key].disabled)
-	for _, name := range slices.Concat(fileDigests(chart.disabled).missingFrom(before), before.missingFrom(all)) {
-		text := "This Helm template changed, but it was not analyzed, because the chart's default values disable it. " + declareRelease
+	const changed = "This Helm template changed, but it was not analyzed, because "
+	before, all := s.Base.charts[chart.key].disabled, templatesMatching(s.entry.path, mentionsTrafficAPI)
+	for _, name := range slices.Concat(chart.disabled.missingFrom(before), before.missingFrom(all)) {
 		if conditional[name] != "" || len(s.valuesFiles) == 0 {
-			text = "This Helm template changed, but it was not analyzed, because its output depends on the cluster or on an earlier release. " +
-				"Render the chart with \"helm upgrade --dry-run=server\", and pass the manifests with -f."
+			s.block(fileRef(name), changed+"its output depends on the cluster or on an earlier release. "+
+				"Render the chart with \"helm upgrade --dry-run=server\", and pass the manifests with -f.")
+		} else {
+			s.blockUntilTrials(name, changed+"the chart's default values disable it. "+declareRelease)
 		}
-		s.block(fileRef(name), text)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/render/source"
@@ -100,10 +99,17 @@ func layerings(before, after unusedValues) (out [][]string) {
 	return out
 }
 
-// AwaitsValuesTrials reports whether a gap is about a chart, values file or disabled template whose effect ValuesTrials shows.
+// blockUntilTrials reports a changed values file or disabled template, whose effect a ValuesTrial can show.
+func (s *step) blockUntilTrials(file, text string) {
+	s.block(fileRef(file), text)
+	s.awaitsTrials = append(s.awaitsTrials, s.gaps[len(s.gaps)-1])
+}
+
+// AwaitsValuesTrials reports whether ValuesTrials shows the effect of the edit behind a gap.
 func (s *Summary) AwaitsValuesTrials(g result.Gap) bool {
-	return g.Object.Cluster == "" && s.awaitsTrials[g.Object.Name] && g.Blocks == result.BlocksRequests &&
-		(g.Object.Kind == "Chart" || strings.Contains(g.Text, declareRelease))
+	return g.Object.Cluster == "" && g.Blocks == result.BlocksRequests && slices.ContainsFunc(s.awaitsTrials, func(own result.Gap) bool {
+		return own.Object.Kind == g.Object.Kind && own.Object.Name == g.Object.Name && (own.Object.Kind == "Chart" || own.Text == g.Text)
+	})
 }
 
 // mergeTrialValues reports whether a trial selects the values of the step's chart. It skips the files that this revision lacks.
@@ -126,9 +132,6 @@ func (s *step) recordUnusedValues(summary *Summary) {
 		return
 	}
 	if before, ok := s.Base.unusedValues[s.entry.name]; ok && len(layerings(before, now)) > 0 {
-		summary.awaitsTrials[s.object.Name] = true
-		for _, gap := range s.gaps {
-			summary.awaitsTrials[gap.Object.Name] = true
-		}
+		summary.awaitsTrials = append(append(summary.awaitsTrials, s.awaitsTrials...), result.Gap{Object: s.object})
 	}
 }

@@ -108,14 +108,12 @@ func (v *variables) substitute(doc *source.Document) error {
 
 // compareVariables reports a variable of a route or policy whose unknown value might change, although its placeholder does not.
 func (s *step) compareVariables(summary *Summary) {
-	if s.substitution == nil {
-		return
-	}
-	summary.variables[s.key()] = s.substitution
+	after := s.substitution // a copy, so that the summary does not retain the step
+	summary.variables[s.key()] = &after
 	if s.Base == nil || s.Base.variables[s.key()] == nil {
 		return
 	}
-	before, after := s.Base.variables[s.key()], s.substitution
+	before := s.Base.variables[s.key()]
 	keepsSources := !slices.ContainsFunc(before.missing, func(name string) bool { return !slices.Contains(after.missing, name) })
 	for _, name := range after.routing {
 		if slices.Contains(before.routing, name) && (before.secrets[name] != after.secrets[name] || before.secrets[name] == "" && !keepsSources) {
@@ -143,7 +141,7 @@ func hasDefault(text, name string) bool {
 func placeholderGap(steps []*step) *result.Gap {
 	var names []string
 	for _, s := range steps {
-		names = append(names, s.placeholders...)
+		names = append(names, s.substitution.placeholders...)
 	}
 	if len(names) == 0 {
 		return nil
@@ -181,7 +179,7 @@ var lenientFlux = regexp.MustCompile(`kustomize-controller:v(0|1\.[0-8])\.|Stric
 // checkUndefinedVariables reports the variables that fail a whole Kustomization since kustomize-controller 1.9.
 // If the base revision has such variables too, its Flux evidently accepts them.
 func (r *run) checkUndefinedVariables(roots []*entry, steps []*step) {
-	affected := slices.DeleteFunc(slices.Clone(steps), func(s *step) bool { return len(s.undefined) == 0 })
+	affected := slices.DeleteFunc(slices.Clone(steps), func(s *step) bool { return len(s.substitution.undefined) == 0 })
 	isLenient := func(doc source.Document) bool { return doc.Kind == "Deployment" && lenientFlux.Match(doc.Text) }
 	if r.out.Summary.hasUndefined = len(affected) > 0; len(affected) == 0 ||
 		slices.ContainsFunc(steps, func(s *step) bool { return slices.ContainsFunc(s.docs, isLenient) }) ||
@@ -189,7 +187,7 @@ func (r *run) checkUndefinedVariables(roots []*entry, steps []*step) {
 		return
 	}
 	for _, s := range affected {
-		names := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.undefined))), ", ")
+		names := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.substitution.undefined))), ", ")
 		if r.Base != nil && !r.Base.hasUndefined {
 			s.block(s.object, "The change uses undefined Flux variables: "+names+". "+
 				"Since kustomize-controller 1.9, that fails the whole Kustomization. "+

@@ -1,0 +1,43 @@
+package effect
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// Unknown returns the gap for a part of a change whose effect is unknown. It keeps a check of requests from passing.
+func Unknown(object result.Ref, format string, args ...any) result.Gap {
+	return result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(format, args...)}
+}
+
+// Gaps collects gaps without duplicates.
+type Gaps struct {
+	List []result.Gap
+	seen map[[2]any]bool // by object and text
+}
+
+// Add records a gap.
+func (g *Gaps) Add(gap result.Gap) {
+	if g.seen == nil {
+		g.seen = map[[2]any]bool{}
+	}
+	if key := [2]any{gap.Object, gap.Text}; !g.seen[key] {
+		g.seen[key], g.List = true, append(g.List, gap)
+	}
+}
+
+// Block records the result of Unknown.
+func (g *Gaps) Block(object result.Ref, format string, args ...any) {
+	g.Add(Unknown(object, format, args...))
+}
+
+// Unmatched returns the items of one revision whose key is not that of any item in the other revision.
+func Unmatched[T any, K comparable](items, other []T, key func(T) K) []T {
+	known := map[K]bool{}
+	for _, item := range other {
+		known[key(item)] = true
+	}
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return known[key(item)] })
+}
