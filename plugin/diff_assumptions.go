@@ -17,7 +17,9 @@ func (o *diffOptions) checkAssumptions(ctx context.Context, g *global, d *result
 	}
 	o.tryValuesFiles(ctx, g, d)
 	if gate.Passes(d, o.gates) {
-		o.omitUnconfirmed(ctx, g, d)
+		unconfirmed, adopted := o.sides.DeploymentTrials(d.Summary.Changed > 0)
+		o.omitPaths(ctx, g, d, unconfirmed, gate.HiddenBy)
+		o.omitPaths(ctx, g, d, adopted, gate.NewlyDeployed)
 	}
 	return ctx.Err()
 }
@@ -49,7 +51,7 @@ func (o *diffOptions) tryValuesFiles(ctx context.Context, g *global, d *result.D
 }
 
 // runTrial returns the gaps that report a failure with the trial's values. A trial that neither fails nor passes is not conclusive.
-func (o *diffOptions) runTrial(ctx context.Context, g *global, trial input.ValuesTrial) (failures []result.Gap, conclusive bool) {
+func (o *diffOptions) runTrial(ctx context.Context, g *global, trial input.Trial) (failures []result.Gap, conclusive bool) {
 	base, head, err := trial.Read(ctx)
 	if err != nil {
 		return nil, false
@@ -66,13 +68,17 @@ func (o *diffOptions) runTrial(ctx context.Context, g *global, trial input.Value
 	return with.Gaps[known:], err == nil
 }
 
-// omitUnconfirmed leaves out the paths that nothing is known to deploy. An input that makes no sense without them confirms them.
-func (o *diffOptions) omitUnconfirmed(ctx context.Context, g *global, d *result.Diff) {
-	base, head, omitted, err := o.sides.ReadConfirmed(ctx, d.Summary.Changed > 0)
-	if err == nil && len(omitted) > 0 {
-		var without *result.Diff
-		if without, err = o.analyze(ctx, g, base, head); err == nil {
-			d.Gaps = append(d.Gaps, gate.HiddenBy(omitted, without, o.gates)...)
+// omitPaths compares the meshes without some paths, and adds the gaps for a failure. An input that makes no sense without
+// the paths confirms that they are deployed.
+func (o *diffOptions) omitPaths(
+	ctx context.Context, g *global, d *result.Diff, trial input.Trial, gaps func([]string, *result.Diff, []gate.Condition) []result.Gap,
+) {
+	if len(trial.Files) == 0 {
+		return
+	}
+	if base, head, err := trial.Read(ctx); err == nil {
+		if without, err := o.analyze(ctx, g, base, head); err == nil {
+			d.Gaps = append(d.Gaps, gaps(trial.Files, without, o.gates)...)
 			accept.Apply(d, o.accepted, o.rootPaths(ctx))
 		}
 	}

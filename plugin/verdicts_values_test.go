@@ -97,6 +97,11 @@ func TestVerdictsWithEncryptedValues(t *testing.T) {
 	replicas := released("{replicas: 2}", strings.Replace(pay, "replicas: 1", "replicas: {{ .Values.replicas }} ", 1))
 	mirror := released("{percent: 50}", pay+strings.Replace(publicRoute("shop/pay", "pay.example.com", "pay"),
 		"timeout: 10s", "mirror: {host: web}, mirrorPercentage: {value: {{ .Values.percent }} }", 1))
+	scalars := released("{a: true, b: false, c: 0}", pay+strings.Replace(publicRoute("shop/pay", "pay.example.com", "pay"), "timeout: 10s",
+		`headers: {request: {set: {x-account: '{{ cat .Values.a .Values.b .Values.c | `+
+			`replace "true" "MARKER" | replace "false" "MARKER" | replace "0" "MARKER" }}x'}}}`, 1))
+	switched := released("{enabled: true}", "{{ if .Values.enabled }}\n"+pay+"{{ end }}\n"+appWithService("shop/search"))
+	const template = "chart/templates/all.yaml"
 	unrouted := repository{"route.yaml": ""}
 	checkVerdicts(t, verdictCases{
 		"port, new timeout":           {[]repository{port, port.edited(t, "route.yaml", "10s", "20s")}, passes},
@@ -111,11 +116,26 @@ func TestVerdictsWithEncryptedValues(t *testing.T) {
 		"target port, new number":     {[]repository{target, target.edited(t, "secret.yaml", "18443", "18444")}, noVerdict},
 		"gateway port, route deleted": {[]repository{gateway, gateway.with(unrouted)}, breaks},
 		"gateway port, new timeout":   {[]repository{gateway, gateway.edited(t, "route.yaml", "10s", "20s")}, passes},
-		"percentage, wrong port":      {[]repository{mirror, mirror.edited(t, "chart/templates/all.yaml", "number: 80", "number: 81")}, breaks},
+		"percentage, wrong port":      {[]repository{mirror, mirror.edited(t, template, "number: 80", "number: 81")}, breaks},
 		"more replicas":               {[]repository{replicas, replicas.edited(t, "secret.yaml", "2", "3")}, passes},
 		"client, route deleted":       {[]repository{client, client.with(unrouted)}, breaks},
-		"principal, route deleted":    {[]repository{principal, principal.with(unrouted)}, noVerdict},
-		"number in a header":          {[]repository{number, number.edited(t, "chart/templates/all.yaml", "x-account", "x-customer")}, passes},
+		"client, new timeout":         {[]repository{client, client.edited(t, "route.yaml", "10s", "20s")}, passes},
+		"client, new path": {
+			[]repository{client, client.edited(t, "route.yaml", "timeout: 10s", "rewrite: {uri: /v2}")}, noVerdict},
+		"client, new target port": {
+			[]repository{client, client.edited(t, template, "targetPort: 8080", "targetPort: 8081")}, noVerdict},
+		"client, new container port": {
+			[]repository{client, client.edited(t, template, "containerPort: 8080", "containerPort: 8081")}, noVerdict},
+		"client, narrower rule": {
+			[]repository{client, client.edited(t, template, "[{from:", "[{to: [{operation: {paths: [/a]}}], from:")}, noVerdict},
+		"client, new identity": {
+			[]repository{client, client.edited(t, "edge.yaml", "serviceAccountName: ingress", "serviceAccountName: other")}, noVerdict},
+		"Boolean and zero in a header": {[]repository{scalars, scalars.edited(t, template, "x-account", "x-customer")}, passes},
+		"switch stays on":              {[]repository{switched, switched.with(unrouted)}, breaks},
+		"switch is turned off":         {[]repository{switched, switched.edited(t, "secret.yaml", "true", "false")}, breaks},
+		"no replicas":                  {[]repository{replicas, replicas.edited(t, "secret.yaml", "2", "0")}, noVerdict},
+		"principal, route deleted":     {[]repository{principal, principal.with(unrouted)}, noVerdict},
+		"number in a header":           {[]repository{number, number.edited(t, template, "x-account", "x-customer")}, passes},
 	})
 }
 

@@ -107,6 +107,7 @@ func (x *explainer) ending(alike, all []follow.End) result.Outcome {
 		out.Text = splitText(out.AnsweredBy)
 	}
 	addServerClusters(&out, all)
+	x.stateAssumptions(&out, alike)
 	return out
 }
 

@@ -2,6 +2,7 @@ package input
 
 import (
 	"context"
+	"io/fs"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -17,6 +18,7 @@ type lastRead struct {
 	trials       []render.ValuesTrial
 	awaitsTrials func(result.Gap) bool
 	unconfirmed  []render.Unconfirmed
+	adopted      []render.Adopted
 	live         *snapshot.Snapshot
 }
 
@@ -24,6 +26,7 @@ func (c *comparison) rememberRead() {
 	c.last = &lastRead{live: c.live}
 	if base, head := c.baseRead.summary(), c.headRead.summary(); base != nil && head != nil {
 		c.last.trials, c.last.awaitsTrials = render.ValuesTrials(base, head), head.AwaitsValuesTrials
+		c.last.adopted = head.Adopted
 	}
 	for _, r := range []*reading{c.baseRead, c.headRead} {
 		if summary := r.summary(); summary != nil {
@@ -34,44 +37,43 @@ func (c *comparison) rememberRead() {
 
 var globCharacter = regexp.MustCompile(`[*?\[\]{}\\]`)
 
-// ReadConfirmed reads both meshes again, without the paths that nothing is known to deploy and that can hide a failure.
-// It returns no paths if the last Read found none. A policy can hide only a change to proxy configuration,
-// so proxiesChange tells whether such paths count.
-func (s *Sides) ReadConfirmed(ctx context.Context, proxiesChange bool) (base, head *Mesh, omitted []string, err error) {
-	if !s.canReadAgain() {
-		return nil, nil, nil, nil
-	}
-	var patterns []string
-	for _, u := range s.last.unconfirmed {
-		if (u.IsOverlay || proxiesChange) && !slices.Contains(omitted, u.Path) {
-			omitted, patterns = append(omitted, u.Path), append(patterns, "./"+globCharacter.ReplaceAllString(filepath.ToSlash(u.Path), `\$0`))
-		}
-	}
-	if len(omitted) == 0 {
-		return nil, nil, nil, nil
-	}
-	again := s.again()
-	again.Exclude = slices.Concat(s.Exclude, patterns)
-	base, head, err = again.Read(ctx)
-	return base, head, omitted, err
-}
-
-// ValuesTrial is a comparison in which the charts that no release refers to get values files from the repository.
-type ValuesTrial struct {
-	Files []string
+// Trial repeats the last comparison with another assumption about whether some files are deployed.
+type Trial struct {
+	Files []string // empty if there is nothing to try
 	Read  func(context.Context) (base, head *Mesh, err error)
 }
 
-// ValuesTrials returns the ways in which the charts and values files that changed in the last Read might be deployed.
+// DeploymentTrials returns two comparisons without paths that might not be deployed, and that can hide a failure.
+// The first omits unconfirmed paths from both meshes. A policy can hide only a change to proxy configuration, so proxiesChange
+// tells whether such paths count. The second omits from the base the paths that the change deploys through Flux or Argo CD.
+func (s *Sides) DeploymentTrials(proxiesChange bool) (unconfirmed, adopted Trial) {
+	if !s.canReadAgain() {
+		return Trial{}, Trial{}
+	}
+	without, undeployed := s.again(), s.again()
+	for _, a := range s.last.adopted {
+		adopted.Files, undeployed.Rendering.Undeployed = append(adopted.Files, a.Path), append(undeployed.Rendering.Undeployed, a.Key)
+	}
+	for _, u := range s.last.unconfirmed {
+		if (u.IsOverlay || proxiesChange) && !slices.Contains(unconfirmed.Files, u.Path) {
+			pattern := "./" + globCharacter.ReplaceAllString(filepath.ToSlash(u.Path), `\$0`)
+			unconfirmed.Files, without.Exclude = append(unconfirmed.Files, u.Path), append(slices.Clip(without.Exclude), pattern)
+		}
+	}
+	unconfirmed.Read, adopted.Read = without.Read, undeployed.Read
+	return unconfirmed, adopted
+}
+
+// ValuesTrials returns the ways in which the changed charts that no release refers to might be deployed with values files.
 // Together, the trials show the effect of the edits whose gaps match awaitsTrials.
-func (s *Sides) ValuesTrials() (trials []ValuesTrial, awaitsTrials func(result.Gap) bool) {
+func (s *Sides) ValuesTrials() (trials []Trial, awaitsTrials func(result.Gap) bool) {
 	if !s.canReadAgain() {
 		return nil, nil
 	}
 	for _, trial := range s.last.trials {
 		again := s.again()
 		again.Rendering.ValuesTrial = trial
-		trials = append(trials, ValuesTrial{trial.Files, again.Read})
+		trials = append(trials, Trial{trial.Files, again.Read})
 	}
 	return trials, s.last.awaitsTrials
 }
@@ -88,4 +90,32 @@ func (s *Sides) again() *Sides {
 		again.Live = func(context.Context) (*snapshot.Snapshot, error) { return live, nil }
 	}
 	return &again
+}
+
+// reread reads a side again from a tree. The user has already seen what the side contains.
+func (c *comparison) reread(ctx context.Context, r *reading, tree fs.FS) (*reading, error) {
+	defer func(loaded func(*load.Result)) { c.Loaded = loaded }(c.Loaded)
+	c.Loaded = func(*load.Result) {}
+	return c.readTree(ctx, &reading{label: r.label, tree: tree, revision: r.revision, submodules: r.submodules})
+}
+
+// omitOtherDestinations removes from the base the manifests that the change shows to belong to another cluster.
+// They would look deleted.
+func (c *comparison) omitOtherDestinations(ctx context.Context) (err error) {
+	base, head := c.baseRead, c.headRead
+	if head.summary() == nil {
+		return nil
+	}
+	for _, a := range head.summary().Adopted {
+		if a.Elsewhere {
+			c.elsewhere = append(c.elsewhere, a.Key)
+		}
+	}
+	if len(c.elsewhere) > 0 {
+		c.baseRead = nil
+		if c.baseRead, err = c.reread(ctx, base, base.tree); err == nil {
+			c.headRead, err = c.reread(ctx, head, head.tree)
+		}
+	}
+	return err
 }

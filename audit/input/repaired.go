@@ -37,19 +37,16 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 	stillFails := func(earlier *load.Result) bool {
 		return len(invalidAmong(earlier, repaired)) > 0 || len(repairedBuilds(earlier, head.files)) > 0
 	}
-	loaded := c.Loaded
-	c.Loaded = func(*load.Result) {} // the user has seen what both revisions contain
-	defer func() { c.Loaded = loaded }()
 	for commit, tree := range c.repo.EarlierVersions(ctx, base.revision, outdated, maxEarlierVersions) {
 		c.repo.opened, c.baseRead = append(c.repo.opened, tree), nil
-		earlier, err := c.readTree(ctx, &reading{label: base.label, tree: tree, revision: base.revision, submodules: base.submodules})
+		earlier, err := c.reread(ctx, base, tree)
 		if err != nil || stillFails(earlier.files) {
 			continue
 		}
 		c.baseRead = earlier
 		c.repairs = []result.Warning{{Source: result.Source{File: names[0]}, Text: fmt.Sprintf(
 			"The change repairs %s. It was compared with the last valid version, from before commit %.8s.", strings.Join(names, ", "), commit)}}
-		c.headRead, err = c.readTree(ctx, &reading{label: head.label, tree: head.tree, revision: head.revision, submodules: head.submodules})
+		c.headRead, err = c.reread(ctx, head, head.tree)
 		return err
 	}
 	c.baseRead = base

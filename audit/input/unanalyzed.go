@@ -63,8 +63,9 @@ func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
 
 func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...*snapshot.Snapshot) (gaps []result.Gap) {
 	reported := map[result.Ref]bool{}
+	digest := func(part render.Unanalyzed) string { return part.Digest }
 	report := func(side, other *render.Summary, verb string) {
-		for _, part := range effect.Unmatched(side.Unanalyzed, other.Unanalyzed, func(part render.Unanalyzed) string { return part.Digest }) {
+		for _, part := range effect.Unmatched(side.Unanalyzed, other.Unanalyzed, digest) {
 			id := part.Object
 			id.Source = result.Source{}
 			text := cmp.Or(part.Subject, "This input") + " was " + verb + ", but not analyzed. " + part.Reason

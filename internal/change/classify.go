@@ -270,9 +270,14 @@ func hasCertificate(f *dataplane.Flow) bool {
 	return f.Tunnel != nil || len(f.TLS) > 0 && f.TLS[0].Certificate
 }
 
-// checkUnmodeled reports a changed path whose outcome is unknown in both meshes.
+// checkUnmodeled reports a changed path whose outcome is unknown in both meshes, unless the change ends before the unknown part.
 func (c *classifier) checkUnmodeled(v *verdict) {
-	i := slices.IndexFunc(v.After.Paths, func(p dataplane.Path) bool { return p.Outcome.Reason == dataplane.NotModeled })
+	i := slices.IndexFunc(v.After.Paths, func(p dataplane.Path) bool {
+		isUntouched := func(old dataplane.Path) bool {
+			return c.Networks[reach.Base].SameArrival(&old, c.Networks[reach.Head], &p)
+		}
+		return p.Outcome.Reason == dataplane.NotModeled && (v.category != ignored || !slices.ContainsFunc(v.Before.Paths, isUntouched))
+	})
 	if i >= 0 && v.category != broken && v.category != uncertain {
 		c.gaps.Block(result.Ref{},
 			"the change affects requests to %s, but their outcome cannot be predicted because it depends on %s, which is not modeled",

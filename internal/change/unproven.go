@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
@@ -48,13 +49,10 @@ func (c *classifier) isNewService(v *verdict) bool {
 
 // assumedService returns the Service of a host if a placeholder stands in for its pods, or nil.
 func assumedService(network *dataplane.Network, host string) *dataplane.Service {
-	name, rest, _ := strings.Cut(host, ".")
-	namespace, _, _ := strings.Cut(rest, ".")
-	entry := snapshot.Find(network.Mesh.Snapshot.WorkloadEntries, snapshot.Key{Kind: "WorkloadEntry", Namespace: namespace, Name: name})
-	if entry == nil || !entry.Placeholder() {
-		return nil
+	if key, ok := inventory.AssumedBackend(network.Mesh.Snapshot, host); ok {
+		return network.Service(key.Namespace, key.Name)
 	}
-	return network.Service(namespace, name)
+	return nil
 }
 
 // unknownNewBackend finds a placeholder, or a port or subset of one, that only the change refers to.

@@ -46,6 +46,13 @@ func HiddenBy(paths []string, without *result.Diff, conditions []Condition) []re
 		"If it is deployed, name it with -f. Otherwise, skip it with --exclude.", strings.Join(paths, " or "))
 }
 
+// NewlyDeployed returns a blocking gap for a passing report, if the comparison fails when only the head deploys some paths.
+func NewlyDeployed(paths []string, trial *result.Diff, conditions []Condition) []result.Gap {
+	_, reason := evaluate(trial, conditions)
+	return failsIf(paths[0], reason, "The change deploys %s through Flux or Argo CD. Unless that was already deployed in another way, %s. "+
+		"If it was, name it with -f, or accept the change with --accept REASON.", strings.Join(paths, " and "))
+}
+
 // WithValues evaluates a comparison with Helm values files that might be deployed. It returns a blocking gap if a condition fails.
 func WithValues(files []string, trial *result.Diff, conditions []Condition) (passes bool, failures []result.Gap) {
 	passes, reason := evaluate(trial, conditions)

@@ -124,7 +124,8 @@ func takeInstallers(r *load.Result) []*installation {
 		case "ZTunnel":
 			in.err = in.fromSailNodeAgent(inheritTarget(u.Object, installers), "ztunnel")
 		default:
-			in.err = in.fromOperator(subtree(u.Object, "spec"))
+			spec := subtree(u.Object, "spec")
+			in.err = in.fromOperator(spec, operatorTag(r.Objects, text(spec, "revision")))
 		}
 		out = append(out, in)
 	}

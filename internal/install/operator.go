@@ -27,7 +27,8 @@ var operatorProfiles = map[string]operatorProfile{
 }
 
 // fromOperator translates an IstioOperator as "istioctl install" does (Istio operator/pkg/render).
-func (in *installation) fromOperator(spec tree) error {
+// defaultTag applies if the resource has no tag.
+func (in *installation) fromOperator(spec tree, defaultTag string) error {
 	if err := requireMaps(spec, "meshConfig", "values", "unvalidatedValues", "components", "components.pilot"); err != nil {
 		return err
 	}
@@ -52,7 +53,8 @@ func (in *installation) fromOperator(spec tree) error {
 	}
 	namespace := cmp.Or(text(values, "global.istioNamespace"), systemNamespace)
 	set(values, "global.istioNamespace", namespace)
-	base := chart{release: "istio", namespace: namespace, version: in.resolve(text(values, "global.tag")), values: values}
+	version := in.resolve(cmp.Or(text(values, "global.tag"), defaultTag))
+	base := chart{release: "istio", namespace: namespace, version: version, values: values}
 
 	if pilot := merge(tree{"enabled": profile.pilot}, subtree(spec, "components.pilot")); truthy(pilot, "enabled") {
 		c := base

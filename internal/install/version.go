@@ -1,10 +1,16 @@
 package install
 
 import (
+	"cmp"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/Masterminds/semver/v3"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 
+	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
@@ -30,6 +36,27 @@ func resolveVersion(declared string) (version string, exact bool) {
 		}
 	}
 	return "", false
+}
+
+// operatorImage matches the image of Istio's in-cluster operator, also in a mirror, and captures its version.
+var operatorImage = regexp.MustCompile(`istio[^:@]*/operator:(\d+\.\d+\.\d+)`)
+
+// operatorTag returns the version of the in-cluster operator for a revision, or "". An operator installs its own version by default.
+func operatorTag(objects []load.Object, revision string) string {
+	for _, o := range objects {
+		d, ok := o.Obj.(*appsv1.Deployment)
+		for i := 0; ok && i < len(d.Spec.Template.Spec.Containers); i++ {
+			c, own := &d.Spec.Template.Spec.Containers[i], ""
+			if j := slices.IndexFunc(c.Env, func(v corev1.EnvVar) bool { return v.Name == "REVISION" }); j >= 0 {
+				own = c.Env[j].Value
+			}
+			match := operatorImage.FindStringSubmatch(c.Image)
+			if match != nil && cmp.Or(own, defaultRevision) == cmp.Or(revision, defaultRevision) {
+				return match[1]
+			}
+		}
+	}
+	return ""
 }
 
 // minorOf returns the minor version, or that of the default version if the version is unknown.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -19,6 +20,14 @@ func KeyOf(ref result.Ref) snapshot.Key {
 func WorkloadOf(pod *snapshot.Pod) snapshot.Key {
 	kind, name := mesh.OwnerOf(pod)
 	return snapshot.Key{Kind: kind, Namespace: pod.Namespace, Name: name}
+}
+
+// AssumedBackend returns the key of the Service with a host, and whether a placeholder stands in for its pods.
+func AssumedBackend(snap *snapshot.Snapshot, host string) (service snapshot.Key, isAssumed bool) {
+	name, rest, _ := strings.Cut(host, ".")
+	namespace, _, _ := strings.Cut(rest, ".")
+	entry := snapshot.Find(snap.WorkloadEntries, snapshot.Key{Kind: "WorkloadEntry", Namespace: namespace, Name: name})
+	return snapshot.Key{Kind: "Service", Namespace: namespace, Name: name}, entry != nil && entry.Placeholder()
 }
 
 // Of returns the inventory of a mesh: all its clusters together.

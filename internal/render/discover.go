@@ -88,6 +88,7 @@ func (r *run) discover(ctx context.Context) ([]*entry, error) {
 	var roots []*entry
 	r.out.Summary.referenced, r.out.Summary.entries = all, map[string]bool{}
 	for _, e := range r.entries {
+		isRoot[e] = isRoot[e] && !slices.Contains(r.Undeployed, e.key)
 		r.out.Summary.entries[e.key] = isRoot[e]
 		switch {
 		case isRoot[e]:

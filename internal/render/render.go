@@ -62,6 +62,8 @@ type Settings struct {
 	Copy bool
 	// ValuesTrial replaces the default values of some charts in a Git revision.
 	ValuesTrial ValuesTrial
+	// Undeployed are the keys of the entries that are read only if something refers to them. See Adopted.
+	Undeployed []string
 }
 
 // Options specify what to render. load.Options documents the fields that it shares.
@@ -130,6 +132,7 @@ type Summary struct {
 	// A comparison uses the following fields. Loading adds the facts that need decoded resources.
 	Unanalyzed  []Unanalyzed
 	Unconfirmed []Unconfirmed
+	Adopted     []Adopted
 	Removed     []Removal // in no particular order
 	Definitions map[source.ID][]Definition
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
@@ -218,6 +221,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	if conflict := r.findConflict(roots, steps); conflict != nil {
 		return nil, conflict
 	}
+	r.collectAdopted(steps)
 	r.checkSync(roots, steps)
 	r.checkUndefinedVariables(roots, steps)
 	r.collect(roots, steps)

@@ -54,7 +54,8 @@ func (s *step) compareUnevaluated(summary *Summary) {
 	content := func(input unevaluatedInput) string { return input.digest }
 	var differences [][]unevaluatedInput
 	for _, before := range s.Base.unevaluated[key] {
-		differences = append(differences, append(effect.Unmatched(s.unevaluated, before, content), effect.Unmatched(before, s.unevaluated, content)...))
+		added, removed := effect.Unmatched(s.unevaluated, before, content), effect.Unmatched(before, s.unevaluated, content)
+		differences = append(differences, slices.Concat(added, removed))
 	}
 	changed := slices.MinFunc(differences, func(a, b []unevaluatedInput) int { return len(a) - len(b) })
 	for _, input := range slices.Concat(changed, s.unverified) {

@@ -1,0 +1,97 @@
+package plugin_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+)
+
+// With -R, a directory is read before anything deploys it. That must not hide the effect of deploying it.
+func TestVerdictsForNewlyDeployedDirectories(t *testing.T) {
+	base := storefront.with(repository{
+		"cart.yaml": "", "argo.yaml": application("cart", "cart"), "cart/all.yaml": storefront["cart.yaml"],
+		"lock/deny.yaml": meshtest.Object("AuthorizationPolicy", "shop/deny", "action: DENY", "rules: [{}]"),
+	})
+	nested := base.with(repository{"children/lock.yaml": application("lock", "lock")})
+	harmless := base.with(repository{"lock/deny.yaml": "", "search/all.yaml": appWithService("shop/search")})
+	deploy := func(r repository, path string) []repository {
+		return []repository{r, r.with(repository{"root.yaml": application("root", path)})}
+	}
+	checkVerdicts(t, verdictCases{
+		"policy":                    {deploy(base, "lock"), noVerdict},
+		"Application with a policy": {deploy(nested, "children"), noVerdict},
+		"workload":                  {deploy(harmless, "search"), passes},
+		"first use of a controller": {deploy(base.with(repository{"argo.yaml": ""}), "lock"), passes},
+	})
+}
+
+func TestVerdictsForManifestsOfAnotherDestination(t *testing.T) {
+	to := func(cluster string) string {
+		return strings.Replace(application(cluster, cluster), "in-cluster", cluster, 1)
+	}
+	base := storefront.with(repository{
+		"staging.yaml": to("staging"), "staging/all.yaml": appWithService("shop/search"), "prod/all.yaml": appWithService("shop/pay"),
+	})
+	assigned := base.with(repository{"prod.yaml": to("prod")})
+	for name, c := range map[string]struct {
+		head repository
+		want int
+	}{
+		"assigned to the other cluster": {assigned, passes},
+		"and a real removal":            {assigned.with(repository{"staging/all.yaml": appWithService("shop/other")}), breaks},
+	} {
+		t.Run(name, func(t *testing.T) {
+			checkLastCommit(t, base, c.head)
+			status, stdout, stderr := run(t, "diff", "--base", "HEAD^", "-f", ".", "-R", "--fail-on", "lost", "--destination", "staging")
+			if status != c.want || strings.Contains(stdout, "shop/pay") {
+				t.Errorf("exit code %d, want %d and nothing about shop/pay:\n%s%s", status, c.want, stdout, stderr)
+			}
+		})
+	}
+}
+
+func TestOperatorImageSelectsIstioVersion(t *testing.T) {
+	const manifests = "{apiVersion: install.istio.io/v1alpha1, kind: IstioOperator, metadata: {name: istio, namespace: istio-system}, " +
+		"spec: {profile: minimal}}\n---\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: istio-operator, namespace: istio-operator}, " +
+		"spec: {selector: {matchLabels: {name: operator}}, template: {metadata: {labels: {name: operator}}, " +
+		"spec: {containers: [{name: istio-operator, image: 'docker.io/istio/operator:1.22.3'}]}}}}"
+	base := storefront.with(repository{"istio.yaml": manifests})
+	for name, c := range map[string]struct {
+		base       repository
+		isUpgraded bool
+	}{
+		"no tag":           {base, true},
+		"explicit tag":     {base.edited(t, "istio.yaml", "minimal", "minimal, tag: 1.22.3"), false},
+		"another revision": {base.edited(t, "istio.yaml", "1.22.3'", "1.22.3', env: [{name: REVISION, value: canary}]"), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, output := checkLastCommit(t, c.base, c.base.edited(t, "istio.yaml", "operator:1.22.3", "operator:1.23.6"))
+			if strings.Contains(output, "1.23") != c.isUpgraded {
+				t.Errorf("want an upgrade to Istio 1.23: %t\n%s", c.isUpgraded, output)
+			}
+		})
+	}
+}
+
+func TestExplainStatesWhatTheInputLacks(t *testing.T) {
+	dir := storefront.with(repository{
+		"wiki.yaml": remoteRelease("docs/wiki", "{}") + publicRoute("docs/wiki", "wiki.example.com", "wiki"),
+	}).write(t, t.TempDir())
+	for _, c := range []struct {
+		client, url, headline string
+		want                  int
+	}{
+		{"shop/web", "http://ledger.pay/", "whether the cluster has Service pay/ledger", noVerdict},
+		{"shop/web", "http://example.com/", "Works", passes},
+		{"shop/web", "http://ledger.shop/", "Fails", breaks},
+		{"edge/ingress", "http://wiki.example.com/", "assuming that the pods of Service docs/wiki", passes},
+		{"edge/ingress", "http://www.example.com/", "Works", passes},
+	} {
+		status, stdout, _ := run(t, "explain", c.client, c.url, "-f", dir)
+		text := strings.Join(strings.Fields(stdout), " ")
+		if status != c.want || !strings.Contains(text, c.headline) || strings.Contains(text, "assuming") != strings.Contains(c.url, "wiki") {
+			t.Errorf("%s: exit code %d, want %d and %q:\n%s", c.url, status, c.want, c.headline, stdout)
+		}
+	}
+}
