@@ -18,10 +18,11 @@ type absentClients struct {
 	networks [2]*dataplane.Network
 	// observedIn has the namespaces of the clients that only the traffic data contains. "" is an unknown namespace.
 	observedIn map[string]bool
+	reasons    map[[2]string]string // by namespace and service account
 }
 
 func newAbsentClients(networks [2]*dataplane.Network, seen *traffic.Seen) *absentClients {
-	a := &absentClients{networks: networks, observedIn: map[string]bool{}}
+	a := &absentClients{networks: networks, observedIn: map[string]bool{}, reasons: map[[2]string]string{}}
 	for _, name := range unknownClients(networks, seen) {
 		a.observedIn[name[:max(strings.IndexByte(name, '/'), 0)]] = true
 	}
@@ -38,7 +39,15 @@ func unknownClients(networks [2]*dataplane.Network, seen *traffic.Seen) (names [
 
 // mayExist requires evidence in both meshes, so that a change can remove a release together with its principal.
 func (a *absentClients) mayExist(namespace, account string) bool {
-	return a.reason(a.networks[reach.Base], namespace, account) != "" && a.reason(a.networks[reach.Head], namespace, account) != ""
+	key := [2]string{namespace, account}
+	reason, known := a.reasons[key]
+	if !known {
+		if a.reason(a.networks[reach.Base], namespace, account) != "" {
+			reason = a.reason(a.networks[reach.Head], namespace, account)
+		}
+		a.reasons[key] = reason
+	}
+	return reason != ""
 }
 
 // reason explains why one mesh may lack a workload that uses a service account. It returns "" if nothing suggests that.
@@ -70,6 +79,6 @@ func (c *classifier) weighUnconfirmedClient(v *verdict) {
 		c.gaps.Block(result.Ref{},
 			"The change breaks requests from service account %s/%s, which is listed in an AuthorizationPolicy. "+
 				"No pod in the input uses this service account, but %s. To show that the client sends no requests, use --traffic.",
-			namespace, account, c.absent.reason(c.absent.networks[reach.Head], namespace, account))
+			namespace, account, c.absent.reasons[[2]string{namespace, account}])
 	}
 }

@@ -89,9 +89,15 @@ type disabledTemplate struct {
 
 // disabledTemplates makes an edit to such a template count only if no other release shows its effect.
 func disabledTemplates(steps []*step) (parts []Unanalyzed) {
+	used := map[string]bool{}
+	for _, s := range steps {
+		for _, file := range s.usedTemplates {
+			used[file] = true
+		}
+	}
 	for _, s := range steps {
 		for _, template := range s.disabled {
-			if !slices.ContainsFunc(steps, func(other *step) bool { return slices.Contains(other.usedTemplates, template.file) }) {
+			if !used[template.file] {
 				template.Digest = source.Digest(template.Digest, template.contentDigest)
 			}
 			parts = append(parts, template.Unanalyzed)
