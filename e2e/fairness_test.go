@@ -7,10 +7,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	flowcontrolv1 "k8s.io/api/flowcontrol/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
@@ -101,7 +103,7 @@ func TestFairness(t *testing.T) {
 	t.Logf("%d rejections, %d kinds unread, %s", rejected, len(unread), o.took)
 }
 
-// crowd lists Services as the user, 20 at a time, until it is stopped.
+// crowd lists Pods as the user, 20 at a time, until it is stopped. It returns after the API server has begun to reject requests.
 func crowd(t testing.TB, kubeconfig string) (stop func()) {
 	t.Helper()
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
@@ -114,14 +116,19 @@ func crowd(t testing.TB, kubeconfig string) (stop func()) {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
+	t.Cleanup(cancel)
 	var group sync.WaitGroup
+	var rejected atomic.Bool
 	for range 20 {
 		group.Go(func() {
 			for ctx.Err() == nil {
-				_, _ = client.CoreV1().RESTClient().Get().Resource("pods").MaxRetries(0).Do(ctx).Raw()
+				if apierrors.IsTooManyRequests(client.CoreV1().RESTClient().Get().Resource("pods").MaxRetries(0).Do(ctx).Error()) {
+					rejected.Store(true)
+				}
 			}
 		})
 	}
+	eventually(t, "the priority level to reject a request", rejected.Load)
 	return func() {
 		cancel()
 		group.Wait()

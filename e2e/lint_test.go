@@ -49,7 +49,12 @@ func TestLint(t *testing.T) {
 		if err := c.createObjects(t.Context(), objects); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		want, have := lintObjects(t, c.kubeconfig, "-f", file), lintObjects(t, c.kubeconfig)
+		// The oldest resource wins a conflict, and the API server replaces the timestamps of the file.
+		created, err := json.Marshal(object{"apiVersion": "v1", "kind": "List", "items": objects})
+		if err != nil {
+			t.Fatal(err)
+		}
+		want, have := lintObjects(t, c.kubeconfig, "-f", write(t, string(created))), lintObjects(t, c.kubeconfig)
 		if !slices.Equal(want, have) {
 			t.Errorf("%s: %q in files, %q in the cluster", name, want, have)
 		}

@@ -65,7 +65,7 @@ func decodeAll(text []byte) (objects []*unstructured.Unstructured, err error) {
 }
 
 // createObjects creates objects with their status: namespaces first, then 16 at
-// a time.
+// a time. It sets each object's creationTimestamp to the one that the API server assigned.
 func (c *cluster) createObjects(ctx context.Context, objects []*unstructured.Unstructured) error {
 	mapper := restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(c.kube.Discovery()))
 	var rest []*unstructured.Unstructured
@@ -126,6 +126,7 @@ func (c *cluster) createOne(ctx context.Context, mapper meta.RESTMapper, o *unst
 	if err != nil {
 		return fmt.Errorf("%s %s/%s: %w", gvk.Kind, o.GetNamespace(), o.GetName(), err)
 	}
+	o.SetCreationTimestamp(made.GetCreationTimestamp())
 	if !has {
 		return nil
 	}

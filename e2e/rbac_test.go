@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	authorizationv1 "k8s.io/api/authorization/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
@@ -70,6 +71,23 @@ func bind(t testing.TB, c *cluster, user, name string, rules []rbacv1.PolicyRule
 			_ = c.kube.RbacV1().ClusterRoleBindings().Delete(ctx, name, metav1.DeleteOptions{})
 		}
 		_ = c.kube.RbacV1().ClusterRoles().Delete(ctx, name, metav1.DeleteOptions{})
+	})
+	awaitAuthorizer(t, c, user, &rules[0], in)
+}
+
+// awaitAuthorizer waits until the API server applies a new rule. Its authorizer reads roles and bindings from a cache.
+func awaitAuthorizer(t testing.TB, c *cluster, user string, rule *rbacv1.PolicyRule, namespace string) {
+	t.Helper()
+	request := &authorizationv1.ResourceAttributes{
+		Namespace: namespace, Verb: rule.Verbs[0], Group: rule.APIGroups[0], Resource: rule.Resources[0],
+	}
+	if len(rule.ResourceNames) > 0 {
+		request.Name = rule.ResourceNames[0]
+	}
+	review := &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{User: user, ResourceAttributes: request}}
+	eventually(t, "the permissions of "+user, func() bool {
+		reviewed, err := c.kube.AuthorizationV1().SubjectAccessReviews().Create(t.Context(), review, metav1.CreateOptions{})
+		return err == nil && reviewed.Status.Allowed
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -22,6 +23,9 @@ type istiod struct {
 	pid     int
 }
 
+// usedPorts has the results of freePort. The kernel can offer a port again before a server has bound it.
+var usedPorts sync.Map
+
 func freePort(t testing.TB) int {
 	t.Helper()
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -29,7 +33,11 @@ func freePort(t testing.TB) int {
 		t.Fatal(err)
 	}
 	defer func() { _ = l.Close() }()
-	return l.Addr().(*net.TCPAddr).Port
+	port := l.Addr().(*net.TCPAddr).Port
+	if _, used := usedPorts.LoadOrStore(port, true); used {
+		return freePort(t)
+	}
+	return port
 }
 
 // startIstiod runs istiod on the cluster until the test ends, and waits until
