@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -24,8 +25,9 @@ type fairness struct {
 func (l *live) flowNames(ctx context.Context, f flow) (level, schema string) {
 	l.fairness.mu.Lock()
 	defer l.fairness.mu.Unlock()
-	if len(l.fairness.names) == 0 { // a server that rejects may have rejected this, too
+	if known := l.fairness.names; known[f.level] == "" || known[f.schema] == "" { // either lookup may have been rejected, too
 		l.fairness.names = l.readFlowNames(ctx)
+		maps.Copy(l.fairness.names, known)
 	}
 	name := func(uid string) string {
 		if known := l.fairness.names[uid]; known != "" {

@@ -93,6 +93,21 @@ func TestLiveRejected(t *testing.T) {
 	}
 }
 
+func TestRejectedLookupOfNamesIsRepeated(t *testing.T) {
+	lookups := 0
+	_, stats := faulty(t, load.LiveOptions{}, func(w http.ResponseWriter, r *http.Request, _ int) bool {
+		if strings.HasSuffix(r.URL.Path, "/prioritylevelconfigurations") {
+			if lookups++; lookups == 1 {
+				return tooMany(w, "0")
+			}
+		}
+		return r.URL.Path == "/api/v1/pods" && tooMany(w, "0") || flowNames(w, r)
+	})
+	if len(stats.Levels) != 1 || stats.Levels[0].PriorityLevel != "tiny" || stats.Levels[0].FlowSchema != "from-people" {
+		t.Errorf("got the levels %+v after %d lookups", stats.Levels, lookups)
+	}
+}
+
 func TestLiveRejectedForEver(t *testing.T) {
 	for name, test := range map[string]struct {
 		names bool
