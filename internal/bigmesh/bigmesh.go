@@ -38,12 +38,17 @@ type Shape struct {
 	External        int // ServiceEntries of one host
 	Faults          int // resources with a mistake that lint reports
 
+	DirectProbes bool // injection does not rewrite probes, so a policy can keep pods from becoming ready
+
 	Ztunnels int // if not 0, the number of nodes; pods without a sidecar are then in ambient mode, with one waypoint per namespace
 }
 
 // Shapes are the meshes that the project's bars are measured on.
 var Shapes = map[string]Shape{
 	"open": {Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20},
+	"probed": {
+		Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20, DirectProbes: true,
+	},
 	"scoped": {
 		Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20, Sidecars: 50, Imports: 3,
 	},

@@ -90,20 +90,20 @@ func (w *workspace) compare(b *testing.B, args, reference, unit string) {
 func BenchmarkCommands(b *testing.B) {
 	w := newWorkspace(b)
 	w.write(b, "policy.yaml", meshtest.Object("AuthorizationPolicy", "shop-0000/read-only", "rules: [{to: [{operation: {methods: [GET]}}]}]"))
-	// The first policy also denies the probes of TCP servers, which changes their requests to every host. This one does not.
+	// In "probed", the first policy also denies the probes of some pods, which changes their requests to every host. This one does not.
 	w.write(b, "deny.yaml", meshtest.Object("AuthorizationPolicy", "shop-0000/no-admin", "action: DENY",
 		"rules: [{to: [{operation: {ports: ['8080'], paths: ['/admin*']}}]}]"))
 	w.write(b, "sidecar.yaml", meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [./*, istio-system/*]}]"))
 	w.write(b, "strict.yaml", meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}"))
 	w.write(b, "peer.yaml", meshtest.Object("PeerAuthentication", "shop-0000/default", "mtls: {mode: STRICT}"))
-	for _, shape := range []string{"open", "faulty", "scoped", "edge", "large"} {
+	for _, shape := range []string{"open", "probed", "faulty", "scoped", "edge", "large"} {
 		b.Run(shape, func(b *testing.B) {
 			if shape == "large" && os.Getenv("BIGMESH_LARGE") == "" {
 				b.Skip("takes minutes")
 			}
 			file := shape + ".snap"
 			quarter, faults := bigmesh.Shapes[shape].Services/4, bigmesh.Shapes[shape].Faults
-			if shape == "open" {
+			if shape == "open" || shape == "probed" {
 				faults = quarter
 			}
 			w.run(b, w.generator, fmt.Sprintf("-shape %s -policies %d -faults %d -format snap -o %s", shape, quarter, faults, file))

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
 // spec is what the workload's template says of a pod, before injection.
@@ -62,6 +63,10 @@ func (m *mesh) pod(w *workload, i int) placed {
 	}
 	if w.role != "" {
 		inject(pod, w)
+	}
+	if w.role == "sidecar" && !m.DirectProbes { // Istio pkg/kube/inject/app_probe.go
+		app := &pod.Spec.Containers[0]
+		app.ReadinessProbe.HTTPGet = &corev1.HTTPGetAction{Path: "/app-health/" + app.Name + "/readyz", Port: intstr.FromInt32(15020)}
 	}
 	m.add(pod)
 	return p
