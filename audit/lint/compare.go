@@ -2,11 +2,11 @@ package lint
 
 import (
 	"slices"
-	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/background"
 	"github.com/mesh-audit/mesh-audit/internal/edits"
 )
 
@@ -25,39 +25,43 @@ func Start(base, head *audit.Computation, o Options) (finish func(d *result.Diff
 	}
 	changed, sameSettings := editsOf(base, head)
 	identical := len(changed) == 0 && sameSettings
-	var before, after *Pass
-	passes := sync.OnceFunc(func() { // also passes a panic on to the caller
-		o.analyzer = calls.NewAnalyzer()
-		before, after = newPass(base, &o), newPass(head, &o)
-		if !sameSettings || identical {
-			runBoth(before, after, nil, o.Rules)
-			return
-		}
-		before.settled = unroutedOnBothSides(before, after, changed)
-		after.settled = before.settled
-		f := newFocus(before, after, changed)
-		if runBoth(before, after, f, o.Rules); f != nil && !f.suffices(before, after) {
-			settled := before.settled
-			before, after = newPass(base, &o), newPass(head, &o)
-			before.settled, after.settled = settled, settled
-			runBoth(before, after, nil, o.Rules)
-		}
-	})
-	go func() {
-		defer func() { _ = recover() }() // finish raises it again
-		if !identical {
-			passes()
-		}
-	}()
+	passes := func() [2]*Pass { return runPasses(base, head, changed, sameSettings, &o) }
+	if !identical {
+		passes = background.Start(passes)
+	}
 	return func(d *result.Diff) {
 		if identical && len(d.Inputs)+len(d.Changes) == 0 {
 			d.Findings = result.FindingChanges{New: plain(nil), Fixed: plain(nil), Known: plain(nil), Rules: []result.LintRule{}}
 			return
 		}
-		passes()
+		both := passes()
 		o.base = base
-		compareFindings(before, after, d, &o)
+		compareFindings(both[0], both[1], d, &o)
 	}
+}
+
+// runPasses runs the rules on the base and the head. It skips the checks that cannot affect the comparison.
+func runPasses(base, head *audit.Computation, changed []result.Ref, sameSettings bool, o *Options) [2]*Pass {
+	o.analyzer = calls.NewAnalyzer()
+	before, after := newPass(base, o), newPass(head, o)
+	switch unaffected := unaffectedRules(base, head, changed); {
+	case sameSettings && len(changed) == 0: // the cause of the difference is unknown
+		runBoth(before, after, nil, o.Rules)
+	case len(unaffected) > 0:
+		runAffected(before, after, o.Rules, unaffected)
+	case !sameSettings:
+		runBoth(before, after, nil, o.Rules)
+	default:
+		settled := unroutedOnBothSides(before, after, changed)
+		before.settled, after.settled = settled, settled
+		f := newFocus(before, after, changed)
+		if runBoth(before, after, f, o.Rules); f != nil && !f.suffices(before, after) {
+			before, after = newPass(base, o), newPass(head, o)
+			before.settled, after.settled = settled, settled
+			runBoth(before, after, nil, o.Rules)
+		}
+	}
+	return [2]*Pass{before, after}
 }
 
 func editsOf(base, head *audit.Computation) (changed []result.Ref, complete bool) {

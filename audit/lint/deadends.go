@@ -135,14 +135,14 @@ func (p *Pass) suspects(s *result.Scope) (out []suspect) {
 	}
 	for _, list := range [][]*result.Resource{s.Resources.RDS, s.Resources.LDS} {
 		for _, r := range list {
-			for i := range r.Parts {
-				if r.Parts[i].By.IsZero() || p.focus.skipsRoutes(g.Kind, &r.Parts[i]) || !p.called(&r.Parts[i], r.Name) {
+			for _, part := range p.configuredParts(r) {
+				if part.By.IsZero() || p.focus.skipsRoutes(g.Kind, part) || !p.called(part, r.Name) {
 					continue
 				}
-				for _, to := range r.Parts[i].To {
+				for _, to := range part.To {
 					if name := strings.TrimPrefix(to, "cluster "); strings.HasPrefix(name, "outbound") && !leadsSomewhere(s, name) {
-						for _, owner := range p.routeOwners(&r.Parts[i], name) {
-							add(r.Name, &r.Parts[i], name, owner)
+						for _, owner := range p.routeOwners(part, name) {
+							add(r.Name, part, name, owner)
 						}
 					}
 				}

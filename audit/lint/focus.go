@@ -139,21 +139,19 @@ func (f *focus) skipsService(host string, port int) bool {
 // On any other resource, a skipped finding could hide a new one, or be hidden by it.
 func (f *focus) suffices(before, after *Pass) bool {
 	type outline struct {
-		saying
+		findingPlace
 		severity          result.Severity
 		general           int
 		fallback, touches bool
 	}
-	outside := func(p *Pass) map[outline]bool {
-		all := map[outline]bool{}
+	outside := func(p *Pass) map[outline]int {
+		all := map[outline]int{}
 		for _, found := range p.findings {
 			object := found.Object
 			if f.routes[objectKey(object)] || object.Kind == "AuthorizationPolicy" && slices.Contains(f.namespaces, object.Namespace) {
 				continue
 			}
-			object.Source = result.Source{}
-			said := saying{found.Rule, object, found.Field, found.Message, found.Cause}
-			all[outline{said, found.Severity, found.general, found.fallback, len(found.touched) > 0}] = true
+			all[outline{placeOfFinding(found), found.Severity, found.general, found.fallback, len(found.touched) > 0}]++
 		}
 		return all
 	}

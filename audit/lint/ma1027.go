@@ -26,8 +26,7 @@ var failsAtGateway = &Rule{
 				continue
 			}
 			for _, r := range slices.Concat(s.Resources.RDS, s.Resources.LDS) {
-				for i := range r.Parts {
-					part := &r.Parts[i]
+				for _, part := range p.configuredParts(r) {
 					if !slices.Contains(routing, part.By.Kind) || !p.called(part, r.Name) {
 						continue
 					}

@@ -89,8 +89,7 @@ func (p *Pass) routersOfHosts() map[string][]result.Ref {
 			continue
 		}
 		for _, r := range s.Resources.RDS {
-			for i := range r.Parts {
-				part := &r.Parts[i]
+			for _, part := range p.configuredParts(r) {
 				if part.By.IsZero() {
 					continue
 				}

@@ -68,9 +68,10 @@ type Pass struct {
 	routers  map[string][]result.Ref           // see routersOfHosts
 	parts    map[string][]placedPart           // see partsOf
 
-	byNamespace   map[string][]*result.Group // "" has all groups; see guarded
-	gatewayGroups []*result.Group            // see gateways
-	ports         map[portKey][2]bool        // see onPort
+	byNamespace   map[string][]*result.Group      // "" has all groups; see guarded
+	gatewayGroups []*result.Group                 // see gateways
+	configured    map[*result.Part][]*result.Part // see configuredParts
+	ports         map[portKey][2]bool             // see onPort
 	ambient       func() *ambientMesh
 	toTLSPorts    func() []*tlsPort
 }
@@ -81,6 +82,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 		find: Find, Audit: c.Audit, Mesh: c.Mesh(), groups: map[string][]*result.Group{}, Conflicts: c.TurnedAway(),
 		said: map[saying]*finding{}, unrouted: map[*mesh.VirtualService]*result.Reason{}, led: map[*result.Scope]map[string]bool{},
 		lost: map[lostKey][]lostHost{}, ledHosts: map[*result.Scope]map[string]bool{}, ports: map[portKey][2]bool{},
+		configured: map[*result.Part][]*result.Part{},
 	}
 	p.budget, p.severities, p.smallCosts, p.traffic = o.Budget, o.Severities, o.SmallCosts, o.Traffic
 	if o.observed == nil && o.Traffic != nil {

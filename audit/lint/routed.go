@@ -36,8 +36,7 @@ func (p *Pass) routed() map[string]map[string]bool {
 		}
 		for _, list := range [][]*result.Resource{s.Resources.RDS, s.Resources.LDS} {
 			for _, r := range list {
-				for j := range r.Parts {
-					part := &r.Parts[j]
+				for _, part := range p.configuredParts(r) {
 					if part.By.Kind != "VirtualService" && len(part.From) == 0 {
 						continue
 					}
@@ -55,6 +54,23 @@ func (p *Pass) routed() map[string]map[string]bool {
 		}
 	}
 	return p.routes
+}
+
+// configuredParts returns the virtual hosts or filter chains that some resource defines. Most others are the defaults of a service.
+func (p *Pass) configuredParts(r *result.Resource) []*result.Part {
+	if len(r.Parts) == 0 {
+		return nil
+	}
+	parts, known := p.configured[&r.Parts[0]]
+	if !known {
+		for i := range r.Parts {
+			if part := &r.Parts[i]; part.By.Kind != "" || len(part.From) > 0 {
+				parts = append(parts, part)
+			}
+		}
+		p.configured[&r.Parts[0]] = parts
+	}
+	return parts
 }
 
 // hasRoutes reports that some proxy has routes of a VirtualService.

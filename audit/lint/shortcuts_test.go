@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"testing"
@@ -84,30 +85,82 @@ func TestConcurrentRulesAgreeWithOnePass(t *testing.T) {
 	}
 }
 
-// Compare skips the causes of old findings, but must report what two complete passes give.
-func TestCompareAgreesWithCompletePasses(t *testing.T) {
+// detailed computes one side of a comparison.
+func detailed(t *testing.T, snap *snapshot.Snapshot) *audit.Computation {
+	t.Helper()
+	computed, err := audit.Compute(snap, audit.Options{Details: true, Messages: true, Watch: Watched})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return computed
+}
+
+// checkCompare checks that Compare reports what two complete passes give, and returns that.
+func checkCompare(t *testing.T, name string, base, head *audit.Computation) result.FindingChanges {
+	t.Helper()
+	got, o := audit.Compare(base.Audit, head.Audit, "base", "head"), &Options{Rules: Rules}
+	want := *got
+	Compare(base, head, got, *o)
+	compareFindings(judged(base, o), judged(head, o), &want, o)
+	if !reflect.DeepEqual(got.Findings, want.Findings) {
+		t.Errorf("%s: got %+v, want %+v", name, got.Findings, want.Findings)
+	}
+	return want.Findings
+}
+
+// loadSeparately puts each resource in its own file, because diff also lists the old findings of a changed file.
+func loadSeparately(t *testing.T, texts ...string) []*snapshot.Snapshot {
+	t.Helper()
+	snapshots := meshtest.Load(t, texts...)
+	for _, snap := range snapshots {
+		for _, table := range snap.Tables() {
+			for meta := range table.All() {
+				meta.Source = result.Source{File: meta.Kind + "/" + meta.Namespace + "/" + meta.Name}
+			}
+		}
+	}
+	return snapshots
+}
+
+func TestCompareSkipsCausesOfOldFindings(t *testing.T) {
 	all := faultyMesh()
 	fewer := *all
 	fewer.VirtualServices, fewer.AuthorizationPolicies = all.VirtualServices[4:], all.AuthorizationPolicies[1:]
-	var sides [2]*audit.Computation
-	for i, snap := range []*snapshot.Snapshot{&fewer, all} {
-		var err error
-		if sides[i], err = audit.Compute(snap, audit.Options{Details: true, Messages: true, Watch: Watched}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, pair := range [][2]*audit.Computation{{sides[0], sides[1]}, {sides[1], sides[0]}} {
-		got, o := audit.Compare(pair[0].Audit, pair[1].Audit, "base", "head"), &Options{Rules: Rules}
-		want := *got
-		Compare(pair[0], pair[1], got, *o)
-		compareFindings(judged(pair[0], o), judged(pair[1], o), &want, o)
-		if len(want.Findings.New)+len(want.Findings.Fixed) == 0 || !reflect.DeepEqual(got.Findings, want.Findings) {
-			t.Errorf("got %+v, want %+v", got.Findings, want.Findings)
-		}
+	small, large := detailed(t, &fewer), detailed(t, all)
+	if len(checkCompare(t, "added", small, large).New) == 0 || len(checkCompare(t, "removed", large, small).Fixed) == 0 {
+		t.Error("the change has no findings")
 	}
 }
 
-// A focused comparison must report what two complete passes give. Each resource has its own file, or no resource would be out of focus.
+func TestUnaffectedRules(t *testing.T) {
+	skipped, reported := map[string]int{}, 0
+	meshes := [][]*snapshot.Snapshot{{faultyMesh()}} // its running pods keep their proxies during an upgrade
+	for seed := range uint64(16) {
+		m := meshtest.NewRandom(seed)
+		edited := func() string { return m.EditKinds("PeerAuthentication").String() }
+		meshes = append(meshes, loadSeparately(t, m.String(), edited(), edited()))
+	}
+	for n, snapshots := range meshes {
+		older := *snapshots[0]
+		older.Overrides.IstioVersion = "1.30.3"
+		base := detailed(t, snapshots[0])
+		for i, snap := range append(snapshots[1:], &older) {
+			head, err := base.Change(snap, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			found := checkCompare(t, fmt.Sprintf("mesh %d, edit %d", n, i), base, head)
+			changed, _ := editsOf(base, head)
+			for _, id := range unaffectedRules(base, head, changed) {
+				skipped[id], reported = skipped[id]+1, reported+len(found.New)+len(found.Fixed)
+			}
+		}
+	}
+	if skipped[routingRules[0]] < 20 || skipped[serverRules[0]] == 0 || reported == 0 {
+		t.Errorf("too few changes left rules unaffected (%v), with %d findings", skipped, reported)
+	}
+}
+
 func TestFocusAgreesWithCompletePasses(t *testing.T) {
 	// The policy hides a dead end of the gateway.
 	gateway := meshtest.Namespaces("edge") + meshtest.GatewayWorkload("edge/ingress") +
@@ -127,32 +180,20 @@ func TestFocusAgreesWithCompletePasses(t *testing.T) {
 	}
 	for n, texts := range meshes {
 		var sides []*audit.Computation
-		for _, snap := range meshtest.Load(t, texts...) {
-			for _, table := range snap.Tables() {
-				for meta := range table.All() {
-					meta.Source = result.Source{File: meta.Kind + "/" + meta.Namespace + "/" + meta.Name}
-				}
-			}
-			computed, err := audit.Compute(snap, audit.Options{Details: true, Messages: true, Watch: Watched})
-			if err != nil {
-				t.Fatal(err)
-			}
-			sides = append(sides, computed)
+		for _, snap := range loadSeparately(t, texts...) {
+			sides = append(sides, detailed(t, snap))
 		}
 		for i, head := range sides[1:] {
 			base, o := sides[0], &Options{Rules: Rules}
 			if i%2 == 1 {
 				base, head = head, base
 			}
-			got := audit.Compare(base.Audit, head.Audit, "base", "head")
-			want := *got
-			Compare(base, head, got, *o)
-			compareFindings(judged(base, o), judged(head, o), &want, o)
-			if !reflect.DeepEqual(got.Findings, want.Findings) || n == 0 && len(want.Findings.Fixed) == 0 {
-				t.Errorf("mesh %d, edit %d: got %+v, want %+v", n, i, got.Findings, want.Findings)
+			found := checkCompare(t, fmt.Sprintf("mesh %d, edit %d", n, i), base, head)
+			if n == 0 && len(found.Fixed) == 0 {
+				t.Error("the policy hides no dead end")
 			}
 			if changed, _ := editsOf(base, head); newFocus(newPass(base, o), newPass(head, o), changed) != nil {
-				focused, reported = focused+1, reported+len(want.Findings.New)+len(want.Findings.Fixed)+len(want.Findings.Known)
+				focused, reported = focused+1, reported+len(found.New)+len(found.Fixed)+len(found.Known)
 			}
 		}
 	}

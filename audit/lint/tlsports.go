@@ -46,8 +46,8 @@ func (p *Pass) findTLSPorts() []*tlsPort {
 	}
 	for s, at := range p.scopes() {
 		for _, r := range s.Resources.RDS {
-			for i := range r.Parts {
-				if part := &r.Parts[i]; !part.By.IsZero() && p.called(part, r.Name) {
+			for _, part := range p.configuredParts(r) {
+				if !part.By.IsZero() && p.called(part, r.Name) {
 					for _, to := range part.To {
 						if found := add(at, to); found != nil {
 							found.requests = append(found.requests, leading{s, part.By})
