@@ -74,10 +74,9 @@ func (p *Proxy) decode(c *cluster) {
 		assignment = p.assignments[name]
 	}
 	levels := map[uint32][]Endpoint{}
-	sockets := map[string]transport{}
 	for _, locality := range assignment.GetEndpoints() {
 		for _, e := range locality.GetLbEndpoints() {
-			found := c.socket(e.GetMetadata(), locality.GetMetadata(), sockets).to(newEndpoint(e))
+			found := p.memo.transportOf(c.socket(e.GetMetadata(), locality.GetMetadata())).to(newEndpoint(e))
 			c.named = c.named || found.Name != "" && e.GetEndpoint().GetAddress().GetSocketAddress() != nil
 			levels[locality.GetPriority()] = append(levels[locality.GetPriority()], found)
 			c.known++
@@ -94,7 +93,7 @@ func (c *cluster) discover() {
 	var socket *transport // decoded on first use
 	only := func(e Endpoint) []Endpoint {
 		if socket == nil {
-			socket = new(c.socket(nil, nil, map[string]transport{}))
+			socket = new(transportOf(c.socket(nil, nil)))
 		}
 		return []Endpoint{socket.to(e)}
 	}
@@ -140,26 +139,19 @@ func newEndpoint(e *endpointv3.LbEndpoint) Endpoint {
 }
 
 // socket chooses how to connect to an endpoint: by its metadata, or the cluster's.
-func (c *cluster) socket(own, locality *corev3.Metadata, decoded map[string]transport) transport {
+func (c *cluster) socket(own, locality *corev3.Metadata) *corev3.TransportSocket {
 	for _, m := range c.message.GetTransportSocketMatches() {
-		if !hasAll(own, m) && !hasAll(locality, m) {
-			continue
+		if hasAll(own, m) || hasAll(locality, m) {
+			return m.GetTransportSocket()
 		}
-		if _, known := decoded[m.GetName()]; !known {
-			decoded[m.GetName()] = transportOf(m.GetTransportSocket())
-		}
-		return decoded[m.GetName()]
 	}
-	if _, known := decoded[""]; !known {
-		decoded[""] = transportOf(c.message.GetTransportSocket())
-	}
-	return decoded[""]
+	return c.message.GetTransportSocket()
 }
 
 func hasAll(of *corev3.Metadata, m *clusterv3.Cluster_TransportSocketMatch) bool {
 	has := of.GetFilterMetadata()["envoy.transport_socket_match"].GetFields()
 	for name, value := range m.GetMatch().GetFields() {
-		if !proto.Equal(value, has[name]) {
+		if text := value.GetStringValue(); text != has[name].GetStringValue() || text == "" && !proto.Equal(value, has[name]) {
 			return false
 		}
 	}

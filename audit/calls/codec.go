@@ -56,7 +56,7 @@ func (w *walk) parse(hcm *hcmv3.HttpConnectionManager) (r *request, failure *Out
 	c := &w.call
 	r = &request{
 		method: cmp.Or(c.Method, http.MethodGet), authority: strings.Trim(c.Authority, " \t"), path: c.Path,
-		headers: make(map[string]string, len(c.Header)+len(managedNames)/2), grpc: c.GRPC(), data: map[string]any{}, supplied: c.Supplied,
+		headers: make(map[string]string, len(c.Header)+len(managedNames)/2), grpc: c.GRPC(), supplied: c.Supplied,
 	}
 	if r.path == "" && r.method != http.MethodConnect {
 		r.path = "/"

@@ -150,6 +150,9 @@ func (w *walk) shadowResult(prefix string, shadow *rbacv3.RBAC, r *request) map[
 // leave adds to a filter's dynamic metadata.
 func (r *request) leave(filter string, data map[string]any) {
 	was, _ := r.data[filter].(map[string]any)
+	if r.data == nil {
+		r.data = map[string]any{}
+	}
 	if was == nil {
 		was = map[string]any{}
 		r.data[filter] = was

@@ -17,6 +17,7 @@ type listener struct {
 	chains  []*chain
 	other   *chain // the default; nil: none
 
+	proxying  []*listenerv3.ListenerFilter // the PROXY protocol filters
 	ranges    addressRanges
 	uncertain []string // fields that are not simulated
 }
@@ -24,6 +25,11 @@ type listener struct {
 func (p *Proxy) addListener(m *listenerv3.Listener) {
 	l := &listener{message: m, uncertain: unsimulated(m)}
 	p.listeners = append(p.listeners, l)
+	for _, f := range m.GetListenerFilters() {
+		if strings.Contains(f.GetTypedConfig().GetTypeUrl(), ".listener.proxy_protocol.") || strings.HasSuffix(f.GetName(), ".proxy_protocol") {
+			l.proxying = append(l.proxying, f)
+		}
+	}
 	for _, fc := range m.GetFilterChains() {
 		l.chains = append(l.chains, &chain{message: fc})
 	}
@@ -114,10 +120,8 @@ func (l *listener) has(filter string, port uint16) bool {
 
 // proxyProtocol returns the listener's PROXY protocol filters for a port.
 func (l *listener) proxyProtocol(port uint16) (filters []*proxyprotocolv3.ProxyProtocol) {
-	for _, f := range l.message.GetListenerFilters() {
-		if (strings.Contains(f.GetTypedConfig().GetTypeUrl(), ".listener.proxy_protocol.") ||
-			strings.HasSuffix(f.GetName(), ".proxy_protocol")) &&
-			!disabled(f.GetFilterDisabled(), port) {
+	for _, f := range l.proxying {
+		if !disabled(f.GetFilterDisabled(), port) {
 			config, _ := unpack(f.GetTypedConfig(), (*proxyprotocolv3.ProxyProtocol)(nil)).(*proxyprotocolv3.ProxyProtocol)
 			filters = append(filters, config)
 		}

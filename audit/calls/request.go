@@ -29,7 +29,7 @@ type request struct {
 // fresh is the request as it was before any filter saw it.
 func (r *request) fresh() *request {
 	out := *r
-	out.data = map[string]any{}
+	out.data = nil
 	return &out
 }
 

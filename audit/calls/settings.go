@@ -63,6 +63,9 @@ func SettingVariants(sent Call, one, other []Rules) (variants []Call) {
 			variants = append(variants, variant)
 		}
 	}
+	if slices.EqualFunc(one, other, sameUpgrades) {
+		return variants
+	}
 	before, after := upgradesOf(one), upgradesOf(other)
 	all := maps.Clone(before)
 	maps.Copy(all, after)
@@ -75,6 +78,12 @@ func SettingVariants(sent Call, one, other []Rules) (variants []Call) {
 		}
 	}
 	return variants
+}
+
+// sameUpgrades is a cheap test for the usual case. Equal configurations of connection managers are decoded only once.
+func sameUpgrades(a, b Rules) bool {
+	return a.chain.manager.config == b.chain.manager.config &&
+		len(a.route.GetRoute().GetUpgradeConfigs())+len(b.route.GetRoute().GetUpgradeConfigs()) == 0
 }
 
 // upgradesOf returns the protocols that the proxies configure upgrades for. The value is false if any disables the upgrade.

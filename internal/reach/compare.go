@@ -181,6 +181,7 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 	}
 	versionReads := c.Networks[Head].Analyzer.VersionReads()
 	e := explorer{networks: c.Networks[:], sources: client.Sources[:], destination: d, budget: c.options.Budget}
+	e.sameConfig = remembers && g.configs[Base] == g.configs[Head] && !g.clients.Overlaps(c.grouper.moved) && !d.Redeclared()
 	e.visit = func(t *Trace) {
 		before, after := Summarize(t.Paths[Base]), Summarize(t.Paths[Head])
 		if !before.Equal(&after) || g.changed && inDoubt(d, &before, &after) {

@@ -46,6 +46,7 @@ type explorer struct {
 	firstPaths     []string                                                              // tried before the destination's own path
 	plausiblePaths bool                                                                  // see repeatsPrefix
 	surveys        bool                                                                  // see Comparison.Survey
+	sameConfig     bool                                                                  // the meshes differ only in the releases of Envoy on these paths
 	send           func(*dataplane.Network, dataplane.Request) ([]dataplane.Path, error) // nil means Network.Trace
 
 	hosts     orderedSet
@@ -172,8 +173,13 @@ func (e *explorer) trace(ctx context.Context, r dataplane.Request) (*Trace, erro
 	t := &Trace{Request: r, Paths: make([][]dataplane.Path, len(e.networks))}
 	for i, network := range e.networks {
 		var err error
+		versionReads := network.Analyzer.VersionReads()
 		if t.Paths[i], err = e.send(network, from(e.sources[i], r)); err != nil {
 			return nil, err
+		}
+		if e.sameConfig && i == Base && versionReads == network.Analyzer.VersionReads() {
+			t.Paths[Head] = t.Paths[Base]
+			break
 		}
 	}
 	return t, ctx.Err()
