@@ -31,7 +31,7 @@ func tuneCollector(snap *snapshot.Snapshot) (restore func()) {
 
 // Nearly everything that a diff allocates at first stays alive, so an early collection is wasted. These heap
 // sizes include the ballast, and keep the process within 1 GB. The heap grows past the first during that collection.
-const firstCollectionBytes, laterCollectionBytes = 800 << 20, 880 << 20
+const firstCollectionBytes, laterCollectionBytes = 720 << 20, 880 << 20
 
 const defaultGrowthPercent, maxGrowthPercent = 100, 500
 

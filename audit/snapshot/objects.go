@@ -12,6 +12,7 @@ import (
 	flowcontrolv1 "k8s.io/api/flowcontrol/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/background"
 )
 
 // Objects lists every object that was read, with a digest of what the model
@@ -48,12 +49,20 @@ func (d *digester) cluster(s, base *Snapshot, known []result.Object) {
 	for i := range s.Istiods {
 		d.istiods[s.Istiods[i].Key()] = true
 	}
+	var digested []func() *digester
 	for i, t := range s.Tables() {
 		if alike && t.shares(before[i]) {
 			d.take(t, known)
-		} else {
-			t.digest(d)
+			continue
 		}
+		digested = append(digested, background.Start(func() *digester {
+			part := &digester{contents: d.contents, istiods: d.istiods}
+			t.digest(part)
+			return part
+		}))
+	}
+	for _, part := range digested {
+		d.objects, d.err = append(d.objects, part().objects...), cmp.Or(d.err, part().err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package background_test
 
 import (
+	"runtime"
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/internal/background"
@@ -27,4 +28,19 @@ func TestPanicReachesTheCaller(t *testing.T) {
 		}
 	}()
 	wait()
+}
+
+func TestWaitingRunsWorkThatHasNoCore(t *testing.T) {
+	release := make(chan struct{})
+	defer close(release)
+	started := make(chan struct{}, runtime.GOMAXPROCS(0))
+	for range cap(started) {
+		background.Start(func() any { started <- struct{}{}; return <-release })
+	}
+	for range max(1, cap(started)-1) {
+		<-started
+	}
+	if got := background.Start(func() int { return 1 })(); got != 1 {
+		t.Errorf("got %d, want 1", got)
+	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/access"
+	"github.com/mesh-audit/mesh-audit/internal/background"
 	"github.com/mesh-audit/mesh-audit/internal/coverage"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/injector"
@@ -57,16 +58,17 @@ func (o *Options) progress(stage string, done, total int) {
 
 // Diff compares the proxy configurations and the request outcomes of two revisions.
 func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error) {
-	d := audit.Compare(base.Audit, head.Audit, base.Label, head.Label)
+	compared := background.Start(func() *result.Diff { return audit.Compare(base.Audit, head.Audit, base.Label, head.Label) })
 	if saved := slices.IndexFunc([]Side{base, head}, func(s Side) bool { return s.Mesh == nil }); saved >= 0 {
+		d := compared()
 		if d.Summary.Changed+d.Summary.Emptied+len(d.Inputs) > 0 {
 			d.NotJudged = []Side{base, head}[saved].Label + " is a saved report; use a snapshot instead"
 		}
 		d.SummarizeImpact(d.NotJudged == "")
 		return d, nil
 	}
-	a, err := Analyze(ctx, base, head, d, o)
-	if err != nil {
+	a, d := newAnalysis(base, head, o), compared()
+	if err := a.run(ctx, base, head, d); err != nil {
 		return nil, err
 	}
 	if err := a.FindCauses(ctx, a.partialMesh, maxCauseStates); err != nil {
@@ -102,19 +104,34 @@ type Analysis struct {
 // Analyze adds request outcomes to the comparison of two audits. The causes that it reports come
 // from the traced paths alone; FindCauses refines them.
 func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*Analysis, error) {
-	a := &Analysis{diff: d, options: o, selected: selectionOf(base, head, o.Select)}
-	d.Gaps = injector.ResolveGaps(d.Gaps, base.Mesh, head.Mesh)
-	if a.policiesUnread = base.Mesh.Snapshot.AnyNetworkPoliciesUnread() || head.Mesh.Snapshot.AnyNetworkPoliciesUnread(); a.policiesUnread {
-		d.Gaps = append(d.Gaps, result.Gap{Kind: result.Assumed, Text: netpol.UnreadNote})
-	}
+	a := newAnalysis(base, head, o)
+	return a, a.run(ctx, base, head, d)
+}
+
+// newAnalysis does the work that does not need the comparison of the audits.
+func newAnalysis(base, head Side, o Options) *Analysis {
+	a := &Analysis{options: o, selected: selectionOf(base, head, o.Select)}
+	a.policiesUnread = base.Mesh.Snapshot.AnyNetworkPoliciesUnread() || head.Mesh.Snapshot.AnyNetworkPoliciesUnread()
 	a.networks = [2]*dataplane.Network{a.newNetwork(base.Mesh, base.Audit), a.newNetwork(head.Mesh, head.Audit)}
 	a.networks[reach.Head].Analyzer = a.networks[reach.Base].Analyzer // the audits can share messages
-	if len(base.Audit.Proxies)+len(head.Audit.Proxies) == 0 {         // the report says that nothing was compared
-		return a, nil
+	for _, network := range a.networks {
+		network.LoadClients()
+	}
+	return a
+}
+
+func (a *Analysis) run(ctx context.Context, base, head Side, d *result.Diff) error {
+	a.diff, d.Gaps = d, injector.ResolveGaps(d.Gaps, base.Mesh, head.Mesh)
+	if a.policiesUnread {
+		d.Gaps = append(d.Gaps, result.Gap{Kind: result.Assumed, Text: netpol.UnreadNote})
+	}
+	if len(base.Audit.Proxies)+len(head.Audit.Proxies) == 0 { // the report says that nothing was compared
+		return nil
 	}
 	if err := a.skipIncompletePolicies(ctx, [2]Side{base, head}); err != nil {
-		return nil, err
+		return err
 	}
+	nextPhase := background.Start(func() *phase { return otherPhase(base.Mesh, head.Mesh) })
 	addContentChanges := startContentChanges(ctx, d, base, head)
 	a.skipLastingStartupProblems()
 	if changesVersion(base.Mesh, head.Mesh) {
@@ -122,11 +139,11 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 	}
 	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], newEvidence(d), "tracing requests")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	a.findings, d.Gaps = findings, append(append(d.Gaps, gaps...), inputAssumptions(d.Inputs)...)
-	if err := a.addOtherPhase(ctx, head); err != nil {
-		return nil, err
+	if err := a.addOtherPhase(ctx, head, nextPhase()); err != nil {
+		return err
 	}
 	a.unchanged = nil // later comparisons report gaps
 	setCalls(d, a.findings)
@@ -139,7 +156,7 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 		Diff: d, Base: a.networks[reach.Base], Head: a.networks[reach.Head],
 		Selects: func(pod *dataplane.Pod) bool { return a.selected == nil || a.selected.has(pod) },
 	})
-	return a, err
+	return err
 }
 
 func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.Network {

@@ -17,19 +17,24 @@ const (
 	afterRestart  = "after the pods restart with the new proxy version"
 )
 
+// phase is the mesh during one of the two phases.
+type phase struct {
+	name string
+	mesh *mesh.Mesh
+}
+
 // addOtherPhase adds the findings that appear only in the phase of an upgrade that the head mesh does not show.
-func (a *Analysis) addOtherPhase(ctx context.Context, head Side) error {
-	snap, phase := otherPhase(a.networks[reach.Base].Mesh, head.Mesh)
-	if snap == nil {
+func (a *Analysis) addOtherPhase(ctx context.Context, head Side, other *phase) error {
+	if other == nil {
 		return nil
 	}
-	other, computed := mesh.New(snap), head.Audit
-	if !sameConfiguration(head.Mesh, other) {
+	computed := head.Audit
+	if !sameConfiguration(head.Mesh, other.mesh) {
 		computed = nil
 	}
-	network := a.newNetwork(other, computed)
+	network := a.newNetwork(other.mesh, computed)
 	network.Analyzer = a.networks[reach.Head].Analyzer
-	findings, _, err := a.compare(ctx, network, newEvidence(a.diff), "tracing requests "+phase)
+	findings, _, err := a.compare(ctx, network, newEvidence(a.diff), "tracing requests "+other.name)
 	known := map[findingKey]bool{}
 	identity := func(f *finding) findingKey {
 		key := f.key
@@ -41,7 +46,7 @@ func (a *Analysis) addOtherPhase(ctx context.Context, head Side) error {
 	}
 	for _, f := range findings {
 		if !known[identity(f)] {
-			f.After.Text, f.replays = f.After.Text+", "+phase, nil // the meshes for replays have the head's proxies
+			f.After.Text, f.replays = f.After.Text+", "+other.name, nil // the meshes for replays have the head's proxies
 			a.findings = append(a.findings, f)
 		}
 	}
@@ -66,7 +71,7 @@ func changesVersion(base, head *mesh.Mesh) bool {
 }
 
 // otherPhase returns the head mesh with the proxies of the other phase, or nil if no istiod changes its version.
-func otherPhase(base, head *mesh.Mesh) (snap *snapshot.Snapshot, phase string) {
+func otherPhase(base, head *mesh.Mesh) *phase {
 	versions := map[string]map[*snapshot.Pod]mesh.Version{beforeRestart: {}, afterRestart: {}}
 	for _, view := range head.Views {
 		i := slices.IndexFunc(base.Views, func(v *mesh.View) bool { return v.Revision == view.Revision && v.Home.Name == view.Home.Name })
@@ -83,17 +88,18 @@ func otherPhase(base, head *mesh.Mesh) (snap *snapshot.Snapshot, phase string) {
 			}
 		}
 	}
-	if phase = beforeRestart; len(versions[afterRestart]) > len(versions[beforeRestart]) {
-		phase = afterRestart
+	other := beforeRestart
+	if len(versions[afterRestart]) > len(versions[beforeRestart]) {
+		other = afterRestart
 	}
-	if len(versions[phase]) == 0 {
-		return nil, ""
+	if len(versions[other]) == 0 {
+		return nil
 	}
-	snap = head.Snapshot
+	snap := head.Snapshot
 	for name, cluster := range head.Snapshot.Clusters() {
-		snap = snap.WithCluster(name, withProxyVersions(cluster, versions[phase]))
+		snap = snap.WithCluster(name, withProxyVersions(cluster, versions[other]))
 	}
-	return snap, phase
+	return &phase{other, mesh.New(snap)}
 }
 
 func withProxyVersions(cluster *snapshot.Snapshot, versions map[*snapshot.Pod]mesh.Version) *snapshot.Snapshot {

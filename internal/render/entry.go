@@ -112,7 +112,7 @@ func (e *entry) documents(words ...string) (out []source.Document) {
 	mentions := func(text []byte) bool {
 		return slices.ContainsFunc(words, func(word string) bool { return bytes.Contains(text, []byte(word)) })
 	}
-	if !mentions(e.text) {
+	if len(e.text) <= maxScanned && !mentions(e.text) {
 		return nil
 	}
 	for _, doc := range source.Cut(e.name, e.text) {
