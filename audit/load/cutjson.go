@@ -25,13 +25,14 @@ func (d document) cutJSON() []document {
 		return []document{d}
 	}
 	var out []document
+	var sizes []int
 	from, line, counted := start, d.line, 0
 	cut := func(to int) {
 		if from < to {
 			line, counted = line+lines(d.text[counted:from]), from
-			out = append(out, document{text: d.text[from:to], line: line, json: true})
+			out = append(out, document{text: d.text[from:to], line: line, json: true, sizes: sizes})
 		}
-		from = to
+		from, sizes = to, nil
 	}
 	for start < len(d.text) && d.text[start] == '{' {
 		end := jsonEnd(d.text, start)
@@ -45,6 +46,9 @@ func (d document) cutJSON() []document {
 				out = append(out, items...)
 				from = end
 			}
+		}
+		if from < end {
+			sizes = append(sizes, end-start)
 		}
 		if end-from >= jsonRun {
 			cut(end)
@@ -76,7 +80,11 @@ func cutJSONList(raw []byte, line int) []document {
 		}
 		from, to := h.itemsStart+items[first].start, h.itemsStart+items[i-1].end
 		line, counted = line+lines(raw[counted:from]), from
-		out = append(out, document{text: raw[from:to], line: line, json: true, element: true, listOf: h.elements()})
+		run := document{text: raw[from:to], line: line, json: true, element: true, listOf: h.elements()}
+		for _, item := range items[first:i] {
+			run.sizes = append(run.sizes, item.end-item.start)
+		}
+		out = append(out, run)
 	}
 	return out
 }

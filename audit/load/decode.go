@@ -131,7 +131,12 @@ func (out *parsed) jsonDocument(d document, start int) {
 	}
 	for start < len(d.text) {
 		line, pos = line+lines(d.text[pos:start]), start
-		end := jsonEnd(d.text, start)
+		var end int
+		if len(d.sizes) > 0 {
+			end, d.sizes = start+d.sizes[0], d.sizes[1:]
+		} else {
+			end = jsonEnd(d.text, start)
+		}
 		if end < 0 || d.text[start] != '{' && !d.element {
 			p := problemf(line, "not valid JSON: the value that starts here has no closing bracket or quote")
 			if end >= 0 {

@@ -13,6 +13,7 @@ type document struct {
 	// between them in JSON.
 	element bool
 	listOf  typeMeta // the type of a typed list's elements; zero: they carry their own
+	sizes   []int    // of the first JSON values, if cutting has already found their ends
 }
 
 var byteOrderMark = []byte("\xef\xbb\xbf")
