@@ -14,8 +14,9 @@ import (
 type memo struct {
 	matches      map[[2]string]verdict // by regular expression and string
 	unsimulated  map[routeKey][]string
-	decoded      map[string]decodedConfig // by encoded value
-	transports   map[string]transport     // by encoded value
+	decoded      map[string]decodedConfig  // by encoded value
+	transports   map[string]transport      // by encoded value
+	methodTests  *[]*routev3.HeaderMatcher // nil except during WatchMethod
 	versionReads int
 }
 

@@ -2,6 +2,7 @@ package calls
 
 import (
 	"net/http"
+	"slices"
 
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -61,4 +62,18 @@ func (p *Proxy) methodsOfRoutes(routes []*routev3.Route) []string {
 // method tells whether a matcher of methods takes one.
 func (p *Proxy) method(m *routev3.HeaderMatcher, method string) verdict {
 	return p.header(m, &request{method: method})
+}
+
+// WatchMethod runs the simulation of a request by proxies from Load. The returned function reports whether the routes and policies
+// that the request met treat two methods alike. That does not cover what Envoy does by itself for CONNECT and CORS preflight requests.
+func (a *Analyzer) WatchMethod(simulate func()) (alike func(method, other string) bool) {
+	var tests []*routev3.HeaderMatcher
+	a.matcher.memo.methodTests = &tests
+	defer func() { a.matcher.memo.methodTests = nil }()
+	simulate()
+	return func(method, other string) bool {
+		return !slices.ContainsFunc(tests, func(m *routev3.HeaderMatcher) bool {
+			return a.matcher.method(m, method) != a.matcher.method(m, other)
+		})
+	}
 }

@@ -122,6 +122,9 @@ func testsPresence(m *routev3.HeaderMatcher) bool {
 
 // header matches one header of a request (Envoy source/common/http/header_utility.cc).
 func (p *Proxy) header(m *routev3.HeaderMatcher, r *request) verdict {
+	if p.memo.methodTests != nil && strings.EqualFold(m.GetName(), methodAttribute.name) {
+		*p.memo.methodTests = append(*p.memo.methodTests, m)
+	}
 	value, there := r.header(m.GetName())
 	if !there && r.assumesSupplied && r.supplied.has(p, m.GetName()) {
 		return maybe

@@ -122,6 +122,9 @@ func (e *explorer) exploreDetails(ctx context.Context, first dataplane.Request) 
 	}
 	decisions, needsToken, allowed, testsMethod := map[uint64]bool{}, false, false, false
 	var initial *Trace
+	if e.surveys {
+		e.send = methodCache{}.trace
+	}
 	for i := 0; i < len(queue); i++ {
 		t, err := e.trace(ctx, queue[i])
 		if err != nil {
