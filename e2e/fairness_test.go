@@ -75,9 +75,14 @@ func TestFairness(t *testing.T) {
 		_ = small.kube.FlowcontrolV1().FlowSchemas().Delete(ctx, schema.Name, metav1.DeleteOptions{})
 		_ = small.kube.FlowcontrolV1().PriorityLevelConfigurations().Delete(ctx, level.Name, metav1.DeleteOptions{})
 	})
-	stop := crowd(t, kubeconfig)
-	time.AfterFunc(4*time.Second, stop)
-	o := audit(t, kubeconfig, "scope", "-o", "json", "--api-stats")
+	// The plugin looks up the level's name once, at the end, so the crowd must have left by then.
+	const crowded = 4 * time.Second
+	var o outcome
+	eventually(t, "a run that outlasts the crowd", func() bool {
+		time.AfterFunc(crowded, crowd(t, kubeconfig))
+		o = audit(t, kubeconfig, "scope", "-o", "json", "--api-stats")
+		return o.took > crowded+time.Second
+	})
 	rejected := 0
 	rejections := regexp.MustCompile(`priority level mesh-audit-tiny \(FlowSchema mesh-audit-squeezed\): \d+ served, (\d+) rejected`)
 	for _, m := range rejections.FindAllStringSubmatch(o.stderr, -1) {

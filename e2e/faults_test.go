@@ -129,7 +129,9 @@ func TestFaults(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel() // most of them wait
+			if name != "huge" { // it would use up the timeouts of the others
+				t.Parallel() // most of them wait
+			}
 			at := test.at
 			if at == nil {
 				at = []string{pods}

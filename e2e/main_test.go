@@ -96,6 +96,8 @@ type cluster struct {
 	dynamic    dynamic.Interface
 	dir        string
 	kubeconfig string // of its administrator
+
+	issuing sync.Mutex // envtest's certificate authority is not safe for concurrent use
 }
 
 // accounts says which ServiceAccounts Pods may run as.
@@ -151,6 +153,8 @@ func (c *cluster) stop() {
 
 // addUser makes a user with a certificate, and returns the path of its kubeconfig.
 func (c *cluster) addUser(name string, groups ...string) (string, error) {
+	c.issuing.Lock()
+	defer c.issuing.Unlock()
 	user, err := c.env.AddUser(envtest.User{Name: name, Groups: groups}, nil)
 	if err != nil {
 		return "", err

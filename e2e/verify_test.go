@@ -133,9 +133,14 @@ func verify(t testing.TB, c *cluster, i *istiod, args ...string) (*verified, out
 	return v, o
 }
 
-// allEqual checks that every proxy is as predicted, its bytes too.
-func allEqual(t testing.TB, v *verified, o outcome) {
+// allEqual checks that every proxy is as predicted, its bytes too. istiod has some time to catch up with the API server.
+func allEqual(t testing.TB, i *istiod, args ...string) {
 	t.Helper()
+	v, o := verify(t, small, i, args...)
+	for deadline := time.Now().Add(30 * time.Second); o.status != 0 && time.Now().Before(deadline); {
+		time.Sleep(time.Second)
+		v, o = verify(t, small, i, args...)
+	}
 	if o.status != 0 || v.Totals.Proxies < 20 || v.Totals.Equal != v.Totals.Proxies {
 		t.Errorf("exit status %d, %d of %d proxies equal\n%s", o.status, v.Totals.Equal, v.Totals.Proxies, o.stderr)
 	}
@@ -184,8 +189,7 @@ spec:
 func TestVerify(t *testing.T) {
 	i := startIstiod(t, small)
 	t.Run("as it is", func(t *testing.T) {
-		v, o := verify(t, small, i)
-		allEqual(t, v, o)
+		allEqual(t, i)
 	})
 	t.Run("a table", func(t *testing.T) {
 		o := mustAudit(t, small.kubeconfig, "verify", "--xds", i.xds, "deploy/cart-v1", "-n", "shop")
@@ -218,13 +222,11 @@ func TestVerify(t *testing.T) {
 		if told < v.Totals.Proxies {
 			t.Errorf("%d extra resources of %d proxies", told, v.Totals.Proxies)
 		}
-		v, o = verify(t, small, i)
-		allEqual(t, v, o)
+		allEqual(t, i)
 	})
 	t.Run("a Sidecar for all", func(t *testing.T) {
 		change(t, small, rootSidecar)
-		v, o := verify(t, small, i)
-		allEqual(t, v, o)
+		allEqual(t, i)
 	})
 }
 
@@ -245,8 +247,7 @@ func change(t testing.TB, c *cluster, text string) {
 func TestVerifyFlags(t *testing.T) {
 	const flag = "PILOT_FILTER_GATEWAY_CLUSTER_CONFIG=true"
 	i := startIstiod(t, small, flag)
-	v, o := verify(t, small, i, "--set-env", flag)
-	allEqual(t, v, o)
+	allEqual(t, i, "--set-env", flag)
 	// Without being told, the prediction for gateways has more.
 	if v, o := verify(t, small, i); o.status != 1 || v.Totals.Equal == v.Totals.Proxies {
 		t.Errorf("exit status %d, %d of %d equal", o.status, v.Totals.Equal, v.Totals.Proxies)
