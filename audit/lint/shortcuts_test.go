@@ -113,13 +113,17 @@ func loadSeparately(t *testing.T, texts ...string) []*snapshot.Snapshot {
 	t.Helper()
 	snapshots := meshtest.Load(t, texts...)
 	for _, snap := range snapshots {
-		for _, table := range snap.Tables() {
-			for meta := range table.All() {
-				meta.Source = result.Source{File: meta.Kind + "/" + meta.Namespace + "/" + meta.Name}
-			}
-		}
+		setFiles(snap, func(meta *snapshot.Meta) string { return meta.Kind + "/" + meta.Namespace + "/" + meta.Name })
 	}
 	return snapshots
+}
+
+func setFiles(snap *snapshot.Snapshot, fileOf func(*snapshot.Meta) string) {
+	for _, table := range snap.Tables() {
+		for meta := range table.All() {
+			meta.Source = result.Source{File: fileOf(meta)}
+		}
+	}
 }
 
 func TestCompareSkipsCausesOfOldFindings(t *testing.T) {
@@ -129,6 +133,21 @@ func TestCompareSkipsCausesOfOldFindings(t *testing.T) {
 	small, large := detailed(t, &fewer), detailed(t, all)
 	if len(checkCompare(t, "added", small, large).New) == 0 || len(checkCompare(t, "removed", large, small).Fixed) == 0 {
 		t.Error("the change has no findings")
+	}
+}
+
+func TestOldFindingInAnotherFileIsNotNew(t *testing.T) {
+	route := func(name string) string {
+		return meshtest.Object("VirtualService", "shop/"+name, "hosts: [cart]", "http: [{route: [{destination: {host: cart}}]}]")
+	}
+	mesh := meshtest.Namespaces("shop") + meshtest.Workload{Name: "shop/cart"}.String() + route("first") + route("shadowed") +
+		meshtest.Object("Service", "shop/cart", "selector: {app: cart}", "ports: [{name: http, port: 80}]")
+	sides := meshtest.Load(t, mesh, mesh+meshtest.Object("PeerAuthentication", "shop/default"))
+	for i, snap := range sides {
+		setFiles(snap, func(*snapshot.Meta) string { return fmt.Sprint("side", i) })
+	}
+	if found := checkCompare(t, "two files", detailed(t, sides[0]), detailed(t, sides[1])); len(found.New) > 0 || len(found.Known) != 1 {
+		t.Errorf("got %+v, want one known finding", found)
 	}
 }
 

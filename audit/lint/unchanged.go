@@ -57,7 +57,13 @@ func unroutedOnBothSides(before, after *Pass, changed []result.Ref) func(*mesh.V
 	competes := func(host string) bool {
 		return slices.ContainsFunc(hosts, func(other string) bool { return hostname.Overlap(strings.ToLower(host), other) })
 	}
+	listed := map[snapshot.Key]bool{} // the two sides can be different directories
+	for _, p := range []*Pass{before, after} {
+		for _, vs := range p.written() {
+			listed[objectKey(vs.Ref())] = listed[objectKey(vs.Ref())] || places[placeOf(vs.Ref())]
+		}
+	}
 	return func(vs *mesh.VirtualService) bool {
-		return !before.hasRoutes(vs) && !after.hasRoutes(vs) && !places[placeOf(vs.Ref())] && !slices.ContainsFunc(vs.Spec.GetHosts(), competes)
+		return !before.hasRoutes(vs) && !after.hasRoutes(vs) && !listed[objectKey(vs.Ref())] && !slices.ContainsFunc(vs.Spec.GetHosts(), competes)
 	}
 }

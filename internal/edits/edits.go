@@ -42,7 +42,7 @@ func Between(base, head Side) (changed []result.Ref, complete bool) {
 	return changed, sameBesideObjects(base.Snapshot, head.Snapshot)
 }
 
-// OnlyVersion reports whether two snapshots that Between calls incomplete differ only in their objects and in the Istio version.
+// OnlyVersion reports whether two snapshots differ at most in their objects and in the overridden Istio version.
 func OnlyVersion(base, head *snapshot.Snapshot) bool {
 	sameVersion := *head
 	sameVersion.Overrides.IstioVersion = base.Overrides.IstioVersion
