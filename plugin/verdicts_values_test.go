@@ -97,10 +97,7 @@ func TestVerdictsWithEncryptedValues(t *testing.T) {
 	replicas := released("{replicas: 2}", strings.Replace(pay, "replicas: 1", "replicas: {{ .Values.replicas }} ", 1))
 	mirror := released("{percent: 50}", pay+strings.Replace(publicRoute("shop/pay", "pay.example.com", "pay"),
 		"timeout: 10s", "mirror: {host: web}, mirrorPercentage: {value: {{ .Values.percent }} }", 1))
-	scalars := released("{a: true, b: false, c: 0}", pay+strings.Replace(publicRoute("shop/pay", "pay.example.com", "pay"), "timeout: 10s",
-		`headers: {request: {set: {x-account: '{{ cat .Values.a .Values.b .Values.c | `+
-			`replace "true" "MARKER" | replace "false" "MARKER" | replace "0" "MARKER" }}x'}}}`, 1))
-	switched := released("{enabled: true}", "{{ if .Values.enabled }}\n"+pay+"{{ end }}\n"+appWithService("shop/search"))
+	switched := released("{enabled: true}", "{{ if eq .Values.enabled true }}\n"+pay+"{{ end }}\n"+appWithService("shop/search"))
 	const template = "chart/templates/all.yaml"
 	unrouted := repository{"route.yaml": ""}
 	checkVerdicts(t, verdictCases{
@@ -130,12 +127,11 @@ func TestVerdictsWithEncryptedValues(t *testing.T) {
 			[]repository{client, client.edited(t, template, "[{from:", "[{to: [{operation: {paths: [/a]}}], from:")}, noVerdict},
 		"client, new identity": {
 			[]repository{client, client.edited(t, "edge.yaml", "serviceAccountName: ingress", "serviceAccountName: other")}, noVerdict},
-		"Boolean and zero in a header": {[]repository{scalars, scalars.edited(t, template, "x-account", "x-customer")}, passes},
-		"switch stays on":              {[]repository{switched, switched.with(unrouted)}, breaks},
-		"switch is turned off":         {[]repository{switched, switched.edited(t, "secret.yaml", "true", "false")}, breaks},
-		"no replicas":                  {[]repository{replicas, replicas.edited(t, "secret.yaml", "2", "0")}, noVerdict},
-		"principal, route deleted":     {[]repository{principal, principal.with(unrouted)}, noVerdict},
-		"number in a header":           {[]repository{number, number.edited(t, template, "x-account", "x-customer")}, passes},
+		"switch stays on":          {[]repository{switched, switched.with(unrouted)}, breaks},
+		"switch is turned off":     {[]repository{switched, switched.edited(t, "secret.yaml", "true", "false")}, breaks},
+		"no replicas":              {[]repository{replicas, replicas.edited(t, "secret.yaml", "2", "0")}, breaks},
+		"principal, route deleted": {[]repository{principal, principal.with(unrouted)}, noVerdict},
+		"number in a header":       {[]repository{number, number.edited(t, template, "x-account", "x-customer")}, passes},
 	})
 }
 

@@ -35,8 +35,8 @@ func (s *step) mergeValues(in *installation, own *helm.Values, isSecret bool) {
 	}
 }
 
-// hideBelow replaces the hidden values in place, and returns the result. A Secret's false and zero become
-// the empty string, so that they still switch parts of the release off.
+// hideBelow replaces the hidden values in place, and returns the result. The Booleans, zeros and empty strings of a Secret stay,
+// because they switch parts of the release on or off, and Helm's conditions accept only Booleans.
 func (in *installation) hideBelow(path string, value any, isSecret bool) any {
 	switch v := value.(type) {
 	case map[string]any:
@@ -51,17 +51,10 @@ func (in *installation) hideBelow(path string, value any, isSecret bool) any {
 		if isEncrypted(v) || isSecret && v != "" {
 			return in.hide(path, v)
 		}
-	case bool, float64:
-		if !isSecret {
-			break
+	case float64:
+		if isSecret && v != 0 {
+			return in.hideNumber(path, v)
 		}
-		if number, _ := v.(float64); number != 0 {
-			return in.hideNumber(path, number)
-		}
-		if placeholder := in.hide(path, v); v == true {
-			return placeholder
-		}
-		return ""
 	}
 	return value
 }
