@@ -39,7 +39,7 @@ func resolveVersion(declared string) (version string, exact bool) {
 }
 
 // operatorImage matches the image of Istio's in-cluster operator, also in a mirror, and captures its version.
-var operatorImage = regexp.MustCompile(`istio[^:@]*/operator:(\d+\.\d+\.\d+)`)
+var operatorImage = regexp.MustCompile(`istio[^:@/]*/operator:(1\.\d+\.\d+)`)
 
 // operatorTag returns the version of the in-cluster operator for a revision, or "". An operator installs its own version by default.
 func operatorTag(objects []load.Object, revision string) string {
