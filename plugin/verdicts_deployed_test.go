@@ -19,36 +19,12 @@ func TestVerdictsForNewlyDeployedDirectories(t *testing.T) {
 		return []repository{r, r.with(repository{"root.yaml": application("root", path)})}
 	}
 	checkVerdicts(t, verdictCases{
-		"policy":                    {deploy(base, "lock"), noVerdict},
-		"Application with a policy": {deploy(nested, "children"), noVerdict},
-		"workload":                  {deploy(harmless, "search"), passes},
-		"first use of a controller": {deploy(base.with(repository{"argo.yaml": ""}), "lock"), passes},
+		"policy":                           {deploy(base, "lock"), noVerdict},
+		"Application with a policy":        {deploy(nested, "children"), noVerdict},
+		"workload":                         {deploy(harmless, "search"), passes},
+		"first Application":                {deploy(base.with(repository{"argo.yaml": ""}), "lock"), noVerdict},
+		"first Application for a workload": {deploy(harmless.with(repository{"argo.yaml": ""}), "cart"), passes},
 	})
-}
-
-func TestVerdictsForManifestsOfAnotherDestination(t *testing.T) {
-	to := func(cluster string) string {
-		return strings.Replace(application(cluster, cluster), "in-cluster", cluster, 1)
-	}
-	base := storefront.with(repository{
-		"staging.yaml": to("staging"), "staging/all.yaml": appWithService("shop/search"), "prod/all.yaml": appWithService("shop/pay"),
-	})
-	assigned := base.with(repository{"prod.yaml": to("prod")})
-	for name, c := range map[string]struct {
-		head repository
-		want int
-	}{
-		"assigned to the other cluster": {assigned, passes},
-		"and a real removal":            {assigned.with(repository{"staging/all.yaml": appWithService("shop/other")}), breaks},
-	} {
-		t.Run(name, func(t *testing.T) {
-			checkLastCommit(t, base, c.head)
-			status, stdout, stderr := run(t, "diff", "--base", "HEAD^", "-f", ".", "-R", "--fail-on", "lost", "--destination", "staging")
-			if status != c.want || strings.Contains(stdout, "shop/pay") {
-				t.Errorf("exit code %d, want %d and nothing about shop/pay:\n%s%s", status, c.want, stdout, stderr)
-			}
-		})
-	}
 }
 
 func TestOperatorImageSelectsIstioVersion(t *testing.T) {
@@ -76,13 +52,18 @@ func TestOperatorImageSelectsIstioVersion(t *testing.T) {
 
 func TestExplainStatesWhatTheInputLacks(t *testing.T) {
 	dir := storefront.with(repository{
-		"wiki.yaml": remoteRelease("docs/wiki", "{}") + publicRoute("docs/wiki", "wiki.example.com", "wiki"),
+		"wiki.yaml":  remoteRelease("docs/wiki", "{}") + publicRoute("docs/wiki", "wiki.example.com", "wiki"),
+		"index.yaml": meshtest.Object("Service", "docs/index", "selector: {app: index}", "ports: [{name: http, port: 80}]"),
+		"typo.yaml": meshtest.Workload{Name: "docs/search"}.String() +
+			meshtest.Object("Service", "docs/search", "selector: {app: other}", "ports: [{name: http, port: 80}]"),
 	}).write(t, t.TempDir())
 	for _, c := range []struct {
 		client, url, headline string
 		want                  int
 	}{
 		{"shop/web", "http://ledger.pay/", "whether the cluster has Service pay/ledger", noVerdict},
+		{"shop/web", "http://index.docs/", "the pods of Service docs/index", noVerdict},
+		{"shop/web", "http://search.docs/", "503 UH", breaks},
 		{"shop/web", "http://example.com/", "Works", passes},
 		{"shop/web", "http://ledger.shop/", "Fails", breaks},
 		{"edge/ingress", "http://wiki.example.com/", "assuming that the pods of Service docs/wiki", passes},

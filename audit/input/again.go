@@ -98,24 +98,3 @@ func (c *comparison) reread(ctx context.Context, r *reading, tree fs.FS) (*readi
 	c.Loaded = func(*load.Result) {}
 	return c.readTree(ctx, &reading{label: r.label, tree: tree, revision: r.revision, submodules: r.submodules})
 }
-
-// omitOtherDestinations removes from the base the manifests that the change shows to belong to another cluster.
-// They would look deleted.
-func (c *comparison) omitOtherDestinations(ctx context.Context) (err error) {
-	base, head := c.baseRead, c.headRead
-	if head.summary() == nil {
-		return nil
-	}
-	for _, a := range head.summary().Adopted {
-		if a.Elsewhere {
-			c.elsewhere = append(c.elsewhere, a.Key)
-		}
-	}
-	if len(c.elsewhere) > 0 {
-		c.baseRead = nil
-		if c.baseRead, err = c.reread(ctx, base, base.tree); err == nil {
-			c.headRead, err = c.reread(ctx, head, head.tree)
-		}
-	}
-	return err
-}

@@ -33,7 +33,7 @@ func (o *Options) asMisuse(err error) error {
 func (c *comparison) renderingInTree(typed *render.Settings) (render.Settings, error) {
 	out := *typed
 	out.WorkTree, out.Pool, out.Values, out.ValuesTrial = c.repo.top, c.Rendering.Pool, nil, c.Rendering.ValuesTrial
-	out.Undeployed = slices.Concat(c.Rendering.Undeployed, c.elsewhere)
+	out.Undeployed = c.Rendering.Undeployed
 	if c.baseRead != nil && c.baseRead.tree != nil {
 		out.Base = c.baseRead.files.Rendering
 	}

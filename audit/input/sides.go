@@ -113,7 +113,6 @@ type comparison struct {
 	baseRead, headRead *reading
 	overlaid           *reading         // the files that make the head, if headRead is nil
 	repairs            []result.Warning // see useLastValidVersions
-	elsewhere          []string         // see omitOtherDestinations
 	untracked          []string         // the -f and -k paths that Git ignores
 }
 
@@ -168,9 +167,6 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	}
 	if err == nil {
 		err = c.useLastValidVersions(ctx)
-	}
-	if err == nil {
-		err = c.omitOtherDestinations(ctx)
 	}
 	if err != nil {
 		return nil, nil, err

@@ -49,8 +49,8 @@ func HiddenBy(paths []string, without *result.Diff, conditions []Condition) []re
 // NewlyDeployed returns a blocking gap for a passing report, if the comparison fails when only the head deploys some paths.
 func NewlyDeployed(paths []string, trial *result.Diff, conditions []Condition) []result.Gap {
 	_, reason := evaluate(trial, conditions)
-	return failsIf(paths[0], reason, "The change deploys %s through Flux or Argo CD. Unless that was already deployed in another way, %s. "+
-		"If it was, name it with -f, or accept the change with --accept REASON.", strings.Join(paths, " and "))
+	return failsIf(paths[0], reason, "The change deploys %s through Flux or Argo CD. If that is new to the cluster, %s. "+
+		"If it is already deployed, add that exact path with -f, or accept the change with --accept REASON.", strings.Join(paths, " and "))
 }
 
 // WithValues evaluates a comparison with Helm values files that might be deployed. It returns a blocking gap if a condition fails.

@@ -46,8 +46,9 @@ type explorer struct {
 	firstPaths     []string                                                              // tried before the destination's own path
 	plausiblePaths bool                                                                  // see repeatsPrefix
 	surveys        bool                                                                  // see Comparison.Survey
-	sameConfig     bool                                                                  // the meshes differ only in the releases of Envoy on these paths
 	send           func(*dataplane.Network, dataplane.Request) ([]dataplane.Path, error) // nil means Network.Trace
+
+	sameConfig bool // the meshes differ only in the releases of Envoy on these paths
 
 	hosts     orderedSet
 	hostRules []calls.RulesKey // whose hosts were added

@@ -221,7 +221,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	if conflict := r.findConflict(roots, steps); conflict != nil {
 		return nil, conflict
 	}
-	r.collectAdopted(steps)
+	r.collectAdopted()
 	r.checkSync(roots, steps)
 	r.checkUndefinedVariables(roots, steps)
 	r.collect(roots, steps)

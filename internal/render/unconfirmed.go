@@ -54,22 +54,13 @@ func modifiesSibling(overlay *entry) bool {
 
 // Adopted is a path that the base revision reads on its own, and that the change deploys through Flux or Argo CD.
 // The base only assumes that the path is deployed, which hides the effect of deploying it.
-type Adopted struct {
-	Path, Key string
-	Elsewhere bool // it has manifests for another cluster than the selected destination
-}
+type Adopted struct{ Path, Key string }
 
-// collectAdopted needs the steps of the selected destination.
-func (r *run) collectAdopted(steps []*step) {
+func (r *run) collectAdopted() {
 	summary := &r.out.Summary
 	for _, e := range r.entries {
-		if r.Base == nil || !r.Base.entries[e.key] || summary.entries[e.key] || summary.referenced[e.key]&readByController == 0 {
-			continue
-		}
-		isSelected := slices.ContainsFunc(steps, func(s *step) bool { return s.claims[e.key] != 0 })
-		elsewhere := r.Destination != "" && len(e.controllers) == 0 && !isSelected
-		if elsewhere || !e.named && len(r.Base.deployed) > 0 { // without a controller, the base is applied in another way
-			summary.Adopted = append(summary.Adopted, Adopted{e.name, e.key, elsewhere})
+		if r.Base != nil && r.Base.entries[e.key] && !e.named && !summary.entries[e.key] && summary.referenced[e.key]&readByController != 0 {
+			summary.Adopted = append(summary.Adopted, Adopted{e.name, e.key})
 		}
 	}
 }
