@@ -165,6 +165,8 @@ func TestVerdicts(t *testing.T) {
 	const toCart = "route: [{destination: {host: cart}}]}, {timeout"
 	paths := storefront.edited(t, "route.yaml", "{timeout", "{match: [{uri: {prefix: /cart}}, {uri: {prefix: /pay}}], "+toCart)
 	invalid := storefront.edited(t, "route.yaml", "hosts: [", "hosts: [[")
+	oldAutoscaler := storefront.with(repository{"hpa.yaml": "apiVersion: autoscaling/v2beta1\nkind: HorizontalPodAutoscaler\n" +
+		"metadata: {name: web, namespace: shop}\nspec:\n  scaleTargetRef:\n    kind: Deployment\n    name: web\n"})
 	const patch = "{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: edge, name: other}, " +
 		"spec: {template: {spec: {priorityClassName: a}}}}"
 	const pod = "serviceAccountName: web"
@@ -200,6 +202,7 @@ func TestVerdicts(t *testing.T) {
 		"secret client":                         {[]repository{secret, secret.edited(t, "secret.yaml", "MARKER-web", "MARKER-api")}, noVerdict},
 		"repair":                                {[]repository{storefront, invalid, storefront}, passes},
 		"repair of a file that was never valid": {[]repository{invalid, storefront}, passes},
+		"invalid autoscaler of the backend":     {[]repository{oldAutoscaler, oldAutoscaler.edited(t, "route.yaml", "10s", "20s")}, passes},
 		"repair with a wrong port": {
 			[]repository{storefront, invalid, storefront.edited(t, "route.yaml", "number: 80", "number: 81")}, breaks},
 		"old copy hides an edit": {

@@ -16,7 +16,7 @@ var (
 	// inertKinds do not affect how requests are routed or authorized.
 	inertKinds = []string{
 		"ConfigMap", "Secret", "SealedSecret", "ExternalSecret", "PersistentVolumeClaim", "PodDisruptionBudget",
-		"ServiceMonitor", "PodMonitor", "PrometheusRule",
+		"HorizontalPodAutoscaler", "ServiceMonitor", "PodMonitor", "PrometheusRule",
 	}
 )
 
