@@ -28,7 +28,7 @@ test: ## Run the tests
 
 # The race detector slows tests down about tenfold, so it skips two long property tests and most command tests.
 RACE       := CGO_ENABLED=1 $(GO) test -race -vet=off -short -timeout 30m
-RACE_TESTS := Live|Remote|Interrupted|Verify|^Test(Cases|Regressions|DiffBookinfo|DiffGateways|LintManyErrors)$$
+RACE_TESTS := Live|Remote|Interrupted|Verify|^Test(Cases|Regressions|DiffBookinfo|DiffGateways|LintManyErrors)$$|^TestScripts$$/upgrade-phases
 
 race: ## Test concurrent code with the race detector
 	$(RACE) -skip '^Test(ChangeIsRun|RunningPods)$$' ./audit ./audit/input ./audit/mesh ./audit/load ./audit/revision ./audit/verify
