@@ -110,9 +110,9 @@ func judged(c *audit.Computation, o *Options) *Pass {
 	return p
 }
 
-// separableRules run concurrently with the others, in a pass of their own. They trace many requests, but
+// separableRules run concurrently with the others, in a pass of their own. They are expensive, but
 // do not call Pass.ask or Pass.NotJudged, whose results depend on the order of the rules.
-var separableRules = []string{"MA1016", "MA1031", "MA1070"}
+var separableRules = []string{"MA1016", "MA1031", "MA1070", "MA4001", "MA4002", "MA4003", "MA4004"}
 
 // runAll runs the rules, and notes what none of them could analyze.
 func (p *Pass) runAll(rules []*Rule) {

@@ -131,9 +131,9 @@ func (a *Analysis) run(ctx context.Context, base, head Side, d *result.Diff) err
 	if err := a.skipIncompletePolicies(ctx, [2]Side{base, head}); err != nil {
 		return err
 	}
-	nextPhase := background.Start(func() *phase { return otherPhase(base.Mesh, head.Mesh) })
 	addContentChanges := startContentChanges(ctx, d, base, head)
 	a.skipLastingStartupProblems()
+	nextPhase := background.Start(func() *upgradePhase { return a.prepareOtherPhase(base, head) })
 	if changesVersion(base.Mesh, head.Mesh) {
 		a.unchanged = &reach.Unchanged{}
 	}
@@ -142,7 +142,7 @@ func (a *Analysis) run(ctx context.Context, base, head Side, d *result.Diff) err
 		return err
 	}
 	a.findings, d.Gaps = findings, append(append(d.Gaps, gaps...), inputAssumptions(d.Inputs)...)
-	if err := a.addOtherPhase(ctx, head, nextPhase()); err != nil {
+	if err := a.addOtherPhase(ctx, nextPhase()); err != nil {
 		return err
 	}
 	a.unchanged = nil // later comparisons report gaps

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/injector"
 	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
@@ -17,24 +18,34 @@ const (
 	afterRestart  = "after the pods restart with the new proxy version"
 )
 
-// phase is the mesh during one of the two phases.
-type phase struct {
-	name string
-	mesh *mesh.Mesh
+// upgradePhase is the data plane during one of the two phases.
+type upgradePhase struct {
+	name    string
+	network *dataplane.Network
 }
 
-// addOtherPhase adds the findings that appear only in the phase of an upgrade that the head mesh does not show.
-func (a *Analysis) addOtherPhase(ctx context.Context, head Side, other *phase) error {
+// prepareOtherPhase returns the phase of an upgrade that the head mesh does not show, or nil. It can run during the first comparison.
+func (a *Analysis) prepareOtherPhase(base, head Side) *upgradePhase {
+	snap, name := otherPhase(base.Mesh, head.Mesh)
+	if snap == nil {
+		return nil
+	}
+	other, computed := mesh.New(snap), head.Audit
+	if !sameConfiguration(head.Mesh, other) {
+		computed = nil
+	}
+	network := a.newNetwork(other, computed)
+	network.BuildIndexes()
+	return &upgradePhase{name, network}
+}
+
+// addOtherPhase adds the findings that appear only in that phase.
+func (a *Analysis) addOtherPhase(ctx context.Context, other *upgradePhase) error {
 	if other == nil {
 		return nil
 	}
-	computed := head.Audit
-	if !sameConfiguration(head.Mesh, other.mesh) {
-		computed = nil
-	}
-	network := a.newNetwork(other.mesh, computed)
-	network.Analyzer = a.networks[reach.Head].Analyzer
-	findings, _, err := a.compare(ctx, network, newEvidence(a.diff), "tracing requests "+other.name)
+	other.network.Analyzer = a.networks[reach.Head].Analyzer
+	findings, _, err := a.compare(ctx, other.network, newEvidence(a.diff), "tracing requests "+other.name)
 	known := map[findingKey]bool{}
 	identity := func(f *finding) findingKey {
 		key := f.key
@@ -71,7 +82,7 @@ func changesVersion(base, head *mesh.Mesh) bool {
 }
 
 // otherPhase returns the head mesh with the proxies of the other phase, or nil if no istiod changes its version.
-func otherPhase(base, head *mesh.Mesh) *phase {
+func otherPhase(base, head *mesh.Mesh) (snap *snapshot.Snapshot, phase string) {
 	versions := map[string]map[*snapshot.Pod]mesh.Version{beforeRestart: {}, afterRestart: {}}
 	for _, view := range head.Views {
 		i := slices.IndexFunc(base.Views, func(v *mesh.View) bool { return v.Revision == view.Revision && v.Home.Name == view.Home.Name })
@@ -88,18 +99,17 @@ func otherPhase(base, head *mesh.Mesh) *phase {
 			}
 		}
 	}
-	other := beforeRestart
-	if len(versions[afterRestart]) > len(versions[beforeRestart]) {
-		other = afterRestart
+	if phase = beforeRestart; len(versions[afterRestart]) > len(versions[beforeRestart]) {
+		phase = afterRestart
 	}
-	if len(versions[other]) == 0 {
-		return nil
+	if len(versions[phase]) == 0 {
+		return nil, ""
 	}
-	snap := head.Snapshot
+	snap = head.Snapshot
 	for name, cluster := range head.Snapshot.Clusters() {
-		snap = snap.WithCluster(name, withProxyVersions(cluster, versions[other]))
+		snap = snap.WithCluster(name, withProxyVersions(cluster, versions[phase]))
 	}
-	return &phase{other, mesh.New(snap)}
+	return snap, phase
 }
 
 func withProxyVersions(cluster *snapshot.Snapshot, versions map[*snapshot.Pod]mesh.Version) *snapshot.Snapshot {
