@@ -3,7 +3,7 @@
 # so bind this role only in the namespaces that need it:
 #   kubectl -n shop create rolebinding mesh-audit-verify --clusterrole=mesh-audit-verify --user=USER
 #
-# Since Kubernetes 1.35, port forwarding over WebSocket requires both verbs.
+# Port forwarding uses WebSocket (get, and since Kubernetes 1.35 also create) and falls back to SPDY (create).
 # mesh-audit can use pods/exec instead. This role omits it because it allows running any command.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -57,6 +58,7 @@ func aPod(t testing.TB, namespace, label string) *corev1.Pod {
 // more rights than deploy/ gives.
 func TestVerifyLive(t *testing.T) {
 	i := startIstiod(t, small)
+	allEqual(t, i)
 	kinds, config := shipped(t)
 	sidecar, router := aPod(t, "shop", "app=cart"), aPod(t, "edge", "istio=egress")
 	envoys := map[*corev1.Pod]*envoy{}
@@ -110,9 +112,10 @@ func TestVerifyLive(t *testing.T) {
 	for name, rules := range map[string][]rbacv1.PolicyRule{
 		"get alone": onlyVerb(verifyRules(t), "get"), "create alone": onlyVerb(verifyRules(t), "create"), "neither right": nil,
 	} {
-		t.Run(name, func(t *testing.T) { // so each is needed
+		t.Run(name, func(t *testing.T) {
 			v, o, streams := live(t, user(t, strings.ReplaceAll(name, " ", "-"), rules), sidecar)
-			if name == "get alone" && !webSocketNeedsCreate(t) {
+			// WebSocket uses GET. If that is forbidden, the plugin falls back to SPDY, which uses POST.
+			if name == "create alone" || name == "get alone" && !webSocketNeedsCreate(t) {
 				if equal(t, v, o); !slices.Equal(slices.Compact(streams), []string{forward}) {
 					t.Errorf("streams %q", streams)
 				}
@@ -145,6 +148,9 @@ func TestVerifyLive(t *testing.T) {
 	t.Run("changed behind its back", func(t *testing.T) {
 		before := write(t, export(t, small.kubeconfig))
 		change(t, small, behind)
+		eventually(t, "istiod to send the ServiceEntry to the sidecar", func() bool {
+			return strings.Contains(fmt.Sprint(envoys[sidecar].dump(t).list("ClustersConfigDump", "dynamicActiveClusters")), "behind.example")
+		})
 		if *record != "" {
 			text, err := json.MarshalIndent(envoys[sidecar].dump(t), "", "")
 			if err == nil {

@@ -4,24 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
-	"sync"
-	"time"
 
-	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/httpstream"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/portforward"
 	"k8s.io/client-go/tools/remotecommand"
-	"k8s.io/client-go/transport/spdy"
-
-	"github.com/mesh-audit/mesh-audit/internal/userfile"
 )
 
 // defaultAdminPort is the default port of Envoy's admin interface, which listens on localhost only.
@@ -107,110 +97,6 @@ func ask(from string, get func(query string) ([]byte, error)) (*Actual, error) {
 	return dump.Actual(), nil
 }
 
-// forward asks through a port-forward.
-func (a *Admin) forward(ctx context.Context, namespace, pod string) (*Actual, error) {
-	dialer, err := a.dialer(namespace, pod)
-	if err != nil {
-		return nil, err
-	}
-	ready, failed := make(chan struct{}), make(chan error, 1)
-	refused := &lastError{}
-	forwarding, stop := context.WithCancel(logr.NewContext(ctx, logr.New(refused)))
-	defer stop()
-	mapping := []string{fmt.Sprintf("0:%d", a.port)}
-	f, err := portforward.NewOnAddressesWithContext(forwarding, dialer, []string{"127.0.0.1"}, mapping, ready, io.Discard, io.Discard)
-	if err != nil {
-		return nil, err
-	}
-	go func() { failed <- f.ForwardPorts() }()
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case err := <-failed:
-		if err == nil {
-			err = errors.New("the connection was closed")
-		}
-		return nil, err
-	case <-ready:
-	}
-	ports, err := f.GetPorts()
-	if err != nil {
-		return nil, err
-	}
-	actual, err := ask(fmt.Sprintf("Envoy in pod %s/%s", namespace, pod), func(query string) ([]byte, error) {
-		return get(ctx, fmt.Sprintf("http://127.0.0.1:%d/%s", ports[0].Local, query))
-	})
-	if err != nil {
-		return nil, cmp.Or(refused.get(), err)
-	}
-	return actual, nil
-}
-
-// lastError keeps the last error that is logged: client-go only logs what the
-// other end of a port-forward says.
-type lastError struct {
-	mu  sync.Mutex
-	err error
-}
-
-func (l *lastError) get() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.err
-}
-
-// Error implements logr.LogSink, and so do the others.
-func (l *lastError) Error(err error, _ string, _ ...any) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.err = err
-}
-
-func (*lastError) Init(logr.RuntimeInfo)            {}
-func (*lastError) Enabled(int) bool                 { return false }
-func (*lastError) Info(int, string, ...any)         {}
-func (l *lastError) WithValues(...any) logr.LogSink { return l }
-func (l *lastError) WithName(string) logr.LogSink   { return l }
-
-// dialer opens the connection by WebSocket, or by SPDY with older API servers.
-func (a *Admin) dialer(namespace, pod string) (httpstream.Dialer, error) {
-	url := a.pod(namespace, pod, "portforward").URL()
-	transport, upgrader, err := spdy.RoundTripperFor(a.config)
-	if err != nil {
-		return nil, err
-	}
-	old := spdy.NewDialer(upgrader, &http.Client{Transport: transport}, http.MethodPost, url)
-	socket, err := portforward.NewSPDYOverWebsocketDialer(url, a.config)
-	if err != nil {
-		return nil, err
-	}
-	return portforward.NewFallbackDialer(socket, old, func(err error) bool {
-		return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
-	}), nil
-}
-
-func get(ctx context.Context, url string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return nil, err
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = response.Body.Close() }()
-	text, err := userfile.ReadRawStream(response.Body, userfile.Data)
-	if err != nil {
-		return nil, err
-	}
-	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the proxy returned %s: %s", response.Status, bytes.TrimSpace(text[:min(len(text), 200)]))
-	}
-	return text, nil
-}
-
 // exec asks through the agent in the proxy's container.
 func (a *Admin) exec(ctx context.Context, namespace, pod string) (*Actual, error) {
 	return ask(fmt.Sprintf("Envoy in pod %s/%s (read with exec)", namespace, pod), func(query string) ([]byte, error) {
@@ -227,9 +113,7 @@ func (a *Admin) exec(ctx context.Context, namespace, pod string) (*Actual, error
 		if err != nil {
 			return nil, err
 		}
-		executor, err := remotecommand.NewFallbackExecutor(socket, old, func(err error) bool {
-			return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
-		})
+		executor, err := remotecommand.NewFallbackExecutor(socket, old, webSocketRefused)
 		if err != nil {
 			return nil, err
 		}
