@@ -13,8 +13,7 @@ var metricOfRule = regexp.MustCompile(`([a-z0-9_]+)\{namespace=`)
 func TestAlerts(t *testing.T) {
 	i := startIstiod(t, small)
 	all := connectPods(t, i, small, "shop", "")
-	change(t, small, "{apiVersion: security.istio.io/v1, kind: PeerAuthentication, metadata: {name: default, namespace: istio-system}, spec: {mtls: {mode: PERMISSIVE}}}")
-	all.settle()
+	all.awaitFullPush(t, small)
 	r, err := http.Get("http://" + i.metrics + "/metrics")
 	if err != nil {
 		t.Fatal(err)

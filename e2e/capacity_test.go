@@ -168,8 +168,7 @@ func (p *peakMemory) measure(t *testing.T, c *cluster) {
 		i := startIstiod(t, c)
 		all := connectPods(t, i, c, "", "proxied=yes")
 		t.Run("a change for all", func(t *testing.T) { // which is taken back then
-			change(t, c, "{apiVersion: security.istio.io/v1, kind: PeerAuthentication, metadata: {name: default, namespace: istio-system}, spec: {mtls: {mode: PERMISSIVE}}}")
-			all.settle()
+			all.awaitFullPush(t, c)
 			peak := i.peak(t)
 			t.Logf("predicted %.0f MiB, measured %.0f MiB", p.predicted/(1<<20), peak/(1<<20))
 			p.total += peak

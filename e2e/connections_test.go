@@ -129,6 +129,16 @@ func assignmentsOf(response *discoveryv3.DeltaDiscoveryResponse) (names []string
 	return names
 }
 
+// awaitFullPush makes a change that affects every proxy until the test ends, and waits until istiod has pushed it.
+func (c *connections) awaitFullPush(t testing.TB, in *cluster) {
+	t.Helper()
+	before := c.received.Load()
+	change(t, in, `{apiVersion: security.istio.io/v1, kind: PeerAuthentication, metadata: {name: default, namespace: istio-system},
+  spec: {mtls: {mode: PERMISSIVE}}}`)
+	eventually(t, "istiod to push the change", func() bool { return c.received.Load() > before })
+	c.settle()
+}
+
 // settle waits until nothing more comes.
 func (c *connections) settle() {
 	for last := int64(-1); last != c.received.Load(); time.Sleep(5 * time.Second) {

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -254,9 +253,17 @@ func (e *envoy) questions() []string {
 // eventually waits until it is so.
 func eventually(t testing.TB, what string, so func() bool) {
 	t.Helper()
-	for begun := time.Now(); !so(); time.Sleep(50 * time.Millisecond) {
+	if !poll(so) {
+		t.Fatalf("waiting for %s", what)
+	}
+}
+
+// poll reports whether the condition holds within a minute.
+func poll(condition func() bool) bool {
+	for begun := time.Now(); !condition(); time.Sleep(50 * time.Millisecond) {
 		if time.Since(begun) > time.Minute {
-			t.Fatal(fmt.Sprintf("waiting for %s", what))
+			return false
 		}
 	}
+	return true
 }

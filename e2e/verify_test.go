@@ -86,7 +86,6 @@ func startIstiod(t testing.TB, c *cluster, env ...string) *istiod {
 		}
 		_ = response.Body.Close()
 		if response.StatusCode == http.StatusOK {
-			time.Sleep(2 * time.Second) // its debounced first pushes
 			return i
 		}
 	}
@@ -136,11 +135,12 @@ func verify(t testing.TB, c *cluster, i *istiod, args ...string) (*verified, out
 // allEqual checks that every proxy is as predicted, its bytes too. istiod has some time to catch up with the API server.
 func allEqual(t testing.TB, i *istiod, args ...string) {
 	t.Helper()
-	v, o := verify(t, small, i, args...)
-	for deadline := time.Now().Add(30 * time.Second); o.status != 0 && time.Now().Before(deadline); {
-		time.Sleep(time.Second)
+	var v *verified
+	var o outcome
+	poll(func() bool {
 		v, o = verify(t, small, i, args...)
-	}
+		return o.status == 0
+	})
 	if o.status != 0 || v.Totals.Proxies < 20 || v.Totals.Equal != v.Totals.Proxies {
 		t.Errorf("exit status %d, %d of %d proxies equal\n%s", o.status, v.Totals.Equal, v.Totals.Proxies, o.stderr)
 	}
@@ -201,6 +201,7 @@ func TestVerify(t *testing.T) {
 	t.Run("changed behind its back", func(t *testing.T) {
 		before := write(t, export(t, small.kubeconfig))
 		change(t, small, behind)
+		allEqual(t, i)
 		v, o := verify(t, small, i, "-f", before)
 		if o.status != 1 {
 			t.Errorf("exit status %d, want 1", o.status)
@@ -222,7 +223,6 @@ func TestVerify(t *testing.T) {
 		if told < v.Totals.Proxies {
 			t.Errorf("%d extra resources of %d proxies", told, v.Totals.Proxies)
 		}
-		allEqual(t, i)
 	})
 	t.Run("a Sidecar for all", func(t *testing.T) {
 		change(t, small, rootSidecar)
@@ -230,17 +230,13 @@ func TestVerify(t *testing.T) {
 	})
 }
 
-// change creates an object until the test ends, and gives istiod the time to see it.
+// change creates an object until the test ends. It does not wait for istiod.
 func change(t testing.TB, c *cluster, text string) {
 	t.Helper()
 	if err := c.create(context.Background(), []byte(text)); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		kubectl(t, c.kubeconfig, "delete", "--wait=false", "-f", write(t, text))
-		time.Sleep(3 * time.Second)
-	})
-	time.Sleep(3 * time.Second)
+	t.Cleanup(func() { kubectl(t, c.kubeconfig, "delete", "--wait=false", "-f", write(t, text)) })
 }
 
 // TestVerifyFlags: an istiod that sends gateways only what their VirtualServices use.
