@@ -39,6 +39,7 @@ func TestOperatorImageSelectsIstioVersion(t *testing.T) {
 	}{
 		"no tag":           {base, true},
 		"explicit tag":     {base.edited(t, "istio.yaml", "minimal", "minimal, tag: 1.22.3"), false},
+		"another product":  {base.edited(t, "istio.yaml", "istio/operator", "istio-mirror/tigera/operator"), false},
 		"another revision": {base.edited(t, "istio.yaml", "1.22.3'", "1.22.3', env: [{name: REVISION, value: canary}]"), false},
 	} {
 		t.Run(name, func(t *testing.T) {
