@@ -9,8 +9,33 @@ import (
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
 )
+
+// randomFilter returns a filter without a configuration, with one of a well-known type, or with further filters in it.
+func randomFilter(t *testing.T, r *rand.Rand, depth int) *clusterv3.Filter {
+	t.Helper()
+	f := &clusterv3.Filter{Name: "xy"[r.IntN(2):]}
+	var config proto.Message = durationpb.New(time.Duration(r.IntN(2)) * time.Second)
+	switch r.IntN(2 + depth) {
+	case 0:
+		return f
+	case 1:
+	default:
+		nested := &clusterv3.Cluster{CommonLbConfig: &clusterv3.Cluster_CommonLbConfig{IgnoreNewHostsUntilFirstHc: r.IntN(2) == 0}}
+		for range r.IntN(4) {
+			nested.Filters = append(nested.Filters, randomFilter(t, r, depth-1))
+		}
+		config = nested
+	}
+	var err error
+	if f.TypedConfig, err = anypb.New(config); err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
 
 func TestFieldCacheAgreesWithWholeMessages(t *testing.T) {
 	r, cache, changed := rand.New(rand.NewPCG(1, 2)), fieldCache{}, 0
@@ -19,8 +44,8 @@ func TestFieldCacheAgreesWithWholeMessages(t *testing.T) {
 		if r.IntN(2) == 0 {
 			c.ClusterDiscoveryType = &clusterv3.Cluster_Type{Type: clusterv3.Cluster_DiscoveryType(r.Int32N(2))}
 		}
-		for range r.IntN(3) {
-			c.Filters = append(c.Filters, &clusterv3.Filter{Name: "xy"[r.IntN(2):]})
+		for range r.IntN(4) {
+			c.Filters = append(c.Filters, randomFilter(t, r, 2))
 		}
 		text, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(c)
 		if err != nil || json.Unmarshal(text, &decoded) != nil {
@@ -28,7 +53,7 @@ func TestFieldCacheAgreesWithWholeMessages(t *testing.T) {
 		}
 		return c, decoded
 	}
-	for range 1000 {
+	for range 5000 {
 		before, wholeBefore := random()
 		after, wholeAfter := random()
 		got, err := cache.compare(before, after)
@@ -37,7 +62,7 @@ func TestFieldCacheAgreesWithWholeMessages(t *testing.T) {
 			t.Fatalf("%v to %v: got %+v (error: %v), want %+v", before, after, got, err, want)
 		}
 	}
-	if changed == 0 || len(cache) == 1000 {
+	if changed == 0 || len(cache) >= changed {
 		t.Errorf("%d fields changed, and the cache has %d entries", changed, len(cache))
 	}
 }
