@@ -1,6 +1,9 @@
 package mesh
 
-import "sync"
+import (
+	"regexp"
+	"sync"
+)
 
 // versionTests records the proxy versions that generated configuration has depended on. It is safe for concurrent use.
 type versionTests struct {
@@ -21,7 +24,7 @@ func (v *View) DistinguishedVersions(a, b Version) (distinguished bool) {
 	for _, filter := range v.EnvoyFilters {
 		for _, patch := range filter.Spec.GetConfigPatches() {
 			match := patch.GetMatch().GetProxy()
-			if _, byMetadata := match.GetMetadata()["ISTIO_VERSION"]; byMetadata || match.GetProxyVersion() != "" {
+			if _, byMetadata := match.GetMetadata()["ISTIO_VERSION"]; byMetadata || matchesOnlyOne(match.GetProxyVersion(), a, b) {
 				return true
 			}
 		}
@@ -34,4 +37,11 @@ func (v *View) DistinguishedVersions(a, b Version) (distinguished bool) {
 		distinguished = distinguished || a.AtLeast(t[0], t[1], t[2]) != b.AtLeast(t[0], t[1], t[2])
 	}
 	return distinguished
+}
+
+// matchesOnlyOne reports whether the proxyVersion of an EnvoyFilter distinguishes two versions. istiod ignores an invalid expression.
+func matchesOnlyOne(proxyVersion string, a, b Version) bool {
+	expression, err := regexp.Compile(proxyVersion)
+	matches := func(v Version) bool { return v.String() != "" && expression.MatchString(v.String()) }
+	return proxyVersion != "" && err == nil && matches(a) != matches(b)
 }

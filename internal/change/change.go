@@ -97,8 +97,6 @@ type Analysis struct {
 	incompletePolicies []string
 	// lastingProblems are the start-up problems that both meshes have; see skipLastingStartupProblems.
 	lastingProblems map[dataplane.StartupKey]bool
-	// unchanged lets the second phase of an upgrade skip the requests of the first. It is nil for other changes.
-	unchanged *reach.Unchanged
 }
 
 // Analyze adds request outcomes to the comparison of two audits. The causes that it reports come
@@ -133,19 +131,16 @@ func (a *Analysis) run(ctx context.Context, base, head Side, d *result.Diff) err
 	}
 	addContentChanges := startContentChanges(ctx, d, base, head)
 	a.skipLastingStartupProblems()
-	nextPhase := background.Start(func() *upgradePhase { return a.prepareOtherPhase(base, head) })
-	if changesVersion(base.Mesh, head.Mesh) {
-		a.unchanged = &reach.Unchanged{}
-	}
-	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], newEvidence(d), "tracing requests")
+	otherPhase := otherPhaseOf(base.Mesh, head.Mesh)
+	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], newEvidence(d), "tracing requests",
+		reach.Options{WatchReleases: otherPhase.changesOnlyReleases()})
 	if err != nil {
 		return err
 	}
 	a.findings, d.Gaps = findings, append(append(d.Gaps, gaps...), inputAssumptions(d.Inputs)...)
-	if err := a.addOtherPhase(ctx, nextPhase()); err != nil {
+	if err := a.addOtherPhase(ctx, head, otherPhase); err != nil {
 		return err
 	}
-	a.unchanged = nil // later comparisons report gaps
 	setCalls(d, a.findings)
 	countRemovedSidecars(d, a.networks[reach.Head])
 	countUnenrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
@@ -172,15 +167,14 @@ func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.N
 }
 
 // compare returns the findings for a change from the base mesh to another one.
-func (a *Analysis) compare(ctx context.Context, head *dataplane.Network, e *evidence, stage string) ([]*finding, []result.Gap, error) {
+func (a *Analysis) compare(
+	ctx context.Context, head *dataplane.Network, e *evidence, stage string, o reach.Options,
+) ([]*finding, []result.Gap, error) {
 	assumed := a.newAssumedFailures(head)
 	absent := newAbsentClients(a.networks, a.options.Traffic)
-	comparison := reach.Compare(a.networks[reach.Base], head, reach.Options{
-		StillFails: assumed.checkRequest,
-		MayExist:   absent.mayExist,
-		Unchanged:  a.unchanged,
-		Progress:   func(done, total int) { a.options.progress(stage, done, total) },
-	})
+	o.StillFails, o.MayExist = assumed.checkRequest, absent.mayExist
+	o.Progress = func(done, total int) { a.options.progress(stage, done, total) }
+	comparison := reach.Compare(a.networks[reach.Base], head, o)
 	if assumed.checkUnattached(); head == a.networks[reach.Head] {
 		a.comparison = comparison
 	}

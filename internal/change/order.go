@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
 // Limits for checking intermediate states. Hazards beyond them are reported unverified.
@@ -61,7 +62,8 @@ func (s *orderSearch) regression(ctx context.Context, inputs ...string) (first *
 	}
 	s.remaining--
 	var findings []*finding
-	findings, _, s.err = s.compare(ctx, s.newNetwork(s.partialMesh(inputs, nil), nil), nil, "checking the apply order")
+	partial := s.newNetwork(s.partialMesh(inputs, nil), nil)
+	findings, _, s.err = s.compare(ctx, partial, nil, "checking the apply order", reach.Options{})
 	if i := slices.IndexFunc(findings, func(f *finding) bool { return isRegression(&f.CallChange) && !s.permanent[f.destination()] }); i >= 0 {
 		first = findings[i]
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
 // maxRolloutStates limits VerifyOrder. It covers every order of 8 resources, or one order of 257.
@@ -102,7 +103,8 @@ func (c *stateCheck) safe(ctx context.Context, applied []string) bool {
 	if c.err != nil {
 		return false
 	}
-	findings, gaps, err := c.compare(ctx, c.newNetwork(c.partialMesh(applied, nil), nil), nil, "verifying the apply order")
+	partial := c.newNetwork(c.partialMesh(applied, nil), nil)
+	findings, gaps, err := c.compare(ctx, partial, nil, "verifying the apply order", reach.Options{})
 	if c.err = err; err != nil {
 		return false
 	}

@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -18,34 +19,60 @@ const (
 	afterRestart  = "after the pods restart with the new proxy version"
 )
 
-// upgradePhase is the data plane during one of the two phases.
+// upgradePhase describes one of the two phases by its differences from the head mesh.
 type upgradePhase struct {
-	name    string
-	network *dataplane.Network
+	name     string
+	versions map[*snapshot.Pod]mesh.Version
+	changes  map[versionChange]bool
 }
 
-// prepareOtherPhase returns the phase of an upgrade that the head mesh does not show, or nil. It can run during the first comparison.
-func (a *Analysis) prepareOtherPhase(base, head Side) *upgradePhase {
-	snap, name := otherPhase(base.Mesh, head.Mesh)
-	if snap == nil {
-		return nil
-	}
-	other, computed := mesh.New(snap), head.Audit
-	if !sameConfiguration(head.Mesh, other) {
-		computed = nil
-	}
-	network := a.newNetwork(other, computed)
-	network.BuildIndexes()
-	return &upgradePhase{name, network}
+// versionChange is the version that some proxies have in the head mesh, and the one that they have in the other phase.
+type versionChange struct {
+	view        *mesh.View
+	head, other mesh.Version
 }
 
-// addOtherPhase adds the findings that appear only in that phase.
-func (a *Analysis) addOtherPhase(ctx context.Context, other *upgradePhase) error {
-	if other == nil {
-		return nil
+func (p *upgradePhase) set(proxy *mesh.Proxy, version mesh.Version) {
+	p.versions[proxy.Pod], p.changes[versionChange{proxy.View, proxy.Version, version}] = version, true
+}
+
+func (p *upgradePhase) anyChange(test func(versionChange) bool) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(p.changes)), test)
+}
+
+// changesConfig reports whether the configuration that has been generated for the head mesh can be different in this phase.
+func (p *upgradePhase) changesConfig() bool {
+	return p.anyChange(func(c versionChange) bool { return c.view.DistinguishedVersions(c.head, c.other) })
+}
+
+// changesOnlyReleases reports whether the proxies have the same configuration in this phase, but can apply it differently.
+func (p *upgradePhase) changesOnlyReleases() bool {
+	return !p.changesConfig() && p.anyChange(func(c versionChange) bool {
+		return dataplane.EnvoyIn(c.head).Simulated() != dataplane.EnvoyIn(c.other).Simulated()
+	})
+}
+
+// addOtherPhase adds the findings that appear only in the phase that the head mesh does not show. If the proxies receive and accept
+// the same configuration in both phases, it compares only the destinations for which the release of Envoy mattered.
+func (a *Analysis) addOtherPhase(ctx context.Context, head Side, other *upgradePhase) error {
+	changesRejections := func(c versionChange) bool {
+		return a.networks[reach.Head].RejectionsDiffer(dataplane.EnvoyIn(c.head), dataplane.EnvoyIn(c.other))
 	}
-	other.network.Analyzer = a.networks[reach.Head].Analyzer
-	findings, _, err := a.compare(ctx, other.network, newEvidence(a.diff), "tracing requests "+other.name)
+	var options reach.Options
+	if other.changesConfig() {
+		head.Audit = nil
+	} else if !other.anyChange(changesRejections) {
+		if options.Only = a.comparison.ReleaseDependent(); options.Only == nil || !other.changesOnlyReleases() {
+			return nil
+		}
+	}
+	snap := head.Mesh.Snapshot
+	for name, cluster := range head.Mesh.Snapshot.Clusters() {
+		snap = snap.WithCluster(name, withProxyVersions(cluster, other.versions))
+	}
+	network := a.newNetwork(mesh.New(snap), head.Audit)
+	network.Analyzer = a.networks[reach.Head].Analyzer
+	findings, _, err := a.compare(ctx, network, newEvidence(a.diff), "tracing requests "+other.name, options)
 	known := map[findingKey]bool{}
 	identity := func(f *finding) findingKey {
 		key := f.key
@@ -65,25 +92,10 @@ func (a *Analysis) addOtherPhase(ctx context.Context, other *upgradePhase) error
 	return err
 }
 
-// sameConfiguration reports whether the configuration that was generated for a mesh also applies to a copy with other proxy versions.
-func sameConfiguration(generated, other *mesh.Mesh) bool {
-	return slices.EqualFunc(generated.Views, other.Views, func(view, otherView *mesh.View) bool {
-		return slices.EqualFunc(view.Proxies, otherView.Proxies, func(p, q *mesh.Proxy) bool {
-			return p.Version == q.Version || !view.DistinguishedVersions(p.Version, q.Version)
-		})
-	})
-}
-
-// changesVersion reports whether any istiod has another version in the head mesh.
-func changesVersion(base, head *mesh.Mesh) bool {
-	return slices.ContainsFunc(head.Views, func(view *mesh.View) bool {
-		return slices.ContainsFunc(base.Views, func(v *mesh.View) bool { return v.Revision == view.Revision && v.Version != view.Version })
-	})
-}
-
-// otherPhase returns the head mesh with the proxies of the other phase, or nil if no istiod changes its version.
-func otherPhase(base, head *mesh.Mesh) (snap *snapshot.Snapshot, phase string) {
-	versions := map[string]map[*snapshot.Pod]mesh.Version{beforeRestart: {}, afterRestart: {}}
+// otherPhaseOf returns the phase that the head mesh does not show. It has no changes if no istiod changes its version.
+func otherPhaseOf(base, head *mesh.Mesh) *upgradePhase {
+	before := &upgradePhase{beforeRestart, map[*snapshot.Pod]mesh.Version{}, map[versionChange]bool{}}
+	after := &upgradePhase{afterRestart, map[*snapshot.Pod]mesh.Version{}, map[versionChange]bool{}}
 	for _, view := range head.Views {
 		i := slices.IndexFunc(base.Views, func(v *mesh.View) bool { return v.Revision == view.Revision && v.Home.Name == view.Home.Name })
 		if i < 0 || base.Views[i].Version == view.Version {
@@ -93,23 +105,16 @@ func otherPhase(base, head *mesh.Mesh) (snap *snapshot.Snapshot, phase string) {
 			switch old := base.Views[i].Version; {
 			case p.Pod.Annotations["sidecar.istio.io/proxyImage"] != "":
 			case p.Version == view.Version:
-				versions[beforeRestart][p.Pod] = old
+				before.set(p, old)
 			case injector.Injected(p) || p.Version == old:
-				versions[afterRestart][p.Pod] = view.Version
+				after.set(p, view.Version)
 			}
 		}
 	}
-	if phase = beforeRestart; len(versions[afterRestart]) > len(versions[beforeRestart]) {
-		phase = afterRestart
+	if len(after.versions) > len(before.versions) {
+		return after
 	}
-	if len(versions[phase]) == 0 {
-		return nil, ""
-	}
-	snap = head.Snapshot
-	for name, cluster := range head.Snapshot.Clusters() {
-		snap = snap.WithCluster(name, withProxyVersions(cluster, versions[phase]))
-	}
-	return snap, phase
+	return before
 }
 
 func withProxyVersions(cluster *snapshot.Snapshot, versions map[*snapshot.Pod]mesh.Version) *snapshot.Snapshot {

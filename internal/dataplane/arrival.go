@@ -18,7 +18,7 @@ func (n *Network) SameArrival(p *Path, other *Network, q *Path) bool {
 	Envoy.inspect(n.In(a.Flow.At.Cluster), a.Flow, &before)
 	Envoy.inspect(other.In(b.Flow.At.Cluster), b.Flow, &after)
 	was, is := p.Handling(), q.Handling()
-	return before.Digest == after.Digest && before.releases == after.releases && len(before.relays)+len(after.relays) == 0 &&
+	return before.Digest == after.Digest && len(before.relays)+len(after.relays) == 0 &&
 		slices.EqualFunc(before.Conditions, after.Conditions, func(x, y *Condition) bool { return x.Key == y.Key }) &&
 		was.FailClosed == is.FailClosed && bytes.Equal(was.CORSPolicy.GetValue(), is.CORSPolicy.GetValue())
 }

@@ -160,11 +160,14 @@ func (n *Network) NewEnvoy(proxy *mesh.Proxy, m calls.Messages) *calls.Proxy {
 }
 
 // EnvoyVersion returns the release of Envoy in a proxy: Istio 1.N includes Envoy 1.N+8.
-func EnvoyVersion(proxy *mesh.Proxy) calls.Version {
-	if proxy.Version.IsZero() {
+func EnvoyVersion(proxy *mesh.Proxy) calls.Version { return EnvoyIn(proxy.Version) }
+
+// EnvoyIn is like EnvoyVersion, for a version of Istio.
+func EnvoyIn(istio mesh.Version) calls.Version {
+	if istio.IsZero() {
 		return 0
 	}
-	return calls.Version(proxy.Version.Minor + 8)
+	return calls.Version(istio.Minor + 8)
 }
 
 // lacksEndpoints reports whether a proxy does not receive a service's cluster, or the cluster is empty.

@@ -117,7 +117,7 @@ func (envoyHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 
 func (n *Network) inspectEnvoy(f *Flow, survey *calls.Survey, fp *Fingerprint) {
 	fp.add(survey.Digest)
-	fp.addRelease(uint64(n.EnvoyFor(f).Version.Simulated()))
+	fp.add(uint64(n.EnvoyFor(f).Version.Simulated()))
 	fp.add(n.egressDigest(f.At))
 	for _, rejected := range n.rejectionsAt(f.At, n.EnvoyFor(f)) {
 		fp.addText(rejected.Resource())

@@ -15,11 +15,8 @@ import (
 type Fingerprint struct {
 	Digest     uint64       // comparable only within one process
 	Conditions []*Condition // read-only; may contain duplicates
-	// Config is like Digest, but omits the releases of Envoy.
-	Config uint64
 
-	releases uint64
-	relays   []relay
+	relays []relay
 }
 
 // relay is a gateway, a waypoint or an external authorizer that requests can reach. Relays are inspected last,
@@ -80,8 +77,6 @@ func (n *Network) Fingerprint(r Request) (Fingerprint, error) {
 			}
 		})
 	}
-	fp.Config = fp.Digest
-	fp.add(fp.releases)
 	return fp, nil
 }
 
@@ -129,7 +124,6 @@ func inspectOnce[K comparable](cache map[K]*Fingerprint, key K, fp *Fingerprint,
 
 func (fp *Fingerprint) merge(part *Fingerprint) {
 	fp.add(part.Digest)
-	fp.addRelease(part.releases)
 	fp.addConditions(part.Conditions...)
 	for _, next := range part.relays {
 		fp.postpone(next)
@@ -140,10 +134,6 @@ var seed = maphash.MakeSeed()
 
 func (fp *Fingerprint) add(digest uint64) {
 	fp.Digest = maphash.Comparable(seed, [2]uint64{fp.Digest, digest})
-}
-
-func (fp *Fingerprint) addRelease(digest uint64) {
-	fp.releases = maphash.Comparable(seed, [2]uint64{fp.releases, digest})
 }
 
 func (fp *Fingerprint) addText(texts ...string) {

@@ -58,16 +58,6 @@ func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
 	return n.addClusters()
 }
 
-// BuildIndexes builds the indexes of pods and Services now, instead of on first use. It does not use the Analyzer.
-func (n *Network) BuildIndexes() {
-	n.MeshInventory()
-	n.Inventory()
-	n.services()
-	for _, pod := range n.Pods() {
-		pod.Attributes()
-	}
-}
-
 // ExternalAddress is the address of every host outside the cluster. It is the IPv4 dummy address (RFC 7600),
 // because ServiceEntries often use the documentation ranges for their virtual IPs.
 var ExternalAddress = netip.AddrFrom4([4]byte{192, 0, 0, 8})

@@ -80,6 +80,19 @@ func (n *Network) UseValidator(v calls.Validator) {
 // HasValidator reports whether a real Envoy checks every resource.
 func (n *Network) HasValidator() bool { return n.rejections.validator != nil }
 
+// RejectionsDiffer reports whether two releases of Envoy can disagree about a resource or a setting that has been checked so far.
+func (n *Network) RejectionsDiffer(a, b calls.Version) bool {
+	return a != b && slices.ContainsFunc(n.clusters, func(cluster *Network) bool {
+		problems := cluster.rejections.checker.Problems()
+		for _, settings := range cluster.rejections.settings {
+			for _, s := range settings {
+				problems = append(problems, s.Problem)
+			}
+		}
+		return cluster.HasValidator() || slices.ContainsFunc(problems, func(p *envoycheck.Problem) bool { return p.In(int(a)) != p.In(int(b)) })
+	})
+}
+
 // Rejections returns the resources of a proxy's configuration that Envoy rejects. A config dump has none.
 func (n *Network) Rejections(config *calls.Proxy) []*Rejection {
 	if find := n.rejections.byConfig[config]; find != nil {

@@ -94,6 +94,16 @@ func (c *Checker) Check(resource proto.Message, version int, hasCluster func(nam
 	return f.problem
 }
 
+// Problems returns the problems that any version of Envoy has with the resources that were checked, in no particular order.
+func (c *Checker) Problems() (problems []*Problem) {
+	for _, f := range c.resources {
+		if f.problem != nil {
+			problems = append(problems, f.problem)
+		}
+	}
+	return problems
+}
+
 func (c *Checker) inspect(m proto.Message) (f findings) {
 	c.visit(m.ProtoReflect(), &f)
 	if f.problem == nil || f.problem.AcceptedFrom != 0 {

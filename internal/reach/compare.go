@@ -31,8 +31,10 @@ type Options struct {
 	// MayExist reports whether a workload outside the input can use a service account that a policy of the base mesh names.
 	// It is not called for a namespace that manifests omit entirely: such accounts are always clients. It can be nil.
 	MayExist func(namespace, account string) bool
-	// Unchanged is shared by comparisons that have the same base and the same Analyzer. It can be nil.
-	Unchanged *Unchanged
+	// WatchReleases also searches the requests that the change does not affect; see Comparison.ReleaseDependent.
+	WatchReleases bool
+	// Only selects the destinations to compare. nil selects all.
+	Only func(*Destination) bool
 }
 
 // Difference is a request whose outcome differs between the meshes, or cannot be shown to be the same.
@@ -85,6 +87,7 @@ type Comparison struct {
 	accounts     map[[2]string]bool // the namespaces and service accounts of those pods
 	sidecarIn    map[string]*Client // by namespace; "" has one from any namespace
 	gaps         map[Gap]bool
+	releases     releaseReads
 	names        *namer // built on first use
 
 	listed  int      // the number of Clients before the search adds any
@@ -118,8 +121,12 @@ func (c *Comparison) Restart() *Comparison {
 // Differences calls visit for each difference, in a deterministic order. It stops early, with an
 // error, if the context is canceled.
 func (c *Comparison) Differences(ctx context.Context, visit func(*Difference)) error {
-	all := func(*Destination) bool { return true }
-	err := c.eachGroup(ctx, all, func(d *Destination, g group) error { return c.compare(ctx, d, g, visit) })
+	c.releases = releaseReads{destinations: map[hostPort]bool{}}
+	wanted := func(d *Destination) bool { return c.options.Only == nil || c.options.Only(d) }
+	err := c.eachGroup(ctx, wanted, func(d *Destination, g group) error {
+		defer c.recordReads(d, c.versionReads())
+		return c.compare(ctx, d, g, visit)
+	})
 	if err != nil || c.destinations == nil { // there is no control plane, or no change
 		return err
 	}
@@ -174,18 +181,13 @@ func (c *Comparison) addGap(gap Gap) {
 // compare traces the requests of one group of clients to one destination.
 func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit func(*Difference)) error {
 	client := c.Clients[g.clients.First()]
-	// Inside the mesh, a destination is identified by its request. The destinations of gateways are few.
-	key, remembers := searchKeyOf(d, client, g), c.options.Unchanged != nil && d.client == nil && g.changed
-	if remembers && c.options.Unchanged.searches[key] {
-		return nil
+	if g.probe {
+		return c.probe(ctx, d, client)
 	}
-	versionReads := c.Networks[Head].Analyzer.VersionReads()
 	e := explorer{networks: c.Networks[:], sources: client.Sources[:], destination: d, budget: c.options.Budget}
-	e.sameConfig = remembers && g.configs[Base] == g.configs[Head] && !g.clients.Overlaps(c.grouper.moved) && !d.Redeclared()
 	e.visit = func(t *Trace) {
 		before, after := Summarize(t.Paths[Base]), Summarize(t.Paths[Head])
 		if !before.Equal(&after) || g.changed && inDoubt(d, &before, &after) {
-			remembers = false
 			visit(&Difference{
 				Destination: d, Request: t.Request, Client: client, Clients: g.clients, Before: before, After: after, TestsMethod: t.TestsMethod,
 			})
@@ -202,10 +204,6 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 	err := e.run(ctx)
 	if g.changed && !e.succeeded && client.Kind == Workload {
 		c.addHostHeaders(d, e.foreignHosts)
-		remembers = remembers && len(e.foreignHosts) == 0
-	}
-	if remembers && err == nil && versionReads == c.Networks[Head].Analyzer.VersionReads() {
-		c.options.Unchanged.add(key)
 	}
 	return err
 }

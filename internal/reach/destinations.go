@@ -34,6 +34,8 @@ type Destination struct {
 // Name returns the destination's host or wildcard.
 func (d *Destination) Name() string { return cmp.Or(d.Pattern, d.Request.Host) }
 
+func (d *Destination) hostPort() hostPort { return hostPort{d.Request.Host, d.Request.Port} }
+
 // Redeclared reports whether the meshes declare different protocols for the port.
 func (d *Destination) Redeclared() bool {
 	return d.Ports[Base] != nil && d.Ports[Head] != nil && d.Ports[Base].Protocol != d.Ports[Head].Protocol

@@ -48,8 +48,6 @@ type explorer struct {
 	surveys        bool                                                                  // see Comparison.Survey
 	send           func(*dataplane.Network, dataplane.Request) ([]dataplane.Path, error) // nil means Network.Trace
 
-	sameConfig bool // the meshes differ only in the releases of Envoy on these paths
-
 	hosts     orderedSet
 	hostRules []calls.RulesKey // whose hosts were added
 	paths     orderedSet       // for the current host
@@ -177,13 +175,10 @@ func (e *explorer) trace(ctx context.Context, r dataplane.Request) (*Trace, erro
 	t := &Trace{Request: r, Paths: make([][]dataplane.Path, len(e.networks))}
 	for i, network := range e.networks {
 		var err error
-		versionReads := network.Analyzer.VersionReads()
-		if t.Paths[i], err = e.send(network, from(e.sources[i], r)); err != nil {
-			return nil, err
-		}
-		if e.sameConfig && i == Base && versionReads == network.Analyzer.VersionReads() {
+		if i == Head && network == e.networks[Base] && e.sources[Head] == e.sources[Base] {
 			t.Paths[Head] = t.Paths[Base]
-			break
+		} else if t.Paths[i], err = e.send(network, from(e.sources[i], r)); err != nil {
+			return nil, err
 		}
 	}
 	return t, ctx.Err()

@@ -11,8 +11,8 @@ import (
 // group is a set of clients that get the same outcome for every request to one destination.
 type group struct {
 	clients Set
-	changed bool      // something on their paths differs between the meshes
-	configs [2]uint64 // the Config of their fingerprints
+	changed bool // something on their paths differs between the meshes
+	probe   bool // they are traced only for Options.WatchReleases
 }
 
 // class is a set of workloads that have the same profile in each mesh.
@@ -103,8 +103,6 @@ type fingerprints [2]dataplane.Fingerprint
 
 func (f *fingerprints) digests() [2]uint64 { return [2]uint64{f[Base].Digest, f[Head].Digest} }
 
-func (f *fingerprints) configs() [2]uint64 { return [2]uint64{f[Base].Config, f[Head].Config} }
-
 func (g *grouper) fingerprint(client *Client, d *Destination) (f fingerprints, err error) {
 	for side, network := range g.Networks {
 		if f[side], err = network.Fingerprint(client.Request(d.Request, side)); err != nil || g.single {
@@ -138,8 +136,9 @@ func (g *grouper) groups(d *Destination) (groups []group, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if changed := f[Base].Digest != f[Head].Digest || d.Redeclared(); changed || g.options.Exhaustive || g.single {
-			groups = append(groups, group{SetOf(client.ID), changed, f.configs()})
+		changed := f[Base].Digest != f[Head].Digest || d.Redeclared()
+		if compared := changed || g.options.Exhaustive || g.single; compared || g.options.WatchReleases {
+			groups = append(groups, group{clients: SetOf(client.ID), changed: changed, probe: !compared})
 		}
 	}
 	return groups, nil
@@ -300,22 +299,34 @@ func hasCaptureSettings(pod *dataplane.Pod) bool {
 func (g *grouper) refine(c *candidate, d *Destination) (groups []group) {
 	changed := c.fingerprints[Base].Digest != c.fingerprints[Head].Digest || d.Redeclared()
 	conditional := len(c.fingerprints[Base].Conditions) > 0
-	parts := []Set{c.clients}
-	if !changed && !g.options.Exhaustive && !g.single {
-		if !conditional || !c.clients.Overlaps(g.moved) {
-			return nil
+	if changed || g.options.Exhaustive || g.single {
+		for _, clients := range g.splitByConditions([]Set{c.clients}, c) {
+			groups = append(groups, group{clients: clients, changed: changed || conditional && clients.Overlaps(g.modified)})
 		}
-		parts = split([]Set{c.clients.Intersect(g.moved)}, g.modified)
+		return groups
 	}
+	unaffected := c.clients
+	if conditional && c.clients.Overlaps(g.moved) {
+		unaffected = c.clients.Without(g.moved)
+		for _, clients := range g.splitByConditions(split([]Set{c.clients.Intersect(g.moved)}, g.modified), c) {
+			groups = append(groups, group{clients: clients, changed: clients.Overlaps(g.modified)})
+		}
+	}
+	if g.options.WatchReleases && !unaffected.Empty() {
+		for _, clients := range g.splitByConditions([]Set{unaffected}, c) {
+			groups = append(groups, group{clients: clients, probe: true})
+		}
+	}
+	return groups
+}
+
+func (g *grouper) splitByConditions(parts []Set, c *candidate) []Set {
 	for side, f := range c.fingerprints {
 		for _, condition := range f.Conditions {
 			parts = split(parts, g.clientsMatching(side, condition))
 		}
 	}
-	for _, clients := range parts {
-		groups = append(groups, group{clients, changed || conditional && clients.Overlaps(g.modified), c.configs()})
-	}
-	return groups
+	return parts
 }
 
 // split divides each set that has members both inside and outside of by.
