@@ -39,6 +39,13 @@ func (on Digests) ListenerParts(l *listenerv3.Listener, origins map[*listenerv3.
 
 // ListenerChains are the parts, and the chains that they are of.
 func ListenerChains(l *listenerv3.Listener, origins map[*listenerv3.FilterChain]Origin) (parts []result.Part, chains []*listenerv3.FilterChain) {
+	return ListenerChainsFunc(l, origins, ChainTargets)
+}
+
+// ListenerChainsFunc is like ListenerChains, but calls targets instead of ChainTargets, so that the caller can cache them.
+func ListenerChainsFunc(
+	l *listenerv3.Listener, origins map[*listenerv3.FilterChain]Origin, targets func(*listenerv3.FilterChain) []string,
+) (parts []result.Part, chains []*listenerv3.FilterChain) {
 	type chainPart struct {
 		result.Part
 		chain *listenerv3.FilterChain
@@ -48,7 +55,7 @@ func ListenerChains(l *listenerv3.Listener, origins map[*listenerv3.FilterChain]
 		origin := origins[fc]
 		list = append(list, chainPart{result.Part{
 			Match:   &match,
-			To:      chainTargets(fc),
+			To:      targets(fc),
 			By:      origin.By,
 			Service: origin.Service,
 			Bytes:   int64(proto.Size(fc)),
@@ -82,8 +89,8 @@ func compareChainParts(x, y *result.Part) int {
 	return cmp.Compare(canonical(x), canonical(y))
 }
 
-// chainTargets names what a chain leads to, sorted.
-func chainTargets(fc *listenerv3.FilterChain) []string {
+// ChainTargets returns the sorted names of the clusters and routes that a filter chain leads to.
+func ChainTargets(fc *listenerv3.FilterChain) []string {
 	var to []string
 	for _, f := range fc.Filters {
 		to = append(to, filterTargets(f.GetTypedConfig())...)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
@@ -31,13 +32,18 @@ type inboundShape struct {
 
 // inboundChain is a filter chain: a part of the listener.
 type inboundChain struct {
-	part  result.Part // without origin
-	port  int         // index of the port that it belongs to; -1: passthrough
+	*decodedChain
+	part result.Part // without origin
+	port int         // index of the port that it belongs to; -1: passthrough
+}
+
+// decodedChain holds what depends only on a chain's content. Decoding is expensive, so equal chains share it through the run's pool.
+type decodedChain struct {
+	once  sync.Once
 	sites []inboundSite
-	size  int
 	// content is the chain's, without the hosts in its routes' operations.
-	content    result.Digest
-	operations []string
+	content                       result.Digest
+	targets, operations, failures []string
 }
 
 // inboundSite is a connection manager in a chain.
@@ -107,22 +113,35 @@ func (in *inboundBuilder) buildShape() *inboundShape {
 	if in.ExclusionsOnly {
 		return shape
 	}
-	parts, chains := envoy.ListenerChains(l, origins)
+	decoded := map[*listenerv3.FilterChain]*decodedChain{}
+	parts, chains := envoy.ListenerChainsFunc(l, origins, func(fc *listenerv3.FilterChain) []string {
+		decoded[fc] = in.decode(fc)
+		return decoded[fc].targets
+	})
 	for i, fc := range chains {
-		c := inboundChain{part: parts[i], port: -1, size: proto.Size(fc)}
+		c := inboundChain{decodedChain: decoded[fc], part: parts[i], port: -1}
 		if port, ok := ports[fc]; ok {
 			c.port = port
 		}
-		managers := envoy.ConnectionManagers(fc)
-		for j, m := range managers {
-			if m != nil {
-				c.sites = append(c.sites, siteOf(m, fc.Filters[j]))
-			}
-		}
-		c.content, c.operations, c.part.Fails = in.Digests.ChainDetails(fc, managers)
+		c.part.Fails = c.failures
 		shape.chains = append(shape.chains, c)
 	}
 	return shape
+}
+
+func (in *inboundBuilder) decode(fc *listenerv3.FilterChain) *decodedChain {
+	c, _ := in.Pool.Intern("", in.Digests.Of(fc), &decodedChain{}).(*decodedChain)
+	c.once.Do(func() {
+		managers := envoy.ConnectionManagers(fc)
+		for i, m := range managers {
+			if m != nil {
+				c.sites = append(c.sites, siteOf(m, fc.Filters[i]))
+			}
+		}
+		c.targets = envoy.ChainTargets(fc)
+		c.content, c.operations, c.failures = in.Digests.ChainDetails(fc, managers)
+	})
+	return c
 }
 
 func siteOf(m *hcmv3.HttpConnectionManager, f *listenerv3.Filter) inboundSite {
@@ -182,7 +201,7 @@ func (in *inboundBuilder) ofShape(shape *inboundShape) *result.Resource {
 			origin := &in.ports[c.port].origin
 			part.By, part.Service = origin.By, origin.Service
 		}
-		r.Bytes += int64(nestedGrowth(d, []int{c.size}))
+		r.Bytes += int64(nestedGrowth(d, []int{int(c.part.Bytes)}))
 	}
 	in.bind(r)
 	if len(shape.discovered) > 0 {
