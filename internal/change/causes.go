@@ -92,8 +92,8 @@ func (a *Analysis) FindCauses(ctx context.Context, build MeshBuilder, limit int)
 		return network
 	}
 	var suspects, others []string
-	for i := range a.diff.Inputs {
-		if id := a.diff.Inputs[i].ID; suspected[id] {
+	for i := range a.diff().Inputs {
+		if id := a.diff().Inputs[i].ID; suspected[id] {
 			suspects = append(suspects, id)
 		} else {
 			others = append(others, id)
@@ -102,7 +102,7 @@ func (a *Analysis) FindCauses(ctx context.Context, build MeshBuilder, limit int)
 	for ; len(s.open) > 0 && s.remaining >= 0; s.open = s.open[1:] {
 		s.solve(s.open[0], suspects, others)
 	}
-	setCalls(a.diff, a.findings)
+	setCalls(a.diff(), a.findings)
 	return ctx.Err()
 }
 
@@ -187,8 +187,8 @@ func (a *Analysis) partialMesh(inputs []string, namespaces map[string]bool) *mes
 	}
 	applied, objects, overrides := map[string]bool{}, map[string]map[snapshot.Key]bool{}, base.Overrides
 	addAll(applied, inputs)
-	for i := range a.diff.Inputs {
-		in := &a.diff.Inputs[i]
+	for i := range a.diff().Inputs {
+		in := &a.diff().Inputs[i]
 		if in.Kind == result.InputObject {
 			cluster := in.Ref().Cluster
 			if objects[cluster] == nil {

@@ -10,6 +10,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -67,8 +68,8 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 		d.SummarizeImpact(d.NotJudged == "")
 		return d, nil
 	}
-	a, d := newAnalysis(base, head, o), compared()
-	if err := a.run(ctx, base, head, d); err != nil {
+	a, err := analyze(ctx, base, head, compared, o)
+	if err != nil {
 		return nil, err
 	}
 	if err := a.FindCauses(ctx, a.partialMesh, maxCauseStates); err != nil {
@@ -77,6 +78,7 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 	if err := a.findOrder(ctx); err != nil {
 		return nil, err
 	}
+	d := a.diff()
 	d.SummarizeImpact(true)
 	nameObservedHosts(d, o.Traffic)
 	return d, access.AddChanges(ctx, d, a.comparison) // last, because it refers to d.Calls by position
@@ -84,7 +86,8 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 
 // Analysis holds the findings of one comparison, with the requests needed to reproduce them.
 type Analysis struct {
-	diff     *result.Diff
+	// diff waits for the comparison of the audits, which runs while the first requests are traced.
+	diff     func() *result.Diff
 	options  Options
 	networks [2]*dataplane.Network
 	selected selection
@@ -102,12 +105,10 @@ type Analysis struct {
 // Analyze adds request outcomes to the comparison of two audits. The causes that it reports come
 // from the traced paths alone; FindCauses refines them.
 func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*Analysis, error) {
-	a := newAnalysis(base, head, o)
-	return a, a.run(ctx, base, head, d)
+	return analyze(ctx, base, head, func() *result.Diff { return d }, o)
 }
 
-// newAnalysis does the work that does not need the comparison of the audits.
-func newAnalysis(base, head Side, o Options) *Analysis {
+func analyze(ctx context.Context, base, head Side, compared func() *result.Diff, o Options) (*Analysis, error) {
 	a := &Analysis{options: o, selected: selectionOf(base, head, o.Select)}
 	a.policiesUnread = base.Mesh.Snapshot.AnyNetworkPoliciesUnread() || head.Mesh.Snapshot.AnyNetworkPoliciesUnread()
 	a.networks = [2]*dataplane.Network{a.newNetwork(base.Mesh, base.Audit), a.newNetwork(head.Mesh, head.Audit)}
@@ -115,28 +116,32 @@ func newAnalysis(base, head Side, o Options) *Analysis {
 	for _, network := range a.networks {
 		network.LoadClients()
 	}
-	return a
+	a.diff = sync.OnceValue(func() *result.Diff {
+		d := compared()
+		if d.Gaps = injector.ResolveGaps(d.Gaps, base.Mesh, head.Mesh); a.policiesUnread {
+			d.Gaps = append(d.Gaps, result.Gap{Kind: result.Assumed, Text: netpol.UnreadNote})
+		}
+		return d
+	})
+	if len(base.Audit.Proxies)+len(head.Audit.Proxies) == 0 { // the report says that nothing was compared
+		a.diff()
+		return a, nil
+	}
+	return a, a.run(ctx, base, head, startContentChanges(ctx, compared, base, head))
 }
 
-func (a *Analysis) run(ctx context.Context, base, head Side, d *result.Diff) error {
-	a.diff, d.Gaps = d, injector.ResolveGaps(d.Gaps, base.Mesh, head.Mesh)
-	if a.policiesUnread {
-		d.Gaps = append(d.Gaps, result.Gap{Kind: result.Assumed, Text: netpol.UnreadNote})
-	}
-	if len(base.Audit.Proxies)+len(head.Audit.Proxies) == 0 { // the report says that nothing was compared
-		return nil
-	}
+func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges func() error) error {
 	if err := a.skipIncompletePolicies(ctx, [2]Side{base, head}); err != nil {
 		return err
 	}
-	addContentChanges := startContentChanges(ctx, d, base, head)
 	a.skipLastingStartupProblems()
 	otherPhase := otherPhaseOf(base.Mesh, head.Mesh)
-	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], newEvidence(d), "tracing requests",
+	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], a.lazyEvidence(), "tracing requests",
 		reach.Options{WatchReleases: otherPhase.changesOnlyReleases()})
 	if err != nil {
 		return err
 	}
+	d := a.diff()
 	a.findings, d.Gaps = findings, append(append(d.Gaps, gaps...), inputAssumptions(d.Inputs)...)
 	if err := a.addOtherPhase(ctx, head, otherPhase); err != nil {
 		return err
@@ -168,7 +173,7 @@ func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.N
 
 // compare returns the findings for a change from the base mesh to another one.
 func (a *Analysis) compare(
-	ctx context.Context, head *dataplane.Network, e *evidence, stage string, o reach.Options,
+	ctx context.Context, head *dataplane.Network, e func() *evidence, stage string, o reach.Options,
 ) ([]*finding, []result.Gap, error) {
 	assumed := a.newAssumedFailures(head)
 	absent := newAbsentClients(a.networks, a.options.Traffic)

@@ -17,14 +17,18 @@ import (
 )
 
 // startContentChanges lists the Envoy fields that differ, for each change that names and parts do not
-// explain. One proxy stands for the change's audience. It works in the background, and the returned function adds the fields to d.
-func startContentChanges(ctx context.Context, d *result.Diff, base, head Side) (finish func() error) {
-	content := make([][]result.FieldChange, len(d.Changes))
-	wait := background.Start(func() error { return findContentChanges(ctx, d, base, head, content) })
+// explain. One proxy stands for the change's audience. It works in the background, and the returned function adds the fields
+// to the comparison.
+func startContentChanges(ctx context.Context, compared func() *result.Diff, base, head Side) (finish func() error) {
+	var content [][]result.FieldChange
+	wait := background.Start(func() error {
+		content = make([][]result.FieldChange, len(compared().Changes))
+		return findContentChanges(ctx, compared(), base, head, content)
+	})
 	return func() error {
 		err := wait()
 		for i := range content {
-			d.Changes[i].Content = content[i]
+			compared().Changes[i].Content = content[i]
 		}
 		return err
 	}

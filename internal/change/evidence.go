@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -35,6 +36,13 @@ type (
 		configPart
 	}
 )
+
+// lazyEvidence indexes the changed inputs when the first finding needs them.
+func (a *Analysis) lazyEvidence() func() *evidence {
+	return sync.OnceValue(func() *evidence { return newEvidence(a.diff()) })
+}
+
+func noEvidence() *evidence { return nil }
 
 func newEvidence(d *result.Diff) *evidence {
 	e := &evidence{

@@ -28,8 +28,8 @@ func (a *Analysis) warnLostFailover() {
 func (a *Analysis) warnLostEndpoints(warned map[string]bool) {
 	base, head := a.networks[reach.Base], a.networks[reach.Head]
 	inputs := map[string][]string{} // that change each Envoy cluster
-	for i := range a.diff.Changes {
-		if c := &a.diff.Changes[i]; (c.Type == "eds" || c.Type == "cds") && isSpread(base.Mesh, c.Resource) {
+	for i := range a.diff().Changes {
+		if c := &a.diff().Changes[i]; (c.Type == "eds" || c.Type == "cds") && isSpread(base.Mesh, c.Resource) {
 			inputs[c.Resource] = append(inputs[c.Resource], c.Inputs...)
 		}
 	}
@@ -48,7 +48,7 @@ func (a *Analysis) warnLostEndpoints(warned map[string]bool) {
 			continue
 		}
 		if checked[key] = true; len(checked) > maxFailoverClients {
-			a.diff.Gaps = append(a.diff.Gaps, result.Gap{Kind: result.Assumed,
+			a.diff().Gaps = append(a.diff().Gaps, result.Gap{Kind: result.Assumed,
 				Text: fmt.Sprintf("failover was compared for only the first %d proxy configurations", maxFailoverClients)})
 			return
 		}
@@ -69,11 +69,11 @@ func (a *Analysis) warnLostEndpoints(warned map[string]bool) {
 // warn adds a warning at the first of the given inputs.
 func (a *Analysis) warn(causes []string, text string) {
 	var object result.Ref
-	if i := slices.IndexFunc(a.diff.Inputs, func(in result.Input) bool { return slices.Contains(causes, in.ID) }); i >= 0 {
-		object = a.diff.Inputs[i].Ref()
+	if i := slices.IndexFunc(a.diff().Inputs, func(in result.Input) bool { return slices.Contains(causes, in.ID) }); i >= 0 {
+		object = a.diff().Inputs[i].Ref()
 	}
-	a.diff.Gaps = append(a.diff.Gaps, result.Gap{Kind: result.Assumed, Object: object, Text: text})
-	a.diff.Warnings = append(a.diff.Warnings, result.Warning{Source: object.Source, Text: text})
+	a.diff().Gaps = append(a.diff().Gaps, result.Gap{Kind: result.Assumed, Object: object, Text: text})
+	a.diff().Warnings = append(a.diff().Warnings, result.Warning{Source: object.Source, Text: text})
 }
 
 // lostFailover completes a sentence about requests, or returns "".

@@ -58,13 +58,13 @@ type requestKey struct {
 // collector merges verdicts into findings as they arrive, so that their traces can be freed.
 type collector struct {
 	*reach.Comparison
-	evidence    *evidence // nil if causes are not needed
+	evidence    func() *evidence // returns nil if causes are not needed
 	byKey       map[findingKey]*finding
 	list        []*finding
 	inNamespace map[string][]*reach.Client
 }
 
-func newCollector(comparison *reach.Comparison, e *evidence) *collector {
+func newCollector(comparison *reach.Comparison, e func() *evidence) *collector {
 	c := &collector{Comparison: comparison, evidence: e, byKey: map[findingKey]*finding{}, inNamespace: map[string][]*reach.Client{}}
 	for _, client := range c.Clients {
 		if client.Kind == reach.Workload {
@@ -80,7 +80,7 @@ func (c *collector) add(v *verdict) {
 	example := result.CallChange{
 		Fate: v.category, From: describeClient(cmp.Or(v.replacement, client)), Call: describeRequest(&v.Difference),
 		LostProtection: v.lostProtection,
-		Before:         reportedOutcome(v.before, &v.Before), After: reportedOutcome(v.after, &v.After), Causes: c.evidence.causes(v),
+		Before:         reportedOutcome(v.before, &v.Before), After: reportedOutcome(v.after, &v.After), Causes: c.evidence().causes(v),
 	}
 	if len(v.outsiders) > 0 {
 		example.From.Namespace, example.From.Name, _ = strings.Cut(v.outsiders[0], "/")
@@ -112,7 +112,7 @@ func (c *collector) add(v *verdict) {
 		request.headers = fmt.Sprint(call.Headers)
 	}
 	c.addRequest(f, v, call, request)
-	uncertainCause := len(f.Causes) > 1 || c.evidence.isAmbiguous() && isRegression(&f.CallChange)
+	uncertainCause := len(f.Causes) > 1 || c.evidence().isAmbiguous() && isRegression(&f.CallChange)
 	if f.requests[request] = true; uncertainCause && len(f.replays) < maxReplays {
 		f.replays = append(f.replays, newReplay(v))
 	}

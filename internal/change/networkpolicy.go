@@ -61,10 +61,10 @@ func (a *Analysis) markIncomplete(block *dataplane.Block) {
 			"from reaching %s. mesh-audit assumes that the missing policies allow the traffic that already appears to be blocked",
 		namespace, block.From, block.To)}
 	isPolicy := func(in result.Input) bool { return in.Ref().Kind == "NetworkPolicy" && in.Ref().Namespace == namespace }
-	if slices.ContainsFunc(a.diff.Inputs, isPolicy) {
+	if slices.ContainsFunc(a.diff().Inputs, isPolicy) {
 		gap.Blocks = result.BlocksRequests
 	}
-	a.incompletePolicies, a.diff.Gaps = append(a.incompletePolicies, namespace), append(a.diff.Gaps, gap)
+	a.incompletePolicies, a.diff().Gaps = append(a.incompletePolicies, namespace), append(a.diff().Gaps, gap)
 }
 
 // checkSkippedPolicies adds a blocking gap if the skipped policies deny a request that they allowed, for example because a
@@ -88,13 +88,13 @@ func (a *Analysis) checkSkippedPolicies(ctx context.Context, sides [2]Side, egre
 	for _, pod := range base.Pods() {
 		base.AssumeDependencies(pod)
 	}
-	findings, _, err := trial.compare(ctx, head, nil, "checking NetworkPolicies", reach.Options{})
+	findings, _, err := trial.compare(ctx, head, noEvidence, "checking NetworkPolicies", reach.Options{})
 	reasons := []dataplane.Reason{
 		dataplane.BlockedByNetworkPolicy, dataplane.NetworkPolicyUnknown, dataplane.IstiodBlocked, dataplane.DNSBlocked,
 	}
 	for _, f := range findings {
 		if (f.Fate == broken || f.Fate == uncertain) && slices.Contains(reasons, f.After.Reason) {
-			a.diff.Gaps = append(a.diff.Gaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
+			a.diff().Gaps = append(a.diff().Gaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
 				"the NetworkPolicies in the input no longer allow requests from pod %s/%s to %s:%d. "+
 					"The requests will fail unless a NetworkPolicy outside the input allows them",
 				f.From.Namespace, f.From.Name, f.Call.Host, f.Call.Port)})

@@ -36,7 +36,7 @@ type orderSearch struct {
 // requests reveal.
 func (a *Analysis) findOrder(ctx context.Context) error {
 	s := &orderSearch{Analysis: a, states: map[string]*finding{}, permanent: map[subject]bool{}}
-	if a.diff.Summary.Proxies <= maxOrderProxies {
+	if a.diff().Summary.Proxies <= maxOrderProxies {
 		s.remaining = maxOrderStates
 	}
 	for _, f := range a.findings {
@@ -44,11 +44,11 @@ func (a *Analysis) findOrder(ctx context.Context) error {
 			s.permanent[f.destination()] = true
 		}
 	}
-	hazards := slices.DeleteFunc(a.diff.Order.Hazards, func(h result.Hazard) bool {
+	hazards := slices.DeleteFunc(a.diff().Order.Hazards, func(h result.Hazard) bool {
 		regression, checked := s.regression(ctx, h.Then)
 		return checked && regression == nil
 	})
-	a.diff.Order = audit.Ordered(a.diff.Inputs, slices.Concat(hazards, s.movedRules(ctx, hazards), renamedPorts(a.diff.Inputs)))
+	a.diff().Order = audit.Ordered(a.diff().Inputs, slices.Concat(hazards, s.movedRules(ctx, hazards), renamedPorts(a.diff().Inputs)))
 	return s.err
 }
 
@@ -63,7 +63,7 @@ func (s *orderSearch) regression(ctx context.Context, inputs ...string) (first *
 	s.remaining--
 	var findings []*finding
 	partial := s.newNetwork(s.partialMesh(inputs, nil), nil)
-	findings, _, s.err = s.compare(ctx, partial, nil, "checking the apply order", reach.Options{})
+	findings, _, s.err = s.compare(ctx, partial, noEvidence, "checking the apply order", reach.Options{})
 	if i := slices.IndexFunc(findings, func(f *finding) bool { return isRegression(&f.CallChange) && !s.permanent[f.destination()] }); i >= 0 {
 		first = findings[i]
 	}
@@ -74,13 +74,13 @@ func (s *orderSearch) regression(ctx context.Context, inputs ...string) (first *
 // movedRules returns the hazards of objects that are split or renamed: the new object must come first.
 func (s *orderSearch) movedRules(ctx context.Context, known []result.Hazard) (hazards []result.Hazard) {
 	added := map[string][]string{} // by kind
-	for i := range s.diff.Inputs {
-		if in := &s.diff.Inputs[i]; in.Base.IsZero() && slices.Contains(divisibleKinds, in.Head.Kind) {
+	for i := range s.diff().Inputs {
+		if in := &s.diff().Inputs[i]; in.Base.IsZero() && slices.Contains(divisibleKinds, in.Head.Kind) {
 			added[in.Head.Kind] = append(added[in.Head.Kind], in.ID)
 		}
 	}
-	for i := range s.diff.Inputs {
-		old := &s.diff.Inputs[i]
+	for i := range s.diff().Inputs {
+		old := &s.diff().Inputs[i]
 		if len(added[old.Base.Kind]) == 0 || slices.ContainsFunc(known, func(h result.Hazard) bool { return h.Then == old.ID }) {
 			continue
 		}

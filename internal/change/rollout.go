@@ -104,7 +104,7 @@ func (c *stateCheck) safe(ctx context.Context, applied []string) bool {
 		return false
 	}
 	partial := c.newNetwork(c.partialMesh(applied, nil), nil)
-	findings, gaps, err := c.compare(ctx, partial, nil, "verifying the apply order", reach.Options{})
+	findings, gaps, err := c.compare(ctx, partial, noEvidence, "verifying the apply order", reach.Options{})
 	if c.err = err; err != nil {
 		return false
 	}

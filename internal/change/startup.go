@@ -23,7 +23,7 @@ func (a *Analysis) skipLastingStartupProblems() {
 				continue
 			}
 			if a.lastingProblems[p.Key()] = true; p.Certain() && !pod.ObservedReady() {
-				a.diff.Gaps = append(a.diff.Gaps, result.Gap{Kind: result.Assumed, Object: p.Object,
+				a.diff().Gaps = append(a.diff().Gaps, result.Gap{Kind: result.Assumed, Object: p.Object,
 					Text: workloadName(pod) + " is assumed to run, although both before and after the change " + p.Cause})
 			}
 		}

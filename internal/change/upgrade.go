@@ -72,7 +72,7 @@ func (a *Analysis) addOtherPhase(ctx context.Context, head Side, other *upgradeP
 	}
 	network := a.newNetwork(mesh.New(snap), head.Audit)
 	network.Analyzer = a.networks[reach.Head].Analyzer
-	findings, _, err := a.compare(ctx, network, newEvidence(a.diff), "tracing requests "+other.name, options)
+	findings, _, err := a.compare(ctx, network, a.lazyEvidence(), "tracing requests "+other.name, options)
 	known := map[findingKey]bool{}
 	identity := func(f *finding) findingKey {
 		key := f.key
