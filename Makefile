@@ -32,7 +32,7 @@ RACE_TESTS := Live|Remote|Interrupted|Verify|^Test(Cases|Regressions|DiffBookinf
 
 race: ## Test concurrent code with the race detector
 	$(RACE) -skip '^Test(ChangeIsRun|RunningPods)$$' ./audit ./audit/input ./audit/mesh ./audit/load ./audit/revision ./audit/verify
-	$(RACE) -run TestConcurrent ./audit/lint
+	$(RACE) -run TestConcurrent ./audit/lint ./internal/change ./internal/reach
 	$(RACE) -run '$(RACE_TESTS)' ./plugin
 
 # Stricter linters apply only to code written since this release.

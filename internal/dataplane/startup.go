@@ -82,6 +82,15 @@ func (n *Network) StartupProblems(pod *Pod) []*StartupProblem {
 	return problems
 }
 
+// ReuseStartupChecks skips the checks of the pods that have passed them in an equal network.
+func (n *Network) ReuseStartupChecks(other *Network) {
+	for pod, problems := range other.startup.problems {
+		if problems == nil { // a problem refers to the pods of its network
+			n.startup.problems[pod] = nil
+		}
+	}
+}
+
 // CompareStartup makes traces apply every start-up problem other than the ignored ones. By default, traces apply no problems
 // to a pod that is known to be ready, and none that depend on the environment. Call it before the first trace.
 func (n *Network) CompareStartup(ignored map[StartupKey]bool) { n.startup.ignored = ignored }

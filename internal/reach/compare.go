@@ -35,6 +35,9 @@ type Options struct {
 	WatchReleases bool
 	// Only selects the destinations to compare. nil selects all.
 	Only func(*Destination) bool
+	// CopyNetworks returns networks that are like those of the comparison, but share no caches with them.
+	// If it is set, a large comparison also uses the spare cores.
+	CopyNetworks func() [2]*dataplane.Network
 }
 
 // Difference is a request whose outcome differs between the meshes, or cannot be shown to be the same.
@@ -87,8 +90,11 @@ type Comparison struct {
 	accounts     map[[2]string]bool // the namespaces and service accounts of those pods
 	sidecarIn    map[string]*Client // by namespace; "" has one from any namespace
 	gaps         map[Gap]bool
-	releases     releaseReads
+	releases     *releaseReads
 	names        *namer // built on first use
+
+	helpers   []*Comparison // see screening
+	keptInRow map[int]int   // by client ID; see maxKeptInRow
 
 	listed  int      // the number of Clients before the search adds any
 	grouper *grouper // built on first use
@@ -97,13 +103,20 @@ type Comparison struct {
 
 // Compare prepares a comparison of two revisions of a mesh.
 func Compare(base, head *dataplane.Network, o Options) *Comparison {
-	base.AdoptNamespaces(head)
-	head.AdoptNamespaces(base)
-	o.Budget = cmp.Or(o.Budget, DefaultBudget)
-	c := &Comparison{Networks: [2]*dataplane.Network{base, head}, options: o, principals: map[principalKey]*Client{}, gaps: map[Gap]bool{}}
+	c := newComparison(base, head, o)
 	c.listClients()
 	c.listed = len(c.Clients)
 	return c
+}
+
+func newComparison(base, head *dataplane.Network, o Options) *Comparison {
+	base.AdoptNamespaces(head)
+	head.AdoptNamespaces(base)
+	o.Budget = cmp.Or(o.Budget, DefaultBudget)
+	return &Comparison{
+		Networks: [2]*dataplane.Network{base, head}, options: o,
+		principals: map[principalKey]*Client{}, gaps: map[Gap]bool{}, releases: newReleaseReads(), keptInRow: map[int]int{},
+	}
 }
 
 // Restart is like Compare with the same networks and default options, but reuses the indexes of a comparison that is not exhaustive.
@@ -111,6 +124,7 @@ func (c *Comparison) Restart() *Comparison {
 	next := *c
 	next.Clients, next.Gaps, next.options = slices.Clone(c.Clients[:c.listed]), nil, Options{Budget: DefaultBudget}
 	next.destinations, next.principals, next.gaps, next.names = nil, map[principalKey]*Client{}, map[Gap]bool{}, nil
+	next.releases, next.helpers = newReleaseReads(), nil
 	if c.grouper != nil {
 		next.grouper = new(*c.grouper)
 		next.grouper.Comparison = &next
@@ -121,29 +135,30 @@ func (c *Comparison) Restart() *Comparison {
 // Differences calls visit for each difference, in a deterministic order. It stops early, with an
 // error, if the context is canceled.
 func (c *Comparison) Differences(ctx context.Context, visit func(*Difference)) error {
-	c.releases = releaseReads{destinations: map[hostPort]bool{}}
-	wanted := func(d *Destination) bool { return c.options.Only == nil || c.options.Only(d) }
-	err := c.eachGroup(ctx, wanted, func(d *Destination, g group) error {
-		defer c.recordReads(d, c.versionReads())
-		return c.compare(ctx, d, g, visit)
-	})
+	c.listDestinations(func(d *Destination) bool { return c.options.Only == nil || c.options.Only(d) })
+	return c.differences(ctx, c.startScreening(ctx), visit)
+}
+
+func (c *Comparison) differences(ctx context.Context, s *screening, visit func(*Difference)) error {
+	defer s.finish()
+	err := c.eachGroup(ctx, s, func(d *Destination, g group) error { return c.compare(ctx, d, g, visit) })
 	if err != nil || c.destinations == nil { // there is no control plane, or no change
 		return err
 	}
 	return c.compareSystemClients(ctx, visit)
 }
 
-// eachGroup visits the groups of clients that must be traced to each wanted destination.
-func (c *Comparison) eachGroup(ctx context.Context, wanted func(*Destination) bool, visit func(*Destination, group) error) error {
+// listDestinations lists the wanted destinations that the change can affect.
+func (c *Comparison) listDestinations(wanted func(*Destination) bool) {
 	if len(c.Networks[Base].Mesh.Views) == 0 || len(c.Networks[Head].Mesh.Views) == 0 {
-		return nil
+		return
 	}
 	if c.grouper == nil {
 		if !c.single && !c.options.Exhaustive {
 			c.impact = dataplane.NewImpact(c.Networks[Base], c.Networks[Head])
 		}
 		if c.impact.SparesAll() {
-			return nil
+			return
 		}
 		c.grouper = newGrouper(c)
 	}
@@ -151,12 +166,16 @@ func (c *Comparison) eachGroup(ctx context.Context, wanted func(*Destination) bo
 	c.destinations = slices.DeleteFunc(c.destinations, func(d *Destination) bool {
 		return !wanted(d) || d.client == nil && d.Request.Header == nil && c.impact.Spares(d.Request.Host, d.Request.Port)
 	})
+}
+
+// eachGroup visits the groups of clients that must be traced to each destination. The screening can be nil.
+func (c *Comparison) eachGroup(ctx context.Context, s *screening, visit func(*Destination, group) error) error {
 	for i := 0; i < len(c.destinations); i++ { // the list can grow
 		d := c.destinations[i]
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		groups, err := c.grouper.groups(d)
+		groups, err := c.grouper.groups(d, s.result(ctx, i))
 		if err != nil {
 			return err
 		}
@@ -180,6 +199,7 @@ func (c *Comparison) addGap(gap Gap) {
 
 // compare traces the requests of one group of clients to one destination.
 func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit func(*Difference)) error {
+	defer c.recordReads(d, c.versionReads())
 	client := c.Clients[g.clients.First()]
 	if g.probe {
 		return c.probe(ctx, d, client)

@@ -3,6 +3,7 @@ package reach
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
@@ -17,7 +18,7 @@ type group struct {
 
 // class is a set of workloads that have the same profile in each mesh.
 type class struct {
-	first    *Client
+	first    int // the ID of a client
 	clients  Set
 	settings [2]dataplane.Settings
 	// family is equal, in one mesh, for classes that differ only in virtual hosts, as all namespaces without a Sidecar do.
@@ -40,24 +41,31 @@ type fallback struct{ classes, clients Set }
 // classes know a given destination, and all others share a few fallbacks.
 type grouper struct {
 	*Comparison
+	*workloadIndex
+	matching [2]map[string]Set // workloads, by Condition.Key
+}
+
+// workloadIndex does not refer to a Network, and is safe for concurrent use after it is built.
+type workloadIndex struct {
 	index       *configIndex
 	classes     []*class
 	resolvers   []*class        // one for each combination of settings
 	byNamespace map[string]*Set // sided classes
-	fallbacks   map[target]*portFallbacks
+	fallbacks   sync.Map        // from target to *portFallbacks; filled on first use
 
 	workloads  Set
 	modified   Set // workloads whose identity or labels differ between the meshes
 	moved      Set // those, and the workloads whose address differs
 	byIdentity [2]map[string][]int
-	matching   [2]map[string]Set // workloads, by Condition.Key
+}
+
+func (x *workloadIndex) grouperFor(c *Comparison) *grouper {
+	return &grouper{Comparison: c, workloadIndex: x, matching: [2]map[string]Set{{}, {}}}
 }
 
 func newGrouper(c *Comparison) *grouper {
-	g := &grouper{
-		Comparison: c, index: newConfigIndex(), byNamespace: map[string]*Set{}, fallbacks: map[target]*portFallbacks{},
-		byIdentity: [2]map[string][]int{{}, {}}, matching: [2]map[string]Set{{}, {}},
-	}
+	index := &workloadIndex{index: newConfigIndex(), byNamespace: map[string]*Set{}, byIdentity: [2]map[string][]int{{}, {}}}
+	g := index.grouperFor(c)
 	byProfiles := map[[2]dataplane.Profile]*class{}
 	for _, client := range c.Clients {
 		if client.Kind != Workload {
@@ -84,7 +92,7 @@ func newGrouper(c *Comparison) *grouper {
 }
 
 func (g *grouper) addClass(first *Client, profiles [2]dataplane.Profile) *class {
-	added := &class{first: first, settings: [2]dataplane.Settings{profiles[Base].Settings, profiles[Head].Settings}}
+	added := &class{first: first.ID, settings: [2]dataplane.Settings{profiles[Base].Settings, profiles[Head].Settings}}
 	for side, pod := range first.Pods {
 		if setAt(g.byNamespace, pod.Namespace).Add(sided(len(g.classes), side)); pod.HasProxy() {
 			g.index.add(sided(len(g.classes), side), side, g.Networks[side], pod)
@@ -118,20 +126,46 @@ type candidate struct {
 	clients Set
 }
 
-// groups returns the groups of clients that must be traced to a destination.
-func (g *grouper) groups(d *Destination) (groups []group, err error) {
-	individuals := []*Client{d.client}
-	if d.client == nil {
-		individuals = slices.Clone(g.anonymous)
-		candidates, err := g.candidates(d)
-		if err != nil {
+// listedGroups are the groups of workloads and anonymous pods that must be traced to a destination, with the candidates that
+// the workloads were refined from.
+type listedGroups struct {
+	groups     []group
+	candidates []*candidate
+}
+
+func (g *grouper) groupListed(d *Destination) (*listedGroups, error) {
+	candidates, err := g.candidates(d)
+	if err != nil {
+		return nil, err
+	}
+	found := &listedGroups{candidates: candidates}
+	for _, c := range candidates {
+		found.groups = append(found.groups, g.refine(c, d)...)
+	}
+	found.groups, err = g.appendIndividuals(found.groups, g.anonymous, d)
+	return found, err
+}
+
+// groups returns the groups of clients that must be traced to a destination. It calls groupListed if listed is nil.
+func (g *grouper) groups(d *Destination, listed *listedGroups) (_ []group, err error) {
+	if d.client != nil {
+		return g.appendIndividuals(nil, []*Client{d.client}, d)
+	}
+	if listed == nil {
+		if listed, err = g.groupListed(d); err != nil {
 			return nil, err
 		}
-		for _, c := range candidates {
-			groups, individuals = append(groups, g.refine(c, d)...), g.appendPrincipals(individuals, c, d)
-		}
 	}
-	for _, client := range individuals {
+	var principals []*Client
+	for _, c := range listed.candidates {
+		principals = g.appendPrincipals(principals, c, d)
+	}
+	return g.appendIndividuals(listed.groups, principals, d)
+}
+
+// appendIndividuals adds a group for each client that must be traced.
+func (g *grouper) appendIndividuals(groups []group, clients []*Client, d *Destination) ([]group, error) {
+	for _, client := range clients {
 		f, err := g.fingerprint(client, d)
 		if err != nil {
 			return nil, err
@@ -222,7 +256,7 @@ func (g *grouper) familyKey(id, side int, d *Destination, owners []*Set) uint64 
 	if usesSearchPath(d.Request.Host) {
 		return uint64(id)
 	}
-	key := mix(g.classes[id].family[side], allIn(d.Namespace, g.classes[id].first.Sources[:]))
+	key := mix(g.classes[id].family[side], allIn(d.Namespace, g.Clients[g.classes[id].first].Sources[:]))
 	for i, classes := range owners {
 		if classes.Has(sided(id, side)) {
 			key = mix(key, i)
@@ -252,7 +286,7 @@ func (g *grouper) classesThatKnow(d *Destination, owners []*Set) (classes Set) {
 	g.index.addClassesForAddress(&classes, dataplane.ExternalAddress) // their fallback depends on that address
 	for _, resolver := range g.resolvers {
 		for side, network := range g.Networks {
-			for _, record := range network.Resolve(resolver.first.Pods[side], host, d.Request.Port).Records {
+			for _, record := range network.Resolve(g.Clients[resolver.first].Pods[side], host, d.Request.Port).Records {
 				g.index.addClassesForAddress(&classes, record.Address.Addr())
 			}
 		}
@@ -262,18 +296,19 @@ func (g *grouper) classesThatKnow(d *Destination, owners []*Set) (classes Set) {
 
 func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
 	port := target{hostPort: hostPort{port: d.Request.Port}, scheme: d.Request.Scheme}
-	if list, known := g.fallbacks[port]; known {
-		return list, nil
+	stored, _ := g.fallbacks.Load(port)
+	if known, ok := stored.(*portFallbacks); ok {
+		return known, nil
 	}
 	fallbacks := &portFallbacks{}
 	unknown, merged := newDestination(port.scheme, "*", port.port, nil), map[[2]uint64]*fallback{}
 	for id, c := range g.classes {
-		f, err := g.fingerprint(c.first, unknown)
+		f, err := g.fingerprint(g.Clients[c.first], unknown)
 		if err != nil {
 			return nil, err
 		}
 		k := f.digests()
-		for side, pod := range c.first.Pods {
+		for side, pod := range g.Clients[c.first].Pods {
 			if k[side] = mix(k[side], c.settings[side]); hasCaptureSettings(pod) {
 				k[side] = mix(k[side], id) // the unknown host may have bypassed its sidecar
 			}
@@ -286,7 +321,7 @@ func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
 		merged[k].classes.Add(id)
 		merged[k].clients.AddAll(c.clients)
 	}
-	g.fallbacks[port] = fallbacks
+	g.fallbacks.Store(port, fallbacks)
 	return fallbacks, nil
 }
 

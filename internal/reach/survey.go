@@ -60,7 +60,8 @@ type Group struct {
 func (c *Comparison) Survey(ctx context.Context, s Survey) error {
 	var selected Set
 	checked := 0
-	return c.eachGroup(ctx, s.Destination, func(d *Destination, g group) error {
+	c.listDestinations(s.Destination)
+	return c.eachGroup(ctx, nil, func(d *Destination, g group) error {
 		if s.Client != nil {
 			for ; checked < len(c.Clients); checked++ { // the search adds clients
 				if s.Client(c.Clients[checked]) {
