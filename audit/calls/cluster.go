@@ -22,13 +22,13 @@ type cluster struct {
 	message   *clusterv3.Cluster
 	decoded   bool
 	protocols *httpv3.HttpProtocolOptions
-	endpoints []Endpoint                            // those that take calls
-	standby   []Endpoint                            // healthy, but at a priority that receives no traffic
-	known     int                                   // all
-	perCall   func(received, sent *Call) []Endpoint // nil: the endpoints are there
-	problem   string                                // a type that is not modelled
-	named     bool                                  // some endpoint is a DNS name
-	uncertain []string                              // fields that are not simulated
+	endpoints []Endpoint                                            // those that take calls
+	standby   []Endpoint                                            // healthy, but at a priority that receives no traffic
+	known     int                                                   // all
+	perCall   func(received *Call, sentAuthority string) []Endpoint // nil: the endpoints are there
+	problem   string                                                // a type that is not modelled
+	named     bool                                                  // some endpoint is a DNS name
+	uncertain []string                                              // fields that are not simulated
 }
 
 // Endpoint is one that takes calls.
@@ -98,7 +98,7 @@ func (c *cluster) discover() {
 		return []Endpoint{socket.to(e)}
 	}
 	if c.message.GetType() == clusterv3.Cluster_ORIGINAL_DST && c.message.GetClusterType() == nil {
-		c.perCall = func(received, _ *Call) []Endpoint {
+		c.perCall = func(received *Call, _ string) []Endpoint {
 			if received.Via == Direct { // it has no other destination than the proxy (Envoy original_dst_cluster.cc)
 				return nil
 			}
@@ -112,11 +112,11 @@ func (c *cluster) discover() {
 	switch custom := c.message.GetClusterType(); {
 	case custom == nil || strings.Contains(custom.GetTypedConfig().GetTypeUrl(), ".clusters.dns."):
 	case strings.Contains(custom.GetTypedConfig().GetTypeUrl(), ".clusters.dynamic_forward_proxy."):
-		c.perCall = func(received, sent *Call) []Endpoint {
+		c.perCall = func(received *Call, sentAuthority string) []Endpoint {
 			if received.Protocol == TCP && len(received.TLS) > 0 {
 				return only(Endpoint{Name: received.TLS[0].ServerName})
 			}
-			return only(Endpoint{Name: sent.Authority})
+			return only(Endpoint{Name: sentAuthority})
 		}
 	default:
 		c.problem = "cluster type " + custom.GetName()
@@ -198,7 +198,7 @@ func (w *walk) upstream(t trail, name string, notFound int, out Call) {
 	t = t.mayBe(c.uncertain)
 	endpoints := c.endpoints
 	if c.perCall != nil {
-		endpoints = c.perCall(&w.call, &out)
+		endpoints = c.perCall(&w.call, out.Authority)
 	}
 	status := notFound
 	if status != 0 {

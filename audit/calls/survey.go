@@ -161,7 +161,7 @@ func (c *ClusterSurvey) ServerName(e *Endpoint) string {
 // Endpoints returns the endpoints that can receive a request.
 func (c *ClusterSurvey) Endpoints(received *Call) []Endpoint {
 	if c.DependsOnCall() {
-		return c.decoded.perCall(received, received)
+		return c.decoded.perCall(received, received.Authority)
 	}
 	return c.decoded.endpoints
 }

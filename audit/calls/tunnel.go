@@ -136,7 +136,7 @@ func (c *cluster) discoverTunnels() {
 		case doubleOriginateListener:
 			c.problem = "an ambient east-west gateway"
 		case originateListener: // a waypoint forwards to the pod that the client addressed
-			c.perCall = func(received, _ *Call) []Endpoint {
+			c.perCall = func(received *Call, _ string) []Endpoint {
 				return []Endpoint{{Address: received.Destination, Tunnel: netip.AddrPortFrom(received.Destination.Addr(), HBONEPort)}}
 			}
 		}

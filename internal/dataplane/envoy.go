@@ -77,7 +77,7 @@ func (n *Network) upstream(f *Flow, step *Step, endpoint *calls.Endpoint) (Hop, 
 	next.Call = step.Envoy.Upstream.Call(*endpoint, netip.AddrPortFrom(address, clientPort), identity)
 	if f.atServerSidecar() {
 		next.Proxied = true
-		return Container, &next
+		return Container, new(next) // only this branch allocates
 	}
 	next.From, next.Origin, next.Endpoint = f.At, step, endpoint
 	hop, flow := n.connect(next)
