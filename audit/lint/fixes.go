@@ -27,33 +27,44 @@ func (p *Pass) fix(o *Options, list []*finding) (untried int) {
 		size += len(view.VirtualServices)
 	}
 	left := mostTried / max(size, leastTried)
-	for _, f := range inTurns(list) {
-		if left > 0 && f.dead != nil {
-			f.edits = append(f.edits, p.editsFor(f.dead)...)
-		} else if left <= 0 && (f.dead != nil || len(f.edits) > 0) {
-			untried++
-			continue
+	list = slices.DeleteFunc(inTurns(list), func(f *finding) bool { return f.dead == nil && len(f.edits) == 0 })
+	for len(list) > 0 && left > 0 {
+		first := p.tryFirstEdits(o, list, left)
+		for k, f := range list[:len(first)] {
+			for i := range f.edits {
+				if left--; left < 0 {
+					untried++
+					break
+				}
+				if i == 0 && first[k].resolves() || i > 0 && p.try(&f.edits[i], f, o).resolves() {
+					f.Fix = append(f.Fix, f.edits[i])
+					break
+				}
+			}
 		}
-		for i := range f.edits {
-			if left--; left < 0 {
-				untried++
-				break
-			}
-			e := &f.edits[i]
-			if e.Text == "" {
-				e.Text = "to " + e.Field
-			}
-			if e.Field == "" { // a new resource
-				e.Object.Cluster = f.Object.Cluster
-			}
-			if !p.resolves(e, f, o) {
-				continue
-			}
-			f.Fix = append(f.Fix, *e)
-			break
+		list = list[len(first):]
+	}
+	return untried + len(list)
+}
+
+// tryFirstEdits concurrently tries the first edit of each finding that the remaining tries will reach, even if all earlier edits fail.
+// A finding without edits has an empty trial.
+func (p *Pass) tryFirstEdits(o *Options, list []*finding, left int) (trials []trial) {
+	for i := 0; i < len(list) && left > 0; i++ {
+		f := list[i]
+		if f.dead != nil {
+			f.edits = append(f.edits, p.editsFor(f.dead)...)
+		}
+		if trials, left = append(trials, trial{}), left-len(f.edits); len(f.edits) > 0 {
+			trials[i] = p.try(&f.edits[0], f, o)
 		}
 	}
-	return untried
+	for _, t := range slices.Backward(trials) { // the spare cores start from the other end
+		if t.after != nil {
+			t.after()
+		}
+	}
+	return trials
 }
 
 // inTurns sorts findings so that the first of each rule come before the second ones:

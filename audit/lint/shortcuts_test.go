@@ -47,9 +47,11 @@ func TestExcerptAgreesWithWholeMesh(t *testing.T) {
 			want := false
 			if edited, err := edit.Apply(p.input(), &e); err == nil {
 				whole, err := compute(edited, o)
-				want = err == nil && improves(p, newPass(whole, o), f, Rules)
+				want = err == nil && trial{p, func() outcome {
+					return outcomeOf(newPass(whole, o), f, p.countAt(Find(f.Rule))[placeOfFinding(f)], Rules)
+				}}.resolves()
 			}
-			if verdicts[want]++; p.resolves(&e, f, o) != want {
+			if verdicts[want]++; p.try(&e, f, o).resolves() != want {
 				t.Errorf("%s, fix %q: the whole mesh gives %t, and the excerpt does not", f.Message, e.YAML, want)
 			}
 		}

@@ -15,13 +15,38 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/edit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/background"
 )
 
 // A mesh is large if its scopes have more clusters than this in total. A fix is then tried on an excerpt of the mesh.
 const maxClustersPerTry = 5000
 
-// resolves reports whether an edit removes a finding without causing a new error.
-func (p *Pass) resolves(e *result.Fix, f *finding, o *Options) bool {
+// trial is an edit that is being tried for a finding.
+type trial struct {
+	before *Pass
+	after  func() outcome // waits for the analysis of the edited mesh
+}
+
+// outcome is what remains after an edit. It does not refer to the edited mesh, which can be large.
+type outcome struct {
+	removed bool // the finding is gone
+	errors  []ruleErrors
+}
+
+// ruleErrors counts all findings of a rule at each place that has an error.
+type ruleErrors struct {
+	rule   *Rule
+	counts map[findingPlace]int
+}
+
+// try starts to analyze the mesh with an edit, on a spare core if there is one.
+func (p *Pass) try(e *result.Fix, f *finding, o *Options) trial {
+	if e.Text == "" {
+		e.Text = "to " + e.Field
+	}
+	if e.Field == "" { // a new resource
+		e.Object.Cluster = f.Object.Cluster
+	}
 	before, snap := p, p.input()
 	predict := func(snap *snapshot.Snapshot) (*audit.Computation, error) { return compute(snap, o) }
 	if part := p.excerptFor(e, f); part != nil {
@@ -36,12 +61,32 @@ func (p *Pass) resolves(e *result.Fix, f *finding, o *Options) bool {
 		}
 		before = p.controls[""]
 	}
-	edited, err := edit.Apply(snap, e)
-	if err != nil {
+	count := before.countAt(Find(f.Rule))[placeOfFinding(f)]
+	return trial{before, background.Start(func() outcome {
+		edited, err := edit.Apply(snap, e)
+		if err != nil {
+			return outcome{}
+		}
+		computed, err := predict(edited)
+		if err != nil {
+			return outcome{}
+		}
+		return outcomeOf(newPass(computed, o), f, count, o.Rules)
+	})}
+}
+
+// resolves reports whether the edit removes the finding without causing a new error.
+func (t trial) resolves() bool {
+	after := t.after()
+	return after.removed && !slices.ContainsFunc(after.errors, func(e ruleErrors) bool {
+		was := t.before.countAt(e.rule)
+		for place, count := range e.counts {
+			if count > was[place] {
+				return true
+			}
+		}
 		return false
-	}
-	computed, err := predict(edited)
-	return err == nil && improves(before, newPass(computed, o), f, o.Rules)
+	})
 }
 
 type findingPlace struct{ rule, kind, namespace, name, field string }
@@ -66,30 +111,31 @@ func (p *Pass) countAt(rule *Rule) map[findingPlace]int {
 	return counts
 }
 
-// improves reports whether a finding is gone after an edit, and no error is new. The finding's own rule runs first, because most
+// outcomeOf analyzes an edited mesh for a finding whose rule had count findings at its place. That rule runs first, because most
 // useless edits leave the finding.
-func improves(before, after *Pass, gone *finding, rules []*Rule) bool {
+func outcomeOf(after *Pass, gone *finding, count int, rules []*Rule) outcome {
 	own, at := Find(gone.Rule), placeOfFinding(gone)
-	if after.countAt(own)[at] >= before.countAt(own)[at] || slices.ContainsFunc(after.findings, func(f *finding) bool {
+	if after.countAt(own)[at] >= count || slices.ContainsFunc(after.findings, func(f *finding) bool {
 		return placeOfFinding(f) == at && sameDescription(&f.Finding, &gone.Finding)
 	}) {
-		return false
+		return outcome{}
 	}
-	isError := func(f *finding) bool { return f.Severity == result.SeverityError }
+	out := outcome{removed: true}
 	for _, rule := range append([]*Rule{own}, rules...) {
 		if rule != own && (rule == alwaysFails || rule.Severity != result.SeverityError && !strings.HasPrefix(rule.ID, "MA1")) {
 			continue // it reports no errors
 		}
-		found := after.findingsOf(rule)
-		if !slices.ContainsFunc(found, isError) {
-			continue
+		all, counts := after.countAt(rule), map[findingPlace]int{}
+		for _, f := range after.findingsOf(rule) {
+			if f.Severity == result.SeverityError {
+				counts[placeOfFinding(f)] = all[placeOfFinding(f)]
+			}
 		}
-		was, is := before.countAt(rule), after.countAt(rule)
-		if slices.ContainsFunc(found, func(f *finding) bool { return isError(f) && is[placeOfFinding(f)] > was[placeOfFinding(f)] }) {
-			return false
+		if len(counts) > 0 {
+			out.errors = append(out.errors, ruleErrors{rule, counts})
 		}
 	}
-	return true
+	return out
 }
 
 // excerpt is the part of a large mesh that an edit concerns.
