@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"runtime/debug"
 	"syscall"
 
 	"github.com/go-logr/logr"
@@ -15,13 +16,18 @@ import (
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 
-// ballast is how many bytes of memory are never touched, and so take no room. They
-// make garbage of that size not worth collecting, which for a command of a second
-// is most.
-const ballast = 128 << 20
+// newBallast allocates 128 MiB that are never touched, and so use no physical memory. They delay garbage collection,
+// which a short command mostly does not need. The runtime clears a whole block if any part of it was used before, so the blocks are small.
+func newBallast() (blocks [16][]byte) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	for i := range blocks {
+		blocks[i] = make([]byte, 8<<20)
+	}
+	return blocks
+}
 
 func main() {
-	untouched := make([]byte, ballast)
+	ballast := newBallast()
 	klog.SetLogger(logr.Discard()) // the client's own log is not for users: what went wrong is reported
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	go func() { // the second signal ends the process at once
@@ -30,6 +36,6 @@ func main() {
 	}()
 	status := plugin.Main(ctx, os.Args[1:], plugin.OS())
 	stop()
-	runtime.KeepAlive(untouched)
+	runtime.KeepAlive(ballast)
 	os.Exit(status)
 }
