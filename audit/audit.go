@@ -36,6 +36,9 @@ type Options struct {
 	Sizes bool
 	// Watch names rules of conformance/rules.md of which Computation.TurnedAway tells.
 	Watch []string
+	// Head is the only mesh that the audit will be compared with, through Computation.Change. It can be nil. With Details,
+	// it saves the digests of the objects that both snapshots share, so the audit must not be saved.
+	Head *snapshot.Snapshot
 	// Progress is called as proxies are finished; nil: not at all.
 	Progress func(done, total int)
 
@@ -131,6 +134,8 @@ func newRun(m *mesh.Mesh, o Options, base *Computation) *run {
 	r.listObjects = sync.OnceValue(func() (err error) {
 		switch {
 		case o.Brief && !o.Details:
+		case base == nil && o.Details && o.Head != nil:
+			out.Objects, err = snap.ObjectsBefore(o.Head)
 		case base == nil:
 			out.Objects, err = snap.Objects(o.Details)
 		default:

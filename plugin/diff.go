@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/accept"
 	"github.com/mesh-audit/mesh-audit/internal/background"
@@ -324,8 +325,10 @@ type diffSide struct {
 
 // audits answers for both sides; a saved report has no mesh.
 func (o *diffOptions) audits(g *global, base, head *input.Mesh) (before, after diffSide, err error) {
-	options := func(p progressFunc) audit.Options {
-		return audit.Options{Select: o.selection.Selection, WithZtunnels: true, Details: true, Messages: true, Watch: lint.Watched, Progress: p}
+	options := audit.Options{Select: o.selection.Selection, WithZtunnels: true, Details: true, Messages: true, Watch: lint.Watched}
+	computeAll := func(snap *snapshot.Snapshot, p progressFunc) (*audit.Computation, error) {
+		options.Progress = p
+		return audit.Compute(snap, options)
 	}
 	side := func(m *input.Mesh, run func(progressFunc) (*audit.Computation, error)) (diffSide, error) {
 		if m.Report != nil {
@@ -341,9 +344,9 @@ func (o *diffOptions) audits(g *global, base, head *input.Mesh) (before, after d
 	}
 	var headMesh func() *audit.Mesh
 	if base.Report == nil && head.Report == nil {
-		headMesh = background.Start(func() *audit.Mesh { return audit.Open(head.Snapshot) })
+		options.Head, headMesh = head.Snapshot, background.Start(func() *audit.Mesh { return audit.Open(head.Snapshot) })
 	}
-	before, err = side(base, func(p progressFunc) (*audit.Computation, error) { return audit.Compute(base.Snapshot, options(p)) })
+	before, err = side(base, func(p progressFunc) (*audit.Computation, error) { return computeAll(base.Snapshot, p) })
 	if err != nil {
 		return before, after, err
 	}
@@ -351,7 +354,7 @@ func (o *diffOptions) audits(g *global, base, head *input.Mesh) (before, after d
 		if before.computed != nil {
 			return before.computed.ChangeTo(headMesh(), p)
 		}
-		return audit.Compute(head.Snapshot, options(p))
+		return computeAll(head.Snapshot, p)
 	})
 	return before, after, err
 }

@@ -27,15 +27,24 @@ func (s *Snapshot) Objects(contents bool) ([]result.Object, error) {
 // ObjectsSince is Objects for a mesh that shares tables with another one, whose objects
 // are known with the same contents.
 func (s *Snapshot) ObjectsSince(base *Snapshot, known []result.Object, contents bool) ([]result.Object, error) {
-	d := &digester{contents: contents}
+	return s.objects(base, &digester{contents: contents, known: known})
+}
+
+// ObjectsBefore is like Objects with contents, for a mesh that is compared only with head, by head.ObjectsSince.
+// It omits the digests in the tables that they share, because those objects are known to be equal.
+func (s *Snapshot) ObjectsBefore(head *Snapshot) ([]result.Object, error) {
+	return s.objects(head, &digester{contents: true, omitsShared: true})
+}
+
+func (s *Snapshot) objects(other *Snapshot, d *digester) ([]result.Object, error) {
 	for name, cluster := range s.Clusters() {
-		d.cluster(cluster, base.In(name), known)
+		d.cluster(cluster, other.In(name))
 	}
 	slices.SortStableFunc(d.objects, compareObjects)
 	return d.objects, d.err
 }
 
-func (d *digester) cluster(s, base *Snapshot, known []result.Object) {
+func (d *digester) cluster(s, base *Snapshot) {
 	d.istiods = map[Key]bool{}
 	count := 0
 	for _, t := range s.Tables() {
@@ -51,12 +60,13 @@ func (d *digester) cluster(s, base *Snapshot, known []result.Object) {
 	}
 	var digested []func() *digester
 	for i, t := range s.Tables() {
-		if alike && t.shares(before[i]) {
-			d.take(t, known)
+		shared := alike && t.shares(before[i])
+		if shared && !d.omitsShared {
+			d.take(t, d.known)
 			continue
 		}
 		digested = append(digested, background.Start(func() *digester {
-			part := &digester{contents: d.contents, istiods: d.istiods}
+			part := &digester{contents: d.contents, istiods: d.istiods, omitsDigests: shared}
 			t.digest(part)
 			return part
 		}))
@@ -94,6 +104,10 @@ type digester struct {
 	istiods  map[Key]bool // Deployments that are told as istiods, not as workloads
 	objects  []result.Object
 	err      error // the first
+
+	known        []result.Object // of the other mesh; see ObjectsSince
+	omitsShared  bool            // see ObjectsBefore
+	omitsDigests bool
 }
 
 // row adds a row of any table.
@@ -152,20 +166,31 @@ func (d *digester) own(kind, name string) {
 
 // add digests a row; where it was read from is not part of its JSON.
 func (d *digester) add(meta *Meta, row any) (encoded json.RawMessage) {
+	d.objects = append(d.objects, result.Object{Ref: meta.Ref(), Assumed: meta.Annotations[AssumedAnnotation] == "true"})
+	if d.omitsDigests {
+		return nil
+	}
+	encoded = d.encode(meta, row)
+	sum := sha256.Sum256(encoded)
+	d.last().Digest = hex.EncodeToString(sum[:8])
+	return encoded
+}
+
+func (d *digester) encode(meta *Meta, row any) json.RawMessage {
 	text, err := json.Marshal(row)
 	if err != nil && d.err == nil {
 		d.err = fmt.Errorf("cannot compute the digest of %s %s/%s: %w", meta.Kind, meta.Namespace, meta.Name, err)
 	}
-	sum := sha256.Sum256(text)
-	d.objects = append(d.objects, result.Object{
-		Ref: meta.Ref(), Digest: hex.EncodeToString(sum[:8]), Assumed: meta.Annotations[AssumedAnnotation] == "true",
-	})
 	return text
 }
 
 // keep adds a row whose content is told.
 func (d *digester) keep(meta *Meta, row any) {
-	if text := d.add(meta, row); d.contents {
+	text := d.add(meta, row)
+	if d.omitsDigests {
+		text = d.encode(meta, row)
+	}
+	if d.contents {
 		d.last().Content = text
 	}
 }
