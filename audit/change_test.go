@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -204,4 +205,35 @@ func orderReasons(a *result.Audit) {
 		r.Because = because
 	}
 	a.Reasons = reasons
+}
+
+func TestOmittedDigestsChangeNoComparison(t *testing.T) {
+	files, err := filepath.Glob("../testdata/oracle/1.31/*.yaml.gz")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("%d meshes, %v", len(files), err)
+	}
+	base, omitted := readSnapshot(t, files[0]), 0
+	for what, head := range changes(base) {
+		var diffs [2]*result.Diff
+		for i, hint := range []*snapshot.Snapshot{nil, head} {
+			before, err := audit.Compute(base, audit.Options{Details: true, Head: hint})
+			if err != nil {
+				t.Fatal(err)
+			}
+			after, err := before.Change(head, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if slices.ContainsFunc(before.Audit.Objects, func(o result.Object) bool { return o.Digest == "" }) {
+				omitted++
+			}
+			diffs[i] = audit.Compare(before.Audit, after.Audit, "base", "head")
+		}
+		if len(diffs[0].Inputs) == 0 || !reflect.DeepEqual(diffs[0], diffs[1]) {
+			t.Errorf("%s: got the inputs %v, want %v and an equal report", what, diffs[1].Inputs, diffs[0].Inputs)
+		}
+	}
+	if omitted == 0 {
+		t.Error("no digest was omitted")
+	}
 }

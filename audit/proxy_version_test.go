@@ -62,3 +62,20 @@ func TestUndistinguishedProxyVersionsHaveEqualConfiguration(t *testing.T) {
 		t.Errorf("only %d meshes do not depend on the proxy version", reused)
 	}
 }
+
+func TestEnvoyFilterDistinguishesVersionsOnlyIfItMatchesOne(t *testing.T) {
+	older, _ := model.ParseVersion("1.30.3")
+	newer, _ := model.ParseVersion("1.31.0")
+	for expression, want := range map[string]bool{`^1\.31`: true, `^1\.30`: true, `^1\.3[01]`: false, `^1\.29`: false, "": false} {
+		snap := meshtest.Load(t, meshtest.Namespaces("shop")+meshtest.Workload{Name: "shop/web"}.String()+
+			meshtest.Object("EnvoyFilter", "shop/pinned", "configPatches: [{applyTo: CLUSTER, match: {proxy: {proxyVersion: '"+expression+"'}},"+
+				" patch: {operation: MERGE, value: {connect_timeout: 3s}}}]"))[0]
+		computed, err := audit.Compute(snap, audit.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := computed.Mesh().Views[0].DistinguishedVersions(older, newer); got != want {
+			t.Errorf("proxyVersion %q: distinguished is %t, want %t", expression, got, want)
+		}
+	}
+}

@@ -119,6 +119,7 @@ func BenchmarkCommands(b *testing.B) {
 				{"subset", "diff --base " + file + " -f subset.yaml"},
 				{"peer", "diff --base " + file + " -f peer.yaml"},
 				{"upgrade", "diff --base " + file + " --head-istio-version 1.30.3"},
+				{"upgrade-1.32", "diff --base " + file + " --head-istio-version 1.32.0"},
 				{"sidecar", "diff --base " + file + " -f sidecar.yaml"},
 				{"strict", "diff --base " + file + " -f strict.yaml"},
 			} {
