@@ -17,6 +17,10 @@ var (
 	mostBatches = min(runtime.GOMAXPROCS(0), 8)
 )
 
+// A namespace with DestinationRules and no Sidecar has its own lists of all services. A batch needs at least
+// leastUnshared such namespaces, and leastUnsharedServices services in their lists, to be worth its start-up cost.
+const leastUnshared, leastUnsharedServices = 16, 10_000
+
 // concurrentInbound reports whether a single batch gains from a second goroutine, given how many of its proxies have a Sidecar.
 var concurrentInbound = func(proxies, scoped int) bool {
 	return proxies >= 500 && 2*scoped < proxies && runtime.GOMAXPROCS(0) > 1
@@ -31,22 +35,29 @@ type batch struct {
 	concurrent bool // see concurrentInbound
 }
 
-// chosenBatches cuts proxies, sorted by namespace, between namespaces into batches that
-// can be computed at the same time; the answer is the same for any batches. Where
-// most namespaces have no Sidecar there is one: their scopes share nearly all.
+// chosenBatches divides proxies, which are sorted by namespace, into batches of whole namespaces that can be computed concurrently.
+// The result does not depend on the batches. There is only one if most scopes share nearly everything.
 func chosenBatches(view *mesh.View, proxies []*mesh.Proxy) []*batch {
-	scoped := map[string]bool{}
+	scoped, hasRules, unshared := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, cfg := range view.Sidecars {
 		scoped[cfg.Namespace] = true
+	}
+	for _, cfg := range view.DestinationRules {
+		hasRules[cfg.Namespace] = true
 	}
 	own := 0
 	for _, p := range proxies {
 		if scoped[p.Namespace] {
 			own++
+		} else if hasRules[p.Namespace] && !scoped[view.RootNamespace] {
+			unshared[p.Namespace] = true
 		}
 	}
-	n := min(own/leastBatch, mostBatches)
-	if 2*own < len(proxies) || n < 2 {
+	n := min(len(unshared)/leastUnshared, len(unshared)*len(view.Services)/leastUnsharedServices)
+	if 2*own >= len(proxies) {
+		n = max(n, own/leastBatch)
+	}
+	if n = min(n, mostBatches); n < 2 {
 		return []*batch{{proxies: proxies, concurrent: concurrentInbound(len(proxies), own)}}
 	}
 	var out []*batch
