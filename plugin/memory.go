@@ -33,9 +33,9 @@ func tuneCollector(snap *snapshot.Snapshot) (restore func()) {
 // sizes include the ballast, and keep the process within 1 GB. The heap grows past the first during that collection.
 const firstCollectionBytes, laterCollectionBytes = 720 << 20, 880 << 20
 
-const defaultGrowthPercent, maxGrowthPercent = 100, 500
+const minGrowthPercent, defaultGrowthPercent, maxGrowthPercent = 30, 100, 500
 
-// collectorTuner delays collections until the heap has a certain size, unless it has outgrown half of that size.
+// collectorTuner collects when the heap has a certain size, until so much is alive that collections would be too frequent.
 type collectorTuner struct {
 	mu       sync.Mutex
 	previous int
@@ -51,7 +51,10 @@ func (c *collectorTuner) collectAt(heapBytes uint64) {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
 	growth := int(100*heapBytes/max(live[0].Value.Uint64(), 1<<20)) - 100 //nolint:gosec // at most 90,000
-	debug.SetGCPercent(min(max(growth, defaultGrowthPercent), maxGrowthPercent))
+	if growth < minGrowthPercent {
+		growth = defaultGrowthPercent
+	}
+	debug.SetGCPercent(min(growth, maxGrowthPercent))
 	runtime.AddCleanup(new(*int), c.collectAt, laterCollectionBytes) // runs after the next collection
 }
 
