@@ -135,11 +135,13 @@ func join(kind, first string, rest ...string) string {
 type cluster struct{ direction, port, subset, host string }
 
 func parseCluster(name string) (cluster, bool) {
-	words := strings.Split(name, "|")
-	if len(words) != 4 {
+	direction, rest, _ := strings.Cut(name, "|")
+	port, rest, _ := strings.Cut(rest, "|")
+	subset, host, found := strings.Cut(rest, "|")
+	if !found || strings.Contains(host, "|") {
 		return cluster{}, false
 	}
-	return cluster{words[0], words[1], words[2], words[3]}, true
+	return cluster{direction, port, subset, host}, true
 }
 
 // portOf is the port at the end of a listener's name.

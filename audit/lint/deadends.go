@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/reach"
 )
 
 // deadEnd is a destination of an object's routes at which calls fail, for some proxies.
@@ -249,15 +250,38 @@ func (p *Pass) confirm(at *mesh.Proxy, d *deadEnd, s *suspect) bool {
 		return true
 	}
 	e := p.Ways.Client(at)
-	for call := range p.requestsTo(at, d.cluster) {
+	confirms := func(call calls.Call) bool {
 		for _, b := range e.Follow(call) {
 			if b.Outcome.Fate == calls.Refused && b.Outcome.Cluster == d.cluster && (s.hosts == nil || s.hosts[virtualHostOf(&b)] != nil) {
 				d.call, d.outcome = call, b.Outcome
 				return true
 			}
 		}
+		return false
+	}
+	if call, known := p.witnesses[witnessKey{suspectKey{s.cluster, s.route}, at.Kind}]; known && confirms(call) {
+		return true
+	}
+	for call := range reach.TowardFirstHop(p.Ways.Network(), at, func(name string) bool { return name == d.cluster }) {
+		if confirms(call) {
+			return true
+		}
 	}
 	return false
+}
+
+type witnessKey struct {
+	suspectKey
+	kind mesh.ProxyKind
+}
+
+// witnessesOfDeadEnds returns a failing request for each dead end. An edited mesh mostly has the same dead ends, so it tries those first.
+func (p *Pass) witnessesOfDeadEnds() map[witnessKey]calls.Call {
+	witnesses := map[witnessKey]calls.Call{}
+	for _, d := range slices.Backward(p.dead) {
+		witnesses[witnessKey{suspectKey{d.cluster, d.route}, p.Proxy(d.groups[0]).Kind}] = d.call
+	}
+	return witnesses
 }
 
 // symptom is what callers see, in the words of Envoy's access log.

@@ -26,6 +26,7 @@ func (p *Pass) fix(o *Options, list []*finding) (untried int) {
 	for _, view := range p.Mesh.Views {
 		size += len(view.VirtualServices)
 	}
+	o.witnesses = p.witnessesOfDeadEnds()
 	left := mostTried / max(size, leastTried)
 	list = slices.DeleteFunc(inTurns(list), func(f *finding) bool { return f.dead == nil && len(f.edits) == 0 })
 	for len(list) > 0 && left > 0 {

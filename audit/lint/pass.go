@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
@@ -43,6 +44,8 @@ type Pass struct {
 	smallCosts   bool                             // whether to report small costs
 	traffic      *traffic.Seen                    // nil: it is not known who calls whom
 	observed     func() iter.Seq2[string, string] // traffic.Calls, shared by the passes of one command
+	whole        func() bool                      // see allClustersWhole
+	rules        map[ruleKey]*destinationRule     // see ruleNamed
 	unused       []unusedRule
 	work         map[string][]workload                   // see workloads
 	placeholders map[result.Ref]bool                     // see isPlaceholder
@@ -56,17 +59,18 @@ type Pass struct {
 	focus    *focus           // nil if every check runs
 	controls map[string]*Pass // see control; "" is the whole mesh
 
-	groups   map[string][]*result.Group // by scope; those whose calls all come to their proxies first
-	first    map[string]*mesh.Proxy     // of each group
-	dead     []*deadEnd                 // see deadEnds
-	leading  map[result.Ref]bool        // objects whose routes are dead ends; nil: see isDeadEnd
-	swept    bool
-	bound    map[result.Ref]bool               // VirtualServices of gateways; nil: see forGateways
-	led      map[*result.Scope]map[string]bool // see leads
-	ledHosts map[*result.Scope]map[string]bool // see leadsToHost
-	routes   map[string]map[string]bool        // see routed
-	routers  map[string][]result.Ref           // see routersOfHosts
-	parts    map[string][]placedPart           // see partsOf
+	groups    map[string][]*result.Group // by scope; those whose calls all come to their proxies first
+	first     map[string]*mesh.Proxy     // of each group
+	dead      []*deadEnd                 // see deadEnds
+	leading   map[result.Ref]bool        // objects whose routes are dead ends; nil: see isDeadEnd
+	swept     bool
+	witnesses map[witnessKey]calls.Call         // see witnessesOfDeadEnds
+	bound     map[result.Ref]bool               // VirtualServices of gateways; nil: see forGateways
+	led       map[*result.Scope]map[string]bool // see leads
+	ledHosts  map[*result.Scope]map[string]bool // see leadsToHost
+	routes    map[string]map[string]bool        // see routed
+	routers   map[string][]result.Ref           // see routersOfHosts
+	parts     map[string][]placedPart           // see partsOf
 
 	byNamespace   map[string][]*result.Group      // "" has all groups; see guarded
 	gatewayGroups []*result.Group                 // see gateways
@@ -88,7 +92,8 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 	if o.observed == nil && o.Traffic != nil {
 		o.observed = sync.OnceValue(o.Traffic.Calls)
 	}
-	p.observed = o.observed
+	p.observed, p.witnesses = o.observed, o.witnesses
+	p.whole = sync.OnceValue(p.allClustersWhole)
 	p.Ways = follow.FromAudit(p.Mesh, p.Audit)
 	p.Ways.Network().UseValidator(o.Validator)
 	if o.analyzer != nil {

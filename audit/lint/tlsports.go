@@ -120,11 +120,18 @@ func ruleOf(s *result.Scope, cluster string) string {
 
 // ruleNamed finds a DestinationRule, "namespace/name", where a scope's proxies are; nil: none.
 func (p *Pass) ruleNamed(s *result.Scope, name string) *destinationRule {
-	namespace, name, _ := strings.Cut(name, "/")
-	for _, rule := range p.Proxy(p.groups[s.ID][0]).View.DestinationRules {
-		if rule.Name == name && rule.Namespace == namespace {
-			return rule
+	if p.rules == nil {
+		p.rules = map[ruleKey]*destinationRule{}
+		for _, view := range p.Mesh.Views {
+			for _, rule := range slices.Backward(view.DestinationRules) {
+				p.rules[ruleKey{view, rule.Namespace + "/" + rule.Name}] = rule
+			}
 		}
 	}
-	return nil
+	return p.rules[ruleKey{p.Proxy(p.groups[s.ID][0]).View, name}]
+}
+
+type ruleKey struct {
+	view *mesh.View
+	name string // namespace/name
 }

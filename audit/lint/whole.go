@@ -10,9 +10,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/inventory"
 )
 
-// whole reports that the input is of a running mesh: its Pods have addresses. The files
+// allClustersWhole reports that the input is of a running mesh: its Pods have addresses. The files
 // of a repository need not hold what others deploy, nor does one namespace.
-func (p *Pass) whole() bool {
+func (p *Pass) allClustersWhole() bool {
 	return !slices.ContainsFunc(p.Mesh.Clusters, func(c *mesh.Cluster) bool { return !c.Snapshot.Whole() })
 }
 
