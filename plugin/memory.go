@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"math"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -24,7 +25,7 @@ func tuneCollector(snap *snapshot.Snapshot) (restore func()) {
 		previous := debug.SetGCPercent(smallGrowthPercent)
 		return func() { debug.SetGCPercent(previous) }
 	}
-	c := &collectorTuner{previous: debug.SetGCPercent(defaultGrowthPercent)}
+	c := &collectorTuner{previous: debug.SetGCPercent(defaultGrowthPercent), previousLimit: debug.SetMemoryLimit(-1)}
 	c.collectAt(firstCollectionBytes)
 	return c.restore
 }
@@ -33,13 +34,17 @@ func tuneCollector(snap *snapshot.Snapshot) (restore func()) {
 // sizes include the ballast, and keep the process within 1 GB. The heap grows past the first during that collection.
 const firstCollectionBytes, laterCollectionBytes = 720 << 20, 880 << 20
 
+// memoryLimitBytes applies if busy cores delay the cleanup that sets the next heap size. It also counts the runtime's own memory.
+const memoryLimitBytes = 980 << 20
+
 const minGrowthPercent, defaultGrowthPercent, maxGrowthPercent = 30, 100, 500
 
 // collectorTuner collects when the heap has a certain size, until so much is alive that collections would be too frequent.
 type collectorTuner struct {
-	mu       sync.Mutex
-	previous int
-	restored bool
+	mu            sync.Mutex
+	previous      int
+	previousLimit int64
+	restored      bool
 }
 
 func (c *collectorTuner) collectAt(heapBytes uint64) {
@@ -51,9 +56,11 @@ func (c *collectorTuner) collectAt(heapBytes uint64) {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
 	growth := int(100*heapBytes/max(live[0].Value.Uint64(), 1<<20)) - 100 //nolint:gosec // at most 90,000
+	limit := int64(memoryLimitBytes)
 	if growth < minGrowthPercent {
-		growth = defaultGrowthPercent
+		growth, limit = defaultGrowthPercent, math.MaxInt64
 	}
+	debug.SetMemoryLimit(limit)
 	debug.SetGCPercent(min(growth, maxGrowthPercent))
 	runtime.AddCleanup(new(*int), c.collectAt, laterCollectionBytes) // runs after the next collection
 }
@@ -63,4 +70,5 @@ func (c *collectorTuner) restore() {
 	defer c.mu.Unlock()
 	c.restored = true
 	debug.SetGCPercent(c.previous)
+	debug.SetMemoryLimit(c.previousLimit)
 }
