@@ -19,7 +19,7 @@ var (
 
 // A namespace with DestinationRules and no Sidecar has its own lists of all services. A batch needs at least
 // leastUnshared such namespaces, and leastUnsharedServices services in their lists, to be worth its start-up cost.
-const leastUnshared, leastUnsharedServices = 16, 10_000
+var leastUnshared, leastUnsharedServices = 16, 10_000
 
 // concurrentInbound reports whether a single batch gains from a second goroutine, given how many of its proxies have a Sidecar.
 var concurrentInbound = func(proxies, scoped int) bool {

@@ -56,6 +56,37 @@ func TestBatchesMakeNoDifference(t *testing.T) {
 	}
 }
 
+func TestBatchesOfNamespacesWithRulesMakeNoDifference(t *testing.T) {
+	files, err := filepath.Glob("../testdata/oracle/1.31/*.yaml.gz")
+	if err != nil || len(files) < 20 {
+		t.Fatalf("%d meshes, %v", len(files), err)
+	}
+	step := 2
+	if testing.Short() {
+		step = 20
+	}
+	for i := 0; i < len(files); i += step {
+		snap, o := readSnapshot(t, files[i]), []audit.Options{{Brief: true}, {Details: true, Messages: true}, {}}[i%3]
+		encoded := func() string {
+			a, err := audit.Run(snap, o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			text, err := json.MarshalIndent(a, "", " ")
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(text)
+		}
+		want := encoded()
+		undo := audit.SetBatches(1)
+		got := encoded()
+		if undo(); got != want {
+			t.Errorf("%s (-whole +batches):\n%.2000s", filepath.Base(files[i]), gocmp.Diff(want, got))
+		}
+	}
+}
+
 func TestConcurrentInboundMakesNoDifference(t *testing.T) {
 	files, err := filepath.Glob("../testdata/oracle/1.31/*.yaml.gz")
 	if err != nil || len(files) < 20 {

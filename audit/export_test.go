@@ -7,9 +7,9 @@ import (
 
 // SetBatches makes runs cut into batches of that many proxies, until undo is called.
 func SetBatches(proxies int) (undo func()) {
-	least, most := leastBatch, mostBatches
-	leastBatch, mostBatches = proxies, 1000
-	return func() { leastBatch, mostBatches = least, most }
+	least, most, unshared, services := leastBatch, mostBatches, leastUnshared, leastUnsharedServices
+	leastBatch, mostBatches, leastUnshared, leastUnsharedServices = proxies, 1000, proxies, 1
+	return func() { leastBatch, mostBatches, leastUnshared, leastUnsharedServices = least, most, unshared, services }
 }
 
 // Touches is which namespaces' proxies Change computes for a mesh, and whether

@@ -49,6 +49,8 @@ var Shapes = map[string]Shape{
 	"probed": {
 		Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20, DirectProbes: true,
 	},
+	// Every namespace has DestinationRules, so no two scopes share their lists of clusters.
+	"teams": {Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 333, VirtualServices: 100, External: 20},
 	"scoped": {
 		Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20, Sidecars: 50, Imports: 3,
 	},

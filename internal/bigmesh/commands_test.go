@@ -96,14 +96,14 @@ func BenchmarkCommands(b *testing.B) {
 	w.write(b, "sidecar.yaml", meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [./*, istio-system/*]}]"))
 	w.write(b, "strict.yaml", meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}"))
 	w.write(b, "peer.yaml", meshtest.Object("PeerAuthentication", "shop-0000/default", "mtls: {mode: STRICT}"))
-	for _, shape := range []string{"open", "probed", "faulty", "scoped", "edge", "large"} {
+	for _, shape := range []string{"open", "teams", "probed", "faulty", "scoped", "edge", "large"} {
 		b.Run(shape, func(b *testing.B) {
 			if shape == "large" && os.Getenv("BIGMESH_LARGE") == "" {
 				b.Skip("takes minutes")
 			}
 			file := shape + ".snap"
 			quarter, faults := bigmesh.Shapes[shape].Services/4, bigmesh.Shapes[shape].Faults
-			if shape == "open" || shape == "probed" {
+			if shape == "open" || shape == "teams" || shape == "probed" {
 				faults = quarter
 			}
 			w.run(b, w.generator, fmt.Sprintf("-shape %s -policies %d -faults %d -format snap -o %s", shape, quarter, faults, file))
