@@ -9,7 +9,9 @@ import (
 func SetBatches(proxies int) (undo func()) {
 	least, most, unshared, services := leastBatch, mostBatches, leastUnshared, leastUnsharedServices
 	leastBatch, mostBatches, leastUnshared, leastUnsharedServices = proxies, 1000, proxies, 1
-	return func() { leastBatch, mostBatches, leastUnshared, leastUnsharedServices = least, most, unshared, services }
+	return func() {
+		leastBatch, mostBatches, leastUnshared, leastUnsharedServices = least, most, unshared, services
+	}
 }
 
 // Touches is which namespaces' proxies Change computes for a mesh, and whether
