@@ -135,8 +135,10 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 	}
 	a.skipLastingStartupProblems()
 	otherPhase := otherPhaseOf(base.Mesh, head.Mesh)
-	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], a.lazyEvidence(), "tracing requests",
-		reach.Options{WatchReleases: otherPhase.changesOnlyReleases(), CopyNetworks: func() [2]*dataplane.Network { return a.copyNetworks(base, head) }})
+	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], a.lazyEvidence(), "tracing requests", reach.Options{
+		WatchReleases: otherPhase.changesOnlyReleases(),
+		CopyNetworks:  func() [2]*dataplane.Network { return a.copyNetworks(base, head) },
+	})
 	if err != nil {
 		return err
 	}
