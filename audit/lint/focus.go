@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -20,32 +21,46 @@ type focus struct {
 	impact     *dataplane.Impact
 	namespaces []string              // whose AuthorizationPolicies are in focus
 	routes     map[snapshot.Key]bool // the VirtualServices in focus
-	hosts      []string              // theirs, and those of their destinations
+	hosts      []string              // theirs, those of their destinations, and those from addSurroundings
 	neighbors  map[snapshot.Key]bool // the VirtualServices that name one of the hosts
+	// applications reports that the Services and workloads of the namespaces are also in focus.
+	applications bool
+}
+
+// applicationKinds often share a file with routes and policies. An unchanged resource of these kinds can be blamed only for
+// requests from or to its namespace or, if it is a DestinationRule, to its host.
+var applicationKinds = []string{
+	"Namespace", "ServiceAccount", "Service", "EndpointSlice", "Pod", "Deployment", "ReplicaSet", "StatefulSet", "DaemonSet",
+	"DestinationRule", "PeerAuthentication",
 }
 
 // newFocus covers the changed resources and the others in their files, because diff also lists the old findings of those.
 // It returns nil if any of them can affect more than a focus covers.
 func newFocus(before, after *Pass, changed []result.Ref) *focus {
 	f, places := &focus{routes: map[snapshot.Key]bool{}, neighbors: map[snapshot.Key]bool{}}, listedPlaces(changed)
-	objects := slices.Clone(changed)
+	objects, surroundings := slices.Clone(changed), map[snapshot.Key]bool{}
 	for i := range after.Audit.Objects {
 		if object := after.Audit.Objects[i].Ref; places[placeOf(object)] {
 			objects = append(objects, object)
 		}
 	}
-	for _, object := range objects {
-		switch object.Kind {
-		case "AuthorizationPolicy":
+	for i, object := range objects {
+		switch {
+		case object.Kind == "AuthorizationPolicy":
 			f.namespaces = append(f.namespaces, object.Namespace)
-		case "VirtualService":
+		case object.Kind == "VirtualService":
 			f.routes[objectKey(object)] = true
+		case i >= len(changed) && slices.Contains(applicationKinds, object.Kind):
+			f.namespaces, surroundings[objectKey(object)] = append(f.namespaces, cmp.Or(object.Namespace, object.Name)), true
 		default:
 			return nil
 		}
 	}
 	slices.Sort(f.namespaces)
 	f.namespaces = slices.Compact(f.namespaces)
+	if f.applications = len(surroundings) > 0; f.applications {
+		f.addSurroundings(after, surroundings)
+	}
 	// The clients of a DYNAMIC_DNS service enforce the policies of its namespace.
 	dynamic := func(v *mesh.View) bool { return slices.ContainsFunc(v.Services, v.DynamicWildcard) }
 	if slices.ContainsFunc(after.Mesh.Views, dynamic) || !f.addHosts(before) || !f.addHosts(after) {
@@ -62,6 +77,32 @@ func newFocus(before, after *Pass, changed []result.Ref) *focus {
 		return nil
 	}
 	return f
+}
+
+// addSurroundings adds the hosts of the namespaces in focus and of the listed DestinationRules, and the hosts that are routed to them.
+func (f *focus) addSurroundings(p *Pass, listed map[snapshot.Key]bool) {
+	var routed []string
+	for _, view := range p.Mesh.Views {
+		for _, svc := range view.Services {
+			if slices.Contains(f.namespaces, svc.Namespace) {
+				f.hosts = append(f.hosts, strings.ToLower(svc.Host))
+				for _, alias := range svc.Aliases {
+					f.hosts = append(f.hosts, strings.ToLower(alias.Host))
+				}
+			}
+		}
+		for _, rule := range view.DestinationRules {
+			if listed[objectKey(rule.Ref())] {
+				f.hosts = append(f.hosts, strings.ToLower(view.ResolveHost(rule.Spec.GetHost(), rule.Namespace)))
+			}
+		}
+		for _, vs := range view.VirtualServices {
+			if named := namedHosts(view, vs.Namespace, vs.Spec); slices.ContainsFunc(named, f.hasHost) {
+				routed = append(routed, named[:len(vs.Spec.GetHosts())]...)
+			}
+		}
+	}
+	f.hosts = append(f.hosts, routed...)
 }
 
 // addHosts returns false for delegation, and for TCP and TLS routes, which compete for a port regardless of their hosts.
@@ -127,12 +168,12 @@ func (f *focus) skipsPolicy(view *mesh.View, policy *authorizationPolicy) bool {
 // The policies of a gateway can deny a request before it reaches a dead end.
 func (f *focus) skipsRoutes(proxyKind string, part *result.Part) bool {
 	return f != nil && (proxyKind == result.Sidecar || len(f.namespaces) == 0) &&
-		(len(f.routes) == 0 || part.By.Kind == "VirtualService" && len(part.From) == 0 && !f.neighbors[objectKey(part.By)])
+		(len(f.routes) == 0 && !f.applications || part.By.Kind == "VirtualService" && len(part.From) == 0 && !f.neighbors[objectKey(part.By)])
 }
 
 // skipsService reports whether the requests to a service port take the same paths on both sides, past no resource in focus.
-func (f *focus) skipsService(host string, port int) bool {
-	return f != nil && !f.hasHost(host) && f.impact.Spares(host, port)
+func (f *focus) skipsService(client *mesh.Proxy, host string, port int) bool {
+	return f != nil && (!f.applications || !slices.Contains(f.namespaces, client.Namespace)) && !f.hasHost(host) && f.impact.Spares(host, port)
 }
 
 // suffices reports whether the findings of two focused passes differ only on resources in focus.

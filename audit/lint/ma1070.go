@@ -128,7 +128,7 @@ func (p *Pass) serviceSamples() (samples []*serviceSample) {
 
 // sampleOf returns nil for a service that workloads are not expected to call.
 func (p *Pass) sampleOf(client *mesh.Proxy, g *result.Group, to envoy.ClusterName) *serviceSample {
-	if p.focus.skipsService(to.Host, to.Port) {
+	if p.focus.skipsService(client, to.Host, to.Port) {
 		return nil
 	}
 	svc := p.Causes.Service(client, to.Host)

@@ -1,7 +1,9 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
+	"hash/crc32"
 	"reflect"
 	"slices"
 	"testing"
@@ -220,6 +222,37 @@ func TestFocusAgreesWithCompletePasses(t *testing.T) {
 	}
 	if focused < 40 || reported < 10 {
 		t.Errorf("only %d comparisons had a focus, with %d findings", focused, reported)
+	}
+}
+
+func TestFocusCoversTheApplicationsInAChangedFile(t *testing.T) {
+	focused, known := 0, 0
+	for seed := range uint64(16) {
+		m := meshtest.NewRandom(seed)
+		texts := []string{m.String(), m.EditKinds("VirtualService").String(), m.EditKinds("AuthorizationPolicy").String()}
+		var sides []*audit.Computation
+		for _, snap := range meshtest.Load(t, texts...) {
+			setFiles(snap, func(meta *snapshot.Meta) string {
+				switch {
+				case !slices.Contains(applicationKinds, meta.Kind) && meta.Kind != "VirtualService" && meta.Kind != "AuthorizationPolicy":
+					return "other"
+				case seed%2 == 0:
+					return cmp.Or(meta.Namespace, meta.Name)
+				}
+				return fmt.Sprint(crc32.ChecksumIEEE([]byte(meta.Kind+meta.Namespace+meta.Name)) % 12) // files that mix namespaces
+			})
+			sides = append(sides, detailed(t, snap))
+		}
+		for i, head := range sides[1:] {
+			found, o := checkCompare(t, fmt.Sprintf("seed %d, edit %d", seed, i), sides[0], head), &Options{Rules: Rules}
+			changed, _ := editsOf(sides[0], head)
+			if f := newFocus(newPass(sides[0], o), newPass(head, o), changed); f != nil && f.applications {
+				focused, known = focused+1, known+len(found.Known)
+			}
+		}
+	}
+	if focused < 10 || known < 10 {
+		t.Errorf("only %d comparisons had applications in focus, with %d old findings", focused, known)
 	}
 }
 
