@@ -82,11 +82,14 @@ func (n *Network) StartupProblems(pod *Pod) []*StartupProblem {
 	return problems
 }
 
-// ReuseStartupChecks skips the checks of the pods that have passed them in an equal network.
+// ReuseStartupChecks copies the results of the checks that an equal network has run.
 func (n *Network) ReuseStartupChecks(other *Network) {
 	for pod, problems := range other.startup.problems {
-		if problems == nil { // a problem refers to the pods of its network
-			n.startup.problems[pod] = nil
+		n.startup.problems[pod] = nil
+		for _, problem := range problems {
+			own := *problem
+			own.Pod = n.Pod(problem.Pod.Source())
+			n.startup.problems[pod] = append(n.startup.problems[pod], &own)
 		}
 	}
 }
