@@ -115,7 +115,7 @@ func (c *Comparison) reportsNothing(ctx context.Context, d *Destination, g group
 	return err == nil && ctx.Err() == nil && len(trial.Gaps)+len(trial.destinations) == 0
 }
 
-// result returns the groups of clients that remain to be traced to a destination, or nil if nobody has screened it.
+// result returns the groups of clients that remain to be traced to a destination. It returns nil for an unscreened destination.
 // Destinations must be requested in order. While a helper has the destination, result screens later ones.
 func (s *screening) result(ctx context.Context, i int) *listedGroups {
 	if s == nil || i >= len(s.destinations) {
