@@ -37,7 +37,7 @@ type Options struct {
 	// Watch names rules of conformance/rules.md of which Computation.TurnedAway tells.
 	Watch []string
 	// Head is the only mesh that the audit will be compared with, through Computation.Change. It can be nil. With Details,
-	// it saves the digests of the objects that both snapshots share, so the audit must not be saved.
+	// the audit omits the digests of the objects that both snapshots share, so it must not be saved.
 	Head *snapshot.Snapshot
 	// Progress is called as proxies are finished; nil: not at all.
 	Progress func(done, total int)

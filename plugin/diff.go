@@ -15,7 +15,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/accept"
 	"github.com/mesh-audit/mesh-audit/internal/background"
@@ -325,10 +324,8 @@ type diffSide struct {
 
 // audits answers for both sides; a saved report has no mesh.
 func (o *diffOptions) audits(g *global, base, head *input.Mesh) (before, after diffSide, err error) {
-	options := audit.Options{Select: o.selection.Selection, WithZtunnels: true, Details: true, Messages: true, Watch: lint.Watched}
-	computeAll := func(snap *snapshot.Snapshot, p progressFunc) (*audit.Computation, error) {
-		options.Progress = p
-		return audit.Compute(snap, options)
+	options := func(p progressFunc) audit.Options {
+		return audit.Options{Select: o.selection.Selection, WithZtunnels: true, Details: true, Messages: true, Watch: lint.Watched, Progress: p}
 	}
 	side := func(m *input.Mesh, run func(progressFunc) (*audit.Computation, error)) (diffSide, error) {
 		if m.Report != nil {
@@ -344,9 +341,15 @@ func (o *diffOptions) audits(g *global, base, head *input.Mesh) (before, after d
 	}
 	var headMesh func() *audit.Mesh
 	if base.Report == nil && head.Report == nil {
-		options.Head, headMesh = head.Snapshot, background.Start(func() *audit.Mesh { return audit.Open(head.Snapshot) })
+		headMesh = background.Start(func() *audit.Mesh { return audit.Open(head.Snapshot) })
 	}
-	before, err = side(base, func(p progressFunc) (*audit.Computation, error) { return computeAll(base.Snapshot, p) })
+	before, err = side(base, func(p progressFunc) (*audit.Computation, error) {
+		baseOptions := options(p)
+		if headMesh != nil {
+			baseOptions.Head = head.Snapshot
+		}
+		return audit.Compute(base.Snapshot, baseOptions)
+	})
 	if err != nil {
 		return before, after, err
 	}
@@ -354,7 +357,7 @@ func (o *diffOptions) audits(g *global, base, head *input.Mesh) (before, after d
 		if before.computed != nil {
 			return before.computed.ChangeTo(headMesh(), p)
 		}
-		return computeAll(head.Snapshot, p)
+		return audit.Compute(head.Snapshot, options(p))
 	})
 	return before, after, err
 }
