@@ -68,7 +68,7 @@ func newFocus(before, after *Pass, changed []result.Ref) *focus {
 	}
 	for _, p := range []*Pass{before, after} {
 		for view, vs := range p.written() {
-			if slices.ContainsFunc(namedHosts(view, vs.Namespace, vs.Spec), f.hasHost) {
+			if overlap(namedHosts(view, vs.Namespace, vs.Spec), f.hosts) {
 				f.neighbors[objectKey(vs.Ref())] = true
 			}
 		}
@@ -97,7 +97,7 @@ func (f *focus) addSurroundings(p *Pass, listed map[snapshot.Key]bool) {
 			}
 		}
 		for _, vs := range view.VirtualServices {
-			if named := namedHosts(view, vs.Namespace, vs.Spec); slices.ContainsFunc(named, f.hasHost) {
+			if named := namedHosts(view, vs.Namespace, vs.Spec); overlap(named, f.hosts) {
 				routed = append(routed, named[:len(vs.Spec.GetHosts())]...)
 			}
 		}
@@ -105,15 +105,20 @@ func (f *focus) addSurroundings(p *Pass, listed map[snapshot.Key]bool) {
 	f.hosts = append(f.hosts, routed...)
 }
 
-// addHosts returns false for delegation, and for TCP and TLS routes, which compete for a port regardless of their hosts.
+// routesByHost is false for delegation, and for TCP and TLS routes, which compete for a port regardless of their hosts.
+func routesByHost(spec *networking.VirtualService) bool {
+	delegates := slices.ContainsFunc(spec.GetHttp(), func(r *networking.HTTPRoute) bool { return r.GetDelegate() != nil })
+	return !delegates && len(spec.GetHosts()) > 0 && len(spec.GetTcp())+len(spec.GetTls()) == 0
+}
+
+// addHosts returns false if a VirtualService in focus can affect hosts that it does not name.
 func (f *focus) addHosts(p *Pass) bool {
 	for key := range f.routes {
 		vs := snapshot.Find(p.Mesh.Snapshot.VirtualServices, key)
 		if vs == nil {
 			continue
 		}
-		delegates := slices.ContainsFunc(vs.Spec.GetHttp(), func(r *networking.HTTPRoute) bool { return r.GetDelegate() != nil })
-		if delegates || len(vs.Spec.GetHosts()) == 0 || len(vs.Spec.GetTcp())+len(vs.Spec.GetTls()) > 0 {
+		if !routesByHost(vs.Spec) {
 			return false
 		}
 		for _, view := range p.Mesh.Views {
@@ -155,8 +160,11 @@ func namedHosts(view *mesh.View, namespace string, spec *networking.VirtualServi
 	return hosts
 }
 
-func (f *focus) hasHost(host string) bool {
-	return slices.ContainsFunc(f.hosts, func(other string) bool { return hostname.Overlap(host, other) })
+// overlap reports whether any host of one list overlaps any of the other.
+func overlap(hosts, others []string) bool {
+	return slices.ContainsFunc(hosts, func(host string) bool {
+		return slices.ContainsFunc(others, func(other string) bool { return hostname.Overlap(host, other) })
+	})
 }
 
 // skipsPolicy reports whether the servers of a policy have the same policies on both sides.
@@ -173,7 +181,8 @@ func (f *focus) skipsRoutes(proxyKind string, part *result.Part) bool {
 
 // skipsService reports whether the requests to a service port take the same paths on both sides, past no resource in focus.
 func (f *focus) skipsService(client *mesh.Proxy, host string, port int) bool {
-	return f != nil && (!f.applications || !slices.Contains(f.namespaces, client.Namespace)) && !f.hasHost(host) && f.impact.Spares(host, port)
+	return f != nil && (!f.applications || !slices.Contains(f.namespaces, client.Namespace)) && !overlap([]string{host}, f.hosts) &&
+		f.impact.Spares(host, port)
 }
 
 // suffices reports whether the findings of two focused passes differ only on resources in focus.

@@ -43,7 +43,7 @@ func TestExcerptAgreesWithWholeMesh(t *testing.T) {
 		route := p.destinationOf(f.dead)
 		useless := result.Fix{Object: route.object, Field: route.field, YAML: "subset: missing"}
 		for _, e := range []result.Fix{f.edits[0], useless} {
-			if p.excerptFor(&e, f) == nil {
+			if !p.isLarge() {
 				t.Fatal("the mesh is too small for an excerpt")
 			}
 			want := false
@@ -60,6 +60,37 @@ func TestExcerptAgreesWithWholeMesh(t *testing.T) {
 	}
 	if verdicts[true] == 0 || verdicts[false] == 0 || len(p.controls) == 0 {
 		t.Errorf("got the verdicts %v from %d excerpts, want some of each", verdicts, len(p.controls))
+	}
+}
+
+func TestExcerptByHostAgreesWithExcerptByNamespace(t *testing.T) {
+	verdicts := map[bool]int{}
+	for seed := range uint64(100) {
+		o := &Options{Rules: Rules}
+		computed, err := compute(meshtest.Load(t, meshtest.NewRandom(seed).String())[0], o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := judged(computed, o)
+		for _, f := range p.findings {
+			edits := f.edits
+			if f.dead != nil {
+				edits = append(edits, p.editsFor(f.dead)...)
+			}
+			for _, e := range edits {
+				excerpts := p.excerptsFor(&e, f)
+				if len(excerpts) < 2 || len(excerpts[0].omitted) == 0 {
+					continue
+				}
+				want := p.tryOn(excerpts[1:], &e, f, o).resolves()
+				if verdicts[want]++; p.tryOn(excerpts, &e, f, o).resolves() != want {
+					t.Errorf("seed %d, %s, fix %q: the namespaces give %t, and the hosts do not", seed, f.Message, e.YAML, want)
+				}
+			}
+		}
+	}
+	if verdicts[true] == 0 || verdicts[false] == 0 {
+		t.Errorf("got the verdicts %v, want some of each", verdicts)
 	}
 }
 
