@@ -3,6 +3,7 @@ package gatewayapi
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,8 +55,8 @@ func (t *translation) httpRoutes() {
 		parts := t.httpParts(grpcRoute, o.Meta, o.spec.ParentRefs, o.spec.Hostnames, rulesOfGRPC(o.spec))
 		t.collect(parts[t.hidden(o.Meta, len(parts), taken[snapshot.Key{Namespace: o.Namespace, Name: o.Name}]):])
 	}
-	for key, parts := range t.merged {
-		for _, group := range t.byKind(parts) {
+	for _, key := range slices.Sorted(maps.Keys(t.merged)) {
+		for _, group := range t.byKind(t.merged[key]) {
 			t.merge(key, group)
 		}
 	}
