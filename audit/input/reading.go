@@ -128,6 +128,7 @@ func (c *comparison) readRestFromBase(ctx context.Context) (*reading, error) {
 	from.Filenames, from.Kustomize, from.Kustomizations, from.Tree, from.MayBeMissing = []string{inside}, "", nil, r.tree, true
 	from.Rendering.Releases, from.Rendering.Copy = nil, true
 	c.shareHosts(&from.Rendering, true)
+	from.Cache = c.cache
 	files, err := from.load(ctx)
 	if err == nil && nothingIn(files) {
 		err = fmt.Errorf("no mesh resources found in %s (read from %s)", c.On, r.label)
@@ -148,6 +149,7 @@ func (c *comparison) readPath(ctx context.Context, name string) (*reading, error
 	from.Filenames, from.Kustomize, from.Demo, from.MayBeMissing = []string{name}, "", "", true
 	from.Kustomizations, from.Rendering.Releases, from.Rendering.Copy = nil, nil, true
 	c.shareHosts(&from.Rendering, name == c.Base)
+	from.Cache = c.cache
 	files, err := from.load(ctx)
 	if err == nil && reportAmong(files) != "" {
 		err = fmt.Errorf("%s: a %s cannot be read from a pipe. Save it to a file", name, reportAmong(files))
@@ -248,6 +250,7 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 	from.Rendering.Submodules = r.submodules
 	from.Rendering.Downloads, from.Rendering.CacheDir = c.Rendering.Downloads, c.Rendering.CacheDir
 	c.shareHosts(&from.Rendering, isBase)
+	from.Cache = c.cache
 	if r.files, err = from.load(ctx); err != nil {
 		return nil, c.fromCurrentDirectory(err)
 	}

@@ -108,6 +108,7 @@ type comparison struct {
 	forBase, forHead   snapshot.Overrides
 	inject             complete.Injection
 	assigned           *complete.Assigned
+	cache              *load.DocumentCache // nil unless both sides are read in full
 	live               *snapshot.Snapshot
 	repo               *repository
 	baseRead, headRead *reading
@@ -151,9 +152,14 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	if c.On != "" {
 		return c.laidOn(ctx)
 	}
+	cache := &load.DocumentCache{}
+	if revision, _ := s.Revisions(); c.Head != "" || revision != "" {
+		c.cache = cache
+	}
 	if c.baseRead, err = c.read(ctx, c.Base, "--base"); err != nil {
 		return nil, nil, err
 	}
+	cache.Seal()
 	switch {
 	case c.Head != "":
 		c.headRead, err = c.read(ctx, c.Head, "--head")

@@ -27,7 +27,7 @@ const Stdin = render.Stdin
 // Problems with individual files, charts and documents are in the Result.
 func Files(ctx context.Context, o Options) (*Result, error) {
 	p := newParser(ctx, o.Namespace)
-	p.whole = o.Whole
+	p.whole, p.cache = o.Whole, o.Cache
 	rendered, err := render.Run(ctx, render.Options{
 		Settings: o.Rendering, Filenames: o.Filenames, Kustomizations: o.AllKustomizations(), Exclude: o.Exclude, Recursive: o.Recursive,
 		MayBeMissing: o.MayBeMissing, Tree: o.Tree, Stdin: o.Stdin, Namespace: p.namespace,
@@ -120,6 +120,7 @@ type parser struct {
 	group     *errgroup.Group
 	namespace string
 	whole     bool
+	cache     *DocumentCache // can be nil
 	parsed    []*parsedText
 	result    Result
 }
@@ -164,7 +165,7 @@ func (p *parser) parseAt(file string, data []byte, from origin) {
 			if from.found || from.at != nil {
 				doc = out.assumeHosts(doc)
 			}
-			out.document(doc)
+			p.cache.decode(out, doc)
 			out.settle(doc, from.found)
 			if from.guessed {
 				out.skipInvalidGuess()

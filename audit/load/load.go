@@ -49,6 +49,8 @@ type Options struct {
 	Kustomizations []string
 	// Rendering controls how Helm charts and Flux and Argo CD resources are rendered.
 	Rendering render.Settings
+	// Cache shares decoded documents between two reads. It can be nil.
+	Cache *DocumentCache
 }
 
 // AllKustomizations returns Kustomize, if it is set, and Kustomizations.
