@@ -113,9 +113,9 @@ type run struct {
 	total  int             // of chosen
 	like   [][]*batch      // of each view of a mesh with the same endpoints; nil: none
 
-	sameInbound  [][]*batch // of each view of a mesh that differs only in keepsInbound kinds; nil: none
-	sameClusters [][]*batch // the same for keepsClusters
-	sameRoutes   [][]*batch // the same for keepsRoutes
+	sameInbound [][]*batch                  // of each view of a mesh that differs only in keepsInbound kinds; nil: none
+	earlier     []xds.Earlier               // for each view; nil if no outbound resources can be reused
+	relocate    func(result.Ref) result.Ref // see xds.Earlier
 
 	// listObjects fills in the audit's objects, or waits until that is done.
 	listObjects func() error

@@ -84,20 +84,33 @@ var keepsRoutes = map[string]bool{"AuthorizationPolicy": true, "PeerAuthenticati
 
 // reuse lets the batches of a view take what the change cannot affect from the earlier computation.
 func (r *run) reuse(view int, batches []*batch) {
-	builders := func(earlier [][]*batch) (list []*xds.Builder) {
-		for i := 0; earlier != nil && i < len(earlier[view]); i++ {
-			list = append(list, earlier[view][i].builder)
-		}
-		return list
-	}
 	for _, b := range batches {
-		b.builder.ReuseClusters(builders(r.sameClusters))
-		for _, other := range builders(r.sameInbound) {
-			b.builder.ReuseInbound(other)
+		for i := 0; r.sameInbound != nil && i < len(r.sameInbound[view]); i++ {
+			b.builder.ReuseInbound(r.sameInbound[view][i].builder)
 		}
-		for i := 0; r.sameRoutes != nil && i < len(r.sameRoutes[view]); i++ {
-			b.builder.ReuseRoutes(r.sameRoutes[view][i].projection)
+		if r.earlier != nil {
+			b.builder.ReuseOutbound(&r.earlier[view])
 		}
+	}
+}
+
+// offerReuse tells a run what the changed objects cannot affect.
+func (c *Computation) offerReuse(r *run, changed []result.Object) {
+	keeps := func(kinds map[string]bool) bool {
+		return !slices.ContainsFunc(changed, func(o result.Object) bool { return !kinds[o.Kind] })
+	}
+	if keeps(keepsInbound) && r.relocate == nil {
+		r.sameInbound = c.batches
+	}
+	if !keeps(keepsClusters) && !keeps(keepsRoutes) || r.o.Sizes {
+		return
+	}
+	for _, batches := range c.batches {
+		view := xds.Earlier{Reasons: c.Audit.Reasons, Relocate: r.relocate, SameClusters: keeps(keepsClusters), SameRoutes: keeps(keepsRoutes)}
+		for _, b := range batches {
+			view.Projections = append(view.Projections, b.projection)
+		}
+		r.earlier = append(r.earlier, view)
 	}
 }
 
@@ -134,16 +147,16 @@ func (c *Computation) touched(r *run) (namespaces map[string]bool, few bool) {
 	var routing []snapshot.Key
 	// The clients of a DYNAMIC_DNS service enforce the policies of its namespace.
 	dynamic := slices.ContainsFunc(r.mesh.Views, func(v *mesh.View) bool { return slices.ContainsFunc(v.Services, v.DynamicWildcard) })
-	changed := changedObjects(c.Audit.Objects, r.out.Objects)
-	if !slices.ContainsFunc(changed, func(o result.Object) bool { return !keepsInbound[o.Kind] }) {
-		r.sameInbound = c.batches
+	changed, moved := changedObjects(c.Audit.Objects, r.out.Objects)
+	if len(moved) > 0 {
+		r.relocate = func(ref result.Ref) result.Ref {
+			if source, found := moved[ref]; found {
+				ref.Source = source
+			}
+			return ref
+		}
 	}
-	if !slices.ContainsFunc(changed, func(o result.Object) bool { return !keepsClusters[o.Kind] }) {
-		r.sameClusters = c.batches
-	}
-	if !slices.ContainsFunc(changed, func(o result.Object) bool { return !keepsRoutes[o.Kind] }) {
-		r.sameRoutes = c.batches
-	}
+	c.offerReuse(r, changed)
 	for _, o := range changed {
 		switch key := (snapshot.Key{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}); {
 		case o.Kind == "NetworkPolicy", o.Kind == "PodMonitor", o.Kind == "ServiceMonitor": // istiod does not read them
@@ -237,10 +250,10 @@ func sameBeside(x, y *snapshot.Snapshot) bool {
 		})
 }
 
-// changedObjects are those of two lists, sorted alike, that are not in both with
-// the same digest and from the same place.
-func changedObjects(before, after []result.Object) []result.Object {
-	var out []result.Object
+// changedObjects compares two lists that are sorted alike. It returns the objects that are not in both with the same digest,
+// and the new source of each object whose file or line differs.
+func changedObjects(before, after []result.Object) (out []result.Object, moved map[result.Ref]result.Source) {
+	moved = map[result.Ref]result.Source{}
 	for len(before) > 0 && len(after) > 0 {
 		x, y := &before[0], &after[0]
 		switch order := cmp.Or(cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Name, y.Name)); {
@@ -249,13 +262,16 @@ func changedObjects(before, after []result.Object) []result.Object {
 		case order > 0:
 			out, after = append(out, *y), after[1:]
 		default:
-			if x.Digest != y.Digest || x.Ref != y.Ref || x.Owner != y.Owner || x.Assumed != y.Assumed {
+			if x.Digest != y.Digest || x.Owner != y.Owner || x.Assumed != y.Assumed {
 				out = append(out, *x)
+			}
+			if x.Ref != y.Ref {
+				moved[x.Ref] = y.Source
 			}
 			before, after = before[1:], after[1:]
 		}
 	}
-	return append(append(out, before...), after...)
+	return append(append(out, before...), after...), moved
 }
 
 // from computes the proxies of the touched namespaces, and takes all others from
@@ -263,6 +279,14 @@ func changedObjects(before, after []result.Object) []result.Object {
 func (r *run) from(c *Computation, touched map[string]bool) *Computation {
 	out := &Computation{Audit: r.out, mesh: r.mesh, options: r.o, turnedAway: slices.Clone(c.turnedAway)}
 	r.out.Reasons = slices.Clone(c.Audit.Reasons)
+	if r.relocate != nil {
+		for i := range r.out.Reasons {
+			r.out.Reasons[i].Object = r.relocate(r.out.Reasons[i].Object)
+		}
+		for i := range out.turnedAway {
+			out.turnedAway[i].Reason.Object = r.relocate(out.turnedAway[i].Reason.Object)
+		}
+	}
 	done := 0
 	for i, view := range r.mesh.Views {
 		fresh := map[string]*batch{}
@@ -283,7 +307,7 @@ func (r *run) from(c *Computation, touched map[string]bool) *Computation {
 		out.keep(batches)
 		first := len(r.out.Groups)
 		for _, known := range c.batches[i] {
-			r.addKnown(view, known, touched, fresh)
+			r.addKnown(view, known.projection, touched, fresh)
 		}
 		r.addAmbient(view, first)
 		sizes := &batch{}
@@ -299,8 +323,11 @@ func (r *run) from(c *Computation, touched map[string]bool) *Computation {
 
 // addKnown takes the scopes of a computed part in, those of touched namespaces
 // from fresh.
-func (r *run) addKnown(view *mesh.View, known *batch, touched map[string]bool, fresh map[string]*batch) {
-	scopes := known.projection.Scopes
+func (r *run) addKnown(view *mesh.View, known *xds.Projection, touched map[string]bool, fresh map[string]*batch) {
+	if r.relocate != nil {
+		known = known.Relocated(r.relocate)
+	}
+	scopes := known.Scopes
 	for len(scopes) > 0 {
 		namespace := scopes[0].Namespace()
 		n := slices.IndexFunc(scopes, func(s *xds.ScopeResult) bool {
@@ -315,11 +342,11 @@ func (r *run) addKnown(view *mesh.View, known *batch, touched map[string]bool, f
 		if touched[namespace] {
 			r.addBatches(view, []*batch{fresh[namespace]})
 		} else {
-			r.add(view, &xds.Projection{Scopes: scopes[:n], Services: known.projection.Services}, nil)
+			r.add(view, &xds.Projection{Scopes: scopes[:n], Services: known.Services}, nil)
 		}
 		scopes = scopes[n:]
 	}
-	for _, g := range known.projection.Gaps {
+	for _, g := range known.Gaps {
 		if !slices.ContainsFunc(g.Proxies, func(id string) bool {
 			namespace, _, _ := strings.Cut(id, "/")
 			return touched[namespace]

@@ -112,6 +112,19 @@ func changes(snap *snapshot.Snapshot) map[string]*snapshot.Snapshot {
 	return out
 }
 
+// moved returns a copy of a snapshot in which each object has another file and line.
+func moved(snap *snapshot.Snapshot) *snapshot.Snapshot {
+	out := (&snapshot.Snapshot{}).With(func(*snapshot.Meta) bool { return true }, snap)
+	copied := *snap
+	for i, table := range copied.Tables() {
+		for meta := range out.Tables()[i].All() {
+			meta.Source = result.Source{File: "head/" + meta.Source.File, Line: meta.Source.Line + 1}
+		}
+		table.Merge(out.Tables()[i], func(*snapshot.Meta) bool { return true })
+	}
+	return &copied
+}
+
 // What is taken from the audit before a change is what computing anew tells.
 func TestChangeIsRun(t *testing.T) {
 	files, err := filepath.Glob("../testdata/oracle/1.31/*.yaml.gz")
@@ -120,7 +133,7 @@ func TestChangeIsRun(t *testing.T) {
 	}
 	// gocmp cannot compare ztunnel's resources, which point back into the mesh.
 	files = slices.DeleteFunc(files, func(file string) bool { return strings.HasPrefix(filepath.Base(file), "waypoints-") })
-	alone, least, step := 0, 8, 4
+	watched, alone, least, step := []string{"LDS-9"}, 0, 8, 4
 	if testing.Short() {
 		least, step = 2, 20
 	}
@@ -132,7 +145,10 @@ func TestChangeIsRun(t *testing.T) {
 			if len(what)%2 == 0 { // the other way round
 				base, changed = changed, base
 			}
-			before, err := audit.Compute(base, audit.Options{Details: true})
+			if len(what)%3 != 0 {
+				changed = moved(changed)
+			}
+			before, err := audit.Compute(base, audit.Options{Details: true, Watch: watched})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -144,9 +160,15 @@ func TestChangeIsRun(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := after.Audit
-			want, err := audit.Run(changed, audit.Options{Details: true})
+			anew, err := audit.Compute(changed, audit.Options{Details: true, Watch: watched})
 			if err != nil {
 				t.Fatal(err)
+			}
+			want := anew.Audit
+			for _, s := range want.Scopes {
+				if !slices.Equal(after.TurnedAwayIn(s.ID), anew.TurnedAwayIn(s.ID)) {
+					t.Errorf("%s: %s: %s has other exclusions", filepath.Base(file), what, s.Text)
+				}
 			}
 			orderReasons(got)
 			orderReasons(want)

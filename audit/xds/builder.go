@@ -11,7 +11,6 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds/cluster"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
@@ -34,8 +33,8 @@ type Builder struct {
 	replicas  replicaCache
 	commons   map[commonKey]*commonLists
 
-	concurrent    bool                          // see BuildInboundConcurrently
-	earlierRoutes map[string][]*result.Resource // by proxyID; see ReuseRoutes
+	concurrent bool   // see BuildInboundConcurrently
+	earlier    *reuse // see ReuseOutbound; can be nil
 }
 
 // New makes a Builder that tells rec of each decision.

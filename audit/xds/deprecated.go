@@ -128,3 +128,8 @@ func (b *Builder) SidecarRoute(s *scope.Scope, p *mesh.Proxy, name string) *resu
 func (b *Builder) ExtensionConfigs(p *mesh.Proxy, listeners []*result.Resource) []*result.Resource {
 	return b.filters.ExtensionConfigs(p, listeners)
 }
+
+// ReuseClusters has no effect.
+//
+// Deprecated: Use [Builder.ReuseOutbound].
+func (b *Builder) ReuseClusters([]*Builder) {}

@@ -17,6 +17,8 @@ type Projection struct {
 	Scopes   []*ScopeResult
 	Services []mesh.HostNamespace // that Fans name; without namespace: no service of the scope
 	Gaps     []result.Gap
+
+	reasons []result.Reason // of the builder's recorder
 }
 
 // ScopeResult is one scope with its groups.
@@ -26,6 +28,7 @@ type ScopeResult struct {
 	Fans   []TypeFan // what its resources weigh for each service
 	scope  *scope.Scope
 
+	hasGaps  bool // see shared.hasGaps
 	excluded []scope.Exclusion
 	uses     func() []result.Ref // shared with similar scopes; can be nil
 }
@@ -95,7 +98,7 @@ func (b *Builder) Project(proxies []*mesh.Proxy, progress func(done int)) *Proje
 			out.Scopes = append(out.Scopes, b.projectScope(members, pending[i], worker))
 		}
 	}
-	out.Services = b.run.Fans.Names
+	out.Services, out.reasons = b.run.Fans.Names, b.run.Rec.Reasons()
 	out.Gaps = slices.Concat(b.run.Gaps, b.run.Scoper.Gaps())
 	return out
 }
@@ -139,12 +142,13 @@ type shared struct {
 	bytes     result.Bytes
 	fans      []TypeFan
 	common    *commonLists
+	hasGaps   bool // a copy of the resources would not report them
 }
 
 // projectScope groups the members of a scope. The worker can be nil.
 func (b *Builder) projectScope(members *scopeMembers, sh *shared, worker *inboundWorker) *ScopeResult {
 	s := members.scope
-	out := &ScopeResult{Fans: sh.fans, scope: s}
+	out := &ScopeResult{Fans: sh.fans, scope: s, hasGaps: sh.hasGaps}
 	out.Resources = sh.Resources
 	out.By, out.Text = describe(s)
 	if sh.common.routes != nil && sh.common.uses == nil {
@@ -191,7 +195,10 @@ func (b *Builder) projectScope(members *scopeMembers, sh *shared, worker *inboun
 // share builds what all proxies of the scope get, with p as their representative.
 func (b *Builder) share(s *scope.Scope, p *mesh.Proxy) *shared {
 	common := b.common(s, p)
-	sh := &shared{common: common}
+	sh, gaps := &shared{common: common}, len(b.run.Gaps)
+	if common.clusters == nil {
+		common.clusters, common.endpoints = b.earlierClusters(s, p)
+	}
 	if common.clusters == nil {
 		common.clusters, common.endpoints = b.sharedClusters(s, p)
 	}
@@ -201,6 +208,7 @@ func (b *Builder) share(s *scope.Scope, p *mesh.Proxy) *shared {
 		sh.use("nds", b.listOf(s, []*result.Resource{nds}))
 	}
 	b.shareRouting(sh, s, p, common)
+	sh.hasGaps = len(b.run.Gaps) > gaps
 	return sh
 }
 
@@ -230,9 +238,8 @@ func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy, common
 			common.listeners[key] = sh.listeners
 		}
 		sh.use("lds", sh.listeners.list)
-		earlier := b.earlierRoutes[proxyID(p)]
 		sh.useRoutes(b.routesOf(s, p, sh.listeners.names, func(s *scope.Scope, p *mesh.Proxy, name string) *result.Resource {
-			if reused := b.routes.Reuse(s, p, name, earlier); reused != nil {
+			if reused := b.earlierRoute(p, name); reused != nil {
 				return reused
 			}
 			return b.routes.Sidecar(s, p, name, common.routes)

@@ -12,8 +12,6 @@ type Builder struct {
 	patcher  *patch.Patcher
 	memo     *clusterMemo // nil: none built yet
 	assigned *assignments
-	earlier  *[]*finishedRun // see Reuse; a pointer keeps Builder comparable
-	kept     *finishedRun    // see KeepForReuse
 }
 
 // New makes a Builder for a run.

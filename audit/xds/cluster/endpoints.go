@@ -95,7 +95,7 @@ func (cb *clusterBuilder) assignment(s *scope.Scope, name string) *result.Resour
 	if known := cb.memo.assignments[key]; known != nil {
 		return known
 	}
-	made, ok := cb.knownAssignment(key.assignmentKey)
+	made, ok := cb.assigned.get(key.assignmentKey)
 	if !ok {
 		made = cb.assign(key.assignmentKey, parts.Subset)
 		cb.assigned.set(key.assignmentKey, made)

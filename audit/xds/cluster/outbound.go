@@ -89,9 +89,7 @@ func (cb *clusterBuilder) serviceClusters(s *scope.Scope, svc *scope.Service, sh
 		}
 		set := cb.memo.clusters[key]
 		if set == nil {
-			if set = cb.earlierClusters(key); set == nil {
-				set = cb.buildSet(svc.Service, port, rule, sniDNAT)
-			}
+			set = cb.buildSet(svc.Service, port, rule, sniDNAT)
 			cb.memo.clusters[key] = set
 		}
 		out = append(out, cb.memo.withReasons(set, reasons)...)

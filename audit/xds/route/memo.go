@@ -28,7 +28,6 @@ type routeMemo struct {
 	names      domainNames
 	sniffed    map[sniffedKey]*result.Resource
 	hosts      map[builtHostKey]*builtHost
-	reused     map[reusedKey]*result.Resource
 	replicas   replicaCache
 	current    scopeRoutes
 	derived    []virtualHost // the buffer of derivedHosts
@@ -44,7 +43,6 @@ func newRouteMemo() *routeMemo {
 		expansions: map[expansionKey]*expansion{},
 		names:      domainNames{ids: map[string]int32{}},
 		hosts:      map[builtHostKey]*builtHost{},
-		reused:     map[reusedKey]*result.Resource{},
 		sniffed:    map[sniffedKey]*result.Resource{},
 	}
 }
