@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand"
+	"slices"
 	"strings"
 	"testing"
 
@@ -238,5 +239,15 @@ func TestSelection(t *testing.T) {
 	p := whole.Find("shop", one.Proxies[0].Name)
 	if got, want := one.GroupByID(one.Proxies[0].Group).Bytes, whole.GroupByID(p.Group).Bytes; got != want {
 		t.Errorf("alone %+v, in the whole mesh %+v", got, want)
+	}
+}
+
+func TestUnreachableRulesHaveAStableOrder(t *testing.T) {
+	snap := readSnapshot(t, "../testdata/oracle/1.31/gateway-api-0007.yaml.gz") // has such rules on several hosts
+	want := audit.Open(snap).Idle
+	for range 20 {
+		if got := audit.Open(snap).Idle; len(got) < 2 || !slices.Equal(got, want) {
+			t.Fatalf("got %v, want %v", got, want)
+		}
 	}
 }
