@@ -63,7 +63,7 @@ func newFocus(before, after *Pass, changed []result.Ref) *focus {
 	}
 	// The clients of a DYNAMIC_DNS service enforce the policies of its namespace.
 	dynamic := func(v *mesh.View) bool { return slices.ContainsFunc(v.Services, v.DynamicWildcard) }
-	if slices.ContainsFunc(after.Mesh.Views, dynamic) || !f.addHosts(before) || !f.addHosts(after) {
+	if slices.ContainsFunc(after.Mesh.Views, dynamic) || !f.addHosts(before, changed) || !f.addHosts(after, changed) {
 		return nil
 	}
 	for _, p := range []*Pass{before, after} {
@@ -111,17 +111,37 @@ func routesByHost(spec *networking.VirtualService) bool {
 	return !delegates && len(spec.GetHosts()) > 0 && len(spec.GetTcp())+len(spec.GetTls()) == 0
 }
 
+// routesByAddress reports whether the TCP and TLS routes of a VirtualService are only in the listeners for its Services' cluster IPs.
+func routesByAddress(view *mesh.View, vs *snapshot.Config[*networking.VirtualService]) bool {
+	spec := vs.Spec
+	sharesAddress := func(host string) bool {
+		services := view.ServicesByHost(view.ResolveHost(host, vs.Namespace))
+		return len(services) != 1 || !services[0].Kubernetes || services[0].Headless() || services[0].Resolution == mesh.Alias
+	}
+	hasSubnets := slices.ContainsFunc(spec.GetTcp(), func(r *networking.TCPRoute) bool {
+		return slices.ContainsFunc(r.GetMatch(), func(m *networking.L4MatchAttributes) bool { return len(m.GetDestinationSubnets()) > 0 })
+	}) || slices.ContainsFunc(spec.GetTls(), func(r *networking.TLSRoute) bool {
+		return slices.ContainsFunc(r.GetMatch(), func(m *networking.TLSMatchAttributes) bool { return len(m.GetDestinationSubnets()) > 0 })
+	})
+	bindsPorts := slices.ContainsFunc(view.Sidecars, func(s *snapshot.Config[*networking.Sidecar]) bool {
+		return slices.ContainsFunc(s.Spec.GetEgress(), func(e *networking.IstioEgressListener) bool { return e.GetPort() != nil })
+	})
+	return len(spec.GetHosts()) > 0 && len(spec.GetHttp())+len(spec.GetGateways()) == 0 && !hasSubnets && !bindsPorts &&
+		!slices.ContainsFunc(spec.GetHosts(), sharesAddress)
+}
+
 // addHosts returns false if a VirtualService in focus can affect hosts that it does not name.
-func (f *focus) addHosts(p *Pass) bool {
+func (f *focus) addHosts(p *Pass, changed []result.Ref) bool {
 	for key := range f.routes {
 		vs := snapshot.Find(p.Mesh.Snapshot.VirtualServices, key)
 		if vs == nil {
 			continue
 		}
-		if !routesByHost(vs.Spec) {
-			return false
-		}
+		isChanged := slices.ContainsFunc(changed, func(object result.Ref) bool { return objectKey(object) == key })
 		for _, view := range p.Mesh.Views {
+			if !routesByHost(vs.Spec) && (isChanged || !routesByAddress(view, vs)) {
+				return false
+			}
 			f.hosts = append(f.hosts, namedHosts(view, vs.Namespace, vs.Spec)...)
 		}
 	}

@@ -256,6 +256,27 @@ func TestFocusAgreesWithCompletePasses(t *testing.T) {
 	}
 }
 
+func TestFocusCoversAnUnchangedTCPRoute(t *testing.T) {
+	for clusterIP, wantFocus := range map[string]bool{"10.96.0.7": true, "None": false} {
+		mesh := func(timeout string) string {
+			return meshtest.Namespaces("shop") + meshtest.Workload{Name: "shop/web"}.String() + meshtest.Workload{Name: "shop/db"}.String() +
+				meshtest.Object("Service", "shop/web", "selector: {app: web}", "ports: [{name: http, port: 8080}]") +
+				meshtest.Object("Service", "shop/db", "clusterIP: "+clusterIP, "selector: {app: db}", "ports: [{name: tcp, port: 5432}]") +
+				meshtest.Object("VirtualService", "shop/db", "hosts: [db]", "tcp: [{route: [{destination: {host: db, subset: missing}}]}]") +
+				meshtest.Object("VirtualService", "shop/web", "hosts: [web]", "http: [{timeout: "+timeout+", route: [{destination: {host: web}}]}]")
+		}
+		snapshots, o := meshtest.Load(t, mesh("1s"), mesh("2s")), &Options{Rules: Rules}
+		base, head := detailed(t, snapshots[0]), detailed(t, snapshots[1])
+		if found := checkCompare(t, clusterIP, base, head); len(found.Known) == 0 {
+			t.Errorf("clusterIP %s: the missing subset is not listed", clusterIP)
+		}
+		changed, _ := editsOf(base, head)
+		if got := newFocus(newPass(base, o), newPass(head, o), changed) != nil; got != wantFocus {
+			t.Errorf("clusterIP %s: focus is %t, want %t", clusterIP, got, wantFocus)
+		}
+	}
+}
+
 func TestFocusCoversTheApplicationsInAChangedFile(t *testing.T) {
 	focused, known := 0, 0
 	for seed := range uint64(16) {
