@@ -99,7 +99,7 @@ func (c *Computation) offerReuse(r *run, changed []result.Object) {
 	keeps := func(kinds map[string]bool) bool {
 		return !slices.ContainsFunc(changed, func(o result.Object) bool { return !kinds[o.Kind] })
 	}
-	if keeps(keepsInbound) && r.relocate == nil {
+	if keeps(keepsInbound) { // the cached listeners refer to no file
 		r.sameInbound = c.batches
 	}
 	if !keeps(keepsClusters) && !keeps(keepsRoutes) || r.o.Sizes {
