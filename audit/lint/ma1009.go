@@ -81,7 +81,8 @@ func (p *Pass) mismatches(view *mesh.View, setting map[string]*destinationRule, 
 		cluster string
 		rule    *destinationRule
 	}
-	judged := map[way]int{} // calls
+	judged := map[way]int{}               // calls
+	failed := map[way]map[*mismatch]int{} // in how many judged scopes, counted from the first
 scopes:
 	for s, callers := range p.callers() {
 		at := p.Proxy(callers[0])
@@ -101,7 +102,15 @@ scopes:
 				m.rule = nil
 			}
 			to := way{r.Name, m.rule}
-			if m.rule == nil && !past[r.Name] || judged[to] == mostJudged || !p.leadsTo(s, r.Name) {
+			if m.rule == nil && !past[r.Name] || judged[to] == mostJudged && failed[to] == nil || !p.leadsTo(s, r.Name) {
+				continue
+			}
+			if judged[to] == mostJudged { // a failure in all judged scopes also holds for the others
+				for known, scopes := range failed[to] {
+					if scopes == mostJudged {
+						known.groups = append(known.groups, callers...)
+					}
+				}
 				continue
 			}
 			if !p.ask(view) {
@@ -134,6 +143,12 @@ scopes:
 				}
 				known.own = known.own || m.rule != nil && slices.ContainsFunc(view.ServicesByHost(r.Service), func(s *mesh.Service) bool { return s.Namespace == m.rule.Namespace })
 				known.groups = append(known.groups, callers...)
+				if failed[to] == nil {
+					failed[to] = map[*mismatch]int{}
+				}
+				if failed[to][known] == judged[to]-1 {
+					failed[to][known]++
+				}
 			}
 		}
 	}
