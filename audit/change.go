@@ -307,7 +307,7 @@ func (r *run) from(c *Computation, touched map[string]bool) *Computation {
 		out.keep(batches)
 		first := len(r.out.Groups)
 		for _, known := range c.batches[i] {
-			r.addKnown(view, known.projection, touched, fresh)
+			r.addKnown(view, withMembers(known.projection, r.chosen[i]), touched, fresh)
 		}
 		r.addAmbient(view, first)
 		sizes := &batch{}
@@ -318,6 +318,28 @@ func (r *run) from(c *Computation, touched map[string]bool) *Computation {
 	}
 	r.finish(r.mesh)
 	out.excluded = r.excluded
+	return out
+}
+
+// withMembers returns a copy of a projection whose groups have the proxies of another mesh. Those can differ in what does
+// not affect their configuration, such as the memory limit.
+func withMembers(p *xds.Projection, proxies []*mesh.Proxy) *xds.Projection {
+	byName := make(map[[2]string]*mesh.Proxy, len(proxies))
+	for _, proxy := range proxies {
+		byName[[2]string{proxy.Namespace, proxy.Name}] = proxy
+	}
+	out := new(*p)
+	out.Scopes = make([]*xds.ScopeResult, len(p.Scopes))
+	for i, old := range p.Scopes {
+		s := new(*old)
+		s.Groups, out.Scopes[i] = make([]*xds.GroupResult, len(old.Groups)), s
+		for j, g := range old.Groups {
+			s.Groups[j] = &xds.GroupResult{Group: g.Group, Members: make([]*mesh.Proxy, len(g.Members))}
+			for k, member := range g.Members {
+				s.Groups[j].Members[k] = cmp.Or(byName[[2]string{member.Namespace, member.Name}], member)
+			}
+		}
+	}
 	return out
 }
 
