@@ -160,13 +160,13 @@ func TestChangeIsRun(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := after.Audit
-			anew, err := audit.Compute(changed, audit.Options{Details: true, Watch: watched})
+			recomputed, err := audit.Compute(changed, audit.Options{Details: true, Watch: watched})
 			if err != nil {
 				t.Fatal(err)
 			}
-			want := anew.Audit
+			want := recomputed.Audit
 			for _, s := range want.Scopes {
-				if !slices.Equal(after.TurnedAwayIn(s.ID), anew.TurnedAwayIn(s.ID)) {
+				if !slices.Equal(after.TurnedAwayIn(s.ID), recomputed.TurnedAwayIn(s.ID)) {
 					t.Errorf("%s: %s: %s has other exclusions", filepath.Base(file), what, s.Text)
 				}
 			}
