@@ -128,7 +128,6 @@ func (c *comparison) readRestFromBase(ctx context.Context) (*reading, error) {
 	from.Filenames, from.Kustomize, from.Kustomizations, from.Tree, from.MayBeMissing = []string{inside}, "", nil, r.tree, true
 	from.Rendering.Releases, from.Rendering.Copy = nil, true
 	c.shareHosts(&from.Rendering, true)
-	from.Cache = c.cache
 	files, err := from.load(ctx)
 	if err == nil && nothingIn(files) {
 		err = fmt.Errorf("no mesh resources found in %s (read from %s)", c.On, r.label)
