@@ -3,11 +3,11 @@ package audit
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/xdslist"
 )
 
 // ledger adds up what the bytes of all connections are for. Each byte is
@@ -154,12 +154,12 @@ func (l *ledger) adjust(view *mesh.View, rest entries, s *xds.ScopeResult, g *xd
 	for _, t := range result.Types {
 		list := *s.Resources.Of(t)
 		for _, name := range *g.Without.Of(t) {
-			for to, bytes := range divide(t, g.Kind, named(list, name)) {
+			for to, bytes := range divide(t, g.Kind, xdslist.Find(list, name)) {
 				count(to, -bytes*n)
 			}
 		}
 		for _, resized := range *g.Resized.Of(t) {
-			r := named(list, resized.Name)
+			r := xdslist.Find(list, resized.Name)
 			to := account{host: r.Service}
 			if r.Service == "" {
 				to.rest = restOf(t, g.Kind)
@@ -167,12 +167,6 @@ func (l *ledger) adjust(view *mesh.View, rest entries, s *xds.ScopeResult, g *xd
 			count(to, (resized.Bytes-r.Bytes)*n)
 		}
 	}
-}
-
-// named is the resource of that name in a list sorted by name, which has it.
-func named(list []*result.Resource, name string) *result.Resource {
-	i, _ := slices.BinarySearchFunc(list, name, func(r *result.Resource, n string) int { return strings.Compare(r.Name, n) })
-	return list[i]
 }
 
 // service is the entry of a service; without namespace: of a host that is none.

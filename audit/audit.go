@@ -114,7 +114,7 @@ type run struct {
 	like   [][]*batch      // of each view of a mesh with the same endpoints; nil: none
 
 	sameInbound [][]*batch                  // of each view of a mesh that differs only in keepsInbound kinds; nil: none
-	earlier     []xds.Earlier               // for each view; nil if no outbound resources can be reused
+	earlier     []xds.Earlier               // for each view; nil if no resources can be copied
 	relocate    func(result.Ref) result.Ref // see xds.Earlier
 
 	// listObjects fills in the audit's objects, or waits until that is done.

@@ -21,10 +21,8 @@ var (
 // leastUnshared such namespaces, and leastUnsharedServices services in their lists, to be worth its start-up cost.
 var leastUnshared, leastUnsharedServices = 16, 10_000
 
-// concurrentInbound reports whether a single batch gains from a second goroutine, given how many of its proxies have a Sidecar.
-var concurrentInbound = func(proxies, scoped int) bool {
-	return proxies >= 500 && 2*scoped < proxies && runtime.GOMAXPROCS(0) > 1
-}
+// usesWorker reports whether a single batch gains from a second goroutine.
+var usesWorker = func(proxies int) bool { return proxies >= 100 && runtime.GOMAXPROCS(0) > 1 }
 
 // batch is some of a view's proxies with what was computed for them.
 type batch struct {
@@ -32,7 +30,7 @@ type batch struct {
 	rec        *scope.Recorder
 	builder    *xds.Builder
 	projection *xds.Projection
-	concurrent bool // see concurrentInbound
+	usesWorker bool
 }
 
 // chosenBatches divides proxies, which are sorted by namespace, into batches of whole namespaces that can be computed concurrently.
@@ -58,7 +56,7 @@ func chosenBatches(view *mesh.View, proxies []*mesh.Proxy) []*batch {
 		n = max(n, own/leastBatch)
 	}
 	if n = min(n, mostBatches); n < 2 {
-		return []*batch{{proxies: proxies, concurrent: concurrentInbound(len(proxies), own)}}
+		return []*batch{{proxies: proxies, usesWorker: usesWorker(len(proxies))}}
 	}
 	var out []*batch
 	for start := 0; start < len(proxies); {
@@ -72,11 +70,12 @@ func chosenBatches(view *mesh.View, proxies []*mesh.Proxy) []*batch {
 	return out
 }
 
-// prepare makes the builders of a view's batches, which share their load assignments.
+// prepare makes the builders of a view's batches, which share their load assignments and inbound listeners.
 func prepare(view *mesh.View, batches []*batch, o *Options) {
 	for _, p := range batches {
 		p.prepare(view, o)
 		p.builder.ShareWith(batches[0].builder)
+		p.builder.ReuseInbound(batches[0].builder)
 	}
 }
 
@@ -108,8 +107,8 @@ func (p *batch) prepare(view *mesh.View, o *Options) {
 	p.rec = scope.NewRecorder()
 	p.rec.Watch(o.Watch...)
 	p.builder = xds.New(view, scope.NewScoper(view, p.rec), p.rec)
-	if p.concurrent {
-		p.builder.BuildInboundConcurrently()
+	if p.usesWorker {
+		p.builder.UseWorker()
 	}
 	if o.Details {
 		p.builder.DigestContents()

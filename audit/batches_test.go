@@ -87,7 +87,7 @@ func TestBatchesOfNamespacesWithRulesMakeNoDifference(t *testing.T) {
 	}
 }
 
-func TestConcurrentInboundMakesNoDifference(t *testing.T) {
+func TestWorkerMakesNoDifference(t *testing.T) {
 	files, err := filepath.Glob("../testdata/oracle/1.31/*.yaml.gz")
 	if err != nil || len(files) < 20 {
 		t.Fatalf("%d meshes, %v", len(files), err)
@@ -105,7 +105,7 @@ func TestConcurrentInboundMakesNoDifference(t *testing.T) {
 			}
 			return string(text)
 		}
-		want, undo := encoded(), audit.BuildInboundConcurrently()
+		want, undo := encoded(), audit.UseWorker()
 		got := encoded()
 		if undo(); got != want {
 			t.Errorf("%s: the reports differ", filepath.Base(files[i]))

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/routespec"
 )
 
 // Computation is an audit with what it was computed from, so that the audit
@@ -76,37 +77,32 @@ var namespaced = map[string]bool{
 // keepsInbound are the kinds that either do not affect inbound listeners, or are part of their cache key.
 var keepsInbound = map[string]bool{"VirtualService": true, "DestinationRule": true, "Sidecar": true, "PeerAuthentication": true}
 
-// keepsClusters are the kinds that affect neither the content of a cluster nor its endpoints.
-var keepsClusters = map[string]bool{"VirtualService": true, "AuthorizationPolicy": true}
-
-// keepsRoutes are the kinds that do not affect the route configurations of sidecars.
-var keepsRoutes = map[string]bool{"AuthorizationPolicy": true, "PeerAuthentication": true, "RequestAuthentication": true}
-
 // reuse lets the batches of a view take what the change cannot affect from the earlier computation.
 func (r *run) reuse(view int, batches []*batch) {
 	for _, b := range batches {
-		for i := 0; r.sameInbound != nil && i < len(r.sameInbound[view]); i++ {
-			b.builder.ReuseInbound(r.sameInbound[view][i].builder)
+		if r.sameInbound != nil {
+			b.builder.ReuseInbound(r.sameInbound[view][0].builder)
 		}
 		if r.earlier != nil {
-			b.builder.ReuseOutbound(&r.earlier[view])
+			b.builder.Reuse(&r.earlier[view])
 		}
 	}
 }
 
 // offerReuse tells a run what the changed objects cannot affect.
 func (c *Computation) offerReuse(r *run, changed []result.Object) {
-	keeps := func(kinds map[string]bool) bool {
-		return !slices.ContainsFunc(changed, func(o result.Object) bool { return !kinds[o.Kind] })
-	}
-	if keeps(keepsInbound) { // the cached listeners refer to no file
+	if !slices.ContainsFunc(changed, func(o result.Object) bool { return !keepsInbound[o.Kind] }) { // the cached listeners refer to no file
 		r.sameInbound = c.batches
 	}
-	if !keeps(keepsClusters) && !keeps(keepsRoutes) || r.o.Sizes {
+	if r.o.Sizes {
 		return
 	}
+	keys := map[snapshot.Key]bool{}
+	for _, o := range changed {
+		keys[snapshot.Key{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}] = true
+	}
 	for _, batches := range c.batches {
-		view := xds.Earlier{Reasons: c.Audit.Reasons, Relocate: r.relocate, SameClusters: keeps(keepsClusters), SameRoutes: keeps(keepsRoutes)}
+		view := xds.Earlier{Reasons: c.Audit.Reasons, Relocate: r.relocate, Changed: keys}
 		for _, b := range batches {
 			view.Projections = append(view.Projections, b.projection)
 		}
@@ -203,13 +199,14 @@ func (c *Computation) isRoot(r *run, namespace string) bool {
 }
 
 // sameReach tells whether a VirtualService is in the same scopes on both sides: it differs
-// in its routes alone, and is no delegate, which others may begin to use.
+// in its routes alone, and is no delegate, which others may begin to use. Its source labels divide the scopes of all namespaces.
 func sameReach(before, after *snapshot.Snapshot, key snapshot.Key) bool {
 	x, y := snapshot.Find(before.VirtualServices, key), snapshot.Find(after.VirtualServices, key)
 	return x != nil && y != nil && len(x.Spec.GetHosts()) > 0 && x.Created == y.Created &&
 		maps.Equal(x.Labels, y.Labels) && maps.Equal(x.Annotations, y.Annotations) &&
 		slices.Equal(x.Spec.GetHosts(), y.Spec.GetHosts()) && slices.Equal(x.Spec.GetGateways(), y.Spec.GetGateways()) &&
-		slices.Equal(x.Spec.GetExportTo(), y.Spec.GetExportTo())
+		slices.Equal(x.Spec.GetExportTo(), y.Spec.GetExportTo()) &&
+		slices.EqualFunc(routespec.SourceLabels(x.Spec), routespec.SourceLabels(y.Spec), maps.Equal)
 }
 
 // addUsers adds the namespaces of all routers and waypoints, and of the sidecars whose scope has one of

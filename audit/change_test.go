@@ -13,7 +13,9 @@ import (
 	"testing"
 	"time"
 
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	gocmp "github.com/google/go-cmp/cmp"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	networking "istio.io/api/networking/v1alpha3"
 	security "istio.io/api/security/v1beta1"
@@ -21,6 +23,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/meshtest"
 )
 
 func readSnapshot(t *testing.T, file string) *snapshot.Snapshot {
@@ -78,6 +81,7 @@ func changes(snap *snapshot.Snapshot) map[string]*snapshot.Snapshot {
 		add("delete", &snap.Telemetries[i].Meta, func(s *snapshot.Snapshot) { s.Telemetries = without(s.Telemetries, i) })
 	}
 	for i := range snap.VirtualServices {
+		add("delete", &snap.VirtualServices[i].Meta, func(s *snapshot.Snapshot) { s.VirtualServices = without(s.VirtualServices, i) })
 		if len(snap.VirtualServices[i].Spec.GetHttp()) == 0 {
 			continue
 		}
@@ -133,7 +137,7 @@ func TestChangeIsRun(t *testing.T) {
 	}
 	// gocmp cannot compare ztunnel's resources, which point back into the mesh.
 	files = slices.DeleteFunc(files, func(file string) bool { return strings.HasPrefix(filepath.Base(file), "waypoints-") })
-	watched, alone, least, step := []string{"LDS-9"}, 0, 8, 4
+	alone, least, step := 0, 8, 4
 	if testing.Short() {
 		least, step = 2, 20
 	}
@@ -148,38 +152,97 @@ func TestChangeIsRun(t *testing.T) {
 			if len(what)%3 != 0 {
 				changed = moved(changed)
 			}
-			before, err := audit.Compute(base, audit.Options{Details: true, Watch: watched})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if _, few := before.Touches(changed); few {
+			if checkChange(t, filepath.Base(file)+": "+what, base, changed) {
 				alone++
-			}
-			after, err := before.Change(changed, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			got := after.Audit
-			recomputed, err := audit.Compute(changed, audit.Options{Details: true, Watch: watched})
-			if err != nil {
-				t.Fatal(err)
-			}
-			want := recomputed.Audit
-			for _, s := range want.Scopes {
-				if !slices.Equal(after.TurnedAwayIn(s.ID), recomputed.TurnedAwayIn(s.ID)) {
-					t.Errorf("%s: %s: %s has other exclusions", filepath.Base(file), what, s.Text)
-				}
-			}
-			orderReasons(got)
-			orderReasons(want)
-			if diff := gocmp.Diff(want, got, gocmp.AllowUnexported(result.Ref{})); diff != "" {
-				t.Errorf("%s: %s (-anew +from before):\n%.3000s", filepath.Base(file), what, diff)
 			}
 		}
 	}
 	if alone < least {
 		t.Errorf("only %d changes computed few namespaces alone", alone)
 	}
+}
+
+func TestChangeOfRoutesIsRun(t *testing.T) {
+	for seed := range uint64(40) {
+		m := meshtest.NewRandom(seed)
+		edited := func(kinds ...string) string { return m.EditKinds(kinds...).String() }
+		snapshots := meshtest.Load(t, m.String(), edited("VirtualService"), edited("VirtualService"), edited("AuthorizationPolicy"))
+		for i, head := range snapshots[1:] {
+			checkChange(t, fmt.Sprintf("seed %d, edit %d", seed, i), snapshots[i], head)
+		}
+	}
+}
+
+func TestChangeOfCompetingRoutesIsRun(t *testing.T) {
+	mesh := meshtest.Namespaces("shop", "bank") + meshtest.Workload{Name: "shop/web"}.String() + meshtest.Workload{Name: "bank/web"}.String() +
+		meshtest.Object("Service", "shop/web", "selector: {app: web}", "ports: [{name: http, port: 80}, {name: grpc, port: 9090}]") +
+		meshtest.Object("Service", "shop/cart", "ports: [{name: http, port: 8080}, {name: auto, port: 7000}]") +
+		meshtest.Object("Service", "shop/alias", "type: ExternalName", "externalName: cart.shop.svc.cluster.local") +
+		meshtest.Object("Service", "bank/cart", "ports: [{name: http, port: 8080}]")
+	route := func(name, hosts, match string) string {
+		return meshtest.Object("VirtualService", "shop/"+name, "hosts: ["+hosts+"]",
+			"http: [{name: "+name+", match: [{"+match+"}], route: [{destination: {host: web, port: {number: 80}}}]}]")
+	}
+	const regex = "uri: {regex: '/a.*'}"
+	delegating := meshtest.Object("VirtualService", "shop/root", "hosts: [cart]", "http: [{delegate: {name: part, namespace: shop}}]")
+	others := []string{
+		"", route("later", "cart", "uri: {prefix: /b}"), route("all", "'*.shop.svc.cluster.local'", "uri: {prefix: /c}"),
+		route("short", "cart.shop, web", "uri: {prefix: /d}"), delegating,
+	}
+	versions := []string{
+		"", route("edited", "web", regex), route("edited", "cart", regex), route("edited", "cart", "port: 7000"),
+		route("edited", "cart, other.example.com", regex), route("edited", "alias", regex), route("edited", "web.shop", regex),
+		route("edited", "cart", "sourceNamespace: bank"), route("edited", "'*.svc.cluster.local'", regex), route("part", "", regex),
+	}
+	for _, other := range others {
+		var texts []string
+		for _, version := range versions {
+			texts = append(texts, mesh+other+version)
+		}
+		snapshots := meshtest.Load(t, texts...)
+		for i, base := range snapshots {
+			next := (i + 1) % len(versions)
+			checkChange(t, other+versions[i]+"to"+versions[next], base, snapshots[next])
+			checkChange(t, other+"adding"+versions[i], snapshots[0], base)
+			checkChange(t, other+"removing"+versions[i], base, snapshots[0])
+		}
+	}
+}
+
+// checkChange compares Change with Compute. It reports whether Change computed only some namespaces.
+func checkChange(t *testing.T, name string, base, head *snapshot.Snapshot) (few bool) {
+	t.Helper()
+	o := audit.Options{Details: true, Messages: true, Watch: []string{"LDS-9"}}
+	before, err := audit.Compute(base, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, few = before.Touches(head)
+	after, err := before.Change(head, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	recomputed, err := audit.Compute(head, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, want := after.Audit, recomputed.Audit
+	for _, s := range want.Scopes {
+		if !slices.Equal(after.TurnedAwayIn(s.ID), recomputed.TurnedAwayIn(s.ID)) {
+			t.Errorf("%s: %s has other exclusions", name, s.Text)
+		}
+	}
+	orderReasons(got)
+	orderReasons(want)
+	// Listeners can have the tracing tags of another workload.
+	sameMessage := gocmp.Comparer(func(x, y proto.Message) bool {
+		_, isListener := x.(*listenerv3.Listener)
+		return isListener || proto.Equal(x, y)
+	})
+	if diff := gocmp.Diff(want, got, gocmp.AllowUnexported(result.Ref{}), sameMessage); diff != "" {
+		t.Errorf("%s (-computed +changed):\n%.3000s", name, diff)
+	}
+	return few
 }
 
 // orderReasons numbers the reasons that resources name by their text.

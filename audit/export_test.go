@@ -24,9 +24,9 @@ func (c *Computation) Touches(snap *snapshot.Snapshot) (map[string]bool, bool) {
 	return c.touched(r)
 }
 
-// BuildInboundConcurrently makes every run use a second goroutine for inbound resources, until undo is called.
-func BuildInboundConcurrently() (undo func()) {
-	previous := concurrentInbound
-	concurrentInbound = func(int, int) bool { return true }
-	return func() { concurrentInbound = previous }
+// UseWorker makes every run use a second goroutine, until undo is called.
+func UseWorker() (undo func()) {
+	previous := usesWorker
+	usesWorker = func(int) bool { return true }
+	return func() { usesWorker = previous }
 }

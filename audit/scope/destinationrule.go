@@ -117,11 +117,12 @@ func (s *Scope) ruleFor(svc *mesh.Service, selects func(*rule) bool) *Destinatio
 
 // handOut is a rule as scopes give it, made once for each step of the lookup.
 func (s *Scoper) handOut(r *rule, step int) *DestinationRule {
-	if r.given[step] == nil {
-		r.given[step] = &DestinationRule{Spec: r.spec, From: r.from, Because: s.rec.Included(result.Reason{
-			Rule: "DR-4", Word: "destinationrule-lookup", Object: r.owner.Ref(), Field: r.owner.Field("spec.host"), Text: stepTexts[step]})}
+	given := &r.given[step]
+	if given.Load() == nil { // goroutines share scopes
+		given.CompareAndSwap(nil, &DestinationRule{Spec: r.spec, From: r.from, Because: s.rec.Included(result.Reason{
+			Rule: "DR-4", Word: "destinationrule-lookup", Object: r.owner.Ref(), Field: r.owner.Field("spec.host"), Text: stepTexts[step]})})
 	}
-	return r.given[step]
+	return given.Load()
 }
 
 // tellUnusedRules tells which DestinationRules for a service's host the lookup

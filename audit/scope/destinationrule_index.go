@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 	networking "istio.io/api/networking/v1alpha3"
@@ -35,8 +36,8 @@ type rule struct {
 	spec     *networking.DestinationRule
 	owner    *snapshot.Meta // of the first
 	from     []*snapshot.Meta
-	exportTo []string                      // sorted, each once; empty: unset
-	given    [lookupSteps]*DestinationRule // by step of the lookup, once handed out
+	exportTo []string                                     // sorted, each once; empty: unset
+	given    [lookupSteps]atomic.Pointer[DestinationRule] // by step of the lookup, once handed out
 }
 
 // writtenRule is a DestinationRule with its host as a full name.

@@ -11,6 +11,7 @@ import (
 	meshconfig "istio.io/api/mesh/v1alpha1"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/routespec"
 )
 
 // keyMetadata are the node metadata values that change outbound config and
@@ -205,25 +206,10 @@ func (x *keyIndex) selecting(index map[string][]map[string]string, namespace str
 
 // indexRoutes notes the sourceLabels that routes match.
 func (x *keyIndex) indexRoutes(view *mesh.View) {
-	note := func(labels map[string]string) {
-		if len(labels) > 0 && !slices.ContainsFunc(x.anywhere, func(known map[string]string) bool { return maps.Equal(known, labels) }) {
-			x.anywhere = append(x.anywhere, labels)
-		}
-	}
 	for _, vs := range view.VirtualServices {
-		for _, route := range vs.Spec.GetHttp() {
-			for _, m := range route.GetMatch() {
-				note(m.GetSourceLabels())
-			}
-		}
-		for _, route := range vs.Spec.GetTls() {
-			for _, m := range route.GetMatch() {
-				note(m.GetSourceLabels())
-			}
-		}
-		for _, route := range vs.Spec.GetTcp() {
-			for _, m := range route.GetMatch() {
-				note(m.GetSourceLabels())
+		for _, labels := range routespec.SourceLabels(vs.Spec) {
+			if !slices.ContainsFunc(x.anywhere, func(known map[string]string) bool { return maps.Equal(known, labels) }) {
+				x.anywhere = append(x.anywhere, labels)
 			}
 		}
 	}

@@ -2,21 +2,28 @@ package scope
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
 // Recorder is told of every decision: it interns the reasons of what is included,
 // and keeps what is turned away if it explains. It is not safe for use by several
-// goroutines.
+// goroutines; see Fork.
 type Recorder struct {
-	reasons    []result.Reason
-	ids        map[result.Reason]result.ReasonID
+	table      *reasonTable
 	about      func(subject string) bool // nil: exclusions are forgotten
 	watched    []string                  // rules whose exclusions are kept all the same
 	exclusions []Exclusion
 	seen       map[Exclusion]bool
 	capture    *[]Exclusion // see During
+}
+
+// reasonTable numbers the reasons of a recorder and its forks.
+type reasonTable struct {
+	mu      sync.Mutex
+	reasons []result.Reason
+	ids     map[result.Reason]result.ReasonID
 }
 
 // Exclusion is one thing turned away, and why.
@@ -26,7 +33,14 @@ type Exclusion struct {
 }
 
 // NewRecorder makes a Recorder that only interns, as a run over a whole mesh needs it.
-func NewRecorder() *Recorder { return &Recorder{ids: map[result.Reason]result.ReasonID{}} }
+func NewRecorder() *Recorder {
+	return &Recorder{table: &reasonTable{ids: map[result.Reason]result.ReasonID{}}}
+}
+
+// Fork returns a recorder for another goroutine. It shares the reason IDs, and keeps its own exclusions.
+func (r *Recorder) Fork() *Recorder {
+	return &Recorder{table: r.table, about: r.about, watched: r.watched, seen: map[Exclusion]bool{}}
+}
 
 // NewExplainRecorder makes a Recorder that also keeps the exclusions of the
 // subjects for which about answers true; nil: of all.
@@ -57,12 +71,15 @@ func (r *Recorder) ExplainsSubject(subject string) bool { return r.Explains() &&
 
 // Included interns a reason: equal reasons have one id.
 func (r *Recorder) Included(reason result.Reason) result.ReasonID {
-	if id, ok := r.ids[reason]; ok {
+	t := r.table
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if id, ok := t.ids[reason]; ok {
 		return id
 	}
-	id := result.ReasonID(len(r.reasons))
-	r.reasons = append(r.reasons, reason)
-	r.ids[reason] = id
+	id := result.ReasonID(len(t.reasons))
+	t.reasons = append(t.reasons, reason)
+	t.ids[reason] = id
 	return id
 }
 
@@ -91,7 +108,14 @@ func (r *Recorder) During(build func()) (exclusions []Exclusion) {
 }
 
 // Reasons are the interned reasons; a ReasonID is an index into them.
-func (r *Recorder) Reasons() []result.Reason { return r.reasons }
+func (r *Recorder) Reasons() []result.Reason {
+	if r.table == nil {
+		return nil
+	}
+	r.table.mu.Lock()
+	defer r.table.mu.Unlock()
+	return r.table.reasons
+}
 
 // Exclusions are what was turned away.
 func (r *Recorder) Exclusions() []Exclusion { return r.exclusions }

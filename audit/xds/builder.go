@@ -33,8 +33,8 @@ type Builder struct {
 	replicas  replicaCache
 	commons   map[commonKey]*commonLists
 
-	concurrent bool   // see BuildInboundConcurrently
-	earlier    *reuse // see ReuseOutbound; can be nil
+	usesWorker bool   // see UseWorker
+	earlier    *reuse // see Reuse; can be nil
 }
 
 // New makes a Builder that tells rec of each decision.

@@ -131,5 +131,5 @@ func (b *Builder) ExtensionConfigs(p *mesh.Proxy, listeners []*result.Resource) 
 
 // ReuseClusters has no effect.
 //
-// Deprecated: Use [Builder.ReuseOutbound].
+// Deprecated: Use [Builder.Reuse].
 func (b *Builder) ReuseClusters([]*Builder) {}

@@ -4,9 +4,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/xdslist"
 )
 
 // Earlier is the prediction for a similar mesh, made with the same options. Builders only read it.
@@ -15,15 +18,35 @@ type Earlier struct {
 	Reasons     []result.Reason // that the resources of the projections refer to
 	// Relocate returns a reference with the resource's current file and line. It is nil if no resource has moved.
 	Relocate func(result.Ref) result.Ref
-	// SameClusters reports that the meshes differ only in their VirtualServices and AuthorizationPolicies.
-	SameClusters bool
-	// SameRoutes reports that they differ only in their security policies.
-	SameRoutes bool
+	// Changed lists the resources that differ between the meshes. Nothing else differs.
+	Changed map[snapshot.Key]bool
 }
 
-// ReuseOutbound makes the builder copy the outbound resources that cannot differ from an earlier prediction.
-func (b *Builder) ReuseOutbound(earlier *Earlier) {
-	b.earlier = &reuse{Earlier: earlier, scopes: map[[2]string]earlierScope{}, copier: newCopier(earlier.Relocate)}
+// reusable lists the resources that a change cannot affect, as long as a scope has the same services.
+// The routes are those of sidecars, except for the hosts of a changed VirtualService.
+type reusable struct{ clusters, routes, inbound bool }
+
+var reusableAfter = map[string]reusable{
+	"VirtualService":        {clusters: true, routes: true, inbound: true},
+	"AuthorizationPolicy":   {clusters: true, routes: true},
+	"PeerAuthentication":    {routes: true},
+	"RequestAuthentication": {routes: true},
+}
+
+// Reuse makes the builder copy the resources that cannot differ from an earlier prediction.
+func (b *Builder) Reuse(earlier *Earlier) {
+	can := reusable{clusters: true, routes: true, inbound: true}
+	for key := range earlier.Changed {
+		after := reusableAfter[key.Kind]
+		can = reusable{can.clusters && after.clusters, can.routes && after.routes, can.inbound && after.inbound}
+	}
+	if can == (reusable{}) {
+		return
+	}
+	b.earlier = &reuse{
+		Earlier: earlier, reusable: can, copier: newCopier(earlier.Relocate),
+		scopes: map[proxyName]earlierScope{}, sameLists: map[[2]sliceKey[*scope.Service]]bool{},
+	}
 	ids := make([]result.ReasonID, len(earlier.Reasons)) // the builder's ID plus 1; 0 if it has none yet
 	b.earlier.copier.renumber = func(id result.ReasonID) result.ReasonID {
 		if ids[id] == 0 {
@@ -36,7 +59,7 @@ func (b *Builder) ReuseOutbound(earlier *Earlier) {
 	for _, p := range earlier.Projections {
 		for _, s := range p.Scopes {
 			if first := s.Groups[0].Members[0]; !s.hasGaps && first.Kind != mesh.WaypointProxy {
-				b.earlier.scopes[[2]string{first.Namespace, first.Name}] = earlierScope{s, p.reasons}
+				b.earlier.scopes[nameOf(first)] = earlierScope{s, p}
 			}
 		}
 	}
@@ -44,156 +67,132 @@ func (b *Builder) ReuseOutbound(earlier *Earlier) {
 
 type reuse struct {
 	*Earlier
-	scopes map[[2]string]earlierScope // by the namespace and name of the first proxy
-	copier *copier
+	reusable
+	scopes    map[proxyName]earlierScope // by the first proxy
+	sameLists map[[2]sliceKey[*scope.Service]]bool
+	copier    *copier
 }
+
+type proxyName struct{ namespace, name string }
+
+func nameOf(p *mesh.Proxy) proxyName { return proxyName{p.Namespace, p.Name} }
 
 type earlierScope struct {
 	*ScopeResult
-	reasons []result.Reason // that the services of the scope refer to
+	projection *Projection
 }
 
-// earlierClusters returns nil lists if the scope's clusters and load assignments have to be built.
-func (b *Builder) earlierClusters(s *scope.Scope, p *mesh.Proxy) (clusters, endpoints *list) {
-	if b.earlier == nil || !b.earlier.SameClusters {
-		return nil, nil
-	}
-	old, found := b.earlier.scopes[[2]string{p.Namespace, p.Name}]
-	same := func(x, y *scope.Service) bool { // a route can make a scope import a service, or one of its ports
-		why := old.reasons[x.Because]
-		why.Object = b.earlier.copier.relocate(why.Object)
-		return x.Index == y.Index && x.Host == y.Host && slices.Equal(x.Ports, y.Ports) && why == b.run.Rec.Reasons()[y.Because]
-	}
-	if !found || !slices.EqualFunc(old.scope.Services, s.Services, same) ||
-		s.Kind == mesh.RouterProxy && !slices.EqualFunc(old.scope.Visible, s.Visible, same) {
-		return nil, nil
-	}
-	return b.listOf(s, b.earlier.copier.list(old.Resources.CDS)), b.listOf(s, b.earlier.copier.list(old.Resources.EDS))
+// earlierRoutes are a scope's route configurations before a change.
+type earlierRoutes struct {
+	*ScopeResult
+	editedHosts []string
 }
+
+// copyEarlier starts a scope with the resources that it can take from the earlier prediction, if there is one.
+func (b *Builder) copyEarlier(members *scopeMembers) {
+	s, e := members.scope, b.earlier
+	sh := &shared{common: b.common(s, members.proxies[0])}
+	members.shared, members.inbound = sh, make([]*result.Resources, len(members.proxies))
+	if e == nil {
+		return
+	}
+	old, found := e.scopes[nameOf(members.proxies[0])]
+	if !found || !b.sameServices(old, old.scope.Services, s.Services) || !b.sameServices(old, old.scope.Visible, s.Visible) {
+		return
+	}
+	if e.clusters && sh.common.clusters == nil {
+		sh.common.clusters, sh.common.endpoints = b.listOf(s, e.copier.list(old.Resources.CDS)), b.listOf(s, e.copier.list(old.Resources.EDS))
+	}
+	if hosts, known := editedHosts(old.scope, s, e.Changed); e.routes && known {
+		sh.earlier = &earlierRoutes{old.ScopeResult, hosts}
+	}
+	// An extension configuration is inbound only if no outbound listener uses it.
+	if e.inbound && !old.projection.hasGaps && len(old.Resources.ECDS) == 0 {
+		e.copyInbound(members, old.Groups)
+	}
+}
+
+func (e *reuse) copyInbound(members *scopeMembers, groups []*GroupResult) {
+	byFirstMember := make(map[proxyName]*GroupResult, len(groups))
+	for _, g := range groups {
+		byFirstMember[nameOf(g.Members[0])] = g
+	}
+	for i, p := range members.proxies {
+		if g := byFirstMember[nameOf(p)]; g != nil && members.replicaOf[i] == p && len(g.Resources.ECDS) == 0 {
+			members.inbound[i] = new(e.copier.resources(g.Resources))
+		}
+	}
+}
+
+// sameServices compares the services of two scopes. A route can make a scope import a service, or one of its ports.
+func (b *Builder) sameServices(old earlierScope, before, after []*scope.Service) bool {
+	key := [2]sliceKey[*scope.Service]{keyOf(before), keyOf(after)}
+	same, known := b.earlier.sameLists[key]
+	if !known {
+		reasons := b.run.Rec.Reasons()
+		same = slices.EqualFunc(before, after, func(x, y *scope.Service) bool {
+			why := old.projection.reasons[x.Because]
+			why.Object = b.earlier.copier.relocate(why.Object)
+			return x.Index == y.Index && x.Host == y.Host && slices.Equal(x.Ports, y.Ports) && why == reasons[y.Because]
+		})
+		b.earlier.sameLists[key] = same
+	}
+	return same
+}
+
+// editedHosts returns the hosts of the changed VirtualServices that either scope imports. It returns false if other hosts can
+// have other routes, or if the reasons for a route configuration can differ.
+func editedHosts(before, after *scope.Scope, changed map[snapshot.Key]bool) (hosts []string, known bool) {
+	var unchanged [2][]snapshot.Key
+	var composed []*mesh.VirtualService // their routes come from other resources
+	for side, s := range []*scope.Scope{before, after} {
+		for _, listener := range s.Egress {
+			for _, vs := range listener.VirtualServices {
+				edited := changed[vs.Key()]
+				for _, origin := range vs.Origins {
+					edited = edited || changed[origin.Object.Key()]
+				}
+				if len(vs.Origins) > 0 {
+					composed = append(composed, vs)
+				}
+				if edited {
+					hosts = append(hosts, vs.Spec.GetHosts()...)
+				} else {
+					unchanged[side] = append(unchanged[side], vs.Key())
+				}
+			}
+			unchanged[side] = append(unchanged[side], snapshot.Key{}) // separates the listeners
+		}
+	}
+	for i, host := range hosts {
+		hosts[i] = strings.ToLower(host)
+	}
+	slices.Sort(hosts)
+	hosts = slices.Compact(hosts)
+	competes := func(vs *mesh.VirtualService) bool {
+		return slices.ContainsFunc(vs.Spec.GetHosts(), func(host string) bool {
+			return slices.ContainsFunc(hosts, func(edited string) bool { return hostname.Overlap(strings.ToLower(host), edited) })
+		})
+	}
+	return hosts, len(hosts) <= maxEditedHosts && slices.Equal(unchanged[0], unchanged[1]) &&
+		!slices.ContainsFunc(hosts, hostname.IsWildcard) && !slices.ContainsFunc(composed, competes)
+}
+
+// Editing a route configuration compares each of its virtual hosts with each edited host, so many edits cost more than a rebuild.
+const maxEditedHosts = 32
 
 // earlierRoute returns nil if a sidecar's route configuration has to be built.
-func (b *Builder) earlierRoute(p *mesh.Proxy, name string) *result.Resource {
-	if b.earlier == nil || !b.earlier.SameRoutes {
+func (b *Builder) earlierRoute(sh *shared, s *scope.Scope, p *mesh.Proxy, name string) *result.Resource {
+	old := sh.earlier
+	if old == nil || len(old.editedHosts) > 0 && !old.editable[name] {
 		return nil
 	}
-	old, found := b.earlier.scopes[[2]string{p.Namespace, p.Name}]
-	if !found {
+	r := xdslist.Find(old.Resources.RDS, name)
+	if r == nil {
 		return nil
 	}
-	i, found := slices.BinarySearchFunc(old.Resources.RDS, name, func(r *result.Resource, name string) int {
-		return strings.Compare(r.Name, name)
-	})
-	if !found {
-		return nil
-	}
-	return b.earlier.copier.resource(old.Resources.RDS[i])
-}
-
-// Relocated returns a copy of the projection that refers to the current file and line of each resource.
-func (p *Projection) Relocated(relocate func(result.Ref) result.Ref) *Projection {
-	c, out := newCopier(relocate), *p
-	out.Gaps, out.Scopes = slices.Clone(p.Gaps), make([]*ScopeResult, len(p.Scopes))
-	for i := range out.Gaps {
-		out.Gaps[i].Object = relocate(out.Gaps[i].Object)
-	}
-	for i, old := range p.Scopes {
-		s := new(*old)
-		s.By, s.Resources = relocate(s.By), c.resources(s.Resources)
-		s.Groups, s.excluded = slices.Clone(s.Groups), slices.Clone(s.excluded)
-		for j, g := range s.Groups {
-			s.Groups[j] = new(*g)
-			s.Groups[j].Resources = c.resources(g.Resources)
-		}
-		for j := range s.excluded {
-			s.excluded[j].Reason.Object = relocate(s.excluded[j].Reason.Object)
-		}
-		out.Scopes[i] = s
-	}
-	return &out
-}
-
-// copier copies resources into another prediction. The copies share whatever the originals share.
-type copier struct {
-	relocate func(result.Ref) result.Ref
-	renumber func(result.ReasonID) result.ReasonID // nil if the reasons keep their IDs
-	moves    bool
-	copies   map[*result.Resource]*result.Resource
-	lists    map[sliceKey[*result.Resource]][]*result.Resource
-	parts    map[sliceKey[result.Part]][]result.Part
-}
-
-type sliceKey[T any] struct {
-	first  *T
-	length int
-}
-
-func newCopier(relocate func(result.Ref) result.Ref) *copier {
-	c := &copier{
-		relocate: relocate, moves: relocate != nil, copies: map[*result.Resource]*result.Resource{},
-		lists: map[sliceKey[*result.Resource]][]*result.Resource{}, parts: map[sliceKey[result.Part]][]result.Part{},
-	}
-	if !c.moves {
-		c.relocate = func(ref result.Ref) result.Ref { return ref }
-	}
-	return c
-}
-
-func (c *copier) resources(all result.Resources) result.Resources {
-	for _, xdsType := range result.Types {
-		*all.Of(xdsType) = c.list(*all.Of(xdsType))
-	}
-	return all
-}
-
-func (c *copier) list(old []*result.Resource) []*result.Resource {
-	if len(old) == 0 {
-		return old
-	}
-	key := sliceKey[*result.Resource]{&old[0], len(old)}
-	if c.lists[key] == nil {
-		list := make([]*result.Resource, len(old))
-		for i, r := range old {
-			list[i] = c.resource(r)
-		}
-		c.lists[key] = list
-	}
-	return c.lists[key]
-}
-
-func (c *copier) resource(old *result.Resource) *result.Resource {
-	r := c.copies[old]
-	if r != nil {
-		return r
-	}
-	r = new(*old)
-	c.copies[old], r.Parts = r, c.relocatedParts(r.Parts)
-	if c.renumber != nil {
-		r.Because = slices.Clone(r.Because)
-		for i, id := range r.Because {
-			r.Because[i] = c.renumber(id)
-		}
+	if r = b.earlier.copier.resource(r); len(old.editedHosts) > 0 {
+		return b.routes.Edit(s, p, r, old.editedHosts, sh.common.routes)
 	}
 	return r
-}
-
-func (c *copier) relocatedParts(old []result.Part) []result.Part {
-	if !c.moves || len(old) == 0 {
-		return old
-	}
-	key := sliceKey[result.Part]{&old[0], len(old)}
-	parts, known := c.parts[key]
-	if known {
-		return parts
-	}
-	parts = old
-	for i := range old {
-		if by := c.relocate(old[i].By); by != old[i].By {
-			if &parts[0] == &old[0] {
-				parts = slices.Clone(old)
-			}
-			parts[i].By = by
-		}
-	}
-	c.parts[key] = parts
-	return parts
 }

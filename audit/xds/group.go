@@ -1,7 +1,6 @@
 package xds
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds/listener"
+	"github.com/mesh-audit/mesh-audit/internal/xdslist"
 )
 
 // GroupResult is one group with its proxies, by namespace and name.
@@ -120,13 +120,13 @@ func (sh *shared) dropRoutes(g *GroupResult, lost map[string]int) {
 		if lost[name] < sh.listeners.routeUses[name] {
 			continue
 		}
-		i, ok := slices.BinarySearchFunc(sh.RDS, name, func(r *result.Resource, n string) int { return cmp.Compare(r.Name, n) })
-		if !ok {
+		r := xdslist.Find(sh.RDS, name)
+		if r == nil {
 			continue
 		}
 		g.Without.RDS = append(g.Without.RDS, name)
 		g.Counts.RDS--
-		g.weigh("rds", -sh.RDS[i].Bytes)
+		g.weigh("rds", -r.Bytes)
 	}
 }
 

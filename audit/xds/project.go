@@ -19,6 +19,7 @@ type Projection struct {
 	Gaps     []result.Gap
 
 	reasons []result.Reason // of the builder's recorder
+	hasGaps bool            // see shared.hasGaps
 }
 
 // ScopeResult is one scope with its groups.
@@ -28,7 +29,8 @@ type ScopeResult struct {
 	Fans   []TypeFan // what its resources weigh for each service
 	scope  *scope.Scope
 
-	hasGaps  bool // see shared.hasGaps
+	hasGaps  bool            // see shared.hasGaps
+	editable map[string]bool // see shared.editable
 	excluded []scope.Exclusion
 	uses     func() []result.Ref // shared with similar scopes; can be nil
 }
@@ -81,24 +83,24 @@ func (s *ScopeResult) listUses() []result.Ref {
 // scope once, each distinct inbound part once.
 func (b *Builder) Project(proxies []*mesh.Proxy, progress func(done int)) *Projection {
 	scopes := b.membersByScope(proxies)
-	worker, out, done := b.startInbound(scopes), &Projection{}, 0
-	var pending []*shared
-	for _, members := range scopes {
-		if sh := b.share(members.scope, members.proxies[0]); worker != nil {
-			pending = append(pending, sh)
-		} else {
-			out.Scopes = append(out.Scopes, b.projectScope(members, sh, nil))
-		}
+	out, done := &Projection{}, 0
+	finished := func(members *scopeMembers) {
 		done += len(members.proxies)
 		progress(done)
 	}
-	if worker != nil {
-		b.await(worker)
-		for i, members := range scopes {
-			out.Scopes = append(out.Scopes, b.projectScope(members, pending[i], worker))
-		}
+	if b.usesWorker {
+		b.buildWithWorker(scopes, finished)
 	}
-	out.Services, out.reasons = b.run.Fans.Names, b.run.Rec.Reasons()
+	for _, members := range scopes {
+		if !b.usesWorker {
+			b.copyEarlier(members)
+			b.buildOutbound(members.shared, members.scope, members.proxies[0])
+			finished(members)
+		}
+		out.Scopes = append(out.Scopes, b.projectScope(members))
+		*members = scopeMembers{} // frees the listeners' details
+	}
+	out.Services, out.reasons, out.hasGaps = b.run.Fans.Names, b.run.Rec.Reasons(), len(b.run.Gaps) > 0
 	out.Gaps = slices.Concat(b.run.Gaps, b.run.Scoper.Gaps())
 	return out
 }
@@ -108,6 +110,9 @@ type scopeMembers struct {
 	scope     *scope.Scope
 	proxies   []*mesh.Proxy
 	replicaOf []*mesh.Proxy // for each proxy, the first one with the same workload key
+
+	shared  *shared
+	inbound []*result.Resources // for each proxy; nil until it is built
 }
 
 func (b *Builder) membersByScope(proxies []*mesh.Proxy) (scopes []*scopeMembers) {
@@ -142,13 +147,15 @@ type shared struct {
 	bytes     result.Bytes
 	fans      []TypeFan
 	common    *commonLists
-	hasGaps   bool // a copy of the resources would not report them
+	hasGaps   bool            // a copy of the resources would not report them
+	editable  map[string]bool // the route configurations that route.Builder.Edit accepts, by name
+	earlier   *earlierRoutes  // nil if all route configurations have to be built
 }
 
-// projectScope groups the members of a scope. The worker can be nil.
-func (b *Builder) projectScope(members *scopeMembers, sh *shared, worker *inboundWorker) *ScopeResult {
-	s := members.scope
-	out := &ScopeResult{Fans: sh.fans, scope: s, hasGaps: sh.hasGaps}
+// projectScope groups the members of a scope, and builds the inbound resources that they still lack.
+func (b *Builder) projectScope(members *scopeMembers) *ScopeResult {
+	s, sh := members.scope, members.shared
+	out := &ScopeResult{Fans: sh.fans, scope: s, hasGaps: sh.hasGaps, editable: sh.editable}
 	out.Resources = sh.Resources
 	out.By, out.Text = describe(s)
 	if sh.common.routes != nil && sh.common.uses == nil {
@@ -165,8 +172,8 @@ func (b *Builder) projectScope(members *scopeMembers, sh *shared, worker *inboun
 		if part == nil {
 			part = &ownPart{groups: map[string]*GroupResult{}}
 			own[p] = part
-			if worker != nil {
-				part.Resources = b.adopt(worker, p, sh)
+			if built := members.inbound[i]; built != nil {
+				part.Resources = *built
 			} else {
 				part.Resources = b.sharedInbound(s, p, sh)
 			}
@@ -192,35 +199,47 @@ func (b *Builder) projectScope(members *scopeMembers, sh *shared, worker *inboun
 	return out
 }
 
-// share builds what all proxies of the scope get, with p as their representative.
-func (b *Builder) share(s *scope.Scope, p *mesh.Proxy) *shared {
-	common := b.common(s, p)
-	sh, gaps := &shared{common: common}, len(b.run.Gaps)
-	if common.clusters == nil {
-		common.clusters, common.endpoints = b.earlierClusters(s, p)
-	}
-	if common.clusters == nil {
+// buildOutbound builds what all proxies of the scope get, with p as their representative.
+func (b *Builder) buildOutbound(sh *shared, s *scope.Scope, p *mesh.Proxy) {
+	if common, gaps := sh.common, len(b.run.Gaps); common.clusters == nil {
 		common.clusters, common.endpoints = b.sharedClusters(s, p)
+		sh.hasGaps = len(b.run.Gaps) > gaps
 	}
-	sh.use("cds", common.clusters)
-	sh.use("eds", common.endpoints)
+	sh.useClusters()
+	b.addRouting(sh, s, p)
+}
+
+func (b *Builder) outboundClusters(s *scope.Scope, p *mesh.Proxy) (clusters, endpoints []*result.Resource) {
+	if clusters = b.clusters.Outbound(s, p); b.run.ExclusionsOnly {
+		return clusters, nil
+	}
+	return clusters, b.clusters.LoadAssignments(s, p, clusters)
+}
+
+func (sh *shared) useClusters() {
+	sh.use("cds", sh.common.clusters)
+	sh.use("eds", sh.common.endpoints)
+}
+
+// addRouting adds the outbound resources other than clusters and load assignments.
+func (b *Builder) addRouting(sh *shared, s *scope.Scope, p *mesh.Proxy) {
+	gaps := len(b.run.Gaps)
 	if nds := b.clusters.NameTable(s, p); nds != nil {
 		sh.use("nds", b.listOf(s, []*result.Resource{nds}))
 	}
-	b.shareRouting(sh, s, p, common)
-	sh.hasGaps = len(b.run.Gaps) > gaps
-	return sh
+	b.shareRouting(sh, s, p)
+	sh.hasGaps = sh.hasGaps || len(b.run.Gaps) > gaps
 }
 
 // RecordRouting builds only a proxy's outbound listeners and routes, for the recorder's sake.
 func (b *Builder) RecordRouting(p *mesh.Proxy) {
 	s := b.run.Scoper.For(p)
-	b.shareRouting(&shared{}, s, p, b.common(s, p))
+	b.shareRouting(&shared{common: b.common(s, p)}, s, p)
 }
 
 // shareRouting adds the listeners, with the routes and extension configurations that they refer to.
-func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy, common *commonLists) {
-	switch s.Kind {
+func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy) {
+	switch common := sh.common; s.Kind {
 	case mesh.RouterProxy:
 		list, names := b.listeners.Gateway(s, p)
 		sortByName(list)
@@ -238,11 +257,14 @@ func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy, common
 			common.listeners[key] = sh.listeners
 		}
 		sh.use("lds", sh.listeners.list)
+		sh.editable = map[string]bool{}
 		sh.useRoutes(b.routesOf(s, p, sh.listeners.names, func(s *scope.Scope, p *mesh.Proxy, name string) *result.Resource {
-			if reused := b.earlierRoute(p, name); reused != nil {
-				return reused
+			r := b.earlierRoute(sh, s, p, name)
+			if r == nil {
+				r = b.routes.Sidecar(s, p, name, common.routes)
+				sh.editable[name] = b.routes.Editable(name)
 			}
-			return b.routes.Sidecar(s, p, name, common.routes)
+			return r
 		}))
 	default:
 		panic(s.Kind)
@@ -293,7 +315,10 @@ func (sh *shared) use(xdsType string, l *list) {
 
 // Outbound returns the resources that all proxies in the scope of p share.
 func (b *Builder) Outbound(p *mesh.Proxy) result.Resources {
-	return b.share(b.run.Scoper.For(p), p).Resources
+	s := b.run.Scoper.For(p)
+	sh := &shared{common: b.common(s, p)}
+	b.buildOutbound(sh, s, p)
+	return sh.Resources
 }
 
 // InboundKey is equal for the proxies of one scope that have the same inbound resources.

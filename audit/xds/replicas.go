@@ -45,11 +45,8 @@ func (b *Builder) replicasOf(p *mesh.Proxy) *replicaCache {
 // Kubernetes cluster, except for the endpoints of services that are local to a cluster or node.
 func (b *Builder) sharedClusters(s *scope.Scope, p *mesh.Proxy) (clusters, endpoints *list) {
 	build := func() (*list, *list) {
-		all := b.clusters.Outbound(s, p)
-		if b.run.ExclusionsOnly {
-			return b.listOf(s, all), b.listOf(s, nil)
-		}
-		return b.listOf(s, all), b.listOf(s, b.clusters.LoadAssignments(s, p, all))
+		clusters, endpoints := b.outboundClusters(s, p)
+		return b.listOf(s, clusters), b.listOf(s, endpoints)
 	}
 	if !b.mayHaveReplicas(p) {
 		return build()

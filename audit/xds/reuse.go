@@ -24,6 +24,6 @@ func (b *Builder) Finish(p *Projection) *Builder {
 	return finished
 }
 
-// ReuseInbound takes over the inbound listeners of a finished builder with the same options, whose
-// mesh differs only in its VirtualServices, DestinationRules, Sidecars and PeerAuthentications.
+// ReuseInbound makes the builder share its inbound listeners with another one with the same options, whose
+// mesh differs at most in its VirtualServices, DestinationRules, Sidecars and PeerAuthentications.
 func (b *Builder) ReuseInbound(other *Builder) { b.listeners.ReuseInbound(other.listeners) }

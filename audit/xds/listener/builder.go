@@ -15,10 +15,10 @@ type Builder struct {
 	filters       *filter.Builder
 	routes        *route.Builder
 	listeners     listenerMemo
-	inboundShapes map[string]*inboundShape
+	inboundShapes *inboundShapes
 }
 
 // New makes a Builder for a run.
 func New(r *run.Run, patcher *patch.Patcher, filters *filter.Builder, routes *route.Builder) *Builder {
-	return &Builder{Run: r, patcher: patcher, filters: filters, routes: routes}
+	return &Builder{Run: r, patcher: patcher, filters: filters, routes: routes, inboundShapes: &inboundShapes{}}
 }

@@ -61,16 +61,7 @@ func (in *inboundBuilder) sharedVirtual() (*result.Resource, bool) {
 	if in.patches != nil || ingress || in.p.Metadata.Interception == "NONE" || in.View.Config.GetInboundClusterStatName() != "" {
 		return nil, false
 	}
-	key := in.shapeKey()
-	shape := in.inboundShapes[key]
-	if shape == nil {
-		shape = in.buildShape()
-		if in.inboundShapes == nil {
-			in.inboundShapes = map[string]*inboundShape{}
-		}
-		in.inboundShapes[key] = shape
-	}
-	return in.ofShape(shape), true
+	return in.ofShape(in.inboundShapes.get(in.shapeKey(), in.buildShape)), true
 }
 
 // shapeKey holds all that virtualInbound is made from but for the lengths of

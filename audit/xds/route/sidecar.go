@@ -290,21 +290,24 @@ func (b *Builder) portHosts(r routeName) []virtualHost {
 	if e == nil {
 		return nil
 	}
-	x := current.listeners[e]
-	if x == nil {
-		x = indexListener(e)
-		current.listeners[e] = x
-	}
 	port := r.port
 	if servesAllPorts(e) {
 		port = 0
 	}
-	hosts := b.buildHosts(x, port)
+	hosts := b.buildHosts(b.listenerIndexOf(e), port, nil)
 	current.lost[key] = b.routes.names.lost
 	if key != 0 {
 		current.byPort[key] = hosts
 	}
 	return hosts
+}
+
+func (b *Builder) listenerIndexOf(e *scope.EgressListener) *listenerIndex {
+	indexes := b.routes.current.listeners
+	if indexes[e] == nil {
+		indexes[e] = indexListener(e)
+	}
+	return indexes[e]
 }
 
 // routeReason says why a route configuration is there: the egress listener.

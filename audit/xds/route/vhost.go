@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -28,14 +29,14 @@ type virtualHost struct {
 }
 
 // buildHosts makes the virtual hosts of an egress listener for a port; 0 is
-// all ports (RDS-4, RDS-5).
-func (b *Builder) buildHosts(x *listenerIndex, port int) []virtualHost {
+// all ports (RDS-4, RDS-5). Only those of the wanted hosts are certain to be complete.
+func (b *Builder) buildHosts(x *listenerIndex, port int, wanted hostSet) []virtualHost {
 	current := &b.routes.current
 	ps := b.portServices(x, port)
 	b.tellHosts(x, ps)
-	groups := make([]hostGroup, 0, len(ps.list))
+	groups := make([]hostGroup, 0, cmp.Or(len(wanted), len(ps.list)))
 	for _, vs := range x.VirtualServices {
-		if !b.cannotExplain(vs) && (port == 80 || b.matches(ps, vs)) {
+		if wanted.routedBy(vs) && !b.cannotExplain(vs) && (port == 80 || b.matches(ps, vs)) {
 			groups = append(groups, b.hostGroups(current.scope, current.proxy, x, ps, vs)...)
 		}
 	}
@@ -46,7 +47,7 @@ func (b *Builder) buildHosts(x *listenerIndex, port int) []virtualHost {
 		}
 	}
 	for i, svc := range ps.list {
-		if svc.Resolution == mesh.Alias || routed[svc] || b.ExclusionsOnly && !b.Rec.ExplainsSubject(b.hostKey(svc.Host)) {
+		if svc.Resolution == mesh.Alias || routed[svc] || !wanted.has(svc.Host) || b.ExclusionsOnly && !b.Rec.ExplainsSubject(b.hostKey(svc.Host)) {
 			continue
 		}
 		for _, sp := range ps.ports(svc) {

@@ -1,0 +1,123 @@
+package xds
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// Relocated returns a copy of the projection that refers to the current file and line of each resource.
+func (p *Projection) Relocated(relocate func(result.Ref) result.Ref) *Projection {
+	c, out := newCopier(relocate), *p
+	out.Gaps, out.Scopes = slices.Clone(p.Gaps), make([]*ScopeResult, len(p.Scopes))
+	for i := range out.Gaps {
+		out.Gaps[i].Object = relocate(out.Gaps[i].Object)
+	}
+	for i, old := range p.Scopes {
+		s := new(*old)
+		s.By, s.Resources = relocate(s.By), c.resources(s.Resources)
+		s.Groups, s.excluded = slices.Clone(s.Groups), slices.Clone(s.excluded)
+		for j, g := range s.Groups {
+			s.Groups[j] = new(*g)
+			s.Groups[j].Resources = c.resources(g.Resources)
+		}
+		for j := range s.excluded {
+			s.excluded[j].Reason.Object = relocate(s.excluded[j].Reason.Object)
+		}
+		out.Scopes[i] = s
+	}
+	return &out
+}
+
+// copier copies resources into another prediction. The copies share whatever the originals share.
+type copier struct {
+	relocate func(result.Ref) result.Ref
+	renumber func(result.ReasonID) result.ReasonID // nil if the reasons keep their IDs
+	moves    bool
+	copies   map[*result.Resource]*result.Resource
+	lists    map[sliceKey[*result.Resource]][]*result.Resource
+	parts    map[sliceKey[result.Part]][]result.Part
+}
+
+type sliceKey[T any] struct {
+	first  *T
+	length int
+}
+
+func keyOf[T any](list []T) sliceKey[T] {
+	if len(list) == 0 {
+		return sliceKey[T]{}
+	}
+	return sliceKey[T]{&list[0], len(list)}
+}
+
+func newCopier(relocate func(result.Ref) result.Ref) *copier {
+	c := &copier{
+		relocate: relocate, moves: relocate != nil, copies: map[*result.Resource]*result.Resource{},
+		lists: map[sliceKey[*result.Resource]][]*result.Resource{}, parts: map[sliceKey[result.Part]][]result.Part{},
+	}
+	if !c.moves {
+		c.relocate = func(ref result.Ref) result.Ref { return ref }
+	}
+	return c
+}
+
+func (c *copier) resources(all result.Resources) result.Resources {
+	for _, xdsType := range result.Types {
+		*all.Of(xdsType) = c.list(*all.Of(xdsType))
+	}
+	return all
+}
+
+func (c *copier) list(old []*result.Resource) []*result.Resource {
+	if len(old) == 0 {
+		return old
+	}
+	key := keyOf(old)
+	if c.lists[key] == nil {
+		list := make([]*result.Resource, len(old))
+		for i, r := range old {
+			list[i] = c.resource(r)
+		}
+		c.lists[key] = list
+	}
+	return c.lists[key]
+}
+
+func (c *copier) resource(old *result.Resource) *result.Resource {
+	r := c.copies[old]
+	if r != nil {
+		return r
+	}
+	r = new(*old)
+	c.copies[old], r.Parts = r, c.relocatedParts(r.Parts)
+	if c.renumber != nil {
+		r.Because = slices.Clone(r.Because)
+		for i, id := range r.Because {
+			r.Because[i] = c.renumber(id)
+		}
+	}
+	return r
+}
+
+func (c *copier) relocatedParts(old []result.Part) []result.Part {
+	if !c.moves || len(old) == 0 {
+		return old
+	}
+	key := keyOf(old)
+	parts, known := c.parts[key]
+	if known {
+		return parts
+	}
+	parts = old
+	for i := range old {
+		if by := c.relocate(old[i].By); by != old[i].By {
+			if &parts[0] == &old[0] {
+				parts = slices.Clone(old)
+			}
+			parts[i].By = by
+		}
+	}
+	c.parts[key] = parts
+	return parts
+}
