@@ -58,8 +58,8 @@ func (a *Analyzer) chainEntrances(p *Proxy, c *chainAnalysis, call Call, wanted 
 	for _, host := range p.routesOf(c.manager).message.GetVirtualHosts() {
 		var e Entrance
 		for _, route := range host.GetRoutes() {
-			if clusters := clustersOf(route.GetRoute()); slices.ContainsFunc(clusters, wanted) {
-				e.Paths, e.Clusters = append(e.Paths, p.paths(route.GetMatch())[0]), append(e.Clusters, clusters...)
+			if to := route.GetRoute(); wanted(to.GetCluster()) || to.GetWeightedClusters() != nil && slices.ContainsFunc(clustersOf(to), wanted) {
+				e.Paths, e.Clusters = append(e.Paths, p.paths(route.GetMatch())[0]), append(e.Clusters, clustersOf(to)...)
 			}
 		}
 		if len(e.Paths) == 0 {

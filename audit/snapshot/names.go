@@ -11,7 +11,7 @@ import (
 // another one, two that change places, or a hyphen. Names that differ so on purpose are others:
 // team-a and team-b, db1 and db2, api and app.
 func Nearly(a, b string) bool {
-	if len(a)-strings.Count(a, "-") == len(b)-strings.Count(b, "-") && strings.ReplaceAll(a, "-", "") == strings.ReplaceAll(b, "-", "") {
+	if equalWithoutHyphens(a, b) {
 		return true
 	}
 	start, end := 0, 0 // how much they have in common
@@ -35,6 +35,21 @@ func Nearly(a, b string) bool {
 	before := start - len(strings.TrimRightFunc(a[:start], letter))
 	after := end - len(strings.TrimLeftFunc(a[len(a)-end:], letter))
 	return before > 0 && before+min(len(x), len(y))+after >= least && strings.IndexFunc(x+y, notLetter) < 0
+}
+
+func equalWithoutHyphens(a, b string) bool {
+	for {
+		switch {
+		case a != "" && b != "" && a[0] == b[0]:
+			a, b = a[1:], b[1:]
+		case strings.HasPrefix(a, "-"):
+			a = a[1:]
+		case strings.HasPrefix(b, "-"):
+			b = b[1:]
+		default:
+			return a == "" && b == ""
+		}
+	}
 }
 
 func letter(r rune) bool { return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' }

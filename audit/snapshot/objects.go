@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -66,8 +67,8 @@ func (d *digester) cluster(s, base *Snapshot) {
 			continue
 		}
 		digested = append(digested, background.Start(func() *digester {
-			part := &digester{contents: d.contents, istiods: d.istiods, omitsDigests: shared}
-			t.digest(part)
+			part := &digester{contents: d.contents, istiods: d.istiods, omitsDigests: shared, known: d.known}
+			t.digest(part, before[i])
 			return part
 		}))
 	}
@@ -97,6 +98,27 @@ func (d *digester) take(t Table, known []result.Object) {
 			d.objects, next = append(d.objects, known[next]), next+1
 		}
 	}
+}
+
+// takeUnchanged adds the known object for a configuration that shares its spec with the base. It reports whether it did.
+func (d *digester) takeUnchanged(base, row any) bool {
+	type config interface {
+		meta() *Meta
+		spec() any
+	}
+	old, _ := base.(config)
+	current, isConfig := row.(config)
+	if !isConfig || old.spec() != current.spec() {
+		return false
+	}
+	x, y := old.meta(), current.meta()
+	i, found := slices.BinarySearchFunc(d.known, result.Object{Ref: x.Ref()}, compareObjects)
+	if !found || x.Key() != y.Key() || x.Created != y.Created || !maps.Equal(x.Labels, y.Labels) || !maps.Equal(x.Annotations, y.Annotations) {
+		return false
+	}
+	d.objects = append(d.objects, d.known[i])
+	d.last().Ref = y.Ref()
+	return true
 }
 
 type digester struct {

@@ -44,7 +44,7 @@ type Table interface {
 	settle()
 	sort()
 	absorb(other Table)
-	digest(d *digester)
+	digest(d *digester, base Table)
 }
 
 // Key names an object. Where kinds of two API groups have one name, or the kind is
@@ -105,7 +105,11 @@ func (t table[T, P]) All() iter.Seq[*Meta] {
 
 func (t table[T, P]) Merge(added Table, gone func(*Meta) bool) {
 	list, more := *t.list, *added.(table[T, P]).list
-	if len(more) == 0 && !slices.ContainsFunc(list, func(row T) bool { return gone(P(&row).meta()) }) {
+	changes := len(more) > 0
+	for i := 0; i < len(list) && !changes; i++ {
+		changes = gone(P(&list[i]).meta())
+	}
+	if !changes {
 		return
 	}
 	out := make([]T, 0, len(list)+len(more))
@@ -193,10 +197,16 @@ func (t table[T, P]) absorb(other Table) {
 	}
 }
 
-func (t table[T, P]) digest(d *digester) {
+func (t table[T, P]) digest(d *digester, base Table) {
+	before := *base.(table[T, P]).list
 	for i := range *t.list {
 		row := P(&(*t.list)[i])
-		d.row(row.meta(), row)
+		for len(before) > 0 && compareMeta(P(&before[0]).meta(), row.meta()) < 0 {
+			before = before[1:]
+		}
+		if len(before) == 0 || !d.takeUnchanged(P(&before[0]), row) {
+			d.row(row.meta(), row)
+		}
 	}
 }
 
