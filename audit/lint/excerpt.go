@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 
 	"google.golang.org/protobuf/proto"
@@ -40,15 +41,14 @@ func (p *Pass) isLarge() bool {
 	return clusters > maxClustersPerTry
 }
 
-// excerptsFor returns the excerpts on which an edit can be tried, the smallest first.
-func (p *Pass) excerptsFor(e *result.Fix, f *finding) []*excerpt {
-	byNamespace := p.excerptFor(e, f)
+// excerptsWithin returns the excerpts on which an edit can be tried, the smallest first. It does not change the pass.
+func (p *Pass) excerptsWithin(byNamespace *excerpt, e *result.Fix, f *finding) []*excerpt {
 	hosts := p.hostsOfEdit(e, f)
 	if hosts == nil {
 		return []*excerpt{byNamespace}
 	}
 	byHost := *byNamespace
-	byHost.hosts, byHost.omitted = hosts, unrelatedTo(p.Mesh.Views[0], hosts, byHost.pods)
+	byHost.hosts, byHost.omitted = hosts, unrelatedTo(p.Mesh.Views[0], hosts, &byHost)
 	return []*excerpt{&byHost, byNamespace}
 }
 
@@ -81,8 +81,8 @@ func (p *Pass) hostsOfEdit(e *result.Fix, f *finding) []string {
 	return slices.Compact(hosts)
 }
 
-// unrelatedTo returns the resources that no request to one of the hosts depends on, if it comes from one of the pods.
-func unrelatedTo(view *mesh.View, hosts []string, pods map[string]bool) map[snapshot.Key]bool {
+// unrelatedTo returns the resources that no request to one of the hosts depends on, if it comes from a pod of the excerpt.
+func unrelatedTo(view *mesh.View, hosts []string, x *excerpt) map[snapshot.Key]bool {
 	routes, unrelated := view.Home.Snapshot.VirtualServices, map[snapshot.Key]bool{}
 	named := make([][]string, len(routes))
 	entries, needed := slices.Clone(hosts), slices.Clone(hosts) // clients call the entries to reach the hosts
@@ -99,7 +99,7 @@ func unrelatedTo(view *mesh.View, hosts []string, pods map[string]bool) map[snap
 		}
 	}
 	for _, proxy := range view.Proxies {
-		if pods[proxy.Namespace+"/"+proxy.QualifiedName()] {
+		if x.predicts(proxy) {
 			for _, target := range proxy.Targets {
 				needed = append(needed, target.Service.Host)
 			}
@@ -117,7 +117,7 @@ func unrelatedTo(view *mesh.View, hosts []string, pods map[string]bool) map[snap
 			unrelated[objectKey(svc.Ref)] = true
 		}
 	}
-	omitWorkloads(view, pods, unrelated)
+	omitWorkloads(view, x, unrelated)
 	for _, rule := range view.Home.Snapshot.DestinationRules {
 		if !overlap([]string{strings.ToLower(view.ResolveHost(rule.Spec.GetHost(), rule.Namespace))}, needed) {
 			unrelated[objectKey(rule.Ref())] = true
@@ -126,8 +126,8 @@ func unrelatedTo(view *mesh.View, hosts []string, pods map[string]bool) map[snap
 	return unrelated
 }
 
-// omitWorkloads adds the endpoints of omitted Services, and the proxies that serve no other Service, except for some pods.
-func omitWorkloads(view *mesh.View, except map[string]bool, omitted map[snapshot.Key]bool) {
+// omitWorkloads adds the endpoints of omitted Services, and the proxies that serve no other Service, unless the excerpt predicts them.
+func omitWorkloads(view *mesh.View, x *excerpt, omitted map[snapshot.Key]bool) {
 	for i := range view.Home.Snapshot.Slices {
 		if s := &view.Home.Snapshot.Slices[i]; omitted[snapshot.Key{Kind: "Service", Namespace: s.Namespace, Name: s.Service}] {
 			omitted[s.Key()] = true
@@ -135,7 +135,7 @@ func omitWorkloads(view *mesh.View, except map[string]bool, omitted map[snapshot
 	}
 	for _, proxy := range view.Proxies {
 		serves := slices.ContainsFunc(proxy.Targets, func(t mesh.ServiceTarget) bool { return !omitted[objectKey(t.Service.Ref)] })
-		if len(proxy.Targets) > 0 && !serves && !except[proxy.Namespace+"/"+proxy.QualifiedName()] {
+		if len(proxy.Targets) > 0 && !serves && !x.predicts(proxy) {
 			omitted[proxy.Pod.Key()] = true
 		}
 	}
@@ -206,15 +206,38 @@ func (x *excerpt) of(snap *snapshot.Snapshot) *snapshot.Snapshot {
 	return out.With(func(m *snapshot.Meta) bool { return x.omitted[m.Key()] }, &snapshot.Snapshot{})
 }
 
-// control returns the pass for an excerpt without an edit, or nil. Its rules run on demand.
-func (p *Pass) control(x *excerpt, o *Options) *Pass {
-	key := fmt.Sprint(x.edited, x.namespaces, x.pods, x.hosts) // maps are printed in order
-	if p.controls[key] == nil {
-		computed, err := x.compute(x.of(p.input()))
-		if err != nil {
-			return nil
+func (x *excerpt) predicts(p *mesh.Proxy) bool {
+	return x.namespaces[p.Namespace] && x.pods[p.Namespace+"/"+p.QualifiedName()]
+}
+
+// control is an excerpt without an edit. The excerpt has findings of its own, so an edit is compared with it and not with the whole mesh.
+type control struct {
+	*excerpt
+	mu   sync.Mutex
+	pass *Pass // its rules run on demand; nil until the excerpt is predicted
+}
+
+// controlFor returns the first excerpt that has a finding, or nil. It can be called concurrently.
+func (p *Pass) controlFor(excerpts []*excerpt, f *finding, o *Options) *control {
+	for _, x := range excerpts {
+		key := fmt.Sprint(x.edited, x.namespaces, x.pods, x.hosts) // maps are printed in order
+		known, _ := p.controls.LoadOrStore(key, &control{excerpt: x})
+		if c, _ := known.(*control); c.has(f, p.input(), o) {
+			return c
 		}
-		p.controls[key] = newPass(computed, o)
 	}
-	return p.controls[key]
+	return nil
+}
+
+func (c *control) has(f *finding, whole *snapshot.Snapshot, o *Options) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pass == nil {
+		computed, err := c.compute(c.of(whole))
+		if err != nil {
+			return false
+		}
+		c.pass = newPass(computed, o)
+	}
+	return c.pass.countAt(Find(f.Rule))[placeOfFinding(f)] > 0
 }

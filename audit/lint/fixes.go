@@ -51,16 +51,28 @@ func (p *Pass) fix(o *Options, list []*finding) (untried int) {
 // tryFirstEdits concurrently tries the first edit of each finding that the remaining tries will reach, even if all earlier edits fail.
 // A finding without edits has an empty trial.
 func (p *Pass) tryFirstEdits(o *Options, list []*finding, left int) (trials []trial) {
+	var controls []func() *control
 	for i := 0; i < len(list) && left > 0; i++ {
 		f := list[i]
 		if f.dead != nil {
 			f.edits = append(f.edits, p.editsFor(f.dead)...)
 		}
-		if trials, left = append(trials, trial{}), left-len(f.edits); len(f.edits) > 0 {
-			trials[i] = p.try(&f.edits[0], f, o)
+		if controls, left = append(controls, nil), left-len(f.edits); len(f.edits) > 0 {
+			controls[i] = p.startControl(&f.edits[0], f, o)
 		}
 	}
-	for _, t := range slices.Backward(trials) { // the spare cores start from the other end
+	for _, wait := range slices.Backward(controls) { // the spare cores start from the other end
+		if wait != nil {
+			wait()
+		}
+	}
+	trials = make([]trial, len(controls))
+	for i, control := range controls {
+		if control != nil {
+			trials[i] = p.tryOn(control(), &list[i].edits[0], list[i], o)
+		}
+	}
+	for _, t := range slices.Backward(trials) {
 		if t.after != nil {
 			t.after()
 		}

@@ -25,6 +25,10 @@ type focus struct {
 	neighbors  map[snapshot.Key]bool // the VirtualServices that name one of the hosts
 	// applications reports that the Services and workloads of the namespaces are also in focus.
 	applications bool
+	// relayed reports that a gateway is in one of the namespaces, so that its policies can stop requests to any host.
+	relayed      bool
+	rerouted     []string                  // the hosts, and the others that the neighbors name
+	skippedRules map[*destinationRule]bool // see skipsHandshakes
 }
 
 // applicationKinds often share a file with routes and policies. An unchanged resource of these kinds can be blamed only for
@@ -37,7 +41,8 @@ var applicationKinds = []string{
 // newFocus covers the changed resources and the others in their files, because diff also lists the old findings of those.
 // It returns nil if any of them can affect more than a focus covers.
 func newFocus(before, after *Pass, changed []result.Ref) *focus {
-	f, places := &focus{routes: map[snapshot.Key]bool{}, neighbors: map[snapshot.Key]bool{}}, listedPlaces(changed)
+	f := &focus{routes: map[snapshot.Key]bool{}, neighbors: map[snapshot.Key]bool{}, skippedRules: map[*destinationRule]bool{}}
+	places := listedPlaces(changed)
 	objects, surroundings := slices.Clone(changed), map[snapshot.Key]bool{}
 	for i := range after.Audit.Objects {
 		if object := after.Audit.Objects[i].Ref; places[placeOf(object)] {
@@ -66,17 +71,27 @@ func newFocus(before, after *Pass, changed []result.Ref) *focus {
 	if slices.ContainsFunc(after.Mesh.Views, dynamic) || !f.addHosts(before, changed) || !f.addHosts(after, changed) {
 		return nil
 	}
-	for _, p := range []*Pass{before, after} {
-		for view, vs := range p.written() {
-			if overlap(namedHosts(view, vs.Namespace, vs.Spec), f.hosts) {
-				f.neighbors[objectKey(vs.Ref())] = true
-			}
-		}
-	}
+	f.addNeighbors(before, after)
+	f.relayed = slices.ContainsFunc(after.gatewayGroups, func(g *result.Group) bool { return slices.Contains(f.namespaces, g.Namespace) })
 	if f.impact = dataplane.NewImpact(before.Ways.Network(), after.Ways.Network(), f.namespaces...); f.impact == nil {
 		return nil
 	}
 	return f
+}
+
+func (f *focus) addNeighbors(passes ...*Pass) {
+	f.rerouted = slices.Clone(f.hosts)
+	for _, p := range passes {
+		for _, view := range p.Mesh.Views {
+			for _, vs := range view.VirtualServices {
+				if named := namedHosts(view, vs.Namespace, vs.Spec); overlap(named, f.hosts) {
+					f.neighbors[objectKey(vs.Ref())], f.rerouted = true, append(f.rerouted, named...)
+				}
+			}
+		}
+	}
+	slices.Sort(f.rerouted)
+	f.rerouted = slices.Compact(f.rerouted)
 }
 
 // addSurroundings adds the hosts of the namespaces in focus and of the listed DestinationRules, and the hosts that are routed to them.
@@ -203,6 +218,22 @@ func (f *focus) skipsRoutes(proxyKind string, part *result.Part) bool {
 func (f *focus) skipsService(client *mesh.Proxy, host string, port int) bool {
 	return f != nil && (!f.applications || !slices.Contains(f.namespaces, client.Namespace)) && !overlap([]string{host}, f.hosts) &&
 		f.impact.Spares(host, port)
+}
+
+// skipsHandshakes reports whether the same clients connect to the host of a DestinationRule on both sides, to the same servers.
+func (f *focus) skipsHandshakes(view *mesh.View, rule *destinationRule) bool {
+	if f == nil || f.relayed {
+		return false
+	}
+	skips, known := f.skippedRules[rule]
+	if !known {
+		host := strings.ToLower(view.ResolveHost(rule.Spec.GetHost(), rule.Namespace))
+		services := view.ServicesByHost(host)
+		skips = len(services) == 1 && len(services[0].Aliases) == 0 && !hostname.IsWildcard(host) && !overlap([]string{host}, f.rerouted) &&
+			!slices.ContainsFunc(services[0].Ports, func(port mesh.Port) bool { return !f.impact.Spares(host, port.Number) })
+		f.skippedRules[rule] = skips
+	}
+	return skips
 }
 
 // suffices reports whether the findings of two focused passes differ only on resources in focus.

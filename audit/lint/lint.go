@@ -105,19 +105,38 @@ func judged(c *audit.Computation, o *Options) *Pass {
 		other.run(delegated)
 		return other
 	})
-	p.runAll(local)
-	p.findings = append(p.findings, other().findings...)
+	p.run(local)
+	p.merge(other(), o.Rules)
+	p.noteUnanalyzed()
 	p.judged = slices.DeleteFunc(slices.Clone(o.Rules), func(r *Rule) bool { return p.unread(r.Needs) })
 	return p
 }
 
-// separableRules run concurrently with the others, in a pass of their own. They are expensive, but
-// do not call Pass.ask or Pass.NotJudged, whose results depend on the order of the rules.
-var separableRules = []string{"MA1016", "MA1031", "MA1070", "MA4001", "MA4002", "MA4003", "MA4004"}
+// separableRules run concurrently with the others, in a pass of their own. They take about half of the time, and do not need
+// Pass.deadEnds.
+var separableRules = []string{"MA1009", "MA1015", "MA1016", "MA1031", "MA1070", "MA2015", "MA4001", "MA4002", "MA4003", "MA4004"}
+
+// merge adds the results of a pass that ran some of the rules.
+func (p *Pass) merge(other *Pass, rules []*Rule) {
+	p.findings = append(p.findings, other.findings...)
+	position := func(u result.Unjudged) int {
+		return slices.IndexFunc(rules, func(r *Rule) bool { return r.ID == u.Rule })
+	}
+	all := slices.Concat(p.notJudged, other.notJudged)
+	slices.SortStableFunc(all, func(x, y result.Unjudged) int { return position(x) - position(y) })
+	p.notJudged = nil
+	for _, u := range all {
+		p.addUnjudged(u)
+	}
+}
 
 // runAll runs the rules, and notes what none of them could analyze.
 func (p *Pass) runAll(rules []*Rule) {
 	p.run(rules)
+	p.noteUnanalyzed()
+}
+
+func (p *Pass) noteUnanalyzed() {
 	p.outside()
 	p.listSkipped()
 }

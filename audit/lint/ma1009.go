@@ -95,7 +95,9 @@ scopes:
 			}
 			m := mismatch{}
 			if r.Parts[0].Rule != nil && setting[*r.Parts[0].Rule] != nil {
-				m.rule = setting[*r.Parts[0].Rule]
+				if m.rule = setting[*r.Parts[0].Rule]; !past[r.Name] && p.focus.skipsHandshakes(view, m.rule) {
+					continue
+				}
 				m.says = cause.TLSFor(m.rule, envoy.ParseClusterName(r.Name))
 			}
 			if m.says.ClientTLSSettings == nil {

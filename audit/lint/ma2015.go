@@ -75,8 +75,8 @@ func (p *Pass) selectsNothing(view *mesh.View, of *snapshot.Meta, policy scope.P
 		f.Cause += didYouMean(labels.FormatLabels(found.meant))
 		f.Fix = []result.Fix{{Object: of.Ref(), Field: field, YAML: labelsOf + snapshot.Flow(found.meant)}}
 	}
-	if i := slices.IndexFunc(p.workloads(""), func(w workload) bool { return includes(w.labels, selector) }); found.meant == nil && i >= 0 {
-		f.Cause += fmt.Sprintf(" Matching workloads exist in namespace %s.", p.workloads("")[i].namespace)
+	if w := firstSelected(p.workloads(""), selector); found.meant == nil && w != nil {
+		f.Cause += fmt.Sprintf(" Matching workloads exist in namespace %s.", w.namespace)
 	}
 	p.Report(f)
 }

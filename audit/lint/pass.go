@@ -56,8 +56,9 @@ type Pass struct {
 	routing      map[routingKey][]scope.Exclusion        // see notRoutedAt
 	// settled reports a VirtualService whose missing routes need no explanation, because they will not be reported. It can be nil.
 	settled  func(*mesh.VirtualService) bool
-	focus    *focus           // nil if every check runs
-	controls map[string]*Pass // see control; "" is the whole mesh
+	focus    *focus   // nil if every check runs
+	controls sync.Map // of *control, by a description of the excerpt
+	complete *Pass    // the same mesh without focus and settled; nil until it is needed
 
 	groups    map[string][]*result.Group // by scope; those whose calls all come to their proxies first
 	first     map[string]*mesh.Proxy     // of each group
@@ -82,7 +83,7 @@ type Pass struct {
 
 func newPass(c *audit.Computation, o *Options) *Pass {
 	p := &Pass{
-		computed: c, selections: map[string]selecting{}, controls: map[string]*Pass{}, routing: map[routingKey][]scope.Exclusion{},
+		computed: c, selections: map[string]selecting{}, routing: map[routingKey][]scope.Exclusion{},
 		find: Find, Audit: c.Audit, Mesh: c.Mesh(), groups: map[string][]*result.Group{}, Conflicts: c.TurnedAway(),
 		said: map[saying]*finding{}, unrouted: map[*mesh.VirtualService]*result.Reason{}, led: map[*result.Scope]map[string]bool{},
 		lost: map[lostKey][]lostHost{}, ledHosts: map[*result.Scope]map[string]bool{}, ports: map[portKey][2]bool{},
@@ -163,7 +164,10 @@ func (p *Pass) unread(kinds []string) bool {
 
 // NotJudged notes what may be wrong with an object, and depends on what the input need not have.
 func (p *Pass) NotJudged(of result.Ref, format string, args ...any) {
-	u := result.Unjudged{Rule: p.rule.ID, Object: of, Text: fmt.Sprintf(format, args...)}
+	p.addUnjudged(result.Unjudged{Rule: p.rule.ID, Object: of, Text: fmt.Sprintf(format, args...)})
+}
+
+func (p *Pass) addUnjudged(u result.Unjudged) {
 	if !slices.ContainsFunc(p.notJudged, func(o result.Unjudged) bool { return o.Object == u.Object && o.Text == u.Text }) {
 		p.notJudged = append(p.notJudged, u)
 	}

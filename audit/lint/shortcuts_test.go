@@ -58,8 +58,12 @@ func TestExcerptAgreesWithWholeMesh(t *testing.T) {
 			}
 		}
 	}
-	if verdicts[true] == 0 || verdicts[false] == 0 || len(p.controls) == 0 {
-		t.Errorf("got the verdicts %v from %d excerpts, want some of each", verdicts, len(p.controls))
+	excerpts := 0
+	for range p.controls.Range {
+		excerpts++
+	}
+	if verdicts[true] == 0 || verdicts[false] == 0 || excerpts == 0 {
+		t.Errorf("got the verdicts %v from %d excerpts, want some of each", verdicts, excerpts)
 	}
 }
 
@@ -78,12 +82,12 @@ func TestExcerptByHostAgreesWithExcerptByNamespace(t *testing.T) {
 				edits = append(edits, p.editsFor(f.dead)...)
 			}
 			for _, e := range edits {
-				excerpts := p.excerptsFor(&e, f)
+				excerpts := p.excerptsWithin(p.excerptFor(&e, f), &e, f)
 				if len(excerpts) < 2 || len(excerpts[0].omitted) == 0 {
 					continue
 				}
-				want := p.tryOn(excerpts[1:], &e, f, o).resolves()
-				if verdicts[want]++; p.tryOn(excerpts, &e, f, o).resolves() != want {
+				want := p.tryOn(p.controlFor(excerpts[1:], f, o), &e, f, o).resolves()
+				if verdicts[want]++; p.tryOn(p.controlFor(excerpts, f, o), &e, f, o).resolves() != want {
 					t.Errorf("seed %d, %s, fix %q: the namespaces give %t, and the hosts do not", seed, f.Message, e.YAML, want)
 				}
 			}
@@ -253,6 +257,31 @@ func TestFocusAgreesWithCompletePasses(t *testing.T) {
 	}
 	if focused < 40 || reported < 10 {
 		t.Errorf("only %d comparisons had a focus, with %d findings", focused, reported)
+	}
+}
+
+func TestFocusSkipsOnlyUnaffectedHandshakes(t *testing.T) {
+	route := func(name, host, to string) string {
+		return meshtest.Object("VirtualService", "shop/"+name, "hosts: ["+host+"]", "http: [{route: [{destination: {"+to+"}}]}]")
+	}
+	// Only the route for the host web leads to the subset that sends plaintext.
+	mesh := meshtest.Namespaces("shop") + route("second", "web", "host: cart, subset: plain") +
+		meshtest.Object("PeerAuthentication", "shop/default", "mtls: {mode: STRICT}") +
+		meshtest.Object("DestinationRule", "shop/cart", "host: cart", "subsets: [{name: plain, trafficPolicy: {tls: {mode: DISABLE}}}]")
+	for _, name := range []string{"web", "cart", "search"} {
+		mesh += meshtest.Workload{Name: "shop/" + name}.String() +
+			meshtest.Object("Service", "shop/"+name, "selector: {app: "+name+"}", "ports: [{name: http, port: 80}]")
+	}
+	for host, hidesMismatch := range map[string]bool{"web": true, "search": false} {
+		snapshots, o := loadSeparately(t, mesh, mesh+route("first", host, "host: "+host)), &Options{Rules: Rules}
+		base, head := detailed(t, snapshots[0]), detailed(t, snapshots[1])
+		fixed := slices.ContainsFunc(checkCompare(t, host, base, head).Fixed, func(f result.Finding) bool { return f.Rule == tlsMismatch.ID })
+		changed, _ := editsOf(base, head)
+		view := head.Mesh().Views[0]
+		skipped := newFocus(newPass(base, o), newPass(head, o), changed).skipsHandshakes(view, view.DestinationRules[0])
+		if fixed != hidesMismatch || skipped == hidesMismatch {
+			t.Errorf("route for %s: the mismatch is fixed: %t, and its check is skipped: %t", host, fixed, skipped)
+		}
 	}
 }
 

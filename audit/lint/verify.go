@@ -31,34 +31,36 @@ type ruleErrors struct {
 
 // try starts to analyze the mesh with an edit, on a spare core if there is one.
 func (p *Pass) try(e *result.Fix, f *finding, o *Options) trial {
+	return p.tryOn(p.startControl(e, f, o)(), e, f, o)
+}
+
+// startControl starts to look for an excerpt on which an edit can be tried. The result is nil if there is none.
+func (p *Pass) startControl(e *result.Fix, f *finding, o *Options) func() *control {
 	if e.Text == "" {
 		e.Text = "to " + e.Field
 	}
 	if e.Field == "" { // a new resource
 		e.Object.Cluster = f.Object.Cluster
 	}
-	if p.isLarge() {
-		return p.tryOn(p.excerptsFor(e, f), e, f, o)
+	if !p.isLarge() {
+		return func() *control { return nil }
 	}
-	return p.tryOn(nil, e, f, o)
+	byNamespace := p.excerptFor(e, f)
+	return background.Start(func() *control { return p.controlFor(p.excerptsWithin(byNamespace, e, f), f, o) })
 }
 
-// tryOn tries an edit on the first excerpt that has the finding, or else on the whole mesh.
-func (p *Pass) tryOn(excerpts []*excerpt, e *result.Fix, f *finding, o *Options) trial {
+// tryOn tries an edit on an excerpt, or on the whole mesh if that is nil. No search for a control may be running.
+func (p *Pass) tryOn(c *control, e *result.Fix, f *finding, o *Options) trial {
 	before, snap := p, p.input()
 	predict := func(snap *snapshot.Snapshot) (*audit.Computation, error) { return compute(snap, o) }
-	for _, part := range excerpts {
-		// The excerpt has findings of its own, so the edit is compared with the same excerpt.
-		if control := p.control(part, o); control != nil && control.countAt(Find(f.Rule))[placeOfFinding(f)] > 0 {
-			before, snap, predict = control, control.input(), part.compute
-			break
+	switch {
+	case c != nil:
+		before, snap, predict = c.pass, c.pass.input(), c.compute
+	case p.focus != nil || p.settled != nil: // it has skipped findings that the edited mesh also has
+		if p.complete == nil {
+			p.complete = newPass(p.computed, o)
 		}
-	}
-	if before == p && (p.focus != nil || p.settled != nil) { // it has skipped findings that the edited mesh also has
-		if p.controls[""] == nil {
-			p.controls[""] = newPass(p.computed, o)
-		}
-		before = p.controls[""]
+		before = p.complete
 	}
 	count := before.countAt(Find(f.Rule))[placeOfFinding(f)]
 	return trial{before, background.Start(func() outcome {

@@ -73,7 +73,7 @@ func (p *Pass) selected(namespace string, selector map[string]string) (out selec
 		return known
 	}
 	defer func() { p.selections[key] = out }()
-	if slices.ContainsFunc(p.workloads(namespace), func(w workload) bool { return includes(w.labels, selector) }) {
+	if firstSelected(p.workloads(namespace), selector) != nil {
 		return selecting{any: true, seen: true}
 	}
 	var previous map[string]string
@@ -91,6 +91,20 @@ func (p *Pass) waits(namespace string, selector map[string]string) bool {
 	return slices.ContainsFunc(p.Mesh.Snapshot.Workloads, func(w snapshot.Workload) bool {
 		return w.Namespace == namespace && w.Replicas == 0 && w.Owner.Name == "" && includes(w.PodLabels, selector)
 	})
+}
+
+// firstSelected returns the first workload with the labels of a selector, or nil.
+func firstSelected(workloads []workload, selector map[string]string) *workload {
+	keys := slices.Collect(maps.Keys(selector)) // ranging over the map for each workload costs more than the lookups
+	for i := range workloads {
+		if !slices.ContainsFunc(keys, func(key string) bool {
+			value, found := workloads[i].labels[key]
+			return !found || value != selector[key]
+		}) {
+			return &workloads[i]
+		}
+	}
+	return nil
 }
 
 func includes(labels, selector map[string]string) bool {
