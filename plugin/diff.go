@@ -274,9 +274,6 @@ func (o *diffOptions) analyze(ctx context.Context, g *global, base, head *input.
 	if err != nil {
 		return nil, unreadError(err)
 	}
-	if after.Mesh != nil {
-		d.Gaps = append(d.Gaps, explain.Failures(after.Mesh, after.Audit, d.Calls)...)
-	}
 	d.Filter = filter
 	addFindings(d)
 	if err := o.envoy.finish(g, &d.Gaps); err != nil {
@@ -309,6 +306,7 @@ func (o *diffOptions) compare(ctx context.Context, g *global, base, head change.
 		}
 	}
 	options := change.Options{Select: o.selection.Selection, Traffic: o.seen, Validator: o.rules.Validator, Progress: progress}
+	options.Explain = func(calls []result.CallChange) []result.Gap { return explain.Failures(head.Mesh, head.Audit, calls) }
 	d, err := change.Diff(ctx, base, head, options)
 	if err == nil && gate.NeedsVerifiedOrder(o.gates) {
 		err = change.VerifyOrder(ctx, base, head, d, options)

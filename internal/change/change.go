@@ -47,6 +47,8 @@ type Options struct {
 	Traffic *traffic.Seen
 	// Validator checks the generated configuration with a real Envoy. It can be nil.
 	Validator calls.Validator
+	// Explain, if not nil, adds details to the new failures and returns the resulting gaps. It runs concurrently with readers of the calls.
+	Explain func([]result.CallChange) []result.Gap
 	// Progress can be nil. The total is 0 if it is not known in advance.
 	Progress func(stage string, done, total int)
 }
@@ -81,7 +83,13 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 	d := a.diff()
 	d.SummarizeImpact(true)
 	nameObservedHosts(d, o.Traffic)
-	return d, access.AddChanges(ctx, d, a.comparison) // last, because it refers to d.Calls by position
+	explained := func() []result.Gap { return nil }
+	if o.Explain != nil {
+		explained = background.Start(func() []result.Gap { return o.Explain(d.Calls) })
+	}
+	err = access.AddChanges(ctx, d, a.comparison) // last, because it refers to d.Calls by position
+	d.Gaps = append(d.Gaps, explained()...)
+	return d, err
 }
 
 // Analysis holds the findings of one comparison, with the requests needed to reproduce them.
