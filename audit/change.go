@@ -75,7 +75,9 @@ var namespaced = map[string]bool{
 }
 
 // keepsInbound are the kinds that either do not affect inbound listeners, or are part of their cache key.
-var keepsInbound = map[string]bool{"VirtualService": true, "DestinationRule": true, "Sidecar": true, "PeerAuthentication": true}
+var keepsInbound = map[string]bool{
+	"VirtualService": true, "HTTPRoute": true, "GRPCRoute": true, "DestinationRule": true, "Sidecar": true, "PeerAuthentication": true,
+}
 
 // reuse lets the batches of a view take what the change cannot affect from the earlier computation.
 func (r *run) reuse(view int, batches []*batch) {
@@ -241,10 +243,20 @@ func sameBeside(x, y *snapshot.Snapshot) bool {
 		slices.EqualFunc(x.Namespaces, y.Namespaces, func(a, b snapshot.Namespace) bool {
 			return a.Name == b.Name && a.Implied == b.Implied
 		}) &&
-		slices.EqualFunc(x.Routing, y.Routing, func(a, b snapshot.Routing) bool { return a.Address == b.Address }) &&
+		maps.Equal(gatewayAddresses(x), gatewayAddresses(y)) &&
 		slices.EqualFunc(x.WasmPlugins, y.WasmPlugins, func(a, b snapshot.Config[*extensions.WasmPlugin]) bool {
 			return a.ResourceVersion == b.ResourceVersion
 		})
+}
+
+func gatewayAddresses(snap *snapshot.Snapshot) map[snapshot.Key]string {
+	addresses := map[snapshot.Key]string{}
+	for i := range snap.Routing {
+		if o := &snap.Routing[i]; o.Address != "" {
+			addresses[o.Key()] = o.Address
+		}
+	}
+	return addresses
 }
 
 // changedObjects compares two lists that are sorted alike. It returns the objects that are not in both with the same digest,

@@ -166,7 +166,12 @@ func TestChangeOfRoutesIsRun(t *testing.T) {
 	for seed := range uint64(40) {
 		m := meshtest.NewRandom(seed)
 		edited := func(kinds ...string) string { return m.EditKinds(kinds...).String() }
-		snapshots := meshtest.Load(t, m.String(), edited("VirtualService"), edited("VirtualService"), edited("AuthorizationPolicy"))
+		texts := []string{m.String(), edited("VirtualService"), edited("VirtualService"), edited("AuthorizationPolicy")}
+		if routed := m.String() + m.HTTPRoute("first"); seed%2 == 1 {
+			texts = []string{routed + m.HTTPRoute("second"), routed + m.HTTPRoute("second"), routed, routed + m.HTTPRoute("earlier")}
+			texts = append(texts, edited("VirtualService")+strings.TrimPrefix(texts[3], m.String()))
+		}
+		snapshots := meshtest.Load(t, texts...)
 		for i, head := range snapshots[1:] {
 			checkChange(t, fmt.Sprintf("seed %d, edit %d", seed, i), snapshots[i], head)
 		}

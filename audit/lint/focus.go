@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/edits"
 )
 
 // focus limits the expensive checks of a comparison to the surroundings of changed HTTP routes and AuthorizationPolicies.
@@ -20,7 +21,7 @@ import (
 type focus struct {
 	impact     *dataplane.Impact
 	namespaces []string              // whose AuthorizationPolicies are in focus
-	routes     map[snapshot.Key]bool // the VirtualServices in focus
+	routes     map[snapshot.Key]bool // the resources of routeKinds in focus
 	hosts      []string              // theirs, those of their destinations, and those from addSurroundings
 	neighbors  map[snapshot.Key]bool // the VirtualServices that name one of the hosts
 	// applications reports that the Services and workloads of the namespaces are also in focus.
@@ -30,6 +31,8 @@ type focus struct {
 	rerouted     []string                  // the hosts, and the others that the neighbors name
 	skippedRules map[*destinationRule]bool // see skipsHandshakes
 }
+
+var routeKinds = []string{"VirtualService", "HTTPRoute", "GRPCRoute"}
 
 // applicationKinds often share a file with routes and policies. An unchanged resource of these kinds can be blamed only for
 // requests from or to its namespace or, if it is a DestinationRule, to its host.
@@ -53,7 +56,7 @@ func newFocus(before, after *Pass, changed []result.Ref) *focus {
 		switch {
 		case object.Kind == "AuthorizationPolicy":
 			f.namespaces = append(f.namespaces, object.Namespace)
-		case object.Kind == "VirtualService":
+		case slices.Contains(routeKinds, object.Kind):
 			f.routes[objectKey(object)] = true
 		case i >= len(changed) && slices.Contains(applicationKinds, object.Kind):
 			f.namespaces, surroundings[objectKey(object)] = append(f.namespaces, cmp.Or(object.Namespace, object.Name)), true
@@ -147,9 +150,16 @@ func routesByAddress(view *mesh.View, vs *snapshot.Config[*networking.VirtualSer
 
 // addHosts returns false if a VirtualService in focus can affect hosts that it does not name.
 func (f *focus) addHosts(p *Pass, changed []result.Ref) bool {
+	for _, view := range p.Mesh.Views {
+		for _, vs := range view.VirtualServices {
+			if vs.MadeOf != nil && edits.Concern(vs, f.routes) {
+				f.hosts = append(f.hosts, namedHosts(view, vs.Namespace, vs.Spec)...)
+			}
+		}
+	}
 	for key := range f.routes {
 		vs := snapshot.Find(p.Mesh.Snapshot.VirtualServices, key)
-		if vs == nil {
+		if vs == nil || key.Kind != vs.Kind {
 			continue
 		}
 		isChanged := slices.ContainsFunc(changed, func(object result.Ref) bool { return objectKey(object) == key })

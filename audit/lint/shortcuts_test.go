@@ -234,7 +234,8 @@ func TestFocusAgreesWithCompletePasses(t *testing.T) {
 		for _, kind := range []string{"VirtualService", "VirtualService", "VirtualService", "AuthorizationPolicy"} {
 			texts = append(texts, m.EditKinds(kind).String())
 		}
-		meshes = append(meshes, texts)
+		routed := m.String() + m.HTTPRoute("first")
+		meshes = append(meshes, texts, []string{routed + m.HTTPRoute("second"), routed, routed + m.HTTPRoute("second")})
 	}
 	for n, texts := range meshes {
 		var sides []*audit.Computation
@@ -255,7 +256,7 @@ func TestFocusAgreesWithCompletePasses(t *testing.T) {
 			}
 		}
 	}
-	if focused < 40 || reported < 10 {
+	if focused < 65 || reported < 10 {
 		t.Errorf("only %d comparisons had a focus, with %d findings", focused, reported)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/edits"
 )
 
 // This file finds the work that a comparison can skip, because it can only lead to findings that are the same on both sides.
@@ -36,10 +37,14 @@ func unroutedOnBothSides(before, after *Pass, changed []result.Ref) func(*mesh.V
 		if slices.Contains(keepRoutes, object.Kind) {
 			continue
 		}
-		if object.Kind != "VirtualService" {
+		if !slices.Contains(routeKinds, object.Kind) {
 			return nil
 		}
 		for _, p := range []*Pass{before, after} {
+			if object.Kind != "VirtualService" {
+				hosts = append(hosts, p.hostsOfTranslated(objectKey(object))...)
+				continue
+			}
 			vs := snapshot.Find(p.Mesh.Snapshot.VirtualServices, objectKey(object))
 			if vs == nil {
 				continue
@@ -66,4 +71,17 @@ func unroutedOnBothSides(before, after *Pass, changed []result.Ref) func(*mesh.V
 	return func(vs *mesh.VirtualService) bool {
 		return !before.hasRoutes(vs) && !after.hasRoutes(vs) && !listed[objectKey(vs.Ref())] && !slices.ContainsFunc(vs.Spec.GetHosts(), competes)
 	}
+}
+
+// hostsOfTranslated returns the hosts of the VirtualServices that istiod makes of a Gateway API route.
+func (p *Pass) hostsOfTranslated(route snapshot.Key) (hosts []string) {
+	wanted := map[snapshot.Key]bool{route: true}
+	for _, view := range p.Mesh.Views {
+		for _, vs := range view.VirtualServices {
+			if edits.Concern(vs, wanted) {
+				hosts = append(hosts, vs.Spec.GetHosts()...)
+			}
+		}
+	}
+	return hosts
 }

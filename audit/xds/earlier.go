@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/edits"
 	"github.com/mesh-audit/mesh-audit/internal/xdslist"
 )
 
@@ -23,11 +24,13 @@ type Earlier struct {
 }
 
 // reusable lists the resources that a change cannot affect, as long as a scope has the same services.
-// The routes are those of sidecars, except for the hosts of a changed VirtualService.
+// The routes are those of sidecars, except for the hosts of a changed route.
 type reusable struct{ clusters, routes, inbound bool }
 
 var reusableAfter = map[string]reusable{
 	"VirtualService":        {clusters: true, routes: true, inbound: true},
+	"HTTPRoute":             {clusters: true, routes: true, inbound: true},
+	"GRPCRoute":             {clusters: true, routes: true, inbound: true},
 	"AuthorizationPolicy":   {clusters: true, routes: true},
 	"PeerAuthentication":    {routes: true},
 	"RequestAuthentication": {routes: true},
@@ -148,14 +151,10 @@ func editedHosts(before, after *scope.Scope, changed map[snapshot.Key]bool) (hos
 	for side, s := range []*scope.Scope{before, after} {
 		for _, listener := range s.Egress {
 			for _, vs := range listener.VirtualServices {
-				edited := changed[vs.Key()]
-				for _, origin := range vs.Origins {
-					edited = edited || changed[origin.Object.Key()]
-				}
 				if len(vs.Origins) > 0 {
 					composed = append(composed, vs)
 				}
-				if edited {
+				if edits.Concern(vs, changed) {
 					hosts = append(hosts, vs.Spec.GetHosts()...)
 				} else {
 					unchanged[side] = append(unchanged[side], vs.Key())

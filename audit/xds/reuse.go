@@ -25,5 +25,5 @@ func (b *Builder) Finish(p *Projection) *Builder {
 }
 
 // ReuseInbound makes the builder share its inbound listeners with another one with the same options, whose
-// mesh differs at most in its VirtualServices, DestinationRules, Sidecars and PeerAuthentications.
+// mesh differs at most in its routes, DestinationRules, Sidecars and PeerAuthentications.
 func (b *Builder) ReuseInbound(other *Builder) { b.listeners.ReuseInbound(other.listeners) }

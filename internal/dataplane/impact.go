@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	networking "istio.io/api/networking/v1alpha3"
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -37,7 +36,9 @@ type hostPort struct {
 }
 
 // configKinds affect a request only through the configuration of Envoy, and through the mTLS mode of its server.
-var configKinds = []string{"VirtualService", "DestinationRule", "AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication"}
+var configKinds = []string{
+	"VirtualService", "HTTPRoute", "GRPCRoute", "DestinationRule", "AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication",
+}
 
 // NewImpact returns nil if the change can affect any destination. Otherwise, the meshes have the same pods and Services.
 // It treats the pods of the given namespaces as affected.
@@ -63,7 +64,7 @@ func NewImpact(base, head *Network, namespaces ...string) *Impact {
 	}
 	x := &Impact{network: head, pods: map[*Pod]bool{}, targets: map[hostPort]bool{}}
 	scopes := map[[2]*result.Scope]bool{}
-	hasAuthorizer := customPolicies(base.Mesh, head.Mesh)
+	hasAuthorizer, patches := customPolicies(base.Mesh, head.Mesh), diversions{}
 	for i := range after {
 		old, pod := &before[i], &after[i]
 		if pod.Ambient || pod.IsWaypoint() || old.Name != pod.Name || old.HasProxy() != pod.HasProxy() ||
@@ -78,11 +79,11 @@ func NewImpact(base, head *Network, namespaces ...string) *Impact {
 		}
 		_, oldGroup := base.AuditedGroup(old.proxy)
 		_, group := head.AuditedGroup(pod.proxy)
-		filters := EnvoyFiltersOf(pod.proxy)
-		if oldGroup == nil || group == nil || slices.ContainsFunc(filters, patchesOutbound) {
+		diverted := patches.of(EnvoyFiltersOf(pod.proxy))
+		if oldGroup == nil || group == nil || diverted.outbound {
 			return nil
 		}
-		if len(filters) > 0 || hasAuthorizer(pod.proxy) || !sameResources(&oldGroup.Resources, &group.Resources) {
+		if diverted.any || hasAuthorizer(pod.proxy) || !sameResources(&oldGroup.Resources, &group.Resources) {
 			x.pods[pod] = true
 		}
 		if pair := [2]*result.Scope{base.configs.scopes[oldGroup.Scope], head.configs.scopes[group.Scope]}; !scopes[pair] {
@@ -116,14 +117,6 @@ func (x *Impact) SparesAll() bool { return x != nil && x.none }
 
 func (n *Network) rejectsOutbound(pod *Pod) bool {
 	return n.RejectionRisk(pod.proxy) != Risk{} && len(n.rejectionsAt(pod, n.Envoy(pod, calls.Outbound))) > 0
-}
-
-// patchesOutbound reports whether an EnvoyFilter can change a sidecar's outbound configuration, which an audit then cannot summarize.
-func patchesOutbound(filter *snapshot.EnvoyFilter) bool {
-	return slices.ContainsFunc(filter.Spec.GetConfigPatches(), func(p *networking.EnvoyFilter_EnvoyConfigObjectPatch) bool {
-		context := p.GetMatch().GetContext()
-		return context != networking.EnvoyFilter_SIDECAR_INBOUND && context != networking.EnvoyFilter_GATEWAY
-	})
 }
 
 // customPolicies returns a test for the proxies that consult an external authorizer in any of the meshes.

@@ -1,6 +1,7 @@
 package dataplane_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -77,6 +78,36 @@ func TestImpactAgreesWithFingerprints(t *testing.T) {
 	}
 }
 
+func envoyFilter(applyTo, match, operation, value string) string {
+	return meshtest.Object("EnvoyFilter", "istio-system/patch", "configPatches: [{applyTo: "+applyTo+", match: {"+match+"}, "+
+		"patch: {operation: "+operation+", value: {"+value+"}}}]")
+}
+
+const connectionManager = "listener: {filterChain: {filter: {name: envoy.filters.network.http_connection_manager}}}"
+
+func TestImpactOfRoutesInPatchedMeshes(t *testing.T) {
+	patches := []string{
+		envoyFilter("NETWORK_FILTER", connectionManager, "MERGE", "typed_config: {max_request_headers_kb: 96, "+
+			"'@type': type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager}"),
+		envoyFilter("CLUSTER", "", "MERGE", "per_connection_buffer_limit_bytes: 1024"),
+		envoyFilter("HTTP_ROUTE", "context: SIDECAR_OUTBOUND", "MERGE", "route: {prefix_rewrite: /admin}"),
+		envoyFilter("VIRTUAL_HOST", "routeConfiguration: {vhost: {name: 'pay.shop.svc.cluster.local:80'}}", "REMOVE", ""),
+	}
+	spared := make([]int, len(patches))
+	for seed := range uint64(20) {
+		m, patch := meshtest.NewRandom(seed), int(seed)%len(patches)
+		more := patches[patch] + m.HTTPRoute("first")
+		networks := auditedNetworks(t, m.String()+more, m.String()+more+m.HTTPRoute("second"), m.String()+patches[patch]+m.HTTPRoute("first"),
+			m.EditKinds("VirtualService").String()+more, m.EditKinds("AuthorizationPolicy").String()+more)
+		for _, head := range networks[1:] {
+			spared[patch] += len(checkImpact(t, networks[0], head)) + len(checkImpact(t, head, networks[0]))
+		}
+	}
+	if slices.Min(spared) == 0 {
+		t.Errorf("some patches left no Service spared: %v", spared)
+	}
+}
+
 // Each mesh has an indirect path from a to b, and the change denies all requests to b.
 func TestImpactFollowsIndirectPaths(t *testing.T) {
 	object, apps := meshtest.Object, meshtest.Namespaces("shop")
@@ -100,6 +131,12 @@ func TestImpactFollowsIndirectPaths(t *testing.T) {
 			object("Service", "shop/ingress", "selector: {app: ingress}", "ports: [{name: http, port: 80, targetPort: 8080}]"), "c"},
 		"egress proxy": {object("Sidecar", "shop/default", "egress: [{hosts: [./"+b+"]}]",
 			"outboundTrafficPolicy: {mode: ALLOW_ANY, egressProxy: {host: "+b+", port: {number: 80}}}"), ""},
+		"patched route":  {envoyFilter("HTTP_ROUTE", "context: SIDECAR_OUTBOUND", "MERGE", "route: {cluster: 'outbound|80||"+b+"'}"), ""},
+		"patched server": {envoyFilter("HTTP_ROUTE", "context: SIDECAR_INBOUND", "MERGE", "route: {cluster: 'outbound|80||"+b+"'}"), ""},
+		"patched authorizer": {envoyFilter("HTTP_FILTER", "context: SIDECAR_INBOUND, "+connectionManager, "INSERT_FIRST",
+			"name: check, typed_config: {'@type': type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthz, "+
+				"grpc_service: {envoy_grpc: {cluster_name: 'outbound|80||"+b+"'}}}"), ""},
+		"patched limit": {envoyFilter("CLUSTER", "", "MERGE", "per_connection_buffer_limit_bytes: 1024"), "a c"},
 		"authorizer": {meshtest.MeshConfig("extensionProviders: [{name: b, envoyExtAuthzHttp: {service: "+b+", port: 80}}]") +
 			object("AuthorizationPolicy", "shop/a", "selector: {matchLabels: {app: a}}", "action: CUSTOM",
 				"provider: {name: b}", "rules: [{}]"), "c"},

@@ -73,6 +73,19 @@ func (r *Random) EditKinds(kinds ...string) *Random {
 	}
 }
 
+// HTTPRoute returns another route for the mesh's sidecars on each call. It is not part of the mesh.
+func (r *Random) HTTPRoute(name string) string {
+	parent := func() string {
+		return "{group: '', kind: Service, " + join("name: "+r.oneOf("cart", "pay"), r.maybe(50, "port: 80")) + "}"
+	}
+	rule := func(match string) string {
+		backend := r.usually("name: "+r.oneOf("cart", "pay")+", port: 80", "name: cart, port: 81", "name: gone, port: 80")
+		return "{" + join(match, "backendRefs: [{"+backend+"}]") + "}"
+	}
+	return Object("HTTPRoute", "shop/"+name, "parentRefs: ["+join(parent(), r.maybe(20, parent()))+"]",
+		"rules: ["+join(rule(r.maybe(60, "matches: [{path: {value: /api}}]")), r.maybe(50, rule("matches: [{method: POST}]")))+"]")
+}
+
 // Shuffled returns the same objects in another order.
 func (r *Random) Shuffled() string {
 	shuffled := &Random{slots: slices.Clone(r.slots), ambient: r.ambient}
