@@ -170,7 +170,7 @@ func (r *run) all() (*Computation, error) {
 	c := &Computation{Audit: r.out, mesh: r.mesh, options: r.o}
 	done := 0
 	for i, view := range r.mesh.Views {
-		batches := chosenBatches(view, r.chosen[i])
+		batches := chosenBatches(view, r.chosen[i], r.earlier != nil && r.earlier[i].KeepsClusters())
 		prepare(view, batches, &r.o)
 		if r.like != nil {
 			for _, b := range batches {

@@ -34,8 +34,8 @@ type batch struct {
 }
 
 // chosenBatches divides proxies, which are sorted by namespace, into batches of whole namespaces that can be computed concurrently.
-// The result does not depend on the batches. There is only one if most scopes share nearly everything.
-func chosenBatches(view *mesh.View, proxies []*mesh.Proxy) []*batch {
+// The result does not depend on the batches. There is only one if most scopes share nearly everything, and that has to be built.
+func chosenBatches(view *mesh.View, proxies []*mesh.Proxy, copiesClusters bool) []*batch {
 	scoped, hasRules, unshared := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, cfg := range view.Sidecars {
 		scoped[cfg.Namespace] = true
@@ -54,6 +54,9 @@ func chosenBatches(view *mesh.View, proxies []*mesh.Proxy) []*batch {
 	n := min(len(unshared)/leastUnshared, len(unshared)*len(view.Services)/leastUnsharedServices)
 	if 2*own >= len(proxies) {
 		n = max(n, own/leastBatch)
+	}
+	if copiesClusters && usesWorker(len(proxies)) { // a worker would have little to do
+		n = max(n, 2)
 	}
 	if n = min(n, mostBatches); n < 2 {
 		return []*batch{{proxies: proxies, usesWorker: usesWorker(len(proxies))}}

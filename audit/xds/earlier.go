@@ -1,6 +1,7 @@
 package xds
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/xds/route"
 	"github.com/mesh-audit/mesh-audit/internal/edits"
 	"github.com/mesh-audit/mesh-audit/internal/xdslist"
 )
@@ -36,18 +38,26 @@ var reusableAfter = map[string]reusable{
 	"RequestAuthentication": {routes: true},
 }
 
-// Reuse makes the builder copy the resources that cannot differ from an earlier prediction.
-func (b *Builder) Reuse(earlier *Earlier) {
+func (e *Earlier) reusable() reusable {
 	can := reusable{clusters: true, routes: true, inbound: true}
-	for key := range earlier.Changed {
+	for key := range e.Changed {
 		after := reusableAfter[key.Kind]
 		can = reusable{can.clusters && after.clusters, can.routes && after.routes, can.inbound && after.inbound}
 	}
+	return can
+}
+
+// KeepsClusters reports whether builders copy the clusters, which are most of what scopes share.
+func (e *Earlier) KeepsClusters() bool { return e.reusable().clusters }
+
+// Reuse makes the builder copy the resources that cannot differ from an earlier prediction.
+func (b *Builder) Reuse(earlier *Earlier) {
+	can := earlier.reusable()
 	if can == (reusable{}) {
 		return
 	}
 	b.earlier = &reuse{
-		Earlier: earlier, reusable: can, copier: newCopier(earlier.Relocate),
+		Earlier: earlier, can: can, copier: newCopier(earlier.Relocate),
 		scopes: map[proxyName]earlierScope{}, sameLists: map[[2]sliceKey[*scope.Service]]bool{},
 	}
 	ids := make([]result.ReasonID, len(earlier.Reasons)) // the builder's ID plus 1; 0 if it has none yet
@@ -70,7 +80,7 @@ func (b *Builder) Reuse(earlier *Earlier) {
 
 type reuse struct {
 	*Earlier
-	reusable
+	can       reusable
 	scopes    map[proxyName]earlierScope // by the first proxy
 	sameLists map[[2]sliceKey[*scope.Service]]bool
 	copier    *copier
@@ -88,7 +98,7 @@ type earlierScope struct {
 // earlierRoutes are a scope's route configurations before a change.
 type earlierRoutes struct {
 	*ScopeResult
-	editedHosts []string
+	edits *route.Edits
 }
 
 // copyEarlier starts a scope with the resources that it can take from the earlier prediction, if there is one.
@@ -103,14 +113,14 @@ func (b *Builder) copyEarlier(members *scopeMembers) {
 	if !found || !b.sameServices(old, old.scope.Services, s.Services) || !b.sameServices(old, old.scope.Visible, s.Visible) {
 		return
 	}
-	if e.clusters && sh.common.clusters == nil {
+	if e.can.clusters && sh.common.clusters == nil {
 		sh.common.clusters, sh.common.endpoints = b.listOf(s, e.copier.list(old.Resources.CDS)), b.listOf(s, e.copier.list(old.Resources.EDS))
 	}
-	if hosts, known := editedHosts(old.scope, s, e.Changed); e.routes && known {
-		sh.earlier = &earlierRoutes{old.ScopeResult, hosts}
+	if edited := routeEdits(old.scope, s, e.Changed); e.can.routes && edited != nil {
+		sh.earlier = &earlierRoutes{old.ScopeResult, edited}
 	}
 	// An extension configuration is inbound only if no outbound listener uses it.
-	if e.inbound && !old.projection.hasGaps && len(old.Resources.ECDS) == 0 {
+	if e.can.inbound && !old.projection.hasGaps && len(old.Resources.ECDS) == 0 {
 		e.copyInbound(members, old.Groups)
 	}
 }
@@ -143,55 +153,59 @@ func (b *Builder) sameServices(old earlierScope, before, after []*scope.Service)
 	return same
 }
 
-// editedHosts returns the hosts of the changed VirtualServices that either scope imports. It returns false if other hosts can
-// have other routes, or if the reasons for a route configuration can differ.
-func editedHosts(before, after *scope.Scope, changed map[snapshot.Key]bool) (hosts []string, known bool) {
+// routeEdits compares the VirtualServices that two scopes import. It returns nil if any host can have other routes.
+func routeEdits(before, after *scope.Scope, changed map[snapshot.Key]bool) *route.Edits {
+	out := &route.Edits{Hosts: map[string]bool{}}
 	var unchanged [2][]snapshot.Key
-	var composed []*mesh.VirtualService // their routes come from other resources
+	var composed []string // the hosts whose routes come from other resources
 	for side, s := range []*scope.Scope{before, after} {
 		for _, listener := range s.Egress {
 			for _, vs := range listener.VirtualServices {
-				if len(vs.Origins) > 0 {
-					composed = append(composed, vs)
-				}
-				if edits.Concern(vs, changed) {
-					hosts = append(hosts, vs.Spec.GetHosts()...)
-				} else {
+				edited := edits.Concern(vs, changed)
+				if !edited {
 					unchanged[side] = append(unchanged[side], vs.Key())
+				}
+				for _, host := range vs.Spec.GetHosts() {
+					if edited {
+						out.Hosts[strings.ToLower(host)] = true
+					}
+					if len(vs.Origins) > 0 {
+						composed = append(composed, strings.ToLower(host))
+					}
 				}
 			}
 			unchanged[side] = append(unchanged[side], snapshot.Key{}) // separates the listeners
 		}
 	}
-	for i, host := range hosts {
-		hosts[i] = strings.ToLower(host)
+	out.ChangesOrigins = len(out.Hosts) > 0 &&
+		slices.ContainsFunc(composed, func(host string) bool { return out.Hosts[host] || hostname.IsWildcard(host) })
+	if out.ChangesOrigins {
+		for _, host := range composed {
+			out.Hosts[host] = true
+		}
 	}
-	slices.Sort(hosts)
-	hosts = slices.Compact(hosts)
-	competes := func(vs *mesh.VirtualService) bool {
-		return slices.ContainsFunc(vs.Spec.GetHosts(), func(host string) bool {
-			return slices.ContainsFunc(hosts, func(edited string) bool { return hostname.Overlap(strings.ToLower(host), edited) })
-		})
+	if !slices.Equal(unchanged[0], unchanged[1]) || slices.ContainsFunc(slices.Collect(maps.Keys(out.Hosts)), hostname.IsWildcard) {
+		return nil
 	}
-	return hosts, len(hosts) <= maxEditedHosts && slices.Equal(unchanged[0], unchanged[1]) &&
-		!slices.ContainsFunc(hosts, hostname.IsWildcard) && !slices.ContainsFunc(composed, competes)
+	return out
 }
-
-// Editing a route configuration compares each of its virtual hosts with each edited host, so many edits cost more than a rebuild.
-const maxEditedHosts = 32
 
 // earlierRoute returns nil if a sidecar's route configuration has to be built.
 func (b *Builder) earlierRoute(sh *shared, s *scope.Scope, p *mesh.Proxy, name string) *result.Resource {
 	old := sh.earlier
-	if old == nil || len(old.editedHosts) > 0 && !old.editable[name] {
+	if old == nil || len(old.edits.Hosts) > 0 && !old.editable[name] {
 		return nil
 	}
 	r := xdslist.Find(old.Resources.RDS, name)
 	if r == nil {
 		return nil
 	}
-	if r = b.earlier.copier.resource(r); len(old.editedHosts) > 0 {
-		return b.routes.Edit(s, p, r, old.editedHosts, sh.common.routes)
+	if old.edits.ChangesOrigins { // the reasons are ordered by their first use
+		r = new(*r)
+		r.Because = nil
+	}
+	if r = b.earlier.copier.resource(r); len(old.edits.Hosts) > 0 {
+		return b.routes.Edit(s, p, r, old.edits, sh.common.routes)
 	}
 	return r
 }

@@ -15,14 +15,21 @@ import (
 )
 
 // hostSet holds lowercase host names without wildcards. A nil set contains every host.
-type hostSet []string
+type hostSet map[string]bool
 
-func (s hostSet) has(host string) bool {
-	return s == nil || slices.ContainsFunc(s, func(own string) bool { return strings.EqualFold(own, host) })
-}
+func (s hostSet) has(host string) bool { return s == nil || s[strings.ToLower(host)] }
 
 func (s hostSet) routedBy(vs *mesh.VirtualService) bool {
 	return s == nil || slices.ContainsFunc(vs.Spec.GetHosts(), func(host string) bool { return hostname.IsWildcard(host) || s.has(host) })
+}
+
+// Edits describes how the VirtualServices of two scopes differ.
+type Edits struct {
+	// Hosts are lowercase names without wildcards. All other hosts have the same VirtualServices.
+	Hosts map[string]bool
+	// ChangesOrigins reports that the hosts can get their routes from other delegates or Gateway API routes. Hosts then
+	// includes every host that has such routes.
+	ChangesOrigins bool
 }
 
 // Editable reports whether Edit accepts the route configuration that Sidecar has just returned. Its virtual hosts must be
@@ -40,12 +47,12 @@ func (b *Builder) Editable(name string) bool {
 // Edit is like Sidecar, but rebuilds only the virtual hosts of some hosts. It takes the others from earlier, an Editable
 // route configuration that was built from the same inputs, except for the VirtualServices of those hosts.
 // It returns nil if the edit adds or removes a virtual host or a domain.
-func (b *Builder) Edit(s *scope.Scope, p *mesh.Proxy, earlier *result.Resource, hosts []string, alike *Alike) *result.Resource {
+func (b *Builder) Edit(s *scope.Scope, p *mesh.Proxy, earlier *result.Resource, edits *Edits, alike *Alike) *result.Resource {
 	b.enterScope(s, p, alike)
 	r, _ := parseRouteName(earlier.Name)
-	names := make(hostSet, len(hosts))
-	for i, host := range hosts {
-		names[i] = envoy.HostPort(host, r.port)
+	names := make(hostSet, len(edits.Hosts))
+	for host := range edits.Hosts {
+		names[envoy.HostPort(host, r.port)] = true
 	}
 	var replaced []int
 	for i := range earlier.Parts {
@@ -53,23 +60,27 @@ func (b *Builder) Edit(s *scope.Scope, p *mesh.Proxy, earlier *result.Resource, 
 			replaced = append(replaced, i)
 		}
 	}
-	if r.sniffed {
-		if len(replaced) > 0 || len(earlier.Parts) != 1 {
-			return nil
-		}
-		return earlier
+	listener := s.EgressFor(r.port, r.name)
+	var rebuilt []virtualHost
+	if !r.sniffed {
+		rebuilt = b.buildHosts(b.listenerIndexOf(listener), r.port, edits.Hosts)
+		rebuilt = slices.DeleteFunc(rebuilt, func(vh virtualHost) bool { return !names.has(vh.name) })
 	}
-	rebuilt := b.buildHosts(b.listenerIndexOf(s.EgressFor(r.port, r.name)), r.port, hosts)
-	rebuilt = slices.DeleteFunc(rebuilt, func(vh virtualHost) bool { return !names.has(vh.name) })
-	if b.routes.names.lost || !slices.EqualFunc(rebuilt, replaced, func(vh virtualHost, i int) bool {
-		return vh.name == earlier.Parts[i].Name && slices.Equal(vh.sorted, earlier.Parts[i].Domains)
-	}) {
+	if r.sniffed && len(earlier.Parts) != 1 || !r.sniffed && b.routes.names.lost ||
+		!slices.EqualFunc(rebuilt, replaced, func(vh virtualHost, i int) bool {
+			return vh.name == earlier.Parts[i].Name && slices.Equal(vh.sorted, earlier.Parts[i].Domains)
+		}) {
 		return nil
 	}
-	if len(rebuilt) == 0 {
-		return earlier
+	out := earlier
+	if len(rebuilt) > 0 {
+		out = b.withHosts(earlier, replaced, rebuilt)
 	}
-	return b.withHosts(earlier, replaced, rebuilt)
+	if edits.ChangesOrigins {
+		out = new(*out)
+		out.Because = append(b.originsOf(rebuilt), b.routeReason(listener))
+	}
+	return out
 }
 
 // withHosts returns a copy of a route configuration in which other virtual hosts replace the parts at some positions.
@@ -77,9 +88,10 @@ func (b *Builder) withHosts(earlier *result.Resource, positions []int, hosts []v
 	old, _ := earlier.Message.(*routev3.RouteConfiguration)
 	out, rc := new(*earlier), sidecarConfiguration(earlier.Name)
 	out.Because, out.Parts, out.Message, rc.VirtualHosts = slices.Clone(out.Because), slices.Clone(out.Parts), rc, slices.Clone(old.GetVirtualHosts())
+	at := 0 // both lists are sorted by name, but the message has its last resort at the end
 	for i, position := range positions {
 		built, part := b.sharedHost(&hosts[i]), &out.Parts[position]
-		at := slices.IndexFunc(rc.GetVirtualHosts(), func(vh *routev3.VirtualHost) bool { return vh.GetName() == part.Name })
+		at += slices.IndexFunc(rc.GetVirtualHosts()[at:], func(vh *routev3.VirtualHost) bool { return vh.GetName() == part.Name })
 		removed := envoy.RouteObjects(rc.GetVirtualHosts()[at].GetRoutes())
 		out.Objects.Add(result.EnvoyObjects{TLSContexts: -removed.TLSContexts, Routes: -removed.Routes, Regexes: -removed.Regexes})
 		out.Objects.Add(hosts[i].routes.objects)
