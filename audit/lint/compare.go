@@ -2,6 +2,7 @@ package lint
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -53,13 +54,16 @@ func runPasses(base, head *audit.Computation, changed []result.Ref, sameSettings
 		runBoth(before, after, nil, o.Rules)
 	default:
 		settled := unroutedOnBothSides(before, after, changed)
-		before.settled, after.settled = settled, settled
-		f := newFocus(before, after, changed)
-		if runBoth(before, after, f, o.Rules); f != nil && !f.suffices(before, after) {
-			before, after = newPass(base, o), newPass(head, o)
+		if f := newFocus(before, after, changed); f != nil {
 			before.settled, after.settled = settled, settled
-			runBoth(before, after, nil, o.Rules)
+			if runBoth(before, after, f, o.Rules); f.suffices(before, after) {
+				break
+			}
+			before = newPass(base, o)
 		}
+		after = newPass(head, o)
+		before.settled, after.settled = settled, settled
+		runBoth(before, after, nil, o.Rules)
 	}
 	return [2]*Pass{before, after}
 }
@@ -69,11 +73,24 @@ func editsOf(base, head *audit.Computation) (changed []result.Ref, complete bool
 		edits.Side{Snapshot: base.Mesh().Snapshot, Audit: base.Audit}, edits.Side{Snapshot: head.Mesh().Snapshot, Audit: head.Audit})
 }
 
+// runBoth runs the rules on both sides, which share their analyzer and focus. Without a focus, a new pass for the head
+// can instead run on a spare core, with an analyzer of its own.
 func runBoth(before, after *Pass, f *focus, rules []*Rule) {
-	for _, p := range []*Pass{before, after} {
-		p.focus = f
-		p.runAll(rules)
+	before.focus, after.focus = f, f
+	var baseIsDone atomic.Bool
+	runHead := func() *Pass {
+		if !baseIsDone.Load() {
+			after.Ways.Network().Analyzer = calls.NewAnalyzer()
+		}
+		after.runAll(rules)
+		return after
 	}
+	if f == nil && len(after.judged) == 0 {
+		runHead = background.Start(runHead)
+	}
+	before.runAll(rules)
+	baseIsDone.Store(true)
+	runHead()
 }
 
 func compareFindings(before, after *Pass, d *result.Diff, o *Options) {

@@ -63,13 +63,15 @@ func unroutedOnBothSides(before, after *Pass, changed []result.Ref) func(*mesh.V
 		return slices.ContainsFunc(hosts, func(other string) bool { return hostname.Overlap(strings.ToLower(host), other) })
 	}
 	listed := map[snapshot.Key]bool{} // the two sides can be different directories
+	routed := [2]map[string]map[string]bool{before.routed(), after.routed()}
 	for _, p := range []*Pass{before, after} {
 		for _, vs := range p.written() {
 			listed[objectKey(vs.Ref())] = listed[objectKey(vs.Ref())] || places[placeOf(vs.Ref())]
 		}
 	}
 	return func(vs *mesh.VirtualService) bool {
-		return !before.hasRoutes(vs) && !after.hasRoutes(vs) && !listed[objectKey(vs.Ref())] && !slices.ContainsFunc(vs.Spec.GetHosts(), competes)
+		name := vs.Namespace + "/" + vs.Name
+		return len(routed[0][name])+len(routed[1][name]) == 0 && !listed[objectKey(vs.Ref())] && !slices.ContainsFunc(vs.Spec.GetHosts(), competes)
 	}
 }
 

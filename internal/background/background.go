@@ -11,12 +11,14 @@ import (
 var spareCores = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)-1))
 
 // Start runs work as soon as a core is spare. The returned function waits for the result, or runs the work if it has not begun.
-// It can be called more than once.
+// It can be called more than once. While it waits, other work can use the caller's core.
 // If work panics, so does that function, which lets the command report the failure.
 func Start[T any](work func() T) (wait func() T) {
-	var begun atomic.Bool
-	wait = sync.OnceValue(func() T {
+	var begun, running atomic.Bool
+	result := sync.OnceValue(func() T {
 		begun.Store(true)
+		running.Store(true)
+		defer running.Store(false)
 		return work()
 	})
 	go func() {
@@ -24,8 +26,23 @@ func Start[T any](work func() T) (wait func() T) {
 		defer func() { <-spareCores }()
 		defer func() { _ = recover() }() // the next call raises it again
 		if !begun.Load() {
-			wait()
+			result()
 		}
 	}()
-	return wait
+	return func() T {
+		if running.Load() {
+			defer lendCore()()
+		}
+		return result()
+	}
+}
+
+// lendCore makes one more core spare, until reclaim is called.
+func lendCore() (reclaim func()) {
+	select {
+	case <-spareCores:
+		return func() { go func() { spareCores <- struct{}{} }() }
+	default:
+		return func() {}
+	}
 }

@@ -44,3 +44,16 @@ func TestWaitingRunsWorkThatHasNoCore(t *testing.T) {
 		t.Errorf("got %d, want 1", got)
 	}
 }
+
+func TestWaitingLendsTheCore(t *testing.T) {
+	release, started := make(chan struct{}), make(chan struct{})
+	var waits []func() any
+	for range max(1, runtime.GOMAXPROCS(0)-1) {
+		waits = append(waits, background.Start(func() any { started <- struct{}{}; return <-release }))
+		<-started
+	}
+	background.Start(func() any { close(release); return nil }) // no core is spare, and nothing waits for it
+	if got := waits[0](); got != struct{}{} {
+		t.Errorf("got %v, want the value of the closed channel", got)
+	}
+}
