@@ -26,13 +26,13 @@ demo: build ## Run the plugin on the built-in demo mesh
 test: ## Run the tests
 	$(GO) test -vet=off -timeout 30m $(PKGS)
 
-# The race detector slows tests down about tenfold, so it skips two long property tests and most command tests.
+# The race detector slows tests down about tenfold, so it skips the long property tests and most command tests.
 RACE       := CGO_ENABLED=1 $(GO) test -race -vet=off -short -timeout 30m
 RACE_TESTS := Live|Remote|Interrupted|Verify|^Test(Cases|Regressions|DiffBookinfo|DiffGateways|LintManyErrors)$$|^TestScripts$$/upgrade-phases
 
 race: ## Test concurrent code with the race detector
-	$(RACE) -skip '^Test(ChangeIsRun|RunningPods)$$' ./audit ./audit/input ./audit/mesh ./audit/load ./audit/revision ./audit/verify
-	$(RACE) -run TestConcurrent ./audit/lint ./internal/change ./internal/reach
+	$(RACE) -skip '^Test(ChangeIsRun|ChangeOfCompetingRoutesIsRun|RunningPods)$$' ./audit ./audit/input ./audit/mesh ./audit/load ./audit/revision ./audit/verify
+	$(RACE) -run 'TestConcurrent|TestUnaffectedRules' ./audit/lint ./internal/change ./internal/reach
 	$(RACE) -run '$(RACE_TESTS)' ./plugin
 
 # Stricter linters apply only to code written since this release.

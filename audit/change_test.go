@@ -163,7 +163,11 @@ func TestChangeIsRun(t *testing.T) {
 }
 
 func TestChangeOfRoutesIsRun(t *testing.T) {
-	for seed := range uint64(40) {
+	seeds := uint64(40)
+	if testing.Short() {
+		seeds = 6
+	}
+	for seed := range seeds {
 		m := meshtest.NewRandom(seed)
 		edited := func(kinds ...string) string { return m.EditKinds(kinds...).String() }
 		texts := []string{m.String(), edited("VirtualService"), edited("VirtualService"), edited("AuthorizationPolicy")}

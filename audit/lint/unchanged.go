@@ -71,7 +71,8 @@ func unroutedOnBothSides(before, after *Pass, changed []result.Ref) func(*mesh.V
 	}
 	return func(vs *mesh.VirtualService) bool {
 		name := vs.Namespace + "/" + vs.Name
-		return len(routed[0][name])+len(routed[1][name]) == 0 && !listed[objectKey(vs.Ref())] && !slices.ContainsFunc(vs.Spec.GetHosts(), competes)
+		return len(routed[0][name])+len(routed[1][name]) == 0 && !listed[objectKey(vs.Ref())] &&
+			!slices.ContainsFunc(vs.Spec.GetHosts(), competes)
 	}
 }
 

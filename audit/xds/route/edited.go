@@ -41,7 +41,8 @@ func (b *Builder) Editable(name string) bool {
 		return false
 	}
 	e := current.scope.EgressFor(r.port, name)
-	return e != nil && !servesAllPorts(e) && !b.patcher.ChangesRoute(b.patcher.For(current.proxy), networking.EnvoyFilter_SIDECAR_OUTBOUND, name)
+	return e != nil && !servesAllPorts(e) &&
+		!b.patcher.ChangesRoute(b.patcher.For(current.proxy), networking.EnvoyFilter_SIDECAR_OUTBOUND, name)
 }
 
 // Edit is like Sidecar, but rebuilds only the virtual hosts of some hosts. It takes the others from earlier, an Editable
@@ -87,7 +88,8 @@ func (b *Builder) Edit(s *scope.Scope, p *mesh.Proxy, earlier *result.Resource, 
 func (b *Builder) withHosts(earlier *result.Resource, positions []int, hosts []virtualHost) *result.Resource {
 	old, _ := earlier.Message.(*routev3.RouteConfiguration)
 	out, rc := new(*earlier), sidecarConfiguration(earlier.Name)
-	out.Because, out.Parts, out.Message, rc.VirtualHosts = slices.Clone(out.Because), slices.Clone(out.Parts), rc, slices.Clone(old.GetVirtualHosts())
+	out.Because, out.Parts, out.Message = slices.Clone(out.Because), slices.Clone(out.Parts), rc
+	rc.VirtualHosts = slices.Clone(old.GetVirtualHosts())
 	at := 0 // both lists are sorted by name, but the message has its last resort at the end
 	for i, position := range positions {
 		built, part := b.sharedHost(&hosts[i]), &out.Parts[position]

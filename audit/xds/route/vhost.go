@@ -47,7 +47,8 @@ func (b *Builder) buildHosts(x *listenerIndex, port int, wanted hostSet) []virtu
 		}
 	}
 	for i, svc := range ps.list {
-		if svc.Resolution == mesh.Alias || routed[svc] || !wanted.has(svc.Host) || b.ExclusionsOnly && !b.Rec.ExplainsSubject(b.hostKey(svc.Host)) {
+		if svc.Resolution == mesh.Alias || routed[svc] || !wanted.has(svc.Host) ||
+			b.ExclusionsOnly && !b.Rec.ExplainsSubject(b.hostKey(svc.Host)) {
 			continue
 		}
 		for _, sp := range ps.ports(svc) {
