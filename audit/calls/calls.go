@@ -44,7 +44,8 @@ type Proxy struct {
 	inbound   *listener
 	internal  []*listener // have no address
 	tables    map[string]*table
-	clusters  map[string]*cluster
+	clusters  map[string]*clusterv3.Cluster
+	used      map[string]*cluster // see cluster
 	// clusterIdentity is equal for proxies that share their cluster and endpoint messages.
 	clusterIdentity uint64
 
@@ -71,7 +72,8 @@ func New(m Messages) *Proxy {
 	p := &Proxy{
 		byAddress:     map[netip.AddrPort]*listener{},
 		tables:        make(map[string]*table, len(m.Routes)),
-		clusters:      make(map[string]*cluster, len(m.Clusters)),
+		clusters:      make(map[string]*clusterv3.Cluster, len(m.Clusters)),
+		used:          map[string]*cluster{},
 		assignments:   make(map[string]*endpointv3.ClusterLoadAssignment, len(m.Assignments)),
 		expressions:   map[string]*regexp.Regexp{},
 		exampleCache:  map[string][]string{},
@@ -87,7 +89,7 @@ func New(m Messages) *Proxy {
 		p.tables[rc.GetName()] = &table{message: rc}
 	}
 	for _, c := range m.Clusters {
-		p.clusters[c.GetName()] = &cluster{message: c}
+		p.clusters[c.GetName()] = c
 	}
 	for _, a := range m.Assignments {
 		p.assignments[a.GetClusterName()] = a

@@ -31,6 +31,16 @@ type cluster struct {
 	uncertain []string                                              // fields that are not simulated
 }
 
+// cluster returns nil if the proxy has no such cluster. It allocates on first use, because requests reach few of a proxy's clusters.
+func (p *Proxy) cluster(name string) *cluster {
+	c := p.used[name]
+	if c == nil && p.clusters[name] != nil {
+		c = &cluster{message: p.clusters[name]}
+		p.used[name] = c
+	}
+	return c
+}
+
 // Endpoint is one that takes calls.
 type Endpoint struct {
 	// Address is not valid for a name that DNS resolves, and for another listener
@@ -186,7 +196,7 @@ func (c *cluster) speaks(asked Protocol) Protocol {
 // upstream sends what is left of a call to a cluster. notFound is the status if
 // there is none; 0 for a connection.
 func (w *walk) upstream(t trail, name string, notFound int, out Call) {
-	c := w.proxy.clusters[name]
+	c := w.proxy.cluster(name)
 	step := Step{Stage: Cluster, Name: name, Of: len(w.proxy.clusters)}
 	if c == nil {
 		w.end(t.step(step), Outcome{Fate: Refused, Status: notFound, Flag: "NC", Details: "cluster_not_found", Cluster: name})

@@ -101,7 +101,7 @@ func (w *walk) filters(t trail, m *manager, r *request, to chosen) {
 
 // deserted tells whether a proxy has a cluster, and no endpoint in it.
 func (p *Proxy) deserted(name string) bool {
-	c := p.clusters[name]
+	c := p.cluster(name)
 	if c == nil {
 		return p.Deserted != nil && p.Deserted(name)
 	}

@@ -35,7 +35,7 @@ func (a *Analyzer) Load(m Messages) *Proxy {
 	p := *a.loadPart(a.loaded.listeners, identities(m.Listeners), Messages{Listeners: m.Listeners})
 	p.clusterIdentity = mix(identities(m.Clusters), identities(m.Assignments))
 	upstream := a.loadPart(a.loaded.clusters, p.clusterIdentity, Messages{Clusters: m.Clusters, Assignments: m.Assignments})
-	p.clusters, p.assignments = upstream.clusters, upstream.assignments
+	p.clusters, p.used, p.assignments = upstream.clusters, upstream.used, upstream.assignments
 	p.expressions, p.exampleCache, p.policyIndexes = a.matcher.expressions, a.matcher.exampleCache, a.matcher.policyIndexes
 	p.memo = a.matcher.memo
 	p.formulas, p.admissions, p.tables = map[ruling]formula{}, map[string]admission{}, make(map[string]*table, len(m.Routes))

@@ -123,13 +123,14 @@ var missingCluster = &ClusterSurvey{decoded: &cluster{}}
 
 // Cluster inspects one cluster of a proxy.
 func (a *Analyzer) Cluster(p *Proxy, name string) *ClusterSurvey {
-	c := p.clusters[name]
-	if c == nil {
+	message := p.clusters[name]
+	if message == nil {
 		return missingCluster
 	}
-	key := clusterMessages{c.message, p.assignments[cmp.Or(c.message.GetEdsClusterConfig().GetServiceName(), name)]}
+	key := clusterMessages{message, p.assignments[cmp.Or(message.GetEdsClusterConfig().GetServiceName(), name)]}
 	survey := a.clusters[key]
 	if survey == nil {
+		c := p.cluster(name)
 		p.decode(c)
 		survey = &ClusterSurvey{Name: name, decoded: c}
 		if p.ClusterDigest != nil {
@@ -138,8 +139,8 @@ func (a *Analyzer) Cluster(p *Proxy, name string) *ClusterSurvey {
 			survey.Digest = mix(a.digest(key.cluster), a.digest(key.assignment))
 		}
 		a.clusters[key] = survey
-	} else if !c.decoded {
-		*c = *survey.decoded // saves decoding it again for a trace
+	} else {
+		p.used[name] = survey.decoded // saves decoding it again for a trace
 	}
 	return survey
 }

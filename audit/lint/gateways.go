@@ -3,7 +3,6 @@ package lint
 import (
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -87,27 +86,5 @@ func (p *Pass) calling(cluster string) (out []*result.Group) {
 			out = append(out, p.groups[s.ID]...)
 		}
 	}
-	return out
-}
-
-// leadsTo reports that a route or filter chain of a scope leads to a cluster.
-func (p *Pass) leadsTo(s *result.Scope, cluster string) bool { return p.leads(s)[cluster] }
-
-// leads are the clusters that the routes and filter chains of a scope lead to.
-func (p *Pass) leads(s *result.Scope) map[string]bool {
-	if known := p.led[s]; known != nil {
-		return known
-	}
-	out := map[string]bool{}
-	for _, list := range [][]*result.Resource{s.Resources.RDS, s.Resources.LDS} {
-		for _, r := range list {
-			for i := range r.Parts {
-				for _, to := range r.Parts[i].To {
-					out[strings.TrimPrefix(to, "cluster ")] = true
-				}
-			}
-		}
-	}
-	p.led[s] = out
 	return out
 }

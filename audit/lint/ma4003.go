@@ -15,7 +15,7 @@ var gatewayUnfiltered = &Rule{
 				continue
 			}
 			costs := p.weigh(view, result.Router, func(s *result.Scope, r *result.Resource) string {
-				if p.leads(s)[r.Name] || listener(s, r) {
+				if p.leadsTo(s, r.Name) || listener(s, r) {
 					return ""
 				}
 				return "unused"

@@ -65,9 +65,9 @@ type Pass struct {
 	dead      []*deadEnd                 // see deadEnds
 	leading   map[result.Ref]bool        // objects whose routes are dead ends; nil: see isDeadEnd
 	swept     bool
-	witnesses map[witnessKey]calls.Call         // see witnessesOfDeadEnds
-	bound     map[result.Ref]bool               // VirtualServices of gateways; nil: see forGateways
-	led       map[*result.Scope]map[string]bool // see leads
+	witnesses map[witnessKey]calls.Call // see witnessesOfDeadEnds
+	bound     map[result.Ref]bool       // VirtualServices of gateways; nil: see forGateways
+	targets   targetIndex
 	ledHosts  map[*result.Scope]map[string]bool // see leadsToHost
 	routes    map[string]map[string]bool        // see routed
 	routers   map[string][]result.Ref           // see routersOfHosts
@@ -85,7 +85,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 	p := &Pass{
 		computed: c, selections: map[string]selecting{}, routing: map[routingKey][]scope.Exclusion{},
 		find: Find, Audit: c.Audit, Mesh: c.Mesh(), groups: map[string][]*result.Group{}, Conflicts: c.TurnedAway(),
-		said: map[saying]*finding{}, unrouted: map[*mesh.VirtualService]*result.Reason{}, led: map[*result.Scope]map[string]bool{},
+		said: map[saying]*finding{}, unrouted: map[*mesh.VirtualService]*result.Reason{},
 		lost: map[lostKey][]lostHost{}, ledHosts: map[*result.Scope]map[string]bool{}, ports: map[portKey][2]bool{},
 		configured: map[*result.Part][]*result.Part{},
 	}

@@ -1,0 +1,67 @@
+package lint
+
+import (
+	"iter"
+	"math/big"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// targetIndex holds the destinations of each scope as a bit set, because hundreds of scopes can each have thousands of them.
+type targetIndex struct {
+	names   []string
+	ids     map[string]int
+	byScope map[*result.Scope]*big.Int
+}
+
+func (x *targetIndex) of(s *result.Scope) *big.Int {
+	if known := x.byScope[s]; known != nil {
+		return known
+	}
+	if x.byScope == nil {
+		x.ids, x.byScope = map[string]int{}, map[*result.Scope]*big.Int{}
+	}
+	set := &big.Int{}
+	for _, list := range [][]*result.Resource{s.Resources.RDS, s.Resources.LDS} {
+		for _, r := range list {
+			for i := range r.Parts {
+				for _, to := range r.Parts[i].To {
+					if id := x.id(strings.TrimPrefix(to, "cluster ")); set.Bit(id) == 0 {
+						set.SetBit(set, id, 1)
+					}
+				}
+			}
+		}
+	}
+	x.byScope[s] = set
+	return set
+}
+
+func (x *targetIndex) id(name string) int {
+	id, known := x.ids[name]
+	if !known {
+		id = len(x.names)
+		x.ids[name], x.names = id, append(x.names, name)
+	}
+	return id
+}
+
+// leadsTo reports whether a route or a filter chain of a scope leads to a cluster.
+func (p *Pass) leadsTo(s *result.Scope, cluster string) bool {
+	set := p.targets.of(s)
+	id, known := p.targets.ids[cluster]
+	return known && set.Bit(id) == 1
+}
+
+// leads yields the clusters that the routes and filter chains of a scope lead to.
+func (p *Pass) leads(s *result.Scope) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		set := p.targets.of(s)
+		for id := range set.BitLen() {
+			if set.Bit(id) == 1 && !yield(p.targets.names[id]) {
+				return
+			}
+		}
+	}
+}
