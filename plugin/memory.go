@@ -1,7 +1,6 @@
 package plugin
 
 import (
-	"math"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -37,7 +36,7 @@ const firstCollectionBytes, laterCollectionBytes = 720 << 20, 880 << 20
 // memoryLimitBytes applies if busy cores delay the cleanup that sets the next heap size. It also counts the runtime's own memory.
 const memoryLimitBytes = 980 << 20
 
-const minGrowthPercent, defaultGrowthPercent, maxGrowthPercent = 30, 100, 500
+const minGrowthPercent, defaultGrowthPercent, maxGrowthPercent = 15, 100, 500
 
 // collectorTuner collects when the heap has a certain size, until so much is alive that collections would be too frequent.
 type collectorTuner struct {
@@ -45,6 +44,12 @@ type collectorTuner struct {
 	previous      int
 	previousLimit int64
 	restored      bool
+}
+
+// nextCollection returns the heap size for the next collection. As the live heap outgrows the wanted size, the result
+// approaches Go's default of twice the live heap, so that a slightly larger mesh needs only slightly more memory.
+func nextCollection(liveBytes, wantedBytes uint64) uint64 {
+	return max(wantedBytes, liveBytes*(100+minGrowthPercent)/100, 2*liveBytes-min(liveBytes, wantedBytes))
 }
 
 func (c *collectorTuner) collectAt(heapBytes uint64) {
@@ -55,14 +60,11 @@ func (c *collectorTuner) collectAt(heapBytes uint64) {
 	}
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	growth := int(100*heapBytes/max(live[0].Value.Uint64(), 1<<20)) - 100 //nolint:gosec // at most 90,000
-	limit := int64(memoryLimitBytes)
-	if growth < minGrowthPercent {
-		growth, limit = defaultGrowthPercent, math.MaxInt64
-	}
-	debug.SetMemoryLimit(limit)
-	debug.SetGCPercent(min(growth, maxGrowthPercent))
-	runtime.AddCleanup(new(*int), c.collectAt, laterCollectionBytes) // runs after the next collection
+	alive := max(live[0].Value.Uint64(), 1<<20)
+	next := nextCollection(alive, heapBytes)
+	debug.SetMemoryLimit(int64(max(memoryLimitBytes, next+memoryLimitBytes-laterCollectionBytes))) //nolint:gosec // a heap size
+	debug.SetGCPercent(min(int(100*next/alive)-100, maxGrowthPercent))                             //nolint:gosec // at most 90,000
+	runtime.AddCleanup(new(*int), c.collectAt, laterCollectionBytes)                               // runs after the next collection
 }
 
 func (c *collectorTuner) restore() {
