@@ -15,6 +15,7 @@ import (
 	"time"
 
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/internal/bigmesh"
 	"github.com/mesh-audit/mesh-audit/internal/meshtest"
@@ -96,24 +97,26 @@ func BenchmarkCommands(b *testing.B) {
 	w.write(b, "sidecar.yaml", meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [./*, istio-system/*]}]"))
 	w.write(b, "strict.yaml", meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}"))
 	w.write(b, "peer.yaml", meshtest.Object("PeerAuthentication", "shop-0000/default", "mtls: {mode: STRICT}"))
-	for _, shape := range []string{"open", "teams", "probed", "faulty", "scoped", "edge", "large"} {
+	for _, shape := range []string{"open", "teams", "patched", "probed", "faulty", "scoped", "edge", "large"} {
 		b.Run(shape, func(b *testing.B) {
 			if shape == "large" && os.Getenv("BIGMESH_LARGE") == "" {
 				b.Skip("takes minutes")
 			}
 			file := shape + ".snap"
 			quarter, faults := bigmesh.Shapes[shape].Services/4, bigmesh.Shapes[shape].Faults
-			if shape == "open" || shape == "teams" || shape == "probed" {
+			if shape == "open" || shape == "teams" || shape == "patched" || shape == "probed" {
 				faults = quarter
 			}
 			w.run(b, w.generator, fmt.Sprintf("-shape %s -policies %d -faults %d -format snap -o %s", shape, quarter, faults, file))
 			w.write(b, "route.yaml", editedRoute(b, bigmesh.Shapes[shape], ""))
 			w.write(b, "subset.yaml", editedRoute(b, bigmesh.Shapes[shape], "missing"))
+			w.write(b, "httproute.yaml", addedHTTPRoute(b, bigmesh.Shapes[shape]))
 			for _, command := range []struct{ name, args string }{
 				{"scope", "scope -f " + file},
 				{"lint", "lint -f " + file},
 				{"unchanged", "diff " + file + " " + file},
 				{"route", "diff --base " + file + " -f route.yaml"},
+				{"httproute", "diff --base " + file + " -f httproute.yaml"},
 				{"policy", "diff --base " + file + " -f policy.yaml"},
 				{"deny", "diff --base " + file + " -f deny.yaml"},
 				{"subset", "diff --base " + file + " -f subset.yaml"},
@@ -182,6 +185,22 @@ func editedRoute(b *testing.B, shape bigmesh.Shape, subset string) string {
 	}
 	b.Fatal("the mesh has no VirtualService")
 	return ""
+}
+
+// addedHTTPRoute returns a route that sets a timeout for the last Service of a mesh that has port 80.
+func addedHTTPRoute(b *testing.B, shape bigmesh.Shape) (route string) {
+	b.Helper()
+	shape.Endpoints, shape.Proxies, shape.Gateways = 0, 0, 0
+	for object := range shape.Objects() {
+		if svc, ok := object.(*corev1.Service); ok && svc.Spec.Ports[0].Port == 80 {
+			route = meshtest.Object("HTTPRoute", svc.Namespace+"/"+svc.Name, "parentRefs: [{group: '', kind: Service, name: "+svc.Name+"}]",
+				"rules: [{timeouts: {request: 5s}, backendRefs: [{name: "+svc.Name+", port: 80}]}]")
+		}
+	}
+	if route == "" {
+		b.Fatal("the mesh has no Service with port 80")
+	}
+	return route
 }
 
 // BenchmarkGrowth measures how much more diff costs for ten times as many faults or gateway policies.
