@@ -13,7 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/edits"
+	"github.com/mesh-audit/mesh-audit/internal/routespec"
 )
 
 // focus limits the expensive checks of a comparison to the surroundings of changed HTTP routes and AuthorizationPolicies.
@@ -152,7 +152,7 @@ func routesByAddress(view *mesh.View, vs *snapshot.Config[*networking.VirtualSer
 func (f *focus) addHosts(p *Pass, changed []result.Ref) bool {
 	for _, view := range p.Mesh.Views {
 		for _, vs := range view.VirtualServices {
-			if vs.MadeOf != nil && edits.Concern(vs, f.routes) {
+			if vs.MadeOf != nil && routespec.ComesFrom(vs, f.routes) {
 				f.hosts = append(f.hosts, namedHosts(view, vs.Namespace, vs.Spec)...)
 			}
 		}

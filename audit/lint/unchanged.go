@@ -8,7 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/edits"
+	"github.com/mesh-audit/mesh-audit/internal/routespec"
 )
 
 // This file finds the work that a comparison can skip, because it can only lead to findings that are the same on both sides.
@@ -81,7 +81,7 @@ func (p *Pass) hostsOfTranslated(route snapshot.Key) (hosts []string) {
 	wanted := map[snapshot.Key]bool{route: true}
 	for _, view := range p.Mesh.Views {
 		for _, vs := range view.VirtualServices {
-			if edits.Concern(vs, wanted) {
+			if routespec.ComesFrom(vs, wanted) {
 				hosts = append(hosts, vs.Spec.GetHosts()...)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds/route"
-	"github.com/mesh-audit/mesh-audit/internal/edits"
+	"github.com/mesh-audit/mesh-audit/internal/routespec"
 	"github.com/mesh-audit/mesh-audit/internal/xdslist"
 )
 
@@ -161,7 +161,7 @@ func routeEdits(before, after *scope.Scope, changed map[snapshot.Key]bool) *rout
 	for side, s := range []*scope.Scope{before, after} {
 		for _, listener := range s.Egress {
 			for _, vs := range listener.VirtualServices {
-				edited := edits.Concern(vs, changed)
+				edited := routespec.ComesFrom(vs, changed)
 				if !edited {
 					unchanged[side] = append(unchanged[side], vs.Key())
 				}

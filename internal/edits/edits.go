@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"reflect"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -41,16 +40,6 @@ func Between(base, head Side) (changed []result.Ref, complete bool) {
 		}
 	}
 	return changed, sameBesideObjects(base.Snapshot, head.Snapshot)
-}
-
-// Concern reports whether a VirtualService is one of some resources, was translated from one, or has the routes of one.
-func Concern(vs *mesh.VirtualService, resources map[snapshot.Key]bool) bool {
-	own := vs.Ref()
-	concerns := resources[snapshot.Key{Kind: own.Kind, Namespace: own.Namespace, Name: own.Name}]
-	for _, origin := range vs.Origins {
-		concerns = concerns || resources[origin.Object.Key()]
-	}
-	return concerns
 }
 
 // OnlyVersion reports whether two snapshots differ at most in their objects and in the overridden Istio version.

@@ -1,7 +1,22 @@
-// Package routespec reads fields that the HTTP, TLS and TCP routes of a VirtualService have in common.
+// Package routespec answers questions about all routes of a VirtualService.
 package routespec
 
-import networking "istio.io/api/networking/v1alpha3"
+import (
+	networking "istio.io/api/networking/v1alpha3"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+// ComesFrom reports whether a VirtualService is one of some resources, was translated from one, or has the routes of one.
+func ComesFrom(vs *mesh.VirtualService, resources map[snapshot.Key]bool) bool {
+	own := vs.Ref()
+	found := resources[snapshot.Key{Kind: own.Kind, Namespace: own.Namespace, Name: own.Name}]
+	for _, origin := range vs.Origins {
+		found = found || resources[origin.Object.Key()]
+	}
+	return found
+}
 
 // SourceLabels returns the selectors with which the matches of a VirtualService choose clients.
 func SourceLabels(spec *networking.VirtualService) (all []map[string]string) {
