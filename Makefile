@@ -5,7 +5,7 @@ TOOL    := $(GO) tool -modfile=tools/go.mod
 PKGS    := ./...
 
 # Every target uses the same settings, so that nothing is compiled twice. Only the race detector needs cgo.
-# Omitting debug information makes compiling and linking faster. internal/dist passes the same flags.
+# Omitting debug information makes compiling and linking faster. internal/dev/dist passes the same flags.
 CGO_ENABLED := 0
 GOFLAGS     += -trimpath -gcflags=all=-dwarf=false
 export CGO_ENABLED GOFLAGS
@@ -32,7 +32,7 @@ RACE_TESTS := Live|Remote|Interrupted|Verify|^Test(Cases|Regressions|DiffBookinf
 
 race: ## Test concurrent code with the race detector
 	$(RACE) -skip '^Test(ChangeIsRun|ChangeOfCompetingRoutesIsRun|RunningPods)$$' ./audit ./audit/input ./audit/mesh ./audit/load ./audit/revision ./audit/verify
-	$(RACE) -run 'TestConcurrent|TestUnaffectedRules' ./audit/lint ./internal/change ./internal/reach
+	$(RACE) -run 'TestConcurrent|TestUnaffectedRules' ./audit/lint ./internal/analyze/change ./internal/analyze/reach
 	$(RACE) -run '$(RACE_TESTS)' ./plugin
 
 # Stricter linters apply only to code written since this release.
@@ -84,7 +84,7 @@ check-generate: generate ## Fail if a generated document is not current
 check: tidy lint check-generate test compat race ## Run the CI checks that need only Go
 
 # Only these targets need Node.js: the bundles are committed.
-WEB := internal/htmlreport/web
+WEB := internal/report/htmlreport/web
 .PHONY: page page-check page-test
 
 $(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
@@ -110,14 +110,14 @@ FULL    ?= 2000
 BASE    ?= $(shell date +%s)
 
 conformance-build: build ## Build istiod's generator and the conformance tools (needs the Go module proxy)
-	$(GO) build -o bin/ ./internal/messages
+	$(GO) build -o bin/ ./internal/dev/messages
 	cd conformance && $(GO) build -o bin/ ./cmd/...
 
 VERSION   ?= v0.1.0
 PLATFORMS ?=
 
 dist: ## Build the archives, checksums and krew manifest of a release to dist/ (limit with PLATFORMS=linux/amd64,...)
-	$(GO) run ./internal/dist -version $(VERSION) -only '$(PLATFORMS)'
+	$(GO) run ./internal/dev/dist -version $(VERSION) -only '$(PLATFORMS)'
 
 KUBE := v1.37.2
 KUBE_FLAGS := -X k8s.io/component-base/version.gitVersion=$(KUBE) -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37
@@ -149,7 +149,7 @@ e2e-build: e2e-kubernetes e2e-krew ## Build the API server, kubectl, krew and is
 	  $(LINK) -ldflags '-s -w' $$main ../e2e/bin/$$(basename $$main) || exit 1; done
 
 e2e-dist:
-	$(GO) run ./internal/dist -version $(VERSION) -only $$($(GO) env GOOS)/$$($(GO) env GOARCH) -o e2e/bin/dist
+	$(GO) run ./internal/dev/dist -version $(VERSION) -only $$($(GO) env GOOS)/$$($(GO) env GOARCH) -o e2e/bin/dist
 
 e2e: build ## Run the plugin against a real API server, kubectl, krew and istiod (select tests with E2E_FLAGS)
 	$(MAKE) -j 2 e2e-dist e2e-build
@@ -202,15 +202,15 @@ envoy-conformance: conformance-build ## Compare the request simulation with real
 .PHONY: proxy-memory proxy-memory-fit
 proxy-memory: conformance-build ## Measure real Envoys again and fit the proxy memory model (needs ENVOY=BINARY, and root or sudo)
 	set -e; for set in fitted unseen; do \
-	  $(GO) run ./internal/proxymem/cmd internal/proxymem/testdata/$$set.jsonl bin/shapes/$$set; \
+	  $(GO) run ./internal/dev/shape/cmd internal/predict/proxymem/testdata/$$set.jsonl bin/shapes/$$set; \
 	  (cd conformance && $(ENVOYS) -memory -jobs 3 ../bin/shapes/$$set/*) > bin/$$set.jsonl; \
-	  mv bin/$$set.jsonl internal/proxymem/testdata/; done
+	  mv bin/$$set.jsonl internal/predict/proxymem/testdata/; done
 	rm -rf bin/shapes
 	$(MAKE) proxy-memory-fit
 
 proxy-memory-fit: ## Fit the proxy memory model to the recorded measurements, and print its errors
-	$(GO) test -vet=off -count=1 -v -run TestFit ./internal/proxymem -update
-	$(GO) test -vet=off -count=1 -v -run TestUnseenMeshes ./internal/proxymem
+	$(GO) test -vet=off -count=1 -v -run TestFit ./internal/predict/proxymem -update
+	$(GO) test -vet=off -count=1 -v -run TestUnseenMeshes ./internal/predict/proxymem
 
 conformance-record: ## Record istiod's output for make test (testdata/oracle, regressions, multicluster)
 	conformance/record.sh 1 $(SEEDS)
@@ -223,9 +223,9 @@ BENCH     ?= .
 BENCHTIME ?= 2x
 
 bench: ## Run the benchmarks of every stage on large meshes, and istiod's own generators on the same meshes
-	$(GO) test -run - -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) ./internal/bigmesh
+	$(GO) test -run - -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) ./internal/dev/bigmesh
 	$(GO) test -run - -bench 'SuggestAndHTML|ReleaseCache' -benchtime $(BENCHTIME) ./plugin
-	mkdir -p bin && $(GO) build -o bin/bigmesh ./internal/bigmesh/cmd
+	mkdir -p bin && $(GO) build -o bin/bigmesh ./internal/dev/bigmesh/cmd
 	cd conformance && $(GO) build -o bin/ ./cmd/generate
 	for shape in open scoped; do bin/bigmesh -shape $$shape -format yaml -o bin/$$shape.yaml && \
 	  conformance/bin/generate -f bin/$$shape.yaml -sample 30 -predicted $$(bin/bigmesh -shape $$shape -measure) || exit 1; done

@@ -49,12 +49,12 @@ func stages(t *testing.T) map[string]string {
 var onlyHere = map[string][]string{
 	"k8s.io/client-go/kubernetes/": {"audit/load", "audit/verify", "audit/complete"},
 	"github.com/spf13/cobra":       {"plugin"},
-	"sigs.k8s.io/kustomize":        {"internal/render/kustomize"},
-	"helm.sh/helm":                 {"internal/render/helm", "internal/render/download"},
+	"sigs.k8s.io/kustomize":        {"internal/load/render/kustomize"},
+	"helm.sh/helm":                 {"internal/load/render/helm", "internal/load/render/download"},
 	"github.com/envoyproxy/go-control-plane": {
 		"audit/calls", "audit/cause", "audit/envoy", "audit/explain", "audit/follow", "audit/sent", "audit/verify", "audit/xds", "audit/xds/",
-		"internal/dataplane",
-		"internal/envoycheck",
+		"internal/analyze/dataplane",
+		"internal/analyze/envoycheck",
 	},
 	"google.golang.org/grpc": {"audit/verify"},
 }

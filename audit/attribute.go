@@ -7,7 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
-	"github.com/mesh-audit/mesh-audit/internal/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // ledger adds up what the bytes of all connections are for. Each byte is

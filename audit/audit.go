@@ -14,7 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
-	"github.com/mesh-audit/mesh-audit/internal/background"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 // Options narrow a run.

@@ -10,7 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/bigmesh"
+	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
 )
 
 // A mesh that is computed in batches at the same time has the answer of one that

@@ -14,7 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
-	"github.com/mesh-audit/mesh-audit/internal/routespec"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
 // Computation is an audit with what it was computed from, so that the audit

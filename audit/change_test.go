@@ -23,7 +23,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 func readSnapshot(t *testing.T, file string) *snapshot.Snapshot {

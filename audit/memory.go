@@ -3,7 +3,7 @@ package audit
 import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
-	"github.com/mesh-audit/mesh-audit/internal/proxymem"
+	"github.com/mesh-audit/mesh-audit/internal/predict/proxymem"
 )
 
 // memoryLedger estimates the memory of each proxy.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	model "github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // diff reuses the configuration of one phase of an upgrade for the other, unless the generator has distinguished the proxy versions.

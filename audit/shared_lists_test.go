@@ -8,7 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/bigmesh"
+	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
 )
 
 // faultyMesh has no Sidecars, so its namespaces share most of their configuration. Some of its VirtualServices are shadowed.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/wds"
+	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
 // ScopeUsage attributes the configuration of one scope's proxies to services.

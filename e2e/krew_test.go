@@ -83,7 +83,7 @@ func TestReproducible(t *testing.T) {
 	}
 	_, version, _ := strings.Cut(string(text), "\n  version: ")
 	version, _, _ = strings.Cut(version, "\n")
-	cmd := exec.CommandContext(t.Context(), "go", "run", "./internal/dist", "-version", version, "-only", "linux/amd64", "-o", out)
+	cmd := exec.CommandContext(t.Context(), "go", "run", "./internal/dev/dist", "-version", version, "-only", "linux/amd64", "-o", out)
 	cmd.Dir = elsewhere
 	if text, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)

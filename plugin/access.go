@@ -11,9 +11,9 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/access"
-	"github.com/mesh-audit/mesh-audit/internal/gate"
-	"github.com/mesh-audit/mesh-audit/internal/injector"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/access"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/history"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/series"
-	"github.com/mesh-audit/mesh-audit/internal/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

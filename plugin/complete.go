@@ -9,7 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/gate"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 )
 
 const completeLong = `Print manifests together with the resources that mesh-audit synthesizes for them.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/internal/settings"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
 
 // namesInput reports whether the command line selects an input, so that the default environment does not apply.

@@ -16,10 +16,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/accept"
-	"github.com/mesh-audit/mesh-audit/internal/background"
-	"github.com/mesh-audit/mesh-audit/internal/change"
-	"github.com/mesh-audit/mesh-audit/internal/gate"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/accept"
-	"github.com/mesh-audit/mesh-audit/internal/gate"
+	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 )
 
 // checkAssumptions repeats a passing comparison with other assumptions about what is deployed, because an assumption can hide a failure.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/gate"
-	"github.com/mesh-audit/mesh-audit/internal/shell"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
 // filter returns the arguments that select proxies, or "" if all proxies are compared.

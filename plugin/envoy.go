@@ -8,7 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/envoycheck"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/envoycheck"
 )
 
 // envoyFlag is --envoy. No settings file can set it, because Envoy runs the Lua code in the configuration that it validates.

@@ -8,8 +8,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/verify"
-	"github.com/mesh-audit/mesh-audit/internal/change"
-	"github.com/mesh-audit/mesh-audit/internal/gate"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 )
 
 // readDump reads what the caller's Envoy has.

@@ -2,7 +2,7 @@ package plugin
 
 import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/gate"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 )
 
 // exitFor converts the outcome of a check to the command's exit code. The report has already given the reasons.

@@ -17,7 +17,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/mesh-audit/mesh-audit/internal/apistub"
+	"github.com/mesh-audit/mesh-audit/internal/dev/apistub"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/mesh-audit/mesh-audit/internal/render"
-	"github.com/mesh-audit/mesh-audit/internal/shell"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
 // addRendering defines the flags for Helm, Flux and Argo CD.

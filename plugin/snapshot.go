@@ -12,8 +12,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/saved"
-	"github.com/mesh-audit/mesh-audit/internal/gate"
-	"github.com/mesh-audit/mesh-audit/internal/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 const snapshotLong = `Save the mesh to a compact file for offline analysis.

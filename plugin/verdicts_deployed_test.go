@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // With -R, a directory is read before anything deploys it. That must not hide the effect of deploying it.

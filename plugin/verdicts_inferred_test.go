@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // The release is enabled by a ConfigMap that is created outside Git.

@@ -1,7 +1,7 @@
 package plugin_test
 
 import (
-	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"strings"
 	"testing"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // accessTargets is how many destinations a terminal shows.

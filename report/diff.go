@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // How much the text of a diff shows of each kind unless all is asked for.

@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/htmlreport"
-	"github.com/mesh-audit/mesh-audit/internal/textui"
+	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // stats counts the hosts for each kind of result.

@@ -3,7 +3,7 @@ package report
 import (
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/internal/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 func (m *markdown) nextStep() {

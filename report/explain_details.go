@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // detailNotes lists the route settings that differ from the defaults.

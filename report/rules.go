@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // Rules lists lint rules with their default severity and summary.

@@ -13,7 +13,7 @@ import (
 	"github.com/invopop/jsonschema"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 )
 
 //go:generate go test . -vet=off -run TestSchemaIsCurrent -update
@@ -84,7 +84,7 @@ func schema(t *testing.T, of any, title string) []byte {
 		},
 	}
 	t.Chdir("..")
-	for _, dir := range []string{"./audit/result", "./internal/suggest"} {
+	for _, dir := range []string{"./audit/result", "./internal/analyze/suggest"} {
 		if err := r.AddGoComments("github.com/mesh-audit/mesh-audit", dir); err != nil {
 			t.Fatal(err)
 		}

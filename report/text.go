@@ -7,7 +7,7 @@ import (
 	"io"
 	"strconv"
 
-	"github.com/mesh-audit/mesh-audit/internal/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // Clean escapes control characters and other unprintable characters for a terminal.

@@ -9,7 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/yamltext"
+	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
 // grant is the ReferenceGrant for want of which a reference is refused.

@@ -13,7 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/yamltext"
+	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
 func (s *site) ofVirtualService(c *result.Cause) (out []result.Fix) {

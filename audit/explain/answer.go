@@ -14,8 +14,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/injector"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
 )
 
 type gateway = snapshot.Config[*networking.Gateway]

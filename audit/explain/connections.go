@@ -12,7 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/netpol"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
 )
 
 // connections returns the connections that leave a pod along the path. It omits the one from a sidecar to its own application.

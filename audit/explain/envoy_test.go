@@ -16,8 +16,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 var (

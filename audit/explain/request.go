@@ -6,7 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // request returns the request for the target, and fills in the target's default scheme and port.

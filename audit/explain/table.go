@@ -2,7 +2,7 @@ package explain
 
 import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // row describes one reason for the outcome of a request. explain, test, diff and lint all read these rows.

@@ -16,14 +16,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // declaredReasons returns the constants of type Reason in the source of the data plane model. Each has its name as its value.
 func declaredReasons(t *testing.T) (reasons []dataplane.Reason) {
 	t.Helper()
-	files, err := filepath.Glob("../../internal/dataplane/*.go")
+	files, err := filepath.Glob("../../internal/analyze/dataplane/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/reach"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
 // Variants returns requests to the host of a question that are worth keeping as tests: for each

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/install"
-	"github.com/mesh-audit/mesh-audit/internal/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/install"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 )
 
 // checkOneCluster rejects an input whose directories install Istio with different cluster IDs and redefine resources.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/install"
+	"github.com/mesh-audit/mesh-audit/internal/load/install"
 )
 
 // The values of --inject that are no namespaces.

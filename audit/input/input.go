@@ -15,8 +15,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/install"
-	"github.com/mesh-audit/mesh-audit/internal/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/load/install"
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 )
 
 // Options say where one mesh is, and what is known better than it says itself.

@@ -7,8 +7,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/install"
-	"github.com/mesh-audit/mesh-audit/internal/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/load/install"
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 )
 
 // discover finds the Istio installation and the releases of other installers in freshly loaded files.

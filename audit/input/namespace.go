@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // UsesNamespace reports whether -n describes the input that Read loaded, as it does for kubectl apply and helm install.

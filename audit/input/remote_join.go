@@ -16,8 +16,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/saved"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/install"
-	"github.com/mesh-audit/mesh-audit/internal/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/load/install"
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 )
 
 // remoteVersion is a remote cluster that is being added to one side of a comparison, or to a single mesh.

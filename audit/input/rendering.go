@@ -7,8 +7,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/release"
-	"github.com/mesh-audit/mesh-audit/internal/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // asMisuse marks the loading errors that a different command line resolves.

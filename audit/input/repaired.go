@@ -8,7 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // maxEarlierVersions limits how often the base is rendered again in search of a valid version.

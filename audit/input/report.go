@@ -12,7 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // reportGroup begins the apiVersion of every report that is saved.

@@ -14,7 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/render/sandbox"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 )
 
 // Sides say which two meshes are compared. The files and the Istiod of Options

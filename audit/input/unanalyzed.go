@@ -8,8 +8,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/effect"
-	"github.com/mesh-audit/mesh-audit/internal/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // summary is nil unless the reading consists of manifests.

@@ -8,8 +8,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/wds"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
 // ambientMesh indexes the parts of a mesh that use ambient mode. One pod stands for each workload.

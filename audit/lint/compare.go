@@ -7,8 +7,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/background"
-	"github.com/mesh-audit/mesh-audit/internal/edits"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // Compare fills in d.Findings, of a comparison of two computations that have all proxies

@@ -9,7 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/reach"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
 // deadEnd is a destination of an object's routes at which calls fail, for some proxies.

@@ -15,7 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/background"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 // Options narrow a run.

@@ -7,7 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/yamltext"
+	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
 var routeToUnknownDestination = &Rule{

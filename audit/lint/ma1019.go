@@ -9,7 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/yamltext"
+	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
 // injectorMissing goes by the webhooks that Istio's chart installs (manifests/charts/

@@ -6,7 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // A CA requests an HTTP-01 challenge on port 80 and follows redirects (RFC 8555, section 8.3).

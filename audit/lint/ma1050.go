@@ -5,7 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/wds"
+	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
 // See Istio pilot/pkg/serviceregistry/ambient/authorization.go.

@@ -7,8 +7,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/wds"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
 // A warning, because a client that connects to pod addresses, such as Prometheus, does not use the service's waypoint.

@@ -2,7 +2,7 @@ package lint
 
 import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // The rule checks each pod on its own, so it also runs if some Pods are unread.

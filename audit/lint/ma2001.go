@@ -11,7 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/yamltext"
+	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
 var virtualServiceNotBound = &Rule{

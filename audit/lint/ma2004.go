@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/yamltext"
+	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
 var destinationRuleNotConsulted = &Rule{

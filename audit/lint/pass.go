@@ -17,7 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/injector"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
 )
 
 // Pass is all that a rule sees of a mesh. What several rules need is found once.

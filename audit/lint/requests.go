@@ -5,7 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/reach"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
 // requestsToAny yields the requests that match a proxy's routes to the wanted clusters, each with its cluster.

@@ -12,8 +12,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/edit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/bigmesh"
-	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // faultyMesh has more clusters than maxClustersPerTry.

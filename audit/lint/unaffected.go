@@ -5,7 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/edits"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // A mesh-wide change has no focus, but it can leave the input of some expensive rules as it is.

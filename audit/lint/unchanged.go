@@ -8,7 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/routespec"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
 // This file finds the work that a comparison can skip, because it can only lead to findings that are the same on both sides.

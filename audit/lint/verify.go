@@ -8,7 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/edit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/background"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 // trial is an edit that is being tried for a finding.

@@ -7,7 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // allClustersWhole reports that the input is of a running mesh: its Pods have addresses. The files

@@ -10,7 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/apistub"
+	"github.com/mesh-audit/mesh-audit/internal/dev/apistub"
 )
 
 const callerManifests = `apiVersion: admissionregistration.k8s.io/v1

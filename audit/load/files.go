@@ -14,9 +14,9 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/saved"
-	"github.com/mesh-audit/mesh-audit/internal/render"
-	"github.com/mesh-audit/mesh-audit/internal/render/kustomize"
-	"github.com/mesh-audit/mesh-audit/internal/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 // Stdin is the name of standard input, on the command line and in a Source.

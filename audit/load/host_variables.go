@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 // assumeHosts returns a document with placeholders for the variables in the hosts of a Gateway or gateway route.

@@ -11,7 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/apistub"
+	"github.com/mesh-audit/mesh-audit/internal/dev/apistub"
 )
 
 // tooMany answers as API Priority and Fairness does.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/apistub"
+	"github.com/mesh-audit/mesh-audit/internal/dev/apistub"
 )
 
 // A managed control plane has no Deployment and a webhook with a URL. Other products also serve paths that start with /inject.

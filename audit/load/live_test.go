@@ -22,7 +22,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/apistub"
+	"github.com/mesh-audit/mesh-audit/internal/dev/apistub"
 )
 
 func liveText(t *testing.T) string {

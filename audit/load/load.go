@@ -20,8 +20,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/saved"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/release"
-	"github.com/mesh-audit/mesh-audit/internal/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // Options say what to read. Filenames, Recursive and Kustomize mean what -f, -R

@@ -11,7 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // skipPartial handles a workload that is only a patch: server-side apply merges it into an object that a controller owns,

@@ -5,7 +5,7 @@ import (
 	"cmp"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 // remoteSecretLabel marks the Secrets from which istiod gets the credentials of other clusters.

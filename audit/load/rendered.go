@@ -9,8 +9,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/inventory"
-	"github.com/mesh-audit/mesh-audit/internal/release"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // renderers are the commands that write out what objects of other tools deploy,

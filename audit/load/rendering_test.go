@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 )
 
 // BenchmarkPlainManifests reports the rendering stage's share of loading 1,000 files that need no rendering.

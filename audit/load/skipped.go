@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 )
 
 // Passed is a file, directory or document that was found in a directory and skipped.

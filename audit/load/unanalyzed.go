@@ -14,8 +14,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/render"
-	"github.com/mesh-audit/mesh-audit/internal/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 // parsedText is a document with the facts that only a comparison needs.

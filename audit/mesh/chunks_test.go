@@ -9,7 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/bigmesh"
+	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
 )
 
 // Proxies that are read at the same time are those read one after the other,

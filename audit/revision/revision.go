@@ -16,7 +16,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/internal/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
 // Repo is the repository that a directory is in.

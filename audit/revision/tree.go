@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // maxLinks bounds a chain of symbolic links.

@@ -19,7 +19,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // Format is the last format without NetworkPolicies.
@@ -34,7 +34,7 @@ func CurrentFormat() byte { return 10 }
 const magic = "\x8fMESHSNAP"
 
 // A file may unpack to so many bytes, and to so many times its own size more: a
-// mesh comes to some seven times (internal/bigmesh), a made-up file to a thousand.
+// mesh comes to some seven times (internal/dev/bigmesh), a made-up file to a thousand.
 const (
 	freely   = 1 << 20
 	maxRatio = 32

@@ -11,7 +11,7 @@ import (
 	meshconfig "istio.io/api/mesh/v1alpha1"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/routespec"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
 // keyMetadata are the node metadata values that change outbound config and

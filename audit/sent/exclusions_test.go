@@ -8,7 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/sent"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
-	"github.com/mesh-audit/mesh-audit/internal/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // TurnedAway skips most of a prediction, but must return the same exclusions as a complete one.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // Series is one time series of a file.

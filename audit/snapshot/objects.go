@@ -13,7 +13,7 @@ import (
 	flowcontrolv1 "k8s.io/api/flowcontrol/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/background"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 // Objects lists every object that was read, with a digest of what the model

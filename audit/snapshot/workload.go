@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 func (b *Builder) addWorkload(kind string, m *metav1.ObjectMeta, replicas int, template *corev1.PodTemplateSpec, src result.Source) {

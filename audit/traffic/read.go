@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // ReadFiles reads traffic files in the formats of Seen.Read. It returns nil if there are no files.

@@ -16,7 +16,7 @@ import (
 	"k8s.io/client-go/transport/spdy"
 	"k8s.io/streaming/pkg/httpstream"
 
-	"github.com/mesh-audit/mesh-audit/internal/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // forwardTimeout limits each request through a port forward.

@@ -11,8 +11,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds/route"
-	"github.com/mesh-audit/mesh-audit/internal/routespec"
-	"github.com/mesh-audit/mesh-audit/internal/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // Earlier is the prediction for a similar mesh, made with the same options. Builders only read it.

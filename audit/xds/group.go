@@ -10,7 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds/listener"
-	"github.com/mesh-audit/mesh-audit/internal/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // GroupResult is one group with its proxies, by namespace and name.

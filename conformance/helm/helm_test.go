@@ -29,7 +29,7 @@ func newWorkspace(t testing.TB) workspace {
 	if err := os.CopyFS(dir, manifests.FS); err != nil {
 		t.Fatal(err)
 	}
-	workspace("../..").run(t, "go", "build", "-ldflags=-s -w", "-o", filepath.Join(dir, "render"), "./internal/render/cmd")
+	workspace("../..").run(t, "go", "build", "-ldflags=-s -w", "-o", filepath.Join(dir, "render"), "./internal/dev/render")
 	return workspace(dir)
 }
 

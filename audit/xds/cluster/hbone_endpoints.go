@@ -13,7 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/internal/wds"
+	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
 func refusesHBONE(p *mesh.Proxy) bool { return p.Metadata.IsTrue("DISABLE_HBONE_SEND") }

@@ -14,7 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/conformance/internal/sent"
 )
 
-// measure prints the memory of the only proxy of a mesh, as a line of JSON. internal/proxymem/cmd writes the directory.
+// measure prints the memory of the only proxy of a mesh, as a line of JSON. internal/dev/shape/cmd writes the directory.
 // The result is also kept there, so that an interrupted run can resume.
 func measure(ctx context.Context, dir string) error {
 	kept := filepath.Join(dir, "measured.json")

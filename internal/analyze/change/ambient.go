@@ -1,0 +1,112 @@
+package change
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// skipEquivalentAmbientRouting ignores a request that reaches the same servers as before. Envoy and ztunnel describe the
+// same path differently: ztunnel has no subsets, and passes a ServiceEntry without an address through.
+func (*classifier) skipEquivalentAmbientRouting(v *verdict) {
+	if v.category != rerouted && v.category != passthrough || v.lostProtection != "" || v.Client.Kind != reach.Workload {
+		return
+	}
+	before, after := v.Client.Pods[reach.Base], v.Client.Pods[reach.Head]
+	if before.Ambient == after.Ambient && (!after.Ambient || len(v.Before.Backends) > 0) {
+		return
+	}
+	sameShare := func(a, b float64) bool { return reach.CompareShares(a, b) == 0 }
+	if maps.EqualFunc(serversOf(&v.Before), serversOf(&v.After), sameShare) {
+		v.category = ignored
+	}
+}
+
+// checkInboundCapture reports a connection that ztunnel denied before, and that now bypasses it.
+func (v *verdict) checkInboundCapture() {
+	before, after := v.Before.Worst, v.After.Worst
+	if v.category == fixed && v.lostProtection == "" && before.Outcome.DeniedByZtunnel && after.Last().Flow.At != nil &&
+		after.Last().Flow.At.Ambient && !slices.ContainsFunc(after.Steps, func(s *dataplane.Step) bool { return s.Authorization != nil }) {
+		v.lostProtection = "plaintext connections now bypass ztunnel and its policies"
+	}
+}
+
+// server is where a request ends.
+type server struct {
+	name string // a workload, an external host or address, or a proxy's own response
+	port int
+	tls  bool
+}
+
+// serversOf returns the share of the requests that each server receives.
+func serversOf(s *reach.Summary) map[server]float64 {
+	shares := map[server]float64{}
+	for i := range s.Paths {
+		p := &s.Paths[i]
+		f := p.Last().Flow
+		to := server{f.Request.Host, cmp.Or(p.Handling().Port, int(f.Destination.Port())), len(f.TLS) > 0}
+		switch {
+		case p.Outcome.Failed():
+			continue
+		case p.Last().Hop != dataplane.Container:
+			to = server{name: fmt.Sprint(p.Outcome.Status, p.Outcome.Location)}
+		case f.At != nil:
+			to.name = workloadName(f.At)
+		case f.Endpoint != nil && f.Endpoint.Name != "":
+			to.name, _, _ = strings.Cut(f.Endpoint.Name, ":")
+			to.port = cmp.Or(to.port, f.Request.Port)
+		case f.Destination.Addr() != dataplane.ExternalAddress:
+			to.name = f.Destination.Addr().String()
+		}
+		shares[to] += p.Share
+	}
+	return shares
+}
+
+// countUnenrolled counts the ambient workloads that leave the mesh, and names them in a warning.
+func countUnenrolled(d *result.Diff, base, head *dataplane.Network, selected selection) {
+	var names []string
+	for _, pod := range base.Pods() {
+		if !pod.Ambient || selected != nil && !selected.has(pod) {
+			continue
+		}
+		if after := head.Pod(pod.Source()); after != nil && !after.InMesh() {
+			names = append(names, workloadName(pod))
+		}
+	}
+	slices.Sort(names)
+	if names = slices.Compact(names); len(names) == 0 {
+		return
+	}
+	const maxNames = 5
+	list := strings.Join(names[:min(len(names), maxNames)], ", ")
+	if len(names) > maxNames {
+		list += fmt.Sprintf(" and %d more", len(names)-maxNames)
+	}
+	d.Summary.WithoutProxy += len(names)
+	d.Warnings = append(d.Warnings, result.Warning{
+		Text: "These workloads leave ambient mode and get no sidecar, so they lose mutual TLS and policy enforcement: " + list + ".",
+	})
+}
+
+// countEnrolled counts the workloads that move from a sidecar to ambient mode.
+func countEnrolled(d *result.Diff, base, head *dataplane.Network, selected selection) {
+	workloads := map[string]bool{}
+	for _, pod := range head.Pods() {
+		if pod.Ambient && (selected == nil || selected.has(pod)) && base.Pod(pod.Source()).HasProxy() {
+			workloads[workloadName(pod)] = true
+		}
+	}
+	d.Summary.ToAmbient = len(workloads)
+	opensEgress := func(c result.CallChange) bool { return c.Fate == fixed && c.Before.Reason == dataplane.RegistryOnly }
+	if len(workloads) > 0 && slices.ContainsFunc(d.Calls, opensEgress) {
+		d.Warnings = append(d.Warnings, result.Warning{Text: "ztunnel does not enforce REGISTRY_ONLY, so workloads in ambient mode can reach " +
+			"any external host. This newly allowed traffic does not trigger --fail-on admitted. To restrict egress, use a NetworkPolicy."})
+	}
+}

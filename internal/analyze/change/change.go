@@ -1,0 +1,273 @@
+// Package change turns the differences between two meshes into the findings of a diff report.
+//
+// Package reach finds every request whose outcome differs. This package decides which of them
+// matter (classify.go), merges similar ones (findings.go), identifies the changed objects that
+// cause them (evidence.go, causes.go) and finds a safe order for applying those objects (order.go).
+package change
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/access"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/coverage"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
+)
+
+// Side is one revision of a mesh. Its audit needs Details, and is reused for tracing if it has Messages.
+type Side struct {
+	Mesh  *mesh.Mesh // nil for a saved report
+	Audit *result.Audit
+	Label string
+}
+
+// SideOf returns the side for a computed audit.
+func SideOf(c *audit.Computation, label string) Side {
+	return Side{Mesh: c.Mesh(), Audit: c.Audit, Label: label}
+}
+
+// Options control an analysis.
+type Options struct {
+	// Select is the selection that the audits were computed with.
+	Select audit.Selection
+	// Traffic has the observed requests. If it is nil, any request can occur.
+	Traffic *traffic.Seen
+	// Validator checks the generated configuration with a real Envoy. It can be nil.
+	Validator calls.Validator
+	// Explain, if not nil, adds details to the new failures and returns the resulting gaps. It runs concurrently with readers of the calls.
+	Explain func([]result.CallChange) []result.Gap
+	// Progress can be nil. The total is 0 if it is not known in advance.
+	Progress func(stage string, done, total int)
+}
+
+func (o *Options) progress(stage string, done, total int) {
+	if o.Progress != nil {
+		o.Progress(stage, done, total)
+	}
+}
+
+// Diff compares the proxy configurations and the request outcomes of two revisions.
+func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error) {
+	compared := background.Start(func() *result.Diff { return audit.Compare(base.Audit, head.Audit, base.Label, head.Label) })
+	if saved := slices.IndexFunc([]Side{base, head}, func(s Side) bool { return s.Mesh == nil }); saved >= 0 {
+		d := compared()
+		if d.Summary.Changed+d.Summary.Emptied+len(d.Inputs) > 0 {
+			d.NotJudged = []Side{base, head}[saved].Label + " is a saved report; use a snapshot instead"
+		}
+		d.SummarizeImpact(d.NotJudged == "")
+		return d, nil
+	}
+	a, err := analyze(ctx, base, head, compared, o)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.FindCauses(ctx, a.partialMesh, maxCauseStates); err != nil {
+		return nil, err
+	}
+	if err := a.findOrder(ctx); err != nil {
+		return nil, err
+	}
+	d := a.diff()
+	d.SummarizeImpact(true)
+	nameObservedHosts(d, o.Traffic)
+	explained := func() []result.Gap { return nil }
+	if o.Explain != nil {
+		explained = background.Start(func() []result.Gap { return o.Explain(d.Calls) })
+	}
+	err = access.AddChanges(ctx, d, a.comparison) // last, because it refers to d.Calls by position
+	d.Gaps = append(d.Gaps, explained()...)
+	return d, err
+}
+
+// Analysis holds the findings of one comparison, with the requests needed to reproduce them.
+type Analysis struct {
+	// diff waits for the comparison of the audits, which runs while the first requests are traced.
+	diff     func() *result.Diff
+	options  Options
+	networks [2]*dataplane.Network
+	selected selection
+	findings []*finding
+	// comparison is that of the base and the head. It is nil if there are no proxies.
+	comparison *reach.Comparison
+	// policiesUnread reports that one side lacks its NetworkPolicies, so those of both are ignored.
+	policiesUnread bool
+	// incompletePolicies lists the namespaces whose NetworkPolicies are not enforced; see skipIncompletePolicies.
+	incompletePolicies []string
+	// lastingProblems are the start-up problems that both meshes have; see skipLastingStartupProblems.
+	lastingProblems map[dataplane.StartupKey]bool
+}
+
+// Analyze adds request outcomes to the comparison of two audits. The causes that it reports come
+// from the traced paths alone; FindCauses refines them.
+func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*Analysis, error) {
+	return analyze(ctx, base, head, func() *result.Diff { return d }, o)
+}
+
+func analyze(ctx context.Context, base, head Side, compared func() *result.Diff, o Options) (*Analysis, error) {
+	a := &Analysis{options: o, selected: selectionOf(base, head, o.Select)}
+	a.policiesUnread = base.Mesh.Snapshot.AnyNetworkPoliciesUnread() || head.Mesh.Snapshot.AnyNetworkPoliciesUnread()
+	a.networks = a.newNetworks(base, head)
+	for _, network := range a.networks {
+		network.LoadClients()
+	}
+	a.diff = sync.OnceValue(func() *result.Diff {
+		d := compared()
+		if d.Gaps = injector.ResolveGaps(d.Gaps, base.Mesh, head.Mesh); a.policiesUnread {
+			d.Gaps = append(d.Gaps, result.Gap{Kind: result.Assumed, Text: netpol.UnreadNote})
+		}
+		return d
+	})
+	if len(base.Audit.Proxies)+len(head.Audit.Proxies) == 0 { // the report says that nothing was compared
+		a.diff()
+		return a, nil
+	}
+	return a, a.run(ctx, base, head, startContentChanges(ctx, compared, base, head))
+}
+
+func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges func() error) error {
+	if err := a.skipIncompletePolicies(ctx, [2]Side{base, head}); err != nil {
+		return err
+	}
+	a.skipLastingStartupProblems()
+	otherPhase := otherPhaseOf(base.Mesh, head.Mesh)
+	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], a.lazyEvidence(), "tracing requests", reach.Options{
+		WatchReleases: otherPhase.changesOnlyReleases(),
+		CopyNetworks:  func() [2]*dataplane.Network { return a.copyNetworks(base, head) },
+	})
+	if err != nil {
+		return err
+	}
+	d := a.diff()
+	a.findings, d.Gaps = findings, append(append(d.Gaps, gaps...), inputAssumptions(d.Inputs)...)
+	if err := a.addOtherPhase(ctx, head, otherPhase); err != nil {
+		return err
+	}
+	setCalls(d, a.findings)
+	countRemovedSidecars(d, a.networks[reach.Head])
+	countUnenrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
+	countEnrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
+	err = addContentChanges()
+	a.warnLostFailover()
+	coverage.Account(&coverage.Comparison{
+		Diff: d, Base: a.networks[reach.Base], Head: a.networks[reach.Head],
+		Selects: func(pod *dataplane.Pod) bool { return a.selected == nil || a.selected.has(pod) },
+	})
+	return err
+}
+
+func (a *Analysis) newNetworks(base, head Side) [2]*dataplane.Network {
+	networks := [2]*dataplane.Network{a.newNetwork(base.Mesh, base.Audit), a.newNetwork(head.Mesh, head.Audit)}
+	networks[reach.Head].Analyzer = networks[reach.Base].Analyzer // the audits can share messages
+	return networks
+}
+
+// copyNetworks returns networks that another goroutine can use.
+func (a *Analysis) copyNetworks(base, head Side) [2]*dataplane.Network {
+	networks := a.newNetworks(base, head)
+	for side, network := range networks {
+		network.ReuseStartupChecks(a.networks[side])
+	}
+	return networks
+}
+
+func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.Network {
+	network := dataplane.FromAudit(m, computed)
+	network.CompareStartup(a.lastingProblems)
+	network.UseValidator(a.options.Validator)
+	if a.policiesUnread {
+		network.IgnoreNetworkPolicies()
+	} else if len(a.incompletePolicies) > 0 {
+		network.FilterNetworkPolicies(a.enforcesPolicies)
+	}
+	return network
+}
+
+// compare returns the findings for a change from the base mesh to another one.
+func (a *Analysis) compare(
+	ctx context.Context, head *dataplane.Network, e func() *evidence, stage string, o reach.Options,
+) ([]*finding, []result.Gap, error) {
+	assumed := a.newAssumedFailures(head)
+	absent := newAbsentClients(a.networks, a.options.Traffic)
+	o.StillFails, o.MayExist = assumed.checkRequest, absent.mayExist
+	o.Progress = func(done, total int) { a.options.progress(stage, done, total) }
+	comparison := reach.Compare(a.networks[reach.Base], head, o)
+	if assumed.checkUnattached(); head == a.networks[reach.Head] {
+		a.comparison = comparison
+	}
+	c, found := newClassifier(ctx, comparison, a.selected, a.options.Traffic), newCollector(comparison, e)
+	c.absent = absent
+	if err := comparison.Differences(ctx, func(d *reach.Difference) {
+		for _, v := range c.classify(d) {
+			found.add(v)
+		}
+	}); err != nil {
+		return nil, nil, err
+	}
+	return found.findings(), slices.Concat(c.gaps.List, assumed.gaps.List, searchGaps(comparison.Gaps)), nil
+}
+
+// selection holds the selected workloads and standalone pods, by namespace and name. nil selects all.
+type selection map[[2]string]bool
+
+func selectionOf(base, head Side, s audit.Selection) selection {
+	partial := len(base.Audit.Proxies) < base.Audit.Mesh.Proxies || len(head.Audit.Proxies) < head.Audit.Mesh.Proxies
+	if !partial && len(audit.AmbientPods(head.Mesh, s)) == len(audit.AmbientPods(head.Mesh, audit.Selection{})) {
+		return nil
+	}
+	selected := selection{}
+	for _, side := range []Side{base, head} {
+		for _, pod := range slices.Concat(side.Audit.Proxies, audit.Unproxied(side.Mesh, s)) {
+			selected[[2]string{pod.Namespace, result.InCluster(cmp.Or(pod.Workload, pod.Name), side.Audit.Mesh.RemoteName(pod.Cluster))}] = true
+		}
+	}
+	return selected
+}
+
+// has reports whether a pod, or any replica of its workload, is selected.
+func (s selection) has(pod *dataplane.Pod) bool {
+	return pod != nil && s[[2]string{pod.Namespace, result.InCluster(cmp.Or(pod.Proxy().Workload, pod.Name), pod.Cluster)}]
+}
+
+// countRemovedSidecars marks the workloads whose proxies are gone while their pods remain.
+// A workload that moves to ambient mode stays in the mesh.
+func countRemovedSidecars(d *result.Diff, head *dataplane.Network) {
+	if len(d.Gone) == 0 {
+		return
+	}
+	pods, workloads := map[string][]*snapshot.Pod{}, map[string]bool{}
+	for cluster, snap := range head.Mesh.Snapshot.Clusters() {
+		for name, plain := range mesh.PlainPods(snap) {
+			pods[result.InCluster(name, cluster)] = plain
+		}
+	}
+	for _, pod := range head.Pods() {
+		if pod.Ambient {
+			delete(pods, result.InCluster(workloadName(pod), pod.Cluster))
+		}
+	}
+	for i := range d.Gone {
+		gone := &d.Gone[i]
+		_, name, _ := strings.Cut(gone.Workload, "/")
+		name = result.InCluster(gone.Namespace+"/"+cmp.Or(name, gone.Proxies[0]), remoteName(d, gone.Cluster))
+		if gone.Left == 0 && len(pods[name]) > 0 {
+			gone.WithoutProxy, workloads[name] = len(pods[name]), true
+		}
+	}
+	if d.Summary.WithoutProxy = len(workloads); len(workloads) > 0 {
+		d.Gaps = append(d.Gaps, result.Gap{Kind: result.Assumed, Text: "mesh-audit assumes that workloads can still resolve and reach " +
+			"ServiceEntry hosts after they lose their sidecar"})
+	}
+}

@@ -1,0 +1,286 @@
+package change
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// The categories of findings, with the values that the report's JSON uses.
+const (
+	ignored     result.CallFate = ""
+	broken                      = result.CallFails
+	uncertain                   = result.CallUnjudged
+	passthrough                 = result.CallPassedOn
+	unused                      = result.CallUncalled // broken, but no known client sends it
+	rerouted                    = result.CallElsewhere
+	fixed                       = result.CallWorks
+)
+
+// verdict is a difference while it is being classified.
+type verdict struct {
+	reach.Difference
+	category result.CallFate
+
+	// before and after replace the traced outcomes if a rule infers more than the trace shows.
+	before, after   *result.Outcome
+	lostProtection  string
+	observed        bool          // the traffic data has the request
+	observedRequest bool          // and also its path; see replayObserved
+	observedMethod  string        // of that record
+	outsiders       []string      // clients in the traffic data that are in neither mesh, as namespace/name
+	replacement     *reach.Client // the gateway that takes over from a removed one; can be nil
+	// traced is the outcome in the head mesh before any rule changed it.
+	traced reach.Summary
+}
+
+// rules decide whether a difference matters. They run in this order, and each can change the
+// category or remove clients. docs/diff.md describes them for users.
+var rules = []func(*classifier, *verdict){
+	// Who sends the request?
+	(*classifier).applySelection,
+	(*classifier).skipSystemPods,
+	(*classifier).skipSelfRequests,
+	// What happens to it?
+	(*classifier).useReplacementGateway,
+	(*classifier).compareOutcomes,
+	(*classifier).checkRejectedListener,
+	(*classifier).checkContainerPort,
+	(*classifier).checkVirtualAddress,
+	(*classifier).checkRedirect,
+	(*classifier).checkProtocol,
+	(*classifier).checkProtection,
+	(*classifier).checkHandling,
+	(*classifier).checkRemovedFilters,
+	(*classifier).checkUnmodeled,
+	// Is that a change that anyone would notice?
+	(*classifier).skipControlPlane,
+	(*classifier).skipExpectedRerouting,
+	(*classifier).skipEquivalentAmbientRouting,
+	(*classifier).skipEgressGateway,
+	(*classifier).skipDeadRedirect,
+	(*classifier).weighUnknownHost,
+	(*classifier).weighInternalName,
+	(*classifier).weighMissingPort,
+	(*classifier).weighNewHeadlessPort,
+	(*classifier).weighSpelling,
+	(*classifier).weighUnconfirmedClient,
+	(*classifier).weighTargetedDenial,
+	(*classifier).weighAnonymousClient,
+	(*classifier).weighAssumptions,
+	(*classifier).checkDroppedPath,
+}
+
+type classifier struct {
+	*reach.Comparison
+	ctx      context.Context //nolint:containedctx // lives for one comparison
+	traffic  *traffic.Seen
+	selected selection
+	gaps     effect.Gaps
+
+	// Sets of clients.
+	selectedClients, systemPods, renamed reach.Set
+	byWorkload                           map[string][]int // by namespace/name in either mesh
+
+	outsiders []string // clients in the traffic data that are in neither mesh
+	absent    *absentClients
+	egress    map[*dataplane.Service]bool
+	replayed  map[replayKey]bool // whether the replay was conclusive
+}
+
+func newClassifier(ctx context.Context, comparison *reach.Comparison, selected selection, seen *traffic.Seen) *classifier {
+	c := &classifier{
+		Comparison: comparison, ctx: ctx, traffic: seen, selected: selected,
+		byWorkload: map[string][]int{}, egress: map[*dataplane.Service]bool{}, replayed: map[replayKey]bool{},
+	}
+	for _, client := range c.Clients {
+		if selected != nil && slices.ContainsFunc(client.Pods[:], selected.has) {
+			c.selectedClients.Add(client.ID)
+		}
+		if client.Kind != reach.Workload {
+			continue
+		}
+		for _, name := range workloadNames(client) {
+			c.byWorkload[name] = append(c.byWorkload[name], client.ID)
+		}
+		if client.Renamed() {
+			c.renamed.Add(client.ID)
+		}
+		if !slices.ContainsFunc(client.Pods[:], (*dataplane.Pod).InMesh) && c.isSystemNamespace(client.Pods[reach.Head].Namespace) {
+			c.systemPods.Add(client.ID)
+		}
+	}
+	c.outsiders = unknownClients(c.Networks, seen)
+	return c
+}
+
+// classify returns the verdicts for a difference: none if it does not matter, and two if the
+// traffic data has only some of its clients.
+func (c *classifier) classify(d *reach.Difference) []*verdict {
+	v := &verdict{Difference: *d, traced: d.After}
+	for _, rule := range rules {
+		if rule(c, v); v.Clients.Empty() {
+			return nil
+		}
+	}
+	if v.category == ignored {
+		return nil
+	}
+	return c.applyTraffic(v)
+}
+
+func increased(before, after float64) bool { return reach.CompareShares(after, before) > 0 }
+
+// compareOutcomes sets the category from the traced outcomes alone.
+func (*classifier) compareOutcomes(v *verdict) {
+	before, after := &v.Before, &v.After
+	switch {
+	case increased(before.Failed(), after.Failed()):
+		v.category = broken
+	case increased(before.Shares[dataplane.Unknown], after.Shares[dataplane.Unknown]):
+		if !isNewDestination(before, after) {
+			v.category = uncertain
+		}
+	case increased(after.Failed(), before.Failed()):
+		v.category = fixed
+	case len(newFilters(before, after)) > 0:
+		outcome := describeOutcome(after)
+		outcome.Judged, outcome.Text = false, outcome.Text+", unless "+strings.Join(newFilters(before, after), " or ")+" denies it"
+		v.category, v.after = uncertain, &outcome
+	case increased(after.Shares[dataplane.Unknown], before.Shares[dataplane.Unknown]) && len(before.Backends) == 0:
+		// There is no earlier routing to compare with.
+	case increased(before.Shares[dataplane.LeftMesh], after.Shares[dataplane.LeftMesh]):
+		v.category = passthrough
+	case movesOutsideInput(before, after):
+		v.category = uncertain
+	case !before.SameRouting(after):
+		v.category = rerouted
+	}
+}
+
+// isNewDestination reports whether a request could not have worked before, for a reason other than
+// a policy. Whatever happens to it now, no client loses anything and no protection is removed.
+func isNewDestination(before, after *reach.Summary) bool {
+	reason := before.Worst.Outcome.Reason
+	neverResolved := after.Worst.Outcome.Reason == dataplane.DNSProxyRequired && before.Worst.Steps[0].Object.IsZero()
+	return neverResolved || before.AlwaysFails() && policyKinds[reason] == "" && reason != dataplane.BlockedByNetworkPolicy
+}
+
+func newFilters(before, after *reach.Summary) []string {
+	return slices.DeleteFunc(slices.Clone(after.Filters), func(name string) bool { return slices.Contains(before.Filters, name) })
+}
+
+// inferFailure applies a test for a probable failure in both directions of the change. The test
+// returns a description if the second summary probably fails although the first one works.
+func (v *verdict) inferFailure(test func(working, suspect *reach.Summary) string) {
+	probably := func(s *reach.Summary, text string) *result.Outcome {
+		outcome := describeOutcome(s)
+		outcome.Fate, outcome.Works, outcome.Judged, outcome.Status, outcome.Text = dataplane.Unreachable.String(), false, false, 0, text
+		return &outcome
+	}
+	if v.category == broken {
+		return
+	}
+	if text := test(&v.Before, &v.After); text != "" {
+		v.category, v.after = broken, probably(&v.After, text)
+	} else if text := test(&v.After, &v.Before); text != "" && v.category != uncertain {
+		v.category, v.before = fixed, probably(&v.Before, text)
+	}
+}
+
+// checkContainerPort treats a move from a declared container port to an undeclared one as a failure.
+func (*classifier) checkContainerPort(v *verdict) {
+	v.inferFailure(func(working, suspect *reach.Summary) string {
+		if !increased(suspect.DeclaredPort, working.DeclaredPort) || !increased(working.UndeclaredPort, suspect.UndeclaredPort) {
+			return ""
+		}
+		i := slices.IndexFunc(suspect.Paths, func(p dataplane.Path) bool { return p.Outcome.Reason == dataplane.UndeclaredPort })
+		const format = "connection refused, unless the application listens on port %d (no container declares this port)"
+		return fmt.Sprintf(format, suspect.Paths[i].Outcome.ContainerPort)
+	})
+}
+
+// checkVirtualAddress treats passthrough to an address that only the sidecar served as a failure.
+// That is the virtual IP of a ServiceEntry, or a port that the sidecar itself listened on.
+func (*classifier) checkVirtualAddress(v *verdict) {
+	v.inferFailure(func(working, suspect *reach.Summary) string {
+		if !increased(working.Shares[dataplane.LeftMesh], suspect.Shares[dataplane.LeftMesh]) || !v.staysInMesh() {
+			return ""
+		}
+		for i := range working.Paths {
+			if address, virtual := virtualAddress(&working.Paths[i]); virtual {
+				return fmt.Sprintf("unreachable, unless something outside the mesh listens on %s", address)
+			}
+		}
+		return ""
+	})
+}
+
+func virtualAddress(p *dataplane.Path) (netip.AddrPort, bool) {
+	for _, step := range p.Steps {
+		if r := step.Route; r != nil && r.Service != nil && p.Outcome.Disposition() == dataplane.Delivered {
+			address, svc := step.Flow.Destination, r.Service.Model
+			return address, !svc.Kubernetes && svc.Resolution == mesh.ClientSideLB && svc.Address == address.Addr().String() &&
+				p.Last().Flow.Destination != address
+		}
+	}
+	for first := range p.Proxies() {
+		address, svc := first.Flow.Destination, p.BackendService()
+		if p.Outcome.Disposition() != dataplane.Delivered || first.Envoy.Upstream == nil || svc == nil {
+			break
+		}
+		mayBeReal := func(e calls.Endpoint) bool { return !e.Address.IsValid() || e.Address == address }
+		isVIP := !svc.Kubernetes && svc.Address == address.Addr().String() && !slices.ContainsFunc(first.Envoy.Upstream.Endpoints, mayBeReal)
+		return address, isVIP || address.Addr().IsLoopback()
+	}
+	return netip.AddrPort{}, false
+}
+
+// checkProtection reports requests that no longer pass a security check, even if they worked before.
+func (*classifier) checkProtection(v *verdict) {
+	last := v.Before.Worst.Last()
+	connects := v.category == fixed || v.After.Worst.Outcome.Reason == dataplane.ServerFirstStall
+	switch {
+	case v.category == broken:
+	case increased(v.After.Authorized, v.Before.Authorized) && v.After.Worst.Last().Hop == dataplane.Container:
+		v.category, v.lostProtection = cmp.Or(v.category, fixed), "external authorization no longer applies"
+	case v.category == fixed && last.Outcome.Reason == dataplane.BlockedByNetworkPolicy:
+		v.lostProtection = "NetworkPolicies no longer block this traffic"
+	case connects && (last.Outcome.Reason == dataplane.NoFilterChain || last.Authorization.RequiresMTLS()) && last.Flow.Via == calls.Inbound &&
+		!hasCertificate(last.Flow) && !slices.ContainsFunc(v.After.Worst.Steps, func(s *dataplane.Step) bool { return hasCertificate(s.Flow) }):
+		v.category, v.lostProtection = fixed, "mTLS is no longer required"
+	case v.category == fixed && last.Outcome.Details == calls.NoClientCertificate && !hasCertificate(v.After.Worst.Steps[0].Flow) &&
+		last.Flow.Origin == nil:
+		v.lostProtection = "a client certificate is no longer required"
+	}
+}
+
+func hasCertificate(f *dataplane.Flow) bool {
+	return f.Tunnel != nil || len(f.TLS) > 0 && f.TLS[0].Certificate
+}
+
+// checkUnmodeled reports a changed path whose outcome is unknown in both meshes, unless the change ends before the unknown part.
+func (c *classifier) checkUnmodeled(v *verdict) {
+	i := slices.IndexFunc(v.After.Paths, func(p dataplane.Path) bool {
+		isUntouched := func(old dataplane.Path) bool {
+			return c.Networks[reach.Base].SameArrival(&old, c.Networks[reach.Head], &p)
+		}
+		return p.Outcome.Reason == dataplane.NotModeled && (v.category != ignored || !slices.ContainsFunc(v.Before.Paths, isUntouched))
+	})
+	if i >= 0 && v.category != broken && v.category != uncertain {
+		c.gaps.Block(result.Ref{},
+			"the change affects requests to %s, but their outcome cannot be predicted because it depends on %s, which is not modeled",
+			v.Destination.Name(), v.After.Paths[i].Outcome.Details)
+	}
+}

@@ -1,0 +1,43 @@
+package change
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// partlyInAllClusters is overlay.Partly for each cluster. The changed objects are grouped by cluster.
+func partlyInAllClusters(base, head *snapshot.Snapshot, changed map[string]map[snapshot.Key]bool) *snapshot.Snapshot {
+	out := base.WithCluster("", overlay.Partly(base, head, changed[""]))
+	for name, objects := range changed {
+		if name != "" {
+			cluster := overlay.Partly(base.In(name), head.In(name), objects)
+			cluster.MarkRemote(name) // for the EndpointSlices that were synthesized again
+			out = out.WithCluster(name, cluster)
+		}
+	}
+	return out
+}
+
+// nameOfPod identifies a pod on both sides of a comparison.
+func nameOfPod(pod *dataplane.Pod) podName {
+	return podName{pod.Namespace, result.InCluster(pod.Name, pod.Cluster)}
+}
+
+// remoteName returns the cluster of a diff's proxies as objects and pods name it.
+func remoteName(d *result.Diff, cluster string) string {
+	return d.Base.Mesh.RemoteName(d.Head.Mesh.RemoteName(cluster))
+}
+
+// movesOutsideInput reports whether a request gets a new destination that only a cluster outside the input can serve.
+// Nothing shows that such a destination exists, even if the outcome was also unknown before.
+func movesOutsideInput(before, after *reach.Summary) bool {
+	return slices.ContainsFunc(after.Paths, func(p dataplane.Path) bool {
+		return p.Outcome.Reason == dataplane.EndpointsNotInInput &&
+			!slices.ContainsFunc(before.Backends, func(b reach.BackendShare) bool { return b.Backend == p.Backend() })
+	})
+}

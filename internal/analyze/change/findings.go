@@ -1,0 +1,259 @@
+package change
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// finding is a set of requests with the same destination, outcomes and causes.
+type finding struct {
+	result.CallChange // with the example that is easiest to read
+	key               findingKey
+
+	clients   reach.Set
+	outsiders int
+	requests  map[requestKey]bool
+	distance  int // of the example's client from the destination; see collector.nearest
+	replays   []replay
+	rank      [3]int
+
+	names         *reach.Names // of all clients
+	outsiderNames []string
+}
+
+// subject is what a finding is about.
+type subject struct {
+	host   string
+	port   int
+	causes string
+}
+
+type findingKey struct {
+	subject
+	category             result.CallFate
+	clientKind, protocol string
+	before, after        string // findings that would read the same are merged
+	lostProtection       string
+	ambient              bool // of the clients
+	observedRequest      bool
+}
+
+type requestKey struct {
+	host                          string
+	port                          int
+	method, path, headers, client string
+}
+
+// collector merges verdicts into findings as they arrive, so that their traces can be freed.
+type collector struct {
+	*reach.Comparison
+	evidence    func() *evidence // returns nil if causes are not needed
+	byKey       map[findingKey]*finding
+	list        []*finding
+	inNamespace map[string][]*reach.Client
+}
+
+func newCollector(comparison *reach.Comparison, e func() *evidence) *collector {
+	c := &collector{Comparison: comparison, evidence: e, byKey: map[findingKey]*finding{}, inNamespace: map[string][]*reach.Client{}}
+	for _, client := range c.Clients {
+		if client.Kind == reach.Workload {
+			namespace := client.Pods[reach.Head].Namespace
+			c.inNamespace[namespace] = append(c.inNamespace[namespace], client)
+		}
+	}
+	return c
+}
+
+func (c *collector) add(v *verdict) {
+	client, distance := c.nearest(v)
+	example := result.CallChange{
+		Fate: v.category, From: describeClient(cmp.Or(v.replacement, client)), Call: describeRequest(&v.Difference),
+		LostProtection: v.lostProtection,
+		Before:         reportedOutcome(v.before, &v.Before), After: reportedOutcome(v.after, &v.After), Causes: c.evidence().causes(v),
+	}
+	if len(v.outsiders) > 0 {
+		example.From.Namespace, example.From.Name, _ = strings.Cut(v.outsiders[0], "/")
+	}
+	call := &example.Call
+	key := findingKey{
+		subject:  subject{hostOf(&v.Difference), call.Port, strings.Join(example.Causes, ",")},
+		category: v.category, clientKind: example.From.Kind, protocol: call.Protocol,
+		before: example.Before.Text, after: example.After.Text, lostProtection: v.lostProtection, ambient: example.From.Ambient,
+		observedRequest: v.observedRequest,
+	}
+	if call.Host == traffic.Unregistered && !v.Request.Source.External { // one finding for all unknown hosts
+		key.port, key.protocol = 0, ""
+	}
+	f := c.byKey[key]
+	if f == nil {
+		f = &finding{CallChange: example, key: key, distance: distance, requests: map[requestKey]bool{}}
+		c.byKey[key], c.list, f.Call.Client = f, append(c.list, f), c.clientAddress(v, call)
+		f.setExample(v)
+	} else if cmp.Or(distance-f.distance, compareExamples(call, &f.Call)) < 0 {
+		f.From, f.Call, f.Before, f.After, f.distance = example.From, example.Call, example.Before, example.After, distance
+		f.Call.Client = c.clientAddress(v, call)
+		f.setExample(v)
+	}
+	f.clients.AddAll(v.Clients)
+	f.Seen, f.outsiders = f.Seen || v.observed, max(f.outsiders, len(v.outsiders))
+	request := requestKey{host: call.Host, port: call.Port, method: call.Method, path: call.Path, client: call.Client}
+	if len(call.Headers) > 0 {
+		request.headers = fmt.Sprint(call.Headers)
+	}
+	c.addRequest(f, v, call, request)
+	uncertainCause := len(f.Causes) > 1 || c.evidence().isAmbiguous() && isRegression(&f.CallChange)
+	if f.requests[request] = true; uncertainCause && len(f.replays) < maxReplays {
+		f.replays = append(f.replays, newReplay(v))
+	}
+}
+
+// clientAddress returns the address to show for an example. The default address is shown only if a policy depends on it.
+func (c *collector) clientAddress(v *verdict, example *result.Call) string {
+	if example.Client != "" || !v.Request.Source.External {
+		return example.Client
+	}
+	dependsOnAddress := func(p dataplane.Path) bool { return p.Outcome.Details == calls.ClientAddress }
+	for side, network := range c.Networks {
+		r := v.Client.Request(v.Request, side)
+		r.Source.Address = netip.Addr{}
+		if s, _ := trace(network, r); slices.ContainsFunc(s.Paths, dependsOnAddress) {
+			return v.Request.Source.Address.String()
+		}
+	}
+	return ""
+}
+
+func reportedOutcome(inferred *result.Outcome, traced *reach.Summary) result.Outcome {
+	if inferred != nil {
+		return *inferred
+	}
+	return describeOutcome(traced)
+}
+
+// nearest returns the most convincing client of a request. A smaller distance is more convincing.
+func (c *collector) nearest(v *verdict) (*reach.Client, int) {
+	const neighbor, remote, itself, unnamed = 0, 1, 2, 3
+	d := v.Destination
+	isItself := func(client *reach.Client) bool {
+		source := &client.Sources[reach.Head]
+		return client.Kind == reach.Workload && source.Namespace == d.Namespace && strings.HasPrefix(source.Workload, d.Service)
+	}
+	for _, client := range c.inNamespace[d.Namespace] {
+		if v.Clients.Has(client.ID) && !isItself(client) {
+			return client, neighbor
+		}
+	}
+	switch first := c.Clients[v.Clients.First()]; {
+	case first.Replicas == 0:
+		return first, unnamed
+	case isItself(first):
+		return first, itself
+	default:
+		return first, remote
+	}
+}
+
+// compareExamples orders requests by how easy they are to read.
+func compareExamples(a, b *result.Call) int {
+	if a.Protocol != b.Protocol {
+		return 0
+	}
+	method := func(c *result.Call) string { return strings.TrimPrefix(c.Method, http.MethodGet) }
+	return cmp.Or(len(a.Headers)-len(b.Headers), len(a.Path)-len(b.Path), cmp.Compare(a.Path, b.Path), cmp.Compare(method(a), method(b)))
+}
+
+// covers reports whether a finding makes another one with the same subject redundant.
+func (k *findingKey) covers(other *findingKey) bool {
+	return k.category == broken && other.category == unused ||
+		k.category == other.category && k.clientKind == other.clientKind && k.protocol == "http" && other.protocol == "tcp"
+}
+
+// findings returns the findings, the most important first.
+func (c *collector) findings() []*finding {
+	bySubject := map[subject][]*finding{}
+	for _, f := range c.list {
+		bySubject[f.key.subject] = append(bySubject[f.key.subject], f)
+	}
+	list := slices.DeleteFunc(c.list, func(f *finding) bool {
+		return slices.ContainsFunc(bySubject[f.key.subject], func(other *finding) bool { return other.key.covers(&f.key) })
+	})
+	var removedGateways reach.Set
+	var replicaBits [32]reach.Set // the clients whose number of replicas has each bit, for summing 64 clients at a time
+	for id, client := range c.Clients {
+		for bit := range replicaBits {
+			if client.Replicas>>bit&1 == 1 {
+				replicaBits[bit].Add(id)
+			}
+		}
+		if client.Kind == reach.GatewayClient && client.Pods[reach.Head] == nil {
+			removedGateways.Add(id)
+		}
+	}
+	for _, f := range list {
+		f.Alike, f.Callers = len(f.requests)-1, f.outsiders
+		if remaining := f.clients.Without(removedGateways); !remaining.Empty() { // their replacements have the same clients
+			f.clients = remaining
+		}
+		for bit, clients := range replicaBits {
+			f.Callers += f.clients.CountIn(clients) << bit
+		}
+		f.names = c.Names(f.clients, f.outsiderNames...)
+		f.clients, f.requests, f.rank = nil, nil, rankOf(&f.CallChange)
+	}
+	slices.SortStableFunc(list, func(a, b *finding) int {
+		return cmp.Or(slices.Compare(a.rank[:], b.rank[:]), cmp.Compare(a.Call.Host, b.Call.Host), a.Call.Port-b.Call.Port,
+			cmp.Compare(a.Call.Protocol, b.Call.Protocol), cmp.Compare(a.From.Namespace, b.From.Namespace), cmp.Compare(a.From.Name, b.From.Name))
+	})
+	return list
+}
+
+// rankOf orders findings by category, then by how visible they are to users, then by the number of clients.
+func rankOf(c *result.CallChange) [3]int {
+	const atGateway, inMesh, sameService, redirectOrPassthrough = 0, 1, 2, 3
+	visibility := inMesh
+	switch {
+	case c.Before.Reason == dataplane.RedirectedToHTTPS, c.After.Reason == dataplane.RedirectedToHTTPS,
+		c.Before.Reason == dataplane.Passthrough:
+		visibility = redirectOrPassthrough
+	case c.Fate == rerouted && !c.Rerouted():
+		visibility = sameService
+	case c.From.Kind == result.Router:
+		visibility = atGateway
+	}
+	return [3]int{slices.Index(result.CallFates, c.Fate), visibility, -c.Callers}
+}
+
+// isRegression reports whether a request fails or goes to another service.
+func isRegression(c *result.CallChange) bool { return c.Fate == broken || c.Rerouted() }
+
+// setCalls sets the entries of the report. Findings whose causes turned out to be equal are merged.
+func setCalls(d *result.Diff, findings []*finding) {
+	list, positions := make([]result.CallChange, 0, len(findings)), make(map[findingKey]int, len(findings))
+	var clients []*reach.Names
+	for _, f := range findings {
+		key := f.key
+		key.causes = strings.Join(f.Causes, ",") + strconv.FormatBool(f.Together)
+		if i, duplicate := positions[key]; duplicate {
+			list[i].Alike, list[i].Callers, list[i].Seen = max(list[i].Alike, f.Alike), max(list[i].Callers, f.Callers), list[i].Seen || f.Seen
+			list[i].Requests, clients[i] = mergeRequests(list[i].Requests, f.Requests), clients[i].Union(f.names)
+		} else {
+			positions[key], list, clients = len(list), append(list, f.CallChange), append(clients, f.names)
+		}
+	}
+	d.Calls, d.ClientGroups = list, nil
+	groups := reach.NewClientGroups(d)
+	for i := range list {
+		list[i].ClientGroup = groups.ID(clients[i])
+	}
+}

@@ -1,0 +1,44 @@
+package change
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// setExample records the details of the request that a finding shows.
+func (f *finding) setExample(v *verdict) {
+	f.Host, f.PathBefore, f.PathAfter = f.key.host, reach.Steps(v.Before.Worst), reach.Steps(v.After.Worst)
+	f.SeenRequest = v.observedRequest
+}
+
+// addRequest lists a request as one of those that a finding stands for. An acceptance must cover all of them.
+func (c *collector) addRequest(f *finding, v *verdict, call *result.Call, key requestKey) {
+	f.outsiderNames = append(f.outsiderNames, v.outsiders...)
+	if c.evidence() == nil { // the finding is not reported
+		return
+	}
+	request := []result.AffectedRequest{{Call: *call, Methods: c.Methods(&v.Difference)}}
+	if v.observedMethod != "" {
+		request[0].Methods = []string{call.Method}
+	}
+	if f.requests[key] {
+		f.Requests = mergeRequests(f.Requests, request)
+	} else {
+		f.Requests = append(f.Requests, request...)
+	}
+}
+
+// mergeRequests appends the requests that a list does not have yet.
+func mergeRequests(list, more []result.AffectedRequest) []result.AffectedRequest {
+	list = slices.Clip(list)
+	for i := range more {
+		r := &more[i]
+		if !slices.ContainsFunc(list, func(known result.AffectedRequest) bool { return known.Path == r.Path && reflect.DeepEqual(&known, r) }) {
+			list = append(list, *r)
+		}
+	}
+	return list
+}

@@ -1,0 +1,124 @@
+package change
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// checkProtocol handles a port whose declared protocol changes. The application still speaks the
+// same protocol, but no manifest says which one, so either declaration can be the wrong one.
+func (c *classifier) checkProtocol(v *verdict) {
+	if !v.Destination.Redeclared() && v.Client.Kind != reach.GatewayClient {
+		return
+	}
+	before, after := v.Destination.Ports[reach.Base], v.Destination.Ports[reach.Head]
+	if v.Client.Kind == reach.GatewayClient {
+		if before, after = reach.RedeclaredBackend(&v.Before, &v.After); before == nil {
+			return
+		}
+	} else if v.category == fixed && !plausible(v.Request.Scheme, before, after) ||
+		v.category != fixed && !plausible(v.Request.Scheme, after, before) {
+		v.category = ignored
+	}
+	required := newRequirement(before.Protocol, after.Protocol)
+	if required != "" && v.category == fixed {
+		v.category = ignored
+	}
+	if required == "" || v.category == broken || !v.dependsOnDeclaration(before, required) {
+		return
+	}
+	switch {
+	case before.Protocol.IsHTTP(), before.Protocol.IsTLS():
+		v.category, v.after = uncertain, &result.Outcome{
+			Fate: dataplane.Unknown.String(), Share: 1, Reason: dataplane.ProtocolMismatch,
+			Text: fmt.Sprintf("depends on whether the application supports %s, the protocol that its Service port now declares", required),
+		}
+	case isDatabasePort(before):
+		v.category, v.after = broken, &result.Outcome{
+			Fate: dataplane.Rejected.String(), Judged: true, Share: 1, Reason: dataplane.ProtocolMismatch,
+			Text: fmt.Sprintf("connection closed (the port appears to serve a database or message broker, but now declares protocol %s)", required),
+		}
+	default:
+		c.gaps.Add(result.Gap{Kind: result.Assumed, Object: v.After.Worst.Steps[0].Object, Text: fmt.Sprintf(
+			"the application on port %d is assumed to support %s, the newly declared protocol. If it does not, "+
+				"all requests to this port will fail", before.Number, required)})
+	}
+}
+
+// requirement is a protocol that an application must support.
+type requirement string
+
+const (
+	needsTLS   requirement = "TLS"
+	needsHTTP  requirement = "plaintext HTTP"
+	needsHTTP2 requirement = "HTTP/2"
+)
+
+// newRequirement returns what only the new declaration of a port requires, or "". A port that
+// relied on protocol detection is assumed to get the right declaration.
+func newRequirement(before, after mesh.Protocol) requirement {
+	switch {
+	case before.IsAuto():
+	case after.IsTLS() && !before.IsTLS():
+		return needsTLS
+	case after.IsHTTP() && !before.IsHTTP():
+		return needsHTTP
+	case after.IsHTTP2() && !before.IsHTTP2():
+		return needsHTTP2
+	}
+	return ""
+}
+
+// dependsOnDeclaration reports whether a request worked with the old protocol, and passes a proxy
+// that acts on the new one.
+func (v *verdict) dependsOnDeclaration(before *mesh.Port, required requirement) bool {
+	if v.Before.AlwaysFails() || v.Client.Kind != reach.GatewayClient && v.Request.Scheme != dataplane.SchemeOf(before.Protocol) {
+		return false
+	}
+	depends := false
+	for step := range v.Before.Worst.Proxies() {
+		if required == needsHTTP2 && v.Client.Kind != reach.GatewayClient && step.Flow.At.IsGateway() {
+			return false // a gateway accepts both versions of HTTP
+		}
+		depends = depends || step.Backend().Host != "" || step.Flow.Via == calls.Inbound && required != needsTLS
+	}
+	return depends
+}
+
+// plausible reports whether clients use a scheme, given two declarations of a port. A specific
+// declaration is believed over plain TCP, and otherwise the first one is.
+func plausible(scheme dataplane.Scheme, ports ...*mesh.Port) bool {
+	if slices.ContainsFunc(ports, isDatabasePort) {
+		return scheme == dataplane.TCP
+	}
+	for _, port := range ports {
+		if port.Protocol.IsTLS() {
+			return scheme.IsTLS()
+		} else if port.Protocol.IsHTTP() {
+			return scheme.IsHTTP()
+		}
+	}
+	return !scheme.IsTLS()
+}
+
+// databasePorts are the usual ports of SMTP, DNS, LDAP, SQL Server, Oracle, MQTT, ZooKeeper, MySQL,
+// NATS, PostgreSQL, AMQP, Redis, Cassandra, Kafka, Memcached and MongoDB.
+var databasePorts = []int{25, 53, 389, 1433, 1521, 1883, 2181, 3306, 4222, 5432, 5672, 6379, 9042, 9092, 11211, 27017}
+
+var databaseNames = []string{
+	"postgres", "mysql", "redis", "mongo", "kafka", "amqp", "cassandra", "cql", "memcache", "zookeeper", "mqtt", "ldap", "smtp",
+}
+
+// isDatabasePort reports whether the number or name of a TCP port confirms that it is not HTTP.
+func isDatabasePort(port *mesh.Port) bool {
+	named := func(word string) bool { return strings.Contains(strings.ToLower(port.Name), word) }
+	return port.Protocol.IsTCP() && !port.Protocol.IsTLS() &&
+		(port.Protocol != mesh.TCP || slices.Contains(databasePorts, port.Number) || slices.ContainsFunc(databaseNames, named))
+}

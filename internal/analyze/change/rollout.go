@@ -1,0 +1,155 @@
+package change
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// maxRolloutStates limits VerifyOrder. It covers every order of 8 resources, or one order of 257.
+const maxRolloutStates = 256
+
+// rolloutSearch looks for an order of steps in which every intermediate state is safe.
+type rolloutSearch struct {
+	steps     []string // in the preferred order
+	safe      func(applied []string) bool
+	limit     int
+	visited   map[string]bool
+	truncated bool
+}
+
+// extend completes a safe sequence of steps by backtracking. It returns nil if it finds no way.
+func (s *rolloutSearch) extend(applied []string) []string {
+	for _, step := range s.steps {
+		if slices.Contains(applied, step) {
+			continue
+		}
+		next := append(slices.Clip(applied), step)
+		if len(next) == len(s.steps) {
+			return next
+		}
+		state := strings.Join(slices.Sorted(slices.Values(next)), " ")
+		if s.visited[state] {
+			continue
+		}
+		if s.truncated = len(s.visited) == s.limit; s.truncated {
+			return nil
+		}
+		if s.visited[state] = true; !s.safe(next) {
+			continue
+		}
+		if order := s.extend(next); order != nil || s.truncated {
+			return order
+		}
+	}
+	return nil
+}
+
+// VerifyOrder traces requests after every step of a rollout, and updates d. Diff only suggests an order from pairs
+// of objects, so it misses dependencies such as a path rewrite and the policy that allows the new path.
+func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options) error {
+	if len(d.Inputs) < 2 || d.Order.Unsafe != "" || base.Mesh == nil || head.Mesh == nil {
+		return nil
+	}
+	a, err := Analyze(ctx, base, head, audit.Compare(base.Audit, head.Audit, base.Label, head.Label), o)
+	if err != nil {
+		return err
+	}
+	check := &stateCheck{Analysis: a}
+	search := &rolloutSearch{steps: preferredOrder(d), visited: map[string]bool{}}
+	search.safe = func(applied []string) bool { return check.safe(ctx, applied) }
+	if d.Summary.Proxies <= maxOrderProxies {
+		search.limit = maxRolloutStates
+	}
+	unverified := func(reason string) {
+		text := strings.TrimSpace("cannot confirm a safe order for applying the changed resources: " + reason + ". " + check.example)
+		d.Gaps, d.Order.Steps = append(d.Gaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Text: text}), nil
+	}
+	switch order := search.extend(nil); {
+	case check.err != nil:
+		return check.err
+	case order != nil:
+		if len(d.Order.Steps) > 0 || !slices.Equal(order, search.steps) {
+			d.Order.Steps = stepsFor(d.Inputs, order)
+		}
+	case search.limit == 0:
+		unverified(fmt.Sprintf("the mesh has more than %d proxies", maxOrderProxies))
+	case search.truncated:
+		unverified(fmt.Sprintf("mesh-audit stopped searching for a safe order after it checked %d combinations of old and new resources. "+
+			"Split the change into smaller changes and check each one", search.limit))
+	case check.unknown:
+		unverified("mesh-audit cannot predict the outcome of some requests while the change is only partly applied")
+	default:
+		d.Order.Unsafe = "the changed resources depend on each other. " + check.example +
+			" Split the change so that both the old and the new requests work during the rollout."
+	}
+	return nil
+}
+
+// stateCheck traces requests through intermediate states, and remembers why it rejected them.
+type stateCheck struct {
+	*Analysis
+	example string // a sentence about the first temporary regression
+	unknown bool   // a state was rejected without a proven regression
+	err     error
+}
+
+func (c *stateCheck) safe(ctx context.Context, applied []string) bool {
+	if c.err != nil {
+		return false
+	}
+	partial := c.newNetwork(c.partialMesh(applied, nil), nil)
+	findings, gaps, err := c.compare(ctx, partial, noEvidence, "verifying the apply order", reach.Options{})
+	if c.err = err; err != nil {
+		return false
+	}
+	unknown := slices.ContainsFunc(gaps, func(g result.Gap) bool { return g.Blocking() })
+	for _, f := range findings {
+		alsoInHead := func(head *finding) bool {
+			return head.Fate == f.Fate && isRegression(&head.CallChange) && head.destination() == f.destination()
+		}
+		switch {
+		case f.Fate == result.CallUnjudged:
+			unknown = true
+		case isRegression(&f.CallChange) && !slices.ContainsFunc(c.findings, alsoInHead):
+			if c.example == "" {
+				c.example = fmt.Sprintf("While the change is only partly applied, "+
+					"requests to %s%s have this outcome: %s.", f.Call.Host, f.Call.Path, f.After.Text)
+			}
+			return false
+		}
+	}
+	c.unknown = c.unknown || unknown
+	return !unknown
+}
+
+// preferredOrder returns the IDs of all inputs, starting with the suggested steps.
+func preferredOrder(d *result.Diff) (ids []string) {
+	for _, step := range d.Order.Steps {
+		ids = append(ids, step.Input)
+	}
+	for i := range d.Inputs {
+		if id := d.Inputs[i].ID; !slices.Contains(ids[:len(d.Order.Steps)], id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+func stepsFor(inputs []result.Input, order []string) (steps []result.Step) {
+	for _, id := range order {
+		switch in := &inputs[slices.IndexFunc(inputs, func(in result.Input) bool { return in.ID == id })]; {
+		case in.Kind != result.InputObject || in.Change == result.InputUnread:
+		case in.Head.IsZero():
+			steps = append(steps, result.Step{Input: id, Do: "delete"})
+		default:
+			steps = append(steps, result.Step{Input: id, Do: "apply"})
+		}
+	}
+	return steps
+}

@@ -1,0 +1,133 @@
+package change
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// applyTraffic separates the clients that were observed sending a broken or newly passed-through request from the others.
+func (c *classifier) applyTraffic(v *verdict) []*verdict {
+	if c.traffic == nil {
+		return []*verdict{v}
+	}
+	var observed reach.Set
+	hosts, relayed := c.reportedHosts(v)
+	var replays []*verdict
+	for id := range v.Clients.All {
+		if relayed || len(v.outsiders) > 0 || c.wasObserved(c.Clients[id], hosts) {
+			observed.Add(id)
+		}
+	}
+	if v.category == broken && !relayed && len(v.outsiders) == 0 {
+		observed, replays = c.narrowToRequests(v, observed, hosts)
+	} else if v.Client.Kind == reach.AnonymousPod && v.category == unused && v.After.Worst.Outcome.Reason == dataplane.DeniedByPolicy {
+		replays, _ = c.replayObserved(v, v.Client, hosts)
+	}
+	if v.observed = !observed.Empty(); v.category != broken && v.category != passthrough {
+		return append(replays, v)
+	}
+	others := *v
+	others.category, others.observed, others.Clients = unused, false, v.Clients.Without(observed)
+	v.Clients = observed
+	c.checkClientMetrics(&others)
+	return slices.DeleteFunc(append(replays, v, &others), func(v *verdict) bool { return v.Clients.Empty() })
+}
+
+// checkClientMetrics adds a gap if a Telemetry keeps the clients of an unobserved request out of the traffic data.
+func (c *classifier) checkClientMetrics(v *verdict) {
+	unreported := c.traffic.UnreportedWorkloads()
+	if len(unreported) == 0 || v.Clients.Empty() {
+		return
+	}
+	server, protocol := v.Before.Worst.Last().Flow.At, describeRequest(&v.Difference).Protocol
+	for id := range v.Clients.All {
+		pod := c.Clients[id].Pods[reach.Base]
+		if !pod.HasProxy() || server.HasProxy() && server != pod && c.traffic.HasServerReports() {
+			continue
+		}
+		disabled := unreported[workloadName(pod)]
+		by := disabled.HTTP
+		if protocol == "tcp" || protocol == "tls" || !pod.IsGateway() && (protocol == "https" || protocol == "grpcs") {
+			by = disabled.TCP
+		}
+		problem, remedy := "disables client metrics", "access logs"
+		if disabled.Logs {
+			problem, remedy = "filters or disables access logs", "metrics"
+		}
+		if !by.IsZero() {
+			c.gaps.Add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: by, Text: "This Telemetry " + problem +
+				" in namespace " + pod.Namespace + ", so the traffic data cannot show whether the change affects requests from that namespace. " +
+				"Add the clients' " + remedy + " with --traffic."})
+		}
+	}
+}
+
+// reportedHosts returns the hosts under which telemetry can report a request: each proxy reports the
+// service that it routes to. relayed is true if a gateway after the first proxy was observed doing so,
+// and the data does not show which clients use that gateway.
+func (c *classifier) reportedHosts(v *verdict) (hosts []string, relayed bool) {
+	hosts = []string{hostOf(&v.Difference)}
+	if d := v.Destination; d.Service != "" { // also for requests to one of its pods
+		hosts = append(hosts, c.Networks[reach.Base].Mesh.Views[0].KubernetesHost(d.Service, d.Namespace))
+	}
+	for i := range v.Before.Paths {
+		gatewayService := "" // the host that the previous proxy routed to
+		for step := range v.Before.Paths[i].Proxies() {
+			if host := step.Backend().Host; host != "" {
+				if step.Flow.Origin != nil && c.traffic.Called(host, []string{workloadName(step.Flow.At)}) {
+					relayed = relayed || gatewayService == "" || !c.hasObservedClient(gatewayService)
+				}
+				hosts, gatewayService = append(hosts, host), host
+			}
+		}
+	}
+	return slices.Compact(hosts), relayed
+}
+
+func (c *classifier) hasObservedClient(host string) bool {
+	for workload := range c.byWorkload {
+		if c.traffic.Called(host, []string{workload}) {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *classifier) wasObserved(client *reach.Client, hosts []string) bool {
+	if client.Kind == reach.System { // its resource shows that it sends the request
+		return true
+	}
+	// A client without a sidecar reports nothing, so only the server can rule it out.
+	silent := client.Kind == reach.ExternalClient || client.Kind == reach.Workload && !client.Pods[reach.Base].HasProxy()
+	names := workloadNames(client)
+	if client.Unconfirmed && c.byWorkload[names[0]] != nil { // the records are from a workload that uses another service account
+		return false
+	}
+	return slices.ContainsFunc(hosts, func(host string) bool { return silent && c.traffic.Unseen(host) || c.traffic.Called(host, names) })
+}
+
+func workloadName(pod *dataplane.Pod) string { return pod.Namespace + "/" + pod.Workload() }
+
+// workloadNames returns a client's names in both meshes, as namespace/name.
+func workloadNames(client *reach.Client) (names []string) {
+	if namespace, account := reach.ParsePrincipal(client.Sources[reach.Head].Principal); account != "" {
+		return []string{namespace + "/" + account}
+	}
+	for _, pod := range client.Pods {
+		if pod != nil {
+			names = append(names, workloadName(pod))
+		}
+	}
+	return slices.Compact(names)
+}
+
+// Workloads returns the workloads of a mesh as telemetry names them: namespace/name.
+func Workloads(network *dataplane.Network) (names []string) {
+	for _, pod := range network.Pods() {
+		names = append(names, workloadName(pod))
+	}
+	return slices.Compact(names)
+}

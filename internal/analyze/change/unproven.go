@@ -1,0 +1,238 @@
+package change
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+	networking "istio.io/api/networking/v1alpha3"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+)
+
+// weighAssumptions gives no verdict if a request worked before the change, and its new outcome rests on an assumption.
+// An assumption proves neither a failure nor a success.
+func (c *classifier) weighAssumptions(v *verdict) {
+	if v.category == broken && c.isNewService(v) {
+		v.category = ignored
+	}
+	if v.category == uncertain || v.Before.Shares[dataplane.Delivered] == 0 {
+		return
+	}
+	condition := c.unknownNewBackend(v)
+	if v.category == broken {
+		condition = cmp.Or(c.unknownPodLabels(v), c.unknownPorts(v), c.unknownIdentity(v), c.routeInChart(v), c.movesFromAssumedGateway(v))
+	}
+	if condition != "" {
+		outcome := describeOutcome(&v.After)
+		outcome.Judged, outcome.Text = false, outcome.Text+", "+condition
+		v.category, v.after = uncertain, &outcome
+	}
+}
+
+// isNewService reports a request that was not known to work, to a Service that the change adds.
+// Another cluster might have had that Service.
+func (c *classifier) isNewService(v *verdict) bool {
+	has := func(side int) bool {
+		return c.Networks[side].Service(v.Destination.Namespace, v.Destination.Service) != nil
+	}
+	return v.Before.Worst.Outcome.Reason == dataplane.ServiceNotInInput && has(reach.Head) && !has(reach.Base)
+}
+
+// assumedService returns the Service of a host if a placeholder stands in for its pods, or nil.
+func assumedService(network *dataplane.Network, host string) *dataplane.Service {
+	if key, ok := inventory.AssumedBackend(network.Mesh.Snapshot, host); ok {
+		return network.Service(key.Namespace, key.Name)
+	}
+	return nil
+}
+
+// unknownNewBackend finds a placeholder, or a port or subset of one, that only the change refers to.
+func (c *classifier) unknownNewBackend(v *verdict) string {
+	for _, backend := range v.After.Backends {
+		svc := assumedService(c.Networks[reach.Head], backend.Host)
+		if svc == nil {
+			continue
+		}
+		switch old := c.Networks[reach.Base].Service(svc.Namespace, svc.Name); {
+		case old == nil:
+			return fmt.Sprintf("if Service %s/%s and its pods exist. %s", svc.Namespace, svc.Name, supplyBackend)
+		case old.Placeholder() && old.Port(backend.Port) == nil:
+			return fmt.Sprintf("if Service %s/%s has port %d. %s", svc.Namespace, svc.Name, backend.Port, supplyBackend)
+		case assumesSubset(c.Networks[reach.Head], svc, backend.Subset) && !assumesSubset(c.Networks[reach.Base], svc, backend.Subset):
+			return fmt.Sprintf("if Service %s/%s has subset %s. %s", svc.Namespace, svc.Name, backend.Subset, supplyBackend)
+		}
+	}
+	return ""
+}
+
+func assumesSubset(network *dataplane.Network, svc *dataplane.Service, name string) bool {
+	return slices.ContainsFunc(network.Mesh.Snapshot.DestinationRules, func(rule snapshot.Config[*networking.DestinationRule]) bool {
+		return rule.Placeholder() && rule.Namespace == svc.Namespace && rule.Spec.GetHost() == svc.Name &&
+			slices.ContainsFunc(rule.Spec.GetSubsets(), func(s *networking.Subset) bool { return s.GetName() == name })
+	})
+}
+
+// unknownPorts covers a failure at a Service whose port numbers are placeholders.
+func (c *classifier) unknownPorts(v *verdict) string {
+	namespace, name := v.Destination.Namespace, v.Destination.Service
+	if backend := v.After.Worst.BackendService(); backend != nil {
+		namespace, name = backend.Namespace, backend.ObjectName
+	}
+	for _, network := range c.Networks {
+		if svc := network.Service(namespace, name); svc != nil && svc.Labels[placeholder.UnknownPortsLabel] != "" && !v.losesGatewayRoute() {
+			return fmt.Sprintf("but the ports of Service %s/%s depend on a secret or missing value. Use --on with a cluster snapshot",
+				namespace, name)
+		}
+	}
+	return ""
+}
+
+const supplyBackend = "Add the missing manifests with -f, download their chart with --allow-network, or use --on with a cluster snapshot"
+
+// unknownPodLabels covers a selector or subset that no placeholder matches. The real pods might.
+func (c *classifier) unknownPodLabels(v *verdict) string {
+	reason := v.After.Worst.Outcome.Reason
+	svc := assumedService(c.Networks[reach.Head], cmp.Or(v.After.Worst.Backend().Host, v.Destination.Name()))
+	if svc == nil || reason != dataplane.NoHealthyUpstream && reason != dataplane.NoEndpoints {
+		return ""
+	}
+	return fmt.Sprintf("unless the pods of Service %s/%s have the new labels. %s", svc.Namespace, svc.Name, supplyBackend)
+}
+
+// unknownIdentity covers a policy that might name the client, whose identity is assumed. A policy of the base mesh confirms it.
+func (c *classifier) unknownIdentity(v *verdict) string {
+	client := v.Client.Pods[reach.Head]
+	if v.After.Worst.Outcome.Reason != dataplane.DeniedByPolicy || client == nil || namesIdentity(c.Networks[reach.Base].Mesh, client) {
+		return ""
+	}
+	if name := c.Networks[reach.Head].PossibleIdentity(client, v.After.Worst.Last().Flow.At); name != "" {
+		return "unless the client's identity is " + name + ". Add the client's manifests with -f, and the mesh configuration with --mesh-config"
+	}
+	return ""
+}
+
+func namesIdentity(m *mesh.Mesh, pod *dataplane.Pod) bool {
+	_, account, _ := strings.Cut(strings.TrimPrefix(pod.Identity(), "spiffe://"), "/")
+	for i := range m.Snapshot.AuthorizationPolicies {
+		for _, rule := range m.Snapshot.AuthorizationPolicies[i].Spec.GetRules() {
+			for _, from := range rule.GetFrom() {
+				if slices.ContainsFunc(from.GetSource().GetPrincipals(), func(p string) bool { return strings.HasSuffix(p, "/"+account) }) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// losesGatewayRoute reports whether a request ends at its gateway, which no longer has a route for it.
+func (v *verdict) losesGatewayRoute() bool {
+	return v.Client.Kind == reach.GatewayClient && v.After.Worst.Backend().Host == "" &&
+		v.After.Worst.Outcome.Reason != dataplane.DeniedByPolicy
+}
+
+// routeInChart covers a route that moves into the values of a release whose chart is not available.
+func (c *classifier) routeInChart(v *verdict) string {
+	serves := func(side int) bool {
+		return slices.ContainsFunc(c.Networks[side].Inventory().ChartRoutes(), func(h string) bool { return hostname.Overlap(h, v.Request.Host) })
+	}
+	if !v.losesGatewayRoute() || !serves(reach.Head) || serves(reach.Base) {
+		return ""
+	}
+	return "unless the Helm release whose values now name this host creates the route. Download its chart with --allow-network"
+}
+
+// movesFromAssumedGateway covers a host that moves to another Gateway from one that is only assumed to exist.
+func (c *classifier) movesFromAssumedGateway(v *verdict) string {
+	if !v.losesGatewayRoute() {
+		return ""
+	}
+	before, after := gatewaysOf(c.Networks[reach.Base].Mesh, v.Request.Host), gatewaysOf(c.Networks[reach.Head].Mesh, v.Request.Host)
+	for name, isAssumed := range before {
+		if _, kept := after[name]; kept || !isAssumed {
+			return ""
+		}
+	}
+	if len(before) == 0 || len(after) == 0 {
+		return ""
+	}
+	return "but only if the previous Gateway exists: another Gateway now serves the host. " +
+		"Add the previous Gateway with -f, or use --on with a cluster snapshot"
+}
+
+// routesOf returns the VirtualServices that cover a host.
+func routesOf(view *mesh.View, host string) []*mesh.VirtualService {
+	return slices.DeleteFunc(slices.Clone(view.VirtualServices), func(vs *mesh.VirtualService) bool {
+		return !slices.ContainsFunc(vs.Spec.GetHosts(), func(pattern string) bool { return hostname.Within(host, pattern) })
+	})
+}
+
+// gatewaysOf returns the Gateways that have a route for a host, and whether each is a placeholder.
+func gatewaysOf(m *mesh.Mesh, host string) map[string]bool {
+	found := map[string]bool{}
+	for _, view := range m.Views {
+		for _, vs := range routesOf(view, host) {
+			for _, gateway := range view.Gateways {
+				if name := gateway.Namespace + "/" + gateway.Name; slices.Contains(vs.Spec.GetGateways(), name) {
+					ref := gateway.Ref()
+					original := snapshot.Find(m.Snapshot.Routing, keyOf(ref))
+					found[name] = gateway.Placeholder() || original != nil && original.Placeholder()
+				}
+			}
+		}
+	}
+	return found
+}
+
+// checkDroppedPath gives no verdict if a gateway stops routing one of a Service's paths, so that the host's default backend
+// receives it. Nothing shows that this backend serves the path. Removing the Service too, or editing the route's destination,
+// is a deliberate move.
+func (c *classifier) checkDroppedPath(v *verdict) {
+	if v.category != rerouted || v.Client.Kind != reach.GatewayClient || len(v.Before.Backends) != 1 || len(v.After.Backends) != 1 {
+		return
+	}
+	old, current, svc := v.Before.Backends[0].Host, v.After.Backends[0].Host, v.Before.Worst.BackendService()
+	root := v.Client.Request(v.Request, reach.Base)
+	root.Path = "/"
+	before, ok := trace(c.Networks[reach.Base], root)
+	if !ok || svc == nil || old == current || len(before.Backends) != 1 || before.Backends[0].Host != current ||
+		c.Networks[reach.Head].Service(svc.Namespace, svc.ObjectName) == nil || !c.losesMatch(v.Request.Host, old, current) {
+		return
+	}
+	c.gaps.Block(svc.Ref,
+		"The gateway no longer routes some paths of %s to this Service. They go to the default backend %s, which might not serve them. "+
+			"If that is intended, accept it with --accept REASON.", v.Request.Host, current)
+}
+
+// losesMatch reports whether a match condition of the routes from a host to the old backend leads to neither backend in the head.
+func (c *classifier) losesMatch(host, old, current string) bool {
+	after := slices.Concat(matchesTo(c.Networks[reach.Head], host, old), matchesTo(c.Networks[reach.Head], host, current))
+	return slices.ContainsFunc(matchesTo(c.Networks[reach.Base], host, old), func(before *networking.HTTPMatchRequest) bool {
+		return !slices.ContainsFunc(after, func(match *networking.HTTPMatchRequest) bool { return proto.Equal(before, match) })
+	})
+}
+
+// matchesTo returns the match conditions of the routes from a host to a backend.
+func matchesTo(n *dataplane.Network, host, backend string) (matches []*networking.HTTPMatchRequest) {
+	for _, view := range n.Mesh.Views {
+		for _, vs := range routesOf(view, host) {
+			for _, route := range vs.Spec.GetHttp() {
+				for _, to := range route.GetRoute() {
+					if to.GetDestination().GetHost() == backend {
+						matches = append(matches, route.GetMatch()...)
+					}
+				}
+			}
+		}
+	}
+	return matches
+}

@@ -1,0 +1,61 @@
+package coverage
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// checkNodeAgents reports each change that probably stops ztunnel or the CNI plugin. Traces assume that
+// both run, because another repository can install them.
+func (c *Comparison) checkNodeAgents() {
+	base, head := c.Base.Mesh, c.Head.Mesh
+	if !head.Snapshot.UsesAmbient() || !slices.ContainsFunc(head.Views, func(v *mesh.View) bool { return v.Ambient != nil }) {
+		return
+	}
+	isCNI := func(w *snapshot.Workload) bool { return w.Name == snapshot.CNIDaemonSet }
+	if removed := findDaemonSet(base, isCNI); removed != nil && findDaemonSet(head, isCNI) == nil &&
+		slices.ContainsFunc(c.Head.Pods(), func(p *dataplane.Pod) bool { return p.Ambient }) {
+		c.gaps.Block(removed.Ref(), "istio-cni is removed. Unless it is installed elsewhere, new pods are not added to ambient mode")
+	}
+	switch before, after := findDaemonSet(base, dataplane.IsZtunnel), findDaemonSet(head, dataplane.IsZtunnel); {
+	case before == nil:
+	case after == nil:
+		c.gaps.Block(before.Ref(), "ztunnel is removed. Unless it is installed elsewhere, all traffic of the pods in ambient mode fails")
+	default:
+		for _, name := range []string{"XDS_ADDRESS", "CA_ADDRESS"} {
+			was, is := dataplane.ZtunnelSetting(before, name), dataplane.ZtunnelSetting(after, name)
+			if was != "" && is != "" && !matchesIstiod(head, is) && (was != is || matchesIstiod(base, was)) {
+				c.gaps.Block(after.Ref(), "ztunnel has %s=%s, which matches no istiod in the input. "+
+					"If ztunnel cannot connect, all traffic of the pods in ambient mode fails", name, is)
+				break
+			}
+		}
+	}
+}
+
+func findDaemonSet(m *mesh.Mesh, matches func(*snapshot.Workload) bool) *snapshot.Workload {
+	for i := range m.Snapshot.Workloads {
+		if w := &m.Snapshot.Workloads[i]; w.Kind == "DaemonSet" && matches(w) {
+			return w
+		}
+	}
+	return nil
+}
+
+// matchesIstiod reports whether a variable of ztunnel has the address of an istiod in the mesh.
+func matchesIstiod(m *mesh.Mesh, value string) bool {
+	const xdsPort = ":15012"
+	return slices.ContainsFunc(m.Views, func(view *mesh.View) bool {
+		if view.Istiod == nil {
+			return false
+		}
+		host, hasPort := strings.CutSuffix(strings.TrimPrefix(value, "https://"), xdsPort)
+		service, found := strings.CutSuffix(strings.TrimSuffix(host, "."+view.Domain), "."+view.Namespace+".svc")
+		tag, isTag := strings.CutPrefix(service, "istiod-revision-tag-")
+		return hasPort && found && (service == view.Istiod.Name || isTag && slices.Contains(view.Tags, tag))
+	})
+}

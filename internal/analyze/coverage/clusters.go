@@ -1,0 +1,34 @@
+package coverage
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// checkAmbientClusters reports any change to a mesh with ambient pods and several clusters.
+func (c *Comparison) checkAmbientClusters() {
+	usesAmbient := func(n *dataplane.Network) bool {
+		return n.Mesh.Multicluster() && slices.ContainsFunc(n.Pods(), func(pod *dataplane.Pod) bool { return pod.Ambient })
+	}
+	if len(c.Diff.Inputs) > 0 && (usesAmbient(c.Base) || usesAmbient(c.Head)) {
+		c.gaps.Block(result.Ref{},
+			"the mesh has ambient pods and several clusters. Ambient traffic between clusters is not modeled, and this change may affect it")
+	}
+}
+
+// checkUnknownPrimary reports changed Istio resources in remote clusters if the input has no istiod at all.
+// Whether such a resource applies depends on which clusters are primaries.
+func (c *Comparison) checkUnknownPrimary() {
+	head := c.Head.Mesh.Snapshot
+	for i := range c.Diff.Inputs {
+		ref := c.Diff.Inputs[i].Ref()
+		isConfig := snapshot.IsConfigKind(ref.Kind) || snapshot.NewRoutingSpec(ref.Kind) != nil
+		if ref.Cluster != "" && isConfig && len(head.Istiods)+len(head.In(ref.Cluster).Istiods) == 0 {
+			c.gaps.Block(ref, "this change applies only if cluster %s runs its own istiod, and the input does not show whether it does. "+
+				"Add each cluster's Istio installation to the input", ref.Cluster)
+		}
+	}
+}

@@ -1,0 +1,60 @@
+// Package coverage accounts for every edit of a comparison. An edit whose effect no traced request shows becomes a gap
+// that blocks the checks of requests, or a warning if no input could show its effect.
+package coverage
+
+import (
+	"fmt"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// Comparison is a diff whose requests have been traced.
+type Comparison struct {
+	Diff       *result.Diff
+	Base, Head *dataplane.Network
+	// Selects reports whether the comparison includes a pod.
+	Selects func(*dataplane.Pod) bool
+
+	gaps effect.Gaps
+}
+
+// rules find the edits whose effect no trace can show. A rule cannot approve an edit: only a row of package effect does.
+var rules = []func(*Comparison){
+	(*Comparison).checkFields,
+	(*Comparison).checkServicesWithoutPods,
+	(*Comparison).checkDNSProxy,
+	(*Comparison).checkUnknownPrimary,
+	(*Comparison).checkAmbientClusters,
+	(*Comparison).checkMembership,
+	(*Comparison).checkMergedNetworks,
+	(*Comparison).checkFixedAddresses,
+	(*Comparison).checkMissingClusters,
+	(*Comparison).checkAmbient,
+	(*Comparison).checkHiddenProviders,
+	(*Comparison).checkUnverifiable,
+	(*Comparison).checkSourceRanges,
+}
+
+// Account adds the gaps and warnings of the edits to the diff.
+func Account(c *Comparison) {
+	for _, rule := range rules {
+		rule(c)
+	}
+	c.Diff.Gaps = append(c.Diff.Gaps, c.gaps.List...)
+}
+
+// warn reports an edit that can cause an outage, although no input could complete its analysis.
+func (c *Comparison) warn(object result.Ref, text string) {
+	c.gaps.Add(result.Gap{Kind: result.Assumed, Object: object, Text: text})
+	if !object.IsZero() {
+		text = fmt.Sprintf("%s %s/%s: %s", object.Kind, object.Namespace, object.Name, text)
+	}
+	c.Diff.Warnings = append(c.Diff.Warnings, result.Warning{Source: object.Source, Text: text})
+}
+
+var keyOf = inventory.KeyOf
+
+func workloadName(pod *dataplane.Pod) string { return pod.Namespace + "/" + pod.Workload() }

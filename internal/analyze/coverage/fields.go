@@ -1,0 +1,115 @@
+package coverage
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// checkFields looks up each edited field of a Service or pod template. The specs of Istio and the Gateway API are modeled.
+func (c *Comparison) checkFields() {
+	for i := range c.Diff.Inputs {
+		in := &c.Diff.Inputs[i]
+		for _, field := range in.Fields {
+			if path, inSpec := strings.CutPrefix(field.Path, "spec."); inSpec && in.Head.Kind == "Service" {
+				c.checkField(in.Head, "service."+path, field.Path)
+			}
+		}
+	}
+	for cluster, head := range c.Head.Mesh.Snapshot.Clusters() {
+		base := c.Base.Mesh.Snapshot.In(cluster)
+		for i := range head.Workloads {
+			after := &head.Workloads[i]
+			if before := snapshot.Find(base.Workloads, after.Key()); before != nil && before.Written != after.Written {
+				c.checkTemplate(before, after)
+			}
+		}
+	}
+}
+
+func (c *Comparison) checkTemplate(before, after *snapshot.Workload) {
+	if before.Untraced == nil || after.Untraced == nil {
+		if len(before.Untraced)+len(after.Untraced) > 0 {
+			c.gaps.Add(result.Gap{Kind: result.Assumed, Object: after.Ref(),
+				Text: "The snapshot predates the check of pod fields such as hostAliases, so they are assumed to be unchanged. Take a new snapshot."})
+		}
+		return
+	}
+	all := maps.Clone(before.Untraced)
+	maps.Copy(all, after.Untraced)
+	for _, path := range slices.Sorted(maps.Keys(all)) {
+		if before.Untraced[path] != after.Untraced[path] && c.takesPartInMesh(after) {
+			c.checkField(after.Ref(), path, "spec.template.spec"+strings.TrimPrefix(path, "pod"))
+		}
+	}
+}
+
+// takesPartInMesh reports whether a workload's pods are in the mesh or behind a Service.
+func (c *Comparison) takesPartInMesh(w *snapshot.Workload) bool {
+	network := c.Head.In(w.Cluster)
+	for _, pod := range network.Pods() {
+		if pod.Namespace == w.Namespace && pod.InMesh() && snapshot.Selects(w.PodLabels, pod.Labels) {
+			return true
+		}
+	}
+	for _, svc := range network.Services() {
+		if svc.Namespace == w.Namespace && snapshot.Selects(svc.Spec.Selector, w.PodLabels) {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *Comparison) checkField(object result.Ref, path, displayed string) {
+	switch row := effect.Of(path); row.Status {
+	case effect.NotAnalyzed:
+		c.gaps.Block(object, "%s changed, and mesh-audit does not analyze this field. %s", displayed,
+			strings.TrimSpace(row.Advice+" Check the change, and then accept it with --accept REASON."))
+	case effect.Unverifiable:
+		c.warn(object, displayed+" changed. "+row.Advice)
+	case effect.Modeled, effect.Inert:
+	}
+}
+
+var (
+	selectorField = regexp.MustCompile(`^spec\.selector\b`)
+	portField     = regexp.MustCompile(`^spec\.ports(\[\d+\](\.(port|targetPort))?)?$`)
+)
+
+// checkServicesWithoutPods covers the Services whose pods come from outside the input. Requests to them fail on both sides,
+// or reach a placeholder that accepts everything.
+func (c *Comparison) checkServicesWithoutPods() {
+	for i := range c.Diff.Inputs {
+		in := &c.Diff.Inputs[i]
+		ref, base := in.Base, c.Base.In(in.Base.Cluster)
+		svc := base.Service(ref.Namespace, ref.Name)
+		if ref.Kind != "Service" || svc == nil || svc.Placeholder() || len(svc.Spec.Selector) == 0 || svc.IsAlias() {
+			continue
+		}
+		narrows := in.Head.IsZero() || slices.ContainsFunc(in.Fields, func(f result.FieldChange) bool {
+			return selectorField.MatchString(f.Path) && f.After != "" || portField.MatchString(f.Path) && f.Before != ""
+		})
+		selectsWorkload := func(s *snapshot.Snapshot, selector map[string]string) bool {
+			return slices.ContainsFunc(s.Pods, func(p snapshot.Pod) bool {
+				return p.Namespace == ref.Namespace && snapshot.Selects(selector, p.Labels)
+			})
+		}
+		if !narrows || selectsWorkload(c.Base.Mesh.Snapshot.Combined(), svc.Spec.Selector) {
+			continue
+		}
+		head := c.Head.In(ref.Cluster)
+		if now := head.Service(ref.Namespace, ref.Name); now != nil && selectsWorkload(c.Head.Mesh.Snapshot.Combined(), now.Spec.Selector) {
+			continue
+		}
+		if pods := head.Inventory().Workloads(ref.Namespace); pods.Presence == inventory.Unknown {
+			c.gaps.Block(in.Ref(), "The change removes this Service or edits its selector or ports, so requests might no longer reach its pods. "+
+				"The workload of those pods is not in the input, and %s.", pods.Reason)
+		}
+	}
+}

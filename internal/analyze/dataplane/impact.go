@@ -1,0 +1,165 @@
+package dataplane
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	security "istio.io/api/security/v1beta1"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+)
+
+// Impact bounds the destinations that a change of Istio configuration can affect. It compares the two audits once, which costs much
+// less than a Fingerprint for each destination.
+//
+// A pod is affected if its inbound configuration differs, or if it can open connections for a request, as a gateway does. An Envoy
+// cluster is affected if it differs, or if it has an endpoint other than an unaffected pod. A virtual host or a filter chain is affected
+// if it differs or leads to an affected cluster. A Service is spared if its requests can meet none of these.
+type Impact struct {
+	network *Network // the head
+	none    bool     // see SparesAll
+	pods    map[*Pod]bool
+	// targets has the domains and addresses of affected virtual hosts and listeners. The host "*" stands for the whole port.
+	targets   map[hostPort]bool
+	wildcards []hostPort // the suffixes of wildcard domains
+}
+
+type hostPort struct {
+	host string
+	port int
+}
+
+// configKinds affect a request only through the configuration of Envoy, and through the mTLS mode of its server.
+var configKinds = []string{
+	"VirtualService", "HTTPRoute", "GRPCRoute", "DestinationRule", "AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication",
+}
+
+// NewImpact returns nil if the change can affect any destination. Otherwise, the meshes have the same pods and Services.
+// It treats the pods of the given namespaces as affected.
+func NewImpact(base, head *Network, namespaces ...string) *Impact {
+	changed, complete := edits.Between(
+		edits.Side{Snapshot: base.Mesh.Snapshot, Audit: base.configs.audit}, edits.Side{Snapshot: head.Mesh.Snapshot, Audit: head.configs.audit})
+	if !complete || len(head.clusters) > 1 ||
+		slices.ContainsFunc(changed, func(o result.Ref) bool { return !slices.Contains(configKinds, o.Kind) }) {
+		return nil
+	}
+	for _, object := range changed {
+		if object.Kind == "PeerAuthentication" {
+			namespaces = append(slices.Clip(namespaces), object.Namespace)
+		}
+	}
+	before, after := base.pods().all, head.pods().all
+	isRoot := func(view *mesh.View) bool { return slices.Contains(namespaces, view.RootNamespace) }
+	if len(before) != len(after) || slices.ContainsFunc(head.Mesh.Views, isRoot) {
+		return nil
+	}
+	if len(changed)+len(namespaces) == 0 && sameEgress(base, head) {
+		return &Impact{none: true}
+	}
+	x := &Impact{network: head, pods: map[*Pod]bool{}, targets: map[hostPort]bool{}}
+	scopes := map[[2]*result.Scope]bool{}
+	hasAuthorizer, patches := customPolicies(base.Mesh, head.Mesh), diversions{}
+	for i := range after {
+		old, pod := &before[i], &after[i]
+		if pod.Ambient || pod.IsWaypoint() || old.Name != pod.Name || old.HasProxy() != pod.HasProxy() ||
+			base.egressDigest(old) != head.egressDigest(pod) {
+			return nil
+		}
+		if pod.relays() || slices.Contains(namespaces, pod.Namespace) {
+			x.pods[pod] = true
+		}
+		if !pod.HasProxy() || pod.relays() {
+			continue
+		}
+		_, oldGroup := base.AuditedGroup(old.proxy)
+		_, group := head.AuditedGroup(pod.proxy)
+		diverted := patches.of(EnvoyFiltersOf(pod.proxy))
+		if oldGroup == nil || group == nil || diverted.outbound {
+			return nil
+		}
+		if diverted.any || hasAuthorizer(pod.proxy) || !sameResources(&oldGroup.Resources, &group.Resources) {
+			x.pods[pod] = true
+		}
+		if pair := [2]*result.Scope{base.configs.scopes[oldGroup.Scope], head.configs.scopes[group.Scope]}; !scopes[pair] {
+			if scopes[pair] = true; base.rejectsOutbound(old) || head.rejectsOutbound(pod) {
+				return nil
+			}
+		}
+	}
+	outbound := outboundComparer{Impact: x, byLists: map[[4]**result.Resource]map[string]bool{}, byEndpoints: map[any]bool{}}
+	for pair := range scopes {
+		if !outbound.addScope(&pair[0].Resources, &pair[1].Resources) {
+			return nil
+		}
+	}
+	return x
+}
+
+// sameEgress reports whether two networks with the same pods make the same assumptions about their NetworkPolicies and start-up.
+func sameEgress(base, head *Network) bool {
+	before, after := base.pods().all, head.pods().all
+	for i := range after {
+		if base.egressDigest(&before[i]) != head.egressDigest(&after[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// SparesAll reports whether the meshes have the same resources, so that no request can differ. The Impact can be nil.
+func (x *Impact) SparesAll() bool { return x != nil && x.none }
+
+func (n *Network) rejectsOutbound(pod *Pod) bool {
+	return n.RejectionRisk(pod.proxy) != Risk{} && len(n.rejectionsAt(pod, n.Envoy(pod, calls.Outbound))) > 0
+}
+
+// customPolicies returns a test for the proxies that consult an external authorizer in any of the meshes.
+func customPolicies(meshes ...*mesh.Mesh) func(*mesh.Proxy) bool {
+	var custom []*snapshot.Config[*security.AuthorizationPolicy]
+	for _, m := range meshes {
+		for i := range m.Snapshot.AuthorizationPolicies {
+			if policy := &m.Snapshot.AuthorizationPolicies[i]; policy.Spec.GetAction() == security.AuthorizationPolicy_CUSTOM {
+				custom = append(custom, policy)
+			}
+		}
+	}
+	return func(p *mesh.Proxy) bool {
+		return slices.ContainsFunc(custom, func(policy *snapshot.Config[*security.AuthorizationPolicy]) bool {
+			return (policy.Namespace == p.Namespace || policy.Namespace == p.View.RootNamespace) && scope.Attaches(policy.Spec, policy.Namespace, p)
+		})
+	}
+}
+
+// Spares reports whether every client has the same Fingerprint for a host and port in both meshes. The Impact can be nil.
+func (x *Impact) Spares(host string, port int) bool {
+	if x == nil || x.none {
+		return x.SparesAll()
+	}
+	if x.targets[hostPort{host, port}] || x.targets[hostPort{"*", port}] ||
+		slices.ContainsFunc(x.wildcards, func(w hostPort) bool { return w.port == port && strings.HasSuffix(host, w.host) }) {
+		return false
+	}
+	n := x.network
+	name, rest, _ := strings.Cut(host, ".")
+	namespace, _, _ := strings.Cut(rest, ".")
+	svc := n.services().byName[objectName{namespace, name}]
+	if svc == nil || svc.IsAlias() || len(svc.ClusterIPs) == 0 || svc.Port(port) == nil || n.Host(svc) != host ||
+		slices.ContainsFunc(n.Mesh.Views, func(view *mesh.View) bool { return view.KubernetesHost(name, namespace) != host }) {
+		return false
+	}
+	return !slices.ContainsFunc(svc.ClusterIPs, func(a netip.Addr) bool {
+		return x.targets[hostPort{a.String(), port}] || n.services().byAddress[a] != svc || n.pods().byAddress[a] != nil
+	}) && !slices.ContainsFunc(svc.endpoints(svc.Port(port)), func(e calls.Endpoint) bool { return x.affects(e.Address.Addr()) })
+}
+
+// affects reports whether an address belongs to anything other than an unaffected pod.
+func (x *Impact) affects(address netip.Addr) bool {
+	pod := x.network.pods().byAddress[address]
+	return pod == nil || x.pods[pod]
+}

@@ -1,0 +1,76 @@
+package dataplane
+
+import (
+	"net/netip"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+)
+
+// Network is the data plane of one mesh. It builds indexes and proxy configurations on first use,
+// and is not safe for concurrent use.
+type Network struct {
+	Mesh *mesh.Mesh
+	// Analyzer inspects the Envoy configurations of this network.
+	Analyzer *calls.Analyzer
+
+	pods         func() *podIndex
+	services     func() *serviceIndex
+	configs      configCache
+	fingerprints fingerprintCache
+	registries   map[*mesh.View]*registry
+	ztunnels     map[*mesh.View]*ztunnelState
+	policies     func() *netpol.Evaluator
+	istiods      map[*mesh.View]netpol.Peer
+	rejections   rejectionCache
+	startup      *startupState
+	failovers    failoverCache
+
+	ztunnelDaemonSets func() []*snapshot.Workload
+
+	cluster  string     // empty for the local cluster
+	clusters []*Network // in the order of Mesh.Clusters; see clusters.go
+	eastWest func() *eastWestIndex
+
+	inventory, meshInventory func() *inventory.Inventory
+}
+
+// New returns the data plane of a mesh.
+func New(m *mesh.Mesh) *Network { return FromAudit(m, nil) }
+
+// FromAudit is like New, but reuses the proxy configurations of an audit that retained its
+// messages. It builds the configuration of any proxy that the audit does not cover.
+func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
+	n := &Network{
+		Mesh:       m,
+		Analyzer:   calls.NewAnalyzer(),
+		startup:    newStartupState(),
+		failovers:  failoverCache{map[uint64]map[string]Failover{}, map[failoverKey]Failover{}},
+		configs:    newConfigCache(audit),
+		registries: map[*mesh.View]*registry{},
+		ztunnels:   map[*mesh.View]*ztunnelState{},
+		rejections: rejectionCache{byConfig: map[*calls.Proxy]func() []*Rejection{}, risks: map[*mesh.View]Risk{}},
+	}
+	return n.addClusters()
+}
+
+// ExternalAddress is the address of every host outside the cluster. It is the IPv4 dummy address (RFC 7600),
+// because ServiceEntries often use the documentation ranges for their virtual IPs.
+var ExternalAddress = netip.AddrFrom4([4]byte{192, 0, 0, 8})
+
+// FirstAddress returns the first valid address or CIDR base in a list, or ExternalAddress.
+func FirstAddress(list []string) netip.Addr {
+	for _, text := range list {
+		if address, err := netip.ParseAddr(text); err == nil {
+			return address
+		}
+		if prefix, err := netip.ParsePrefix(text); err == nil {
+			return prefix.Addr()
+		}
+	}
+	return ExternalAddress
+}

@@ -1,0 +1,85 @@
+package dataplane
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+)
+
+// Inventory describes what the Network's own cluster lacks.
+func (n *Network) Inventory() *inventory.Inventory { return n.inventory() }
+
+// MeshInventory describes what all clusters together lack.
+func (n *Network) MeshInventory() *inventory.Inventory { return n.meshInventory() }
+
+// AdoptNamespaces declares that other is a revision of the same input. What only one revision defines does not exist
+// in the other: it is not just deployed elsewhere.
+func (n *Network) AdoptNamespaces(other *Network) {
+	maps.Copy(n.eastWest().managed, other.eastWest().managed)
+	n.MeshInventory().Adopt(other.MeshInventory())
+	for _, c := range n.clusters {
+		c.Inventory().Adopt(other.In(c.cluster).Inventory())
+		maps.Copy(c.services().namespaces, other.In(c.cluster).services().namespaces)
+	}
+}
+
+// missingService decides whether cluster DNS can know a Service that is not in the input.
+func (n *Network) missingService(name objectName) Reason {
+	key := snapshot.Key{Kind: "Service", Namespace: name.namespace, Name: name.name}
+	if n.Inventory().Object(key).Missing() && (name != apiServer || n.Inventory().Complete()) {
+		return NoSuchHost
+	}
+	return ServiceNotInInput
+}
+
+// weighUnknowns makes the outcome of an Envoy step unknown if its failure results from something that the input lacks.
+func (n *Network) weighUnknowns(f *Flow, step *Step) {
+	cluster, view := step.Outcome.Cluster, f.At.view
+	switch step.Outcome.Reason {
+	case NoHealthyUpstream:
+		if mayRunElsewhere(f.At, cluster) {
+			step.Outcome = outcomeFor(EndpointsNotInInput)
+		}
+	case NoCluster:
+		switch host := backendOf(cluster).Host; {
+		case host == "" || len(view.ServicesByHost(host)) > 0 || n.MeshInventory().Host(host).Presence != inventory.Unknown:
+		case view.MayBeDefinedElsewhere(host):
+			step.Outcome = outcomeFor(EndpointsNotInInput)
+		default:
+			step.Outcome = outcomeFor(ServiceNotInInput)
+		}
+	case DeniedByPolicy:
+		if !n.registry(view).variablePrincipals {
+			return
+		}
+		for _, pattern := range namedClients(f.At) {
+			if _, account, _ := strings.Cut(pattern.text, "/"); snapshot.HasVariable(account) && !n.Inventory().Complete() {
+				step.Outcome = notModeled("the secret or unset value in principal " + pattern.text)
+			}
+		}
+	default:
+	}
+}
+
+// hasVariablePrincipals reports whether any AuthorizationPolicy names a client with the placeholder of a variable.
+func hasVariablePrincipals(view *mesh.View) bool {
+	if view.Policies == nil {
+		return false
+	}
+	for _, policy := range view.Policies.AuthorizationPolicies {
+		for _, rule := range policy.Spec.GetRules() {
+			for _, from := range rule.GetFrom() {
+				s := from.GetSource()
+				names := slices.Concat(s.GetPrincipals(), s.GetNotPrincipals(), s.GetNamespaces(), s.GetNotNamespaces())
+				if slices.ContainsFunc(names, snapshot.HasVariable) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,84 @@
+package reach
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// Clients with equal fingerprints can still differ in the conditions on their paths, such as a policy's test of their identity.
+
+// refine splits a candidate by the conditions on its paths, and drops the clients for which nothing changed.
+func (g *grouper) refine(c *candidate, d *Destination) (groups []group) {
+	changed := c.fingerprints[Base].Digest != c.fingerprints[Head].Digest || d.Redeclared()
+	conditional := len(c.fingerprints[Base].Conditions) > 0
+	if changed || g.options.Exhaustive || g.single {
+		for _, clients := range g.splitByConditions([]Set{c.clients}, c) {
+			groups = append(groups, group{clients: clients, changed: changed || conditional && clients.Overlaps(g.modified)})
+		}
+		return groups
+	}
+	unaffected := c.clients
+	if conditional && c.clients.Overlaps(g.moved) {
+		unaffected = c.clients.Without(g.moved)
+		for _, clients := range g.splitByConditions(split([]Set{c.clients.Intersect(g.moved)}, g.modified), c) {
+			groups = append(groups, group{clients: clients, changed: clients.Overlaps(g.modified)})
+		}
+	}
+	if g.options.WatchReleases && !unaffected.Empty() {
+		for _, clients := range g.splitByConditions([]Set{unaffected}, c) {
+			groups = append(groups, group{clients: clients, probe: true})
+		}
+	}
+	return groups
+}
+
+func (g *grouper) splitByConditions(parts []Set, c *candidate) []Set {
+	for side, f := range c.fingerprints {
+		for _, condition := range f.Conditions {
+			parts = split(parts, g.clientsMatching(side, condition))
+		}
+	}
+	return parts
+}
+
+// split divides each set that has members both inside and outside of by.
+func split(parts []Set, by Set) []Set {
+	for i, part := range parts {
+		if part.Overlaps(by) && !part.SubsetOf(by) {
+			parts[i] = part.Intersect(by)
+			parts = append(parts, part.Without(by))
+		}
+	}
+	return parts
+}
+
+func (g *grouper) clientsMatching(side int, condition *dataplane.Condition) Set {
+	if condition.Exact {
+		return SetOf(g.byIdentity[side][condition.Principals[0]]...)
+	}
+	matching, known := g.matching[side][condition.Key]
+	if !known {
+		for id := range g.workloads.All {
+			if condition.Matches(g.Clients[id].Pods[side]) {
+				matching.Add(id)
+			}
+		}
+		g.matching[side][condition.Key] = matching
+	}
+	return matching
+}
+
+// appendPrincipals adds the clients that exist only as names in the policies on a candidate's paths.
+func (g *grouper) appendPrincipals(clients []*Client, c *candidate, d *Destination) []*Client {
+	for side, f := range c.fingerprints {
+		for _, condition := range f.Conditions {
+			for _, id := range condition.Principals {
+				if client := g.namedPrincipal(id, side, d); client != nil && !slices.Contains(clients, client) {
+					clients = append(clients, client)
+				}
+			}
+		}
+	}
+	return clients
+}

@@ -1,0 +1,331 @@
+package reach
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// group is a set of clients that get the same outcome for every request to one destination.
+type group struct {
+	clients Set
+	changed bool // something on their paths differs between the meshes
+	probe   bool // they are traced only for Options.WatchReleases
+}
+
+// class is a set of workloads that have the same profile in each mesh.
+type class struct {
+	first    int // the ID of a client
+	clients  Set
+	settings [2]dataplane.Settings
+	// family is equal, in one mesh, for classes that differ only in virtual hosts, as all namespaces without a Sidecar do.
+	family [2]uint64
+}
+
+// sided numbers a class in one of the two meshes.
+func sided(class, side int) int { return 2*class + side }
+
+// portFallbacks describes how each class treats unknown hosts on one port.
+type portFallbacks struct {
+	groups []*fallback
+	keys   []uint64 // by sided class; equal for the same treatment
+}
+
+// fallback is a set of classes that treat unknown hosts on one port in the same way.
+type fallback struct{ classes, clients Set }
+
+// grouper avoids tracing each client to each destination. In a mesh with Sidecars, only a few
+// classes know a given destination, and all others share a few fallbacks.
+type grouper struct {
+	*Comparison
+	*workloadIndex
+	matching [2]map[string]Set // workloads, by Condition.Key
+}
+
+// workloadIndex does not refer to a Network, and is safe for concurrent use after it is built.
+type workloadIndex struct {
+	index       *configIndex
+	classes     []*class
+	resolvers   []*class        // one for each combination of settings
+	byNamespace map[string]*Set // sided classes
+	fallbacks   sync.Map        // from target to *portFallbacks; filled on first use
+
+	workloads  Set
+	modified   Set // workloads whose identity or labels differ between the meshes
+	moved      Set // those, and the workloads whose address differs
+	byIdentity [2]map[string][]int
+}
+
+func (x *workloadIndex) grouperFor(c *Comparison) *grouper {
+	return &grouper{Comparison: c, workloadIndex: x, matching: [2]map[string]Set{{}, {}}}
+}
+
+func newGrouper(c *Comparison) *grouper {
+	index := &workloadIndex{index: newConfigIndex(), byNamespace: map[string]*Set{}, byIdentity: [2]map[string][]int{{}, {}}}
+	g := index.grouperFor(c)
+	byProfiles := map[[2]dataplane.Profile]*class{}
+	for _, client := range c.Clients {
+		if client.Kind != Workload {
+			continue
+		}
+		var profiles [2]dataplane.Profile
+		for side, pod := range client.Pods {
+			profiles[side] = c.Networks[side].Profile(pod)
+			g.byIdentity[side][pod.Identity()] = append(g.byIdentity[side][pod.Identity()], client.ID)
+		}
+		if byProfiles[profiles] == nil {
+			byProfiles[profiles] = g.addClass(client, profiles)
+		}
+		byProfiles[profiles].clients.Add(client.ID)
+		g.workloads.Add(client.ID)
+		if before, after := client.Pods[Base], client.Pods[Head]; before.Attributes() != after.Attributes() {
+			g.modified.Add(client.ID)
+		} else if before.Address != after.Address {
+			g.moved.Add(client.ID)
+		}
+	}
+	g.moved.AddAll(g.modified)
+	return g
+}
+
+func (g *grouper) addClass(first *Client, profiles [2]dataplane.Profile) *class {
+	added := &class{first: first.ID, settings: [2]dataplane.Settings{profiles[Base].Settings, profiles[Head].Settings}}
+	for side, pod := range first.Pods {
+		if setAt(g.byNamespace, pod.Namespace).Add(sided(len(g.classes), side)); pod.HasProxy() {
+			g.index.add(sided(len(g.classes), side), side, g.Networks[side], pod)
+		}
+		added.family[side] = mix(g.Networks[side].Skeleton(pod), profiles[side].Settings)
+	}
+	if !slices.ContainsFunc(g.resolvers, func(other *class) bool { return other.settings == added.settings }) {
+		g.resolvers = append(g.resolvers, added)
+	}
+	g.classes = append(g.classes, added)
+	return added
+}
+
+// fingerprints has the fingerprint of a client and a destination in each mesh.
+type fingerprints [2]dataplane.Fingerprint
+
+func (f *fingerprints) digests() [2]uint64 { return [2]uint64{f[Base].Digest, f[Head].Digest} }
+
+func (g *grouper) fingerprint(client *Client, d *Destination) (f fingerprints, err error) {
+	for side, network := range g.Networks {
+		if f[side], err = network.Fingerprint(client.Request(d.Request, side)); err != nil || g.single {
+			return fingerprints{f[side], {Digest: f[side].Digest}}, err
+		}
+	}
+	return f, nil
+}
+
+// candidate is a set of clients with equal fingerprints. Conditions can still distinguish them.
+type candidate struct {
+	fingerprints
+	clients Set
+}
+
+// listedGroups are the groups of workloads and anonymous pods that must be traced to a destination, with the candidates that
+// the workloads were refined from.
+type listedGroups struct {
+	groups     []group
+	candidates []*candidate
+}
+
+func (g *grouper) groupListed(d *Destination) (*listedGroups, error) {
+	candidates, err := g.candidates(d)
+	if err != nil {
+		return nil, err
+	}
+	found := &listedGroups{candidates: candidates}
+	for _, c := range candidates {
+		found.groups = append(found.groups, g.refine(c, d)...)
+	}
+	found.groups, err = g.appendIndividuals(found.groups, g.anonymous, d)
+	return found, err
+}
+
+// groups returns the groups of clients that must be traced to a destination. It calls groupListed if listed is nil.
+func (g *grouper) groups(d *Destination, listed *listedGroups) (_ []group, err error) {
+	if d.client != nil {
+		return g.appendIndividuals(nil, []*Client{d.client}, d)
+	}
+	if listed == nil {
+		if listed, err = g.groupListed(d); err != nil {
+			return nil, err
+		}
+	}
+	var principals []*Client
+	for _, c := range listed.candidates {
+		principals = g.appendPrincipals(principals, c, d)
+	}
+	return g.appendIndividuals(listed.groups, principals, d)
+}
+
+// appendIndividuals adds a group for each client that must be traced.
+func (g *grouper) appendIndividuals(groups []group, clients []*Client, d *Destination) ([]group, error) {
+	for _, client := range clients {
+		f, err := g.fingerprint(client, d)
+		if err != nil {
+			return nil, err
+		}
+		changed := f[Base].Digest != f[Head].Digest || d.Redeclared()
+		if compared := changed || g.options.Exhaustive || g.single; compared || g.options.WatchReleases {
+			groups = append(groups, group{clients: SetOf(client.ID), changed: changed, probe: !compared})
+		}
+	}
+	return groups, nil
+}
+
+// candidates partitions the workloads by their fingerprints for a destination.
+func (g *grouper) candidates(d *Destination) (candidates []*candidate, err error) {
+	type key struct {
+		digests    [2]uint64
+		sidecar    [2]bool
+		local      bool // the client can use the Service's short name
+		individual int
+	}
+	parts, err := g.partition(d)
+	if err != nil {
+		return nil, err
+	}
+	merged := map[key]*candidate{}
+	for _, clients := range parts {
+		client := g.Clients[clients.First()]
+		f, err := g.fingerprint(client, d)
+		if err != nil {
+			return nil, err
+		}
+		k := key{digests: f.digests(), sidecar: client.sidecars(), local: allIn(d.Namespace, client.Sources[:])}
+		if g.options.Exhaustive {
+			k.individual = client.ID
+		}
+		if merged[k] == nil {
+			merged[k] = &candidate{fingerprints: f}
+			candidates = append(candidates, merged[k])
+		}
+		merged[k].clients.AddAll(clients)
+	}
+	return candidates, nil
+}
+
+func (c *Client) sidecars() [2]bool { return [2]bool{c.Pods[Base].HasProxy(), c.Pods[Head].HasProxy()} }
+
+// partition divides the workloads into sets whose members are known to have equal fingerprints.
+func (g *grouper) partition(d *Destination) (parts []Set, err error) {
+	if g.options.Exhaustive {
+		for id := range g.workloads.All {
+			parts = append(parts, SetOf(id))
+		}
+		return parts, nil
+	}
+	fallbacks, err := g.fallbacksFor(d)
+	if err != nil {
+		return nil, err
+	}
+	var covered, specific Set
+	owners := g.index.ownersOf(d.Request.Host, d.Request.Header.Get("Host"))
+	knowing, positions := g.classesThatKnow(d, owners), map[[2]uint64]int{}
+	for id := range knowing.All {
+		specific.Add(id / 2)
+	}
+	for id := range specific.All {
+		var key [2]uint64
+		for side := range key {
+			if key[side] = fallbacks.keys[sided(id, side)]; knowing.Has(sided(id, side)) {
+				key[side] = g.familyKey(id, side, d, owners)
+			}
+		}
+		if _, known := positions[key]; !known {
+			positions[key], parts = len(parts), append(parts, nil)
+		}
+		parts[positions[key]].AddAll(g.classes[id].clients)
+		covered.AddAll(g.classes[id].clients)
+	}
+	for _, f := range fallbacks.groups {
+		if !f.classes.SubsetOf(specific) {
+			parts = append(parts, f.clients.Without(covered))
+		}
+	}
+	return parts, nil
+}
+
+// familyKey is equal for the classes of one family that have the same virtual hosts for a destination.
+func (g *grouper) familyKey(id, side int, d *Destination, owners []*Set) uint64 {
+	if usesSearchPath(d.Request.Host) {
+		return uint64(id)
+	}
+	key := mix(g.classes[id].family[side], allIn(d.Namespace, g.Clients[g.classes[id].first].Sources[:]))
+	for i, classes := range owners {
+		if classes.Has(sided(id, side)) {
+			key = mix(key, i)
+		}
+	}
+	return key
+}
+
+// usesSearchPath reports whether a name can resolve differently in each namespace.
+func usesSearchPath(host string) bool { return strings.Count(host, ".") < 2 && host != calls.Unknown }
+
+// classesThatKnow returns the sided classes for which a destination can differ from an unknown host.
+func (g *grouper) classesThatKnow(d *Destination, owners []*Set) (classes Set) {
+	for _, owner := range owners {
+		classes.AddAll(*owner)
+	}
+	host := d.Request.Host
+	if usesSearchPath(host) {
+		for id := range 2 * len(g.classes) {
+			classes.Add(id)
+		}
+		return classes
+	}
+	if local := g.byNamespace[d.Namespace]; local != nil {
+		classes.AddAll(*local)
+	}
+	g.index.addClassesForAddress(&classes, dataplane.ExternalAddress) // their fallback depends on that address
+	for _, resolver := range g.resolvers {
+		for side, network := range g.Networks {
+			for _, record := range network.Resolve(g.Clients[resolver.first].Pods[side], host, d.Request.Port).Records {
+				g.index.addClassesForAddress(&classes, record.Address.Addr())
+			}
+		}
+	}
+	return classes
+}
+
+func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
+	port := target{hostPort: hostPort{port: d.Request.Port}, scheme: d.Request.Scheme}
+	stored, _ := g.fallbacks.Load(port)
+	if known, ok := stored.(*portFallbacks); ok {
+		return known, nil
+	}
+	fallbacks := &portFallbacks{}
+	unknown, merged := newDestination(port.scheme, "*", port.port, nil), map[[2]uint64]*fallback{}
+	for id, c := range g.classes {
+		f, err := g.fingerprint(g.Clients[c.first], unknown)
+		if err != nil {
+			return nil, err
+		}
+		k := f.digests()
+		for side, pod := range g.Clients[c.first].Pods {
+			if k[side] = mix(k[side], c.settings[side]); hasCaptureSettings(pod) {
+				k[side] = mix(k[side], id) // the unknown host may have bypassed its sidecar
+			}
+		}
+		fallbacks.keys = append(fallbacks.keys, k[:]...)
+		if merged[k] == nil {
+			merged[k] = &fallback{}
+			fallbacks.groups = append(fallbacks.groups, merged[k])
+		}
+		merged[k].classes.Add(id)
+		merged[k].clients.AddAll(c.clients)
+	}
+	g.fallbacks.Store(port, fallbacks)
+	return fallbacks, nil
+}
+
+func hasCaptureSettings(pod *dataplane.Pod) bool {
+	outbound, _ := dataplane.CaptureSettings(pod.Proxy())
+	return pod.HasProxy() && outbound != ""
+}

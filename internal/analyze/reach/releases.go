@@ -1,0 +1,64 @@
+package reach
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// releaseReads records which destinations made a proxy consult its release of Envoy.
+type releaseReads struct {
+	destinations map[hostPort]bool
+	count        int // the reads that belong to those destinations
+}
+
+func newReleaseReads() *releaseReads { return &releaseReads{destinations: map[hostPort]bool{}} }
+
+// RejectionsDiffer reports whether two releases of Envoy can disagree about a resource that the comparison has used in the head mesh.
+func (c *Comparison) RejectionsDiffer(a, b calls.Version) bool {
+	return c.Networks[Head].RejectionsDiffer(a, b) ||
+		slices.ContainsFunc(c.helpers, func(helper *Comparison) bool { return helper.RejectionsDiffer(a, b) })
+}
+
+// ReleaseDependent returns a test for the destinations whose requests can have other outcomes if proxies run another release of Envoy
+// with the same configuration. It returns nil if there are none. The comparison must have finished, with Options.WatchReleases.
+func (c *Comparison) ReleaseDependent() func(*Destination) bool {
+	for _, helper := range c.helpers {
+		maps.Copy(c.releases.destinations, helper.releases.destinations)
+	}
+	switch {
+	case c.versionReads() > c.releases.count: // of system clients, or of probes, which decide whether a pod can send any request
+		return func(*Destination) bool { return true }
+	case len(c.releases.destinations) == 0:
+		return nil
+	}
+	return func(d *Destination) bool { return c.releases.destinations[d.hostPort()] }
+}
+
+func (c *Comparison) versionReads() int {
+	return c.Networks[Base].Analyzer.VersionReads() + c.Networks[Head].Analyzer.VersionReads()
+}
+
+// recordReads attributes the reads since an earlier result of versionReads to a destination.
+func (c *Comparison) recordReads(d *Destination, earlier int) {
+	if reads := c.versionReads() - earlier; reads > 0 {
+		c.releases.destinations[d.hostPort()], c.releases.count = true, c.releases.count+reads
+	}
+}
+
+// probe searches the requests of a group that is the same in both meshes, only to see whether they depend on a release.
+func (c *Comparison) probe(ctx context.Context, d *Destination, client *Client) error {
+	head, source := c.Networks[Head], client.Sources[Head]
+	e := explorer{
+		networks: []*dataplane.Network{head, head}, sources: []dataplane.Source{source, source}, destination: d, budget: c.options.Budget,
+		visit: func(*Trace) {}, limited: func(Limit) {},
+	}
+	err := e.run(ctx)
+	if !e.succeeded && len(e.foreignHosts) > 0 { // a comparison would also try those hosts; see addHostHeaders
+		c.releases.destinations[d.hostPort()] = true
+	}
+	return err
+}

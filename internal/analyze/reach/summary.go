@@ -1,0 +1,115 @@
+package reach
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// Epsilon is the smallest share that matters. Envoy's finest fractions are millionths.
+const Epsilon = 1e-6 / 2
+
+// Summary aggregates the paths of one request in one mesh.
+type Summary struct {
+	Paths []dataplane.Path
+	Worst *dataplane.Path
+
+	Shares   [dataplane.Unreachable + 1]float64 // by disposition
+	Backends []BackendShare                     // of the requests that do not fail, largest first
+	Filters  []string                           // unmodeled filters that can reject the request, sorted
+
+	DeclaredPort   float64 // share delivered to a port that a container declares
+	UndeclaredPort float64 // share delivered to a pod that declares only other ports
+	Authorized     float64 // share that an external authorizer checks
+}
+
+// BackendShare is the fraction of requests that a backend receives. The backend is the zero value
+// if no proxy routed them to a service.
+type BackendShare struct {
+	dataplane.Backend
+	Share float64
+}
+
+// Summarize aggregates the result of a trace.
+func Summarize(paths []dataplane.Path) Summary {
+	s := Summary{Paths: paths, Worst: dataplane.Worst(paths)}
+	for i := range paths {
+		s.add(&paths[i])
+	}
+	slices.SortFunc(s.Backends, func(a, b BackendShare) int {
+		return cmp.Or(CompareShares(b.Share, a.Share), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Subset, b.Subset), a.Port-b.Port)
+	})
+	slices.Sort(s.Filters)
+	s.Filters = slices.Compact(s.Filters)
+	return s
+}
+
+func (s *Summary) add(p *dataplane.Path) {
+	s.Shares[p.Outcome.Disposition()] += p.Share
+	if p.Outcome.Failed() {
+		return
+	}
+	if backend := p.Backend(); p.Outcome.Disposition() == dataplane.Delivered || backend.Host != "" {
+		if i := slices.IndexFunc(s.Backends, func(b BackendShare) bool { return b.Backend == backend }); i >= 0 {
+			s.Backends[i].Share += p.Share
+		} else {
+			s.Backends = append(s.Backends, BackendShare{backend, p.Share})
+		}
+	}
+	if p.Outcome.Reason == dataplane.UndeclaredPort {
+		s.UndeclaredPort += p.Share
+	} else if p.Outcome.ContainerPort != 0 {
+		s.DeclaredPort += p.Share
+	}
+	authorized := false
+	for step := range p.Proxies() {
+		s.Filters = append(s.Filters, step.Envoy.Perhaps...)
+		authorized = authorized || len(step.Envoy.Effects.Checks) > 0
+	}
+	if authorized {
+		s.Authorized += p.Share
+	}
+}
+
+// Failed returns the share of requests that fail.
+func (s *Summary) Failed() float64 {
+	return s.Shares[dataplane.Rejected] + s.Shares[dataplane.Unreachable]
+}
+
+// AlwaysFails reports whether the request fails on every path.
+func (s *Summary) AlwaysFails() bool { return s.Failed() > 1-Epsilon }
+
+// SameRouting reports whether the same backends receive the same shares, with the same redirects.
+func (s *Summary) SameRouting(other *Summary) bool {
+	same := func(a, b BackendShare) bool { return a.Backend == b.Backend && CompareShares(a.Share, b.Share) == 0 }
+	return slices.EqualFunc(s.Backends, other.Backends, same) && s.Worst.Outcome.Location == other.Worst.Outcome.Location
+}
+
+// Equal reports whether two summaries are equivalent for a client. All failures are equivalent.
+func (s *Summary) Equal(other *Summary) bool {
+	shares := func(s *Summary) []float64 {
+		return []float64{s.Failed(), s.Shares[dataplane.Unknown], s.Shares[dataplane.LeftMesh], s.UndeclaredPort, s.Authorized}
+	}
+	return slices.CompareFunc(shares(s), shares(other), CompareShares) == 0 && s.SameRouting(other) && slices.Equal(s.Filters, other.Filters)
+}
+
+// CompareShares is like cmp.Compare, but ignores rounding errors.
+func CompareShares(a, b float64) int {
+	if math.Abs(a-b) < Epsilon {
+		return 0
+	}
+	return cmp.Compare(a, b)
+}
+
+// RedeclaredBackend returns both declarations of the port that a request is routed to, if only its
+// protocol differs between the meshes. Otherwise, it returns nil.
+func RedeclaredBackend(before, after *Summary) (old, current *mesh.Port) {
+	old, current = before.Worst.BackendPort(), after.Worst.BackendPort()
+	if old == nil || current == nil || old.Protocol == current.Protocol || before.Worst.Backend() != after.Worst.Backend() {
+		return nil, nil
+	}
+	return old, current
+}

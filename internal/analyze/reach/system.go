@@ -1,0 +1,59 @@
+package reach
+
+import (
+	"context"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// compareSystemClients traces the requests of the API server and Prometheus. Resources specify these requests completely,
+// so there is nothing to search. A request is compared only if both meshes specify it, although its port can differ.
+func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Difference)) error {
+	type origin struct{ kind, namespace, name, target string }
+	originOf := func(r *dataplane.SystemRequest) origin {
+		return origin{r.Object.Kind, r.Object.Namespace, r.Object.Name, r.Target}
+	}
+	earlier := map[origin][]dataplane.SystemRequest{}
+	for _, r := range c.Networks[Base].SystemRequests() {
+		earlier[originOf(&r)] = append(earlier[originOf(&r)], r)
+	}
+	if len(earlier) == 0 {
+		return nil
+	}
+	clients := map[dataplane.SystemClient]*Client{}
+	for _, head := range c.Networks[Head].SystemRequests() {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		candidates := earlier[originOf(&head)]
+		i := slices.IndexFunc(candidates, func(r dataplane.SystemRequest) bool { return r.Host == head.Host && r.Port == head.Port })
+		if i < 0 {
+			i = slices.IndexFunc(candidates, func(r dataplane.SystemRequest) bool { return r.Field == head.Field })
+		}
+		if i < 0 {
+			continue
+		}
+		var summaries [2]Summary
+		for side, r := range [2]dataplane.Request{candidates[i].Request, head.Request} {
+			paths, err := c.Networks[side].Trace(r)
+			if err != nil {
+				return err
+			}
+			summaries[side] = Summarize(paths)
+		}
+		if CompareShares(summaries[Base].Failed(), summaries[Head].Failed()) == 0 {
+			continue
+		}
+		name, request := head.Source.System, head.Request
+		if clients[name] == nil {
+			clients[name] = c.addClient(&Client{Kind: System, Sources: [2]dataplane.Source{candidates[i].Source, head.Source}, Replicas: 1})
+		}
+		request.Source = candidates[i].Source
+		visit(&Difference{
+			Destination: &Destination{Request: request}, Request: request, Client: clients[name], Clients: SetOf(clients[name].ID),
+			Before: summaries[Base], After: summaries[Head],
+		})
+	}
+	return nil
+}

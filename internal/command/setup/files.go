@@ -1,0 +1,119 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	yaml "go.yaml.in/yaml/v3"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// File is a generated file.
+type File struct {
+	Name, Text string
+	NextStep   string // what the user must do for the file to take effect; usually empty
+}
+
+// Root returns the root of the current Git repository relative to the current directory, or else ".".
+func Root() string { return source.Open(nil, ".").Root().String() }
+
+// ExistingSettings returns the name of the settings file in root, or "".
+func ExistingSettings(root string) string {
+	for _, name := range []string{settings.FileName, ".mesh-audit.yml"} {
+		if exists(filepath.Join(root, name)) {
+			return filepath.Join(root, name)
+		}
+	}
+	return ""
+}
+
+func exists(name string) bool {
+	_, err := os.Lstat(name)
+	return err == nil
+}
+
+// Create writes the files. If one of them exists, it writes none and returns an error that matches fs.ErrExist.
+func Create(files []File) error {
+	for _, f := range files {
+		if exists(f.Name) {
+			return fmt.Errorf("%s: %w", f.Name, fs.ErrExist)
+		}
+	}
+	for _, f := range files {
+		if err := os.MkdirAll(filepath.Dir(f.Name), 0o777); err != nil {
+			return err
+		}
+		out, err := os.OpenFile(f.Name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+		if err != nil {
+			return err
+		}
+		_, err = out.WriteString(f.Text)
+		if err = errors.Join(err, out.Close()); err != nil {
+			return errors.Join(err, os.Remove(f.Name))
+		}
+	}
+	return nil
+}
+
+// scalar quotes a YAML string if necessary.
+func scalar(value string) string {
+	node := yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value}
+	if textui.Clean(value) != value {
+		node.Style = yaml.DoubleQuotedStyle
+	}
+	text, _ := yaml.Marshal(&node) // cannot fail for a string
+	return strings.TrimSuffix(string(text), "\n")
+}
+
+// Settings returns the settings file.
+func (r *Repository) Settings() File {
+	var text strings.Builder
+	fmt.Fprintf(&text, "# Settings for kubectl mesh-audit: %s/blob/main/docs/configuration.md\n", projectURL)
+	fmt.Fprintf(&text, "accepted: .mesh-audit/accepted\ndefault-environment: %s\nenvironments:\n", scalar(r.Environments[0].Name))
+	list := func(key string, values []string, convert func(string) string) {
+		if len(values) > 0 {
+			fmt.Fprintf(&text, "    %s\n", key)
+		}
+		for _, value := range values {
+			fmt.Fprintf(&text, "      - %s\n", scalar(convert(value)))
+		}
+	}
+	unchanged := func(value string) string { return value }
+	// The filename flag splits its value at commas, as CSV.
+	filename := func(name string) string {
+		if name = r.fromRoot(name); strings.ContainsAny(name, `,"`) {
+			return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
+		}
+		return name
+	}
+	for _, e := range r.Environments {
+		fmt.Fprintf(&text, "  %s:\n", scalar(e.Name))
+		list("filename:", e.localFiles(), filename)
+		if e.Recursive {
+			text.WriteString("    recursive: true\n")
+		}
+		list("kustomize:", e.Kustomizations, r.fromRoot)
+		list("exclude:", e.Exclude, unchanged)
+		var remotes []string
+		for _, remote := range e.remotes() {
+			remotes = append(remotes, remote.Name+"="+r.fromRoot(remote.Path))
+		}
+		list("remote:", remotes, unchanged)
+		if e.Destination != "" {
+			fmt.Fprintf(&text, "    destination: %s\n", scalar(e.Destination))
+		}
+		if e.Version != nil {
+			fmt.Fprintf(&text, "    istio-version: %s # keep equal to %s\n", e.Version.Version, textui.Clean(r.fromRoot(e.Version.Source.File)))
+		}
+		r.writeReleases(&text, e)
+		list("var: # placeholders; replace them with the real values", e.Variables, unchanged)
+	}
+	return File{Name: filepath.Join(r.Root, settings.FileName), Text: text.String()}
+}

@@ -1,0 +1,122 @@
+package setup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/complete"
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+const (
+	maxNames = 3
+	maxPaths = 10
+
+	allowDownloads = "Add --allow-network to your commands."
+
+	useSnapshot = `Run "kubectl mesh-audit snapshot -o mesh.snap" against the cluster, and set "on: mesh.snap" in ` + settings.FileName + "."
+)
+
+// some lists the first few distinct names.
+func some(names []string, limit int) string {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) > limit {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
+	}
+	return strings.Join(names, ", ")
+}
+
+// missingMesh lists the facts about the mesh that the manifests do not contain.
+func (e *Environment) missingMesh(files *load.Result, hints []render.VersionHint) (out []Missing) {
+	if e.versionIsAssumed() {
+		what := "The manifests do not specify the Istio version."
+		for _, hint := range hints[:min(len(hints), maxNames)] {
+			what += fmt.Sprintf(" %s mentions %s.", hint.Source, hint.Version)
+		}
+		out = append(out, Missing{what, `Set "istio-version" in ` + settings.FileName + "."})
+	}
+	if len(e.Gateways) == 0 {
+		out = append(out, Missing{"The manifests have no Istio gateway. If routes refer to one, a placeholder stands in for it.", useSnapshot})
+	}
+	if slices.ContainsFunc(files.Gaps, func(g result.Gap) bool { return g.Kind == result.Assumed && g.Object.Kind == "Gateway" }) {
+		out = append(out, Missing{
+			"Some Gateways select gateway pods that are not in the manifests, so mesh-audit assumes which ports those gateways expose.",
+			useSnapshot,
+		})
+	}
+	if len(e.Variables) > 0 {
+		var names []string
+		for _, assignment := range e.Variables {
+			name, _, _ := strings.Cut(assignment, "=")
+			names = append(names, "${"+name+"}")
+		}
+		out = append(out, Missing{
+			"Routes use variables that are set outside the repository: " + some(names, maxNames) + ".",
+			`Replace the placeholders under "var" in ` + settings.FileName + ".",
+		})
+	}
+	if e.assumesSidecars {
+		out = append(out, Missing{
+			"The manifests have no injection labels, so all workloads are assumed to have a sidecar.",
+			`Set "inject" in ` + settings.FileName + ` to a list of namespaces, or to "none".`,
+		})
+	}
+	return out
+}
+
+func lacksInjectionLabels(files *load.Result) bool {
+	return complete.SayingOf(files) == complete.Silent && !complete.UsesAmbient(files)
+}
+
+// missingSources lists the charts and manifests that were not analyzed, grouped by their remedy.
+func missingSources(files *load.Result) (out []Missing) {
+	var charts, remotes, repositories, unreleased, others, invalid []string
+	for _, r := range files.Releases {
+		switch name := cmp.Or(r.Chart, r.Name); {
+		case r.Rendered || r.ControlPlane:
+		case r.Gap.Kind == result.Unread:
+			invalid = append(invalid, r.Object.Source.String())
+		case r.Chart == "" && r.Repository == r.Name && r.Object.Kind == "Kustomization":
+			remotes = append(remotes, r.Object.Name)
+		case r.Chart == "" && r.Repository != "":
+			repositories = append(repositories, r.Repository)
+		case r.Repository != "":
+			charts = append(charts, name)
+		case r.Object.Kind == "Chart":
+			unreleased = append(unreleased, r.Object.Name)
+		default:
+			others = append(others, r.Object.Source.String())
+		}
+	}
+	for _, g := range files.Gaps {
+		if g.Kind == result.Assumed && g.Object.Kind == "Chart" {
+			unreleased = append(unreleased, g.Object.Name)
+		}
+	}
+	for _, d := range files.Diagnostics {
+		if !d.Kept {
+			invalid = append(invalid, d.Source.String())
+		}
+	}
+	add := func(names []string, one, many, remedy string) {
+		if count := len(slices.Compact(slices.Sorted(slices.Values(names)))); count > 0 {
+			out = append(out, Missing{textui.Count(count, one, many) + ": " + some(names, maxNames) + ".", remedy})
+		}
+	}
+	const showDetails = `Run "kubectl mesh-audit scope --all" to see why.`
+	add(charts, "remote Helm chart is not downloaded", "remote Helm charts are not downloaded", allowDownloads)
+	add(remotes, "kustomization has remote resources", "kustomizations have remote resources",
+		allowDownloads)
+	add(repositories, "source is in another repository", "sources are in other repositories", useSnapshot)
+	add(unreleased, "chart has no release with its namespace and values", "charts have no release with their namespace and values",
+		`List each release under "releases" in `+settings.FileName+".")
+	add(others, "Flux or Argo CD resource is only partly analyzed", "Flux or Argo CD resources are only partly analyzed", showDetails)
+	add(invalid, "input is invalid", "inputs are invalid", showDetails)
+	return out
+}

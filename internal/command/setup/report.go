@@ -1,0 +1,92 @@
+package setup
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// Print describes what was found. Installers come first, because without their output the rest is an incomplete picture.
+func (r *Repository) Print(p *textui.Printer) {
+	for _, installer := range r.Installers {
+		headline := installer.Tool + " installs Helm charts with values that mesh-audit does not use"
+		fix := `List the charts under "releases" in ` + settings.FileName + ", or render them and pass the output to -f:"
+		if r.declares(&installer) {
+			headline = installer.Tool + " installs a Helm chart. Its namespace, values files and Boolean values are copied to the settings"
+			fix = `Add its other values under "releases" in ` + settings.FileName + ", and keep them up to date. The copy is equivalent to:"
+		}
+		p.Finding(textui.Finding{
+			Style: textui.Warning, Label: "warning", Location: installer.Source.String(), Headline: headline,
+			Notes: []textui.Note{{Label: "fix", Text: fix, Code: installer.Command}},
+		})
+	}
+	if len(r.Environments) == 0 {
+		return
+	}
+	p.Paragraph("Found " + textui.Count(len(r.Environments), "environment", "environments") + ".")
+	for i, e := range r.Environments {
+		heading := e.Name
+		if i == 0 && len(r.Environments) > 1 {
+			heading += " (default)"
+		}
+		e.print(p.Section("Environment " + heading))
+	}
+	if len(r.Unassigned) > 0 {
+		section := p.Section("Not in any environment")
+		section.Paragraph(some(r.Unassigned, maxPaths))
+		section.Notes(textui.Note{
+			Label: "fix", Text: "If one of these paths is deployed, add it to its environment in " + settings.FileName + ".",
+		})
+	}
+	p.Blank()
+}
+
+func (e *Environment) print(p *textui.Printer) {
+	choice := e.Choice
+	choice.Offline = false
+	gateways := "none"
+	if len(e.Gateways) > 0 {
+		gateways = strings.Join(e.Gateways, ", ")
+	}
+	notes := []textui.Note{
+		{Label: "input", Text: shell.Join(choice.Arguments()...)},
+		{Label: "Istio", Text: e.describeVersions()},
+		{Label: "gateways", Text: gateways},
+		{Label: "mesh", Text: textui.Count(e.Proxies, "proxy", "proxies") + ", " + textui.Count(e.Services, "service", "services")},
+	}
+	for _, missing := range e.Missing {
+		notes = append(notes, textui.Note{Label: "missing", Text: missing.What}, textui.Note{Label: "fix", Text: missing.Remedy})
+	}
+	p.Notes(notes...)
+}
+
+func (e *Environment) describeVersions() string {
+	if e.Version != nil {
+		return fmt.Sprintf("%s (%s)", e.Version.Version, e.Version.Source)
+	}
+	var versions []string
+	for _, plane := range e.ControlPlanes {
+		switch {
+		case plane.VersionAssumed:
+			versions = append(versions, plane.Version+" (assumed)")
+		case plane.Ref.Source.File != "":
+			versions = append(versions, fmt.Sprintf("%s (%s)", plane.Version, plane.Ref.Source))
+		default:
+			versions = append(versions, plane.Version)
+		}
+	}
+	return strings.Join(slices.Compact(versions), ", ")
+}
+
+// CheckCommand returns the command that checks uncommitted changes. r is nil if the settings file already existed.
+func (r *Repository) CheckCommand() string {
+	const command = "kubectl mesh-audit diff --base HEAD --fail-on lost"
+	if r == nil || r.Environments[0].needsDownloads {
+		return command + " --allow-network=known"
+	}
+	return command
+}

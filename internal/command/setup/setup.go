@@ -1,0 +1,205 @@
+// Package setup implements the init command. It finds a repository's environments, loads each one to see what is
+// still missing, and generates the settings file and CI jobs.
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
+)
+
+// Repository is the result of discovery. Paths are relative to the current directory.
+type Repository struct {
+	Root         string
+	Environments []*Environment // the first is the default
+	Installers   []render.Installer
+	Unassigned   []string
+}
+
+// Environment is a selection of the repository, with what it contains.
+type Environment struct {
+	render.Environment
+	// Version is set if the manifests do not specify the Istio version, but there is other evidence.
+	Version *render.VersionHint
+	// Releases are copied from the helm commands of scripts.
+	Releases []render.DeclaredRelease
+
+	ControlPlanes     []result.ControlPlane
+	Gateways          []string // namespace/name of each gateway workload
+	Proxies, Services int
+	Missing           []Missing
+
+	assumesSidecars, needsDownloads bool
+}
+
+// Missing is an input that the analysis lacks.
+type Missing struct{ What, Remedy string }
+
+// discovery is the state of one call of Discover.
+type discovery struct {
+	pool       *sandbox.Pool // the environments reuse what the survey rendered
+	exclude    []string
+	hints      []render.VersionHint
+	installers []render.Installer
+}
+
+// Discover finds the environments below root. It downloads nothing.
+func Discover(ctx context.Context, root string, exclude []string) (*Repository, error) {
+	d := &discovery{pool: &sandbox.Pool{}, exclude: exclude}
+	defer d.pool.Close()
+	survey, err := render.FindEnvironments(ctx, render.Options{
+		Settings: d.rendering(), Filenames: []string{root}, Recursive: true, Exclude: exclude, Namespace: "default", MayBeMissing: true,
+		Analyzed: func(string, string) bool { return true },
+	})
+	if err != nil {
+		return nil, err
+	}
+	d.hints, d.installers = survey.Versions, survey.Installers
+	repo := &Repository{Root: root, Installers: survey.Installers, Unassigned: survey.Unassigned}
+	for _, found := range survey.Environments {
+		found.Exclude = slices.Concat(exclude, found.Exclude)
+		environments, err := d.split(ctx, found)
+		if err != nil {
+			return nil, err
+		}
+		repo.Environments = append(repo.Environments, environments...)
+	}
+	repo.makeNamesUnique()
+	return repo, nil
+}
+
+func (d *discovery) rendering() render.Settings {
+	return render.Settings{Pool: d.pool, Network: render.NetworkDenied}
+}
+
+// split inspects an environment. If loading shows that it deploys to several clusters, each becomes an environment.
+func (d *discovery) split(ctx context.Context, found render.Environment) (out []*Environment, err error) {
+	whole := &Environment{Environment: found}
+	err = d.inspect(ctx, whole)
+	several, ok := errors.AsType[*load.Versions](err)
+	if !ok {
+		return []*Environment{whole}, err
+	}
+	for _, choice := range several.Choices {
+		part := &Environment{Environment: found}
+		part.Choice, part.Name = choice, choice.Destination
+		if part.Exclude = slices.Concat(found.Exclude, choice.Exclude); len(choice.Clusters) > 0 {
+			part.Name = choice.Clusters[0]
+		}
+		if found.Name != "default" || part.Name == "" {
+			part.Name = found.Name + "-" + part.Name
+		}
+		if err := d.inspect(ctx, part); err != nil {
+			return nil, fmt.Errorf("environment %s: %w", part.Name, err)
+		}
+		out = append(out, part)
+	}
+	slices.SortStableFunc(out, func(a, b *Environment) int { return b.Proxies + b.Services - a.Proxies - a.Services })
+	return out, nil
+}
+
+// localFiles returns the paths of the environment's own cluster.
+func (e *Environment) localFiles() []string {
+	if len(e.Clusters) > 0 {
+		return e.Filenames[:1]
+	}
+	return e.Filenames
+}
+
+func (e *Environment) remotes() (out []input.Remote) {
+	for i := 1; i < len(e.Clusters); i++ {
+		out = append(out, input.Remote{Name: e.Clusters[i], Path: e.Filenames[i]})
+	}
+	return out
+}
+
+// inspect loads an environment as the other commands will.
+func (d *discovery) inspect(ctx context.Context, e *Environment) error {
+	var files *load.Result
+	options := input.Options{
+		Options: load.Options{
+			Filenames: e.localFiles(), Kustomizations: e.Kustomizations, Recursive: e.Recursive, Exclude: e.Exclude, Rendering: d.rendering(),
+		},
+		Remotes: e.remotes(),
+		Loaded: func(read *load.Result) {
+			if files == nil { // the local cluster
+				files, e.assumesSidecars = read, lacksInjectionLabels(read)
+			}
+		},
+		Notef: func(string, ...any) {},
+	}
+	options.Rendering.Variables, options.Rendering.Destination = e.Variables, e.Destination
+	mesh, err := options.Read(ctx)
+	if err != nil {
+		return err
+	}
+	for releases := scriptedReleases(d.installers, files); len(releases) != len(e.Releases); releases = withoutFailures(releases, files) {
+		files, e.Releases, options.Rendering.Releases = nil, releases, releases
+		if mesh, err = options.Read(ctx); err != nil {
+			return err
+		}
+	}
+	e.ControlPlanes = audit.Describe(mesh.Snapshot).ControlPlanes
+	// Use the only version that other files mention.
+	if e.versionIsAssumed() && len(d.hints) == 1 && audit.CheckVersion(d.hints[0].Version) == nil {
+		e.Version = &d.hints[0]
+		files, options.Istiod.Version = nil, e.Version.Version
+		if mesh, err = options.Read(ctx); err != nil {
+			return err
+		}
+	}
+	info := audit.Describe(mesh.Snapshot)
+	e.ControlPlanes, e.Services = info.ControlPlanes, info.Services
+	for _, proxy := range audit.Proxies(mesh.Snapshot, audit.Selection{}) {
+		_, workload, _ := strings.Cut(proxy.Workload, "/")
+		if e.Proxies++; proxy.Kind == result.Router {
+			e.Gateways = append(e.Gateways, proxy.Namespace+"/"+cmp.Or(workload, proxy.Name))
+		}
+	}
+	slices.Sort(e.Gateways)
+	e.Gateways = slices.Compact(e.Gateways)
+	e.Missing = slices.Concat(e.missingMesh(files, d.hints), missingSources(files))
+	e.needsDownloads = slices.ContainsFunc(e.Missing, func(m Missing) bool { return m.Remedy == allowDownloads })
+	return nil
+}
+
+func (e *Environment) versionIsAssumed() bool {
+	return !slices.ContainsFunc(e.ControlPlanes, func(c result.ControlPlane) bool { return !c.VersionAssumed })
+}
+
+var unsafeInName = regexp.MustCompile(`[^a-z0-9]+`)
+
+// makeNamesUnique also makes the names valid as CI job names and shell words.
+func (r *Repository) makeNamesUnique() {
+	taken := map[string]bool{}
+	for _, e := range r.Environments {
+		name := cmp.Or(strings.Trim(unsafeInName.ReplaceAllString(strings.ToLower(e.Name), "-"), "-"), "default")
+		e.Name = name
+		for n := 2; taken[e.Name]; n++ {
+			e.Name = fmt.Sprintf("%s-%d", name, n)
+		}
+		taken[e.Name] = true
+	}
+}
+
+// fromRoot converts a path for a file in the repository's root.
+func (r *Repository) fromRoot(name string) string {
+	root, rootErr := filepath.Abs(r.Root)
+	abs, absErr := filepath.Abs(name)
+	if relative, err := filepath.Rel(root, abs); errors.Join(rootErr, absErr, err) == nil {
+		name = relative
+	}
+	return filepath.ToSlash(name)
+}

@@ -1,0 +1,81 @@
+package setup_test
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/command/setup"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+)
+
+func discover(t *testing.T, files map[string]string) settings.File {
+	t.Helper()
+	t.Chdir(t.TempDir())
+	var list []setup.File
+	for name, text := range files {
+		list = append(list, setup.File{Name: name, Text: text})
+	}
+	if err := setup.Create(list); err != nil {
+		t.Fatal(err)
+	}
+	repo, err := setup.Discover(t.Context(), ".", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file, err := settings.Parse(settings.FileName, []byte(repo.Settings().Text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+func valueOf(t *testing.T, file settings.File, environment, key string) string {
+	t.Helper()
+	selected, err := file.Select(environment)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Join(selected.Values(key), " ")
+}
+
+func service(port string) string {
+	return "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {ports: [{port: " + port + "}]}}"
+}
+
+func TestEachDestinationIsAnEnvironment(t *testing.T) {
+	file := discover(t, map[string]string{
+		"set.yaml": `apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {name: web, namespace: argocd}
+spec:
+  generators: [{list: {elements: [{cluster: east}, {cluster: west}]}}]
+  template:
+    metadata: {name: "web-{{cluster}}"}
+    spec: {source: {path: "apps/{{cluster}}"}, destination: {name: "{{cluster}}", namespace: shop}}`,
+		"apps/east/web.yaml": service("80"), "apps/west/web.yaml": service("81"),
+	})
+	if names := file.Environments(); !slices.Equal(names, []string{"east", "west"}) || valueOf(t, file, "west", "destination") != "west" {
+		t.Errorf("environments: %v", names)
+	}
+}
+
+func TestPathsStayText(t *testing.T) {
+	file := discover(t, map[string]string{"no: #1/web.yaml": service("80"), "1.30/web.yaml": service("81")})
+	if got := valueOf(t, file, "no-1", "filename") + "|" + valueOf(t, file, "1-30", "filename"); got != "no: #1|1.30" {
+		t.Errorf("paths: %s", got)
+	}
+}
+
+func TestCreateWritesAllOrNothing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := setup.Create([]setup.File{{Name: "old", Text: "old"}}); err != nil {
+		t.Fatal(err)
+	}
+	err := setup.Create([]setup.File{{Name: "new"}, {Name: "old", Text: "replaced"}})
+	text, _ := os.ReadFile("old")
+	if _, statErr := os.Stat("new"); err == nil || statErr == nil || string(text) != "old" {
+		t.Errorf("error %v, content %q", err, text)
+	}
+}

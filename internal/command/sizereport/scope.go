@@ -1,0 +1,210 @@
+// Package sizereport presents configuration sizes: the HTML page of scope, and the text and
+// HTML reports of suggest. Unlike package report, it needs the model as well as its result.
+package sizereport
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/report"
+)
+
+// ScopeHTML writes the size of every proxy's configuration and the services that cause it. input describes the source and filters.
+func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
+	a := c.Audit
+	page := &htmlreport.Page{Command: "scope", Subject: meshText(&a.Mesh), Input: input}
+	page.Verdict.Text = "No proxies were found. Check the input files, the -n and -l filters, and --inject."
+	if n := len(a.Proxies); n > 0 {
+		page.Verdict.Text = fmt.Sprintf("istiod sends %s of configuration to %s.",
+			textui.Bytes(a.Mesh.Totals.Bytes), textui.Count(n, "proxy", "proxies"))
+		page.Stats = scopeStats(a)
+	}
+	if total := a.Mesh.Totals.MemoryBytes; total > 0 {
+		page.Stats = append(page.Stats, htmlreport.Stat{Label: "Memory of all proxies, at least", Value: textui.Memory(total)})
+	}
+	blocking, limitations := htmlreport.Limitations(a.Diagnostics, a.Gaps)
+	if blocking.Tables[0].Len() > 0 {
+		page.Verdict.Style, page.Verdict.Label = textui.Warning, "INCOMPLETE:"
+	}
+	if a.Mesh.Partial != "" {
+		page.Alerts = []htmlreport.Message{{Style: textui.Warning, Label: "PARTIAL:", Text: "Only namespace " + a.Mesh.Partial + " was read."}}
+	}
+	page.Add(blocking, visibility([]string{""}, c), services(a), proxies(a), limitations)
+	return page.Write(w)
+}
+
+func meshText(m *result.MeshInfo) string {
+	parts := []string{textui.Count(m.Namespaces, "namespace", "namespaces"), textui.Count(m.Services, "service", "services")}
+	for _, c := range m.ControlPlanes {
+		if c.VersionAssumed {
+			c.Version += " assumed"
+		}
+		parts = append(parts, "Istio "+c.Version+" (revision "+result.InCluster(c.Revision, c.Cluster)+")")
+	}
+	return strings.Join(parts, ", ")
+}
+
+func scopesByID(a *result.Audit) map[string]*result.Scope {
+	out := map[string]*result.Scope{}
+	for i := range a.Scopes {
+		out[a.Scopes[i].ID] = &a.Scopes[i]
+	}
+	return out
+}
+
+func scopeStats(a *result.Audit) []htmlreport.Stat {
+	scopes := scopesByID(a)
+	var largest int64
+	var sidecars, scoped, clusters int
+	for i := range a.Groups {
+		g := &a.Groups[i]
+		largest, clusters = max(largest, g.Bytes.Total), clusters+g.Proxies*g.Counts.CDS
+		if g.Kind == result.Sidecar {
+			sidecars += g.Proxies
+		}
+		if !scopes[g.Scope].By.IsZero() {
+			scoped += g.Proxies
+		}
+	}
+	return []htmlreport.Stat{
+		{Label: "Average proxy", Value: textui.Bytes(a.Mesh.Totals.Bytes / int64(len(a.Proxies)))},
+		{Label: "Largest proxy", Value: textui.Bytes(largest)},
+		{Label: "Average clusters per proxy", Value: textui.Number(clusters / len(a.Proxies))},
+		{Label: "Sidecar proxies scoped by a Sidecar resource", Value: textui.Number(scoped) + " of " + textui.Number(sidecars)},
+	}
+}
+
+// notService groups the bytes that belong to no single service.
+const notService = "(not per service)"
+
+func services(a *result.Audit) htmlreport.Section {
+	total := a.Mesh.Totals.Bytes
+	type cost struct {
+		namespace string
+		result.Remainder
+		memory int64
+	}
+	var costs []cost
+	for _, s := range a.Services {
+		size := result.Remainder{Name: s.Host, Proxies: s.Proxies, Bytes: s.Bytes, Total: s.Total}
+		costs = append(costs, cost{s.Namespace, size, s.MemoryBytes})
+	}
+	for _, r := range a.Remainder {
+		costs = append(costs, cost{notService, r, 0})
+	}
+	slices.SortStableFunc(costs, func(a, b cost) int { return cmp.Compare(b.Total, a.Total) })
+	table := htmlreport.NewTable("Size by service", "Service or shared part", "Namespace", "Proxies", "Per proxy", "Total", "Total memory")
+	tiles := map[string][]htmlreport.Tile{}
+	for _, c := range costs {
+		table.Add(htmlreport.Text(c.Name), htmlreport.Text(c.namespace), htmlreport.Int(c.Proxies),
+			htmlreport.Bytes(c.Bytes), htmlreport.Bytes(c.Total), memoryCell(c.memory))
+		tiles[c.namespace] = append(tiles[c.namespace], htmlreport.Tile{Name: c.Name, Bytes: c.Total})
+	}
+	section := table.Section("")
+	top := a.Services[:min(len(a.Services), 10)]
+	var topBytes int64
+	for i := range top {
+		topBytes += top[i].Total
+	}
+	finding := fmt.Sprintf("The %s for %s of all configuration.",
+		textui.Count(len(top), "service accounts", "largest services account"), percent(topBytes, total))
+	if 5*topBytes > total { // otherwise all tiles look alike
+		section.Charts = []htmlreport.Chart{{Finding: finding, Treemap: treemap(tiles, total)}}
+	} else if len(top) > 0 {
+		section.Text = finding
+	}
+	return section
+}
+
+// treemap merges each namespace's tiles that would be too small to see. Tiles are sorted by size.
+func treemap(tiles map[string][]htmlreport.Tile, total int64) *htmlreport.Tile {
+	root := &htmlreport.Tile{}
+	for _, namespace := range slices.Sorted(maps.Keys(tiles)) {
+		list := tiles[namespace]
+		if i := slices.IndexFunc(list, func(t htmlreport.Tile) bool { return 1000*t.Bytes < total }); i >= 0 && i < len(list)-1 {
+			merged := htmlreport.Tile{Name: textui.Number(len(list)-i) + " smaller"}
+			for _, t := range list[i:] {
+				merged.Bytes += t.Bytes
+			}
+			list = append(list[:i], merged)
+		}
+		root.Children = append(root.Children, htmlreport.Tile{Name: namespace, Children: list})
+	}
+	return root
+}
+
+// proxies has a row for each workload and scope. It shows the largest proxy if their sizes differ.
+func proxies(a *result.Audit) htmlreport.Section {
+	type key struct{ workload, scope, cluster string }
+	groups, scopes := groupsByID(a), scopesByID(a)
+	largest, count := map[key]*result.Group{}, map[key]int{}
+	memory := map[key]int64{}
+	var keys []key
+	for i := range a.Proxies {
+		g := groups[a.Proxies[i].Group]
+		k := key{workloadOf(&a.Proxies[i]), scopes[g.Scope].Text, g.Cluster}
+		if count[k]++; count[k] == 1 {
+			keys = append(keys, k)
+		}
+		memory[k] = max(memory[k], a.Proxies[i].Memory.StartBytes)
+		if largest[k] == nil || g.Bytes.Total > largest[k].Bytes.Total {
+			largest[k] = g
+		}
+	}
+	slices.SortStableFunc(keys, func(a, b key) int { return cmp.Compare(largest[b].Bytes.Total, largest[a].Bytes.Total) })
+	columns := []string{"Workload", "Scope", "Proxies", "Listeners", "Clusters", "Endpoints", "Per proxy", "Memory"}
+	if len(a.Mesh.Clusters) > 0 {
+		columns[slices.Index(columns, "Clusters")] = "Envoy clusters"
+		columns = slices.Insert(columns, 1, "Cluster")
+	}
+	table := htmlreport.NewTable("Size by workload", columns...)
+	for _, k := range keys {
+		g := largest[k]
+		cells := []htmlreport.Cell{htmlreport.Text(k.workload), htmlreport.Text(k.scope), htmlreport.Int(count[k]), htmlreport.Int(g.Counts.LDS),
+			htmlreport.Int(g.Counts.CDS), htmlreport.Int(g.Counts.Endpoints), htmlreport.Bytes(g.Bytes.Total), memoryCell(memory[k])}
+		if len(a.Mesh.Clusters) > 0 {
+			cells = slices.Insert(cells, 1, htmlreport.Text(k.cluster))
+		}
+		table.Add(cells...)
+	}
+	return table.Section("For each workload, the table shows the proxy with the largest configuration. " + report.MemoryCaveat(&a.Mesh) +
+		" To reduce these sizes, run: kubectl mesh-audit suggest")
+}
+
+func memoryCell(bytes int64) htmlreport.Cell {
+	if bytes == 0 {
+		return htmlreport.Number(0, "-")
+	}
+	return htmlreport.Number(bytes/1024, textui.Memory(bytes)) // KiB are enough for sorting, and keep a large page small
+}
+
+func groupsByID(a *result.Audit) map[string]*result.Group {
+	out := map[string]*result.Group{}
+	for i := range a.Groups {
+		out[a.Groups[i].ID] = &a.Groups[i]
+	}
+	return out
+}
+
+func workloadOf(p *result.Proxy) string {
+	_, name, _ := strings.Cut(p.Workload, "/")
+	return p.Namespace + "/" + cmp.Or(name, p.Name)
+}
+
+func refText(r result.Ref) string { return r.Kind + " " + r.Namespace + "/" + r.Name }
+
+// percent rounds down, so that a saving is never overstated.
+func percent(part, total int64) string {
+	if total == 0 || 100*part < total {
+		return "less than 1%"
+	}
+	return fmt.Sprintf("%d%%", 100*part/total)
+}

@@ -1,0 +1,129 @@
+package sizereport
+
+import (
+	"io"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// SuggestHTML writes the proposals with charts of the mesh before and after them.
+func SuggestHTML(w io.Writer, r *suggest.Report, command, input string) error {
+	before, after, err := r.BeforeAndAfter()
+	if err != nil {
+		return err
+	}
+	page := &htmlreport.Page{Command: "suggest", Subject: meshText(&before.Audit.Mesh), Input: input, Verdict: verdict(r)}
+	page.Alerts = append(alerts(r), riskAlert(r)...)
+	titles, meshes := []string{""}, []*audit.Computation{before}
+	if len(r.Proposals) > 0 {
+		titles, meshes = []string{"Before", "After"}, append(meshes, after)
+		n := int64(max(len(before.Audit.Proxies), 1))
+		page.Stats = []htmlreport.Stat{
+			{Label: "Proxy memory saved", Value: textui.Memory(r.Selected.Saving.ProxyMemory)},
+			{Label: "Configuration saved", Value: textui.Bytes(r.Selected.Saving.Bytes)},
+			{Label: "Average proxy before", Value: textui.Bytes(r.Bytes / n)},
+			{Label: "Average proxy after", Value: textui.Bytes(after.Audit.Mesh.Totals.Bytes / n)},
+			{Label: "Estimated saving per istiod pod", Value: memory(r.Selected.Saving)},
+		}
+	}
+	proposals, risks, err := proposalSections(r)
+	if err != nil {
+		return err
+	}
+	skipped := htmlreport.NewTable(skippedHeading, "Change", "Reason")
+	for _, s := range r.Skipped {
+		skipped.Add(htmlreport.Text(s.Subject), htmlreport.Text(s.Reason))
+	}
+	next := htmlreport.Section{Title: nextHeading}
+	for _, step := range nextSteps(r, command) {
+		next.Listings = append(next.Listings, htmlreport.Listing{Title: step.Label + " " + step.Text, Code: step.Code, Open: true})
+	}
+	blocking, limitations := htmlreport.Limitations(r.Diagnostics, r.Gaps)
+	page.Add(blocking, htmlreport.Section{Title: "Missing hosts", Findings: missingFindings(r)}, proposals, risks, skipped.Section(""),
+		visibility(titles, meshes...), htmlreport.SizeChanges(sizeChanges(before.Audit, after.Audit)),
+		htmlreport.Section{Title: "Other changes", Text: "The saving shown for each change assumes that no other proposal is applied.",
+			Findings: noteFindings(r)},
+		next, limitations)
+	return page.Write(w)
+}
+
+// riskAlert counts the omitted hosts to which a request would fail.
+func riskAlert(r *suggest.Report) []htmlreport.Message {
+	hosts := map[string]bool{}
+	for i := range r.Proposals {
+		for _, risk := range r.Proposals[i].Risks {
+			if risk.Outcome != suggest.Passthrough && risk.Outcome != suggest.EgressProxy {
+				for _, host := range risk.Names {
+					hosts[host] = true
+				}
+			}
+		}
+	}
+	if len(hosts) == 0 {
+		return nil
+	}
+	return []htmlreport.Message{{Style: textui.Warning, Label: "Risk:", Text: "Requests that are not in the traffic data could fail for " +
+		textui.Count(len(hosts), "host", "hosts") + ". Review the risks below before you apply the Sidecars."}}
+}
+
+func proposalSections(r *suggest.Report) (proposals, risks htmlreport.Section, err error) {
+	table := htmlreport.NewTable("Proposed Sidecars",
+		"Sidecar", "Action", "Proxy memory", "Saving", "istiod memory", "Proxies", "Hosts", "Workloads without observed traffic")
+	outcomes := htmlreport.NewTable("Risks", "Sidecar", "Outcome", "Hosts", "Example")
+	omitted := htmlreport.NewTable("All hosts that the Sidecars would stop importing", "Sidecar", "Host", "Outcome")
+	omitted.Collapsed = true
+	for i := range r.Proposals {
+		p := &r.Proposals[i]
+		name := htmlreport.Text(proposalName(p))
+		table.Add(name, htmlreport.Text(action(p)), memoryCell(p.Saving.ProxyMemory),
+			htmlreport.Bytes(p.Saving.Bytes), htmlreport.Number(p.Saving.IstiodMemory, memory(p.Saving)),
+			htmlreport.Int(p.Proxies), htmlreport.Int(len(p.Hosts)), htmlreport.Text(silentText(p.Silent)))
+		for _, risk := range p.Risks {
+			outcomes.Add(name, htmlreport.Text(outcomeTexts[risk.Outcome]), htmlreport.Int(risk.Hosts), htmlreport.Text(risk.Example))
+		}
+	}
+	for _, outcome := range suggest.Outcomes { // most severe first, in case the table is truncated
+		for i := range r.Proposals {
+			addOmittedHosts(omitted, &r.Proposals[i], outcome)
+		}
+	}
+	risks = outcomes.Section("This section shows what happens if a workload sends a request to a host that its new Sidecar does not import.")
+	risks.Tables = append(risks.Tables, omitted)
+	proposals = table.Section(
+		"The Sidecars are listed in the recommended rollout order. Namespaces that have a workload without observed traffic come last.")
+	if r.Traffic != nil && len(r.Proposals) > 0 && !incomplete(r) {
+		var manifests strings.Builder
+		err = r.WriteYAML(&manifests)
+		proposals.Listings = []htmlreport.Listing{{Title: "Sidecar manifests, with the reason for importing each host",
+			Code: manifests.String(), Open: len(r.Proposals) == 1}}
+	}
+	return proposals, risks, err
+}
+
+func addOmittedHosts(table *htmlreport.Table, p *suggest.Proposal, outcome suggest.Outcome) {
+	for _, risk := range p.Risks {
+		if risk.Outcome == outcome {
+			for _, host := range risk.Names {
+				table.Add(htmlreport.Text(proposalName(p)), htmlreport.Text(host), htmlreport.Text(outcomeTexts[outcome]))
+			}
+		}
+	}
+}
+
+// sizeChanges compares two audits of the same proxies.
+func sizeChanges(before, after *result.Audit) []htmlreport.SizeChange {
+	was, is := groupsByID(before), groupsByID(after)
+	out := make([]htmlreport.SizeChange, len(before.Proxies))
+	for i := range before.Proxies {
+		p := &before.Proxies[i]
+		out[i] = htmlreport.SizeChange{
+			Workload: workloadOf(p), Proxies: 1, Before: was[p.Group].Bytes.Total, After: is[after.Proxies[i].Group].Bytes.Total,
+		}
+	}
+	return out
+}

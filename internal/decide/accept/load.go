@@ -1,0 +1,130 @@
+package accept
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/revision"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+// Load reads the files of a directory that count in a comparison. base and head are Git revisions, or empty.
+//
+// With a base revision, those are the files that the head adds or edits. A head revision cannot have a file that
+// --accept has just written, so the uncommitted files on disk count as well.
+func Load(ctx context.Context, dir, base, head string) ([]*File, error) {
+	current, err := readDisk(dir)
+	if err != nil {
+		return nil, err
+	}
+	if inRepository := input.NewPlaces(ctx).At(result.Source{File: dir}).File; base != "" && inRepository != "" {
+		if current, err = changedFiles(ctx, inRepository, base, head, current); err != nil {
+			return nil, err
+		}
+	}
+	var files []*File
+	for _, name := range slices.Sorted(maps.Keys(current)) {
+		shown := filepath.Join(dir, filepath.FromSlash(name))
+		if current[name] == notRegular {
+			return nil, fmt.Errorf("%s: an accepted change must be a regular file, not a link", shown)
+		}
+		f, err := Parse(shown, []byte(current[name]))
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, f)
+	}
+	return files, nil
+}
+
+// contents are the texts of files, by their slash-separated path in the directory.
+type contents map[string]string
+
+// notRegular replaces the text of a symbolic link, which could lead outside the repository, or of a special file.
+const notRegular = "\x00"
+
+func changedFiles(ctx context.Context, dir, base, head string, disk contents) (contents, error) {
+	repo, err := revision.Open(ctx, ".")
+	if err != nil {
+		return nil, nil //nolint:nilerr // reading the manifests reports the error with more context
+	}
+	versions := map[string]contents{"": disk}
+	for _, rev := range []string{base, head, "HEAD"} {
+		if versions[rev] != nil || head == "" && rev != base {
+			continue
+		}
+		tree, err := repo.Tree(ctx, rev)
+		if err != nil {
+			return nil, nil //nolint:nilerr // as above
+		}
+		versions[rev], err = read(tree, dir)
+		if err = errors.Join(err, tree.Close()); err != nil {
+			return nil, fmt.Errorf("revision %s: %w", rev, err)
+		}
+	}
+	changed := versions[head].since(versions[base])
+	if head != "" {
+		maps.Copy(changed, disk.since(versions["HEAD"]))
+	}
+	return changed, nil
+}
+
+// since returns the files that were added or edited. Renaming a file is neither.
+func (c contents) since(before contents) contents {
+	removed := map[string]bool{}
+	for name, text := range before {
+		if _, kept := c[name]; !kept {
+			removed[text] = true
+		}
+	}
+	changed := contents{}
+	for name, text := range c {
+		if old, existed := before[name]; (!existed || old != text) && !removed[text] {
+			changed[name] = text
+		}
+	}
+	return changed
+}
+
+func readDisk(dir string) (contents, error) {
+	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+		return nil, fmt.Errorf("%s: not a directory", dir)
+	}
+	files, err := read(os.DirFS(dir), ".")
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", dir, err)
+	}
+	return files, nil
+}
+
+// read returns the YAML and JSON files in and below a directory, which does not have to exist.
+func read(tree fs.FS, dir string) (contents, error) {
+	files := contents{}
+	err := fs.WalkDir(tree, dir, func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case name == dir && errors.Is(err, fs.ErrNotExist):
+			return nil
+		case err != nil, name == dir, entry.IsDir(), !slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name)):
+			return err
+		}
+		text := []byte(notRegular)
+		if entry.Type().IsRegular() {
+			text, err = userfile.ReadFS(tree, name, userfile.Config)
+		}
+		if dir != "." {
+			name = name[len(dir)+1:]
+		}
+		files[name] = string(text)
+		return err
+	})
+	return files, err
+}

@@ -1,0 +1,174 @@
+package gate
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// subject is the part of the analysis that a condition depends on.
+type subject int
+
+const (
+	proxyConfig subject = iota
+	requests
+	findings
+	proxyMemory
+)
+
+// Condition is one value of diff --fail-on.
+type Condition struct {
+	text    string
+	subject subject
+	match   func(*result.Diff) string // why the condition matches, or empty if it does not
+}
+
+var namedConditions = []Condition{
+	{"lost", requests, func(d *result.Diff) string {
+		return join(count(FailingRequests(d), "request will fail", "requests will fail"),
+			count(d.Summary.WithoutProxy, "workload will run without a proxy", "workloads will run without a proxy"),
+			count(d.Summary.Rejected, "setting makes Envoy reject its configuration", "settings make Envoy reject its configuration"))
+	}},
+	{"rerouted", requests, func(d *result.Diff) string {
+		n := countRequests(d, (*result.CallChange).Rerouted)
+		return count(n, "request is routed to a different service", "requests are routed to a different service")
+	}},
+	{"admitted", requests, func(d *result.Diff) string {
+		n := countRequests(d, (*result.CallChange).Admitted)
+		return count(n, "previously denied request is now allowed", "previously denied requests are now allowed")
+	}},
+	{"gained", proxyConfig, func(d *result.Diff) string {
+		n := 0
+		for i := range d.Changes {
+			if d.Changes[i].Kind == result.Gained {
+				n++
+			}
+		}
+		return count(n, "proxy configuration item, such as a cluster or route, is added",
+			"proxy configuration items, such as clusters or routes, are added")
+	}},
+	{"changed", proxyConfig, func(d *result.Diff) string {
+		return count(d.Summary.Altered+d.Summary.Moved, "proxy configuration item, such as a cluster or route, is modified or moved",
+			"proxy configuration items, such as clusters or routes, are modified or moved")
+	}},
+	{"any", requests, differences},
+	{"unsafe-order", requests, func(d *result.Diff) string { return d.Order.Unsafe }},
+	{"finding", findings, func(d *result.Diff) string {
+		n := 0
+		for i := range d.Findings.New {
+			if d.Findings.New[i].Severity != result.SeverityInfo {
+				n++
+			}
+		}
+		return count(n, "new lint finding", "new lint findings")
+	}},
+	{"never", proxyConfig, func(*result.Diff) string { return "" }},
+}
+
+// Parse reads the name of a condition, bytes>AMOUNT, memory>AMOUNT or istiod>AMOUNT. AMOUNT is a percentage or a size.
+func Parse(text string) (Condition, error) {
+	for _, c := range namedConditions {
+		if c.text == text {
+			return c, nil
+		}
+	}
+	measure, limit, found := strings.Cut(text, ">")
+	if !found || measure != "bytes" && measure != "memory" && measure != "istiod" {
+		return Condition{}, errors.New("use " + strings.Join(Names(), ", ") + ", bytes>10%, bytes>200KiB, memory>10% or istiod>5%")
+	}
+	exceeds, err := parseLimit(limit)
+	if err != nil {
+		return Condition{}, err
+	}
+	if measure == "memory" {
+		return Condition{text, proxyMemory, func(d *result.Diff) string {
+			for _, most := range []result.ProxyGrowth{d.Summary.Memory.MostPercent, d.Summary.Memory.MostBytes} {
+				if exceeds(most.Bytes) {
+					return fmt.Sprintf("the proxy memory of %s grows from %s to %s", most.Workload,
+						textui.Memory(most.Bytes.Base), textui.Memory(most.Bytes.Head))
+				}
+			}
+			return ""
+		}}, nil
+	}
+	if measure == "istiod" {
+		return Condition{text, proxyConfig, func(d *result.Diff) string {
+			if total := d.Summary.Istiod; exceeds(total) {
+				return fmt.Sprintf("the total configuration that istiod sends grows from %d to %d bytes", total.Base, total.Head)
+			}
+			return ""
+		}}, nil
+	}
+	return Condition{text, proxyConfig, func(d *result.Diff) string {
+		for i := range d.Groups {
+			group := &d.Groups[i]
+			if size := group.Growth(); exceeds(size) {
+				return fmt.Sprintf("the configuration of %s/%s grows from %d to %d bytes", group.Namespace, group.Proxies[0], size.Base, size.Head)
+			}
+		}
+		return ""
+	}}, nil
+}
+
+// Names lists the conditions that take no amount.
+func Names() (names []string) {
+	for _, c := range namedConditions {
+		names = append(names, c.text)
+	}
+	return names
+}
+
+// NeedsVerifiedOrder reports whether a condition requires tracing every step of the rollout.
+func NeedsVerifiedOrder(conditions []Condition) bool {
+	return slices.ContainsFunc(conditions, func(c Condition) bool { return c.text == "unsafe-order" })
+}
+
+// FailingRequests counts the requests that start to fail, and the observed requests that become passthrough traffic.
+func FailingRequests(d *result.Diff) int {
+	return countRequests(d, func(c *result.CallChange) bool {
+		return c.Fate == result.CallFails || c.Fate == result.CallPassedOn && c.Seen
+	})
+}
+
+func countRequests(d *result.Diff, matches func(*result.CallChange) bool) (n int) {
+	for i := range d.Calls {
+		if matches(&d.Calls[i]) {
+			n += 1 + d.Calls[i].Alike
+		}
+	}
+	return n
+}
+
+func differs(d *result.Diff) bool { return differences(d) != "" }
+
+func differences(d *result.Diff) string {
+	return join(
+		count(d.Summary.Changed, "proxy changes", "proxies change"),
+		count(d.Summary.Added, "proxy is added", "proxies are added"),
+		count(d.Summary.Removed, "proxy is removed", "proxies are removed"),
+		count(len(d.Calls), "request has a different outcome", "requests have a different outcome"),
+		unknownEffects(d))
+}
+
+func unknownEffects(d *result.Diff) string {
+	return count(d.Summary.Unknown, "changed resource has an unknown effect", "changed resources have an unknown effect")
+}
+
+// count returns a number with its phrase, or nothing for zero.
+func count(n int, singular, plural string) string {
+	switch n {
+	case 0:
+		return ""
+	case 1:
+		return "1 " + singular
+	}
+	return fmt.Sprintf("%d %s", n, plural)
+}
+
+func join(phrases ...string) string {
+	return strings.Join(slices.DeleteFunc(phrases, func(p string) bool { return p == "" }), "; ")
+}

@@ -1,0 +1,79 @@
+package install
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
+	appsv1 "k8s.io/api/apps/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/validation"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+)
+
+// controlPlanes returns a view of each istiod in r, or else in the mesh that r is overlaid on, which may be nil.
+// It returns at least one view.
+func controlPlanes(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapshot) []*mesh.View {
+	builder := snapshot.NewBuilder()
+	for _, o := range r.Objects {
+		if d, ok := o.Obj.(*appsv1.Deployment); ok && snapshot.DiscoveryContainer(d) != nil {
+			builder.Add(d, o.Source)
+		}
+	}
+	snap := builder.Build()
+	if len(snap.Istiods) == 0 && on != nil {
+		snap.Istiods = on.Istiods
+	}
+	snap.Overrides = snapshot.Overrides{IstioVersion: overrides.IstioVersion, Env: overrides.Env}
+	return mesh.New(snap).Views
+}
+
+// Ambient reports whether r installs Istio with ambient mode enabled.
+func Ambient(r *load.Result) bool {
+	return slices.ContainsFunc(controlPlanes(r, snapshot.Overrides{}, nil), func(v *mesh.View) bool { return v.Flags.Ambient })
+}
+
+// Validate applies the validation rules that depend on the Istio version, which is unknown while files are decoded.
+// It replaces each rejected object with a diagnostic. The mesh that r is overlaid on may be nil.
+func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapshot) {
+	oldest := slices.MinFunc(controlPlanes(r, overrides, on), func(a, b *mesh.View) int {
+		return cmp.Compare(a.Version.Minor, b.Version.Minor)
+	})
+	version, isAssumed := oldest.Version, oldest.Istiod == nil && overrides.IstioVersion == "" && r.Rendering != nil
+	if isAssumed { // an assumed version says nothing about the CRDs that istiod needs
+		r.Objects = slices.DeleteFunc(r.Objects, isGatewayAPICRD)
+	}
+	r.Objects = slices.DeleteFunc(r.Objects, func(o load.Object) bool {
+		gateway, ok := o.Obj.(*networkingv1.Gateway)
+		if !ok || gateway.UID != "" { // a stored object is not validated again
+			return false
+		}
+		for _, problem := range validation.Object(gateway) {
+			if problem.SinceMinor > 0 && isAssumed { // the resource suggests an older version, but a change that adds it has no verdict
+				text := fmt.Sprintf("Istio 1.%d and later reject this resource (%s), so the mesh is assumed to be older. "+
+					"Specify its version with --istio-version.", problem.SinceMinor, problem.String())
+				r.Gaps = append(r.Gaps, result.Gap{Kind: result.Assumed, Object: refOf(o), Text: text})
+				r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, render.Unanalyzed{
+					Object: refOf(o), Digest: gateway.Namespace + "/" + gateway.Name + text, Reason: text, OnlyNew: true,
+				})
+			} else if problem.SinceMinor > 0 && version.AtLeast(1, problem.SinceMinor, 0) {
+				r.Diagnostics = append(r.Diagnostics, result.Diagnostic{
+					Source: o.Source, Object: refOf(o), Text: problem.String(), Document: toYAML(gateway),
+				})
+				return true
+			}
+		}
+		return false
+	})
+}
+
+func isGatewayAPICRD(o load.Object) bool {
+	ref := refOf(o)
+	return ref.Kind == "CustomResourceDefinition" && strings.HasSuffix(ref.Name, ".gateway.networking.k8s.io")
+}

@@ -1,0 +1,325 @@
+package placeholder
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+)
+
+// changedReleases returns the unrendered releases that only one revision has, those of head first.
+// An edited release appears twice.
+func changedReleases(base, head []release.Release) []release.Release {
+	changed := append(effect.Unmatched(head, base, versionOf), effect.Unmatched(base, head, versionOf)...)
+	return slices.DeleteFunc(changed, func(r release.Release) bool { return r.Rendered })
+}
+
+func versionOf(r release.Release) [2]string { return [2]string{r.Namespace, r.Digest} }
+
+func containsRelease(list []release.Release, r *release.Release) bool {
+	return slices.ContainsFunc(list, func(other release.Release) bool { return versionOf(other) == versionOf(*r) })
+}
+
+// noun describes the kind of a release. Remote Kustomize resources and paths in other repositories have no chart.
+func noun(r *release.Release) string {
+	if r.Chart != "" || r.Object.Kind == "HelmValues" || r.Object.Kind == "Chart" {
+		return "Helm release"
+	}
+	return "source"
+}
+
+// dependency explains why traffic depends on a release. It returns an empty string if none does.
+type dependency func(*release.Release) string
+
+func dependents(backends []*backend, gatewayAssumed bool) dependency {
+	return func(r *release.Release) string {
+		for _, b := range backends {
+			if containsRelease(b.owners, r) {
+				return fmt.Sprintf("%s %s/%s depends on Service %[5]s, "+
+					"which this %[4]s may deploy.", b.route.Kind, b.route.Namespace, b.route.Name, noun(r), b.key.Name)
+			}
+		}
+		if name := r.Name + " " + r.Chart; gatewayAssumed && (strings.Contains(name, "istio") || r.Chart == "gateway") {
+			return "This " + noun(r) + " may deploy a gateway that your routes use."
+		}
+		return ""
+	}
+}
+
+// releaseGaps reports each changed release once. The gap blocks a gate if traffic depends on either version of the release.
+func releaseGaps(base, head *load.Result, dependsOn dependency) []result.Gap {
+	changed, gaps := changedReleases(base.Releases, head.Releases), inertValueGaps(base.Releases, head.Releases)
+	position := map[[2]string]int{}
+	for i := range changed {
+		r := &changed[i]
+		id := [2]string{r.Namespace, r.Name}
+		text := "Release " + r.Name + " changed, but its Helm chart was not rendered, so the effect of the change is unknown."
+		unused := " No route in the input depends on this Helm release."
+		if r.Partial {
+			text = "Release " + r.Name + " changed, but some templates of its Helm chart were not rendered, " +
+				"so the effect on their resources is unknown."
+			unused = " No route in the input depends on those templates."
+		}
+		if noun(r) == "source" {
+			unused = "" // another gap reports the routes that the source itself might contain
+			text = "The settings for the external manifest source " + r.Name + " changed, but its manifests were not rendered, " +
+				"so the effect of the change is unknown."
+		}
+		if r.Gap.Kind == result.Unread { // the earlier resources stand in for it, so its dependents are not known
+			unused = ""
+		}
+		if _, listed := position[id]; !listed {
+			position[id] = len(gaps)
+			gaps = append(gaps, result.Gap{Kind: result.Unmodelled, Object: r.Object, Text: text + unused})
+		}
+		gap := &gaps[position[id]]
+		switch reason := dependsOn(r); {
+		case r.ControlPlane:
+			*gap = effect.Unknown(gap.Object, "The Istio installation changed, but mesh-audit cannot predict the effect. %s", r.Gap.Text)
+		case reason != "":
+			*gap = effect.Unknown(gap.Object, "%s %s%s", text, reason, remedy(r))
+		case r.OmitsRoutes:
+			*gap = effect.Unknown(gap.Object, "%s The templates that were not rendered define routes or policies.%s", text, remedy(r))
+		case !r.Partial && mayAlterRoutes(r, base):
+			*gap = effect.Unknown(gap.Object, "%s The change might affect routes that are defined in the release's Helm values.%s",
+				text, remedy(r))
+		}
+	}
+	return gaps
+}
+
+// OverlayGaps reports the unrendered releases that differ between two sets of manifests that are overlaid on a mesh.
+func OverlayGaps(base, head *load.Result, on *snapshot.Snapshot) []result.Gap {
+	return releaseGaps(base, head, func(r *release.Release) string {
+		for i := range on.Services {
+			s := &on.Services[i]
+			if s.Namespace == r.Namespace && (s.Placeholder() || s.Labels["app.kubernetes.io/instance"] == r.Name || namedAfter(s.Name, r)) {
+				return "The change might affect requests to the release's Service " + s.Name + "."
+			}
+		}
+		return ""
+	})
+}
+
+// providerGaps reports the providers that cannot be checked, and that were not already assumed in the previous revision.
+func (x *index) providerGaps(before *index) (gaps []result.Gap) {
+	for _, p := range x.providers {
+		assumedBefore := !before.control.configKnown && slices.ContainsFunc(before.providers, func(q provider) bool { return q.name == p.name })
+		if !x.control.configKnown && !assumedBefore {
+			gaps = append(gaps, effect.Unknown(p.from, "Authorization provider %s cannot be checked, "+
+				"because the mesh configuration is not in the input. If the provider is undefined, "+
+				"istiod denies the requests that this policy matches.", p.name))
+		}
+	}
+	return gaps
+}
+
+// policyGaps reports the changed security policies that may apply to the pods of an unknown backend or an unrendered release.
+func (x *index) policyGaps(before *index, backends []*backend) (gaps []result.Gap) {
+	for _, p := range changedPolicies(before.policies, x.policies) {
+		scope, isNetworkPolicy := p.ref.Namespace, p.ref.Kind == "NetworkPolicy"
+		if isNetworkPolicy && x.onlyAdmitsMore(before, p) {
+			continue
+		}
+		if scope == x.control.root && !isNetworkPolicy {
+			scope = ""
+		}
+		if x.listensOnUnknownPort(scope) && portField.MatchString(p.content()) {
+			gaps = append(gaps, effect.Unknown(p.ref, "This policy changed and refers to ports, "+
+				"but the ports of some pods depend on a secret or missing value. Use --on with a cluster snapshot."))
+		}
+		if len(p.selector) > 0 && (before.hasWorkload(scope, p.selector) || x.hasWorkload(scope, p.selector)) {
+			continue
+		}
+		if owner := x.unknownPods(before, backends, scope, isNetworkPolicy); owner != "" {
+			gaps = append(gaps, effect.Unknown(p.ref, "This policy changed and may apply to the pods of %s.", owner))
+		}
+	}
+	return gaps
+}
+
+// onlyAdmitsMore reports a new NetworkPolicy for pods that another one already isolates, and the removal of a namespace's last one.
+func (x *index) onlyAdmitsMore(before *index, changed policy) bool {
+	isSibling := func(p policy) bool { return p.ref.Kind == changed.ref.Kind && p.ref.Namespace == changed.ref.Namespace }
+	isolates := func(p policy) bool {
+		return isSibling(p) && (len(p.selector) == 0 || snapshot.Selects(p.selector, changed.selector))
+	}
+	return !slices.ContainsFunc(x.policies, isSibling) ||
+		!before.defined[inventory.KeyOf(changed.ref)] && slices.ContainsFunc(before.policies, isolates)
+}
+
+// unknownPods describes a backend, unrendered release or Knative Service that both revisions have in a namespace, or in any namespace
+// if scope is empty. It returns "" if there is none. withoutProxy includes the backends outside the mesh.
+func (x *index) unknownPods(before *index, backends []*backend, scope string, withoutProxy bool) string {
+	inScope := func(namespace string) bool { return scope == "" || scope == namespace }
+	for _, b := range backends {
+		if inScope(b.key.Namespace) && (withoutProxy || x.mayBeInMesh(b.key.Namespace)) {
+			return "Service " + b.key.Namespace + "/" + b.key.Name + ", which are not in the input"
+		}
+	}
+	for _, r := range x.unrendered {
+		isSame := func(old release.Release) bool { return old.Namespace == scope && old.Name == r.Name }
+		if r.Namespace == scope && x.namespaces[scope] != nil && x.mayBeInMesh(scope) && r.Chart != "" && (!r.Partial || r.OmitsBackends) &&
+			slices.ContainsFunc(before.unrendered, isSame) {
+			return "Helm release " + scope + "/" + r.Name + ", whose chart was not rendered"
+		}
+	}
+	for _, key := range x.files.Elsewhere {
+		if key.Kind == "Service.serving.knative.dev" && inScope(key.Namespace) && x.mayBeInMesh(key.Namespace) &&
+			slices.Contains(before.files.Elsewhere, key) {
+			return "Knative Service " + key.Namespace + "/" + key.Name + ", which are not analyzed"
+		}
+	}
+	return ""
+}
+
+// changedPolicies returns the added, edited and removed policies.
+func changedPolicies(base, head []policy) []policy {
+	name := func(p policy) snapshot.Key { return inventory.KeyOf(p.ref) }
+	version := func(p policy) [2]any { return [2]any{name(p), p.content()} }
+	return append(effect.Unmatched(head, base, version), effect.Unmatched(base, head, name)...)
+}
+
+func (x *index) mayBeInMesh(namespace string) bool {
+	ns := x.namespaces[namespace]
+	return ns == nil || requestedRevision(ns.Labels) != "" || snapshot.RequestsAmbient(ns.Labels, nil)
+}
+
+// requestedRevision returns the revision or tag that a namespace's labels select for injection, if any.
+func requestedRevision(labels map[string]string) string {
+	switch labels["istio-injection"] {
+	case "enabled":
+		return mesh.DefaultRevision
+	case "":
+		return labels["istio.io/rev"]
+	}
+	return ""
+}
+
+// InjectorGaps reports the namespaces that have a sidecar injector in base but select an unknown revision in head.
+// The outcome is not certain, because revision tags are often created with istioctl.
+func InjectorGaps(base, head *snapshot.Snapshot) []result.Gap {
+	before, after := injectors(base), injectors(head)
+	var gaps []result.Gap
+	for i := range head.Namespaces {
+		ns := &head.Namespaces[i]
+		previous, revision := snapshot.Find(base.Namespaces, ns.Key()), requestedRevision(ns.Labels)
+		if previous != nil && before[requestedRevision(previous.Labels)] && revision != "" && !after[revision] {
+			gaps = append(gaps, effect.Unknown(ns.Ref(),
+				"No istiod in the input serves revision %s. "+
+					"Unless that revision is installed separately, new pods in this namespace get no sidecar.", revision))
+		}
+	}
+	return append(gaps, workloadRevisionGaps(base, head, before, after)...)
+}
+
+// workloadRevisionGaps covers the workloads that select a revision with their own labels, as gateways do.
+func workloadRevisionGaps(base, head *snapshot.Snapshot, before, after map[string]bool) (gaps []result.Gap) {
+	served := map[snapshot.Key]bool{}
+	for i := range base.Pods {
+		if pod := &base.Pods[i]; before[cmp.Or(namespaceRevision(base, pod), podRevision(pod))] {
+			served[inventory.WorkloadOf(pod)] = true
+		}
+	}
+	for i := range head.Pods {
+		pod := &head.Pods[i]
+		key, revision := inventory.WorkloadOf(pod), podRevision(pod)
+		if pod.Assumed && served[key] && revision != "" && !after[revision] && namespaceRevision(head, pod) == "" {
+			served[key] = false // one gap for all replicas
+			gaps = append(gaps, effect.Unknown(result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Source: pod.Source},
+				"No istiod in the input serves revision %s. "+
+					"Unless that revision is installed separately, this workload's new pods get no working proxy.",
+				revision))
+		}
+	}
+	return gaps
+}
+
+func namespaceRevision(s *snapshot.Snapshot, pod *snapshot.Pod) string {
+	if ns := snapshot.Find(s.Namespaces, snapshot.Key{Kind: "Namespace", Name: pod.Namespace}); ns != nil {
+		return requestedRevision(ns.Labels)
+	}
+	return ""
+}
+
+// podRevision returns the revision or tag that a pod's own labels select, if it has a proxy or requests one.
+func podRevision(pod *snapshot.Pod) string {
+	switch inject := pod.Labels["sidecar.istio.io/inject"]; {
+	case inject == "true":
+		return cmp.Or(pod.Labels["istio.io/rev"], mesh.DefaultRevision)
+	case inject == "false" && pod.Proxy == nil:
+		return ""
+	}
+	return pod.Labels["istio.io/rev"]
+}
+
+// injectors returns the installed revisions and their tags.
+func injectors(s *snapshot.Snapshot) map[string]bool {
+	names := map[string]bool{}
+	for i := range s.Istiods {
+		names[mesh.RevisionOf(&s.Istiods[i])] = true
+	}
+	for i := range s.Webhooks {
+		if labels := s.Webhooks[i].Labels; labels["istio.io/tag"] != "" && names[labels["istio.io/rev"]] {
+			names[labels["istio.io/tag"]] = true
+		}
+	}
+	return names
+}
+
+// remedy names the input that would complete a release.
+func remedy(r *release.Release) string {
+	switch {
+	case r.Partial || r.Object.Kind == "Chart" && r.Repository == "":
+		return " Supply the chart's values with --values, or in the \"releases\" list of .mesh-audit.yaml."
+	case r.DownloadFailed:
+		return " Fix the download of the chart, or supply it with --chart-dir."
+	case r.Chart != "":
+		return " Download the chart with --allow-network, or supply it with --chart-dir."
+	}
+	return " Render its manifests, and add them with -f."
+}
+
+// mayAlterRoutes reports whether a release's values define a route that might receive requests that worked in the base revision.
+// A new release with hosts of its own cannot.
+func mayAlterRoutes(r *release.Release, base *load.Result) bool {
+	hosts := r.RouteHosts()
+	var served []string
+	for i := range base.Releases {
+		old := &base.Releases[i]
+		if old.Namespace == r.Namespace && old.Name == r.Name {
+			return len(hosts) > 0
+		}
+		served = append(served, old.RouteHosts()...)
+	}
+	for key, declared := range declaredHosts(base) {
+		if !strings.HasPrefix(key.Kind, "Gateway") {
+			served = append(append(served, declared...), cmp.Or(declared...)) // "" for a route without hosts
+		}
+	}
+	return slices.ContainsFunc(hosts, func(host string) bool {
+		return host == "*" || slices.ContainsFunc(served, func(other string) bool { return hostname.Overlap(host, cmp.Or(other, "*")) })
+	})
+}
+
+// inertValueGaps states the assumption for the unrendered releases in which only inert values changed.
+func inertValueGaps(base, head []release.Release) (gaps []result.Gap) {
+	for _, r := range head {
+		i := slices.IndexFunc(base, func(old release.Release) bool { return versionOf(old) == versionOf(r) })
+		if i >= 0 && !r.Rendered && !r.Partial && !reflect.DeepEqual(base[i].Values, r.Values) {
+			gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: r.Object, Text: "The chart of release " + r.Name + " was not rendered. " +
+				"The changed values, such as images, resources and environment variables, are assumed to affect only the application."})
+		}
+	}
+	return gaps
+}

@@ -1,0 +1,106 @@
+package placeholder
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	networking "istio.io/api/networking/v1alpha3"
+	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+)
+
+// gatewayNamespaceLabel distinguishes the workloads of assumed Gateways that have the same name.
+const gatewayNamespaceLabel = "mesh-audit/gateway-namespace"
+
+// defaultPorts are the ports of Istio's demo ingress gateway, by protocol.
+var defaultPorts = map[string]int32{protocolHTTP: 80, protocolTLS: 443, protocolTCP: 31400}
+
+// assumeGateways returns a Gateway for each one that routes refer to and that may be defined elsewhere.
+// It also adds them to the index, so that gatewayWorkloads covers them.
+func (x *index) assumeGateways() []assumption {
+	var order []snapshot.Key
+	routes := map[snapshot.Key][]parent{}
+	for _, p := range x.parents {
+		if routes[p.gateway] == nil {
+			order = append(order, p.gateway)
+		}
+		routes[p.gateway] = append(routes[p.gateway], p)
+	}
+	var out []assumption
+	for _, key := range order {
+		if x.inventory.Object(key).Presence != inventory.Unknown {
+			continue
+		}
+		from := routes[key][0].from
+		var obj runtime.Object
+		if key.Kind == snapshot.GatewayKind {
+			obj = kubernetesGateway(key, routes[key])
+		} else {
+			g := istioGateway(key, routes[key])
+			obj, x.gateways = g, append(x.gateways, gateway{from, &g.Spec})
+		}
+		out = append(out, assume(from, []runtime.Object{obj},
+			"Gateway %s/%s is not in the input. It is assumed to exist and to accept all hosts.", key.Namespace, key.Name))
+	}
+	return out
+}
+
+func istioGateway(key snapshot.Key, routes []parent) *networkingv1.Gateway {
+	g := &networkingv1.Gateway{TypeMeta: istioType("Gateway"), ObjectMeta: marked(key.Namespace, key.Name)}
+	// A workload of its own keeps its wildcard servers from conflicting with other Gateways.
+	g.Spec.Selector = map[string]string{"istio": key.Name, gatewayNamespaceLabel: key.Namespace}
+	used := map[int32]bool{}
+	for _, route := range routes {
+		if port := cmp.Or(route.port, defaultPorts[route.protocol]); !used[port] {
+			used[port] = true
+			g.Spec.Servers = append(g.Spec.Servers, server(port, route.protocol))
+		}
+	}
+	return g
+}
+
+func server(port int32, protocol string) *networking.Server {
+	s := &networking.Server{
+		Hosts: []string{"*"},
+		Port:  &networking.Port{Number: uint32(port), Name: portName(protocol, port), Protocol: strings.ToUpper(protocol)},
+	}
+	if protocol == protocolTLS {
+		s.Tls = &networking.ServerTLSSettings{Mode: networking.ServerTLSSettings_PASSTHROUGH}
+	}
+	return s
+}
+
+func portName(protocol string, port int32) string { return fmt.Sprintf("%s-%d", protocol, port) }
+
+func kubernetesGateway(key snapshot.Key, routes []parent) *gatewayv1.Gateway {
+	g := &gatewayv1.Gateway{
+		TypeMeta:   metav1.TypeMeta{APIVersion: gatewayv1.GroupVersion.String(), Kind: "Gateway"},
+		ObjectMeta: marked(key.Namespace, key.Name), Spec: gatewayv1.GatewaySpec{GatewayClassName: "istio"},
+	}
+	for _, route := range routes {
+		port := cmp.Or(route.port, defaultPorts[route.protocol])
+		name := gatewayv1.SectionName(cmp.Or(route.section, portName(route.protocol, port)))
+		if slices.ContainsFunc(g.Spec.Listeners, func(l gatewayv1.Listener) bool { return l.Name == name }) {
+			continue
+		}
+		for slices.ContainsFunc(g.Spec.Listeners, func(l gatewayv1.Listener) bool { return l.Port == port }) {
+			port++ // listeners without host names cannot share a port
+		}
+		listener := gatewayv1.Listener{
+			Name: name, Port: port, Protocol: gatewayv1.ProtocolType(strings.ToUpper(route.protocol)),
+			AllowedRoutes: &gatewayv1.AllowedRoutes{Namespaces: &gatewayv1.RouteNamespaces{From: new(gatewayv1.NamespacesFromAll)}},
+		}
+		if route.protocol == protocolTLS {
+			listener.TLS = &gatewayv1.ListenerTLSConfig{Mode: new(gatewayv1.TLSModePassthrough)}
+		}
+		g.Spec.Listeners = append(g.Spec.Listeners, listener)
+	}
+	return g
+}

@@ -1,0 +1,227 @@
+package placeholder
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	security "istio.io/api/security/v1beta1"
+	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
+	networkingv1alpha3 "istio.io/client-go/pkg/apis/networking/v1alpha3"
+	securityv1 "istio.io/client-go/pkg/apis/security/v1"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/complete"
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	k8snetworkingv1 "k8s.io/api/networking/v1"
+)
+
+// index contains what one revision defines and what it refers to.
+type index struct {
+	files   *load.Result
+	control controlPlane
+
+	defined     map[snapshot.Key]bool
+	namespaces  map[string]*corev1.Namespace
+	services    map[string][]*corev1.Service   // by namespace
+	podLabels   map[string][]map[string]string // of workloads, by namespace
+	endpoints   map[snapshot.Key]bool          // Services with declared endpoints
+	proxyLabels []map[string]string            // of workloads that declare a proxy container, as gateways do
+	entryHosts  map[string]bool
+	rules       []*networkingv1.DestinationRule
+	gateways    []gateway
+	policies    []policy
+	unrendered  []release.Release
+	inventory   *inventory.Inventory
+
+	references []reference
+	parents    []parent
+	meshRoutes map[snapshot.Key]bool // routes with a parent other than a Gateway
+	providers  []provider
+
+	addedClusters      []filterPatch
+	authorizerClusters []string
+}
+
+// policy is a resource that applies to workloads by selector and can block their requests.
+type policy struct {
+	ref      result.Ref
+	selector map[string]string
+	spec     any
+}
+
+func (x *index) addPolicy(ref result.Ref, selector map[string]string, spec any) {
+	x.policies = append(x.policies, policy{ref, selector, spec})
+}
+
+// content returns the spec as JSON.
+func (p *policy) content() string {
+	text, _ := json.Marshal(p.spec) // it was decoded from JSON
+	return string(text)
+}
+
+// newIndex returns nil if the input has running pods.
+func newIndex(in Input) *index {
+	all := *in.Files
+	if in.Overlay != nil {
+		all.Objects = slices.Concat(all.Objects, in.Overlay.Objects)
+		all.Releases = slices.Concat(all.Releases, in.Overlay.Releases)
+		all.Elsewhere = slices.Concat(all.Elsewhere, in.Overlay.Elsewhere)
+	}
+	if slices.ContainsFunc(all.Objects, isRunningPod) {
+		return nil
+	}
+	x := &index{
+		files: in.Files, control: findControlPlane(all.Objects, in.Overrides),
+		defined: map[snapshot.Key]bool{}, namespaces: map[string]*corev1.Namespace{}, services: map[string][]*corev1.Service{},
+		podLabels: map[string][]map[string]string{}, endpoints: map[snapshot.Key]bool{}, entryHosts: map[string]bool{},
+		meshRoutes: map[snapshot.Key]bool{},
+	}
+	for _, o := range slices.Concat(all.Objects, complete.Generated(&all, in.Overrides)) {
+		key := keyOf(o.Obj)
+		x.defined[key] = true
+		if m, ok := o.Obj.(metav1.Object); ok && m.GetLabels()["gateway.istio.io/managed"] == "istio.io-mesh-controller" {
+			continue // a waypoint does not show that the input has the namespace's applications
+		}
+		ref := result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Source: o.Source}
+		x.indexWorkload(key.Namespace, o.Obj)
+		x.indexConfig(ref, o.Obj)
+		x.indexRoute(ref, o.Obj)
+	}
+	x.indexProviderServices()
+	x.indexAuthorizerClusters()
+	x.unrendered = slices.DeleteFunc(slices.Clone(all.Releases), func(r release.Release) bool { return r.Rendered || r.ControlPlane })
+	x.indexOtherClusters(in.OtherClusters)
+	facts := inventory.Facts{Defined: slices.Collect(maps.Keys(x.defined)), Elsewhere: all.Elsewhere}
+	for namespace := range x.podLabels {
+		facts.Defined = append(facts.Defined, snapshot.Key{Kind: inventory.Workload, Namespace: namespace})
+	}
+	x.inventory = inventory.New(facts)
+	// The result must not depend on the order of the input.
+	slices.SortStableFunc(x.references, func(a, b reference) int { return compareRefs(a.from, b.from) })
+	slices.SortStableFunc(x.parents, func(a, b parent) int { return compareRefs(a.from, b.from) })
+	slices.SortStableFunc(x.policies, func(a, b policy) int { return compareRefs(a.ref, b.ref) })
+	slices.SortStableFunc(x.providers, func(a, b provider) int { return compareRefs(a.from, b.from) })
+	return x
+}
+
+func isRunningPod(o load.Object) bool {
+	pod, ok := o.Obj.(*corev1.Pod)
+	return ok && (pod.Status.PodIP != "" || len(pod.Status.PodIPs) > 0)
+}
+
+func (x *index) indexWorkload(namespace string, obj runtime.Object) {
+	var pod corev1.PodTemplateSpec
+	switch o := obj.(type) {
+	case *appsv1.Deployment:
+		pod = o.Spec.Template
+	case *appsv1.StatefulSet:
+		pod = o.Spec.Template
+	case *appsv1.DaemonSet:
+		pod = o.Spec.Template
+	case *appsv1.ReplicaSet:
+		pod = o.Spec.Template
+	case *corev1.Pod:
+		pod.Labels, pod.Spec = o.Labels, o.Spec
+	case *networkingv1.WorkloadEntry:
+		pod.Labels = union(o.Spec.GetLabels(), o.Labels)
+	default:
+		return
+	}
+	x.podLabels[namespace] = append(x.podLabels[namespace], pod.Labels)
+	if strings.Contains(pod.Annotations["inject.istio.io/templates"], "gateway") ||
+		slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == "istio-proxy" }) {
+		x.proxyLabels = append(x.proxyLabels, pod.Labels)
+	}
+}
+
+func (x *index) indexConfig(ref result.Ref, obj runtime.Object) {
+	switch o := obj.(type) {
+	case *corev1.Namespace:
+		x.namespaces[o.Name] = o
+	case *corev1.Service:
+		x.services[o.Namespace] = append(x.services[o.Namespace], o)
+	case *discoveryv1.EndpointSlice:
+		x.endpoints[serviceKey(o.Namespace, o.Labels[discoveryv1.LabelServiceName])] = true
+	case *networkingv1.ServiceEntry:
+		// Without endpoints, DNS resolves the host, so a cluster name still needs its Service.
+		viaDNS := len(o.Spec.GetEndpoints()) == 0 && strings.Contains(o.Spec.GetResolution().String(), "DNS")
+		for _, host := range o.Spec.GetHosts() {
+			x.entryHosts[host] = x.entryHosts[host] || !viaDNS
+		}
+	case *networkingv1.DestinationRule:
+		x.rules = append(x.rules, o)
+	case *networkingv1alpha3.EnvoyFilter:
+		x.indexEnvoyFilter(ref, &o.Spec)
+	case *networkingv1.Gateway:
+		x.gateways = append(x.gateways, gateway{ref, &o.Spec})
+	case *networkingv1.Sidecar:
+		x.addPolicy(ref, o.Spec.GetWorkloadSelector().GetLabels(), &o.Spec)
+	case *k8snetworkingv1.NetworkPolicy:
+		if len(o.Spec.PolicyTypes) == 0 || slices.Contains(o.Spec.PolicyTypes, k8snetworkingv1.PolicyTypeIngress) {
+			selector := union(o.Spec.PodSelector.MatchLabels)
+			for _, expression := range o.Spec.PodSelector.MatchExpressions {
+				selector[expression.String()] = "" // no known workload matches, so the policy might select unknown pods
+			}
+			x.addPolicy(ref, selector, []any{o.Spec.PodSelector, o.Spec.Ingress})
+		}
+	case *securityv1.PeerAuthentication:
+		x.addPolicy(ref, o.Spec.GetSelector().GetMatchLabels(), &o.Spec)
+	case *securityv1.AuthorizationPolicy:
+		if o.Spec.GetTargetRef() == nil && len(o.Spec.GetTargetRefs()) == 0 {
+			x.addPolicy(ref, o.Spec.GetSelector().GetMatchLabels(), &o.Spec)
+		}
+		if o.Spec.GetAction() == security.AuthorizationPolicy_CUSTOM {
+			x.providers = append(x.providers, provider{ref, o.Spec.GetProvider().GetName()})
+		}
+	}
+}
+
+// matchesAny reports whether a selector matches one of the workloads, or nearly does. A typo must not produce a placeholder.
+func matchesAny(workloads []map[string]string, selector map[string]string) bool {
+	return slices.ContainsFunc(workloads, func(labels map[string]string) bool { return snapshot.Selects(selector, labels) }) ||
+		slices.ContainsFunc(workloads, func(labels map[string]string) bool { return snapshot.NearLabels(labels, selector) != nil })
+}
+
+// hasWorkload applies matchesAny to a namespace, or to all namespaces if it is empty.
+func (x *index) hasWorkload(namespace string, selector map[string]string) bool {
+	if namespace != "" {
+		return matchesAny(x.podLabels[namespace], selector)
+	}
+	for _, workloads := range x.podLabels {
+		if matchesAny(workloads, selector) {
+			return true
+		}
+	}
+	return false
+}
+
+func keyOf(obj runtime.Object) snapshot.Key {
+	key := snapshot.Key{Kind: obj.GetObjectKind().GroupVersionKind().Kind}
+	if _, ok := obj.(*gatewayv1.Gateway); ok {
+		key.Kind = snapshot.GatewayKind
+	}
+	if m, ok := obj.(metav1.Object); ok {
+		key.Namespace, key.Name = m.GetNamespace(), m.GetName()
+	}
+	return key
+}
+
+func serviceKey(namespace, name string) snapshot.Key {
+	return snapshot.Key{Kind: "Service", Namespace: namespace, Name: name}
+}
+
+func compareRefs(a, b result.Ref) int {
+	return cmp.Or(strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name), strings.Compare(a.Kind, b.Kind))
+}

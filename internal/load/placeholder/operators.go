@@ -1,0 +1,29 @@
+package placeholder
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// operatorGaps reports the assumed backends that are named after a custom resource that the change removes or renames.
+// Operators usually name their Services that way, so the assumption that the Service exists no longer holds.
+func (x *index) operatorGaps(before *index, kept []*backend) (gaps []result.Gap) {
+	for _, b := range kept {
+		mayCreate := func(resource snapshot.Key) bool {
+			return resource.Namespace == b.key.Namespace && strings.Contains("-"+b.key.Name+"-", "-"+resource.Name+"-")
+		}
+		used := slices.IndexFunc(x.references, func(r reference) bool { return r.service == b.key })
+		removed := slices.IndexFunc(before.files.CustomResources, mayCreate)
+		if used >= 0 && removed >= 0 && !slices.ContainsFunc(x.files.CustomResources, mayCreate) {
+			resource := before.files.CustomResources[removed]
+			gaps = append(gaps, effect.Unknown(x.references[used].from,
+				"The change removes or renames %s %s/%s, whose operator might create Service %s. This resource still refers to that Service.",
+				resource.Kind, resource.Namespace, resource.Name, b.key.Name))
+		}
+	}
+	return gaps
+}

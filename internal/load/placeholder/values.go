@@ -1,0 +1,89 @@
+package placeholder
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+var (
+	valuesFileName  = regexp.MustCompile(`^(values.*|.*[-_.]values|istiod.*|helmfile.*|istio-?(ingress|egress|gateway).*)\.ya?ml$`)
+	istiodValuesKey = regexp.MustCompile(`(?m)^(meshConfig|pilot):`)
+)
+
+// AddValuesReleases records an unrendered release for each unclaimed Helm values file. Another tool, such as Terraform
+// or helmfile, installs it. It is istiod or a gateway, or is assumed to deploy the missing backends of the routes in its directory.
+// The files are read from tree, or from the disk if tree is nil.
+func AddValuesReleases(r *load.Result, tree fs.FS) {
+	files := valuesFiles(r)
+	if len(files) == 0 {
+		return
+	}
+	x := newIndex(Input{Files: r})
+	if x == nil {
+		return
+	}
+	for _, file := range files {
+		content, err := userfile.ReadFS(tree, file, userfile.Config)
+		add := func(rel release.Release, settings any) {
+			rel.Object = result.Ref{Kind: "HelmValues", Namespace: rel.Namespace, Name: filepath.Base(file), Source: result.Source{File: file}}
+			rel.Digest = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, settings)))
+			rel.Gap = result.Gap{Kind: result.Unmodelled, Object: rel.Object, All: rel.ControlPlane,
+				Text: "No Helm release in the input uses this values file. To analyze it, add the file to the \"releases\" list in .mesh-audit.yaml."}
+			if helmfileName.MatchString(rel.Object.Name) {
+				rel.Object.Kind, rel.Gap.Object.Kind = "Helmfile", "Helmfile"
+				rel.Gap.Text = "This helmfile installs Istio, but helmfiles are not rendered. " +
+					"To analyze its releases, add them to the \"releases\" list in .mesh-audit.yaml."
+			}
+			if err != nil {
+				rel.Gap.Kind, rel.Gap.Text = result.Unread, err.Error()
+			}
+			r.Gaps, r.Releases = append(r.Gaps, rel.Gap), append(r.Releases, rel)
+		}
+		switch {
+		case helmfileName.MatchString(filepath.Base(file)):
+			if entries := helmfileReleases(content); len(entries) > 0 && !x.control.configKnown {
+				add(release.Release{Name: "helmfile", ControlPlane: true}, entries)
+			}
+		case !x.control.configKnown && istiodValuesKey.Match(content):
+			add(release.Release{Name: "istiod", ControlPlane: true}, comparedValues(content, true))
+		case hasGatewayValues(file, content) && x.lacksGatewayWorkload():
+			add(release.Release{Name: "gateway", ControlPlane: true}, comparedValues(content, true))
+		default:
+			namespaces := map[string]bool{}
+			for _, ref := range x.references {
+				namespace := ref.service.Namespace
+				if !x.defined[ref.service] && !namespaces[namespace] && filepath.Dir(ref.from.Source.File) == filepath.Dir(file) {
+					namespaces[namespace], r.Elsewhere = true, append(r.Elsewhere, snapshot.Key{Namespace: namespace})
+					add(release.Release{Name: ref.service.Name, Namespace: namespace}, comparedValues(content, false))
+				}
+			}
+		}
+	}
+}
+
+// lacksGatewayWorkload reports whether routes or Gateways depend on a gateway workload that is not in the input.
+func (x *index) lacksGatewayWorkload() bool {
+	return slices.ContainsFunc(x.gateways, func(g gateway) bool { return !matchesAny(x.proxyLabels, g.spec.GetSelector()) }) ||
+		slices.ContainsFunc(x.parents, func(p parent) bool { return !x.defined[p.gateway] })
+}
+
+func valuesFiles(r *load.Result) []string {
+	var files []string
+	seen := map[string]bool{}
+	for _, p := range r.Passed {
+		if file := p.Source.File; p.Why != load.Excluded && !seen[file] && valuesFileName.MatchString(filepath.Base(file)) {
+			seen[file], files = true, append(files, file)
+		}
+	}
+	return files
+}

@@ -1,0 +1,146 @@
+package placeholder
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+)
+
+// hostVariable matches the placeholder value of a Flux variable that contains a host or domain name.
+var hostVariable = regexp.MustCompile(`var-[a-z0-9-]+\.invalid`)
+
+// hostValues replaces such placeholders with values under which routes match their Gateways.
+// A placeholder that maps to itself keeps its value.
+type hostValues map[string]string
+
+func (v hostValues) expand(text string) string {
+	return hostVariable.ReplaceAllStringFunc(text, func(name string) string { return cmp.Or(v[name], name) })
+}
+
+// declaredHosts returns the hosts of each Gateway and route.
+func declaredHosts(files *load.Result) map[snapshot.Key][]string {
+	hosts := map[snapshot.Key][]string{}
+	for _, o := range files.Objects {
+		var list []string
+		var hostnames []gatewayv1.Hostname
+		switch obj := o.Obj.(type) {
+		case *networkingv1.VirtualService:
+			list = obj.Spec.GetHosts()
+		case *networkingv1.Gateway:
+			for _, s := range obj.Spec.GetServers() {
+				for _, host := range s.GetHosts() {
+					list = append(list, host[strings.Index(host, "/")+1:])
+				}
+			}
+		case *gatewayv1.Gateway:
+			for _, l := range obj.Spec.Listeners {
+				hostnames = append(hostnames, *cmp.Or(l.Hostname, new(gatewayv1.Hostname("*"))))
+			}
+		case *gatewayv1.HTTPRoute:
+			hostnames = obj.Spec.Hostnames
+		case *gatewayv1.GRPCRoute:
+			hostnames = obj.Spec.Hostnames
+		case *gatewayv1.TLSRoute:
+			hostnames = obj.Spec.Hostnames
+		default:
+			continue
+		}
+		for _, host := range hostnames {
+			list = append(list, string(host))
+		}
+		hosts[keyOf(o.Obj)] = list
+	}
+	return hosts
+}
+
+// infer adds values for the route hosts that match no host of their Gateways, and then fixes all placeholders of the revision.
+// A later revision therefore cannot choose a value that hides its own mismatch.
+func (v hostValues) infer(x *index) {
+	hosts, served := declaredHosts(x.files), map[result.Ref][]string{}
+	for _, p := range x.parents {
+		served[p.from] = append(served[p.from], hosts[p.gateway]...)
+	}
+	for _, route := range slices.SortedFunc(maps.Keys(served), compareRefs) {
+		for _, host := range hosts[inventory.KeyOf(route)] {
+			if !slices.ContainsFunc(served[route], func(s string) bool { return hostname.Overlap(v.expand(s), v.expand(host)) }) {
+				v.match(host, served[route])
+			}
+		}
+	}
+	for _, list := range hosts {
+		for _, name := range hostVariable.FindAllString(strings.Join(list, " "), -1) {
+			v[name] = cmp.Or(v[name], name)
+		}
+	}
+}
+
+// match chooses a value that makes a route's host equal to one of the Gateway's hosts, or part of it if that is a wildcard.
+func (v hostValues) match(host string, served []string) {
+	for _, server := range served {
+		domain, wildcard := strings.CutPrefix(server, "*.")
+		example, parent := v.expand(server), v.expand(host)
+		if wildcard {
+			example = strings.TrimSuffix(hostVariable.FindString(host), ".invalid") + "." + v.expand(domain)
+			if prefix := hostVariable.Split(host, 2)[0]; prefix != host {
+				example = prefix + example
+			}
+			_, parent, _ = strings.Cut(parent, ".")
+		}
+		if v.solve(host, example) || v.solve(domain, parent) {
+			return
+		}
+	}
+}
+
+// solve sets the only placeholder in a template so that the template yields the text, if that is possible.
+func (v hostValues) solve(template, text string) bool {
+	name, literals := hostVariable.FindString(template), hostVariable.Split(template, -1)
+	if len(literals) != 2 || v[name] != "" || strings.Contains(text, name) {
+		return false
+	}
+	value, hasPrefix := strings.CutPrefix(text, literals[0])
+	value, hasSuffix := strings.CutSuffix(value, literals[1])
+	if !hasPrefix || !hasSuffix || value == "" || strings.Contains(value, "*") {
+		return false
+	}
+	v[name] = value
+	for _, other := range hostVariable.FindAllString(value, -1) {
+		v[other] = cmp.Or(v[other], other)
+	}
+	return true
+}
+
+// apply replaces the placeholders in routes, Gateways and policies. It reports whether there was a value to apply.
+func (v hostValues) apply(files *load.Result) bool {
+	var assignments []string
+	for _, name := range slices.Sorted(maps.Keys(v)) {
+		if v[name] != name {
+			assignments = append(assignments, name+" is "+v[name])
+		}
+	}
+	if len(assignments) == 0 {
+		return false
+	}
+	for i := range files.Objects {
+		o := &files.Objects[i]
+		if group := o.Obj.GetObjectKind().GroupVersionKind().Group; group == gatewayv1.GroupName || strings.HasSuffix(group, ".istio.io") {
+			o.Obj = rewritten(o.Obj, v.expand)
+		}
+	}
+	files.Gaps = append(files.Gaps, result.Gap{Kind: result.Assumed, Counted: true, Text: fmt.Sprintf(
+		"Some route hosts contain Flux variables with unknown values. mesh-audit assumes the following values, "+
+			"which make the routes match their Gateways: %s. Use --var KEY=VALUE to set the real values.", strings.Join(assignments, ", "))})
+	return true
+}

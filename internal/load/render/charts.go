@@ -1,0 +1,267 @@
+package render
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+)
+
+// installation is a Helm release, whichever tool declares it.
+type installation struct {
+	helm.Request
+	ref      helm.Reference
+	object   result.Ref  // zero means the step's object
+	location source.Path // zero if the chart is not available
+	found    helm.Found  // if the chart is in a chart repository
+	gitPath  string      // set if the chart is in a different Git repository
+	// guessed reports that some values are unknown, so a template error does not mean that the release is broken.
+	guessed     bool
+	lacksValues bool   // a whole source of values is missing
+	optional    bool   // nothing refers to the chart, so it might be a skeleton or an example
+	otherInputs []any  // for the digest
+	patches     string // see release.Release.Patches
+	err         error
+
+	hasSecretValues bool
+	declared        result.Source
+	packaged        *packagedChart // set if Flux builds the chart from Git
+	hidden          []hiddenValue
+	assumedSwitch   string // see renderEnabled
+}
+
+func (in *installation) check(err error) {
+	if in.err == nil {
+		in.err = err
+	}
+}
+
+func (s *step) mergeValuesFile(in *installation, file source.Path, optional bool) {
+	if !optional || !file.IsMissing() {
+		s.use(file)
+		var own helm.Values
+		in.check(own.MergeFile(file))
+		s.mergeValues(in, &own, false)
+	}
+}
+
+// mergeChartValues adds a values file that is relative to the chart, which can be an archive.
+func (s *step) mergeChartValues(in *installation, name string, optional bool) {
+	switch {
+	case in.location.IsZero():
+		in.otherInputs = append(in.otherInputs, name)
+	case in.location.IsFile():
+		in.check(in.Values.MergeArchived(in.location, name, optional))
+	default:
+		s.mergeValuesFile(in, in.location.Join(name), optional)
+	}
+}
+
+func (s *step) loadChart(ctx context.Context, in *installation) {
+	s.installations = append(s.installations, in)
+	if in.location.IsZero() {
+		return
+	}
+	var err error
+	in.Chart, err = s.store.Load(ctx, in.location)
+	in.check(err)
+	for _, dir := range in.Chart.Dirs {
+		s.use(dir.Join("Chart.yaml"))
+	}
+	in.ref.Name = cmp.Or(in.Chart.Metadata.Name, in.ref.Name)
+	in.ref.Version = cmp.Or(in.Chart.Metadata.Version, in.found.Resolved, in.ref.Version)
+}
+
+// install renders a release and records it. It reports whether the resources are complete.
+func (s *step) install(ctx context.Context, in *installation) (docs []source.Document, complete bool) {
+	s.loadChart(ctx, in)
+	in.Chart.DropUnusedFiles(&in.Values)
+	values, err := in.Values.Resolve()
+	in.check(err)
+	r := release.Release{
+		Object: cmp.Or(in.object, s.object), Name: cmp.Or(in.Name, in.ref.Name), Namespace: in.Namespace, Values: values,
+		Chart: in.ref.Name, Repository: withoutCredentials(in.ref.Repository), Version: in.ref.Version,
+		Digest: source.Digest(in.Name, in.Namespace, in.ref, in.gitPath, in.Chart, values, in.otherInputs), Patches: in.patches,
+	}
+	if in.err == nil && (in.gitPath != "" || in.location.IsZero()) && !r.MayBeIstio() { // the chart is unavailable
+		r.Digest = source.Digest(in.Name, in.Namespace, in.ref, in.gitPath, effect.SignificantValues(values, false), in.otherInputs)
+	}
+	for _, file := range in.Values.Files {
+		r.ValuesFiles = append(r.ValuesFiles, file.Source)
+	}
+	switch {
+	case in.err != nil:
+		r.Digest, r.Invalid = source.Digest(r.Digest, s.inputDigest()), true
+		if s.Base != nil && s.Base.values[s.chartKey(&r)] != nil { // a failed upgrade leaves the release as it was
+			r.Values = s.Base.values[s.chartKey(&r)]
+		}
+		kind := result.Unread
+		if in.optional && !s.hadOutput() {
+			kind = result.Unmodelled
+		}
+		s.omit(r, kind, fmt.Sprintf("cannot render Helm release %s: %v", r.Name, in.err))
+		return nil, false
+	case in.gitPath != "":
+		s.omit(r, result.Unmodelled, inOtherRepository(r.Repository, in.gitPath))
+		return nil, false
+	case in.location.IsZero():
+		s.omitUnavailable(r, in.ref, s.renderedInBase(&r), "")
+		return nil, false
+	}
+	s.reportVersions(in)
+	in.Name, in.Namespace = r.Name, cmp.Or(in.Namespace, s.Namespace)
+	in.ValuesIncomplete = in.guessed
+	if s.CacheDir != "" && !in.hasSecretValues && !s.usesVariables(values) {
+		in.CacheDir = filepath.Join(s.CacheDir, "releases")
+	}
+	in.declared = r.Object.Source
+	rendered, err := s.renderEnabled(ctx, in, &r)
+	docs, missing := rendered.Documents, rendered.Missing
+	for _, dependency := range missing {
+		s.omitDependency(r, in, dependency)
+	}
+	s.dependsOnHidden(in, docs)
+	failure, isTemplateError := errors.AsType[*helm.TemplateError](err)
+	for i := range docs {
+		docs[i].Guessed, s.usedTemplates = in.guessed || isTemplateError, append(s.usedTemplates, docs[i].Source.File)
+	}
+	switch {
+	case isTemplateError && failure.Assumed && !s.renderedInBase(&r):
+		s.assume("chart %s was rendered with placeholders for the values that it requires: %v", in.location, err)
+		r.Rendered, err = true, nil
+		s.releases = append(s.releases, r)
+		s.recordChart(&r, in, docs, []string{})
+	case err != nil && (in.guessed || len(missing) > 0) && !s.renderedInBase(&r):
+		if isTemplateError {
+			describeSkipped(&r, failure, in.otherInputs)
+			s.usedTemplates = append(s.usedTemplates, failure.Invalid...)
+			if r.Partial = len(docs) > 0 && len(missing) == 0; r.Partial {
+				s.recordChart(&r, in, docs, append([]string{}, failure.Skipped...))
+			}
+		}
+		format := "chart %s was not fully rendered (missing values or dependencies): %v"
+		if len(r.InvalidTemplates) > 0 {
+			format = "chart %s has an invalid template, so Helm cannot install this version of it: %v"
+		}
+		s.omit(r, result.Unmodelled, fmt.Sprintf(format, in.location, err))
+	case err != nil:
+		s.omit(r, result.Unread, fmt.Sprintf("cannot render chart %s: %v", in.location, err))
+	default:
+		r.Rendered = true
+		if in.guessed && !in.optional {
+			s.noteDisabledTemplates(in, &r, docs)
+		}
+		s.releases = append(s.releases, r)
+		s.recordChart(&r, in, docs, nil)
+	}
+	return docs, err == nil && len(missing) == 0
+}
+
+// omitDependency reports a missing subchart as a release of its own, which is how wrapper charts install Istio.
+func (s *step) omitDependency(r release.Release, parent *installation, dependency helm.Dependency) {
+	inBase := s.renderedInBase(&r) &&
+		slices.ContainsFunc(s.Base.charts[s.chartKey(&r)].remote, func(old helm.Found) bool { return old.Name == dependency.Name })
+	r.Chart, r.Repository, r.Version, r.Values = dependency.Name, dependency.Repository, dependency.Version, dependency.Values
+	compared := dependency
+	if !r.MayBeIstio() {
+		compared.Values = effect.SignificantValues(compared.Values, false)
+	}
+	r.Digest = source.Digest(r.Name, r.Namespace, compared, parent.otherInputs)
+	if defaults := parent.location.Join("values.yaml"); defaults.IsFile() {
+		r.ValuesFiles = slices.Insert(slices.Clone(r.ValuesFiles), 0, result.Source{File: defaults.String()})
+	}
+	s.omitUnavailable(r, dependency.Reference, inBase, "dependency "+dependency.Alias+": ")
+}
+
+// renderedChart is what a later revision needs to know about a rendered release.
+type renderedChart struct {
+	key, templates string
+	digest         string // of the release
+	packaged       *packagedChart
+	assumedSwitch  string
+	values         []helm.ValuesFile
+	remote         []helm.Found
+	texts          map[string]bool
+	resources      map[source.ID]bool
+	removed        []Removal
+	disabled       fileDigests // see compareDisabledTemplates
+	skipped        []string    // see helm.TemplateError; nil if the whole chart was rendered
+}
+
+func (s *step) chartKey(r *release.Release) string {
+	return source.Digest(s.destination, r.Object.Kind, r.Object.Name, r.Namespace, r.Name, r.Chart)
+}
+
+// baseChart returns what the base revision rendered for a release, or nil.
+func (s *step) baseChart(key string) *renderedChart {
+	if s.Base == nil {
+		return nil
+	}
+	return s.Base.charts[key]
+}
+
+// renderedInBase reports whether the base revision rendered the whole chart.
+func (s *step) renderedInBase(r *release.Release) bool {
+	before := s.baseChart(s.chartKey(r))
+	return before != nil && before.skipped == nil
+}
+
+// isUpgrade reports a changed release that Helm itself manages. Argo CD and Kustomize always render a first installation.
+func (s *step) isUpgrade(r *release.Release) bool {
+	isInstalled := r.Object.Kind == "Release" || s.controller.Kind == "HelmRelease"
+	return isInstalled && s.renderedInBase(r) && s.Base.charts[s.chartKey(r)].digest != r.Digest
+}
+
+func (s *step) recordChart(r *release.Release, in *installation, docs []source.Document, skipped []string) {
+	templates, defaults := in.Chart.Digests()
+	chart := &renderedChart{key: s.chartKey(r), templates: templates, values: append(defaults, in.Values.Files...), skipped: skipped}
+	chart.remote, chart.digest, chart.packaged, chart.assumedSwitch = in.remoteCharts(), r.Digest, in.packaged, in.assumedSwitch
+	if p := chart.packaged; p != nil {
+		p.trigger, p.content = source.Digest(p.trigger, r.Version), source.Digest(p.content, in.Chart)
+	}
+	s.compareCopies(chart)
+	s.attributeChanges(r, chart, docs)
+}
+
+// attributeChanges points changed resources to the changed values file, or to the release, if the templates are unchanged.
+func (s *step) attributeChanges(r *release.Release, current *renderedChart, docs []source.Document) {
+	current.texts, current.resources = map[string]bool{}, map[source.ID]bool{}
+	for _, doc := range docs {
+		doc.Namespace = cmp.Or(doc.Namespace, r.Namespace, s.Namespace)
+		current.texts[string(doc.Text)], current.resources[doc.ID] = true, true
+	}
+	s.charts = append(s.charts, current)
+	base, edited := s.baseChart(current.key), r.Object.Source
+	if base == nil || base.templates != current.templates {
+		return
+	}
+	for _, file := range current.values {
+		if !slices.ContainsFunc(base.values, func(old helm.ValuesFile) bool { return old.Digest == file.Digest }) {
+			edited = file.Source
+		}
+	}
+	for i := range docs {
+		if !base.texts[string(docs[i].Text)] {
+			docs[i].Source = edited
+		}
+	}
+	for id := range base.resources {
+		if !current.resources[id] {
+			current.removed = append(current.removed, Removal{id, edited})
+		}
+	}
+}
+
+// Removal is a resource of the base revision that a chart no longer renders, with the edit that causes this.
+type Removal struct {
+	source.ID
+	Source result.Source
+}

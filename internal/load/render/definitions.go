@@ -1,0 +1,86 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// Definition is one of the places that define a resource. The analysis uses the last one.
+type Definition struct {
+	Source   result.Source
+	Deployer source.Deployer
+	Text     uint64 // a hash of the document, which is valid only within one process
+	Digest   string // of the fields that affect traffic; set only for a resource with several definitions
+}
+
+// CompareDefinitions reports the changes that another definition of the same resource hides.
+func CompareDefinitions(base, head *Summary) (gaps []result.Gap) {
+	onlyBuilds := base.Kustomizations > 0 && head.Kustomizations > 0
+	for _, all := range base.Definitions {
+		onlyBuilds = onlyBuilds && countAtLeast(all, source.Build) == len(all)
+	}
+	var hiddenRemovals []result.Ref
+	byName := func(a, b source.ID) int {
+		return cmp.Or(cmp.Compare(a.String(), b.String()), cmp.Compare(a.Group, b.Group))
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(head.Definitions), byName) {
+		before, after := base.Definitions[id], head.Definitions[id]
+		if countAtLeast(after, source.Named) > 0 { // the user chose to combine these sources
+			continue
+		}
+		used := after[len(after)-1]
+		ref := result.Ref{Kind: id.Kind, Namespace: id.Namespace, Name: id.Name, Source: used.Source}
+		deployer := source.Directory
+		if countAtLeast(before, source.Controller) > countAtLeast(before, source.Named) {
+			deployer = source.Controller
+		} else if onlyBuilds {
+			deployer = source.Build
+		}
+		if countAtLeast(after, deployer) < countAtLeast(before, deployer) {
+			hiddenRemovals = append(hiddenRemovals, ref)
+		} else if i := slices.IndexFunc(after, func(d Definition) bool { return isHiddenChange(d, used, before) }); i >= 0 {
+			ref.Source = after[i].Source
+			gaps = append(gaps, effect.Unknown(ref, "This resource was added or changed, but it was not analyzed, because a resource "+
+				"with the same name at %s overrides it. Rename one of the resources, or skip the unused copy with --exclude.", used.Source))
+		}
+	}
+	if len(hiddenRemovals) > 0 {
+		gaps = append(gaps, hiddenRemovalGap(hiddenRemovals))
+	}
+	return gaps
+}
+
+func countAtLeast(definitions []Definition, deployer source.Deployer) (n int) {
+	for _, d := range definitions {
+		if d.Deployer >= deployer {
+			n++
+		}
+	}
+	return n
+}
+
+// isHiddenChange reports an overridden definition that might be deployed, and that the base revision does not have.
+func isHiddenChange(d, used Definition, before []Definition) bool {
+	switch {
+	case d.Digest == used.Digest, d.Deployer == source.Directory && used.Deployer == source.Controller:
+		return false
+	case len(before) == 1:
+		return d.Text != before[0].Text
+	}
+	return !slices.ContainsFunc(before, func(old Definition) bool { return old.Digest == d.Digest })
+}
+
+func hiddenRemovalGap(resources []result.Ref) result.Gap {
+	text := "The change removes one definition of this resource, but the input contains another definition. " +
+		"The resource therefore still appears to exist, and the effect of the removal was not analyzed."
+	if len(resources) > 1 {
+		text += fmt.Sprintf(" In total, %d resources have this problem.", len(resources))
+	}
+	return effect.Unknown(resources[0], "%s Select one environment with -f or -k, or skip copies that are not deployed with --exclude.", text)
+}

@@ -1,0 +1,132 @@
+package render
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+)
+
+var (
+	// startsAsManifest does not match a script or a document that merely quotes a manifest.
+	startsAsManifest = regexp.MustCompile(`\A(\s|---|#.*|\{\{.*\}\})*(apiVersion|kind):`)
+	// policyValue matches the Helm values with which charts usually configure a route or policy.
+	policyValue = regexp.MustCompile(
+		`(?i)^(authorizationPolic(y|ies)|(peer|request)Authentications?|destinationRules?|virtualServices?|serviceEntr(y|ies)|envoyFilters?)$`)
+	literalName = regexp.MustCompile(`^[a-z0-9.-]+$`)
+
+	// exampleGroups are the API groups of schemas, tests and catalogs, whose embedded resources are not deployed.
+	exampleGroups = []string{"apiextensions.k8s.io", "chainsaw.kyverno.io", "cli.kyverno.io", "kuttl.dev", "scaffolder.backstage.io"}
+)
+
+// Embedded returns the routes and policies inside a document that the analysis skips, such as an OpenShift Template,
+// a Crossplane Object or an Ansible playbook. The document's own kind is not checked.
+func Embedded(doc *source.Document) []Unanalyzed {
+	var value any
+	if slices.Contains(exampleGroups, doc.Group) || !mentionsTrafficAPI.Match(doc.Text) || doc.Decode(&value) != nil {
+		return nil
+	}
+	search := embeddedSearch{
+		object: fileRef(doc.Source.File),
+		reason: "The resource is embedded in another document in this file, " +
+			"so it exists only after another tool processes the file. " + renderOrExclude,
+	}
+	if search.object.Source = doc.Source; doc.Kind != "" {
+		search.object = doc.Ref()
+	}
+	search.children(value)
+	return search.found
+}
+
+// embeddedInValues returns the routes and policies in the values of a release that was not rendered.
+func embeddedInValues(r *release.Release) []Unanalyzed {
+	search := embeddedSearch{
+		object: r.Object, namespace: r.Namespace, inValues: true,
+		reason: "The resource is defined in the values of Helm release " + r.Name + ", whose chart was not rendered. " +
+			"To render the chart, use --chart-dir or --allow-network.",
+	}
+	search.children(r.Values)
+	return search.found
+}
+
+type embeddedSearch struct {
+	object            result.Ref
+	namespace, reason string
+	inValues          bool
+	found             []Unanalyzed
+}
+
+func (e *embeddedSearch) children(value any) {
+	switch v := value.(type) {
+	case []any:
+		for _, item := range v {
+			e.visit("", item)
+		}
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			if key != "annotations" && key != "status" && v["enabled"] != false {
+				e.visit(key, v[key])
+			}
+		}
+	}
+}
+
+func (e *embeddedSearch) visit(key string, value any) {
+	fields, _ := value.(map[string]any)
+	items, _ := value.([]any)
+	text, _ := value.(string)
+	apiVersion, _ := fields["apiVersion"].(string)
+	kind, _ := fields["kind"].(string)
+	switch {
+	case startsAsManifest.MatchString(text) && isTrafficManifest.MatchString(text):
+		e.add("An embedded route or policy", "", source.Significant(text))
+	case mentionsTrafficAPI.MatchString(apiVersion) && (fields["spec"] != nil || fields["data"] != nil): // not a reference
+		metadata, _ := fields["metadata"].(map[string]any)
+		namespace, _ := metadata["namespace"].(string)
+		if namespace = cmp.Or(namespace, e.namespace); !literalName.MatchString(namespace) || !appliesToOwnNamespace(apiVersion, kind) {
+			namespace = ""
+		}
+		if kind != "Ingress" || mentions(fields, "istio") {
+			e.add("An embedded "+kind, namespace, fields)
+		}
+	case e.inValues && policyValue.MatchString(key) && len(fields)+len(items) > 0 && fields["enabled"] != false:
+		e.add("The setting "+key, e.namespace, value)
+	default:
+		e.children(value)
+	}
+}
+
+func (e *embeddedSearch) add(subject, namespace string, content any) {
+	e.found = append(e.found, Unanalyzed{
+		Object: e.object, Subject: subject, Namespace: namespace, Digest: source.Digest(e.namespace, content), Reason: e.reason,
+	})
+}
+
+func appliesToOwnNamespace(apiVersion, kind string) bool {
+	return strings.HasPrefix(apiVersion, "security.istio.io/") || kind == "NetworkPolicy"
+}
+
+// mentions reports whether a decoded value contains a text or number, outside the skipped fields.
+func mentions(value any, text string, skipped ...string) bool {
+	switch v := value.(type) {
+	case string:
+		return strings.Contains(v, text)
+	case float64:
+		return strconv.FormatFloat(v, 'f', -1, 64) == text
+	case []any:
+		return slices.ContainsFunc(v, func(item any) bool { return mentions(item, text, skipped...) })
+	case map[string]any:
+		for key, field := range v {
+			if !slices.Contains(skipped, key) && mentions(field, text, skipped...) {
+				return true
+			}
+		}
+	}
+	return false
+}

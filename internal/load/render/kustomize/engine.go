@@ -1,0 +1,208 @@
+package kustomize
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"sigs.k8s.io/kustomize/api/krusty"
+	"sigs.k8s.io/kustomize/api/types"
+	"sigs.k8s.io/kustomize/kyaml/filesys"
+	"sigs.k8s.io/kustomize/kyaml/openapi"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+var (
+	offlineTask = sandbox.Task[request, response]{Name: "Kustomize", Func: runOffline}
+	onlineTask  = sandbox.Task[request, response]{Name: "Kustomize with network access", Func: runOnline}
+
+	restrictedTask = sandbox.Task[request, response]{Name: "Kustomize with known hosts", Func: runRestricted}
+)
+
+func init() {
+	offlineTask.ServeIfChild()
+	onlineTask.ServeIfChild()
+	restrictedTask.ServeIfChild()
+}
+
+type request struct {
+	Dir          string
+	Files        map[string][]byte // by source.Path.Key
+	Unrestricted bool              // a kustomization may load files outside its directory
+	CustomSchema bool
+	Hosts        []string // for restrictedTask
+}
+
+type response struct {
+	Resources []builtResource
+	Failure   string
+	Wanted    []string // files that the build looked for and that the request lacks
+}
+
+type builtResource struct {
+	source.ID
+	Text   string
+	Origin string // relative to the kustomization; empty if unknown or remote
+}
+
+type noNetwork struct{}
+
+func (noNetwork) RoundTrip(*http.Request) (*http.Response, error) {
+	return nil, errors.New("network access is disabled; use --allow-network")
+}
+
+// runOffline also blocks the URLs that planning cannot see, such as those in transformer configurations.
+func runOffline(r *request) (response, error) {
+	http.DefaultTransport = noNetwork{}
+	if err := os.Setenv("PATH", ""); err != nil { // Kustomize runs git for remote bases
+		return response{}, err
+	}
+	return run(r, "")
+}
+
+// inheritedGitSettings is the number of settings that the user passes to Git in the environment.
+var inheritedGitSettings, _ = strconv.Atoi(os.Getenv("GIT_CONFIG_COUNT")) // zero if unset
+
+// runRestricted limits the hosts in the child, because a remote base can name further remote resources.
+// Git rewrites every URL to a protocol that is not allowed, unless a longer prefix keeps the URL as it is.
+func runRestricted(r *request) (response, error) {
+	http.DefaultTransport = download.OnlyHosts(r.Hosts)
+	settings := [][2]string{{"http.followRedirects", "false"}, {"url.unknown-host://.insteadOf", ""}}
+	for _, host := range r.Hosts {
+		for _, form := range []string{"https://%s/", "http://%s/", "ssh://git@%s/", "git@%s:"} {
+			prefix := fmt.Sprintf(form, host)
+			settings = append(settings, [2]string{"url." + prefix + ".insteadOf", prefix})
+		}
+	}
+	err := errors.Join(os.Setenv("GIT_ALLOW_PROTOCOL", "https:http:ssh"),
+		os.Setenv("GIT_CONFIG_COUNT", strconv.Itoa(inheritedGitSettings+len(settings))))
+	for i, setting := range settings {
+		n := strconv.Itoa(inheritedGitSettings + i)
+		err = errors.Join(err, os.Setenv("GIT_CONFIG_KEY_"+n, setting[0]), os.Setenv("GIT_CONFIG_VALUE_"+n, setting[1]))
+	}
+	if err != nil {
+		return response{}, err
+	}
+	return runOnline(r)
+}
+
+var systemTempDir = os.TempDir()
+
+// runOnline lets Kustomize clone remote bases into a private directory, the only part of the disk that it can read.
+func runOnline(r *request) (response, error) {
+	clones, err := os.MkdirTemp(systemTempDir, "mesh-audit-")
+	if err != nil {
+		return response{}, err
+	}
+	defer os.RemoveAll(clones) //nolint:errcheck // a leftover temporary directory does not affect the result
+	resolved, err := filepath.EvalSymlinks(clones)
+	if err = errors.Join(err, os.Setenv("TMPDIR", resolved), os.Setenv("TMP", resolved)); err != nil {
+		return response{}, err
+	}
+	return run(r, resolved+string(filepath.Separator))
+}
+
+func run(r *request, clones string) (out response, err error) {
+	if r.CustomSchema { // the schema is global
+		openapi.ResetOpenAPI()
+		defer openapi.ResetOpenAPI()
+	}
+	files := &requestFiles{FileSystem: filesys.MakeEmptyDirInMemory(), files: r.Files, dirs: map[string]bool{}, clones: clones}
+	for name := range r.Files {
+		for dir := path.Dir(name); !files.dirs[dir]; dir = path.Dir(dir) {
+			files.dirs[dir] = true
+		}
+	}
+	options := krusty.MakeDefaultOptions() // plugins are disabled
+	if r.Unrestricted {
+		options.LoadRestrictions = types.LoadRestrictionsNone
+	}
+	built, failure := krusty.MakeKustomizer(options).Run(files, r.Dir)
+	if failure != nil {
+		//nolint:nilerr // the parent can supply the files and retry
+		return response{Failure: withoutGeneratorData(failure.Error()), Wanted: files.wanted}, nil
+	}
+	for _, resource := range built.Resources() {
+		origin, originErr := resource.GetOrigin()
+		clearErr := resource.SetOrigin(nil)
+		text, textErr := resource.AsYAML()
+		if err := errors.Join(originErr, clearErr, textErr); err != nil {
+			return out, errors.New("cannot convert " + resource.GetKind() + " " + resource.GetName() + " to JSON: " + err.Error())
+		}
+		id := source.ID{Group: resource.GetGvk().Group, Kind: resource.GetKind(), Namespace: resource.GetNamespace(), Name: resource.GetName()}
+		next := builtResource{ID: id, Text: string(text)}
+		if origin != nil && origin.Repo == "" {
+			next.Origin = filepath.ToSlash(cmp.Or(origin.Path, origin.ConfiguredIn))
+		}
+		out.Resources = append(out.Resources, next)
+	}
+	return out, nil
+}
+
+// requestFiles shows the files of a request to Kustomize. Writes go to the embedded empty file system.
+type requestFiles struct {
+	filesys.FileSystem
+	files  map[string][]byte
+	dirs   map[string]bool
+	clones string
+	wanted []string
+}
+
+func (f *requestFiles) isClone(name string) bool {
+	if f.clones == "" {
+		return false
+	}
+	resolved, err := filepath.EvalSymlinks(name)
+	return err == nil && strings.HasPrefix(resolved, f.clones)
+}
+
+func (f *requestFiles) Exists(name string) bool {
+	_, _, err := f.CleanedAbs(name)
+	return err == nil
+}
+
+func (f *requestFiles) IsDir(name string) bool {
+	_, file, err := f.CleanedAbs(name)
+	return err == nil && file == ""
+}
+
+func (f *requestFiles) ReadFile(name string) ([]byte, error) {
+	if f.isClone(name) {
+		return os.ReadFile(name)
+	}
+	key := path.Clean(filepath.ToSlash(name))
+	if data, ok := f.files[key]; ok {
+		return data, nil
+	}
+	f.wanted = append(f.wanted, key)
+	return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
+}
+
+func (f *requestFiles) CleanedAbs(name string) (filesys.ConfirmedDir, string, error) {
+	if f.isClone(name) {
+		return filesys.MakeFsOnDisk().CleanedAbs(name)
+	}
+	if name = filepath.Clean(name); f.dirs[filepath.ToSlash(name)] {
+		return filesys.ConfirmedDir(name), "", nil
+	}
+	_, err := f.ReadFile(name)
+	return filesys.ConfirmedDir(filepath.Dir(name)), filepath.Base(name), err
+}
+
+// generatorData matches the errors in which Kustomize quotes the literals or env files of a generator, which can be secrets.
+var generatorData = regexp.MustCompile(`(?s)literal sources \[.*|env source files: \[[^]]*\]: [^/]*(valid key name|invalid utf8).*`)
+
+func withoutGeneratorData(message string) string {
+	return generatorData.ReplaceAllString(message, "an entry of a secretGenerator or configMapGenerator does not have the form KEY=VALUE")
+}

@@ -1,0 +1,200 @@
+package render
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+)
+
+// UserCacheDir returns the directory for downloaded charts and rendered releases. It is empty if the user has none.
+func UserCacheDir() string {
+	if dir := os.Getenv("MESH_AUDIT_CACHE_DIR"); dir != "" {
+		return dir
+	}
+	if dir, err := os.UserCacheDir(); err == nil {
+		return filepath.Join(dir, "mesh-audit")
+	}
+	return ""
+}
+
+// NewDownloads returns a client that uses the user's cache. progress can be nil.
+func NewDownloads(progress func(done, started int)) *download.Client {
+	client := &download.Client{Progress: progress}
+	if dir := UserCacheDir(); dir != "" {
+		client.CacheDir = filepath.Join(dir, "charts")
+	}
+	return client
+}
+
+// CheckHost validates a value of Settings.KnownHosts.
+func CheckHost(name string) error {
+	if download.Host(name) == "" || strings.ContainsAny(name, "/@") {
+		return fmt.Errorf("%q is not a host name, such as ghcr.io or registry.example.com:5000", name)
+	}
+	return nil
+}
+
+// Hosts returns the hosts that NetworkKnown allowed. For a base revision, they include the hosts that it uses.
+func (s *Summary) Hosts() []string {
+	if s == nil || s.store == nil {
+		return nil
+	}
+	return s.store.Hosts.Allowed()
+}
+
+func (o *Options) newStore() *helm.Store {
+	store := &helm.Store{Dirs: o.ChartDirs, Tree: o.Tree, WorkTree: o.WorkTree}
+	if o.Base != nil {
+		store.Base = o.Base.store
+	}
+	if o.Network == NetworkKnown {
+		store.Hosts = &download.Hosts{Trusted: o.IsBase, Known: o.Base.Hosts()}
+		for _, name := range o.KnownHosts {
+			store.Hosts.Known = append(store.Hosts.Known, download.Host(name))
+		}
+	}
+	switch {
+	case o.Network != NetworkAllowed && o.Network != NetworkKnown:
+	case o.Downloads != nil:
+		store.Downloads = o.Downloads
+	case store.Base != nil && store.Base.Downloads != nil:
+		store.Downloads = store.Base.Downloads
+	default:
+		store.Downloads = NewDownloads(nil)
+	}
+	return store
+}
+
+// useDeclaredHosts counts a Flux chart source as a use of its host, even if no release refers to it yet.
+func (r *run) useDeclaredHosts() {
+	if r.Network != NetworkKnown || !r.IsBase {
+		return
+	}
+	for _, declared := range slices.Concat(r.candidates.all("HelmRepository"), r.candidates.all("OCIRepository")) {
+		spec, _ := decodeSpec[fluxSource](&declared.Document) // an invalid source has no host
+		r.store.Hosts.Use(spec.URL)
+	}
+}
+
+// downloadAhead concurrently downloads the charts of the Applications in plain files. Discovery renders them one file at a time.
+func (r *run) downloadAhead(ctx context.Context) {
+	if r.store.Downloads == nil {
+		return
+	}
+	var steps []*step
+	for _, e := range r.entries {
+		if !e.besideKustomization {
+			steps = append(steps, slices.DeleteFunc(r.seeds(e), func(s *step) bool { return s.controller.Kind != "Application" })...)
+		}
+	}
+	inParallel(len(steps), func(i int) { // rendering reports all errors
+		s := steps[i]
+		spec, _ := decodeSpec[argoSources[argoSource]](&s.controller)
+		for _, from := range spec.list() {
+			if ref := from.chartReference(); ref.Name != "" {
+				s.findChart(ctx, &installation{ref: ref})
+			} else if root := s.checkout(ctx, from.RepoURL, from.Path); !root.IsZero() && helm.IsChart(root.Join(from.Path)) {
+				_, _ = r.store.Load(ctx, root.Join(from.Path))
+			}
+		}
+	})
+}
+
+// findChart looks for a chart of a chart repository.
+func (s *step) findChart(ctx context.Context, in *installation) {
+	var dirs []source.Path
+	if in.ref.Version != "" { // a name alone is too weak a match for a chart in the repository
+		dirs = append(dirs, s.entry.path.Root().Join("charts"))
+	}
+	find := s.store.Find
+	if s.known == &s.candidates && s.controller.Kind == "HelmRelease" {
+		find = s.store.FindCopy // discovery needs no archive, and the final pass downloads the charts concurrently
+	}
+	in.found = find(ctx, in.ref, dirs...)
+	in.location, in.ref = in.found.Path, in.found.Reference
+}
+
+// remoteCharts returns the chart and the dependencies that belong to chart repositories.
+func (in *installation) remoteCharts() []helm.Found {
+	if in.found.Path.IsZero() {
+		return in.Chart.Remote
+	}
+	return append([]helm.Found{in.found}, in.Chart.Remote...)
+}
+
+// reportVersions shows which version each range, tag or digest selected.
+func (s *step) reportVersions(in *installation) {
+	for _, chart := range in.remoteCharts() {
+		if chart.IsExact() || chart.Resolved == "" {
+			continue
+		}
+		text := fmt.Sprintf("chart %s %s resolves to version %s", chart.Name, chart.Selector(), chart.Resolved)
+		if chart.IsCopy {
+			text = fmt.Sprintf("chart %s %s is assumed to be version %s, from %s. %s",
+				chart.Name, chart.Selector(), chart.Resolved, chart.Path, s.downloadAdvice(chart))
+		} else {
+			s.notes = append(s.notes, text)
+		}
+		s.gaps = append(s.gaps, result.Gap{Kind: result.Assumed, Object: s.object, Text: text, Counted: s.store.IsNew(chart.Reference)})
+	}
+}
+
+func (s *step) downloadAdvice(chart helm.Found) string {
+	if err := s.store.Failure(chart.Reference); err != nil {
+		return fmt.Sprintf("Cannot download the published chart: %v.", err)
+	}
+	return "Use --allow-network to download the published chart."
+}
+
+// compareCopies detects a changed reference that has no effect only because one local file serves both revisions.
+func (s *step) compareCopies(current *renderedChart) {
+	if s.Base == nil || s.Base.charts[current.key] == nil {
+		return
+	}
+	before := s.Base.charts[current.key].remote
+	for _, chart := range current.remote {
+		unchanged := func(old helm.Found) bool {
+			return old.Name == chart.Name && strings.TrimSuffix(old.Repository, "/") == strings.TrimSuffix(chart.Repository, "/") &&
+				(chart.IsExact() || old.Selector() == chart.Selector())
+		}
+		sameFile := func(old helm.Found) bool {
+			return old.Path.Key() == chart.Path.Key() || old.Name == chart.Name && !old.IsCopy && old.Resolved == chart.Resolved
+		}
+		if chart.IsCopy && slices.ContainsFunc(before, sameFile) && !slices.ContainsFunc(before, unchanged) {
+			s.unverified = append(s.unverified, unevaluatedInput{text: fmt.Sprintf(
+				"The release now uses chart %s %s from %s, but %s is the chart from before the change. %s",
+				chart.Name, chart.Selector(), chart.Repository, chart.Path, s.downloadAdvice(chart))})
+		}
+	}
+}
+
+// omitUnavailable reports a missing chart. If its download failed, a comparison is incomplete only if the release changes.
+// A chart that the base revision has is an error, because its resources would otherwise look deleted.
+func (s *step) omitUnavailable(r release.Release, chart helm.Reference, inBase bool, prefix string) {
+	text, failed := prefix+s.store.Unavailable(chart), s.store.Failure(chart) != nil
+	if failed { // a report that passes does not list its limitations
+		s.notes = append(s.notes, withoutCredentials(fmt.Sprintf("a chart download from %s failed: %v",
+			cmp.Or(download.Host(chart.Repository), chart.Repository), s.store.Failure(chart))))
+	}
+	if failed && inBase {
+		s.omit(r, result.Unread, text)
+		return
+	}
+	r.DownloadFailed = failed
+	if s.omit(r, result.Unmodelled, text); failed && !r.MayBeIstio() { // Istio's charts are translated from their values
+		s.unanalyzed = append(s.unanalyzed, Unanalyzed{
+			Object: r.Object, Subject: "Release " + r.Name, Digest: r.Digest, Namespace: cmp.Or(r.Namespace, s.targetNamespace),
+			Reason: withoutCredentials(fmt.Sprintf("The download of its chart failed: %v.", s.store.Failure(chart))),
+		})
+	}
+}

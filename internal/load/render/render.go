@@ -1,0 +1,306 @@
+// Package render turns a repository into the manifests that it deploys. It finds the files that the user named,
+// builds kustomizations, renders Helm charts, and follows Flux and Argo CD resources. It does not decode the manifests.
+//
+// Rendering has three phases. The walk lists the entries: files, kustomizations and charts. Discovery drops the entries
+// that another entry deploys. Finally, the remaining entries are rendered with everything that they refer to.
+package render
+
+import (
+	"context"
+	"io"
+	"io/fs"
+	"slices"
+	"sync"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+)
+
+// Stdin is the file name for standard input.
+const Stdin = "-"
+
+// Network specifies what may be downloaded.
+type Network int
+
+// The values of --allow-network.
+const (
+	NetworkDefault Network = iota // only the remote resources of -k, as with kubectl
+	NetworkAllowed
+	NetworkDenied
+	NetworkKnown // only from the hosts that the base revision uses, and from KnownHosts
+)
+
+// Settings control the renderers.
+type Settings struct {
+	Values      []string // values files for charts that no release refers to
+	ChartDirs   []string
+	Variables   []string // KEY=VALUE
+	Releases    []DeclaredRelease
+	Destination string // the only Argo CD or Flux destination cluster to include; empty means all
+	Network     Network
+	KnownHosts  []string
+	// IsBase reports that the change under review controls neither the files nor these settings, so their hosts are known.
+	IsBase bool
+	// Downloads shares downloads between runs. If it is nil, the run uses that of Base, or its own.
+	Downloads *download.Client
+	// CacheDir keeps rendered releases between commands. If it is empty, they are not kept.
+	CacheDir string
+
+	// WorkTree is the checkout, if the files are read from a Git revision.
+	WorkTree string
+	// Submodules are the paths of the revision's submodules. They are not read, even if they are checked out.
+	Submodules []string
+	// Pool shares rendering results between runs. If it is nil, the run uses its own.
+	Pool *sandbox.Pool
+	// Base describes the earlier revision of the same paths in a comparison.
+	Base *Summary
+	// Copy reports that a named directory might be a copy of the repository, as with "diff --base DIR".
+	Copy bool
+	// ValuesTrial replaces the default values of some charts in a Git revision.
+	ValuesTrial ValuesTrial
+	// Undeployed are the keys of the entries that are read only if something refers to them. See Adopted.
+	Undeployed []string
+}
+
+// Options specify what to render. load.Options documents the fields that it shares.
+type Options struct {
+	Settings
+	Filenames, Kustomizations, Exclude []string
+	Recursive, MayBeMissing            bool
+	Tree                               fs.FS
+	Stdin                              io.Reader
+	Namespace                          string
+	// Analyzed reports whether resources of a kind affect the analysis.
+	Analyzed func(group, kind string) bool
+
+	survey *Survey // receives the environments instead of a result
+}
+
+// File is a file that needs no rendering: UTF-8 text or a snapshot.
+type File struct {
+	Name  string
+	Data  []byte
+	Err   error
+	Found bool // in a directory, so not necessarily a manifest
+	// IsReference marks a submodule or symbolic link in a directory.
+	IsReference bool
+}
+
+// SkipReason explains why a path was not read.
+type SkipReason int
+
+// The reasons for skipping a path.
+const (
+	NotAFile     SkipReason = iota // a pipe or socket
+	Unused                         // next to a kustomization that does not list it
+	Excluded                       // by --exclude
+	Subdirectory                   // without -R
+	NotDeployed                    // no release, Flux or Argo CD resource deploys it
+	Templates                      // of an unreferenced chart that does not render with its default values
+)
+
+// Skipped is a path that was found but not read.
+type Skipped struct {
+	Name   string
+	Reason SkipReason
+}
+
+// Result is what the input deploys.
+type Result struct {
+	Files     []File
+	Templates []File            // such as route.yaml.j2; they are never rendered
+	Documents []source.Document // Namespace is set even if the text omits it
+	Releases  []release.Release
+	Gaps      []result.Gap
+	Skipped   []Skipped
+	Missing   []string // names that match no file, with MayBeMissing
+	Summary   Summary
+}
+
+// Summary describes how the input was read.
+type Summary struct {
+	Files, Kustomizations, FluxKustomizations, Applications int
+
+	Notes        []string
+	Deprecations []string
+	Installers   []Installer
+
+	// A comparison uses the following fields. Loading adds the facts that need decoded resources.
+	Unanalyzed  []Unanalyzed
+	Unconfirmed []Unconfirmed
+	Adopted     []Adopted
+	Removed     []Removal // in no particular order
+	Definitions map[source.ID][]Definition
+	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
+
+	store          *helm.Store
+	specDigests    *sync.Map // by a controller's text
+	served         map[string]bool
+	sync           *syncState
+	hasUndefined   bool
+	deployed       map[source.ID]bool
+	entries        map[string]bool // by entry.key; true if it was read directly
+	referenced     claims
+	empty          []*entry // see entry.isEmpty
+	hasDestination bool
+	downloaded     map[result.Ref]bool // by step.key
+	charts         map[string]*renderedChart
+	unevaluated    map[result.Ref][][]unevaluatedInput
+	variables      map[result.Ref]*variables        // by step.key
+	values         map[string]map[string]any        // of each release, by step.chartKey
+	outputs        map[result.Ref][]source.Document // by step.key
+
+	chartNamespaces map[string]string       // of unreferenced charts, by entry.key
+	unusedValues    map[string]unusedValues // of unreferenced charts, by name
+	placeholders    map[string]bool         // the texts that stand in for secret or missing values
+	awaitsTrials    []result.Gap            // a chart's entry stands for all its gaps
+}
+
+// run is the state of one call of Run.
+type run struct {
+	*Options
+	store     *helm.Store
+	entries   []*entry
+	ignored   []ignoredFile
+	templates []source.Path
+	tooling   []source.Path // scripts and other files that might install charts
+	remotes   remotes
+	// candidates are all ConfigMaps, Secrets and Flux sources that discovery saw, deployed or not.
+	candidates index
+	deployed   *index          // the part of candidates that the roots deploy
+	served     map[string]bool // API versions and kinds; nil until everything was rendered once
+	released   releasedCharts
+	umbrella   umbrella
+	// applications are the steps that discovery rendered. See step.reconcileOnce.
+	applications sync.Map
+	out          Result
+}
+
+// Run renders the input. It returns an error if the request itself is invalid, or a *Conflict if the input contains
+// several environments. A file, chart or reference that cannot be read is a gap, and the rest is still rendered.
+func Run(ctx context.Context, o Options) (*Result, error) {
+	if o.Pool == nil {
+		o.Pool = &sandbox.Pool{}
+		defer o.Pool.Close()
+	}
+	r := &run{Options: &o, store: o.newStore()}
+	r.out.Summary.store, r.out.Summary.specDigests = r.store, &sync.Map{}
+	if o.Base != nil && o.Base.specDigests != nil {
+		r.out.Summary.specDigests = o.Base.specDigests
+	}
+	if err := r.walk(); err != nil {
+		return nil, err
+	}
+	r.readFiles(ctx)
+	if err := r.checkControllerCount(); err != nil {
+		return nil, err
+	}
+	r.downloadAhead(ctx)
+	r.out.Summary.Installers = slices.DeleteFunc(r.findInstallers(), r.compareWithSettings)
+	roots, err := r.discover(ctx)
+	if err != nil {
+		return nil, err
+	}
+	steps := r.deploy(ctx, roots)
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	roots, steps = r.dropMovedOut(roots, steps)
+	r.omitRedundantCharts(roots, steps)
+	if steps, err = r.selectDestination(steps); err != nil {
+		return nil, err
+	}
+	if o.survey != nil {
+		r.fillSurvey(roots, steps)
+		return &r.out, nil
+	}
+	if conflict := r.findConflict(roots, steps); conflict != nil {
+		return nil, conflict
+	}
+	r.collectAdopted()
+	r.checkSync(roots, steps)
+	r.checkUndefinedVariables(roots, steps)
+	r.collect(roots, steps)
+	r.collectIgnored()
+	r.collectTemplates()
+	return &r.out, nil
+}
+
+// collect assembles the result. Rendered resources come last, so they win over stray copies in plain files.
+func (r *run) collect(roots []*entry, steps []*step) {
+	out, summary := &r.out, &r.out.Summary
+	for _, e := range roots {
+		if e.isEmpty {
+			summary.empty = append(summary.empty, e)
+		}
+		if e.kind == fileEntry {
+			summary.Files++
+		}
+		if e.kind == fileEntry && !e.selfManaged {
+			data, listed := e.withoutControllers()
+			out.Files = append(out.Files, File{Name: e.name, Data: data, Err: e.err, Found: !e.named, IsReference: e.isLink && !e.named})
+			out.Documents = append(out.Documents, listed...)
+		}
+	}
+	summary.charts, summary.outputs = map[string]*renderedChart{}, map[result.Ref][]source.Document{}
+	summary.unevaluated, summary.values = map[result.Ref][][]unevaluatedInput{}, map[string]map[string]any{}
+	summary.downloaded, summary.variables = map[result.Ref]bool{}, map[result.Ref]*variables{}
+	summary.unusedValues, summary.placeholders = map[string]unusedValues{}, map[string]bool{}
+	r.useDeclaredHosts()
+	recordBuildInputs(steps)
+	summary.deployed = r.deployedIDs(steps)
+	seen := map[string]bool{}
+	isNew := func(values ...any) bool {
+		key := source.Digest(values...)
+		defer func() { seen[key] = true }()
+		return !seen[key]
+	}
+	for _, s := range steps {
+		summary.count(s)
+		summary.downloaded[s.key()] = s.downloaded
+		s.compareUnevaluated(summary)
+		s.recordUnusedValues(summary)
+		s.recordPlaceholders(summary)
+		s.compareVariables(summary)
+		if !s.failed() {
+			summary.outputs[s.key()] = slices.Clone(s.docs)
+		}
+		for i := range s.releases {
+			summary.values[s.chartKey(&s.releases[i])] = s.releases[i].Values
+		}
+		for _, chart := range s.charts {
+			summary.charts[chart.key], summary.Removed = chart, append(summary.Removed, chart.removed...)
+		}
+		s.docs = append(s.docs, s.leftovers...)
+		for i := range s.docs {
+			s.docs[i].Deployer = s.deployer()
+		}
+		summary.Unanalyzed = append(summary.Unanalyzed, s.unanalyzed...)
+		out.Documents = append(out.Documents, slices.DeleteFunc(s.docs, isController)...)
+		out.Releases = append(out.Releases, slices.DeleteFunc(s.releases, func(r release.Release) bool { return !isNew(r.Object, r.Digest) })...)
+		out.Gaps = append(out.Gaps, slices.DeleteFunc(s.gaps, func(g result.Gap) bool { return !isNew(g) })...)
+		out.Skipped = append(out.Skipped, s.skipped...)
+		summary.Notes = append(summary.Notes, slices.DeleteFunc(s.notes, func(note string) bool { return !isNew(note) })...)
+		summary.Deprecations = append(summary.Deprecations, s.deprecations...)
+	}
+	summary.Unanalyzed = append(summary.Unanalyzed, disabledTemplates(steps)...)
+	if gap := placeholderGap(steps); gap != nil {
+		out.Gaps = append(out.Gaps, *gap)
+	}
+}
+
+func (s *Summary) count(done *step) {
+	switch kind := done.controller.Kind; {
+	case len(done.docs) == 0:
+	case kind == "Kustomization":
+		s.FluxKustomizations++
+	case kind == "Application":
+		s.Applications++
+	case kind == "" && done.entry.kind == kustomizationEntry:
+		s.Kustomizations++
+	}
+}

@@ -1,0 +1,51 @@
+package render
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+var mayDeployRoutes = regexp.MustCompile(trafficGroups + `|(?m)^kind: *["']?(Application(Set)?|HelmRelease|Kustomization)\b`)
+
+var definesBackend = regexp.MustCompile(`(?m)^kind: *["']?(\{\{|(Service|Deployment|StatefulSet|DaemonSet|Rollout)\b)`)
+
+// describeSkipped records what a release's failed templates might define. The digest then covers only the inputs of those templates,
+// because a comparison sees the effect of the other templates.
+func describeSkipped(r *release.Release, failure *helm.TemplateError, otherInputs []any) {
+	r.InvalidTemplates = failure.Invalid
+	r.OmitsRoutes = slices.ContainsFunc(failure.Skipped, mayDeployRoutes.MatchString)
+	r.OmitsBackends = slices.ContainsFunc(failure.Skipped, definesBackend.MatchString)
+	if !r.MayBeIstio() {
+		r.Digest = source.Digest(r.Name, r.Namespace, failure.Skipped, effect.SignificantValues(failure.Values, false), otherInputs)
+	}
+}
+
+// unreferencedChart describes a chart that is not rendered because no release refers to it. A script might still install it.
+func (s *step) unreferencedChart() release.Release {
+	chart := s.entry.path
+	if len(templatesMatching(chart, mentionsTrafficAPI)) == 0 {
+		return release.Release{Digest: s.inputDigest(chart)}
+	}
+	var inputs []any
+	_ = chart.Walk(func(file source.Path, isDir bool) bool { // an unreadable file counts as empty
+		var values helm.Values
+		switch {
+		case isDir, file.Base() == "Chart.yaml", documentation.MatchString(file.Base()):
+		case !chart.Join("templates").Contains(file) && isManifestName(file.Base()) && values.MergeFile(file) == nil:
+			inputs = append(inputs, effect.SignificantValues(values.Merged, false))
+		default:
+			text, _ := file.ReadRaw(userfile.Config)
+			inputs = append(inputs, source.Digest(text))
+		}
+		return true
+	})
+	return release.Release{Digest: source.Digest(inputs...), OmitsRoutes: true}
+}
+
+var documentation = regexp.MustCompile(`\.md$|^NOTES\.txt$`)

@@ -1,0 +1,271 @@
+// Package source gives the renderers access to a repository, on disk or in a Git revision, and splits its files
+// into documents. A Path cannot read anything outside its repository, even through symbolic links.
+package source
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+// ErrOutside is the error for a path that leaves the repository.
+var ErrOutside = errors.New("the path points outside the repository")
+
+// treeRoot is not "/", where cleaning a path would drop a leading "..".
+const treeRoot = "/repository"
+
+// Path is a file or directory of a repository. It does not have to exist.
+type Path struct {
+	repo *repository
+	abs  string // absolute and clean, with slashes
+}
+
+type repository struct {
+	tree       fs.FS // nil means the disk
+	root       string
+	git        bool
+	unconfined bool
+	hides      func(key string) bool // nil means no file
+	hiddenErr  error
+	// Paths are displayed relative to anchor, which the user typed as anchorName.
+	anchor, anchorName string
+}
+
+// Open returns the path that the user named, in a tree or, if tree is nil, on disk. On disk, the repository is the
+// enclosing Git work tree. Without one, it is the current directory if that contains the path, or else the named directory.
+func Open(tree fs.FS, name string) Path {
+	if tree != nil {
+		return Path{&repository{tree: tree, root: treeRoot, git: true, anchor: treeRoot, anchorName: "."}, path.Join(treeRoot, name)}
+	}
+	dir, file := name, ""
+	if info, err := os.Stat(name); err != nil || !info.IsDir() {
+		dir, file = filepath.Dir(name), filepath.Base(name)
+	}
+	anchor := realPath(dir)
+	repo := &repository{root: anchor, anchor: anchor, anchorName: dir}
+	if current := realPath("."); contains(current, anchor) && current != "/" {
+		repo.root = current
+	}
+	for at := anchor; !repo.git && at != path.Dir(at); at = path.Dir(at) {
+		if _, err := os.Lstat(path.Join(at, ".git")); err == nil {
+			repo.root, repo.git = at, true
+		}
+	}
+	return Path{repo, path.Join(anchor, file)}
+}
+
+// realPath makes a name absolute and resolves its links as far as possible. Reading the path reports any error.
+func realPath(name string) string {
+	if current, err := os.Getwd(); err == nil && !filepath.IsAbs(name) {
+		name = current + string(filepath.Separator) + name // not cleaned, because ".." applies after links
+	}
+	if resolved, err := filepath.EvalSymlinks(name); err == nil {
+		name = resolved
+	}
+	return path.Clean(filepath.ToSlash(name))
+}
+
+func contains(dir, name string) bool {
+	rest, ok := strings.CutPrefix(name, strings.TrimSuffix(dir, "/"))
+	return ok && (rest == "" || rest[0] == '/')
+}
+
+// IsZero reports whether the path is unset.
+func (p Path) IsZero() bool { return p.repo == nil }
+
+// InGit reports whether the repository is a Git work tree or revision.
+func (p Path) InGit() bool { return p.repo.git }
+
+// InTree reports whether the path is read from a tree instead of the disk.
+func (p Path) InTree() bool { return p.repo.tree != nil }
+
+// ConfinedOnlyInGit lifts the confinement if there is no Git repository, because the root is then only a guess.
+func (p Path) ConfinedOnlyInGit() Path {
+	repo := *p.repo
+	repo.unconfined = !repo.git
+	return Path{&repo, p.abs}
+}
+
+// Hiding returns the same path in a view of the repository that lacks some files. Directories stay visible.
+func (p Path) Hiding(reason string, hides func(key string) bool) Path {
+	repo := *p.repo
+	repo.hides, repo.hiddenErr = hides, hiddenFile(reason)
+	return Path{&repo, p.abs}
+}
+
+type hiddenFile string
+
+func (reason hiddenFile) Error() string        { return string(reason) }
+func (reason hiddenFile) Is(target error) bool { return target == fs.ErrNotExist }
+
+func (p Path) isHidden() bool {
+	if p.repo.hides == nil || !p.repo.hides(p.abs) {
+		return false
+	}
+	info, err := p.Hiding("", nil).Stat()
+	return err == nil && !info.IsDir()
+}
+
+// Confined reports whether access is limited to the repository.
+func (p Path) Confined() bool { return !p.repo.unconfined }
+
+// Key identifies the path, however the user spelled it. It is absolute, with slashes.
+func (p Path) Key() string { return p.abs }
+
+// At returns the path of the same repository that has the given Key.
+func (p Path) At(key string) Path { return Path{p.repo, path.Clean(key)} }
+
+// Root returns the root of the repository.
+func (p Path) Root() Path { return p.At(p.repo.root) }
+
+// Join appends a slash-separated name.
+func (p Path) Join(name string) Path { return Path{p.repo, path.Join(p.abs, name)} }
+
+// Dir returns the parent directory.
+func (p Path) Dir() Path { return Path{p.repo, path.Dir(p.abs)} }
+
+// Base returns the last element.
+func (p Path) Base() string { return path.Base(p.abs) }
+
+// Contains reports whether other is p or is below it.
+func (p Path) Contains(other Path) bool { return contains(p.abs, other.abs) }
+
+// From returns the path relative to dir, with slashes.
+func (p Path) From(dir Path) string {
+	relative, err := filepath.Rel(dir.abs, p.abs)
+	if err != nil {
+		return p.abs
+	}
+	return filepath.ToSlash(relative)
+}
+
+// String returns the name to show to the user.
+func (p Path) String() string {
+	relative := p.From(p.At(p.repo.anchor))
+	if p.repo.tree != nil {
+		return relative
+	}
+	return filepath.Join(p.repo.anchorName, relative)
+}
+
+// Resolved follows symbolic links on disk.
+func (p Path) Resolved() Path {
+	if p.repo.tree != nil {
+		return p
+	}
+	return p.At(realPath(p.abs))
+}
+
+// access runs an operation with the path's name in the tree or on disk. Trees confine their own links.
+func access[T any](p Path, operation func(name string) (T, error)) (out T, err error) {
+	switch {
+	case p.Confined() && !p.Root().Contains(p.Resolved()):
+		err = ErrOutside
+	case p.isHidden():
+		err = p.repo.hiddenErr
+	case p.repo.tree != nil:
+		out, err = operation(p.From(p.Root()))
+	default:
+		out, err = operation(p.abs)
+	}
+	if errors.Is(err, syscall.ENOENT) { // the disk and a revision word this differently, and a comparison lists each distinct message
+		err = fs.ErrNotExist
+	}
+	if err != nil {
+		err = &fs.PathError{Op: "cannot read", Path: p.String(), Err: Cause(err)}
+	}
+	return out, err
+}
+
+// Cause returns a file error without its operation and path.
+func Cause(err error) error {
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
+		return pathErr.Err
+	}
+	return err
+}
+
+// Stat describes the file, following links.
+func (p Path) Stat() (fs.FileInfo, error) {
+	return access(p, func(name string) (fs.FileInfo, error) {
+		if p.repo.tree != nil {
+			return fs.Stat(p.repo.tree, name)
+		}
+		return os.Stat(name)
+	})
+}
+
+// IsDir reports whether the path is an accessible directory.
+func (p Path) IsDir() bool {
+	info, err := p.Stat()
+	return err == nil && info.IsDir()
+}
+
+// IsFile reports whether the path is an accessible regular file.
+func (p Path) IsFile() bool {
+	info, err := p.Stat()
+	return err == nil && info.Mode().IsRegular()
+}
+
+// IsMissing reports whether nothing exists at the path. It is false for a path that cannot be accessed.
+func (p Path) IsMissing() bool {
+	_, err := p.Stat()
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// List returns the entries of a directory, sorted by name.
+func (p Path) List() ([]fs.DirEntry, error) {
+	entries, err := access(p, func(name string) ([]fs.DirEntry, error) {
+		if p.repo.tree != nil {
+			return fs.ReadDir(p.repo.tree, name)
+		}
+		return os.ReadDir(name)
+	})
+	if p.repo.hides != nil {
+		entries = slices.DeleteFunc(slices.Clone(entries), func(e fs.DirEntry) bool { return p.Join(e.Name()).isHidden() })
+	}
+	return entries, err
+}
+
+// Walk calls visit for every entry below a directory, except .git. It enters a directory if visit returns true.
+// It does not follow links to directories.
+func (p Path) Walk(visit func(entry Path, isDir bool) bool) error {
+	entries, err := p.List()
+	for _, entry := range entries {
+		if child := p.Join(entry.Name()); err == nil && entry.Name() != ".git" && visit(child, entry.IsDir()) && entry.IsDir() {
+			err = child.Walk(visit)
+		}
+	}
+	return err
+}
+
+// ReadRaw reads a regular file that might be binary.
+func (p Path) ReadRaw(limit userfile.Limit) ([]byte, error) {
+	return access(p, func(name string) ([]byte, error) {
+		if p.repo.tree == nil {
+			if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // a pipe might never end
+				return nil, errors.New("not a file")
+			}
+		}
+		return userfile.ReadRaw(p.repo.tree, name, limit)
+	})
+}
+
+// Read reads a text file as UTF-8.
+func (p Path) Read() ([]byte, error) {
+	data, err := p.ReadRaw(userfile.Config)
+	if err != nil {
+		return nil, err
+	}
+	if data, err = userfile.Decode(data); err != nil {
+		return nil, &fs.PathError{Op: "cannot read", Path: p.String(), Err: err}
+	}
+	return data, nil
+}

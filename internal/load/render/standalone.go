@@ -1,0 +1,150 @@
+package render
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+)
+
+// releasedCharts describes the charts for which the input declares a release.
+type releasedCharts struct {
+	names    []string // including dependencies
+	anyLocal bool
+}
+
+func (c *releasedCharts) add(s *step) {
+	if s.controller.Kind == "" && s.entry.kind == chartEntry {
+		return
+	}
+	for _, in := range s.installations {
+		if c.names = append(c.names, in.ref.Name); in.Chart == nil || len(in.Chart.Dirs) == 0 {
+			continue
+		}
+		c.anyLocal = true
+		for _, dependency := range in.Chart.Metadata.Dependencies {
+			c.names = append(c.names, dependency.Name)
+		}
+	}
+}
+
+// lackIstioFrom reports a wrapper for one of Istio's charts that no release installs. Istio is often installed by hand.
+func (c *releasedCharts) lackIstioFrom(wrapper *helm.Metadata) bool {
+	return slices.ContainsFunc(wrapper.Dependencies, func(d helm.Reference) bool {
+		return strings.Contains(d.Repository, "istio") && (d.Name == "istiod" || d.Name == "gateway") && !slices.Contains(c.names, d.Name)
+	})
+}
+
+var archiveSuffix = regexp.MustCompile(`(-v?\d+\.\d+.*)?\.tgz$`)
+
+// standaloneChart renders a chart that no release refers to.
+func (s *step) standaloneChart(ctx context.Context) {
+	e := s.entry
+	s.object = result.Ref{Kind: "Chart", Name: e.name, Source: result.Source{File: e.name}}
+	optional := !e.named && len(s.Values) == 0
+	in := &installation{location: e.path.ConfinedOnlyInGit(), guessed: optional, optional: optional}
+	in.ref.Name = archiveSuffix.ReplaceAllString(e.path.Base(), "")
+	if e.path.IsDir() {
+		s.object.Source.File = e.path.Join("Chart.yaml").String()
+	}
+	metadata, _ := helm.ReadMetadata(e.path) // loading the chart reports errors
+	switch {
+	case metadata.Type == "library":
+		return
+	case optional && s.released.lackIstioFrom(&metadata):
+		in.Namespace = "istio-system"
+	case optional && s.released.anyLocal && !declaresControllers(e.path) && !s.hadOutput() && !s.isInstalledByTool():
+		// Default values are a poor guess in a repository that declares releases for its charts.
+		s.omitChart(s.unreferencedChart(), "no Helm release refers to this chart")
+		return
+	case optional:
+		in.Namespace = s.chartNamespace(e)
+	}
+	if s.mergeValuesFlag(in); len(s.Values) == 0 && s.Tree != nil && !s.mergeTrialValues(in) {
+		s.findValuesFiles()
+	}
+	isGuess := optional && in.Namespace != "istio-system" && s.installedNamespace(e) == ""
+	docs, _ := s.install(ctx, in)
+	for i := 0; isGuess && i < len(s.releases); i++ {
+		s.releases[i].Namespace = "" // what was not rendered could be in any namespace
+	}
+	s.compareDisabledTemplates(docs)
+	for i := range docs {
+		docs[i].Guessed = optional
+	}
+	s.emit(docs, in.Namespace)
+	if optional && len(docs) > 0 {
+		s.assume("no Helm release refers to this chart, so the chart was rendered with its default values in namespace %s. "+
+			"To set its values or namespace, add the chart to the \"releases\" list in .mesh-audit.yaml.", cmp.Or(in.Namespace, s.Namespace))
+	} else if optional && !s.failed() && !s.releases[len(s.releases)-1].Rendered {
+		s.skipped = append(s.skipped, Skipped{e.path.Join("templates").String(), Templates})
+	}
+}
+
+// hadOutput reports whether the step produced resources in the base revision.
+func (s *step) hadOutput() bool { return s.Base != nil && len(s.Base.outputs[s.key()]) > 0 }
+
+func (s *step) mergeValuesFlag(in *installation) {
+	for _, name := range s.Values {
+		tree := s.Tree
+		if filepath.IsAbs(name) { // outside the repository
+			tree = nil
+		}
+		if file := source.Open(tree, name).ConfinedOnlyInGit(); tree != nil && s.MayBeMissing && s.Base == nil && file.IsMissing() {
+			s.notes = append(s.notes, "the Git revision before the change has no Helm values file "+name+
+				", so the chart was rendered without that file")
+		} else {
+			s.mergeValuesFile(in, file, false)
+		}
+	}
+}
+
+// omitChart replaces the step's results with an unrendered release, so that a comparison still reports changes to the chart.
+func (s *step) omitChart(r release.Release, reason string) {
+	s.docs, s.releases, s.gaps, s.charts = nil, nil, nil, nil
+	s.omit(r, result.Unmodelled,
+		reason+", so the chart was not analyzed. To include the chart, pass it with -f or add it to the \"releases\" list in .mesh-audit.yaml.")
+}
+
+// omitRedundantCharts drops an unreferenced chart if manifests define the same resources. Those are its rendered
+// output or another way to install it, and the chart's defaults must not hide changes to them.
+func (r *run) omitRedundantCharts(roots []*entry, steps []*step) {
+	isOptional := func(s *step) bool {
+		return len(s.installations) == 1 && s.installations[0].optional && len(s.entry.controllers) == 0 && !s.hadOutput()
+	}
+	if !slices.ContainsFunc(steps, isOptional) {
+		return
+	}
+	defined := map[[2]string]result.Source{}
+	define := func(docs []source.Document) {
+		for _, doc := range docs {
+			if slices.Contains([]string{"Deployment", "StatefulSet", "Service", "VirtualService", "HTTPRoute", "Gateway"}, doc.Kind) {
+				defined[[2]string{doc.Kind, doc.Name}] = doc.Source
+			}
+		}
+	}
+	for _, e := range roots {
+		define(e.documents("apiVersion"))
+	}
+	for _, s := range steps {
+		if !isOptional(s) {
+			define(s.docs)
+		}
+	}
+	for _, s := range steps {
+		for _, doc := range s.docs {
+			if at, ok := defined[[2]string{doc.Kind, doc.Name}]; ok && isOptional(s) {
+				s.omitChart(release.Release{Digest: s.inputDigest(s.entry.path)},
+					"no Helm release refers to this chart and "+at.File+" defines the same "+doc.Kind)
+				break
+			}
+		}
+	}
+}

@@ -1,0 +1,232 @@
+package render
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+// step renders one entry or controller. Steps run in parallel, so each one collects its own results.
+type step struct {
+	*run
+	entry      *entry
+	parent     *step           // the controller that deploys this one
+	controller source.Document // zero if the step renders the entry itself
+	spec       string          // digest of the controller's spec
+	object     result.Ref      // what gaps refer to
+	known      *index
+	downloaded bool // it built a kustomization with remote resources
+	guessed    bool // it generated Applications from incomplete parameters, so they might not exist
+
+	destination     string // the cluster; empty for the one in which the controllers run
+	targetNamespace string
+	sourceURL       string // normalized
+	docs            []source.Document
+	releases        []release.Release
+	unanalyzed      []Unanalyzed
+	charts          []*renderedChart
+	unevaluated     []unevaluatedInput
+	disabled        []disabledTemplate
+	usedTemplates   []string           // the files that produced a resource, or an error with any values
+	valuesFiles     fileDigests        // that are not applied to the chart; nil if none were looked for
+	unverified      []unevaluatedInput // changes of chart references that were rendered from the same local file
+	installations   []*installation
+	gaps            []result.Gap
+	awaitsTrials    []result.Gap // see blockUntilTrials
+	claims          claims
+	skipped         []Skipped
+
+	notes, deprecations      []string
+	substitution             variables
+	missingPaths             []string // of the Helm values that a missing ConfigMap or Secret sets
+	unknownAPIs, definedAPIs []string // see helm.Output
+
+	noPruning         string            // why removed resources stay in the cluster; empty if they do not
+	excludesEndpoints bool              // Argo CD does not apply them
+	leftovers         []source.Document // of the base revision; see run.leftovers
+}
+
+func (s *step) seed() *step {
+	for s.parent != nil {
+		s = s.parent
+	}
+	return s
+}
+
+// use records that the step reads the files.
+func (s *step) use(files ...source.Path) {
+	how := readByBuild
+	if s.controller.Kind != "" {
+		how = readByController
+	}
+	for _, file := range files {
+		s.claims.add(file.Key(), how)
+	}
+}
+
+// emit adds resources. The namespace applies to those that have none.
+func (s *step) emit(docs []source.Document, namespace string) {
+	for _, doc := range docs {
+		doc.Namespace = cmp.Or(doc.Namespace, namespace)
+		s.docs = append(s.docs, doc)
+	}
+}
+
+// setText changes a document's text, which can change its name.
+func setText(doc *source.Document, text []byte) {
+	doc.Text = text
+	if identified := doc.Identify(); len(identified) == 1 {
+		identified[0].Namespace = cmp.Or(identified[0].Namespace, doc.Namespace)
+		*doc = identified[0]
+	}
+}
+
+var urlCredentials = regexp.MustCompile(`://[^/@\s]+@`)
+
+func withoutCredentials(text string) string { return urlCredentials.ReplaceAllString(text, "://") }
+
+// omit reports a release or source whose resources are missing from the result.
+func (s *step) omit(r release.Release, kind result.GapKind, text string) {
+	r.Object, r.Name = cmp.Or(r.Object, s.object), cmp.Or(r.Name, s.object.Name)
+	r.Namespace, r.Repository = cmp.Or(r.Namespace, s.targetNamespace), withoutCredentials(r.Repository)
+	if s.parent != nil && s.parent.guessed {
+		kind = result.Unmodelled
+	}
+	r.Gap = result.Gap{Kind: kind, Object: r.Object, All: true, Text: withoutCredentials(text)}
+	s.releases, s.gaps = append(s.releases, r), append(s.gaps, r.Gap)
+}
+
+func (s *step) assume(format string, args ...any) {
+	s.gaps = append(s.gaps, result.Gap{Kind: result.Assumed, Object: s.object, Text: withoutCredentials(fmt.Sprintf(format, args...))})
+}
+
+// fail reports an error. The directories might contain more inputs than the step has read.
+func (s *step) fail(err error, dirs ...source.Path) {
+	s.omit(release.Release{Digest: s.inputDigest(dirs...)}, result.Unread, err.Error())
+}
+
+// directories returns those of the files that the step reads, from the repository's root.
+func (s *step) directories() (dirs []string) {
+	for key := range s.claims {
+		at := s.entry.path.At(key)
+		if at.IsFile() {
+			at = at.Dir()
+		}
+		dirs = append(dirs, at.From(at.Root()))
+	}
+	return slices.Compact(slices.Sorted(slices.Values(dirs)))
+}
+
+// recordBuildInputs sets Release.BuildInputs. It leaves out a shared base, whose edits another build has deployed.
+func recordBuildInputs(steps []*step) {
+	if !slices.ContainsFunc(steps, (*step).failed) {
+		return
+	}
+	deployed := map[string]bool{}
+	for _, s := range slices.DeleteFunc(slices.Clone(steps), (*step).failed) {
+		for _, dir := range s.directories() {
+			deployed[dir] = true
+		}
+	}
+	for _, s := range steps {
+		for i := range s.releases {
+			switch r := &s.releases[i]; {
+			case r.Gap.Kind != result.Unread || r.Chart != "":
+			case len(s.claims) == 0: // its path does not exist
+				r.BuildInputs = []string{s.object.Source.File}
+			default:
+				r.BuildInputs = slices.DeleteFunc(s.directories(), func(dir string) bool { return deployed[dir] })
+			}
+		}
+	}
+}
+
+func (s *step) failed() bool {
+	return slices.ContainsFunc(s.gaps, func(g result.Gap) bool { return g.Kind == result.Unread })
+}
+
+// key identifies the step across revisions.
+func (s *step) key() result.Ref {
+	key := s.object
+	key.Source.Line = 0
+	return key
+}
+
+// keepBaseOnFailure keeps the base revision's resources after a new error. A failed deployment does not delete
+// them, so the comparison reports the error instead of an outage.
+func (s *step) keepBaseOnFailure() {
+	if s.Base != nil && s.failed() && s.Base.outputs[s.key()] != nil {
+		s.docs = slices.Clone(s.Base.outputs[s.key()])
+	}
+}
+
+// inputDigest covers the controller, the paths that it refers to, and the directories.
+func (s *step) inputDigest(dirs ...source.Path) string {
+	contents := []any{s.spec}
+	add := func(file source.Path, isDir bool) bool {
+		if !isDir {
+			data, err := file.Read()
+			if err != nil {
+				data, _ = file.ReadRaw(userfile.Config) // an unreadable file counts as empty
+			}
+			contents = append(contents, source.Digest(data))
+		}
+		return true
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.claims)) {
+		if at := s.entry.path.At(key); at.IsDir() {
+			dirs = append(dirs, at)
+		} else {
+			add(at, false)
+		}
+	}
+	for _, dir := range dirs {
+		contents = append(contents, dir.Walk(add) == nil)
+	}
+	return source.Digest(contents...)
+}
+
+// build runs Kustomize and reports the parts that it omitted.
+func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document, error) {
+	b.Network, b.Hosts = b.Network || s.store.Downloads != nil, s.store.Hosts
+	b.Chart = func(chart kustomize.Chart) ([]source.Document, bool) { return s.kustomizeChart(ctx, &chart) }
+	first := len(s.releases)
+	out, err := b.Run(ctx, s.Pool)
+	s.use(out.Inputs...)
+	s.downloaded = s.downloaded || out.Downloaded
+	s.deprecations = append(s.deprecations, out.Deprecations...)
+	for _, remote := range out.Omitted {
+		url := withoutCredentials(remote.URL)
+		r := release.Release{Object: kustomizationRef(remote.File), Name: url, Namespace: remote.Namespace, Repository: url, Digest: url}
+		advice := "Use --allow-network to include it."
+		if remote.Cause != nil {
+			advice = fmt.Sprintf("Cannot download it: %v.", remote.Cause)
+		}
+		s.omitManifests(r, "remote resource "+url+" was not downloaded or analyzed. "+advice)
+		if remote.Cause != nil && s.Base != nil && s.Base.downloaded[s.key()] && !out.Downloaded {
+			s.fail(fmt.Errorf("cannot build the kustomization %s without the remote resource %s", b.Dir, url))
+		}
+	}
+	for i := first; i < len(s.releases); i++ {
+		r := &s.releases[i]
+		patches := out.OmittedPatches[r.Object.Source.File]
+		r.Digest, r.Patches = source.Digest(r.Digest, r.Namespace, patches), r.Patches+patches
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot build the kustomization %s: %w", b.Dir, err)
+	}
+	return out.Documents, nil
+}
+
+func kustomizationRef(file source.Path) result.Ref {
+	return result.Ref{Kind: "Kustomization", Name: file.Dir().String(), Source: result.Source{File: file.String()}}
+}

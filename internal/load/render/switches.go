@@ -1,0 +1,107 @@
+package render
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+)
+
+// maxSwitches limits how often a release is rendered again in search of the value that enables it.
+const maxSwitches = 12
+
+// renderEnabled renders a release. If the release has no workload, Service, route or policy without its missing values,
+// the switch that adds the most of them is assumed to be on, because a declared release is expected to install something.
+func (s *step) renderEnabled(ctx context.Context, in *installation, r *release.Release) (*helm.Output, error) {
+	best, bestErr := s.renderChart(ctx, in, s.isUpgrade(r))
+	if !in.lacksValues || bestErr != nil {
+		return best, bestErr
+	}
+	var candidates []string
+	if before := s.baseChart(s.chartKey(r)); before != nil { // with a different assumption, resources would appear to come or go
+		candidates = slices.DeleteFunc(slices.Clone(best.Switches), func(name string) bool { return name != before.assumedSwitch })
+	} else if meshResources(best.Documents) == 0 {
+		candidates = best.Switches[:min(len(best.Switches), maxSwitches)]
+	}
+	for _, name := range candidates {
+		trial := *in
+		trial.Values.Merged = switchedOn(name)
+		trial.Values.Merge(in.Values.Merged) // the known values still decide
+		if out, err := s.renderChart(ctx, &trial, s.isUpgrade(r)); meshResources(out.Documents) > meshResources(best.Documents) {
+			best, bestErr, in.assumedSwitch = out, err, name
+		}
+	}
+	if in.assumedSwitch != "" {
+		s.assume("the release installs nothing without its missing values, so they are assumed to set %s=true", in.assumedSwitch)
+	}
+	return best, bestErr
+}
+
+// switchedOn returns values that set a path to the string "true", which satisfies both "if" and a comparison with that string.
+func switchedOn(path string) map[string]any {
+	key, rest, nested := strings.Cut(path, ".")
+	if nested {
+		return map[string]any{key: switchedOn(rest)}
+	}
+	return map[string]any{key: "true"}
+}
+
+func meshResources(docs []source.Document) (n int) {
+	for i := range docs {
+		if weightOf(&docs[i]) > 0 && docs[i].Kind != "Namespace" {
+			n++
+		}
+	}
+	return n
+}
+
+// noteDisabledTemplates records what a release might deploy with its missing values, although it renders nothing without them.
+func (s *step) noteDisabledTemplates(in *installation, r *release.Release, docs []source.Document) {
+	name, isEmptyArchive := r.Name, in.location.IsFile() && len(docs) == 0
+	r.MayDeployMore = !slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.Kind == "Service" }) &&
+		(isEmptyArchive || len(templatesMatching(in.location, definesBackend)) > 0)
+	disabled := silentTemplates(in.location, docs)
+	part := Unanalyzed{
+		Object: s.object, Subject: "A template of release " + name, Digest: source.Digest(name, in.Namespace), OnlyExisting: true,
+		Reason: "It renders nothing without the values that are missing from the input. Add the ConfigMap or Secret with those values.",
+	}
+	for _, file := range slices.Sorted(maps.Keys(disabled)) {
+		s.disabled = append(s.disabled, disabledTemplate{part, file, disabled[file]})
+	}
+	if !slices.ContainsFunc(docs, func(doc source.Document) bool { return s.Analyzed(doc.Group, doc.Kind) }) &&
+		(len(disabled) > 0 || r.MayDeployMore) {
+		values, _ := in.Values.Resolve() // the release was rendered with them
+		part.Subject, part.Digest = "Release "+name, source.Digest(name, in.Namespace, effect.SignificantValues(values, false))
+		s.unanalyzed = append(s.unanalyzed, part)
+	}
+}
+
+// disabledTemplate is a template of routes or policies that one release does not use with the known values.
+type disabledTemplate struct {
+	Unanalyzed
+	file, contentDigest string
+}
+
+// disabledTemplates makes an edit to such a template count only if no other release shows its effect.
+func disabledTemplates(steps []*step) (parts []Unanalyzed) {
+	used := map[string]bool{}
+	for _, s := range steps {
+		for _, file := range s.usedTemplates {
+			used[file] = true
+		}
+	}
+	for _, s := range steps {
+		for _, template := range s.disabled {
+			if !used[template.file] {
+				template.Digest = source.Digest(template.Digest, template.contentDigest)
+			}
+			parts = append(parts, template.Unanalyzed)
+		}
+	}
+	return parts
+}

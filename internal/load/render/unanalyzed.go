@@ -1,0 +1,223 @@
+package render
+
+import (
+	"bytes"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	yaml "go.yaml.in/yaml/v3"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+)
+
+// Unanalyzed is a part of the input that could affect requests, but that the analysis omits.
+// A comparison is incomplete if the part was added, edited or removed.
+type Unanalyzed struct {
+	Object result.Ref
+	Digest string // of the content, so that moving a file is not a change
+	Reason string // complete sentences
+	Scope  Scope
+	// Namespace limits the scope. It is empty if the part could affect any namespace.
+	Namespace string
+	// Subject names the part, if it is not the entire Object.
+	Subject string
+	// OnlyExisting reports that adding the part loses no request. OnlyNew reports that removing it loses none.
+	OnlyExisting, OnlyNew bool
+	// Identities are the principals with variables that a policy names, as patterns for NAMESPACE/SERVICEACCOUNT.
+	Identities []string
+}
+
+// Scope specifies what an unanalyzed part could affect.
+type Scope int
+
+// The scopes of an unanalyzed part.
+const (
+	AffectsProxies Scope = iota
+	AffectsPods          // with or without a proxy
+	AffectsNothing       // it is not deployed, which the author of a change might not intend
+	NotRequested         // the options leave it out, as they do for kubectl
+)
+
+// ignoredFile is a file that the walk does not read, although something else might deploy it.
+type ignoredFile struct {
+	path   source.Path
+	marker *regexp.Regexp // matches the content of a file that matters
+	reason string
+	scope  Scope
+}
+
+const (
+	trafficGroups   = `(\w+\.istio\.io|networking\.k8s\.io)/v`
+	orExclude       = "If it is not deployed, skip it with --exclude."
+	renderOrExclude = "Render the file, and pass the output with -f. " + orExclude
+)
+
+var (
+	mentionsTrafficAPI = regexp.MustCompile(trafficGroups)
+	// isTrafficManifest does not match the nested resources of a values file.
+	isTrafficManifest = regexp.MustCompile(`(?m)^(apiVersion|\{?\s*"apiVersion"):\s*["']?[\w.]*` + trafficGroups)
+	isMeshManifest    = regexp.MustCompile(isTrafficManifest.String() + `|^kind: *(Namespace|Service|Deployment|StatefulSet|DaemonSet)\s`)
+	declaresTraffic   = regexp.MustCompile(`apiVersion\W+[\w.]*` + trafficGroups)
+)
+
+// DeclaresTraffic reports whether a text in any format has the apiVersion of a route or policy.
+func DeclaresTraffic(text []byte) bool { return declaresTraffic.Match(text) }
+
+// noteIgnored considers a directory entry that is neither a subdirectory nor a manifest.
+func (r *run) noteIgnored(at, top source.Path, isLink bool) {
+	switch {
+	case r.excluded(top, at):
+	case isTemplateName(at.Base()):
+		r.templates = append(r.templates, at)
+	case !r.MayBeMissing: // only comparisons need the other files
+	case isLink && r.Recursive && at.IsDir():
+		r.ignoreManifests(at, top, nil, isMeshManifest,
+			"Symbolic links to directories are not followed. To include the file, pass the link's target with -f. "+orExclude)
+	case slices.Contains(programExtensions, path.Ext(at.Base())):
+		r.ignored = append(r.ignored, ignoredFile{
+			path: at, marker: mentionsTrafficAPI, reason: "The file appears to generate routes or policies. " + renderOrExclude,
+		})
+	}
+}
+
+// noteSubdirectory considers the plain manifests in a directory that is skipped without -R.
+func (r *run) noteSubdirectory(dir, top source.Path) {
+	if !r.MayBeMissing || r.excluded(top, dir) {
+		return
+	}
+	children, _ := dir.List() // the user did not ask for this directory, so errors do not matter
+	for _, child := range children {
+		if at := dir.Join(child.Name()); !child.IsDir() && isManifestName(child.Name()) && !r.excluded(top, at) {
+			r.ignored = append(r.ignored, ignoredFile{
+				path: at, marker: isMeshManifest, scope: NotRequested, reason: "The file is in a subdirectory. To include it, specify -R.",
+			})
+		}
+	}
+}
+
+// collectTemplates reads the templates that no kustomization or release uses as data.
+func (r *run) collectTemplates() {
+	seen := map[string]bool{}
+	for _, at := range r.templates {
+		text, err := at.Read()
+		if err != nil || seen[at.Key()] || r.out.Summary.referenced[at.Key()]&read != 0 || r.out.Summary.hasEntry(at.Key()) {
+			continue
+		}
+		seen[at.Key()] = true
+		r.out.Templates = append(r.out.Templates, File{Name: at.String(), Data: text})
+	}
+}
+
+// noteBesideTemplates considers the manifests of a chart directory that are not part of the chart.
+func (r *run) noteBesideTemplates(chart, top source.Path) {
+	if !r.MayBeMissing {
+		return
+	}
+	before := len(r.ignored)
+	r.ignoreManifests(chart, top, []string{"templates", "charts", "crds", "ci", "tests"}, isTrafficManifest,
+		"The file is in a Helm chart, but outside its templates directory. To include the file, pass it with -f. "+orExclude)
+	if len(r.ignored) > before && len(templatesMatching(chart, readsChartFiles)) > 0 {
+		r.ignored = r.ignored[:before]
+	}
+}
+
+var readsChartFiles = regexp.MustCompile(`\.Files\b`)
+
+// templatesMatching returns the digests of the chart's matching templates, by file name.
+func templatesMatching(chart source.Path, pattern *regexp.Regexp) fileDigests {
+	digests := fileDigests{}
+	_ = chart.Join("templates").Walk(func(file source.Path, _ bool) bool { // rendering reports errors
+		if text, err := file.Read(); err == nil && pattern.Match(text) {
+			digests[file.String()] = source.Digest(text)
+		}
+		return true
+	})
+	return digests
+}
+
+func (r *run) ignoreManifests(dir, top source.Path, except []string, marker *regexp.Regexp, reason string) {
+	_ = dir.Walk(func(file source.Path, isDir bool) bool { // nothing is known to deploy an unreadable directory
+		if r.excluded(top, file) || slices.Contains(except, file.From(dir)) {
+			return false
+		}
+		if !isDir && isManifestName(file.Base()) {
+			r.ignored = append(r.ignored, ignoredFile{path: file, marker: marker, reason: reason})
+		}
+		return r.Recursive
+	})
+}
+
+// collectIgnored records the ignored files that define routes or policies, unless they were read in another way.
+func (r *run) collectIgnored() {
+	summary := &r.out.Summary
+	add := func(name, text string, scope Scope, reason string) {
+		part := Unanalyzed{Object: fileRef(name), Digest: source.Digest(text), Scope: scope, Reason: reason}
+		summary.Unanalyzed = append(summary.Unanalyzed, part)
+	}
+	for _, file := range r.ignored {
+		if summary.referenced[file.path.Key()]&read != 0 {
+			continue
+		}
+		text, err := file.path.Read()
+		if err != nil || !file.marker.Match(text) || slices.ContainsFunc(r.entries, func(e *entry) bool { return bytes.Equal(e.text, text) }) {
+			continue
+		}
+		for _, part := range comparedParts(file.path, string(text), file.marker) {
+			add(file.path.String(), part, file.scope, file.reason)
+		}
+	}
+	for _, e := range r.entries {
+		if e.besideKustomization && !summary.entries[e.key] && summary.referenced[e.key]&read == 0 && isTrafficManifest.Match(e.text) {
+			add(e.name, string(e.text), AffectsNothing, "No kustomization lists the file, so it is not deployed.")
+		}
+		summary.Unanalyzed = append(summary.Unanalyzed, r.helmfileReleases(e)...)
+	}
+	if r.MayBeMissing {
+		r.collectUnconfirmed()
+	}
+	for i := range r.out.Releases {
+		if omitted := &r.out.Releases[i]; !omitted.Rendered {
+			summary.Unanalyzed = append(summary.Unanalyzed, embeddedInValues(omitted)...)
+		}
+	}
+}
+
+func fileRef(name string) result.Ref {
+	return result.Ref{Kind: "File", Name: name, Source: result.Source{File: name}}
+}
+
+// omitManifests is omit for a source other than a Helm chart. Unlike a typical chart, it can contain routes and policies.
+func (s *step) omitManifests(r release.Release, text string) {
+	s.omit(r, result.Unmodelled, text)
+	omitted := &s.releases[len(s.releases)-1]
+	part := Unanalyzed{
+		Object: omitted.Object, Digest: source.Digest(omitted.Digest, omitted.Namespace), Namespace: omitted.Namespace,
+		Reason: "The manifests that this resource deploys were not analyzed. They might contain routes or policies that affect the mesh.",
+	}
+	if omitted.Name == omitted.Repository { // the rest of the kustomization is analyzed
+		part.Subject = "The remote resource " + omitted.Name
+		part.Reason = "It might contain routes or policies that affect the mesh. Use --allow-network to download it."
+	}
+	s.unanalyzed = append(s.unanalyzed, part)
+}
+
+// noteRepeatedKeys records the resources of a HelmRelease that repeat a YAML key. Helm uses the last value, but the post-renderer
+// of Flux's helm-controller can reject the release (fluxcd/helm-controller#283). Only a new repetition blocks a comparison.
+func (s *step) noteRepeatedKeys(docs []source.Document) {
+	for i := range docs {
+		doc := &docs[i]
+		if !s.MayBeMissing || doc.Invalid || !isTrafficManifest.Match(doc.Text) {
+			continue
+		}
+		if err := yaml.Unmarshal(doc.Text, new(any)); err != nil && strings.Contains(err.Error(), "already defined") {
+			s.unanalyzed = append(s.unanalyzed, Unanalyzed{
+				Object: doc.Ref(), Digest: source.Digest(doc.ID), OnlyNew: true,
+				Reason: "The resource repeats a YAML key, so Flux might fail to install the whole release. Remove the repeated key.",
+			})
+		}
+	}
+}

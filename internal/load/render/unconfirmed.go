@@ -1,0 +1,66 @@
+package render
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+// Unconfirmed is a path that was read, although nothing shows that it is deployed. It can hide a failure:
+// a draft policy denies a request on both sides, or a spare overlay replaces the edited field.
+type Unconfirmed struct {
+	Path      string
+	IsOverlay bool // it modifies a kustomization that might be deployed on its own
+}
+
+var (
+	restrictingKinds = []string{"AuthorizationPolicy", "PeerAuthentication", "NetworkPolicy", "Sidecar", "EnvoyFilter"}
+	// baseDirectory matches the conventional names of kustomizations that only overlays deploy.
+	baseDirectory = regexp.MustCompile(`(^|[/_.-])(bases?|common|shared|components?)($|[/_.-])`)
+)
+
+// collectUnconfirmed examines the entries that were found in a directory and that no Flux or Argo CD resource deploys.
+func (r *run) collectUnconfirmed() {
+	summary := &r.out.Summary
+	for _, e := range r.entries {
+		if !summary.entries[e.key] || e.named || e.selfManaged || len(e.controllers) > 0 || e.path == e.top {
+			continue
+		}
+		var docs []source.Document
+		if e.own != nil {
+			docs = e.own.docs
+		} else if len(summary.deployed) > 0 {
+			docs = e.documents(restrictingKinds...)
+		}
+		restricts := slices.ContainsFunc(docs, func(doc source.Document) bool { return slices.Contains(restrictingKinds, doc.Kind) })
+		if isOverlay := e.kind == kustomizationEntry && modifiesSibling(e); isOverlay || restricts && len(summary.deployed) > 0 {
+			summary.Unconfirmed = append(summary.Unconfirmed, Unconfirmed{e.name, isOverlay})
+		}
+	}
+}
+
+func modifiesSibling(overlay *entry) bool {
+	includes, _ := kustomize.Includes(overlay.path)
+	return slices.ContainsFunc(includes, func(at source.Path) bool {
+		if !at.IsDir() || overlay.path.Contains(at) || !overlay.top.Contains(at) || baseDirectory.MatchString(at.From(overlay.top)) {
+			return false
+		}
+		_, isComponent := kustomize.Includes(at)
+		return !isComponent
+	})
+}
+
+// Adopted is a path that the base revision reads on its own, and that the change deploys through Flux or Argo CD.
+// The base only assumes that the path is deployed, which hides the effect of deploying it.
+type Adopted struct{ Path, Key string }
+
+func (r *run) collectAdopted() {
+	summary := &r.out.Summary
+	for _, e := range r.entries {
+		if r.Base != nil && r.Base.entries[e.key] && !e.named && !summary.entries[e.key] && summary.referenced[e.key]&readByController != 0 {
+			summary.Adopted = append(summary.Adopted, Adopted{e.name, e.key})
+		}
+	}
+}

@@ -1,0 +1,132 @@
+package render
+
+import (
+	"bytes"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+const declareRelease = "Use --values, or add the chart to the \"releases\" list in .mesh-audit.yaml."
+
+// fileDigests are indexed by file name.
+type fileDigests map[string]string
+
+// missingFrom returns the files whose content the other side does not have under any name.
+func (d fileDigests) missingFrom(other fileDigests) []string {
+	contents := slices.Collect(maps.Values(other))
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d)), func(name string) bool { return slices.Contains(contents, d[name]) })
+}
+
+// findValuesFiles records the files that look like values for the step's chart, which is rendered without them.
+func (s *step) findValuesFiles() {
+	chart := s.entry.path
+	s.valuesFiles = fileDigests{}
+	var defaults helm.Values
+	_ = defaults.MergeFile(chart.Join("values.yaml")) // a chart does not need defaults
+	consider := func(file source.Path) {
+		var values helm.Values
+		if !isManifestName(file.Base()) || values.MergeFile(file) != nil || values.Merged["apiVersion"] != nil ||
+			!isValuesFile(file, chart, values.Merged, defaults.Merged) {
+			return
+		}
+		delete(values.Merged, "image")
+		if !strings.Contains(chart.String(), "istio") { // in Istio's charts, "tag" selects the Istio version
+			values.Merged = effect.SignificantValues(values.Merged, false)
+		}
+		if digest := source.Digest(values.Merged); !s.isNewEnvironment(file.String()) {
+			text := "This Helm values file changed, but it was not used: chart " + s.entry.name + " was rendered with its default values. " +
+				declareRelease + " If the file does not contain Helm values, skip it with --exclude."
+			s.valuesFiles[file.String()], s.unevaluated = digest, append(s.unevaluated, unevaluatedInput{digest, file.String(), text})
+		}
+	}
+	_ = chart.Walk(func(file source.Path, _ bool) bool { // loading the chart reports errors
+		skip := slices.Contains([]string{"templates", "charts", "crds", "ci", "tests", "values.yaml", "values.schema.json"}, file.From(chart))
+		if !skip {
+			consider(file)
+		}
+		return !skip
+	})
+	for _, e := range s.entries {
+		if e.kind == fileEntry && !e.named && !bytes.Contains(e.text, []byte("apiVersion")) && path.Ext(e.name) != ".json" {
+			consider(e.path)
+		}
+	}
+}
+
+// isNewEnvironment reports an added values file that neither replaces nor extends another, as values-prod-eu.yaml extends values-prod.yaml.
+// Nothing ran with such a file, so it loses no request.
+func (s *step) isNewEnvironment(name string) bool {
+	if s.Base == nil {
+		return false
+	}
+	before, isNew := s.Base.unusedValues[s.entry.name]
+	for old := range before.files {
+		isNew = isNew && !strings.HasPrefix(name, strings.TrimSuffix(old, path.Ext(old))) && !source.Open(s.Tree, old).IsMissing()
+	}
+	return isNew
+}
+
+// isValuesFile compares a file's top-level keys with a chart's defaults. Many other files have a key such as "service",
+// so one shared key is enough only if the file's path also suggests Helm values.
+func isValuesFile(file, chart source.Path, values, defaults map[string]any) bool {
+	shared := 0
+	for key := range values {
+		if _, ok := defaults[key]; ok && key != "name" && key != "env" && key != "version" {
+			shared++
+		}
+	}
+	if chart.Contains(file) {
+		return shared > 0 || strings.Contains(file.Base(), "values")
+	}
+	suggestive := valuesPath.MatchString(file.String()) || strings.Contains(file.Base(), chart.Base())
+	return shared > 0 && suggestive || 2*shared > len(values)
+}
+
+var valuesPath = regexp.MustCompile(`(?i)values|helm|overrides|\b(envs|environments|prod|production|staging)\b`)
+
+// readsCluster matches the template expressions whose results differ between rendering and a real upgrade.
+var readsCluster = regexp.MustCompile(`\{\{[^}]*(\blookup\s|\.Release\.(IsUpgrade|IsInstall|Revision))`)
+
+// silentTemplates returns the route and policy templates of a chart that produced none of the resources.
+func silentTemplates(chart source.Path, docs []source.Document) fileDigests {
+	templates := templatesMatching(chart, mentionsTrafficAPI)
+	for i := range docs {
+		delete(templates, docs[i].Source.File)
+	}
+	return templates
+}
+
+// compareDisabledTemplates reports changed route and policy templates that produce nothing with the chart's defaults,
+// if a values file in the repository or the state of the cluster might enable them.
+func (s *step) compareDisabledTemplates(docs []source.Document) {
+	if len(s.charts) != 1 {
+		return
+	}
+	chart, conditional := s.charts[0], templatesMatching(s.entry.path, readsCluster)
+	chart.disabled = silentTemplates(s.entry.path, docs)
+	maps.DeleteFunc(chart.disabled, func(name, digest string) bool {
+		onlyIncluded := strings.HasPrefix(path.Base(name), "_")
+		failed := slices.ContainsFunc(chart.skipped, func(text string) bool { return source.Digest([]byte(text)) == digest })
+		return onlyIncluded || failed || len(s.valuesFiles) == 0 && conditional[name] == ""
+	})
+	if before := s.baseChart(chart.key); before == nil || before.templates == chart.templates {
+		return
+	}
+	const changed = "This Helm template changed, but it was not analyzed, because "
+	before, all := s.Base.charts[chart.key].disabled, templatesMatching(s.entry.path, mentionsTrafficAPI)
+	for _, name := range slices.Concat(chart.disabled.missingFrom(before), before.missingFrom(all)) {
+		if conditional[name] != "" || len(s.valuesFiles) == 0 {
+			s.block(fileRef(name), changed+"its output depends on the cluster or on an earlier release. "+
+				"Render the chart with \"helm upgrade --dry-run=server\", and pass the manifests with -f.")
+		} else {
+			s.blockUntilTrials(name, changed+"the chart's default values disable it. "+declareRelease)
+		}
+	}
+}

@@ -1,0 +1,209 @@
+package render
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/bmatcuk/doublestar/v4"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+var errNoFiles = errors.New("no manifest files found; " +
+	"recognized file extensions are .json, .yaml and .yml (use -R to include subdirectories)")
+
+var errSubmodule = errors.New("the directory is a Git submodule (use --exclude to skip it)")
+
+// missingPath is the error for a name that matches nothing.
+type missingPath string
+
+func (name missingPath) Error() string {
+	return fmt.Sprintf("the path %q does not exist", string(name))
+}
+func (name missingPath) Is(target error) bool { return target == fs.ErrNotExist }
+
+func isManifestName(name string) bool {
+	return slices.Contains([]string{".json", ".yaml", ".yml"}, path.Ext(name))
+}
+
+// walk lists the entries in the order in which kubectl reads files.
+func (r *run) walk() error {
+	for _, name := range r.Filenames {
+		switch err := r.addName(name); {
+		case r.MayBeMissing && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoFiles)):
+			r.out.Missing = append(r.out.Missing, name)
+		case err != nil:
+			return err
+		}
+	}
+	for _, name := range r.Kustomizations {
+		if dir := source.Open(r.Tree, name); r.MayBeMissing && dir.IsMissing() {
+			r.out.Missing = append(r.out.Missing, name)
+		} else {
+			r.add(kustomizationEntry, dir, dir).named = true
+		}
+	}
+	for i := range r.Releases {
+		dir := source.Open(r.Tree, r.Releases[i].Source.File).Dir()
+		r.entries = append(r.entries, &entry{kind: releaseEntry, key: fmt.Sprint(i), path: dir, top: dir, named: true, release: &r.Releases[i]})
+	}
+	first := map[string]*entry{}
+	r.entries = slices.DeleteFunc(r.entries, func(e *entry) bool {
+		if known := first[e.key]; known != nil {
+			known.named = known.named || e.named
+			return true
+		}
+		first[e.key] = e
+		return false
+	})
+	return nil
+}
+
+func (r *run) add(kind entryKind, at, top source.Path) *entry {
+	e := &entry{kind: kind, name: at.String(), key: at.Key(), path: at, top: top}
+	if kind == chartEntry {
+		e.key = at.Join("Chart.yaml").Key()
+	} else if kind == kustomizationEntry && at.IsDir() {
+		e.key = cmp.Or(kustomize.File(at).Key(), e.key)
+	}
+	r.entries = append(r.entries, e)
+	return e
+}
+
+func (r *run) addName(name string) error {
+	if strings.HasPrefix(name, "http://") || strings.HasPrefix(name, "https://") {
+		return fmt.Errorf("cannot read %s: URLs are not fetched; download it and pass the file, or pipe it to -f -", name)
+	}
+	matches, isPattern, err := r.glob(name)
+	for _, match := range matches {
+		found := func() int { return len(r.entries) + len(r.out.Skipped) + len(r.out.Files) }
+		at, before := source.Open(r.Tree, match), found()
+		switch {
+		case match != Stdin && at.IsDir():
+			if subdirectories := r.addDirectory(at, at); found() == before+subdirectories {
+				return fmt.Errorf("error reading %s: %w", match, errNoFiles)
+			}
+		case path.Ext(match) == ".tgz" && !isPattern:
+			r.add(chartEntry, at, at.Dir()).named = true
+		default:
+			e := r.add(fileEntry, at, at.Dir())
+			e.name, e.named, e.mayBeLink = match, !isPattern, isPattern
+		}
+	}
+	return err
+}
+
+// glob expands a pattern, unless a file has exactly that name.
+func (r *run) glob(name string) (matches []string, isPattern bool, err error) {
+	switch {
+	case name == Stdin || !source.Open(r.Tree, name).IsMissing():
+		return []string{name}, false, nil
+	case r.Tree != nil:
+		matches, err = fs.Glob(r.Tree, name)
+	default:
+		matches, err = filepath.Glob(name)
+	}
+	if err != nil {
+		return nil, false, fmt.Errorf("pattern %q is not valid: %w", name, err)
+	}
+	if len(matches) == 0 {
+		return nil, false, missingPath(name)
+	}
+	return matches, true, nil
+}
+
+// addDirectory does not follow links to directories. It returns the number of subdirectories skipped without -R.
+func (r *run) addDirectory(dir, top source.Path) (subdirectories int) {
+	children, err := dir.List()
+	if err != nil {
+		r.add(fileEntry, dir, top).err = err
+		return 0
+	}
+	kustomized := slices.ContainsFunc(children, func(e fs.DirEntry) bool { return kustomize.IsFileName(e.Name()) })
+	if kustomized {
+		r.add(kustomizationEntry, dir, top)
+	}
+	if slices.ContainsFunc(children, func(e fs.DirEntry) bool { return e.Name() == "Chart.yaml" }) && helm.IsChart(dir) {
+		r.add(chartEntry, dir, top).named = dir == top && !kustomized
+		r.noteBesideTemplates(dir, top)
+		return 0
+	}
+	for _, child := range children {
+		at := dir.Join(child.Name())
+		if !child.IsDir() {
+			r.noteTooling(at, top)
+		}
+		switch {
+		case child.Name() == ".git", kustomize.IsFileName(child.Name()):
+		case !child.IsDir() && !isManifestName(child.Name()):
+			r.noteIgnored(at, top, child.Type()&fs.ModeSymlink != 0)
+		case child.IsDir() && !r.Recursive:
+			if !kustomized && !r.excluded(top, at) && hasManifests(at) {
+				r.skip(at.String(), Subdirectory)
+				subdirectories++
+			}
+			if !kustomized {
+				r.noteSubdirectory(at, top)
+			}
+		case r.excluded(top, at):
+			r.skip(at.String(), Excluded)
+		case child.IsDir() && slices.Contains(r.Submodules, at.String()):
+			r.out.Files = append(r.out.Files, File{Name: at.String(), Err: errSubmodule, Found: true, IsReference: true})
+		case child.IsDir():
+			r.addDirectory(at, top)
+		case child.Type().IsRegular() || r.isReadableLink(at):
+			e := r.add(fileEntry, at, top)
+			e.besideKustomization, e.mayBeLink, e.isLink = kustomized, !child.Type().IsRegular(), child.Type()&fs.ModeSymlink != 0
+		}
+	}
+	return subdirectories
+}
+
+// isReadableLink is false for directories, and for pipes and sockets, which could block forever.
+// It is true for a broken link, so that reading it reports the error.
+func (r *run) isReadableLink(at source.Path) bool {
+	info, err := at.ConfinedOnlyInGit().Stat()
+	if err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 {
+		r.skip(at.String(), NotAFile)
+		return false
+	}
+	return err != nil || !info.IsDir()
+}
+
+func (r *run) skip(name string, reason SkipReason) {
+	r.out.Skipped = append(r.out.Skipped, Skipped{name, reason})
+}
+
+func hasManifests(dir source.Path) bool {
+	children, _ := dir.List() // the user did not ask for this directory, so errors do not matter
+	return slices.ContainsFunc(children, func(e fs.DirEntry) bool { return !e.IsDir() && isManifestName(e.Name()) })
+}
+
+// excluded applies --exclude. A pattern without a slash matches the last element. A pattern with a slash matches
+// the path as displayed, or relative to the named directory or to the repository.
+func (r *run) excluded(top, at source.Path) bool {
+	for _, pattern := range r.Exclude {
+		candidates := []string{filepath.ToSlash(at.String()), at.From(top), at.From(at.Root())}
+		switch pattern = strings.TrimSuffix(pattern, "/"); {
+		case !strings.Contains(pattern, "/"):
+			candidates = []string{at.Base()}
+		case path.IsAbs(pattern) && r.Tree == nil:
+			if abs, err := filepath.Abs(at.String()); err == nil {
+				candidates = append(candidates, filepath.ToSlash(abs))
+			}
+		}
+		pattern = strings.TrimPrefix(pattern, "./")
+		if slices.ContainsFunc(candidates, func(c string) bool { return doublestar.MatchUnvalidated(pattern, c) }) {
+			return true
+		}
+	}
+	return false
+}

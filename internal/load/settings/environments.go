@@ -1,0 +1,164 @@
+package settings
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	yaml "go.yaml.in/yaml/v3"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+var (
+	// PathKeys select the files of an environment. They are not valid at the top level.
+	PathKeys = []string{"filename", "recursive", "kustomize"}
+	// RenderingKeys affect what the files render to. In a comparison, each side has its own values.
+	RenderingKeys = []string{"values", "var"}
+
+	// repositoryPathKeys have paths that must stay inside the Git repository.
+	repositoryPathKeys = []string{"filename", "kustomize", "values", "chart-dir", "accepted"}
+)
+
+const defaultEnvironmentKey = "default-environment"
+
+// DefaultEnvironment returns the environment for commands that specify no input, or "".
+func (f File) DefaultEnvironment() string { return strings.Join(f.values[defaultEnvironmentKey], ",") }
+
+func (f *File) checkDefaultEnvironment(entries []*yaml.Node) error {
+	at := slices.IndexFunc(entries, func(key *yaml.Node) bool { return key.Value == defaultEnvironmentKey })
+	if name := f.DefaultEnvironment(); name != "" && f.environments[name] == nil {
+		return fmt.Errorf("line %d: the default environment %.60q is not defined. Defined environments: %s",
+			entries[at].Line, name, cmp.Or(strings.Join(f.Environments(), ", "), "none"))
+	}
+	return nil
+}
+
+func (f *File) setEnvironments(node *yaml.Node) error {
+	if node.Kind != yaml.MappingNode || f.environments != nil || f.isEnvironment {
+		return fmt.Errorf("line %d: the \"environments\" key must appear once, at the top level, and map environment names to settings",
+			node.Line)
+	}
+	f.environments = map[string]*File{}
+	for pair := range slices.Chunk(node.Content, 2) {
+		name, body := pair[0], cmp.Or(pair[1].Alias, pair[1])
+		if f.environments[name.Value] != nil {
+			return fmt.Errorf("line %d: environment %s is defined more than once", name.Line, name.Value)
+		}
+		environment := &File{Name: f.Name, values: map[string][]string{}, isEnvironment: true}
+		f.environments[name.Value] = environment
+		entries := body.Content
+		if body.Kind != yaml.MappingNode { // the short form lists only directories
+			entries, environment.values["recursive"] = []*yaml.Node{{Value: "filename"}, body}, []string{"true"}
+		}
+		for entry := range slices.Chunk(entries, 2) {
+			if err := environment.set(entry[0], entry[1]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Select returns the settings of an environment, or of the top level if the name is empty.
+// An environment's keys replace the top-level keys. After an error, the result is the top level.
+func (f File) Select(name string) (File, error) {
+	environment := f.environments[name]
+	switch {
+	case name == "":
+		return f, f.checkPaths()
+	case len(f.environments) == 0:
+		return f, fmt.Errorf("--environment %s: no environments are defined in %s", name, cmp.Or(f.Name, FileName))
+	case environment == nil:
+		return f, fmt.Errorf("--environment %s not found. %s defines: %s", name, f.Name, strings.Join(f.Environments(), ", "))
+	}
+	selected := File{Name: f.Name, values: maps.Clone(f.values), Releases: f.Releases, isEnvironment: true}
+	maps.Copy(selected.values, environment.values)
+	if environment.Releases != nil {
+		selected.Releases = environment.Releases
+	}
+	if err := selected.checkPaths(); err != nil {
+		return f, err
+	}
+	return selected, nil
+}
+
+// Environments returns the names of the environments.
+func (f File) Environments() []string { return slices.Sorted(maps.Keys(f.environments)) }
+
+func (f File) checkPaths() error {
+	for _, key := range append([]string{"remote"}, repositoryPathKeys...) {
+		for _, name := range f.values[key] {
+			if key == "remote" {
+				_, name, _ = strings.Cut(name, "=")
+			}
+			dir := source.Open(nil, f.Name).Dir().ConfinedOnlyInGit()
+			at := dir.Join(name)
+			if filepath.IsAbs(name) {
+				at = dir.At(filepath.ToSlash(name))
+			}
+			for at.IsMissing() && at != at.Dir() { // a directory that is created later can be below a link
+				at = at.Dir()
+			}
+			if _, err := at.Stat(); errors.Is(err, source.ErrOutside) {
+				return fmt.Errorf("%s: the %s path %s is outside the repository. Specify it on the command line instead", f.Name, key, name)
+			}
+		}
+	}
+	return nil
+}
+
+// selectEnvironment tolerates a base that does not define the environment yet.
+func (c *Comparison) selectEnvironment(name string) (err error) {
+	if c.Head.File, err = c.Head.Select(name); err != nil {
+		return err
+	}
+	if name != "" && c.Base.environments[name] == nil {
+		return nil
+	}
+	c.Base.File, err = c.Base.Select(name)
+	return err
+}
+
+// baseCheck returns the base's settings for the check. An environment that only the head defines keeps its selection of the input.
+func (c *Comparison) baseCheck() File {
+	check := c.Base.File
+	if c.Head.isEnvironment && !check.isEnvironment {
+		check.Name, check.values = cmp.Or(check.Name, c.Head.Name), map[string][]string{}
+		for _, key := range []string{"exclude", "destination"} {
+			check.values[key] = c.Head.values[key]
+		}
+		maps.Copy(check.values, c.Base.values)
+	}
+	return check
+}
+
+// BaseInput returns the input of the base revision: the head's input, with the base's own values for the keys
+// that are not on the command line. Describing an existing deployment for the first time is not a change,
+// so the head's values also apply if the base describes nothing.
+func (c *Comparison) BaseInput(head load.Options, typed map[string]bool) *load.Options {
+	base := c.Base.File
+	if !base.isEnvironment && (c.Head.isEnvironment || base.Releases == nil && base.values["values"] == nil && base.values["var"] == nil) {
+		return nil
+	}
+	lists := map[string]*[]string{"values": &head.Rendering.Values, "var": &head.Rendering.Variables}
+	if base.isEnvironment {
+		lists["filename"], lists["kustomize"] = &head.Filenames, &head.Kustomizations
+		if !typed["recursive"] {
+			head.Recursive, _ = strconv.ParseBool(strings.Join(base.values["recursive"], "")) // false if unset
+		}
+	}
+	for key, list := range lists {
+		if !typed[key] {
+			*list = base.Values(key)
+		}
+	}
+	head.Rendering.Releases = base.Releases
+	return &head
+}

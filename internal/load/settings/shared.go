@@ -1,0 +1,96 @@
+package settings
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+// GuardInputs handles a change to the inputs of the check itself: the --on mesh, the traffic files and an environment's paths.
+// If the base configures the check, such a change cannot weaken it.
+func (c *Comparison) GuardInputs(ctx context.Context, sides *input.Sides, traffic []string) {
+	modified := func(name string) bool { return c.repo != nil && name != "" && c.repo.Modified(ctx, c.baseRev, name) }
+	warn := func(flag, name, consequence string) {
+		c.warn(name, "This change modifies the "+flag+" input. "+consequence)
+	}
+	const unchecked = "The effect of that edit is not checked, " +
+		"because mesh-audit uses the edited version to analyze the mesh both before and after the change."
+	if modified(sides.On) {
+		if sides.OnFromBase = c.fromBase && c.Base.has(c.places, sides.On); sides.OnFromBase {
+			warn("--on", sides.On, "The effect of that edit is not checked, because mesh-audit reads this input from the --base revision.")
+		} else {
+			warn("--on", sides.On, unchecked)
+		}
+	}
+	for _, name := range traffic {
+		if !modified(name) {
+			continue
+		}
+		warn("--traffic", name, unchecked)
+		if c.fromBase && c.removesLines(name) && modified(":(exclude)"+name) {
+			sides.SettingsGaps = append(sides.SettingsGaps, c.blockingGap(name,
+				"The change removes records from this traffic file, which could hide failures that the rest of the change causes. "+
+					"Update the traffic file in a separate change."))
+		}
+	}
+	if c.fromBase && sides.BaseInput != nil {
+		sides.SettingsGaps = append(sides.SettingsGaps, c.droppedPaths(sides)...)
+	}
+}
+
+// removesLines reports whether the base's version of a file has a line that the version on disk lacks.
+func (c *Comparison) removesLines(name string) bool {
+	before, err := c.readTracked(&c.Base, name, userfile.Data)
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	after, _ := userfile.Read(name, userfile.Data) // reading the traffic reports the error
+	kept := map[string]bool{"": true}
+	for line := range strings.Lines(string(after)) {
+		kept[strings.TrimSpace(line)] = true
+	}
+	for line := range strings.Lines(string(before)) {
+		if !kept[strings.TrimSpace(line)] {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *Comparison) blockingGap(name, text string) result.Gap {
+	at := c.places.At(result.Source{File: name})
+	file := result.Ref{Kind: "File", Name: at.File, Source: at}
+	return result.Gap{Kind: result.Unmodelled, Object: file, Blocks: result.BlocksRequests, Text: text}
+}
+
+// has reports whether the side's revision contains a path that is relative to the current directory.
+func (v *Version) has(places *input.Places, name string) bool {
+	if v.tree == nil {
+		return false
+	}
+	_, err := fs.Stat(v.tree, places.At(result.Source{File: name}).File)
+	return err == nil
+}
+
+// droppedPaths reports the paths that still exist, but that the environment no longer includes. They might still be deployed.
+func (c *Comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
+	current := slices.Concat(sides.Filenames, sides.AllKustomizations())
+	for _, name := range slices.Concat(sides.BaseInput.Filenames, sides.BaseInput.AllKustomizations()) {
+		includes := func(dir string) bool {
+			relative, err := filepath.Rel(dir, name)
+			return err == nil && filepath.IsLocal(relative) && (relative == "." || sides.Recursive)
+		}
+		if c.Head.has(c.places, name) && !slices.ContainsFunc(current, includes) {
+			gaps = append(gaps, c.blockingGap(c.Head.Name, "The environment no longer includes "+name+
+				", but that path still exists and was not analyzed. If its manifests are no longer deployed, delete them in the same change."))
+		}
+	}
+	return gaps
+}

@@ -1,0 +1,100 @@
+package proxymem
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// Excess describes a proxy that needs more memory than its limit.
+type Excess struct {
+	// CannotStart is set if start-up exceeds the limit by more than the model's error, whatever the assumed settings really are.
+	CannotStart bool
+	Field       string // of the pod; empty if the limit is set elsewhere
+	Cause, Fix  string // sentences without a final period
+}
+
+// MayExceed reports whether Check can find an excess for a proxy with this estimate.
+func MayExceed(m result.ProxyMemory) bool { return m.LimitBytes > 0 && m.PeakBytes > m.LimitBytes }
+
+// Check returns nil if the proxy's peak fits its limit. An assumed number of workers counts as one.
+func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
+	likely := Estimate(c, s)
+	if s.WorkersAssumed {
+		s.Workers = 1
+	}
+	// A very large filter chain may contain plain text, such as a Lua script, which takes less memory than rules of its size.
+	const maxChainKB = 8
+	c = new(*c)
+	c[ListenerKB] = min(c[ListenerKB], maxChainKB*c[FilterChain])
+	least := Estimate(c, s)
+	if !MayExceed(least) {
+		return nil
+	}
+	e := &Excess{CannotStart: !least.LimitAssumed && float64(least.StartBytes) > (1+Error)*float64(s.Limit)}
+	need := fmt.Sprintf("%s to start, and up to %s after a mesh-wide change", textui.Memory(least.StartBytes), textui.Memory(least.PeakBytes))
+	var source string
+	e.Field, source = limitSource(p, s)
+	largest, byWorkers := largestCause(c, s)
+	e.Cause = fmt.Sprintf("Envoy needs at least %s, but %s limits it to %s. Beyond the %s of an empty Envoy, the largest part is for %s",
+		need, source, textui.Memory(s.Limit), textui.Memory(StartBytes(&Counts{Process: 1}, Settings{})), largest)
+	// The suggestion leaves half again for the agent, metrics and traffic.
+	const step = 32 << 20
+	e.Fix = fmt.Sprintf("Raise the limit to %dMi", int64(math.Ceil(1.5*float64(likely.PeakBytes)/step))*step>>20)
+	const wrongUnit = 16 << 10 // no one intends a limit of up to this many bytes
+	switch {
+	case s.Limit <= wrongUnit:
+		e.Cause = fmt.Sprintf("Envoy needs at least %s, but %s limits it to %s", need, source, textui.Count(int(s.Limit), "byte", "bytes"))
+		e.Fix = "Write mebibytes with the suffix Mi, as in 512Mi. Kubernetes reads 512 as bytes, and 512m as thousandths of a byte"
+	case byWorkers && StartBytes(c, Settings{Workers: assumedWorkers, Stats: s.Stats}) <= s.Limit:
+		e.Fix += `, or use fewer workers with the pod annotation proxy.istio.io/config: "concurrency: 2"`
+	case p.Kind == mesh.SidecarProxy && least.StartBytes > 2*StartBytes(&Counts{Process: 1}, s):
+		e.Fix += ", or import fewer hosts with a Sidecar (kubectl mesh-audit suggest)"
+	}
+	return e
+}
+
+func limitSource(p *mesh.Proxy, s Settings) (field, text string) {
+	const annotation = "sidecar.istio.io/proxyMemoryLimit"
+	switch {
+	case s.limitOrigin == snapshot.LimitAssumed:
+		return "", "Istio's default (assumed)"
+	case s.limitOrigin == snapshot.LimitFromValues:
+		return "", "istiod's Helm value global.proxy.resources"
+	case s.limitOrigin == limitFromRange:
+		return "", "the namespace's LimitRange"
+	case p.Pod.Annotations[annotation] != "" && p.Kind == mesh.SidecarProxy:
+		return "metadata.annotations[" + annotation + "]", "the annotation " + annotation
+	}
+	return "spec.containers[istio-proxy].resources.limits.memory", "the istio-proxy container"
+}
+
+// largestCause names the part of the configuration, or the setting, that takes the most memory.
+func largestCause(c *Counts, s Settings) (text string, byWorkers bool) {
+	few := s
+	few.Workers = min(s.Workers, assumedWorkers)
+	most := StartBytes(c, s) - StartBytes(c, few)
+	text, byWorkers = textui.Count(s.Workers, "worker thread", "worker threads"), true
+	for _, part := range []struct {
+		units     []Unit // the first one is named
+		one, many string
+	}{
+		{[]Unit{Cluster, UpstreamTLS}, "cluster", "clusters"},
+		{[]Unit{Endpoint}, "endpoint", "endpoints"},
+		{[]Unit{FilterChain, Listener, ListenerKB, HTTPChain, DownstreamTLS}, "filter chain", "filter chains"},
+		{[]Unit{Route, Regex}, "route", "routes"},
+	} {
+		var only Counts
+		for _, unit := range part.units {
+			only[unit] = c[unit]
+		}
+		if bytes := StartBytes(&only, few); bytes > most {
+			most, text, byWorkers = bytes, textui.Count(int(c[part.units[0]]), part.one, part.many), false
+		}
+	}
+	return text + " (" + textui.Memory(most) + ")", byWorkers
+}

@@ -1,0 +1,56 @@
+package edits_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+)
+
+func TestBetween(t *testing.T) {
+	policy := func(name, action string) string {
+		return meshtest.Object("AuthorizationPolicy", "shop/"+name, "action: "+action, "rules: [{}]")
+	}
+	var sides []edits.Side
+	for _, snap := range meshtest.Load(t,
+		policy("edited", "ALLOW")+policy("moved", "ALLOW")+policy("removed", "ALLOW"),
+		policy("moved", "ALLOW")+policy("added", "ALLOW")+policy("edited", "DENY"),
+	) {
+		objects, err := snap.Objects(false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sides = append(sides, edits.Side{Snapshot: snap, Audit: &result.Audit{Objects: objects}})
+	}
+	changed, complete := edits.Between(sides[0], sides[1])
+	var names []string
+	for _, object := range changed {
+		names = append(names, object.Name)
+	}
+	if want := []string{"added", "edited", "edited", "removed"}; !complete || !slices.Equal(names, want) {
+		t.Fatalf("got %v, complete: %t; want %v", names, complete, want)
+	}
+	if changed[1].Source.Line > changed[2].Source.Line {
+		t.Errorf("the head's version comes first: %v", changed[1:3])
+	}
+	if _, complete := edits.Between(sides[0], edits.Side{Snapshot: sides[1].Snapshot, Audit: &result.Audit{}}); complete {
+		t.Error("an audit without objects gives a complete list")
+	}
+	sides[1].Snapshot.Overrides.IstioVersion = "1.30.3"
+	if _, complete := edits.Between(sides[0], sides[1]); complete {
+		t.Error("the list is complete although an override differs")
+	}
+}
+
+func TestOnlyVersion(t *testing.T) {
+	base := meshtest.Load(t, meshtest.Namespaces("shop"))[0]
+	head := *base
+	if head.Overrides.IstioVersion = "1.30.3"; !edits.OnlyVersion(base, &head) {
+		t.Error("another version counts as another setting")
+	}
+	if head.Overrides.MeshConfigYAML = "trustDomain: other"; edits.OnlyVersion(base, &head) {
+		t.Error("another mesh configuration is ignored")
+	}
+}
