@@ -20,12 +20,20 @@ var mayImport = map[string][]string{
 	"Predict":     {"Model", "Predict"},
 	"Load":        {"Model", "Predict", "Load"},
 	"Analyze":     {"Model", "Predict", "Load", "Analyze"},
+	"Decide":      {"Model", "Predict", "Load", "Analyze", "Decide"},
 	"Report":      {"Report"},
-	"Command":     {"Model", "Predict", "Load", "Analyze", "Report", "Command"},
-	"Development": {"Model", "Predict", "Load", "Analyze", "Report", "Command", "Development"},
+	"Command":     {"Model", "Predict", "Load", "Analyze", "Decide", "Report", "Command"},
+	"Development": {"Model", "Predict", "Load", "Analyze", "Decide", "Report", "Command", "Development"},
 }
 
-// stages returns the section of ARCHITECTURE.md that lists each package.
+// folderStages maps each folder of internal to the stage of its packages.
+var folderStages = map[string]string{
+	"shared": "Shared", "load": "Load", "model": "Model", "predict": "Predict", "analyze": "Analyze",
+	"decide": "Decide", "report": "Report", "command": "Command", "dev": "Development",
+}
+
+// stages returns the stage of each package that ARCHITECTURE.md lists.
+// An internal package has the stage of its folder, and a public package has the stage of its section.
 func stages(t *testing.T) map[string]string {
 	t.Helper()
 	text, err := os.ReadFile("ARCHITECTURE.md")
@@ -38,7 +46,14 @@ func stages(t *testing.T) map[string]string {
 			section = strings.Trim(line, "# \n")
 		}
 		if _, isStage := mayImport[section]; isStage && strings.HasPrefix(line, "| `") {
-			stageOf[strings.Split(line, "`")[1]] = section
+			pkg := strings.Split(line, "`")[1]
+			stageOf[pkg] = section
+			if path := strings.Split(pkg, "/"); path[0] == "internal" {
+				stageOf[pkg] = folderStages[path[1]]
+			}
+			if stageOf[pkg] != section {
+				t.Errorf("ARCHITECTURE.md lists %s under %s, but the package is not in that stage's folder", pkg, section)
+			}
 		}
 	}
 	return stageOf
