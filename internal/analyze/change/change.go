@@ -119,10 +119,8 @@ func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*
 func analyze(ctx context.Context, base, head Side, compared func() *result.Diff, o Options) (*Analysis, error) {
 	a := &Analysis{options: o, selected: selectionOf(base, head, o.Select)}
 	a.policiesUnread = base.Mesh.Snapshot.AnyNetworkPoliciesUnread() || head.Mesh.Snapshot.AnyNetworkPoliciesUnread()
-	a.networks = a.newNetworks(base, head)
-	for _, network := range a.networks {
-		network.LoadClients()
-	}
+	a.networks = [2]*dataplane.Network{a.newNetwork(base.Mesh, base.Audit), a.newNetwork(head.Mesh, head.Audit)}
+	a.networks[reach.Head].Analyzer = a.networks[reach.Base].Analyzer // the audits can share messages
 	a.diff = sync.OnceValue(func() *result.Diff {
 		d := compared()
 		if d.Gaps = injector.ResolveGaps(d.Gaps, base.Mesh, head.Mesh); a.policiesUnread {
@@ -145,7 +143,6 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 	otherPhase := otherPhaseOf(base.Mesh, head.Mesh)
 	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], a.lazyEvidence(), "tracing requests", reach.Options{
 		WatchReleases: otherPhase.changesOnlyReleases(),
-		CopyNetworks:  func() [2]*dataplane.Network { return a.copyNetworks(base, head) },
 	})
 	if err != nil {
 		return err
@@ -166,21 +163,6 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 		Selects: func(pod *dataplane.Pod) bool { return a.selected == nil || a.selected.has(pod) },
 	})
 	return err
-}
-
-func (a *Analysis) newNetworks(base, head Side) [2]*dataplane.Network {
-	networks := [2]*dataplane.Network{a.newNetwork(base.Mesh, base.Audit), a.newNetwork(head.Mesh, head.Audit)}
-	networks[reach.Head].Analyzer = networks[reach.Base].Analyzer // the audits can share messages
-	return networks
-}
-
-// copyNetworks returns networks that another goroutine can use.
-func (a *Analysis) copyNetworks(base, head Side) [2]*dataplane.Network {
-	networks := a.newNetworks(base, head)
-	for side, network := range networks {
-		network.ReuseStartupChecks(a.networks[side])
-	}
-	return networks
 }
 
 func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.Network {

@@ -14,7 +14,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
 )
 
-// The mesh has enough destinations for the search to start helpers, if there is more than one core.
 func TestConcurrentDiffAgreesWithOneCore(t *testing.T) {
 	builder := snapshot.NewBuilder()
 	for o := range (bigmesh.Shape{Namespaces: 6, Services: 450, Endpoints: 450, Proxies: 450, Rules: 40, Policies: 40, Faults: 10}).Objects() {

@@ -56,7 +56,7 @@ func (p *upgradePhase) changesOnlyReleases() bool {
 // the same configuration in both phases, it compares only the destinations for which the release of Envoy mattered.
 func (a *Analysis) addOtherPhase(ctx context.Context, head Side, other *upgradePhase) error {
 	changesRejections := func(c versionChange) bool {
-		return a.comparison.RejectionsDiffer(dataplane.EnvoyIn(c.head), dataplane.EnvoyIn(c.other))
+		return a.networks[reach.Head].RejectionsDiffer(dataplane.EnvoyIn(c.head), dataplane.EnvoyIn(c.other))
 	}
 	var options reach.Options
 	if other.changesConfig() {

@@ -130,15 +130,6 @@ func (n *Network) Envoy(pod *Pod, via calls.Via) *calls.Proxy {
 	return *cached
 }
 
-// LoadClients loads the outbound configuration of every proxy now, instead of on first use.
-func (n *Network) LoadClients() {
-	for _, pod := range n.Pods() {
-		if pod.HasProxy() && !pod.IsWaypoint() {
-			n.Envoy(pod, calls.Outbound)
-		}
-	}
-}
-
 // EnvoyOf is like Envoy, for a proxy. A pod without a proxy has an empty configuration.
 func (n *Network) EnvoyOf(proxy *mesh.Proxy, via calls.Via) *calls.Proxy {
 	if proxy.IsPlain() {

@@ -82,18 +82,6 @@ func (n *Network) StartupProblems(pod *Pod) []*StartupProblem {
 	return problems
 }
 
-// ReuseStartupChecks copies the results of the checks that an equal network has run.
-func (n *Network) ReuseStartupChecks(other *Network) {
-	for pod, problems := range other.startup.problems {
-		n.startup.problems[pod] = nil
-		for _, problem := range problems {
-			own := *problem
-			own.Pod = n.Pod(problem.Pod.Source())
-			n.startup.problems[pod] = append(n.startup.problems[pod], &own)
-		}
-	}
-}
-
 // CompareStartup makes traces apply every start-up problem other than the ignored ones. By default, traces apply no problems
 // to a pod that is known to be ready, and none that depend on the environment. Call it before the first trace.
 func (n *Network) CompareStartup(ignored map[StartupKey]bool) { n.startup.ignored = ignored }

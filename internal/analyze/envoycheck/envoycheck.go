@@ -82,7 +82,7 @@ func (c *Checker) Check(resource proto.Message, version int, hasCluster func(nam
 	}
 	f, cached := c.resources[resource]
 	if !cached {
-		if f = c.inspectShared(resource); f.problem != nil && violation(resource) != nil {
+		if f = c.inspect(resource); f.problem != nil && violation(resource) != nil {
 			f.problem = &Problem{Text: f.problem.Text, Value: f.problem.Value, Undecodable: true}
 		}
 		c.resources[resource] = f

@@ -35,9 +35,6 @@ type Options struct {
 	WatchReleases bool
 	// Only selects the destinations to compare. nil selects all.
 	Only func(*Destination) bool
-	// CopyNetworks returns networks that are like those of the comparison, but share no caches with them.
-	// If it is set, a large comparison also uses the spare cores.
-	CopyNetworks func() [2]*dataplane.Network
 }
 
 // Difference is a request whose outcome differs between the meshes, or cannot be shown to be the same.
@@ -93,9 +90,6 @@ type Comparison struct {
 	releases     *releaseReads
 	names        *namer // built on first use
 
-	helpers   []*Comparison // see screening
-	keptInRow map[int]int   // by client ID; see maxKeptInRow
-
 	listed  int      // the number of Clients before the search adds any
 	grouper *grouper // built on first use
 	impact  *dataplane.Impact
@@ -103,20 +97,16 @@ type Comparison struct {
 
 // Compare prepares a comparison of two revisions of a mesh.
 func Compare(base, head *dataplane.Network, o Options) *Comparison {
-	c := newComparison(base, head, o)
-	c.listClients()
-	c.listed = len(c.Clients)
-	return c
-}
-
-func newComparison(base, head *dataplane.Network, o Options) *Comparison {
 	base.AdoptNamespaces(head)
 	head.AdoptNamespaces(base)
 	o.Budget = cmp.Or(o.Budget, DefaultBudget)
-	return &Comparison{
+	c := &Comparison{
 		Networks: [2]*dataplane.Network{base, head}, options: o,
-		principals: map[principalKey]*Client{}, gaps: map[Gap]bool{}, releases: newReleaseReads(), keptInRow: map[int]int{},
+		principals: map[principalKey]*Client{}, gaps: map[Gap]bool{}, releases: newReleaseReads(),
 	}
+	c.listClients()
+	c.listed = len(c.Clients)
+	return c
 }
 
 // Restart is like Compare with the same networks and default options, but reuses the indexes of a comparison that is not exhaustive.
@@ -124,7 +114,7 @@ func (c *Comparison) Restart() *Comparison {
 	next := *c
 	next.Clients, next.Gaps, next.options = slices.Clone(c.Clients[:c.listed]), nil, Options{Budget: DefaultBudget}
 	next.destinations, next.principals, next.gaps, next.names = nil, map[principalKey]*Client{}, map[Gap]bool{}, nil
-	next.releases, next.helpers = newReleaseReads(), nil
+	next.releases = newReleaseReads()
 	if c.grouper != nil {
 		next.grouper = new(*c.grouper)
 		next.grouper.Comparison = &next
@@ -136,12 +126,7 @@ func (c *Comparison) Restart() *Comparison {
 // error, if the context is canceled.
 func (c *Comparison) Differences(ctx context.Context, visit func(*Difference)) error {
 	c.listDestinations(func(d *Destination) bool { return c.options.Only == nil || c.options.Only(d) })
-	return c.differences(ctx, c.startScreening(ctx), visit)
-}
-
-func (c *Comparison) differences(ctx context.Context, s *screening, visit func(*Difference)) error {
-	defer s.finish()
-	err := c.eachGroup(ctx, s, func(d *Destination, g group) error { return c.compare(ctx, d, g, visit) })
+	err := c.eachGroup(ctx, func(d *Destination, g group) error { return c.compare(ctx, d, g, visit) })
 	if err != nil || c.destinations == nil { // there is no control plane, or no change
 		return err
 	}
@@ -168,14 +153,14 @@ func (c *Comparison) listDestinations(wanted func(*Destination) bool) {
 	})
 }
 
-// eachGroup visits the groups of clients that must be traced to each destination. The screening can be nil.
-func (c *Comparison) eachGroup(ctx context.Context, s *screening, visit func(*Destination, group) error) error {
+// eachGroup visits the groups of clients that must be traced to each destination.
+func (c *Comparison) eachGroup(ctx context.Context, visit func(*Destination, group) error) error {
 	for i := 0; i < len(c.destinations); i++ { // the list can grow
 		d := c.destinations[i]
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		groups, err := c.grouper.groups(d, s.result(ctx, i))
+		groups, err := c.grouper.groups(d)
 		if err != nil {
 			return err
 		}

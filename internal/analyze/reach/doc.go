@@ -9,7 +9,6 @@
 //  3. For one client of each group, trace a default request in both meshes. Derive further requests
 //     from the routes and policies that it reaches, until nothing new appears (explore.go).
 //
-// Spare cores run steps 2 and 3 ahead, to remove the groups that have no differences (screening.go).
 // A survey (survey.go) runs the same search to list what gets through, in one mesh or in both.
 //
 // The search is thorough, but it is not a proof: regular expressions are sampled, and header

@@ -3,7 +3,6 @@ package reach
 import (
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
@@ -41,31 +40,24 @@ type fallback struct{ classes, clients Set }
 // classes know a given destination, and all others share a few fallbacks.
 type grouper struct {
 	*Comparison
-	*workloadIndex
-	matching [2]map[string]Set // workloads, by Condition.Key
-}
-
-// workloadIndex does not refer to a Network, and is safe for concurrent use after it is built.
-type workloadIndex struct {
 	index       *configIndex
 	classes     []*class
-	resolvers   []*class        // one for each combination of settings
-	byNamespace map[string]*Set // sided classes
-	fallbacks   sync.Map        // from target to *portFallbacks; filled on first use
+	resolvers   []*class                  // one for each combination of settings
+	byNamespace map[string]*Set           // sided classes
+	fallbacks   map[target]*portFallbacks // filled on first use
 
 	workloads  Set
 	modified   Set // workloads whose identity or labels differ between the meshes
 	moved      Set // those, and the workloads whose address differs
 	byIdentity [2]map[string][]int
-}
-
-func (x *workloadIndex) grouperFor(c *Comparison) *grouper {
-	return &grouper{Comparison: c, workloadIndex: x, matching: [2]map[string]Set{{}, {}}}
+	matching   [2]map[string]Set // workloads, by Condition.Key
 }
 
 func newGrouper(c *Comparison) *grouper {
-	index := &workloadIndex{index: newConfigIndex(), byNamespace: map[string]*Set{}, byIdentity: [2]map[string][]int{{}, {}}}
-	g := index.grouperFor(c)
+	g := &grouper{
+		Comparison: c, index: newConfigIndex(), byNamespace: map[string]*Set{}, fallbacks: map[target]*portFallbacks{},
+		byIdentity: [2]map[string][]int{{}, {}}, matching: [2]map[string]Set{{}, {}},
+	}
 	byProfiles := map[[2]dataplane.Profile]*class{}
 	for _, client := range c.Clients {
 		if client.Kind != Workload {
@@ -126,41 +118,20 @@ type candidate struct {
 	clients Set
 }
 
-// listedGroups are the groups of workloads and anonymous pods that must be traced to a destination, with the candidates that
-// the workloads were refined from.
-type listedGroups struct {
-	groups     []group
-	candidates []*candidate
-}
-
-func (g *grouper) groupListed(d *Destination) (*listedGroups, error) {
+// groups returns the groups of clients that must be traced to a destination.
+func (g *grouper) groups(d *Destination) (groups []group, err error) {
+	if d.client != nil {
+		return g.appendIndividuals(nil, []*Client{d.client}, d)
+	}
 	candidates, err := g.candidates(d)
 	if err != nil {
 		return nil, err
 	}
-	found := &listedGroups{candidates: candidates}
+	individuals := slices.Clip(g.anonymous)
 	for _, c := range candidates {
-		found.groups = append(found.groups, g.refine(c, d)...)
+		groups, individuals = append(groups, g.refine(c, d)...), g.appendPrincipals(individuals, c, d)
 	}
-	found.groups, err = g.appendIndividuals(found.groups, g.anonymous, d)
-	return found, err
-}
-
-// groups returns the groups of clients that must be traced to a destination. It calls groupListed if listed is nil.
-func (g *grouper) groups(d *Destination, listed *listedGroups) (_ []group, err error) {
-	if d.client != nil {
-		return g.appendIndividuals(nil, []*Client{d.client}, d)
-	}
-	if listed == nil {
-		if listed, err = g.groupListed(d); err != nil {
-			return nil, err
-		}
-	}
-	var principals []*Client
-	for _, c := range listed.candidates {
-		principals = g.appendPrincipals(principals, c, d)
-	}
-	return g.appendIndividuals(listed.groups, principals, d)
+	return g.appendIndividuals(groups, individuals, d)
 }
 
 // appendIndividuals adds a group for each client that must be traced.
@@ -296,8 +267,7 @@ func (g *grouper) classesThatKnow(d *Destination, owners []*Set) (classes Set) {
 
 func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
 	port := target{hostPort: hostPort{port: d.Request.Port}, scheme: d.Request.Scheme}
-	stored, _ := g.fallbacks.Load(port)
-	if known, ok := stored.(*portFallbacks); ok {
+	if known := g.fallbacks[port]; known != nil {
 		return known, nil
 	}
 	fallbacks := &portFallbacks{}
@@ -321,7 +291,7 @@ func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
 		merged[k].classes.Add(id)
 		merged[k].clients.AddAll(c.clients)
 	}
-	g.fallbacks.Store(port, fallbacks)
+	g.fallbacks[port] = fallbacks
 	return fallbacks, nil
 }
 

@@ -2,10 +2,7 @@ package reach
 
 import (
 	"context"
-	"maps"
-	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
@@ -17,18 +14,9 @@ type releaseReads struct {
 
 func newReleaseReads() *releaseReads { return &releaseReads{destinations: map[hostPort]bool{}} }
 
-// RejectionsDiffer reports whether two releases of Envoy can disagree about a resource that the comparison has used in the head mesh.
-func (c *Comparison) RejectionsDiffer(a, b calls.Version) bool {
-	return c.Networks[Head].RejectionsDiffer(a, b) ||
-		slices.ContainsFunc(c.helpers, func(helper *Comparison) bool { return helper.RejectionsDiffer(a, b) })
-}
-
 // ReleaseDependent returns a test for the destinations whose requests can have other outcomes if proxies run another release of Envoy
 // with the same configuration. It returns nil if there are none. The comparison must have finished, with Options.WatchReleases.
 func (c *Comparison) ReleaseDependent() func(*Destination) bool {
-	for _, helper := range c.helpers {
-		maps.Copy(c.releases.destinations, helper.releases.destinations)
-	}
 	switch {
 	case c.versionReads() > c.releases.count: // of system clients, or of probes, which decide whether a pod can send any request
 		return func(*Destination) bool { return true }

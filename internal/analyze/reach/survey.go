@@ -61,7 +61,7 @@ func (c *Comparison) Survey(ctx context.Context, s Survey) error {
 	var selected Set
 	checked := 0
 	c.listDestinations(s.Destination)
-	return c.eachGroup(ctx, nil, func(d *Destination, g group) error {
+	return c.eachGroup(ctx, func(d *Destination, g group) error {
 		if s.Client != nil {
 			for ; checked < len(c.Clients); checked++ { // the search adds clients
 				if s.Client(c.Clients[checked]) {
