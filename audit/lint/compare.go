@@ -45,26 +45,16 @@ func Start(base, head *audit.Computation, o Options) (finish func(d *result.Diff
 func runPasses(base, head *audit.Computation, changed []result.Ref, sameSettings bool, o *Options) [2]*Pass {
 	o.analyzer = calls.NewAnalyzer()
 	before, after := newPass(base, o), newPass(head, o)
-	switch unaffected := unaffectedRules(base, head, changed); {
-	case sameSettings && len(changed) == 0: // the cause of the difference is unknown
-		runBoth(before, after, nil, o.Rules)
-	case len(unaffected) > 0:
-		runAffected(before, after, o.Rules, unaffected)
-	case !sameSettings:
-		runBoth(before, after, nil, o.Rules)
-	default:
-		settled := unroutedOnBothSides(before, after, changed)
+	if sameSettings && len(changed) > 0 {
 		if f := newFocus(before, after, changed); f != nil {
-			before.settled, after.settled = settled, settled
 			if runBoth(before, after, f, o.Rules); f.suffices(before, after) {
-				break
+				return [2]*Pass{before, after}
 			}
 			before = newPass(base, o)
 		}
 		after = newPass(head, o)
-		before.settled, after.settled = settled, settled
-		runBoth(before, after, nil, o.Rules)
 	}
+	runBoth(before, after, nil, o.Rules)
 	return [2]*Pass{before, after}
 }
 
@@ -85,7 +75,7 @@ func runBoth(before, after *Pass, f *focus, rules []*Rule) {
 		after.runAll(rules)
 		return after
 	}
-	if f == nil && len(after.judged) == 0 {
+	if f == nil {
 		runHead = background.Start(runHead)
 	}
 	before.runAll(rules)

@@ -13,8 +13,6 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/edit"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -27,9 +25,6 @@ type excerpt struct {
 	edited     string          // the namespace of the edited object
 	namespaces map[string]bool // whose Services, pods and routes are kept
 	pods       map[string]bool // whose proxies are predicted
-	// omitted are the resources that have nothing to do with hosts, even in those namespaces. Both can be nil.
-	omitted map[snapshot.Key]bool
-	hosts   []string
 }
 
 // isLarge reports whether fixes are tried on excerpts.
@@ -39,106 +34,6 @@ func (p *Pass) isLarge() bool {
 		clusters += len(s.Resources.CDS)
 	}
 	return clusters > maxClustersPerTry
-}
-
-// excerptsWithin returns the excerpts on which an edit can be tried, the smallest first. It does not change the pass.
-func (p *Pass) excerptsWithin(byNamespace *excerpt, e *result.Fix, f *finding) []*excerpt {
-	hosts := p.hostsOfEdit(e, f)
-	if hosts == nil {
-		return []*excerpt{byNamespace}
-	}
-	byHost := *byNamespace
-	byHost.hosts, byHost.omitted = hosts, unrelatedTo(p.Mesh.Views[0], hosts, &byHost)
-	return []*excerpt{&byHost, byNamespace}
-}
-
-// hostsOfEdit returns the hosts that a finding and its fix name. It returns nil if the edit can also affect other hosts.
-func (p *Pass) hostsOfEdit(e *result.Fix, f *finding) []string {
-	edited, err := edit.Apply(p.input(), e)
-	if err != nil || len(p.Mesh.Views) != 1 || p.Mesh.Multicluster() {
-		return nil
-	}
-	view, objects := p.Mesh.Views[0], []result.Ref{e.Object, f.Object}
-	var hosts []string
-	if d := f.dead; d != nil {
-		hosts, objects = append(hosts, strings.ToLower(d.Host)), append(objects, d.route)
-	}
-	for _, object := range objects {
-		key := objectKey(object)
-		for _, snap := range []*snapshot.Snapshot{p.input(), edited} {
-			vs, rule := snapshot.Find(snap.VirtualServices, key), snapshot.Find(snap.DestinationRules, key)
-			switch {
-			case key.Kind == "VirtualService" && vs != nil && routesByHost(vs.Spec):
-				hosts = append(hosts, namedHosts(view, vs.Namespace, vs.Spec)...)
-			case key.Kind == "DestinationRule" && rule != nil:
-				hosts = append(hosts, strings.ToLower(view.ResolveHost(rule.Spec.GetHost(), rule.Namespace)))
-			case key.Kind != "DestinationRule" || snap == edited: // the fix can add a DestinationRule
-				return nil
-			}
-		}
-	}
-	slices.Sort(hosts)
-	return slices.Compact(hosts)
-}
-
-// unrelatedTo returns the resources that no request to one of the hosts depends on, if it comes from a pod of the excerpt.
-func unrelatedTo(view *mesh.View, hosts []string, x *excerpt) map[snapshot.Key]bool {
-	routes, unrelated := view.Home.Snapshot.VirtualServices, map[snapshot.Key]bool{}
-	named := make([][]string, len(routes))
-	entries, needed := slices.Clone(hosts), slices.Clone(hosts) // clients call the entries to reach the hosts
-	for i, vs := range routes {
-		if named[i] = namedHosts(view, vs.Namespace, vs.Spec); overlap(named[i], hosts) {
-			entries = append(entries, named[i][:len(vs.Spec.GetHosts())]...)
-		}
-	}
-	for i, vs := range routes {
-		if !routesByHost(vs.Spec) || overlap(named[i][:len(vs.Spec.GetHosts())], entries) {
-			needed = append(needed, named[i]...)
-		} else {
-			unrelated[objectKey(vs.Ref())] = true
-		}
-	}
-	for _, proxy := range view.Proxies {
-		if x.predicts(proxy) {
-			for _, target := range proxy.Targets {
-				needed = append(needed, target.Service.Host)
-			}
-		}
-	}
-	for _, svc := range view.Services {
-		if svc.Resolution == mesh.Alias || len(svc.Aliases) > 0 {
-			needed = append(needed, svc.Host)
-		}
-	}
-	slices.Sort(needed)
-	needed = slices.Compact(needed)
-	for _, svc := range view.Services {
-		if svc.Kubernetes && !overlap([]string{svc.Host}, needed) {
-			unrelated[objectKey(svc.Ref)] = true
-		}
-	}
-	omitWorkloads(view, x, unrelated)
-	for _, rule := range view.Home.Snapshot.DestinationRules {
-		if !overlap([]string{strings.ToLower(view.ResolveHost(rule.Spec.GetHost(), rule.Namespace))}, needed) {
-			unrelated[objectKey(rule.Ref())] = true
-		}
-	}
-	return unrelated
-}
-
-// omitWorkloads adds the endpoints of omitted Services, and the proxies that serve no other Service, unless the excerpt predicts them.
-func omitWorkloads(view *mesh.View, x *excerpt, omitted map[snapshot.Key]bool) {
-	for i := range view.Home.Snapshot.Slices {
-		if s := &view.Home.Snapshot.Slices[i]; omitted[snapshot.Key{Kind: "Service", Namespace: s.Namespace, Name: s.Service}] {
-			omitted[s.Key()] = true
-		}
-	}
-	for _, proxy := range view.Proxies {
-		serves := slices.ContainsFunc(proxy.Targets, func(t mesh.ServiceTarget) bool { return !omitted[objectKey(t.Service.Ref)] })
-		if len(proxy.Targets) > 0 && !serves && !x.predicts(proxy) {
-			omitted[proxy.Pod.Key()] = true
-		}
-	}
 }
 
 // excerptFor returns the namespaces that a finding and its fix name, with one affected proxy, one sidecar next to the edited object
@@ -203,11 +98,7 @@ func (x *excerpt) of(snap *snapshot.Snapshot) *snapshot.Snapshot {
 		return !x.namespaces[vs.Namespace] && len(vs.Spec.GetHosts()) > 0 && !bytes.Contains(text, []byte("."+x.edited+".svc."))
 	}
 	out.VirtualServices = slices.DeleteFunc(slices.Clone(out.VirtualServices), unrelated)
-	return out.With(func(m *snapshot.Meta) bool { return x.omitted[m.Key()] }, &snapshot.Snapshot{})
-}
-
-func (x *excerpt) predicts(p *mesh.Proxy) bool {
-	return x.namespaces[p.Namespace] && x.pods[p.Namespace+"/"+p.QualifiedName()]
+	return out
 }
 
 // control is an excerpt without an edit. The excerpt has findings of its own, so an edit is compared with it and not with the whole mesh.
@@ -217,14 +108,11 @@ type control struct {
 	pass *Pass // its rules run on demand; nil until the excerpt is predicted
 }
 
-// controlFor returns the first excerpt that has a finding, or nil. It can be called concurrently.
-func (p *Pass) controlFor(excerpts []*excerpt, f *finding, o *Options) *control {
-	for _, x := range excerpts {
-		key := fmt.Sprint(x.edited, x.namespaces, x.pods, x.hosts) // maps are printed in order
-		known, _ := p.controls.LoadOrStore(key, &control{excerpt: x})
-		if c, _ := known.(*control); c.has(f, p.input(), o) {
-			return c
-		}
+// controlFor returns the control of an excerpt, or nil if the excerpt lacks the finding. It can be called concurrently.
+func (p *Pass) controlFor(x *excerpt, f *finding, o *Options) *control {
+	known, _ := p.controls.LoadOrStore(fmt.Sprint(*x), &control{excerpt: x}) // maps are printed in order
+	if c, _ := known.(*control); c.has(f, p.input(), o) {
+		return c
 	}
 	return nil
 }

@@ -45,7 +45,12 @@ var applicationKinds = []string{
 // It returns nil if any of them can affect more than a focus covers.
 func newFocus(before, after *Pass, changed []result.Ref) *focus {
 	f := &focus{routes: map[snapshot.Key]bool{}, neighbors: map[snapshot.Key]bool{}, skippedRules: map[*destinationRule]bool{}}
-	places := listedPlaces(changed)
+	places := map[result.Ref]bool{}
+	for i, object := range changed {
+		if i+1 == len(changed) || objectKey(changed[i+1]) != objectKey(object) { // an edited resource is listed at its place in the head
+			places[placeOf(object)] = true
+		}
+	}
 	objects, surroundings := slices.Clone(changed), map[snapshot.Key]bool{}
 	for i := range after.Audit.Objects {
 		if object := after.Audit.Objects[i].Ref; places[placeOf(object)] {

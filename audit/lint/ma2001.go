@@ -171,7 +171,7 @@ func (p *Pass) misnamed(view *mesh.View, vs *mesh.VirtualService) (found bool) {
 // nobody is there to have one.
 func (p *Pass) notRouted(view *mesh.View, vs *mesh.VirtualService) *result.Reason {
 	why, known := p.unrouted[vs]
-	if !known && (p.settled == nil || !p.settled(vs)) {
+	if !known {
 		why = p.whyNotRouted(view, vs)
 		p.unrouted[vs] = why
 	}

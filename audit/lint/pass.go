@@ -54,11 +54,10 @@ type Pass struct {
 	calls        *explain.Calls                          // nil: none was explained yet
 	unrouted     map[*mesh.VirtualService]*result.Reason // see notRouted
 	routing      map[routingKey][]scope.Exclusion        // see notRoutedAt
-	// settled reports a VirtualService whose missing routes need no explanation, because they will not be reported. It can be nil.
-	settled  func(*mesh.VirtualService) bool
+
 	focus    *focus   // nil if every check runs
 	controls sync.Map // of *control, by a description of the excerpt
-	complete *Pass    // the same mesh without focus and settled; nil until it is needed
+	complete *Pass    // the same mesh without a focus; nil until it is needed
 
 	groups    map[string][]*result.Group // by scope; those whose calls all come to their proxies first
 	first     map[string]*mesh.Proxy     // of each group

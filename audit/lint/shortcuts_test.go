@@ -67,37 +67,6 @@ func TestExcerptAgreesWithWholeMesh(t *testing.T) {
 	}
 }
 
-func TestExcerptByHostAgreesWithExcerptByNamespace(t *testing.T) {
-	verdicts := map[bool]int{}
-	for seed := range uint64(100) {
-		o := &Options{Rules: Rules}
-		computed, err := compute(meshtest.Load(t, meshtest.NewRandom(seed).String())[0], o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		p := judged(computed, o)
-		for _, f := range p.findings {
-			edits := f.edits
-			if f.dead != nil {
-				edits = append(edits, p.editsFor(f.dead)...)
-			}
-			for _, e := range edits {
-				excerpts := p.excerptsWithin(p.excerptFor(&e, f), &e, f)
-				if len(excerpts) < 2 || len(excerpts[0].omitted) == 0 {
-					continue
-				}
-				want := p.tryOn(p.controlFor(excerpts[1:], f, o), &e, f, o).resolves()
-				if verdicts[want]++; p.tryOn(p.controlFor(excerpts, f, o), &e, f, o).resolves() != want {
-					t.Errorf("seed %d, %s, fix %q: the namespaces give %t, and the hosts do not", seed, f.Message, e.YAML, want)
-				}
-			}
-		}
-	}
-	if verdicts[true] == 0 || verdicts[false] == 0 {
-		t.Errorf("got the verdicts %v, want some of each", verdicts)
-	}
-}
-
 func TestConcurrentRulesAgreeWithOnePass(t *testing.T) {
 	snapshots, separated := []*snapshot.Snapshot{faultyMesh()}, 0
 	for seed := range uint64(20) {
@@ -190,8 +159,9 @@ func TestOldFindingInAnotherFileIsNotNew(t *testing.T) {
 	}
 }
 
-func TestUnaffectedRules(t *testing.T) {
-	skipped, reported := map[string]int{}, 0
+// A mesh-wide change has no focus, so the two passes run concurrently.
+func TestMeshWideChanges(t *testing.T) {
+	reported := 0
 	meshes := [][]*snapshot.Snapshot{{faultyMesh()}} // its running pods keep their proxies during an upgrade
 	for seed := range uint64(16) {
 		m := meshtest.NewRandom(seed)
@@ -208,14 +178,11 @@ func TestUnaffectedRules(t *testing.T) {
 				t.Fatal(err)
 			}
 			found := checkCompare(t, fmt.Sprintf("mesh %d, edit %d", n, i), base, head)
-			changed, _ := editsOf(base, head)
-			for _, id := range unaffectedRules(base, head, changed) {
-				skipped[id], reported = skipped[id]+1, reported+len(found.New)+len(found.Fixed)
-			}
+			reported += len(found.New) + len(found.Fixed)
 		}
 	}
-	if skipped[routingRules[0]] < 20 || skipped[serverRules[0]] == 0 || reported == 0 {
-		t.Errorf("too few changes left rules unaffected (%v), with %d findings", skipped, reported)
+	if reported == 0 {
+		t.Error("no change has a finding")
 	}
 }
 

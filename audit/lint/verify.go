@@ -45,8 +45,8 @@ func (p *Pass) startControl(e *result.Fix, f *finding, o *Options) func() *contr
 	if !p.isLarge() {
 		return func() *control { return nil }
 	}
-	byNamespace := p.excerptFor(e, f)
-	return background.Start(func() *control { return p.controlFor(p.excerptsWithin(byNamespace, e, f), f, o) })
+	part := p.excerptFor(e, f)
+	return background.Start(func() *control { return p.controlFor(part, f, o) })
 }
 
 // tryOn tries an edit on an excerpt, or on the whole mesh if that is nil. No search for a control may be running.
@@ -56,7 +56,7 @@ func (p *Pass) tryOn(c *control, e *result.Fix, f *finding, o *Options) trial {
 	switch {
 	case c != nil:
 		before, snap, predict = c.pass, c.pass.input(), c.compute
-	case p.focus != nil || p.settled != nil: // it has skipped findings that the edited mesh also has
+	case p.focus != nil: // it has skipped findings that the edited mesh also has
 		if p.complete == nil {
 			p.complete = newPass(p.computed, o)
 		}

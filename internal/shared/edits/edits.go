@@ -42,13 +42,6 @@ func Between(base, head Side) (changed []result.Ref, complete bool) {
 	return changed, sameBesideObjects(base.Snapshot, head.Snapshot)
 }
 
-// OnlyVersion reports whether two snapshots differ at most in their objects and in the overridden Istio version.
-func OnlyVersion(base, head *snapshot.Snapshot) bool {
-	sameVersion := *head
-	sameVersion.Overrides.IstioVersion = base.Overrides.IstioVersion
-	return sameBesideObjects(base, &sameVersion)
-}
-
 // sameBesideObjects reports whether two snapshots are equal in everything but their tables of objects, such as overrides and gaps.
 func sameBesideObjects(base, head *snapshot.Snapshot) bool {
 	all := func(*snapshot.Meta) bool { return true }

@@ -43,14 +43,3 @@ func TestBetween(t *testing.T) {
 		t.Error("the list is complete although an override differs")
 	}
 }
-
-func TestOnlyVersion(t *testing.T) {
-	base := meshtest.Load(t, meshtest.Namespaces("shop"))[0]
-	head := *base
-	if head.Overrides.IstioVersion = "1.30.3"; !edits.OnlyVersion(base, &head) {
-		t.Error("another version counts as another setting")
-	}
-	if head.Overrides.MeshConfigYAML = "trustDomain: other"; edits.OnlyVersion(base, &head) {
-		t.Error("another mesh configuration is ignored")
-	}
-}
