@@ -113,7 +113,7 @@ type run struct {
 	total  int             // of chosen
 	like   [][]*batch      // of each view of a mesh with the same endpoints; nil: none
 
-	sameInbound [][]*batch                  // of each view of a mesh that differs only in keepsInbound kinds; nil: none
+	sameInbound [][]*batch                  // of each view of a mesh whose edits keep edits.InboundCache; nil: none
 	earlier     []xds.Earlier               // for each view; nil if no resources can be copied
 	relocate    func(result.Ref) result.Ref // see xds.Earlier
 

@@ -3,11 +3,8 @@ package audit
 import (
 	"cmp"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
-
-	extensions "istio.io/api/extensions/v1alpha1"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -15,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // Computation is an audit with what it was computed from, so that the audit
@@ -67,18 +65,6 @@ func (c *Computation) WithSidecars(snap *snapshot.Snapshot, s Selection) (*resul
 	return computed.Audit, nil
 }
 
-// namespaced are the kinds that, outside the root namespace, change what the
-// proxies of their own namespace get and nothing else (Istio
-// pilot/pkg/model/{sidecar,authorization,authentication,telemetry}.go).
-var namespaced = map[string]bool{
-	"Sidecar": true, "RequestAuthentication": true, "Telemetry": true,
-}
-
-// keepsInbound are the kinds that either do not affect inbound listeners, or are part of their cache key.
-var keepsInbound = map[string]bool{
-	"VirtualService": true, "HTTPRoute": true, "GRPCRoute": true, "DestinationRule": true, "Sidecar": true, "PeerAuthentication": true,
-}
-
 // reuse lets the batches of a view take what the change cannot affect from the earlier computation.
 func (r *run) reuse(view int, batches []*batch) {
 	for _, b := range batches {
@@ -92,15 +78,15 @@ func (r *run) reuse(view int, batches []*batch) {
 }
 
 // offerReuse tells a run what the changed objects cannot affect.
-func (c *Computation) offerReuse(r *run, changed []result.Object) {
-	if !slices.ContainsFunc(changed, func(o result.Object) bool { return !keepsInbound[o.Kind] }) { // the cached listeners refer to no file
+func (c *Computation) offerReuse(r *run, edited edits.List) {
+	if edited.Kept.Has(edits.InboundCache) { // the cached listeners refer to no file
 		r.sameInbound = c.batches
 	}
 	if r.o.Sizes {
 		return
 	}
 	keys := map[snapshot.Key]bool{}
-	for _, o := range changed {
+	for _, o := range edited.Changed {
 		keys[snapshot.Key{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}] = true
 	}
 	for _, batches := range c.batches {
@@ -138,29 +124,27 @@ func (c *Computation) ChangeTo(m *Mesh, progress func(done, total int)) (*Comput
 // touched are the namespaces whose proxies may get something else in r; few
 // reports that it is known and worth computing those alone.
 func (c *Computation) touched(r *run) (namespaces map[string]bool, few bool) {
-	if !r.o.Details || c.batches == nil || len(c.mesh.Views) != len(r.mesh.Views) || !sameBeside(c.mesh.Snapshot, r.mesh.Snapshot) {
+	edited := edits.Between(edits.Side{Snapshot: c.mesh.Snapshot, Audit: c.Audit}, edits.Side{Snapshot: r.mesh.Snapshot, Audit: r.out})
+	if !r.o.Details || c.batches == nil || len(c.mesh.Views) != len(r.mesh.Views) || !edited.CoversConfig {
 		return nil, false
 	}
 	namespaces = map[string]bool{}
 	var routing []snapshot.Key
 	// The clients of a DYNAMIC_DNS service enforce the policies of its namespace.
 	dynamic := slices.ContainsFunc(r.mesh.Views, func(v *mesh.View) bool { return slices.ContainsFunc(v.Services, v.DynamicWildcard) })
-	changed, moved := changedObjects(c.Audit.Objects, r.out.Objects)
-	if len(moved) > 0 {
+	if len(edited.Moved) > 0 {
 		r.relocate = func(ref result.Ref) result.Ref {
-			if source, found := moved[ref]; found {
+			if source, found := edited.Moved[ref]; found {
 				ref.Source = source
 			}
 			return ref
 		}
 	}
-	c.offerReuse(r, changed)
-	for _, o := range changed {
+	c.offerReuse(r, edited)
+	for _, o := range edited.Changed {
 		switch key := (snapshot.Key{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}); {
-		case o.Kind == "NetworkPolicy", o.Kind == "PodMonitor", o.Kind == "ServiceMonitor": // istiod does not read them
-		case namespaced[o.Kind] && !c.isRoot(r, o.Namespace):
-			namespaces[o.Namespace] = true
-		case o.Kind == "AuthorizationPolicy" && !c.isRoot(r, o.Namespace) && !dynamic:
+		case edits.KeptBy[o.Kind].Has(edits.OwnNamespace | edits.OtherNamespaces):
+		case edits.KeptBy[o.Kind].Has(edits.OtherNamespaces) && !c.isRoot(r, o.Namespace) && (o.Kind != "AuthorizationPolicy" || !dynamic):
 			namespaces[o.Namespace] = true
 		case o.Kind == "VirtualService" && sameReach(c.mesh.Snapshot, r.mesh.Snapshot, key):
 			routing = append(routing, key)
@@ -230,57 +214,6 @@ func (c *Computation) addUsers(objects []snapshot.Key, namespaces map[string]boo
 			}
 		}
 	}
-}
-
-// sameBeside compares what the model reads beside what the objects' digests are
-// made of.
-func sameBeside(x, y *snapshot.Snapshot) bool {
-	if len(x.Remotes)+len(y.Remotes) > 0 { // results are reused only in a single cluster
-		return false
-	}
-	return x.Partial == y.Partial && reflect.DeepEqual(x.Overrides, y.Overrides) && reflect.DeepEqual(x.CRDs, y.CRDs) &&
-		maps.EqualFunc(x.Balancers, y.Balancers, slices.Equal) && maps.Equal(x.Unhealthy, y.Unhealthy) &&
-		slices.EqualFunc(x.Namespaces, y.Namespaces, func(a, b snapshot.Namespace) bool {
-			return a.Name == b.Name && a.Implied == b.Implied
-		}) &&
-		maps.Equal(gatewayAddresses(x), gatewayAddresses(y)) &&
-		slices.EqualFunc(x.WasmPlugins, y.WasmPlugins, func(a, b snapshot.Config[*extensions.WasmPlugin]) bool {
-			return a.ResourceVersion == b.ResourceVersion
-		})
-}
-
-func gatewayAddresses(snap *snapshot.Snapshot) map[snapshot.Key]string {
-	addresses := map[snapshot.Key]string{}
-	for i := range snap.Routing {
-		if o := &snap.Routing[i]; o.Address != "" {
-			addresses[o.Key()] = o.Address
-		}
-	}
-	return addresses
-}
-
-// changedObjects compares two lists that are sorted alike. It returns the objects that are not in both with the same digest,
-// and the new source of each object whose file or line differs.
-func changedObjects(before, after []result.Object) (out []result.Object, moved map[result.Ref]result.Source) {
-	moved = map[result.Ref]result.Source{}
-	for len(before) > 0 && len(after) > 0 {
-		x, y := &before[0], &after[0]
-		switch order := cmp.Or(cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Name, y.Name)); {
-		case order < 0:
-			out, before = append(out, *x), before[1:]
-		case order > 0:
-			out, after = append(out, *y), after[1:]
-		default:
-			if x.Digest != y.Digest || x.Owner != y.Owner || x.Assumed != y.Assumed {
-				out = append(out, *x)
-			}
-			if x.Ref != y.Ref {
-				moved[x.Ref] = y.Source
-			}
-			before, after = before[1:], after[1:]
-		}
-	}
-	return append(append(out, before...), after...), moved
 }
 
 // from computes the proxies of the touched namespaces, and takes all others from

@@ -48,6 +48,7 @@ const (
 
 var namespaced = []string{"EnvoyFilter", "AuthorizationPolicy", "RequestAuthentication", "WasmPlugin", "Telemetry"}
 
+// workloadKinds are those of snapshot.Workloads. An operator's workload, such as a Rollout, is a ReplicaSet by then.
 var workloadKinds = map[string]bool{"Deployment": true, "StatefulSet": true, "DaemonSet": true, "ReplicaSet": true, "Job": true, "CronJob": true}
 
 // translated are the kinds that istiod makes Istio's own of, and what it hears of then

@@ -59,8 +59,9 @@ func runPasses(base, head *audit.Computation, changed []result.Ref, sameSettings
 }
 
 func editsOf(base, head *audit.Computation) (changed []result.Ref, complete bool) {
-	return edits.Between(
+	l := edits.Between(
 		edits.Side{Snapshot: base.Mesh().Snapshot, Audit: base.Audit}, edits.Side{Snapshot: head.Mesh().Snapshot, Audit: head.Audit})
+	return l.Changed, l.Complete
 }
 
 // runBoth runs the rules on both sides, which share their analyzer and focus. Without a focus, a new pass for the head

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds/route"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -25,35 +26,21 @@ type Earlier struct {
 	Changed map[snapshot.Key]bool
 }
 
-// reusable lists the resources that a change cannot affect, as long as a scope has the same services.
-// The routes are those of sidecars, except for the hosts of a changed route.
-type reusable struct{ clusters, routes, inbound bool }
-
-var reusableAfter = map[string]reusable{
-	"VirtualService":        {clusters: true, routes: true, inbound: true},
-	"HTTPRoute":             {clusters: true, routes: true, inbound: true},
-	"GRPCRoute":             {clusters: true, routes: true, inbound: true},
-	"AuthorizationPolicy":   {clusters: true, routes: true},
-	"PeerAuthentication":    {routes: true},
-	"RequestAuthentication": {routes: true},
-}
-
-func (e *Earlier) reusable() reusable {
-	can := reusable{clusters: true, routes: true, inbound: true}
+func (e *Earlier) reusable() edits.Kept {
+	can := edits.Clusters | edits.Routes | edits.Inbound
 	for key := range e.Changed {
-		after := reusableAfter[key.Kind]
-		can = reusable{can.clusters && after.clusters, can.routes && after.routes, can.inbound && after.inbound}
+		can &= edits.KeptBy[key.Kind]
 	}
 	return can
 }
 
 // KeepsClusters reports whether builders copy the clusters, which are most of what scopes share.
-func (e *Earlier) KeepsClusters() bool { return e.reusable().clusters }
+func (e *Earlier) KeepsClusters() bool { return e.reusable().Has(edits.Clusters) }
 
 // Reuse makes the builder copy the resources that cannot differ from an earlier prediction.
 func (b *Builder) Reuse(earlier *Earlier) {
 	can := earlier.reusable()
-	if can == (reusable{}) {
+	if can == 0 {
 		return
 	}
 	b.earlier = &reuse{
@@ -80,7 +67,7 @@ func (b *Builder) Reuse(earlier *Earlier) {
 
 type reuse struct {
 	*Earlier
-	can       reusable
+	can       edits.Kept
 	scopes    map[proxyName]earlierScope // by the first proxy
 	sameLists map[[2]sliceKey[*scope.Service]]bool
 	copier    *copier
@@ -113,14 +100,14 @@ func (b *Builder) copyEarlier(members *scopeMembers) {
 	if !found || !b.sameServices(old, old.scope.Services, s.Services) || !b.sameServices(old, old.scope.Visible, s.Visible) {
 		return
 	}
-	if e.can.clusters && sh.common.clusters == nil {
+	if e.can.Has(edits.Clusters) && sh.common.clusters == nil {
 		sh.common.clusters, sh.common.endpoints = b.listOf(s, e.copier.list(old.Resources.CDS)), b.listOf(s, e.copier.list(old.Resources.EDS))
 	}
-	if edited := routeEdits(old.scope, s, e.Changed); e.can.routes && edited != nil {
+	if edited := routeEdits(old.scope, s, e.Changed); e.can.Has(edits.Routes) && edited != nil {
 		sh.earlier = &earlierRoutes{old.ScopeResult, edited}
 	}
 	// An extension configuration is inbound only if no outbound listener uses it.
-	if e.can.inbound && !old.projection.hasGaps && len(old.Resources.ECDS) == 0 {
+	if e.can.Has(edits.Inbound) && !old.projection.hasGaps && len(old.Resources.ECDS) == 0 {
 		e.copyInbound(members, old.Groups)
 	}
 }

@@ -35,21 +35,15 @@ type hostPort struct {
 	port int
 }
 
-// configKinds affect a request only through the configuration of Envoy, and through the mTLS mode of its server.
-var configKinds = []string{
-	"VirtualService", "HTTPRoute", "GRPCRoute", "DestinationRule", "AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication",
-}
-
 // NewImpact returns nil if the change can affect any destination. Otherwise, the meshes have the same pods and Services.
 // It treats the pods of the given namespaces as affected.
 func NewImpact(base, head *Network, namespaces ...string) *Impact {
-	changed, complete := edits.Between(
+	edited := edits.Between(
 		edits.Side{Snapshot: base.Mesh.Snapshot, Audit: base.configs.audit}, edits.Side{Snapshot: head.Mesh.Snapshot, Audit: head.configs.audit})
-	if !complete || len(head.clusters) > 1 ||
-		slices.ContainsFunc(changed, func(o result.Ref) bool { return !slices.Contains(configKinds, o.Kind) }) {
+	if !edited.Complete || !edited.Kept.Has(edits.Topology) {
 		return nil
 	}
-	for _, object := range changed {
+	for _, object := range edited.Changed {
 		if object.Kind == "PeerAuthentication" {
 			namespaces = append(slices.Clip(namespaces), object.Namespace)
 		}
@@ -59,7 +53,7 @@ func NewImpact(base, head *Network, namespaces ...string) *Impact {
 	if len(before) != len(after) || slices.ContainsFunc(head.Mesh.Views, isRoot) {
 		return nil
 	}
-	if len(changed)+len(namespaces) == 0 && sameEgress(base, head) {
+	if len(edited.Changed)+len(namespaces) == 0 && sameEgress(base, head) {
 		return &Impact{none: true}
 	}
 	x := &Impact{network: head, pods: map[*Pod]bool{}, targets: map[hostPort]bool{}}

@@ -24,7 +24,11 @@ func TestBetween(t *testing.T) {
 		}
 		sides = append(sides, edits.Side{Snapshot: snap, Audit: &result.Audit{Objects: objects}})
 	}
-	changed, complete := edits.Between(sides[0], sides[1])
+	list := edits.Between(sides[0], sides[1])
+	if !list.Kept.Has(edits.Clusters|edits.Routes) || list.Kept.Has(edits.Inbound) || len(list.Moved) != 2 {
+		t.Errorf("got %+v, want two moved policies that affect only servers", list)
+	}
+	changed, complete := list.Changed, list.Complete
 	var names []string
 	for _, object := range changed {
 		names = append(names, object.Name)
@@ -35,11 +39,11 @@ func TestBetween(t *testing.T) {
 	if changed[1].Source.Line > changed[2].Source.Line {
 		t.Errorf("the head's version comes first: %v", changed[1:3])
 	}
-	if _, complete := edits.Between(sides[0], edits.Side{Snapshot: sides[1].Snapshot, Audit: &result.Audit{}}); complete {
+	if edits.Between(sides[0], edits.Side{Snapshot: sides[1].Snapshot, Audit: &result.Audit{}}).Complete {
 		t.Error("an audit without objects gives a complete list")
 	}
 	sides[1].Snapshot.Overrides.IstioVersion = "1.30.3"
-	if _, complete := edits.Between(sides[0], sides[1]); complete {
+	if edits.Between(sides[0], sides[1]).Complete {
 		t.Error("the list is complete although an override differs")
 	}
 }

@@ -7,6 +7,7 @@ import (
 )
 
 var (
+	// workloadKinds have a pod template at spec.template, unlike a CronJob. A patch of any other kind counts as significant.
 	workloadKinds   = []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Rollout", "Job"}
 	wholeContainers = regexp.MustCompile(`^/spec(/template(/spec(/(initC|c)ontainers(/[^/]+)?)?)?)?$`)
 	inertKinds      = []string{
