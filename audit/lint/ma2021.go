@@ -49,7 +49,7 @@ type patchUse struct {
 // patchUses builds proxy configurations until each patch has matched once.
 func (p *Pass) patchUses() map[patchID]*patchUse {
 	uses := map[patchID]*patchUse{}
-	var budget buildBudget
+	var budget dataplane.BuildBudget
 	for s := range p.scopes() {
 		for i, g := range p.groups[s.ID] {
 			proxy := p.Proxy(g)
@@ -59,7 +59,7 @@ func (p *Pass) patchUses() map[patchID]*patchUse {
 				}
 				open := openPatches(uses, proxy, inbound)
 				var matched []*configPatch
-				built := len(open) > 0 && budget.spend(proxy, s, inbound)
+				built := len(open) > 0 && budget.Spend(proxy, s, inbound)
 				if built {
 					matched = p.Ways.Sender(proxy.View).MatchedPatches(proxy, inbound)
 				}

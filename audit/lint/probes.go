@@ -126,16 +126,3 @@ func (p *Pass) reportTraced(f result.Finding, r *probe, e *follow.End) {
 		p.Report(f, r.group).general = 1
 	}
 }
-
-// buildBudget limits how many proxy configurations one rule builds.
-type buildBudget struct{ services int }
-
-// spend reports whether another configuration may be built. An inbound one costs about as much as 20 outbound services.
-func (b *buildBudget) spend(proxy *mesh.Proxy, s *result.Scope, inbound bool) bool {
-	const limit, inboundCost = 50_000, 20
-	allowed := b.services < limit || proxy.Kind == mesh.RouterProxy
-	if b.services += inboundCost; !inbound && proxy.Kind != mesh.RouterProxy {
-		b.services += len(s.Resources.CDS)
-	}
-	return allowed
-}

@@ -21,6 +21,8 @@ type Diff struct {
 	ClientGroups []ClientGroup `json:"clientGroups,omitempty"`
 	// The entries in "calls" that security policies cause, as changes in who can reach each destination.
 	Access []AccessChange `json:"access,omitempty"`
+	// Settings that Envoy starts to reject, except those that cause a failure in "calls".
+	Rejections []Rejection `json:"rejections,omitempty"`
 	// The reason that requests were not traced, if they were not.
 	NotJudged string `json:"notJudged,omitempty"`
 	// New and fixed lint findings.
@@ -40,6 +42,19 @@ type Diff struct {
 	Result      GateResult   `json:"result,omitempty"` // passed, failed or incomplete, for exit code 0, 1 or 3
 	// AcceptCommand is the shell command that accepts the results. It is empty if they cannot be accepted.
 	AcceptCommand string `json:"-"`
+
+	// The environment of the settings file that this report describes.
+	Environment string `json:"environment,omitempty"`
+	// The reports of the other checked environments. None of them has a worse result than this report.
+	OtherEnvironments []*Diff `json:"otherEnvironments,omitempty"`
+	// True if the environment was not analyzed, because the change leaves its resources and settings the same.
+	Unchanged bool `json:"unchanged,omitempty"`
+}
+
+// Rejection is a setting that makes Envoy reject a part of its configuration.
+type Rejection struct {
+	Cause
+	Accepted *Acceptance `json:"accepted,omitempty"` // set if the rejection is accepted
 }
 
 // DiffSide describes the mesh before the change (base) or after the change (head).
@@ -62,7 +77,7 @@ type DiffSummary struct {
 	Emptied int `json:"emptied"`
 	// Number of workloads that lose all proxies while their pods keep running; 0 when comparing with a saved report.
 	WithoutProxy int `json:"withoutProxy,omitempty"`
-	// Number of new findings about configuration that Envoy rejects. It is set only if no request fails.
+	// Number of settings that Envoy starts to reject, except those that cause a reported failure.
 	Rejected int `json:"rejected,omitempty"`
 	// Number of workloads that move from a sidecar to ambient mode; 0 when comparing with a saved report.
 	ToAmbient int `json:"toAmbient,omitempty"`

@@ -89,6 +89,7 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 	}
 	err = access.AddChanges(ctx, d, a.comparison) // last, because it refers to d.Calls by position
 	d.Gaps = append(d.Gaps, explained()...)
+	a.addRejections(d, base, head)
 	return d, err
 }
 

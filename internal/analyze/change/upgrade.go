@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
@@ -72,7 +73,12 @@ func (a *Analysis) addOtherPhase(ctx context.Context, head Side, other *upgradeP
 	}
 	network := a.newNetwork(mesh.New(snap), head.Audit)
 	network.Analyzer = a.networks[reach.Head].Analyzer
-	findings, _, err := a.compare(ctx, network, a.lazyEvidence(), "tracing requests "+other.name, options)
+	findings, gaps, err := a.compare(ctx, network, a.lazyEvidence(), "tracing requests "+other.name, options)
+	for _, g := range gaps {
+		if d := a.diff(); !slices.ContainsFunc(d.Gaps, func(k result.Gap) bool { return k.Object == g.Object && k.Text == g.Text }) {
+			d.Gaps = append(d.Gaps, g)
+		}
+	}
 	known := map[findingKey]bool{}
 	identity := func(f *finding) findingKey {
 		key := f.key
