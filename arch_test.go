@@ -71,7 +71,8 @@ var onlyHere = map[string][]string{
 		"internal/analyze/dataplane",
 		"internal/analyze/envoycheck",
 	},
-	"google.golang.org/grpc": {"audit/verify"},
+	module + "internal/analyze/change": {"audit/fates", "internal/decide/verdict"},
+	"google.golang.org/grpc":           {"audit/verify"},
 }
 
 func TestImports(t *testing.T) {

@@ -1,7 +1,6 @@
 package plugin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,16 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
-	"github.com/mesh-audit/mesh-audit/internal/shared/background"
+	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -189,7 +186,6 @@ func (f *diffFlags) toOptions(g *global, args []string) (*diffOptions, error) {
 	if o.rules, err = f.lint.toOptions(); err != nil {
 		return nil, err
 	}
-	o.rules.Traffic = o.seen
 	selector := f.selector
 	if f.sides.prune {
 		selector = "" // of what is deleted
@@ -228,23 +224,13 @@ func (o *diffOptions) run(ctx context.Context, g *global) error {
 	if err := o.selection.resolve(base, head); err != nil {
 		return err
 	}
-	defer tuneCollector(head.Snapshot)()
-	if o.accept.reason != "" {
-		return o.writeAccepted(ctx, g, base, head)
-	}
-	d, err := o.analyze(ctx, g, base, head)
-	if err == nil {
-		err = o.checkOtherNamespaces(ctx, g, base, head, d)
-	}
-	if err == nil {
-		err = o.checkAssumptions(ctx, g, d)
-	}
+	d, accepted, err := o.decide(ctx, g, base, head)
 	if err != nil {
 		return err
 	}
-	d.Warnings = slices.Concat(o.sides.settingsWarnings, o.sides.Warnings(), d.Warnings)
-	outcome := gate.Diff(d, o.gates)
-	result.RenameCluster("", cmp.Or(d.Head.Mesh.LocalCluster(), d.Base.Mesh.LocalCluster()), d)
+	if accepted != nil {
+		return o.writeAccepted(g, accepted, d)
+	}
 	var exit *exitError
 	if err := o.print(g, d, head); errors.As(err, &exit) {
 		return err
@@ -252,133 +238,58 @@ func (o *diffOptions) run(ctx context.Context, g *global) error {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	g.noteGates(d.Gates)
-	return exitFor(outcome)
+	return exitFor(d.Result)
 }
 
-// analyze compares the selected proxies of two meshes.
-func (o *diffOptions) analyze(ctx context.Context, g *global, base, head *input.Mesh) (*result.Diff, error) {
-	before, after, err := o.audits(g, base, head)
-	if err != nil {
-		return nil, err
+// decide returns the verdict. With --accept, it also returns the file to write.
+func (o *diffOptions) decide(ctx context.Context, g *global, base, head *input.Mesh) (d *result.Diff, file *accept.File, err error) {
+	for _, m := range []*input.Mesh{base, head} {
+		if m.Report != nil && o.selection.Labels != nil {
+			return nil, nil, usageError("-l cannot be used with %s, because a saved report does not include pod labels", m.Label)
+		}
 	}
-	filter := o.filter()
-	if filter != "" && len(before.Audit.Proxies)+len(after.Audit.Proxies) == 0 {
-		return nil, usageError("no proxy in %s or %s matches %s. To compare the proxies of all namespaces, add -A",
-			base.Label, head.Label, filter)
+	defer tuneCollector(head.Snapshot)()
+	bar := g.newProgress()
+	options := verdict.Options{
+		Sides: o.sides.Sides, Select: o.selection.Selection, Filter: o.filter(), Conditions: o.gates,
+		Accepted: o.accepted, Paths: o.rootPaths(ctx), Lint: o.rules, Progressf: bar.printf,
+		SelectsByInput: o.selection.Namespace != "" && !o.selection.narrowed() && o.selection.Labels == nil && o.sides.UsesNamespace(),
 	}
-	if o.rules.Validator, err = o.envoy.open(ctx); err != nil {
-		return nil, err
+	if options.Validator, err = o.envoy.open(ctx); err != nil {
+		return nil, nil, err
 	}
-	addFindings := o.startLint(before, after, filter != "")
-	d, err := o.compare(ctx, g, before.Side, after.Side)
-	if err != nil {
-		return nil, unreadError(err)
+	if o.accept.reason != "" {
+		file, d, err = verdict.Accept(ctx, base, head, options, o.accept.reason)
+	} else {
+		d, err = verdict.Run(ctx, base, head, options)
 	}
-	d.Filter = filter
-	addFindings(d)
-	if err := o.envoy.finish(g, &d.Gaps); err != nil {
-		return nil, err
+	if bar.done(); errors.Is(err, verdict.ErrNoProxy) {
+		return nil, nil, usageError("%w. To compare the proxies of all namespaces, add -A", err)
+	} else if err != nil {
+		return nil, nil, unreadError(err)
 	}
-	if o.seen != nil {
-		d.Gaps = append(d.Gaps, o.seen.Gaps(d)...)
-	}
-	o.applyAccepted(ctx, d)
-	return d, nil
-}
-
-// compare runs the analysis and shows its progress.
-func (o *diffOptions) compare(ctx context.Context, g *global, base, head change.Side) (*result.Diff, error) {
-	if o.seen != nil && base.Mesh != nil && head.Mesh != nil {
-		o.seen.Attribute(base.Mesh, head.Mesh)
+	if o.seen != nil && !g.quiet && base.Report == nil && head.Report == nil {
 		for _, warning := range o.seen.Warnings() {
-			if !g.quiet {
-				g.once("warning: --traffic: " + report.Clean(warning))
-			}
+			g.once("warning: --traffic: " + report.Clean(warning))
 		}
 	}
-	bar := g.newProgress()
-	defer bar.done()
-	progress := func(stage string, done, total int) {
-		if total == 0 {
-			bar.printf("%s: step %d", stage, done)
-		} else {
-			bar.printf("%s: %d of %d destinations checked", stage, done, total)
-		}
-	}
-	options := change.Options{Select: o.selection.Selection, Traffic: o.seen, Validator: o.rules.Validator, Progress: progress}
-	options.Explain = func(calls []result.CallChange) []result.Gap { return explain.Failures(head.Mesh, head.Audit, calls) }
-	d, err := change.Diff(ctx, base, head, options)
-	if err == nil && gate.NeedsVerifiedOrder(o.gates) {
-		err = change.VerifyOrder(ctx, base, head, d, options)
-	}
-	return d, err
+	d.AcceptCommand, d.Warnings = o.accept.suggestion(), slices.Concat(o.sides.settingsWarnings, o.sides.Warnings(), d.Warnings)
+	return d, file, o.envoy.finish(g, &d.Gaps)
 }
 
-// diffSide is one of the two meshes.
-type diffSide struct {
-	change.Side
-	computed *audit.Computation // nil: it is a saved report
-}
-
-// audits answers for both sides; a saved report has no mesh.
-func (o *diffOptions) audits(g *global, base, head *input.Mesh) (before, after diffSide, err error) {
-	options := func(p progressFunc) audit.Options {
-		return audit.Options{Select: o.selection.Selection, WithZtunnels: true, Details: true, Messages: true, Watch: lint.Watched, Progress: p}
+// filter returns the arguments that select proxies, or "" if all proxies are compared.
+func (o *diffOptions) filter() string {
+	var args []string
+	if o.selection.narrowed() {
+		args = append(args, o.selection.asked)
 	}
-	side := func(m *input.Mesh, run func(progressFunc) (*audit.Computation, error)) (diffSide, error) {
-		if m.Report != nil {
-			saved, err := o.reported(m)
-			return diffSide{Side: change.Side{Audit: saved, Label: m.Label}}, err
-		}
-		computed, err := compute(g, m, run)
-		if err != nil {
-			return diffSide{}, err
-		}
-		computed.Audit.Diagnostics, computed.Audit.Templates = m.Diagnostics, m.Templates
-		return diffSide{change.SideOf(computed, m.Label), computed}, nil
+	if namespace := o.sides.Namespace; namespace != "" && !o.allNamespaces && o.selection.Namespace != "" {
+		args = append(args, "-n", namespace)
 	}
-	var headMesh func() *audit.Mesh
-	if base.Report == nil && head.Report == nil {
-		headMesh = background.Start(func() *audit.Mesh { return audit.Open(head.Snapshot) })
-	}
-	before, err = side(base, func(p progressFunc) (*audit.Computation, error) {
-		baseOptions := options(p)
-		if headMesh != nil {
-			baseOptions.Head = head.Snapshot
-		}
-		return audit.Compute(base.Snapshot, baseOptions)
-	})
-	if err != nil {
-		return before, after, err
-	}
-	after, err = side(head, func(p progressFunc) (*audit.Computation, error) {
-		if before.computed != nil {
-			return before.computed.ChangeTo(headMesh(), p)
-		}
-		return audit.Compute(head.Snapshot, options(p))
-	})
-	return before, after, err
-}
-
-type progressFunc = func(done, total int)
-
-// compute shows the progress of computing a side.
-func compute(g *global, s *input.Mesh, run func(progressFunc) (*audit.Computation, error)) (*audit.Computation, error) {
-	bar := g.newProgress()
-	defer bar.done()
-	out, err := run(func(done, total int) { bar.printf("computing %s: %d of %d proxies", s.Label, done, total) })
-	if err != nil {
-		return out, unreadError(err)
-	}
-	return out, nil
-}
-
-// reported is the answer of a saved report.
-func (o *diffOptions) reported(s *input.Mesh) (*result.Audit, error) {
 	if o.selection.Labels != nil {
-		return nil, usageError("-l cannot be used with %s, because a saved report does not include pod labels", s.Label)
+		args = append(args, "-l", o.selector)
 	}
-	return o.selection.Narrow(s.Report), nil
+	return shell.Join(args...)
 }
 
 func (o *diffOptions) print(g *global, d *result.Diff, head *input.Mesh) error {

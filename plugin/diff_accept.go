@@ -94,7 +94,7 @@ func (o *diffOptions) loadAccepted(ctx context.Context) (err error) {
 
 // rootPaths converts the report's file names. With a Git revision or annotations, they already start at the repository's root.
 func (o *diffOptions) rootPaths(ctx context.Context) accept.Paths {
-	if base, head := o.sides.Revisions(); base != "" || head != "" || o.sides.Places != nil {
+	if base, head := o.sides.Revisions(); base != "" || head != "" || o.sides.Places != nil || o.accept.dir == "" {
 		return filepath.ToSlash
 	}
 	places := input.NewPlaces(ctx)
@@ -103,34 +103,17 @@ func (o *diffOptions) rootPaths(ctx context.Context) accept.Paths {
 	}
 }
 
-func (o *diffOptions) applyAccepted(ctx context.Context, d *result.Diff) {
-	if d.AcceptCommand = o.accept.command; o.accept.dir == "" {
-		d.AcceptCommand = fmt.Sprintf("# First add \"accepted: %[1]s\" to %[2]s on the target branch.\n%[3]s --accepted %[1]s",
-			suggestedAcceptedDir, settingsName, d.AcceptCommand)
+// suggestion returns the command that accepts the results.
+func (f *acceptFlags) suggestion() string {
+	if f.dir != "" {
+		return f.command + " --accept 'REASON'"
 	}
-	d.AcceptCommand += " --accept 'REASON'"
-	if len(o.accepted) == 0 {
-		return
-	}
-	if unused := accept.Apply(d, o.accepted, o.rootPaths(ctx)); d.Filter == "" { // otherwise, they may match for other proxies
-		d.Warnings = append(d.Warnings, unused...)
-	}
+	return fmt.Sprintf("# First add \"accepted: %[1]s\" to %[2]s on the target branch.\n%[3]s --accepted %[1]s --accept 'REASON'",
+		suggestedAcceptedDir, settingsName, f.command)
 }
 
 // writeAccepted implements --accept.
-func (o *diffOptions) writeAccepted(ctx context.Context, g *global, base, head *input.Mesh) error {
-	if !o.selection.narrowed() && o.selection.Labels == nil && o.sides.UsesNamespace() {
-		o.selection = selection{} // the check also covers other namespaces; see checkOtherNamespaces
-	}
-	d, err := o.analyze(ctx, g, base, head)
-	if err == nil {
-		err = o.checkAssumptions(ctx, g, d)
-	}
-	if err != nil {
-		return err
-	}
-	paths := o.rootPaths(ctx)
-	file := accept.Narrowest(d, o.accept.reason, gate.Blocks(o.gates), paths)
+func (o *diffOptions) writeAccepted(g *global, file *accept.File, d *result.Diff) (err error) {
 	if file.Empty() {
 		g.notef("note: there is nothing to accept, so no file was written")
 	} else {
@@ -142,8 +125,6 @@ func (o *diffOptions) writeAccepted(ctx context.Context, g *global, base, head *
 		}
 		g.notef("note: review this file, and commit it together with the change")
 	}
-	accept.Apply(d, append(o.accepted, file), paths)
-	gate.Diff(d, o.gates)
 	for _, outcome := range d.Gates {
 		if outcome.Result != result.GatePassed {
 			g.notef("warning: this result cannot be accepted: %s", gate.Describe(outcome))

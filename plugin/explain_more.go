@@ -6,10 +6,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/explain"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/verify"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
-	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
 )
 
 // readDump reads what the caller's Envoy has.
@@ -56,11 +54,9 @@ func addCosts(ctx context.Context, g *global, m *audit.Mesh, answer *explain.Ans
 		if err != nil {
 			return err
 		}
-		d, err := change.Diff(ctx, change.SideOf(before, "now"), change.SideOf(after, "with the fix"), change.Options{})
-		if err != nil {
+		if answer.Fix[i].Cost, err = verdict.Cost(ctx, before, after); err != nil {
 			return err
 		}
-		answer.Fix[i].Cost = &result.Cost{Proxies: d.Summary.Changed, Failing: gate.FailingRequests(d), Bytes: d.Summary.Istiod.Delta()}
 	}
 	return nil
 }

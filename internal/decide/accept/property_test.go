@@ -60,7 +60,9 @@ func TestAcceptingHidesNoOtherHost(t *testing.T) {
 			continue
 		}
 		accepted++
-		text, err := accept.Narrowest(d, "Intended", gate.Blocks(conditions), filepath.ToSlash).Marshal()
+		written := &accept.File{Reason: "Intended"}
+		written.Cover(d, gate.Blocks(conditions), filepath.ToSlash)
+		text, err := written.Marshal()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -72,7 +74,7 @@ func TestAcceptingHidesNoOtherHost(t *testing.T) {
 		for _, c := range d.Calls {
 			named[c.Host] = named[c.Host] || c.Fate == result.CallFails || c.Fate == result.CallUnjudged
 		}
-		if unused := accept.Apply(d, []*accept.File{file}, filepath.ToSlash); len(unused) > 0 || !gate.Passes(d, conditions) {
+		if unused := accept.Apply(d, []*accept.File{file}, filepath.ToSlash); len(unused) > 0 || gate.Diff(d, conditions) != result.GatePassed {
 			t.Errorf("seed %d: the file does not cover exactly the first edit: %v\n%s", seed, unused, text)
 		}
 		for range 3 {
@@ -83,7 +85,7 @@ func TestAcceptingHidesNoOtherHost(t *testing.T) {
 				if named[host] {
 					continue
 				}
-				if second++; !failingHosts(d)[host] || gate.Passes(d, conditions) {
+				if second++; !failingHosts(d)[host] || gate.Diff(d, conditions) == result.GatePassed {
 					t.Errorf("seed %d: the file hides a failure of %s:\n%s", seed, host, text)
 				}
 			}

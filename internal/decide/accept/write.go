@@ -26,11 +26,16 @@ var removals = []result.OutcomeReason{dataplane.NoSuchHost, dataplane.NoServiceP
 
 const maxNamedClients = 3
 
-// Narrowest returns the narrowest file that covers the results that are not accepted yet. fails selects the changed
-// requests that fail the check.
-func Narrowest(d *result.Diff, reason string, fails func(*result.CallChange) bool, paths Paths) *File {
-	f := &File{Reason: strings.Join(strings.Fields(reason), " ")}
-	groups, seen := d.ClientsByGroup(), map[any]bool{}
+// Cover adds the narrowest entries for the results that are not accepted yet, and reports whether there were any.
+// fails selects the changed requests that fail the check.
+func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths Paths) bool {
+	groups, seen, before := d.ClientsByGroup(), map[any]bool{}, fmt.Sprint(*f)
+	for _, r := range f.Requests {
+		seen[r] = true
+	}
+	for _, name := range slices.Concat(f.Unanalyzed, f.WithoutProxy) {
+		seen[name] = true
+	}
 	isNew := func(entry any) bool {
 		defer func() { seen[entry] = true }()
 		return !seen[entry]
@@ -50,12 +55,12 @@ func Narrowest(d *result.Diff, reason string, fails func(*result.CallChange) boo
 		}
 	}
 	for i := range d.Gone {
-		if gone := &d.Gone[i]; gone.WithoutProxy > 0 && gone.Accepted == nil && isNew(gone.WorkloadName()) {
+		if gone := &d.Gone[i]; gone.WithoutProxy > 0 && gone.Accepted == nil && isNew(Name{Text: gone.WorkloadName()}) {
 			f.WithoutProxy = append(f.WithoutProxy, Name{Text: gone.WorkloadName()})
 		}
 	}
 	f.Requests = withoutRedundant(f.Requests)
-	return f
+	return fmt.Sprint(*f) != before
 }
 
 // withoutRedundant removes the entries that a wider entry includes.

@@ -32,7 +32,7 @@ func decideDiff(d *result.Diff, conditions []Condition) result.GateResult {
 		outcome := result.Gate{Condition: c.text, Result: result.GateIncomplete}
 		match, obstacle, gap := c.match(proven), c.obstacle(d), firstBlocking(d.Gaps, c.subject == requests)
 		switch {
-		case match != "" && hasProxies(d):
+		case match != "" && HasProxies(d):
 			outcome.Result, outcome.Reason = result.GateFailed, match
 		case unread:
 			outcome.Reason = "part of the input could not be read"
@@ -80,7 +80,8 @@ func Describe(g result.Gate) string {
 	return "--fail-on " + g.Condition + ": " + g.Reason
 }
 
-func hasProxies(d *result.Diff) bool { return d.Summary.Proxies+d.Summary.Added+d.Summary.Removed > 0 }
+// HasProxies reports whether there was anything to compare.
+func HasProxies(d *result.Diff) bool { return d.Summary.Proxies+d.Summary.Added+d.Summary.Removed > 0 }
 
 // whyUnknown returns a sentence with the limitation behind the first changed resource whose effect is unknown, if there is one.
 func whyUnknown(d *result.Diff) string {
@@ -97,7 +98,7 @@ func whyUnknown(d *result.Diff) string {
 // obstacle returns a reason, other than a recorded gap, why the condition cannot be ruled out.
 func (c *Condition) obstacle(d *result.Diff) string {
 	switch {
-	case !hasProxies(d):
+	case !HasProxies(d):
 		return "the mesh has no proxies before or after the change"
 	case d.Summary.Unknown > 0:
 		return unknownEffects(d) + whyUnknown(d)

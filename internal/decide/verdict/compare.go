@@ -1,0 +1,104 @@
+package verdict
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/explain"
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/lint"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
+)
+
+// compare collects the facts about the selected proxies of two meshes.
+func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.Diff, error) {
+	before, after, err := o.predict(base, head)
+	if err != nil {
+		return nil, err
+	}
+	if o.Filter != "" && len(before.Audit.Proxies)+len(after.Audit.Proxies) == 0 {
+		return nil, fmt.Errorf("%w in %s or %s matches %s", ErrNoProxy, base.Label, head.Label, o.Filter)
+	}
+	seen := o.Sides.Traffic
+	if seen != nil && before.Mesh != nil && after.Mesh != nil {
+		seen.Attribute(before.Mesh, after.Mesh)
+	}
+	findings := o.startLint(before.computed, after.computed)
+	options := change.Options{Select: o.Select, Traffic: seen, Validator: o.Validator, Progress: o.showStage}
+	options.Explain = func(calls []result.CallChange) []result.Gap { return explain.Failures(after.Mesh, after.Audit, calls) }
+	d, err := change.Diff(ctx, before.Side, after.Side, options)
+	if err == nil && gate.NeedsVerifiedOrder(o.Conditions) {
+		err = change.VerifyOrder(ctx, before.Side, after.Side, d, options)
+	}
+	if err != nil {
+		return nil, err
+	}
+	linted := *d // lint supplies nothing but its findings
+	findings(&linted)
+	if d.Filter, d.Findings = o.Filter, linted.Findings; seen != nil {
+		d.Gaps = append(d.Gaps, seen.Gaps(d)...)
+	}
+	return d, nil
+}
+
+func (o Options) showStage(stage string, done, total int) {
+	if total == 0 {
+		o.Progressf("%s: step %d", stage, done)
+	} else {
+		o.Progressf("%s: %d of %d destinations checked", stage, done, total)
+	}
+}
+
+type side struct {
+	change.Side
+	computed *audit.Computation // nil for a saved report
+}
+
+// predict computes the proxy configuration of both meshes. The head reuses what the change cannot affect.
+func (o Options) predict(base, head *input.Mesh) (before, after side, err error) {
+	options := audit.Options{Select: o.Select, WithZtunnels: true, Details: true, Messages: true, Watch: lint.Watched}
+	var headMesh func() *audit.Mesh
+	if base.Report == nil && head.Report == nil {
+		options.Head, headMesh = head.Snapshot, background.Start(func() *audit.Mesh { return audit.Open(head.Snapshot) })
+	}
+	var sides [2]side
+	for i, m := range []*input.Mesh{base, head} {
+		options.Progress = func(done, total int) { o.Progressf("computing %s: %d of %d proxies", m.Label, done, total) }
+		var computed *audit.Computation
+		switch {
+		case m.Report != nil:
+			sides[i].Audit, sides[i].Label = o.Select.Narrow(m.Report), m.Label
+			continue
+		case sides[0].computed != nil:
+			computed, err = sides[0].computed.ChangeTo(headMesh(), options.Progress)
+		default:
+			computed, err = audit.Compute(m.Snapshot, options)
+		}
+		if err != nil {
+			return before, after, err
+		}
+		computed.Audit.Diagnostics, computed.Audit.Templates = m.Diagnostics, m.Templates
+		sides[i] = side{change.SideOf(computed, m.Label), computed}
+	}
+	return sides[0], sides[1], nil
+}
+
+// startLint begins to compare the lint findings of both sides. The returned function adds them to the report.
+func (o Options) startLint(before, after *audit.Computation) func(*result.Diff) {
+	o.Lint.Traffic, o.Lint.Validator = o.Sides.Traffic, o.Validator
+	skipped := "lint checks are skipped when diff compares only selected proxies"
+	switch {
+	case o.Filter != "":
+	case before == nil || after == nil:
+		skipped = "lint checks cannot run on a saved scope report; compare with a snapshot or manifests instead"
+	case o.Lint.Traffic != nil: // the comparison uses the traffic first
+		return func(d *result.Diff) { lint.Compare(before, after, d, o.Lint) }
+	default:
+		return lint.Start(before, after, o.Lint)
+	}
+	return func(d *result.Diff) { d.Findings.NotJudged = skipped }
+}

@@ -1,0 +1,115 @@
+package verdict
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+)
+
+// trial repeats a passing comparison under another assumption, because an assumption can hide a failure.
+type trial struct {
+	input.Trial
+	file    string // where the gap is reported
+	subject string
+	message string // a format for the subject and the reason that the trial does not pass
+	// resolves reports that the trial is one of those that together show the effect of an edit to an undeployed chart.
+	resolves bool
+}
+
+const (
+	otherNamespaces = "The change affects proxies outside namespace %s (%s), but -n %[1]s omits them from this report. Add -A to include them."
+	withValues      = "With the Helm values in %s, %s. Nothing in the input shows which values are deployed. " +
+		"To see the result for these values, use --values, or add the chart to the \"releases\" list in .mesh-audit.yaml."
+	withoutPaths = "Nothing in the input shows that %s is deployed. Without it, %s. " +
+		"If it is deployed, name it with -f. Otherwise, skip it with --exclude."
+	newlyDeployed = "The change deploys %s through Flux or Argo CD. If that is new to the cluster, %s. " +
+		"If it is already deployed, add that exact path with -f, or accept the change with --accept REASON."
+	passesWithValues = "The change edits a Helm chart that no release refers to, or its values. " +
+		"The check also passes with the chart's values files in the repository. This report shows the result for the default values."
+)
+
+// trials also returns a test for the gaps that they resolve.
+func (o Options) trials(base, head *input.Mesh, d *result.Diff) (trials []trial, resolved func(result.Gap) bool) {
+	resolved = func(result.Gap) bool { return false }
+	if o.SelectsByInput {
+		same := input.Trial{Read: func(context.Context) (_, _ *input.Mesh, _ error) { return base, head, nil }}
+		trials = append(trials, trial{Trial: same, subject: o.Select.Namespace, message: otherNamespaces})
+	}
+	if len(o.Conditions) == 0 {
+		return trials, resolved
+	}
+	values, awaitsValues := o.Sides.ValuesTrials()
+	for _, t := range values {
+		trials, resolved = append(trials, trial{t, t.Files[len(t.Files)-1], strings.Join(t.Files, " and "), withValues, true}), awaitsValues
+	}
+	unconfirmed, adopted := o.Sides.DeploymentTrials(d.Summary.Changed > 0 || len(d.Inputs) > 0 && o.Filter != "")
+	if files := unconfirmed.Files; len(files) > 0 {
+		trials = append(trials, trial{unconfirmed, files[0], strings.Join(files, " or "), withoutPaths, false})
+	}
+	if files := adopted.Files; len(files) > 0 {
+		trials = append(trials, trial{adopted, files[0], strings.Join(files, " and "), newlyDeployed, false})
+	}
+	return trials, resolved
+}
+
+// runTrials adds a blocking gap for each trial that fails or has no verdict. If a trial's input cannot be loaded or has no
+// proxies, it is not what is deployed, and the trial resolves nothing.
+func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *result.Diff) error {
+	trials, resolved := o.trials(base, head, d)
+	if len(trials) == 0 || o.objection(d, resolved) != "" {
+		return nil
+	}
+	var gaps []result.Gap
+	resolves := slices.ContainsFunc(trials, func(t trial) bool { return t.resolves })
+	for _, t := range trials {
+		var other *result.Diff
+		if base, head, err := t.Read(ctx); err == nil {
+			if other, err = o.widened().compare(ctx, base, head); err != nil && !errors.Is(err, ErrNoProxy) {
+				return err
+			}
+		}
+		if other == nil || !gate.HasProxies(other) {
+			resolves = resolves && !t.resolves
+			continue
+		}
+		accept.Apply(other, o.Accepted, o.Paths)
+		if reason := o.objection(other, func(g result.Gap) bool { return !t.resolves && resolved(g) }); reason != "" {
+			gap := result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf(t.message, t.subject, reason)}
+			if t.file != "" {
+				gap.Object = result.Ref{Kind: "File", Name: t.file, Source: result.Source{File: t.file}}
+			}
+			gaps = append(gaps, gap)
+		}
+	}
+	if resolves {
+		if d.Gaps = slices.DeleteFunc(d.Gaps, resolved); len(gaps) == 0 {
+			gaps = []result.Gap{{Kind: result.Assumed, Text: passesWithValues}}
+		}
+	}
+	d.Gaps = append(d.Gaps, gaps...)
+	return ctx.Err()
+}
+
+// objection returns why a comparison does not pass even without some gaps, or "" if it does.
+func (o Options) objection(d *result.Diff, ignored func(result.Gap) bool) string {
+	tried := *d
+	tried.Gaps, tried.Warnings = slices.DeleteFunc(slices.Clone(d.Gaps), ignored), nil
+	if gate.Diff(&tried, o.Conditions) == result.GatePassed {
+		return ""
+	}
+	for _, g := range tried.Gates {
+		if g.Result == result.GateFailed {
+			return g.Reason
+		} else if g.Result == tried.Result {
+			return "there is no verdict (" + strings.TrimSuffix(g.Reason, ".") + ")"
+		}
+	}
+	return "their results differ"
+}

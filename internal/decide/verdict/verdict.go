@@ -1,0 +1,87 @@
+// Package verdict takes two meshes to the result of diff. Run shows the whole way.
+package verdict
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/lint"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+)
+
+// Options describe a check.
+type Options struct {
+	// Sides has read the meshes. Trials read them again under other assumptions.
+	Sides *input.Sides
+	// Select limits the comparison to some proxies, and Filter describes it. Filter is empty if all proxies are compared.
+	Select audit.Selection
+	Filter string
+	// SelectsByInput reports that the selection comes from a flag that also describes the input, so it might not be intended.
+	SelectsByInput bool
+	Conditions     []gate.Condition
+	Accepted       []*accept.File
+	Paths          accept.Paths
+	Lint           lint.Options
+	Validator      calls.Validator // can be nil
+	Progressf      func(format string, args ...any)
+}
+
+// ErrNoProxy reports a selection that matches nothing in either mesh.
+var ErrNoProxy = errors.New("no proxy")
+
+// Run compares two meshes, applies the accepted changes, runs the trials and evaluates the conditions.
+func Run(ctx context.Context, base, head *input.Mesh, o Options) (*result.Diff, error) {
+	d, err := o.compare(ctx, base, head)
+	if err != nil {
+		return nil, err
+	}
+	accept.Apply(d, o.Accepted, o.Paths)
+	if err := o.runTrials(ctx, base, head, d); err != nil {
+		return nil, err
+	}
+	if unused := accept.Apply(d, o.Accepted, o.Paths); o.Filter == "" { // otherwise, they may match for other proxies
+		d.Warnings = append(d.Warnings, unused...)
+	}
+	gate.Diff(d, o.Conditions)
+	result.RenameCluster("", cmp.Or(d.Head.Mesh.LocalCluster(), d.Base.Mesh.LocalCluster()), d)
+	return d, nil
+}
+
+// Accept returns the narrowest file that accepts what keeps Run from passing, and the result of Run with that file.
+func Accept(ctx context.Context, base, head *input.Mesh, o Options, reason string) (*accept.File, *result.Diff, error) {
+	file := &accept.File{Reason: strings.Join(strings.Fields(reason), " ")}
+	o = o.widened()
+	o.Accepted = append(slices.Clip(o.Accepted), file)
+	for { // trials run only after the other results are accepted
+		d, err := Run(ctx, base, head, o)
+		if err != nil || !file.Cover(d, gate.Blocks(o.Conditions), o.Paths) {
+			return file, d, err
+		}
+	}
+}
+
+// widened returns the options without a selection that might not be intended.
+func (o Options) widened() Options {
+	if o.SelectsByInput {
+		o.Select, o.Filter, o.SelectsByInput = audit.Selection{}, "", false
+	}
+	return o
+}
+
+// Cost returns what a proposed fix changes for the mesh.
+func Cost(ctx context.Context, before, after *audit.Computation) (*result.Cost, error) {
+	d, err := change.Diff(ctx, change.SideOf(before, "now"), change.SideOf(after, "with the fix"), change.Options{})
+	if err != nil {
+		return nil, err
+	}
+	return &result.Cost{Proxies: d.Summary.Changed, Failing: gate.FailingRequests(d), Bytes: d.Summary.Istiod.Delta()}, nil
+}
