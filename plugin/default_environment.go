@@ -37,25 +37,3 @@ func (g *global) useDefaultEnvironment(cmd *cobra.Command) error {
 	}
 	return nil
 }
-
-// useDefaultEnvironment applies the default to Git revisions, and to a comparison that has no other change to analyze.
-func (f *diffFlags) useDefaultEnvironment(cmd *cobra.Command, g *global) error {
-	sides := *f.sides.Sides
-	sides.Filenames = []string{"."} // a side is a revision only if there are files to read from it
-	base, head := sides.Revisions()
-	whatIf := []string{"delete", "head-istio-version", "base-istio-version", "mesh-config", "set-env", "head-remote", "base-remote"}
-	if base == "" && head == "" && (sides.Head != "" || slices.ContainsFunc(whatIf, cmd.Flags().Changed)) || namesInput(cmd) {
-		return nil
-	}
-	if base != "" && f.sides.settingsFrom == "base" { // a change must not choose the environment that checks it
-		both, err := settings.Compare(cmd.Context(), g.settingsFile, "", &sides, true)
-		if err != nil {
-			return usageError("%w", err)
-		}
-		defer both.Close()
-		if name := both.Base.DefaultEnvironment(); name != "" {
-			return cmd.Flags().Set("environment", name)
-		}
-	}
-	return g.useDefaultEnvironment(cmd)
-}

@@ -27,6 +27,9 @@ the current cluster, and head is the cluster with the -f and -k manifests applie
 each also be a directory, file, snapshot, saved scope report or Git revision. Write git:REV if a path
 has the same name as the revision. With a Git revision as base, -f and -k select paths in the
 repository and head defaults to the working tree. Use --base A...B to compare from the merge base.
+Without -f, -k or --environment, a comparison with a revision checks every environment in
+.mesh-audit.yaml, and exits with the worst result. A preview, such as --delete, uses the manifests of
+--environment if you specify it.
 
 The report starts with the requests whose outcome changes, and the resources that cause it. It then
 lists new lint findings, proxy configuration changes, a safe apply order and the push cost.
@@ -50,7 +53,8 @@ query result, a Kiali graph, access logs (kubectl logs --prefix) or NAMESPACE,WO
 If it has methods and paths, diff checks those requests.
 
 To pass a change that is meant to break requests, run diff with --accept REASON and commit the file that
-it writes to the --accepted directory. A file counts only in the comparison that adds or edits it.
+it writes to the --accepted directory. --accept compares from the merge base. The file covers only
+the reported environments, requests and outcomes, and only in the change that adds it.
 
 Exit codes:
   0  There is no difference, or no --fail-on condition matches.
@@ -103,6 +107,8 @@ type diffFlags struct {
 	lint          ruleFlags
 	accept        acceptFlags
 	envoy         envoyFlag
+
+	skipUnchanged bool // see verdict.Options
 }
 
 // diffOptions are what a run needs.
@@ -113,10 +119,12 @@ type diffOptions struct {
 	seen      *traffic.Seen // nil: no traffic is known
 	rules     lint.Options
 	accepted  []*accept.File
+	scope     accept.Scope
 }
 
-func newDiffCommand(g *global) *cobra.Command {
-	f := &diffFlags{}
+func newDiffCommand(g *global) *cobra.Command { return new(diffFlags).command(g) }
+
+func (f *diffFlags) command(g *global) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "diff [BASE HEAD] [PROXY]",
 		SuggestFor:        []string{"compare"},
@@ -126,19 +134,14 @@ func newDiffCommand(g *global) *cobra.Command {
 		ValidArgsFunction: completeSides(g, &f.sides),
 		Args:              cobra.MaximumNArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f.accept.recordCommand(cmd)
-			args, err := f.sides.take(args)
+			checked, err := f.checkEnvironments(cmd, g, args)
 			if err != nil {
 				return err
 			}
-			if err := f.settings(cmd, g); err != nil {
-				return err
+			if f.accept.reason != "" {
+				return writeAccepted(g, checked)
 			}
-			o, err := f.toOptions(g, args)
-			if err != nil {
-				return err
-			}
-			return o.run(cmd.Context(), g)
+			return f.report(g, checked)
 		},
 	}
 	f.sides.add(cmd)
@@ -209,36 +212,52 @@ func parseConditions(values []string) (conditions []gate.Condition, err error) {
 	return conditions, nil
 }
 
-func (o *diffOptions) run(ctx context.Context, g *global) error {
+// diffCheck is the analysis of one environment, with everything that printing it needs.
+type diffCheck struct {
+	*result.Diff
+	places      report.Places
+	filters     string       // see describeFilters
+	accepted    *accept.File // from --accept
+	acceptedDir string
+}
+
+// unselectedError reports that a mesh has none of the proxies that the command line selects.
+type unselectedError struct{ error }
+
+func (e unselectedError) Unwrap() error { return e.error }
+
+// check applies the settings, reads both meshes and returns the verdict. It prints no report.
+func (f *diffFlags) check(cmd *cobra.Command, g *global, args []string) (*diffCheck, error) {
+	ctx := cmd.Context()
+	if err := f.settings(cmd, g); err != nil {
+		return nil, err
+	}
+	o, err := f.toOptions(g, args)
+	if err != nil {
+		return nil, err
+	}
 	if o.output == "sarif" || o.output == "github" {
 		o.sides.Places = input.NewPlaces(ctx)
 	}
 	o.sides.Traffic = o.seen
-	if err := o.loadAccepted(ctx); err != nil {
-		return err
+	if err := o.loadAccepted(ctx, g); err != nil {
+		return nil, err
 	}
 	base, head, err := o.sides.read(ctx, g)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := o.selection.resolve(base, head); err != nil {
-		return err
+		return nil, unselectedError{err}
 	}
-	d, accepted, err := o.decide(ctx, g, base, head)
-	if err != nil {
-		return err
+	places, files := o.sides.Places, *head
+	files.Snapshot = nil // the next environment needs the memory
+	c := &diffCheck{
+		places:  func(s result.Source, gone bool) result.Source { return places.Annotated(s, gone, &files) },
+		filters: o.sides.input.describeFilters(strings.Fields(o.selection.asked)...), acceptedDir: o.accept.dir,
 	}
-	if accepted != nil {
-		return o.writeAccepted(g, accepted, d)
-	}
-	var exit *exitError
-	if err := o.print(g, d, head); errors.As(err, &exit) {
-		return err
-	} else if err != nil {
-		return unreadError(fmt.Errorf("cannot write the report: %w", err))
-	}
-	g.noteGates(d.Gates)
-	return exitFor(d.Result)
+	c.Diff, c.accepted, err = o.decide(ctx, g, base, head)
+	return c, err
 }
 
 // decide returns the verdict. With --accept, it also returns the file to write.
@@ -252,7 +271,7 @@ func (o *diffOptions) decide(ctx context.Context, g *global, base, head *input.M
 	bar := g.newProgress()
 	options := verdict.Options{
 		Sides: o.sides.Sides, Select: o.selection.Selection, Filter: o.filter(), Conditions: o.gates,
-		Accepted: o.accepted, Paths: o.rootPaths(ctx), Lint: o.rules, Progressf: bar.printf,
+		Accepted: o.accepted, Paths: o.rootPaths(ctx), Lint: o.rules, Progressf: bar.printf, SkipUnchanged: o.skipUnchanged,
 		SelectsByInput: o.selection.Namespace != "" && !o.selection.narrowed() && o.selection.Labels == nil && o.sides.UsesNamespace(),
 	}
 	if options.Validator, err = o.envoy.open(ctx); err != nil {
@@ -260,11 +279,12 @@ func (o *diffOptions) decide(ctx context.Context, g *global, base, head *input.M
 	}
 	if o.accept.reason != "" {
 		file, d, err = verdict.Accept(ctx, base, head, options, o.accept.reason)
+		o.scope.Limit(file)
 	} else {
 		d, err = verdict.Run(ctx, base, head, options)
 	}
 	if bar.done(); errors.Is(err, verdict.ErrNoProxy) {
-		return nil, nil, usageError("%w. To compare the proxies of all namespaces, add -A", err)
+		return nil, nil, unselectedError{usageError("%w. To compare the proxies of all namespaces, add -A", err)}
 	} else if err != nil {
 		return nil, nil, unreadError(err)
 	}
@@ -273,6 +293,7 @@ func (o *diffOptions) decide(ctx context.Context, g *global, base, head *input.M
 			g.once("warning: --traffic: " + report.Clean(warning))
 		}
 	}
+	d.Environment = o.sides.input.environment
 	d.AcceptCommand, d.Warnings = o.accept.suggestion(), slices.Concat(o.sides.settingsWarnings, o.sides.Warnings(), d.Warnings)
 	return d, file, o.envoy.finish(g, &d.Gaps)
 }
@@ -292,23 +313,52 @@ func (o *diffOptions) filter() string {
 	return shell.Join(args...)
 }
 
-func (o *diffOptions) print(g *global, d *result.Diff, head *input.Mesh) error {
-	out := g.streams.Out
-	annotated := func(s result.Source, gone bool) result.Source { return o.sides.Places.Annotated(s, gone, head) }
-	d = report.OnlyType(d, o.xdsType)
-	switch o.output {
+// report prints one document for all environments, and returns the worst exit code.
+func (f *diffFlags) report(g *global, checked []*diffCheck) error {
+	xdsType, err := xdsTypeOf(f.xdsType)
+	if err != nil {
+		return err
+	}
+	var all diffCheck
+	var reports []*result.Diff
+	for _, c := range checked {
+		if reports = append(reports, report.OnlyType(c.Diff, xdsType)); c.places != nil {
+			all = *c
+		}
+	}
+	all.Diff = verdict.Combine(reports)
+	if err := f.print(g, &all); err != nil {
+		return unreadError(fmt.Errorf("cannot write the report: %w", err))
+	}
+	for _, c := range checked {
+		g.noteGates(c.prefix(checked), c.Gates)
+	}
+	return exitFor(all.Result)
+}
+
+// prefix names the environment in a message, if there are several.
+func (c *diffCheck) prefix(all []*diffCheck) string {
+	if len(all) == 1 {
+		return ""
+	}
+	return c.Environment + ": "
+}
+
+func (f *diffFlags) print(g *global, c *diffCheck) error {
+	out, d := g.streams.Out, c.Diff
+	switch f.output {
 	case "json":
 		return report.DocumentJSON(out, d)
 	case "yaml":
 		return report.DocumentYAML(out, d)
 	case "html":
-		return report.DiffHTML(out, d, o.sides.input.describeFilters(strings.Fields(o.selection.asked)...))
+		return report.DiffHTML(out, d, c.filters)
 	case "markdown":
 		return report.DiffMarkdown(out, d)
 	case "sarif":
-		return report.DiffSARIF(out, d, version(), annotated)
+		return report.DiffSARIF(out, d, version(), c.places)
 	case "github":
-		return report.DiffGitHub(out, d, annotated)
+		return report.DiffGitHub(out, d, c.places)
 	}
-	return report.Diff(out, d, report.DiffOptions{All: o.all || o.show == "all", Color: g.colored(), Width: g.width()})
+	return report.Diff(out, d, report.DiffOptions{All: f.all || f.show == "all", Color: g.colored(), Width: g.width()})
 }

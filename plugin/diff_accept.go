@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,8 +14,9 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/revision"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
-	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -68,7 +70,7 @@ func (f *acceptFlags) recordCommand(cmd *cobra.Command) {
 }
 
 // loadAccepted reads the accepted changes that count.
-func (o *diffOptions) loadAccepted(ctx context.Context) (err error) {
+func (o *diffOptions) loadAccepted(ctx context.Context, g *global) (err error) {
 	switch f := &o.accept; {
 	case o.sides.given("accept") && strings.TrimSpace(f.reason) == "":
 		return usageError("--accept needs a reason, such as --accept 'Retire the cart service'")
@@ -81,7 +83,18 @@ func (o *diffOptions) loadAccepted(ctx context.Context) (err error) {
 		return nil
 	}
 	base, head := o.sides.Revisions()
-	if o.accepted, err = accept.Load(ctx, o.accept.dir, base, head); err != nil {
+	o.scope.Environment = o.sides.input.environment
+	if o.scope.Environment != "" {
+		file, _ := settings.Load(g.settingsFile) // selecting the environment has reported any error
+		o.scope.HasSiblings = len(file.Environments()) > 1
+	}
+	places := input.NewPlaces(ctx)
+	for _, name := range slices.Concat(o.sides.Filenames, o.sides.AllKustomizations(), o.sides.Rendering.Values) {
+		if name = places.At(result.Source{File: name}).File; name != "" {
+			o.scope.Inputs = append(o.scope.Inputs, name)
+		}
+	}
+	if o.accepted, err = accept.Load(ctx, o.accept.dir, base, head, o.scope); err != nil {
 		return usageError("%w", err)
 	}
 	for _, f := range o.accepted {
@@ -112,23 +125,52 @@ func (f *acceptFlags) suggestion() string {
 		suggestedAcceptedDir, settingsName, f.command)
 }
 
-// writeAccepted implements --accept.
-func (o *diffOptions) writeAccepted(g *global, file *accept.File, d *result.Diff) (err error) {
-	if file.Empty() {
+// useMergeBase keeps --accept from accepting the loss of what the target branch has gained since this branch left it.
+func (f *diffFlags) useMergeBase(ctx context.Context, g *global) {
+	base, head := f.sides.withFiles().Revisions()
+	repo, err := revision.Open(ctx, ".")
+	if base == "" || strings.Contains(base, "...") || err != nil { // reading the manifests reports the error
+		return
+	}
+	mergeBase := base + "..." + cmp.Or(head, "HEAD")
+	if tree, err := repo.Tree(ctx, mergeBase); err != nil {
+		g.notef("warning: cannot compare from the merge base: %v", err)
+	} else if _ = tree.Close(); !repo.Unchanged(ctx, base, mergeBase, "") {
+		f.sides.Base = "git:" + mergeBase
+		g.notef("note: your branch is behind %s, so --accept compares from the merge base, as --base %s does", base, mergeBase)
+	}
+}
+
+// writeAccepted implements --accept. Standard output has only the names of the new files.
+func writeAccepted(g *global, checked []*diffCheck) error {
+	byDir, written := map[string][]*accept.File{}, 0
+	for _, c := range checked {
+		if c.accepted == nil {
+			return unreadError(fmt.Errorf("environment %s: %s", c.Environment, c.Gaps[0].Text))
+		}
+		byDir[c.acceptedDir] = append(byDir[c.acceptedDir], c.accepted)
+	}
+	for _, dir := range slices.Sorted(maps.Keys(byDir)) {
+		for _, file := range accept.Merge(byDir[dir]) {
+			name, err := file.Write(dir)
+			if written++; err == nil {
+				_, err = fmt.Fprintln(g.streams.Out, report.Clean(name))
+			}
+			if err != nil {
+				return unreadError(err)
+			}
+		}
+	}
+	for _, c := range checked {
+		for _, text := range report.AcceptedBy(c.Diff, c.accepted.Name) {
+			g.notef("%sAccepted: %s", c.prefix(checked), report.Clean(text))
+		}
+		g.noteGates("warning: "+c.prefix(checked)+"this result cannot be accepted: ", c.Gates)
+	}
+	if written == 0 {
 		g.notef("note: there is nothing to accept, so no file was written")
 	} else {
-		if file.Name, err = file.Write(o.accept.dir); err != nil {
-			return unreadError(err)
-		}
-		if _, err := fmt.Fprintln(g.streams.Out, report.Clean(file.Name)); err != nil {
-			return unreadError(err)
-		}
-		g.notef("note: review this file, and commit it together with the change")
-	}
-	for _, outcome := range d.Gates {
-		if outcome.Result != result.GatePassed {
-			g.notef("warning: this result cannot be accepted: %s", gate.Describe(outcome))
-		}
+		g.notef("note: review each new file, and commit it together with the change")
 	}
 	return nil
 }

@@ -18,10 +18,10 @@ func exitFor(outcome result.GateResult) error {
 }
 
 // noteGates repeats the conditions that did not pass on standard error, because the report is often redirected.
-func (g *global) noteGates(gates []result.Gate) {
+func (g *global) noteGates(prefix string, gates []result.Gate) {
 	for _, outcome := range gates {
 		if outcome.Result != result.GatePassed {
-			g.notef("%s", gate.Describe(outcome))
+			g.notef("%s%s", prefix, gate.Describe(outcome))
 		}
 	}
 }

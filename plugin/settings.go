@@ -69,14 +69,8 @@ func (g *global) selectEnvironment(cmd *cobra.Command) (settings.File, error) {
 // settings applies the settings files of both sides.
 func (f *diffFlags) settings(cmd *cobra.Command, g *global) error {
 	sides := &f.sides
-	if sides.settingsFrom != "base" && sides.settingsFrom != "current" {
-		return usageError("--settings-from %q: use current or base", sides.settingsFrom)
-	}
 	if !g.usesSettings(cmd) {
 		return nil
-	}
-	if err := f.useDefaultEnvironment(cmd, g); err != nil {
-		return err
 	}
 	typed := map[string]bool{}
 	cmd.Flags().Visit(func(flag *pflag.Flag) { typed[flag.Name] = true })

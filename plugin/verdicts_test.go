@@ -47,6 +47,14 @@ func (r repository) write(t *testing.T, dir string) string {
 // checkLastCommit commits the revisions in order, and checks the last one as CI would.
 func checkLastCommit(t *testing.T, revisions ...repository) (status int, output string) {
 	t.Helper()
+	commitAll(t, revisions...)
+	status, stdout, stderr := run(t, "diff", "--base", "HEAD^", "-f", ".", "-R", "--fail-on", "lost", "--allow-network=false", "--all")
+	return status, stdout + stderr
+}
+
+// commitAll changes to a new repository with a commit for each revision.
+func commitAll(t *testing.T, revisions ...repository) {
+	t.Helper()
 	t.Chdir(t.TempDir())
 	git := func(args ...string) {
 		identity := []string{"-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"}
@@ -62,8 +70,6 @@ func checkLastCommit(t *testing.T, revisions ...repository) (status int, output 
 		git("add", "-A")
 		git("commit", "-q", "--allow-empty", "-m", "change")
 	}
-	status, stdout, stderr := run(t, "diff", "--base", "HEAD^", "-f", ".", "-R", "--fail-on", "lost", "--allow-network=false", "--all")
-	return status, stdout + stderr
 }
 
 func appWithService(name string) string {

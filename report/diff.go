@@ -30,10 +30,25 @@ type DiffOptions struct {
 
 // Diff writes the differences between two meshes, most severe first.
 func Diff(out io.Writer, d *result.Diff, o DiffOptions) error {
-	w := &diffWriter{Printer: textui.New(out, max(o.Width, 80), o.Color), o: o, view: viewOf(OnlyType(d, o.Type))}
+	p := textui.New(out, max(o.Width, 80), o.Color)
+	for _, e := range environmentsOf(d) {
+		v := e.verdict()
+		p.Headline(v.style, v.label, v.text())
+	}
+	for _, e := range detailed(environmentsOf(d)) {
+		w := &diffWriter{Printer: p, o: o, view: viewOf(OnlyType(e.Diff, o.Type))}
+		if e.prefix != "" {
+			w.Printer = p.Section("Environment " + e.Environment)
+		}
+		w.details()
+	}
+	return p.Err()
+}
+
+// details writes everything below the headline.
+func (w *diffWriter) details() {
+	d, o := w.view.Diff, w.o
 	w.short = w.view.isShort() && !o.All
-	v := verdictOf(w.view)
-	w.Headline(v.style, v.label, v.text())
 	if w.sharedCause = w.view.sharedCause(); w.sharedCause != "" {
 		w.Headline(textui.Bold, "Cause:", w.sharedCause)
 	}
@@ -64,7 +79,7 @@ func Diff(out io.Writer, d *result.Diff, o DiffOptions) error {
 		w.order()
 		w.restarts()
 		w.summarize()
-		return w.Err()
+		return
 	}
 	w.changes()
 	w.oneSided(removedHeading, result.Lost, w.view.Gone)
@@ -77,7 +92,6 @@ func Diff(out io.Writer, d *result.Diff, o DiffOptions) error {
 	} else {
 		printGaps(w.Printer, nonBlocking(d.Gaps), o.All)
 	}
-	return w.Err()
 }
 
 // summarize ends the report of a pass: the limitations that concern the change, and one line for each omitted part.

@@ -19,14 +19,15 @@ const annotationsShown = 10
 func DiffGitHub(out io.Writer, d *result.Diff, places Places) error {
 	w := newAnnotations(out)
 	var notices []diffFinding
-	for _, f := range diffFindings(d, places) {
+	results, lint := annotationsOf(d, places)
+	for _, f := range results {
 		if level := findingLevels[f.kind]; level != "" {
 			w.add(level, f.source, f.title, f.lines...)
 		} else {
 			notices = append(notices, f)
 		}
 	}
-	w.lint(lintFindings(d), places)
+	w.lint(lint, places)
 	for _, f := range notices {
 		w.add("notice", f.source, f.title, f.lines...)
 	}
@@ -148,7 +149,7 @@ func (p Places) of(s result.Source, gone bool) result.Source {
 // comes before what others lose.
 func diffFindings(d *result.Diff, places Places) []diffFinding {
 	f := &findings{view: viewOf(d), places: places, index: map[findingKey]int{}, list: unreadFindings(d, places)}
-	if compared(d.Summary) == 0 {
+	if foundNoProxies(d) {
 		f.list = append(f.list, diffFinding{kind: nothing, title: "mesh-audit", lines: []string{"NOTHING COMPARED: " + nothingCompared}})
 	}
 	f.warnings()

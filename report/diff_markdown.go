@@ -23,8 +23,25 @@ const (
 // calls that fail in the open, all else to unfold. It is never longer than GitHub takes;
 // what does not fit is counted.
 func DiffMarkdown(out io.Writer, d *result.Diff) error {
-	m := &markdown{view: viewOf(d), left: markdownLimit - markdownTail}
-	m.add("### mesh-audit diff\n\n**" + plain(Verdict(d)) + "**\n")
+	m := &markdown{left: markdownLimit - markdownTail}
+	m.add("### mesh-audit diff\n")
+	for _, e := range environmentsOf(d) {
+		m.add("\n**" + plain(e.prefix+Verdict(e.Diff)) + "**\n")
+	}
+	environments := detailed(environmentsOf(d))
+	for i, e := range environments {
+		reserved := m.left - m.left/(len(environments)-i) // for the remaining environments
+		if m.view, m.left = viewOf(e.Diff), m.left-reserved; e.prefix != "" {
+			m.add("\n### Environment " + plain(e.Environment) + "\n")
+		}
+		m.details(e.Diff)
+		m.left += reserved
+	}
+	return m.write(out, "diff")
+}
+
+// details writes everything below the headline.
+func (m *markdown) details(d *result.Diff) {
 	m.alerts()
 	m.nextStep()
 	m.unread(d.Diagnostics, d.Gaps)
@@ -41,7 +58,6 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	} else {
 		m.gaps(d.Gaps, nil)
 	}
-	return m.write(out, "diff")
 }
 
 // write ends the comment of a command.

@@ -57,11 +57,16 @@ func DiffSARIF(out io.Writer, d *result.Diff, version string, places Places) err
 		rule := sarifRules[kind]
 		run.AddRule(rule.id).WithDescription(rule.text)
 	}
-	lintRules(run, d.Findings.Rules)
-	invocation := sarif.NewInvocation().WithExecutionSuccessful(len(unreadOf(d.Diagnostics, d.Gaps)) == 0)
-	lintResults(run, invocation, lintFindings(d), places)
+	complete := true
+	for _, e := range environmentsOf(d) {
+		lintRules(run, e.Findings.Rules)
+		complete = complete && len(unreadOf(e.Diagnostics, e.Gaps)) == 0
+	}
+	invocation := sarif.NewInvocation().WithExecutionSuccessful(complete)
+	results, lint := annotationsOf(d, places)
+	lintResults(run, invocation, lint, places)
 	left := 0
-	for _, f := range diffFindings(d, places) {
+	for _, f := range results {
 		if f.source.File != "" && len(run.Results) == mostResults {
 			left++
 			continue

@@ -12,6 +12,11 @@ import (
 const nothingCompared = "the mesh has no proxies before or after the change (no pod has an istio-proxy container, " +
 	"and no workload has sidecar injection enabled)"
 
+// foundNoProxies is false for an environment that is unchanged or could not be loaded, because nothing looked for its proxies.
+func foundNoProxies(d *result.Diff) bool {
+	return compared(d.Summary) == 0 && !d.Unchanged && (d.Environment == "" || d.Head.Label != "")
+}
+
 // Verdict summarizes a diff in one line.
 func Verdict(d *result.Diff) string {
 	v := verdictOf(viewOf(d))
@@ -54,7 +59,7 @@ func verdictOf(view *diffView) *diffVerdict {
 	if d.Proven().Summary.Rejected > 0 {
 		v.add(textui.Error, breaking, "Envoy will reject the new configuration")
 	}
-	if compared(d.Summary) == 0 {
+	if foundNoProxies(d) {
 		v.add(textui.Warning, "NOTHING COMPARED:", nothingCompared)
 	}
 	v.addUnknowns(view, d)
@@ -218,6 +223,8 @@ func (v *diffVerdict) addProxies(d *result.Diff) {
 		emptied = ". " + count(s.Emptied, "workload has", "workloads have") + " no proxies left"
 	}
 	switch proxies := count(s.Proxies, "proxy", "proxies"); {
+	case d.Unchanged:
+		v.state("no difference")
 	case compared(s) == 0, s.Proxies == 0 && s.ToAmbient > 0:
 	case s.Proxies == 0:
 		v.state("every proxy is either added or removed by the change")

@@ -48,8 +48,19 @@ func findingsSection(title string, findings []result.Finding) htmlreport.Section
 // DiffHTML writes the differences between two meshes as a self-contained page, failing requests first.
 // input describes the filters and the traffic data.
 func DiffHTML(out io.Writer, d *result.Diff, input string) error {
-	view := viewOf(d)
-	v, next := verdictOf(view), view.nextStep()
+	environments := environmentsOf(d)
+	page := environments[0].page(input)
+	for _, e := range environments[1:] {
+		other := e.page(input)
+		page.Alerts = append(append(page.Alerts, other.Verdict), other.Alerts...)
+		page.Add(other.Sections...)
+	}
+	return page.Write(out)
+}
+
+func (e environment) page(input string) *htmlreport.Page {
+	d, view := e.Diff, viewOf(e.Diff)
+	v, next := e.verdict(), view.nextStep()
 	page := &htmlreport.Page{
 		Command: "diff", Subject: d.Base.Label + " → " + d.Head.Label, Input: input,
 		Verdict: htmlreport.Message{Style: v.style, Label: v.label, Text: v.text()},
@@ -81,7 +92,10 @@ func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 	page.Add(findingsSection(newFindings, d.Findings.New), view.orderSection(), htmlreport.SizeChanges(sizes), view.inputsSection(),
 		view.changesSection(), view.oneSidedSection(removedHeading, d.Gone), view.oneSidedSection(addedHeading, d.New),
 		findingsSection(fixedFindings, d.Findings.Fixed), limitations)
-	return page.Write(out)
+	for i := range page.Sections {
+		page.Sections[i].Title = e.prefix + page.Sections[i].Title
+	}
+	return page
 }
 
 func (v *diffView) orderSection() htmlreport.Section {

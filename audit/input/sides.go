@@ -26,6 +26,8 @@ type Sides struct {
 	On     string // --on: the rest of the mesh, on which the files of both sides are laid
 	Delete []string
 	Prune  labels.Selector // of what is deleted if it is not among the files; nil: nothing
+	// Preview makes the files a part of both meshes, so that only the other options describe the change. Base and Head must be empty.
+	Preview bool
 
 	HeadVersion                 string
 	BaseVersion, BaseMeshConfig string
@@ -93,7 +95,7 @@ func (s *Sides) Revisions() (base, head string) {
 // ReadsCluster reports whether one of the meshes is the live cluster.
 func (s *Sides) ReadsCluster() bool {
 	live := func(value string) bool { return value == liveName && !exists(value) }
-	return s.Base == "" && s.On == "" && s.Demo == "" || live(s.Base) || live(s.Head) || live(s.On)
+	return s.Base == "" && s.On == "" && s.Demo == "" && !s.Preview || live(s.Base) || live(s.Head) || live(s.On)
 }
 
 // changes reports whether the flags make head from base.
@@ -148,6 +150,9 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	}()
 	if err := c.overrides(); err != nil {
 		return nil, nil, err
+	}
+	if c.Preview {
+		return c.preview(ctx)
 	}
 	if c.On != "" {
 		return c.laidOn(ctx)
@@ -228,7 +233,10 @@ func (c *comparison) changed(ctx context.Context) (base, head *Mesh, err error) 
 
 // changeLabel names what makes head from base.
 func (c *comparison) changeLabel() string {
-	parts := slices.Concat(c.Filenames, c.AllKustomizations())
+	var parts []string
+	if !c.Preview {
+		parts = slices.Concat(c.Filenames, c.AllKustomizations())
+	}
 	for _, d := range c.Delete {
 		parts = append(parts, "--delete "+d)
 	}

@@ -16,49 +16,58 @@ type Paths func(file string) string
 // entry is one entry of a file while it is applied.
 type entry struct {
 	Request
-	name       string
+	name       Name
 	acceptance *result.Acceptance
 	used       bool
 }
 
 // Apply marks the results that the files cover. It returns a warning for each entry that covers nothing.
 func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning) {
-	var all, unanalyzed, withoutProxy []*entry
+	var all, unanalyzed, withoutProxy, rejected []*entry
 	byHost := map[string][]*entry{}
 	for _, f := range files {
-		add := func(r Request, name string, line int) *entry {
-			acceptance := &result.Acceptance{Reason: f.Reason, Source: result.Source{File: f.Name, Line: line}}
-			all = append(all, &entry{Request: r, name: name, acceptance: acceptance})
+		add := func(r Request, name Name) *entry {
+			acceptance := &result.Acceptance{Reason: f.Reason, Source: result.Source{File: f.Name, Line: name.Line}}
+			all = append(all, &entry{Request: r, name: name, acceptance: acceptance, used: f.shared})
 			return all[len(all)-1]
 		}
 		for _, r := range f.Requests {
-			byHost[r.Host] = append(byHost[r.Host], add(r, r.Host, r.Line))
+			byHost[r.Host] = append(byHost[r.Host], add(r, Name{Text: r.Host, Line: r.Line}))
 		}
 		for _, name := range f.Unanalyzed {
-			unanalyzed = append(unanalyzed, add(Request{}, name.Text, name.Line))
+			unanalyzed = append(unanalyzed, add(Request{}, name))
 		}
 		for _, name := range f.WithoutProxy {
-			withoutProxy = append(withoutProxy, add(Request{}, name.Text, name.Line))
+			withoutProxy = append(withoutProxy, add(Request{}, name))
+		}
+		for _, name := range f.Rejected {
+			rejected = append(rejected, add(Request{}, name))
 		}
 	}
-	groups := d.ClientsByGroup()
+	groups, allowed := d.ClientsByGroup(), allowedByCall(d)
 	for i := range d.Calls {
 		if c := &d.Calls[i]; isAcceptable(c) {
-			c.Accepted = coverCall(c, groups[c.ClientGroup].Clients, byHost[hostOf(c)])
+			c.Accepted = coverCall(c, groups[c.ClientGroup].Clients, allowed[i], byHost[hostOf(c)])
 		}
 	}
 	for _, u := range unanalyzedOf(d, paths) {
-		*u.accepted = cover(unanalyzed, func(e *entry) bool { return slices.Contains(u.names, e.name) })
+		*u.accepted = cover(unanalyzed, func(e *entry) bool {
+			return slices.Contains(u.names, e.name.Text) && (e.name.Message == "" || e.name.Message == u.message)
+		})
+	}
+	for i := range d.Rejections {
+		r := &d.Rejections[i]
+		r.Accepted = cover(rejected, func(e *entry) bool { return slices.Contains(namesOf(r.Object), e.name.Text) })
 	}
 	for i := range d.Gone {
 		if gone := &d.Gone[i]; gone.WithoutProxy > 0 {
-			gone.Accepted = cover(withoutProxy, func(e *entry) bool { return matchesClient(e.name, gone.WorkloadName()) })
+			gone.Accepted = cover(withoutProxy, func(e *entry) bool { return matchesClient(e.name.Text, gone.WorkloadName()) })
 		}
 	}
 	for _, e := range all {
 		if !e.used {
 			unused = append(unused, result.Warning{Source: e.acceptance.Source, Text: fmt.Sprintf(
-				"The accepted entry for %s matches no result of this comparison. Correct or remove the entry.", e.name)})
+				"The accepted entry for %s matches no result of this comparison. Correct or remove the entry.", e.name.Text)})
 		}
 	}
 	return unused
@@ -94,20 +103,25 @@ func cover(entries []*entry, matches func(*entry) bool) (first *result.Acceptanc
 }
 
 // coverCall returns an acceptance if the entries together cover every request, method and client of a result.
-func coverCall(c *result.CallChange, clients []string, entries []*entry) (first *result.Acceptance) {
+func coverCall(c *result.CallChange, clients []string, allowed map[string]string, entries []*entry) (first *result.Acceptance) {
 	if len(entries) == 0 {
 		return nil
 	}
-	complete := true
+	complete, outcome := true, outcomeOf(c)
 	for _, r := range requestsOf(c) {
 		for _, method := range orAny(r.Methods) {
+			sample, anyMethod := sampleOf(c, &r.Call, method), sampleOf(c, &r.Call, "")
 			matching := slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool {
 				return e.Port != 0 && e.Port != r.Port || !strings.HasPrefix(r.Path, e.Path) ||
 					e.Method != "" && !strings.EqualFold(e.Method, method) ||
-					e.Backend != "" && !answeredBefore(c, e.Backend)
+					e.Backend != "" && !answeredBefore(c, e.Backend) || e.Outcome != "" && e.Outcome != outcome ||
+					e.Only != nil && !slices.Contains(e.Only, sample) && !slices.Contains(e.Only, anyMethod)
 			})
 			for _, client := range orAny(clients) {
-				acceptance := cover(matching, func(e *entry) bool { return matchesClient(e.From, client) })
+				acceptance := cover(matching, func(e *entry) bool {
+					return (e.Allowed == "" || e.Allowed == allowed[client]) &&
+						slices.ContainsFunc(orAny(e.From), func(pattern string) bool { return matchesClient(pattern, client) })
+				})
 				first, complete = cmp.Or(first, acceptance), complete && acceptance != nil
 			}
 		}
@@ -138,6 +152,13 @@ func matchesClient(pattern, client string) bool {
 type unanalyzed struct {
 	names    []string // that an entry can use, the narrowest first
 	accepted **result.Acceptance
+	message  string // see messageOf
+}
+
+func namesOf(object result.Ref) []string {
+	kind, _, _ := strings.Cut(object.Kind, ".")
+	name := strings.TrimPrefix(object.Namespace+"/"+object.Name, "/")
+	return []string{kind + "/" + name, object.Kind + "/" + name}
 }
 
 func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
@@ -145,9 +166,8 @@ func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 		var names []string
 		if object.Kind == "File" {
 			file = cmp.Or(file, object.Name)
-		} else if kind, _, _ := strings.Cut(object.Kind, "."); object.Name != "" {
-			name := strings.TrimPrefix(object.Namespace+"/"+object.Name, "/")
-			names = []string{kind + "/" + name, object.Kind + "/" + name}
+		} else if object.Name != "" {
+			names = namesOf(object)
 		}
 		if file != "" {
 			names = append(names, paths(file))
@@ -155,7 +175,7 @@ func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 		if len(names) == 0 { // such as a limit of the search, which only its message identifies
 			names = []string{strings.TrimSpace(text)}
 		}
-		list = append(list, unanalyzed{names, accepted})
+		list = append(list, unanalyzed{names: names, accepted: accepted})
 	}
 	for i := range d.Diagnostics {
 		if x := &d.Diagnostics[i]; x.Blocking() {
@@ -165,6 +185,7 @@ func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 	for i := range d.Gaps {
 		if g := &d.Gaps[i]; g.Blocking() {
 			add(g.Object, g.Object.Source.File, g.Text, &g.Accepted)
+			list[len(list)-1].message = messageOf(g)
 		}
 	}
 	for i := range d.Inputs {

@@ -25,31 +25,70 @@ const kind = "AcceptedChange"
 
 // File is one accepted change.
 type File struct {
-	Name     string // as it appears in reports
-	Reason   string
-	Requests []Request
+	Name   string // as it appears in reports
+	Reason string
+	// Environments and Inputs limit the checks that the file applies to; see Scope.
+	Environments, Inputs []Name
+	Requests             []Request
 	// Unanalyzed names resources, files or limitations whose effect may remain unknown.
 	Unanalyzed []Name
 	// WithoutProxy names workloads that may keep running without a proxy.
 	WithoutProxy []Name
+	// Rejected names resources that Envoy is predicted to reject. Cover never adds one.
+	Rejected []Name
+
+	shared bool // its entries might be meant for another environment
 }
 
 // Request covers the requests to a host. Every other field that is set narrows it.
 type Request struct {
-	Host   string `yaml:"host"`
-	Port   int    `yaml:"port,omitempty"`
-	Path   string `yaml:"path,omitempty"` // a prefix
-	Method string `yaml:"method,omitempty"`
-	From   string `yaml:"from,omitempty"` // NAMESPACE/NAME of a workload or gateway, or NAMESPACE/*
+	Host   string   `yaml:"host"`
+	Port   int      `yaml:"port,omitempty"`
+	Path   string   `yaml:"path,omitempty"` // a prefix
+	Method string   `yaml:"method,omitempty"`
+	From   []string `yaml:"from,omitempty,flow"` // NAMESPACE/NAME of a workload or gateway, or NAMESPACE/*
 	// Backend is the host that answered before the change. It separates a default route from the other routes under its prefix.
 	Backend string `yaml:"backend,omitempty"`
+	// Only, Outcome and Allowed bind the entry to what was reviewed; see reviewed.go.
+	Only    []string `yaml:"only,omitempty,flow"`
+	Outcome string   `yaml:"outcome,omitempty"`
+	Allowed string   `yaml:"allowed,omitempty"`
+	Line    int      `yaml:"-"`
+}
+
+// Name is an entry that names one thing.
+type Name struct {
+	Text string `yaml:"name"`
+	// Message limits an unanalyzed entry to one reason for the missing verdict.
+	Message string `yaml:"message"`
 	Line    int    `yaml:"-"`
 }
 
-// Name is an entry that consists of one string.
-type Name struct {
-	Text string
-	Line int
+// key is equal for entries with the same meaning.
+func (r Request) key() string {
+	r.Line, r.From, r.Only = 0, slices.Sorted(slices.Values(r.From)), slices.Sorted(slices.Values(r.Only))
+	return fmt.Sprintf("%#v", r)
+}
+
+func (n Name) key() string { return n.Text + "\n" + n.Message }
+
+// without removes the entries that are known or repeated.
+func without[E interface{ key() string }](entries, known []E) []E {
+	seen := map[string]bool{}
+	for _, e := range known {
+		seen[e.key()] = true
+	}
+	return slices.DeleteFunc(entries, func(e E) bool {
+		repeated := seen[e.key()]
+		seen[e.key()] = true
+		return repeated
+	})
+}
+
+// subtract removes the entries that another file has.
+func (f *File) subtract(other *File) {
+	f.Requests, f.Unanalyzed = without(f.Requests, other.Requests), without(f.Unanalyzed, other.Unanalyzed)
+	f.WithoutProxy, f.Rejected = without(f.WithoutProxy, other.WithoutProxy), without(f.Rejected, other.Rejected)
 }
 
 // Parse reads the text of an AcceptedChange file. An error starts with the file and line.
@@ -118,7 +157,8 @@ func textOf(node *yaml.Node) string {
 }
 
 func (f *File) parse(root *yaml.Node) error {
-	fields, err := fieldsOf(root, "apiVersion", "kind", "reason", "requests", "unanalyzed", "withoutProxy")
+	lists := []string{"environments", "inputs", "requests", "unanalyzed", "withoutProxy", "rejected"}
+	fields, err := fieldsOf(root, append([]string{"apiVersion", "kind", "reason"}, lists...)...)
 	if err != nil {
 		return err
 	}
@@ -131,7 +171,7 @@ func (f *File) parse(root *yaml.Node) error {
 	case f.Reason == "":
 		return errorAt(line("reason"), "reason must explain why the change is intended")
 	}
-	for _, key := range []string{"requests", "unanalyzed", "withoutProxy"} {
+	for _, key := range lists {
 		list := fields[key]
 		if list == nil || list.Tag == "!!null" {
 			continue
@@ -152,23 +192,36 @@ func (f *File) parse(root *yaml.Node) error {
 }
 
 // Empty reports whether the file has no entries.
-func (f *File) Empty() bool { return len(f.Requests)+len(f.Unanalyzed)+len(f.WithoutProxy) == 0 }
+func (f *File) Empty() bool {
+	return len(f.Requests)+len(f.Unanalyzed)+len(f.WithoutProxy)+len(f.Rejected) == 0
+}
 
 func (f *File) add(key string, item *yaml.Node) error {
-	switch name := (Name{textOf(item), item.Line}); {
+	name := Name{Text: textOf(item), Line: item.Line}
+	switch {
 	case key == "requests":
 		r, err := parseRequest(item)
 		f.Requests = append(f.Requests, r)
 		return err
 	case key == "withoutProxy" && !clientPattern.MatchString(name.Text):
 		return errorAt(item.Line, "each withoutProxy entry must be NAMESPACE/WORKLOAD or NAMESPACE/*")
-	case key == "withoutProxy":
-		f.WithoutProxy = append(f.WithoutProxy, name)
-	case name.Text == "":
-		return errorAt(item.Line, "each unanalyzed entry must be a string, such as KIND/NAMESPACE/NAME or a file path")
-	default:
-		f.Unanalyzed = append(f.Unanalyzed, name)
+	case key == "unanalyzed" && item.Kind == yaml.MappingNode:
+		fields, err := fieldsOf(item, "name", "message")
+		if err != nil {
+			return err
+		}
+		if name.Text, name.Message = textOf(fields["name"]), textOf(fields["message"]); fields["message"] != nil && name.Message == "" {
+			return errorAt(fields["message"].Line, "message must be a non-empty string")
+		}
 	}
+	if name.Text == "" {
+		return errorAt(item.Line, "each %s entry must be a string that is not empty", key)
+	}
+	list := map[string]*[]Name{
+		"environments": &f.Environments, "inputs": &f.Inputs,
+		"unanalyzed": &f.Unanalyzed, "withoutProxy": &f.WithoutProxy, "rejected": &f.Rejected,
+	}[key]
+	*list = append(*list, name)
 	return nil
 }
 
@@ -178,14 +231,33 @@ var (
 	methodPattern = regexp.MustCompile(`^[^\s,*]+$`)
 )
 
+func isInvalidClient(name string) bool {
+	return name != "*" && name != result.ExternalClients && name != result.PodsWithoutProxy && !clientPattern.MatchString(name)
+}
+
+// textsOf returns the items of a list, or a single value. Anything else yields an empty string.
+func textsOf(node *yaml.Node) (texts []string) {
+	if node == nil {
+		return nil
+	}
+	if node.Kind != yaml.SequenceNode || len(node.Content) == 0 {
+		return []string{textOf(node)}
+	}
+	for _, item := range node.Content {
+		texts = append(texts, textOf(cmp.Or(item.Alias, item)))
+	}
+	return texts
+}
+
 func parseRequest(node *yaml.Node) (Request, error) {
-	fields, err := fieldsOf(node, "host", "port", "path", "method", "from", "backend")
+	fields, err := fieldsOf(node, "host", "port", "path", "method", "from", "backend", "only", "outcome", "allowed")
 	if err != nil {
 		return Request{}, err
 	}
 	r := Request{
 		Host: strings.ToLower(textOf(fields["host"])), Path: textOf(fields["path"]), Method: textOf(fields["method"]),
-		From: textOf(fields["from"]), Backend: strings.ToLower(textOf(fields["backend"])), Line: node.Line,
+		From: textsOf(fields["from"]), Backend: strings.ToLower(textOf(fields["backend"])), Line: node.Line,
+		Only: textsOf(fields["only"]), Outcome: textOf(fields["outcome"]), Allowed: textOf(fields["allowed"]),
 	}
 	port, portErr := strconv.ParseUint(textOf(fields["port"]), 10, 16)
 	switch r.Port = int(port); {
@@ -199,7 +271,11 @@ func parseRequest(node *yaml.Node) (Request, error) {
 		err = errorAt(fields["method"].Line, "method must be one HTTP method, such as POST")
 	case fields["backend"] != nil && !hostPattern.MatchString(r.Backend):
 		err = errorAt(fields["backend"].Line, "backend must be a full hostname, such as cart.shop.svc.cluster.local")
-	case fields["from"] != nil && r.From != "*" && !clientPattern.MatchString(r.From):
+	case slices.Contains(r.Only, ""):
+		err = errorAt(fields["only"].Line, "only must be a list of requests, such as [/api, POST /orders]")
+	case fields["outcome"] != nil && r.Outcome == "", fields["allowed"] != nil && r.Allowed == "":
+		err = errorAt(node.Line, "outcome and allowed must be non-empty strings")
+	case slices.ContainsFunc(r.From, isInvalidClient):
 		err = errorAt(fields["from"].Line, "from must be NAMESPACE/NAME of a workload or gateway, or NAMESPACE/*")
 	}
 	return r, err

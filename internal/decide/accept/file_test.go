@@ -30,6 +30,7 @@ func TestParseErrors(t *testing.T) {
 		header + "requests:\n- host: a\n  path:":       "a.yaml:6: path must be",
 		header + "requests:\n- host: a\n  method: [A]": "a.yaml:6: method must be",
 		header + "requests:\n- host: a\n  from: web":   "a.yaml:6: from must be",
+		header + "requests:\n- host: a\n  only: []":    "a.yaml:6: only must be",
 		strings.Replace(header, "Retired.", "' '", 1):  "a.yaml:3: reason must explain",
 		strings.Replace(header, "Accepted", "", 1):     "a.yaml:2: kind must be",
 	} {
@@ -46,6 +47,10 @@ func TestEntriesMustCoverEverything(t *testing.T) {
 		"{host: cart, path: /api/a}, {host: cart, method: PUT}, {host: cart, method: POST}": true,
 		"{host: '*'}": false, "{host: cart, port: 81}": false, "{host: cart, path: /api/a}": false, "{host: cart, from: shop/web}": false,
 		"{host: cart, from: sho/*}": false, "{host: cart, path: /api/a}, {host: cart, method: POST}": false,
+		"{host: cart, only: [/api/a, POST /api/b, PUT /api/b], from: [shop/web, shop/pay], outcome: 503 NoCluster}": true,
+		"{host: cart, only: [/api/a, /api/b]}": true, "{host: cart, only: [/api]}": false, "{host: cart, only: [/api/a, POST /api/b]}": false,
+		"{host: cart, only: [/api/a x-debug=1, /api/b]}": false, "{host: cart, outcome: 503 NoCluster for 10%}": false,
+		"{host: cart, outcome: routed to web}": false, "{host: cart, allowed: 'paths=[/health]'}": false,
 		// The first request stands for every method.
 		"{host: cart, method: GET}, {host: cart, path: /api/b}": false,
 	} {
@@ -56,6 +61,7 @@ func TestEntriesMustCoverEverything(t *testing.T) {
 				{Call: result.Call{Port: 80, Method: "POST", Path: "/api/b"}, Methods: []string{"POST", "PUT"}},
 			}}},
 		}
+		d.Calls[0].After = result.Outcome{Status: 503, Reason: "NoCluster", Share: 1}
 		file, err := accept.Parse("a.yaml", []byte(header+"requests: ["+entries+"]"))
 		if err != nil {
 			t.Fatal(err)
@@ -82,11 +88,12 @@ func TestFileNames(t *testing.T) {
 // FuzzParse checks that a file means the same after it is written again.
 func FuzzParse(f *testing.F) {
 	f.Add(header + "requests:\n- {host: a, port: 80, path: /a, method: GET, from: a/b}\nunanalyzed: [a]\nwithoutProxy: [a/*]")
+	f.Add(header + "environments: [a]\nrequests: [{host: a, only: [/], outcome: b}]\nunanalyzed: [{name: a, message: b}]\nrejected: [a]")
 	withoutLines := func(file *accept.File) *accept.File {
 		for i := range file.Requests {
 			file.Requests[i].Line = 0
 		}
-		for _, names := range [][]accept.Name{file.Unanalyzed, file.WithoutProxy} {
+		for _, names := range [][]accept.Name{file.Unanalyzed, file.WithoutProxy, file.Rejected, file.Environments, file.Inputs} {
 			for i := range names {
 				names[i].Line = 0
 			}

@@ -19,19 +19,25 @@ import (
 
 // Load reads the files of a directory that count in a comparison. base and head are Git revisions, or empty.
 //
-// With a base revision, those are the files that the head adds or edits. A head revision cannot have a file that
-// --accept has just written, so the uncommitted files on disk count as well.
-func Load(ctx context.Context, dir, base, head string) ([]*File, error) {
+// With a base revision, only the entries that the head adds count, or all entries of a file with a new reason.
+// A head revision cannot have a file that --accept has just written, so the uncommitted files on disk count as well.
+func Load(ctx context.Context, dir, base, head string, scope Scope) ([]*File, error) {
+	var replaced contents
 	current, err := readDisk(dir)
 	if err != nil {
 		return nil, err
 	}
 	if inRepository := input.NewPlaces(ctx).At(result.Source{File: dir}).File; base != "" && inRepository != "" {
-		if current, err = changedFiles(ctx, inRepository, base, head, current); err != nil {
+		if current, replaced, err = changedFiles(ctx, inRepository, base, head, current); err != nil {
 			return nil, err
 		}
 	}
-	var files []*File
+	var files, merged []*File
+	for name, text := range replaced {
+		if old, err := Parse(name, []byte(text)); err == nil && scope.includes(old) {
+			merged = append(merged, old)
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(current)) {
 		shown := filepath.Join(dir, filepath.FromSlash(name))
 		if current[name] == notRegular {
@@ -41,7 +47,14 @@ func Load(ctx context.Context, dir, base, head string) ([]*File, error) {
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, f)
+		for _, old := range merged {
+			if old.Reason == f.Reason {
+				f.subtract(old)
+			}
+		}
+		if f.shared = scope.HasSiblings && len(f.Environments) != 1; scope.includes(f) {
+			files = append(files, f)
+		}
 	}
 	return files, nil
 }
@@ -52,10 +65,11 @@ type contents map[string]string
 // notRegular replaces the text of a symbolic link, which could lead outside the repository, or of a special file.
 const notRegular = "\x00"
 
-func changedFiles(ctx context.Context, dir, base, head string, disk contents) (contents, error) {
+// changedFiles returns the files that the change adds or edits, and the base's version of those that it edits or removes.
+func changedFiles(ctx context.Context, dir, base, head string, disk contents) (changed, replaced contents, err error) {
 	repo, err := revision.Open(ctx, ".")
 	if err != nil {
-		return nil, nil //nolint:nilerr // reading the manifests reports the error with more context
+		return nil, nil, nil //nolint:nilerr // reading the manifests reports the error with more context
 	}
 	versions := map[string]contents{"": disk}
 	for _, rev := range []string{base, head, "HEAD"} {
@@ -64,18 +78,18 @@ func changedFiles(ctx context.Context, dir, base, head string, disk contents) (c
 		}
 		tree, err := repo.Tree(ctx, rev)
 		if err != nil {
-			return nil, nil //nolint:nilerr // as above
+			return nil, nil, nil //nolint:nilerr // as above
 		}
 		versions[rev], err = read(tree, dir)
 		if err = errors.Join(err, tree.Close()); err != nil {
-			return nil, fmt.Errorf("revision %s: %w", rev, err)
+			return nil, nil, fmt.Errorf("revision %s: %w", rev, err)
 		}
 	}
-	changed := versions[head].since(versions[base])
+	after := maps.Clone(versions[head])
 	if head != "" {
-		maps.Copy(changed, disk.since(versions["HEAD"]))
+		maps.Copy(after, disk.since(versions["HEAD"]))
 	}
-	return changed, nil
+	return after.since(versions[base]), versions[base].since(after), nil
 }
 
 // since returns the files that were added or edited. Renaming a file is neither.

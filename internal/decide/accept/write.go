@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,89 +13,65 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
-// maxEntries limits the entries for one result, so that a reviewer can still read the file. Beyond it, entries get wider.
-const maxEntries = 20
-
-// removals are the outcomes that no client escapes, so a long list of clients would narrow nothing.
-var removals = []result.OutcomeReason{dataplane.NoSuchHost, dataplane.NoServicePort, dataplane.NoEndpoints}
-
-const maxNamedClients = 3
+// removals are the outcomes that no request to a port escapes, so a list of requests would narrow nothing.
+var removals = []result.OutcomeReason{dataplane.NoSuchHost, dataplane.NoServicePort}
 
 // Cover adds the narrowest entries for the results that are not accepted yet, and reports whether there were any.
 // fails selects the changed requests that fail the check.
 func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths Paths) bool {
-	groups, seen, before := d.ClientsByGroup(), map[any]bool{}, fmt.Sprint(*f)
-	for _, r := range f.Requests {
-		seen[r] = true
-	}
-	for _, name := range slices.Concat(f.Unanalyzed, f.WithoutProxy) {
-		seen[name] = true
-	}
-	isNew := func(entry any) bool {
-		defer func() { seen[entry] = true }()
-		return !seen[entry]
-	}
+	groups, allowed, added := d.ClientsByGroup(), allowedByCall(d), &File{}
 	for i := range d.Calls {
 		if c := &d.Calls[i]; c.Accepted == nil && isAcceptable(c) && fails(c) {
-			for _, r := range entriesFor(c, groups[c.ClientGroup].Patterns) {
-				if isNew(r) {
-					f.Requests = append(f.Requests, r)
-				}
-			}
+			added.Requests = append(added.Requests, entriesFor(c, groups[c.ClientGroup], allowed[i])...)
 		}
 	}
 	for _, u := range unanalyzedOf(d, paths) {
-		if name := (Name{Text: u.names[0]}); *u.accepted == nil && isNew(name) {
-			f.Unanalyzed = append(f.Unanalyzed, name)
+		if *u.accepted == nil {
+			added.Unanalyzed = append(added.Unanalyzed, Name{Text: u.names[0], Message: u.message})
 		}
 	}
 	for i := range d.Gone {
-		if gone := &d.Gone[i]; gone.WithoutProxy > 0 && gone.Accepted == nil && isNew(Name{Text: gone.WorkloadName()}) {
-			f.WithoutProxy = append(f.WithoutProxy, Name{Text: gone.WorkloadName()})
+		if gone := &d.Gone[i]; gone.WithoutProxy > 0 && gone.Accepted == nil {
+			added.WithoutProxy = append(added.WithoutProxy, Name{Text: gone.WorkloadName()})
 		}
 	}
-	f.Requests = withoutRedundant(f.Requests)
-	return fmt.Sprint(*f) != before
+	added.subtract(f)
+	f.Requests, f.Unanalyzed = append(f.Requests, added.Requests...), append(f.Unanalyzed, added.Unanalyzed...)
+	f.WithoutProxy = append(f.WithoutProxy, added.WithoutProxy...)
+	return !added.Empty()
 }
 
-// withoutRedundant removes the entries that a wider entry includes.
-func withoutRedundant(entries []Request) []Request {
-	byHost := map[string][]Request{}
-	for _, r := range entries {
-		byHost[r.Host] = append(byHost[r.Host], r)
-	}
-	return slices.DeleteFunc(entries, func(r Request) bool {
-		return slices.ContainsFunc(byHost[r.Host], func(wide Request) bool {
-			return wide != r && wide.Port == r.Port && strings.HasPrefix(r.Path, wide.Path) &&
-				(wide.Backend == "" || wide.Backend == r.Backend) && (wide.Method == "" || wide.Method == r.Method) &&
-				matchesClient(wide.From, r.From)
-		})
-	})
-}
-
-func entriesFor(c *result.CallChange, patterns []string) (entries []Request) {
-	var requests []Request
-	for _, widen := range []func(*Request){
-		func(*Request) {}, func(r *Request) { r.Method = "" }, func(r *Request) { r.Method, r.Path = "", firstSegment(r.Path) },
-		func(r *Request) { r.Method, r.Path = "", "" },
-	} {
-		if requests = distinctRequests(c, widen); len(requests) <= maxEntries {
-			break
+// entriesFor returns an entry for each port of a result, and for each set of its clients that keep the same access.
+func entriesFor(c *result.CallChange, group result.ClientGroup, allowed map[string]string) (entries []Request) {
+	samples, clients := map[int][]string{}, map[string][]string{}
+	for _, r := range requestsOf(c) {
+		for _, method := range orAny(r.Methods) {
+			samples[r.Port] = append(samples[r.Port], sampleOf(c, &r.Call, method))
 		}
 	}
-	if len(patterns) > maxNamedClients && slices.Contains(removals, c.After.Reason) {
-		patterns = nil
+	for _, client := range orAny(group.Clients) {
+		clients[allowed[client]] = append(clients[allowed[client]], client)
 	}
-	backend := routedBackend(c)
-	for _, from := range fromPatterns(patterns) {
-		for _, r := range requests {
-			r.From, r.Backend = from, backend
+	for _, port := range slices.Sorted(maps.Keys(samples)) {
+		for _, access := range slices.Sorted(maps.Keys(clients)) {
+			r := Request{
+				Host: hostOf(c), Port: port, From: clients[access], Backend: routedBackend(c), Outcome: outcomeOf(c), Allowed: access,
+				Only: slices.Compact(slices.Sorted(slices.Values(samples[port]))),
+			}
+			if len(clients) == 1 {
+				r.From = group.Patterns
+			}
+			if r.Backend == "" && slices.Contains(removals, c.After.Reason) {
+				r.Only = nil
+			}
+			if slices.ContainsFunc(r.From, isInvalidClient) {
+				r.From = nil
+			}
 			entries = append(entries, r)
 		}
 	}
@@ -112,87 +89,36 @@ func routedBackend(c *result.CallChange) string {
 	return ""
 }
 
-func distinctRequests(c *result.CallChange, widen func(*Request)) (requests []Request) {
-	seen := map[Request]bool{}
-	for _, affected := range requestsOf(c) {
-		for _, method := range orAny(affected.Methods) {
-			r := Request{Host: hostOf(c), Port: affected.Port, Path: prefixOf(affected.Path), Method: method}
-			if affected.Protocol == "grpc" || affected.Protocol == "grpcs" {
-				r.Method = ""
-			}
-			if widen(&r); !seen[r] {
-				seen[r], requests = true, append(requests, r)
-			}
-		}
-	}
-	return withoutRedundant(requests)
-}
-
-// prefixOf removes the parts of a simulated path that stand for anything. It returns "" if nothing remains.
-func prefixOf(path string) string {
-	path, _, _ = strings.Cut(path, "?")
-	if i := strings.Index(path+"/", "/"+calls.Anything+"/"); i >= 0 {
-		path = path[:i+1]
-	}
-	if path = strings.TrimSpace(path); path == "/" {
-		return ""
-	}
-	return path
-}
-
-func firstSegment(path string) string {
-	if segment, _, nested := strings.Cut(strings.TrimPrefix(path, "/"), "/"); nested {
-		return "/" + segment + "/"
-	}
-	return path
-}
-
-// fromPatterns returns the values of "from" that cover the clients. The empty value covers all.
-func fromPatterns(patterns []string) []string {
-	if slices.ContainsFunc(patterns, func(p string) bool { return !clientPattern.MatchString(p) }) {
-		return orAny(nil)
-	}
-	if len(patterns) > maxEntries {
-		namespaces := make([]string, len(patterns))
-		for i, pattern := range patterns {
-			namespace, _, _ := strings.Cut(pattern, "/")
-			namespaces[i] = namespace + "/*"
-		}
-		if patterns = slices.Compact(namespaces); len(patterns) > maxEntries {
-			patterns = nil
-		}
-	}
-	return orAny(patterns)
-}
-
-// Marshal returns the text of the file, with one line for each entry.
+// Marshal returns the text of the file.
 func (f *File) Marshal() ([]byte, error) {
-	texts := func(names []Name) (list []string) {
+	texts := func(names []Name) (list []any) {
 		for _, name := range names {
-			list = append(list, name.Text)
+			if name.Message != "" {
+				list = append(list, name)
+			} else {
+				list = append(list, name.Text)
+			}
 		}
 		return list
-	}
-	requests := make([]*yaml.Node, len(f.Requests))
-	for i, r := range f.Requests {
-		requests[i] = &yaml.Node{}
-		if err := requests[i].Encode(r); err != nil {
-			return nil, err
-		}
-		requests[i].Style = yaml.FlowStyle
 	}
 	var text strings.Builder
 	encoder := yaml.NewEncoder(&text)
 	encoder.SetIndent(2)
 	encoder.CompactSeqIndent()
 	err := encoder.Encode(struct {
-		APIVersion   string       `yaml:"apiVersion"`
-		Kind         string       `yaml:"kind"`
-		Reason       string       `yaml:"reason"`
-		Requests     []*yaml.Node `yaml:"requests,omitempty"`
-		Unanalyzed   []string     `yaml:"unanalyzed,omitempty"`
-		WithoutProxy []string     `yaml:"withoutProxy,omitempty"`
-	}{result.APIVersion, kind, f.Reason, requests, texts(f.Unanalyzed), texts(f.WithoutProxy)})
+		APIVersion   string    `yaml:"apiVersion"`
+		Kind         string    `yaml:"kind"`
+		Reason       string    `yaml:"reason"`
+		Environments []any     `yaml:"environments,omitempty,flow"`
+		Inputs       []any     `yaml:"inputs,omitempty,flow"`
+		Requests     []Request `yaml:"requests,omitempty"`
+		Unanalyzed   []any     `yaml:"unanalyzed,omitempty"`
+		WithoutProxy []any     `yaml:"withoutProxy,omitempty"`
+		Rejected     []any     `yaml:"rejected,omitempty"`
+	}{
+		result.APIVersion, kind, f.Reason, texts(f.Environments), texts(f.Inputs),
+		f.Requests, texts(f.Unanalyzed), texts(f.WithoutProxy), texts(f.Rejected),
+	})
 	return []byte(text.String()), errors.Join(err, encoder.Close())
 }
 

@@ -81,7 +81,9 @@ func Describe(g result.Gate) string {
 }
 
 // HasProxies reports whether there was anything to compare.
-func HasProxies(d *result.Diff) bool { return d.Summary.Proxies+d.Summary.Added+d.Summary.Removed > 0 }
+func HasProxies(d *result.Diff) bool {
+	return d.Unchanged || d.Summary.Proxies+d.Summary.Added+d.Summary.Removed > 0
+}
 
 // whyUnknown returns a sentence with the limitation behind the first changed resource whose effect is unknown, if there is one.
 func whyUnknown(d *result.Diff) string {
@@ -98,6 +100,8 @@ func whyUnknown(d *result.Diff) string {
 // obstacle returns a reason, other than a recorded gap, why the condition cannot be ruled out.
 func (c *Condition) obstacle(d *result.Diff) string {
 	switch {
+	case d.Unchanged:
+		return ""
 	case !HasProxies(d):
 		return "the mesh has no proxies before or after the change"
 	case d.Summary.Unknown > 0:

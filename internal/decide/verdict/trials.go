@@ -63,7 +63,7 @@ func (o Options) trials(base, head *input.Mesh, d *result.Diff) (trials []trial,
 // proxies, it is not what is deployed, and the trial resolves nothing.
 func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *result.Diff) error {
 	trials, resolved := o.trials(base, head, d)
-	if len(trials) == 0 || o.objection(d, resolved) != "" {
+	if outcome, _ := o.try(d, resolved); outcome != result.GatePassed {
 		return nil
 	}
 	var gaps []result.Gap
@@ -80,7 +80,8 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 			continue
 		}
 		accept.Apply(other, o.Accepted, o.Paths)
-		if reason := o.objection(other, func(g result.Gap) bool { return !t.resolves && resolved(g) }); reason != "" {
+		if outcome, reason := o.try(other, func(g result.Gap) bool { return !t.resolves && resolved(g) }); outcome != result.GatePassed {
+			resolves = resolves && (!t.resolves || outcome == result.GateFailed)
 			gap := result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf(t.message, t.subject, reason)}
 			if t.file != "" {
 				gap.Object = result.Ref{Kind: "File", Name: t.file, Source: result.Source{File: t.file}}
@@ -97,19 +98,15 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 	return ctx.Err()
 }
 
-// objection returns why a comparison does not pass even without some gaps, or "" if it does.
-func (o Options) objection(d *result.Diff, ignored func(result.Gap) bool) string {
+// try evaluates the conditions without some gaps, and does not modify the report.
+func (o Options) try(d *result.Diff, ignored func(result.Gap) bool) (outcome result.GateResult, reason string) {
 	tried := *d
 	tried.Gaps, tried.Warnings = slices.DeleteFunc(slices.Clone(d.Gaps), ignored), nil
-	if gate.Diff(&tried, o.Conditions) == result.GatePassed {
-		return ""
-	}
-	for _, g := range tried.Gates {
-		if g.Result == result.GateFailed {
-			return g.Reason
-		} else if g.Result == tried.Result {
-			return "there is no verdict (" + strings.TrimSuffix(g.Reason, ".") + ")"
+	outcome, reason = gate.Diff(&tried, o.Conditions), "their results differ"
+	if i := slices.IndexFunc(tried.Gates, func(g result.Gate) bool { return g.Result == outcome }); i >= 0 {
+		if reason = tried.Gates[i].Reason; outcome == result.GateIncomplete {
+			reason = "there is no verdict (" + strings.TrimSuffix(reason, ".") + ")"
 		}
 	}
-	return "their results differ"
+	return outcome, reason
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit"
@@ -27,12 +26,14 @@ type Options struct {
 	Filter string
 	// SelectsByInput reports that the selection comes from a flag that also describes the input, so it might not be intended.
 	SelectsByInput bool
-	Conditions     []gate.Condition
-	Accepted       []*accept.File
-	Paths          accept.Paths
-	Lint           lint.Options
-	Validator      calls.Validator // can be nil
-	Progressf      func(format string, args ...any)
+	// SkipUnchanged omits the analysis of two equal meshes. The report then has no figures.
+	SkipUnchanged bool
+	Conditions    []gate.Condition
+	Accepted      []*accept.File
+	Paths         accept.Paths
+	Lint          lint.Options
+	Validator     calls.Validator // can be nil
+	Progressf     func(format string, args ...any)
 }
 
 // ErrNoProxy reports a selection that matches nothing in either mesh.
@@ -60,7 +61,7 @@ func Run(ctx context.Context, base, head *input.Mesh, o Options) (*result.Diff, 
 func Accept(ctx context.Context, base, head *input.Mesh, o Options, reason string) (*accept.File, *result.Diff, error) {
 	file := &accept.File{Reason: strings.Join(strings.Fields(reason), " ")}
 	o = o.widened()
-	o.Accepted = append(slices.Clip(o.Accepted), file)
+	o.Accepted = append([]*accept.File{file}, o.Accepted...)
 	for { // trials run only after the other results are accepted
 		d, err := Run(ctx, base, head, o)
 		if err != nil || !file.Cover(d, gate.Blocks(o.Conditions), o.Paths) {

@@ -1,0 +1,43 @@
+package input
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+)
+
+// preview returns the mesh that the files describe, and that mesh with the deletions and control plane of the options.
+func (c *comparison) preview(ctx context.Context) (base, head *Mesh, err error) {
+	files, err := c.readChange(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	c.baseRead = &reading{label: strings.Join(slices.Concat(c.Filenames, c.AllKustomizations()), ", "), files: files}
+	layers := []*reading{c.baseRead}
+	if c.On != "" {
+		rest, err := c.readRest(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+		layers = []*reading{rest, c.baseRead}
+	}
+	c.assumeAmbientProfile(layers...)
+	if c.inject, err = c.injection(layers); err != nil {
+		return nil, nil, err
+	}
+	if base, err = c.mesh(ctx, layers[0], c.forBase); err != nil {
+		return nil, nil, err
+	}
+	if overrides := c.forBase.On(layers[0].overrides()); c.On != "" {
+		checkOverlay(files, files, overrides, base.Snapshot)
+		base = c.lay(base, c.baseRead, overrides, nil, nil)
+	}
+	nothing := &reading{label: c.changeLabel(), files: &load.Result{}}
+	gone, err := c.deletions(base.Snapshot, nothing.files)
+	if err != nil {
+		return nil, nil, err
+	}
+	return base, c.lay(base, nothing, c.forHead.On(layers[0].overrides()), gone, nil), nil
+}

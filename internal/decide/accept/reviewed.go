@@ -1,0 +1,99 @@
+package accept
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// Acceptance files store the strings in this file, so their format must not change.
+
+// sampleOf identifies a simulated request to a host and port. Each one stands for all requests that the configuration
+// treats alike, so breaking another route or matching another policy rule yields another sample.
+func sampleOf(c *result.CallChange, r *result.Call, method string) string {
+	words := []string{method, cmp.Or(r.Path, r.Protocol)}
+	if strings.Contains(c.Host, "*") && r.Host != c.Host {
+		words = append(words, "host="+r.Host)
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Headers)) {
+		words = append(words, strings.ToLower(name)+"="+r.Headers[name])
+	}
+	if r.Client != "" {
+		words = append(words, "from "+r.Client)
+	}
+	if r.ClientCert {
+		words = append(words, "with a certificate")
+	}
+	return strings.TrimSpace(strings.Join(words, " "))
+}
+
+// outcomeOf describes the outcome after the change. Like the conditions, it ignores the subsets and weights of working routes.
+func outcomeOf(c *result.CallChange) string {
+	after := &c.After
+	text := cmp.Or(string(after.Reason), string(c.Fate))
+	switch {
+	case c.Fate == result.CallUnjudged:
+		return "unknown"
+	case after.Works && c.Fate != result.CallFails && len(after.AnsweredBy) > 0:
+		var services []string
+		for _, a := range after.AnsweredBy {
+			services = append(services, a.Service)
+		}
+		slices.Sort(services)
+		text = strings.TrimSpace("routed to " + strings.Join(slices.Compact(services), ", "))
+	case after.Status != 0:
+		text = fmt.Sprint(after.Status, " ", text)
+	}
+	if share := fmt.Sprintf("%.3g%%", 100*after.Share); !after.Works && share != "100%" {
+		text += " for " + share
+	}
+	if c.LostProtection != "" {
+		text += ", skipping a security check"
+	}
+	return text
+}
+
+// allowedByCall describes the requests that policies allow after the change, by index in d.Calls and by client, if they allow
+// only some. Samples cannot show that: "/" stands for every path, whether or not a policy makes an exception for /health.
+func allowedByCall(d *result.Diff) map[int]map[string]string {
+	allowed, groups := map[int]map[string]string{}, d.ClientsByGroup()
+	for i := range d.Access {
+		a := &d.Access[i]
+		if a.After.Access != result.AccessSome {
+			continue
+		}
+		var rules []string
+		for _, rule := range a.After.Allowed {
+			text, _ := json.Marshal(rule) // only strings and Booleans
+			rules = append(rules, strings.NewReplacer(`":`, "=", `"`, "").Replace(strings.Trim(string(text), "{}")))
+		}
+		slices.Sort(rules)
+		text := strings.TrimSpace(strings.Join(rules, " or "))
+		for _, call := range a.Calls {
+			if allowed[call] == nil {
+				allowed[call] = map[string]string{}
+			}
+			for _, client := range groups[a.ClientGroup].Clients {
+				allowed[call][client] = text
+			}
+		}
+	}
+	return allowed
+}
+
+var lineNumber = regexp.MustCompile(`(\.(?:ya?ml|json|tpl)):\d+`)
+
+// messageOf returns the text of a gap without the line numbers, which unrelated edits change.
+// The reason why input is unreadable can differ between machines, so such a gap has no message.
+func messageOf(g *result.Gap) string {
+	if g.Kind == result.Unread || g.Object.IsZero() {
+		return ""
+	}
+	return strings.Join(strings.Fields(lineNumber.ReplaceAllString(g.Text, "$1")), " ")
+}
