@@ -87,14 +87,14 @@ func (r *run) addWorkloadDiscovery(view *mesh.View, first int, lister *wds.Liste
 		}
 	}
 	if subscribers > 0 {
-		r.ledger.addShared(view, workloads, subscribers, result.RestWorkloads)
+		r.addShared(view, workloads, subscribers, result.RestWorkloads)
 	}
 }
 
 func (r *run) addZtunnels(view *mesh.View, ztunnels []*mesh.Proxy, lister *wds.Lister) {
 	addresses, policies := lister.Addresses(), lister.Authorizations()
 	s := result.Scope{
-		ID: fmt.Sprintf("s%d", len(r.out.Scopes)+1), Text: "entire mesh",
+		ID: fmt.Sprintf("s%d", len(r.out.Scopes)+1), Text: "entire mesh", Services: len(addresses.ByService),
 		Resources: result.Resources{WDS: addresses.Resources, WADS: policies.Resources},
 	}
 	r.out.Scopes = append(r.out.Scopes, s)
@@ -114,12 +114,16 @@ func (r *run) addZtunnels(view *mesh.View, ztunnels []*mesh.Proxy, lister *wds.L
 		r.out.Groups[i].Proxies++
 		r.members[i] = append(r.members[i], p)
 	}
-	r.ledger.addShared(view, addresses, len(ztunnels), result.RestWorkloads)
-	r.ledger.addShared(view, policies, len(ztunnels), result.RestAuthorizations)
+	r.addShared(view, addresses, len(ztunnels), result.RestWorkloads)
+	r.addShared(view, policies, len(ztunnels), result.RestAuthorizations)
 }
 
 // addShared counts a list that several proxies receive.
-func (l *ledger) addShared(view *mesh.View, list *wds.List, proxies int, rest string) {
+func (a *assembly) addShared(view *mesh.View, list *wds.List, proxies int, rest string) {
+	if a.costs != nil {
+		a.costs.AddAmbient(view, list, proxies)
+	}
+	l := a.ledger
 	for name, bytes := range list.ByService {
 		s := l.service(view, name)
 		s.Total += bytes * int64(proxies)

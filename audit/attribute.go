@@ -50,8 +50,8 @@ func (e entries) add(rest string, bytes int64) *entry {
 }
 
 // add counts a view's proxies: what those of a scope share, and what each group
-// has beside it, is without, or has in other sizes.
-func (l *ledger) add(view *mesh.View, p *xds.Projection, rates []memoryRates) {
+// has beside it, is without, or has in other sizes. It sets the number of services in scopes, which is parallel to p.Scopes.
+func (l *ledger) add(view *mesh.View, p *xds.Projection, rates []memoryRates, scopes []result.Scope) {
 	services := make([]*result.Service, len(p.Services)) // nil: no scope has it yet
 	counted := make([]int, len(services))                // the last scope of which the proxies were counted, from 1
 	for i, s := range p.Scopes {
@@ -72,6 +72,9 @@ func (l *ledger) add(view *mesh.View, p *xds.Projection, rates []memoryRates) {
 				if counted[id] != i+1 {
 					counted[id] = i + 1
 					services[id].Proxies += proxies
+					if services[id].Namespace != "" {
+						scopes[i].Services++
+					}
 					if subscribes {
 						l.subscribers[services[id]] += proxies
 					}
@@ -179,7 +182,7 @@ func (l *ledger) service(view *mesh.View, name mesh.HostNamespace) *result.Servi
 			rows := view.Endpoints.Of(name.Host, name.Namespace)
 			f.Addresses, f.MTLS = distinctAddresses(rows), mtlsOf(view, rows)
 			if l.details {
-				f.HTTP, f.Accounts = !slices.ContainsFunc(svc.Ports, func(p mesh.Port) bool { return !p.Protocol.IsHTTP() }), accountsOf(rows)
+				f.HTTP, f.Accounts = onlyHTTP(svc), accountsOf(rows)
 			}
 		}
 		l.services[name] = f

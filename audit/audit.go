@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/predict/cost"
 	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
@@ -34,6 +35,8 @@ type Options struct {
 	WithZtunnels bool
 	// Sizes is for sums alone: the answer has no reasons, whatever its resources name.
 	Sizes bool
+	// Costs sets the audit's Costs. Computation.Change ignores it.
+	Costs bool
 	// Watch names rules of conformance/rules.md of which Computation.TurnedAway tells.
 	Watch []string
 	// Head is the only mesh that the audit will be compared with, through Computation.Change. It can be nil. With Details,
@@ -104,6 +107,13 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Audit, error) {
 	return c.Audit, nil
 }
 
+// Costs attributes the configuration of the selected proxies to the resources that cause it.
+func Costs(m *Mesh, s Selection) *result.Costs {
+	r := newRun(m, Options{Select: s, Brief: true, Sizes: true, Costs: true}, nil)
+	_, _ = r.all() // only the listing of objects can fail, and a brief run lists none
+	return r.out.Costs
+}
+
 // run is the state of one run.
 type run struct {
 	*assembly
@@ -131,6 +141,9 @@ func newRun(m *mesh.Mesh, o Options, base *Computation) *run {
 	out.Idle = r.mesh.Idle
 	r.o.Brief = o.Brief && !o.Details
 	r.assembly = &assembly{out: out, ledger: newLedger(o.Details), sizes: o.Sizes, excluded: map[string][]scope.Exclusion{}}
+	if o.Costs && base == nil {
+		r.costs = cost.NewLedger(restOf)
+	}
 	r.listObjects = sync.OnceValue(func() (err error) {
 		switch {
 		case o.Brief && !o.Details:
@@ -268,6 +281,7 @@ func sortProxies(list []result.Proxy) {
 type assembly struct {
 	out     *result.Audit
 	ledger  *ledger
+	costs   *cost.Ledger // nil without Options.Costs
 	memory  memoryLedger
 	members [][]*mesh.Proxy      // of out.Groups
 	objects map[objectKey]uint32 // indexes in out.Objects; nil: without details
@@ -322,8 +336,11 @@ func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.Re
 			s.Scope.Uses = a.uses(s)
 		}
 		a.out.Scopes, a.excluded[s.ID] = append(a.out.Scopes, s.Scope), s.ListenerExclusions()
+		if a.costs != nil {
+			a.costs.AddScope(view, s)
+		}
 	}
-	a.ledger.add(view, p, rates)
+	a.ledger.add(view, p, rates, a.out.Scopes[len(a.out.Scopes)-len(p.Scopes):])
 }
 
 // finish tells the proxies and the totals, and sorts all lists.
@@ -360,6 +377,9 @@ func (a *assembly) finish(m *mesh.Mesh) {
 	}
 	out.Gaps = sortGaps(out.Gaps)
 	describeMesh(&out.Mesh, m)
+	if a.costs != nil {
+		out.Costs = a.costs.Costs(out, m)
+	}
 }
 
 // notNil makes each list that every proxy has an empty one where it has none.

@@ -113,6 +113,9 @@ func (p *batch) prepare(view *mesh.View, o *Options) {
 	if p.usesWorker {
 		p.builder.UseWorker()
 	}
+	if o.Costs {
+		p.builder.Attribute()
+	}
 	if o.Details {
 		p.builder.DigestContents()
 	}

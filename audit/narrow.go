@@ -7,7 +7,7 @@ import "github.com/mesh-audit/mesh-audit/audit/result"
 // in an answer and select nothing.
 func (s *Selection) Narrow(a *result.Audit) *result.Audit {
 	out := *a
-	out.Proxies, out.Groups, out.Scopes = nil, nil, nil
+	out.Proxies, out.Groups, out.Scopes, out.Costs = nil, nil, nil, nil
 	proxies := map[string]int{}
 	for i := range a.Proxies {
 		p := &a.Proxies[i]

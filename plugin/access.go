@@ -24,7 +24,8 @@ proxy. It takes routes, mTLS, AuthorizationPolicies and NetworkPolicies into acc
 gets through. For example, a Sidecar that omits a service does not block it.
 
 SERVICE is NAME, NAMESPACE/NAME or a hostname, with an optional :PORT. Use -n to show the Services of
-one namespace. Clients in other namespaces are always included.
+one namespace. Clients in other namespaces are always included. --only no-proxy selects the services
+that pods without a proxy can reach.
 
 Exit codes:
   0  The report is complete.
@@ -46,6 +47,7 @@ const accessExample = `  # Show who can reach the services of a namespace
 type accessFlags struct {
 	input              inputFlags
 	output, from       string
+	only               []string
 	all, allNamespaces bool
 }
 
@@ -62,6 +64,11 @@ func newAccessCommand(g *global) *cobra.Command {
 			if slices.Contains(args, "") || f.from == "" && cmd.Flags().Changed("from") {
 				return usageError("the name of the service or client is empty")
 			}
+			for _, condition := range f.only {
+				if !slices.Contains(access.Conditions, condition) {
+					return usageError("--only %q: use one of %s", condition, strings.Join(access.Conditions, ", "))
+				}
+			}
 			if err := f.input.validate(); err != nil {
 				return err
 			}
@@ -74,6 +81,8 @@ func newAccessCommand(g *global) *cobra.Command {
 	addOutputFlag(cmd, &f.output, "json", "yaml", "markdown", "html")
 	flags := cmd.Flags()
 	flags.StringVar(&f.from, "from", "", "Show only what this workload or gateway can reach")
+	flags.StringSliceVar(&f.only, "only", nil, "Show only services that meet these `conditions`: "+strings.Join(access.Conditions, ", "))
+	fixedCompletion(cmd, "only", access.Conditions...)
 	flags.BoolVar(&f.all, "all", false, "List every destination, client and request instead of a summary")
 	flags.BoolVarP(&f.allNamespaces, "all-namespaces", "A", false, "Show all namespaces (the default unless -n is given)")
 	_ = cmd.RegisterFlagCompletionFunc("from", completeProxies(g, &f.input))
@@ -112,6 +121,7 @@ func (f *accessFlags) run(ctx context.Context, g *global, service string) error 
 		return usageError("no Service or external host %s found%s%s",
 			service, inNamespace(targets.namespace), didYouMean(service, targets.others))
 	}
+	access.Filter(r, f.only)
 	result.RenameCluster("", m.LocalName(), r)
 	if err := f.print(g, r, service); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))

@@ -295,17 +295,29 @@ func (o *explainOptions) print(g *global, document any, text func() error) error
 	return nil
 }
 
-func (o *explainOptions) runHost(g *global, m *audit.Mesh, outcome result.GateResult) error {
-	h := explain.Host(m, o.host)
-	if h == nil {
-		h = explain.Host(m, qualifiedHost(m, o.host, g.namespace()))
-	}
-	if h == nil {
-		text := "the mesh has no host " + o.host + ": no Service, ServiceEntry or VirtualService defines it"
-		if alike := audit.Alike(m, o.host); len(alike) > 0 {
-			text += ". Did you mean " + strings.Join(alike[:min(len(alike), 3)], " or ") + "?"
+// findHost resolves the value of --host.
+func findHost(g *global, m *audit.Mesh, host string) (*result.HostReport, error) {
+	if namespace, name, found := strings.Cut(host, "/"); found && !strings.ContainsAny(namespace, ".:") {
+		if h := explain.Host(m, name+"."+namespace); h != nil {
+			return h, nil
 		}
-		return usageError("%s", text)
+	}
+	for _, name := range []string{host, qualifiedHost(m, host, g.namespace())} {
+		if h := explain.Host(m, name); h != nil {
+			return h, nil
+		}
+	}
+	text := "the mesh has no host " + host + ": no Service, ServiceEntry or VirtualService defines it"
+	if alike := audit.Alike(m, host); len(alike) > 0 {
+		text += ". Did you mean " + strings.Join(alike[:min(len(alike), 3)], " or ") + "?"
+	}
+	return nil, usageError("%s", text)
+}
+
+func (o *explainOptions) runHost(g *global, m *audit.Mesh, outcome result.GateResult) error {
+	h, err := findHost(g, m, o.host)
+	if err != nil {
+		return err
 	}
 	if err := o.print(g, h, func() error { return report.Host(g.streams.Out, h, o.all, g.width()) }); err != nil {
 		return err

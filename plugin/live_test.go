@@ -126,7 +126,7 @@ func TestLiveEqualsFiles(t *testing.T) {
 	}
 	_, files, _ := run(t, "scope", "-f", file)
 	files = regexp.MustCompile(`  defined in .*\n`).ReplaceAllString(files, "") // A cluster has no file names.
-	files = strings.Replace(files, "lint --filename "+file, "lint", 1)
+	files = strings.ReplaceAll(files, " --filename "+file, "")
 	table := func(s string) string { text, _, _ := strings.Cut(s, "\nLimitations"); return text }
 	if diff := cmp.Diff(table(files), table(live)); diff != "" {
 		t.Errorf("-files +live:\n%s", diff)

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -21,11 +23,11 @@ import (
 
 const scopeLong = `Show the configuration that istiod sends to each proxy, and its size.
 
-Each row groups the proxies of one workload that have the same resource counts and size. Sizes are
-the serialized xDS bytes that a proxy receives when it connects, as in istiod's
+The summary shows the total, the resources that cause most of it, and what each workload receives.
+Sizes are the xDS bytes that a proxy receives when it connects, as in istiod's
 pilot_xds_config_size_bytes metric. Without -f, -k or --demo, the current cluster is read.
 
-Specify PROXY to list that proxy's xDS resources and why it receives each one. In every command,
+Specify PROXY to summarize one proxy, and add --all to list its xDS resources. In every command,
 you can name a proxy in these ways:
   shop/cart       A pod, workload or Service in a namespace
   cart            A pod, workload or Service in any namespace, or in the one set with -n
@@ -41,8 +43,11 @@ const scopeExample = `  # Show every proxy in a directory of manifests
   # List one proxy's clusters with the columns of istioctl proxy-config
   kubectl mesh-audit scope shop/checkout --type clusters -o wide --demo
 
-  # Rank services by the configuration they add across all proxies
-  kubectl mesh-audit scope --by service --demo
+  # Show what each namespace receives and causes
+  kubectl mesh-audit scope --by namespace --demo
+
+  # Show who receives a service
+  kubectl mesh-audit scope --host kafka.data --demo
 
   # Try an istiod feature flag
   kubectl mesh-audit scope --set-env PILOT_FILTER_GATEWAY_CLUSTER_CONFIG=true --demo
@@ -95,19 +100,21 @@ func newScopeCommand(g *global) *cobra.Command {
 	f.input.addOn(cmd)
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "wide", "json", "yaml", "envoy", "html")
-	flags.StringVar(&f.by, "by", "proxy", "Group the table by proxy or service")
+	flags.StringVar(&f.by, "by", "proxy", "Group the table by proxy, resource, service or namespace")
 	flags.StringVarP(&f.selector, "selector", "l", "", "Select proxies by pod labels")
 	flags.StringVar(&f.xdsType, "type", "", "With PROXY, show only this xDS type: "+xdsTypes)
-	flags.StringVar(&f.host, "host", "", "With PROXY, show only the configuration for this host")
+	flags.StringVar(&f.host, "host", "", "Show only the configuration for this host, and who receives it")
 	flags.BoolVar(&f.all, "all", false, "Show every table row instead of a shortened list")
 	flags.BoolVarP(&f.allNamespaces, "all-namespaces", "A", false, "Show all namespaces (the default unless -n is given)")
 	flags.BoolVar(&f.resources, "resources", false, "Include the name and size of every xDS resource in JSON or YAML")
 	flags.BoolVar(&f.details, "details", false,
 		"Include every xDS resource in JSON or YAML, with its filter chains, its virtual hosts and the reason that it is sent")
-	fixedCompletion(cmd, "by", "proxy", "service")
+	fixedCompletion(cmd, "by", scopeGroupings...)
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")
 	return cmd
 }
+
+var scopeGroupings = []string{"proxy", "resource", "service", "namespace"}
 
 // xdsTypes names the types for help and errors.
 const xdsTypes = "listeners, routes, clusters, endpoints, names, extensions, workloads, authorizations, " +
@@ -141,8 +148,8 @@ func (f *scopeFlags) toOptions(g *global, args []string) (*scopeOptions, error) 
 	if f.output == "envoy" && (len(args) == 0 || f.by != "proxy") {
 		return nil, usageError("-o envoy requires a single proxy: name a pod or workload")
 	}
-	if f.by != "proxy" && f.by != "service" {
-		return nil, usageError("--by %q: use proxy or service", f.by)
+	if !slices.Contains(scopeGroupings, f.by) {
+		return nil, usageError("--by %q: use proxy, resource, service or namespace", f.by)
 	}
 	var err error
 	if o.xdsType, err = xdsTypeOf(f.xdsType); err != nil {
@@ -152,9 +159,13 @@ func (f *scopeFlags) toOptions(g *global, args []string) (*scopeOptions, error) 
 		return nil, err
 	}
 	data := f.output == "json" || f.output == "yaml" || f.output == "envoy"
-	if (f.xdsType != "" || f.host != "") && (len(args) == 0 || data || f.output == "html" || f.by == "service") {
-		return nil, usageError(
-			"--type and --host require a pod or workload argument, and cannot be combined with --by service or -o json, yaml or envoy")
+	switch {
+	case f.xdsType != "" && len(args) == 0:
+		return nil, usageError("--type requires a pod or workload argument")
+	case f.xdsType+f.host != "" && (f.output == "html" || f.by != "proxy" || f.resources || f.details):
+		return nil, usageError("--type and --host cannot be combined with --by, --resources, --details or -o html")
+	case f.xdsType+f.host != "" && data && len(args) > 0:
+		return nil, usageError("with a pod or workload argument, --type and --host cannot be combined with -o %s", f.output)
 	}
 	if (f.resources || f.details) && (!data || f.output == "envoy") {
 		return nil, usageError("--resources and --details require -o json or -o yaml")
@@ -208,6 +219,7 @@ func (o *scopeOptions) predict(g *global, in *input.Mesh) (*audit.Computation, e
 	return audit.Compute(in.Snapshot, audit.Options{
 		Select:   o.selection.Selection,
 		Details:  o.details,
+		Costs:    o.host == "",
 		Brief:    !o.selection.narrowed(),
 		Progress: func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) },
 	})
@@ -238,6 +250,12 @@ func (o *scopeOptions) report(g *global, in *input.Mesh) error {
 
 func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snapshot.Snapshot) error {
 	out, a := g.streams.Out, computed.Audit
+	table := g.textOptions(o.all)
+	table.Wide, table.InputFlags = o.output == "wide", inputArguments(o.input.flags)
+	table.FullTables = table.FullTables && os.Getenv("COLUMNS") == ""
+	if o.host != "" && !o.selection.narrowed() {
+		return o.printHost(g, computed, table)
+	}
 	data := report.DataOptions{Resources: o.resources, Details: o.details}
 	if o.output == "json" || o.output == "yaml" {
 		nameLocalCluster(a, o.resources || o.details)
@@ -253,9 +271,14 @@ func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snaps
 		sayUnread(g, a)
 		return report.YAML(out, a, data)
 	}
-	table := g.textOptions(o.all)
-	table.Wide, table.InputFlags = o.output == "wide", inputArguments(o.input.flags)
 	switch {
+	case len(a.Proxies) == 0 && a.Mesh.Proxies > 0:
+		g.notef("%s.", noneOf(&o.selection.Selection, a.Mesh.Proxies))
+		return nil
+	case o.by == "resource":
+		return report.ScopeByResource(out, a, table)
+	case o.by == "namespace":
+		return report.ScopeByNamespace(out, a, table)
 	case o.by == "service":
 		return report.Fanout(out, a, table)
 	case o.selection.narrowed():
@@ -267,13 +290,46 @@ func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snaps
 				o.selection.asked, len(a.Groups), a.Proxies[0].Name)
 		}
 		p := &a.Proxies[0]
+		o.host = fullHost(computed.Mesh(), o.host)
 		absent := func() string { return absence(audit.WhyNot(snap, p.Namespace, p.QualifiedName(), o.host), o.host) }
-		return report.Proxy(out, a, p, report.ProxyOptions{Type: o.xdsType, Host: o.host, Absent: absent, Wide: table.Wide, All: o.all, Color: table.Color, Width: table.Width})
-	case len(a.Proxies) == 0 && a.Mesh.Proxies > 0:
-		g.notef("%s.", noneOf(&o.selection.Selection, a.Mesh.Proxies))
-		return nil
+		options := report.ProxyOptions{
+			Type: o.xdsType, Host: o.host, Absent: absent, Wide: table.Wide, All: o.all, Color: table.Color, Width: table.Width,
+		}
+		if o.xdsType+o.host == "" && !table.Wide && !o.all {
+			if options.Summary = a.Costs; len(a.Proxies) > 1 {
+				options.Summary = audit.Costs(computed.Mesh(), audit.Selection{Cluster: p.Cluster, Namespace: p.Namespace, Pod: p.Name})
+			}
+		}
+		return report.Proxy(out, a, p, options)
 	}
 	return report.Scope(out, a, table)
+}
+
+func (o *scopeOptions) printHost(g *global, computed *audit.Computation, table report.ScopeOptions) error {
+	h, err := findHost(g, computed.Mesh(), o.host)
+	if err != nil {
+		return err
+	}
+	h.Cost = computed.HostCost(h.Host)
+	write, isData := map[string]func(io.Writer, any) error{"json": report.DocumentJSON, "yaml": report.DocumentYAML}[o.output]
+	if isData || h.Cost == nil {
+		sayUnread(g, computed.Audit)
+	}
+	if isData {
+		result.RenameCluster("", computed.Mesh().LocalName(), h)
+		return write(g.streams.Out, h)
+	}
+	return report.ScopeOfHost(g.streams.Out, computed.Audit, h, table)
+}
+
+// fullHost expands NAME.NAMESPACE, and returns any other host unchanged.
+func fullHost(m *audit.Mesh, host string) string {
+	for _, view := range m.Views {
+		if full := host + ".svc." + view.Domain; len(view.ServicesByHost(host)) == 0 && len(view.ServicesByHost(full)) > 0 {
+			return full
+		}
+	}
+	return host
 }
 
 // absence words why a proxy is sent nothing for a host.

@@ -69,7 +69,7 @@ func (s *selection) matches(p *result.Proxy) bool {
 func nameLocalCluster(a *result.Audit, resources bool) {
 	parts := []any{a}
 	if !resources {
-		parts = []any{&a.Mesh, &a.Gaps, &a.Diagnostics, &a.Services, &a.Reasons, &a.Idle}
+		parts = []any{&a.Mesh, &a.Gaps, &a.Diagnostics, &a.Services, &a.Reasons, &a.Idle, a.Costs}
 		for i := range a.Scopes {
 			parts = append(parts, &a.Scopes[i].By)
 		}

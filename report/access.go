@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,18 +11,26 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-// accessTargets is how many destinations a terminal shows.
-const accessTargets = 40
+// The default text report has at most this many table lines, and names this many destinations in a sentence.
+const (
+	accessLines  = 40
+	namedTargets = 8
+)
 
 // accessHeadline summarizes an access report in one line.
 func accessHeadline(r *result.AccessReport) string {
 	s := r.Summary
-	if s.Services == 0 && s.ExternalHosts == 0 {
+	if s.Services == 0 && len(r.Only) > 0 {
+		return "No services match --only " + strings.Join(r.Only, ",") + "."
+	} else if s.Services == 0 && s.ExternalHosts == 0 {
 		return "No services found."
 	} else if s.Services == 0 {
 		return count(s.ExternalHosts, "external host", "external hosts") + " reachable"
 	}
 	subject := count(s.Services, "service", "services")
+	if len(r.Only) > 0 {
+		subject += " matching --only " + strings.Join(r.Only, ",")
+	}
 	if r.From != "" {
 		subject += ", counting only requests from " + r.From
 	}
@@ -79,25 +88,89 @@ func Access(out io.Writer, r *result.AccessReport, o ScopeOptions) error {
 	p.Headline(textui.Plain, "", accessHeadline(r))
 	printIncomplete(p, r.Diagnostics, r.Gaps, o.All)
 	byTarget := accessRows(r, o.All)
-	shown := min(len(byTarget), limit(o.All || o.FullTables, accessTargets))
-	if p.Blank(); shown > 0 {
-		rows := slices.Concat([][]string{{"SERVICE", "CLIENTS", "ALLOWED", "TLS"}}, slices.Concat(byTarget[:shown]...))
-		if o.Width > 0 {
-			const gaps, narrowest = 6, 20
-			free := max(o.Width-gaps-columnWidth(rows, 0)-columnWidth(rows, 3), 2*narrowest)
-			clients := min(columnWidth(rows, 1), max(free/2, free-columnWidth(rows, 2)))
-			rows = wrapCells(rows, 0, clients, free-clients, 0)
+	lines := accessTable(byTarget, o.Width)
+	summarized, omitted := !o.All && len(lines) > accessLines && len(byTarget) > 1, len(byTarget)
+	if summarized {
+		merged, counts := mergeTargets(byTarget)
+		for n := range merged {
+			more := accessTable(merged[:n+1], o.Width)
+			if n > 0 && len(more) > accessLines {
+				break
+			}
+			lines, omitted = more, omitted-counts[n]
 		}
-		p.Table(rows)
 	}
-	if shown < len(byTarget) {
-		p.Text("... and " + count(len(byTarget)-shown, "more destination", "more destinations") + " (use --all to list, or -n to select)")
+	if p.Blank(); len(byTarget) > 0 {
+		p.Table(lines)
+	}
+	if summarized {
+		if omitted > 0 {
+			p.Text("... and " + count(omitted, "more destination", "more destinations"))
+		}
+		if len(r.Only) > 0 {
+			p.Text("Matching services: " + listText(servicesByNamespace(r), namedTargets) + ".")
+		}
+		p.Text("+N counts other destinations with the same access. Use --all to list them, or select some with SERVICE, -n, --from " +
+			"or --only (exposed, plaintext, no-policy, no-proxy).")
 	}
 	if p.Blank(); len(r.Unreachable) > 0 {
-		p.Headline(textui.Bold, unreachableLabel, unreachableText(r, limit(o.All, accessTargets)))
+		p.Headline(textui.Bold, unreachableLabel, unreachableText(r, limit(o.All, namedTargets)))
 	}
 	printGaps(p, nonBlocking(r.Gaps), o.All)
 	return p.Err()
+}
+
+// servicesByNamespace names each namespace's service, or counts them if there are several.
+func servicesByNamespace(r *result.AccessReport) []string {
+	services := map[string][]string{}
+	for i := range r.Entries {
+		e := &r.Entries[i]
+		services[e.Namespace] = append(services[e.Namespace], e.Service)
+	}
+	return mapped(slices.Sorted(maps.Keys(services)), func(namespace string) string {
+		if names := slices.Compact(services[namespace]); len(names) > 1 {
+			return withCommas(len(names)) + " in " + namespace
+		}
+		return namespace + "/" + services[namespace][0]
+	})
+}
+
+// accessTable returns the lines of the table, wrapped to a width.
+func accessTable(byTarget [][][]string, width int) [][]string {
+	rows := slices.Concat([][]string{{"SERVICE", "CLIENTS", "ALLOWED", "TLS"}}, slices.Concat(byTarget...))
+	if width == 0 {
+		return rows
+	}
+	const gaps, narrowest = 6, 20
+	free, tls := width-gaps-columnWidth(rows, 0), columnWidth(rows, 3)
+	if free-tls < 2*narrowest {
+		tls = min(tls, len("  then mTLS"))
+	}
+	free = max(free-tls, narrowest)
+	clients := min(columnWidth(rows, 1), max(free/2, free-columnWidth(rows, 2)))
+	return wrapCells(rows, 0, clients, free-clients, tls)
+}
+
+// mergeTargets merges the destinations that have the same rows, and counts them. The most common access comes first.
+func mergeTargets(byTarget [][][]string) (merged [][][]string, counts []int) {
+	var keys []string
+	same := map[string][][][]string{}
+	for _, rows := range byTarget {
+		key := strings.Join(slices.Concat(rows...)[1:], "\n")
+		if same[key] = append(same[key], rows); len(same[key]) == 1 {
+			keys = append(keys, key)
+		}
+	}
+	slices.SortStableFunc(keys, func(x, y string) int { return len(same[y]) - len(same[x]) })
+	for _, key := range keys {
+		targets := same[key]
+		rows := targets[0]
+		if len(targets) > 1 {
+			rows[0][0] += " +" + withCommas(len(targets)-1)
+		}
+		merged, counts = append(merged, rows), append(counts, len(targets))
+	}
+	return merged, counts
 }
 
 // AccessMarkdown writes the table of Access as Markdown. It is never longer than a GitHub comment can be.

@@ -23,18 +23,19 @@ func resourceCounts(g *result.Group) string {
 	return text
 }
 
-func printWaypointServices(w *textui.Printer, s *result.Scope) {
+func printWaypointServices(w *textui.Printer, s *result.Scope, most int) {
 	w.Blank()
 	if len(s.WaypointFor) == 0 {
 		w.Text("No service uses this waypoint. To add one, label the Service or its Namespace with istio.io/use-waypoint.")
 		return
 	}
 	rows := [][]string{{"SERVICE USING THIS WAYPOINT", "LABEL", "SET ON"}}
-	for i := range s.WaypointFor {
+	for i := range min(len(s.WaypointFor), most) {
 		service := &s.WaypointFor[i]
 		rows = append(rows, []string{service.Host, service.Label, refText(service.LabeledObject)})
 	}
 	w.AnnotatedTable(rows)
+	printOmitted(w, len(s.WaypointFor)-most)
 }
 
 // printAmbientSizes explains the bytes that the columns of the scope table do not account for.

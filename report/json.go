@@ -44,6 +44,9 @@ func (o DataOptions) members(a *result.Audit) []member {
 	if len(a.Remainder) > 0 {
 		out = append(out, list("remainder", a.Remainder, keep))
 	}
+	if a.Costs != nil {
+		out = append(out, member{name: "costs", value: a.Costs})
+	}
 	out = append(out, list("reasons", o.reasons(a), keep), list("gaps", a.Gaps, keep))
 	if len(a.Idle) > 0 {
 		out = append(out, list("idle", a.Idle, keep))

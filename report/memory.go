@@ -26,12 +26,6 @@ func memoryCell(bytes int64) string {
 	return textui.Memory(bytes)
 }
 
-func printMeshMemory(w *textui.Printer, m *result.MeshInfo) {
-	if m.Totals.MemoryBytes > 0 {
-		w.Text("Sidecars and gateways need at least " + textui.Memory(m.Totals.MemoryBytes) + " of memory in total. " + MemoryCaveat(m))
-	}
-}
-
 func printProxyMemory(w *textui.Printer, a *result.Audit, m result.ProxyMemory) {
 	if m.StartBytes == 0 {
 		return

@@ -22,6 +22,8 @@ type ProxyOptions struct {
 	All    bool // every gap
 	Color  bool // escape codes for a terminal
 	Width  int  // columns to wrap text at; 0: no limit
+	// Summary has the costs of this proxy alone. If it is set, a summary replaces the lists of resources.
+	Summary *result.Costs
 }
 
 // Proxy writes what one proxy gets, by type, with bytes and the deciding reason.
@@ -38,10 +40,20 @@ func Proxy(out io.Writer, a *result.Audit, p *result.Proxy, o ProxyOptions) erro
 		scope += because.common()
 	}
 	w.Text("Scope: " + scope)
-	w.Text(resourceCounts(g) + "; " + bytesText(g.Bytes.Total) + " in total")
+	size := resourceCounts(g) + "; " + bytesText(g.Bytes.Total) + " in total"
+	if s.Services > 0 {
+		size += ", for " + withCommas(s.Services) + " of " + count(a.Mesh.Services, "service", "services")
+	}
+	w.Text(size)
 	printProxyMemory(w, a, p.Memory)
+	printLargeMessages(w, a.Costs)
 	if p.Kind == result.Waypoint && o.Type == "" && o.Host == "" {
-		printWaypointServices(w, s)
+		printWaypointServices(w, s, limit(o.Summary == nil, resourceRows))
+	}
+	if o.Summary != nil {
+		printProxySummary(w, because, g, &all, o)
+		printGaps(w, gapsOf(a, p), o.All)
+		return w.Err()
 	}
 	empty := true
 	for _, t := range result.Types {

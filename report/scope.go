@@ -14,10 +14,10 @@ import (
 // How many rows the default tables show: header, groups, services and gaps
 // together fit one screen.
 const (
-	groupRows   = 14
-	serviceRows = 6
-	gapRows     = 6
-	fanoutRows  = 40
+	groupRows  = 14
+	mergedRows = 8 // if there are more than groupRows
+	gapRows    = 6
+	fanoutRows = 40
 )
 
 // ScopeOptions say how much the scope table shows.
@@ -42,29 +42,31 @@ func (o ScopeOptions) tableWidth() int {
 	return o.Width
 }
 
-// Scope writes the table of the whole mesh: what each group of proxies gets,
-// what weighs most, istiod's side, and the gaps.
+// Scope summarizes a mesh: its totals, the largest resources, and what each workload receives.
 func Scope(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	w := textui.New(out, o.Width, o.Color)
-	header(w, a)
+	printHeadline(w, a)
+	if len(a.Proxies) > 0 {
+		printCommand(w, "To reduce this, run:", "suggest", o)
+		if w.Blank(); a.Costs != nil {
+			printLargest(w, a.Costs, a.Mesh.Totals.Bytes, o.Width)
+		} else {
+			services(w, a, limit(o.All, resourceRows), o.tableWidth())
+		}
+	}
 	w.Blank()
 	groups(w, a, o)
 	printAmbientSizes(w, a)
-	if len(a.Services) > 0 {
-		w.Blank()
-		services(w, a, limit(o.All, serviceRows), o.tableWidth(), "LARGEST SERVICES", false)
-		remainderLine(w, a)
+	if w.Blank(); len(a.Proxies) > 0 {
+		w.Text("For details, name a workload, or use --host HOST or --by resource, service or namespace.")
 	}
+	printCommand(w, "To check the mesh for problems, run:", "lint", o)
 	w.Blank()
-	t := a.Mesh.Totals
-	w.Text(fmt.Sprintf("A full push from istiod to %s sends %s, including %s.",
-		count(t.Connections, "proxy", "proxies"), bytesText(t.Bytes), count(int(t.EndpointRows), "endpoint", "endpoints")))
-	printMeshMemory(w, &a.Mesh)
-	w.Code(strings.TrimSpace("To check the mesh for problems, run: kubectl mesh-audit lint " + o.InputFlags))
+	if header(w, a); a.Mesh.Totals.MemoryBytes > 0 {
+		w.Text(MemoryCaveat(&a.Mesh))
+	}
 	idle(w, a.Idle, o.All)
-	printIncomplete(w, a.Diagnostics, nil, o.All)
-	printGaps(w, a.Gaps, o.All)
-	return w.Err()
+	return finishScope(w, a, o)
 }
 
 func limit(all bool, n int) int {
@@ -106,15 +108,12 @@ func header(w *textui.Printer, a *result.Audit) {
 		line = fmt.Sprintf("%d clusters (%s), %s", len(m.Clusters), strings.Join(m.Clusters, ", "), line)
 	}
 	if m.Assumed > 0 {
-		line += fmt.Sprintf(" (%d synthesized from workload templates)", m.Assumed)
+		line += " (" + withCommas(m.Assumed) + " synthesized from workload templates)"
 	}
 	if len(a.Proxies) != m.Proxies {
 		line += fmt.Sprintf("; %d shown", len(a.Proxies))
 	}
 	w.Text(line)
-	if m.Partial != "" {
-		w.Headline(textui.Warning, "PARTIAL:", "only namespace "+m.Partial+" was read. Resources in other namespaces are missing.")
-	}
 }
 
 // row is one line of the group table: groups of a workload that look alike in it
@@ -125,7 +124,8 @@ type row struct {
 	counts                                result.Counts
 	size                                  string
 	bytes                                 result.Bytes // in a wide table only
-	proxies                               int
+	proxies, services                     int
+	others                                int // workloads that are merged into the row
 	total                                 int64
 	memory                                int64 // of the largest proxy
 	ownerless                             bool  // where is the name of the first pod
@@ -162,7 +162,7 @@ func groupRowsOf(a *result.Audit, wide bool) []row {
 			r.ownerless = g.Workload == ""
 		}
 		if s := scopes[g.Scope]; s != nil {
-			r.scope = scopeLabel(g.Kind, s)
+			r.scope, r.services = Clean(scopeLabel(g.Kind, s)), s.Services
 		}
 		if wide {
 			r.bytes = g.Bytes
@@ -192,40 +192,74 @@ func noProxies(a *result.Audit) string {
 	return "No proxies found: no pod has an istio-proxy container, and no workload manifest has sidecar injection enabled."
 }
 
-// narrow is the width below which the table of proxies has fewer columns.
-const narrow = 123
+// mergeSimilar merges the rows of proxies that have the same kind of scope, and nearly the same size. The largest proxy's
+// figures stand for all of them.
+func mergeSimilar(rows []row) (out []row) {
+	const tolerancePercent = 5
+	slices.SortStableFunc(rows, func(x, y row) int { return cmp.Compare(y.perProxy(), x.perProxy()) })
+	type merged struct {
+		position int
+		size     int64
+		names    map[string]bool
+	}
+	last := map[[3]string]merged{}
+	for _, r := range rows {
+		scope, _, _ := strings.Cut(r.scope, " ")
+		key := [3]string{r.kind, r.cluster, scope}
+		m, found := last[key]
+		if !found || 100*r.perProxy() < (100-tolerancePercent)*m.size {
+			last[key], out = merged{len(out), r.perProxy(), map[string]bool{r.where: true}}, append(out, r)
+			continue
+		}
+		into := &out[m.position]
+		m.names[r.where] = true
+		into.proxies, into.total, into.others = into.proxies+r.proxies, into.total+r.total, len(m.names)-1
+		if into.memory = max(into.memory, r.memory); into.scope != r.scope {
+			into.scope = scope + "s"
+		}
+	}
+	slices.SortStableFunc(out, func(x, y row) int { return cmp.Compare(y.total, x.total) })
+	return out
+}
+
+func (r *row) perProxy() int64 { return r.total / int64(max(r.proxies, 1)) }
 
 func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	all := groupRowsOf(a, o.Wide)
-	shown := all[:min(len(all), limit(o.All, groupRows))]
-	nameRows(all, o)
-	if clusters := a.Mesh.Clusters; len(clusters) > 0 && o.Width > 0 { // make room for the CLUSTER column
-		const minWidth = 72
-		longest := slices.MaxFunc(clusters, func(x, y string) int { return len(x) - len(y) })
-		o.Width = max(minWidth, o.Width-len("  ENVOY ")-max(len("CLUSTER"), len(longest)))
-	}
-	fit(shown, o)
 	if len(all) == 0 {
 		w.Text(noProxies(a))
 		return
 	}
-	rows := [][]string{{"PROXIES", "WORKLOAD", "LISTENERS", "ROUTES", "CLUSTERS", "ENDPOINTS", "BYTES/PROXY", "TOTAL", "MEMORY", "SCOPE"}}
+	nameRows(all, o)
+	shown, unmerged := all, len(all)
+	if len(all) > limit(o.All, groupRows) {
+		if !o.Wide {
+			all = mergeSimilar(all)
+		}
+		shown = all[:min(len(all), mergedRows)]
+	}
+	rows := [][]string{
+		{"PROXIES", "WORKLOAD", "SERVICES", "LISTENERS", "ROUTES", "CLUSTERS", "ENDPOINTS", "BYTES/PROXY", "TOTAL", "MEMORY", "SCOPE"},
+	}
 	types := result.Types
 	if !slices.ContainsFunc(all, func(r row) bool { return r.counts.WDS > 0 }) {
 		types = types[:slices.Index(types, "wds")]
 	}
 	if o.Wide {
-		rows[0] = rows[0][:7]
+		rows[0] = rows[0][:8]
 		for _, t := range types {
 			rows[0] = append(rows[0], strings.ToUpper(t))
 		}
 		rows[0] = append(rows[0], "TOTAL", "MEMORY", "SCOPE", "KIND", "REVISION", "VERSION")
 	}
 	for _, r := range shown {
-		cells := []string{fmt.Sprint(r.proxies), r.where, fmt.Sprint(r.counts.LDS), fmt.Sprint(r.counts.RDS),
+		if r.others > 0 {
+			r.where += " +" + withCommas(r.others)
+		}
+		cells := []string{withCommas(r.proxies), r.where, fmt.Sprint(r.services), fmt.Sprint(r.counts.LDS), fmt.Sprint(r.counts.RDS),
 			fmt.Sprint(r.counts.CDS), fmt.Sprint(r.counts.Endpoints), r.size}
 		if r.kind == result.Ztunnel {
-			copy(cells[2:], []string{"-", "-", "-", "-"})
+			copy(cells[3:], []string{"-", "-", "-", "-"})
 		}
 		if o.Wide {
 			for _, t := range types {
@@ -238,11 +272,6 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 		}
 		rows = append(rows, cells)
 	}
-	if !o.Wide && o.tableWidth() > 0 && o.Width < narrow {
-		for i, r := range rows { // without listeners, routes and endpoint rows
-			rows[i] = []string{r[0], r[1], r[4], r[6], r[7], r[8], r[9]}
-		}
-	}
 	if len(a.Mesh.Clusters) > 0 {
 		rows[0][slices.Index(rows[0], "CLUSTERS")] = "ENVOY CLUSTERS"
 		rows[0] = slices.Insert(rows[0], 2, "CLUSTER")
@@ -250,7 +279,12 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 			rows[i+1] = slices.Insert(rows[i+1], 2, Clean(shown[i].cluster))
 		}
 	}
-	w.Table(rows)
+	if !o.Wide && o.tableWidth() > 0 {
+		fit(rows, o.Width)
+	}
+	if w.Table(rows); len(all) < unmerged {
+		w.Text("+N counts other workloads of nearly the same size (use --all to list).")
+	}
 	if rest := all[len(shown):]; len(rest) > 0 {
 		proxies, bytes := 0, int64(0)
 		for _, r := range rest {
@@ -259,6 +293,8 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 		}
 		w.Text(fmt.Sprintf("... and %s, covering %s and %s of configuration (use --all to list)",
 			count(len(rest), "more row", "more rows"), count(proxies, "proxy", "proxies"), bytesText(bytes)))
+		largest := slices.MaxFunc(all, func(x, y row) int { return cmp.Compare(x.perProxy(), y.perProxy()) })
+		w.Text("The largest proxy is " + largest.where + ", with " + largest.size + ".")
 	}
 }
 
@@ -291,23 +327,31 @@ func where(s string, o ScopeOptions) string {
 	return Clean(s)
 }
 
-// fit cuts scopes, and names only if need be, so that the rows fit the width.
-func fit(rows []row, o ScopeOptions) {
-	if o.tableWidth() == 0 || o.Wide {
-		return
+// fit omits the least important columns of the table of proxies, and then shortens names, until the table fits the width.
+func fit(rows [][]string, width int) {
+	excess := func() int {
+		sum := -2 - width
+		for column := range rows[0] {
+			sum += columnWidth(rows, column) + 2
+		}
+		return sum
 	}
-	room := o.Width - 83 // for both columns; the others take the rest
-	if o.Width < narrow {
-		room = o.Width - 53
+	for _, header := range []string{"ROUTES", "LISTENERS", "ENDPOINTS", "CLUSTERS", "ENVOY CLUSTERS", "SCOPE", "TOTAL"} {
+		column := slices.Index(rows[0], header)
+		if column < 0 || excess() <= 0 {
+			continue
+		}
+		for i, r := range rows {
+			if header == "SCOPE" { // only its kind
+				r[column], _, _ = strings.Cut(strings.TrimPrefix(r[column], "entire "), " ")
+			} else {
+				rows[i] = slices.Delete(r, column, column+1)
+			}
+		}
 	}
-	const scope = 10 // columns at the least
-	longest := len("WORKLOAD")
-	for i := range rows {
-		rows[i].where = shorten(rows[i].where, room-scope)
-		longest = max(longest, len([]rune(rows[i].where)))
-	}
-	for i := range rows {
-		rows[i].scope = shorten(Clean(rows[i].scope), room-longest)
+	room := max(len("WORKLOAD"), columnWidth(rows, 1)-excess())
+	for _, r := range rows {
+		r[1] = shorten(r[1], room)
 	}
 }
 

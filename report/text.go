@@ -19,9 +19,7 @@ func printFirst[T any](p *textui.Printer, items []T, all bool, n int, printItem 
 	for _, item := range items[:n] {
 		printItem(item)
 	}
-	if n < len(items) {
-		p.Text(fmt.Sprintf("... and %d more (use --all to list)", len(items)-n))
-	}
+	printOmitted(p, len(items)-n)
 }
 
 // bytesText shows a number of bytes in units of 1000, as istiod's metrics count.

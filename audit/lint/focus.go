@@ -183,26 +183,8 @@ func (f *focus) addHosts(p *Pass, changed []result.Ref) bool {
 // namedHosts returns the hosts and the destinations of a VirtualService. A route can make a Sidecar import its destinations.
 func namedHosts(view *mesh.View, namespace string, spec *networking.VirtualService) []string {
 	hosts := slices.Clone(spec.GetHosts())
-	for _, route := range spec.GetHttp() {
-		for _, to := range route.GetRoute() {
-			hosts = append(hosts, to.GetDestination().GetHost())
-		}
-		for _, to := range route.GetMirrors() {
-			hosts = append(hosts, to.GetDestination().GetHost())
-		}
-		if to := route.GetMirror(); to != nil {
-			hosts = append(hosts, to.GetHost())
-		}
-	}
-	for _, route := range spec.GetTcp() {
-		for _, to := range route.GetRoute() {
-			hosts = append(hosts, to.GetDestination().GetHost())
-		}
-	}
-	for _, route := range spec.GetTls() {
-		for _, to := range route.GetRoute() {
-			hosts = append(hosts, to.GetDestination().GetHost())
-		}
+	for _, to := range routespec.Destinations(spec) {
+		hosts = append(hosts, to.GetHost())
 	}
 	for i, host := range hosts {
 		hosts[i] = strings.ToLower(view.ResolveHost(host, namespace))

@@ -120,6 +120,7 @@ var Rules = []*Rule{
 	portSniffed,
 	overBudget,
 	proxyOutOfMemory,
+	dominantResource,
 }
 
 // Find returns the rule with an id or a name; nil: there is none.

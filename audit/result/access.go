@@ -10,7 +10,9 @@ type AccessReport struct {
 	APIVersion string `json:"apiVersion"`
 	Kind       string `json:"kind"`
 	// From is the selected client. The summary then counts only what that client can reach. It is empty if all are selected.
-	From    string        `json:"from,omitempty"`
+	From string `json:"from,omitempty"`
+	// The conditions of --only. The report then has only the services that meet all of them.
+	Only    []string      `json:"only,omitempty"`
 	Summary AccessSummary `json:"summary"`
 	// One entry for each destination and group of clients that can reach it, sorted by namespace, host and port.
 	Entries []AccessEntry `json:"entries"`

@@ -19,6 +19,7 @@ type Audit struct {
 	Services   []Service `json:"services,omitempty"` // configuration size by service, largest first
 	// Configuration that belongs to no single service. The sizes in "remainder" and "services" add up to mesh.totals.bytes.
 	Remainder   []Remainder  `json:"remainder,omitempty"`
+	Costs       *Costs       `json:"costs,omitempty"` // configuration size by resource and namespace
 	Reasons     []Reason     `json:"reasons"`
 	Gaps        []Gap        `json:"gaps"`
 	Idle        []Idle       `json:"idle,omitempty"`        // resources that affect no proxy; the list may be incomplete
@@ -122,6 +123,8 @@ type Scope struct {
 	Uses []uint32 `json:"uses,omitempty"`
 	// The services that a waypoint handles.
 	WaypointFor []WaypointService `json:"waypointFor,omitempty"`
+	// The number of services that the scope's proxies receive.
+	Services int `json:"services,omitempty"`
 }
 
 // WaypointService is a service that is bound to a waypoint.

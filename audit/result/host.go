@@ -12,6 +12,8 @@ type HostReport struct {
 	Proxies    int         `json:"proxies"` // number of proxies in the mesh
 	Known      int         `json:"known"`   // number of proxies that receive the host
 	Groups     []HostGroup `json:"groups"`  // proxy groups, largest first; groups that receive the host come before those that do not
+	// The size of the configuration; set only by the scope command.
+	Cost *HostCost `json:"cost,omitempty"`
 }
 
 // HostGroup is a set of proxies that receive (or do not receive) configuration for a host for the same reason.

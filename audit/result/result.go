@@ -99,6 +99,8 @@ type Resource struct {
 	Message any `json:"-"`
 	// Objects are set for clusters and route configurations.
 	Objects EnvoyObjects `json:"-"`
+	// Contributions are set only if the audit has costs. They must not be changed.
+	Contributions []Contribution `json:"-"`
 }
 
 // Divide tells what the resource's bytes are sent for: add gets the host name of each

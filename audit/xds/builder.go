@@ -52,6 +52,9 @@ func New(view *mesh.View, scoper *scope.Scoper, rec *scope.Recorder) *Builder {
 // Names, bytes and what they are for are the same.
 func (b *Builder) Brief() { b.run.Brief = true }
 
+// Attribute makes the builder set the Contributions of resources.
+func (b *Builder) Attribute() { b.run.Attribute = true }
+
 // DigestContents makes the builder fill in the digests of contents.
 func (b *Builder) DigestContents() { b.run.Digests = true }
 

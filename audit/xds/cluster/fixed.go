@@ -134,6 +134,9 @@ func (cb *clusterBuilder) inserted(context networking.EnvoyFilter_PatchContext) 
 	for _, added := range cb.patcher.AddedClusters(cb.patches, context) {
 		r := cb.ownResource(added.Cluster, added.Reason())
 		r.Parts[0].By = added.Patch.Filter.Ref()
+		if cb.Attribute {
+			r.Contributions = []result.Contribution{{Object: r.Parts[0].By, Bytes: r.Bytes, Count: 1}}
+		}
 		out = append(out, r)
 	}
 	return out

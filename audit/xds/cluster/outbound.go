@@ -6,6 +6,7 @@ import (
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 	networking "istio.io/api/networking/v1alpha3"
 
@@ -133,13 +134,19 @@ func (cb *clusterBuilder) buildSet(svc *mesh.Service, port mesh.Port, rule *scop
 		clusters = cb.portClusters(svc, port, rule, sniDNAT)
 	}
 	set := &clusterSet{}
-	for _, c := range clusters {
+	for i, c := range clusters {
 		patched := cb.patcher.ClusterReasons(c, cb.patches, cb.context, hosts)
 		if c = cb.patcher.Cluster(c, cb.patches, cb.context, hosts); c == nil {
 			continue
 		}
 		set.patched = append(set.patched, patched)
 		r, eds := cb.resource(c, svc.Host, rule)
+		if cb.Attribute && i == 0 && rule != nil && hosts == nil { // the default cluster also exists without the rule
+			for _, plain := range cb.portClusters(svc, port, nil, sniDNAT) {
+				added := proto.Size(clusters[0]) - proto.Size(plain)
+				r.Contributions = append(r.Contributions, result.Contribution{Object: ruleRef(rule), Host: svc.Host, Bytes: int64(added)})
+			}
+		}
 		r.Digest, r.Parts[0].TLS = cb.Digests.Of(c), cb.Digests.ClusterTLS(c)
 		r.Message = cb.Pool.Intern(r.Name, r.Digest, r.Message)
 		set.resources = append(set.resources, r)
@@ -278,7 +285,7 @@ func (cb *clusterBuilder) resource(c *clusterv3.Cluster, host string, rule *scop
 		part.By = ruleRef(rule)
 	}
 	r = result.Resource{Name: c.GetName(), Bytes: cb.Size(c), Service: host, Parts: parts, Message: cb.Retained(c)}
-	r.Objects = envoy.ClusterObjects(c)
+	r.Objects, r.Contributions = envoy.ClusterObjects(c), cb.patcher.Contributions(r.Name, r.Bytes)
 	if part.Endpoints != nil {
 		r.Endpoints = *part.Endpoints
 	}

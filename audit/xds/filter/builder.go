@@ -16,7 +16,10 @@ type Builder struct {
 	discovered map[*result.Resource][]string // extension configs that a listener refers to
 
 	authorizations map[string][]*authorizationPolicy // by namespace
+	ruleSizes      map[string][]result.Contribution  // by the encoded RBAC filter
 }
 
 // New makes a Builder for a run.
-func New(r *run.Run, patcher *patch.Patcher) *Builder { return &Builder{Run: r, patcher: patcher} }
+func New(r *run.Run, patcher *patch.Patcher) *Builder {
+	return &Builder{Run: r, patcher: patcher, ruleSizes: map[string][]result.Contribution{}}
+}

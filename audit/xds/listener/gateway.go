@@ -91,6 +91,7 @@ type routerListeners struct {
 // send takes a listener apart.
 func (r *routerListeners) send(l *listenerv3.Listener, origins map[*listenerv3.FilterChain]envoy.Origin, because []result.ReasonID) {
 	resource := r.resourceOf(l, origins, because)
+	resource.Contributions = append(resource.Contributions, r.filters.Contributions(r.p, l, nil)...)
 	r.sent = append(r.sent, resource)
 	r.routes = append(r.routes, envoy.RouteNames(resource.Parts)...)
 }

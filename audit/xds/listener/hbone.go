@@ -86,7 +86,7 @@ func (in *inboundBuilder) tunnelListeners() []*result.Resource {
 	}
 	l := in.mainInternal(chains, inspectors(chains.list))
 	l.ContinueOnListenerFiltersTimeout = true
-	return []*result.Resource{in.connectTerminate(enabled), in.resource(l, chains.origins, in.portReasons(enabled))}
+	return []*result.Resource{in.connectTerminate(enabled), tunneled.resource(l, chains.origins, in.portReasons(enabled))}
 }
 
 func (in *inboundBuilder) mainInternal(chains *inboundChains, inspectors []*listenerv3.ListenerFilter) *listenerv3.Listener {

@@ -44,7 +44,8 @@ type inboundBuilder struct {
 	mtls    mesh.WorkloadMTLS
 	ports   []*inboundPort
 	patches *patch.Set
-	tunnel  *filter.Lookups // set while building chains for the inside of HBONE tunnels
+	tunnel  *filter.Lookups       // set while building chains for the inside of HBONE tunnels
+	inline  []result.Contribution // to the routes in the listener that is being built
 }
 
 // Inbound are virtualInbound and the listeners of Sidecar ingress that
@@ -135,11 +136,18 @@ func (in *inboundBuilder) portReasons(own result.ReasonID) []result.ReasonID {
 // resource patches a listener; nil: a patch removes it.
 func (in *inboundBuilder) resource(l *listenerv3.Listener, origins map[*listenerv3.FilterChain]envoy.Origin, because []result.ReasonID) *result.Resource {
 	because = append(because, in.patcher.ListenerReasons(l, in.patches, networking.EnvoyFilter_SIDECAR_INBOUND)...)
+	inline := in.inline
+	in.inline = nil
 	l, origins = in.patcher.Listener(l, origins, in.patches, networking.EnvoyFilter_SIDECAR_INBOUND)
 	if l == nil {
 		return nil
 	}
-	return in.resourceOf(l, origins, because)
+	r := in.resourceOf(l, origins, because)
+	if in.p.Kind != mesh.WaypointProxy { // only a waypoint has different policies for each service
+		origins = nil
+	}
+	r.Contributions = slices.Concat(r.Contributions, inline, in.filters.Contributions(in.p, l, origins))
+	return r
 }
 
 // inboundPorts are the ports that have chains, by target port: those of the

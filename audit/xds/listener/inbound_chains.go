@@ -9,6 +9,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 	networking "istio.io/api/networking/v1alpha3"
@@ -289,6 +290,7 @@ func (in *inboundBuilder) inlineRoutes(port *inboundPort) *routev3.RouteConfigur
 	routes.MaxDirectResponseBodySizeBytes = bodyLimit
 	if in.patches.ChangeRoutes(networking.EnvoyFilter_SIDECAR_INBOUND) {
 		in.patcher.Routes(routes, in.patches, networking.EnvoyFilter_SIDECAR_INBOUND, nil)
+		in.inline = append(in.inline, in.patcher.Contributions(routes.GetName(), int64(proto.Size(routes)))...)
 	}
 	return routes
 }

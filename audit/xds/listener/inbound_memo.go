@@ -28,6 +28,7 @@ type inboundShape struct {
 	discovered []string // extension configs that it refers to
 	digest     result.Digest
 	message    any // see result.Resource.Message
+	policies   []result.Contribution
 }
 
 // inboundChain is a filter chain: a part of the listener.
@@ -95,7 +96,7 @@ func (in *inboundBuilder) buildShape() *inboundShape {
 	l, origins, ports := in.virtual()
 	shape := &inboundShape{
 		bytes: in.Size(l), tags: &tagged{own: SizesOf(in.p)}, operations: in.operations(), digest: in.Digests.Listener(l),
-		message: in.Retained(l),
+		message: in.Retained(l), policies: in.filters.Contributions(in.p, l, nil),
 	}
 	shape.tags.conventional = in.filters.ConventionalNames(in.p, filter.Inbound)
 	if in.filters.MayDiscover() {
@@ -168,7 +169,7 @@ func (in *inboundBuilder) operationsOf(c *inboundChain) []string {
 func (in *inboundBuilder) ofShape(shape *inboundShape) *result.Resource {
 	r := &result.Resource{
 		Name: envoy.VirtualInbound, Bytes: shape.bytes, Because: in.reasons(), Parts: make([]result.Part, len(shape.chains)), Digest: shape.digest,
-		Message: shape.message,
+		Message: shape.message, Contributions: shape.policies,
 	}
 	tags, service := shape.tags.growth(SizesOf(in.p))
 	operations := in.operations()

@@ -31,6 +31,7 @@ type chainOrigins = map[*listenerv3.FilterChain]envoy.Origin
 // resourceOf measures and summarizes a finished listener.
 func (b *Builder) resourceOf(l *listenerv3.Listener, origins chainOrigins, because []result.ReasonID) *result.Resource {
 	r := &result.Resource{Name: l.GetName(), Bytes: b.Size(l), Because: because}
+	r.Contributions = b.patcher.Contributions(r.Name, r.Bytes)
 	if l.GetName() == envoy.MainInternal && l.GetFilterChainMatcher() == nil {
 		l, origins = withoutPodAddresses(l, origins)
 	}

@@ -22,6 +22,7 @@ type builtListener struct {
 	message    any // see result.Resource.Message
 	tags       *tagged
 	patched    []result.ReasonID // what EnvoyFilters change of it
+	growth     []result.Contribution
 	// sized are the parts with the bytes of proxies for which the listener has
 	// the bytes of the key.
 	sized map[int64][]result.Part
@@ -102,7 +103,7 @@ func (o *outboundBuilder) listenerOf(built *builtListener) *Listener {
 		return nil
 	}
 	out := &Listener{Routes: built.routes, tags: built.tags}
-	out.Name, out.Digest, out.Message = built.name, built.digest, built.message
+	out.Name, out.Digest, out.Message, out.Contributions = built.name, built.digest, built.message, built.growth
 	out.Bytes = built.tags.bytesFor(o.own)
 	out.Parts = built.partsFor(o.own, out.Bytes)
 	if len(built.extensions) > 0 {

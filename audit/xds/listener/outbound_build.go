@@ -227,6 +227,7 @@ func (o *outboundBuilder) measure(l *listenerv3.Listener, origins map[*listenerv
 		built.extensions = envoy.ExtensionNames(l)
 	}
 	built.tags = &tagged{bytes: o.Size(l), own: o.own, sites: tagSites(l), conventional: o.conventional}
+	built.growth = o.patcher.Contributions(l.Name, built.tags.bytes)
 	return built
 }
 

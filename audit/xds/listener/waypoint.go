@@ -117,6 +117,7 @@ func (w *waypointBuilder) httpChain(port *inboundPort) ([]*listenerv3.Filter, []
 		base.ForwardClientCertDetails = hcmv3.HttpConnectionManager_ALWAYS_FORWARD_ONLY
 	}
 	routes, from := w.routes.Waypoint(w.s, w.p, port.host, port.port.Number)
+	w.inline = append(w.inline, w.routes.Contributions(routes, port.host)...)
 	config := w.routeConfiguration(port, routes...) // EnvoyFilters patch only the default route
 	if len(routes) == 0 {
 		config = w.inlineRoutes(port)

@@ -15,9 +15,10 @@ import (
 // (CDS-16; Istio pilot/pkg/networking/core/envoyfilter/cluster_patch.go).
 // hosts are the services of an inbound cluster, whose name does not tell them.
 func (b *Patcher) Cluster(c *clusterv3.Cluster, e *Set, context networking.EnvoyFilter_PatchContext, hosts []string) *clusterv3.Cluster {
-	if c == nil {
-		return nil
+	if c == nil || len(e.Of(networking.EnvoyFilter_CLUSTER)) == 0 {
+		return c
 	}
+	b.startPatching(c.GetName(), c)
 	owned := false
 	for _, p := range e.Of(networking.EnvoyFilter_CLUSTER) {
 		if !p.in(context) || !clusterMatches(c, p.Match.GetCluster(), hosts) {

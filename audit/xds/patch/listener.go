@@ -43,6 +43,7 @@ func (b *Patcher) Listener(l *listenerv3.Listener, origins map[*listenerv3.Filte
 	if !e.changeListeners(context) {
 		return l, origins
 	}
+	b.startPatching(l.GetName(), l)
 	c := &listenerPatcher{Patcher: b, patches: e, context: context, l: proto.CloneOf(l), origins: map[*listenerv3.FilterChain]envoy.Origin{}}
 	for i, fc := range l.FilterChains {
 		c.origins[c.l.FilterChains[i]] = origins[fc]

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	networking "istio.io/api/networking/v1alpha3"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds/run"
 )
 
@@ -19,6 +20,7 @@ type Patcher struct {
 
 	patches     *patchIndex              // nil: not read yet
 	patchValues map[*Patch]proto.Message // decoded; nil: not yet
+	growth      growth
 }
 
 // New makes a Patcher for a run.
@@ -27,6 +29,9 @@ func New(r *run.Run) *Patcher { return &Patcher{Run: r} }
 func (b *Patcher) record(p *Patch, matched bool) {
 	if matched && b.Matched != nil {
 		b.Matched[p] = true
+	}
+	if matched && b.Attribute {
+		b.growth.applied.Add(result.Contribution{Object: p.Filter.Ref(), Bytes: int64(proto.Size(b.Value(p))), Count: 1})
 	}
 }
 

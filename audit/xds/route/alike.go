@@ -29,6 +29,7 @@ type namespaceHosts struct {
 	fan       *run.Fan // without rest
 	sum       int64
 	objects   result.EnvoyObjects
+	routed    []result.Contribution
 	delegates []result.ReasonID
 	own       map[string][]int // positions by the namespace whose proxies know a host by its short name
 	taken     map[int32]int    // position by domain, in lower case
@@ -108,7 +109,7 @@ func (b *Builder) newNamespaceHosts(hosts []virtualHost, namespace string) *name
 			c.own[own] = append(c.own[own], i)
 		}
 	}
-	c.fan, c.objects = b.Fans.Done(fan), objectsOf(hosts)
+	c.fan, c.objects, c.routed = b.Fans.Done(fan), objectsOf(hosts), b.hostContributions(hosts)
 	return c
 }
 
@@ -163,11 +164,11 @@ func (b *Builder) briefRoute(s *scope.Scope, p *mesh.Proxy, r routeName) *result
 	out := &result.Resource{Name: r.name, Bytes: int64(proto.Size(sidecarConfiguration(r.name)))}
 	base, changed, ok := b.hostsInCommon(r)
 	if !ok {
-		sum, fan, origins := b.replicaHosts(s, p, r, &out.Objects)
+		sum, fan, origins := b.replicaHosts(s, p, r, out)
 		if fan == nil {
 			hosts := b.routeHosts(r)
 			sum, fan = b.sumOf(s, hosts)
-			origins, out.Objects = b.originsOf(hosts), objectsOf(hosts)
+			origins, out.Objects, out.Contributions = b.originsOf(hosts), objectsOf(hosts), b.hostContributions(hosts)
 		}
 		out.Bytes, out.Because = out.Bytes+sum, origins
 		b.noteFans(out, fan)
@@ -182,7 +183,7 @@ func (b *Builder) briefRoute(s *scope.Scope, p *mesh.Proxy, r routeName) *result
 	}
 	out.Bytes, out.Objects = out.Bytes+base.sum+sum, objectsOf(last)
 	out.Objects.Add(base.objects)
-	out.Because = slices.Clone(base.delegates)
+	out.Because, out.Contributions = slices.Clone(base.delegates), base.routed
 	b.noteFans(out, base.fan, b.Fans.Done(fan))
 	return out
 }

@@ -197,7 +197,7 @@ func (r *gatewayRoute) resource(rc *routev3.RouteConfiguration, hosts []*routerV
 			by[h.Name] = servers[0].Gateway.Ref()
 		}
 	}
-	because := r.GatewayReasons("RDS-2", servers)
+	because, routed := r.GatewayReasons("RDS-2", servers), r.gatewayContributions(hosts)
 	if patches := r.patcher.For(r.p); patches.ChangeRoutes(networking.EnvoyFilter_GATEWAY) {
 		because = append(because, r.patcher.RouteReasons(rc.GetName(), patches, networking.EnvoyFilter_GATEWAY, r.merged.ServicePorts)...)
 		added := r.patcher.Routes(rc, patches, networking.EnvoyFilter_GATEWAY, r.merged.ServicePorts)
@@ -209,6 +209,7 @@ func (r *gatewayRoute) resource(rc *routev3.RouteConfiguration, hosts []*routerV
 	}
 	out := &result.Resource{Name: rc.GetName(), Bytes: r.Size(rc), Parts: r.Digests.RouteParts(rc), Digest: r.Digests.Configuration(rc)}
 	out.Objects = envoy.RouteConfigurationObjects(rc)
+	out.Contributions = slices.Concat(routed, r.patcher.Contributions(out.Name, out.Bytes))
 	out.Message = r.Retained(rc)
 	made := map[string][]string{}
 	for _, vh := range rc.GetVirtualHosts() {

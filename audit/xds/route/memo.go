@@ -31,6 +31,8 @@ type routeMemo struct {
 	replicas   replicaCache
 	current    scopeRoutes
 	derived    []virtualHost // the buffer of derivedHosts
+
+	owners map[*routev3.Route]*snapshot.Meta // see noteOwner
 }
 
 func newRouteMemo() *routeMemo {
@@ -38,6 +40,7 @@ func newRouteMemo() *routeMemo {
 		ofVS:       map[routeKey][]*routev3.Route{},
 		sets:       map[*routev3.Route]*routeSet{},
 		made:       map[*routev3.Route]string{},
+		owners:     map[*routev3.Route]*snapshot.Meta{},
 		defaults:   map[defaultKey]*routeSet{},
 		hashes:     map[*networking.LoadBalancerSettings_ConsistentHashLB]int{},
 		expansions: map[expansionKey]*expansion{},
@@ -90,6 +93,8 @@ type routeSet struct {
 	digest  result.Digest
 	vs      *mesh.VirtualService // nil: a service's default route
 	build   func() []*routev3.Route
+
+	contributions []result.Contribution
 }
 
 func measureRoutes(on envoy.Digests, routes []*routev3.Route, build func() []*routev3.Route) *routeSet {
@@ -110,7 +115,7 @@ func (b *Builder) vsRouteSet(vs *mesh.VirtualService, o routeOptions) *routeSet 
 	set := b.routes.sets[routes[0]]
 	if set == nil {
 		set = measureRoutes(b.Digests, routes, func() []*routev3.Route { return routes })
-		set.vs, set.from = vs, b.routes.sources(routes)
+		set.vs, set.from, set.contributions = vs, b.routes.sources(routes), b.Contributions(routes, "")
 		b.routes.sets[routes[0]] = set
 	}
 	return set

@@ -29,6 +29,7 @@ type replicaRoute struct {
 	services []*scope.Service // of each virtual host; nil if it has none
 	bytes    []int64          // of each virtual host
 	names    map[string]bool  // the other domains that an address could equal
+	routed   []result.Contribution
 	origins  []result.ReasonID
 	objects  result.EnvoyObjects
 }
@@ -36,7 +37,7 @@ type replicaRoute struct {
 // replicaHosts returns the size of a route's virtual hosts and their origins, based on the same route in another cluster.
 // It returns a nil Fan if the virtual hosts have to be built.
 func (b *Builder) replicaHosts(
-	s *scope.Scope, p *mesh.Proxy, r routeName, objects *result.EnvoyObjects,
+	s *scope.Scope, p *mesh.Proxy, r routeName, out *result.Resource,
 ) (int64, *run.Fan, []result.ReasonID) {
 	if !b.View.Multicluster() || r.port == 0 {
 		return 0, nil, nil
@@ -68,8 +69,8 @@ func (b *Builder) replicaHosts(
 		}
 	}
 	last := []virtualHost{b.lastResort(s, p)}
-	objects.Add(known.objects)
-	objects.Add(objectsOf(last))
+	out.Objects, out.Contributions = known.objects, known.routed
+	out.Objects.Add(objectsOf(last))
 	sum, fan := b.virtualHostPartBytes(&last[0]), &run.Fan{}
 	for i, svc := range known.services {
 		bytes := envoy.FieldBytes(sizes[i])
@@ -86,7 +87,7 @@ func (b *Builder) newReplicaRoute(p *mesh.Proxy, r routeName) *replicaRoute {
 	if b.routes.current.lost[r.port] {
 		return nil
 	}
-	out := &replicaRoute{names: map[string]bool{}, origins: b.originsOf(hosts), objects: objectsOf(hosts)}
+	out := &replicaRoute{names: map[string]bool{}, origins: b.originsOf(hosts), objects: objectsOf(hosts), routed: b.hostContributions(hosts)}
 	for i := range hosts {
 		vh := &hosts[i]
 		bytes, addresses := b.virtualHostBytes(vh), addressDomains(p, vh.service, r.port)

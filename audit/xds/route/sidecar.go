@@ -94,7 +94,7 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 		return out
 	}
 	hosts := b.derivedHosts(r)
-	out.Because = append(b.originsOf(hosts), because)
+	out.Because, out.Contributions = append(b.originsOf(hosts), because), b.hostContributions(hosts)
 	if patched {
 		rc := b.routeConfiguration(name, hosts)
 		out.Because = append(out.Because, b.patcher.RouteReasons(name, patches, networking.EnvoyFilter_SIDECAR_OUTBOUND, nil)...)
@@ -102,6 +102,7 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 		out.Name = rc.GetName()
 		out.Bytes, out.Message = b.Size(rc), b.Retained(rc)
 		out.Digest, out.Objects = b.Digests.Configuration(rc), envoy.RouteConfigurationObjects(rc)
+		out.Contributions = append(out.Contributions, b.patcher.Contributions(name, out.Bytes)...)
 		out.Parts = originParts(b.Digests, rc, hosts, added)
 		return out
 	}

@@ -19,6 +19,7 @@ import (
 // virtualHost is one virtual host of a sidecar's route configuration.
 type virtualHost struct {
 	name    string
+	port    int
 	domains []string       // in istiod's order
 	sorted  []string       // in byte order
 	routes  *routeSet      // nil only for the last resort's
@@ -82,7 +83,7 @@ func (b *Builder) nameHosts(groups []hostGroup, port int) []virtualHost {
 	out := make([]virtualHost, 0, len(groups))
 	taken := make(map[string]*scope.Service, len(groups))
 	add := func(g *hostGroup, host string, svc *scope.Service) {
-		vh := virtualHost{name: envoy.HostPort(host, g.port), routes: g.routes, service: svc, by: g.by}
+		vh := virtualHost{name: envoy.HostPort(host, g.port), port: g.port, routes: g.routes, service: svc, by: g.by}
 		if first, isTaken := taken[vh.name]; isTaken {
 			names.lost = names.lost || first != svc // a second VirtualService for a host is shadowed in every namespace
 			b.tellTaken(g, host)

@@ -67,6 +67,7 @@ func (b *Builder) vsRoutes(vs *mesh.VirtualService, o routeOptions) []*routev3.R
 		if origin, made := vs.Origins[i]; made && (vs.MadeOf != nil || b.Keep != nil) {
 			b.routes.nameOrigin(routes, origin.Object, origin.Field)
 		}
+		b.noteOwner(routes, vs, i)
 		out = append(out, routes...)
 		if last {
 			break

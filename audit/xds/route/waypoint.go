@@ -15,8 +15,9 @@ func (b *Builder) Waypoint(s *scope.Scope, p *mesh.Proxy, host string, port int)
 	behaviors := &b.View.Behaviours.HBONE
 	for _, vs := range s.WaypointRoutes(host) {
 		before := len(out)
-		for _, http := range vs.Spec.GetHttp() {
+		for i, http := range vs.Spec.GetHttp() {
 			routes, last := b.httpRoutes(vs, http, o)
+			b.noteOwner(routes, vs, i)
 			out = append(out, routes...)
 			if last {
 				break

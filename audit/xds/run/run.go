@@ -26,6 +26,8 @@ type Run struct {
 	Brief bool
 	// ExclusionsOnly skips the work that cannot add to the exclusions of Rec. The resources are then incomplete.
 	ExclusionsOnly bool
+	// Attribute sets the Contributions of each resource.
+	Attribute bool
 	// Retain sets the Message of each resource.
 	Retain bool
 	// Pool deduplicates the retained messages. It can be nil.

@@ -294,11 +294,8 @@ func summarize(r *result.AccessReport) result.AccessSummary {
 			*counter++
 		}
 	}
-	hasPolicy := map[string]bool{} // a policy at a gateway does not protect the service itself
-	for i := range r.Entries {
-		e := &r.Entries[i]
-		hasPolicy[e.Host] = hasPolicy[e.Host] || e.ClientKind != result.ClientExternal && e.TLS != nil && !e.WithoutPolicy
-	}
+	hosts := hostsByCondition(r)
+	s.Exposed, s.Plaintext, s.WithoutPolicy = len(hosts["exposed"]), len(hosts["plaintext"]), len(hosts["no-policy"])
 	for _, target := range r.Unreachable {
 		count(&s.Services, target.Host, true)
 	}
@@ -309,9 +306,6 @@ func summarize(r *result.AccessReport) result.AccessSummary {
 			continue
 		}
 		count(&s.Services, e.Host, true)
-		count(&s.Exposed, e.Host, e.ClientKind == result.ClientExternal)
-		count(&s.Plaintext, e.Host, e.TLS != nil && e.TLS.Mode == plaintext && !e.TLS.Application)
-		count(&s.WithoutPolicy, e.Host, e.WithoutPolicy && !hasPolicy[e.Host])
 		count(&s.Unknown, e.Host, e.Access == result.AccessUnknown)
 	}
 	return s

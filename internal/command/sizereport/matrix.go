@@ -247,13 +247,8 @@ func visibility(titles []string, computations ...*audit.Computation) htmlreport.
 }
 
 func visibilityFinding(a *result.Audit) string {
-	received := 0
-	for i := range a.Services {
-		received += a.Services[i].Proxies
-	}
-	proxies := max(len(a.Proxies), 1)
 	return fmt.Sprintf("The average proxy receives configuration for %s of the mesh's %s.",
-		textui.Number((received+proxies/2)/proxies), textui.Count(a.Mesh.Services, "service", "services"))
+		textui.Number(a.MeanServices()), textui.Count(a.Mesh.Services, "service", "services"))
 }
 
 func matrixTable(title string, m *htmlreport.Matrix) *htmlreport.Table {

@@ -12,23 +12,20 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
 	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
 // ScopeHTML writes the size of every proxy's configuration and the services that cause it. input describes the source and filters.
+// The computation must have costs.
 func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
 	a := c.Audit
 	page := &htmlreport.Page{Command: "scope", Subject: meshText(&a.Mesh), Input: input}
 	page.Verdict.Text = "No proxies were found. Check the input files, the -n and -l filters, and --inject."
-	if n := len(a.Proxies); n > 0 {
-		page.Verdict.Text = fmt.Sprintf("istiod sends %s of configuration to %s.",
-			textui.Bytes(a.Mesh.Totals.Bytes), textui.Count(n, "proxy", "proxies"))
-		page.Stats = scopeStats(a)
-	}
-	if total := a.Mesh.Totals.MemoryBytes; total > 0 {
-		page.Stats = append(page.Stats, htmlreport.Stat{Label: "Memory of all proxies, at least", Value: textui.Memory(total)})
+	if len(a.Proxies) > 0 {
+		page.Verdict.Text, page.Stats = costtext.Headline(a.Mesh.Totals), scopeStats(a)
 	}
 	blocking, limitations := htmlreport.Limitations(a.Diagnostics, a.Gaps)
 	if blocking.Tables[0].Len() > 0 {
@@ -37,7 +34,11 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
 	if a.Mesh.Partial != "" {
 		page.Alerts = []htmlreport.Message{{Style: textui.Warning, Label: "PARTIAL:", Text: "Only namespace " + a.Mesh.Partial + " was read."}}
 	}
-	page.Add(blocking, visibility([]string{""}, c), services(a), proxies(a), limitations)
+	for _, m := range a.Costs.LargeMessages {
+		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "WARNING:", Text: costtext.Warning(&m)})
+	}
+	page.Add(blocking, largestResources(a), visibility([]string{""}, c), namespaceCosts(a.Costs), services(a), proxies(a),
+		unusedSubsets(a.Costs), limitations)
 	return page.Write(w)
 }
 
@@ -61,25 +62,43 @@ func scopesByID(a *result.Audit) map[string]*result.Scope {
 }
 
 func scopeStats(a *result.Audit) []htmlreport.Stat {
-	scopes := scopesByID(a)
 	var largest int64
-	var sidecars, scoped, clusters int
 	for i := range a.Groups {
-		g := &a.Groups[i]
-		largest, clusters = max(largest, g.Bytes.Total), clusters+g.Proxies*g.Counts.CDS
-		if g.Kind == result.Sidecar {
-			sidecars += g.Proxies
-		}
-		if !scopes[g.Scope].By.IsZero() {
-			scoped += g.Proxies
-		}
+		largest = max(largest, a.Groups[i].Bytes.Total)
 	}
 	return []htmlreport.Stat{
 		{Label: "Average proxy", Value: textui.Bytes(a.Mesh.Totals.Bytes / int64(len(a.Proxies)))},
 		{Label: "Largest proxy", Value: textui.Bytes(largest)},
-		{Label: "Average clusters per proxy", Value: textui.Number(clusters / len(a.Proxies))},
-		{Label: "Sidecar proxies scoped by a Sidecar resource", Value: textui.Number(scoped) + " of " + textui.Number(sidecars)},
+		{Label: "Services in the average proxy", Value: textui.Number(a.Costs.MeanServices) + " of " + textui.Number(a.Mesh.Services)},
+		{Label: "Sidecars with a Sidecar resource", Value: textui.Number(a.Costs.Scoped) + " of " + textui.Number(a.Costs.Sidecars)},
 	}
+}
+
+func largestResources(a *result.Audit) htmlreport.Section {
+	table := htmlreport.NewTable("Largest resources", "Resource", "Total", "Share", "Why")
+	for i := range a.Costs.Largest {
+		r := &a.Costs.Largest[i]
+		table.Add(htmlreport.Text(costtext.Name(r)), htmlreport.Bytes(r.Total),
+			htmlreport.Number(r.Total, costtext.Share(r.Total, a.Mesh.Totals.Bytes)), htmlreport.Text(r.Why))
+	}
+	return table.Section(costtext.ByKind(a.Costs) + " To reduce this, run: kubectl mesh-audit suggest")
+}
+
+func unusedSubsets(c *result.Costs) htmlreport.Section {
+	table := htmlreport.NewTable("Subsets without a route", "Resource", "Total", "Subsets")
+	for _, u := range c.UnusedSubsets {
+		table.Add(htmlreport.Text(refText(u.Object)), htmlreport.Bytes(u.Total), htmlreport.Text(strings.Join(u.Names, ", ")))
+	}
+	return table.Section("")
+}
+
+func namespaceCosts(c *result.Costs) htmlreport.Section {
+	table := htmlreport.NewTable("Size by namespace", "Namespace", "Proxies", "No Sidecar", "Memory", "Receives", "Causes")
+	for _, n := range c.Namespaces {
+		table.Add(htmlreport.Text(n.Name), htmlreport.Int(n.Proxies), htmlreport.Int(n.Unscoped), memoryCell(n.MemoryBytes),
+			htmlreport.Bytes(n.Received), htmlreport.Bytes(n.Caused))
+	}
+	return table.Section(costtext.Namespaces)
 }
 
 // notService groups the bytes that belong to no single service.
@@ -160,7 +179,7 @@ func proxies(a *result.Audit) htmlreport.Section {
 		}
 	}
 	slices.SortStableFunc(keys, func(a, b key) int { return cmp.Compare(largest[b].Bytes.Total, largest[a].Bytes.Total) })
-	columns := []string{"Workload", "Scope", "Proxies", "Listeners", "Clusters", "Endpoints", "Per proxy", "Memory"}
+	columns := []string{"Workload", "Scope", "Proxies", "Services", "Listeners", "Clusters", "Endpoints", "Per proxy", "Memory"}
 	if len(a.Mesh.Clusters) > 0 {
 		columns[slices.Index(columns, "Clusters")] = "Envoy clusters"
 		columns = slices.Insert(columns, 1, "Cluster")
@@ -168,15 +187,15 @@ func proxies(a *result.Audit) htmlreport.Section {
 	table := htmlreport.NewTable("Size by workload", columns...)
 	for _, k := range keys {
 		g := largest[k]
-		cells := []htmlreport.Cell{htmlreport.Text(k.workload), htmlreport.Text(k.scope), htmlreport.Int(count[k]), htmlreport.Int(g.Counts.LDS),
+		cells := []htmlreport.Cell{htmlreport.Text(k.workload), htmlreport.Text(k.scope), htmlreport.Int(count[k]),
+			htmlreport.Int(scopes[g.Scope].Services), htmlreport.Int(g.Counts.LDS),
 			htmlreport.Int(g.Counts.CDS), htmlreport.Int(g.Counts.Endpoints), htmlreport.Bytes(g.Bytes.Total), memoryCell(memory[k])}
 		if len(a.Mesh.Clusters) > 0 {
 			cells = slices.Insert(cells, 1, htmlreport.Text(k.cluster))
 		}
 		table.Add(cells...)
 	}
-	return table.Section("For each workload, the table shows the proxy with the largest configuration. " + report.MemoryCaveat(&a.Mesh) +
-		" To reduce these sizes, run: kubectl mesh-audit suggest")
+	return table.Section("For each workload, the table shows the proxy with the largest configuration. " + report.MemoryCaveat(&a.Mesh))
 }
 
 func memoryCell(bytes int64) htmlreport.Cell {

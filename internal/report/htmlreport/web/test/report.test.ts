@@ -5,7 +5,7 @@ import type { Page } from "playwright-core";
 import { application, manifest, open, report, save, screenshot } from "./harness";
 
 const demos = {
-  scope: { args: ["scope", "--demo"], verdict: /to 27 proxies/, charts: 2 },
+  scope: { args: ["scope", "--demo"], verdict: /^27 proxies receive/, charts: 2 },
   suggest: { args: ["suggest", "--demo"], verdict: /^3 Sidecars would save/, charts: 3 },
   diff: { args: ["diff", "--demo", "--delete", "svc/shop/cart"], verdict: /^BREAKING/, charts: 1 },
   access: { args: ["access", "--demo=ambient"], verdict: /^\d+ services: 1 reachable from outside/, charts: 1 },
@@ -21,6 +21,7 @@ interface ScopeReport {
   mesh: { totals: { bytes: number } };
   proxies: unknown[];
   services: { host: string; namespace: string; total: number }[];
+  costs: { largest: { why: string }[]; namespaces: { name: string }[] };
   remainder: { name: string; total: number }[];
 }
 
@@ -53,6 +54,15 @@ for (const [name, { args, verdict, charts }] of Object.entries(demos)) {
     assert.equal(await page.locator("svg").count(), 0);
   });
 }
+
+test("the largest resources and the namespaces equal the JSON report", async (t) => {
+  const { costs }: ScopeReport = JSON.parse(report("json", demos.scope.args));
+  const page = await open(t, report("html", demos.scope.args));
+  const column = (header: string, n: number) => page.locator(`table:has(th:has-text("${header}")) td:nth-child(${n})`).allTextContents();
+  const want = [costs.largest.map((r) => r.why), costs.namespaces.map((n) => n.name)];
+  const got = [await column("Why", 4), await column("Causes", 1)].map((cells) => cells.map((text) => text.trim()));
+  assert.deepEqual(got, want);
+});
 
 test("treemap areas and tooltips equal the JSON report", async (t) => {
   const json: ScopeReport = JSON.parse(report("json", demos.scope.args));

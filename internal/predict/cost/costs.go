@@ -1,0 +1,192 @@
+package cost
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
+)
+
+const (
+	largestRows = 10
+	minMerged   = 6 // fewer similar resources are listed separately
+)
+
+// Costs closes the ledger. The audit must be complete.
+func (l *Ledger) Costs(a *result.Audit, m *mesh.Mesh) *result.Costs {
+	for i := range a.Services {
+		s := &a.Services[i]
+		owner := l.service(s.Ref)
+		owner.total += s.Total
+		owner.addService(s, m)
+	}
+	for _, r := range a.Remainder {
+		l.remainder(r.Name).total += r.Total
+	}
+	out := &result.Costs{
+		MeanServices: a.MeanServices(), Other: map[string]int64{}, LargeMessages: largeMessages(a),
+		Resources: make([]result.ResourceCost, 0, len(l.accounts)), Largest: []result.ResourceCost{},
+	}
+	var accounts []*account
+	for _, owner := range l.accounts {
+		if owner.object.Kind != "" {
+			accounts = append(accounts, owner)
+		} else if owner.total != 0 {
+			out.Other[owner.object.Name] = owner.total
+		}
+	}
+	slices.SortFunc(accounts, largestFirst)
+	out.UnusedSubsets = unusedSubsets(accounts, m)
+	settle(accounts)
+	accounts = slices.DeleteFunc(accounts, func(owner *account) bool { return owner.total == 0 })
+	slices.SortFunc(accounts, largestFirst)
+	for _, owner := range accounts {
+		out.Resources = append(out.Resources, describe(len(a.Proxies) > 1, owner))
+	}
+	groups := similar(accounts)
+	slices.SortStableFunc(groups, func(x, y []*account) int { return cmp.Compare(totalOf(y), totalOf(x)) })
+	for _, group := range groups[:min(len(groups), largestRows)] {
+		out.Largest = append(out.Largest, describe(len(a.Proxies) > 1, group...))
+	}
+	l.addNamespaces(out, a)
+	return out
+}
+
+func largestFirst(x, y *account) int {
+	if x.total != y.total {
+		return cmp.Compare(y.total, x.total)
+	}
+	a, b := &x.object, &y.object
+	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name),
+		cmp.Compare(a.Cluster, b.Cluster))
+}
+
+func totalOf(accounts []*account) (total int64) {
+	for _, a := range accounts {
+		total += a.total
+	}
+	return total
+}
+
+// settle gives the bytes that depend on two resources to the larger one. The largest resource is then charged with
+// everything that its removal saves. The accounts are sorted by largestFirst.
+func settle(accounts []*account) {
+	size := map[*account]int64{}
+	accounts = slices.DeleteFunc(slices.Clone(accounts), func(a *account) bool { return a.joint == nil })
+	for _, group := range similar(accounts) {
+		together := map[*account]int64{} // many small policies on one gateway count as one large policy
+		for _, a := range group {
+			for other, bytes := range a.joint {
+				together[other] += bytes
+			}
+		}
+		for _, a := range group {
+			size[a] = a.total
+			for other := range a.joint {
+				size[a] = max(size[a], together[other])
+			}
+		}
+	}
+	slices.SortStableFunc(accounts, func(x, y *account) int { return cmp.Compare(size[x], size[y]) })
+	for _, a := range accounts {
+		for other, bytes := range a.joint {
+			if other.total >= size[a] {
+				other.total, a.total = other.total+bytes, a.total-bytes
+				other.subsetCount, other.unusedCount = other.subsetCount+a.subsetCount, other.unusedCount+a.unusedCount
+			}
+		}
+	}
+}
+
+// similar groups the accounts of one kind and namespace, except for those above twice the median size.
+// The accounts are sorted by largestFirst.
+func similar(accounts []*account) (groups [][]*account) {
+	byPlace := map[[2]string][]*account{}
+	for _, a := range accounts {
+		place := [2]string{a.object.Kind, a.object.Namespace}
+		byPlace[place] = append(byPlace[place], a)
+	}
+	for _, a := range accounts {
+		place := [2]string{a.object.Kind, a.object.Namespace}
+		if rest := byPlace[place]; len(rest) >= minMerged && a.total <= 2*rest[len(rest)/2].total {
+			groups, byPlace[place] = append(groups, rest), nil
+		} else if len(rest) > 0 {
+			groups, byPlace[place] = append(groups, rest[:1]), rest[1:]
+		}
+	}
+	return groups
+}
+
+// unusedSubsets also counts the subsets of each account.
+func unusedSubsets(accounts []*account, m *mesh.Mesh) (out []result.UnusedSubsets) {
+	routed := map[subset]bool{}
+	for _, view := range m.Views {
+		for _, vs := range view.VirtualServices {
+			for _, d := range routespec.Destinations(vs.Spec) {
+				routed[subset{d.GetHost(), d.GetSubset()}] = true
+			}
+		}
+	}
+	for _, a := range accounts {
+		if len(a.subsets) == 0 {
+			continue
+		}
+		sizes, used, unused := map[string]int64{}, map[string]bool{}, result.UnusedSubsets{Object: a.object}
+		for s, bytes := range a.subsets { // a rule for a wildcard has several hosts
+			sizes[s.name], used[s.name] = sizes[s.name]+bytes, used[s.name] || routed[s]
+		}
+		for _, name := range slices.Sorted(maps.Keys(sizes)) {
+			if !used[name] {
+				unused.Names, unused.Total = append(unused.Names, name), unused.Total+sizes[name]
+			}
+		}
+		if a.subsetCount, a.unusedCount = len(sizes), len(unused.Names); a.unusedCount > 0 {
+			out = append(out, unused)
+		}
+	}
+	slices.SortStableFunc(out, func(x, y result.UnusedSubsets) int { return cmp.Compare(y.Total, x.Total) })
+	return out
+}
+
+func (l *Ledger) addNamespaces(out *result.Costs, a *result.Audit) {
+	out.Namespaces = []result.NamespaceCost{}
+	positions, hasSidecar := map[string]int{}, map[string]bool{}
+	namespace := func(name string) *result.NamespaceCost {
+		if _, found := positions[name]; !found {
+			positions[name] = len(out.Namespaces)
+			out.Namespaces = append(out.Namespaces, result.NamespaceCost{Name: name})
+		}
+		return &out.Namespaces[positions[name]]
+	}
+	for i := range a.Scopes {
+		hasSidecar[a.Scopes[i].ID] = !a.Scopes[i].By.IsZero()
+	}
+	for i := range a.Groups {
+		g := &a.Groups[i]
+		n := namespace(g.Namespace)
+		n.Proxies, n.Received = n.Proxies+g.Proxies, n.Received+int64(g.Proxies)*g.Bytes.Total
+		if g.Kind != result.Sidecar {
+			continue
+		}
+		if out.Sidecars += g.Proxies; hasSidecar[g.Scope] {
+			out.Scoped += g.Proxies
+		} else {
+			n.Unscoped += g.Proxies
+		}
+	}
+	for i := range a.Proxies {
+		namespace(a.Proxies[i].Namespace).MemoryBytes += a.Proxies[i].Memory.StartBytes
+	}
+	for i := range out.Resources {
+		namespace(out.Resources[i].Object.Namespace).Caused += out.Resources[i].Total
+	}
+	for name, bytes := range l.podBytes {
+		namespace(name).Caused += bytes
+	}
+	slices.SortFunc(out.Namespaces, func(x, y result.NamespaceCost) int {
+		return cmp.Or(cmp.Compare(y.Received+y.Caused, x.Received+x.Caused), cmp.Compare(x.Name, y.Name))
+	})
+}

@@ -1,0 +1,99 @@
+// Package costtext contains the sentences that the text and HTML reports of scope share.
+package costtext
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// Headline states the total size and memory.
+func Headline(t result.Totals) string {
+	text := textui.Count(t.Connections, "proxy receives", "proxies receive") + " " + textui.Bytes(t.Bytes) + " of configuration"
+	switch {
+	case t.MemoryBytes == 0:
+		return text + "."
+	case t.Connections == 1:
+		text += " and needs"
+	default:
+		text += " and need"
+	}
+	return text + " at least " + textui.Memory(t.MemoryBytes) + " of memory."
+}
+
+// Kinds counts the resources of a kind, as in "60 AuthorizationPolicies".
+func Kinds(n int, kind string) string {
+	kind, _, _ = strings.Cut(kind, ".")
+	plural := kind + "s"
+	if strings.HasSuffix(kind, "s") {
+		plural = kind + "es"
+	} else if strings.HasSuffix(kind, "y") && !strings.HasSuffix(kind, "ay") {
+		plural = strings.TrimSuffix(kind, "y") + "ies"
+	}
+	return textui.Count(n, kind, plural)
+}
+
+// Name identifies a resource, or several merged ones.
+func Name(r *result.ResourceCost) string {
+	if r.Merged > 0 {
+		return Kinds(r.Merged, r.Object.Kind) + " in " + r.Object.Namespace
+	}
+	kind, _, _ := strings.Cut(r.Object.Kind, ".")
+	return kind + " " + r.Object.Namespace + "/" + result.InCluster(r.Object.Name, r.Object.Cluster)
+}
+
+// Share formats a percentage.
+func Share(part, total int64) string {
+	if part > 0 && 100*part < total {
+		return "<1%"
+	}
+	return fmt.Sprintf("%.0f%%", 100*float64(part)/float64(max(total, 1)))
+}
+
+// ByKind divides all bytes between the kinds of resources.
+func ByKind(c *result.Costs) string {
+	var kinds, parts []string
+	counts, totals := map[string]int{}, map[string]int64{}
+	for i := range c.Resources {
+		kind := c.Resources[i].Object.Kind
+		if counts[kind]++; counts[kind] == 1 {
+			kinds = append(kinds, kind)
+		}
+		totals[kind] += c.Resources[i].Total
+	}
+	for _, kind := range kinds {
+		parts = append(parts, textui.Bytes(totals[kind])+" for "+Kinds(counts[kind], kind))
+	}
+	var other int64
+	for _, bytes := range c.Other {
+		other += bytes
+	}
+	if pods := c.Other[result.OtherPods]; pods > 0 {
+		parts, other = append(parts, textui.Bytes(pods)+" for the list of all pods (WDS)"), other-pods
+	}
+	return "In total: " + strings.Join(append(parts, textui.Bytes(other)+" shared or built in."), ", ")
+}
+
+// Namespaces explains the table of namespaces.
+const Namespaces = "A namespace's proxies receive configuration. Its Services, routes and policies cause configuration, " +
+	"also in the proxies of other namespaces."
+
+// Warning describes a message that is near or above its gRPC limit.
+func Warning(m *result.LargeMessage) string {
+	proxies := m.Example
+	if m.Proxies > 1 {
+		proxies += " and " + textui.Count(m.Proxies-1, "more proxy", "more proxies")
+	}
+	size := fmt.Sprintf("about %s, or %s of the %s gRPC limit", textui.Memory(m.Bytes), Share(m.Bytes, m.Limit), textui.Memory(m.Limit))
+	if !m.Request {
+		return "The " + strings.ToUpper(m.Type) + " response to " + proxies + " is " + size + ". A proxy cannot receive a larger response."
+	}
+	where := "istiod and on these proxies"
+	if m.Kind == result.Ztunnel {
+		where = "istiod"
+	}
+	return "The " + strings.ToUpper(m.Type) + " request from " + proxies + " is " + size +
+		". Above this default limit, a proxy cannot reconnect. Check that ISTIO_GPRC_MAXRECVMSGSIZE is raised on " + where + "."
+}

@@ -1,0 +1,176 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+const (
+	resourceRows = 5  // in a summary
+	listRows     = 15 // of a table whose rows can take two lines
+)
+
+// printHeadline writes the totals and any warnings about them.
+func printHeadline(w *textui.Printer, a *result.Audit) {
+	if len(a.Proxies) > 0 {
+		text := costtext.Headline(a.Mesh.Totals)
+		if n := a.MeanServices(); n > 0 { // an older saved report has no counts
+			text += " The average proxy receives " + withCommas(n) + " of " + count(a.Mesh.Services, "service.", "services.")
+		}
+		if c := a.Costs; c != nil && c.Sidecars > 0 {
+			text += " A Sidecar resource applies to " + withCommas(c.Scoped) + " of " + count(c.Sidecars, "sidecar.", "sidecars.")
+		}
+		w.Paragraph(text)
+	}
+	if a.Mesh.Partial != "" {
+		w.Headline(textui.Warning, "PARTIAL:", "only namespace "+a.Mesh.Partial+" was read. Resources in other namespaces are missing.")
+	}
+	printLargeMessages(w, a.Costs)
+}
+
+func printLargeMessages(w *textui.Printer, c *result.Costs) {
+	for i := 0; c != nil && i < len(c.LargeMessages); i++ {
+		w.Headline(textui.Warning, "WARNING:", costtext.Warning(&c.LargeMessages[i]))
+	}
+}
+
+// printWrapped writes a table whose last column wraps within its own width, or below the row if too little room is left.
+func printWrapped(w *textui.Printer, rows [][]string, width int) {
+	const narrowest = 24
+	widths := make([]int, len(rows[0]))
+	for column := range len(widths) - 1 {
+		width -= columnWidth(rows, column) + 2
+	}
+	if widths[len(widths)-1] = width; width < narrowest {
+		w.AnnotatedTable(rows)
+	} else {
+		w.Table(wrapCells(rows, widths...))
+	}
+}
+
+func printResources(w *textui.Printer, title string, list []result.ResourceCost, total int64, width int) {
+	rows := [][]string{{title, "TOTAL", "SHARE", "WHY"}}
+	for i := range list {
+		r := &list[i]
+		rows = append(rows, []string{costtext.Name(r), bytesText(r.Total), costtext.Share(r.Total, total), r.Why})
+	}
+	if w.Blank(); len(list) > 0 {
+		printWrapped(w, rows, width)
+	}
+}
+
+func printLargest(w *textui.Printer, c *result.Costs, total int64, width int) {
+	printResources(w, "LARGEST RESOURCES", c.Largest[:min(len(c.Largest), resourceRows)], total, width)
+	text, subsets, bytes := costtext.ByKind(c), 0, int64(0)
+	for _, unused := range c.UnusedSubsets {
+		subsets, bytes = subsets+len(unused.Names), bytes+unused.Total
+	}
+	if subsets > 0 {
+		text += " This includes " + bytesText(bytes) + " for " + count(subsets, "subset", "subsets") + " without a route."
+	}
+	w.Text(text)
+}
+
+func printOmitted(w *textui.Printer, n int) {
+	if n > 0 {
+		w.Text("... and " + withCommas(n) + " more (use --all to list)")
+	}
+}
+
+// ScopeByResource ranks resources by the configuration that they cause. It requires an audit with costs.
+func ScopeByResource(out io.Writer, a *result.Audit, o ScopeOptions) error {
+	w, c := textui.New(out, o.Width, o.Color), cmp.Or(a.Costs, &result.Costs{})
+	printHeadline(w, a)
+	shown := min(len(c.Resources), limit(o.All, listRows))
+	printResources(w, "RESOURCE", c.Resources[:shown], a.Mesh.Totals.Bytes, o.tableWidth())
+	printOmitted(w, len(c.Resources)-shown)
+	if w.Text(costtext.ByKind(c)); len(c.UnusedSubsets) > 0 {
+		section := w.Section("Subsets without a route")
+		printFirst(section, c.UnusedSubsets, o.All, resourceRows, func(u result.UnusedSubsets) {
+			section.Text(refText(u.Object) + ": " + bytesText(u.Total) + " for " + listText(u.Names, limit(o.All, resourceRows)))
+		})
+	}
+	return finishScope(w, a, o)
+}
+
+// ScopeByNamespace writes the configuration that each namespace receives and causes. It requires an audit with costs.
+func ScopeByNamespace(out io.Writer, a *result.Audit, o ScopeOptions) error {
+	w, list, total := textui.New(out, o.Width, o.Color), cmp.Or(a.Costs, &result.Costs{}).Namespaces, a.Mesh.Totals.Bytes
+	printHeadline(w, a)
+	sized := func(bytes int64) string { return bytesText(bytes) + " (" + costtext.Share(bytes, total) + ")" }
+	rows, shared := [][]string{{"NAMESPACE", "PROXIES", "NO SIDECAR", "MEMORY", "RECEIVES", "CAUSES"}}, total
+	for i, n := range list {
+		if shared -= n.Caused; i < limit(o.All, fanoutRows) {
+			rows = append(rows, []string{
+				n.Name, withCommas(n.Proxies), withCommas(n.Unscoped), memoryCell(n.MemoryBytes), sized(n.Received), sized(n.Caused),
+			})
+		}
+	}
+	w.Blank()
+	w.Table(append(rows, []string{"(shared)", "-", "-", "-", "-", sized(shared)}), "NO SIDECAR")
+	printOmitted(w, len(list)+1-len(rows))
+	w.Text(costtext.Namespaces)
+	return finishScope(w, a, o)
+}
+
+func finishScope(w *textui.Printer, a *result.Audit, o ScopeOptions) error {
+	printIncomplete(w, a.Diagnostics, nil, o.All)
+	printGaps(w, a.Gaps, o.All)
+	return w.Err()
+}
+
+// ScopeOfHost writes which of the audit's proxies receive a host, and at what cost. Without a cost, it is like Host.
+func ScopeOfHost(out io.Writer, a *result.Audit, h *result.HostReport, o ScopeOptions) error {
+	if h.Cost == nil {
+		return Host(out, h, o.All, o.Width)
+	}
+	w, c := textui.New(out, o.Width, o.Color), h.Cost
+	rows, proxies, byKind := [][]string{{"NAMESPACE", "PROXIES", "TOTAL", "REASON"}}, 0, map[string]int{}
+	for i, r := range c.Receivers {
+		byKind[cmp.Or(r.Sidecar.Kind, r.Kind)] += r.Proxies
+		if proxies += r.Proxies; i < limit(o.All, listRows) {
+			rows = append(rows, []string{r.Namespace, withCommas(r.Proxies), bytesText(r.Total), r.Reason})
+		}
+	}
+	var kinds []string
+	for _, k := range [][3]string{
+		{result.Sidecar, "has no Sidecar", "have no Sidecar"}, {"Sidecar", "has a Sidecar", "have a Sidecar"},
+		{result.Router, "is a gateway", "are gateways"}, {result.Waypoint, "is a waypoint", "are waypoints"},
+		{result.Ztunnel, "is a ztunnel", "are ztunnels"},
+	} {
+		if n := byKind[k[0]]; n > 0 {
+			kinds = append(kinds, count(n, k[1], k[2]))
+		}
+	}
+	w.Paragraph(fmt.Sprintf("%s is sent to %s of %s, %s in total. %s.", h.Host, withCommas(proxies),
+		count(len(a.Proxies), "proxy", "proxies"), bytesText(c.Total), strings.Join(kinds, "; ")))
+	if c.DNSProxies > 0 {
+		w.Paragraph(count(c.DNSProxies, "proxy polls", "proxies poll") + " DNS for this host, even without traffic to it.")
+	} else if push := "When one of its endpoints changes, istiod pushes " + bytesText(c.PushBytes) + "."; c.Headless {
+		w.Paragraph(push + " The Service is headless, so the push also includes the configuration of other services.")
+	} else if c.PushBytes > 0 {
+		w.Paragraph(push)
+	}
+	w.Text("Defined by " + listText(mapped(h.Objects, refText), limit(o.All, resourceRows)))
+	w.Blank()
+	printWrapped(w, rows, o.Width)
+	printOmitted(w, len(c.Receivers)+1-len(rows))
+	w.Blank()
+	printCommand(w, "To reduce this, run:", "suggest", o)
+	return finishScope(w, a, o)
+}
+
+// printCommand writes a command for the same input. It starts a new line if the command does not fit after the label.
+func printCommand(w *textui.Printer, label, command string, o ScopeOptions) {
+	command = strings.TrimSpace("kubectl mesh-audit " + command + " " + o.InputFlags)
+	if o.Width > 0 && textui.Width(label+command) >= o.Width {
+		label += "\n "
+	}
+	w.Code(label + " " + command)
+}
