@@ -29,7 +29,7 @@ func (x *explainer) stateAssumptions(out *result.Outcome, ends []follow.End) {
 		*out = result.Outcome{Fate: dataplane.Unknown.String(), Reason: dataplane.ServiceNotInInput, Share: out.Share,
 			Text: "depends on whether the cluster has Service " + namespace + "/" + name + ", which is not in the input"}
 	}
-	if svc := x.serviceOfUnknownPods(&worst.Path); svc != nil {
+	if svc := network.Doubt(&worst.Path).PodsOf; svc != nil {
 		*out = result.Outcome{Fate: dataplane.Unknown.String(), Reason: dataplane.EndpointsNotInInput, Share: out.Share,
 			Text: "depends on the pods of Service " + svc.Namespace + "/" + svc.Name + ", which an operator or an unrendered release might create"}
 	}
@@ -42,27 +42,4 @@ func (x *explainer) stateAssumptions(out *result.Outcome, ends []follow.End) {
 	if assumed = slices.Compact(slices.Sorted(slices.Values(assumed))); out.Works && len(assumed) > 0 {
 		out.Text += ", assuming that the pods of Service " + strings.Join(assumed, " and ") + ", which are not in the input, accept the request"
 	}
-}
-
-// serviceOfUnknownPods returns the Service at which a request fails for lack of endpoints, if its workload can be outside the input.
-// A workload with the Service's name shows that the selector is wrong.
-func (x *explainer) serviceOfUnknownPods(p *dataplane.Path) *dataplane.Service {
-	ref, network := p.Last().Object, x.ways.Network()
-	if backend := p.BackendService(); backend != nil {
-		ref = backend.Ref
-	}
-	svc := network.Service(ref.Namespace, ref.Name)
-	if p.Outcome.Reason != dataplane.NoHealthyUpstream && p.Outcome.Reason != dataplane.NoEndpoints ||
-		ref.Kind != "Service" || svc == nil || len(svc.Spec.Selector) == 0 || !network.Inventory().Managed(svc.Namespace) {
-		return nil
-	}
-	isOwn := func(meta *snapshot.Meta, labels map[string]string) bool {
-		return meta.Namespace == svc.Namespace && (strings.HasPrefix(meta.Name, svc.Name) || snapshot.Selects(svc.Spec.Selector, labels))
-	}
-	snap := x.mesh.Snapshot
-	if slices.ContainsFunc(snap.Workloads, func(w snapshot.Workload) bool { return isOwn(&w.Meta, w.PodLabels) }) ||
-		slices.ContainsFunc(snap.Pods, func(pod snapshot.Pod) bool { return isOwn(&pod.Meta, pod.Labels) }) {
-		return nil
-	}
-	return svc
 }

@@ -28,8 +28,8 @@ func (p *Pass) isPlaceholder(ref result.Ref) bool {
 }
 
 // dependsOnAssumedIdentity records a policy as unchecked if it denies a gateway whose real identity it may allow.
-func (p *Pass) dependsOnAssumedIdentity(policy result.Ref, gateway, server *dataplane.Pod) bool {
-	name := p.Ways.Network().PossibleIdentity(gateway, server)
+func (p *Pass) dependsOnAssumedIdentity(policy result.Ref, denied *dataplane.Path) bool {
+	name := p.Ways.Network().Doubt(denied).Identity
 	if name != "" {
 		p.NotJudged(policy, "cannot check whether the policy's source %s matches the gateway, "+
 			"because the gateway's identity cannot be determined from the input", name)

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 var (
@@ -64,7 +65,7 @@ func (f *assumedFailures) checkUnattached() {
 }
 
 func (f *assumedFailures) missingGatewayDoubt(key snapshot.Key) string {
-	return notInInput("Gateway "+key.Namespace+"/"+key.Name, f.base.Inventory().Object(key))
+	return dataplane.NotInInput("Gateway "+key.Namespace+"/"+key.Name, f.base.Inventory().Object(key))
 }
 
 func (f *assumedFailures) istioAttachmentDoubt(snap *snapshot.Snapshot, key snapshot.Key, hosts []string) string {

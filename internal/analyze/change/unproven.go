@@ -110,11 +110,8 @@ func (c *classifier) unknownPodLabels(v *verdict) string {
 
 // unknownIdentity covers a policy that might name the client, whose identity is assumed. A policy of the base mesh confirms it.
 func (c *classifier) unknownIdentity(v *verdict) string {
-	client := v.Client.Pods[reach.Head]
-	if v.After.Worst.Outcome.Reason != dataplane.DeniedByPolicy || client == nil || namesIdentity(c.Networks[reach.Base].Mesh, client) {
-		return ""
-	}
-	if name := c.Networks[reach.Head].PossibleIdentity(client, v.After.Worst.Last().Flow.At); name != "" {
+	client, name := v.Client.Pods[reach.Head], c.Networks[reach.Head].Doubt(v.After.Worst).Identity
+	if name != "" && client != nil && !namesIdentity(c.Networks[reach.Base].Mesh, client) {
 		return "unless the client's identity is " + name + ". Add the client's manifests with -f, and the mesh configuration with --mesh-config"
 	}
 	return ""

@@ -7,9 +7,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
-// PossibleIdentity returns a principal or namespace in a server's authorization policies that may be the real identity of a gateway.
+// possibleIdentity returns a principal or namespace in a server's authorization policies that may be the real identity of a gateway.
 // That is possible if the gateway, the trust domain or a variable is assumed. It returns "" if the gateway's identity is certain.
-func (n *Network) PossibleIdentity(gateway, server *Pod) string {
+func (n *Network) possibleIdentity(gateway, server *Pod) string {
 	if n.Mesh.Snapshot.Whole() || gateway == nil || server == nil || gateway == server {
 		return ""
 	}

@@ -1,0 +1,124 @@
+package dataplane
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+)
+
+// Doubt is the missing or assumed input that a failure can result from. It is zero if the input proves the failure.
+type Doubt struct {
+	Text     string   // for users, with the next step
+	Identity string   // a principal or namespace in a policy that the denied proxy might really have
+	PodsOf   *Service // has no workload in the input, but an operator or an unrendered release might create one
+}
+
+// doubts has nil for a failure that the input always proves. A reason without a row depends on the backend.
+var doubts = map[Reason]func(*Network, *Path) Doubt{
+	FaultInjected: nil, DirectResponse: nil, NoRoute: nil, InvalidToken: nil, RoutingLoop: nil, AuthorizerFailed: nil,
+
+	DeniedByPolicy:    (*Network).identityDoubt,
+	NoHealthyUpstream: (*Network).podsDoubt,
+	NoEndpoints:       (*Network).podsDoubt,
+	ConfigRejected: func(*Network, *Path) Doubt {
+		return Doubt{Text: "Envoy would reject the gateway's configuration, " +
+			"although a running gateway might still use an earlier, valid configuration"}
+	},
+	BlockedByNetworkPolicy: func(_ *Network, p *Path) (d Doubt) {
+		if from := p.Last().Flow.From; from != nil && from.Placeholder() {
+			d.Text = "a NetworkPolicy appears to block the gateway, but mesh-audit had to guess the gateway's namespace and labels. " +
+				"Add the gateway's manifests to the input"
+		}
+		return d
+	},
+}
+
+// Doubt reports whether a path that fails might work in the real mesh.
+func (n *Network) Doubt(p *Path) Doubt {
+	switch row, listed := doubts[p.Outcome.Reason]; {
+	case p.Outcome.Reason == AuthorizerFailed && p.Last().Check != nil:
+		return Doubt{Text: n.Doubt(p.Last().Check).Text}
+	case !listed:
+		return Doubt{Text: n.missingBackend(p)}
+	case row != nil:
+		return row(n, p)
+	}
+	return Doubt{}
+}
+
+func (n *Network) identityDoubt(p *Path) (d Doubt) {
+	client := p.Steps[0].Flow.At
+	if i := slices.IndexFunc(p.Steps, func(s *Step) bool { return s.Envoy != nil }); i >= 0 && p.Steps[0].Hop == Ingress {
+		client = p.Steps[i].Flow.At
+	}
+	if d.Identity = n.possibleIdentity(client, p.Last().Flow.At); d.Identity != "" {
+		d.Text = "an AuthorizationPolicy appears to deny the gateway, but mesh-audit had to guess the gateway's identity. " +
+			"The real identity might be " + d.Identity + ", which is listed in a policy. " +
+			"Add the gateway's manifests and the mesh configuration to the input"
+	}
+	return d
+}
+
+// podsDoubt covers a lack of endpoints. A workload with the Service's name shows that the selector is wrong.
+func (n *Network) podsDoubt(p *Path) Doubt {
+	d, ref, snap := Doubt{Text: n.missingBackend(p)}, p.Last().Object, n.Mesh.Snapshot
+	if backend := p.BackendService(); backend != nil {
+		ref = backend.Ref
+	}
+	svc := n.Service(ref.Namespace, ref.Name)
+	isOwn := func(meta *snapshot.Meta, labels map[string]string) bool {
+		return meta.Namespace == svc.Namespace && (strings.HasPrefix(meta.Name, svc.Name) || snapshot.Selects(svc.Spec.Selector, labels))
+	}
+	if ref.Kind == "Service" && svc != nil && len(svc.Spec.Selector) > 0 && n.Inventory().Managed(svc.Namespace) &&
+		!slices.ContainsFunc(snap.Workloads, func(w snapshot.Workload) bool { return isOwn(&w.Meta, w.PodLabels) }) &&
+		!slices.ContainsFunc(snap.Pods, func(pod snapshot.Pod) bool { return isOwn(&pod.Meta, pod.Labels) }) {
+		d.PodsOf = svc
+	}
+	return d
+}
+
+// missingBackend describes the Service, DestinationRule or pods of a destination, if the input can lack them.
+func (n *Network) missingBackend(p *Path) string {
+	backend, reason, inv := p.Backend(), p.Outcome.Reason, n.Inventory()
+	model := p.BackendService()
+	switch {
+	case backend.Host == "":
+		return ""
+	case model == nil:
+		return NotInInput("the Service or ServiceEntry for "+backend.Host, inv.Host(backend.Host))
+	}
+	svc := n.Service(model.Namespace, model.ObjectName)
+	if svc == nil || !model.Kubernetes {
+		return ""
+	}
+	name := svc.Namespace + "/" + svc.Name
+	switch {
+	case svc.Placeholder():
+		return NotInInput("Service "+name, inv.Object(svc.Key()))
+	case reason == NoCluster && svc.Port(backend.Port) == nil:
+		return ""
+	case len(n.Backends(svc)) == 0 && slices.ContainsFunc(n.Mesh.Snapshot.Workloads, func(w snapshot.Workload) bool {
+		return w.Namespace == svc.Namespace && w.Replicas == 0 && snapshot.Selects(svc.Spec.Selector, w.PodLabels)
+	}) && inv.Workloads(svc.Namespace).Reason != "":
+		return "the workload of Service " + name + " has no replicas in the input, but something else might scale it up. " +
+			"Use --on with a cluster snapshot"
+	case len(n.Backends(svc)) == 0:
+		return NotInInput("the workload of Service "+name, inv.Workloads(svc.Namespace))
+	case reason == NoCluster && backend.Subset != "" && inv.Managed(svc.Namespace):
+		return NotInInput("the DestinationRule for subset "+backend.Subset+" of Service "+name, inv.Workloads(svc.Namespace))
+	case reason == MTLSWithoutSidecar:
+		return NotInInput("Namespace "+svc.Namespace+", which may enable sidecar injection,",
+			inv.Object(snapshot.Key{Kind: "Namespace", Name: svc.Namespace}))
+	}
+	return ""
+}
+
+// NotInInput describes a resource that might exist outside the input. It returns "" if the input decides the question.
+func NotInInput(subject string, answer inventory.Answer) string {
+	if answer.Reason == "" {
+		return ""
+	}
+	return subject + " is not in the input, but " + answer.Reason
+}
