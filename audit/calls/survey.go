@@ -119,13 +119,11 @@ type clusterMessages struct {
 	assignment *endpointv3.ClusterLoadAssignment
 }
 
-var missingCluster = &ClusterSurvey{decoded: &cluster{}}
-
 // Cluster inspects one cluster of a proxy.
 func (a *Analyzer) Cluster(p *Proxy, name string) *ClusterSurvey {
 	message := p.clusters[name]
 	if message == nil {
-		return missingCluster
+		return &ClusterSurvey{Name: name, decoded: &cluster{}}
 	}
 	key := clusterMessages{message, p.assignments[cmp.Or(message.GetEdsClusterConfig().GetServiceName(), name)]}
 	survey := a.clusters[key]

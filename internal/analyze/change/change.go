@@ -153,6 +153,9 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 	if err := a.addOtherPhase(ctx, head, otherPhase); err != nil {
 		return err
 	}
+	if err := a.addIdleBackends(ctx); err != nil {
+		return err
+	}
 	setCalls(d, a.findings)
 	countRemovedSidecars(d, a.networks[reach.Head])
 	countUnenrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)

@@ -55,6 +55,7 @@ var rules = []func(*classifier, *verdict){
 	// What happens to it?
 	(*classifier).useReplacementGateway,
 	(*classifier).compareOutcomes,
+	(*classifier).checkNewFault,
 	(*classifier).checkRejectedListener,
 	(*classifier).checkContainerPort,
 	(*classifier).checkVirtualAddress,

@@ -146,7 +146,7 @@ func (n *Network) inspectEnvoy(f *Flow, survey *calls.Survey, fp *Fingerprint) {
 // inspectCluster adds a cluster and everything behind its endpoints.
 func (n *Network) inspectCluster(f *Flow, cluster *calls.ClusterSurvey, fp *Fingerprint) {
 	if fp.add(cluster.Digest); cluster.Digest == 0 && f.At.view.MissingClusters != nil {
-		fp.add(n.registry(f.At.view).hosts) // a missing cluster has no name, so cover every result of MayBeDefinedElsewhere
+		fp.add(n.registry(f.At.view).hosts) // covers every result of MayBeDefinedElsewhere
 	}
 	switch {
 	case f.atServerSidecar():
@@ -158,10 +158,15 @@ func (n *Network) inspectCluster(f *Flow, cluster *calls.ClusterSurvey, fp *Fing
 		addValue(fp, expectationsOf(f.At.view, cluster.Name))
 		n.inspectEndpoints(n.groupReplicas(cluster.Endpoints(&f.Call)), fp)
 		return
+	case len(cluster.Endpoints(&f.Call)) == 0:
+		for _, address := range n.serviceAddresses(f.At, backendOf(cluster.Name).Host) { // see pastRoute
+			n.inspectAddress(address, fp)
+		}
+		addValue(fp, mayRunElsewhere(f.At, cluster.Name))
+		return
 	}
 	n.inspectNamedEndpoints(f, cluster, fp)
 	inspectOnce(n.fingerprints.clusters, cluster, fp, func(fp *Fingerprint) {
-		addValue(fp, len(cluster.Endpoints(&f.Call)) == 0 && mayRunElsewhere(f.At, cluster.Name))
 		addValue(fp, expectationsOf(f.At.view, cluster.Name))
 		n.inspectUpstream(cluster, n.groupReplicas(cluster.Endpoints(&f.Call)), fp)
 	})

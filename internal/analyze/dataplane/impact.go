@@ -87,6 +87,12 @@ func NewImpact(base, head *Network, namespaces ...string) *Impact {
 		}
 	}
 	outbound := outboundComparer{Impact: x, byLists: map[[4]**result.Resource]map[string]bool{}, byEndpoints: map[any]bool{}}
+	outbound.hosts = map[string]bool{}
+	for pod := range x.pods {
+		for _, target := range pod.Proxy().Targets {
+			outbound.hosts[target.Service.Host] = true
+		}
+	}
 	for pair := range scopes {
 		if !outbound.addScope(&pair[0].Resources, &pair[1].Resources) {
 			return nil

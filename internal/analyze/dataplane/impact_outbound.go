@@ -21,6 +21,7 @@ type outboundComparer struct {
 	*Impact
 	byLists     map[[4]**result.Resource]map[string]bool // see clusters
 	byEndpoints map[any]bool                             // by load assignment
+	hosts       map[string]bool                          // of the affected pods, which a route can name even without a cluster
 }
 
 // addScope returns false if any destination can be affected.
@@ -34,7 +35,7 @@ func (c *outboundComparer) addScope(before, after *result.Resources) bool {
 			routes[cmp.Or(old, current).Name] = []string{"*"}
 			continue
 		}
-		for part := range affectedParts(old.Parts, current.Parts, clusters) {
+		for part := range c.affectedParts(old.Parts, current.Parts, clusters) {
 			routes[old.Name] = append(routes[old.Name], part.Domains...)
 		}
 	}
@@ -44,7 +45,7 @@ func (c *outboundComparer) addScope(before, after *result.Resources) bool {
 			domains = []string{"*"}
 		} else {
 			for i := range current.Parts {
-				if leadsToAny(&current.Parts[i], clusters) {
+				if c.leadsToAny(&current.Parts[i], clusters) {
 					domains = append(domains, "*")
 				}
 				for _, to := range current.Parts[i].To {
@@ -152,13 +153,13 @@ func (c *outboundComparer) reachesAffectedPod(message any) bool {
 }
 
 // affectedParts yields the virtual hosts that only one list has, and those that lead to the given clusters. The lists are sorted by name.
-func affectedParts(before, after []result.Part, clusters map[string]bool) iter.Seq[*result.Part] {
+func (c *outboundComparer) affectedParts(before, after []result.Part, clusters map[string]bool) iter.Seq[*result.Part] {
 	return func(yield func(*result.Part) bool) {
 		for len(before)+len(after) > 0 {
 			var part *result.Part
 			switch {
 			case len(before) > 0 && len(after) > 0 && before[0].Digest == after[0].Digest && before[0].Digest != 0:
-				if leadsToAny(&after[0], clusters) {
+				if c.leadsToAny(&after[0], clusters) {
 					part = &after[0]
 				}
 				before, after = before[1:], after[1:]
@@ -175,10 +176,10 @@ func affectedParts(before, after []result.Part, clusters map[string]bool) iter.S
 }
 
 // leadsToAny reports whether a virtual host or a filter chain can select one of the clusters.
-func leadsToAny(part *result.Part, clusters map[string]bool) bool {
+func (c *outboundComparer) leadsToAny(part *result.Part, clusters map[string]bool) bool {
 	return slices.ContainsFunc(part.To, func(to string) bool {
 		return clusters[strings.TrimPrefix(to, "cluster ")] || strings.HasPrefix(to, "inline-route") || strings.HasPrefix(to, "header ") ||
-			to == "plugin"
+			to == "plugin" || c.hosts[to[strings.LastIndexByte(to, '|')+1:]]
 	})
 }
 

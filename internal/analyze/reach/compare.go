@@ -47,6 +47,8 @@ type Difference struct {
 	After       Summary
 	// TestsMethod reports that a rule for the request's path distinguishes methods; see Comparison.Methods.
 	TestsMethod bool
+	// NewFault is set if the request already fails, and the change adds another fault; see dataplane.NewFault.
+	NewFault *dataplane.Path
 }
 
 // Limit is a reason why the requests to a changed destination were not all tried.
@@ -192,9 +194,14 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 	e := explorer{networks: c.Networks[:], sources: client.Sources[:], destination: d, budget: c.options.Budget}
 	e.visit = func(t *Trace) {
 		before, after := Summarize(t.Paths[Base]), Summarize(t.Paths[Head])
-		if !before.Equal(&after) || g.changed && inDoubt(d, &before, &after) {
+		var fault *dataplane.Path
+		if before.Failed() > 0 {
+			fault = dataplane.NewFault(c.Networks[Base], before.Paths, c.Networks[Head], after.Paths)
+		}
+		if fault != nil || !before.Equal(&after) || g.changed && inDoubt(d, &before, &after) {
 			visit(&Difference{
 				Destination: d, Request: t.Request, Client: client, Clients: g.clients, Before: before, After: after, TestsMethod: t.TestsMethod,
+				NewFault: fault,
 			})
 		}
 		if c.options.StillFails != nil && client.Kind == GatewayClient && g.changed && before.AlwaysFails() && after.AlwaysFails() {

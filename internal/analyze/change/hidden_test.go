@@ -1,0 +1,55 @@
+package change_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+)
+
+// Each fault alone breaks the route. Adding one to another must fail, and repairing either of the two must pass.
+func TestNewFaultBesideAnOldOne(t *testing.T) {
+	object := meshtest.Object
+	working := meshtest.Namespaces("shop") + meshtest.GatewayWorkload("shop/ingress") +
+		meshtest.Workload{Name: "shop/web"}.String() + meshtest.Workload{Name: "shop/cart", Replicas: 7}.String() +
+		object("Service", "shop/ingress", "selector: {app: ingress}", "ports: [{name: http, port: 80}]") +
+		object("Service", "shop/cart", "selector: {app: cart}", "ports: [{name: http, port: 80}, {name: http-admin, port: 90}]") +
+		object("Gateway", "shop/public", "selector: {app: ingress}", "servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]") +
+		object("VirtualService", "shop/site", "hosts: [a.example.com]", "gateways: [public, mesh]",
+			"http: [{route: [{destination: {host: cart, port: {number: 80}}}]}]")
+	add := func(text string) func(string) string { return func(mesh string) string { return mesh + text } }
+	faults := map[string]func(string) string{
+		"port":     strings.NewReplacer("port: {number: 80}", "port: {number: 81}").Replace,
+		"subset":   strings.NewReplacer("host: cart,", "host: cart, subset: v9,").Replace,
+		"replicas": strings.NewReplacer("replicas: 7", "replicas: 0").Replace,
+		"selector": strings.NewReplacer("selector: {app: cart}", "selector: {app: kart}").Replace,
+		"policy":   add(object("AuthorizationPolicy", "shop/none", "selector: {matchLabels: {app: cart}}")),
+		"tls": add(object("PeerAuthentication", "shop/default", "mtls: {mode: STRICT}") +
+			object("DestinationRule", "shop/cart", "host: cart", "trafficPolicy: {tls: {mode: DISABLE}}")),
+	}
+	for old, added := range map[string]string{
+		"port": "replicas selector policy", "subset": "port replicas selector policy", "replicas": "port subset selector policy tls",
+		"selector": "port subset", "policy": "port subset replicas selector tls", "tls": "port subset replicas selector policy",
+	} {
+		for name := range strings.FieldsSeq(added) {
+			sides := audited(t, audit.Selection{}, faults[old](working), faults[name](faults[old](working)))
+			for i, want := range []bool{true, false} {
+				d, err := change.Diff(t.Context(), sides[i].Side, sides[1-i].Side, change.Options{})
+				if err != nil {
+					t.Fatal(err)
+				}
+				for _, client := range []string{result.Router, result.Sidecar} {
+					if got := slices.ContainsFunc(d.Calls, func(c result.CallChange) bool {
+						return c.Fate == result.CallFails && (!want || c.Host == "a.example.com" && c.From.Kind == client)
+					}); got != want {
+						t.Errorf("old fault %s, %s added: %t, but the requests of a %s newly fail: %t", old, name, want, client, got)
+					}
+				}
+			}
+		}
+	}
+}
