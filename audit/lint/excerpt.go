@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // A mesh is large if its scopes have more clusters than this in total. A fix is then tried on an excerpt of the mesh.
@@ -33,7 +34,7 @@ func (p *Pass) isLarge() bool {
 	for s := range p.scopes() {
 		clusters += len(s.Resources.CDS)
 	}
-	return clusters > maxClustersPerTry
+	return clusters > maxClustersPerTry && !edits.NoShortcuts
 }
 
 // excerptFor returns the namespaces that a finding and its fix name, with one affected proxy, one sidecar next to the edited object

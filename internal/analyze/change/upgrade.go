@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // An in-place upgrade has two phases: the new istiod first serves the old proxies, and then the pods restart with new proxies.
@@ -60,7 +61,7 @@ func (a *Analysis) addOtherPhase(ctx context.Context, head Side, other *upgradeP
 		return a.networks[reach.Head].RejectionsDiffer(dataplane.EnvoyIn(c.head), dataplane.EnvoyIn(c.other))
 	}
 	var options reach.Options
-	if other.changesConfig() {
+	if other.changesConfig() || edits.NoShortcuts && len(other.changes) > 0 {
 		head.Audit = nil
 	} else if !other.anyChange(changesRejections) {
 		if options.Only = a.comparison.ReleaseDependent(); options.Only == nil || !other.changesOnlyReleases() {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // Indexes into the arrays that have a value for each of the two meshes.
@@ -101,7 +102,7 @@ type Comparison struct {
 func Compare(base, head *dataplane.Network, o Options) *Comparison {
 	base.AdoptNamespaces(head)
 	head.AdoptNamespaces(base)
-	o.Budget = cmp.Or(o.Budget, DefaultBudget)
+	o.Budget, o.Exhaustive = cmp.Or(o.Budget, DefaultBudget), o.Exhaustive || edits.NoShortcuts
 	c := &Comparison{
 		Networks: [2]*dataplane.Network{base, head}, options: o,
 		principals: map[principalKey]*Client{}, gaps: map[Gap]bool{}, releases: newReleaseReads(),
@@ -111,7 +112,7 @@ func Compare(base, head *dataplane.Network, o Options) *Comparison {
 	return c
 }
 
-// Restart is like Compare with the same networks and default options, but reuses the indexes of a comparison that is not exhaustive.
+// Restart is like Compare with the same networks and default options, but reuses the indexes.
 func (c *Comparison) Restart() *Comparison {
 	next := *c
 	next.Clients, next.Gaps, next.options = slices.Clone(c.Clients[:c.listed]), nil, Options{Budget: DefaultBudget}

@@ -13,6 +13,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
+// NoShortcuts makes every comparison in the process compute everything, which must give the same result.
+// Only tests set it, while no comparison runs.
+var NoShortcuts bool
+
 // Side is a revision with an audit that lists its objects.
 type Side struct {
 	Snapshot *snapshot.Snapshot
@@ -31,7 +35,7 @@ type List struct {
 
 // Between compares two revisions. It returns the zero List, which allows no shortcut, if an audit lacks its objects.
 func Between(base, head Side) List {
-	if base.Audit == nil || head.Audit == nil || len(base.Audit.Objects) == 0 || len(head.Audit.Objects) == 0 {
+	if NoShortcuts || base.Audit == nil || head.Audit == nil || len(base.Audit.Objects) == 0 || len(head.Audit.Objects) == 0 {
 		return List{}
 	}
 	l := List{Moved: map[result.Ref]result.Source{}, Kept: ^Kept(0), CoversConfig: sameSettings(base.Snapshot, head.Snapshot)}
