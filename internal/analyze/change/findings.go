@@ -25,6 +25,7 @@ type finding struct {
 	outsiders int
 	requests  map[requestKey]bool
 	distance  int // of the example's client from the destination; see collector.nearest
+	clientID  int // of the example; breaks ties, so that the order of the search does not matter
 	replays   []replay
 	rank      [3]int
 
@@ -97,12 +98,12 @@ func (c *collector) add(v *verdict) {
 	}
 	f := c.byKey[key]
 	if f == nil {
-		f = &finding{CallChange: example, key: key, distance: distance, requests: map[requestKey]bool{}}
+		f = &finding{CallChange: example, key: key, distance: distance, clientID: client.ID, requests: map[requestKey]bool{}}
 		c.byKey[key], c.list, f.Call.Client = f, append(c.list, f), c.clientAddress(v, call)
 		f.setExample(v)
-	} else if cmp.Or(distance-f.distance, compareExamples(call, &f.Call)) < 0 {
+	} else if cmp.Or(distance-f.distance, compareExamples(call, &f.Call), client.ID-f.clientID) < 0 {
 		f.From, f.Call, f.Before, f.After, f.distance = example.From, example.Call, example.Before, example.After, distance
-		f.Call.Client = c.clientAddress(v, call)
+		f.Call.Client, f.clientID = c.clientAddress(v, call), client.ID
 		f.setExample(v)
 	}
 	f.clients.AddAll(v.Clients)

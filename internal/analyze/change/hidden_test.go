@@ -24,7 +24,7 @@ func TestNewFaultBesideAnOldOne(t *testing.T) {
 	add := func(text string) func(string) string { return func(mesh string) string { return mesh + text } }
 	faults := map[string]func(string) string{
 		"port":     strings.NewReplacer("port: {number: 80}", "port: {number: 81}").Replace,
-		"subset":   strings.NewReplacer("host: cart,", "host: cart, subset: v9,").Replace,
+		"subset":   strings.NewReplacer("host: cart, port", "host: cart, subset: v9, port").Replace,
 		"replicas": strings.NewReplacer("replicas: 7", "replicas: 0").Replace,
 		"selector": strings.NewReplacer("selector: {app: cart}", "selector: {app: kart}").Replace,
 		"policy":   add(object("AuthorizationPolicy", "shop/none", "selector: {matchLabels: {app: cart}}")),
