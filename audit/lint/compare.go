@@ -55,7 +55,15 @@ func runPasses(base, head *audit.Computation, changed []result.Ref, sameSettings
 		after = newPass(head, o)
 	}
 	runBoth(before, after, nil, o.Rules)
-	return [2]*Pass{before, after}
+	o.analyzer = nil
+	return [2]*Pass{before.withoutCaches(o), after.withoutCaches(o)}
+}
+
+// withoutCaches returns a pass with the same results, so that the indexes can be freed while diff still traces requests.
+func (p *Pass) withoutCaches(o *Options) *Pass {
+	out := newPass(p.computed, o)
+	out.rule, out.judged, out.findings, out.said, out.notJudged = p.rule, p.judged, p.findings, p.said, p.notJudged
+	return out
 }
 
 func editsOf(base, head *audit.Computation) (changed []result.Ref, complete bool) {

@@ -62,6 +62,7 @@ type collector struct {
 	evidence    func() *evidence // returns nil if causes are not needed
 	byKey       map[findingKey]*finding
 	list        []*finding
+	sets        reach.SetPool
 	inNamespace map[string][]*reach.Client
 }
 
@@ -106,7 +107,7 @@ func (c *collector) add(v *verdict) {
 		f.Call.Client, f.clientID = c.clientAddress(v, call), client.ID
 		f.setExample(v)
 	}
-	f.clients.AddAll(v.Clients)
+	f.clients = c.sets.Union(f.clients, v.Clients)
 	f.Seen, f.outsiders = f.Seen || v.observed, max(f.outsiders, len(v.outsiders))
 	request := requestKey{host: call.Host, port: call.Port, method: call.Method, path: call.Path, client: call.Client}
 	if len(call.Headers) > 0 {

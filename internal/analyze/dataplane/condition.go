@@ -43,7 +43,7 @@ var controllerLabels = map[string]bool{
 // Attributes returns a digest of what conditions can test, other than the pod's address.
 func (p *Pod) Attributes() uint64 {
 	if p.attributes == 0 {
-		p.attributes = maphash.Comparable(seed, [2]string{p.Identity(), p.Workload()})
+		p.attributes = maphash.Comparable(seed, [2]string{p.transientProxy().Identity(), p.Workload()})
 		for name, value := range p.Labels {
 			if !controllerLabels[name] {
 				p.attributes += maphash.Comparable(seed, [2]string{name, value})
@@ -73,7 +73,7 @@ type Settings struct {
 
 // Profile returns the profile of a client.
 func (n *Network) Profile(pod *Pod) Profile {
-	proxy := pod.Proxy()
+	proxy := pod.transientProxy()
 	profile := Profile{Namespace: pod.Namespace, Settings: Settings{
 		view: pod.view, cluster: proxy.Cluster, ipv4: proxy.IPv4, ipv6: proxy.IPv6, ambient: n.ambientSettings(pod),
 		dnsProxy: proxy.AnswersDNS(), allocation: proxy.UsesAutoAllocated(), egress: n.egressDigest(pod),

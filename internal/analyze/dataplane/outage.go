@@ -28,7 +28,7 @@ func (n *Network) WithOutage(place string) *snapshot.Snapshot {
 		for i := range changed.Slices {
 			slice := &changed.Slices[i]
 			slice.Endpoints = slices.DeleteFunc(slices.Clone(slice.Endpoints), func(e snapshot.SliceEndpoint) bool {
-				pod := n.In(name).pods().byName[objectName{cmp.Or(e.TargetNamespace, slice.Namespace), e.TargetName}]
+				pod := n.In(name).pods().find(cmp.Or(e.TargetNamespace, slice.Namespace), e.TargetName)
 				return pod != nil && isDown(pod.home.Name, pod.view.LocalityOf(pod.Pod))
 			})
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -50,23 +51,32 @@ func (p *Pod) relays() bool { return p.IsGateway() || p.IsWaypoint() }
 // Proxy returns the pod's proxy, or a placeholder from mesh.Plain.
 func (p *Pod) Proxy() *mesh.Proxy {
 	if p.proxy == nil {
-		plain := p.Pod
-		if plain.Proxy != nil { // no control plane in the input serves it
-			copied := *plain
-			copied.Proxy, plain = nil, &copied
-		}
-		p.proxy = mesh.Plain(p.view, plain)
-		if p.view.Multicluster() {
-			p.proxy.Home, p.proxy.Cluster = p.home, p.home.Name
-		}
+		p.proxy = p.transientProxy()
 	}
 	return p.proxy
+}
+
+// transientProxy is like Proxy, but does not keep the placeholder, which most replicas never need again.
+func (p *Pod) transientProxy() *mesh.Proxy {
+	if p.proxy != nil {
+		return p.proxy
+	}
+	plain := p.Pod
+	if plain.Proxy != nil { // no control plane in the input serves it
+		copied := *plain
+		copied.Proxy, plain = nil, &copied
+	}
+	proxy := mesh.Plain(p.view, plain)
+	if p.view.Multicluster() {
+		proxy.Home, proxy.Cluster = p.home, p.home.Name
+	}
+	return proxy
 }
 
 // Identity returns the SPIFFE ID of the pod's service account.
 func (p *Pod) Identity() string {
 	if p.identity == "" {
-		p.identity = p.Proxy().Identity()
+		p.identity = p.transientProxy().Identity()
 	}
 	return p.identity
 }
@@ -93,7 +103,6 @@ type objectName struct{ namespace, name string }
 
 type podIndex struct {
 	all        []Pod // in the order of the snapshot
-	byName     map[objectName]*Pod
 	byAddress  map[netip.Addr]*Pod
 	byWorkload map[objectName]*Pod // the first pod; built on first use
 	anonymous  *Pod
@@ -101,9 +110,23 @@ type podIndex struct {
 	firstReplicas []*Pod // see Network.firstReplicas
 }
 
+// find returns a pod by name, or nil.
+func (x *podIndex) find(namespace, name string) *Pod {
+	i, found := sort.Find(len(x.all), func(i int) int {
+		if order := strings.Compare(namespace, x.all[i].Namespace); order != 0 {
+			return order
+		}
+		return strings.Compare(name, x.all[i].Name)
+	})
+	if !found {
+		return nil
+	}
+	return &x.all[i]
+}
+
 func indexPods(m *mesh.Mesh, c *mesh.Cluster) *podIndex {
 	pods := c.Snapshot.Pods
-	x := &podIndex{byName: make(map[objectName]*Pod, len(pods)), byAddress: make(map[netip.Addr]*Pod, len(pods))}
+	x := &podIndex{byAddress: make(map[netip.Addr]*Pod, len(pods))}
 	if len(m.Views) == 0 {
 		return x
 	}
@@ -128,11 +151,10 @@ func indexPods(m *mesh.Mesh, c *mesh.Cluster) *podIndex {
 		if m.Multicluster() {
 			x.all[i].network = view.NetworkOf(pod)
 		}
-		x.byName[objectName{pod.Namespace, pod.Name}] = &x.all[i]
 	}
 	for _, view := range m.Views {
 		for _, proxy := range view.Proxies {
-			if pod := x.byName[objectName{proxy.Namespace, proxy.Name}]; pod != nil && proxy.Pod.Cluster == pod.Cluster {
+			if pod := x.find(proxy.Namespace, proxy.Name); pod != nil && proxy.Pod.Cluster == pod.Cluster {
 				pod.view, pod.proxy = view, proxy
 			}
 		}
@@ -175,7 +197,7 @@ func (n *Network) Pod(s Source) *Pod {
 	if s.Namespace == "" && !s.External {
 		return x.anonymous
 	}
-	if pod := x.byName[objectName{s.Namespace, s.Pod}]; pod != nil || s.Workload == "" {
+	if pod := x.find(s.Namespace, s.Pod); pod != nil || s.Workload == "" {
 		return pod
 	}
 	if x.byWorkload == nil {
@@ -190,7 +212,7 @@ func (n *Network) Pod(s Source) *Pod {
 // PodOf returns the pod of a proxy, which does not have to be part of the mesh.
 func (n *Network) PodOf(proxy *mesh.Proxy) *Pod {
 	n = n.In(proxy.Home.RemoteName())
-	if pod := n.pods().byName[objectName{proxy.Namespace, proxy.Name}]; pod != nil && (pod.proxy == proxy || pod.Pod == proxy.Pod) {
+	if pod := n.pods().find(proxy.Namespace, proxy.Name); pod != nil && (pod.proxy == proxy || pod.Pod == proxy.Pod) {
 		return pod
 	}
 	return &Pod{Pod: proxy.Pod, Address: FirstAddress(proxy.IPs), view: proxy.View, home: proxy.Home, proxy: proxy}

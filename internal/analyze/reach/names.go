@@ -73,7 +73,7 @@ func (c *Comparison) namer() *namer {
 func (c *Comparison) Names(clients Set, others ...string) *Names {
 	n, key := c.namer(), strings.Join(others, " ")+"\n"+clients.key()
 	if n.bySet[key] == nil {
-		names := slices.Clone(others)
+		names := slices.Grow(slices.Clone(others), clients.CountIn(clients))
 		for id := range clients.All {
 			names = append(names, n.ofClient[id])
 		}
@@ -84,7 +84,7 @@ func (c *Comparison) Names(clients Set, others ...string) *Names {
 
 // key is equal for equal sets.
 func (s Set) key() string {
-	var key []byte
+	key := make([]byte, 0, 10*len(s))
 	for i, word := range s {
 		if word != 0 {
 			key = binary.LittleEndian.AppendUint64(binary.AppendUvarint(key, uint64(i)), word)

@@ -117,3 +117,23 @@ func (s Set) CountIn(other Set) (count int) {
 	}
 	return count
 }
+
+// SetPool stores equal sets once. A set of clients for each destination would grow with the square of the mesh.
+type SetPool struct{ byKey map[string]Set }
+
+// Union returns a read-only set with the members of both sets.
+func (p *SetPool) Union(a, b Set) Set {
+	if b.SubsetOf(a) {
+		return a
+	}
+	if p.byKey == nil {
+		p.byKey = map[string]Set{}
+	}
+	union := slices.Clone(b)
+	union.AddAll(a)
+	key := union.key()
+	if p.byKey[key] == nil {
+		p.byKey[key] = union
+	}
+	return p.byKey[key]
+}

@@ -93,8 +93,11 @@ func gatewayAddresses(snap *snapshot.Snapshot) map[snapshot.Key]string {
 // sameBesideObjects reports whether two snapshots are equal in everything but their tables of objects, such as overrides and gaps.
 func sameBesideObjects(base, head *snapshot.Snapshot) bool {
 	all := func(*snapshot.Meta) bool { return true }
-	rest := func(s *snapshot.Snapshot) reflect.Value { return reflect.ValueOf(*s.With(all, &snapshot.Snapshot{})) }
-	x, y := rest(base), rest(head)
+	rest := func(s snapshot.Snapshot) reflect.Value {
+		s.Pods, s.Slices = nil, nil // With would allocate room for them
+		return reflect.ValueOf(*s.With(all, &snapshot.Snapshot{}))
+	}
+	x, y := rest(*base), rest(*head)
 	for i := range x.NumField() {
 		a, b := x.Field(i), y.Field(i)
 		if empty := a.Kind() == reflect.Slice && a.Len()+b.Len() == 0; !empty && a.CanInterface() &&
