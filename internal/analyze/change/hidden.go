@@ -22,13 +22,12 @@ func (c *classifier) checkNewFault(v *verdict) {
 	if v.NewFault == nil || v.category == broken || v.replacement != nil {
 		return
 	}
-	after, fault := describeOutcome(&v.After), problemText(&v.NewFault.Outcome)
-	if v.NewFault.Outcome.Reason == after.Reason {
-		after.Text += " (a new fault, which remains if the old one is fixed)"
-	} else {
-		after.Text += ", which hides a new fault: " + fault
+	before, after := describeOutcome(&v.Before), describeOutcome(&v.After)
+	before.Text = "already fails for another reason: " + before.Text
+	if v.NewFault.Outcome.Reason != after.Reason {
+		after.Text += ", which hides a new fault: " + problemText(&v.NewFault.Outcome)
 	}
-	v.category, v.after = broken, &after
+	v.category, v.before, v.after = broken, &before, &after
 	if doubt := c.Networks[reach.Head].Doubt(v.NewFault).Text; doubt != "" {
 		v.category, after.Judged, after.Text = uncertain, false, after.Text+". However, "+doubt
 	}

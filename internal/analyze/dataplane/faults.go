@@ -52,19 +52,22 @@ func (p *Path) routers() []*Step {
 
 // isDenied reports whether access control ends a path. That is usually intended.
 func (p *Path) isDenied() bool {
-	return slices.Contains([]Reason{DeniedByPolicy, InvalidToken, BlockedByNetworkPolicy, RegistryOnly}, p.Outcome.Reason) ||
-		p.Outcome.Reason == NoFilterChain && (p.Backend().Host == "" || p.Last().Flow.Origin == nil)
+	return slices.Contains([]Reason{DeniedByPolicy, InvalidToken, BlockedByNetworkPolicy}, p.Outcome.Reason) ||
+		p.Outcome.Reason == NoFilterChain && p.Last().Flow.Origin == nil
 }
 
-// withdrawn are the outcomes for a destination that is not offered. Withdrawing one that did not work is a cleanup.
-var withdrawn = []Reason{NoSuchHost, NoServicePort, NotExposed, NoGateway, NoListener, NoRoute, DirectResponse}
+// isWithdrawn reports whether the destination is not offered to the client. Withdrawing one that did not work is a cleanup.
+func (p *Path) isWithdrawn() bool {
+	reasons := []Reason{NoSuchHost, NoServicePort, NotExposed, NoGateway, NoListener, NoRoute, DirectResponse, RegistryOnly}
+	return slices.Contains(reasons, p.Outcome.Reason) || p.Outcome.Reason == NoFilterChain && p.Backend().Host == ""
+}
 
 // NewFault examines a request that fails in both meshes. It returns a path in the head that fails a check which the request passes
 // in the base, or nil. A repair that only lets the request reach another old fault gives nil, and so does a second denial.
 func NewFault(base *Network, before []Path, head *Network, after []Path) *Path {
 	for i := range after {
 		p := &after[i]
-		if !p.Outcome.Failed() || slices.Contains(withdrawn, p.Outcome.Reason) || p.Outcome.Reason == NoFilterChain && p.Backend().Host == "" {
+		if !p.Outcome.Failed() || p.isWithdrawn() {
 			continue
 		}
 		earlier := slices.DeleteFunc(slices.Clone(before), func(old Path) bool { return old.Backend() != p.Backend() })
@@ -91,7 +94,7 @@ func NewFault(base *Network, before []Path, head *Network, after []Path) *Path {
 func (p *Path) failsBefore(others []Path) bool {
 	return !slices.ContainsFunc(others, func(other Path) bool {
 		return other.Outcome.Fate == Unknown || other.failedStage() <= p.failedStage() || other.isDenied() && p.isDenied() ||
-			len(other.routers()) < len(p.routers()) // each proxy starts the checks again
+			other.isWithdrawn() || len(other.routers()) < len(p.routers()) // each proxy starts the checks again
 	})
 }
 
