@@ -83,19 +83,29 @@ func (p *Pass) tellsCallers(server *mesh.Proxy) bool {
 
 // plaintextTo reports a cluster to which DestinationRules have all callers send plaintext.
 func (p *Pass) plaintextTo(view *mesh.View, cluster string) bool {
-	var plain, others []*result.Scope
-	for s, at := range p.scopes() {
-		if at.View != view {
-			continue
-		}
-		if p.disablesTLS(s, cluster) {
-			plain = append(plain, s)
-		} else {
-			others = append(others, s)
+	if p.scopesWithRule == nil {
+		p.scopesWithRule = map[string][]*result.Scope{}
+		for s := range p.scopes() {
+			for _, r := range s.Resources.CDS {
+				if len(r.Parts) > 0 && r.Parts[0].Rule != nil && *r.Parts[0].Rule != "" {
+					host := envoy.ParseClusterName(r.Name).Host
+					p.scopesWithRule[host] = append(p.scopesWithRule[host], s)
+				}
+			}
 		}
 	}
-	leads := func(s *result.Scope) bool { return p.leadsTo(s, cluster) }
-	return slices.ContainsFunc(plain, leads) && !slices.ContainsFunc(others, leads)
+	sends := func(s *result.Scope, plaintext bool) bool {
+		return p.Proxy(p.groups[s.ID][0]).View == view && p.disablesTLS(s, cluster) == plaintext && p.leadsTo(s, cluster)
+	}
+	if !slices.ContainsFunc(p.scopesWithRule[envoy.ParseClusterName(cluster).Host], func(s *result.Scope) bool { return sends(s, true) }) {
+		return false
+	}
+	for s := range p.scopes() {
+		if sends(s, false) {
+			return false
+		}
+	}
+	return true
 }
 
 // disablesTLS reports whether the DestinationRule of a cluster in a scope has the TLS mode DISABLE.

@@ -72,12 +72,13 @@ type Pass struct {
 	routers   map[string][]result.Ref           // see routersOfHosts
 	parts     map[string][]placedPart           // see partsOf
 
-	byNamespace   map[string][]*result.Group      // "" has all groups; see guarded
-	gatewayGroups []*result.Group                 // see gateways
-	configured    map[*result.Part][]*result.Part // see configuredParts
-	ports         map[portKey][2]bool             // see onPort
-	ambient       func() *ambientMesh
-	toTLSPorts    func() []*tlsPort
+	byNamespace    map[string][]*result.Group      // "" has all groups; see guarded
+	gatewayGroups  []*result.Group                 // see gateways
+	configured     map[*result.Part][]*result.Part // see configuredParts
+	ports          map[portKey][2]bool             // see onPort
+	scopesWithRule map[string][]*result.Scope      // by the host that the DestinationRule applies to; see plaintextTo
+	ambient        func() *ambientMesh
+	toTLSPorts     func() []*tlsPort
 }
 
 func newPass(c *audit.Computation, o *Options) *Pass {

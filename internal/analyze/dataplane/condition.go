@@ -43,7 +43,7 @@ var controllerLabels = map[string]bool{
 // Attributes returns a digest of what conditions can test, other than the pod's address.
 func (p *Pod) Attributes() uint64 {
 	if p.attributes == 0 {
-		p.attributes = maphash.Comparable(seed, [2]string{p.transientProxy().Identity(), p.Workload()})
+		p.attributes = maphash.Comparable(seed, [2]string{p.view.Identity(p.Namespace, p.ServiceAccount), p.Workload()})
 		for name, value := range p.Labels {
 			if !controllerLabels[name] {
 				p.attributes += maphash.Comparable(seed, [2]string{name, value})

@@ -76,7 +76,7 @@ func (p *Pod) transientProxy() *mesh.Proxy {
 // Identity returns the SPIFFE ID of the pod's service account.
 func (p *Pod) Identity() string {
 	if p.identity == "" {
-		p.identity = p.transientProxy().Identity()
+		p.identity = p.Proxy().Identity()
 	}
 	return p.identity
 }

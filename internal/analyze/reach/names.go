@@ -96,23 +96,27 @@ func (s Set) key() string {
 func (n *namer) summarize(all []string) *Names {
 	slices.Sort(all)
 	names := &Names{All: slices.Compact(all), namer: n}
-	counts, total := map[string]int{}, 0
-	for _, name := range names.All {
-		if namespace, _, _ := strings.Cut(name, "/"); n.inMesh[name] {
-			counts[namespace]++
-			total++
+	var meshed []string // the patterns for the names in the mesh
+	total := 0
+	for rest := names.All; len(rest) > 0; { // one namespace at a time
+		namespace, _, _ := strings.Cut(rest[0], "/")
+		prefix, start := namespace+"/", len(meshed)
+		for more := true; more; more = len(rest) > 0 && strings.HasPrefix(rest[0], prefix) {
+			if n.inMesh[rest[0]] {
+				meshed, total = append(meshed, rest[0]), total+1
+			} else {
+				names.Patterns = append(names.Patterns, rest[0])
+			}
+			rest = rest[1:]
+		}
+		if count := len(meshed) - start; count == n.inNamespace[namespace] && count > maxListed {
+			meshed = append(meshed[:start], prefix+"*")
 		}
 	}
-	for _, name := range names.All {
-		switch namespace, _, _ := strings.Cut(name, "/"); {
-		case !n.inMesh[name]:
-		case total == len(n.inMesh) && total > maxListed:
-			name = "*"
-		case counts[namespace] == n.inNamespace[namespace] && counts[namespace] > maxListed:
-			name = namespace + "/*"
-		}
-		names.Patterns = append(names.Patterns, name)
+	if total == len(n.inMesh) && total > maxListed {
+		meshed = []string{"*"}
 	}
+	names.Patterns = append(names.Patterns, meshed...)
 	if missing := len(n.inMesh) - total; total == len(names.All) && total > maxListed && missing <= maxListed {
 		for name := range n.inMesh {
 			if _, found := slices.BinarySearch(names.All, name); !found {
