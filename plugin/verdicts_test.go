@@ -197,9 +197,9 @@ func TestVerdicts(t *testing.T) {
 		"inferred trust domain":              {[]repository{managed, managed.with(repository{"allow.yaml": ""})}, breaks},
 		"unknown namespace labels":           {[]repository{discovery, discovery.with(repository{"route.yaml": ""})}, breaks},
 		"spare overlay, wrong selector": {
-			[]repository{frozen, frozen.edited(t, "cart/all.yaml", "{app: cart}", "{app: bag}")}, noVerdict},
+			[]repository{frozen, frozen.edited(t, "cart/all.yaml", "{app: cart}", "{app: bag}")}, breaks},
 		"spare overlay, new timeout":            {[]repository{frozen, frozen.edited(t, "route.yaml", "10s", "20s")}, passes},
-		"draft policy, wrong port":              {[]repository{draft, draft.edited(t, "live/all.yaml", "number: 80", "number: 81")}, noVerdict},
+		"draft policy, wrong port":              {[]repository{draft, draft.edited(t, "live/all.yaml", "number: 80", "number: 81")}, breaks},
 		"draft policy, new timeout":             {[]repository{draft, draft.edited(t, "live/all.yaml", "10s", "20s")}, passes},
 		"required value, unrelated value":       {[]repository{required, required.edited(t, "chart/values.yaml", "note: a", "note: b")}, passes},
 		"required value, wrong port":            {[]repository{required, required.edited(t, "chart/values.yaml", "80", "81")}, breaks},
