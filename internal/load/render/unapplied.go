@@ -177,7 +177,7 @@ func (s *step) skipsEdits(doc *source.Document, exists bool) string {
 	return ""
 }
 
-// restrictiveKinds can block requests when they are left behind.
+// restrictiveKinds can block requests, so it matters whether they are in the cluster.
 var restrictiveKinds = []string{
 	"AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication", "NetworkPolicy", "Sidecar", "EnvoyFilter",
 }

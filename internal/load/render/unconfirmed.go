@@ -15,11 +15,8 @@ type Unconfirmed struct {
 	IsOverlay bool // it modifies a kustomization that might be deployed on its own
 }
 
-var (
-	restrictingKinds = []string{"AuthorizationPolicy", "PeerAuthentication", "NetworkPolicy", "Sidecar", "EnvoyFilter"}
-	// baseDirectory matches the conventional names of kustomizations that only overlays deploy.
-	baseDirectory = regexp.MustCompile(`(^|[/_.-])(bases?|common|shared|components?)($|[/_.-])`)
-)
+// baseDirectory matches the conventional names of kustomizations that only overlays deploy.
+var baseDirectory = regexp.MustCompile(`(^|[/_.-])(bases?|common|shared|components?)($|[/_.-])`)
 
 // collectUnconfirmed examines the entries that were found in a directory and that no Flux or Argo CD resource deploys.
 func (r *run) collectUnconfirmed() {
@@ -32,9 +29,9 @@ func (r *run) collectUnconfirmed() {
 		if e.own != nil {
 			docs = e.own.docs
 		} else if len(summary.deployed) > 0 {
-			docs = e.documents(restrictingKinds...)
+			docs = e.documents(restrictiveKinds...)
 		}
-		restricts := slices.ContainsFunc(docs, func(doc source.Document) bool { return slices.Contains(restrictingKinds, doc.Kind) })
+		restricts := slices.ContainsFunc(docs, func(doc source.Document) bool { return slices.Contains(restrictiveKinds, doc.Kind) })
 		if isOverlay := e.kind == kustomizationEntry && modifiesSibling(e); isOverlay || restricts && len(summary.deployed) > 0 {
 			summary.Unconfirmed = append(summary.Unconfirmed, Unconfirmed{e.name, isOverlay})
 		}
