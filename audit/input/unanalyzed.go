@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
@@ -62,14 +63,23 @@ func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
 }
 
 func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...*snapshot.Snapshot) (gaps []result.Gap) {
-	reported := map[result.Ref]bool{}
-	digest := func(part render.Unanalyzed) string { return part.Digest }
+	reported, existed, matters := map[[2]any]bool{}, map[string]bool{}, map[string]bool{}
+	for _, part := range before.Unanalyzed {
+		existed[part.Owner] = true
+	}
+	for _, part := range after.Unanalyzed {
+		matters[part.Owner] = matters[part.Owner] || existed[part.Owner] && part.Scope != render.AffectsNothing
+	}
+	digest := func(part render.Unanalyzed) [2]string { return [2]string{part.Owner, part.Digest} }
 	report := func(side, other *render.Summary, verb string) {
 		for _, part := range effect.Unmatched(side.Unanalyzed, other.Unanalyzed, digest) {
-			id := part.Object
-			id.Source = result.Source{}
+			id := [2]any{inventory.KeyOf(part.Object)}
 			text := cmp.Or(part.Subject, "This input") + " was " + verb + ", but not analyzed. " + part.Reason
+			if part.Owner != "" {
+				id[1], text, part.Scope = part.Reason, part.Reason, render.AffectsProxies
+			}
 			switch {
+			case part.Owner != "" && (text == "" || !matters[part.Owner]):
 			case reported[id], part.OnlyExisting && side == after, part.OnlyNew && side == before:
 			case part.Scope == render.AffectsNothing && side == after:
 				gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: part.Object, Counted: true, Text: part.Reason})

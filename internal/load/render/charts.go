@@ -192,8 +192,8 @@ type renderedChart struct {
 	texts          map[string]bool
 	resources      map[source.ID]bool
 	removed        []Removal
-	disabled       fileDigests // see compareDisabledTemplates
-	skipped        []string    // see helm.TemplateError; nil if the whole chart was rendered
+	hasDisabled    bool     // see dependsOnTemplates
+	skipped        []string // see helm.TemplateError; nil if the whole chart was rendered
 }
 
 func (s *step) chartKey(r *release.Release) string {

@@ -171,9 +171,9 @@ func (s *step) compareCopies(current *renderedChart) {
 			return old.Path.Key() == chart.Path.Key() || old.Name == chart.Name && !old.IsCopy && old.Resolved == chart.Resolved
 		}
 		if chart.IsCopy && slices.ContainsFunc(before, sameFile) && !slices.ContainsFunc(before, unchanged) {
-			s.unverified = append(s.unverified, unevaluatedInput{text: fmt.Sprintf(
+			s.dependsOn(fmt.Sprintf(
 				"The release now uses chart %s %s from %s, but %s is the chart from before the change. %s",
-				chart.Name, chart.Selector(), chart.Repository, chart.Path, s.downloadAdvice(chart))})
+				chart.Name, chart.Selector(), chart.Repository, chart.Path, s.downloadAdvice(chart)), chart.Reference)
 		}
 	}
 }

@@ -149,15 +149,13 @@ type Summary struct {
 	hasDestination bool
 	downloaded     map[result.Ref]bool // by step.key
 	charts         map[string]*renderedChart
-	unevaluated    map[result.Ref][][]unevaluatedInput
-	variables      map[result.Ref]*variables        // by step.key
 	values         map[string]map[string]any        // of each release, by step.chartKey
 	outputs        map[result.Ref][]source.Document // by step.key
 
 	chartNamespaces map[string]string       // of unreferenced charts, by entry.key
 	unusedValues    map[string]unusedValues // of unreferenced charts, by name
 	placeholders    map[string]bool         // the texts that stand in for secret or missing values
-	awaitsTrials    []result.Gap            // a chart's entry stands for all its gaps
+	awaitsTrials    []Unanalyzed            // a chart's entry stands for all its gaps
 }
 
 // run is the state of one call of Run.
@@ -247,8 +245,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		}
 	}
 	summary.charts, summary.outputs = map[string]*renderedChart{}, map[result.Ref][]source.Document{}
-	summary.unevaluated, summary.values = map[result.Ref][][]unevaluatedInput{}, map[string]map[string]any{}
-	summary.downloaded, summary.variables = map[result.Ref]bool{}, map[result.Ref]*variables{}
+	summary.downloaded, summary.values = map[result.Ref]bool{}, map[string]map[string]any{}
 	summary.unusedValues, summary.placeholders = map[string]unusedValues{}, map[string]bool{}
 	r.useDeclaredHosts()
 	recordBuildInputs(steps)
@@ -262,10 +259,10 @@ func (r *run) collect(roots []*entry, steps []*step) {
 	for _, s := range steps {
 		summary.count(s)
 		summary.downloaded[s.key()] = s.downloaded
-		s.compareUnevaluated(summary)
+		s.dependsOnVariables()
+		s.recordUnevaluated()
 		s.recordUnusedValues(summary)
 		s.recordPlaceholders(summary)
-		s.compareVariables(summary)
 		if !s.failed() {
 			summary.outputs[s.key()] = slices.Clone(s.docs)
 		}

@@ -75,7 +75,7 @@ func (s *step) standaloneChart(ctx context.Context) {
 	for i := 0; isGuess && i < len(s.releases); i++ {
 		s.releases[i].Namespace = "" // what was not rendered could be in any namespace
 	}
-	s.compareDisabledTemplates(docs)
+	s.dependsOnTemplates(docs)
 	for i := range docs {
 		docs[i].Guessed = optional
 	}

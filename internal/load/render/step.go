@@ -34,14 +34,12 @@ type step struct {
 	releases        []release.Release
 	unanalyzed      []Unanalyzed
 	charts          []*renderedChart
-	unevaluated     []unevaluatedInput
+	unevaluated     []Unanalyzed // see dependsOn
 	disabled        []disabledTemplate
-	usedTemplates   []string           // the files that produced a resource, or an error with any values
-	valuesFiles     fileDigests        // that are not applied to the chart; nil if none were looked for
-	unverified      []unevaluatedInput // changes of chart references that were rendered from the same local file
+	usedTemplates   []string    // the files that produced a resource, or an error with any values
+	valuesFiles     fileDigests // that are not applied to the chart; nil if none were looked for
 	installations   []*installation
 	gaps            []result.Gap
-	awaitsTrials    []result.Gap // see blockUntilTrials
 	claims          claims
 	skipped         []Skipped
 

@@ -23,12 +23,17 @@ type Unanalyzed struct {
 	Scope  Scope
 	// Namespace limits the scope. It is empty if the part could affect any namespace.
 	Namespace string
+	// Owner identifies the release or controller whose real output depends on the part. If it is set, the part is compared only
+	// if both revisions have parts with that owner, and Reason is the whole message. A part without a Reason is never reported.
+	Owner string
 	// Subject names the part, if it is not the entire Object.
 	Subject string
 	// OnlyExisting reports that adding the part loses no request. OnlyNew reports that removing it loses none.
 	OnlyExisting, OnlyNew bool
 	// Identities are the principals with variables that a policy names, as patterns for NAMESPACE/SERVICEACCOUNT.
 	Identities []string
+
+	awaitsTrials bool // a ValuesTrial can show the effect of an edit
 }
 
 // Scope specifies what an unanalyzed part could affect.

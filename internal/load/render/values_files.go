@@ -43,7 +43,8 @@ func (s *step) findValuesFiles() {
 		if digest := source.Digest(values.Merged); !s.isNewEnvironment(file.String()) {
 			text := "This Helm values file changed, but it was not used: chart " + s.entry.name + " was rendered with its default values. " +
 				declareRelease + " If the file does not contain Helm values, skip it with --exclude."
-			s.valuesFiles[file.String()], s.unevaluated = digest, append(s.unevaluated, unevaluatedInput{digest, file.String(), text})
+			s.valuesFiles[file.String()] = digest
+			s.unevaluated = append(s.unevaluated, Unanalyzed{Object: fileRef(file.String()), Digest: digest, Reason: text, awaitsTrials: true})
 		}
 	}
 	_ = chart.Walk(func(file source.Path, _ bool) bool { // loading the chart reports errors
@@ -103,30 +104,28 @@ func silentTemplates(chart source.Path, docs []source.Document) fileDigests {
 	return templates
 }
 
-// compareDisabledTemplates reports changed route and policy templates that produce nothing with the chart's defaults,
+// dependsOnTemplates records the route and policy templates that produce nothing with the chart's defaults,
 // if a values file in the repository or the state of the cluster might enable them.
-func (s *step) compareDisabledTemplates(docs []source.Document) {
+func (s *step) dependsOnTemplates(docs []source.Document) {
 	if len(s.charts) != 1 {
 		return
 	}
 	chart, conditional := s.charts[0], templatesMatching(s.entry.path, readsCluster)
-	chart.disabled = silentTemplates(s.entry.path, docs)
-	maps.DeleteFunc(chart.disabled, func(name, digest string) bool {
-		onlyIncluded := strings.HasPrefix(path.Base(name), "_")
-		failed := slices.ContainsFunc(chart.skipped, func(text string) bool { return source.Digest([]byte(text)) == digest })
-		return onlyIncluded || failed || len(s.valuesFiles) == 0 && conditional[name] == ""
-	})
-	if before := s.baseChart(chart.key); before == nil || before.templates == chart.templates {
-		return
-	}
 	const changed = "This Helm template changed, but it was not analyzed, because "
-	before, all := s.Base.charts[chart.key].disabled, templatesMatching(s.entry.path, mentionsTrafficAPI)
-	for _, name := range slices.Concat(chart.disabled.missingFrom(before), before.missingFrom(all)) {
-		if conditional[name] != "" || len(s.valuesFiles) == 0 {
-			s.block(fileRef(name), changed+"its output depends on the cluster or on an earlier release. "+
-				"Render the chart with \"helm upgrade --dry-run=server\", and pass the manifests with -f.")
-		} else {
-			s.blockUntilTrials(name, changed+"the chart's default values disable it. "+declareRelease)
+	all, silent := templatesMatching(s.entry.path, mentionsTrafficAPI), silentTemplates(s.entry.path, docs)
+	chart.hasDisabled = s.baseChart(chart.key) != nil && s.baseChart(chart.key).hasDisabled
+	s.unevaluated = append(s.unevaluated, Unanalyzed{Owner: chart.key})
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		part := Unanalyzed{Object: fileRef(name), Owner: chart.key, Digest: all[name]}
+		failed := slices.ContainsFunc(chart.skipped, func(text string) bool { return source.Digest([]byte(text)) == part.Digest })
+		switch onlyIncluded := strings.HasPrefix(path.Base(name), "_"); {
+		case silent[name] == "" || onlyIncluded || failed:
+		case conditional[name] != "":
+			part.Reason = changed + "its output depends on the cluster or on an earlier release. " +
+				"Render the chart with \"helm upgrade --dry-run=server\", and pass the manifests with -f."
+		case len(s.valuesFiles) > 0:
+			part.Reason, part.awaitsTrials = changed+"the chart's default values disable it. "+declareRelease, true
 		}
+		s.unevaluated, chart.hasDisabled = append(s.unevaluated, part), chart.hasDisabled || part.Reason != ""
 	}
 }

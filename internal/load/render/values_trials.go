@@ -22,6 +22,7 @@ type ValuesTrial struct {
 type unusedValues struct {
 	chart string // digest
 	files fileDigests
+	parts []Unanalyzed
 }
 
 // ValuesTrials returns the ways in which the changed charts and values files might be deployed. It returns nil if there are too many.
@@ -99,16 +100,11 @@ func layerings(before, after unusedValues) (out [][]string) {
 	return out
 }
 
-// blockUntilTrials reports a changed values file or disabled template, whose effect a ValuesTrial can show.
-func (s *step) blockUntilTrials(file, text string) {
-	s.block(fileRef(file), text)
-	s.awaitsTrials = append(s.awaitsTrials, s.gaps[len(s.gaps)-1])
-}
-
 // AwaitsValuesTrials reports whether ValuesTrials shows the effect of the edit behind a gap.
 func (s *Summary) AwaitsValuesTrials(g result.Gap) bool {
-	return g.Object.Cluster == "" && g.Blocks == result.BlocksRequests && slices.ContainsFunc(s.awaitsTrials, func(own result.Gap) bool {
-		return own.Object.Kind == g.Object.Kind && own.Object.Name == g.Object.Name && (own.Object.Kind == "Chart" || own.Text == g.Text)
+	return g.Object.Cluster == "" && g.Blocks == result.BlocksRequests && slices.ContainsFunc(s.awaitsTrials, func(own Unanalyzed) bool {
+		return own.Object.Kind == g.Object.Kind && own.Object.Name == g.Object.Name &&
+			(own.Object.Kind == "Chart" || own.awaitsTrials && own.Reason == g.Text)
 	})
 }
 
@@ -126,12 +122,12 @@ func (s *step) recordUnusedValues(summary *Summary) {
 	if s.valuesFiles == nil {
 		return
 	}
-	now := unusedValues{source.Digest(s.installations[0].Chart), s.valuesFiles}
+	now := unusedValues{source.Digest(s.installations[0].Chart), s.valuesFiles, s.unevaluated}
 	summary.unusedValues[s.entry.name] = now
 	if s.Base == nil {
 		return
 	}
 	if before, ok := s.Base.unusedValues[s.entry.name]; ok && len(layerings(before, now)) > 0 {
-		summary.awaitsTrials = append(append(summary.awaitsTrials, s.awaitsTrials...), result.Gap{Object: s.object})
+		summary.awaitsTrials = slices.Concat(summary.awaitsTrials, before.parts, now.parts, []Unanalyzed{{Object: s.object}})
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // maxSubstituted limits the bytes that variables add to one Kustomization, because substitution runs outside the sandbox.
@@ -106,20 +107,15 @@ func (v *variables) substitute(doc *source.Document) error {
 	return nil
 }
 
-// compareVariables reports a variable of a route or policy whose unknown value might change, although its placeholder does not.
-func (s *step) compareVariables(summary *Summary) {
-	after := s.substitution // a copy, so that the summary does not retain the step
-	summary.variables[s.key()] = &after
-	if s.Base == nil || s.Base.variables[s.key()] == nil {
-		return
-	}
-	before := s.Base.variables[s.key()]
-	keepsSources := !slices.ContainsFunc(before.missing, func(name string) bool { return !slices.Contains(after.missing, name) })
-	for _, name := range after.routing {
-		if slices.Contains(before.routing, name) && (before.secrets[name] != after.secrets[name] || before.secrets[name] == "" && !keepsSources) {
-			s.block(s.object, "A route or policy uses the Flux variable "+name+", and the change edits or replaces the source of its value, "+
-				"which is secret or not in the input. To check the new value, render both revisions with \"flux build\" and compare the output.")
-			return
+// dependsOnVariables records the variables of routes and policies whose unknown values can change, although their placeholders do not.
+func (s *step) dependsOnVariables() {
+	v := &s.substitution
+	for _, name := range v.routing {
+		text := "A route or policy uses the Flux variable " + name + ", and the change edits or replaces the source of its value, " +
+			"which is secret or not in the input. To check the new value, render both revisions with \"flux build\" and compare the output."
+		s.unevaluated = append(s.unevaluated, Unanalyzed{Owner: name, Digest: v.secrets[name], Reason: text})
+		for i := 0; v.secrets[name] == "" && i < len(v.missing); i++ {
+			s.unevaluated = append(s.unevaluated, Unanalyzed{Owner: name, Digest: v.missing[i], Reason: text, OnlyExisting: true})
 		}
 	}
 }
@@ -189,9 +185,9 @@ func (r *run) checkUndefinedVariables(roots []*entry, steps []*step) {
 	for _, s := range affected {
 		names := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.substitution.undefined))), ", ")
 		if r.Base != nil && !r.Base.hasUndefined {
-			s.block(s.object, "The change uses undefined Flux variables: "+names+". "+
+			s.gaps = append(s.gaps, effect.Unknown(s.object, "The change uses undefined Flux variables: %s. "+
 				"Since kustomize-controller 1.9, that fails the whole Kustomization. "+
-				"Define each variable, give it a default as in ${NAME:=value}, or escape it as $${NAME}.")
+				"Define each variable, give it a default as in ${NAME:=value}, or escape it as $${NAME}.", names))
 		} else {
 			s.assume("undefined Flux variables are assumed to be empty, as before kustomize-controller 1.9: %s", names)
 		}
