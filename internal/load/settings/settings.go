@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -99,6 +100,9 @@ func candidates() (names []string) {
 // Parse reads the text of a settings file.
 func Parse(name string, text []byte) (File, error) {
 	f := File{Name: name, values: map[string][]string{}}
+	if err := source.CheckAliases(name, text); err != nil {
+		return File{}, err
+	}
 	entries, err := entriesOf(text)
 	for i := 0; err == nil && i+1 < len(entries); i += 2 {
 		err = f.set(entries[i], entries[i+1])
@@ -168,6 +172,9 @@ func entriesOf(text []byte) (entries []*yaml.Node, err error) {
 		case root.Kind != yaml.MappingNode:
 			return nil, fmt.Errorf("line %d: the settings must be YAML keys and values, such as inject: [shop]", root.Line)
 		default:
+			if err := expandMerges(root); err != nil {
+				return nil, err
+			}
 			entries = root.Content
 		}
 	}

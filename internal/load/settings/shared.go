@@ -10,6 +10,9 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -87,10 +90,35 @@ func (c *Comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
 			relative, err := filepath.Rel(dir, name)
 			return err == nil && filepath.IsLocal(relative) && (relative == "." || sides.Recursive)
 		}
-		if c.Head.has(c.places, name) && !slices.ContainsFunc(current, includes) {
+		dropped := c.Head.has(c.places, name) && !slices.ContainsFunc(current, includes)
+		if !dropped && sides.BaseInput.Recursive && !sides.Recursive && slices.Contains(sides.BaseInput.Filenames, name) {
+			name = c.unreadSubdirectory(name, current)
+			dropped = name != ""
+		}
+		if dropped {
 			gaps = append(gaps, c.blockingGap(c.Head.Name, "The environment no longer includes "+name+
 				", but that path still exists and was not analyzed. If its manifests are no longer deployed, delete them in the same change."))
 		}
 	}
 	return gaps
+}
+
+// unreadSubdirectory returns a subdirectory with manifests that is not among the paths, and that only "recursive" includes, or "".
+func (c *Comparison) unreadSubdirectory(dir string, paths []string) (found string) {
+	if !c.Head.has(c.places, dir) {
+		return ""
+	}
+	top := source.Open(c.Head.tree, c.places.At(result.Source{File: dir}).File)
+	isListed := func(at source.Path) bool { return slices.Contains(paths, filepath.Join(dir, at.From(top))) }
+	isBuilt := func(at source.Path) bool { return isListed(at) && (helm.IsChart(at) || !kustomize.File(at).IsZero()) }
+	if !top.IsDir() || isBuilt(top) {
+		return ""
+	}
+	_ = top.Walk(func(at source.Path, isDir bool) bool { // reading the manifests reports errors
+		if !isDir && !isListed(at) && !isListed(at.Dir()) && slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(at.Base())) {
+			found = filepath.Join(dir, at.Dir().From(top))
+		}
+		return found == "" && !strings.HasPrefix(at.Base(), ".") && !isBuilt(at)
+	})
+	return found
 }
