@@ -44,7 +44,7 @@ func (c *Client) cacheFile(ref Reference) string {
 
 // cached returns an intact archive for an exact version or a digest.
 func (c *Client) cached(ref Reference) (Archive, bool) {
-	if !ref.IsExact() && ref.Digest == "" {
+	if c.CacheDir == "" || !ref.IsExact() && ref.Digest == "" {
 		return Archive{}, false
 	}
 	file := c.cacheFile(ref)
@@ -58,11 +58,11 @@ func (c *Client) cached(ref Reference) (Archive, bool) {
 	text, err := userfile.ReadRaw(nil, file+receiptSuffix, userfile.Settings)
 	if err != nil { // "helm pull" wrote the archive, for an earlier release of mesh-audit
 		version, err := Verify(data)
-		return Archive{file, version}, err == nil
+		return Archive{file, version, checksum(data)}, err == nil
 	}
 	var r receipt
 	intact := json.Unmarshal(text, &r) == nil && r.SHA256 == checksum(data)
-	return Archive{file, r.Version}, intact
+	return Archive{file, r.Version, r.SHA256}, intact
 }
 
 // store verifies an archive and writes it atomically, so concurrent runs can share the cache.
@@ -82,7 +82,7 @@ func (c *Client) store(ref Reference, data []byte) (Archive, error) {
 	if err != nil {
 		return Archive{}, fmt.Errorf("cannot write to the chart cache: %w", err)
 	}
-	return Archive{file, version}, nil
+	return Archive{file, version, checksum(data)}, nil
 }
 
 // Verify reads a whole chart archive, including its gzip checksum, and returns the chart's version.

@@ -27,6 +27,7 @@ var errTimeout = errors.New("the download exceeded the time limit of 2 minutes")
 type Archive struct {
 	File    string
 	Version string // from the archive's Chart.yaml
+	sha256  string
 }
 
 // Client downloads charts. It resolves each reference once, so both sides of a comparison see the same versions.
@@ -59,6 +60,14 @@ func (o *once[K, V]) get(key K, compute func() (V, error)) (V, error) {
 
 // Get returns the archive for a normalized reference. Only an exact version or a digest is served without asking the repository.
 func (c *Client) Get(ctx context.Context, ref Reference) (Archive, error) {
+	if archive, ok := c.cached(ref); ok {
+		return archive, nil
+	}
+	return c.Refresh(ctx, ref)
+}
+
+// Refresh is like Get, but also detects that an exact version was published again with other content.
+func (c *Client) Refresh(ctx context.Context, ref Reference) (Archive, error) {
 	return c.archives.get(ref, func() (Archive, error) {
 		address, err := ref.URL()
 		if err != nil {
@@ -66,9 +75,6 @@ func (c *Client) Get(ctx context.Context, ref Reference) (Archive, error) {
 		}
 		if c.CacheDir == "" {
 			return Archive{}, errors.New("there is no cache directory. Set HOME or MESH_AUDIT_CACHE_DIR")
-		}
-		if archive, ok := c.cached(ref); ok {
-			return archive, nil
 		}
 		defer c.begin()()
 		timeout := c.timeout
@@ -128,7 +134,7 @@ func readBody(limit int64, open func() (io.ReadCloser, error)) (data []byte, err
 			return data, err
 		}
 	}
-	return nil, errors.New("the connection closed before the download was complete")
+	return nil, fmt.Errorf("the connection closed before the download was complete: %w", io.ErrUnexpectedEOF)
 }
 
 func tooLarge(limit int64) error {

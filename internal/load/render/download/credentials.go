@@ -34,6 +34,7 @@ type helmRepository struct {
 	Name, URL, Username, Password string
 	CertFile, KeyFile, CAFile     string
 	SkipVerification              bool `json:"insecure_skip_tls_verify"`
+	PassCredentials               bool `json:"pass_credentials_all"`
 }
 
 func (c *Client) userConfig() *userConfig {
@@ -67,6 +68,7 @@ type login struct {
 	tls                *tls.Config
 	command            string // adds credentials
 	problem            error  // why the user's configuration could not be read
+	passToArchives     bool   // also authenticate to the hosts that the index lists, but not to those that they redirect to
 }
 
 // repositoryLogin uses the most specific entry whose URL contains the repository.
@@ -83,7 +85,7 @@ func (u *userConfig) repositoryLogin(repository *url.URL) (login, error) {
 		}
 	}
 	config, err := u.tlsConfigs.get(best, best.tlsConfig)
-	return login{best.Username, best.Password, config, "helm repo add --username", u.repositoriesProblem}, err
+	return login{best.Username, best.Password, config, "helm repo add --username", u.repositoriesProblem, best.PassCredentials}, err
 }
 
 // tlsConfig is nil if the defaults apply.

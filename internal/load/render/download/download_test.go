@@ -191,9 +191,26 @@ func TestFailures(t *testing.T) {
 				_, _ = w.Write(data)
 			}
 		})
-		if expect(t, n.client(), pinned, c.want); len(n.requests)-1 != c.attempts {
+		client := n.client()
+		if _, err := client.Get(t.Context(), pinned); IsTemporary(err) != (c.times > maxRetries) {
+			t.Errorf("%v: temporary is %t", err, IsTemporary(err))
+		}
+		if expect(t, client, pinned, c.want); len(n.requests)-1 != c.attempts {
 			t.Errorf("%s: got %d attempts, want %d", c.want, len(n.requests)-1, c.attempts)
 		}
+	}
+}
+
+func TestRetriesTakeTurns(t *testing.T) {
+	policy := &retryPolicy{maxWait: time.Minute}
+	for i := range MaxParallel {
+		_, _ = policy.Retry(0, &http.Response{StatusCode: http.StatusTooManyRequests}, nil)
+		if wait := time.Until(policy.lastTurn); wait < time.Duration(i)*time.Second {
+			t.Errorf("request %d waits only %s", i, wait)
+		}
+	}
+	if wait, _ := policy.Retry(0, nil, os.ErrDeadlineExceeded); wait < 0 {
+		t.Error("a timeout is not retried")
 	}
 }
 
@@ -206,9 +223,11 @@ func TestTimeLimit(t *testing.T) {
 }
 
 func TestCredentialsStayOnTheirHost(t *testing.T) {
-	for _, location := range []string{"http://cdn.test/app.tgz", "redirect.tgz"} {
-		n := newFakeNetwork(t)
-		config := "repositories: [{url: 'http://charts.test/', username: me, password: p, pass_credentials_all: true}]"
+	for _, c := range []struct{ location, pass, user string }{
+		{"http://cdn.test/app.tgz", "false", ""}, {"http://cdn.test/app.tgz", "true", " me"}, {"redirect.tgz", "true", ""},
+	} {
+		n, location := newFakeNetwork(t), c.location
+		config := "repositories: [{url: 'http://charts.test/', username: me, password: p, pass_credentials_all: " + c.pass + "}]"
 		if err := os.WriteFile(os.Getenv("HELM_REPOSITORY_CONFIG"), []byte(config), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -216,7 +235,7 @@ func TestCredentialsStayOnTheirHost(t *testing.T) {
 		n.Handle("/redirect.tgz", http.RedirectHandler("http://cdn.test/app.tgz", http.StatusFound))
 		n.file("cdn.test/app.tgz", archiveOf(t, "1.0.0"))
 		expect(t, n.client(), pinned, "1.0.0")
-		if n.requests[0] != "charts.test/index.yaml me" || n.requests[len(n.requests)-1] != "cdn.test/app.tgz" {
+		if n.requests[0] != "charts.test/index.yaml me" || n.requests[len(n.requests)-1] != "cdn.test/app.tgz"+c.user {
 			t.Errorf("%s: got requests %q", location, n.requests)
 		}
 	}
@@ -267,12 +286,17 @@ func TestRegistry(t *testing.T) {
 			})
 		}
 	}
+	n.HandleFunc("/v2/team/app/manifests/listed", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/vnd.oci.image.index.v1+json")
+		fmt.Fprintf(w, `{"manifests": [{"mediaType": "application/vnd.oci.image.manifest.v1+json", "digest": %q}]}`, digests["1.0.0"])
+	})
 	for ref, want := range map[Reference]string{
+		{Name: ":1.1.0_b"}: "1.1.0+b", {Name: ":listed"}: "1.0.0",
 		{}: "2.0.0", {IsTag: true}: "1.5.0", {Version: "1.x"}: "1.1.0+b", {Version: "*", TagFilter: `^1\.0`}: "1.0.0",
 		{Version: "2.0.0", Digest: digests["1.0.0"]}: "1.0.0", {Version: "1.0.0@" + digests["2.0.0"]}: "2.0.0",
 		{Version: "3.0.0"}: "does not have this chart version",
 	} {
-		ref.Name, ref.Repository, ref.PlainHTTP = "team/app", "oci://charts.test", true
+		ref.Name, ref.Repository, ref.PlainHTTP = "team/app"+ref.Name, "oci://charts.test", true
 		expect(t, n.client(), ref.Normalized(), want)
 	}
 	expect(t, n.client(), Reference{Name: "app", Version: "5.0.0", Repository: "oci://charts.test"}, "HTTP response to HTTPS client")
@@ -284,9 +308,12 @@ func TestIndexLayouts(t *testing.T) {
 	want := []indexEntry{{Version: "1.0.0", URLs: []string{"x"}}, {Version: "2.0.0"}}
 	for _, layout := range []string{
 		text, strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "  ", "    "), strings.Replace(text, "app:", `"app":`, 1),
-		`{"entries": {"app": [{"version": "1.0.0", "urls": ["x"]}, {"version": "2.0.0"}]}}`,
+		`{"entries": {"app": [{"version": "1.0.0", "urls": ["x"]}, {"version": "2.0.0", "description": "\ud83d\ude80"}]}}`,
 	} {
 		layout = strings.NewReplacer("        urls", "      urls", "        - x", "      - x").Replace(layout)
+		if lines, ok := (&index{text: []byte(layout)}).section("ap"); len(lines) > 0 || !ok && layout[0] != '{' {
+			t.Errorf("%q: a missing chart needs more parsing", layout)
+		}
 		if got, err := (&index{text: []byte(layout)}).versions("app"); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: got %v, %v", layout, got, err)
 		}

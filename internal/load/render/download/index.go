@@ -3,11 +3,13 @@ package download
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -30,29 +32,45 @@ type indexEntry struct {
 
 func parseIndex(text []byte) (map[string][]indexEntry, error) {
 	var file struct{ Entries map[string][]indexEntry }
-	if yaml.Unmarshal(text, &file) != nil || file.Entries == nil {
+	// The YAML parser rejects the surrogate pairs of JSON.
+	if json.Unmarshal(text, &file) != nil && yaml.Unmarshal(text, &file) != nil || file.Entries == nil {
 		return nil, errors.New("index.yaml is not a valid chart repository index")
 	}
 	return file.Entries, nil
 }
 
-// versions returns the entries of a chart. A public index can have tens of megabytes, so if it has the layout
-// that Helm writes, only the chart's own lines are parsed.
+var chartKey = regexp.MustCompile(`^["']?([\w./-]+)["']?:(\s|$)`)
+
+// section returns the lines of one chart, which are empty if the index lacks it. It fails unless the index is in YAML's block style.
+func (x *index) section(name string) (text []byte, ok bool) {
+	started, selected, keyIndent := false, false, 0
+	for line := range bytes.Lines(x.text) {
+		content, indent := bytes.TrimSpace(line), len(line)-len(bytes.TrimLeft(line, " "))
+		switch {
+		case len(content) == 0 || content[0] == '#':
+		case !started:
+			started = indent == 0 && string(content) == "entries:"
+		case indent == 0:
+			return text, keyIndent > 0
+		case keyIndent == 0 || indent <= keyIndent && content[0] != '-':
+			key := chartKey.FindSubmatch(content)
+			if key == nil || selected {
+				return text, key != nil
+			}
+			selected, keyIndent = string(key[1]) == name, indent
+		}
+		if selected {
+			text = append(text, line...)
+		}
+	}
+	return text, keyIndent > 0
+}
+
+// versions returns the entries of a chart. A public index can have tens of megabytes, so if possible, only the chart's lines are parsed.
 func (x *index) versions(name string) ([]indexEntry, error) {
-	if _, rest, ok := bytes.Cut(x.text, []byte("\nentries:\n  ")); ok {
-		key := "\n  " + name + ":\n"
-		if _, rest, ok = bytes.Cut(x.text[len(x.text)-len(rest)-len("\n  "):], []byte(key)); ok {
-			section := []byte("entries:" + key)
-			for line := range bytes.Lines(rest) {
-				content := bytes.TrimSpace(line)
-				if len(content) > 0 && content[0] != '#' && !bytes.HasPrefix(line, []byte("   ")) && !bytes.HasPrefix(line, []byte("  -")) {
-					break
-				}
-				section = append(section, line...)
-			}
-			if entries, err := parseIndex(section); err == nil {
-				return entries[name], nil
-			}
+	if section, ok := x.section(name); ok {
+		if entries, err := parseIndex(append([]byte("entries:\n"), section...)); err == nil || len(section) == 0 {
+			return entries[name], nil
 		}
 	}
 	entries, err := x.whole.get(struct{}{}, func() (map[string][]indexEntry, error) { return parseIndex(x.text) })
@@ -103,9 +121,10 @@ func (c *Client) fromIndex(ctx context.Context, ref Reference, repository *url.U
 	}
 	if !ref.IsExact() {
 		ref.Version = entry.Version
-		if archive, ok := c.cached(ref); ok {
-			return archive, nil
-		}
+	}
+	want := strings.ToLower(strings.TrimPrefix(entry.Digest, "sha256:"))
+	if archive, ok := c.cached(ref); ok && archive.sha256 == want {
+		return archive, nil
 	}
 	location, err := repository.JoinPath("/").Parse(entry.URLs[0])
 	if err != nil {
@@ -114,6 +133,7 @@ func (c *Client) fromIndex(ctx context.Context, ref Reference, repository *url.U
 	if location.User = nil; location.RawQuery == "" && location.Host == repository.Host {
 		location.RawQuery = repository.RawQuery // can be an access token
 	}
+	login.passToArchives = login.passToArchives && (location.Scheme == "https" || location.Scheme == repository.Scheme)
 	client := c.network.client(repository, x.servedBy, login)
 	if location.Scheme == "oci" {
 		return c.fromListedRegistry(ctx, client, ref, location, entry.Version)
@@ -122,7 +142,7 @@ func (c *Client) fromIndex(ctx context.Context, ref Reference, repository *url.U
 	if err != nil {
 		return Archive{}, login.explain(err)
 	}
-	if want := strings.TrimPrefix(entry.Digest, "sha256:"); len(want) == len(checksum(nil)) && !strings.EqualFold(want, checksum(data)) {
+	if len(want) == len(checksum(nil)) && want != checksum(data) {
 		return Archive{}, errors.New("the archive does not match the digest in index.yaml")
 	}
 	return c.store(ref, data)

@@ -1,6 +1,7 @@
 package download
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -42,6 +43,7 @@ type network struct {
 
 	addresses  once[string, []netip.Addr]
 	transports once[*tls.Config, http.RoundTripper]
+	policies   once[string, retry.Policy] // by host
 }
 
 func (n *network) resolve(ctx context.Context, host string) ([]netip.Addr, error) {
@@ -55,10 +57,10 @@ func (n *network) resolve(ctx context.Context, host string) ([]netip.Addr, error
 			return n.lookUp(ctx, host)
 		}
 		addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-		if err != nil {
-			return nil, fmt.Errorf("cannot resolve the host name %s", host)
+		if lookup, ok := errors.AsType[*net.DNSError](err); ok { // its details differ between attempts
+			err = &net.DNSError{Err: "cannot resolve the host name", Name: host, IsNotFound: lookup.IsNotFound}
 		}
-		return addresses, nil
+		return addresses, err
 	})
 }
 
@@ -81,28 +83,19 @@ func (n *network) connect(ctx context.Context, protocol, address string) (net.Co
 	return nil, err
 }
 
-// transport retries responses with status 429 or 5xx, and honors Retry-After up to maxWait.
-func (n *network) transport(config *tls.Config) http.RoundTripper {
+// send retries a request after temporary errors.
+func (n *network) send(request *http.Request, config *tls.Config) (*http.Response, error) {
+	policy, _ := n.policies.get(request.URL.Host, func() (retry.Policy, error) {
+		return &retryPolicy{maxWait: cmp.Or(n.maxWait, 15*time.Second)}, nil
+	})
 	transport, _ := n.transports.get(config, func() (http.RoundTripper, error) {
-		policy := &retry.GenericPolicy{
-			Backoff: retry.DefaultBackoff, MaxWait: 15 * time.Second, MaxRetry: maxRetries,
-			Retryable: func(response *http.Response, err error) (bool, error) {
-				if err != nil {
-					return isInterruption(err), nil
-				}
-				return response.StatusCode == http.StatusTooManyRequests || response.StatusCode >= http.StatusInternalServerError, nil
-			},
-		}
-		if n.maxWait != 0 {
-			policy.MaxWait = n.maxWait
-		}
-		return &retry.Transport{Policy: func() retry.Policy { return policy }, Base: &http.Transport{
+		return &http.Transport{
 			Proxy: http.ProxyFromEnvironment, DialContext: n.connect, TLSClientConfig: config,
 			TLSHandshakeTimeout: connectTimeout, ResponseHeaderTimeout: responseTimeout, IdleConnTimeout: responseTimeout,
 			MaxIdleConnsPerHost: MaxParallel,
-		}}, nil
+		}, nil
 	})
-	return transport
+	return (&retry.Transport{Policy: func() retry.Policy { return policy }, Base: transport}).RoundTrip(request)
 }
 
 // client returns an HTTP client for a repository. The referrer is the server that supplied the URLs to request.
@@ -120,13 +113,13 @@ func (n *network) client(repository, referrer *url.URL, login login) *http.Clien
 		request = request.Clone(request.Context())
 		request.Header.Set("User-Agent", "mesh-audit")
 		request.Header.Del("Referer") // can contain an access token
-		if !sameOrigin(request.URL, repository) {
-			return n.transport(nil).RoundTrip(request)
+		if !sameOrigin(request.URL, repository) && (!login.passToArchives || request.Response != nil) {
+			return n.send(request, nil)
 		}
 		if login.username != "" && request.Header.Get("Authorization") == "" {
 			request.SetBasicAuth(login.username, login.password)
 		}
-		return n.transport(login.tls).RoundTrip(request)
+		return n.send(request, login.tls)
 	})}
 }
 

@@ -24,7 +24,7 @@ type Reference struct {
 	PlainHTTP bool   `json:"ociPlainHTTP,omitempty"` // the registry might not support TLS
 }
 
-// Normalized moves a digest out of the name or version, and the directories of an OCI chart's name into the repository.
+// Normalized moves a digest or tag out of the name or version, and the directories of an OCI chart's name into the repository.
 func (r Reference) Normalized() Reference {
 	if !strings.HasPrefix(r.Repository, "oci://") {
 		return r
@@ -36,6 +36,9 @@ func (r Reference) Normalized() Reference {
 		if rest, digest, ok := strings.Cut(*field, "@"); ok {
 			*field, r.Digest = rest, digest
 		}
+	}
+	if name, tag, ok := strings.Cut(r.Name, ":"); ok {
+		r.Name, r.Version, r.IsTag = name, strings.ReplaceAll(tag, "_", "+"), true
 	}
 	if dir, name := path.Split(r.Name); dir != "" {
 		r.Repository, r.Name = strings.TrimSuffix(r.Repository, "/")+"/"+strings.Trim(dir, "/"), name

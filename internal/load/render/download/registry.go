@@ -31,6 +31,9 @@ const (
 // chartLayers are the media types of a chart archive. The second one is from before Helm 3.7.
 var chartLayers = []string{"application/vnd.cncf.helm.chart.content.v1.tar+gzip", "application/tar+gzip"}
 
+// ErrNotAChart reports an OCI artifact with other content, such as plain manifests.
+var ErrNotAChart = errors.New("the OCI artifact is not a Helm chart")
+
 // registry is the OCI repository of one chart.
 type registry struct {
 	*remote.Repository
@@ -92,9 +95,6 @@ func (c *Client) pull(ctx context.Context, r *registry, ref Reference) (_ Archiv
 		if ref.Version, err = r.selectTag(ctx, ref); err != nil {
 			return Archive{}, err
 		}
-		if archive, ok := c.cached(ref); ok {
-			return archive, nil
-		}
 	}
 	digest, layer, err := r.manifest(ctx, cmp.Or(ref.Digest, ref.Version, "latest"))
 	if err != nil {
@@ -102,9 +102,6 @@ func (c *Client) pull(ctx context.Context, r *registry, ref Reference) (_ Archiv
 	}
 	if !ref.IsExact() { // a tag such as "latest" moves, so the digest identifies its archive
 		ref.Digest = digest
-		if archive, ok := c.cached(ref); ok {
-			return archive, nil
-		}
 	}
 	return c.storeLayer(ctx, r, ref, layer)
 }
@@ -148,13 +145,21 @@ func (r *registry) manifest(ctx context.Context, reference string) (digest strin
 	if err != nil {
 		return "", layer, err
 	}
-	var manifest ocispec.Manifest
+	var manifest struct{ Layers, Manifests []ocispec.Descriptor }
 	if _, err := content.ReadAll(strings.NewReader(string(text)), descriptor); err != nil || json.Unmarshal(text, &manifest) != nil {
 		return "", layer, errors.New("the OCI manifest is invalid or does not match its digest")
 	}
+	for _, listed := range manifest.Manifests { // an image index, which can also list container images
+		if listed.MediaType != ocispec.MediaTypeImageManifest || listed.Digest.Validate() != nil {
+			continue
+		}
+		if _, layer, err = r.manifest(ctx, listed.Digest.String()); !errors.Is(err, ErrNotAChart) {
+			return descriptor.Digest.String(), layer, err
+		}
+	}
 	i := slices.IndexFunc(manifest.Layers, func(l ocispec.Descriptor) bool { return slices.Contains(chartLayers, l.MediaType) })
 	if i < 0 {
-		return "", layer, errors.New("the OCI artifact is not a Helm chart")
+		return "", layer, ErrNotAChart
 	}
 	return descriptor.Digest.String(), manifest.Layers[i], nil
 }
@@ -165,6 +170,9 @@ func (c *Client) storeLayer(ctx context.Context, r *registry, ref Reference, lay
 	}
 	if err := layer.Digest.Validate(); err != nil {
 		return Archive{}, err
+	}
+	if archive, ok := c.cached(ref); ok && archive.sha256 == layer.Digest.Encoded() {
+		return archive, nil
 	}
 	data, err := readBody(maxArchiveBytes, func() (io.ReadCloser, error) { return r.Blobs().Fetch(ctx, layer) })
 	if err != nil {

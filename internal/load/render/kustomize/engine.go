@@ -3,14 +3,12 @@ package kustomize
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net/http"
 	"os"
 	"path"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"sigs.k8s.io/kustomize/api/krusty"
@@ -18,7 +16,6 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/kustomize/kyaml/openapi"
 
-	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -69,32 +66,6 @@ func runOffline(r *request) (response, error) {
 		return response{}, err
 	}
 	return run(r, "")
-}
-
-// inheritedGitSettings is the number of settings that the user passes to Git in the environment.
-var inheritedGitSettings, _ = strconv.Atoi(os.Getenv("GIT_CONFIG_COUNT")) // zero if unset
-
-// runRestricted limits the hosts in the child, because a remote base can name further remote resources.
-// Git rewrites every URL to a protocol that is not allowed, unless a longer prefix keeps the URL as it is.
-func runRestricted(r *request) (response, error) {
-	http.DefaultTransport = download.OnlyHosts(r.Hosts)
-	settings := [][2]string{{"http.followRedirects", "false"}, {"url.unknown-host://.insteadOf", ""}}
-	for _, host := range r.Hosts {
-		for _, form := range []string{"https://%s/", "http://%s/", "ssh://git@%s/", "git@%s:"} {
-			prefix := fmt.Sprintf(form, host)
-			settings = append(settings, [2]string{"url." + prefix + ".insteadOf", prefix})
-		}
-	}
-	err := errors.Join(os.Setenv("GIT_ALLOW_PROTOCOL", "https:http:ssh"),
-		os.Setenv("GIT_CONFIG_COUNT", strconv.Itoa(inheritedGitSettings+len(settings))))
-	for i, setting := range settings {
-		n := strconv.Itoa(inheritedGitSettings + i)
-		err = errors.Join(err, os.Setenv("GIT_CONFIG_KEY_"+n, setting[0]), os.Setenv("GIT_CONFIG_VALUE_"+n, setting[1]))
-	}
-	if err != nil {
-		return response{}, err
-	}
-	return runOnline(r)
 }
 
 var systemTempDir = os.TempDir()
