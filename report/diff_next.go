@@ -29,6 +29,8 @@ func (v *diffView) nextStep() nextStep {
 	switch {
 	case v.Result == result.GateIncomplete && (compared(v.Summary) == 0 || v.NotJudged != "") && len(unreadOf(v.Diagnostics, v.Gaps)) == 0:
 		return nextStep{text: "Specify manifests, a snapshot or a cluster that contain the mesh's workloads."}
+	case v.Result == result.GateIncomplete && len(unreadOf(nil, failedDownloads(v.Gaps))) > 0:
+		return nextStep{text: "A download failed. Retry the check when the repository is available."}
 	case v.Result == result.GateIncomplete:
 		return orAccept("Supply or correct the input that is named below.", "To accept that it is not analyzed")
 	case v.Result != result.GateFailed:

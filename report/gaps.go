@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -34,10 +35,17 @@ func printGaps(p *textui.Printer, list []result.Gap, all bool) {
 		return
 	}
 	listed := slices.DeleteFunc(slices.Clone(list), func(g result.Gap) bool { return g.Kind == result.Assumed && !g.Counted })
-	printFirst(p, alikeGaps(listed), false, gapRows, printGroup)
+	for _, group := range alikeGaps(failedDownloads(list)) { // never cut off
+		printGroup(group)
+	}
+	printFirst(p, alikeGaps(slices.DeleteFunc(slices.Clone(listed), effect.IsFailedDownload)), false, gapRows, printGroup)
 	if n := len(list) - len(listed); n > 0 {
 		p.Text(count(n, "assumption", "assumptions") + " about details missing from the input (use --all to list)")
 	}
+}
+
+func failedDownloads(gaps []result.Gap) []result.Gap {
+	return slices.DeleteFunc(slices.Clone(gaps), func(g result.Gap) bool { return !effect.IsFailedDownload(g) })
 }
 
 // alikeGaps puts gaps together that say the same of different objects, in the

@@ -78,10 +78,14 @@ func LintGitHub(out io.Writer, l *result.Lint, places Places) error {
 		w.add("error", places.of(u.source, false), unreadName, u.text)
 	}
 	w.lint(l.Findings, places)
-	for _, gap := range nonBlocking(l.Gaps) {
-		w.add("notice", places.of(gap.Object.Source, false), "mesh-audit: not analyzed", GapText(gap))
-	}
+	w.limitations(l.Gaps, places)
 	return w.close()
+}
+
+func (a *annotations) limitations(gaps []result.Gap, places Places) {
+	for _, gap := range nonBlocking(gaps) {
+		a.add("notice", places.of(gap.Object.Source, false), "mesh-audit: not analyzed", GapText(gap))
+	}
 }
 
 func (a *annotations) lint(list []result.Finding, places Places) {
@@ -108,12 +112,22 @@ func LintJUnit(out io.Writer, l *result.Lint) error {
 			suite.AddTestcase(junit.Testcase{Name: name, Classname: "mesh-audit.lint"})
 		}
 	}
-	for _, u := range unreadOf(l.Diagnostics, l.Gaps) {
-		suite.AddTestcase(junit.Testcase{Name: "input: " + Clean(u.line()), Classname: "mesh-audit.lint", Error: &junit.Result{Message: Clean(u.text), Data: Clean(u.line())}})
-	}
+	addInputCases(&suite, "mesh-audit.lint", l.Diagnostics, l.Gaps)
 	suites := junit.Testsuites{Name: "mesh-audit"}
 	suites.AddSuite(suite)
 	return suites.WriteXML(out)
+}
+
+// addInputCases adds an error for each reason why a check is incomplete, and a skipped case for each other failed download.
+func addInputCases(suite *junit.Testsuite, class string, diagnostics []result.Diagnostic, gaps []result.Gap) {
+	for _, u := range unreadOf(diagnostics, gaps) {
+		problem := &junit.Result{Message: Clean(u.text), Data: Clean(u.line())}
+		suite.AddTestcase(junit.Testcase{Name: "input: " + Clean(u.line()), Classname: class, Time: "0", Error: problem})
+	}
+	for _, gap := range failedDownloads(nonBlocking(gaps)) {
+		reason := &junit.Result{Message: Clean(gap.Text)}
+		suite.AddTestcase(junit.Testcase{Name: "input: " + Clean(refText(gap.Object)), Classname: class, Time: "0", Skipped: reason})
+	}
 }
 
 // refSource is the line of an object's place; empty: it is in no file.

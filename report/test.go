@@ -24,6 +24,7 @@ func TestText(out io.Writer, t *result.TestReport, o ScopeOptions) error {
 		printTest(p, &t.Tests[i], o.All)
 	}
 	printIncomplete(p, t.Diagnostics, t.Gaps, o.All)
+	printGaps(p, nonBlocking(t.Gaps), o.All)
 	style, summary := textui.Success, fmt.Sprintf("%d passed, %d failed", len(t.Tests)-t.Failed-t.NotJudged, t.Failed)
 	if t.NotJudged > 0 {
 		style, summary = textui.Warning, summary+fmt.Sprintf(", %d inconclusive", t.NotJudged)
@@ -102,9 +103,7 @@ func TestJUnit(out io.Writer, t *result.TestReport) error {
 		}
 		suite.AddTestcase(one)
 	}
-	for _, u := range unreadOf(t.Diagnostics, t.Gaps) {
-		suite.AddTestcase(junit.Testcase{Name: "input: " + Clean(u.line()), Classname: "mesh-audit.test", Time: "0", Error: &junit.Result{Message: Clean(u.text), Data: Clean(u.line())}})
-	}
+	addInputCases(&suite, "mesh-audit.test", t.Diagnostics, t.Gaps)
 	suites := junit.Testsuites{Name: "mesh-audit"}
 	suites.AddSuite(suite)
 	return suites.WriteXML(out)
@@ -116,6 +115,7 @@ func TestGitHub(out io.Writer, t *result.TestReport, places Places) error {
 	for _, u := range unreadOf(t.Diagnostics, t.Gaps) {
 		w.add("error", places.of(u.source, false), unreadName, u.text)
 	}
+	w.limitations(t.Gaps, places)
 	for i := range t.Tests {
 		c := &t.Tests[i]
 		level := "error"

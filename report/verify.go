@@ -34,6 +34,7 @@ func Verify(out io.Writer, v *result.Verification, o VerifyOptions) error {
 	t := v.Totals
 	w.Paragraph(fmt.Sprintf("%s: %d equal%s, %d different%s",
 		count(t.Proxies, "proxy", "proxies"), t.Equal, inPart(v), t.Differ, unreadText(t.Unread)))
+	printGaps(w, failedDownloads(v.Gaps), o.All)
 	if t.Proxies == 0 {
 		return w.Err()
 	}

@@ -46,6 +46,7 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 	}
 	c.finish()
 	c.classifySkipped()
+	c.reportDownloads()
 	return c.out
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Details are optional expectations about what the proxies do to a request. Unset fields are not checked.
@@ -62,7 +63,30 @@ type Delay struct {
 }
 
 // mismatches collects the failed expectations, as pairs of expected and actual values.
-type mismatches struct{ want, have []string }
+type mismatches struct {
+	want, have []string
+	gaps       []result.Gap // of the explanation
+	unknown    string       // why an expectation cannot be checked
+}
+
+// isUnknown reports, and records, that an expected detail depends on a number from a Secret.
+func (m *mismatches) isUnknown(name string) bool {
+	for _, gap := range m.gaps {
+		field, ok := effect.SecretField(gap)
+		detail := effect.RouteDetail(field)
+		_, header, isHeader := strings.Cut(strings.ToLower(name), " header ")
+		if ok && detail != "" && (strings.HasPrefix(name, detail) || isHeader && detail == "header" && mayBeHeader(field, header)) {
+			m.unknown = gap.Text
+			return true
+		}
+	}
+	return false
+}
+
+// mayBeHeader uses the fact that only the path of a VirtualService's field contains the header's name.
+func mayBeHeader(field, header string) bool {
+	return !strings.Contains(field, ".headers.") || strings.Contains(strings.ToLower(field), header)
+}
 
 func (m *mismatches) add(field string, want, have any) {
 	describe := func(value any) string { return field + ": " + cmp.Or(fmt.Sprint(value), "(none)") }
@@ -72,7 +96,7 @@ func (m *mismatches) add(field string, want, have any) {
 }
 
 func equal[T comparable](m *mismatches, field string, want *T, have T) {
-	if want != nil && *want != have {
+	if want != nil && !m.isUnknown(field) && *want != have {
 		m.add(field, *want, have)
 	}
 }
@@ -144,7 +168,7 @@ func (m *mismatches) headers(label string, want map[string]string, absent []stri
 
 // percentages accepts a value that rounds to the expected one, so 33 and 33.3 both match a third. Zero is exact.
 func (m *mismatches) percentages(field string, want map[string]float64, have []result.Answer, from result.Caller) {
-	if want == nil {
+	if want == nil || m.isUnknown(field) {
 		return
 	}
 	var wanted, actual []string

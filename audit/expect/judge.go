@@ -33,12 +33,14 @@ func Judge(c *Call, e *result.Explanation) result.CallTest {
 		Passed: !wrong && end.Judged, Judged: end.Judged, Perhaps: end.Perhaps,
 		Unknown: !wrong && e.Unknown && c.Expect.Fails(),
 	}
-	var m mismatches
+	m := mismatches{gaps: e.Gaps}
 	for i := range ends {
 		c.Expect.check(&m, &ends[i].Outcome, e.From)
 	}
 	if test.Passed && len(m.want) > 0 {
 		test.Passed, test.Want, test.Have = false, strings.Join(m.want, "; "), strings.Join(m.have, "; ")
+	} else if test.Passed && m.unknown != "" {
+		test.Passed, test.Judged, test.Have = false, false, m.unknown
 	}
 	return test
 }

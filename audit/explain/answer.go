@@ -34,6 +34,7 @@ func (x *explainer) answer(ends []follow.End, noFix bool) *Answer {
 		out.Others = append(out.Others, result.Other{Outcome: x.ending(others, others), Why: x.why(&e)})
 	}
 	out.Gaps = x.gaps(&worst)
+	x.hideSecretNumbers(out)
 	answer := &Answer{Explanation: out}
 	if !noFix {
 		out.Fix, answer.Fixed = x.fixes(&worst, out.Why)

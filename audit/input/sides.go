@@ -284,6 +284,7 @@ func (c *comparison) whole(ctx context.Context) (base, head *Mesh, err error) {
 		if err := c.assumeInPair(ctx); err != nil {
 			return nil, nil, err
 		}
+		c.attributePatches()
 		complete.Pair(a.files, b.files,
 			complete.Options{Overrides: c.forBase, Inject: c.inject, ControlPlane: c.primaryFor(a.files, 0)},
 			complete.Options{Overrides: c.forHead, Inject: c.inject, ControlPlane: c.primaryFor(b.files, 1)})
@@ -339,6 +340,7 @@ func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 	}
 	checkOverlay(c.baseRead.files, c.baseRead.files, c.forBase.On(rest.overrides()), on.Snapshot)
 	checkOverlay(c.baseRead.files, c.headRead.files, c.forHead.On(rest.overrides()), on.Snapshot)
+	c.attributePatches()
 	before := overlay.Written(c.baseRead.files)
 	if base = on; c.Base != "" {
 		base = c.lay(on, c.baseRead, c.forBase.On(rest.overrides()), nil, nil)

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // summary is nil unless the reading consists of manifests.
@@ -32,6 +33,7 @@ func (c *comparison) reportUnanalyzed(base, head *Mesh) {
 	switch {
 	case before == nil:
 	case after != nil:
+		base.Snapshot.Gaps = slices.Concat(base.Snapshot.Gaps, unknownInBase(c.baseRead.files.Releases, c.headRead.files.Releases))
 		gaps = slices.Concat(gaps, c.emptyBaseGaps(), hiddenChanges(before, after, base.Snapshot, head.Snapshot))
 	case c.overlaid.summary() != nil:
 		gaps = slices.Concat(gaps, unanalyzedGaps(before, c.overlaid.summary(), false, base.Snapshot, head.Snapshot))
@@ -46,6 +48,21 @@ func hiddenChanges(before, after *render.Summary, base, head *snapshot.Snapshot)
 	}
 	return slices.Concat(render.CompareDefinitions(before, after),
 		unanalyzedGaps(before, after, true, base, head), identityGaps(after.Unanalyzed, base, head))
+}
+
+// unknownInBase reports the releases that could be downloaded only for the head, for example from a repository that moved.
+// Their resources look new, although they might be deployed already. Istio's charts are translated from their values.
+func unknownInBase(base, head []release.Release) (gaps []result.Gap) {
+	for _, old := range base {
+		isSame := func(r release.Release) bool { return inventory.KeyOf(r.Object) == inventory.KeyOf(old.Object) }
+		stillFails := func(r release.Release) bool { return isSame(r) && r.Chart == old.Chart && !r.Rendered }
+		if old.DownloadFailed && !slices.ContainsFunc(head, stillFails) &&
+			(old.Chart == "" || !old.MayBeIstio() && slices.ContainsFunc(head, isSame)) {
+			gaps = append(gaps, result.Gap{Kind: result.Unread, Object: old.Object, All: true,
+				Text: "The earlier version of " + old.Name + " could not be downloaded, so its resources cannot be compared."})
+		}
+	}
+	return gaps
 }
 
 // emptyBaseGaps detects paths that no revision contains, such as a directory of generated manifests.

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/shared/background"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Options narrow a run.
@@ -68,7 +69,7 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Lint, error) {
 	out.Untried = p.fix(o.again(), findings)
 	out.Findings = plain(findings)
 	for _, gap := range p.gaps {
-		if gap.Kind == result.Unread || gap.Blocks == result.BlocksAll {
+		if gap.Kind == result.Unread || gap.Blocks == result.BlocksAll || effect.IsFailedDownload(gap) {
 			out.Gaps = append(out.Gaps, gap)
 		}
 	}

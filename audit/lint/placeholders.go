@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // isPlaceholder reports whether an object only represents a resource that is missing from the input.
@@ -73,7 +74,9 @@ func (p *Pass) listSkipped() {
 }
 
 // isSkippedSource applies to the gaps of a snapshot, which describe the input rather than the model.
-func isSkippedSource(gap result.Gap) bool { return gap.Kind == result.Unmodelled && !gap.Beside }
+func isSkippedSource(gap result.Gap) bool {
+	return gap.Kind == result.Unmodelled && !gap.Beside && !effect.IsFailedDownload(gap)
+}
 
 // nothingAnalyzed returns a blocking gap if sources were skipped and the rest has no workload or route.
 func nothingAnalyzed(snap *snapshot.Snapshot) []result.Gap {

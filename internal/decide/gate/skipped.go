@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // InvalidDocuments converts the blocking diagnostics to gaps, for a report that has no diagnostics of its own.
@@ -22,6 +23,7 @@ var trafficAPI = regexp.MustCompile(`apiVersion\W+(\w+\.istio\.io|(gateway\.)?ne
 
 // Limits returns everything that keeps a check of requests from passing, as gaps. That includes the unrendered templates
 // of routes and policies, because without them a request can appear to work although it does not.
+// It also returns the failed downloads, which every report lists.
 func Limits(diagnostics, templates []result.Diagnostic, other ...[]result.Gap) []result.Gap {
 	gaps := append(InvalidDocuments(diagnostics), slices.Concat(other...)...)
 	for i := range templates {
@@ -31,7 +33,7 @@ func Limits(diagnostics, templates []result.Diagnostic, other ...[]result.Gap) [
 		}
 		gaps = append(gaps, gap)
 	}
-	return Blocking(gaps)
+	return slices.DeleteFunc(gaps, func(g result.Gap) bool { return !g.Blocking() && !effect.IsFailedDownload(g) })
 }
 
 // NoteTemplates lists unrendered templates in a lint report, without blocking it.

@@ -282,7 +282,7 @@ func remedy(r *release.Release) string {
 	switch {
 	case r.Partial || r.Object.Kind == "Chart" && r.Repository == "":
 		return " Supply the chart's values with --values, or in the \"releases\" list of .mesh-audit.yaml."
-	case r.DownloadFailed:
+	case r.DownloadFailed && r.Chart != "":
 		return " Fix the download of the chart, or supply it with --chart-dir."
 	case r.Chart != "":
 		return " Download the chart with --allow-network, or supply it with --chart-dir."

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path"
 	"regexp"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/appset"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -124,7 +126,11 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 		return nil, fmt.Errorf("%s: %w", s.controller.Source, err)
 	}
 	if in.ref.Name != "" {
-		s.findChart(ctx, in)
+		if s.findChart(ctx, in); from.Chart == "" && errors.Is(s.store.Failure(in.ref), download.ErrNotAChart) {
+			s.omitManifests(release.Release{Repository: from.RepoURL, Digest: source.Digest(from)},
+				"the OCI artifact "+from.RepoURL+" is not a Helm chart, so its manifests were not analyzed. Pull it, and add it with -f.")
+			return nil, nil
+		}
 		return s.argoRelease(ctx, in, from, all), nil
 	}
 	root := s.checkout(ctx, from.RepoURL, from.Path)

@@ -35,7 +35,9 @@ type installation struct {
 	declared        result.Source
 	packaged        *packagedChart // set if Flux builds the chart from Git
 	hidden          []hiddenValue
-	assumedSwitch   string // see renderEnabled
+	hiddenKeys      map[valuePath][]string // see hideKey
+	publicText      func() []byte          // set if values can come from a Secret
+	assumedSwitch   string                 // see renderEnabled
 }
 
 func (in *installation) check(err error) {
@@ -71,7 +73,7 @@ func (s *step) loadChart(ctx context.Context, in *installation) {
 		return
 	}
 	var err error
-	in.Chart, err = s.store.Load(ctx, in.location)
+	in.Chart, err = s.store.Load(ctx, in.location, s.controller.Kind == "HelmRelease")
 	in.check(err)
 	for _, dir := range in.Chart.Dirs {
 		s.use(dir.Join("Chart.yaml"))
@@ -129,6 +131,7 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 		s.omitDependency(r, in, dependency)
 	}
 	s.dependsOnHidden(in, docs)
+	s.reportSecretNumbers(ctx, in, &r, docs)
 	failure, isTemplateError := errors.AsType[*helm.TemplateError](err)
 	for i := range docs {
 		docs[i].Guessed, s.usedTemplates = in.guessed || isTemplateError, append(s.usedTemplates, docs[i].Source.File)
@@ -189,9 +192,8 @@ type renderedChart struct {
 	assumedSwitch  string
 	values         []helm.ValuesFile
 	remote         []helm.Found
-	texts          map[string]bool
-	resources      map[source.ID]bool
-	removed        []Removal
+	resources      map[source.ID][]byte
+	declaration    []byte   // the text of the controller
 	hasDisabled    bool     // see dependsOnTemplates
 	skipped        []string // see helm.TemplateError; nil if the whole chart was rendered
 }
@@ -229,39 +231,4 @@ func (s *step) recordChart(r *release.Release, in *installation, docs []source.D
 	}
 	s.compareCopies(chart)
 	s.attributeChanges(r, chart, docs)
-}
-
-// attributeChanges points changed resources to the changed values file, or to the release, if the templates are unchanged.
-func (s *step) attributeChanges(r *release.Release, current *renderedChart, docs []source.Document) {
-	current.texts, current.resources = map[string]bool{}, map[source.ID]bool{}
-	for _, doc := range docs {
-		doc.Namespace = cmp.Or(doc.Namespace, r.Namespace, s.Namespace)
-		current.texts[string(doc.Text)], current.resources[doc.ID] = true, true
-	}
-	s.charts = append(s.charts, current)
-	base, edited := s.baseChart(current.key), r.Object.Source
-	if base == nil || base.templates != current.templates {
-		return
-	}
-	for _, file := range current.values {
-		if !slices.ContainsFunc(base.values, func(old helm.ValuesFile) bool { return old.Digest == file.Digest }) {
-			edited = file.Source
-		}
-	}
-	for i := range docs {
-		if !base.texts[string(docs[i].Text)] {
-			docs[i].Source = edited
-		}
-	}
-	for id := range base.resources {
-		if !current.resources[id] {
-			current.removed = append(current.removed, Removal{id, edited})
-		}
-	}
-}
-
-// Removal is a resource of the base revision that a chart no longer renders, with the edit that causes this.
-type Removal struct {
-	source.ID
-	Source result.Source
 }

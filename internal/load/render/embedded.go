@@ -123,7 +123,7 @@ func mentions(value any, text string, skipped ...string) bool {
 		return slices.ContainsFunc(v, func(item any) bool { return mentions(item, text, skipped...) })
 	case map[string]any:
 		for key, field := range v {
-			if !slices.Contains(skipped, key) && mentions(field, text, skipped...) {
+			if key == text || !slices.Contains(skipped, key) && mentions(field, text, skipped...) {
 				return true
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
@@ -92,6 +93,7 @@ func (s *step) helmRelease(ctx context.Context) error {
 		return nil
 	}
 	ownValues := []any{source.Digest(effect.SignificantValues(spec.Values, false)), spec.PostRenderers}
+	in.publicText = sync.OnceValue(func() []byte { return s.publicText(ctx, in, spec) })
 	for _, ref := range spec.ValuesFrom {
 		ownValues = append(ownValues, s.mergeValuesFrom(in, ref, spec.Values))
 	}
@@ -192,7 +194,7 @@ func (s *step) mergeValuesFrom(in *installation, ref valuesReference, inline map
 	case !found && ref.Optional:
 	case found && ref.TargetPath != "" && (ref.Kind == "Secret" || isEncrypted(text)):
 		s.assume("the Helm value %s is secret, so the release was evaluated with a placeholder for it", ref.TargetPath)
-		set(in.hide(ref.TargetPath, text), false)
+		set(in.hide(valuePath{ref.TargetPath, ref.TargetPath}, text), false)
 	case !found || strings.HasPrefix(text, "ENC["):
 		if from := ref.Kind + " " + s.controller.Namespace + "/" + ref.Name; found {
 			s.skipValues(in, from, "are encrypted", text, ref.TargetPath)

@@ -2,20 +2,37 @@ package render
 
 import (
 	"bytes"
+	"cmp"
+	"context"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/fields"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // hiddenValue is a Helm value that is encrypted or comes from a Secret. Charts see only its placeholder,
 // so it cannot reach a report, a snapshot or an error, whatever a template does with it.
-type hiddenValue struct{ path, placeholder, digest string }
+type hiddenValue struct {
+	path                valuePath
+	placeholder, digest string
+	isKey, isNumber     bool
+}
+
+// valuePath locates a Helm value. Only shown may be printed: it has placeholders for secret keys.
+type valuePath struct{ actual, shown string }
+
+func (p valuePath) join(actual, shown string) valuePath {
+	return valuePath{strings.TrimPrefix(p.actual+"."+actual, "."), strings.TrimPrefix(p.shown+"."+shown, ".")}
+}
 
 var portName = regexp.MustCompile(`(^|[._-])ports?\b|Ports?\b`)
 
@@ -27,7 +44,7 @@ func (s *step) mergeValues(in *installation, own *helm.Values, isSecret bool) {
 		delete(own.Merged, "sops")
 	}
 	known := len(in.hidden)
-	in.hideBelow("", own.Merged, isSecret)
+	own.Merged, _ = in.hideBelow(valuePath{}, own.Merged, isSecret).(map[string]any)
 	in.Values.Merge(own.Merged)
 	in.Values.Files = append(in.Values.Files, own.Files...)
 	if len(in.hidden) > known {
@@ -35,17 +52,27 @@ func (s *step) mergeValues(in *installation, own *helm.Values, isSecret bool) {
 	}
 }
 
-// hideBelow replaces the hidden values in place, and returns the result. The Booleans, zeros and empty strings of a Secret stay,
+// hideBelow returns the value with placeholders for its hidden parts. The Booleans, zeros and empty strings of a Secret stay,
 // because they switch parts of the release on or off, and Helm's conditions accept only Booleans.
-func (in *installation) hideBelow(path string, value any, isSecret bool) any {
+func (in *installation) hideBelow(path valuePath, value any, isSecret bool) any {
 	switch v := value.(type) {
 	case map[string]any:
+		out := map[string]any{}
 		for _, key := range slices.Sorted(maps.Keys(v)) {
-			v[key] = in.hideBelow(strings.TrimPrefix(path+"."+key, "."), v[key], isSecret)
+			shown := key
+			if isSecret {
+				shown = in.hideKey(path, key)
+			}
+			if child := in.hideBelow(path.join(key, shown), v[key], isSecret); in.location.IsZero() {
+				out[key] = child // no template can print the key, and it shows whether the value affects traffic
+			} else {
+				out[shown] = child
+			}
 		}
+		return out
 	case []any:
 		for i := range v {
-			v[i] = in.hideBelow(path+"."+strconv.Itoa(i), v[i], isSecret)
+			v[i] = in.hideBelow(path.join(strconv.Itoa(i), strconv.Itoa(i)), v[i], isSecret)
 		}
 	case string:
 		if isEncrypted(v) || isSecret && v != "" {
@@ -59,26 +86,28 @@ func (in *installation) hideBelow(path string, value any, isSecret bool) any {
 	return value
 }
 
-func (in *installation) hide(path string, value any) string {
-	h := hiddenValue{path, source.Placeholder(path), source.Digest(value)}
+func (in *installation) hide(path valuePath, value any) string {
+	h := hiddenValue{path: path, placeholder: source.Placeholder(path.shown), digest: source.Digest(value)}
 	in.guessed, in.hidden = true, append(in.hidden, h)
-	if !credentialName.MatchString(path) {
+	if !credentialName.MatchString(path.actual) {
 		in.otherInputs = append(in.otherInputs, h.digest)
 	}
 	return h.placeholder
 }
 
 // hideNumber keeps the type, because templates compare and add numbers. An edit of an inert number, such as a replica count, is ignored.
-func (in *installation) hideNumber(path string, value float64) float64 {
+func (in *installation) hideNumber(path valuePath, value float64) float64 {
 	placeholder := 17.0 // valid as a percentage, weight or count, and rare enough to be found in the output
-	if portName.MatchString(path) {
-		placeholder = float64(source.PlaceholderNumber(path))
-	} else if number, err := strconv.ParseFloat(source.Placeholder(path), 64); err == nil {
+	if portName.MatchString(path.actual) {
+		placeholder = float64(source.PlaceholderNumber(path.shown))
+	} else if number, err := strconv.ParseFloat(source.Placeholder(path.shown), 64); err == nil {
 		placeholder = number
 	}
-	if key := path[strings.LastIndexByte(path, '.')+1:]; len(effect.SignificantValues(map[string]any{key: value}, false)) > 0 {
+	key := path.actual[strings.LastIndexByte(path.actual, '.')+1:]
+	if len(effect.SignificantValues(map[string]any{key: value}, false)) > 0 {
 		in.hide(path, value)
-		in.hidden[len(in.hidden)-1].placeholder = strconv.Itoa(int(placeholder))
+		h := &in.hidden[len(in.hidden)-1]
+		h.placeholder, h.isNumber = strconv.Itoa(int(placeholder)), true
 	}
 	return placeholder
 }
@@ -113,11 +142,56 @@ func (s *step) dependsOnHidden(in *installation, docs []source.Document) {
 					(doc.Decode(&content) != nil || mentions(content, h.placeholder, payloadFields...))
 			}
 		}
-		if matters || !appears && !credentialName.MatchString(h.path) {
-			s.dependsOnValues("the Helm value "+h.path+", which is encrypted or comes from a Secret", h.path, h.digest)
+		if matters || !appears && !h.isKey && !credentialName.MatchString(h.path.actual) {
+			s.dependsOnValues("the Helm value "+h.path.shown+", which is encrypted or comes from a Secret", h.path.actual, h.digest)
 		}
 	}
 }
 
 // payloadFields carry text to the application, such as the value of an added header.
 var payloadFields = []string{"set", "add", "env", "args", "command", "image"}
+
+// reportSecretNumbers finds the fields of routes and policies that depend on a placeholder number, which looks like a real value.
+// Templates can calculate with a number, so the release is rendered again with other placeholders.
+func (s *step) reportSecretNumbers(ctx context.Context, in *installation, r *release.Release, docs []source.Document) {
+	if !slices.ContainsFunc(in.hidden, func(h hiddenValue) bool { return h.isNumber }) {
+		return
+	}
+	trial := *in
+	trial.Values.Merged, _ = in.withOtherNumbers("", in.Values.Merged).(map[string]any)
+	other, _ := s.renderChart(ctx, &trial, s.isUpgrade(r)) // the first rendering reports errors
+	for _, doc := range docs {
+		var first, second struct{ Spec any }
+		i := slices.IndexFunc(other.Documents, func(d source.Document) bool { return d.ID == doc.ID })
+		if i < 0 || !isTrafficManifest.Match(doc.Text) || doc.Decode(&first) != nil || other.Documents[i].Decode(&second) != nil {
+			continue
+		}
+		object := result.Ref{Kind: doc.Kind, Namespace: cmp.Or(doc.Namespace, in.Namespace), Name: doc.Name, Source: doc.Source}
+		for _, change := range fields.Changes("spec", second.Spec, first.Spec) {
+			s.gaps = append(s.gaps, effect.SecretNumber(object, change.Path))
+		}
+	}
+}
+
+// withOtherNumbers returns a copy of a value in which each placeholder number is one higher.
+func (in *installation) withOtherNumbers(path string, value any) any {
+	switch v := value.(type) {
+	case map[string]any:
+		out := map[string]any{}
+		for key, child := range v {
+			out[key] = in.withOtherNumbers(path+"."+key, child)
+		}
+		return out
+	case []any:
+		out := make([]any, len(v))
+		for i, child := range v {
+			out[i] = in.withOtherNumbers(path+"."+strconv.Itoa(i), child)
+		}
+		return out
+	case float64:
+		if slices.ContainsFunc(in.hidden, func(h hiddenValue) bool { return "."+h.path.shown == path && h.placeholder == fmt.Sprint(v) }) {
+			return v + 1
+		}
+	}
+	return value
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -104,7 +106,7 @@ func (r *run) downloadAhead(ctx context.Context) {
 			if ref := from.chartReference(); ref.Name != "" {
 				s.findChart(ctx, &installation{ref: ref})
 			} else if root := s.checkout(ctx, from.RepoURL, from.Path); !root.IsZero() && helm.IsChart(root.Join(from.Path)) {
-				_, _ = r.store.Load(ctx, root.Join(from.Path))
+				_, _ = r.store.Load(ctx, root.Join(from.Path), false)
 			}
 		}
 	})
@@ -120,6 +122,9 @@ func (s *step) findChart(ctx context.Context, in *installation) {
 	if s.known == &s.candidates && s.controller.Kind == "HelmRelease" {
 		find = s.store.FindCopy // discovery needs no archive, and the final pass downloads the charts concurrently
 	}
+	if local := s.store.FindCopy(ctx, in.ref, dirs...).Path; !local.IsZero() && local.IsDir() {
+		s.use(local.Join("Chart.yaml")) // the source of the published chart is not a second release
+	}
 	in.found = find(ctx, in.ref, dirs...)
 	in.location, in.ref = in.found.Path, in.found.Reference
 }
@@ -132,9 +137,23 @@ func (in *installation) remoteCharts() []helm.Found {
 	return append([]helm.Found{in.found}, in.Chart.Remote...)
 }
 
-// reportVersions shows which version each range, tag or digest selected.
+// reportVersions shows which version each range, tag, digest or outdated lock selected, and which copies replace a download.
 func (s *step) reportVersions(in *installation) {
+	for _, name := range slices.Sorted(maps.Keys(in.Chart.Locked)) {
+		s.gaps = append(s.gaps, result.Gap{Kind: result.Assumed, Object: s.object, Counted: true, Text: fmt.Sprintf(
+			"the lock file of chart %s is out of date, so Flux installs version %s of its dependency %s. Run \"helm dependency update\".",
+			in.location, in.Chart.Locked[name], name)})
+	}
 	for _, chart := range in.remoteCharts() {
+		if err := s.store.Failure(chart.Reference); err != nil {
+			isPinned := chart.IsSupplied && chart.IsExact()
+			s.reportDownload(s.object, chart.Name, chart.Repository,
+				fmt.Errorf("%w. The local copy %s was used instead", err, chart.Path), download.IsTemporary(err) && !isPinned)
+			if !isPinned && s.store.IsNew(chart.Reference) {
+				s.gaps = append(s.gaps, effect.Unknown(s.object, "The release now uses chart %s %s, which might differ from the local copy %s. "+
+					"Publish the chart first, or supply that exact version with --chart-dir.", chart.Name, chart.Selector(), chart.Path))
+			}
+		}
 		if chart.IsExact() || chart.Resolved == "" {
 			continue
 		}
@@ -178,13 +197,18 @@ func (s *step) compareCopies(current *renderedChart) {
 	}
 }
 
-// omitUnavailable reports a missing chart. If its download failed, a comparison is incomplete only if the release changes.
+// reportDownload records a download that was allowed, but failed.
+func (s *step) reportDownload(user result.Ref, name, address string, err error, isTemporary bool) {
+	text := withoutCredentials(fmt.Sprintf("the download from %s failed: %v.", cmp.Or(download.Host(address), address), err))
+	s.notes, s.gaps = append(s.notes, text), append(s.gaps, effect.FailedDownload(withoutCredentials(name), user.Source, text, isTemporary))
+}
+
+// omitUnavailable reports a missing chart. After a permanent failure, a comparison is incomplete only if the release changes.
 // A chart that the base revision has is an error, because its resources would otherwise look deleted.
 func (s *step) omitUnavailable(r release.Release, chart helm.Reference, inBase bool, prefix string) {
 	text, failed := prefix+s.store.Unavailable(chart), s.store.Failure(chart) != nil
-	if failed { // a report that passes does not list its limitations
-		s.notes = append(s.notes, withoutCredentials(fmt.Sprintf("a chart download from %s failed: %v",
-			cmp.Or(download.Host(chart.Repository), chart.Repository), s.store.Failure(chart))))
+	if err := s.store.Failure(chart); failed {
+		s.reportDownload(r.Object, chart.Name, chart.Repository, err, download.IsTemporary(err))
 	}
 	if failed && inBase {
 		s.omit(r, result.Unread, text)
@@ -194,7 +218,7 @@ func (s *step) omitUnavailable(r release.Release, chart helm.Reference, inBase b
 	if s.omit(r, result.Unmodelled, text); failed && !r.MayBeIstio() { // Istio's charts are translated from their values
 		s.unanalyzed = append(s.unanalyzed, Unanalyzed{
 			Object: r.Object, Subject: "Release " + r.Name, Digest: r.Digest, Namespace: cmp.Or(r.Namespace, s.targetNamespace),
-			Reason: withoutCredentials(fmt.Sprintf("The download of its chart failed: %v.", s.store.Failure(chart))),
+			Reason: "The download of its chart failed.",
 		})
 	}
 }

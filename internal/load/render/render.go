@@ -133,7 +133,8 @@ type Summary struct {
 	Unanalyzed  []Unanalyzed
 	Unconfirmed []Unconfirmed
 	Adopted     []Adopted
-	Removed     []Removal // in no particular order
+	Removed     []Edit // of Helm values, in no particular order
+	Patched     []Edit // of kustomizations and patches, in no particular order
 	Definitions map[source.ID][]Definition
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
 
@@ -148,6 +149,7 @@ type Summary struct {
 	empty          []*entry // see entry.isEmpty
 	hasDestination bool
 	downloaded     map[result.Ref]bool // by step.key
+	builds         map[string]*builtKustomization
 	charts         map[string]*renderedChart
 	values         map[string]map[string]any        // of each release, by step.chartKey
 	outputs        map[result.Ref][]source.Document // by step.key
@@ -247,6 +249,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 	summary.charts, summary.outputs = map[string]*renderedChart{}, map[result.Ref][]source.Document{}
 	summary.downloaded, summary.values = map[result.Ref]bool{}, map[string]map[string]any{}
 	summary.unusedValues, summary.placeholders = map[string]unusedValues{}, map[string]bool{}
+	summary.builds = map[string]*builtKustomization{}
 	r.useDeclaredHosts()
 	recordBuildInputs(steps)
 	summary.deployed = r.deployedIDs(steps)
@@ -270,8 +273,12 @@ func (r *run) collect(roots []*entry, steps []*step) {
 			summary.values[s.chartKey(&s.releases[i])] = s.releases[i].Values
 		}
 		for _, chart := range s.charts {
-			summary.charts[chart.key], summary.Removed = chart, append(summary.Removed, chart.removed...)
+			summary.charts[chart.key] = chart
 		}
+		for _, build := range s.builds {
+			summary.builds[build.key] = build
+		}
+		summary.Removed, summary.Patched = append(summary.Removed, s.removed...), append(summary.Patched, s.edits...)
 		s.docs = append(s.docs, s.leftovers...)
 		for i := range s.docs {
 			s.docs[i].Deployer = s.deployer()
@@ -281,7 +288,11 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		out.Releases = append(out.Releases, slices.DeleteFunc(s.releases, func(r release.Release) bool { return !isNew(r.Object, r.Digest) })...)
 		out.Gaps = append(out.Gaps, slices.DeleteFunc(s.gaps, func(g result.Gap) bool { return !isNew(g) })...)
 		out.Skipped = append(out.Skipped, s.skipped...)
-		summary.Notes = append(summary.Notes, slices.DeleteFunc(s.notes, func(note string) bool { return !isNew(note) })...)
+		for _, note := range s.notes {
+			if note = withoutCredentials(note); isNew(note) {
+				summary.Notes = append(summary.Notes, note)
+			}
+		}
 		summary.Deprecations = append(summary.Deprecations, s.deprecations...)
 	}
 	summary.Unanalyzed = append(summary.Unanalyzed, disabledTemplates(steps)...)

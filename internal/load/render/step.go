@@ -7,6 +7,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
@@ -33,6 +34,8 @@ type step struct {
 	docs            []source.Document
 	releases        []release.Release
 	unanalyzed      []Unanalyzed
+	builds          []*builtKustomization
+	edits, removed  []Edit // see Summary
 	charts          []*renderedChart
 	unevaluated     []Unanalyzed // see dependsOn
 	disabled        []disabledTemplate
@@ -88,9 +91,21 @@ func setText(doc *source.Document, text []byte) {
 	}
 }
 
-var urlCredentials = regexp.MustCompile(`://[^/@\s]+@`)
+var (
+	urlCredentials = regexp.MustCompile(`://[^/@\s]+@`)
+	urlWithQuery   = regexp.MustCompile(`(://|\w\.\w+[:/])[^\s?"']*\?[^\s"']*[^\s"'.,:;)]`)
+	// publicParameter matches the parameters that select the content of a remote Kustomize resource.
+	publicParameter = regexp.MustCompile(`^(ref|version|timeout|submodules)=`)
+)
 
-func withoutCredentials(text string) string { return urlCredentials.ReplaceAllString(text, "://") }
+// withoutCredentials removes the user, password and query from each URL in a text. Any parameter can be an access token.
+func withoutCredentials(text string) string {
+	return urlWithQuery.ReplaceAllStringFunc(urlCredentials.ReplaceAllString(text, "://"), func(url string) string {
+		address, query, _ := strings.Cut(url, "?")
+		kept := slices.DeleteFunc(strings.Split(query, "&"), func(parameter string) bool { return !publicParameter.MatchString(parameter) })
+		return strings.TrimSuffix(address+"?"+strings.Join(kept, "&"), "?")
+	})
+}
 
 // omit reports a release or source whose resources are missing from the result.
 func (s *step) omit(r release.Release, kind result.GapKind, text string) {
@@ -204,10 +219,12 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 	s.deprecations = append(s.deprecations, out.Deprecations...)
 	for _, remote := range out.Omitted {
 		url := withoutCredentials(remote.URL)
-		r := release.Release{Object: kustomizationRef(remote.File), Name: url, Namespace: remote.Namespace, Repository: url, Digest: url}
+		r := release.Release{Object: kustomizationRef(remote.File), Name: url, Namespace: remote.Namespace, Repository: url}
+		r.Digest, r.DownloadFailed = source.Digest(urlCredentials.ReplaceAllString(remote.URL, "://")), remote.Cause != nil
 		advice := "Use --allow-network to include it."
 		if remote.Cause != nil {
-			advice = fmt.Sprintf("Cannot download it: %v.", remote.Cause)
+			advice = "Its download failed."
+			s.reportDownload(r.Object, url, url, remote.Cause, kustomize.IsTemporary(remote.Cause))
 		}
 		s.omitManifests(r, "remote resource "+url+" was not downloaded or analyzed. "+advice)
 		if remote.Cause != nil && s.Base != nil && s.Base.downloaded[s.key()] && !out.Downloaded {
@@ -219,8 +236,14 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 		patches := out.OmittedPatches[r.Object.Source.File]
 		r.Digest, r.Patches = source.Digest(r.Digest, r.Namespace, patches), r.Patches+patches
 	}
+	if err != nil && out.Downloaded && kustomize.IsDownloadError(err) {
+		s.reportDownload(s.object, b.Dir.String(), "a remote Kustomize resource", err, kustomize.IsTemporary(err))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot build the kustomization %s: %w", b.Dir, err)
+	}
+	if s.Tree != nil {
+		s.attributeBuild(b.Dir, out)
 	}
 	return out.Documents, nil
 }

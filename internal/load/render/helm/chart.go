@@ -35,12 +35,16 @@ type Metadata struct {
 	Version      string      `json:"version"`
 	Type         string      `json:"type"`
 	Dependencies []Reference `json:"dependencies"`
+
+	stale map[string]string // the locked versions that Chart.yaml no longer allows, by dependency
 }
 
 // Chart is the content of a chart directory or archive.
 type Chart struct {
 	Files   map[string][]byte
 	Archive []byte
+	// Locked has the versions from an outdated lock file that replace those in Chart.yaml, by dependency.
+	Locked map[string]string `json:",omitempty"`
 
 	Metadata Metadata `json:"-"` // empty for an archive
 	// Dirs are the directories of the chart and its local dependencies, by their prefix in Files.
@@ -49,6 +53,7 @@ type Chart struct {
 	Remote []Found `json:"-"`
 
 	bytes, entries int
+	lockWins       bool
 }
 
 // IsChart reports whether a directory contains a chart.
@@ -57,7 +62,7 @@ func IsChart(dir source.Path) bool { return dir.Join("Chart.yaml").IsFile() }
 // ReadMetadata reads Chart.yaml and the legacy requirements.yaml. Locked versions replace version ranges.
 func ReadMetadata(dir source.Path) (Metadata, error) {
 	var metadata, lock Metadata
-	for _, name := range []string{"Chart.yaml", "requirements.yaml", "Chart.lock"} {
+	for _, name := range []string{"Chart.yaml", "requirements.yaml", "requirements.lock", "Chart.lock"} {
 		file, into := dir.Join(name), &metadata
 		if name != "Chart.yaml" && file.IsMissing() {
 			continue
@@ -66,26 +71,34 @@ func ReadMetadata(dir source.Path) (Metadata, error) {
 		if err != nil {
 			return metadata, err
 		}
-		if name == "Chart.lock" {
+		if path.Ext(name) == ".lock" {
 			into = &lock
 		}
 		if err := yaml.Unmarshal(text, into); err != nil {
 			return metadata, fmt.Errorf("%s: %w", file, err)
 		}
 	}
+	metadata.stale = map[string]string{}
 	for i, dependency := range metadata.Dependencies {
 		for _, locked := range lock.Dependencies {
-			if locked.Name == dependency.Name && satisfies(locked.Version, dependency.Version) {
-				metadata.Dependencies[i].Version = locked.Version
+			if locked.Name != dependency.Name {
+				continue
 			}
+			if satisfies(locked.Version, dependency.Version) {
+				metadata.Dependencies[i].Version = locked.Version
+				delete(metadata.stale, locked.Name)
+				break
+			}
+			metadata.stale[locked.Name] = locked.Version
 		}
 	}
 	return metadata, nil
 }
 
 // Load reads a chart directory or archive, with the dependencies that are available.
-func (s *Store) Load(ctx context.Context, at source.Path) (*Chart, error) {
-	chart := &Chart{Files: map[string][]byte{}, Dirs: map[string]source.Path{}}
+// With lockWins, an outdated lock file takes precedence over Chart.yaml, as in Flux.
+func (s *Store) Load(ctx context.Context, at source.Path, lockWins bool) (*Chart, error) {
+	chart := &Chart{Files: map[string][]byte{}, Dirs: map[string]source.Path{}, Locked: map[string]string{}, lockWins: lockWins}
 	var err error
 	if at.IsFile() {
 		chart.Archive, err = at.ReadRaw(userfile.Config)
@@ -124,6 +137,11 @@ func (s *Store) addChart(ctx context.Context, chart *Chart, prefix string, dir s
 		return err
 	}
 	if prefix == "" {
+		for i, d := range metadata.Dependencies {
+			if _, err := d.URL(); err == nil && chart.lockWins && metadata.stale[d.Name] != "" && FindIn(dir.Join("charts"), d).IsZero() {
+				metadata.Dependencies[i].Version, chart.Locked[d.Name] = metadata.stale[d.Name], metadata.stale[d.Name]
+			}
+		}
 		chart.Metadata = metadata
 	}
 	rules := ignore.Empty()

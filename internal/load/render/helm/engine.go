@@ -64,6 +64,9 @@ func runEngine(r *Request) (out engineOutput, err error) {
 	if r.IgnoreDefaults {
 		chart.Values = map[string]any{}
 	}
+	for _, d := range chart.Metadata.Dependencies {
+		d.Version = cmp.Or(r.Chart.Locked[d.Name], d.Version)
+	}
 	addEmptyDependencies(chart)
 	if err := chartutil.ProcessDependencies(chart, values); err != nil {
 		return out, err

@@ -28,7 +28,7 @@ func renderTemplate(t *testing.T, template string) string {
 		"templates/a.orig":    {Data: []byte("ignored: true")},
 		"templates/NOTES.txt": {Data: []byte("Thank you")},
 		"templates/test.yaml": {Data: []byte("metadata: {annotations: {helm.sh/hook: test}}")},
-	}, "."))
+	}, "."), false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -43,6 +43,8 @@ type Found struct {
 	Resolved string      // the chart's version, if it is known
 	// IsCopy reports a local file that was selected by its name. It might differ from what the repository publishes.
 	IsCopy bool
+	// IsSupplied reports a copy in one of Store.Dirs, which the user provides in place of a download.
+	IsSupplied bool
 }
 
 var chartName = regexp.MustCompile(`^\w[\w.-]*$`)
@@ -56,6 +58,7 @@ func (s *Store) FindCopy(ctx context.Context, ref Reference, dirs ...source.Path
 		dirs = append(dirs, source.Open(nil, dir).ConfinedOnlyInGit())
 	}
 	for i := 0; i < len(dirs) && local.Path.IsZero(); i++ {
+		local.IsSupplied = i >= len(dirs)-len(s.Dirs)
 		if local.Path = FindIn(dirs[i], ref); s.isFromChange(ctx, local.Path) {
 			local.Path = FindIn(source.Open(s.Tree, dirs[i].From(source.Open(nil, s.WorkTree))), ref)
 		}
@@ -66,18 +69,20 @@ func (s *Store) FindCopy(ctx context.Context, ref Reference, dirs ...source.Path
 	return local
 }
 
-// Find is FindCopy, followed by a download. For a range or digest, the download takes precedence,
-// because a file name does not show whether the file is the right one.
+// Find downloads a chart. It returns a copy only if that is not allowed or fails, because a name does not prove what a file contains.
 func (s *Store) Find(ctx context.Context, ref Reference, dirs ...source.Path) Found {
 	local := s.FindCopy(ctx, ref, dirs...)
 	ref = local.Reference
 	s.searched.LoadOrStore(ref, nil)
 	_, err := ref.URL()
-	if err != nil || s.Downloads == nil || s.suffices(local) {
+	if err != nil || s.Downloads == nil {
 		return local
 	}
 	var archive download.Archive
 	if err = s.Hosts.Check(ref.Repository); err == nil {
+		if s.IsNew(ref) {
+			_, _ = s.Downloads.Refresh(ctx, ref) // Get returns the error, unless the cache has this exact version
+		}
 		archive, err = s.Downloads.Get(ctx, ref)
 	}
 	if err == nil {
@@ -88,20 +93,6 @@ func (s *Store) Find(ctx context.Context, ref Reference, dirs ...source.Path) Fo
 		return local
 	}
 	return Found{Reference: ref, Path: source.Open(nil, archive.File), Resolved: archive.Version}
-}
-
-// originSuffix marks the file that records the repository of an exported archive. Repositories can share chart names.
-const originSuffix = ".origin"
-
-func origin(ref Reference) string { return source.Digest(ref.Repository) }
-
-// suffices reports whether a local copy makes a download unnecessary.
-func (s *Store) suffices(local Found) bool {
-	if local.Path.IsZero() || !local.IsExact() || s.changedRepository(local.Reference) || isDamaged(local.Path) {
-		return false
-	}
-	recorded, err := local.Path.Dir().Join(local.Path.Base() + originSuffix).Read()
-	return err != nil || string(recorded) == origin(local.Reference)
 }
 
 // isFromChange reports a file in the checkout that the change under review could have supplied.
@@ -138,20 +129,6 @@ func (s *Store) IsNew(ref Reference) bool {
 	return !known
 }
 
-// changedRepository reports that the base revision gets the same chart only from other repositories.
-func (s *Store) changedRepository(ref Reference) (changed bool) {
-	if s.Base != nil {
-		s.Base.searched.Range(func(key, _ any) bool {
-			if old := key.(Reference); old.Name == ref.Name && old.Version == ref.Version {
-				changed = old.Repository != ref.Repository
-				return changed
-			}
-			return true
-		})
-	}
-	return changed
-}
-
 func isDamaged(archive source.Path) bool {
 	if !archive.IsFile() {
 		return false
@@ -178,7 +155,7 @@ func (s *Store) export(ref Reference, archive download.Archive) error {
 	if err = errors.Join(err, os.MkdirAll(s.Dirs[0], 0o755)); err != nil {
 		return err
 	}
-	return errors.Join(userfile.WriteBytes(name+originSuffix, []byte(origin(ref)), 0o644), userfile.WriteBytes(name, data, 0o644))
+	return userfile.WriteBytes(name, data, 0o644)
 }
 
 // FindIn returns the highest matching archive, or else an unpacked copy of the chart.
@@ -243,8 +220,8 @@ func (s *Store) Unavailable(ref Reference) string {
 	if err != nil {
 		return text + "Put the chart's .tgz archive in a directory and specify --chart-dir."
 	}
-	if err := s.Failure(ref); err != nil {
-		return text + fmt.Sprintf("Cannot download it from %s://%s%s: %v.", address.Scheme, address.Host, address.Path, err)
+	if s.Failure(ref) != nil {
+		return text + "Its download failed."
 	}
 	args := []string{"pull", ref.Name, "--repo", address.String()}
 	if address.Scheme == "oci" {

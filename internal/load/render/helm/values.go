@@ -32,6 +32,7 @@ type Values struct {
 type ValuesFile struct {
 	Source result.Source
 	Digest string
+	Text   []byte // nil unless the values are a whole file
 }
 
 // Parameter is a --set or --set-string argument.
@@ -56,7 +57,7 @@ func (v *Values) MergeText(from result.Source, text []byte) error {
 		return fmt.Errorf("%s: the Helm values are not a valid YAML mapping", from)
 	}
 	v.Merge(values)
-	v.Files = append(v.Files, ValuesFile{from, source.Digest(values)})
+	v.Files = append(v.Files, ValuesFile{Source: from, Digest: source.Digest(values)})
 	return nil
 }
 
@@ -66,7 +67,10 @@ func (v *Values) MergeFile(file source.Path) error {
 	if err != nil {
 		return err
 	}
-	return v.MergeText(result.Source{File: file.String()}, text)
+	if err = v.MergeText(result.Source{File: file.String()}, text); err == nil {
+		v.Files[len(v.Files)-1].Text = text
+	}
+	return err
 }
 
 // Resolve returns a copy of the values with the parameters applied, in the types of encoding/json.
@@ -159,8 +163,32 @@ func (c *Chart) Digests() (templates string, defaults []ValuesFile) {
 		if strings.Contains("/"+name, "/templates/") || path.Ext(name) == ".tgz" {
 			files[name] = c.Files[name]
 		} else if path.Base(name) == "values.yaml" && c.Files[name] != nil {
-			defaults = append(defaults, ValuesFile{result.Source{File: c.file(name).String()}, source.Digest(c.Files[name])})
+			defaults = append(defaults, ValuesFile{result.Source{File: c.file(name).String()}, source.Digest(c.Files[name]), c.Files[name]})
 		}
 	}
 	return source.Digest(files, c.Archive), defaults
+}
+
+// Text returns the templates, default values and metadata of the chart and its dependencies, in no particular order.
+func (c *Chart) Text() (text []byte) {
+	var add func(name string, data []byte)
+	budget := maxChartBytes
+	add = func(name string, data []byte) {
+		if budget -= len(data); budget < 0 || !loadedByHelm.MatchString(name) {
+			return
+		}
+		if path.Ext(name) != ".tgz" {
+			text = append(append(text, data...), '\n')
+			return
+		}
+		files, _ := archive.LoadArchiveFiles(bytes.NewReader(data)) // rendering reports errors
+		for _, file := range files {
+			add(file.Name, file.Data)
+		}
+	}
+	add("charts/self.tgz", c.Archive)
+	for name, data := range c.Files {
+		add(name, data)
+	}
+	return text
 }

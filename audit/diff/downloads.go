@@ -1,0 +1,24 @@
+package diff
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// reportDownloads turns the failed downloads that cannot affect the comparison into warnings, which every format shows.
+// A resource that changes no known proxy can still affect the proxies and policies of the missing chart.
+func (c *comparer) reportDownloads() {
+	d := c.out
+	reachesProxy := d.Summary.Changed+d.Summary.Added+d.Summary.Removed > 0 || slices.ContainsFunc(d.Inputs, func(in result.Input) bool {
+		isRollout := workloadKinds[in.Ref().Kind] && in.Change == "changed" && len(in.Fields) == 0 // such as a new image
+		return !isRollout
+	})
+	for i := range d.Gaps {
+		if gap := &d.Gaps[i]; effect.IsFailedDownload(*gap) && (!gap.Blocking() || !reachesProxy && gap.Side == "") {
+			gap.Blocks = ""
+			d.Warnings = append(d.Warnings, result.Warning{Source: gap.Object.Source, Text: gap.Object.Name + ": " + gap.Text})
+		}
+	}
+}

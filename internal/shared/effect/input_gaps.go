@@ -1,0 +1,51 @@
+package effect
+
+import (
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+const downloadKind = "Download"
+
+// FailedDownload describes a chart or remote resource that could not be downloaded. Every report lists these gaps.
+// A temporary failure blocks all checks, so that an outage cannot turn a failure into a pass.
+func FailedDownload(name string, declared result.Source, text string, isTemporary bool) result.Gap {
+	object := result.Ref{Kind: downloadKind, Name: name, Source: declared}
+	gap := result.Gap{Kind: result.Unmodelled, Object: object, All: true, Counted: true, Text: text}
+	if isTemporary {
+		gap.Blocks, gap.Text = result.BlocksAll, text+" The failure might be temporary, so retry the command."
+	}
+	return gap
+}
+
+// IsFailedDownload recognizes the result of FailedDownload.
+func IsFailedDownload(gap result.Gap) bool { return gap.Object.Kind == downloadKind }
+
+const isPlaceholder = " depends on a number from a Secret, so its value is unknown. The analysis uses a placeholder."
+
+// SecretNumber describes a field of a route or policy, such as spec.http[0].timeout, that was rendered from a placeholder number.
+func SecretNumber(object result.Ref, field string) result.Gap {
+	return result.Gap{Kind: result.Assumed, Object: object, Counted: true, Text: field + isPlaceholder}
+}
+
+// SecretField returns the field of a gap from SecretNumber. Snapshots store only the text of a gap.
+func SecretField(gap result.Gap) (field string, ok bool) {
+	return strings.CutSuffix(gap.Text, isPlaceholder)
+}
+
+// routeDetails maps the fields of a VirtualService or HTTPRoute to the details that they set, by their names in a test file.
+var routeDetails = [][2]string{
+	{".timeout", "timeout"}, {".retr", "retries"}, {".delay", "delay"}, {".mirror", "mirrors"}, {".requestMirror", "mirrors"},
+	{".weight", "weights"}, {".headers.re", "header"}, {"HeaderModifier", "header"}, {".cors", "header"},
+}
+
+// RouteDetail returns the detail of an outcome that a field sets. It is empty if the field can decide the outcome itself.
+func RouteDetail(field string) string {
+	for _, row := range routeDetails {
+		if strings.Contains(field, row[0]) {
+			return row[1]
+		}
+	}
+	return ""
+}
