@@ -12,8 +12,7 @@ import (
 func (c *comparer) reportDownloads() {
 	d := c.out
 	reachesProxy := d.Summary.Changed+d.Summary.Added+d.Summary.Removed > 0 || slices.ContainsFunc(d.Inputs, func(in result.Input) bool {
-		isRollout := workloadKinds[in.Ref().Kind] && in.Change == "changed" && len(in.Fields) == 0 // such as a new image
-		return !isRollout
+		return len(in.Fields) > 0 || !c.onlyRollsOut(&in)
 	})
 	for i := range d.Gaps {
 		if gap := &d.Gaps[i]; effect.IsFailedDownload(*gap) && (!gap.Blocking() || !reachesProxy && gap.Side == "") {

@@ -20,7 +20,8 @@ import (
 var (
 	downloadError  = regexp.MustCompile(`git(\.exe)? (fetch|submodule)|status code \d+|Get "http`)
 	temporaryError = regexp.MustCompile(`(?i)(returned error:|status code|HTTP) (408|429|5\d\d)\b|timed out|timeout[^=]|time limit|` +
-		`connection (refused|reset)|failed to connect|(could not|cannot) resolve|temporary failure|unreachable|early EOF|unexpected EOF|empty reply`)
+		`connection (refused|reset)|failed to connect|(could not|cannot) resolve|temporary failure|unreachable|` +
+		`early EOF|unexpected EOF|empty reply`)
 	refusedRedirect = regexp.MustCompile(`unable to access '(https?://[^']+?)/?': The requested URL returned error: 30\d`)
 )
 
