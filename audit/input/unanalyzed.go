@@ -80,24 +80,16 @@ func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
 }
 
 func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...*snapshot.Snapshot) (gaps []result.Gap) {
-	reported, existed, matters := map[[2]any]bool{}, map[string]bool{}, map[string]bool{}
-	for _, part := range before.Unanalyzed {
-		existed[part.Owner] = true
-	}
-	for _, part := range after.Unanalyzed {
-		matters[part.Owner] = matters[part.Owner] || existed[part.Owner] && part.Scope != render.AffectsNothing
-	}
-	digest := func(part render.Unanalyzed) [2]string { return [2]string{part.Owner, part.Digest} }
-	report := func(side, other *render.Summary, verb string) {
-		for _, part := range effect.Unmatched(side.Unanalyzed, other.Unanalyzed, digest) {
+	reported := map[[2]any]bool{}
+	report := func(side *render.Summary, parts []render.Unanalyzed, verb string) {
+		for _, part := range parts {
 			id := [2]any{inventory.KeyOf(part.Object)}
 			text := cmp.Or(part.Subject, "This input") + " was " + verb + ", but not analyzed. " + part.Reason
 			if part.Owner != "" {
 				id[1], text, part.Scope = part.Reason, part.Reason, render.AffectsProxies
 			}
 			switch {
-			case part.Owner != "" && (text == "" || !matters[part.Owner]):
-			case reported[id], part.OnlyExisting && side == after, part.OnlyNew && side == before:
+			case reported[id]:
 			case part.Scope == render.AffectsNothing && side == after:
 				gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: part.Object, Counted: true, Text: part.Reason})
 			case part.Scope == render.NotRequested:
@@ -109,9 +101,10 @@ func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...
 			}
 		}
 	}
-	report(after, before, "added or changed")
+	added, removed := render.ChangedParts(before, after)
+	report(after, added, "added or changed")
 	if seesRemovals {
-		report(before, after, "removed or replaced")
+		report(before, removed, "removed or replaced")
 	}
 	return gaps
 }

@@ -125,13 +125,23 @@ func TestSecondRevision(t *testing.T) {
 	head, err := render.Run(t.Context(), wholeRepository(tree, render.Settings{Pool: pool, Base: &base.Summary}))
 	// The changed resource points to the edited file, and the directories of the deleted Applications are not read.
 	expectLines(t, describe(t, head, err), `
-		Service shop/cart at charts/app/prod.yaml ..."b":"edited"...
+		Service shop/cart at charts/app/prod.yaml:1 ..."b":"edited"...
 		Service shop/custom at charts/app/templates/service.yaml:2 ...
 		unmodelled charts/unused/Chart.yaml: ...
 		Namespace shop ...`)
 	if runs := pool.Runs(helm.TaskName); runs != 3 {
 		t.Errorf("one changed release took %d renderings", runs-2)
 	}
+}
+
+// unevaluatedChanges returns the messages for the changed inputs of releases and controllers, which block a comparison.
+func unevaluatedChanges(base, head *render.Result) (text string) {
+	for _, part := range slices.Concat(render.ChangedParts(&base.Summary, &head.Summary)) {
+		if part.Owner != "" {
+			text += part.Reason
+		}
+	}
+	return text
 }
 
 func TestChangesWithUnknownEffect(t *testing.T) {
@@ -157,7 +167,7 @@ func TestChangesWithUnknownEffect(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := ""
+		got := unevaluatedChanges(base, head)
 		for _, gap := range head.Gaps {
 			if gap.Blocking() {
 				got += gap.Text

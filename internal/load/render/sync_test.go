@@ -70,7 +70,8 @@ func TestChangesThatControllersTreatSpecially(t *testing.T) {
 					delete(tree, e.file)
 				}
 			}
-			head, blocks, reports := run(&base.Summary), "", ""
+			head := run(&base.Summary)
+			blocks, reports := unevaluatedChanges(base, head), ""
 			for _, gap := range head.Gaps {
 				if gap.Blocking() {
 					blocks += gap.Text

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -34,6 +35,25 @@ type Unanalyzed struct {
 	Identities []string
 
 	awaitsTrials bool // a ValuesTrial can show the effect of an edit
+}
+
+// ChangedParts returns the unanalyzed parts that only one of two revisions has, unless their addition or removal is harmless.
+func ChangedParts(before, after *Summary) (added, removed []Unanalyzed) {
+	existed, matters := map[string]bool{}, map[string]bool{}
+	for _, part := range before.Unanalyzed {
+		existed[part.Owner] = true
+	}
+	for _, part := range after.Unanalyzed {
+		matters[part.Owner] = matters[part.Owner] || existed[part.Owner] && part.Scope != AffectsNothing
+	}
+	identity := func(part Unanalyzed) [2]string { return [2]string{part.Owner, part.Digest} }
+	only := func(side, other *Summary) []Unanalyzed {
+		return slices.DeleteFunc(effect.Unmatched(side.Unanalyzed, other.Unanalyzed, identity), func(part Unanalyzed) bool {
+			return part.OnlyExisting && side == after || part.OnlyNew && side == before ||
+				part.Owner != "" && (part.Reason == "" || !matters[part.Owner])
+		})
+	}
+	return only(after, before), only(before, after)
 }
 
 // Scope specifies what an unanalyzed part could affect.
