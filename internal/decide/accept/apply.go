@@ -24,7 +24,10 @@ type entry struct {
 // Apply marks the results that the files cover. It returns a warning for each entry that covers nothing.
 func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning) {
 	var all, unanalyzed, withoutProxy, rejected []*entry
-	byHost := map[string][]*entry{}
+	if len(files) == 0 {
+		return nil
+	}
+	byHost, routes := map[string][]*entry{}, newRoutes(d)
 	for _, f := range files {
 		add := func(r Request, name Name) *entry {
 			acceptance := &result.Acceptance{Reason: f.Reason, Source: result.Source{File: f.Name, Line: name.Line}}
@@ -32,7 +35,10 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 			return all[len(all)-1]
 		}
 		for _, r := range f.Requests {
-			byHost[r.Host] = append(byHost[r.Host], add(r, Name{Text: r.Host, Line: r.Line}))
+			e := add(r, Name{Text: r.Host, Line: r.Line})
+			if !slices.ContainsFunc(r.NewRoutes, func(match string) bool { return !slices.Contains(routes[r.Host], match) }) {
+				byHost[r.Host] = append(byHost[r.Host], e)
+			}
 		}
 		for _, name := range f.Unanalyzed {
 			unanalyzed = append(unanalyzed, add(Request{}, name))

@@ -49,11 +49,12 @@ type Request struct {
 	From   []string `yaml:"from,omitempty,flow"` // NAMESPACE/NAME of a workload or gateway, or NAMESPACE/*
 	// Backend is the host that answered before the change. It separates a default route from the other routes under its prefix.
 	Backend string `yaml:"backend,omitempty"`
-	// Only, Outcome and Allowed bind the entry to what was reviewed; see reviewed.go.
-	Only    []string `yaml:"only,omitempty,flow"`
-	Outcome string   `yaml:"outcome,omitempty"`
-	Allowed string   `yaml:"allowed,omitempty"`
-	Line    int      `yaml:"-"`
+	// Only, NewRoutes, Outcome and Allowed bind the entry to what was reviewed; see reviewed.go.
+	Only      []string `yaml:"only,omitempty,flow"`
+	NewRoutes []string `yaml:"newRoutes,omitempty,flow"`
+	Outcome   string   `yaml:"outcome,omitempty"`
+	Allowed   string   `yaml:"allowed,omitempty"`
+	Line      int      `yaml:"-"`
 }
 
 // Name is an entry that names one thing.
@@ -250,7 +251,7 @@ func textsOf(node *yaml.Node) (texts []string) {
 }
 
 func parseRequest(node *yaml.Node) (Request, error) {
-	fields, err := fieldsOf(node, "host", "port", "path", "method", "from", "backend", "only", "outcome", "allowed")
+	fields, err := fieldsOf(node, "host", "port", "path", "method", "from", "backend", "only", "newRoutes", "outcome", "allowed")
 	if err != nil {
 		return Request{}, err
 	}
@@ -258,6 +259,7 @@ func parseRequest(node *yaml.Node) (Request, error) {
 		Host: strings.ToLower(textOf(fields["host"])), Path: textOf(fields["path"]), Method: textOf(fields["method"]),
 		From: textsOf(fields["from"]), Backend: strings.ToLower(textOf(fields["backend"])), Line: node.Line,
 		Only: textsOf(fields["only"]), Outcome: textOf(fields["outcome"]), Allowed: textOf(fields["allowed"]),
+		NewRoutes: slices.Sorted(slices.Values(textsOf(fields["newRoutes"]))),
 	}
 	port, portErr := strconv.ParseUint(textOf(fields["port"]), 10, 16)
 	switch r.Port = int(port); {
@@ -273,6 +275,8 @@ func parseRequest(node *yaml.Node) (Request, error) {
 		err = errorAt(fields["backend"].Line, "backend must be a full hostname, such as cart.shop.svc.cluster.local")
 	case slices.Contains(r.Only, ""):
 		err = errorAt(fields["only"].Line, "only must be a list of requests, such as [/api, POST /orders]")
+	case slices.Contains(r.NewRoutes, ""):
+		err = errorAt(fields["newRoutes"].Line, "newRoutes must be a list of route matches, such as [/app*]")
 	case fields["outcome"] != nil && r.Outcome == "", fields["allowed"] != nil && r.Allowed == "":
 		err = errorAt(node.Line, "outcome and allowed must be non-empty strings")
 	case slices.ContainsFunc(r.From, isInvalidClient):

@@ -87,6 +87,29 @@ func allowedByCall(d *result.Diff) map[int]map[string]string {
 	return allowed
 }
 
+// newRoutes returns the route matches that the change adds, by host. If /app replaces a default route, the sample "/" stands
+// for everything except /app, but only as long as the change adds that route.
+func newRoutes(d *result.Diff) map[string][]string {
+	added := map[string][]string{}
+	for i := range d.Changes {
+		change := &d.Changes[i]
+		for _, part := range change.After {
+			for _, match := range part.Matches {
+				if match == "" || slices.ContainsFunc(change.Before, func(p result.Part) bool { return slices.Contains(p.Matches, match) }) {
+					continue
+				}
+				for _, domain := range part.Domains {
+					added[strings.ToLower(domain)] = append(added[strings.ToLower(domain)], strings.TrimSpace(match))
+				}
+			}
+		}
+	}
+	for host, matches := range added {
+		added[host] = slices.Compact(slices.Sorted(slices.Values(matches)))
+	}
+	return added
+}
+
 var lineNumber = regexp.MustCompile(`(\.(?:ya?ml|json|tpl)):\d+`)
 
 // messageOf returns the text of a gap without the line numbers, which unrelated edits change.

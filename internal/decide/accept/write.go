@@ -24,10 +24,10 @@ var removals = []result.OutcomeReason{dataplane.NoSuchHost, dataplane.NoServiceP
 // Cover adds the narrowest entries for the results that are not accepted yet, and reports whether there were any.
 // fails selects the changed requests that fail the check.
 func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths Paths) bool {
-	groups, allowed, added := d.ClientsByGroup(), allowedByCall(d), &File{}
+	groups, allowed, routes, added := d.ClientsByGroup(), allowedByCall(d), newRoutes(d), &File{}
 	for i := range d.Calls {
 		if c := &d.Calls[i]; c.Accepted == nil && isAcceptable(c) && fails(c) {
-			added.Requests = append(added.Requests, entriesFor(c, groups[c.ClientGroup], allowed[i])...)
+			added.Requests = append(added.Requests, entriesFor(c, groups[c.ClientGroup], allowed[i], routes[hostOf(c)])...)
 		}
 	}
 	for _, u := range unanalyzedOf(d, paths) {
@@ -47,7 +47,7 @@ func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths 
 }
 
 // entriesFor returns an entry for each port of a result, and for each set of its clients that keep the same access.
-func entriesFor(c *result.CallChange, group result.ClientGroup, allowed map[string]string) (entries []Request) {
+func entriesFor(c *result.CallChange, group result.ClientGroup, allowed map[string]string, routes []string) (entries []Request) {
 	samples, clients := map[int][]string{}, map[string][]string{}
 	for _, r := range requestsOf(c) {
 		for _, method := range orAny(r.Methods) {
@@ -61,7 +61,7 @@ func entriesFor(c *result.CallChange, group result.ClientGroup, allowed map[stri
 		for _, access := range slices.Sorted(maps.Keys(clients)) {
 			r := Request{
 				Host: hostOf(c), Port: port, From: clients[access], Backend: routedBackend(c), Outcome: outcomeOf(c), Allowed: access,
-				Only: slices.Compact(slices.Sorted(slices.Values(samples[port]))),
+				Only: slices.Compact(slices.Sorted(slices.Values(samples[port]))), NewRoutes: routes,
 			}
 			if len(clients) == 1 {
 				r.From = group.Patterns
