@@ -202,20 +202,26 @@ func (c *classifier) checkDroppedPath(v *verdict) {
 	root.Path = "/"
 	before, ok := trace(c.Networks[reach.Base], root)
 	if !ok || svc == nil || old == current || len(before.Backends) != 1 || before.Backends[0].Host != current ||
-		c.Networks[reach.Head].Service(svc.Namespace, svc.ObjectName) == nil || !c.losesMatch(v.Request.Host, old, current) {
+		c.Networks[reach.Head].Service(svc.Namespace, svc.ObjectName) == nil {
 		return
 	}
-	c.gaps.Block(svc.Ref,
-		"The gateway no longer routes some paths of %s to this Service. They go to the default backend %s, which might not serve them. "+
-			"If that is intended, accept it with --accept REASON.", v.Request.Host, current)
+	if paths := c.lostMatches(v.Request.Host, old, current); len(paths) > 0 { // an acceptance covers only the named paths
+		c.gaps.Block(svc.Ref,
+			"The gateway no longer routes some paths of %s (%s) to this Service. They go to the default backend %s, which might not serve them. "+
+				"If that is intended, accept it with --accept REASON.", v.Request.Host, strings.Join(paths, ", "), current)
+	}
 }
 
-// losesMatch reports whether a match condition of the routes from a host to the old backend leads to neither backend in the head.
-func (c *classifier) losesMatch(host, old, current string) bool {
+// lostMatches returns the paths of the match conditions that led from a host to the old backend, and lead to neither backend in the head.
+func (c *classifier) lostMatches(host, old, current string) (paths []string) {
 	after := slices.Concat(matchesTo(c.Networks[reach.Head], host, old), matchesTo(c.Networks[reach.Head], host, current))
-	return slices.ContainsFunc(matchesTo(c.Networks[reach.Base], host, old), func(before *networking.HTTPMatchRequest) bool {
-		return !slices.ContainsFunc(after, func(match *networking.HTTPMatchRequest) bool { return proto.Equal(before, match) })
-	})
+	for _, before := range matchesTo(c.Networks[reach.Base], host, old) {
+		if !slices.ContainsFunc(after, func(match *networking.HTTPMatchRequest) bool { return proto.Equal(before, match) }) {
+			paths = append(paths, cmp.Or(before.GetUri().GetExact(), before.GetUri().GetPrefix(), before.GetUri().GetRegex(), "/"))
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
 }
 
 // matchesTo returns the match conditions of the routes from a host to a backend.
