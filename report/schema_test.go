@@ -97,6 +97,8 @@ func schema(t *testing.T, of any, title string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The root type has no entry in $defs, so a nested report refers to the whole schema.
+	out = bytes.ReplaceAll(out, []byte(`"#/$defs/`+reflect.TypeOf(of).Elem().Name()+`"`), []byte(`"#"`))
 	return append(out, '\n')
 }
 
