@@ -7,3 +7,19 @@ import (
 
 // LocalCluster returns the Istio cluster ID of a snapshot's own cluster.
 func LocalCluster(snap *snapshot.Snapshot) string { return mesh.LocalCluster(snap) }
+
+// undiscoveredPods counts the pods that an istiod watches in any cluster, but that its discoverySelectors exclude.
+func undiscoveredPods(m *mesh.Mesh, view *mesh.View) (n int) {
+	if len(view.Config.GetDiscoverySelectors()) == 0 || view.Flags.WatchNamespace != "" {
+		return 0
+	}
+	for _, c := range m.Clusters {
+		registry := view.In(c.Name)
+		for i := range c.Snapshot.Pods {
+			if !registry.Selected(c.Snapshot.Pods[i].Namespace) {
+				n++
+			}
+		}
+	}
+	return n
+}

@@ -42,6 +42,7 @@ func TestSuggest(t *testing.T) {
 		t.Errorf("Sidecar shop/cart omits payment, but --check gave %+v", o)
 	}
 	_, watch, _ := strings.Cut(suggest().stdout, "Sidecar omits a host that is in use:")
+	watch, _, _ = strings.Cut(watch, "\n\n")
 	if got := queryPrometheus(t, prometheus, watch); strings.Count(got, `"metric"`) != 1 || !strings.Contains(got, "cart-v1") {
 		t.Errorf("the watch query should return only the passthrough request: %s", got)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/capacity"
@@ -14,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
@@ -145,13 +147,15 @@ func (f *capacityFlags) run(ctx context.Context, g *global, whatIf capacity.What
 	if err != nil {
 		return err
 	}
+	var manifests []runtime.Object
+	f.input.keepManifests(&manifests)
 	in, proposal, err := f.meshes(ctx, g)
 	if err != nil {
 		return err
 	}
 	bar := g.newProgress()
 	question := capacity.Question{WhatIf: whatIf, Scrapes: scrapes, Calibration: calibration}
-	answer, err := estimate(in, proposal, question, func(done, total int) {
+	answer, err := estimate(in, proposal, manifests, question, func(done, total int) {
 		bar.printf("computing configuration: %d of %d proxies", done, total)
 	})
 	bar.done()
@@ -288,9 +292,10 @@ func (f *capacityFlags) meshes(ctx context.Context, g *global) (in, proposal *in
 	return in, proposal, inputError(err)
 }
 
-// estimate audits the mesh as it is, with the proposal, and with a Sidecar for each
-// namespace.
-func estimate(in, proposal *input.Mesh, q capacity.Question, progress func(done, total int)) (*result.Capacity, error) {
+// estimate audits the mesh as it is, with the proposal, and with each change that suggest proposes.
+func estimate(
+	in, proposal *input.Mesh, manifests []runtime.Object, q capacity.Question, progress func(done, total int),
+) (*result.Capacity, error) {
 	options := audit.Options{Brief: true, Sizes: true, Progress: progress}
 	computed, err := audit.Compute(in.Snapshot, options)
 	if err != nil {
@@ -306,17 +311,11 @@ func estimate(in, proposal *input.Mesh, q capacity.Question, progress func(done,
 		}
 		q.Others = append(q.Others, capacity.Other{Audit: then, Text: proposal.Label, Asked: true})
 	}
-	if scoped, many, added := capacity.Scoped(in.Snapshot, now); added > 0 {
-		samples := map[string]bool{}
-		for id := range many {
-			samples[id] = true
-		}
-		then, err := computed.WithSidecars(scoped, audit.Selection{Pods: samples})
-		if err != nil {
-			return nil, err
-		}
-		q.Others = append(q.Others, capacity.SidecarForEach(then, many, added))
+	recommended, err := suggest.Recommendations(computed, manifests)
+	if err != nil {
+		return nil, err
 	}
+	q.Others = append(q.Others, recommended...)
 	return capacity.Estimate(q), nil
 }
 

@@ -50,7 +50,7 @@ func TestCapacityOfPrimaries(t *testing.T) {
 		if load := istiod.Load; load.Connections != connections[istiod.Cluster] || load.Bytes != bytes[istiod.Cluster] {
 			t.Errorf("%s: %+v, want %d connections and %d bytes", istiod.Cluster, load, connections[istiod.Cluster], bytes[istiod.Cluster])
 		}
-		if !slices.ContainsFunc(istiod.Knobs, func(k result.Knob) bool { return strings.Contains(k.Text, "Add a Sidecar") && k.Bytes > 0 }) {
+		if !slices.ContainsFunc(istiod.Knobs, func(k result.Knob) bool { return strings.Contains(k.Text, "Sidecar") && k.Bytes > 0 }) {
 			t.Errorf("%s: Sidecars are not recommended: %+v", istiod.Cluster, istiod.Knobs)
 		}
 	}

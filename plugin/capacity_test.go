@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 
@@ -74,9 +75,21 @@ func TestOutsiders(t *testing.T) {
 		t.Fatal(files, err)
 	}
 	for _, k := range capacityOf(t, "-f", files[0]).Knobs {
-		if k.Text == "Export Service cron/jobs only to its own namespace" && k.Bytes > 0 {
+		if k.Text == "Exclude unused namespaces (cron) from discovery" && k.Bytes > 0 {
 			return
 		}
 	}
 	t.Error("nothing is said of Service cron/jobs")
+}
+
+// An empty Pod struct takes over 1,000 bytes, and istiod caches the pods that discoverySelectors exclude.
+func TestUndiscoveredPods(t *testing.T) {
+	estimate := func(pods int) *result.Istiod {
+		return capacityOf(t, "-f", savedAs(t, "mesh.yaml", []byte(meshtest.Namespaces("shop")+meshtest.Workload{Name: "shop/web"}.String()+
+			meshtest.MeshConfig("discoverySelectors: [{matchLabels: {istio-injection: enabled}}]")+
+			"---\napiVersion: v1\nkind: Namespace\nmetadata: {name: other}\n"+meshtest.Workload{Name: "other/app", Replicas: pods}.String())))
+	}
+	if few, many := estimate(1), estimate(101); many.Load.UndiscoveredPods != 101 || many.Cases[0].Peak < few.Cases[0].Peak+100*1000 {
+		t.Errorf("%+v: the peak grows from %d to %d", many.Load, few.Cases[0].Peak, many.Cases[0].Peak)
+	}
 }

@@ -5,10 +5,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/demo"
@@ -21,21 +25,22 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-const suggestLong = `Propose Sidecar resources and settings that reduce proxy configuration and istiod memory.
+const suggestLong = `Rank the Sidecar resources and settings that would reduce proxy configuration and istiod memory.
 
-Each Sidecar lists the hosts that a namespace was observed to use, plus the hosts that its routes,
-policies and telemetry providers require. A change is proposed only if the routes, clusters and
-endpoints of those hosts stay the same. The report also shows what would happen to a request that
-was not observed.
+Each Sidecar lists the hosts that a namespace or workload was observed to use, plus the hosts that
+its routes, policies and telemetry providers require. A change is proposed only if the routes,
+clusters and endpoints of those hosts stay the same. The report also shows what would happen to a
+request that was not observed.
 
-With -o yaml, only the Sidecars are printed. The other formats contain the report.
+-o yaml prints only the new and changed Sidecars. To keep a file of Sidecars current, use --update.
 
 Exit codes:
   0  Success.
-  1  --check found traffic to a host that the client's Sidecar does not import.
+  1  --check found a host in use that the client's Sidecar does not import.
   2  Invalid usage, or unusable traffic data.
   3  The input is incomplete.`
 
@@ -46,19 +51,20 @@ const suggestExample = `  # Try it on the demo mesh, which includes traffic data
   kubectl mesh-audit suggest --print-query |
     curl -fsS "$PROMETHEUS/api/v1/query" --data-urlencode query@- > traffic.json
 
-  # Write the first five Sidecars to a file
-  kubectl mesh-audit suggest --traffic traffic.json --top 5 -o yaml > sidecars.yaml
+  # Create or regenerate a file of Sidecars
+  kubectl mesh-audit suggest --traffic traffic.json --update sidecars.yaml
 
   # Fail if a committed Sidecar omits an observed host
   kubectl mesh-audit suggest -f manifests/ -R --traffic traffic.json --check`
 
 type suggestFlags struct {
 	suggest.Options
-	canary                   selection
-	input                    inputFlags
-	output                   string
-	traffic                  []string
-	printQuery, declaredOnly bool
+	canary     selection
+	input      inputFlags
+	output     string
+	traffic    []string
+	printQuery bool
+	update     string
 }
 
 func newSuggestCommand(g *global) *cobra.Command {
@@ -88,13 +94,13 @@ func newSuggestCommand(g *global) *cobra.Command {
 	addOutputFlag(cmd, &f.output, "yaml", "json", "html")
 	flags.StringArrayVar(&f.traffic, "traffic", nil, "Observed traffic: a Prometheus result, Kiali graph, access log or CSV file (repeatable)")
 	flags.BoolVar(&f.printQuery, "print-query", false, "Print the Prometheus query for --traffic and exit")
-	flags.BoolVar(&f.declaredOnly, "declared-only", false,
+	flags.BoolVar(&f.DeclaredOnly, "declared-only", false,
 		"Generate Sidecars without traffic data, using only the hosts that the manifests refer to")
 	flags.BoolVar(&f.CheckOnly, "check", false, "Exit with code 1 if a workload uses a host that its Sidecar does not import")
-	flags.IntVar(&f.Top, "top", 0, "Propose at most this many Sidecars (default: every Sidecar that reduces proxy configuration by "+
-		"at least 1%)")
-	flags.BoolVar(&f.All, "all", false, "Propose a Sidecar even if it saves less than 1% of the proxy configuration")
-	flags.BoolVar(&f.Exact, "exact", false, "List every egress host in the generated Sidecars instead of using NAMESPACE/*")
+	flags.IntVar(&f.Top, "top", 0, "Propose at most this many Sidecars (default: those of each namespace that saves at least 1%)")
+	flags.BoolVar(&f.All, "all", false, "Also propose Sidecars that save less than 1%, and print every row and limitation")
+	flags.StringVar(&f.update, "update", "", "Write the proposals to this file of Sidecars, and keep the other Sidecars in it")
+	flags.BoolVar(&f.Exact, "exact", false, "List every egress host in the generated Sidecars instead of using NAMESPACE/* or ./*")
 	flags.StringVar(&f.Canary, "canary", "", "Generate a trial Sidecar for one workload, such as deploy/web")
 	flags.BoolVar(&f.Force, "force", false,
 		"Generate Sidecars even if the input or traffic data is incomplete, or the traffic data covers less than 7 days")
@@ -106,20 +112,22 @@ func (f *suggestFlags) validate(g *global, flags *pflag.FlagSet) error {
 	if err := f.input.validate(); err != nil {
 		return err
 	}
-	observed := len(f.traffic) > 0 || f.input.Demo != "" && !f.declaredOnly
+	observed := len(f.traffic) > 0 || f.input.Demo != "" && !f.DeclaredOnly
 	switch {
 	case flags.Changed("top") && f.Top < 1:
 		return usageError("--top must be at least 1")
 	case f.Top > 0 && f.All:
 		return usageError("--top cannot be combined with --all")
-	case f.declaredOnly && observed:
+	case f.DeclaredOnly && observed:
 		return usageError("--declared-only cannot be combined with --traffic")
-	case f.CheckOnly && !observed:
-		return usageError("--check requires --traffic")
+	case f.CheckOnly && !observed && !f.DeclaredOnly:
+		return usageError("--check requires --traffic or --declared-only")
+	case f.update != "" && (f.CheckOnly || f.output != "" || flags.Changed("canary")):
+		return usageError("--update cannot be combined with --check, --canary or -o")
 	case f.CheckOnly && f.output != "" && f.output != "json":
 		return usageError("--check supports only -o text or json")
-	case f.output == "yaml" && !observed && !f.declaredOnly:
-		return usageError("-o yaml requires --traffic, because a Sidecar that omits a host can cause an outage. " +
+	case f.writesManifests() && !observed && !f.DeclaredOnly:
+		return usageError("-o yaml and --update require --traffic, because a Sidecar that omits a host can cause an outage. " +
 			"Export traffic with --print-query, or accept the risk with --declared-only")
 	}
 	f.Namespace, f.canary.Namespace = g.namespace(), g.namespace()
@@ -151,7 +159,7 @@ func (f *suggestFlags) resolveCanary(in *input.Mesh) error {
 }
 
 func (f *suggestFlags) readTraffic() (*traffic.Seen, error) {
-	if len(f.traffic) > 0 || f.input.Demo == "" || f.declaredOnly {
+	if len(f.traffic) > 0 || f.input.Demo == "" || f.DeclaredOnly {
 		return traffic.ReadFiles(f.traffic)
 	}
 	text, err := demo.Traffic(f.input.Demo)
@@ -168,11 +176,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		return usageError("--traffic %w", err)
 	}
 	f.input.Whole = true // keeps the env and args of running Pods
-	f.input.loaded = func(read *load.Result) {
-		for _, o := range read.Objects {
-			f.Manifests = append(f.Manifests, o.Obj)
-		}
-	}
+	f.input.keepManifests(&f.Manifests)
 	in, err := f.input.mesh(cmd.Context(), g)
 	if err != nil {
 		return err
@@ -180,13 +184,16 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if err := f.resolveCanary(in); err != nil {
 		return err
 	}
+	if _, err := os.Stat(f.update); err == nil && f.DeclaredOnly {
+		f.AddOnly = true // the file's wildcards can be based on traffic data
+	}
 	r, err := suggest.Run(in.Snapshot, f.Options)
 	if err != nil {
 		return usageError("%w", err)
 	}
 	r.Diagnostics = in.Diagnostics
 	outcome := gate.Mesh(f.CheckOnly && len(r.Missing) > 0, r.Diagnostics, r.Gaps)
-	if f.output == "yaml" {
+	if f.writesManifests() {
 		for _, note := range sizereport.ManifestNotes(r) {
 			g.notef("%s", note)
 		}
@@ -194,13 +201,71 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 			return unreadError(errors.New("the input is incomplete, so the Sidecars could omit required hosts. Fix the input, or specify --force"))
 		}
 	}
-	if err := f.print(g, r, repeatCommand(cmd)); err != nil {
+	commands := sizereport.Commands{Suggest: repeatCommand(cmd), File: generatedFile(in), Canary: f.Canary != ""}
+	if f.update != "" {
+		return cmp.Or(f.updateFile(g, r), exitFor(outcome))
+	}
+	if f.output == "yaml" && commands.File != "" && f.Canary == "" {
+		g.notef("warning: this output has only new and changed Sidecars. To regenerate all of %s, run: %s", commands.File, commands.Update(r))
+	}
+	if err := f.print(g, r, commands); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	return exitFor(outcome)
 }
 
-func (f *suggestFlags) print(g *global, r *suggest.Report, command string) error {
+func (f *suggestFlags) writesManifests() bool { return f.output == "yaml" || f.update != "" }
+
+// keepManifests collects the objects that are loaded from files.
+func (f *inputFlags) keepManifests(objects *[]runtime.Object) {
+	f.loaded = func(read *load.Result) {
+		for _, o := range read.Objects {
+			*objects = append(*objects, o.Obj)
+		}
+	}
+}
+
+// generatedFile returns the first input file that suggest wrote, or "".
+func generatedFile(in *input.Mesh) string {
+	read := map[string]bool{}
+	for i := range in.Snapshot.Sidecars {
+		file := in.Snapshot.Sidecars[i].Source.File
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !read[file] {
+			read[file] = true
+			if text, err := userfile.Read(file, userfile.Data); err == nil && bytes.HasPrefix(text, []byte(suggest.GeneratedPrefix)) {
+				return file
+			}
+		}
+	}
+	return ""
+}
+
+func (f *suggestFlags) updateFile(g *global, r *suggest.Report) error {
+	old, err := userfile.Read(f.update, userfile.Data)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return usageError("--update: %w", err)
+	}
+	text, err := r.Update(f.update, string(old))
+	if err != nil {
+		return usageError("--update: %w", err)
+	}
+	if len(r.Proposals) == 0 || text == string(old) {
+		g.notef("%s needs no change.", f.update)
+		return nil
+	}
+	if err := userfile.WriteBytes(f.update, []byte(text), 0o644); err != nil {
+		return unreadError(fmt.Errorf("--update: %w", err))
+	}
+	for i := range r.Proposals {
+		if s := r.Proposals[i].Object; s.Source.File != "" && filepath.Base(s.Source.File) != filepath.Base(f.update) {
+			g.notef("warning: Sidecar %s/%s is now in %s. Remove its old version from %s.", s.Namespace, s.Name, f.update, s.Source)
+		}
+	}
+	g.notef("Added or changed %s in %s.", r.SidecarCount(), f.update)
+	return nil
+}
+
+func (f *suggestFlags) print(g *global, r *suggest.Report, command sizereport.Commands) error {
 	switch f.output {
 	case "yaml":
 		return r.WriteYAML(g.streams.Out)
@@ -211,9 +276,9 @@ func (f *suggestFlags) print(g *global, r *suggest.Report, command string) error
 	}
 	printer := textui.New(g.streams.Out, g.width(), g.colored())
 	if f.CheckOnly {
-		return sizereport.CheckText(printer, r, command)
+		return sizereport.CheckText(printer, r, command, f.All)
 	}
-	return sizereport.SuggestText(printer, r, command)
+	return sizereport.SuggestText(printer, r, command, f.All, f.Top)
 }
 
 // repeatCommand returns a command line for the same proposals. It omits the flags that choose

@@ -77,12 +77,20 @@ func TestSuggestOnUnscopedMesh(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compares 1,200 proxies")
 	}
-	mesh, traffic := unscopedMesh(t, 40, 400)
+	t.Run("40 namespaces", func(t *testing.T) { checkUnscopedMesh(t, 40, 400, 40, 88) })
+	t.Run("one namespace", func(t *testing.T) { checkUnscopedMesh(t, 1, 200, 200, 90) })
+}
+
+func checkUnscopedMesh(t *testing.T, namespaces, services, wantSidecars int, wantPercent float64) {
+	mesh, traffic := unscopedMesh(t, namespaces, services)
+	if text := stdoutOf(t, "suggest", "-f", mesh, "--traffic", traffic); bytes.Count(text, []byte("\n")) > 60 {
+		t.Errorf("more than 60 lines:\n%s", text)
+	}
 	r := suggestJSON(t, "-f", mesh, "--traffic", traffic, "--all")
 	saved := 100 * float64(r.Selected.Saving.Bytes) / float64(r.Bytes)
 	t.Logf("%d Sidecars save %.1f%% with %d client-host pairs", len(r.Proposals), saved, r.Traffic.Pairs)
-	if saved < 88 || len(r.Proposals) != 40 || r.Selected.Saving.IstiodMemory <= 0 {
-		t.Errorf("want 40 Sidecars that save 88%% and some memory, got %+v", r.Selected)
+	if saved < wantPercent || len(r.Proposals) != wantSidecars || r.Selected.Saving.IstiodMemory <= 0 {
+		t.Errorf("want %d Sidecars that save %v%% and some memory, got %+v", wantSidecars, wantPercent, r.Selected)
 	}
 	sidecars := savedAs(t, "sidecars.yaml", stdoutOf(t, "suggest", "-f", mesh, "--traffic", traffic, "--all", "-o", "yaml"))
 	stdoutOf(t, "diff", "--on", mesh, "-f", sidecars, "--traffic", traffic, "--fail-on", "lost")

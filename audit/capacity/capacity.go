@@ -33,6 +33,8 @@ type Other struct {
 }
 
 // SidecarForEach is the mesh of Scoped as one of the Others; many is as in Other.
+//
+// Deprecated: see Scoped.
 func SidecarForEach(a *result.Audit, many map[string]int, sidecars int) Other {
 	return Other{
 		Audit: a, Many: many,
@@ -94,7 +96,9 @@ func loadsOf(a *result.Audit, many map[string]int) map[controlPlane]result.Load 
 	}
 	loads := map[controlPlane]result.Load{}
 	for _, c := range a.Mesh.ControlPlanes {
-		loads[controlPlane{c.Cluster, c.Revision}] = result.Load{Services: a.Mesh.Services, Endpoints: a.Mesh.EndpointRows}
+		loads[controlPlane{c.Cluster, c.Revision}] = result.Load{
+			Services: a.Mesh.Services, Endpoints: a.Mesh.EndpointRows, UndiscoveredPods: c.UndiscoveredPods,
+		}
 	}
 	for i := range a.Proxies {
 		p := &a.Proxies[i]
@@ -125,19 +129,18 @@ type istiod struct {
 	exceeds string // which pod uses more memory than is predicted; empty: none
 	unseen  string // of which pods nobody said anything; empty: of none
 
-	outsiders *outsiders
-	scaler    *snapshot.Scaler   // of the Deployment; nil: none
-	resumes   *snapshot.Scaler   // the same once its pause ends; nil: it has none
-	rivals    []*snapshot.Scaler // others for the same, which should go
-	budgets   []*snapshot.Budget // of its pods
-	stray     *snapshot.Meta     // an autoscaler or budget called istiod's that is for nothing; nil: none
-	resizer   *snapshot.Meta     // a VerticalPodAutoscaler of the Deployment; nil: none
+	scaler  *snapshot.Scaler   // of the Deployment; nil: none
+	resumes *snapshot.Scaler   // the same once its pause ends; nil: it has none
+	rivals  []*snapshot.Scaler // others for the same, which should go
+	budgets []*snapshot.Budget // of its pods
+	stray   *snapshot.Meta     // an autoscaler or budget called istiod's that is for nothing; nil: none
+	resizer *snapshot.Meta     // a VerticalPodAutoscaler of the Deployment; nil: none
 }
 
 func (q *Question) istiod(c *result.ControlPlane, load result.Load, others []map[controlPlane]result.Load) result.Istiod {
 	version, _ := mesh.ParseVersion(c.Version)
 	found := deploymentOf(q.Snapshot, c.Ref)
-	e := &istiod{pod: podOf(found, version, q.Snapshot), found: found, whatIf: q.WhatIf, outsiders: outsidersOf(q.Snapshot, q.Audit)}
+	e := &istiod{pod: podOf(found, version, q.Snapshot), found: found, whatIf: q.WhatIf}
 	e.Revision, e.Version, e.Ref, e.Load, e.Calibration = c.Revision, c.Version, c.Ref, load, q.Calibration
 	e.Cluster = c.Cluster
 	e.attach(q.Snapshot)
@@ -164,6 +167,10 @@ func (q *Question) istiod(c *result.ControlPlane, load result.Load, others []map
 			e.Assumed = append(e.Assumed, text)
 		}
 	}
+	if n := load.UndiscoveredPods; n > 0 {
+		e.Assumed = append(e.Assumed, "a pod outside discoverySelectors needs as much memory as an endpoint (istiod still caches "+
+			counted(n, "such pod")+")")
+	}
 	if q.Calibration != nil && e.Calibration == nil {
 		e.Assumed = append(e.Assumed, "the default memory model applies. The calibration is NOT USED because it predicts implausibly low "+
 			"memory for this mesh. Run capacity fit with metrics from this mesh")
@@ -176,7 +183,7 @@ func (e *istiod) loadOf(l *result.Load, connections float64, s *result.Settings)
 	all := float64(max(l.Connections, 1))
 	busy := min(s.PushThrottle.Value, byProcessors(s.Processors.Value))
 	return podLoad{
-		services: float64(l.Services), endpoints: float64(l.Endpoints), connections: connections,
+		services: float64(l.Services), endpoints: float64(l.Endpoints), connections: connections, undiscovered: float64(l.UndiscoveredPods),
 		names: float64(l.Names) / all, bytes: float64(l.Bytes) / all,
 		inFlight: float64(busy), extraInFlight: float64(s.PushThrottle.Value - busy), tls: true, gcPercent: float64(s.GC.Value), own: e.Calibration, times: e.times(),
 	}

@@ -67,15 +67,11 @@ func (e *istiod) knobs(others []Other, loads []map[controlPlane]result.Load) {
 		after.connections *= float64(small.Connections) / float64(large.Connections)
 		after.names, after.bytes = float64(small.Names)/float64(small.Connections), float64(small.Bytes)/float64(small.Connections)
 		after.services, after.endpoints = float64(small.Services), float64(small.Endpoints)
+		after.undiscovered = float64(small.UndiscoveredPods)
 		if o.Asked {
 			o.Text = "Apply " + o.Text
 		}
 		add(after, large.Bytes-small.Bytes, o.Text, o.Needs, o.Asked)
-	}
-	if o := e.outsiders; len(o.services) > 0 {
-		after := before
-		after.names, after.bytes = max(before.names-o.names, 0), max(before.bytes-o.bytes, 0)
-		add(after, int64(o.bytes*float64(then(e.Load).Connections)), o.text(), o.needs(), false)
 	}
 	scoping := len(e.Knobs) // comes first: it saves processors and pushes, too
 	early := "Existing connections stay on their current pods " + stay(e.Settings.ConnectionAge)

@@ -15,6 +15,7 @@ const (
 // and bytes of config.
 type podLoad struct {
 	services, endpoints float64
+	undiscovered        float64 // pods outside discoverySelectors
 	connections         float64
 	names, bytes        float64
 	inFlight            float64 // connections that are pushed to at once
@@ -35,6 +36,10 @@ const (
 	measuredEndpoints   = 6000
 )
 
+// cached counts the endpoints and the undiscovered pods. istiod applies discoverySelectors after its informers have
+// stored an object (Istio pkg/kube/kubetypes/types.go). The cost of such a pod was not measured; that of an endpoint includes its pod.
+func (l *podLoad) cached() float64 { return l.endpoints + l.undiscovered }
+
 // live is the heap in bytes that is in use after a garbage collection.
 func (l *podLoad) live() float64 {
 	perConnection := 0.030 + 0.00020*l.names
@@ -45,19 +50,19 @@ func (l *podLoad) live() float64 {
 	if l.connections > 0 {
 		perService += 0.009 // istiod's cache of what it sends
 	}
-	return mega * (19 + perService*l.services + 0.0070*l.endpoints + l.connections*perConnection)
+	return mega * (19 + perService*l.services + 0.0070*l.cached() + l.connections*perConnection)
 }
 
 // quiet is the resident memory in bytes soon after pushes, however many there were at
 // once beyond what the processors keep busy.
 func (l *podLoad) quiet() float64 {
-	return l.calibrated(mebi*(112+0.016*l.endpoints+l.connections*(0.235+0.00037*l.names)+2.1*l.flying(0)) + l.encryption())
+	return l.calibrated(mebi*(112+0.016*l.cached()+l.connections*(0.235+0.00037*l.names)+2.1*l.flying(0)) + l.encryption())
 }
 
 // peak is the resident memory in bytes while everybody is pushed to. The two fits cross where there
 // are far more endpoints than were measured.
 func (l *podLoad) peak() float64 {
-	return max(l.quiet(), l.calibrated(mebi*(126+0.0155*l.endpoints+l.connections*(0.27+0.00042*l.names)+2.9*l.flying(l.extraInFlight))+l.encryption()))
+	return max(l.quiet(), l.calibrated(mebi*(126+0.0155*l.cached()+l.connections*(0.27+0.00042*l.names)+2.9*l.flying(l.extraInFlight))+l.encryption()))
 }
 
 // calibrated is what was measured, collected under the pod's GOGC, as the user's own pods

@@ -15,6 +15,8 @@ import (
 // what all namespaces show, and how many were added. Each imports its own namespace and
 // istiod's, as where memory was measured. The root namespace gets none: its Sidecar is the
 // whole mesh's. many is as in Other, with the proxies that have to be audited.
+//
+// Deprecated: these Sidecars can break requests. The capacity command uses the verified proposals of the suggest command.
 func Scoped(snap *snapshot.Snapshot, a *result.Audit) (scoped *snapshot.Snapshot, many map[string]int, added int) {
 	scoped = snap
 	done := map[string]bool{}

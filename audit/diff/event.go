@@ -92,7 +92,8 @@ func (c *comparer) eventOf(i int) *event {
 	case e.kind == "Pod" && in.Change == "changed":
 		c.endpointsEvent(e, in)
 		e.own, words = true, pushPod
-	case e.kind == "EndpointSlice", e.kind == "WorkloadEntry", e.kind == "Pod", workloadKinds[e.kind]:
+	case e.kind == "EndpointSlice", e.kind == "WorkloadEntry", e.kind == "Pod", workloadKinds[e.kind],
+		e.kind == "Node" && in.Change != "changed" && c.causesAny(in.ID): // through its DaemonSet pods
 		words = c.endpointsEvent(e, in)
 	case e.kind == "VirtualService", e.kind == "DestinationRule":
 		words = pushSidecar

@@ -25,7 +25,7 @@ func Start(base, head *audit.Computation, o Options) (finish func(d *result.Diff
 		o.Rules = Rules
 	}
 	changed, sameSettings := editsOf(base, head)
-	identical := len(changed) == 0 && sameSettings
+	identical := len(changed) == 0 && sameSettings && sameNamedHosts(base.Mesh().Snapshot, head.Mesh().Snapshot)
 	passes := func() [2]*Pass { return runPasses(base, head, changed, sameSettings, &o) }
 	if !identical {
 		passes = background.Start(passes)
@@ -95,7 +95,7 @@ func runBoth(before, after *Pass, f *focus, rules []*Rule) {
 func compareFindings(before, after *Pass, d *result.Diff, o *Options) {
 	both := func(f *finding) bool {
 		is := func(r *Rule) bool { return r.ID == f.Rule }
-		return slices.ContainsFunc(before.judged, is) && slices.ContainsFunc(after.judged, is)
+		return slices.ContainsFunc(before.judged, is) && slices.ContainsFunc(after.judged, is) && !namedOnOneSide(before, after, f)
 	}
 	was, _ := before.told()
 	is, accepted := after.told()

@@ -78,12 +78,18 @@ func (p *Pass) cutOff(g *result.Group, host, why string, severity result.Severit
 	if len(causes) == 0 || causes[0].Object.Kind != "Sidecar" {
 		return
 	}
-	site := cause.Site{Proxy: at, Cluster: envoy.ParseClusterName(envoy.OutboundCluster(svc.Ports[0].Number, "", svc.Host)), Host: svc.Host, Port: svc.Ports[0].Number, HTTP: true}
 	p.Report(result.Finding{
-		Severity: severity, Object: causes[0].Object, Field: causes[0].Field, Symptom: symptom(outcome), Fix: p.Causes.Edits(&causes[0], site),
+		Severity: severity, Object: causes[0].Object, Field: causes[0].Field, Symptom: symptom(outcome), Fix: p.Causes.Edits(&causes[0], siteOf(at, svc)),
 		Message: fmt.Sprintf("Sidecar does not import %s", svc.Host),
 		Cause:   why,
 	}, g)
+}
+
+// siteOf describes a request to the first port of a service.
+func siteOf(at *mesh.Proxy, svc *mesh.Service) cause.Site {
+	port := svc.Ports[0].Number
+	cluster := envoy.ParseClusterName(envoy.OutboundCluster(port, "", svc.Host))
+	return cause.Site{Proxy: at, Cluster: cluster, Host: svc.Host, Port: port, HTTP: true}
 }
 
 // leadsToHost reports that a route or filter chain of a scope leads to a host: a Sidecar may leave it out,

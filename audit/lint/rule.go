@@ -113,6 +113,7 @@ var Rules = []*Rule{
 	envoyFilterClusterMissing,
 	httpsPortCaptured,
 	serversShareCertificate,
+	sidecarOmitsNamedHost,
 	clusterIPOverlap,
 	headlessListeners,
 	namespaceUnscoped,

@@ -49,6 +49,7 @@ func Apply(base *snapshot.Snapshot, files *load.Result, o Options) *snapshot.Sna
 	l.redeployWaypoints(o.Overrides)
 	l.inherit()
 	l.workloads()
+	copies := l.scaleDaemonSets()
 	l.services()
 	input := l.input()
 	around, reenrolled := l.around(), l.reenrolled(input, o.Overrides)
@@ -57,7 +58,9 @@ func Apply(base *snapshot.Snapshot, files *load.Result, o Options) *snapshot.Sna
 	})
 	complete.Apply(input, complete.Options{Overrides: o.Overrides, Inject: o.Inject, Around: around, Assigned: l.assigned})
 	l.keepWaypoints(input)
-	out := l.merged(l.rows(input), o.Overrides)
+	rows := l.rows(input)
+	restoreCopies(rows, copies)
+	out := l.merged(rows, o.Overrides)
 	replacePods(out, reenrolled)
 	return out
 }
@@ -224,7 +227,7 @@ func (l *laying) input() *load.Result {
 func (l *laying) around() *complete.Around {
 	return &complete.Around{
 		Addresses:  l.addresses,
-		Nodes:      len(l.base.Nodes),
+		Nodes:      l.keptNodes(),
 		HasZtunnel: l.base.Partial != "" || slices.ContainsFunc(l.base.Pods, func(p snapshot.Pod) bool { return runsProxy(&p, result.Ztunnel) }),
 		Sliced:     l.sliced,
 		Running: func(kind, namespace, name string) int {

@@ -421,3 +421,23 @@ spec: {minReplicas: 4, maxReplicas: 9, scaleTargetRef: {apiVersion: apps/v1, kin
 		t.Error(diff)
 	}
 }
+
+func TestAddedNodeRunsTheDaemonSetsOfItsPool(t *testing.T) {
+	node := func(name, pool string) string {
+		return "---\napiVersion: v1\nkind: Node\nmetadata: {name: " + name + ", labels: {pool: " + pool + "}}\n"
+	}
+	base := node("a", "gpu") + node("b", "web") + `---
+apiVersion: v1
+kind: Pod
+metadata: {name: driver-x, ownerReferences: [{apiVersion: apps/v1, kind: DaemonSet, name: driver, uid: a, controller: true}]}
+spec: {nodeName: a, containers: [{name: istio-proxy, image: "proxyv2:1.31.0"}]}
+status: {phase: Running, podIP: 10.1.0.5}
+`
+	pods := lay(t, base, node("c", "gpu")+node("d", "web")).Pods
+	if len(pods) != 2 || pods[0].Node != "c" || pods[0].Proxy == nil || pods[0].IPs[0] == "10.1.0.5" {
+		t.Errorf("want a second pod on Node c, got %+v", pods)
+	}
+	if pods := lay(t, base, node("d", "web"), snapshot.Key{Kind: "Node", Name: "a"}).Pods; len(pods) != 0 {
+		t.Errorf("the deleted Node still has %+v", pods)
+	}
+}

@@ -69,6 +69,8 @@ type ControlPlane struct {
 	// A digest of each top-level mesh configuration field that is set, for detecting changes.
 	MeshConfig map[string]string `json:"meshConfig,omitempty"`
 	Proxies    int               `json:"proxies"`
+	// Number of pods that discoverySelectors exclude. istiod still keeps them in memory.
+	UndiscoveredPods int `json:"undiscoveredPods,omitempty"`
 	// The cluster ID, if the mesh has several clusters.
 	Cluster string `json:"cluster,omitempty"`
 }

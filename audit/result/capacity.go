@@ -79,6 +79,8 @@ type Load struct {
 	Names       int64 `json:"clusterNames"`  // number of Envoy clusters, summed over all proxies
 	Bytes       int64 `json:"bytes"`         // configuration size, summed over all connections
 	Assignments int64 `json:"endpointBytes"` // size of the endpoint configuration (EDS), included in "bytes"
+	// Number of pods that discoverySelectors exclude. istiod still keeps them in memory.
+	UndiscoveredPods int `json:"undiscoveredPods,omitempty"`
 }
 
 // Settings determine the capacity of an istiod pod. Memory is in bytes.

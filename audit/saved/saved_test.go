@@ -60,6 +60,11 @@ func TestEveryFieldComesBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, cluster := range want.Snapshot.Clusters() {
+		for i := range cluster.Workloads {
+			cluster.Workloads[i].NamedHosts = nil // values from an application's env must never be saved
+		}
+	}
 	if diff := cmp.Diff(want, have, protocmp.Transform()); diff != "" {
 		t.Error(diff)
 	}

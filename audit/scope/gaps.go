@@ -68,17 +68,13 @@ func (s *Scoper) sidecarTies() []result.Gap {
 // runnerUp is the next Sidecar that would apply to a proxy, if it is as old as
 // the one that does and of the same sort; else nil.
 func (s *sidecars) runnerUp(chosen *sidecarConfig, p *mesh.Proxy) *sidecarConfig {
-	if chosen == nil {
+	if chosen == nil || len(s.byNamespace[chosen.Namespace]) == 1 {
 		return nil
 	}
-	list := s.byNamespace[chosen.Namespace]
+	list := s.matching(chosen.Namespace, p)
 	selecting := chosen.Spec.GetWorkloadSelector() != nil
 	for _, cfg := range list[slices.Index(list, chosen)+1:] {
-		selector := cfg.Spec.GetWorkloadSelector()
-		if cfg.Created != chosen.Created || (selector != nil) != selecting {
-			return nil
-		}
-		if selector == nil || p.Labels.Include(selector.GetLabels()) {
+		if cfg.Created == chosen.Created && (cfg.Spec.GetWorkloadSelector() != nil) == selecting {
 			return cfg
 		}
 	}

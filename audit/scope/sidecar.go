@@ -1,6 +1,7 @@
 package scope
 
 import (
+	"slices"
 	"strconv"
 
 	meshconfig "istio.io/api/mesh/v1alpha1"
@@ -20,16 +21,20 @@ type sidecars struct {
 	// defaults name the first proxy of a namespace that no Sidecar applies to; none
 	// where its scope is not given to routers.
 	defaults map[string]string
+	// byLabel has positions in byNamespace, by namespace, then by the name and value of one label that a Sidecar requires.
+	// Both are empty for a Sidecar that requires none.
+	byLabel map[string]map[string]map[string][]int
 }
 
 func indexSidecars(view *mesh.View) *sidecars {
 	out := &sidecars{byNamespace: map[string][]*sidecarConfig{}, defaults: map[string]string{}}
+	out.byLabel = map[string]map[string]map[string][]int{}
 	for _, selecting := range []bool{true, false} {
 		for _, cfg := range view.Sidecars {
 			if (cfg.Spec.GetWorkloadSelector() != nil) != selecting {
 				continue
 			}
-			out.byNamespace[cfg.Namespace] = append(out.byNamespace[cfg.Namespace], cfg)
+			out.add(cfg)
 			if !selecting && out.root == nil && cfg.Namespace == view.RootNamespace {
 				out.root = cfg
 			}
@@ -46,14 +51,45 @@ func indexSidecars(view *mesh.View) *sidecars {
 	return out
 }
 
+func (s *sidecars) add(cfg *sidecarConfig) {
+	name, value := "", ""
+	for n, v := range cfg.Spec.GetWorkloadSelector().GetLabels() {
+		if name == "" || n < name {
+			name, value = n, v
+		}
+	}
+	if s.byLabel[cfg.Namespace] == nil {
+		s.byLabel[cfg.Namespace] = map[string]map[string][]int{}
+	}
+	byName := s.byLabel[cfg.Namespace]
+	if byName[name] == nil {
+		byName[name] = map[string][]int{}
+	}
+	byName[name][value] = append(byName[name][value], len(s.byNamespace[cfg.Namespace]))
+	s.byNamespace[cfg.Namespace] = append(s.byNamespace[cfg.Namespace], cfg)
+}
+
+// matching returns the Sidecars of a namespace that match a proxy's labels, in order of precedence.
+func (s *sidecars) matching(namespace string, p *mesh.Proxy) (out []*sidecarConfig) {
+	positions := make([]int, 0, 4)
+	for name, byValue := range s.byLabel[namespace] {
+		positions = append(positions, byValue[p.Labels.Get(name)]...)
+	}
+	slices.Sort(positions)
+	for _, i := range positions {
+		if cfg := s.byNamespace[namespace][i]; p.Labels.Include(cfg.Spec.GetWorkloadSelector().GetLabels()) {
+			out = append(out, cfg)
+		}
+	}
+	return out
+}
+
 // choose returns the Sidecar that applies to a sidecar proxy, or nil for
 // istiod's default scope. The root namespace's is the last resort of every
 // namespace, also of one whose own Sidecars all select other pods.
 func (s *sidecars) choose(p *mesh.Proxy) *sidecarConfig {
-	for _, cfg := range s.byNamespace[p.Namespace] {
-		if selector := cfg.Spec.GetWorkloadSelector(); selector == nil || p.Labels.Include(selector.GetLabels()) {
-			return cfg
-		}
+	if list := s.matching(p.Namespace, p); len(list) > 0 {
+		return list[0]
 	}
 	return s.root
 }

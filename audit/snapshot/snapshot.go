@@ -292,6 +292,9 @@ type Workload struct {
 	// Untraced has the fields of the template that can affect traffic, but that the model does not read, as JSON by path.
 	// It is nil in a snapshot of format 9 or less.
 	Untraced map[string]string `json:"-"`
+	// NamedHosts are the possible host names in the containers' env, command and args. Because other values can look like
+	// host names, they are not saved in snapshot files, and must not be printed.
+	NamedHosts []string `json:"-"`
 }
 
 // OwnerRef names a controller.

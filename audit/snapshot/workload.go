@@ -27,6 +27,7 @@ func (b *Builder) addWorkload(kind string, m *metav1.ObjectMeta, replicas int, t
 	if w.Owner == (OwnerRef{}) || kind == "CronJob" {
 		pod := b.podOf(&template.ObjectMeta, &template.Spec, result.Source{})
 		w.Template, w.Written, w.Untraced = &pod, WrittenIn(template), effect.Untraced(&template.Spec)
+		w.NamedHosts = namedHosts(&template.Spec)
 	}
 	b.snap.Workloads = append(b.snap.Workloads, w)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
@@ -128,6 +129,7 @@ func (s *Seen) doubt(r *Record, knownClient, knownNamespace bool, failures []exc
 // candidates returns a test for the hosts that an unresolved destination might be.
 func (s *Seen) candidates(to destination, namespace string) func(host string) bool {
 	address, err := netip.ParseAddr(to.host)
+	_, parent, _ := strings.Cut(shortName(to.host), ".")
 	switch {
 	case to.passthrough:
 	case to.host == unknown:
@@ -137,6 +139,7 @@ func (s *Seen) candidates(to destination, namespace string) func(host string) bo
 		inCluster := address.IsPrivate() || slices.ContainsFunc(serviceRanges, func(p netip.Prefix) bool { return p.Contains(address) })
 		return func(host string) bool { return inCluster || shortName(host) == host }
 	case s.base.serves(destination{host: to.host}, namespace):
+	case slices.ContainsFunc(s.base.services[parent], func(svc *mesh.Service) bool { return svc.Kubernetes }): // one of its pods
 	case !strings.Contains(to.host, "."):
 		// A Service in another namespace, or the name of a workload, such as cart-v1.
 		return func(host string) bool {

@@ -11,10 +11,24 @@ import (
 )
 
 // addAuthorized adds the services whose AuthorizationPolicies allow the target's namespace by name.
+// A service of the same namespace is added only for the clients whose service account a policy names.
 func (x *hostIndex) addAuthorized(t *target) {
+	byAccount := map[string][]*client{}
+	for _, c := range t.clients {
+		// Most workloads share the default account, so it identifies none of them.
+		if account := c.samples[0].Pod.ServiceAccount; account != "" && account != "default" {
+			byAccount[account] = append(byAccount[account], c)
+		}
+	}
 	for _, cfg := range x.view.Policies.AuthorizationPolicies {
 		if !allowsByName(cfg.Spec, t) {
 			continue
+		}
+		var named []*client
+		for _, text := range stringsIn(cfg.Spec) {
+			if _, account, ok := strings.Cut("/"+text, "/"+t.namespace+"/"); ok {
+				named = append(named, byAccount[strings.TrimPrefix(account, "sa/")]...)
+			}
 		}
 		services := x.byNamespace[cfg.Namespace]
 		if cfg.Namespace == x.view.RootNamespace {
@@ -23,6 +37,10 @@ func (x *hostIndex) addAuthorized(t *target) {
 		for _, svc := range services {
 			if svc.Namespace != t.namespace && x.protects(cfg.Spec, svc) {
 				t.declared.add(svc.Host, "allowed by "+refText(cfg.Ref()))
+			} else if len(named) > 0 && x.protects(cfg.Spec, svc) {
+				for _, c := range named {
+					c.declared.add(svc.Host, "allowed by "+refText(cfg.Ref()))
+				}
 			}
 		}
 	}

@@ -85,7 +85,7 @@ func (p *planner) warnOfUnknownHosts() {
 	if len(p.report.Proposals) == 0 {
 		return
 	}
-	views := localViews(p.current.Mesh())
+	views := p.views
 	if slices.ContainsFunc(views, func(view *mesh.View) bool { return !scope.MeshConfigKnown(view) }) {
 		p.warnf("The mesh configuration is not in the input. If it defines tracing, access log or authorization providers, " +
 			"specify --mesh-config so that the Sidecars import their services.")

@@ -2,13 +2,19 @@ package suggest
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
-// localViews returns the control planes that read Sidecars from the local cluster, where the proposals are applied.
-func localViews(m *mesh.Mesh) []*mesh.View { return m.ViewsOf(m.Clusters[0]) }
+// viewsIn returns the planner's control planes in a variant of the mesh.
+func (p *planner) viewsIn(m *mesh.Mesh) []*mesh.View {
+	return m.ViewsOf(m.Clusters[slices.Index(p.current.Mesh().Clusters, p.home)])
+}
+
+// config returns the cluster that has the Istio resources.
+func (p *planner) config() *snapshot.Snapshot { return p.snap.In(p.home.RemoteName()) }
 
 // checkClusters reports the clusters that the proposals do not cover.
 func (p *planner) checkClusters() error {
@@ -30,7 +36,7 @@ func (p *planner) checkClusters() error {
 func (p *planner) workloadsOfOtherPrimaries() map[string]bool {
 	m, names := p.current.Mesh(), map[string]bool{}
 	for _, view := range m.Views {
-		for i := 0; view.Home != m.Clusters[0] && i < len(view.Proxies); i++ {
+		for i := 0; view.Home != p.home && i < len(view.Proxies); i++ {
 			_, name := mesh.OwnerOf(view.Proxies[i].Pod)
 			names[view.Proxies[i].Namespace+"/"+name] = true
 		}
@@ -38,10 +44,10 @@ func (p *planner) workloadsOfOtherPrimaries() map[string]bool {
 	return names
 }
 
-// servedWorkloads returns the workloads of the local cluster and of the remote clusters without an istiod.
+// servedWorkloads returns the workloads of the clusters that use the planner's control planes.
 func (p *planner) servedWorkloads() (workloads []*snapshot.Workload, pods []*snapshot.Pod) {
-	for i, c := range p.current.Mesh().Clusters {
-		if i > 0 && c.Primary {
+	for _, c := range p.current.Mesh().Clusters {
+		if !slices.Equal(p.current.Mesh().ViewsOf(c), p.views) {
 			continue
 		}
 		for j := range c.Snapshot.Workloads {

@@ -25,13 +25,64 @@ type comparison struct {
 	differences   []difference
 }
 
-// compareOutbound compares the clusters, endpoints, virtual hosts and filter chains of the
-// needed hosts by content digest. Equal digests imply equal handling of every request.
-func compareOutbound(before, after *result.Resources, needed, observed func(host string) bool) *comparison {
-	c := &comparison{before: before, after: after, needed: needed, observed: observed, usedRoutes: map[string]bool{}}
-	c.clusters("cluster ", before.CDS, after.CDS)
-	c.clusters("endpoints of ", before.EDS, after.EDS)
-	c.routes()
+// outboundIndex finds the clusters, endpoints and virtual hosts of a host, so that comparing
+// a workload's few hosts does not read its namespace's whole configuration.
+type outboundIndex struct {
+	*result.Resources
+	byHost map[string][]position
+}
+
+// position has the type of a resource, its index, and the index of a virtual host in it.
+type position [3]int
+
+const (
+	inCDS = iota
+	inEDS
+	inRDS
+)
+
+// indexOf caches one index, because the drafts of a namespace are consecutive.
+func (p *planner) indexOf(config *result.Resources) *outboundIndex {
+	x := &p.outbound
+	if x.Resources == config {
+		return x
+	}
+	x.Resources, x.byHost = config, make(map[string][]position, len(config.CDS))
+	for kind, list := range [][]*result.Resource{inCDS: config.CDS, inEDS: config.EDS} {
+		for i, r := range list {
+			host := clusterHost(r)
+			x.byHost[host] = append(x.byHost[host], position{kind, i})
+		}
+	}
+	for i, r := range config.RDS {
+		for j := range r.Parts {
+			for _, host := range slices.Compact(append(targetHosts(&r.Parts[j]), virtualHostName(&r.Parts[j]))) {
+				x.byHost[host] = append(x.byHost[host], position{inRDS, i, j})
+			}
+		}
+	}
+	return x
+}
+
+// compareOutbound compares the clusters, endpoints, virtual hosts and filter chains of the needed hosts by content digest.
+// Equal digests imply equal handling of every request. The candidates include all needed and observed hosts.
+func compareOutbound(before *outboundIndex, after *result.Resources, candidates needs, needed, observed func(string) bool) *comparison {
+	c := &comparison{before: before.Resources, after: after, needed: needed, observed: observed, usedRoutes: map[string]bool{}}
+	positions := slices.Clone(before.byHost[""])
+	for host := range candidates {
+		positions = append(positions, before.byHost[host]...)
+	}
+	slices.SortFunc(positions, func(a, b position) int { return slices.Compare(a[:], b[:]) })
+	for _, at := range slices.Compact(positions) {
+		switch i := at[1]; at[0] {
+		case inCDS:
+			c.cluster("cluster ", before.CDS[i], after.CDS)
+		case inEDS:
+			c.cluster("endpoints of ", before.EDS[i], after.EDS)
+		default:
+			c.virtualHost(before.RDS[i], &before.RDS[i].Parts[at[2]])
+		}
+	}
 	c.listeners()
 	return c
 }
@@ -40,31 +91,24 @@ func (c *comparison) report(resource string, remedies []string) {
 	c.differences = append(c.differences, difference{resource, remedies})
 }
 
-func (c *comparison) clusters(label string, before, after []*result.Resource) {
-	for _, r := range before {
-		if host := clusterHost(r); (host == "" || c.needed(host)) && !sameResource(r, find(after, r.Name)) {
-			c.report(label+r.Name, nil)
-		}
+func (c *comparison) cluster(label string, r *result.Resource, after []*result.Resource) {
+	if host := clusterHost(r); (host == "" || c.needed(host)) && !sameResource(r, find(after, r.Name)) {
+		c.report(label+r.Name, nil)
 	}
 }
 
-func (c *comparison) routes() {
-	for _, r := range c.before.RDS {
-		after := find(c.after.RDS, r.Name)
-		for i := range r.Parts {
-			part := &r.Parts[i]
-			if !c.needed(virtualHostName(part)) && !slices.ContainsFunc(targetHosts(part), c.observed) {
-				continue
-			}
-			// A port with protocol detection is served by its own route configuration, "host:port".
-			if after == nil && r.Name != part.Name && find(c.after.RDS, part.Name) != nil {
-				continue
-			}
-			c.usedRoutes[r.Name] = true
-			if after != nil && !hasPart(after, part) {
-				c.report("virtual host "+part.Name, competitors(r, after, part))
-			}
-		}
+func (c *comparison) virtualHost(r *result.Resource, part *result.Part) {
+	if !c.needed(virtualHostName(part)) && !slices.ContainsFunc(targetHosts(part), c.observed) {
+		return
+	}
+	after := find(c.after.RDS, r.Name)
+	// A port with protocol detection is served by its own route configuration, "host:port".
+	if after == nil && r.Name != part.Name && find(c.after.RDS, part.Name) != nil {
+		return
+	}
+	c.usedRoutes[r.Name] = true
+	if after != nil && !hasPart(after, part) {
+		c.report("virtual host "+part.Name, competitors(r, after, part))
 	}
 }
 

@@ -24,7 +24,9 @@ const referencedServices = "envoyfilter.istio.io/referenced-services"
 
 // declare collects the hosts that the mesh configuration itself requires.
 func (p *planner) declare() {
+	mightOmitTCP := p.Traffic != nil && p.Traffic.MightOmitTCP(p.current.Mesh())
 	for _, t := range p.targets {
+		p.declareNeighbors(t, mightOmitTCP)
 		for _, s := range t.scopes {
 			x := p.index(s.View)
 			x.addProxyDependencies(t.declared, t.namespace, mesh.SidecarProxy, func(scope.Policy, string) bool { return true })

@@ -11,7 +11,6 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
@@ -19,16 +18,18 @@ import (
 type draft struct {
 	target   *target
 	clients  []*client
-	needs    needs  // hosts whose configuration must not change
-	missing  needs  // hosts to add to an existing Sidecar
-	support  needs  // hosts imported only because verification showed that needed ones depend on them
-	requires *draft // the workload Sidecar that was split off
+	needs    needs    // hosts whose configuration must not change
+	missing  needs    // hosts to add to an existing Sidecar
+	support  needs    // hosts imported only because verification showed that needed ones depend on them
+	requires []*draft // the workload Sidecars that were split off
 	sidecar  sidecar
 	hosts    []Host
 	risks    []Risk
 	rejected bool
 	// addOnly keeps the wildcards of the existing Sidecar, because some required hosts are unknown.
 	addOnly bool
+	// listsOwn lists the needed hosts of the Sidecar's own namespace, instead of "./*".
+	listsOwn bool
 }
 
 // newDraft starts from the Sidecar that applies today, because Sidecars do not inherit from each other.
@@ -37,6 +38,7 @@ func (p *planner) newDraft(t *target, clients []*client, required needs) *draft 
 	for _, c := range clients {
 		d.missing.merge(c.missing)
 	}
+	d.listsOwn = p.destinationsKnown(clients) && (p.Exact || t.hasSelector() && worthListing(p.unneededNeighbors(t, required), t.scopes[0]))
 	d.sidecar = sidecar{Meta: p.newMeta(t.namespace, "default"), Spec: &networking.Sidecar{}}
 	if t.applied != nil {
 		d.sidecar.Spec = proto.CloneOf(t.applied.Spec)
@@ -50,17 +52,18 @@ func (p *planner) newDraft(t *target, clients []*client, required needs) *draft 
 // newMeta picks a name that no Sidecar in the namespace has.
 func (p *planner) newMeta(namespace, name string) snapshot.Meta {
 	meta := snapshot.Meta{Kind: "Sidecar", Namespace: namespace, Name: name}
-	for n := 2; p.exists(&meta); n++ {
+	for n := 2; p.exists(&meta) || p.drafted[meta.Key()]; n++ {
 		meta.Name = name + "-" + strconv.Itoa(n)
 	}
 	return meta
 }
 
 func (p *planner) exists(meta *snapshot.Meta) bool {
-	return slices.ContainsFunc(p.snap.Sidecars, func(s sidecar) bool { return s.Namespace == meta.Namespace && s.Name == meta.Name })
+	return snapshot.Find(p.config().Sidecars, meta.Key()) != nil
 }
 
 func (p *planner) drafts() ([]*draft, error) {
+	p.drafted = map[snapshot.Key]bool{}
 	if p.Canary != "" {
 		return p.canary()
 	}
@@ -68,17 +71,29 @@ func (p *planner) drafts() ([]*draft, error) {
 	unmodeled := p.unmodeledSidecars()
 	for _, t := range p.targets {
 		d := p.newDraft(t, t.clients, t.needs)
-		if !p.writeHosts(d) {
+		d.addOnly = p.AddOnly
+		changed, workloads := p.writeHosts(d), p.split(t)
+		if p.AddOnly {
+			changed, workloads = len(d.missing) > 0, nil
+		}
+		if !changed && len(workloads) == 0 {
 			continue
 		}
 		if reason := p.obstacle(t, unmodeled[t.namespace]); reason != "" {
 			p.skip(refText(d.sidecar.Ref()), reason)
 			continue
 		}
-		if reason := p.blindSpot(t.clients); reason != "" && !p.keepWildcards(d, reason) {
-			continue
+		if reason := p.blindSpot(t.clients); reason != "" {
+			changed, workloads = p.keepWildcards(d, reason), nil
 		}
-		out = append(out, p.split(d)...)
+		if len(workloads) > 0 {
+			rest := without(t.clients, clientsOf(workloads))
+			d = p.newDraft(t, rest, p.needsOf(t, rest))
+			d.requires, changed = workloads, len(rest) > 0 && p.writeHosts(d)
+		}
+		if out = append(out, workloads...); changed {
+			out = append(out, d)
+		}
 	}
 	return out, nil
 }
@@ -106,12 +121,12 @@ func (p *planner) obstacle(t *target, unmodeledPod string) string {
 	if t.hasSelector() {
 		return ""
 	}
-	for _, view := range localViews(p.current.Mesh()) {
+	for _, view := range p.views {
 		if view.RootNamespace == t.namespace {
 			return "This is Istio's root namespace, where a Sidecar without a workloadSelector applies to the whole mesh."
 		}
 	}
-	hidden := !t.ownsSidecar() && slices.ContainsFunc(p.snap.Sidecars, func(s sidecar) bool {
+	hidden := !t.ownsSidecar() && slices.ContainsFunc(p.config().Sidecars, func(s sidecar) bool {
 		return s.Namespace == t.namespace && s.Spec.GetWorkloadSelector() == nil
 	})
 	if hidden || slices.ContainsFunc(p.targets, func(o *target) bool { return o != t && o.namespace == t.namespace && !o.hasSelector() }) {
@@ -129,7 +144,7 @@ func (p *planner) unmodeledSidecars() map[string]string {
 	}
 	all := *p.snap
 	all.Overrides.Revision = ""
-	for _, view := range localViews(mesh.New(&all)) {
+	for _, view := range p.viewsIn(mesh.New(&all)) {
 		for _, proxy := range view.Proxies {
 			if proxy.Kind == mesh.SidecarProxy && p.current.Audit.Find(proxy.Namespace, proxy.QualifiedName()) == nil {
 				out[proxy.Namespace] = proxy.Name
@@ -139,51 +154,14 @@ func (p *planner) unmodeledSidecars() map[string]string {
 	return out
 }
 
-// minimumSplit is the number of hosts that justifies an additional object to maintain.
-const minimumSplit = 8
-
-// split gives a workload its own Sidecar if it alone needs more than half of a new Sidecar's hosts.
-func (p *planner) split(d *draft) []*draft {
-	t := d.target
-	if t.ownsSidecar() || len(t.clients) < 2 || len(d.missing) > 0 {
-		return []*draft{d}
+func clientsOf(drafts []*draft) (out []*client) {
+	for _, d := range drafts {
+		out = append(out, d.clients...)
 	}
-	heavy := slices.MaxFunc(t.clients, func(a, b *client) int { return len(a.observed) + len(a.declared) - len(b.observed) - len(b.declared) })
-	others := slices.DeleteFunc(slices.Clone(t.clients), func(c *client) bool { return c == heavy })
-	rest := p.newDraft(t, others, p.needsOf(t, others))
-	all := countForeign(t.scopes[0], d.needs)
-	if exclusive := all - countForeign(t.scopes[0], rest.needs); exclusive < minimumSplit || 2*exclusive <= all || heavy.name == "default" {
-		return []*draft{d}
-	}
-	// Only an application label is safe: with a version label, the next release would lose its hosts.
-	selector := p.selectorFor(heavy, false)
-	if selector == nil {
-		return []*draft{d}
-	}
-	rest.requires = p.workloadDraft(t, heavy, heavy.name, selector, p.needsOf(t, []*client{heavy}))
-	p.writeHosts(rest)
-	return []*draft{rest.requires, rest}
+	return out
 }
 
-func countForeign(s *scope.Scope, hosts needs) int {
-	n := 0
-	for host := range hosts {
-		if svc := s.Service(host); svc != nil && svc.Namespace != s.Namespace {
-			n++
-		}
-	}
-	return n
-}
-
-func (p *planner) workloadDraft(t *target, c *client, name string, selector map[string]string, required needs) *draft {
-	d := p.newDraft(t, []*client{c}, required)
-	d.sidecar.Meta = p.newMeta(t.namespace, name)
-	d.sidecar.Spec.WorkloadSelector = &networking.WorkloadSelector{Labels: selector}
-	p.writeHosts(d)
-	return d
-}
-
-// canary drafts the host list of a namespace for just one of its workloads.
+// canary drafts the host list that a workload would get, for that workload alone.
 func (p *planner) canary() ([]*draft, error) {
 	var t *target
 	var c *client
@@ -207,42 +185,38 @@ func (p *planner) canary() ([]*draft, error) {
 		p.skip("Canary Sidecar for "+c.workload(), reason)
 		return nil, nil
 	}
-	selector := p.selectorFor(c, true)
+	selector := p.selectorFor(c)
 	if selector == nil {
 		return nil, fmt.Errorf("--canary %s: this workload's pod labels also match another workload, so a Sidecar cannot select it alone. "+
 			"Choose a different workload", p.Canary)
 	}
-	return []*draft{p.workloadDraft(t, c, c.name+"-canary", selector, t.needs)}, nil
+	required, listsOwn := t.needs, false
+	for _, d := range p.split(t) {
+		if d.listsOwn && slices.Contains(d.clients, c) {
+			required, listsOwn = d.needs, true
+		}
+	}
+	return []*draft{p.workloadDraft(t, &application{c.name + "-canary", selector, []*client{c}}, required, listsOwn)}, nil
 }
 
 // selectorFor finds labels that select all pods of the client and no other workload, or nil.
-func (p *planner) selectorFor(c *client, anyLabel bool) map[string]string {
+func (p *planner) selectorFor(c *client) map[string]string {
+	for _, selector := range []map[string]string{applicationSelector(c), commonLabels(c)} {
+		if len(selector) > 0 && p.selectsOnly(selector, []*client{c}) {
+			return selector
+		}
+	}
+	return nil
+}
+
+// commonLabels returns the labels that all current and future pods of a client have.
+func commonLabels(c *client) map[string]string {
 	common := maps.Clone(c.samples[0].Pod.Labels)
 	maps.DeleteFunc(common, func(key, value string) bool {
 		return value == "" || generatedLabel(key) ||
 			slices.ContainsFunc(c.proxies, func(proxy *mesh.Proxy) bool { return proxy.Labels.Get(key) != value })
 	})
-	var candidates []map[string]string
-	for _, key := range []string{"app", "app.kubernetes.io/name"} {
-		if value := common[key]; value != "" {
-			candidates = append(candidates, map[string]string{key: value})
-		}
-	}
-	if anyLabel && len(common) > 0 {
-		candidates = append(candidates, common)
-	}
-	var others []*mesh.Proxy
-	for _, other := range p.allClients() {
-		if other != c && other.namespace == c.namespace {
-			others = append(append(others, other.samples...), other.proxies...)
-		}
-	}
-	for _, selector := range candidates {
-		if !slices.ContainsFunc(others, func(proxy *mesh.Proxy) bool { return proxy.Labels.Include(selector) }) {
-			return selector
-		}
-	}
-	return nil
+	return common
 }
 
 // generatedLabel reports a label that a controller or the injector sets, which the next pod may not have.

@@ -207,8 +207,10 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 		return l
 	}
 	for _, text := range listener.GetHosts() {
-		if e := l.parse(text); !d.addOnly && !dialedDirectly(listener) && t.replaceable(e) {
+		if e := l.parse(text); !d.addOnly && !dialedDirectly(listener) && d.replaceable(e) {
 			l.limits = append(l.limits, e)
+		} else if text == "./*" {
+			l.keep(text, "own namespace")
 		} else {
 			l.keep(text, cmp.Or(d.needs[e.host], "kept from "+refText(t.applied.Ref())))
 		}
@@ -216,7 +218,9 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 	if len(l.limits) == 0 {
 		return l
 	}
-	l.addNamespace(t.namespace, "own namespace")
+	if !d.listsOwn {
+		l.addNamespace(t.namespace, "own namespace")
+	}
 	hosts := maps.Clone(d.needs)
 	hosts.merge(d.support)
 	for _, s := range t.scopes {
@@ -231,14 +235,15 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 	return l
 }
 
-// replaceable reports a wildcard for the whole mesh or for another namespace. Everything else
+// replaceable reports a wildcard for the whole mesh, for another namespace or, with listsOwn, for its own. Everything else
 // is a deliberate choice, as are the namespaces that the root Sidecar lists for all workloads.
-func (t *target) replaceable(e entry) bool {
+func (d *draft) replaceable(e entry) bool {
+	t := d.target
 	view := t.scopes[0].View
 	switch {
 	case !hostname.Within("*.svc."+view.Domain, e.host), strings.HasPrefix(e.namespace, "~"):
 		return false
-	case e.namespace == "*":
+	case e.namespace == "*", e.namespace == t.namespace && d.listsOwn:
 		return true
 	case e.namespace == t.namespace, e.namespace == view.Namespace, e.namespace == view.RootNamespace:
 		return false

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
 // hostIndex looks up the hosts and mesh-bound VirtualServices of one revision.
@@ -74,24 +75,8 @@ func (x *hostIndex) add(name, host string) {
 // destinationsOf lists the hosts that a VirtualService routes or mirrors to.
 func destinationsOf(vs *networking.VirtualService) []string {
 	hosts := map[string]bool{}
-	for _, route := range vs.GetHttp() {
-		hosts[route.GetMirror().GetHost()] = true
-		for _, to := range route.GetRoute() {
-			hosts[to.GetDestination().GetHost()] = true
-		}
-		for _, to := range route.GetMirrors() {
-			hosts[to.GetDestination().GetHost()] = true
-		}
-	}
-	var layer4 []*networking.RouteDestination
-	for _, route := range vs.GetTcp() {
-		layer4 = append(layer4, route.GetRoute()...)
-	}
-	for _, route := range vs.GetTls() {
-		layer4 = append(layer4, route.GetRoute()...)
-	}
-	for _, to := range layer4 {
-		hosts[to.GetDestination().GetHost()] = true
+	for _, to := range routespec.Destinations(vs) {
+		hosts[to.GetHost()] = true
 	}
 	delete(hosts, "")
 	return sortedKeys(hosts)

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/capacity"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
@@ -55,6 +55,15 @@ func (s sizes) of(clients []*client) loads {
 	return out
 }
 
+// inAll includes ztunnels.
+func (s sizes) inAll(views []*mesh.View) loads {
+	var all client
+	for _, view := range views {
+		all.proxies = slices.Concat(all.proxies, view.Proxies, view.Ztunnels)
+	}
+	return s.of([]*client{&all})
+}
+
 // saving reports the memory of the revision that is affected most.
 func (p *planner) saving(saved loads) Saving {
 	out := Saving{Bytes: saved.bytes()}
@@ -63,7 +72,7 @@ func (p *planner) saving(saved loads) Saving {
 	}
 	for i := range p.capacity.Istiods {
 		istiod := &p.capacity.Istiods[i]
-		if istiod.Cluster != p.current.Mesh().LocalName() {
+		if istiod.Cluster != p.home.ReportedName() {
 			continue
 		}
 		reduced, connections := *istiod, istiod.Cases[0].Connections
@@ -88,20 +97,18 @@ const (
 )
 
 // measure turns the drafts that save bytes or add a missing host into proposals.
-func (p *planner) measure(drafts []*draft) ([]Proposal, error) {
-	if len(drafts) == 0 {
-		return nil, nil
-	}
-	applied, err := p.current.WithSidecars(p.withDrafts(drafts), audit.Selection{})
-	if err != nil {
-		return nil, err
+func (p *planner) measure(drafts []*draft, applied *result.Audit) []Proposal {
+	required := map[*draft]bool{}
+	for _, d := range drafts {
+		for _, workload := range d.requires {
+			required[workload] = true
+		}
 	}
 	before, after := sizesOf(p.current.Audit), sizesOf(applied)
 	var out []Proposal
-	for _, d := range drafts {
+	for i, d := range drafts {
 		was, is := before.of(d.clients), after.of(d.clients)
-		required := slices.ContainsFunc(drafts, func(other *draft) bool { return other.requires == d })
-		if was.bytes() <= is.bytes() && len(d.missing) == 0 && !required && p.Canary == "" {
+		if was.bytes() <= is.bytes() && len(d.missing) == 0 && !required[d] && p.Canary == "" {
 			if was.bytes() == 0 && !d.target.ownsSidecar() {
 				p.warnf("%s is not proposed, because none of its workloads has a running pod.", refText(d.sidecar.Ref()))
 			}
@@ -114,18 +121,20 @@ func (p *planner) measure(drafts []*draft) ([]Proposal, error) {
 		n := int64(max(proposal.Proxies, 1))
 		proposal.PerProxy = result.Growth{Base: was.bytes() / n, Head: is.bytes() / n}
 		proposal.saved = was.add(is, -1)
-		if d.target.applied == nil && !required { // gateways stop sharing the default scope (TRAP-3)
+		if d.target.applied == nil && (i+1 == len(drafts) || drafts[i+1].target != d.target) {
+			// With the namespace's last Sidecar, gateways stop sharing the default scope (TRAP-3).
 			gateways := p.gatewaysIn(d.target.namespace)
 			proposal.saved.add(before.of(gateways), 1).add(after.of(gateways), -1)
 		}
 		proposal.Saving = p.saving(proposal.saved)
 		proposal.Silent, proposal.rank = p.silentWorkloads(d)
-		if d.requires != nil {
-			proposal.Requires = d.requires.sidecar.Name
+		for _, workload := range d.requires {
+			proposal.RequiresAll = append(proposal.RequiresAll, workload.sidecar.Name)
+			proposal.Requires = proposal.RequiresAll[0]
 		}
 		out = append(out, proposal)
 	}
-	return out, nil
+	return out
 }
 
 func (p *planner) gatewaysIn(namespace string) []*client {
@@ -160,8 +169,27 @@ func (p *planner) silentWorkloads(d *draft) ([]string, rank) {
 // significant reports a saving of at least 1% of all configuration.
 func (p *planner) significant(bytes int64) bool { return bytes > 0 && 100*bytes >= p.report.Bytes }
 
-// defaultTop applies to meshes with so many namespaces that no single proposal is significant.
+// defaultTop is the number of namespaces to propose for, in a mesh with so many that none is significant.
 const defaultTop = 10
+
+// worthwhileNamespaces selects the namespaces whose proposals together are significant.
+func (p *planner) worthwhileNamespaces(all []Proposal) map[string]bool {
+	saved, out := map[string]int64{}, map[string]bool{}
+	for i := range all {
+		saved[all[i].Object.Namespace] += all[i].Saving.Bytes
+	}
+	for namespace, bytes := range saved {
+		if p.significant(bytes) {
+			out[namespace] = true
+		}
+	}
+	if len(out) == 0 && p.significant(p.report.Available.Saving.Bytes) {
+		for i := 0; i < len(all) && len(out) < defaultTop; i++ {
+			out[all[i].Object.Namespace] = true
+		}
+	}
+	return out
+}
 
 // choose orders the proposals and adds the selected ones to the report.
 func (p *planner) choose(all []Proposal) {
@@ -170,25 +198,22 @@ func (p *planner) choose(all []Proposal) {
 	})
 	r := p.report
 	r.Available = p.total(all)
-	top := p.Top
-	switch {
-	case top > 0:
-	case p.All || p.Namespace != "" || p.Canary != "":
-		top = len(all)
-	case p.significant(r.Available.Saving.Bytes) && !slices.ContainsFunc(all, func(o Proposal) bool { return p.significant(o.Saving.Bytes) }):
-		top = defaultTop
+	namespaces, position := p.worthwhileNamespaces(all), map[[2]string]int{}
+	for i := range all {
+		position[[2]string{all[i].Object.Namespace, all[i].Object.Name}] = i
 	}
 	chosen := map[int]bool{}
 	add := func(i int) {
-		if i >= 0 && !chosen[i] && (top == 0 || len(r.Proposals) < top) {
+		if !chosen[i] && (p.Top == 0 || len(r.Proposals) < p.Top) {
 			chosen[i], r.Proposals = true, append(r.Proposals, all[i])
 		}
 	}
+	unfiltered := p.Top > 0 || p.All || p.Namespace != "" || p.Canary != ""
 	for i, proposal := range all {
-		if top > 0 || proposal.rank == addsMissingHost || p.significant(proposal.Saving.Bytes) {
-			add(slices.IndexFunc(all, func(o Proposal) bool {
-				return o.Object.Name == proposal.Requires && o.Object.Namespace == proposal.Object.Namespace
-			}))
+		if unfiltered || proposal.rank == addsMissingHost || namespaces[proposal.Object.Namespace] {
+			for _, name := range proposal.RequiresAll {
+				add(position[[2]string{proposal.Object.Namespace, name}])
+			}
 			add(i)
 		}
 	}
@@ -196,7 +221,7 @@ func (p *planner) choose(all []Proposal) {
 	if len(r.Proposals) > 0 {
 		r.WatchQuery = watchQuery
 	}
-	if len(r.Proposals) > 0 && r.Proposals[0].rank == addsMissingHost {
+	if slices.ContainsFunc(r.Proposals, func(o Proposal) bool { return o.rank == addsMissingHost }) {
 		p.warnf("Adding a missing host to a Sidecar changes how requests to that host are handled. These requests are currently passed through " +
 			"or blocked. After you add the host, they will use its routes and TLS settings. Check the result with: kubectl mesh-audit diff")
 	}

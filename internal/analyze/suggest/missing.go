@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // findMissing reports the observed hosts that a client would receive if no Sidecar applied to it.
@@ -20,6 +21,9 @@ func (p *planner) findMissing(t *target) {
 			if proxy := p.omitting(c.samples, host, &c.evidence); proxy != nil {
 				p.addMissing(t, c.missing, proxy, name, host, c.observed[host])
 			}
+		}
+		if !p.CheckOnly || p.Traffic == nil {
+			p.findMissingDeclared(t, c)
 		}
 	}
 	if t.hasSelector() {
@@ -41,6 +45,21 @@ func (p *planner) findMissing(t *target) {
 						"manifests to the input, so that mesh-audit can determine which of the two Sidecars applies "+
 						"to the client.", host, refText(other.Ref()), name)})
 			}
+		}
+	}
+}
+
+// findMissingDeclared reports the hosts that a client's containers name, as lint rule MA3013 does.
+func (p *planner) findMissingDeclared(t *target, c *client) {
+	proxy := c.samples[0]
+	_, services := dataplane.NamedServices(p.snap, proxy)
+	for _, svc := range services {
+		_, observed := c.observed[svc.Host]
+		if !observed && p.omitting(c.samples, svc.Host, &c.evidence) != nil {
+			p.report.Missing = append(p.report.Missing,
+				MissingHost{Sidecar: t.applied.Ref(), Client: c.namespace + "/" + c.name, Host: svc.Host, Declared: true})
+			c.missing.add(svc.Host, namedBy(c))
+			p.routeGraph(p.unscoped.scopeOf(proxy)).addDependencies(c.missing)
 		}
 	}
 }

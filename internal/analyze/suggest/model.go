@@ -10,6 +10,7 @@ import (
 // model predicts scopes and xDS digests for one variant of the mesh.
 type model struct {
 	revisions map[string]*revisionModel
+	predicted map[*mesh.Proxy]proxyConfig
 	// rebuilt maps proxies of the current mesh to this variant's, if it does not share them.
 	rebuilt map[*mesh.Proxy]*mesh.Proxy
 }
@@ -19,9 +20,9 @@ type revisionModel struct {
 	builder *xds.Builder
 }
 
-func newModel(m *mesh.Mesh) *model {
-	out := &model{revisions: map[string]*revisionModel{}}
-	for _, view := range localViews(m) {
+func (p *planner) newModel(m *mesh.Mesh) *model {
+	out := &model{revisions: map[string]*revisionModel{}, predicted: map[*mesh.Proxy]proxyConfig{}}
+	for _, view := range p.viewsIn(m) {
 		rec := scope.NewRecorder()
 		r := &revisionModel{scoper: scope.NewScoper(view, rec)}
 		r.builder = xds.New(view, r.scoper, rec)
@@ -31,11 +32,11 @@ func newModel(m *mesh.Mesh) *model {
 	return out
 }
 
-// newRebuiltModel models a mesh that has the same pods as current but its own registry.
-func newRebuiltModel(m, current *mesh.Mesh) *model {
-	out := newModel(m)
+// newRebuiltModel models a mesh that has the same pods as the current one, but its own registry.
+func (p *planner) newRebuiltModel(m *mesh.Mesh) *model {
+	out := p.newModel(m)
 	out.rebuilt = map[*mesh.Proxy]*mesh.Proxy{}
-	for i, view := range current.Views {
+	for i, view := range p.current.Mesh().Views {
 		for j, proxy := range view.Proxies {
 			out.rebuilt[proxy] = m.Views[i].Proxies[j]
 		}
@@ -57,22 +58,26 @@ func (m *model) scopeOf(proxy *mesh.Proxy) *scope.Scope {
 // proxyConfig is a proxy's xDS. Proxies with the same scope share the outbound pointer.
 type proxyConfig struct{ outbound, inbound *result.Resources }
 
-// configs predicts the xDS of the proxies, in their order.
+// configs predicts the xDS of the proxies, in their order. Each call builds the scopes of its new proxies once.
 func (m *model) configs(proxies []*mesh.Proxy) []proxyConfig {
-	byRevision, position := map[string][]*mesh.Proxy{}, map[*mesh.Proxy]int{}
-	for i, proxy := range proxies {
-		own := m.own(proxy)
-		byRevision[own.View.Revision], position[own] = append(byRevision[own.View.Revision], own), i
+	byRevision := map[string][]*mesh.Proxy{}
+	for _, proxy := range proxies {
+		if own := m.own(proxy); m.predicted[own].outbound == nil {
+			byRevision[own.View.Revision] = append(byRevision[own.View.Revision], own)
+		}
 	}
-	out := make([]proxyConfig, len(proxies))
 	for revision, list := range byRevision {
 		for _, s := range m.revisions[revision].builder.Project(list, func(int) {}).Scopes {
 			for _, g := range s.Groups {
 				for _, member := range g.Members {
-					out[position[member]] = proxyConfig{&s.Resources, &g.Resources}
+					m.predicted[member] = proxyConfig{&s.Resources, &g.Resources}
 				}
 			}
 		}
+	}
+	out := make([]proxyConfig, len(proxies))
+	for i, proxy := range proxies {
+		out[i] = m.predicted[m.own(proxy)]
 	}
 	return out
 }

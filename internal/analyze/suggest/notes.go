@@ -17,6 +17,7 @@ import (
 
 const (
 	gatewayFilterFlag  = "PILOT_FILTER_GATEWAY_CLUSTER_CONFIG"
+	peerMetadataFlag   = "PEER_METADATA_DISCOVERY"
 	exportToAnnotation = "networking.istio.io/exportTo"
 	// maxExportNotes limits the work: each note requires a prediction of the whole mesh.
 	maxExportNotes = 5
@@ -30,28 +31,28 @@ type candidate struct {
 
 // addNotes measures and verifies the changes other than Sidecars.
 func (p *planner) addNotes() error {
-	candidates := p.gatewayFilter()
+	candidates := append(p.gatewayFilter(), p.peerMetadata()...)
 	// The other changes require all clients of a Service to be known. Other clusters also use and define Services.
-	if p.Traffic != nil && p.snap.Overrides.Revision == "" && len(p.snap.Remotes) == 0 && p.blindSpot(p.allClients()) == "" {
+	if p.snap.Overrides.Revision == "" && len(p.snap.Remotes) == 0 && p.blindSpot(p.allClients()) == "" {
 		users := p.usersByHost()
 		candidates = slices.Concat(candidates, p.headlessExports(users), p.unusedNamespaces(users))
 	}
 	before := sizesOf(p.current.Audit)
 	for _, c := range candidates {
-		changed, err := audit.Compute(c.snap, sizesOnly)
+		changed, err := audit.Compute(c.snap, p.auditOptions())
 		if err != nil {
 			return err
 		}
-		clients := p.allClients()
-		c.Saving = p.saving(before.of(clients).add(sizesOf(changed.Audit).of(clients), -1))
+		c.proxies, c.groups = changed.Audit.Proxies, changed.Audit.Groups
+		c.Saving = p.saving(before.inAll(p.views).add(sizesOf(changed.Audit).inAll(p.views), -1))
 		worthwhile, targets := p.significant(c.Saving.Bytes), p.targets
 		if c.Kind == GatewayClusterFilter {
-			worthwhile, targets = 2*c.Saving.Bytes > before.of(p.gateways).bytes(), nil
+			worthwhile, targets = worthwhile || 2*c.Saving.Bytes > before.of(p.gateways).bytes(), nil
 		}
 		if !worthwhile {
 			continue
 		}
-		if reason := p.checkNote(targets, newRebuiltModel(changed.Mesh(), p.current.Mesh())); reason != "" {
+		if reason := p.checkNote(targets, changed); reason != "" {
 			p.skip(c.Title, reason)
 		} else {
 			p.report.Notes = append(p.report.Notes, c.Note)
@@ -60,13 +61,50 @@ func (p *planner) addNotes() error {
 	return nil
 }
 
-func (p *planner) checkNote(targets []*target, after *model) string {
+func (p *planner) checkNote(targets []*target, changed *audit.Computation) string {
+	after := p.newRebuiltModel(changed.Mesh())
 	for _, t := range targets {
 		if differences, _ := p.compareSidecars(&draft{target: t, clients: t.clients, needs: t.needs}, after); len(differences) > 0 {
 			return "The proposal would change " + differences[0].resource + ", which namespace " + t.namespace + " depends on."
 		}
 	}
-	return p.compareGateways(p.gateways, after)
+	if reason := p.compareGateways(p.gateways, after); reason != "" || p.replay == nil {
+		return reason
+	}
+	return p.replay.check(networkOf(changed), p.allClients(), nil)
+}
+
+// peerMetadata stops sending every workload's record to sidecars and gateways, which the ambient profile enables (AMB-20).
+func (p *planner) peerMetadata() []candidate {
+	byCluster := map[string][]snapshot.Key{}
+	for _, view := range p.views {
+		for _, proxy := range view.Proxies {
+			if proxy.DiscoversWorkloads() && proxy.Kind != mesh.WaypointProxy {
+				byCluster[proxy.Home.RemoteName()] = append(byCluster[proxy.Home.RemoteName()], proxy.Pod.Key())
+			}
+		}
+	}
+	if len(byCluster) == 0 {
+		return nil
+	}
+	snap := p.snap
+	for name, pods := range byCluster {
+		cluster := *snap.In(name)
+		cluster.Pods = slices.Clone(cluster.Pods)
+		for _, key := range pods {
+			if pod := snapshot.Find(cluster.Pods, key); pod != nil { // a VM has no pod
+				pod.Proxy = new(*pod.Proxy)
+				pod.Proxy.Env = append(slices.Clone(pod.Proxy.Env), snapshot.EnvVar{Name: peerMetadataFlag, Value: "false"})
+			}
+		}
+		snap = snap.WithCluster(name, &cluster)
+	}
+	return []candidate{{Note{
+		Kind: PeerMetadataDiscovery, name: peerMetadataFlag + "=false", Title: "Stop sending workload records to sidecars and gateways",
+		Steps: []string{"Set " + peerMetadataFlag + `: "false" in meshConfig.defaultConfig.proxyMetadata and in any pod that overrides it. ` +
+			"Then restart the pods."},
+		Risk: `The metrics of sidecars and gateways will label peers without a sidecar as "unknown".`,
+	}, snap}}
 }
 
 func (p *planner) gatewayFilter() []candidate {
@@ -75,12 +113,11 @@ func (p *planner) gatewayFilter() []candidate {
 		return nil
 	}
 	note := Note{
-		Kind: GatewayClusterFilter, Title: "Stop sending unused clusters to gateways",
+		Kind: GatewayClusterFilter, name: "Gateway cluster filter", Title: "Stop sending unused clusters to gateways",
 		Risk: "With this setting, gateways receive only the clusters that their routes use. " +
 			"Requests to a new route can fail until its cluster arrives.",
 	}
-	snap := *p.snap
-	snap.Overrides = snapshot.Overrides{Env: map[string]string{gatewayFilterFlag: "true"}}.On(snap.Overrides)
+	snap := *p.config()
 	snap.EnvoyFilters = slices.Clone(snap.EnvoyFilters)
 	for i := range snap.EnvoyFilters {
 		cfg, hosts := &snap.EnvoyFilters[i], needs{}
@@ -98,7 +135,9 @@ func (p *planner) gatewayFilter() []candidate {
 		}
 	}
 	note.Steps = append(note.Steps, "Set "+gatewayFilterFlag+"=true in istiod's environment.")
-	return []candidate{{note, &snap}}
+	changed := p.snap.WithCluster(p.home.RemoteName(), &snap)
+	changed.Overrides = snapshot.Overrides{Env: map[string]string{gatewayFilterFlag: "true"}}.On(changed.Overrides)
+	return []candidate{{note, changed}}
 }
 
 // annotate sets an annotation on a copied object and returns the instruction for doing so.
@@ -134,6 +173,20 @@ func (p *planner) usersByHost() map[string]map[string]bool {
 			add(c.namespace, sortedKeys(gatewayNeeds(c, config.outbound)))
 		}
 	}
+	// A route needs its destinations even if the pods of its gateway are not in the input.
+	for _, view := range p.views {
+		for _, vs := range view.VirtualServices {
+			add(vs.Namespace, destinationsOf(vs.Spec))
+			for _, gateway := range vs.Spec.GetGateways() {
+				if namespace, _, qualified := strings.Cut(gateway, "/"); qualified {
+					add(namespace, destinationsOf(vs.Spec))
+				}
+			}
+		}
+	}
+	if p.Traffic == nil {
+		return out
+	}
 	for _, r := range p.Traffic.Records() {
 		for _, x := range p.indexes {
 			if r.Namespace != "" && r.Namespace != "unknown" {
@@ -157,13 +210,14 @@ func (p *planner) headlessExports(users map[string]map[string]bool) []candidate 
 		}
 		others := slices.DeleteFunc(sortedKeys(users[cost.Host]), func(namespace string) bool { return namespace == cost.Namespace })
 		i := slices.IndexFunc(p.snap.Services, func(s snapshot.Config[*corev1.ServiceSpec]) bool { return s.Ref() == cost.Ref })
-		if i < 0 || 2*len(others) > len(namespaces) || !p.public(&cost) {
+		if i < 0 || 2*len(others) > len(namespaces) || !p.public(&cost) || p.routedFromElsewhere(cost.Host) {
 			continue
 		}
 		snap := *p.snap
 		snap.Services = slices.Clone(snap.Services)
 		out = append(out, candidate{Note{
-			Kind: ExportTo, Title: "Export headless " + refText(cost.Ref) + " only to its clients",
+			Kind: ExportTo, name: "exportTo on " + cost.Namespace + "/" + cost.Ref.Name,
+			Title: "Export headless " + refText(cost.Ref) + " only to its clients",
 			Steps: []string{annotate(&snap.Services[i].Meta, exportToAnnotation, append([]string{"."}, others...))},
 			Risk:  "Before a client in another namespace can use the service, you must add that namespace to the exportTo annotation.",
 		}, &snap})
@@ -171,15 +225,24 @@ func (p *planner) headlessExports(users map[string]map[string]bool) []candidate 
 	return out
 }
 
+// routedFromElsewhere reports a destination of another host's mesh routes. Hiding it would leave those routes without a cluster.
+func (p *planner) routedFromElsewhere(host string) bool {
+	return slices.ContainsFunc(p.views, func(view *mesh.View) bool {
+		return slices.ContainsFunc(p.index(view).routesTo[host], func(vs *mesh.VirtualService) bool {
+			return !slices.Equal(vs.Spec.GetHosts(), []string{host})
+		})
+	})
+}
+
 func (p *planner) public(cost *result.Service) bool {
-	return slices.ContainsFunc(localViews(p.current.Mesh()), func(view *mesh.View) bool {
+	return slices.ContainsFunc(p.views, func(view *mesh.View) bool {
 		svc := view.Service(cost.Host, cost.Namespace)
 		return svc != nil && slices.Contains(view.EffectiveExportTo(svc), "*")
 	})
 }
 
 // unusedNamespaces hides namespaces that have no proxies, no mesh configuration and no clients.
-// For such a namespace, excluding it from discovery is the same as removing its Services.
+// For such a namespace, excluding it from discovery is the same as removing its Services and Pods.
 func (p *planner) unusedNamespaces(users map[string]map[string]bool) []candidate {
 	unused := map[string]int64{}
 	for _, cost := range p.current.Audit.Services {
@@ -196,11 +259,14 @@ func (p *planner) unusedNamespaces(users map[string]map[string]bool) []candidate
 		return nil
 	}
 	snap := *p.snap
+	excluded := func(namespace string) bool { _, found := unused[namespace]; return found }
 	snap.Services = slices.DeleteFunc(slices.Clone(snap.Services), func(s snapshot.Config[*corev1.ServiceSpec]) bool {
-		return unused[s.Namespace] > 0
+		return excluded(s.Namespace)
 	})
+	snap.Pods = slices.DeleteFunc(slices.Clone(snap.Pods), func(pod snapshot.Pod) bool { return excluded(pod.Namespace) })
 	return []candidate{{Note{
-		Kind: DiscoverySelectors, Title: "Exclude unused namespaces from discovery",
+		Kind: DiscoverySelectors, name: fmt.Sprintf("discoverySelectors, %d excluded", len(unused)),
+		Title: "Exclude unused namespaces (" + examples(sortedKeys(unused)) + ") from discovery",
 		Steps: []string{fmt.Sprintf("Add {key: %s, operator: NotIn, values: [%s]} to the matchExpressions of every selector in "+
 			"meshConfig.discoverySelectors. If there is no selector, create one.",
 			corev1.LabelMetadataName, strings.Join(sortedKeys(unused), ", "))},
@@ -226,7 +292,7 @@ func (p *planner) namespacesInUse(users map[string]map[string]bool) []string {
 			out = append(out, ns.Name)
 		}
 	}
-	for _, view := range localViews(p.current.Mesh()) {
+	for _, view := range p.views {
 		out = append(out, view.Namespace, view.RootNamespace)
 		for _, svc := range view.Services {
 			if !svc.Kubernetes || len(users[svc.Host]) > 0 {

@@ -34,9 +34,8 @@ or label_replace(ceil((time() - min_over_time(
 
 // watchQuery is the PromQL for traffic that matches no imported host.
 const watchQuery = `sum by (source_workload_namespace, source_workload, destination_service) (
-  istio_requests_total{destination_service_name=~"PassthroughCluster|BlackHoleCluster"}
-  or istio_tcp_connections_opened_total{destination_service_name=~"PassthroughCluster|BlackHoleCluster"}
-)`
+  {__name__=~"istio_requests_total|istio_tcp_connections_opened_total",
+  destination_service_name=~"PassthroughCluster|BlackHoleCluster"})`
 
 // coverage records how well the traffic data matches the mesh.
 type coverage struct {

@@ -23,6 +23,11 @@ type Report struct {
 	Selected  Total `json:"selected"`
 	Available Total `json:"available"`
 
+	// All proposed changes, largest saving first. Each saving is relative to the current mesh, so the savings overlap.
+	Ranking []Change `json:"ranking,omitempty"`
+	// Hosts that existing Sidecars list, but that no workload is known to need.
+	Unused []UnusedHosts `json:"unused,omitempty"`
+
 	Missing   []MissingHost `json:"missing"`
 	Proposals []Proposal    `json:"proposals"` // proposed Sidecars, in the recommended rollout order
 	Notes     []Note        `json:"notes"`
@@ -34,6 +39,31 @@ type Report struct {
 	Diagnostics []result.Diagnostic `json:"diagnostics,omitempty"`
 
 	current *audit.Computation
+	applied func() (*audit.Computation, error) // the mesh with the listed proposals
+}
+
+// Change summarizes the proposed Sidecars, or one note.
+type Change struct {
+	Kind     NoteKind `json:"kind"`
+	Name     string   `json:"name"`
+	Saving   Saving   `json:"saving"`
+	Evidence Evidence `json:"evidence"`
+}
+
+// Evidence is what a change was verified against.
+type Evidence string
+
+// The kinds of evidence. Every change keeps the configuration of the hosts that the manifests refer to.
+const (
+	ObservedTraffic  Evidence = "traffic"        // the observed requests also keep their outcomes
+	ConfiguredRoutes Evidence = "routes"         // there is no traffic data, but the change hides no service from a sidecar
+	ClientsUnknown   Evidence = "clientsUnknown" // the change can break clients that no traffic data covers
+)
+
+// UnusedHosts are egress hosts of a Sidecar that have no observed traffic, and that no manifest requires.
+type UnusedHosts struct {
+	Sidecar result.Ref `json:"sidecar"`
+	Hosts   []string   `json:"hosts"`
 }
 
 // TrafficSummary counts the distinct client-host pairs in the traffic data.
@@ -67,7 +97,9 @@ type Proposal struct {
 	Object   result.Ref `json:"object"`
 	Update   bool       `json:"update"`             // the Sidecar already exists
 	Requires string     `json:"requires,omitempty"` // name of a proposed workload Sidecar to apply first
-	Proxies  int        `json:"proxies"`
+	// Names of all proposed workload Sidecars to apply first.
+	RequiresAll []string `json:"requiresAll,omitempty"`
+	Proxies     int      `json:"proxies"`
 	// PerProxy is the mean configuration size in bytes before and after.
 	PerProxy result.Growth `json:"perProxy"`
 	Saving   Saving        `json:"saving"`
@@ -115,11 +147,13 @@ type Risk struct {
 	Names []string `json:"hostNames,omitempty"`
 }
 
-// MissingHost is an observed host that an existing Sidecar does not import.
+// MissingHost is a host in use that an existing Sidecar does not import.
 type MissingHost struct {
 	Sidecar result.Ref `json:"sidecar"`
 	Client  string     `json:"client"` // the client, as "namespace/workload"
 	Host    string     `json:"host"`
+	// True if the host is in the client's env or args, but not in the traffic data.
+	Declared bool `json:"declared,omitempty"`
 }
 
 // NoteKind identifies the setting that a Note changes.
@@ -127,9 +161,11 @@ type NoteKind string
 
 // The kinds of notes.
 const (
-	GatewayClusterFilter NoteKind = "gatewayClusterFilter"
-	ExportTo             NoteKind = "exportTo"
-	DiscoverySelectors   NoteKind = "discoverySelectors"
+	GatewayClusterFilter  NoteKind = "gatewayClusterFilter"
+	ExportTo              NoteKind = "exportTo"
+	DiscoverySelectors    NoteKind = "discoverySelectors"
+	PeerMetadataDiscovery NoteKind = "peerMetadataDiscovery"
+	Sidecars              NoteKind = "sidecars" // only in the ranking
 )
 
 // Note is a proposed change to an installation setting or a Service that reduces proxy configuration.
@@ -141,6 +177,11 @@ type Note struct {
 	Steps  []string `json:"steps"`
 	Risk   string   `json:"risk"`
 	Saving Saving   `json:"saving"`
+
+	name string // see Change
+	// The sizes after the change.
+	proxies []result.Proxy
+	groups  []result.Group
 }
 
 // Skipped is a change that was considered but is not safe to propose.

@@ -3,6 +3,7 @@ package suggest
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
 
@@ -13,28 +14,32 @@ import (
 
 // risks classifies the hosts that a proxy would no longer import by what happens to a request for them.
 func (p *planner) risks(proxy *mesh.Proxy, m *model, config *result.Resources) []Risk {
-	after := m.scopeOf(proxy)
-	hosts := map[Outcome][]string{}
-	for _, svc := range p.base.scopeOf(proxy).Services {
-		if kept := after.Service(svc.Host); !svc.Pulled && !isPlaceholder(svc.Service) && svc.Resolution != mesh.Alias &&
-			(kept == nil || kept.Pulled) {
-			outcome := p.outcome(proxy, after, config, svc)
+	before, after := p.base.scopeOf(proxy), m.scopeOf(proxy)
+	if p.sorted[before] == nil {
+		p.sorted[before] = slices.DeleteFunc(slices.Clone(before.Services), func(svc *scope.Service) bool {
+			return svc.Pulled || isPlaceholder(svc.Service) || svc.Resolution == mesh.Alias
+		})
+		slices.SortFunc(p.sorted[before], func(a, b *scope.Service) int { return strings.Compare(a.Host, b.Host) })
+	}
+	hosts, captured := map[Outcome][]string{}, capturedPorts(proxy, config)
+	for _, svc := range p.sorted[before] {
+		if kept := after.Service(svc.Host); kept == nil || kept.Pulled {
+			outcome := p.outcome(proxy, after, captured, svc)
 			hosts[outcome] = append(hosts[outcome], svc.Host)
 		}
 	}
 	var out []Risk
 	for _, outcome := range Outcomes {
 		if list := hosts[outcome]; len(list) > 0 {
-			slices.Sort(list)
 			out = append(out, Risk{Outcome: outcome, Hosts: len(list), Example: list[0], Names: list})
 		}
 	}
 	return out
 }
 
-func (p *planner) outcome(proxy *mesh.Proxy, s *scope.Scope, config *result.Resources, svc *scope.Service) Outcome {
+func (p *planner) outcome(proxy *mesh.Proxy, s *scope.Scope, captured []int, svc *scope.Service) Outcome {
 	switch {
-	case slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return capturesPort(proxy, config, port.Number) }):
+	case slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return slices.Contains(captured, port.Number) }):
 		return Misrouted
 	case s.OutboundPolicy != nil && s.OutboundPolicy.GetMode() == networking.OutboundTrafficPolicy_REGISTRY_ONLY:
 		return Blocked
@@ -48,19 +53,20 @@ func (p *planner) outcome(proxy *mesh.Proxy, s *scope.Scope, config *result.Reso
 	return Passthrough
 }
 
-// capturesPort reports whether every connection to a port is sent to the endpoints of one service.
-func capturesPort(proxy *mesh.Proxy, config *result.Resources, port int) bool {
-	for _, address := range proxy.Wildcards() {
-		listener := find(config.LDS, address+"_"+strconv.Itoa(port))
-		if listener != nil && slices.ContainsFunc(listener.Parts, func(chain result.Part) bool {
+// capturedPorts returns the ports on which every connection is sent to the endpoints of one service.
+func capturedPorts(proxy *mesh.Proxy, config *result.Resources) (ports []int) {
+	for _, listener := range config.LDS {
+		address, number, _ := strings.Cut(listener.Name, "_")
+		port, err := strconv.Atoi(number)
+		if err == nil && slices.Contains(proxy.Wildcards(), address) && slices.ContainsFunc(listener.Parts, func(chain result.Part) bool {
 			return (*chain.Match == "" || *chain.Match == "default") && slices.ContainsFunc(targetHosts(&chain), func(host string) bool {
 				return !slices.ContainsFunc(proxy.View.ServicesByHost(host), (*mesh.Service).Headless)
 			})
 		}) {
-			return true
+			ports = append(ports, port)
 		}
 	}
-	return false
+	return ports
 }
 
 func (x *hostIndex) requiresMTLS(svc *mesh.Service) bool {

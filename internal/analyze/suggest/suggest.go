@@ -1,6 +1,7 @@
 // Package suggest proposes Sidecars and settings that reduce proxy configuration. It derives
 // the hosts that each namespace needs from observed traffic and from the mesh, and proposes
-// a change only if the predicted xDS for those hosts is identical before and after.
+// a change only if the predicted xDS for those hosts is identical before and after, and the
+// observed requests keep their outcomes.
 package suggest
 
 import (
@@ -12,7 +13,9 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/capacity"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 )
@@ -23,14 +26,16 @@ type Options struct {
 	// Manifests supply what a snapshot omits: container environments, ConfigMaps and annotations.
 	Manifests []runtime.Object
 
-	Namespace string // propose for this namespace only
-	Canary    string // propose for this workload only, as "name" or "kind/name"
-	Top       int    // maximum number of proposals; 0 selects by saving
-	All       bool
-	Exact     bool // never shorten a list of hosts to "namespace/*"
-	CheckOnly bool // only report missing hosts, for which any time window is useful
-	Force     bool // accept traffic data that is short, partial or mostly from unknown clients
-	Demo      bool // the traffic data is an example, which has no time window
+	Namespace    string // propose for this namespace only
+	Canary       string // propose for this workload only, as "name" or "kind/name"
+	Top          int    // maximum number of proposals; 0 selects by saving
+	All          bool
+	Exact        bool // never shorten a list of hosts to "namespace/*"
+	CheckOnly    bool // only report missing hosts, for which any time window is useful
+	DeclaredOnly bool // without traffic data, propose Sidecars to apply, instead of estimating the largest saving
+	AddOnly      bool // only add missing hosts to existing Sidecars
+	Force        bool // accept traffic data that is short, partial or mostly from unknown clients
+	Demo         bool // the traffic data is an example, which has no time window
 }
 
 // planner holds the state of one run.
@@ -38,6 +43,9 @@ type planner struct {
 	Options
 	report   *Report
 	snap     *snapshot.Snapshot
+	home     *mesh.Cluster // where the proposals are applied
+	views    []*mesh.View  // the control planes that read its Sidecars
+	replay   *replay       // nil without traffic data
 	current  *audit.Computation
 	capacity *result.Capacity
 	base     *model
@@ -46,78 +54,126 @@ type planner struct {
 	targets  []*target
 	gateways []*client
 
-	revisioned map[string]result.Ref // a resource for each value of the istio.io/rev label; built on first use
+	outbound   outboundIndex
+	sorted     map[*scope.Scope][]*scope.Service // the services that a Sidecar can hide, by host
+	drafted    map[snapshot.Key]bool             // new workload Sidecars
+	labeled    map[[3]string][]*client           // by namespace, label and value; built on first use
+	revisioned map[string]result.Ref             // a resource for each value of the istio.io/rev label; built on first use
 }
 
-var sizesOnly = audit.Options{Brief: true, Sizes: true}
+// auditOptions retain the Envoy messages only if there are requests to trace.
+func (o *Options) auditOptions() audit.Options {
+	traces := o.Traffic != nil && !o.CheckOnly
+	return audit.Options{Brief: true, Sizes: true, Parts: traces, Messages: traces}
+}
 
 // Run computes and verifies the proposals. It fails if the traffic data is unfit as evidence,
 // or if the options select no sidecar proxy.
 func Run(snap *snapshot.Snapshot, o Options) (*Report, error) {
-	current, err := audit.Compute(snap, sizesOnly)
+	current, err := audit.Compute(snap, o.auditOptions())
 	if err != nil {
 		return nil, err
 	}
-	withoutSidecars := *snap
-	withoutSidecars.Sidecars = nil
+	p := newPlanner(current, current.Mesh().Clusters[0], o)
+	if err := p.checkClusters(); err != nil {
+		return nil, err
+	}
+	return p.report, p.plan()
+}
+
+func newPlanner(current *audit.Computation, home *mesh.Cluster, o Options) *planner {
+	snap := current.Mesh().Snapshot
 	p := &planner{
-		Options: o, snap: snap, current: current, indexes: map[string]*hostIndex{},
-		base: newModel(current.Mesh()), unscoped: newModel(current.Mesh().WithSidecars(&withoutSidecars)),
+		Options: o, snap: snap, current: current, home: home, views: current.Mesh().ViewsOf(home), indexes: map[string]*hostIndex{},
+		sorted:   map[*scope.Scope][]*scope.Service{},
 		capacity: capacity.Estimate(capacity.Question{Snapshot: snap, Audit: current.Audit}),
 		report: &Report{
 			APIVersion: result.APIVersion, Kind: KindReport, Bytes: current.Audit.Mesh.Totals.Bytes, Gaps: current.Audit.Gaps,
 			Missing: []MissingHost{}, Proposals: []Proposal{}, Notes: []Note{}, Skipped: []Skipped{}, Warnings: []string{}, current: current,
 		},
 	}
-	if err := p.checkClusters(); err != nil {
-		return nil, err
+	withoutSidecars := *p.config()
+	withoutSidecars.Sidecars = nil
+	p.base = p.newModel(current.Mesh())
+	p.unscoped = p.newModel(current.Mesh().WithSidecars(snap.WithCluster(home.RemoteName(), &withoutSidecars)))
+	if o.auditOptions().Messages {
+		p.replay = &replay{before: networkOf(current), requests: map[*client][]tracedRequest{}}
 	}
-	for _, view := range localViews(current.Mesh()) {
+	for _, view := range p.views {
 		p.indexes[view.Revision] = newHostIndex(view)
 	}
 	if snap.Partial != "" {
 		text := "only namespace " + snap.Partial + " was read, so the routes and policies of other namespaces are unknown"
 		p.report.Gaps = append(p.report.Gaps, result.Gap{Kind: result.Unread, All: true, Text: text})
 	}
+	return p
+}
+
+func (p *planner) plan() error {
 	p.findTargets()
 	if err := p.observe(); err != nil {
-		return nil, err
+		return err
 	}
 	p.declare()
 	p.scanManifests()
 	if err := p.filterTargets(); err != nil {
-		return nil, err
+		return err
 	}
 	for _, t := range p.targets {
 		p.findMissing(t)
 		t.needs = p.needsOf(t, t.clients)
 	}
-	if o.CheckOnly {
-		return p.report, nil
+	if p.CheckOnly {
+		return nil
 	}
-	drafts, err := p.drafts()
-	if err != nil {
-		return nil, err
+	if err := p.proposeSidecars(); err != nil {
+		return err
 	}
-	proposals, err := p.measure(p.verify(drafts))
-	if err != nil {
-		return nil, err
-	}
-	p.choose(proposals)
+	p.findUnused()
 	p.warnOfUnknownHosts()
-	if o.Namespace == "" && o.Canary == "" {
-		err = p.addNotes()
+	if p.Namespace == "" && p.Canary == "" {
+		if err := p.addNotes(); err != nil {
+			return err
+		}
 	}
-	return p.report, err
+	p.rankChanges()
+	return nil
+}
+
+// proposeSidecars drafts, verifies, measures and selects the Sidecars.
+func (p *planner) proposeSidecars() error {
+	all, err := p.drafts()
+	if err != nil {
+		return err
+	}
+	p.verify(all)
+	drafts, applied := slices.DeleteFunc(slices.Clone(all), isRejected), p.current
+	if len(drafts) > 0 {
+		if applied, err = audit.Compute(p.withDrafts(drafts), p.auditOptions()); err != nil {
+			return err
+		}
+		p.verifyRequests(drafts, applied)
+	}
+	if p.Canary == "" && undoRejectedSplits(all) {
+		return p.proposeSidecars()
+	}
+	p.choose(p.measure(slices.DeleteFunc(all, isRejected), applied.Audit))
+	p.report.applied = func() (*audit.Computation, error) {
+		if len(p.report.Proposals) == len(drafts) {
+			return applied, nil
+		}
+		var listed []*draft
+		for i := range p.report.Proposals {
+			listed = append(listed, &draft{sidecar: p.report.Proposals[i].sidecar})
+		}
+		return audit.Compute(p.withDrafts(listed), audit.Options{Brief: true, Sizes: true})
+	}
+	return nil
 }
 
 // BeforeAndAfter returns the sizes of the current mesh and of the mesh with the listed proposals.
 func (r *Report) BeforeAndAfter() (before, after *audit.Computation, err error) {
-	var sidecars []sidecar
-	for i := range r.Proposals {
-		sidecars = append(sidecars, r.Proposals[i].sidecar)
-	}
-	after, err = audit.Compute(withSidecars(r.current.Mesh().Snapshot, sidecars), sizesOnly)
+	after, err = r.applied()
 	return r.current, after, err
 }
 

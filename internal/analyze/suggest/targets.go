@@ -21,7 +21,8 @@ type client struct {
 	// samples has one proxy for each distinct scope. It is synthesized if no pod is running.
 	samples []*mesh.Proxy
 	evidence
-	reported bool // its own proxy reported outbound traffic
+	reported    bool // its own proxy reported outbound traffic
+	inseparable bool // a Sidecar of its own failed verification
 }
 
 func (c *client) workload() string { return c.kind + "/" + c.name }
@@ -84,7 +85,7 @@ func (p *planner) findTargets() {
 		}
 		return c
 	}
-	for _, view := range localViews(p.current.Mesh()) {
+	for _, view := range p.views {
 		for _, proxy := range view.Proxies {
 			c := add(proxy)
 			c.proxies = append(c.proxies, proxy)
@@ -107,7 +108,7 @@ func (p *planner) findTargets() {
 func (p *planner) idleProxies() []*mesh.Proxy {
 	examples, running := map[string]*mesh.Proxy{}, map[[2]string]bool{}
 	var fallback *mesh.Proxy
-	for _, view := range localViews(p.current.Mesh()) {
+	for _, view := range p.views {
 		for _, proxy := range view.Proxies {
 			running[[2]string{proxy.Namespace, proxy.Workload}] = true
 			if proxy.Kind == mesh.SidecarProxy && examples[proxy.Namespace] == nil {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -12,12 +13,14 @@ import (
 // repairRounds limits how often hosts are added to a draft that fails verification.
 const repairRounds = 3
 
-// verify returns the drafts that leave the configuration of all needed hosts unchanged.
+// verify rejects the drafts that change the configuration of a needed host.
 // A Sidecar affects only its own namespace, so each round checks all drafts in one mesh.
-func (p *planner) verify(drafts []*draft) []*draft {
+func (p *planner) verify(drafts []*draft) {
 	pending := slices.Clone(drafts)
 	for round := 0; len(pending) > 0; round++ {
-		after := newModel(p.current.Mesh().WithSidecars(p.withDrafts(drafts)))
+		after := p.newModel(p.current.Mesh().WithSidecars(p.withDrafts(drafts)))
+		p.base.configs(samplesOf(clientsOf(pending))) // builds each shared scope once
+		after.configs(samplesOf(clientsOf(pending)))
 		pending = slices.DeleteFunc(pending, func(d *draft) bool {
 			reason, differences := p.check(d, after)
 			if reason == "" {
@@ -27,18 +30,44 @@ func (p *planner) verify(drafts []*draft) []*draft {
 				p.writeHosts(d)
 				return false
 			}
-			d.rejected = true
-			p.skip(refText(d.sidecar.Ref()), reason)
+			p.reject(d, reason)
 			return true
 		})
 	}
-	return slices.DeleteFunc(drafts, func(d *draft) bool {
-		if !d.rejected && d.requires != nil && d.requires.rejected {
-			d.rejected = true
-			p.skip(refText(d.sidecar.Ref()), "It requires "+refText(d.requires.sidecar.Ref())+", which was skipped.")
+}
+
+// verifyRequests rejects the drafts that change the outcome of an observed request.
+func (p *planner) verifyRequests(drafts []*draft, applied *audit.Computation) {
+	if p.replay == nil {
+		return
+	}
+	after := networkOf(applied)
+	for _, d := range drafts {
+		if reason := p.replay.check(after, d.clients, d.missing); reason != "" {
+			p.reject(d, reason)
 		}
-		return d.rejected
-	})
+	}
+}
+
+func (p *planner) reject(d *draft, reason string) {
+	d.rejected = true
+	p.skip(refText(d.sidecar.Ref()), reason)
+}
+
+func isRejected(d *draft) bool { return d.rejected }
+
+// isSplit reports a new workload Sidecar.
+func (d *draft) isSplit() bool {
+	return d.sidecar.Spec.GetWorkloadSelector() != nil && !d.target.hasSelector()
+}
+
+// undoRejectedSplits leaves the clients of rejected workload Sidecars to their namespace's Sidecar, and reports whether there are any.
+func undoRejectedSplits(drafts []*draft) bool {
+	clients := clientsOf(slices.DeleteFunc(slices.Clone(drafts), func(d *draft) bool { return !d.rejected || !d.isSplit() }))
+	for _, c := range clients {
+		c.inseparable = true
+	}
+	return len(clients) > 0
 }
 
 func (p *planner) withDrafts(drafts []*draft) *snapshot.Snapshot {
@@ -46,7 +75,7 @@ func (p *planner) withDrafts(drafts []*draft) *snapshot.Snapshot {
 	for _, d := range drafts {
 		sidecars = append(sidecars, d.sidecar)
 	}
-	return withSidecars(p.snap, sidecars)
+	return p.snap.WithCluster(p.home.RemoteName(), withSidecars(p.config(), sidecars))
 }
 
 // check returns the reason why a draft is unsafe, or "". It records the risks of a safe draft.
@@ -99,7 +128,7 @@ func (p *planner) compareSidecars(d *draft, m *model) ([]difference, *result.Res
 		}
 		compared[key] = true
 		s := p.base.scopeOf(proxy)
-		c := compareOutbound(was.outbound, is.outbound, func(host string) bool {
+		c := compareOutbound(p.indexOf(was.outbound), is.outbound, required, func(host string) bool {
 			if !added.has(host) {
 				return required.has(host)
 			}
@@ -126,8 +155,8 @@ func (p *planner) compareGateways(gateways []*client, m *model) string {
 		for i, before := range p.base.configs(c.samples) {
 			was, is := before.outbound, after[i].outbound
 			changed := cmp.Or(firstChanged(was.LDS, is.LDS), firstChanged(was.RDS, is.RDS))
-			needed := gatewayNeeds(c, was).has
-			if differences := compareOutbound(was, is, needed, needed).differences; len(differences) > 0 {
+			needed := gatewayNeeds(c, was)
+			if differences := compareOutbound(p.indexOf(was), is, needed, needed.has, needed.has).differences; len(differences) > 0 {
 				changed = differences[0].resource
 			}
 			if changed != "" {

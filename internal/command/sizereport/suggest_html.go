@@ -12,7 +12,7 @@ import (
 )
 
 // SuggestHTML writes the proposals with charts of the mesh before and after them.
-func SuggestHTML(w io.Writer, r *suggest.Report, command, input string) error {
+func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string) error {
 	before, after, err := r.BeforeAndAfter()
 	if err != nil {
 		return err
@@ -44,11 +44,18 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command, input string) error {
 		next.Listings = append(next.Listings, htmlreport.Listing{Title: step.Label + " " + step.Text, Code: step.Code, Open: true})
 	}
 	blocking, limitations := htmlreport.Limitations(r.Diagnostics, r.Gaps)
-	page.Add(blocking, htmlreport.Section{Title: "Missing hosts", Findings: missingFindings(r)}, proposals, risks, skipped.Section(""),
-		visibility(titles, meshes...), htmlreport.SizeChanges(sizeChanges(before.Audit, after.Audit)),
-		htmlreport.Section{Title: "Other changes", Text: "The saving shown for each change assumes that no other proposal is applied.",
-			Findings: noteFindings(r)},
-		next, limitations)
+	ranking := htmlreport.NewTable("Changes by saving", "Change", "Configuration", "Proxy memory", "Memory per istiod pod", "Evidence")
+	for _, c := range r.Ranking {
+		ranking.Add(htmlreport.Text(c.Name), htmlreport.Bytes(c.Saving.Bytes), memoryCell(c.Saving.ProxyMemory),
+			htmlreport.Number(c.Saving.IstiodMemory, memory(c.Saving)), htmlreport.Text(evidenceTexts[c.Evidence]))
+	}
+	unused := htmlreport.NewTable(unusedHeading, "Sidecar", "Hosts with no observed traffic")
+	for _, u := range r.Unused {
+		unused.Add(htmlreport.Text(u.Sidecar.Namespace+"/"+u.Sidecar.Name), htmlreport.Text(strings.Join(u.Hosts, ", ")))
+	}
+	page.Add(blocking, htmlreport.Section{Title: "Missing hosts", Findings: missingFindings(r)}, ranking.Section(rankingNote),
+		proposals, risks, htmlreport.Section{Title: notesHeading, Findings: noteFindings(r)}, unused.Section(""), skipped.Section(""),
+		visibility(titles, meshes...), htmlreport.SizeChanges(sizeChanges(before.Audit, after.Audit)), next, limitations)
 	return page.Write(w)
 }
 
@@ -75,21 +82,22 @@ func proposalSections(r *suggest.Report) (proposals, risks htmlreport.Section, e
 	table := htmlreport.NewTable("Proposed Sidecars",
 		"Sidecar", "Action", "Proxy memory", "Saving", "istiod memory", "Proxies", "Hosts", "Workloads without observed traffic")
 	outcomes := htmlreport.NewTable("Risks", "Sidecar", "Outcome", "Hosts", "Example")
-	omitted := htmlreport.NewTable("All hosts that the Sidecars would stop importing", "Sidecar", "Host", "Outcome")
+	omitted := htmlreport.NewTable("All hosts that the Sidecars would stop importing", "Sidecars", "Host", "Outcome")
 	omitted.Collapsed = true
 	for i := range r.Proposals {
 		p := &r.Proposals[i]
 		name := htmlreport.Text(proposalName(p))
 		table.Add(name, htmlreport.Text(action(p)), memoryCell(p.Saving.ProxyMemory),
 			htmlreport.Bytes(p.Saving.Bytes), htmlreport.Number(p.Saving.IstiodMemory, memory(p.Saving)),
-			htmlreport.Int(p.Proxies), htmlreport.Int(len(p.Hosts)), htmlreport.Text(silentText(p.Silent)))
+			htmlreport.Int(p.Proxies), htmlreport.Int(len(p.Hosts)), htmlreport.Text(strings.Join(p.Silent, ", ")))
 		for _, risk := range p.Risks {
 			outcomes.Add(name, htmlreport.Text(outcomeTexts[risk.Outcome]), htmlreport.Int(risk.Hosts), htmlreport.Text(risk.Example))
 		}
 	}
 	for _, outcome := range suggest.Outcomes { // most severe first, in case the table is truncated
-		for i := range r.Proposals {
-			addOmittedHosts(omitted, &r.Proposals[i], outcome)
+		hosts, omittedBy := omittedHosts(r, outcome)
+		for _, host := range hosts {
+			omitted.Add(htmlreport.Text(firstNames(omittedBy[host], 3)), htmlreport.Text(host), htmlreport.Text(outcomeTexts[outcome]))
 		}
 	}
 	risks = outcomes.Section("This section shows what happens if a workload sends a request to a host that its new Sidecar does not import.")
@@ -103,16 +111,6 @@ func proposalSections(r *suggest.Report) (proposals, risks htmlreport.Section, e
 			Code: manifests.String(), Open: len(r.Proposals) == 1}}
 	}
 	return proposals, risks, err
-}
-
-func addOmittedHosts(table *htmlreport.Table, p *suggest.Proposal, outcome suggest.Outcome) {
-	for _, risk := range p.Risks {
-		if risk.Outcome == outcome {
-			for _, host := range risk.Names {
-				table.Add(htmlreport.Text(proposalName(p)), htmlreport.Text(host), htmlreport.Text(outcomeTexts[outcome]))
-			}
-		}
-	}
 }
 
 // sizeChanges compares two audits of the same proxies.

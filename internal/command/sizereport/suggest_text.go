@@ -1,155 +1,216 @@
 package sizereport
 
 import (
-	"fmt"
+	"math"
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-// SuggestText writes the proposals, their risks and the next steps. command is the command line that produced them.
-func SuggestText(p *textui.Printer, r *suggest.Report, command string) error {
-	v := verdict(r)
-	p.Headline(v.Style, v.Label, v.Text)
-	for _, a := range alerts(r) {
-		p.Headline(a.Style, a.Label, a.Text)
+// The default report shortens its lists until it fits this screen.
+const (
+	suggestLines, suggestColumns = 60, 80
+	suggestRows                  = 10 // the most entries in a list
+)
+
+// SuggestText writes the ranked changes, their risks and the next steps. It lists at least top Sidecars.
+func SuggestText(p *textui.Printer, r *suggest.Report, command Commands, all bool, top int) error {
+	page := suggestPage{Report: r, command: command, top: top, rows: math.MaxInt, risks: riskLines(r)}
+	if !all {
+		for page.rows = suggestRows; page.rows > 0; page.rows-- {
+			var text strings.Builder
+			if page.print(textui.New(&text, suggestColumns, false)); strings.Count(text.String(), "\n") <= suggestLines+top {
+				break
+			}
+		}
 	}
-	printMissing(p, r)
-	printProposals(p, r)
+	page.print(p)
+	return p.Err()
+}
+
+// suggestPage is a text report with a limit on the length of its lists.
+type suggestPage struct {
+	*suggest.Report
+	command   Commands
+	risks     []string
+	rows, top int
+}
+
+func (r *suggestPage) print(p *textui.Printer) {
+	for _, m := range append([]htmlreport.Message{verdict(r.Report)}, alerts(r.Report)...) {
+		p.Headline(m.Style, m.Label, m.Text)
+	}
+	p.Blank()
+	printSome(p, missingFindings(r.Report), max(r.rows/3, 1), p.Finding)
+	r.printRanking(p)
+	r.printProposals(p)
+	printLines(p, riskHeading, r.risks, len(r.risks))
 	if len(r.Notes) > 0 {
 		section := p.Section(notesHeading)
-		for _, f := range noteFindings(r) {
+		printSome(section, noteFindings(r.Report), r.rows/2, func(f textui.Finding) {
 			section.Text(f.Headline)
 			section.Indent().Notes(f.Notes...)
-		}
+		})
 	}
-	if len(r.Skipped) > 0 {
-		section := p.Section(skippedHeading)
-		for _, s := range r.Skipped {
-			section.Text(s.Subject + ": " + s.Reason)
-		}
+	var unused, skipped []string
+	for _, u := range r.Unused {
+		unused = append(unused, unusedText(u)+": "+firstNames(u.Hosts, max(r.rows/3, 1)))
 	}
-	printLimitations(p, r)
-	if steps := nextSteps(r, command); len(steps) > 0 {
+	for _, s := range r.Skipped {
+		skipped = append(skipped, s.Subject+": "+s.Reason)
+	}
+	printLines(p, unusedHeading, unused, r.rows)
+	printLines(p, skippedHeading, skipped, r.rows)
+	if steps := nextSteps(r.Report, r.command); len(steps) > 0 {
 		section := p.Section(nextHeading)
 		for _, step := range steps {
 			section.Item(textui.Plain, step.Label, step.Text)
 			section.Indent().Code(step.Code)
 		}
 	}
-	return p.Err()
+	printLimitations(p, r.Report, r.rows)
 }
 
-// CheckText writes only the observed hosts that existing Sidecars omit.
-func CheckText(p *textui.Printer, r *suggest.Report, command string) error {
+func printSome[T any](p *textui.Printer, list []T, n int, printOne func(T)) {
+	for _, item := range list[:min(n, len(list))] {
+		printOne(item)
+	}
+	printOmitted(p, len(list)-n)
+}
+
+func printOmitted(p *textui.Printer, n int) {
+	if n > 0 {
+		p.Text("... " + textui.Number(n) + " not shown (use --all or -o html to list)")
+	}
+}
+
+func printLines(p *textui.Printer, heading string, lines []string, n int) {
+	if len(lines) > 0 {
+		section := p.Section(heading)
+		printSome(section, lines, n, section.Text)
+	}
+}
+
+// CheckText writes only the hosts in use that existing Sidecars omit.
+func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool) error {
 	switch {
 	case incomplete(r):
 		p.Headline(textui.Warning, "INCOMPLETE:", incompleteText)
 	case len(r.Missing) > 0:
 		p.Headline(textui.Error, "MISSING HOSTS:", missingText(r))
+	case r.Traffic == nil:
+		p.Headline(textui.Success, "OK:", "existing Sidecars include all hosts that the workloads' env and args name.")
 	default:
 		p.Headline(textui.Success, "OK:", "existing Sidecars include all hosts in the traffic data.")
 	}
 	for _, text := range r.Warnings {
 		p.Headline(textui.Warning, "Warning:", text)
 	}
-	printMissing(p, r)
+	p.Blank()
+	printSome(p, missingFindings(r), len(r.Missing), p.Finding)
 	if len(r.Missing) > 0 {
 		p.Text("To generate the updated Sidecars, run:")
-		p.Indent().Code(command + " -o yaml")
+		p.Indent().Code(command.Update(r))
 	}
-	printLimitations(p, r)
+	rows := suggestRows
+	if all {
+		rows = math.MaxInt
+	}
+	printLimitations(p, r, rows)
 	return p.Err()
 }
 
-func printMissing(p *textui.Printer, r *suggest.Report) {
+func (r *suggestPage) printRanking(p *textui.Printer) {
+	if len(r.Ranking) == 0 {
+		return
+	}
+	rows := [][]string{{"CHANGE", "CONFIG", "PROXY MEMORY", "ISTIOD POD", "EVIDENCE"}}
+	for _, c := range r.Ranking {
+		rows = append(rows, []string{
+			c.Name, textui.Bytes(c.Saving.Bytes), textui.Memory(c.Saving.ProxyMemory), memory(c.Saving), evidenceTexts[c.Evidence],
+		})
+	}
 	p.Blank()
-	for _, f := range missingFindings(r) {
-		p.Finding(f)
+	p.Table(rows, "ISTIOD POD")
+	if len(r.Ranking) > 1 {
+		p.Text(rankingNote)
 	}
 }
 
-func printProposals(p *textui.Printer, r *suggest.Report) {
+func (r *suggestPage) printProposals(p *textui.Printer) {
 	if len(r.Proposals) == 0 {
 		return
 	}
-	rows := [][]string{{"SIDECAR", "ACTION", "MEMORY", "SAVING", "ISTIOD MEMORY", "PROXIES", "PER PROXY", "HOSTS"}}
-	for i := range r.Proposals {
+	shown := min(max(r.rows, r.top, 1), len(r.Proposals))
+	rows := [][]string{{"SIDECAR", "ACTION", "CONFIG", "PROXY MEMORY", "PROXIES", "PER PROXY", "HOSTS"}}
+	for i := range shown {
 		s := &r.Proposals[i]
 		rows = append(rows, []string{
-			proposalName(s), action(s), textui.Memory(s.Saving.ProxyMemory), textui.Bytes(s.Saving.Bytes), memory(s.Saving),
+			proposalName(s), action(s), textui.Bytes(s.Saving.Bytes), textui.Memory(s.Saving.ProxyMemory),
 			textui.Number(s.Proxies), textui.Bytes(s.PerProxy.Base) + " -> " + textui.Bytes(s.PerProxy.Head), textui.Number(len(s.Hosts)),
 		})
 	}
+	p.Blank()
 	p.Table(rows, "PER PROXY")
-	p.Text("MEMORY and SAVING are the total reductions in proxy memory and configuration. " +
-		"ISTIOD MEMORY is the estimated memory saved per istiod pod.")
-	var section *textui.Printer
-	abridged := false
+	printOmitted(p, len(r.Proposals)-shown)
+}
+
+// riskLines merges the risks of all proposals by outcome.
+func riskLines(r *suggest.Report) (lines []string) {
+	var cronJobs, others []string
 	for i := range r.Proposals {
-		s := &r.Proposals[i]
-		if len(s.Risks) == 0 {
-			continue
-		}
-		if section == nil {
-			section = p.Section(riskHeading)
-		}
-		section.Text(proposalName(s))
-		if len(s.Silent) > 0 {
-			section.Indent().Text("No traffic seen from " + silentText(s.Silent))
-		}
-		for _, risk := range s.Risks {
-			hosts := risk.Example
-			if risk.Hosts > 1 {
-				hosts += " and " + textui.Number(risk.Hosts-1) + " more"
+		for _, workload := range r.Proposals[i].Silent {
+			if name := workload + " in " + r.Proposals[i].Object.Namespace; strings.HasPrefix(workload, "cronjob/") {
+				cronJobs = append(cronJobs, name)
+			} else {
+				others = append(others, name)
 			}
-			section.Indent().Text("To " + hosts + ": " + outcomeTexts[risk.Outcome])
-			abridged = abridged || risk.Hosts > 1
 		}
 	}
-	if abridged {
-		section.Text("To list all hosts, use -o html or -o json.")
+	for _, outcome := range suggest.Outcomes {
+		if hosts, _ := omittedHosts(r, outcome); len(hosts) > 0 {
+			lines = append(lines, "To "+firstNames(hosts, 1)+": "+outcomeTexts[outcome])
+		}
 	}
+	if silent := slices.Concat(cronJobs, others); len(silent) > 0 {
+		lines = append(lines, "No traffic seen from "+firstNames(silent, 3))
+	}
+	if len(lines) > 0 {
+		lines = append(lines, "To list all hosts and workloads, use -o html or -o json.")
+	}
+	return lines
 }
 
-// silentText names all CronJobs, which come first, and a few other workloads.
-func silentText(workloads []string) string {
-	n := min(len(workloads), 5)
-	for n < len(workloads) && strings.HasPrefix(workloads[n], "cronjob/") {
-		n++
-	}
-	text := strings.Join(workloads[:n], ", ")
-	if n < len(workloads) {
-		text += fmt.Sprintf(" and %d more (-o yaml lists all)", len(workloads)-n)
-	}
-	return text
-}
-
-// printLimitations omits routine assumptions, such as synthesized pod addresses, and gaps that cannot affect routing.
-func printLimitations(p *textui.Printer, r *suggest.Report) {
-	const shown = 8
-	var lines []string
+// printLimitations only counts routine assumptions, such as synthesized pod addresses, unless rows is unlimited.
+func printLimitations(p *textui.Printer, r *suggest.Report, rows int) {
+	var blocking, others, routine []string
 	for _, d := range r.Diagnostics {
 		if d.Blocking() {
-			lines = append(lines, "skipped: "+d.Source.String()+": "+d.Text)
+			blocking = append(blocking, "skipped: "+d.Source.String()+": "+d.Text)
 		}
 	}
 	for _, g := range r.Gaps {
-		if g.Blocking() || g.Kind != result.Assumed && !g.Beside {
-			lines = append(lines, report.GapText(g))
+		switch text := report.GapText(g); {
+		case g.Blocking():
+			blocking = append(blocking, text)
+		case g.Kind != result.Assumed || g.Counted || rows == math.MaxInt:
+			others = append(others, text)
+		default:
+			routine = append(routine, text)
 		}
 	}
-	if len(lines) > shown {
-		lines = append(lines[:shown], fmt.Sprintf("... and %d more (use -o json to list)", len(lines)-shown))
+	if len(blocking)+len(r.Gaps) == 0 {
+		return
 	}
-	if len(lines) > 0 {
-		section := p.Section("Limitations")
-		for _, line := range lines {
-			section.Text(line)
-		}
+	section := p.Section("Limitations and assumptions")
+	printSome(section, slices.Concat(blocking, others), max(rows, min(len(blocking), 1)), section.Text)
+	if len(routine) > 0 {
+		section.Text(textui.Count(len(routine), "assumption", "assumptions") + " about details missing from the input (use --all to list)")
 	}
 }
 
@@ -159,6 +220,9 @@ func ManifestNotes(r *suggest.Report) []string {
 	out := []string{"note: " + v.Text}
 	for _, text := range r.Warnings {
 		out = append(out, "warning: "+text)
+	}
+	for _, u := range r.Unused {
+		out = append(out, "note: "+unusedText(u)+": "+firstNames(u.Hosts, 3))
 	}
 	for _, s := range r.Skipped {
 		out = append(out, "skipped: "+s.Subject+": "+s.Reason)

@@ -1,27 +1,32 @@
 package sizereport
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // Headings that the text and HTML reports share.
 const (
-	riskHeading    = "What the new Sidecars would do to requests that are not in the traffic data"
-	notesHeading   = "Other ways to reduce configuration (each saving is calculated separately)"
+	riskHeading    = "What the Sidecars would do to requests that are not in the traffic data"
+	notesHeading   = "How to make the other changes"
+	unusedHeading  = "Imported hosts that you can remove"
+	rankingNote    = "Each saving assumes that no other change is applied."
 	skippedHeading = "Proposals skipped as unsafe"
 	nextHeading    = "Next steps"
 )
 
 func verdict(r *suggest.Report) htmlreport.Message {
 	selected, available := r.Selected, r.Available
-	subject := textui.Count(selected.Sidecars, "Sidecar", "Sidecars")
+	subject := r.SidecarCount()
 	sizes := fmt.Sprintf("(%s to %s)", textui.Bytes(r.Bytes), textui.Bytes(r.Bytes-selected.Saving.Bytes))
 	var m htmlreport.Message
 	switch {
@@ -44,6 +49,9 @@ func verdict(r *suggest.Report) htmlreport.Message {
 		m.Text += fmt.Sprintf(" Applying all %d available Sidecars (use --all to list) would cut proxy configuration by %s.",
 			available.Sidecars, percent(available.Saving.Bytes, r.Bytes))
 	}
+	if len(r.Ranking) > 0 && r.Ranking[0].Kind != suggest.Sidecars {
+		m.Text = fmt.Sprintf("%s to cut proxy configuration by %s. %s", r.Notes[0].Title, percent(r.Notes[0].Saving.Bytes, r.Bytes), m.Text)
+	}
 	if len(r.Missing) > 0 {
 		m.Style, m.Label, m.Text = textui.Error, "MISSING HOSTS:", missingText(r)+" "+m.Text
 	}
@@ -61,7 +69,7 @@ func incomplete(r *suggest.Report) bool {
 }
 
 func missingText(r *suggest.Report) string {
-	return "Existing Sidecars omit " + textui.Count(len(r.Missing), "observed client-host pair.", "observed client-host pairs.")
+	return "Existing Sidecars omit " + textui.Count(len(r.Missing), "client-host pair in use.", "client-host pairs in use.")
 }
 
 func alerts(r *suggest.Report) []htmlreport.Message {
@@ -69,12 +77,13 @@ func alerts(r *suggest.Report) []htmlreport.Message {
 	switch t := r.Traffic; {
 	case t == nil:
 		out = append(out, htmlreport.Message{
-			Style: textui.Warning, Label: "No traffic data:", Text: "the proposed Sidecars import only the hosts that the manifests refer to, " +
-				"and might omit hosts that are in use.",
+			Style: textui.Warning, Label: "No traffic data:", Text: "these changes keep the hosts that the manifests refer to, " +
+				"but might hide other hosts that are in use.",
 		})
-	case len(r.Proposals) > 0 && !incomplete(r):
+	case len(r.Proposals)+len(r.Notes) > 0 && !incomplete(r):
 		text := "routes, clusters and endpoints stay the same for "
-		if unchanged := max(t.Matched-len(r.Missing), 0); unchanged < t.Pairs {
+		added := slices.DeleteFunc(slices.Clone(r.Missing), func(m suggest.MissingHost) bool { return m.Declared })
+		if unchanged := max(t.Matched-len(added), 0); unchanged < t.Pairs {
 			text += textui.Number(unchanged) + " of "
 		} else if t.Pairs > 1 {
 			text += "all "
@@ -98,8 +107,13 @@ func alerts(r *suggest.Report) []htmlreport.Message {
 func missingFindings(r *suggest.Report) []textui.Finding {
 	var out []textui.Finding
 	for _, m := range r.Missing {
+		style, label, headline := textui.Error, "error[MA3008]", "Sidecar does not import "+m.Host
+		if m.Declared {
+			style, label = textui.Warning, "warning[MA3013]"
+			headline = m.Client + " names " + m.Host + ", which " + refText(m.Sidecar) + " does not import"
+		}
 		out = append(out, textui.Finding{
-			Style: textui.Error, Label: "error[MA3008]", Headline: "Sidecar does not import " + m.Host,
+			Style: style, Label: label, Headline: headline,
 			Location: strings.TrimSpace(m.Sidecar.Source.String() + "  " + refText(m.Sidecar)),
 			Notes:    []textui.Note{{Label: "impact", Text: "Requests from " + m.Client + " bypass mesh routing and mTLS, or are blocked."}},
 		})
@@ -110,15 +124,43 @@ func missingFindings(r *suggest.Report) []textui.Finding {
 func noteFindings(r *suggest.Report) []textui.Finding {
 	var out []textui.Finding
 	for _, n := range r.Notes {
-		saving := fmt.Sprintf("%s of proxy configuration in total, and %s of memory per istiod pod",
-			textui.Bytes(n.Saving.Bytes), memory(n.Saving))
-		notes := []textui.Note{{Label: "saves", Text: saving}}
+		var notes []textui.Note
 		for _, step := range n.Steps {
 			notes = append(notes, textui.Note{Label: "change", Text: step})
 		}
 		out = append(out, textui.Finding{Headline: n.Title, Notes: append(notes, textui.Note{Label: "risk", Text: n.Risk})})
 	}
 	return out
+}
+
+var evidenceTexts = map[suggest.Evidence]string{
+	suggest.ObservedTraffic: "traffic verified", suggest.ConfiguredRoutes: "routes verified", suggest.ClientsUnknown: "clients unknown",
+}
+
+func unusedText(u suggest.UnusedHosts) string {
+	return u.Sidecar.Namespace + "/" + u.Sidecar.Name + " imports " + textui.Count(len(u.Hosts), "host", "hosts") + " with no observed traffic"
+}
+
+// omittedHosts returns the hosts to which an unobserved request has an outcome, with the Sidecars that omit each.
+func omittedHosts(r *suggest.Report, outcome suggest.Outcome) (hosts []string, omittedBy map[string][]string) {
+	omittedBy = map[string][]string{}
+	for i := range r.Proposals {
+		name := proposalName(&r.Proposals[i])
+		for _, risk := range r.Proposals[i].Risks {
+			for j := 0; risk.Outcome == outcome && j < len(risk.Names); j++ {
+				omittedBy[risk.Names[j]] = append(omittedBy[risk.Names[j]], name)
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(omittedBy)), omittedBy
+}
+
+// firstNames joins at most n names, and counts the rest.
+func firstNames(names []string, n int) string {
+	if len(names) <= n {
+		return strings.Join(names, ", ")
+	}
+	return strings.Join(names[:n], ", ") + " and " + textui.Number(len(names)-n) + " more"
 }
 
 var outcomeTexts = map[suggest.Outcome]string{
@@ -141,21 +183,40 @@ func action(p *suggest.Proposal) string {
 	return "create"
 }
 
-// nextSteps returns the instructions. command repeats the user's command line without its output format.
-func nextSteps(r *suggest.Report, command string) []textui.Note {
+// Commands has the parts of the command lines that a suggest report prints.
+type Commands struct {
+	Suggest string // the user's command line without its output format
+	File    string // the input file that suggest generated; can be empty
+	Canary  bool
+}
+
+// Update returns the command that writes the proposals to a file without losing the Sidecars in it.
+func (c Commands) Update(r *suggest.Report) string {
+	if r.Traffic == nil && c.File != "" {
+		c.Suggest += " --declared-only"
+	} else if r.Traffic == nil {
+		c.Suggest += " --traffic traffic.json"
+	}
+	if c.Canary {
+		return c.Suggest + " -o yaml > canary.yaml"
+	}
+	return c.Suggest + " --update " + shell.Join(cmp.Or(c.File, "sidecars.yaml"))
+}
+
+func nextSteps(r *suggest.Report, command Commands) []textui.Note {
 	switch {
-	case len(r.Proposals) == 0 || incomplete(r):
+	case len(r.Proposals) == 0 && (r.Traffic != nil || len(r.Notes) == 0) || incomplete(r):
 		return nil
 	case r.Traffic == nil:
 		return []textui.Note{
 			{Label: "1.", Text: "Export the observed traffic from Prometheus:",
 				Code: "kubectl mesh-audit suggest --print-query |\n" +
-					`  curl -fsS "$PROMETHEUS/api/v1/query" --data-urlencode query@- > traffic.json`},
-			{Label: "2.", Text: "Generate Sidecars that are checked against the exported traffic:", Code: command + " --traffic traffic.json"},
+					`  curl -f "$PROMETHEUS/api/v1/query" --data-urlencode query@- > traffic.json`},
+			{Label: "2.", Text: "Verify the changes against that traffic:", Code: command.Suggest + " --traffic traffic.json"},
 		}
 	}
 	return []textui.Note{
-		{Label: "1.", Text: "Write the Sidecars to a file, review them and apply them:", Code: command + " -o yaml > sidecars.yaml"},
+		{Label: "1.", Text: "Write the Sidecars to a file, review them and apply them:", Code: command.Update(r)},
 		{Label: "2.", Text: "Watch this Prometheus query afterward. " +
 			"A new or faster-growing series means that a Sidecar omits a host that is in use:",
 			Code: r.WatchQuery},

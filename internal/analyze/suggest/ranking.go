@@ -1,0 +1,99 @@
+package suggest
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/capacity"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// rankChanges lists the Sidecars and the notes together, by saving.
+func (p *planner) rankChanges() {
+	r := p.report
+	slices.SortStableFunc(r.Notes, func(a, b Note) int { return cmp.Compare(b.Saving.Bytes, a.Saving.Bytes) })
+	// As in diff, only server-side reports can rule out a client in ambient mode.
+	unreported := p.Traffic != nil && !p.Traffic.HasServerReports() &&
+		slices.ContainsFunc(p.views, func(view *mesh.View) bool { return len(view.Ztunnels) > 0 })
+	add := func(kind NoteKind, name string, saving Saving) {
+		evidence := ClientsUnknown
+		if p.Traffic != nil && (kind != DiscoverySelectors || !unreported) {
+			evidence = ObservedTraffic
+		} else if kind == GatewayClusterFilter || kind == PeerMetadataDiscovery {
+			evidence = ConfiguredRoutes
+		}
+		r.Ranking = append(r.Ranking, Change{Kind: kind, Name: name, Saving: saving, Evidence: evidence})
+	}
+	if r.Available.Sidecars > r.Selected.Sidecars && p.Top == 0 && p.significant(r.Available.Saving.Bytes) {
+		add(Sidecars, textui.Number(r.Available.Sidecars)+" Sidecars, with --all", r.Available.Saving)
+	} else if r.Selected.Saving.Bytes > 0 {
+		add(Sidecars, r.SidecarCount(), r.Selected.Saving)
+	}
+	for i := range r.Notes {
+		add(r.Notes[i].Kind, r.Notes[i].name, r.Notes[i].Saving)
+	}
+	slices.SortStableFunc(r.Ranking, func(a, b Change) int { return cmp.Compare(b.Saving.Bytes, a.Saving.Bytes) })
+}
+
+// SidecarCount describes the listed proposals, such as "3 Sidecars" or "200 workload Sidecars".
+func (r *Report) SidecarCount() string {
+	if slices.ContainsFunc(r.Proposals, func(p Proposal) bool { return p.sidecar.Spec.GetWorkloadSelector() == nil }) {
+		return textui.Count(len(r.Proposals), "Sidecar", "Sidecars")
+	}
+	return textui.Count(len(r.Proposals), "workload Sidecar", "workload Sidecars")
+}
+
+// Recommendations returns the ranked changes for each primary cluster, without traffic data, for a capacity estimate.
+func Recommendations(current *audit.Computation, manifests []runtime.Object) ([]capacity.Other, error) {
+	var out []capacity.Other
+	for _, cluster := range current.Mesh().Clusters {
+		if !cluster.Primary || cluster.IgnoresConfig() {
+			continue
+		}
+		p := newPlanner(current, cluster, Options{Manifests: manifests, All: true})
+		if err := p.plan(); err != nil {
+			return nil, err
+		}
+		served := map[string]int{}
+		for _, view := range p.views {
+			for _, proxy := range slices.Concat(view.Proxies, view.Ztunnels) {
+				served[proxy.Namespace+"/"+proxy.QualifiedName()] = 1
+			}
+		}
+		for _, change := range p.report.Ranking {
+			other, err := p.recommendation(change)
+			if err != nil {
+				return nil, err
+			}
+			other.Many = served
+			out = append(out, other)
+		}
+	}
+	return out, nil
+}
+
+func (p *planner) recommendation(c Change) (capacity.Other, error) {
+	const check = "To verify it and get the steps, run kubectl mesh-audit suggest --traffic FILE"
+	if c.Kind == Sidecars {
+		_, after, err := p.report.BeforeAndAfter()
+		if err != nil {
+			return capacity.Other{}, err
+		}
+		return capacity.Other{Audit: after.Audit, Text: "Apply " + c.Name,
+			Needs: "The saving is an upper bound, because the Sidecars must import every host in use. " + check}, nil
+	}
+	note := p.report.Notes[slices.IndexFunc(p.report.Notes, func(n Note) bool { return n.name == c.Name })]
+	needs := strings.Join(note.Steps, " ") + " " + note.Risk
+	if c.Evidence == ClientsUnknown {
+		needs = "Without traffic data, this change can break unknown clients. " + check
+	}
+	// No change shrinks istiod's caches, so the mesh keeps its size.
+	after := &result.Audit{Mesh: p.current.Audit.Mesh, Proxies: note.proxies, Groups: note.groups}
+	return capacity.Other{Audit: after, Text: note.Title, Needs: strings.TrimSuffix(needs, ".")}, nil
+}

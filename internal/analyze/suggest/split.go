@@ -1,0 +1,184 @@
+package suggest
+
+import (
+	"maps"
+	"slices"
+
+	networking "istio.io/api/networking/v1alpha3"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+)
+
+// application is a set of workloads, such as the versions of a service, that one workloadSelector selects.
+type application struct {
+	name     string
+	selector map[string]string
+	clients  []*client
+}
+
+// applicationLabels identify an application. The first set of which a pod has any label applies.
+// Version labels are absent, because the next release would not match the selector.
+var applicationLabels = [][]string{
+	{"app", "component"},
+	{"app.kubernetes.io/name", "app.kubernetes.io/instance", "app.kubernetes.io/component"},
+	{"k8s-app", "name", "service", "run"},
+}
+
+// applicationSelector returns the application labels that all pods of a client have.
+func applicationSelector(c *client) map[string]string {
+	for _, keys := range applicationLabels {
+		selector := commonLabels(c)
+		if maps.DeleteFunc(selector, func(key, _ string) bool { return !slices.Contains(keys, key) }); len(selector) > 0 {
+			return selector
+		}
+	}
+	return nil
+}
+
+// applications groups a target's clients by selector. It omits a group whose selector also matches another workload,
+// because Istio does not define which of two Sidecars applies to a pod.
+func (p *planner) applications(t *target) (out []*application) {
+	bySelector := map[string]*application{}
+	for _, c := range t.clients {
+		if selector := applicationSelector(c); selector != nil && !c.inseparable {
+			key := labels.Set(selector).String()
+			if bySelector[key] == nil {
+				bySelector[key] = &application{name: c.name, selector: selector}
+			}
+			bySelector[key].clients = append(bySelector[key].clients, c)
+		}
+	}
+	for _, key := range sortedKeys(bySelector) {
+		if a := bySelector[key]; p.selectsOnly(a.selector, a.clients) {
+			out = append(out, a)
+		}
+	}
+	return out
+}
+
+// selectsOnly reports whether a selector matches no workload other than the given ones, which share a namespace.
+func (p *planner) selectsOnly(selector map[string]string, clients []*client) bool {
+	if p.labeled == nil {
+		p.labeled = map[[3]string][]*client{}
+		for _, c := range p.allClients() {
+			for _, proxy := range slices.Concat(c.samples, c.proxies) {
+				for name, value := range proxy.Labels.Map() {
+					key := [3]string{c.namespace, name, value}
+					if list := p.labeled[key]; len(list) == 0 || list[len(list)-1] != c {
+						p.labeled[key] = append(list, c)
+					}
+				}
+			}
+		}
+	}
+	name := sortedKeys(selector)[0]
+	matches := func(proxy *mesh.Proxy) bool { return proxy.Labels.Include(selector) }
+	return !slices.ContainsFunc(p.labeled[[3]string{clients[0].namespace, name, selector[name]}], func(c *client) bool {
+		return !slices.Contains(clients, c) && (slices.ContainsFunc(c.samples, matches) || slices.ContainsFunc(c.proxies, matches))
+	})
+}
+
+// destinationsKnown reports whether the evidence can show which services of their own namespace some clients use.
+func (p *planner) destinationsKnown(clients []*client) bool {
+	if p.Traffic == nil {
+		return !p.DeclaredOnly // the proposals only estimate the largest possible saving
+	}
+	return !slices.ContainsFunc(clients, func(c *client) bool { return !c.reported })
+}
+
+// worthListing reports whether omitting some services justifies a Sidecar that must change with each new dependency.
+// They must be a fifth of the mesh's services, but no fewer than 12. In any mesh, 100 are enough.
+func worthListing(omitted int, s *scope.Scope) bool {
+	return omitted >= min(max(len(s.View.Services)/5, 12), 100)
+}
+
+// countImported counts the hosts that a scope imports from its own namespace, and from other namespaces.
+func countImported(s *scope.Scope, hosts needs) (own, foreign int) {
+	for host := range hosts {
+		if svc := s.Service(host); svc != nil && svc.Namespace == s.Namespace {
+			own++
+		} else if svc != nil {
+			foreign++
+		}
+	}
+	return own, foreign
+}
+
+// unneededNeighbors counts the services that a target would no longer import if a list of hosts replaced "./*".
+func (p *planner) unneededNeighbors(t *target, hosts needs) int {
+	s := t.scopes[0]
+	all := len(p.index(s.View).byNamespace[t.namespace])
+	needed, _ := countImported(s, hosts)
+	if 2*needed >= all || t.applied != nil && !lists(t.applied, t.namespace, entry{t.namespace, "*"}) {
+		return 0
+	}
+	return all - needed
+}
+
+// minimumExclusive is the number of hosts that only one application needs, and that justify a Sidecar for that application.
+const minimumExclusive = 8
+
+// split returns the workload Sidecars that save much more than the namespace's Sidecar does alone. An application gets one
+// if it needs few of the namespace's imports, or if it alone needs most of them.
+func (p *planner) split(t *target) (out []*draft) {
+	if t.hasSelector() {
+		return nil
+	}
+	s := t.scopes[0]
+	_, all := countImported(s, t.needs)
+	narrowsAll := t.applied == nil || lists(t.applied, t.namespace, entry{"*", "*"})
+	for _, a := range p.applications(t) {
+		required := p.needsOf(t, a.clients)
+		_, foreign := countImported(s, required)
+		omitted := p.unneededNeighbors(t, required)
+		if narrowsAll {
+			omitted += all - foreign
+		}
+		light := p.destinationsKnown(a.clients) && worthListing(omitted, s)
+		heavy := !light && narrowsAll && 2*foreign > all && foreign >= minimumExclusive && len(a.clients) < len(t.clients)
+		if heavy {
+			_, shared := countImported(s, p.needsOf(t, without(t.clients, a.clients)))
+			heavy = all-shared >= minimumExclusive && 2*shared < all
+		}
+		if light || heavy {
+			out = append(out, p.workloadDraft(t, a, required, light))
+		}
+	}
+	return out
+}
+
+func without(clients, removed []*client) []*client {
+	return slices.DeleteFunc(slices.Clone(clients), func(c *client) bool { return slices.Contains(removed, c) })
+}
+
+func (p *planner) workloadDraft(t *target, a *application, required needs, listsOwn bool) *draft {
+	d := p.newDraft(t, a.clients, required)
+	d.listsOwn = d.listsOwn || listsOwn
+	d.sidecar.Meta = p.newMeta(t.namespace, a.name)
+	p.drafted[d.sidecar.Key()] = true
+	d.sidecar.Spec.WorkloadSelector = &networking.WorkloadSelector{Labels: a.selector}
+	p.writeHosts(d)
+	return d
+}
+
+// declareNeighbors adds the services of its own namespace that a workload can need although the traffic data does not show them.
+func (p *planner) declareNeighbors(t *target, mightOmitTCP bool) {
+	for _, c := range t.clients {
+		for _, proxy := range c.samples {
+			// Replicas connect to each other, and the Service's DestinationRule also configures the inbound cluster.
+			for _, own := range proxy.Targets {
+				c.declared.add(own.Service.Host, "the workload's own service")
+			}
+		}
+	}
+	isTCP := func(port mesh.Port) bool { return !port.Protocol.IsHTTP() && !port.Protocol.IsAuto() }
+	for _, s := range t.scopes {
+		for _, svc := range p.index(s.View).byNamespace[t.namespace] {
+			if mightOmitTCP && slices.ContainsFunc(svc.Ports, isTCP) {
+				t.declared.add(svc.Host, "TCP service in the same namespace; the traffic data has no TCP connections")
+			}
+		}
+	}
+}

@@ -1,0 +1,45 @@
+package suggest
+
+import (
+	"slices"
+	"strings"
+)
+
+// findUnused reports the hosts that a Sidecar lists by name although its workloads do not need them. They are never removed,
+// because the user might have added them for requests that the traffic data lacks.
+func (p *planner) findUnused() {
+	var drafts []*draft
+	unused := map[*draft][]string{}
+	for _, t := range p.targets {
+		if p.Traffic == nil || !t.ownsSidecar() || t.namespace == t.scopes[0].View.RootNamespace || p.blindSpot(t.clients) != "" {
+			continue
+		}
+		d := p.newDraft(t, t.clients, t.needs)
+		for _, listener := range d.sidecar.Spec.GetEgress() {
+			listener.Hosts = slices.DeleteFunc(listener.Hosts, func(text string) bool {
+				namespace, host, _ := strings.Cut(text, "/")
+				svc := t.scopes[0].Service(host)
+				// An entry for another namespace than the service's imports routes.
+				if svc == nil || t.needs.has(host) || d.missing.has(host) || !slices.Contains([]string{svc.Namespace, ".", "*"}, namespace) {
+					return false
+				}
+				unused[d] = append(unused[d], text)
+				return true
+			})
+		}
+		if len(unused[d]) > 0 {
+			drafts = append(drafts, d)
+		}
+	}
+	if len(drafts) == 0 {
+		return
+	}
+	// An unused host can still shape the configuration of a needed one, for example by winning a listener conflict.
+	after := p.newModel(p.current.Mesh().WithSidecars(p.withDrafts(drafts)))
+	for _, d := range drafts {
+		if differences, _ := p.compareSidecars(d, after); len(differences) == 0 {
+			slices.Sort(unused[d])
+			p.report.Unused = append(p.report.Unused, UnusedHosts{Sidecar: d.sidecar.Ref(), Hosts: slices.Compact(unused[d])})
+		}
+	}
+}
