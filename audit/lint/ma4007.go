@@ -9,6 +9,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
+// minDominatedBytes is the size of the smallest configuration that MA4007 reports by default.
+const minDominatedBytes = 500_000
+
 var dominantResource = &Rule{
 	ID: "MA4007", Name: "dominant-resource", Severity: result.SeverityInfo, Since: "0.1.0",
 	Needs: []string{"Service", "Sidecar"},
@@ -22,7 +25,7 @@ var dominantResource = &Rule{
 		reported := map[result.Ref]bool{}
 		for _, kind := range []string{result.Sidecar, result.Router, result.Waypoint} {
 			g := largest[kind]
-			if g == nil || !p.costs(g, g.Bytes.Total) || p.mostlyOrdinaryServices(g) {
+			if g == nil || g.Bytes.Total < minDominatedBytes && !p.smallCosts || p.mostlyOrdinaryServices(g) {
 				continue
 			}
 			proxy := p.Proxy(g)
@@ -30,7 +33,7 @@ var dominantResource = &Rule{
 			for _, top := range costs.Largest {
 				// Many similar services are the subject of MA4002 and MA4003.
 				manyServices := top.Merged > 0 && strings.HasPrefix(top.Object.Kind, "Service")
-				if 2*top.Total <= g.Bytes.Total || !p.costs(g, top.Total) || manyServices || reported[top.Object] {
+				if 2*top.Total <= g.Bytes.Total || top.Namespaces > 0 || manyServices || reported[top.Object] {
 					break
 				}
 				subject := "this resource causes"

@@ -7,7 +7,7 @@ type Costs struct {
 	Scoped       int `json:"scoped"`       // number of sidecar proxies to which a Sidecar resource applies
 	// Every resource that causes configuration, largest first. The sizes in "resources" and "other" add up to mesh.totals.bytes.
 	Resources []ResourceCost `json:"resources"`
-	// The first entries of "resources", after similar resources of one kind and namespace are merged.
+	// The first entries of "resources", after similar resources of one kind are merged.
 	Largest []ResourceCost `json:"largest"`
 	// Bytes that no single resource causes, by the names in "remainder". "pods" is the list of all pods in ambient mode (WDS).
 	Other         map[string]int64 `json:"other"`
@@ -26,6 +26,8 @@ type ResourceCost struct {
 	Total   int64  `json:"total"`            // size summed over all proxies
 	Proxies int    `json:"proxies"`          // number of proxies that receive the configuration
 	Why     string `json:"why"`
+	// The number of namespaces, if the merged resources are in several.
+	Namespaces int `json:"namespaces,omitempty"`
 }
 
 // NamespaceCost is a namespace's share of the configuration.

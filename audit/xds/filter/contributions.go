@@ -9,6 +9,7 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
@@ -50,15 +51,28 @@ func (b *Builder) Contributions(
 	return sum.List
 }
 
-// httpFiltersWithPolicies returns the filters of a connection manager, but does not decode one that has no policy.
-func httpFiltersWithPolicies(config *anypb.Any) []*hcmv3.HttpFilter {
-	if !bytes.Contains(config.GetValue(), []byte("]-policy[")) && !bytes.Contains(config.GetValue(), []byte(envoy.JWTAuthn)) {
+// httpFiltersWithPolicies returns the RBAC and JWT filters of a connection manager. Decoding the entire message instead
+// takes 5% of the time for a mesh with many policies.
+func httpFiltersWithPolicies(config *anypb.Any) (out []*hcmv3.HttpFilter) {
+	const httpFiltersField = 5
+	if !config.MessageIs((*hcmv3.HttpConnectionManager)(nil)) {
 		return nil
 	}
-	if m := (&hcmv3.HttpConnectionManager{}); config.UnmarshalTo(m) == nil {
-		return m.GetHttpFilters()
+	for encoded := config.GetValue(); ; {
+		number, _, length := protowire.ConsumeField(encoded)
+		if length < 0 {
+			return out
+		}
+		field := encoded[:length]
+		if encoded = encoded[length:]; number != httpFiltersField ||
+			!bytes.Contains(field, []byte("]-policy[")) && !bytes.Contains(field, []byte(envoy.JWTAuthn)) {
+			continue
+		}
+		value, _ := protowire.ConsumeBytes(field[protowire.SizeTag(number):])
+		if filter := new(hcmv3.HttpFilter); proto.Unmarshal(value, filter) == nil {
+			out = append(out, filter)
+		}
 	}
-	return nil
 }
 
 // rbacWeights returns the size of each policy's rules in an HTTP or network RBAC filter.

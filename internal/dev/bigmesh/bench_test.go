@@ -248,6 +248,14 @@ func BenchmarkRun(b *testing.B) {
 	})
 }
 
+// BenchmarkCosts is BenchmarkRun with the attribution of bytes to resources, as in the scope command.
+func BenchmarkCosts(b *testing.B) {
+	each(b, func(_ *testing.B, s bigmesh.Shape) func() {
+		snap := snapshotOf(s)
+		return func() { audit.Costs(audit.Open(snap), audit.Selection{}) }
+	})
+}
+
 func audited(b *testing.B, snap *snapshot.Snapshot) *result.Audit {
 	a, err := audit.Run(snap, audit.Options{Brief: true})
 	if err != nil {

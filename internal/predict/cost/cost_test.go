@@ -107,7 +107,7 @@ func TestLargest(t *testing.T) {
 	for want, objects := range map[string]string{
 		"0 VirtualService: 400 routes, sent to 4 sidecars because gateways includes mesh": extras(400)[2],
 		"0 DestinationRule: 30 of 40 subsets without a route, sent to 5 proxies":          extras(40)[3] + routes,
-		"60 AuthorizationPolicy: copied into 60 filter chains, sent to 1 proxy":           policies,
+		"60 AuthorizationPolicy: copied into 60 filter chains, each sent to 1 proxy":      policies,
 	} {
 		top := predict(t, meshtest.Load(t, base+objects)[0], true).Costs.Largest[0]
 		if got := fmt.Sprintf("%d %s: %s", top.Merged, top.Object.Kind, top.Why); got != want {

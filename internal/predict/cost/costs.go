@@ -46,7 +46,7 @@ func (l *Ledger) Costs(a *result.Audit, m *mesh.Mesh) *result.Costs {
 	for _, owner := range accounts {
 		out.Resources = append(out.Resources, describe(len(a.Proxies) > 1, owner))
 	}
-	groups := similar(accounts)
+	groups := acrossNamespaces(similar(accounts))
 	slices.SortStableFunc(groups, func(x, y []*account) int { return cmp.Compare(totalOf(y), totalOf(x)) })
 	for _, group := range groups[:min(len(groups), largestRows)] {
 		out.Largest = append(out.Largest, describe(len(a.Proxies) > 1, group...))
@@ -118,6 +118,31 @@ func similar(accounts []*account) (groups [][]*account) {
 		}
 	}
 	return groups
+}
+
+// acrossNamespaces merges the unremarkable groups of each kind, which would otherwise hide the resources that stand out.
+// The groups are sorted by their largest account.
+func acrossNamespaces(groups [][]*account) (out [][]*account) {
+	byKind, totals := map[string][][]*account{}, map[string]int64{}
+	for _, group := range groups {
+		kind := group[0].object.Kind
+		byKind[kind], totals[kind] = append(byKind[kind], group), totals[kind]+totalOf(group)
+	}
+	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
+		var ordinary [][]*account
+		for _, group := range byKind[kind] {
+			if median := byKind[kind][len(byKind[kind])/2]; group[0].total <= 2*median[0].total && 4*totalOf(group) < totals[kind] {
+				ordinary = append(ordinary, group)
+			} else {
+				out = append(out, group)
+			}
+		}
+		if len(ordinary) > largestRows {
+			ordinary = [][]*account{slices.Concat(ordinary...)}
+		}
+		out = append(out, ordinary...)
+	}
+	return out
 }
 
 // unusedSubsets also counts the subsets of each account.

@@ -1,7 +1,6 @@
 package cost
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -41,7 +40,11 @@ func (f *facts) addService(s *result.Service, m *mesh.Mesh) {
 func describe(withReceivers bool, accounts ...*account) result.ResourceCost {
 	f, routes, upTo := accounts[0].facts, accounts[0].count, ""
 	out := result.ResourceCost{Object: accounts[0].object, Total: totalOf(accounts)}
+	namespaces := map[string]bool{out.Object.Namespace: true}
 	for _, a := range accounts[1:] {
+		if namespaces[a.object.Namespace] = true; len(namespaces) > 1 {
+			out.Namespaces = len(namespaces)
+		}
 		if out.Merged = len(accounts); a.proxies != f.proxies {
 			upTo = "up to "
 		}
@@ -82,11 +85,15 @@ func describe(withReceivers bool, accounts ...*account) result.ResourceCost {
 		add(routes > 0, textui.Count(routes, "filter chain", "filter chains"))
 	}
 	if subsets := textui.Count(f.subsetCount, "subset", "subsets"); f.unusedCount > 0 {
-		add(true, fmt.Sprintf("%d of %s without a route", f.unusedCount, subsets))
+		add(true, textui.Number(f.unusedCount)+" of "+subsets+" without a route")
 	} else {
 		add(f.subsetCount > 0, subsets)
 	}
-	add(withReceivers || len(parts) == 0, "sent to "+upTo+receivers)
+	sent := "sent to " + upTo + receivers
+	if out.Merged > 0 {
+		sent = "each " + sent
+	}
+	add(withReceivers || len(parts) == 0, sent)
 	out.Proxies, out.Why = f.proxies, strings.Join(parts, ", ")
 	return out
 }

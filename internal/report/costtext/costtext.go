@@ -2,7 +2,9 @@
 package costtext
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -37,6 +39,9 @@ func Kinds(n int, kind string) string {
 
 // Name identifies a resource, or several merged ones.
 func Name(r *result.ResourceCost) string {
+	if r.Namespaces > 0 {
+		return Kinds(r.Merged, r.Object.Kind) + " in " + textui.Number(r.Namespaces) + " namespaces"
+	}
 	if r.Merged > 0 {
 		return Kinds(r.Merged, r.Object.Kind) + " in " + r.Object.Namespace
 	}
@@ -63,6 +68,7 @@ func ByKind(c *result.Costs) string {
 		}
 		totals[kind] += c.Resources[i].Total
 	}
+	slices.SortStableFunc(kinds, func(x, y string) int { return cmp.Compare(totals[y], totals[x]) })
 	for _, kind := range kinds {
 		parts = append(parts, textui.Bytes(totals[kind])+" for "+Kinds(counts[kind], kind))
 	}
