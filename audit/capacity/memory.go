@@ -62,7 +62,8 @@ func (l *podLoad) quiet() float64 {
 // peak is the resident memory in bytes while everybody is pushed to. The two fits cross where there
 // are far more endpoints than were measured.
 func (l *podLoad) peak() float64 {
-	return max(l.quiet(), l.calibrated(mebi*(126+0.0155*l.cached()+l.connections*(0.27+0.00042*l.names)+2.9*l.flying(l.extraInFlight))+l.encryption()))
+	mebibytes := 126 + 0.0155*l.cached() + l.connections*(0.27+0.00042*l.names) + 2.9*l.flying(l.extraInFlight)
+	return max(l.quiet(), l.calibrated(mebi*mebibytes+l.encryption()))
 }
 
 // calibrated is what was measured, collected under the pod's GOGC, as the user's own pods

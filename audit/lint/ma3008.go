@@ -79,7 +79,8 @@ func (p *Pass) cutOff(g *result.Group, host, why string, severity result.Severit
 		return
 	}
 	p.Report(result.Finding{
-		Severity: severity, Object: causes[0].Object, Field: causes[0].Field, Symptom: symptom(outcome), Fix: p.Causes.Edits(&causes[0], siteOf(at, svc)),
+		Severity: severity, Object: causes[0].Object, Field: causes[0].Field, Symptom: symptom(outcome),
+		Fix:     p.Causes.Edits(&causes[0], siteOf(at, svc)),
 		Message: fmt.Sprintf("Sidecar does not import %s", svc.Host),
 		Cause:   why,
 	}, g)
