@@ -75,10 +75,13 @@ func (t *Table) HTML() template.HTML {
 	for _, row := range t.rows {
 		b.WriteString("\n<tr>")
 		for _, cell := range row {
-			if cell.value != "" {
-				write("<td data-n="+cell.value+">", cell.text)
-			} else {
+			switch cell.value {
+			case "":
 				write("<td>", cell.text)
+			case strings.ReplaceAll(cell.text, ",", ""): // the script reads the value from the text, which keeps a large page small
+				write("<td data-n>", cell.text)
+			default:
+				write("<td data-n="+cell.value+">", cell.text)
 			}
 		}
 	}

@@ -43,8 +43,9 @@ export function enhanceTable(wrapper: Element): void {
   const headers = [...wrapper.querySelectorAll("th")];
   for (const [column, header] of headers.entries()) {
     const numeric = header.classList.contains("number");
+    const value = (cell?: HTMLElement) => Number(cell?.dataset.n || cell?.textContent?.replaceAll(",", ""));
     const compare = (a?: HTMLElement, b?: HTMLElement) =>
-      numeric ? Number(a?.dataset.n) - Number(b?.dataset.n) : collator.compare(a?.textContent ?? "", b?.textContent ?? "");
+      numeric ? value(a) - value(b) : collator.compare(a?.textContent ?? "", b?.textContent ?? "");
     const button = element("button", "", ...header.childNodes);
     header.append(button);
     button.addEventListener("click", () => {
