@@ -54,6 +54,7 @@ func TestFailedDownloadsAreReported(t *testing.T) {
 	for _, outage := range []repository{base.edited(t, "wiki.yaml", "/404", "/503"), remote} {
 		checkLastCommit(t, outage, outage.edited(t, "route.yaml", "10s", "20s"))
 		expectReport(t, diff+" --allow-network", noVerdict, "503.*retry")
+		expectReport(t, diff+" --allow-network --accepted accepted --accept Outage", passes, "^$")
 	}
 	checkLastCommit(t, remote, remote.edited(t, "cart.yaml", "image: ", "image: new-"))
 	expectReport(t, diff+" --allow-network", passes, "503")

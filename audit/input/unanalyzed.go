@@ -103,6 +103,11 @@ func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...
 	}
 	added, removed := render.ChangedParts(before, after)
 	report(after, added, "added or changed")
+	versions := map[result.Ref][]string{}
+	for _, part := range added {
+		versions[part.Object] = append(versions[part.Object], part.Digest)
+	}
+	effect.SetDigests(gaps, versions)
 	if seesRemovals {
 		report(before, removed, "removed or replaced")
 	}

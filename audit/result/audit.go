@@ -232,6 +232,8 @@ type Gap struct {
 	Beside bool `json:"beside,omitempty"`
 	// The checks that cannot pass because of this limitation. Input that could not be read blocks all checks.
 	Blocks Blocking `json:"blocks,omitempty"`
+	// In a diff, identifies the version of the changed input that could not be analyzed.
+	Digest string `json:"digest,omitempty"`
 	// In a diff, set if the limitation is accepted, so that it blocks no check.
 	Accepted *Acceptance `json:"accepted,omitempty"`
 }

@@ -47,7 +47,7 @@ type Diff struct {
 	Environment string `json:"environment,omitempty"`
 	// The reports of the other checked environments. None of them has a worse result than this report.
 	OtherEnvironments []*Diff `json:"otherEnvironments,omitempty"`
-	// True if the environment was not analyzed, because the change leaves its resources and settings the same.
+	// True if the environment was not analyzed, because the change leaves its files and settings the same.
 	Unchanged bool `json:"unchanged,omitempty"`
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Paths converts the file names in a report to paths from the repository's root, so that an entry does not depend on the
@@ -58,7 +59,8 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 	}
 	for _, u := range unanalyzedOf(d, paths) {
 		*u.accepted = cover(unanalyzed, func(e *entry) bool {
-			return slices.Contains(u.names, e.name.Text) && (e.name.Message == "" || e.name.Message == u.message)
+			return slices.Contains(u.names, e.name.Text) && (e.name.Message == "" || e.name.Message == u.message) &&
+				(e.name.Digest == "" || e.name.Digest == u.digest)
 		})
 	}
 	for i := range d.Rejections {
@@ -159,6 +161,7 @@ type unanalyzed struct {
 	names    []string // that an entry can use, the narrowest first
 	accepted **result.Acceptance
 	message  string // see messageOf
+	digest   string
 }
 
 func namesOf(object result.Ref) []string {
@@ -189,9 +192,9 @@ func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 		}
 	}
 	for i := range d.Gaps {
-		if g := &d.Gaps[i]; g.Blocking() {
+		if g := &d.Gaps[i]; g.Blocking() && !effect.IsFailedDownload(*g) { // an outage needs a retry
 			add(g.Object, g.Object.Source.File, g.Text, &g.Accepted)
-			list[len(list)-1].message = messageOf(g)
+			list[len(list)-1].message, list[len(list)-1].digest = messageOf(g), g.Digest
 		}
 	}
 	for i := range d.Inputs {

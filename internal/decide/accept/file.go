@@ -61,8 +61,10 @@ type Request struct {
 type Name struct {
 	Text string `yaml:"name"`
 	// Message limits an unanalyzed entry to one reason for the missing verdict.
-	Message string `yaml:"message"`
-	Line    int    `yaml:"-"`
+	Message string `yaml:"message,omitempty"`
+	// Digest limits an unanalyzed entry to the reviewed version of the input.
+	Digest string `yaml:"digest,omitempty"`
+	Line   int    `yaml:"-"`
 }
 
 // key is equal for entries with the same meaning.
@@ -71,7 +73,7 @@ func (r Request) key() string {
 	return fmt.Sprintf("%#v", r)
 }
 
-func (n Name) key() string { return n.Text + "\n" + n.Message }
+func (n Name) key() string { return n.Text + "\n" + n.Message + "\n" + n.Digest }
 
 // without removes the entries that are known or repeated.
 func without[E interface{ key() string }](entries, known []E) []E {
@@ -207,12 +209,15 @@ func (f *File) add(key string, item *yaml.Node) error {
 	case key == "withoutProxy" && !clientPattern.MatchString(name.Text):
 		return errorAt(item.Line, "each withoutProxy entry must be NAMESPACE/WORKLOAD or NAMESPACE/*")
 	case key == "unanalyzed" && item.Kind == yaml.MappingNode:
-		fields, err := fieldsOf(item, "name", "message")
+		fields, err := fieldsOf(item, "name", "message", "digest")
 		if err != nil {
 			return err
 		}
-		if name.Text, name.Message = textOf(fields["name"]), textOf(fields["message"]); fields["message"] != nil && name.Message == "" {
-			return errorAt(fields["message"].Line, "message must be a non-empty string")
+		name.Text, name.Message, name.Digest = textOf(fields["name"]), textOf(fields["message"]), textOf(fields["digest"])
+		for _, key := range []string{"message", "digest"} {
+			if fields[key] != nil && textOf(fields[key]) == "" {
+				return errorAt(fields[key].Line, "%s must be a non-empty string", key)
+			}
 		}
 	}
 	if name.Text == "" {

@@ -32,7 +32,7 @@ func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths 
 	}
 	for _, u := range unanalyzedOf(d, paths) {
 		if *u.accepted == nil {
-			added.Unanalyzed = append(added.Unanalyzed, Name{Text: u.names[0], Message: u.message})
+			added.Unanalyzed = append(added.Unanalyzed, Name{Text: u.names[0], Message: u.message, Digest: u.digest})
 		}
 	}
 	for i := range d.Gone {
@@ -93,7 +93,7 @@ func routedBackend(c *result.CallChange) string {
 func (f *File) Marshal() ([]byte, error) {
 	texts := func(names []Name) (list []any) {
 		for _, name := range names {
-			if name.Message != "" {
+			if name.Message != "" || name.Digest != "" {
 				list = append(list, name)
 			} else {
 				list = append(list, name.Text)

@@ -95,6 +95,11 @@ func releaseGaps(base, head *load.Result, dependsOn dependency) []result.Gap {
 				text, remedy(r))
 		}
 	}
+	versions := map[result.Ref][]string{}
+	for _, r := range head.Releases {
+		versions[r.Object] = append(versions[r.Object], r.Digest)
+	}
+	effect.SetDigests(gaps, versions)
 	return gaps
 }
 

@@ -1,6 +1,7 @@
 package effect
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,15 @@ import (
 // Unknown returns the gap for a part of a change whose effect is unknown. It keeps a check of requests from passing.
 func Unknown(object result.Ref, format string, args ...any) result.Gap {
 	return result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(format, args...)}
+}
+
+// SetDigests binds each gap to the versions of its object's unanalyzed parts, so that accepting the gap covers no later edit.
+func SetDigests(gaps []result.Gap, versions map[result.Ref][]string) {
+	for i := range gaps {
+		if parts := versions[gaps[i].Object]; len(parts) > 0 {
+			gaps[i].Digest = fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, slices.Sorted(slices.Values(parts)))))
+		}
+	}
 }
 
 // Gaps collects gaps without duplicates.
