@@ -108,7 +108,7 @@ type diffFlags struct {
 	accept        acceptFlags
 	envoy         envoyFlag
 
-	skipUnchanged bool // see verdict.Options
+	skipUnchanged bool // see input.Sides
 }
 
 // diffOptions are what a run needs.
@@ -239,13 +239,17 @@ func (f *diffFlags) check(cmd *cobra.Command, g *global, args []string) (*diffCh
 	if o.output == "sarif" || o.output == "github" {
 		o.sides.Places = input.NewPlaces(ctx)
 	}
-	o.sides.Traffic = o.seen
+	o.sides.Traffic, o.sides.SkipUnchanged = o.seen, o.skipUnchanged && o.filter() == ""
 	if err := o.loadAccepted(ctx, g); err != nil {
 		return nil, err
 	}
 	base, head, err := o.sides.read(ctx, g)
 	if err != nil {
 		return nil, err
+	}
+	if head == nil {
+		d := verdict.Unchanged(o.sides.input.environment, o.gates, o.sides.settingsWarnings)
+		return &diffCheck{Diff: d, accepted: &accept.File{}}, nil
 	}
 	if err := o.selection.resolve(base, head); err != nil {
 		return nil, unselectedError{err}
@@ -271,7 +275,7 @@ func (o *diffOptions) decide(ctx context.Context, g *global, base, head *input.M
 	bar := g.newProgress()
 	options := verdict.Options{
 		Sides: o.sides.Sides, Select: o.selection.Selection, Filter: o.filter(), Conditions: o.gates,
-		Accepted: o.accepted, Paths: o.rootPaths(ctx), Lint: o.rules, Progressf: bar.printf, SkipUnchanged: o.skipUnchanged,
+		Accepted: o.accepted, Paths: o.rootPaths(ctx), Lint: o.rules, Progressf: bar.printf,
 		SelectsByInput: o.selection.Namespace != "" && !o.selection.narrowed() && o.selection.Labels == nil && o.sides.UsesNamespace(),
 	}
 	if options.Validator, err = o.envoy.open(ctx); err != nil {

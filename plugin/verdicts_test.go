@@ -30,7 +30,7 @@ func (r repository) edited(t *testing.T, file, old, replacement string) reposito
 	return r.with(repository{file: strings.Replace(r[file], old, replacement, 1)})
 }
 
-func (r repository) write(t *testing.T, dir string) string {
+func (r repository) write(t testing.TB, dir string) string {
 	t.Helper()
 	for name, content := range r {
 		file := filepath.Join(dir, name)
@@ -53,7 +53,7 @@ func checkLastCommit(t *testing.T, revisions ...repository) (status int, output 
 }
 
 // commitAll changes to a new repository with a commit for each revision.
-func commitAll(t *testing.T, revisions ...repository) {
+func commitAll(t testing.TB, revisions ...repository) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	git := func(args ...string) {

@@ -85,6 +85,7 @@ func (s *Sides) canReadAgain() bool {
 // again returns a copy that prints nothing and does not read the live cluster a second time.
 func (s *Sides) again() *Sides {
 	again := *s
+	again.SkipUnchanged = false
 	again.Loaded, again.Notef = func(*load.Result) {}, func(string, ...any) {}
 	if live := s.last.live; live != nil {
 		again.Live = func(context.Context) (*snapshot.Snapshot, error) { return live, nil }

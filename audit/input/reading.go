@@ -220,6 +220,9 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 		own = c.BaseInput
 	}
 	from.Tree, from.MayBeMissing, from.Recursive = r.tree, true, own.Recursive
+	if isBase {
+		from.Tree = c.pairedWithHead(ctx, r)
+	}
 	typed := map[string]string{}
 	translate := func(name string) (string, error) {
 		inside, err := c.inRepository(name)

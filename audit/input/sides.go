@@ -3,6 +3,7 @@ package input
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 )
 
@@ -28,6 +30,8 @@ type Sides struct {
 	Prune  labels.Selector // of what is deleted if it is not among the files; nil: nothing
 	// Preview makes the files a part of both meshes, so that only the other options describe the change. Base and Head must be empty.
 	Preview bool
+	// SkipUnchanged makes Read return no meshes if two Git revisions have the same input and settings.
+	SkipUnchanged bool
 
 	HeadVersion                 string
 	BaseVersion, BaseMeshConfig string
@@ -134,6 +138,10 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	stopRemotes := c.startRemotes(ctx)
 	defer stopRemotes()
 	defer func() {
+		if errors.Is(err, render.ErrUnchanged) {
+			err = nil
+			return
+		}
 		if err == nil {
 			c.addIdleClients(base, head)
 			base.dropUnmatchedCronJobPods(head)

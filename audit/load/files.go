@@ -28,7 +28,7 @@ const Stdin = render.Stdin
 func Files(ctx context.Context, o Options) (*Result, error) {
 	p := newParser(ctx, o.Namespace)
 	p.whole, p.cache = o.Whole, o.Cache
-	rendered, err := render.Run(ctx, render.Options{
+	rendered, err := render.RunIfChanged(ctx, render.Options{
 		Settings: o.Rendering, Filenames: o.Filenames, Kustomizations: o.AllKustomizations(), Exclude: o.Exclude, Recursive: o.Recursive,
 		MayBeMissing: o.MayBeMissing, Tree: o.Tree, Stdin: o.Stdin, Namespace: p.namespace,
 		Analyzed: func(group, kind string) bool { _, read := kinds[groupKind{Group: group, Kind: kind}]; return read },

@@ -16,11 +16,6 @@ import (
 
 // compare collects the facts about the selected proxies of two meshes.
 func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.Diff, error) {
-	if o.SkipUnchanged && o.Filter == "" && unchanged(base, head) {
-		d := blank(base.Label, head.Label, head.Snapshot.Gaps)
-		d.Unchanged = true
-		return d, nil
-	}
 	before, after, err := o.predict(base, head)
 	if err != nil {
 		return nil, err

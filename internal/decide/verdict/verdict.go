@@ -26,14 +26,12 @@ type Options struct {
 	Filter string
 	// SelectsByInput reports that the selection comes from a flag that also describes the input, so it might not be intended.
 	SelectsByInput bool
-	// SkipUnchanged omits the analysis of two equal meshes. The report then has no figures.
-	SkipUnchanged bool
-	Conditions    []gate.Condition
-	Accepted      []*accept.File
-	Paths         accept.Paths
-	Lint          lint.Options
-	Validator     calls.Validator // can be nil
-	Progressf     func(format string, args ...any)
+	Conditions     []gate.Condition
+	Accepted       []*accept.File
+	Paths          accept.Paths
+	Lint           lint.Options
+	Validator      calls.Validator // can be nil
+	Progressf      func(format string, args ...any)
 }
 
 // ErrNoProxy reports a selection that matches nothing in either mesh.

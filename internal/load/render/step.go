@@ -212,6 +212,7 @@ func (s *step) inputDigest(dirs ...source.Path) string {
 func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document, error) {
 	b.Network, b.Hosts = b.Network || s.store.Downloads != nil, s.store.Hosts
 	b.Chart = func(chart kustomize.Chart) ([]source.Document, bool) { return s.kustomizeChart(ctx, &chart) }
+	b.Skip = s.skipsBuild
 	first := len(s.releases)
 	out, err := b.Run(ctx, s.Pool)
 	s.use(out.Inputs...)

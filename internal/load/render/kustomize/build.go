@@ -33,6 +33,8 @@ type Build struct {
 	Hosts     *download.Hosts // limits Network
 	// Chart renders a helmCharts entry, and reports whether the result is complete.
 	Chart func(Chart) (docs []source.Document, complete bool)
+	// Skip, if set, can limit the output to the list of inputs. It is called only if all inputs are known without building.
+	Skip func(files map[string][]byte) bool
 }
 
 // Chart is a helmCharts entry.
@@ -106,6 +108,10 @@ func (p *plan) run(ctx context.Context, pool *sandbox.Pool) (*Output, error) {
 			return &p.out, fmt.Errorf("%s: %w", k.file, err)
 		}
 		p.files[k.file.Key()] = text
+	}
+	hasPlugins := func(k *kustomization) bool { return len(k.Generators)+len(k.Transformers)+len(k.Validators) > 0 }
+	if b.Skip != nil && !p.out.Downloaded && !slices.ContainsFunc(p.kustomizations, hasPlugins) && b.Skip(p.files) {
+		return &p.out, nil
 	}
 	task := &offlineTask
 	if b.Network && b.Hosts == nil {

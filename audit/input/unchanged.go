@@ -1,0 +1,41 @@
+package input
+
+import (
+	"context"
+	"io/fs"
+	"reflect"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+// pairedWithHead returns the base's tree. With SkipUnchanged, loading from it stops if the head has the same files.
+func (c *comparison) pairedWithHead(ctx context.Context, base *reading) fs.FS {
+	if !c.SkipUnchanged || !c.onlyFilesDiffer() {
+		return base.tree
+	}
+	// Reading the head reports any error.
+	if _, revision := c.Revisions(); revision != "" {
+		if head, err := c.openRevision(ctx, revision, "--head"); err == nil {
+			return source.Pair(base.tree, head.tree, base.submodules)
+		}
+	} else if c.Head == "" && c.repo.top != "" {
+		if head, root, err := c.repo.WorkTree(ctx); err == nil {
+			c.repo.opened = append(c.repo.opened, root)
+			return source.Pair(base.tree, head, base.submodules)
+		}
+	}
+	return base.tree
+}
+
+// onlyFilesDiffer reports whether both sides describe one cluster with the same settings.
+func (c *comparison) onlyFilesDiffer() bool {
+	settingsOf := func(o *load.Options) []any {
+		rendering := o.Rendering
+		rendering.Pool, rendering.Downloads, rendering.CacheDir = nil, nil, ""
+		return []any{o.Filenames, o.AllKustomizations(), o.Recursive, rendering}
+	}
+	return len(c.Delete)+len(c.Remotes)+len(c.BaseRemotes)+len(c.HeadRemotes)+len(c.SettingsGaps) == 0 && c.Prune == nil &&
+		reflect.DeepEqual(c.forBase, c.forHead) &&
+		(c.BaseInput == nil || reflect.DeepEqual(settingsOf(c.BaseInput), settingsOf(&c.Options.Options)))
+}
