@@ -22,7 +22,7 @@ type section struct {
 // sections are the flags that few users need. The help describes them only with --verbose.
 var sections = []section{
 	{"Manifest flags", true, []string{
-		"exclude", "inject", "values", "chart-dir", "var", "destination", "allow-network", "known-host", "environment",
+		"exclude", "inject", "values", "chart-dir", "var", "destination", "helmfile-environment", "allow-network", "known-host", "environment",
 	}},
 	{"Control plane flags (override the values found in the input)", true, []string{
 		"istio-version", "revision", "mesh-config", "set-env", "jwks-bytes",

@@ -18,7 +18,8 @@ import (
 const initLong = `Find the environments in the current repository, and save them in .mesh-audit.yaml.
 
 The other commands then read the default environment, so they need no -f. For each environment,
-init prints the Istio version, the gateways and the inputs that are still missing.
+init prints the Istio version, the gateways and the inputs that are still missing. It also runs the
+check without a change, and reports a problem if the check cannot work yet.
 
 init downloads nothing and never replaces a file. If .mesh-audit.yaml exists, --ci writes jobs for
 the environments that it defines.`
@@ -86,7 +87,7 @@ func (f *initFlags) run(ctx context.Context, g *global) error {
 		return unreadError(err)
 	}
 	for _, file := range files {
-		p.Paragraph("Wrote " + file.Name + ". " + file.NextStep)
+		p.Paragraph("Wrote " + file.Name + ". " + repo.NextStep(file))
 	}
 	p.Paragraph("To check your uncommitted changes, run:")
 	p.Indent().Code(repo.CheckCommand())

@@ -20,8 +20,9 @@ func (f *inputFlags) addRendering(cmd *cobra.Command) {
 	f.cmd = cmd
 	flags.StringArrayVar(&r.Values, "values", nil, "Values file for a Helm chart specified with -f (repeatable)")
 	flags.StringArrayVar(&r.ChartDirs, "chart-dir", nil, "Directory with remote Helm charts as NAME-VERSION.tgz (repeatable)")
-	flags.StringArrayVar(&r.Variables, "var", nil, "Flux substitution variable as KEY=VALUE (repeatable)")
+	flags.StringArrayVar(&r.Variables, "var", nil, "Flux or helmfile variable as KEY=VALUE (repeatable)")
 	flags.StringVar(&r.Destination, "destination", "", "Analyze only the resources that Argo CD or Flux deploys to the named cluster")
+	flags.StringVar(&r.HelmfileEnvironment, "helmfile-environment", "", "Read helmfiles for this environment, as with helmfile -e")
 	flags.StringVar(&f.environment, "environment", "", "Use the paths and settings of this environment in "+settingsName)
 	network := flags.VarPF((*networkFlag)(&r.Network), "allow-network", "",
 		"Download remote Helm charts and Kustomize resources: true, false or known (only from the base revision's hosts and --known-host)")

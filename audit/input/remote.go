@@ -85,7 +85,7 @@ func newRemoteReader(o *Options, places *Places) *remoteReader {
 	// These options select parts of the local cluster's files.
 	from := &r.options
 	from.Kustomize, from.Kustomizations, from.Recursive = "", nil, true
-	from.Rendering.Values, from.Rendering.Releases, from.Rendering.Destination = nil, nil, ""
+	from.Rendering.Values, from.Rendering.Releases, from.Rendering.Destination, from.Rendering.HelmfileEnvironment = nil, nil, "", ""
 	return r
 }
 

@@ -72,6 +72,12 @@ func scalar(value string) string {
 	return strings.TrimSuffix(string(text), "\n")
 }
 
+func writeSetting(text *strings.Builder, indentedKey, value string) {
+	if value != "" {
+		fmt.Fprintf(text, "%s: %s\n", indentedKey, scalar(value))
+	}
+}
+
 // Settings returns the settings file.
 func (r *Repository) Settings() File {
 	var text strings.Builder
@@ -106,9 +112,8 @@ func (r *Repository) Settings() File {
 			remotes = append(remotes, remote.Name+"="+r.fromRoot(remote.Path))
 		}
 		list("remote:", remotes, unchanged)
-		if e.Destination != "" {
-			fmt.Fprintf(&text, "    destination: %s\n", scalar(e.Destination))
-		}
+		writeSetting(&text, "    destination", e.Destination)
+		writeSetting(&text, "    helmfile-environment", e.HelmfileEnvironment)
 		if e.Version != nil {
 			fmt.Fprintf(&text, "    istio-version: %s # keep equal to %s\n", e.Version.Version, textui.Clean(r.fromRoot(e.Version.Source.File)))
 		}

@@ -18,6 +18,8 @@ const (
 	maxNames = 3
 	maxPaths = 10
 
+	showDetails    = `Run "kubectl mesh-audit scope --all" to see why.`
+	listReleases   = `List each release under "releases" in ` + settings.FileName + "."
 	allowDownloads = "Add --allow-network to your commands."
 
 	useSnapshot = `Run "kubectl mesh-audit snapshot -o mesh.snap" against the cluster, and set "on: mesh.snap" in ` + settings.FileName + "."
@@ -109,14 +111,13 @@ func missingSources(files *load.Result) (out []Missing) {
 			out = append(out, Missing{textui.Count(count, one, many) + ": " + some(names, maxNames) + ".", remedy})
 		}
 	}
-	const showDetails = `Run "kubectl mesh-audit scope --all" to see why.`
 	add(charts, "remote Helm chart is not downloaded", "remote Helm charts are not downloaded", allowDownloads)
 	add(remotes, "kustomization has remote resources", "kustomizations have remote resources",
 		allowDownloads)
 	add(repositories, "source is in another repository", "sources are in other repositories", useSnapshot)
 	add(unreleased, "chart has no release with its namespace and values", "charts have no release with their namespace and values",
-		`List each release under "releases" in `+settings.FileName+".")
-	add(others, "Flux or Argo CD resource is only partly analyzed", "Flux or Argo CD resources are only partly analyzed", showDetails)
+		listReleases)
+	add(others, "release or GitOps resource is only partly analyzed", "releases or GitOps resources are only partly analyzed", showDetails)
 	add(invalid, "input is invalid", "inputs are invalid", showDetails)
 	return out
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-// scriptedReleases returns the releases that scripts install from the charts that an environment renders with default values.
-func scriptedReleases(installers []render.Installer, files *load.Result) (out []render.DeclaredRelease) {
+// scriptedReleases returns the releases that scripts and Terraform install from the charts that an environment renders with
+// default values. It includes Istio's charts if the manifests do not install Istio.
+func scriptedReleases(installers []render.Installer, files *load.Result, lacksIstio bool) (out []render.DeclaredRelease) {
 	for _, installer := range installers {
-		if installer.Release != nil && slices.ContainsFunc(files.Gaps, func(g result.Gap) bool {
-			return g.Object.Kind == "Chart" && g.Object.Name == installer.Release.Chart
-		}) {
+		usesDefaults := func(g result.Gap) bool { return g.Object.Kind == "Chart" && g.Object.Name == installer.Release.Chart }
+		if installer.Release != nil && (installer.IsIstio && lacksIstio || slices.ContainsFunc(files.Gaps, usesDefaults)) {
 			release := *installer.Release
 			release.Source = result.Source{File: settings.FileName, Line: len(out) + 1} // paths are relative to the current directory
 			out = append(out, release)
@@ -37,10 +37,14 @@ func withoutFailures(releases []render.DeclaredRelease, files *load.Result) []re
 	})
 }
 
+func installs(i *render.Installer, r *render.DeclaredRelease) bool {
+	return i.Release != nil && i.Release.Chart == r.Chart && i.Release.Name == r.Name
+}
+
 // declares reports whether an environment has the release of an installer.
 func (r *Repository) declares(installer *render.Installer) bool {
-	return installer.Release != nil && slices.ContainsFunc(r.Environments, func(e *Environment) bool {
-		return slices.ContainsFunc(e.Releases, func(d render.DeclaredRelease) bool { return d.Chart == installer.Release.Chart })
+	return slices.ContainsFunc(r.Environments, func(e *Environment) bool {
+		return slices.ContainsFunc(e.Releases, func(d render.DeclaredRelease) bool { return installs(installer, &d) })
 	})
 }
 
@@ -49,14 +53,19 @@ func (r *Repository) writeReleases(text *strings.Builder, e *Environment) {
 		text.WriteString("    releases:\n")
 	}
 	for _, release := range e.Releases {
-		i := slices.IndexFunc(r.Installers, func(i render.Installer) bool { return i.Release != nil && i.Release.Chart == release.Chart })
+		i := slices.IndexFunc(r.Installers, func(i render.Installer) bool { return installs(&i, &release) })
+		if !r.Installers[i].IsIstio {
+			release.Chart = "./" + r.fromRoot(release.Chart)
+		}
 		fmt.Fprintf(text, "      - name: %s # keep equal to %s\n        namespace: %s\n        chart: %s\n", scalar(release.Name),
-			textui.Clean(r.fromRoot(r.Installers[i].Source.File)), scalar(release.Namespace), scalar("./"+r.fromRoot(release.Chart)))
+			textui.Clean(r.fromRoot(r.Installers[i].Source.File)), scalar(release.Namespace), scalar(release.Chart))
+		writeSetting(text, "        repository", release.Repository)
+		writeSetting(text, "        version", release.Version)
 		if len(release.Values) > 0 {
 			text.WriteString("        values:\n")
 		}
 		for _, values := range release.Values {
-			entry, _ := json.Marshal(values.Inline) // only maps and Booleans
+			entry, _ := json.Marshal(values.Inline) // the values were decoded from JSON
 			if values.File != "" {
 				entry = []byte(scalar(r.fromRoot(values.File)))
 			}

@@ -13,15 +13,14 @@ import (
 // Print describes what was found. Installers come first, because without their output the rest is an incomplete picture.
 func (r *Repository) Print(p *textui.Printer) {
 	for _, installer := range r.Installers {
-		headline := installer.Tool + " installs Helm charts with values that mesh-audit does not use"
-		fix := `List the charts under "releases" in ` + settings.FileName + ", or render them and pass the output to -f:"
-		if r.declares(&installer) {
-			headline = installer.Tool + " installs a Helm chart. Its namespace, values files and Boolean values are copied to the settings"
-			fix = `Add its other values under "releases" in ` + settings.FileName + ", and keep them up to date. The copy is equivalent to:"
+		if installer.IsIstio || r.declares(&installer) {
+			continue
 		}
+		fix := `List the charts under "releases" in ` + settings.FileName + ", or render them and pass the output to -f:"
 		p.Finding(textui.Finding{
-			Style: textui.Warning, Label: "warning", Location: installer.Source.String(), Headline: headline,
-			Notes: []textui.Note{{Label: "fix", Text: fix, Code: installer.Command}},
+			Style: textui.Warning, Label: "warning", Location: installer.Source.String(),
+			Headline: installer.Tool + " installs Helm charts with values that mesh-audit does not use",
+			Notes:    []textui.Note{{Label: "fix", Text: fix, Code: installer.Command}},
 		})
 	}
 	if len(r.Environments) == 0 {
@@ -57,6 +56,13 @@ func (e *Environment) print(p *textui.Printer) {
 		{Label: "Istio", Text: e.describeVersions()},
 		{Label: "gateways", Text: gateways},
 		{Label: "mesh", Text: textui.Count(e.Proxies, "proxy", "proxies") + ", " + textui.Count(e.Services, "service", "services")},
+	}
+	if len(e.Releases) > 0 {
+		notes = append(notes, textui.Note{Label: "copied", Text: "The literal values of " + textui.Count(len(e.Releases), "release", "releases") +
+			` from scripts or Terraform. Add any other values under "releases" in ` + settings.FileName + ", and keep the list up to date."})
+	}
+	for _, obstacle := range e.Obstacles {
+		notes = append(notes, textui.Note{Label: "problem", Text: obstacle.What}, textui.Note{Label: "fix", Text: obstacle.Remedy})
 	}
 	for _, missing := range e.Missing {
 		notes = append(notes, textui.Note{Label: "missing", Text: missing.What}, textui.Note{Label: "fix", Text: missing.Remedy})

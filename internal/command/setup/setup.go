@@ -33,13 +33,18 @@ type Environment struct {
 	render.Environment
 	// Version is set if the manifests do not specify the Istio version, but there is other evidence.
 	Version *render.VersionHint
-	// Releases are copied from the helm commands of scripts.
+	// Releases are copied from the helm commands and Terraform resources.
 	Releases []render.DeclaredRelease
 
 	ControlPlanes     []result.ControlPlane
 	Gateways          []string // namespace/name of each gateway workload
 	Proxies, Services int
 	Missing           []Missing
+	// Obstacles are the reasons why the environment's check cannot work yet.
+	Obstacles []Missing
+
+	options input.Options
+	files   *load.Result // of the local cluster
 
 	assumesSidecars, needsDownloads bool
 }
@@ -74,40 +79,78 @@ func Discover(ctx context.Context, root string, exclude []string) (*Repository, 
 		if err != nil {
 			return nil, err
 		}
-		repo.Environments = append(repo.Environments, environments...)
+		hasMesh := slices.ContainsFunc(environments, func(e *Environment) bool { return e.Proxies > 0 })
+		for _, e := range environments {
+			if hasMesh && e.Destination != "" && e.Proxies == 0 { // typically the cluster that runs only Argo CD
+				repo.Unassigned = append(repo.Unassigned, "destination "+e.Destination+" (no proxies)")
+			} else {
+				repo.Environments = append(repo.Environments, e)
+			}
+		}
+	}
+	for _, e := range repo.Environments {
+		e.findObstacles(ctx, survey)
 	}
 	repo.makeNamesUnique()
-	return repo, nil
+	return repo, ctx.Err()
 }
 
 func (d *discovery) rendering() render.Settings {
 	return render.Settings{Pool: d.pool, Network: render.NetworkDenied}
 }
 
-// split inspects an environment. If loading shows that it deploys to several clusters, each becomes an environment.
+// split inspects an environment. If it has several helmfile environments or clusters, each becomes an environment.
 func (d *discovery) split(ctx context.Context, found render.Environment) (out []*Environment, err error) {
 	whole := &Environment{Environment: found}
 	err = d.inspect(ctx, whole)
-	several, ok := errors.AsType[*load.Versions](err)
-	if !ok {
+	parts := whole.parts(err)
+	if len(parts) == 0 {
 		return []*Environment{whole}, err
 	}
-	for _, choice := range several.Choices {
-		part := &Environment{Environment: found}
-		part.Choice, part.Name = choice, choice.Destination
-		if part.Exclude = slices.Concat(found.Exclude, choice.Exclude); len(choice.Clusters) > 0 {
-			part.Name = choice.Clusters[0]
-		}
-		if found.Name != "default" || part.Name == "" {
+	for _, part := range parts {
+		if found.Name != "default" && found.Name != part.Name || part.Name == "" {
 			part.Name = found.Name + "-" + part.Name
 		}
-		if err := d.inspect(ctx, part); err != nil {
+		environments, err := d.split(ctx, part)
+		if err != nil {
 			return nil, fmt.Errorf("environment %s: %w", part.Name, err)
 		}
-		out = append(out, part)
+		out = append(out, environments...)
 	}
 	slices.SortStableFunc(out, func(a, b *Environment) int { return b.Proxies + b.Services - a.Proxies - a.Services })
 	return out, nil
+}
+
+// parts returns the narrower selections that loading has shown, if any. err is the result of inspect.
+func (e *Environment) parts(err error) (out []render.Environment) {
+	add := func(name string, choice render.Choice) {
+		if !slices.Equal(choice.Arguments(), e.Arguments()) {
+			out = append(out, render.Environment{Name: strings.TrimPrefix(name, "https://"), Choice: choice, Variables: e.Variables})
+		}
+	}
+	choice := e.Choice
+	switch several, isConflict := errors.AsType[*load.Versions](err); {
+	case isConflict:
+		for _, choice := range several.Choices {
+			choice.Exclude = slices.Compact(slices.Sorted(slices.Values(slices.Concat(e.Exclude, choice.Exclude))))
+			choice.Destination, choice.HelmfileEnvironment = cmp.Or(choice.Destination, e.Destination), e.HelmfileEnvironment
+			add(cmp.Or(cmp.Or(choice.Clusters...), choice.Destination), choice)
+		}
+	case err != nil:
+	case e.HelmfileEnvironment == "" && len(e.files.Rendering.HelmfileEnvironments) > 0:
+		names := e.files.Rendering.HelmfileEnvironments
+		if e.Name != "default" && slices.Contains(names, e.Name) { // the other manifests are for that environment
+			names = []string{e.Name}
+		}
+		for _, choice.HelmfileEnvironment = range names {
+			add(choice.HelmfileEnvironment, choice)
+		}
+	case e.Destination == "" && len(e.files.Rendering.Destinations) > 1:
+		for _, choice.Destination = range e.files.Rendering.Destinations {
+			add(choice.Destination, choice)
+		}
+	}
+	return out
 }
 
 // localFiles returns the paths of the environment's own cluster.
@@ -141,11 +184,13 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 		Notef: func(string, ...any) {},
 	}
 	options.Rendering.Variables, options.Rendering.Destination = e.Variables, e.Destination
+	options.Rendering.HelmfileEnvironment = e.HelmfileEnvironment
 	mesh, err := options.Read(ctx)
 	if err != nil {
 		return err
 	}
-	for releases := scriptedReleases(d.installers, files); len(releases) != len(e.Releases); releases = withoutFailures(releases, files) {
+	releases := scriptedReleases(d.installers, files, len(mesh.Snapshot.Istiods) == 0)
+	for ; len(releases) != len(e.Releases); releases = withoutFailures(releases, files) {
 		files, e.Releases, options.Rendering.Releases = nil, releases, releases
 		if mesh, err = options.Read(ctx); err != nil {
 			return err
@@ -160,6 +205,7 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 			return err
 		}
 	}
+	e.options, e.files = options, files
 	info := audit.Describe(mesh.Snapshot)
 	e.ControlPlanes, e.Services = info.ControlPlanes, info.Services
 	for _, proxy := range audit.Proxies(mesh.Snapshot, audit.Selection{}) {

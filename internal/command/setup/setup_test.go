@@ -54,7 +54,7 @@ spec:
   template:
     metadata: {name: "web-{{cluster}}"}
     spec: {source: {path: "apps/{{cluster}}"}, destination: {name: "{{cluster}}", namespace: shop}}`,
-		"apps/east/web.yaml": service("80"), "apps/west/web.yaml": service("81"),
+		"apps/east/web.yaml": service("80"), "apps/west/web.yaml": strings.Replace(service("80"), "web", "api", 1),
 	})
 	if names := file.Environments(); !slices.Equal(names, []string{"east", "west"}) || valueOf(t, file, "west", "destination") != "west" {
 		t.Errorf("environments: %v", names)

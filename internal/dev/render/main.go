@@ -1,18 +1,21 @@
-// Command cmd prints everything that its path arguments render to, for the comparison with Helm in conformance.
+// Command cmd prints everything that its path arguments render to, for the comparisons with Helm and helmfile.
 package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"log"
-	"os"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 )
 
 func main() {
+	environment := flag.String("e", "", "helmfile environment")
+	flag.Parse()
 	out, err := render.Run(context.Background(), render.Options{
-		Filenames: os.Args[1:], Namespace: "default", Analyzed: func(_, _ string) bool { return false },
+		Settings:  render.Settings{HelmfileEnvironment: *environment},
+		Filenames: flag.Args(), Namespace: "default", Analyzed: func(_, _ string) bool { return false },
 	})
 	if err != nil {
 		log.Fatal(err)

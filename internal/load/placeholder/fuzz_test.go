@@ -2,7 +2,6 @@ package placeholder
 
 import (
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -35,16 +34,6 @@ func FuzzHostsAndValues(f *testing.F) {
 			if slices.Contains(schedulingValues, key) || key == "resources" && isRequestsAndLimits(value) {
 				t.Errorf("the scheduling value %s was kept", key)
 			}
-		}
-		// Another document must not hide the releases of a helmfile.
-		entries := helmfileReleases([]byte(file + "\n---\nreleases: [{chart: istio/istiod}]"))
-		if len(entries) == 0 {
-			t.Fatal("the istiod release was lost")
-		}
-		last := entries[len(entries)-1]
-		text, _ := last.(string)
-		if !strings.HasPrefix(text, file+"\n") && !reflect.DeepEqual(last, map[string]any{"chart": "istio/istiod"}) {
-			t.Errorf("the last release is %v", last)
 		}
 	})
 }

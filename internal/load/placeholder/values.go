@@ -16,12 +16,12 @@ import (
 )
 
 var (
-	valuesFileName  = regexp.MustCompile(`^(values.*|.*[-_.]values|istiod.*|helmfile.*|istio-?(ingress|egress|gateway).*)\.ya?ml$`)
+	valuesFileName  = regexp.MustCompile(`^(values.*|.*[-_.]values|istiod.*|istio-?(ingress|egress|gateway).*)\.ya?ml$`)
 	istiodValuesKey = regexp.MustCompile(`(?m)^(meshConfig|pilot):`)
 )
 
-// AddValuesReleases records an unrendered release for each unclaimed Helm values file. Another tool, such as Terraform
-// or helmfile, installs it. It is istiod or a gateway, or is assumed to deploy the missing backends of the routes in its directory.
+// AddValuesReleases records an unrendered release for each unclaimed Helm values file. Another tool, such as Terraform,
+// installs it. It is istiod or a gateway, or is assumed to deploy the missing backends of the routes in its directory.
 // The files are read from tree, or from the disk if tree is nil.
 func AddValuesReleases(r *load.Result, tree fs.FS) {
 	files := valuesFiles(r)
@@ -39,21 +39,12 @@ func AddValuesReleases(r *load.Result, tree fs.FS) {
 			rel.Digest = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, settings)))
 			rel.Gap = result.Gap{Kind: result.Unmodelled, Object: rel.Object, All: rel.ControlPlane,
 				Text: "No Helm release in the input uses this values file. To analyze it, add the file to the \"releases\" list in .mesh-audit.yaml."}
-			if helmfileName.MatchString(rel.Object.Name) {
-				rel.Object.Kind, rel.Gap.Object.Kind = "Helmfile", "Helmfile"
-				rel.Gap.Text = "This helmfile installs Istio, but helmfiles are not rendered. " +
-					"To analyze its releases, add them to the \"releases\" list in .mesh-audit.yaml."
-			}
 			if err != nil {
 				rel.Gap.Kind, rel.Gap.Text = result.Unread, err.Error()
 			}
 			r.Gaps, r.Releases = append(r.Gaps, rel.Gap), append(r.Releases, rel)
 		}
 		switch {
-		case helmfileName.MatchString(filepath.Base(file)):
-			if entries := helmfileReleases(content); len(entries) > 0 && !x.control.configKnown {
-				add(release.Release{Name: "helmfile", ControlPlane: true}, entries)
-			}
 		case !x.control.configKnown && istiodValuesKey.Match(content):
 			add(release.Release{Name: "istiod", ControlPlane: true}, comparedValues(content, true))
 		case hasGatewayValues(file, content) && x.lacksGatewayWorkload():

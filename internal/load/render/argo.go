@@ -151,6 +151,9 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 	if err := s.applySourceFiles(from, dir); err != nil {
 		return nil, err
 	}
+	if s.argoHelmfile(ctx, from, dir) {
+		return nil, nil
+	}
 	if from.Plugin != nil {
 		s.omitManifests(release.Release{Digest: s.inputDigest(dir)},
 			"mesh-audit does not run Argo CD config management plugins, "+

@@ -111,19 +111,9 @@ func (s *step) argoFile(ctx context.Context, in *installation, name string, all 
 }
 
 // expandGlob returns the matching files, or the path itself if there are none.
-func expandGlob(file source.Path) (matches []source.Path) {
-	if name := file.From(file.Root()); strings.ContainsAny(name, "*?[") {
-		prefix, pattern := doublestar.SplitPattern(name)
-		dir := file.Root().Join(prefix)
-		err := dir.Walk(func(at source.Path, isDir bool) bool {
-			if !isDir && doublestar.MatchUnvalidated(pattern, at.From(dir)) {
-				matches = append(matches, at)
-			}
-			return true
-		})
-		if err == nil && len(matches) > 0 {
-			return matches
-		}
+func expandGlob(file source.Path) []source.Path {
+	if matches := file.Glob(); len(matches) > 0 {
+		return matches
 	}
 	return []source.Path{file}
 }

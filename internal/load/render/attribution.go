@@ -87,6 +87,9 @@ func likeliestEdit(edits []editedLine, name string, before, after []byte) (best 
 
 // controllerEdits returns the edited lines of the step's controller, or the line of the patch that edits it.
 func (s *step) controllerEdits(before []byte) []editedLine {
+	if s.controller.Kind == helmfileReleaseKind { // its text is generated, and its values are compared one by one
+		return nil
+	}
 	if s.controller.Verbatim {
 		return editedLines(s.controller.Source, before, s.controller.Text)
 	}

@@ -218,7 +218,7 @@ func (s *step) renderedInBase(r *release.Release) bool {
 
 // isUpgrade reports a changed release that Helm itself manages. Argo CD and Kustomize always render a first installation.
 func (s *step) isUpgrade(r *release.Release) bool {
-	isInstalled := r.Object.Kind == "Release" || s.controller.Kind == "HelmRelease"
+	isInstalled := r.Object.Kind == "Release" || s.controller.Kind == "HelmRelease" || s.controller.Kind == helmfileReleaseKind
 	return isInstalled && s.renderedInBase(r) && s.Base.charts[s.chartKey(r)].digest != r.Digest
 }
 

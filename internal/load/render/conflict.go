@@ -32,6 +32,7 @@ type Choice struct {
 	Recursive                 bool
 	Offline                   bool // the kustomizations have remote resources, which -k would download
 	Destination, Environment  string
+	HelmfileEnvironment       string
 	// Clusters has the cluster ID of each of Filenames, if they form one mesh. The first cluster is the local one.
 	Clusters []string
 }
@@ -60,6 +61,9 @@ func (c Choice) Arguments() (args []string) {
 	if c.Destination != "" {
 		args = append(args, "--destination", c.Destination)
 	}
+	if c.HelmfileEnvironment != "" {
+		args = append(args, "--helmfile-environment", c.HelmfileEnvironment)
+	}
 	if c.Environment != "" {
 		args = append(args, "--environment", c.Environment)
 	}
@@ -68,7 +72,7 @@ func (c Choice) Arguments() (args []string) {
 
 func (c *Conflict) Error() string { return "the input contains several environments" }
 
-// UnknownDestination is the error for a --destination that nothing deploys to.
+// UnknownDestination is the error for a --destination or --helmfile-environment that the input lacks.
 type UnknownDestination struct{ error }
 
 func (s *step) destinationName() string { return cmp.Or(s.destination, appset.InCluster.Name) }
@@ -89,6 +93,7 @@ func (r *run) selectDestination(steps []*step) ([]*step, error) {
 	if isLocalCluster(wanted) {
 		wanted = appset.InCluster.Name
 	}
+	r.out.Summary.Destinations = destinations(slices.DeleteFunc(slices.Clone(steps), (*step).isShared))
 	r.out.Summary.hasDestination = slices.Contains(names, wanted)
 	switch {
 	case r.Destination == "":
@@ -100,10 +105,12 @@ func (r *run) selectDestination(steps []*step) ([]*step, error) {
 	case !r.out.Summary.hasDestination && (!r.MayBeMissing || r.Base != nil && !r.Base.hasDestination):
 		return nil, &UnknownDestination{fmt.Errorf("--destination %s not found. The input deploys to: %s", wanted, strings.Join(names, ", "))}
 	}
-	return slices.DeleteFunc(steps, func(s *step) bool {
-		isLocalSource := s.destination == "" && (s.failed() || s.controller.Kind == "" || s.controller.Kind == "ApplicationSet")
-		return s.destinationName() != wanted && !isLocalSource
-	}), nil
+	return slices.DeleteFunc(steps, func(s *step) bool { return s.destinationName() != wanted && !s.isShared() }), nil
+}
+
+// isShared reports a step that is part of every destination, because nothing shows where it deploys to.
+func (s *step) isShared() bool {
+	return s.destination == "" && (s.failed() || s.controller.Kind == "" || s.controller.Kind == "ApplicationSet")
 }
 
 func (d definition) conflictsWith(other definition) bool {

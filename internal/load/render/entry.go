@@ -21,6 +21,7 @@ const (
 	fileEntry entryKind = iota
 	kustomizationEntry
 	chartEntry
+	helmfileEntry
 	releaseEntry // from the settings file
 )
 
@@ -144,7 +145,7 @@ func (e *entry) withoutControllers() (data []byte, listed []source.Document) {
 	return bytes.Join(lines, nil), listed
 }
 
-// renderEntry renders a kustomization, chart or release without following its controllers.
+// renderEntry renders a kustomization, chart, helmfile or release without following its controllers.
 func (r *run) renderEntry(ctx context.Context, e *entry) error {
 	s := &step{run: r, entry: e}
 	switch e.kind {
@@ -162,6 +163,9 @@ func (r *run) renderEntry(ctx context.Context, e *entry) error {
 		}
 	case chartEntry:
 		s.standaloneChart(ctx)
+	case helmfileEntry:
+		s.object = result.Ref{Kind: HelmfileKind, Name: e.name, Source: result.Source{File: e.name}}
+		s.helmfile(ctx, e.path.ConfinedOnlyInGit(), s.helmfileOptions())
 	case releaseEntry:
 		s.declaredRelease(ctx)
 	}

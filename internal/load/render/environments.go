@@ -78,6 +78,9 @@ func (g *group) lacksFoundationOf(p *part) bool {
 // passedOver reports whether a member selects other paths from the part's directory, as a cluster does from a catalog of applications.
 func (g *group) passedOver(p *part) bool {
 	for _, member := range g.parts {
+		if member.kind == helmfileEntry && p.kind != helmfileEntry { // hooks and people install what is beside its values
+			continue
+		}
 		branch := p.path // the largest directory that contains the part, but not the member
 		for !branch.Dir().Contains(member.path) && branch != branch.Dir() {
 			branch = branch.Dir()

@@ -40,10 +40,10 @@ func isArgo(d source.Document) bool {
 	return d.Group == "argoproj.io" && (d.Kind == "Application" || d.Kind == "ApplicationSet")
 }
 
-// isController reports a resource that makes Flux or Argo CD deploy other resources.
+// isController reports a resource that makes Flux, Argo CD or helmfile deploy other resources.
 func isController(d source.Document) bool {
 	return d.Name != "" && (isArgo(d) || isFluxOperator(d) || d.Group == "kustomize.toolkit.fluxcd.io" && d.Kind == "Kustomization" ||
-		d.Group == "helm.toolkit.fluxcd.io" && d.Kind == "HelmRelease")
+		d.Group == "helm.toolkit.fluxcd.io" && d.Kind == "HelmRelease" || d.Group == "" && d.Kind == helmfileReleaseKind)
 }
 
 func (r *run) seeds(e *entry) (out []*step) {
@@ -174,7 +174,7 @@ func (s *step) mayFollow(child *step, followed int) bool {
 			continue
 		}
 		cycle := fmt.Errorf("%s: reference cycle: %s", child.controller.Source, strings.Join(chain, " -> "))
-		if ancestor != s && isArgo(child.controller) { // common where Argo CD manages its own installation
+		if ancestor != s && (isArgo(child.controller) || child.controller.Kind == helmfileReleaseKind) { // Argo CD often manages itself
 			s.notes = append(s.notes, cycle.Error()+". Each Application in the cycle was read only once.")
 		} else if ancestor != s && !selfManaging {
 			s.fail(cycle)
@@ -188,9 +188,10 @@ func (s *step) mayFollow(child *step, followed int) bool {
 	return true
 }
 
-// reconcileOnce reuses what discovery rendered for an Application. Other controllers depend on which ConfigMaps and sources are deployed.
+// reconcileOnce reuses what discovery rendered for an Application or a helmfile.
+// Other controllers depend on which ConfigMaps and sources are deployed.
 func (s *step) reconcileOnce(ctx context.Context) {
-	if s.controller.Kind != "Application" {
+	if s.controller.Kind != "Application" && s.controller.Kind != helmfileReleaseKind {
 		s.reconcile(ctx)
 		return
 	}
@@ -234,6 +235,8 @@ func (s *step) renderController(ctx context.Context) {
 		err = s.fluxKustomization(ctx)
 	case "HelmRelease":
 		err = s.helmRelease(ctx)
+	case helmfileReleaseKind:
+		err = s.helmfileRelease(ctx)
 	case "Application":
 		err = s.application(ctx)
 	case "ApplicationSet":

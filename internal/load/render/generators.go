@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 var (
@@ -21,7 +20,6 @@ var (
 
 	terraformBlock = regexp.MustCompile(`(?m)^(resource|data|module|variable|output|provider|locals|terraform) [^\n]*\{`)
 	jsonnetImport  = regexp.MustCompile(`\bimport(?:str)?\s+["']([^"']+)["']`)
-	helmfileName   = regexp.MustCompile(`^helmfile.*\.ya?ml$`)
 )
 
 func isTemplateName(name string) bool {
@@ -53,36 +51,6 @@ func importedText(file source.Path, text string, seen map[string]bool) (all stri
 		}
 	}
 	return all
-}
-
-// helmfileReleases returns the releases of a helmfile that install a local chart with Services, routes or policies.
-// Such a chart is rendered without the helmfile's settings.
-func (r *run) helmfileReleases(e *entry) (parts []Unanalyzed) {
-	if e.kind != fileEntry || !helmfileName.MatchString(e.path.Base()) {
-		return nil
-	}
-	for _, doc := range source.Cut(e.name, e.text) {
-		var file struct{ Releases []map[string]any }
-		_ = doc.Decode(&file) // a helmfile that is a template has no known releases
-		for _, settings := range file.Releases {
-			name, _ := settings["name"].(string)
-			location, _ := settings["chart"].(string)
-			chart := e.path.Dir().Join(location)
-			if location == "" || len(templatesMatching(chart, declaresServiceOrTraffic)) == 0 {
-				continue
-			}
-			if key := chart.Join("Chart.yaml").Key(); r.Base != nil && r.out.Summary.hasEntry(key) && !r.Base.hasEntry(key) { // a new application
-				continue
-			}
-			delete(settings, "version")
-			parts = append(parts, Unanalyzed{
-				Object: fileRef(e.name), Subject: "Release " + name, Digest: source.Digest(effect.SignificantValues(settings, false)),
-				Reason: "mesh-audit does not apply the settings of a helmfile. " +
-					"Add the release to the \"releases\" list in .mesh-audit.yaml, and skip the helmfile with --exclude.",
-			})
-		}
-	}
-	return parts
 }
 
 var declaresServiceOrTraffic = regexp.MustCompile(`(?m)^kind: *Service\s|` + trafficGroups)

@@ -24,6 +24,7 @@ import (
 type hiddenValue struct {
 	path                valuePath
 	placeholder, digest string
+	description         string // empty for a value that is encrypted or comes from a Secret
 	isKey, isNumber     bool
 }
 
@@ -143,7 +144,8 @@ func (s *step) dependsOnHidden(in *installation, docs []source.Document) {
 			}
 		}
 		if matters || !appears && !h.isKey && !credentialName.MatchString(h.path.actual) {
-			s.dependsOnValues("the Helm value "+h.path.shown+", which is encrypted or comes from a Secret", h.path.actual, h.digest)
+			description := cmp.Or(h.description, "the Helm value "+h.path.shown+", which is encrypted or comes from a Secret")
+			s.dependsOnValues(description, h.path.actual, h.digest)
 		}
 	}
 }

@@ -1,8 +1,11 @@
 package render
 
 import (
+	"bytes"
 	"cmp"
+	"context"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,12 +17,14 @@ import (
 
 // Installer is a file that installs Helm charts with a tool whose settings are not evaluated.
 type Installer struct {
-	Tool    string // "helmfile", "Zarf" or "a script"
+	Tool    string // "Terraform", "Zarf" or "a script"
 	Source  result.Source
 	Command string // prints the manifests
-	// Release is set if a script shows the namespace and all values files. Its paths are relative to the current directory.
+	// Release is set if the file shows the namespace and all values files. Its paths are relative to the current directory.
 	Release *DeclaredRelease
+	IsIstio bool // it installs one of Istio's published charts instead of a local one
 
+	known      *DeclaredRelease  // what the file shows of the release; nil for Zarf
 	namespaces map[string]string // by the key of a local chart's directory; empty if the namespace is unknown
 }
 
@@ -30,8 +35,7 @@ func (i Installer) String() string {
 }
 
 var (
-	helmfilePath = regexp.MustCompile(`(^|/)(helmfile[^/]*\.ya?ml|helmfile\.d/[^/]*\.ya?ml)(\.gotmpl)?$`)
-	scriptPath   = regexp.MustCompile(`(?i)(\.(sh|bash|mk)|(^|/)(makefile|justfile|taskfile[^/]*|\.gitlab-ci\.yml)|/workflows/[^/]*)$`)
+	scriptPath = regexp.MustCompile(`(?i)(\.(sh|bash|mk)|(^|/)(makefile|justfile|taskfile[^/]*|\.gitlab-ci\.yml)|/workflows/[^/]*)$`)
 	// infrastructurePath matches the files that can install Istio or enable a managed add-on.
 	infrastructurePath = regexp.MustCompile(`\.(tf|tofu|tfvars|bicep|env)$`)
 )
@@ -39,76 +43,71 @@ var (
 // noteTooling remembers a file that might install charts.
 func (r *run) noteTooling(at, top source.Path) {
 	name := at.From(at.Root())
-	if (helmfilePath.MatchString(name) || scriptPath.MatchString(name) || infrastructurePath.MatchString(name) || at.Base() == "zarf.yaml") &&
+	if (scriptPath.MatchString(name) || infrastructurePath.MatchString(name) || at.Base() == "zarf.yaml") &&
 		!r.excluded(top, at) && !isBelowAny(at, testDirectories) && !isBelowAny(at, sampleDirectories) {
 		r.tooling = append(r.tooling, at)
 	}
 }
 
-// findInstallers reports a script only for the first command that installs each chart that was found in a directory.
-func (r *run) findInstallers() (out []Installer) {
+// findInstallers reports only the first command that installs each release of a chart that was found in a directory.
+func (r *run) findInstallers(ctx context.Context) (out []Installer) {
 	var charts []source.Path
 	for _, e := range r.entries {
 		if e.kind == chartEntry && !e.named {
 			charts = append(charts, e.path)
 		}
 	}
+	modules, needsReleases := map[source.Path]bool{}, len(charts)+len(r.Releases) > 0 || r.survey != nil
 	// Scripts for CI come last, because they often only reinstall a chart.
 	for _, file := range slices.SortedStableFunc(slices.Values(r.tooling), func(a, b source.Path) int {
 		return falseFirst(isTestPath(a), isTestPath(b))
 	}) {
-		name := file.From(file.Root())
-		isScript := scriptPath.MatchString(name)
-		if infrastructurePath.MatchString(name) || isScript && len(charts) == 0 {
+		if !needsReleases && file.Base() != "zarf.yaml" {
 			continue
 		}
 		text, _ := file.Read() // the file is only a hint
-		at := result.Source{File: file.String()}
+		var found []Installer
 		switch {
-		case isScript:
-			for _, installer := range scriptInstallers(file, string(text), charts) {
-				if !slices.ContainsFunc(out, installer.repeats) {
-					out = append(out, installer)
-				}
-			}
 		case file.Base() == "zarf.yaml":
-			command := "zarf dev inspect manifests " + shell.Quote(file.Dir().String())
-			out = append(out, Installer{"Zarf", at, command, nil, chartNamespaces(file, text)})
-		default:
-			out = append(out, Installer{"helmfile", at, "helmfile --file " + shell.Quote(at.File) + " template", nil, chartNamespaces(file, text)})
+			out = append(out, Installer{
+				Tool: "Zarf", Source: result.Source{File: file.String()}, namespaces: zarfNamespaces(file, text),
+				Command: "zarf dev inspect manifests " + shell.Quote(file.Dir().String()),
+			})
+		case scriptPath.MatchString(file.From(file.Root())):
+			found = scriptInstallers(file, string(text), charts)
+		case bytes.Contains(text, []byte("helm_release")) && !modules[file.Dir()]:
+			found, modules[file.Dir()] = r.terraformInstallers(ctx, file.Dir(), charts), true
+		}
+		for _, installer := range found {
+			isCertain := installer.Release != nil && !isTestPath(file)
+			repeats := func(earlier Installer) bool { return earlier.known != nil && installer.repeats(&earlier, isCertain) }
+			if (isCertain || !installer.IsIstio) && !slices.ContainsFunc(out, repeats) {
+				out = append(out, installer)
+			}
 		}
 	}
 	return out
 }
 
-func (i Installer) repeats(earlier Installer) bool {
-	for chart := range i.namespaces {
-		if _, found := earlier.namespaces[chart]; found {
-			return true
-		}
-	}
-	return false
+// repeats is also true for a release that is probably the same application in another environment.
+func (i Installer) repeats(earlier *Installer, isCertain bool) bool {
+	a, b := i.known, earlier.known
+	return path.Base(a.Chart) == path.Base(b.Chart) && (a.Chart == b.Chart || i.IsIstio && earlier.IsIstio) &&
+		(!isCertain || a.Name == b.Name || isConventional(a.Name) || a.Namespace != b.Namespace && isConventional(a.Namespace))
 }
 
 var namespaceName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
-// chartNamespaces reads the local charts of a helmfile or Zarf package.
-func chartNamespaces(file source.Path, text []byte) map[string]string {
-	type chart struct{ Chart, LocalPath, Namespace string }
+// zarfNamespaces reads the local charts of a Zarf package.
+func zarfNamespaces(file source.Path, text []byte) map[string]string {
+	type chart struct{ LocalPath, Namespace string }
+	var content struct{ Components []struct{ Charts []chart } }
+	_ = (&source.Document{Text: text}).Decode(&content) // a template has no known charts
 	out := map[string]string{}
-	for _, doc := range source.Cut(file.String(), text) {
-		var content struct {
-			Releases   []chart
-			Components []struct{ Charts []chart }
-		}
-		_ = doc.Decode(&content) // a template has no known releases
-		for _, component := range content.Components {
-			content.Releases = append(content.Releases, component.Charts...)
-		}
-		for _, c := range content.Releases {
-			if key := file.Dir().Join(cmp.Or(c.LocalPath, c.Chart)).Key(); out[key] == "" {
-				out[key] = namespaceName.FindString(c.Namespace)
-			}
+	for _, component := range content.Components {
+		for _, c := range component.Charts {
+			key := file.Dir().Join(c.LocalPath).Key()
+			out[key] = cmp.Or(out[key], namespaceName.FindString(c.Namespace))
 		}
 	}
 	return out

@@ -12,7 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
-// DeclaredRelease is a release in the settings file, for charts that helmfile, Terraform or a script installs.
+// DeclaredRelease is a release in the settings file, for charts that Terraform or a script installs.
 // Its paths are relative to that file.
 type DeclaredRelease struct {
 	Name, Namespace string
@@ -37,11 +37,7 @@ func (s *step) declaredRelease(ctx context.Context) {
 	if declared.Repository == "" && (strings.HasPrefix(declared.Chart, ".") || local.IsFile() || helm.IsChart(local)) {
 		in.location = local
 	} else {
-		in.ref = chartAt(strings.TrimPrefix(strings.TrimSuffix(declared.Repository, "/")+"/"+declared.Chart, "/"), declared.Version)
-		if s.store.Downloads != nil { // REPOSITORY/NAME
-			in.ref.Repository = cmp.Or(s.store.Downloads.RepositoryNamed(in.ref.Repository), in.ref.Repository)
-		}
-		s.findChart(ctx, in)
+		s.findChartAt(ctx, in, strings.TrimPrefix(strings.TrimSuffix(declared.Repository, "/")+"/"+declared.Chart, "/"), declared.Version)
 	}
 	for _, values := range declared.Values {
 		if in.Values.Merge(values.Inline); values.File != "" {
@@ -50,6 +46,14 @@ func (s *step) declaredRelease(ctx context.Context) {
 	}
 	docs, _ := s.install(ctx, in)
 	s.emit(docs, declared.Namespace)
+}
+
+// findChartAt also resolves REPOSITORY/NAME with the repositories of "helm repo add".
+func (s *step) findChartAt(ctx context.Context, in *installation, address, version string) {
+	if in.ref = chartAt(address, version); s.store.Downloads != nil {
+		in.ref.Repository = cmp.Or(s.store.Downloads.RepositoryNamed(in.ref.Repository), in.ref.Repository)
+	}
+	s.findChart(ctx, in)
 }
 
 // chartAt splits an address that ends with the chart's name.

@@ -1,11 +1,12 @@
 // Package render turns a repository into the manifests that it deploys. It finds the files that the user named,
-// builds kustomizations, renders Helm charts, and follows Flux and Argo CD resources. It does not decode the manifests.
+// builds kustomizations, renders Helm charts, and follows helmfiles, Flux and Argo CD. It does not decode the manifests.
 //
 // Rendering has three phases. The walk lists the entries: files, kustomizations and charts. Discovery drops the entries
 // that another entry deploys. Finally, the remaining entries are rendered with everything that they refer to.
 package render
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"io/fs"
@@ -41,8 +42,11 @@ type Settings struct {
 	Variables   []string // KEY=VALUE
 	Releases    []DeclaredRelease
 	Destination string // the only Argo CD or Flux destination cluster to include; empty means all
-	Network     Network
-	KnownHosts  []string
+	// HelmfileEnvironment selects the environment of all helmfiles. If it is empty, each uses its most likely one.
+	HelmfileEnvironment string
+
+	Network    Network
+	KnownHosts []string
 	// IsBase reports that the change under review controls neither the files nor these settings, so their hosts are known.
 	IsBase bool
 	// Downloads shares downloads between runs. If it is nil, the run uses that of Base, or its own.
@@ -128,6 +132,8 @@ type Summary struct {
 	Notes        []string
 	Deprecations []string
 	Installers   []Installer
+	// Destinations and HelmfileEnvironments are the alternatives that the corresponding settings select from.
+	Destinations, HelmfileEnvironments []string
 
 	// A comparison uses the following fields. Loading adds the facts that need decoded resources.
 	Unanalyzed  []Unanalyzed
@@ -154,6 +160,7 @@ type Summary struct {
 	values         map[string]map[string]any        // of each release, by step.chartKey
 	outputs        map[result.Ref][]source.Document // by step.key
 
+	helmfiles       map[string]string       // the environment that was read, by source.Path.Key
 	chartNamespaces map[string]string       // of unreferenced charts, by entry.key
 	unusedValues    map[string]unusedValues // of unreferenced charts, by name
 	placeholders    map[string]bool         // the texts that stand in for secret or missing values
@@ -200,13 +207,13 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 	r.downloadAhead(ctx)
-	r.out.Summary.Installers = slices.DeleteFunc(r.findInstallers(), r.compareWithSettings)
+	r.recordInstallers(ctx)
 	roots, err := r.discover(ctx)
 	if err != nil {
 		return nil, err
 	}
 	steps := r.deploy(ctx, roots)
-	if err := ctx.Err(); err != nil {
+	if err := cmp.Or(ctx.Err(), r.checkHelmfileEnvironment(steps)); err != nil {
 		return nil, err
 	}
 	roots, steps = r.dropMovedOut(roots, steps)

@@ -10,7 +10,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
 var (
@@ -18,12 +17,17 @@ var (
 	shellAssignment = regexp.MustCompile(`(?m)^[ \t]*(?:export +)?(\w+) *[?:]?= *["']?(?:\$\{\w+:?-)?([\w.-]+)\}?["']?[ \t]*$`)
 	shellVariable   = regexp.MustCompile(`\$[{(]?(\w+)[})]?`)
 	arrayAssignment = regexp.MustCompile(`(?ms)^[ \t]*(?:local +)?(\w+)=\((.*?)\)[ \t]*$`)
-	arrayReference  = regexp.MustCompile(`\$\{(\w+)\[@\]\}`)
+	arrayReference  = regexp.MustCompile(`"?\$\{(\w+)\[@\]\}"?`)
 	// unknownDirectory matches the start of a path that leads to the repository or to the script.
 	unknownDirectory = regexp.MustCompile(`^(\$[^/]*/|\.\.?/)+`)
-	// switchSetting matches a --set argument that cannot be a credential.
-	switchSetting = regexp.MustCompile(`^([\w-]+(?:\.[\w-]+)*)=(true|false)$`)
-	flagSpellings = strings.NewReplacer(`"`, "", `'`, "", `\`, " ", "--namespace=", "-n ", "--values=", "-f ", "--set=", "--set ")
+	shellWord        = regexp.MustCompile(`(?:"[^"]*"|'[^']*'|\$\([^)]*\)|\$?\{\{.*?\}\}|\\\S|[^\s\\])+`)
+	flagWithEquals   = regexp.MustCompile(`(\s--?[a-z-]+)=`)
+	// assignment matches one part of a --set argument.
+	assignment = regexp.MustCompile(`([^,=]+)=(\{[^}]*\}|(?:\\.|[^,])*)`)
+	notLiteral = regexp.MustCompile("[$`]|\\{\\{")
+	quotes     = strings.NewReplacer(`"`, "", `'`, "", `\\`, `\`)
+	// valueFlag matches the flags of "helm install" that are followed by an argument.
+	valueFlag = regexp.MustCompile(`^(-[nfol]|--(namespace|values|version|repo|timeout|set.*|kube-?con.*|description|history-max|post-.*))$`)
 )
 
 // scriptInstallers finds the helm commands that install one of the charts. Variables have the first value that the script assigns.
@@ -49,7 +53,7 @@ func scriptInstallers(file source.Path, text string, charts []source.Path) (out 
 			}
 			return cmp.Or(value, reference)
 		})
-		if installer, found := parseHelmCommand(file, strings.Fields(flagSpellings.Replace(line)), charts); found {
+		if installer, found := parseHelmCommand(file, line).installer("a script", charts); found {
 			installer.Source = result.Source{File: file.String(), Line: 1 + strings.Count(text[:match[0]], "\n")}
 			out = append(out, installer)
 		}
@@ -57,95 +61,53 @@ func scriptInstallers(file source.Path, text string, charts []source.Path) (out 
 	return out
 }
 
-// parseHelmCommand keeps only the Boolean --set flags, because the others can contain credentials.
-func parseHelmCommand(script source.Path, args []string, charts []source.Path) (_ Installer, found bool) {
-	var chart source.Path
-	var flags []string
-	var switches helm.Values
-	release, isComplete := &DeclaredRelease{}, true
-	for i := 1; i < len(args); i++ {
-		relative := path.Clean(unknownDirectory.ReplaceAllString(args[i], ""))
-		places := []source.Path{script.Root().Join(relative), script.Dir().Join(relative)}
-		known := slices.IndexFunc(charts, func(c source.Path) bool { return c.From(c.Root()) == relative || c == places[1] })
-		switch previous := args[i-1]; {
-		case previous == "-n" || previous == "--namespace":
-			release.Namespace = namespaceName.FindString(args[i])
-			flags = append(flags, "--namespace", cmp.Or(release.Namespace, "NAMESPACE"))
-		case previous == "-f" || previous == "--values":
-			if at := slices.IndexFunc(places, source.Path.IsFile); at >= 0 {
-				relative = places[at].String()
-				release.Values = append(release.Values, DeclaredValues{File: relative})
-			} else {
-				isComplete = false
+// parseHelmCommand reads the arguments of "helm install". It omits the --set flags whose values are not literal.
+func parseHelmCommand(script source.Path, line string) *literalRelease {
+	r := &literalRelease{locate: func(name string) []source.Path {
+		relative := path.Clean(unknownDirectory.ReplaceAllString(name, ""))
+		return []source.Path{script.Root().Join(relative), script.Dir().Join(relative), script.Dir().Join(name)}
+	}}
+	r.Namespace = "default"
+	var flag string
+	var operands []string
+	for _, word := range shellWord.FindAllString(flagWithEquals.ReplaceAllString(" "+line, "$1 "), -1) {
+		if strings.ContainsAny(word[:1], "&|;#>") {
+			break
+		}
+		switch word = quotes.Replace(strings.TrimSuffix(word, ";")); flag {
+		case "-n", "--namespace":
+			r.Namespace = word
+		case "-f", "--values":
+			for name := range strings.SplitSeq(word, ",") {
+				r.addFile(name)
 			}
-			flags = append(flags, "--values", relative)
-		case previous == "--set":
-			for setting := range strings.SplitSeq(args[i], ",") {
-				if m := switchSetting.FindStringSubmatch(setting); m != nil && switches.Set(helm.Parameter{Name: m[1], Value: m[2]}) == nil {
-					flags = append(flags, "--set", setting)
+		case "--version":
+			r.Version, r.isPartial = word, r.isPartial || notLiteral.MatchString(word)
+		case "--repo":
+			r.Repository = word
+		case "--set", "--set-string":
+			for _, m := range assignment.FindAllStringSubmatch(word, -1) {
+				if !notLiteral.MatchString(m[0]) {
+					r.set = append(r.set, helm.Parameter{Name: m[1], Value: m[2], ForceString: flag != "--set"})
 				}
 			}
-		case known >= 0 && chart.IsZero() && !slices.Contains([]string{"--install", "-i"}, previous):
-			chart, release.Name = charts[known], cmp.Or(namespaceName.FindString(previous), charts[known].Base())
-		}
-	}
-	if chart.IsZero() {
-		return Installer{}, false
-	}
-	if release.Chart = chart.String(); len(switches.Merged) > 0 {
-		release.Values = append(release.Values, DeclaredValues{Inline: switches.Merged})
-	}
-	installer := Installer{
-		Tool: "a script", Command: shell.Join(append([]string{"helm", "template", release.Name, release.Chart}, flags...)...),
-		namespaces: map[string]string{chart.Key(): release.Namespace},
-	}
-	if isComplete && release.Namespace != "" {
-		installer.Release = release
-	}
-	return installer, true
-}
-
-// compareWithSettings reports whether the settings file declares the chart that a script installs. The settings are then analyzed,
-// so an edit that makes the script differ from them is not.
-func (r *run) compareWithSettings(installer Installer) (isDeclared bool) {
-	scripted, agrees := installer.Release, false
-	for _, e := range r.entries {
-		if e.kind != releaseEntry || installer.Source.Line == 0 {
-			continue
-		}
-		if _, sameChart := installer.namespaces[e.path.Join(e.release.Chart).Key()]; sameChart {
-			isDeclared, agrees = true, agrees || scripted != nil && e.hasValuesOf(scripted)
-		}
-	}
-	if isDeclared && !agrees {
-		object := fileRef(installer.Source.File)
-		object.Source = installer.Source
-		r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, Unanalyzed{
-			Object: object, Subject: "A helm command", Digest: installer.Command, OnlyNew: true,
-			Reason: "It differs from the \"releases\" list in .mesh-audit.yaml. Update the list to match: " + installer.Command,
-		})
-	}
-	return isDeclared
-}
-
-// hasValuesOf reports whether a declared release has the namespace, the values files and the switches of a script's release.
-func (e *entry) hasValuesOf(scripted *DeclaredRelease) bool {
-	summarize := func(values []DeclaredValues, locate func(string) string) (files []string, inline helm.Values) {
-		for _, v := range values {
-			if inline.Merge(v.Inline); v.File != "" {
-				files = append(files, locate(v.File))
+		case "":
+			if !strings.HasPrefix(word, "-") && word != "true" && word != "false" {
+				operands = append(operands, word)
 			}
 		}
-		return files, inline
+		flag = valueFlag.FindString(word)
 	}
-	files, inline := summarize(e.release.Values, func(name string) string { return e.path.Join(name).String() })
-	wanted, switches := summarize(scripted.Values, path.Clean)
-	declared := source.Digest(inline.Merged)
-	inline.Merge(switches.Merged)
-	return e.release.Namespace == scripted.Namespace && slices.Equal(files, wanted) && source.Digest(inline.Merged) == declared
+	if len(operands) > 0 {
+		r.Name, r.Chart = operands[0], operands[min(1, len(operands)-1)]
+	}
+	if len(operands) > 2 && r.Namespace == "default" { // a variable might contain more flags
+		r.Namespace = ""
+	}
+	return r
 }
 
-// isInstalledByTool reports whether a script, helmfile or Zarf package installs the step's chart.
+// isInstalledByTool reports whether a script, Terraform or Zarf installs the step's chart.
 func (s *step) isInstalledByTool() bool {
 	return slices.ContainsFunc(s.out.Summary.Installers, func(i Installer) bool {
 		_, found := i.namespaces[s.entry.path.Key()]

@@ -60,7 +60,7 @@ func (inv *inventory) describe(g *group, isOnly bool) Choice {
 		return listed
 	}
 	dir := g.parts[0].path
-	isOpen := isOnly && (len(g.parts) > 1 || len(g.parts[0].controllers) == 0 && len(s.unwanted) == 0)
+	isOpen := isOnly && (len(g.parts) > 1 || g.parts[0].kind == helmfileEntry || len(g.parts[0].controllers) == 0 && len(s.unwanted) == 0)
 	for dir != g.parts[0].top && dir != dir.Dir() &&
 		(isOpen || !dir.IsDir() || slices.ContainsFunc(g.parts, func(p *part) bool { return !dir.Contains(p.path) })) {
 		dir = dir.Dir()

@@ -18,6 +18,8 @@ import (
 type releasedCharts struct {
 	names    []string // including dependencies
 	anyLocal bool
+	// catalogs are the directories with charts that helmfile installs. Unlike Flux and Argo CD, it is often used beside helm.
+	catalogs []string
 }
 
 func (c *releasedCharts) add(s *step) {
@@ -28,7 +30,11 @@ func (c *releasedCharts) add(s *step) {
 		if c.names = append(c.names, in.ref.Name); in.Chart == nil || len(in.Chart.Dirs) == 0 {
 			continue
 		}
-		c.anyLocal = true
+		if s.controller.Kind == helmfileReleaseKind {
+			c.catalogs = append(c.catalogs, in.location.Dir().Key())
+		} else {
+			c.anyLocal = true
+		}
 		for _, dependency := range in.Chart.Metadata.Dependencies {
 			c.names = append(c.names, dependency.Name)
 		}
@@ -60,7 +66,8 @@ func (s *step) standaloneChart(ctx context.Context) {
 		return
 	case optional && s.released.lackIstioFrom(&metadata):
 		in.Namespace = "istio-system"
-	case optional && s.released.anyLocal && !declaresControllers(e.path) && !s.hadOutput() && !s.isInstalledByTool():
+	case optional && (s.released.anyLocal || slices.Contains(s.released.catalogs, e.path.Dir().Key())) &&
+		!declaresControllers(e.path) && !s.hadOutput() && !s.isInstalledByTool():
 		// Default values are a poor guess in a repository that declares releases for its charts.
 		s.omitChart(s.unreferencedChart(), "no Helm release refers to this chart")
 		return

@@ -41,6 +41,7 @@ type step struct {
 	disabled        []disabledTemplate
 	usedTemplates   []string    // the files that produced a resource, or an error with any values
 	valuesFiles     fileDigests // that are not applied to the chart; nil if none were looked for
+	helmfiles       []helmfileChoice
 	installations   []*installation
 	gaps            []result.Gap
 	claims          claims

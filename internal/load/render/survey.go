@@ -16,7 +16,9 @@ type Survey struct {
 	Environments []Environment // the largest part of a mesh first
 	// Unassigned are the paths with workloads, routes or build errors that belong to no environment.
 	Unassigned []string
-	Installers []Installer
+	// RouteCharts are the charts that have templates of routes, but no release.
+	RouteCharts []string
+	Installers  []Installer
 	// Versions are the Istio versions that scripts and infrastructure code mention.
 	Versions []VersionHint
 }
@@ -55,6 +57,9 @@ func (r *run) fillSurvey(roots []*entry, steps []*step) {
 	}
 	unassigned := slices.DeleteFunc(r.umbrella.skipped, func(e *entry) bool { return e.kind == fileEntry && !isMeshManifest.Match(e.text) })
 	for _, p := range inv.parts {
+		if p.kind == chartEntry && !p.isSample() && len(p.rivals) == 0 && len(templatesMatching(p.path, declaresRoute)) > 0 {
+			out.RouteCharts = append(out.RouteCharts, p.name)
+		}
 		isCovered := func(g *group) bool {
 			return g.has(p) || !p.failed && g.covers(p) && !slices.ContainsFunc(p.rivals, g.has)
 		}
@@ -70,8 +75,10 @@ func (r *run) fillSurvey(roots []*entry, steps []*step) {
 		out.Unassigned = append(out.Unassigned, at.String())
 	}
 	slices.Sort(out.Unassigned)
-	out.Unassigned, out.Installers, out.Versions = slices.Compact(out.Unassigned), r.out.Summary.Installers, r.versionHints()
+	out.Unassigned, out.Versions = slices.Compact(out.Unassigned), r.versionHints()
 }
+
+var declaresRoute = regexp.MustCompile(`(?m)^kind: *(VirtualService|[A-Z]+Route)\s`)
 
 var variableReference = regexp.MustCompile(`\$\{([A-Za-z_]\w*)\}`)
 

@@ -199,7 +199,6 @@ func (r *run) collectIgnored() {
 		if e.besideKustomization && !summary.entries[e.key] && summary.referenced[e.key]&read == 0 && isTrafficManifest.Match(e.text) {
 			add(e.name, string(e.text), AffectsNothing, "No kustomization lists the file, so it is not deployed.")
 		}
-		summary.Unanalyzed = append(summary.Unanalyzed, r.helmfileReleases(e)...)
 	}
 	if r.MayBeMissing {
 		r.collectUnconfirmed()

@@ -149,7 +149,7 @@ func (s *step) keepsResource(doc *source.Document) string {
 		return "it has the annotation kustomize.toolkit.fluxcd.io/prune: disabled"
 	case kind == "Application" && strings.Contains(options, "prune=false"):
 		return "it has the sync option Prune=false"
-	case kind == "HelmRelease" && annotation(doc, "helm.sh/resource-policy") == "keep":
+	case (kind == "HelmRelease" || kind == helmfileReleaseKind) && annotation(doc, "helm.sh/resource-policy") == "keep":
 		return "it has the annotation helm.sh/resource-policy: keep"
 	}
 	return ""
@@ -165,7 +165,7 @@ func (s *step) skipsEdits(doc *source.Document, exists bool) string {
 		if annotation(doc, "kustomize.toolkit.fluxcd.io/reconcile") == "disabled" {
 			return "it has the annotation kustomize.toolkit.fluxcd.io/reconcile: disabled"
 		}
-	case "HelmRelease":
+	case "HelmRelease", helmfileReleaseKind:
 		if events := annotation(doc, "helm.sh/hook"); events != "" && !strings.Contains(events, "upgrade") && s.hadOutput() {
 			return "it is a Helm hook that runs only on installation"
 		}

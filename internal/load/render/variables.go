@@ -147,7 +147,7 @@ func placeholderGap(steps []*step) *result.Gap {
 	for i, name := range names {
 		names[i] = name + "=" + source.Placeholder(name)
 	}
-	return &result.Gap{Kind: result.Assumed, Text: "Some Flux variables come from Secrets or from ConfigMaps that are not in the input, " +
+	return &result.Gap{Kind: result.Assumed, Text: "Some Flux or helmfile variables are secret or are set outside the input, " +
 		"so mesh-audit uses placeholder values: " +
 		strings.Join(names, ", ") + ". Use --var KEY=VALUE to set them."}
 }

@@ -93,6 +93,8 @@ func (r *run) addName(name string) error {
 			}
 		case path.Ext(match) == ".tgz" && !isPattern:
 			r.add(chartEntry, at, at.Dir()).named = true
+		case match != Stdin && isHelmfile(at, !isPattern):
+			r.add(helmfileEntry, at, at.Dir()).named = !isPattern
 		default:
 			e := r.add(fileEntry, at, at.Dir())
 			e.name, e.named, e.mayBeLink = match, !isPattern, isPattern
@@ -134,6 +136,11 @@ func (r *run) addDirectory(dir, top source.Path) (subdirectories int) {
 	if slices.ContainsFunc(children, func(e fs.DirEntry) bool { return e.Name() == "Chart.yaml" }) && helm.IsChart(dir) {
 		r.add(chartEntry, dir, top).named = dir == top && !kustomized
 		r.noteBesideTemplates(dir, top)
+		for _, at := range dir.Join("helmfile*").Glob() {
+			if len(r.Values) == 0 && !r.excluded(top, at) && isHelmfile(at, false) {
+				r.add(helmfileEntry, at, top)
+			}
+		}
 		return 0
 	}
 	for _, child := range children {
@@ -143,6 +150,8 @@ func (r *run) addDirectory(dir, top source.Path) (subdirectories int) {
 		}
 		switch {
 		case child.Name() == ".git", kustomize.IsFileName(child.Name()):
+		case isHelmfile(at, false) && !r.excluded(top, at):
+			r.add(helmfileEntry, at, top)
 		case !child.IsDir() && !isManifestName(child.Name()):
 			r.noteIgnored(at, top, child.Type()&fs.ModeSymlink != 0)
 		case child.IsDir() && !r.Recursive:

@@ -131,7 +131,7 @@ func (c *Comparison) baseCheck() File {
 	check := c.Base.File
 	if c.Head.isEnvironment && !check.isEnvironment {
 		check.Name, check.values = cmp.Or(check.Name, c.Head.Name), map[string][]string{}
-		for _, key := range []string{"exclude", "destination"} {
+		for _, key := range []string{"exclude", "destination", "helmfile-environment"} {
 			check.values[key] = c.Head.values[key]
 		}
 		maps.Copy(check.values, c.Base.values)

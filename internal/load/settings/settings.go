@@ -29,7 +29,8 @@ const FileName = ".mesh-audit.yaml"
 var Keys = []string{
 	"on", "inject", "exclude", "fail-on", "istio-version", "revision", "mesh-config", "set-env", "jwks-bytes",
 	"lint-fail-on", "lint-skip", "lint-severity", "lint-budget", "capacity-fail-on", "accepted",
-	"values", "var", "chart-dir", "known-host", "destination", "remote", "releases", "environments", defaultEnvironmentKey,
+	"values", "var", "chart-dir", "known-host", "destination", "helmfile-environment", "remote",
+	"releases", "environments", defaultEnvironmentKey,
 }
 
 // File is a parsed settings file. The zero value has no settings.

@@ -95,6 +95,18 @@ func ReadMetadata(dir source.Path) (Metadata, error) {
 	return metadata, nil
 }
 
+// LockedVersion returns the version that a lock file selects from a range, or the range if it selects none.
+func LockedVersion(lockFile []byte, chart, versions string) string {
+	var lock Metadata
+	_ = yaml.Unmarshal(lockFile, &lock) // an invalid file selects nothing
+	for _, locked := range lock.Dependencies {
+		if locked.Name == chart && satisfies(locked.Version, versions) {
+			return locked.Version
+		}
+	}
+	return versions
+}
+
 // Load reads a chart directory or archive, with the dependencies that are available.
 // With lockWins, an outdated lock file takes precedence over Chart.yaml, as in Flux.
 func (s *Store) Load(ctx context.Context, at source.Path, lockWins bool) (*Chart, error) {

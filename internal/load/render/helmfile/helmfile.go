@@ -1,0 +1,143 @@
+// Package helmfile lists the releases of a helmfile with their values. It follows helmfile 1.x, and also accepts
+// the layouts of 0.x. It runs no commands, and reads neither the network nor the environment of the process.
+package helmfile
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+// DefaultEnvironment is the environment that every helmfile has.
+const DefaultEnvironment = "default"
+
+const (
+	maxDepth  = 32
+	maxReads  = 20_000
+	maxRounds = 500 // of one template; each round supplies the files that the last one asked for
+
+	variablePrefix = "the environment variable "
+)
+
+var errTooLarge = fmt.Errorf("the helmfile refers to itself, or exceeds the limit of %d levels or %d files", maxDepth, maxReads)
+
+// Options select what to evaluate.
+type Options struct {
+	Environment string
+	Variables   map[string]string // stand in for environment variables
+	Selectors   []string          // a release must match one of them, if there are any
+	Pool        *sandbox.Pool
+}
+
+// Inputs are what a helmfile or release depends on.
+type Inputs struct {
+	Files       []string // from the repository's root
+	Unavailable []string // values files outside the repository
+	Unknowns    []Unknown
+}
+
+// Unknown is a value that only the real deployment has. Templates see its placeholder.
+type Unknown struct {
+	Description       string // a noun phrase
+	Name, Placeholder string
+	Digest            string // changes if the real value might change
+}
+
+// IsVariable reports whether Options.Variables can supply the value.
+func (u Unknown) IsVariable() bool { return strings.HasPrefix(u.Description, variablePrefix) }
+
+// Result is a helmfile in one environment. After an error, it has everything else that could be read.
+type Result struct {
+	Inputs
+	Environments []string // that the files define, sorted
+	Releases     []Release
+	Remote       []Remote
+	Err          error
+}
+
+// Remote is an included file that is not in the repository.
+type Remote struct {
+	URL    string
+	Values map[string]any
+}
+
+type evaluation struct {
+	Options
+	execute func(*request) (response, error)
+	reads   int
+	out     Result
+}
+
+// Evaluate reads a helmfile and the files that it includes.
+func Evaluate(ctx context.Context, file source.Path, o Options) *Result {
+	e := &evaluation{Options: o, execute: func(r *request) (response, error) { return task.Run(ctx, o.Pool, r) }}
+	e.out.Err = e.visit(file, nil, o.Selectors, nil)
+	e.out.Environments = slices.Compact(slices.Sorted(slices.Values(e.out.Environments)))
+	return &e.out
+}
+
+func (e *evaluation) visit(file source.Path, overrides tree, selectors []string, parents []source.Path) error {
+	if len(parents) > maxDepth || slices.Contains(parents, file) {
+		return fmt.Errorf("%s: %w", file, errTooLarge)
+	}
+	s := &scope{evaluation: e, Inputs: &e.out.Inputs, dir: file.Dir(), overrides: overrides}
+	st, err := s.load(file, 0)
+	_, isDefined := st.Environments[e.Environment]
+	if !isDefined && e.Environment != DefaultEnvironment && len(st.Environments) > 0 {
+		return nil // helmfile skips the file
+	} else if err != nil {
+		return err
+	}
+	for _, child := range st.Helmfiles {
+		if child.SelectorsInherited || child.Selectors == nil {
+			child.Selectors = selectors
+		}
+		err = cmp.Or(err, s.include(child, st.MissingFileHandler, append(slices.Clone(parents), file)))
+	}
+	for _, spec := range st.Releases {
+		r := s.newRelease(st, spec)
+		r.Disabled = r.Disabled || len(selectors) > 0 && !slices.ContainsFunc(selectors, r.matches)
+		e.out.Releases = append(e.out.Releases, r)
+	}
+	return err
+}
+
+func (s *scope) include(child inclusion, missingFileHandler string, parents []source.Path) error {
+	layers, err := s.layers(child.Values, "", false)
+	if err != nil {
+		return err
+	}
+	pattern, file := s.dir.Join(child.Path), parents[len(parents)-1]
+	if pattern.IsDir() {
+		pattern = pattern.Join("*.{yaml,yml,gotmpl}")
+	}
+	files := pattern.Glob()
+	if isRemote(child.Path) {
+		s.out.Remote = append(s.out.Remote, Remote{child.Path, merged(layers)})
+	} else if len(files) == 0 && cmp.Or(missingFileHandler, "Error") == "Error" {
+		return fmt.Errorf("%s: cannot include %s: %w", file, pattern, fs.ErrNotExist)
+	}
+	for _, at := range files {
+		err = cmp.Or(err, s.visit(at, merged(layers), child.Selectors, parents))
+	}
+	return err
+}
+
+func (r *Release) matches(selector string) bool {
+	all := labels.Set{"name": r.Name, "namespace": r.Namespace, "chart": r.Chart[strings.LastIndexByte(r.Chart, '/')+1:]}
+	maps.Copy(all, r.labels)
+	parsed, err := labels.Parse(selector)
+	if err != nil {
+		r.Error = fmt.Sprintf("invalid selector %q", selector)
+	}
+	return err != nil || parsed.Matches(all)
+}

@@ -1,0 +1,189 @@
+package helmfile
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dario.cat/mergo"
+	yaml "go.yaml.in/yaml/v3"
+	"helm.sh/helm/v4/pkg/chart/v2/loader"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+// state has the fields of a helmfile that affect what it deploys.
+type state struct {
+	Bases        []string
+	Values       []any
+	Environments map[string]environment
+	Helmfiles    []inclusion
+	Repositories []struct {
+		Name, URL string
+		OCI       bool
+	}
+	Releases           []releaseSpec
+	Templates          map[string]releaseSpec
+	Namespace          string
+	Hooks              []any
+	HelmDefaults       releaseSpec       `yaml:"helmDefaults"`
+	DefaultInherit     any               `yaml:"defaultInherit"` // a name or a list of names
+	CommonLabels       map[string]string `yaml:"commonLabels"`
+	MissingFileHandler string            `yaml:"missingFileHandler"`
+	KubeVersion        string            `yaml:"kubeVersion"`
+	APIVersions        []string          `yaml:"apiVersions"`
+	LockFile           string            `yaml:"lockFilePath"`
+}
+
+type environment struct {
+	Values, Secrets    []any
+	KubeContext        string `yaml:"kubeContext"`
+	MissingFileHandler string `yaml:"missingFileHandler"`
+	MergeStrategy      string `yaml:"mergeStrategy"`
+}
+
+type inclusion struct {
+	Path               string
+	Values             []any
+	Selectors          []string
+	SelectorsInherited bool `yaml:"selectorsInherited"`
+}
+
+// UnmarshalYAML also accepts a path alone.
+func (i *inclusion) UnmarshalYAML(node *yaml.Node) error {
+	type fields inclusion
+	if node.Kind == yaml.ScalarNode {
+		return node.Decode(&i.Path)
+	}
+	return node.Decode((*fields)(i))
+}
+
+// extend overrides the scalars of a struct and appends to its lists.
+func extend[T any](base *T, layer T) {
+	_ = mergo.Merge(base, layer, mergo.WithOverride, mergo.WithAppendSlice) // fails only for different types
+}
+
+var (
+	// valueSources matches the top-level keys that supply the values of templates.
+	valueSources = regexp.MustCompile(`(?m)^(environments|bases|values):.*\n(([ \t#-].*)?\n)*`)
+	extensions   = regexp.MustCompile(`(\.ya?ml)?(\.gotmpl)?$`)
+)
+
+// load reads the parts of a file in order. Each part sees the values of the earlier ones, and replaces their lists.
+// The state is never nil.
+func (s *scope) load(file source.Path, depth int) (*state, error) {
+	st := &state{}
+	if depth == 0 {
+		st.LockFile = extensions.ReplaceAllString(file.Base(), "") + ".lock"
+	} else if depth > maxDepth {
+		return st, fmt.Errorf("%s: %w", file, errTooLarge)
+	}
+	text, err := s.read(file)
+	line := 0
+	for part := range strings.SplitSeq(text, "\n---\n") {
+		if err != nil {
+			break
+		}
+		part = strings.Repeat("\n", line) + part + "\n" // so that errors have the file's line numbers
+		line = strings.Count(part, "\n") + 1
+		var own state
+		own, err = s.parse(file, part, depth)
+		err = cmp.Or(err, s.apply(&own, depth))
+		_ = mergo.Merge(st, own, mergo.WithOverride) // fails only for different types
+	}
+	return st, err
+}
+
+// parse renders and decodes a part. Version 0.x renders every file, and lets a part use the values that it declares.
+func (s *scope) parse(file source.Path, part string, depth int) (st state, err error) {
+	isTemplate := path.Ext(file.Base()) == ".gotmpl"
+	text, err := s.render(file.String(), part, s.dir)
+	var declared state
+	if sources := strings.Join(valueSources.FindAllString(part, -1), ""); sources != "" && text != part && (err != nil || !isTemplate) {
+		early := *s
+		sources, _ = early.render(file.String(), sources, s.dir) // the whole part has the same error
+		if yaml.Unmarshal([]byte(sources), &declared) == nil && early.apply(&declared, depth) == nil {
+			text, err = early.render(file.String(), part, s.dir)
+		}
+	}
+	if err != nil {
+		if isTemplate || yaml.Unmarshal([]byte(part), &st) != nil {
+			return state{Environments: declared.Environments}, err
+		}
+		st, text = state{}, part // its expressions are for releases or charts
+	}
+	for _, doc := range source.Cut(file.String(), []byte(text)) {
+		var own state
+		if err := yaml.Unmarshal([]byte(strings.Repeat("\n", doc.Source.Line-1)+string(doc.Text)), &own); err != nil {
+			return st, fmt.Errorf("%s: %s", file, strings.Join(strings.Fields(err.Error()), " "))
+		}
+		extend(&st, own)
+	}
+	locate(st.Releases, file, part)
+	return st, nil
+}
+
+var nameField = regexp.MustCompile(`\bname: *["']?([\w.-]+)`)
+
+// locate finds releases in the text that the user edits. A release with a generated name gets the line of the list.
+func locate(releases []releaseSpec, file source.Path, text string) {
+	start := max(strings.Index("\n"+text, "\nreleases:"), 0)
+	first, lines := 1+strings.Count(text[:start], "\n"), map[string][]int{}
+	for i, line := range strings.Split(text[start:], "\n") {
+		if match := nameField.FindStringSubmatch(line); match != nil {
+			lines[match[1]] = append(lines[match[1]], first+i)
+		}
+	}
+	for i, r := range releases {
+		releases[i].Source = result.Source{File: file.String(), Line: first}
+		if found := lines[r.Name]; len(found) > 0 {
+			releases[i].Source.Line, lines[r.Name] = found[0], found[1:]
+		}
+	}
+}
+
+// apply merges a part with its bases, and adds its values to the scope.
+func (s *scope) apply(part *state, depth int) error {
+	all := state{Environments: map[string]environment{}}
+	add := func(layer state) {
+		for name, added := range layer.Environments {
+			combined := all.Environments[name]
+			extend(&combined, added)
+			all.Environments[name] = combined
+		}
+		layer.Environments = nil
+		extend(&all, layer)
+	}
+	s.out.Environments = slices.AppendSeq(s.out.Environments, maps.Keys(part.Environments))
+	for _, name := range part.Bases {
+		if isRemote(name) {
+			s.out.Remote = append(s.out.Remote, Remote{URL: name})
+			continue
+		}
+		separate := *s
+		base, err := separate.load(s.dir.Join(name), depth+1)
+		if err != nil {
+			return err
+		}
+		add(*base)
+	}
+	add(*part)
+	*part = all
+	selected := all.Environments[s.Environment]
+	handler := cmp.Or(selected.MissingFileHandler, all.MissingFileHandler)
+	defaults, defaultsErr := s.layers(all.Values, "", false)
+	values, valuesErr := s.layers(selected.Values, handler, false)
+	secrets, secretsErr := s.layers(selected.Secrets, handler, true)
+	if selected.MergeStrategy == "fallback" {
+		slices.Reverse(values)
+	}
+	s.defaults = loader.MergeMaps(s.defaults, merged(defaults))
+	s.environment = loader.MergeMaps(s.environment, merged(append(values, secrets...)))
+	s.context = cmp.Or(s.context, selected.KubeContext)
+	return cmp.Or(defaultsErr, valuesErr, secretsErr)
+}
