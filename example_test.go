@@ -32,15 +32,15 @@ func Example() {
 	}
 	fmt.Println(len(prediction.Proxies), "proxies")
 
-	// Write the report of the scope command and print its first line.
+	// Write the report of the scope command and print its first sentence.
 	var text bytes.Buffer
 	if err := report.Scope(&text, prediction, report.ScopeOptions{}); err != nil {
 		log.Fatal(err)
 	}
-	headline, _, _ := bytes.Cut(text.Bytes(), []byte("\n"))
+	headline, _, _ := bytes.Cut(text.Bytes(), []byte(". "))
 	fmt.Printf("%s\n", headline)
 
 	// Output:
 	// 27 proxies
-	// Istio 1.31.0, revision default, root namespace istio-system, outbound traffic policy ALLOW_ANY
+	// 27 proxies receive 2.6 MB of configuration and need at least 488 MiB of memory
 }
