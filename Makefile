@@ -16,8 +16,11 @@ export CGO_ENABLED GOFLAGS
 help: ## List the targets
 	@awk -F':.*## ' '/^[a-z0-9-]+:.*## /{printf "  %-19s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
+# The jobs that init writes pin this commit.
+COMMIT = $(shell test -e .git && git rev-parse -q --verify HEAD)
+
 build: ## Build the plugin to bin/
-	$(GO) build -ldflags '-s -w' -o $(BIN) ./cmd/kubectl-mesh_audit
+	$(GO) build -ldflags '-s -w -X github.com/mesh-audit/mesh-audit/internal/command/setup.buildCommit=$(COMMIT)' -o $(BIN) ./cmd/kubectl-mesh_audit
 
 demo: build ## Run the plugin on the built-in demo mesh
 	$(BIN) scope --demo
@@ -116,8 +119,15 @@ conformance-build: build ## Build istiod's generator and the conformance tools (
 VERSION   ?= v0.1.0
 PLATFORMS ?=
 
-dist: ## Build the archives, checksums and krew manifest of a release to dist/ (limit with PLATFORMS=linux/amd64,...)
+dist: ## Build the archives, checksums, krew manifest and Homebrew formula of a release to dist/ (limit with PLATFORMS=linux/amd64,...)
 	$(GO) run ./internal/dev/dist -version $(VERSION) -only '$(PLATFORMS)'
+
+IMAGE       ?= ghcr.io/mesh-audit/mesh-audit:$(VERSION)
+IMAGE_FLAGS ?= --load
+
+.PHONY: image
+image: ## Build the container image from the archives in dist/ (needs Docker)
+	docker buildx build $(IMAGE_FLAGS) -t $(IMAGE) -f Dockerfile dist
 
 KUBE := v1.37.2
 KUBE_FLAGS := -X k8s.io/component-base/version.gitVersion=$(KUBE) -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37
@@ -160,9 +170,9 @@ e2e: build ## Run the plugin against a real API server, kubectl, krew and istiod
 gateway-conformance: build e2e-build ## Check predictions against the Gateway API conformance suite
 	cd e2e && $(GO) test -vet=off -count=1 -timeout 20m -v -run TestGatewayConformance . -gateway-conformance
 
-dist-check: ## Build the release and check its manifest and every archive with krew's own tool
+dist-check: ## Build the release, and test each installation method and the generated CI jobs (needs the tools of .ci/install)
 	$(MAKE) -j 2 dist e2e-krew
-	cd e2e && MESH_AUDIT_PLATFORMS='$(PLATFORMS)' $(GO) test -vet=off -count=1 -v ./release
+	cd e2e && MESH_AUDIT_PLATFORMS='$(PLATFORMS)' $(GO) test -vet=off -count=1 -timeout 30m ./release
 
 vuln: ## Check dependencies for known vulnerabilities (needs the network)
 	$(TOOL) govulncheck ./...

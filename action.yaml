@@ -43,11 +43,14 @@ inputs:
   comment-key:
     description: Identifies the comment when the action runs more than once. Defaults to the job, its matrix values and the input paths.
     default: ""
+  artifact:
+    description: Whether to upload the HTML report, so that the comment can link to it.
+    default: "true"
   token:
     description: Token used to comment.
     default: ${{ github.token }}
   version:
-    description: mesh-audit release to download. Defaults to the action's version.
+    description: mesh-audit release to download, or a commit to compile, which requires Go. Defaults to the action's version.
     default: ""
   binary:
     description: Path to an installed mesh-audit binary to use instead of a release.
@@ -83,16 +86,24 @@ runs:
           echo "binary=$BINARY" >> "$GITHUB_OUTPUT"
           exit 0
         fi
+        to="$RUNNER_TEMP/mesh-audit"
+        echo "binary=$to/kubectl-mesh_audit" >> "$GITHUB_OUTPUT"
+        if [[ "$VERSION" =~ ^([0-9a-f]{12,40}|main)$ ]]; then
+          GOBIN=$to CGO_ENABLED=0 go install "github.com/mesh-audit/mesh-audit/cmd/kubectl-mesh_audit@$VERSION"
+          exit 0
+        fi
         case "$RUNNER_OS" in Linux) os=linux ;; macOS) os=darwin ;; *) echo "::error::mesh-audit: no release for $RUNNER_OS"; exit 2 ;; esac
         case "$RUNNER_ARCH" in X64) arch=amd64 ;; ARM64) arch=arm64 ;; *) echo "::error::mesh-audit: no release for $RUNNER_ARCH"; exit 2 ;; esac
         archive="kubectl-mesh_audit_${os}_${arch}.tar.gz"
-        to="$RUNNER_TEMP/mesh-audit"
         mkdir -p "$to"
         download() {
           local from="$1/mesh-audit/mesh-audit/releases/download/$VERSION"
           curl -fsSL --retry 3 -o "$to/$archive" "$from/$archive" && curl -fsSL --retry 3 -o "$to/checksums.txt" "$from/checksums.txt"
         }
-        download https://github.com || download "$SERVER" # GitHub Enterprise Server can have a mirror
+        if ! download https://github.com && ! download "$SERVER"; then # GitHub Enterprise Server can have a mirror
+          echo "::error::mesh-audit: cannot download release $VERSION. Set the version input to a published release or commit"
+          exit 2
+        fi
         want=$(awk -v name="$archive" '$2 == name { print $1 }' "$to/checksums.txt")
         if command -v sha256sum > /dev/null; then have=$(sha256sum "$to/$archive"); else have=$(shasum -a 256 "$to/$archive"); fi
         if [ -z "$want" ] || [ "$want" != "${have%% *}" ]; then
@@ -100,7 +111,6 @@ runs:
           exit 2
         fi
         tar -xzf "$to/$archive" -C "$to" kubectl-mesh_audit
-        echo "binary=$to/kubectl-mesh_audit" >> "$GITHUB_OUTPUT"
 
     - id: fetch
       shell: bash
@@ -165,7 +175,7 @@ runs:
 
     - id: restore
       if: inputs.cache == 'true' && inputs.allow-network
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@v5
       with:
         path: ${{ runner.temp }}/mesh-audit/cache/charts
         key: mesh-audit-charts-${{ github.job }}
@@ -189,6 +199,7 @@ runs:
         RESTORED: ${{ steps.restore.outputs.cache-matched-key }}
         ARGS: ${{ inputs.args }}
         KEY: ${{ inputs.comment-key }}
+        API: ${{ github.api_url }}
         JOB: ${{ github.workflow }} ${{ github.job }} ${{ toJSON(matrix) }}
       run: |
         set -euo pipefail
@@ -211,7 +222,8 @@ runs:
           export MESH_AUDIT_CACHE_DIR="$RUNNER_TEMP/mesh-audit/cache"
         fi
         add "$ARGS"
-        if [[ "$("$BINARY" diff --help)" != *--settings-from* ]]; then
+        help=$("$BINARY" diff --help)
+        if [[ "$help" != *--settings-from* ]]; then
           echo "::warning::mesh-audit: this version cannot enforce the conditions in .mesh-audit.yaml. Use a newer version"
         elif [[ "$ARGS" != *--settings-from* ]]; then
           args+=(--settings-from base) # a pull request must not configure its own check
@@ -220,26 +232,39 @@ runs:
         mkdir -p "$RUNNER_TEMP/mesh-audit"
         to=$(mktemp -d "$RUNNER_TEMP/mesh-audit/report.XXXXXX")
         marker="<!-- mesh-audit $(git hash-object --stdin <<< "${KEY:-$JOB $FILES $KUSTOMIZE ${ON##*/}}") -->"
+        if [[ "$help" == *--report-dir* ]]; then args+=(--report-dir "$to"); fi
         status=0
-        { echo "$marker"; "$BINARY" "${args[@]}" -o markdown; } > "$to/comment.md" 2> "$to/errors.txt" || status=$?
+        "$BINARY" "${args[@]}" -o github 2> "$to/errors.txt" || status=$?
         cat "$to/errors.txt" >&2
-        if [ "$(wc -l < "$to/comment.md")" -le 1 ]; then
-          if [ "$status" -le 1 ]; then status=3; fi
-          { echo '### mesh-audit could not analyze this change'; echo; tail -c 30000 "$to/errors.txt" | sed 's/^/    /'; } >> "$to/comment.md"
-        else
-          "$BINARY" "${args[@]}" -o sarif > "$to/mesh-audit.sarif" 2> /dev/null || true # same exit code as above
-          echo "sarif=$to/mesh-audit.sarif" >> "$GITHUB_OUTPUT"
-          "$BINARY" "${args[@]}" -o html > "$to/mesh-audit.html" 2> /dev/null || true
-          echo "html=$to/mesh-audit.html" >> "$GITHUB_OUTPUT"
-          "$BINARY" "${args[@]}" -o github 2> /dev/null || true
+        if [[ "$help" != *--report-dir* ]]; then # an older binary writes one format in each run
+          for format in markdown sarif html json; do
+            "$BINARY" "${args[@]}" -o "$format" > "$to/report.${format/markdown/md}" 2> /dev/null || true
+          done
+          if [ -s "$to/report.md" ] && [ "$(tail -n 1 "$to/report.json")" = "}" ]; then
+            { grep -q '^  "gates":' "$to/report.json" || echo blocked=false; } > "$to/result.env"
+          fi
         fi
 
-        # Without conditions, exit code 1 only means that something differs. The settings file can also have conditions.
-        verdict=$status
-        if [ "$status" = 1 ] && [[ "${args[*]}" != *" --fail-on"* ]]; then
-          "$BINARY" "${args[@]}" -o json > "$to/report.json" 2> /dev/null || true
-          if [ "$(tail -n 1 "$to/report.json")" = "}" ] && ! grep -q '^  "gates":' "$to/report.json"; then verdict=0; fi
+        echo "$marker" > "$to/comment.md"
+        review=true
+        if [ -f "$to/result.env" ]; then
+          cat "$to/report.md" >> "$to/comment.md"
+          html=$to/mesh-audit-${to##*.}.html # names the artifact, which must be unique in the run
+          mv "$to/report.html" "$html"
+          printf '%s\n' "sarif=$to/report.sarif" "html=$html" >> "$GITHUB_OUTPUT"
+          if grep -qx review=false "$to/result.env"; then
+            review=false
+          elif [[ "$API" != */api/v3 ]]; then # upload-artifact does not support GitHub Enterprise Server
+            echo upload=true >> "$GITHUB_OUTPUT"
+          fi
+        else
+          if [ "$status" -le 1 ]; then status=3; fi
+          { echo '### mesh-audit could not analyze this change'; echo; tail -c 30000 "$to/errors.txt" | sed 's/^/    /'; } >> "$to/comment.md"
         fi
+
+        # Without conditions, exit code 1 only means that something differs.
+        verdict=$status
+        if [ "$status" = 1 ] && grep -qx blocked=false "$to/result.env"; then verdict=0; fi
         # A cache entry cannot be updated, so its key identifies its archives.
         if [ -n "$NETWORK" ] && [ -d "$MESH_AUDIT_CACHE_DIR/charts" ]; then
           key=$CACHE_NAME-$(find "$MESH_AUDIT_CACHE_DIR/charts" -name '*.receipt' -exec git hash-object {} + | sort | git hash-object --stdin)
@@ -249,34 +274,51 @@ runs:
         {
           echo "status=$status"
           echo "verdict=$verdict"
+          echo "review=$review"
           echo "comment=$to/comment.md"
         } >> "$GITHUB_OUTPUT"
 
     - id: save
       if: inputs.cache == 'true' && steps.diff.outputs.cache-key
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v5
       with:
         path: ${{ runner.temp }}/mesh-audit/cache/charts
         key: ${{ steps.diff.outputs.cache-key }}
+
+    - id: upload
+      if: inputs.artifact == 'true' && steps.diff.outputs.upload
+      continue-on-error: true # a full storage quota must not block a merge
+      uses: actions/upload-artifact@v7
+      with:
+        path: ${{ steps.diff.outputs.html }}
+        archive: false
 
     - id: comment
       if: inputs.comment == 'true' && github.event.pull_request.number
       shell: bash
       env:
-        GH_TOKEN: ${{ inputs.token }}
+        TOKEN: ${{ inputs.token }}
         COMMENT: ${{ steps.diff.outputs.comment }}
-        REPOSITORY: ${{ github.repository }}
+        REVIEW: ${{ steps.diff.outputs.review }}
+        REPORT: ${{ steps.upload.outputs.artifact-url }}
+        ISSUES: ${{ github.api_url }}/repos/${{ github.repository }}/issues
         NUMBER: ${{ github.event.pull_request.number }}
       run: |
         set -euo pipefail
+        if [ -n "$REPORT" ]; then printf '\n[Full report](%s)\n' "$REPORT" >> "$COMMENT"; fi
+        api() { curl -fsS --max-time 60 -H @- -H 'Content-Type: application/json' "$@" <<< "Authorization: Bearer $TOKEN"; }
+        # Updates the existing comment. Adds one only if there is something to review.
         post() {
-          local issues="repos/$REPOSITORY/issues" marker existing
-          marker=$(head -n 1 "$COMMENT")
-          existing=$(gh api --paginate "$issues/$NUMBER/comments" --jq ".[] | select(.body | startswith(\"$marker\")) | .id") || return
-          if [ -n "$existing" ]; then
-            gh api --silent --method PATCH "$issues/comments/${existing%%$'\n'*}" --field "body=@$COMMENT"
-          else
-            gh api --silent --method POST "$issues/$NUMBER/comments" --field "body=@$COMMENT"
+          jq -Rs '{body: .}' "$COMMENT" > "$COMMENT.json" || return
+          for page in {1..50}; do
+            list=$(api "$ISSUES/$NUMBER/comments?per_page=100&page=$page") || return
+            id=$(jq -r --arg marker "$(head -n 1 "$COMMENT")" 'first(.[] | select(.body | startswith($marker))).id' <<< "$list") || return
+            if [ -n "$id" ] || [ "$(jq length <<< "$list")" = 0 ]; then break; fi
+          done
+          if [ -n "$id" ]; then
+            api -o /dev/null --data-binary "@$COMMENT.json" -X PATCH "$ISSUES/comments/$id"
+          elif [ "$REVIEW" = true ]; then
+            api -o /dev/null --data-binary "@$COMMENT.json" "$ISSUES/$NUMBER/comments"
           fi
         }
         post || echo "::warning::mesh-audit: cannot comment. The token might be read-only, as it is for forks. See the job summary"

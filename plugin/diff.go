@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -97,6 +98,7 @@ const diffExample = `  # Preview the effect of applying manifests to the current
 type diffFlags struct {
 	sides         sideFlags
 	output        string
+	reportDir     string
 	selector      string
 	xdsType       string
 	show          string
@@ -147,6 +149,8 @@ func (f *diffFlags) command(g *global) *cobra.Command {
 	f.sides.add(cmd)
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "json", "yaml", "markdown", "sarif", "github", "html")
+	flags.StringVar(&f.reportDir, "report-dir", "", "Also write the Markdown, SARIF and HTML reports to this directory")
+	_ = cmd.MarkFlagDirname("report-dir")
 	flags.StringVarP(&f.selector, "selector", "l", "",
 		"Report only on pods with these labels. With --prune, this flag selects the resources to prune instead")
 	flags.StringVar(&f.xdsType, "type", "", "Show only changes of this type: "+xdsTypes)
@@ -159,6 +163,7 @@ func (f *diffFlags) command(g *global) *cobra.Command {
 		"File with observed traffic (repeatable). Limits \"--fail-on lost\" to the hosts that each client uses")
 	f.lint.add(cmd, "lint-")
 	f.accept.add(cmd)
+	cmd.MarkFlagsMutuallyExclusive("accept", "report-dir")
 	f.envoy.add(cmd)
 	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")
@@ -219,6 +224,7 @@ type diffCheck struct {
 	filters     string       // see describeFilters
 	accepted    *accept.File // from --accept
 	acceptedDir string
+	hasAccepted bool // the change adds or edits a file in acceptedDir
 }
 
 // unselectedError reports that a mesh has none of the proxies that the command line selects.
@@ -236,7 +242,7 @@ func (f *diffFlags) check(cmd *cobra.Command, g *global, args []string) (*diffCh
 	if err != nil {
 		return nil, err
 	}
-	if o.output == "sarif" || o.output == "github" {
+	if o.output == "sarif" || o.output == "github" || o.reportDir != "" {
 		o.sides.Places = input.NewPlaces(ctx)
 	}
 	o.sides.Traffic, o.sides.SkipUnchanged = o.seen, o.skipUnchanged && o.filter() == ""
@@ -259,6 +265,7 @@ func (f *diffFlags) check(cmd *cobra.Command, g *global, args []string) (*diffCh
 	c := &diffCheck{
 		places:  func(s result.Source, gone bool) result.Source { return places.Annotated(s, gone, &files) },
 		filters: o.sides.input.describeFilters(strings.Fields(o.selection.asked)...), acceptedDir: o.accept.dir,
+		hasAccepted: len(o.accepted) > 0,
 	}
 	c.Diff, c.accepted, err = o.decide(ctx, g, base, head)
 	return c, err
@@ -331,7 +338,10 @@ func (f *diffFlags) report(g *global, checked []*diffCheck) error {
 		}
 	}
 	all.Diff = verdict.Combine(reports)
-	if err := f.print(g, &all); err != nil {
+	if err = f.print(g, g.streams.Out, f.output, &all); err == nil && f.reportDir != "" {
+		err = f.writeReportDir(g, &all, checked)
+	}
+	if err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	for _, c := range checked {
@@ -348,9 +358,9 @@ func (c *diffCheck) prefix(all []*diffCheck) string {
 	return c.Environment + ": "
 }
 
-func (f *diffFlags) print(g *global, c *diffCheck) error {
-	out, d := g.streams.Out, c.Diff
-	switch f.output {
+func (f *diffFlags) print(g *global, out io.Writer, format string, c *diffCheck) error {
+	d := c.Diff
+	switch format {
 	case "json":
 		return report.DocumentJSON(out, d)
 	case "yaml":

@@ -43,7 +43,7 @@ func (f *acceptFlags) recordCommand(cmd *cobra.Command) {
 	words := []string{cmd.CommandPath(), shell.Join(cmd.Flags().Args()...)}
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		global := cmd.InheritedFlags().Lookup(flag.Name) != nil && !slices.Contains([]string{"namespace", "context", "settings"}, flag.Name)
-		if global || slices.Contains([]string{"output", "all", "show", "type", "settings-from", "accept"}, flag.Name) {
+		if global || slices.Contains([]string{"output", "report-dir", "all", "show", "type", "settings-from", "accept"}, flag.Name) {
 			return
 		}
 		name, values := "--"+flag.Name, []string{flag.Value.String()}

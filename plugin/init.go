@@ -21,7 +21,7 @@ The other commands then read the default environment, so they need no -f. For ea
 init prints the Istio version, the gateways and the inputs that are still missing. It also runs the
 check without a change, and reports a problem if the check cannot work yet.
 
-init downloads nothing and never replaces a file. If .mesh-audit.yaml exists, --ci writes jobs for
+init downloads nothing and never replaces a file. If .mesh-audit.yaml exists, --ci writes a job for
 the environments that it defines.`
 
 type initFlags struct {
@@ -54,7 +54,7 @@ func newInitCommand(g *global) *cobra.Command {
 			return f.run(cmd.Context(), g)
 		},
 	}
-	cmd.Flags().StringVar(&f.ci, "ci", "", "Also write a CI job for each environment: "+alternatives(setup.CISystems))
+	cmd.Flags().StringVar(&f.ci, "ci", "", "Also write a CI job that checks every environment: "+alternatives(setup.CISystems))
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "Print the files instead of writing them")
 	cmd.Flags().StringArrayVar(&f.exclude, "exclude", nil, "Skip files and directories whose name or path matches this glob (repeatable)")
 	fixedCompletion(cmd, "ci", setup.CISystems...)
@@ -97,14 +97,13 @@ func (f *initFlags) run(ctx context.Context, g *global) error {
 // generate returns the files to write, and prints what discovery found.
 func (f *initFlags) generate(ctx context.Context, p *textui.Printer) (repo *setup.Repository, files []setup.File, err error) {
 	root := setup.Root()
-	var environments []string
 	switch existing := setup.ExistingSettings(root); {
 	case existing != "" && f.ci != "":
 		file, err := settings.Load(existing)
 		if err != nil {
 			return nil, nil, usageError("%w", err)
 		}
-		if environments = file.Environments(); len(environments) == 0 {
+		if len(file.Environments()) == 0 {
 			return nil, nil, usageError("%s already exists, but defines no environments. Add those that \"init --dry-run\" prints", existing)
 		}
 	case existing != "" && !f.dryRun:
@@ -116,13 +115,10 @@ func (f *initFlags) generate(ctx context.Context, p *textui.Printer) (repo *setu
 		if repo.Print(p); len(repo.Environments) == 0 {
 			return nil, nil, unreadError(errors.New("no workloads, Services or Istio resources found in this repository"))
 		}
-		for _, e := range repo.Environments {
-			environments = append(environments, e.Name)
-		}
 		files = append(files, repo.Settings())
 	}
 	if f.ci != "" {
-		files = append(files, setup.Jobs(f.ci, root, environments, version()))
+		files = append(files, setup.Jobs(f.ci, root, version()))
 	}
 	return repo, files, nil
 }

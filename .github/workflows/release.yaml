@@ -1,10 +1,11 @@
-# A tag v1.2.3 becomes a release with the archives, their checksums and the manifest for krew.
+# A tag v1.2.3 becomes a release with the archives, their checksums, the krew manifest, the Homebrew formula and the image.
 name: release
 on:
   push:
     tags: ["v*.*.*"]
 permissions:
   contents: write
+  packages: write
 jobs:
   release:
     runs-on: ubuntu-latest
@@ -16,16 +17,27 @@ jobs:
           go-version-file: go.mod
       - name: Check that action.yaml downloads this release
         run: grep -F "inputs.version || '$GITHUB_REF_NAME'" action.yaml
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/install "$RUNNER_TEMP/tools" && echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
       - run: make test
       - run: make vuln
-      - name: Build, twice, compare, and check with krew
+      - name: Build twice, compare, and test the installation methods
         run: |
           make dist VERSION="$GITHUB_REF_NAME"
           cp dist/checksums.txt "$RUNNER_TEMP/first.txt"
           go clean -cache
           make dist-check VERSION="$GITHUB_REF_NAME"
           diff "$RUNNER_TEMP/first.txt" dist/checksums.txt
+      - uses: docker/setup-qemu-action@v4
+      - uses: docker/setup-buildx-action@v4
+      - name: Test the image on a Git revision
+        run: |
+          make image IMAGE=mesh-audit:test
+          docker run --rm -v "$PWD:/repo:ro" mesh-audit:test diff --base HEAD -f e2e/release/testdata/mesh.yaml
       - name: Publish
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes dist/*.tar.gz dist/*.zip dist/checksums.txt dist/mesh-audit.yaml
+        run: |
+          docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
+          make image VERSION="$GITHUB_REF_NAME" IMAGE_FLAGS='--push --platform linux/amd64,linux/arm64'
+          gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes dist/*.tar.gz dist/*.zip dist/checksums.txt dist/mesh-audit.{yaml,rb}

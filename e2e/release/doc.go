@@ -1,2 +1,2 @@
-// Package release tests the archives that make dist builds. Run it with make dist-check.
+// Package release tests the installation methods, the GitHub Action and the generated CI jobs. Run it with make dist-check.
 package release

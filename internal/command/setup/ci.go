@@ -1,109 +1,81 @@
 package setup
 
 import (
-	"fmt"
+	"cmp"
+	"embed"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"strings"
-
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"text/template"
 )
 
-const (
-	project    = "mesh-audit/mesh-audit"
-	projectURL = "https://github.com/" + project
-	// latestRelease is what the jobs use if this binary is not a release.
-	latestRelease = "v0.1.0"
-)
+const projectURL = "https://github.com/mesh-audit/mesh-audit"
 
 // CISystems are the values of --ci.
 var CISystems = []string{"github", "gitlab"}
 
-var releaseVersion = regexp.MustCompile(`^v\d+\.\d+\.\d+(-(alpha|beta|rc)[.\d]*)?$`)
+//go:embed ci_*.tmpl
+var jobTemplates embed.FS
 
-// Jobs returns a CI configuration with a job for each environment. version is that of this binary.
-func Jobs(system, root string, environments []string, version string) File {
-	if !releaseVersion.MatchString(version) {
-		version = latestRelease
+// buildCommit is set by "make build", because Go does not record the commit in every checkout.
+var buildCommit string
+
+var (
+	releaseVersion = regexp.MustCompile(`^v\d+\.\d+\.\d+(-(alpha|beta|rc)[.\d]*)?$`)
+	pseudoVersion  = regexp.MustCompile(`\d{14}-([0-9a-f]{12})`)
+)
+
+// pin identifies the build of mesh-audit that a job runs.
+type pin struct {
+	Version   string // a release, a commit or "main"
+	ActionRef string // GitHub does not accept an abbreviated commit
+	DevNote   string // empty for a release
+}
+
+func pinOf(version, commit string) pin {
+	if releaseVersion.MatchString(version) {
+		return pin{Version: version, ActionRef: version}
 	}
-	if system == "github" {
-		return File{
-			Name: filepath.Join(root, ".github", "workflows", "mesh-audit.yaml"), Text: githubWorkflow(environments, version),
-			NextStep: "Merge it with the settings file, and then make each of its jobs a required status check.",
+	actionRef := cmp.Or(commit, "main")
+	if match := pseudoVersion.FindStringSubmatch(version); match != nil {
+		commit = cmp.Or(commit, match[1]) // all that "go install" records
+	}
+	if commit == "" {
+		return pin{"main", actionRef, "This development build does not record its commit, so the job compiles mesh-audit's main branch."}
+	}
+	return pin{commit, actionRef,
+		"This is a development build, so the job compiles mesh-audit from commit " + commit[:12] + ", which must be published."}
+}
+
+func ownCommit() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, setting := range info.Settings {
+			if setting.Key == "vcs.revision" {
+				return cmp.Or(buildCommit, setting.Value)
+			}
 		}
 	}
-	file := File{Name: filepath.Join(root, ".gitlab-ci.yml"), Text: gitlabJobs(environments, version)}
-	file.NextStep = "Merge it with the settings file, and then require pipelines to succeed."
-	if exists(file.Name) {
-		file.Name = filepath.Join(root, ".gitlab", "mesh-audit.yml")
-		file.NextStep = `Add "local: .gitlab/mesh-audit.yml" to the "include" list in .gitlab-ci.yml. ` + file.NextStep
-	}
-	return file
+	return buildCommit
 }
 
-const githubHeader = `name: mesh-audit
-on: [pull_request, merge_group]
-permissions:
-  contents: read
-  pull-requests: write # to comment
-jobs:
-`
-
-const githubJob = `  mesh-audit-%s:
-    runs-on: ubuntu-latest
-    steps:
-      - uses: actions/checkout@v4
-      - uses: %s@%s
-        with:
-          args: %s
-          fail-on: lost
-          allow-network: known
-`
-
-var unsafeInJobID = regexp.MustCompile(`[^\w-]`)
-
-func githubWorkflow(environments []string, version string) string {
-	var text strings.Builder
-	text.WriteString(githubHeader)
-	for _, name := range environments {
-		fmt.Fprintf(&text, githubJob, unsafeInJobID.ReplaceAllString(name, "_"), project, version, scalar("--environment="+name))
+// Jobs returns a CI configuration that checks every environment in the settings file. version is that of this binary.
+func Jobs(system, root, version string) File {
+	job := struct {
+		pin
+		Submodules, Included bool
+	}{pin: pinOf(version, ownCommit()), Submodules: exists(filepath.Join(root, ".gitmodules"))}
+	name, next := ".github/workflows/mesh-audit.yaml", "Merge it with the settings file, and then make mesh-audit a required status check."
+	if system == "gitlab" {
+		name, next = ".gitlab-ci.yml", "Merge it with the settings file, and then require pipelines to succeed. "+
+			"For merge request comments, set the CI/CD variable MESH_AUDIT_GITLAB_TOKEN."
+		if job.Included = exists(filepath.Join(root, name)); job.Included {
+			name = ".gitlab/mesh-audit.yml"
+			next = `Add "local: ` + name + `" to the "include" list in .gitlab-ci.yml. ` + next +
+				" The job joins your merge request or branch pipelines. If no other job runs before a merge, change its stage."
+		}
 	}
-	return text.String()
-}
-
-// gitlabTemplate compares with the target branch's commit in a merged results pipeline, and otherwise with the merge base.
-const gitlabTemplate = `.mesh-audit:
-  image: buildpack-deps:stable-scm
-  rules:
-    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
-  variables:
-    MESH_AUDIT_RELEASE: %s/releases/download/%s
-    MESH_AUDIT_CACHE_DIR: $CI_PROJECT_DIR/.cache/mesh-audit
-  cache:
-    key: $CI_JOB_NAME_SLUG
-    paths: [.cache/mesh-audit]
-  before_script:
-    - archive=kubectl-mesh_audit_linux_$(dpkg --print-architecture).tar.gz
-    - (cd /tmp && curl -fsSL --retry 3 -O "$MESH_AUDIT_RELEASE/$archive" -O "$MESH_AUDIT_RELEASE/checksums.txt")
-    - (cd /tmp && sha256sum --check --ignore-missing checksums.txt && tar -xzf "$archive" -C /usr/local/bin kubectl-mesh_audit)
-    - base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
-    - git fetch --depth=1 origin "$base"
-`
-
-const gitlabJob = `
-%s:
-  extends: .mesh-audit
-  script:
-    - %s
-`
-
-func gitlabJobs(environments []string, version string) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, gitlabTemplate, projectURL, version)
-	for _, name := range environments {
-		command := `kubectl-mesh_audit diff --base "$base" --environment ` + shell.Quote(name) +
-			" --fail-on lost --settings-from base --allow-network=known"
-		fmt.Fprintf(&text, gitlabJob, scalar("mesh-audit-"+name), scalar(command))
-	}
-	return text.String()
+	_ = template.Must(template.ParseFS(jobTemplates, "ci_"+system+".tmpl")).Execute(&text, job) // only a wrong template can fail
+	return File{Name: filepath.Join(root, name), Text: text.String(), NextStep: strings.TrimSpace(next + " " + job.DevNote)}
 }

@@ -81,6 +81,7 @@ func writeSetting(text *strings.Builder, indentedKey, value string) {
 // Settings returns the settings file.
 func (r *Repository) Settings() File {
 	var text strings.Builder
+	text.WriteString("# yaml-language-server: $schema=" + projectURL + "/raw/main/docs/settings.schema.json\n")
 	fmt.Fprintf(&text, "# Settings for kubectl mesh-audit: %s/blob/main/docs/configuration.md\n", projectURL)
 	fmt.Fprintf(&text, "accepted: .mesh-audit/accepted\ndefault-environment: %s\nenvironments:\n", scalar(r.Environments[0].Name))
 	list := func(key string, values []string, convert func(string) string) {

@@ -1,4 +1,4 @@
-// Command dist builds a reproducible release: an archive for each platform, checksums and the krew manifest.
+// Command dist builds a reproducible release: an archive for each platform, checksums, the krew manifest and the Homebrew formula.
 package main
 
 import (
@@ -71,7 +71,7 @@ func (r *release) choose(only string) error {
 	return nil
 }
 
-// build writes the archives, checksums.txt and the manifest.
+// build writes the archives, checksums.txt, the manifest and the formula.
 func (r *release) build() error {
 	license, err := os.ReadFile(filepath.Join(r.root, "LICENSE"))
 	if err != nil {
@@ -96,8 +96,10 @@ func (r *release) build() error {
 		fmt.Printf("%s  %s  %d bytes\n", a.sha256, a.name, len(a.content))
 		built = append(built, a)
 	}
-	return errors.Join(r.writeChecksums(built), r.writeManifest(built))
+	return errors.Join(r.writeChecksums(built), r.writeManifest(built), r.writeFormula(built))
 }
+
+func (r *release) urlOf(a archive) string { return strings.TrimSuffix(r.url, "/") + "/" + a.name }
 
 func (r *release) writeChecksums(built []archive) error {
 	var text strings.Builder

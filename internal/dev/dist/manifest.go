@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"sigs.k8s.io/yaml"
 )
@@ -31,7 +30,7 @@ func (r *release) writeManifest(built []archive) error {
 	for _, a := range built {
 		list = append(list, map[string]any{
 			"selector": map[string]any{"matchLabels": map[string]any{"os": a.os, "arch": a.arch}},
-			"uri":      strings.TrimSuffix(r.url, "/") + "/" + a.name,
+			"uri":      r.urlOf(a),
 			"sha256":   a.sha256,
 			"bin":      a.executable(),
 			"files": []any{

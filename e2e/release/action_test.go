@@ -1,11 +1,9 @@
-package plugin_test
+package release
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -34,14 +32,12 @@ func action(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 {
 		ts.Fatalf("usage: action CODE [NAME=VALUE...]")
 	}
-	text, err := os.ReadFile("../action.yaml")
-	ts.Check(err)
 	var definition struct {
 		Inputs  map[string]struct{ Default string }
 		Outputs map[string]struct{ Value string }
 		Runs    struct{ Steps []actionStep }
 	}
-	ts.Check(yaml.Unmarshal(text, &definition))
+	ts.Check(yaml.Unmarshal([]byte(ts.ReadFile(ts.Getenv("ROOT")+"/action.yaml")), &definition))
 	r := &actionRunner{ts: ts, values: map[string]string{}, defaults: map[string]string{}}
 	for _, arg := range args[1:] {
 		name, value, _ := strings.Cut(arg, "=")
@@ -59,17 +55,20 @@ func action(ts *testscript.TestScript, neg bool, args []string) {
 	for name, output := range definition.Outputs {
 		ts.Setenv("outputs."+name, r.expand(output.Value))
 	}
-	_, err = fmt.Fprint(ts.Stdout(), r.log.String())
+	_, err := fmt.Fprint(ts.Stdout(), r.log.String())
 	ts.Check(err)
 	if strconv.Itoa(code) != args[0] {
 		ts.Fatalf("the job exited with %d, want %s", code, args[0])
 	}
 }
 
-// cache implements the steps of actions/cache. The entries are directories in $WORK/actions-cache.
-func (r *actionRunner) cache(step actionStep) {
+// use imitates GitHub's own actions. Cache entries are directories in $WORK/actions-cache.
+func (r *actionRunner) use(step actionStep) {
 	entries, path := filepath.Join(r.ts.Getenv("WORK"), "actions-cache"), r.expand(step.With["path"])
 	switch name, _, _ := strings.Cut(step.Uses, "@"); name {
+	case "actions/upload-artifact":
+		r.ts.Check(r.ts.Exec("cp", path, r.ts.Getenv("WORK")+"/served/"))
+		r.values["steps."+step.ID+".outputs.artifact-url"] = r.ts.Getenv("FORGE") + "/" + filepath.Base(path)
 	case "actions/cache/save":
 		r.ts.Check(os.CopyFS(filepath.Join(entries, r.expand(step.With["key"])), os.DirFS(path)))
 		r.log.WriteString("saved the cache\n")
@@ -86,7 +85,7 @@ func (r *actionRunner) cache(step actionStep) {
 
 func (r *actionRunner) run(step actionStep) int {
 	if step.Uses != "" {
-		r.cache(step)
+		r.use(step)
 		return 0
 	}
 	if step.Shell != "bash" || strings.Contains(step.Run, "${{") {
@@ -104,12 +103,7 @@ func (r *actionRunner) run(step actionStep) int {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		r.values["steps."+step.ID+".outputs."+name] = value
 	}
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
-		return exit.ExitCode()
-	}
-	r.ts.Check(err)
-	return 0
+	return exitCode(r.ts, err)
 }
 
 var actionExpression = regexp.MustCompile(`\$\{\{.*?\}\}`)

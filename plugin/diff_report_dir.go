@@ -1,0 +1,31 @@
+package plugin
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+// writeReportDir implements --report-dir. result.env is written last, so it exists only if the reports are complete.
+func (f *diffFlags) writeReportDir(g *global, combined *diffCheck, checked []*diffCheck) error {
+	if err := os.MkdirAll(f.reportDir, 0o777); err != nil {
+		return err
+	}
+	write := func(name, format string) error {
+		return userfile.Write(filepath.Join(f.reportDir, name), 0o666, func(out io.Writer) error { return f.print(g, out, format, combined) })
+	}
+	if err := errors.Join(write("report.md", "markdown"), write("report.sarif", "sarif"), write("report.html", "html")); err != nil {
+		return err
+	}
+	var review, blocked bool
+	for _, c := range checked {
+		review = review || c.hasAccepted || gate.NeedsReview(c.Diff)
+		blocked = blocked || gate.BlocksMerge(c.Diff)
+	}
+	return userfile.WriteBytes(filepath.Join(f.reportDir, "result.env"), fmt.Appendf(nil, "review=%t\nblocked=%t\n", review, blocked), 0o666)
+}
