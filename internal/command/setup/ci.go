@@ -65,17 +65,19 @@ func Jobs(system, root, version string) File {
 		pin
 		Submodules, Included bool
 	}{pin: pinOf(version, ownCommit()), Submodules: exists(filepath.Join(root, ".gitmodules"))}
-	name, next := ".github/workflows/mesh-audit.yaml", "Merge it with the settings file, and then make mesh-audit a required status check."
+	// Repository.NextStep can replace everything from ", and then".
+	const merge = "Merge the job with the settings file, and then "
+	name, next := ".github/workflows/mesh-audit.yaml", merge+"make mesh-audit a required status check."
 	if system == "gitlab" {
-		name, next = ".gitlab-ci.yml", "Merge it with the settings file, and then require pipelines to succeed. "+
-			"For merge request comments, set the CI/CD variable MESH_AUDIT_GITLAB_TOKEN."
+		name = ".gitlab-ci.yml"
+		next = "For merge request comments, set the CI/CD variable MESH_AUDIT_GITLAB_TOKEN. " + merge + "require pipelines to succeed."
 		if job.Included = exists(filepath.Join(root, name)); job.Included {
 			name = ".gitlab/mesh-audit.yml"
-			next = `Add "local: ` + name + `" to the "include" list in .gitlab-ci.yml. ` + next +
-				" The job joins your merge request or branch pipelines. If no other job runs before a merge, change its stage."
+			next = `Add "local: ` + name + `" to the "include" list in .gitlab-ci.yml. The job joins your merge request or branch ` +
+				"pipelines. If no other job runs before a merge, change its stage. " + next
 		}
 	}
 	var text strings.Builder
 	_ = template.Must(template.ParseFS(jobTemplates, "ci_"+system+".tmpl")).Execute(&text, job) // only a wrong template can fail
-	return File{Name: filepath.Join(root, name), Text: text.String(), NextStep: strings.TrimSpace(next + " " + job.DevNote)}
+	return File{Name: filepath.Join(root, name), Text: text.String(), NextStep: strings.TrimSpace(job.DevNote + " " + next)}
 }
