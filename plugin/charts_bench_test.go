@@ -47,11 +47,10 @@ spec: {selector: {app: {{ .Release.Name }}}, ports: [{name: http, port: {{ .Valu
 	return files
 }
 
-// BenchmarkReleaseCache compares the CPU time of two runs of diff, for 50 releases of which one changes.
-// The first run has an empty cache. Both include the processes that render charts.
-func BenchmarkReleaseCache(b *testing.B) {
+// benchmarkDirectory returns functions that write a file in a new directory, and run a command in its subdirectory repo.
+func benchmarkDirectory(b *testing.B) (write func(name, text string), run func(code int, command string) (cpuSeconds float64)) {
 	dir := b.TempDir()
-	write := func(name, text string) {
+	write = func(name, text string) {
 		name = filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 			b.Fatal(err)
@@ -60,7 +59,7 @@ func BenchmarkReleaseCache(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	run := func(code int, command string) (cpuSeconds float64) {
+	run = func(code int, command string) (cpuSeconds float64) {
 		args := strings.Fields(command)
 		cmd := exec.Command(args[0], args[1:]...)
 		cmd.Dir = filepath.Join(dir, "repo")
@@ -69,6 +68,13 @@ func BenchmarkReleaseCache(b *testing.B) {
 		}
 		return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 	}
+	return write, run
+}
+
+// BenchmarkReleaseCache compares the CPU time of two runs of diff, for 50 releases of which one changes.
+// The first run has an empty cache. Both include the processes that render charts.
+func BenchmarkReleaseCache(b *testing.B) {
+	write, run := benchmarkDirectory(b)
 	release := func(i, port int) {
 		write(fmt.Sprintf("repo/app-%d.yaml", i), fmt.Sprintf(`apiVersion: argoproj.io/v1alpha1
 kind: Application
@@ -97,4 +103,38 @@ spec:
 	}
 	b.ReportMetric(first/float64(b.N), "first-cpu-s")
 	b.ReportMetric(second/first, "second/first")
+}
+
+// BenchmarkValuesTrials compares the CPU time of diff for edits of a chart that has eight values files and no release
+// with that for an edit of one of 200 plain applications. Each run has an empty cache.
+func BenchmarkValuesTrials(b *testing.B) {
+	write, run := benchmarkDirectory(b)
+	chart := benchmarkChart()
+	for i := range 8 {
+		chart[fmt.Sprintf("values-%d.yaml", i)] = fmt.Sprint("port: ", 80+i)
+	}
+	for name, text := range chart {
+		write("repo/chart/"+name, text)
+	}
+	for i := range 200 {
+		write(fmt.Sprintf("repo/app%d.yaml", i), appWithService(fmt.Sprint("shop/app", i)))
+	}
+	run(0, "git init -q")
+	run(0, "git add -A")
+	run(0, "git -c user.name=a -c user.email=a@example.com commit -qm base")
+	diff := func(file, text, old, replacement string) float64 {
+		b.Setenv("MESH_AUDIT_CACHE_DIR", b.TempDir())
+		write(file, strings.Replace(text, old, replacement, 1))
+		defer write(file, text)
+		return run(0, "mesh-audit diff --base HEAD -f . -R --fail-on lost")
+	}
+	const template, ports, morePorts = "templates/app.yaml", "[{name: http,", "[{name: grpc, port: 90}, {name: http,"
+	var ordinary, image, port float64
+	for b.Loop() {
+		ordinary += diff("repo/app0.yaml", appWithService("shop/app0"), ports, morePorts)
+		image += diff("repo/chart/"+template, chart[template], "image: app", "image: new")
+		port += diff("repo/chart/"+template, chart[template], ports, morePorts)
+	}
+	b.ReportMetric(image/ordinary, "image/ordinary")
+	b.ReportMetric(port/ordinary, "port/ordinary")
 }

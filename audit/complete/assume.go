@@ -40,6 +40,7 @@ const (
 	NoWorkloads Saying = iota // there is nothing to say it of
 	Silent
 	Told
+	GatewayOnly // the input declares istiod, gateways and its namespaces, and nothing in it needs a sidecar
 )
 
 // SayingOf looks at the labels that the webhooks of Istio's chart select by, and
@@ -67,6 +68,9 @@ func SayingOf(inputs ...*load.Result) Saying {
 				return Told
 			}
 		}
+	}
+	if out == Silent && isGatewayOnly(inputs) {
+		return GatewayOnly
 	}
 	return out
 }

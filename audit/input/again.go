@@ -11,6 +11,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // lastRead is what a repeated comparison needs from Read.
@@ -20,10 +22,18 @@ type lastRead struct {
 	unconfirmed  []render.Unconfirmed
 	adopted      []render.Adopted
 	live         *snapshot.Snapshot
+	pool         *sandbox.Pool // has what was rendered
+	hasMoves     bool
+}
+
+// assumptions are those that only a repeated comparison makes.
+type assumptions struct {
+	moves       bool // see KeepingMovedResources
+	gatewayPods bool // see GatewayTrial
 }
 
 func (c *comparison) rememberRead() {
-	c.last = &lastRead{live: c.live}
+	c.last = &lastRead{live: c.live, hasMoves: c.hasMoves, pool: c.Rendering.Pool}
 	if base, head := c.baseRead.summary(), c.headRead.summary(); base != nil && head != nil {
 		c.last.trials, c.last.awaitsTrials = render.ValuesTrials(base, head), head.AwaitsValuesTrials
 		c.last.adopted = head.Adopted
@@ -41,6 +51,9 @@ var globCharacter = regexp.MustCompile(`[*?\[\]{}\\]`)
 type Trial struct {
 	Files []string // empty if there is nothing to try
 	Read  func(context.Context) (base, head *Mesh, err error)
+	// Preview can be nil. It cheaply returns digests of the resources that the files affect in the base and in the head.
+	// They are equal only if those include the resources of all changed files. It is not safe for concurrent use.
+	Preview func(ctx context.Context, changedFiles []string) (digests [2]string, ok bool)
 }
 
 // DeploymentTrials returns two comparisons without paths that might not be deployed, and that can hide a failure.
@@ -73,9 +86,35 @@ func (s *Sides) ValuesTrials() (trials []Trial, awaitsTrials func(result.Gap) bo
 	for _, trial := range s.last.trials {
 		again := s.again()
 		again.Rendering.ValuesTrial = trial
-		trials = append(trials, Trial{trial.Files, again.Read})
+		trials = append(trials, Trial{trial.Files, again.Read, trial.Preview})
 	}
 	return trials, s.last.awaitsTrials
+}
+
+// KeepingMovedResources returns sides whose head keeps the removed resources that might be deployed from a source
+// that cannot be read, with a blocking gap. It returns nil if the last comparison had no such resources.
+func (s *Sides) KeepingMovedResources() *Sides {
+	if !s.canReadAgain() || !s.last.hasMoves {
+		return nil
+	}
+	again := s.again()
+	again.assumes.moves = true
+	return again
+}
+
+// GatewayTrial assumes that another repository installs the pods of the head's Gateways that select no installed gateway.
+func (s *Sides) GatewayTrial(head *Mesh) (trial Trial) {
+	if !s.canReadAgain() || head.Snapshot == nil {
+		return trial
+	}
+	for i := range head.Snapshot.Gateways {
+		if g := &head.Snapshot.Gateways[i]; inventory.LacksGatewayPods(head.Snapshot, g.Ref()) {
+			trial.Files = append(trial.Files, g.Source.File)
+		}
+	}
+	again := s.again()
+	again.assumes.gatewayPods, trial.Read = true, again.Read
+	return trial
 }
 
 func (s *Sides) canReadAgain() bool {
@@ -90,7 +129,15 @@ func (s *Sides) again() *Sides {
 	if live := s.last.live; live != nil {
 		again.Live = func(context.Context) (*snapshot.Snapshot, error) { return live, nil }
 	}
+	again.Rendering.Pool = s.last.pool
 	return &again
+}
+
+// EndTrials stops the rendering processes that repeated comparisons share. A later trial starts them again.
+func (s *Sides) EndTrials() {
+	if s.last != nil {
+		s.last.pool.Close()
+	}
 }
 
 // reread reads a side again from a tree. The user has already seen what the side contains.

@@ -48,6 +48,9 @@ func (o *Options) injection(versions ...[]*reading) (complete.Injection, error) 
 		switch complete.SayingOf(files...) {
 		case complete.Told:
 			return withWaypoints(o.ofOthers(files, versions), files, versions), nil
+		case complete.GatewayOnly:
+			o.Notef("note: no Namespace in the input enables injection, so Istio is assumed to run only gateways. Use --inject to override.")
+			return withWaypoints(complete.Injection{Unknown: complete.Unsaid(files...)}, files, versions), nil
 		case complete.Silent:
 			out := withWaypoints(complete.Injection{All: true}, files, versions)
 			if len(out.Ambient) == 0 {

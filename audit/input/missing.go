@@ -40,9 +40,28 @@ func (c *comparison) assumeInPair(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	base.AssumeGatewayPods = c.assumes.gatewayPods
 	placeholder.AddToPair(base, head)
 	placeholder.AddObserved(base, head, c.observed())
 	return nil
+}
+
+// followMoves handles the resources that a change deploys from another place.
+func (c *comparison) followMoves() {
+	if c.baseRead.summary() == nil || c.headRead.summary() == nil {
+		return
+	}
+	base, head := c.baseRead.files, c.headRead.files
+	placeholder.PlaceAdopted(base, head)
+	moved, gaps := placeholder.Moves(base, head)
+	if c.hasMoves = len(moved) > 0; !c.assumes.moves {
+		return
+	}
+	head.Gaps = append(head.Gaps, gaps...)
+	for _, o := range moved {
+		o.Obj = o.Obj.DeepCopyObject()
+		head.Objects = append(head.Objects, o)
+	}
 }
 
 // observed returns the destinations in the traffic data that the client's proxy had a service for.

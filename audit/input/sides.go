@@ -57,6 +57,7 @@ type Sides struct {
 	usesNamespace bool             // set by Read
 	warnings      []result.Warning // set by Read
 	last          *lastRead        // set by Read
+	assumes       assumptions
 }
 
 // Check refuses what cannot be compared, or would be read twice or not at all.
@@ -120,6 +121,7 @@ type comparison struct {
 	baseRead, headRead *reading
 	overlaid           *reading         // the files that make the head, if headRead is nil
 	repairs            []result.Warning // see useLastValidVersions
+	hasMoves           bool             // see followMoves
 	untracked          []string         // the -f and -k paths that Git ignores
 }
 
@@ -276,6 +278,7 @@ func (c *comparison) whole(ctx context.Context) (base, head *Mesh, err error) {
 		return nil, nil, err
 	}
 	a, b := c.baseRead, c.headRead
+	c.followMoves()
 	c.assumeAmbientProfile(a, b)
 	var versions [][]*reading
 	for _, r := range []*reading{a, b} {
@@ -336,6 +339,7 @@ func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 		err = c.filesHavePlace()
 	}
 	if err == nil {
+		c.followMoves()
 		c.assumeAmbientProfile(rest, c.baseRead, c.headRead)
 		c.inject, err = c.injection([]*reading{rest, c.baseRead}, []*reading{rest, c.headRead})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 var gatewayWithoutProxies = &Rule{
@@ -51,7 +52,7 @@ var gatewayWithoutProxies = &Rule{
 					continue
 				}
 				switch meant := p.gatewayMeant(view, g.Spec.GetSelector()); {
-				case meant == nil && !p.whole():
+				case meant == nil && !p.whole() && !inventory.LacksGatewayPods(p.Mesh.Snapshot, g.Ref()):
 					p.NotJudged(g.Ref(), "no gateway pod in the input has the labels %s", labels.FormatLabels(g.Spec.GetSelector()))
 				default:
 					f := result.Finding{
@@ -69,6 +70,8 @@ var gatewayWithoutProxies = &Rule{
 					} else if meant != nil {
 						f.Cause += didYouMean(labels.FormatLabels(meant))
 						f.Fix = []result.Fix{{Object: f.Object, Field: "spec", YAML: "selector: " + snapshot.Flow(meant)}}
+					} else if installed := p.gatewayRoles(); len(installed) > 0 {
+						f.Cause += didYouMean(strings.Join(installed, " or "))
 					}
 					p.Report(f)
 				}
@@ -105,6 +108,17 @@ func (p *Pass) gatewayMeant(view *mesh.View, selector map[string]string) map[str
 		}
 	}
 	return nil
+}
+
+// gatewayRoles returns the "istio" labels of the gateway pods.
+func (p *Pass) gatewayRoles() (roles []string) {
+	for _, proxy := range p.gateways() {
+		if role := proxy.Pod.Labels["istio"]; role != "" && !proxy.Pod.Placeholder() {
+			roles = append(roles, "istio="+role)
+		}
+	}
+	slices.Sort(roles)
+	return slices.Compact(roles)
 }
 
 // bound is how many VirtualServices name a Gateway and no other.

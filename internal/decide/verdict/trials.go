@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // trial repeats a passing comparison under another assumption, because an assumption can hide a failure.
@@ -31,6 +32,8 @@ const (
 		"If it is deployed, name it with -f. Otherwise, skip it with --exclude."
 	newlyDeployed = "The change deploys %s through Flux or Argo CD. If that is new to the cluster, %s. " +
 		"If it is already deployed, add that exact path with -f, or accept the change with --accept REASON."
+	withGatewayPods = "A Gateway in %s selects none of the installed gateways. If another repository installs its gateway, %s. " +
+		"Correct the Gateway's selector, or add its gateway with -f."
 	passesWithValues = "The change edits a Helm chart that no release refers to, or its values. " +
 		"The check also passes with the chart's values files in the repository. This report shows the result for the default values."
 )
@@ -56,6 +59,9 @@ func (o Options) trials(base, head *input.Mesh, d *result.Diff) (trials []trial,
 	if files := adopted.Files; len(files) > 0 {
 		trials = append(trials, trial{adopted, files[0], strings.Join(files, " and "), newlyDeployed, false})
 	}
+	if t := o.Sides.GatewayTrial(head); len(t.Files) > 0 && len(d.Inputs) > 0 {
+		trials = append(trials, trial{t, t.Files[0], t.Files[0], withGatewayPods, false})
+	}
 	return trials, resolved
 }
 
@@ -68,7 +74,12 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 	}
 	var gaps []result.Gap
 	resolves := slices.ContainsFunc(trials, func(t trial) bool { return t.resolves })
+	passed := map[[2]string]bool{} // by the digests of a preview
 	for _, t := range trials {
+		digests, previewed := t.preview(ctx, d)
+		if previewed && (passed[digests] || digests[0] == digests[1] && d.Summary.Changed == 0) {
+			continue
+		}
 		var other *result.Diff
 		if base, head, err := t.Read(ctx); err == nil {
 			if other, err = o.widened().compare(ctx, base, head); err != nil && !errors.Is(err, ErrNoProxy) {
@@ -87,6 +98,8 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 				gap.Object = result.Ref{Kind: "File", Name: t.file, Source: result.Source{File: t.file}}
 			}
 			gaps = append(gaps, gap)
+		} else if previewed {
+			passed[digests] = true
 		}
 	}
 	if resolves {
@@ -96,6 +109,39 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 	}
 	d.Gaps = append(d.Gaps, gaps...)
 	return ctx.Err()
+}
+
+func (t trial) preview(ctx context.Context, d *result.Diff) (digests [2]string, ok bool) {
+	if t.Preview == nil || edits.NoShortcuts {
+		return digests, false
+	}
+	var files []string
+	for i := range d.Inputs {
+		files = append(files, d.Inputs[i].Ref().Source.File)
+	}
+	return t.Preview(ctx, files)
+}
+
+// doubtRemovals repeats a failing comparison with the resources that might only have moved. If fewer requests fail with them,
+// it returns that report, which has a blocking gap instead of those failures. Later trials then keep the resources too.
+func (o *Options) doubtRemovals(ctx context.Context, d *result.Diff) (*result.Diff, error) {
+	sides := o.Sides.KeepingMovedResources()
+	if sides == nil || gate.FailingRequests(d) == 0 {
+		return d, nil
+	}
+	base, head, err := sides.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	other, err := o.compare(ctx, base, head)
+	if err != nil {
+		return nil, err
+	}
+	if accept.Apply(other, o.Accepted, o.Paths); gate.FailingRequests(other) >= gate.FailingRequests(d) {
+		return d, nil
+	}
+	o.Sides = sides
+	return other, nil
 }
 
 // try evaluates the conditions without some gaps, and does not modify the report.

@@ -39,11 +39,15 @@ var ErrNoProxy = errors.New("no proxy")
 
 // Run compares two meshes, applies the accepted changes, runs the trials and evaluates the conditions.
 func Run(ctx context.Context, base, head *input.Mesh, o Options) (*result.Diff, error) {
+	defer o.Sides.EndTrials()
 	d, err := o.compare(ctx, base, head)
 	if err != nil {
 		return nil, err
 	}
 	accept.Apply(d, o.Accepted, o.Paths)
+	if d, err = o.doubtRemovals(ctx, d); err != nil {
+		return nil, err
+	}
 	if err := o.runTrials(ctx, base, head, d); err != nil {
 		return nil, err
 	}

@@ -29,12 +29,15 @@ type Input struct {
 	OtherClusters []*load.Result
 	// AssumeGateways makes Add supply the Gateways that another repository might define.
 	AssumeGateways bool
+	// AssumeGatewayPods makes AddToPair supply the pods for a Gateway selector that matches no installed gateway in either revision.
+	AssumeGatewayPods bool
 }
 
 // Add adds placeholders to a single mesh. It does nothing for a cluster export, where a missing resource does not exist.
 func Add(in Input) {
 	for _, x := range inferredIndexes(in) {
 		inferPorts(x)
+		x.dropGatewaysWithoutPods(nil)
 		var gateways []assumption
 		if in.AssumeGateways {
 			gateways = x.assumeGateways()
@@ -64,6 +67,11 @@ func AddToPair(base, head Input) {
 	}
 	before, after := indexes[0], indexes[1]
 	changed := changedReleases(base.Files.Releases, head.Files.Releases)
+	var assumedServed []gateway
+	if unserved := after.dropGatewaysWithoutPods(nil); base.AssumeGatewayPods {
+		assumedServed = unserved
+	}
+	before.dropGatewaysWithoutPods(assumedServed)
 	gateways := before.assumeGateways()
 	workloads := before.gatewayWorkloads(after.gateways)
 	backends := before.unknownBackends(true)

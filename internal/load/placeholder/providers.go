@@ -34,14 +34,17 @@ type controlPlane struct {
 	gatewaysByNamespace                      bool // PILOT_SCOPE_GATEWAY_TO_NAMESPACE
 	views                                    []*mesh.View
 	configKnown                              bool // the user supplied a mesh configuration
+	installed                                bool // the input declares istiod
 }
 
 func findControlPlane(objects []load.Object, overrides snapshot.Overrides) controlPlane {
 	var settings load.Result
+	installed := false
 	for _, o := range objects {
 		_, isConfigMap := o.Obj.(*corev1.ConfigMap)
 		if d, ok := o.Obj.(*appsv1.Deployment); isConfigMap || ok && snapshot.DiscoveryContainer(d) != nil {
 			settings.Objects = append(settings.Objects, o)
+			installed = installed || ok && d.Annotations[snapshot.AssumedAnnotation] == ""
 		}
 	}
 	snap := settings.Snapshot()
@@ -54,6 +57,7 @@ func findControlPlane(objects []load.Object, overrides snapshot.Overrides) contr
 		namespace: first.Namespace, root: first.RootNamespace, domain: first.Domain, views: views,
 		ingressSelector:     cmp.Or(first.Config.GetIngressSelector(), strings.TrimPrefix(first.Config.GetIngressService(), "istio-")),
 		gatewaysByNamespace: first.Flags.ScopeGatewayToNamespace,
+		installed:           installed,
 		configKnown: overrides.MeshConfigYAML != "" || slices.ContainsFunc(snap.ConfigMaps, func(cm snapshot.ConfigMap) bool {
 			return cm.Name != snapshot.CNIConfigMap && cm.Annotations[snapshot.AssumedAnnotation] == ""
 		}),

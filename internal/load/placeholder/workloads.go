@@ -19,6 +19,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // gateway is an Istio Gateway, or the one that istiod derives from an Ingress.
@@ -72,6 +74,34 @@ func (x *index) gatewayWorkloads(otherRevision []gateway) []assumption {
 		x.endpoints[serviceKey(w.namespace, w.name)] = true
 	}
 	return out
+}
+
+// dropGatewaysWithoutPods reports and returns the Gateways whose pods are probably absent, and keeps them from getting placeholders.
+// It skips those with the selector of an exception.
+func (x *index) dropGatewaysWithoutPods(exceptions []gateway) (dropped []gateway) {
+	if !x.installsAllGateways() {
+		return nil
+	}
+	x.gateways = slices.DeleteFunc(x.gateways, func(g gateway) bool {
+		selector := g.spec.GetSelector()
+		if g.ref.Kind != "Gateway" || len(selector) == 0 || matchesAny(x.proxyLabels, selector) || x.gatewayService(selector) != nil ||
+			snapshot.HasVariable(labels.Set(selector).String()) ||
+			slices.ContainsFunc(exceptions, func(other gateway) bool { return maps.Equal(other.spec.GetSelector(), selector) }) {
+			return false
+		}
+		dropped, x.files.Gaps = append(dropped, g), append(x.files.Gaps, inventory.NoGatewayPods(g.ref))
+		return true
+	})
+	return dropped
+}
+
+// installsAllGateways reports whether the input installs istiod and a gateway, and has no unread source that might install another.
+// A gateway that istiod deploys for the Gateway API does not show where the others are installed.
+func (x *index) installsAllGateways() bool {
+	return x.control.installed &&
+		slices.ContainsFunc(x.proxyLabels, func(pod map[string]string) bool { return pod["gateway.networking.k8s.io/gateway-name"] == "" }) &&
+		!slices.ContainsFunc(x.unrendered, func(r release.Release) bool { return r.MayBeIstio() }) &&
+		!slices.ContainsFunc(x.files.Releases, func(r release.Release) bool { return r.ControlPlane && r.Object.Kind == "HelmValues" })
 }
 
 // otherGateways names the gateways in the input, in case a selector was meant for one of them.

@@ -3,10 +3,12 @@ package render
 import (
 	"cmp"
 	"context"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
@@ -28,7 +30,19 @@ func (r *run) knownNamespace(e *entry) string {
 	if r.Base == nil {
 		return r.installedNamespace(e)
 	}
-	return cmp.Or(r.installedNamespace(e), r.Base.chartNamespaces[e.key])
+	return cmp.Or(r.installedNamespace(e), r.Base.chartNamespaces[e.key], r.namespaceBeforeMove(e))
+}
+
+// namespaceBeforeMove returns the namespace of the base's chart with the same name, if its directory no longer exists.
+func (r *run) namespaceBeforeMove(e *entry) string {
+	for _, name := range slices.Sorted(maps.Keys(r.Base.unusedValues)) {
+		if old := r.Base.unusedValues[name].step; e.path.At(old.entry.key).IsMissing() {
+			if metadata, err := helm.ReadMetadata(e.path); err == nil && metadata.Name == old.installations[0].ref.Name {
+				return r.Base.chartNamespaces[old.entry.key]
+			}
+		}
+	}
+	return ""
 }
 
 // chartNamespace returns the namespace in which to render an unreferenced chart.

@@ -47,6 +47,7 @@ type fluxKustomizationSpec struct {
 type fluxSource struct {
 	URL, Ignore string
 	Insecure    bool
+	Suspend     bool
 	Ref         struct{ Branch, Tag, Semver, SemverFilter, Name, Commit, Digest string }
 }
 
@@ -73,6 +74,7 @@ func (s *step) fluxSource(ref fluxReference) (*fluxSource, error) {
 
 // fluxPath resolves a path of a source. It is zero if the source is a different repository.
 func (s *step) fluxPath(ctx context.Context, ref fluxReference, from *fluxSource, name string) source.Path {
+	name = "." + path.Clean("/"+name) // Flux uses SecureJoin, for which the parent of the root is the root
 	if ref.Kind == "ExternalArtifact" {
 		name = s.artifactPath(ref.Name, name)
 	}
@@ -85,6 +87,9 @@ func (s *step) fluxPath(ctx context.Context, ref fluxReference, from *fluxSource
 	}
 	if root.IsZero() {
 		return root
+	}
+	if from.Suspend {
+		s.suspendedSource = ref.Kind + " " + ref.Name
 	}
 	return asFluxArtifact(root, from.Ignore).Join(name)
 }

@@ -44,9 +44,24 @@ func (x *index) all(kind string) []indexed {
 	return x.byKind[kind]
 }
 
-// find returns nil if nothing matches. Among several matches, it prefers the exact namespace, then the resource whose
+// find returns the resource that has the data for a name, or nil. The Flux Operator replaces the data of a ConfigMap or Secret
+// with that of the original in its copyFrom annotation.
+func (x *index) find(from *step, kind, namespace, name string) *source.Document {
+	for range maxDepth {
+		found, isCopy := x.closest(from, kind, namespace, name), false
+		if found != nil {
+			namespace, name, isCopy = strings.Cut(annotation(found, fluxOperatorGroup+"/copyFrom"), "/")
+		}
+		if !isCopy {
+			return found
+		}
+	}
+	return nil // the copies form a cycle
+}
+
+// closest returns nil if nothing matches. Among several matches, it prefers the exact namespace, then the resource whose
 // entry is closest to the step's, because each cluster can have its own version, and then the one rendered last.
-func (x *index) find(from *step, kind, namespace, name string) (found *source.Document) {
+func (x *index) closest(from *step, kind, namespace, name string) (found *source.Document) {
 	best, candidates := -1, x.all(kind)
 	for i := range candidates {
 		c := &candidates[i]

@@ -70,3 +70,15 @@ func (s *step) deployer() source.Deployer {
 	}
 	return source.Build
 }
+
+// Produces reports whether the controller, kustomization or chart with the producer's name renders a resource.
+func (s *Summary) Produces(producer, resource result.Ref) bool {
+	for step, docs := range s.outputs {
+		if step.Namespace == producer.Namespace && step.Name == producer.Name && slices.ContainsFunc(docs, func(d source.Document) bool {
+			return d.Kind == resource.Kind && d.Name == resource.Name && (d.Namespace == "" || d.Namespace == resource.Namespace)
+		}) {
+			return true
+		}
+	}
+	return false
+}

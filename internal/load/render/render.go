@@ -207,7 +207,11 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 	r.downloadAhead(ctx)
-	r.recordInstallers(ctx)
+	if earlier := r.withDefaults(); earlier != nil {
+		r.out.Summary.Installers = earlier.Installers
+	} else {
+		r.recordInstallers(ctx)
+	}
 	roots, err := r.discover(ctx)
 	if err != nil {
 		return nil, err

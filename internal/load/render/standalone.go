@@ -74,7 +74,10 @@ func (s *step) standaloneChart(ctx context.Context) {
 	case optional:
 		in.Namespace = s.chartNamespace(e)
 	}
-	if s.mergeValuesFlag(in); len(s.Values) == 0 && s.Tree != nil && !s.mergeTrialValues(in) {
+	isTrial := s.withDefaults() != nil // the first comparison has reported the unused values and templates
+	if s.mergeValuesFlag(in); isTrial {
+		s.mergeTrialValues(in)
+	} else if len(s.Values) == 0 && s.Tree != nil {
 		s.findValuesFiles()
 	}
 	isGuess := optional && in.Namespace != "istio-system" && s.installedNamespace(e) == ""
@@ -82,7 +85,9 @@ func (s *step) standaloneChart(ctx context.Context) {
 	for i := 0; isGuess && i < len(s.releases); i++ {
 		s.releases[i].Namespace = "" // what was not rendered could be in any namespace
 	}
-	s.dependsOnTemplates(docs)
+	if !isTrial {
+		s.dependsOnTemplates(docs)
+	}
 	for i := range docs {
 		docs[i].Guessed = optional
 	}

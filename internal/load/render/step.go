@@ -39,8 +39,9 @@ type step struct {
 	charts          []*renderedChart
 	unevaluated     []Unanalyzed // see dependsOn
 	disabled        []disabledTemplate
-	usedTemplates   []string    // the files that produced a resource, or an error with any values
-	valuesFiles     fileDigests // that are not applied to the chart; nil if none were looked for
+	usedTemplates   []string          // the files that produced a resource, or an error with any values
+	valuesFiles     fileDigests       // that are not applied to the chart; nil if none were looked for
+	valuesTexts     map[string][]byte // by file name
 	helmfiles       []helmfileChoice
 	installations   []*installation
 	gaps            []result.Gap
@@ -53,6 +54,7 @@ type step struct {
 	unknownAPIs, definedAPIs []string // see helm.Output
 
 	noPruning         string            // why removed resources stay in the cluster; empty if they do not
+	suspendedSource   string            // the kind and name of the Flux source, if it fetches no new revisions
 	excludesEndpoints bool              // Argo CD does not apply them
 	leftovers         []source.Document // of the base revision; see run.leftovers
 }

@@ -40,6 +40,8 @@ type unappliedChange struct {
 	object   result.Ref
 	text     string
 	harmless bool // the old state cannot block the requests that other changes need
+	// addsOrEdits reports that the change might replace a resource that another controller prunes.
+	addsOrEdits bool
 }
 
 // checkSync reports the changes that Flux, Argo CD or Helm does not apply.
@@ -53,7 +55,7 @@ func (r *run) checkSync(roots []*entry, steps []*step) {
 	}
 	before := r.Base.sync
 	changes := r.leftovers(state, roots, steps)
-	hasOthers := false
+	hasOthers, removesOthers := false, false
 	for digest := range state.files {
 		hasOthers = hasOthers || !before.files[digest]
 	}
@@ -61,10 +63,20 @@ func (r *run) checkSync(roots []*entry, steps []*step) {
 		edited := slices.DeleteFunc(slices.Clone(s.docs), func(d source.Document) bool {
 			return !r.isAnalyzed(&d) || isEquivalent(&d, before.texts[d.ID]) || s.hadText(d.Text)
 		})
-		if text, valuesChanged := s.staleChart(); text != "" && (len(edited) > 0 || s.lostResources(state)) {
+		removes := s.lostResources(state)
+		if len(edited) == 0 && !removes {
+			continue
+		}
+		if name := s.suspendedBy(); name != "" {
+			text := "Flux does not apply the changes to these resources while " + name + " is suspended."
+			changes = append(changes, unappliedChange{step: s, object: s.object, text: text, addsOrEdits: len(edited) > 0})
+			continue
+		}
+		if text, valuesChanged := s.staleChart(); text != "" {
 			changes, hasOthers = append(changes, unappliedChange{step: s, object: s.object, text: text}), hasOthers || valuesChanged
 			continue
 		}
+		removesOthers = removesOthers || removes && s.noPruning == ""
 		for _, doc := range edited {
 			if reason := s.skipsEdits(&doc, before.texts[doc.ID] != nil); reason != "" {
 				text := "The change to this resource is not applied, because " + reason + "."
@@ -76,7 +88,7 @@ func (r *run) checkSync(roots []*entry, steps []*step) {
 	}
 	for _, change := range changes {
 		gap := result.Gap{Kind: result.Assumed, Object: change.object, Counted: true, Text: change.text}
-		if hasOthers && !change.harmless {
+		if (hasOthers || removesOthers && change.addsOrEdits) && !change.harmless {
 			gap.Kind, gap.Counted, gap.Blocks = result.Unmodelled, false, result.BlocksRequests
 			gap.Text += " The rest of the change is deployed without it, and that state was not analyzed. Make it a separate change."
 		}
@@ -175,6 +187,19 @@ func (s *step) skipsEdits(doc *source.Document, exists bool) string {
 		}
 	}
 	return ""
+}
+
+// suspendedBy returns the kind and name of the suspended Flux resource that holds back the step's changes, if any.
+// A suspended parent holds back only the edits of the step's controller.
+func (s *step) suspendedBy() string {
+	spec, _ := decodeSpec[struct{ Suspend bool }](&s.controller) // rendering reports the error
+	switch {
+	case spec.Suspend, isFluxOperator(s.controller) && annotation(&s.controller, fluxOperatorGroup+"/reconcile") == "disabled":
+		return s.controller.Kind + " " + s.controller.Name
+	case s.suspendedSource == "" && s.parent != nil && !s.parent.hadText(s.controller.Text):
+		return s.parent.suspendedBy()
+	}
+	return s.suspendedSource
 }
 
 // restrictiveKinds can block requests, so it matters whether they are in the cluster.

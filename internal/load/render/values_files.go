@@ -27,7 +27,7 @@ func (d fileDigests) missingFrom(other fileDigests) []string {
 // findValuesFiles records the files that look like values for the step's chart, which is rendered without them.
 func (s *step) findValuesFiles() {
 	chart := s.entry.path
-	s.valuesFiles = fileDigests{}
+	s.valuesFiles, s.valuesTexts = fileDigests{}, map[string][]byte{}
 	var defaults helm.Values
 	_ = defaults.MergeFile(chart.Join("values.yaml")) // a chart does not need defaults
 	consider := func(file source.Path) {
@@ -36,6 +36,7 @@ func (s *step) findValuesFiles() {
 			!isValuesFile(file, chart, values.Merged, defaults.Merged) {
 			return
 		}
+		s.valuesTexts[file.String()] = values.Files[0].Text
 		delete(values.Merged, "image")
 		if !strings.Contains(chart.String(), "istio") { // in Istio's charts, "tag" selects the Istio version
 			values.Merged = effect.SignificantValues(values.Merged, false)

@@ -1,12 +1,19 @@
 package render
 
 import (
+	"bytes"
+	"context"
+	"errors"
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // maxValuesTrials limits how often a comparison is repeated with other values files.
@@ -16,6 +23,8 @@ const maxValuesTrials = 10
 type ValuesTrial struct {
 	Files   []string            // of the changed charts
 	byChart map[string][]string // later files take precedence
+	sides   [2]*Summary         // of the base and the head, with default values
+	digests map[string]string   // significantDigest by text, shared by all trials
 }
 
 // unusedValues are the values files of a chart that was rendered with its defaults.
@@ -23,6 +32,7 @@ type unusedValues struct {
 	chart string // digest
 	files fileDigests
 	parts []Unanalyzed
+	step  *step
 }
 
 // ValuesTrials returns the ways in which the changed charts and values files might be deployed. It returns nil if there are too many.
@@ -38,10 +48,10 @@ func ValuesTrials(base, head *Summary) []ValuesTrial {
 	if count > maxValuesTrials {
 		return nil
 	}
-	trials := make([]ValuesTrial, count)
+	trials, digests := make([]ValuesTrial, count), map[string]string{}
 	for i := range trials {
 		trial := &trials[i]
-		trial.byChart = map[string][]string{}
+		trial.byChart, trial.sides, trial.digests = map[string][]string{}, [2]*Summary{base, head}, digests
 		for _, chart := range slices.Sorted(maps.Keys(byChart)) {
 			files := byChart[chart][i%len(byChart[chart])]
 			trial.byChart[chart], trial.Files = files, append(trial.Files, files...)
@@ -53,6 +63,81 @@ func ValuesTrials(base, head *Summary) []ValuesTrial {
 		}
 	}
 	return trials
+}
+
+// Preview renders only the trial's charts, which costs a fraction of reading the repository again. It returns a digest
+// of what can affect traffic in the base and in the head. It reports false if only the complete trial can show that.
+// The digests also differ if one of the files with changed resources is outside those charts.
+func (t ValuesTrial) Preview(ctx context.Context, changedFiles []string) (digests [2]string, ok bool) {
+	outside := slices.Clone(changedFiles)
+	for i, side := range t.sides {
+		for _, chart := range slices.Sorted(maps.Keys(t.byChart)) {
+			if len(t.byChart[chart]) == 0 || side.unusedValues[chart].step == nil {
+				continue
+			}
+			digest := side.unusedValues[chart].step.previewValues(ctx, t.byChart[chart], t.digests)
+			if digest == "" {
+				return digests, false
+			}
+			digests[i] += digest
+			outside = slices.DeleteFunc(outside, func(file string) bool { return strings.HasPrefix(file, chart+"/") })
+		}
+	}
+	if len(outside) > 0 {
+		digests[1] += "+"
+	}
+	return digests, true
+}
+
+// previewValues returns "" if the output with the files is incomplete, or depends on the rest of the repository.
+func (s *step) previewValues(ctx context.Context, files []string, known map[string]string) string {
+	request := s.installations[0].Request
+	for _, name := range files {
+		text := s.valuesTexts[name]
+		if isEncrypted(string(text)) || bytes.Contains(text, []byte(".Files")) || request.Values.MergeText(result.Source{}, text) != nil {
+			return ""
+		}
+	}
+	if s.usesVariables(request.Values.Merged) {
+		return ""
+	}
+	out, err := helm.Render(ctx, s.Pool, &request, result.Source{})
+	if failure, _ := errors.AsType[*helm.TemplateError](err); err != nil && (failure == nil || !failure.Assumed) ||
+		slices.ContainsFunc(out.Documents, isController) || slices.ContainsFunc(out.UnknownAPIs, func(api string) bool { return s.served[api] }) {
+		return ""
+	}
+	parts := []any{request.Namespace, err == nil}
+	for _, doc := range out.Documents {
+		if known[string(doc.Text)] == "" {
+			known[string(doc.Text)] = significantDigest(&doc)
+		}
+		parts = append(parts, known[string(doc.Text)])
+	}
+	for _, missing := range out.Missing {
+		if r := (release.Release{Name: request.Name, Chart: missing.Name, Repository: missing.Repository}); !r.MayBeIstio() {
+			missing.Values = effect.SignificantValues(missing.Values, false)
+		}
+		parts = append(parts, missing)
+	}
+	return source.Digest(parts...)
+}
+
+// significantDigest adds to source.Significant a workload's probes and commands, and the environment of its init containers.
+func significantDigest(doc *source.Document) string {
+	var workload struct{ Spec map[string]any }
+	if slices.Contains(workloadKinds, doc.Kind) && doc.Decode(&workload) != nil {
+		return source.Digest(doc.Text)
+	}
+	keepsEnvironment := bytes.Contains(doc.Text, []byte("initContainers"))
+	return source.Digest(source.Significant(string(doc.Text)), effect.SignificantValues(workload.Spec, keepsEnvironment))
+}
+
+// withDefaults returns what was read of the run's revision before its ValuesTrial. It returns nil outside a trial.
+func (r *run) withDefaults() *Summary {
+	if r.Base == nil {
+		return r.ValuesTrial.sides[0]
+	}
+	return r.ValuesTrial.sides[1]
 }
 
 // namedLike returns the files with the same base names as others, which suggests that they are for the same environment.
@@ -108,13 +193,11 @@ func (s *Summary) AwaitsValuesTrials(g result.Gap) bool {
 	})
 }
 
-// mergeTrialValues reports whether a trial selects the values of the step's chart. It skips the files that this revision lacks.
-func (s *step) mergeTrialValues(in *installation) bool {
-	files := s.ValuesTrial.byChart[s.entry.name]
-	for _, name := range files {
+// mergeTrialValues adds the values that a trial selects for the step's chart. It skips the files that this revision lacks.
+func (s *step) mergeTrialValues(in *installation) {
+	for _, name := range s.ValuesTrial.byChart[s.entry.name] {
 		s.mergeValuesFile(in, source.Open(s.Tree, name).ConfinedOnlyInGit(), true)
 	}
-	return len(files) > 0
 }
 
 // recordUnusedValues adds what ValuesTrials needs to know about the step's chart.
@@ -122,7 +205,7 @@ func (s *step) recordUnusedValues(summary *Summary) {
 	if s.valuesFiles == nil {
 		return
 	}
-	now := unusedValues{source.Digest(s.installations[0].Chart), s.valuesFiles, s.unevaluated}
+	now := unusedValues{source.Digest(s.installations[0].Chart), s.valuesFiles, s.unevaluated, s}
 	summary.unusedValues[s.entry.name] = now
 	if s.Base == nil {
 		return

@@ -104,3 +104,17 @@ func eachResource(snap *snapshot.Snapshot, visit func(*snapshot.Meta, snapshot.K
 		}
 	}
 }
+
+// NoGatewayPods returns the gap which records that the pods of a Gateway are probably absent.
+func NoGatewayPods(gateway result.Ref) result.Gap {
+	return result.Gap{Kind: result.Assumed, Object: gateway, Counted: true,
+		Text: "This Gateway selects none of the gateways that the input installs with Istio, so it is assumed to receive no requests. " +
+			"If another repository installs its gateway, add that gateway with -f."}
+}
+
+// LacksGatewayPods reports whether a snapshot has the gap NoGatewayPods for a Gateway.
+func LacksGatewayPods(snap *snapshot.Snapshot, gateway result.Ref) bool {
+	return slices.ContainsFunc(snap.Gaps, func(g result.Gap) bool {
+		return KeyOf(g.Object) == KeyOf(gateway) && g.Text == NoGatewayPods(gateway).Text
+	})
+}
