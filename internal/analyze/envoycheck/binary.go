@@ -18,6 +18,7 @@ import (
 	"time"
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
@@ -48,7 +49,8 @@ type Binary struct {
 	notes    []string
 	err      error
 
-	otherVersion int // of a proxy, if it is not the binary's
+	istioBuild   *bool // nil until it is needed
+	otherVersion int   // of a proxy, if it is not the binary's
 }
 
 type digest = [sha256.Size]byte
@@ -162,12 +164,12 @@ func (b *Binary) validate(resources []proto.Message, limit int) (rejected int) {
 	if rejection != "" && len(resources) > 1 {
 		half := len(resources) / 2
 		rejected = b.validate(resources[:half], limit)
-		if rejected += b.validate(resources[half:], limit-rejected); rejected == 0 && !dependsOnSetup(rejection) {
+		if rejected += b.validate(resources[half:], limit-rejected); rejected == 0 && !b.dependsOnSetup(rejection) {
 			b.note("Envoy accepts each resource of a proxy, but not all of them together: %s", rejection)
 		}
 		return rejected
 	}
-	if rejection != "" && dependsOnSetup(rejection) {
+	if rejection != "" && b.dependsOnSetup(rejection) {
 		b.note("a resource is not checked: %s", rejection)
 		rejection = ""
 	}
@@ -200,8 +202,26 @@ var (
 		`failed to load [\w ]+ from):? '?(/[^\s']+)`)
 )
 
-func dependsOnSetup(rejection string) bool {
-	return missingFile.MatchString(rejection) || missingExtension.MatchString(rejection)
+func (b *Binary) dependsOnSetup(rejection string) bool {
+	return missingFile.MatchString(rejection) || missingExtension.MatchString(rejection) && !b.proxyLacksExtension(rejection)
+}
+
+// proxyLacksExtension reports whether an error names an extension that is missing from Istio's own build, and therefore from the proxies.
+// Only that build has Istio's statistics filter.
+func (b *Binary) proxyLacksExtension(rejection string) bool {
+	m := missingExtension.FindStringSubmatch(rejection)
+	if m == nil || m[1] == "" || isIstioType(protoreflect.FullName(m[1])) ||
+		slices.ContainsFunc(b.static.omitted, func(o omission) bool { return isIstioType(o.extensionType) }) {
+		return false
+	}
+	if b.istioBuild == nil {
+		probe := &listenerv3.Listener{}
+		err := prototext.Unmarshal([]byte(`name: "probe" address {socket_address {address: "127.0.0.1" port_value: 1}}
+			filter_chains {filters {name: "istio.stats" typed_config {type_url: "type.googleapis.com/stats.PluginConfig"}}}`), probe)
+		problem, runErr := b.run([]proto.Message{probe})
+		b.istioBuild, b.err = new(!missingExtension.MatchString(problem)), cmp.Or(b.err, err, runErr)
+	}
+	return *b.istioBuild
 }
 
 var (
@@ -238,7 +258,7 @@ func (b *Binary) workAround(rejection string, resources []proto.Message) bool {
 		b.note("extensions that read %s are not checked, because the file exists only in the pod", o.podInput)
 	} else if o.podInput = b.podAccess(rejection, resources); o.podInput != "" {
 		b.note("Lua scripts that call %s are not checked, because they read the pod's files or environment", o.podInput)
-	} else if m := missingExtension.FindStringSubmatch(rejection); m != nil {
+	} else if m := missingExtension.FindStringSubmatch(rejection); m != nil && !b.proxyLacksExtension(rejection) {
 		o.extensionType = protoreflect.FullName(m[1])
 		if m[1] == "" && strings.Contains(strings.ToLower(rejection), "wasm") {
 			o.extensionType = "envoy.extensions.filters.http.wasm.v3.Wasm"

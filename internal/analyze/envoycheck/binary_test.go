@@ -30,6 +30,7 @@ has crashes && kill -SEGV $$
 has hangs && exec sleep 60
 has silent && exit 0
 has example.Custom && fail "Didn't find a registered implementation for 'f' with type URL: 'example.Custom'"
+has stats.PluginConfig && [ ! -e "$0.istio" ] && fail "Didn't find a registered implementation for 'f' with type URL: 'stats.PluginConfig'"
 has /etc/pod/file && fail "Invalid path: /etc/pod/file"
 has traced && [ "$(grep -ao 'outbound|1||tracer' bootstrap.pb | wc -l)" = 1 ] && fail "tracer: unknown cluster 'outbound|1||tracer'"
 has invalid && fail "the name is invalid"
@@ -39,6 +40,21 @@ echo "configuration 'bootstrap.pb' OK"
 		t.Fatal(err)
 	}
 	return program, runs
+}
+
+func TestIstioBuildRejectsMissingExtension(t *testing.T) {
+	program, _ := fakeEnvoy(t)
+	if err := os.WriteFile(program+".istio", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b, err := Open(t.Context(), program)
+	if err != nil {
+		t.Fatal(err)
+	}
+	routes := decoded(t, withTypedStruct("example.Custom", ""), &routev3.RouteConfiguration{})
+	if got := b.Rejections([]proto.Message{routes}, 39, anyCluster); !strings.Contains(got[0], "example.Custom") {
+		t.Errorf("got %q, want a rejection", got)
+	}
 }
 
 func TestBinary(t *testing.T) {

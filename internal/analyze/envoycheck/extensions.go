@@ -74,8 +74,20 @@ func checkFilterType(f filter, category string) *Problem {
 	if f.GetTypedConfig() == nil && f.GetConfigDiscovery() == nil {
 		return problemf(f.GetName(), "filter %s has no typed_config, which Envoy needs to find the filter's implementation", f.GetName())
 	}
+	kind := strings.TrimPrefix(string(extensionType(f.GetTypedConfig()).Parent().Parent()), "envoy.extensions.filters.")
+	if slices.Contains(omittedFilters, kind) {
+		return problemf(f.GetName(), "Istio's build of Envoy does not include the filter envoy.filters.%s", kind)
+	}
 	return checkCategory(f, category)
 }
+
+// omittedFilters are in Envoy's API, but not in bazel/extension_config/extensions_build_config.bzl of istio/proxy (August 2026).
+var omittedFilters = strings.Fields(`listener.local_ratelimit listener.set_filter_state
+	network.ext_proc network.generic_proxy network.geoip network.reverse_tunnel network.tcp_bandwidth_limit
+	http.a2a http.ai_protocol_manager http.api_key_auth http.aws_eventstream_parser http.bandwidth_share http.body_size_limit http.cache_v2
+	http.custom_response http.file_server http.file_system_buffer http.filter_chain http.geoip http.grpc_json_reverse_transcoder http.gzip
+	http.mcp http.mcp_json_rest_bridge http.mcp_router http.proto_api_scrubber http.proto_message_extraction http.sse_to_metadata
+	http.thrift_to_metadata http.transform`)
 
 // checkPerRoute returns a problem if typed_per_filter_config has the main configuration of a filter that has another type for routes.
 // Envoy does not decode an empty message.

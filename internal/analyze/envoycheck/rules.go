@@ -59,7 +59,7 @@ func loadTimeProblem(m proto.Message) *Problem {
 	case *routev3.WeightedCluster_ClusterWeight:
 		return checkHeaderNames(m)
 	case *httplimitv3.LocalRateLimit:
-		return checkTokenBucket(m.GetTokenBucket())
+		return cmp.Or(checkTokenBucket(m.GetTokenBucket()), checkDescriptors(m.GetDescriptors()))
 	case *limitv3.LocalRateLimitDescriptor:
 		return checkTokenBucket(m.GetTokenBucket())
 	case *networklimitv3.LocalRateLimit:
@@ -231,6 +231,21 @@ func checkTokenBucket(bucket *typev3.TokenBucket) *Problem {
 	if interval := bucket.GetFillInterval().AsDuration(); bucket.GetMaxTokens() > 0 && interval >= time.Millisecond &&
 		interval < 50*time.Millisecond {
 		return problemf("", "the fill_interval of a local rate limit is %s, but must be at least 50ms", interval)
+	}
+	return nil
+}
+
+func checkDescriptors(descriptors []*limitv3.LocalRateLimitDescriptor) *Problem {
+	seen := map[string]bool{}
+	for _, descriptor := range descriptors {
+		key := ""
+		for _, entry := range descriptor.GetEntries() {
+			key += " " + entry.GetKey() + "=" + entry.GetValue()
+		}
+		if seen[key] {
+			return problemf("", "the local rate limit has two descriptors for%s", key)
+		}
+		seen[key] = true
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/structpb"
 )
 
@@ -18,6 +19,18 @@ import (
 type typedStruct interface {
 	GetTypeUrl() string
 	GetValue() *structpb.Struct
+}
+
+// Decode returns an extension's configuration as Envoy reads it, or nil if it is missing, invalid or of an unknown type.
+func Decode(config *anypb.Any) proto.Message {
+	m, err := config.UnmarshalNew()
+	if err != nil {
+		return nil
+	}
+	if typed, ok := m.(typedStruct); ok {
+		m, _ = decodeStruct(typed)
+	}
+	return m
 }
 
 // decodeStruct returns the message inside a TypedStruct, or the reason why Envoy cannot decode it. Both are nil if the type is unknown.
