@@ -71,8 +71,8 @@ type Call struct {
 
 	// ProxyHeader is the PROXY protocol header that precedes all other bytes. It is nil if there is none.
 	ProxyHeader *ProxyHeader
-	// FromProxy reports that another Envoy opened the connection. Any other connection is assumed to pass a load balancer that
-	// adds a PROXY protocol header if the listener needs one.
+	// FromProxy reports that another Envoy or a known load balancer opened the connection. Any other connection is assumed to pass
+	// a load balancer that adds a PROXY protocol header if the listener needs one.
 	FromProxy bool
 	// Receiver is the identity of the proxy that receives the call. It can be empty.
 	Receiver string

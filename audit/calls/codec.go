@@ -58,8 +58,8 @@ func (w *walk) parse(hcm *hcmv3.HttpConnectionManager) (r *request, failure *Out
 		method: cmp.Or(c.Method, http.MethodGet), authority: strings.Trim(c.Authority, " \t"), path: c.Path,
 		headers: make(map[string]string, len(c.Header)+len(managedNames)/2), grpc: c.GRPC(), supplied: c.Supplied,
 	}
-	if r.path == "" && r.method != http.MethodConnect {
-		r.path = "/"
+	if r.path = cmp.Or(r.path, "/"); r.method == http.MethodConnect { // its target is only an authority (RFC 9110, section 9.3.6)
+		r.path = ""
 	}
 	size, count, underscore := r.readHeaders(c, hcm.GetCommonHttpProtocolOptions().GetHeadersWithUnderscoresAction())
 	tooLarge := size > 1024*int(cmp.Or(hcm.GetMaxRequestHeadersKb().GetValue(), defaultHeadersKiB))

@@ -19,6 +19,7 @@ type Effects struct {
 	DelayShare float64 // of requests that are delayed, from 0 to 1
 	DryRuns    []DryRun
 	Checks     []AuthorizerCheck
+	Harmless   []HarmlessFilter // a subset of Branch.Perhaps
 	// RemovedTokenIssuer is the issuer of a JWT that the proxy verified and did not forward.
 	RemovedTokenIssuer string
 

@@ -177,6 +177,8 @@ type ChainMatch struct {
 	Prefixes    []netip.Prefix // destination ranges
 	ServerNames []string
 	TLS, HTTP   bool
+	// The listener reads a PROXY protocol header, and closes connections without one.
+	AcceptsProxyProtocol, RequiresProxyProtocol bool
 	// ClientCertificate reports that a certificate is required. Subjects are examples of accepted ones.
 	ClientCertificate bool
 	Subjects          []string
@@ -239,6 +241,9 @@ func (a *Analyzer) chainMatch(p *Proxy, l *listener, address netip.AddrPort, c *
 		Address: address, Bound: l.binds(), ServerNames: match.GetServerNames(), HTTP: c.manager != nil,
 		TLS:               c.tls != nil || len(match.GetServerNames()) > 0 || match.GetTransportProtocol() == "tls",
 		ClientCertificate: c.tls.GetRequireClientCertificate().GetValue(),
+	}
+	for _, filter := range l.proxyProtocol(address.Port()) {
+		m.AcceptsProxyProtocol, m.RequiresProxyProtocol = true, !filter.GetAllowRequestsWithoutProxyProtocol()
 	}
 	for _, name := range accepted(c.tls.GetCommonTlsContext()) {
 		m.Subjects = append(m.Subjects, a.matcher.samples(name)[0])
