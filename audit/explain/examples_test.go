@@ -135,6 +135,11 @@ var examples = map[dataplane.Reason]example{
 	},
 	dataplane.NotExposed: {mesh: edited(shop, "http2, port: 80", "http2, port: 81"), request: viaEdge, blames: "Service ingress"},
 	dataplane.NoGateway:  {mesh: shop, request: "shop/job http://shop.example.com", external: true, blames: "Deployment job"},
+	dataplane.BalancerRequiresTLS: {
+		mesh: edited(shop, "name: ingress}\nspec: {selector: {app", "name: ingress, annotations: "+
+			"{service.beta.kubernetes.io/aws-load-balancer-ssl-cert: arn}}\nspec: {type: LoadBalancer, selector: {app"),
+		request: viaEdge, blames: "Service ingress",
+	},
 	dataplane.BlockedByNetworkPolicy: {
 		mesh: shop + object("NetworkPolicy", "shop/deny", "podSelector: {}"), request: webToCart, blames: "NetworkPolicy deny",
 	},

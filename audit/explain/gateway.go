@@ -204,6 +204,7 @@ func (x *explainer) notListening(p *mesh.Proxy, asked, port int) []result.Cause 
 	if p.Kind != mesh.RouterProxy {
 		return out
 	}
+	out = append(x.unusedTLSRoutes(p, port), out...)
 	for _, t := range p.Targets {
 		if t.Port.Number == port && t.TargetPort != port && asked == port {
 			out = append(out, result.Cause{Object: t.Service.Ref, Field: "spec.ports", Text: fmt.Sprintf(
@@ -250,7 +251,7 @@ func (x *explainer) refusedBy(e *follow.End) []result.Cause {
 	if merged == nil {
 		return x.lastObject(r)
 	}
-	var out []result.Cause
+	out := x.unusedTLSRoutes(r.Proxy, int(r.Port()))
 	tls, asked := r.Call.TLS, strings.ToLower(x.target.Host)
 	if len(tls) > 0 {
 		asked = strings.ToLower(tls[0].ServerName)

@@ -53,7 +53,8 @@ func (x *explainer) serviceCalled() *mesh.Service {
 // schemeOf returns the scheme for a port of a service, which can be nil.
 func schemeOf(svc *mesh.Service, port int) string {
 	switch {
-	case svc != nil && svc.Port(port) != nil && svc.Port(port).Protocol.IsAuto() && dataplane.ServerFirstProtocol(svc.Port(port)) != "":
+	case svc != nil && svc.Port(port) != nil && svc.Port(port).Protocol.IsAuto() &&
+		dataplane.ServerFirstProtocol(svc, svc.Port(port)) != "":
 		return "tcp"
 	case svc != nil && svc.Port(port) != nil:
 		return string(dataplane.SchemeOf(svc.Port(port).Protocol))

@@ -42,6 +42,7 @@ func init() {
 		dataplane.HeadlessTargetPort:     {text: headlessPortText, causes: afterBypass(headlessPortCauses), fixes: editCause},
 		dataplane.NotExposed:             {text: notListeningText, causes: notListeningCauses, fixes: editCause},
 		dataplane.NoGateway:              {text: notListeningText, causes: notListeningCauses, fixes: editCause},
+		dataplane.BalancerRequiresTLS:    {text: cannotConnect, causes: decidingObject},
 		dataplane.BlockedByNetworkPolicy: {text: blockedText, causes: blockedPortCauses, fixes: editCause},
 		dataplane.DNSBlocked:             {text: blockedText, causes: blockedCauses, fixes: editCause},
 		dataplane.IstiodBlocked:          {text: istiodBlockedText, causes: blockedCauses, fixes: editCause},

@@ -18,7 +18,7 @@ var serverFirstUndeclared = &Rule{
 			for _, svc := range view.Services {
 				for i := range svc.Ports {
 					port := &svc.Ports[i]
-					if !dataplane.StallsOnDetection(view, port) {
+					if !dataplane.StallsOnDetection(view, svc, port) {
 						continue
 					}
 					clients := slices.DeleteFunc(p.calling(envoy.OutboundCluster(port.Number, "", svc.Host)), func(g *result.Group) bool {
@@ -37,8 +37,9 @@ var serverFirstUndeclared = &Rule{
 					}
 					p.Report(result.Finding{
 						Object: svc.Ref, Field: fix.Field, Symptom: "connections hang", Fix: []result.Fix{fix},
-						Message: fmt.Sprintf("port %d appears to serve %s, but is not declared as TCP", port.Number, dataplane.ServerFirstProtocol(port)),
-						Cause:   "The proxy waits for client data to detect the protocol, while the client waits for the server's greeting.",
+						Message: fmt.Sprintf("port %d appears to serve %s, but is not declared as TCP", port.Number,
+							dataplane.ServerFirstProtocol(svc, port)),
+						Cause: "The proxy waits for client data to detect the protocol, while the client waits for the server's greeting.",
 					}, clients...)
 				}
 			}

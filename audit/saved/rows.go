@@ -103,6 +103,11 @@ func (c *coder) mesh(m *Mesh) {
 			c.row(long(&v.Spec))
 		}
 	})
+	if c.format < 11 {
+		s.EdgeAnnotationsUnread = true
+	} else {
+		c.row(&s.EdgeAnnotationsUnread)
+	}
 	if c.format < 9 {
 		s.NetworkPoliciesUnread = true
 		return

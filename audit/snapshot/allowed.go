@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
 )
 
 // What a snapshot may leave the machine with (a file in a repository, a build's
@@ -16,11 +17,21 @@ import (
 // keepAnnotation keeps what Istio and the model read of an object's annotations.
 func keepAnnotation(key string) bool {
 	switch key {
+	case SidecarCNIAnnotation:
+		return true
 	case "kubernetes.io/ingress.class", AssumedAnnotation, result.IgnoreAnnotation, "resource.opentelemetry.io/service.name", pausedAnnotation, pausedAtAnnotation:
 		return true
 	}
 	domain, _, found := strings.Cut(key, "/")
 	return found && (domain == "istio.io" || strings.HasSuffix(domain, ".istio.io")) || isMembershipAnnotation(key)
+}
+
+// annotationFilter is keepAnnotation for one kind. It also keeps the settings of load balancers and ingress controllers.
+func annotationFilter(kind string) func(key string) bool {
+	if kind == "Service" || kind == "Ingress" || kind == GatewayKind {
+		return func(key string) bool { return keepAnnotation(key) || edge.Reads(key) }
+	}
+	return keepAnnotation
 }
 
 // IstiodVariables are istiod's environment variables whose values are kept.

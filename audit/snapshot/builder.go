@@ -78,7 +78,7 @@ func (b *Builder) metaOf(kind string, m *metav1.ObjectMeta, src result.Source) M
 		Namespace:   b.intern.string(m.Namespace),
 		Name:        strings.Clone(m.Name),
 		Labels:      b.intern.labels(m.Labels),
-		Annotations: b.intern.annotations(m.Annotations, keepAnnotation),
+		Annotations: b.intern.annotations(m.Annotations, annotationFilter(kind)),
 		Source:      src,
 	}
 	if !m.CreationTimestamp.IsZero() {

@@ -20,6 +20,9 @@ const (
 	CNIExcludeNamespaces  = "EXCLUDE_NAMESPACES"
 )
 
+// SidecarCNIAnnotation marks an istiod whose installation settings make sidecars use the CNI plugin instead of istio-init.
+const SidecarCNIAnnotation = "mesh-audit/sidecar-cni"
+
 // DNSCaptureAnnotation overrides, for one pod, whether ztunnel answers DNS queries.
 const DNSCaptureAnnotation = "ambient.istio.io/dns-capture"
 

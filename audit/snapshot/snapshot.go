@@ -113,6 +113,8 @@ type Snapshot struct {
 	// NetworkPoliciesUnread is true if the cluster may have NetworkPolicies that are missing here:
 	// listing them failed, or the snapshot file predates them.
 	NetworkPoliciesUnread bool
+	// EdgeAnnotationsUnread is true if the snapshot file predates the annotations of load balancers and ingress controllers.
+	EdgeAnnotationsUnread bool `json:",omitempty"`
 
 	// Callers make the API server or Prometheus send requests. istiod does not read them.
 	Callers []Caller

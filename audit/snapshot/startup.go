@@ -3,6 +3,7 @@ package snapshot
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -189,8 +190,15 @@ func trustedZtunnels(c *corev1.Container) (accounts string) {
 	return accounts
 }
 
-// digested omits the chart's default for TrustedZtunnels, so that an earlier snapshot still equals its manifests.
+// digested omits SidecarCNIAnnotation and the chart's default for TrustedZtunnels, so that an earlier snapshot still equals its manifests.
 func (i *Istiod) digested() any {
+	if i.Annotations[SidecarCNIAnnotation] != "" {
+		i = new(*i)
+		i.Annotations = maps.Clone(i.Annotations)
+		if delete(i.Annotations, SidecarCNIAnnotation); len(i.Annotations) == 0 {
+			i.Annotations = nil
+		}
+	}
 	if i.TrustedZtunnels == "" || i.TrustedZtunnels == i.Namespace+"/ztunnel" {
 		return i
 	}

@@ -108,7 +108,8 @@ type Analysis struct {
 	// incompletePolicies lists the namespaces whose NetworkPolicies are not enforced; see skipIncompletePolicies.
 	incompletePolicies []string
 	// lastingProblems are the start-up problems that both meshes have; see skipLastingStartupProblems.
-	lastingProblems map[dataplane.StartupKey]bool
+	lastingProblems  map[dataplane.StartupKey]bool
+	ignoredBalancers dataplane.Balancers
 }
 
 // Analyze adds request outcomes to the comparison of two audits. The causes that it reports come
@@ -141,6 +142,8 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 		return err
 	}
 	a.skipLastingStartupProblems()
+	var balancerGaps []result.Gap
+	a.ignoredBalancers, balancerGaps = dataplane.CompareBalancers(a.networks[reach.Base], a.networks[reach.Head])
 	otherPhase := otherPhaseOf(base.Mesh, head.Mesh)
 	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], a.lazyEvidence(), "tracing requests", reach.Options{
 		WatchReleases: otherPhase.changesOnlyReleases(),
@@ -149,7 +152,7 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 		return err
 	}
 	d := a.diff()
-	a.findings, d.Gaps = findings, append(append(d.Gaps, gaps...), inputAssumptions(d.Inputs)...)
+	a.findings, d.Gaps = findings, append(d.Gaps, slices.Concat(gaps, balancerGaps, inputAssumptions(d.Inputs))...)
 	if err := a.addOtherPhase(ctx, head, otherPhase); err != nil {
 		return err
 	}
@@ -172,6 +175,7 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.Network {
 	network := dataplane.FromAudit(m, computed)
 	network.CompareStartup(a.lastingProblems)
+	network.OverrideBalancers(a.ignoredBalancers)
 	network.UseValidator(a.options.Validator)
 	if a.policiesUnread {
 		network.IgnoreNetworkPolicies()
@@ -201,6 +205,9 @@ func (a *Analysis) compare(
 		}
 	}); err != nil {
 		return nil, nil, err
+	}
+	if comparison == a.comparison {
+		a.diff().Warnings = append(a.diff().Warnings, c.warnings...)
 	}
 	return found.findings(), slices.Concat(c.gaps.List, assumed.gaps.List, searchGaps(comparison.Gaps)), nil
 }

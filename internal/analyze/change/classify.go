@@ -64,6 +64,7 @@ var rules = []func(*classifier, *verdict){
 	(*classifier).checkProtection,
 	(*classifier).checkHandling,
 	(*classifier).checkRemovedFilters,
+	(*classifier).noteRateLimits,
 	(*classifier).checkUnmodeled,
 	// Is that a change that anyone would notice?
 	(*classifier).skipControlPlane,
@@ -89,6 +90,7 @@ type classifier struct {
 	traffic  *traffic.Seen
 	selected selection
 	gaps     effect.Gaps
+	warnings []result.Warning
 
 	// Sets of clients.
 	selectedClients, systemPods, renamed reach.Set

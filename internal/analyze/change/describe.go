@@ -72,7 +72,7 @@ func describeClient(client *reach.Client) result.Caller {
 func describePod(client *reach.Client) result.Caller {
 	pod := cmp.Or(client.Pods[reach.Head], client.Pods[reach.Base])
 	switch {
-	case client.Kind == reach.System:
+	case client.Kind == reach.System && pod == nil:
 		return result.Caller{Name: client.Name(), Kind: result.Pod}
 	case client.Kind == reach.NamedPrincipal:
 		namespace, account := reach.ParsePrincipal(client.Sources[reach.Head].Principal)

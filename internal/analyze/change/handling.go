@@ -87,6 +87,16 @@ func (c *classifier) checkRemovedFilters(v *verdict) {
 	}
 }
 
+// noteRateLimits records the new limits on a request that already worked.
+func (c *classifier) noteRateLimits(v *verdict) {
+	for _, limit := range v.After.Limits {
+		warning := result.Warning{Text: "A new rate limit applies. Check that traffic stays below " + limit + "."}
+		if !slices.Contains(v.Before.Limits, limit) && !v.Before.AlwaysFails() && !slices.Contains(c.warnings, warning) {
+			c.warnings = append(c.warnings, warning)
+		}
+	}
+}
+
 // authFilter describes a filter of the base mesh that authenticates or authorizes requests. It returns "" for other filters.
 func (c *classifier) authFilter(name string) string {
 	if slices.Contains([]string{"oauth2", "basic_auth", "api_key_auth"}, name[strings.LastIndexByte(name, '.')+1:]) {

@@ -36,6 +36,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkHiddenProviders,
 	(*Comparison).checkUnverifiable,
 	(*Comparison).checkSourceRanges,
+	(*Comparison).checkPodSecurity,
 }
 
 // Account adds the gaps and warnings of the edits to the diff.

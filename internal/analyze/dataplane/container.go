@@ -130,7 +130,7 @@ func expectationsOf(view *mesh.View, cluster string) expectations {
 		e.outsideMesh = e.outsideMesh && svc.Entry != nil && svc.External && svc.Resolution != mesh.ClientSideLB
 		if port := svc.Port(backend.Port); port != nil {
 			e.tls, e.external = e.tls || port.Protocol.IsTLS(), e.external || svc.External
-			e.stalls = e.stalls || StallsOnDetection(view, port)
+			e.stalls = e.stalls || StallsOnDetection(view, svc, port)
 		}
 	}
 	return e

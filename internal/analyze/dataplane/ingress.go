@@ -82,6 +82,9 @@ func (h ingressHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 		n.inspectService(svc, f.Request.Port, fp)
 		return
 	}
+	if flow.Balanced != nil {
+		addValue(fp, n.Balancer(f.At, flow.Balanced).Listener)
+	}
 	NetworkPolicy.inspect(n, flow, fp)
 }
 
@@ -92,7 +95,13 @@ func (ingressHop) route(n *Network, f *Flow) (*Service, *Flow, Reason) {
 	if gateway.IsGateway() {
 		for _, point := range n.EntryPoints(gateway) {
 			if point.Port == port && point.Exposure >= entry.Exposure && (entry.Service == "" || entry.Service == point.Service) {
-				return n.Service(point.Namespace, point.Service), toGateway(point.TargetPort), ""
+				svc, flow := n.Service(point.Namespace, point.Service), toGateway(point.TargetPort)
+				if balancer := n.Balancer(gateway, &point); balancer != nil {
+					if flow.Balanced = new(point); !balancer.forward(flow) {
+						return svc, nil, BalancerRequiresTLS
+					}
+				}
+				return svc, flow, ""
 			}
 		}
 		if entry.PodAddress || entry.Service == "" && n.UsesPodAddress(gateway) {

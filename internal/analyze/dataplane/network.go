@@ -29,6 +29,7 @@ type Network struct {
 	rejections   rejectionCache
 	startup      *startupState
 	failovers    failoverCache
+	balancers    Balancers
 
 	ztunnelDaemonSets func() []*snapshot.Workload
 
@@ -48,6 +49,7 @@ func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
 	n := &Network{
 		Mesh:       m,
 		Analyzer:   calls.NewAnalyzer(),
+		balancers:  Balancers{},
 		startup:    newStartupState(),
 		failovers:  failoverCache{map[uint64]map[string]Failover{}, map[failoverKey]Failover{}},
 		configs:    newConfigCache(audit),

@@ -54,6 +54,7 @@ const (
 	NoServicePort       Reason = "NoServicePort"
 	NoEndpoints         Reason = "NoEndpoints"
 	NotExposed          Reason = "NotExposed"
+	BalancerRequiresTLS Reason = "BalancerRequiresTLS"
 	NoGateway           Reason = "NoGateway"
 	NotCaptured         Reason = "NotCaptured"
 	CapturedByOtherHost Reason = "CapturedByOtherHost"
@@ -145,6 +146,7 @@ var outcomes = map[Reason]struct {
 	NoServicePort:       {Unreachable, "the Service has no such port"},
 	NoEndpoints:         {Unreachable, "the Service has no ready endpoints"},
 	NotExposed:          {Unreachable, "no Service exposes this port"},
+	BalancerRequiresTLS: {Rejected, "the load balancer accepts only TLS on this port"},
 	NoGateway:           {Unreachable, "no gateway serves this host"},
 	NotCaptured:         {LeftMesh, "not captured by a sidecar"},
 	CapturedByOtherHost: {Rejected, "the proxy sends all traffic on this port to another service, because that service has no IP address"},

@@ -20,6 +20,8 @@ type Path struct {
 	// Target is the last request of a client that follows redirects. It is nil if there is no
 	// redirect, or if the redirect leads to a host that the proxy does not serve.
 	Target *Path
+	// Harmless lists the filters that are not simulated, but cannot deny or reroute this request.
+	Harmless []calls.HarmlessFilter
 }
 
 // Step records what one hop did with a request.

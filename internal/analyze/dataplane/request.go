@@ -46,7 +46,7 @@ type Source struct {
 	// Principal is the SPIFFE ID of a client that is not in the input. The client is assumed to
 	// have the same proxy configuration as the named pod, and to import the destination.
 	Principal string
-	// System marks the API server or Prometheus. It has no pod unless the fields above name one.
+	// System marks the API server, Prometheus or an ingress controller. It has no pod unless the fields above name one.
 	System SystemClient
 }
 

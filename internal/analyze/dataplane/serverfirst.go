@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -10,17 +11,31 @@ import (
 // serverFirstProtocols are well-known protocols in which the client waits for a greeting from the server.
 var serverFirstProtocols = []struct {
 	name  string
+	words []string // in the names of ports and Services
 	ports []int
 }{
-	{"FTP", []int{21}}, {"SMTP", []int{25, 587, 1025, 2525}}, {"POP3", []int{110}}, {"IMAP", []int{143}},
-	{"MySQL", []int{3306}}, {"MariaDB", nil}, {"NATS", []int{4222}}, {"VNC", []int{5900}},
+	{"FTP", []string{"ftp"}, []int{21}}, {"SMTP", []string{"smtp", "postfix"}, []int{25, 587, 1025, 2525}},
+	{"POP3", []string{"pop3"}, []int{110}}, {"IMAP", []string{"imap"}, []int{143}},
+	{"MySQL", []string{"mysql", "proxysql"}, []int{3306, 6033, 6446, 6447}}, {"MariaDB", []string{"mariadb", "maxscale"}, nil},
+	{"NATS", []string{"nats"}, []int{4222}}, {"VNC", []string{"vnc"}, []int{5900}},
 }
 
+// webNames matches the names of the HTTP ports and Services that often accompany such a server.
+var webNames = regexp.MustCompile(strings.Join(auxiliaryPortNames, "|") + `|exporter|monitor|operator|http|web|\b(ui|api|ws)\b`)
+
 // ServerFirstProtocol returns the server-first protocol that a port's name or number suggests, or "".
-func ServerFirstProtocol(port *mesh.Port) string {
-	name := strings.TrimSuffix(strings.TrimSuffix(strings.TrimPrefix(port.Name, "tcp-"), "-port"), "-client")
+// The last word of a Service's name applies to its only port.
+func ServerFirstProtocol(svc *mesh.Service, port *mesh.Port) string {
+	name := strings.ToLower(port.Name)
+	words := strings.Split(name, "-")
+	if len(svc.Ports) == 1 && port.Number%100 != 80 && port.Number%1000 != 443 {
+		name, words = name+"-"+svc.ObjectName, append(words, svc.ObjectName[strings.LastIndexByte(svc.ObjectName, '-')+1:])
+	}
+	isWord := func(word string) bool {
+		return word == strings.TrimPrefix(port.Name, "tcp-") || slices.Contains(words, word) && !webNames.MatchString(name)
+	}
 	for _, protocol := range serverFirstProtocols {
-		if strings.EqualFold(name, protocol.name) || slices.Contains(protocol.ports, port.Number) {
+		if slices.ContainsFunc(protocol.words, isWord) || slices.Contains(protocol.ports, port.Number) {
 			return protocol.name
 		}
 	}
@@ -28,8 +43,8 @@ func ServerFirstProtocol(port *mesh.Port) string {
 }
 
 // StallsOnDetection reports whether proxies wait indefinitely for client data on a port whose client waits for the server.
-func StallsOnDetection(view *mesh.View, port *mesh.Port) bool {
-	return port.Protocol.IsAuto() && view.Config.GetProtocolDetectionTimeout().AsDuration() == 0 && ServerFirstProtocol(port) != ""
+func StallsOnDetection(view *mesh.View, svc *mesh.Service, port *mesh.Port) bool {
+	return port.Protocol.IsAuto() && view.Config.GetProtocolDetectionTimeout().AsDuration() == 0 && ServerFirstProtocol(svc, port) != ""
 }
 
 // stallsPlaintext reports whether a sidecar waits for a TLS handshake on a server-first port. In PERMISSIVE mode it does so
@@ -39,7 +54,7 @@ func stallsPlaintext(pod *Pod, port int) bool {
 		return false
 	}
 	for _, target := range pod.Proxy().Targets {
-		if target.TargetPort == port && !target.Port.Protocol.IsHTTP() && ServerFirstProtocol(&target.Port) != "" {
+		if target.TargetPort == port && !target.Port.Protocol.IsHTTP() && ServerFirstProtocol(target.Service, &target.Port) != "" {
 			return pod.view.MTLSMode(pod.Namespace, pod.Proxy().Labels, port) == mesh.MTLSPermissive
 		}
 	}

@@ -31,10 +31,13 @@ type StartupKey struct {
 	reason                       Reason
 }
 
-// Key returns the identity of the problem. A problem of ztunnel is the same for all workloads.
+// Key returns the identity of the problem. A problem of ztunnel or of a namespace is the same for all its workloads.
 func (p *StartupProblem) Key() StartupKey {
 	if p.Reason == ZtunnelUntrusted {
 		return StartupKey{cluster: p.Pod.Cluster, reason: p.Reason}
+	}
+	if p.Object.Kind == "Namespace" {
+		return StartupKey{cluster: p.Pod.Cluster, namespace: p.Pod.Namespace, reason: p.Reason}
 	}
 	return StartupKey{p.Pod.Cluster, p.Pod.Namespace, p.Pod.Workload(), p.Reason}
 }
@@ -42,6 +45,8 @@ func (p *StartupProblem) Key() StartupKey {
 // startupChecks each return a problem of a pod in the mesh, or nil.
 var startupChecks = []func(*Network, *Pod) *StartupProblem{
 	(*Network).checkInjection,
+	(*Network).checkLimitRanges,
+	(*Network).checkPodSecurity,
 	(*Network).checkInitContainers,
 	(*Network).checkProxyDNS,
 	(*Network).checkSidecarProbes,
@@ -55,13 +60,17 @@ type startupState struct {
 	memory     memoryCache
 	problems   map[*snapshot.Pod][]*StartupProblem
 	rejections map[injectionKey]*injector.Rejection
-	checking   bool // all pods are assumed to run, as they are while a check traces a request
+	cni        map[*snapshot.Snapshot]bool // see installsCNI
+	checking   bool                        // all pods are assumed to run, as they are while a check traces a request
 	// ignored is not nil during a comparison. See CompareStartup.
 	ignored map[StartupKey]bool
 }
 
 func newStartupState() *startupState {
-	return &startupState{problems: map[*snapshot.Pod][]*StartupProblem{}, rejections: map[injectionKey]*injector.Rejection{}}
+	return &startupState{
+		cni:      map[*snapshot.Snapshot]bool{},
+		problems: map[*snapshot.Pod][]*StartupProblem{}, rejections: map[injectionKey]*injector.Rejection{},
+	}
 }
 
 // StartupProblems returns the problems that a new replica of a pod would have.

@@ -48,8 +48,12 @@ func (n *Network) checkInjection(pod *Pod) *StartupProblem {
 	if rejection == nil {
 		return nil
 	}
-	return pod.problem(InjectionRejected, "metadata.annotations["+rejection.Annotation+"]",
-		rejection.By+" rejects every new pod, because "+rejection.Problem, "Correct or remove the annotation")
+	return pod.rejected(rejection, "Correct or remove the annotation")
+}
+
+func (p *Pod) rejected(rejection *injector.Rejection, fix string) *StartupProblem {
+	return p.problem(InjectionRejected, "metadata.annotations["+rejection.Annotation+"]",
+		rejection.By+" rejects every new pod, because "+rejection.Problem, fix)
 }
 
 // checkInitContainers follows the connections that init containers open before the sidecar runs. Istio's CNI plugin has already
@@ -69,7 +73,7 @@ func (n *Network) checkInitContainers(pod *Pod) *StartupProblem {
 		to := netip.AddrPortFrom(answer.Records[0].Address.Addr(), uint16(call.Port))
 		// The addresses of manifests are synthesized, so they cannot be compared with ranges.
 		byAddress := pod.Annotations[excludeOutboundRanges] != "" || cmp.Or(pod.Annotations[includeOutboundRanges], "*") != "*"
-		if pod.usesCNI() && !call.ProxyUser && !byAddress && capturesOutbound(pod.proxy, to) {
+		if n.usesCNI(pod) && !call.ProxyUser && !byAddress && capturesOutbound(pod.proxy, to) {
 			return pod.problem(InitContainerBlocked, "spec."+call.Field, cause+", and Istio's CNI plugin redirects the connection to the sidecar",
 				fmt.Sprintf("%s, or add port %d to %s", fix, call.Port, excludeOutboundPorts))
 		}
@@ -78,14 +82,6 @@ func (n *Network) checkInitContainers(pod *Pod) *StartupProblem {
 		}
 	}
 	return nil
-}
-
-// usesCNI reports whether Istio's CNI plugin sets up the pod's sidecar. Ambient mode installs the plugin for another purpose.
-func (p *Pod) usesCNI() bool {
-	snap := p.home.Snapshot
-	return !p.view.Flags.Ambient &&
-		(slices.ContainsFunc(snap.ConfigMaps, func(c snapshot.ConfigMap) bool { return c.Name == snapshot.CNIConfigMap }) ||
-			slices.ContainsFunc(snap.Workloads, func(w snapshot.Workload) bool { return w.Name == snapshot.CNIDaemonSet }))
 }
 
 // needsMTLS reports whether a server rejects a connection that bypasses the client's sidecar, because it has no certificate.

@@ -51,6 +51,8 @@ type Flow struct {
 	Proxied bool
 	// EastWest reports that the connection arrives at an east-west gateway, which passes TLS through.
 	EastWest bool
+	// Balanced is the entry point of a request that has passed a Balancer, or nil.
+	Balanced *EntryPoint
 
 	authorizers     []string // clusters of the external authorization checks in progress, innermost last
 	assumesAutoMTLS bool     // see withAutoMTLS
@@ -146,7 +148,9 @@ func (n *Network) trace(first Hop, flow *Flow) (paths []Path) {
 			if b.next != nil {
 				walk(n.at(b.flow), b.next, b.flow, share*b.share)
 			} else {
-				paths = append(paths, Path{Share: share * b.share, Steps: slices.Clone(stack), Outcome: n.clientOutcome(stack)})
+				paths = append(paths, Path{
+					Share: share * b.share, Steps: slices.Clone(stack), Outcome: n.clientOutcome(stack), Harmless: n.harmlessFilters(stack),
+				})
 			}
 			stack = stack[:len(stack)-1]
 		}

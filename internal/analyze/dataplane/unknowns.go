@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/net/publicsuffix"
+
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
@@ -82,4 +84,25 @@ func hasVariablePrincipals(view *mesh.View) bool {
 		}
 	}
 	return false
+}
+
+// privateDomains are reserved (RFC 6761 and 6762), so no public registry has them.
+var privateDomains = strings.Fields("example test invalid local internal intranet private corp home lan")
+
+// PossibleService returns the Service outside the input, as namespace/name, that a request for an unknown host might reach, or "".
+// The DNS search path tries NAME.NAMESPACE as a Service before it tries an external domain.
+// Words such as "shop" are both namespaces and top-level domains, and count as domains only for HTTPS.
+func (n *Network) PossibleService(p *Path) string {
+	r := p.Steps[0].Flow.Request
+	name, namespace, _ := strings.Cut(strings.ToLower(r.Host), ".")
+	_, public := publicsuffix.PublicSuffix(name + "." + namespace)
+	switch {
+	case r.Source.External, !p.Steps[0].Object.IsZero(), p.Backend().Host != "":
+	case p.Outcome.Fate != LeftMesh && p.Outcome.Reason != RegistryOnly:
+	case namespace == "", strings.ContainsAny(namespace, ".:"), slices.Contains(privateDomains, namespace):
+	case public && (len(namespace) <= len("com") || r.Port == 443):
+	case n.Inventory().Object(snapshot.Key{Kind: "Service", Namespace: namespace, Name: name}).Presence == inventory.Unknown:
+		return namespace + "/" + name
+	}
+	return ""
 }

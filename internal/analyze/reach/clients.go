@@ -19,7 +19,7 @@ const (
 	ExternalClient                   // external clients of a LoadBalancer or NodePort Service
 	AnonymousPod                     // any pod without a sidecar that is not in the input
 	NamedPrincipal                   // a service account that a policy names and that no pod in the input uses
-	System                           // the API server or Prometheus
+	System                           // the API server, Prometheus or an ingress controller
 )
 
 // Client is a source of requests, as it appears in each mesh.

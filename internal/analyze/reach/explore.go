@@ -137,7 +137,9 @@ func (e *explorer) exploreDetails(ctx context.Context, first dataplane.Request) 
 		if key := decisionsOf(t); !decisions[key] {
 			decisions[key] = true
 			reached := e.learn(t)
-			variants, unobtainable := calls.Variants(t.Request.Call(), choosesAddress(&t.Request), slices.Concat(reached...))
+			// A comparison omits forged addresses, because a client that can no longer forge one loses nothing.
+			forges := e.surveys && len(e.networks) == 1 && t.Request.Scheme.IsHTTP() && !choosesAddress(&t.Request)
+			variants, unobtainable := calls.Variants(t.Request.Call(), forges || choosesAddress(&t.Request), slices.Concat(reached...))
 			if len(reached) > 1 && !e.surveys {
 				variants = append(variants, calls.SettingVariants(t.Request.Call(), reached[Base], reached[Head])...)
 			}
@@ -145,6 +147,9 @@ func (e *explorer) exploreDetails(ctx context.Context, first dataplane.Request) 
 			needsToken = needsToken || t.NeedsToken
 			for n := range variants {
 				variant := withDetails(t.Request, &variants[n])
+				if forges && variant.Source != t.Request.Source {
+					variant = withForgedAddress(variant, t.Request.Source)
+				}
 				testsMethod = testsMethod || variant.Method != t.Request.Method
 				enqueue(variant)
 			}

@@ -61,7 +61,7 @@ func (x *configIndex) add(class, side int, network *dataplane.Network, pod *data
 	}
 	for chain := range network.Analyzer.ChainMatches(network.Envoy(pod, calls.Outbound)) {
 		address := chain.Address.Addr()
-		t := target{hostPort: hostPort{port: int(chain.Address.Port())}, scheme: schemeFor(chain)}
+		t := target{hostPort: hostPort{port: int(chain.Address.Port())}, scheme: schemeFor(chain, chain.TLS)}
 		if t.port == pod.Proxy().HTTPProxyPort() { // it serves the same hosts as the other listeners
 			continue
 		}

@@ -112,13 +112,13 @@ func chainHosts(chain *calls.ChainMatch) (hosts []string) {
 	return hosts
 }
 
-func schemeFor(chain *calls.ChainMatch) dataplane.Scheme {
+func schemeFor(chain *calls.ChainMatch, tls bool) dataplane.Scheme {
 	switch {
-	case chain.HTTP && chain.TLS:
+	case chain.HTTP && tls:
 		return dataplane.HTTPS
 	case chain.HTTP:
 		return dataplane.HTTP
-	case chain.TLS:
+	case tls:
 		return dataplane.TLS
 	}
 	return dataplane.TCP
@@ -130,18 +130,18 @@ func serversFor(network *dataplane.Network, gateway *dataplane.Pod, chain *calls
 	if len(subjects) == 0 {
 		subjects = []string{""}
 	}
-	add := func(entry dataplane.Entry, port int) {
+	add := func(entry dataplane.Entry, port int, tls bool) {
 		for _, subject := range subjects {
-			servers = append(servers, server{entry, port, schemeFor(chain), chain.ClientCertificate, subject})
+			servers = append(servers, server{entry, port, schemeFor(chain, tls), chain.ClientCertificate, subject})
 		}
 	}
 	for _, point := range network.EntryPoints(gateway) {
 		if point.TargetPort == port {
-			add(point.Entry, point.Port)
+			add(point.Entry, point.Port, chain.TLS || network.Balancer(gateway, &point).RequiresTLS())
 		}
 	}
 	if len(servers) == 0 && network.UsesPodAddress(gateway) {
-		add(dataplane.Entry{PodAddress: true}, port)
+		add(dataplane.Entry{PodAddress: true}, port, chain.TLS)
 	}
 	return servers
 }

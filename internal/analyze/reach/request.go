@@ -3,6 +3,7 @@ package reach
 import (
 	"fmt"
 	"hash/maphash"
+	"maps"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -29,6 +30,14 @@ func keyOf(r *dataplane.Request) requestKey {
 
 // choosesAddress reports whether a client can have any address, because it has no pod.
 func choosesAddress(r *dataplane.Request) bool { return r.Source.External || r.Source.Namespace == "" }
+
+// withForgedAddress moves a request's client address to X-Forwarded-For, which sidecars trust.
+func withForgedAddress(r dataplane.Request, client dataplane.Source) dataplane.Request {
+	header := http.Header{"X-Forwarded-For": {r.Source.Address.String()}}
+	maps.Copy(header, r.Header)
+	r.Source, r.Header = client, header
+	return r
+}
 
 // addressVariants returns a request from each client address that the destination's ztunnel distinguishes.
 func addressVariants(t *Trace) (variants []dataplane.Request) {

@@ -20,6 +20,7 @@ type Summary struct {
 	Shares   [dataplane.Unreachable + 1]float64 // by disposition
 	Backends []BackendShare                     // of the requests that do not fail, largest first
 	Filters  []string                           // unmodeled filters that can reject the request, sorted
+	Limits   []string                           // of the rate limits on its paths, sorted
 
 	DeclaredPort   float64 // share delivered to a port that a container declares
 	UndeclaredPort float64 // share delivered to a pod that declares only other ports
@@ -44,6 +45,8 @@ func Summarize(paths []dataplane.Path) Summary {
 	})
 	slices.Sort(s.Filters)
 	s.Filters = slices.Compact(s.Filters)
+	slices.Sort(s.Limits)
+	s.Limits = slices.Compact(s.Limits)
 	return s
 }
 
@@ -64,9 +67,14 @@ func (s *Summary) add(p *dataplane.Path) {
 	} else if p.Outcome.ContainerPort != 0 {
 		s.DeclaredPort += p.Share
 	}
+	s.Filters = append(s.Filters, p.DecidingFilters()...)
+	for _, filter := range p.Harmless {
+		if filter.Limit != "" {
+			s.Limits = append(s.Limits, filter.Limit+" (filter "+filter.Name+")")
+		}
+	}
 	authorized := false
 	for step := range p.Proxies() {
-		s.Filters = append(s.Filters, step.Envoy.Perhaps...)
 		authorized = authorized || len(step.Envoy.Effects.Checks) > 0
 	}
 	if authorized {
@@ -93,7 +101,8 @@ func (s *Summary) Equal(other *Summary) bool {
 	shares := func(s *Summary) []float64 {
 		return []float64{s.Failed(), s.Shares[dataplane.Unknown], s.Shares[dataplane.LeftMesh], s.UndeclaredPort, s.Authorized}
 	}
-	return slices.CompareFunc(shares(s), shares(other), CompareShares) == 0 && s.SameRouting(other) && slices.Equal(s.Filters, other.Filters)
+	return slices.CompareFunc(shares(s), shares(other), CompareShares) == 0 && s.SameRouting(other) &&
+		slices.Equal(s.Filters, other.Filters) && slices.Equal(s.Limits, other.Limits)
 }
 
 // CompareShares is like cmp.Compare, but ignores rounding errors.

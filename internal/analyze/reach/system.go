@@ -7,7 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
-// compareSystemClients traces the requests of the API server and Prometheus. Resources specify these requests completely,
+// compareSystemClients traces the requests of the API server, Prometheus and ingress controllers. Resources specify them completely,
 // so there is nothing to search. A request is compared only if both meshes specify it, although its port can differ.
 func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Difference)) error {
 	type origin struct{ kind, namespace, name, target string }
@@ -15,14 +15,14 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 		return origin{r.Object.Kind, r.Object.Namespace, r.Object.Name, r.Target}
 	}
 	earlier := map[origin][]dataplane.SystemRequest{}
-	for _, r := range c.Networks[Base].SystemRequests() {
+	for _, r := range append(c.Networks[Base].SystemRequests(), c.Networks[Base].IngressRequests()...) {
 		earlier[originOf(&r)] = append(earlier[originOf(&r)], r)
 	}
 	if len(earlier) == 0 {
 		return nil
 	}
 	clients := map[dataplane.SystemClient]*Client{}
-	for _, head := range c.Networks[Head].SystemRequests() {
+	for _, head := range append(c.Networks[Head].SystemRequests(), c.Networks[Head].IngressRequests()...) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -33,6 +33,13 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 		}
 		if i < 0 {
 			continue
+		}
+		var pods [2]*dataplane.Pod
+		if head.Service != "" { // an ingress controller without a sidecar is like any other client
+			pods = [2]*dataplane.Pod{c.Networks[Base].Pod(candidates[i].Source), c.Networks[Head].Pod(head.Source)}
+			if !slices.ContainsFunc(pods[:], (*dataplane.Pod).HasProxy) {
+				continue
+			}
 		}
 		var summaries [2]Summary
 		for side, r := range [2]dataplane.Request{candidates[i].Request, head.Request} {
@@ -47,11 +54,14 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 		}
 		name, request := head.Source.System, head.Request
 		if clients[name] == nil {
-			clients[name] = c.addClient(&Client{Kind: System, Sources: [2]dataplane.Source{candidates[i].Source, head.Source}, Replicas: 1})
+			clients[name] = c.addClient(&Client{
+				Kind: System, Pods: pods, Sources: [2]dataplane.Source{candidates[i].Source, head.Source}, Replicas: 1,
+			})
 		}
 		request.Source = candidates[i].Source
 		visit(&Difference{
-			Destination: &Destination{Request: request}, Request: request, Client: clients[name], Clients: SetOf(clients[name].ID),
+			Destination: &Destination{Request: request, Service: head.Service},
+			Request:     request, Client: clients[name], Clients: SetOf(clients[name].ID),
 			Before: summaries[Base], After: summaries[Head],
 		})
 	}

@@ -79,6 +79,10 @@ func (c *chart) nodeAgent(name string, selector, annotations, pod tree) tree {
 	return c.manifest("apps/v1", "DaemonSet", name, nil, workloadSpec(selector, labels, annotations, pod))
 }
 
+func nodeAgentComponent(spec tree, name string) tree {
+	return merge(tree{"enabled": operatorProfiles[text(spec, "profile")].helmProfile == "ambient"}, subtree(spec, "components."+name))
+}
+
 // operatorNodeAgents adds the CNI plugin and ztunnel of an IstioOperator, if they are enabled.
 func (in *installation) operatorNodeAgents(base chart, spec tree) error {
 	profile := text(spec, "profile")
@@ -86,7 +90,7 @@ func (in *installation) operatorNodeAgents(base chart, spec tree) error {
 		base.namespace = "kube-system"
 	}
 	for _, name := range []string{"cni", "ztunnel"} {
-		component := merge(tree{"enabled": operatorProfiles[profile].helmProfile == "ambient"}, subtree(spec, "components."+name))
+		component := nodeAgentComponent(spec, name)
 		if !truthy(component, "enabled") {
 			continue
 		}

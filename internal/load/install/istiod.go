@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 const istiodDefaults = `
@@ -44,7 +47,12 @@ func (c *chart) istiod() ([]tree, error) {
 	pod := tree{"serviceAccountName": name, "containers": []any{c.discoveryContainer(v)}}
 	copyTruthy(pod, v, "nodeSelector", "affinity", "tolerations")
 	deployment := c.manifest("apps/v1", "Deployment", name, labels, workloadSpec(selector, podLabels, subtree(v, "podAnnotations"), pod))
-	set(deployment, "metadata.annotations", primaryMembership(v))
+	annotations := merge(primaryMembership(v))
+	if truthy(v, "cni.enabled") || truthy(v, "istio_cni.enabled") ||
+		strings.Contains(text(v, "profile")+text(v, "platform")+text(v, "global.platform"), "openshift") {
+		annotations[snapshot.SidecarCNIAnnotation] = "true"
+	}
+	set(deployment, "metadata.annotations", annotations)
 	set(deployment, "spec.strategy.rollingUpdate", tree{"maxSurge": v["rollingMaxSurge"], "maxUnavailable": v["rollingMaxUnavailable"]})
 
 	spec := merge(mustParse(istiodPorts), tree{"selector": selector})

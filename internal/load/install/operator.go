@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // operatorProfile describes a profile in Istio's manifests/profiles.
@@ -41,6 +42,9 @@ func (in *installation) fromOperator(spec tree, defaultTag string) error {
 		"hub": "global.hub", "tag": "global.tag", "revision": "revision", "compatibilityVersion": "compatibilityVersion",
 	} {
 		set(values, to, get(spec, from))
+	}
+	if truthy(nodeAgentComponent(spec, "cni"), "enabled") || strings.HasPrefix(text(spec, "profile"), "openshift") {
+		set(values, "pilot.cni.enabled", true) // Istio operator/pkg/render/manifest.go
 	}
 	values = merge(values, subtree(spec, "values"), subtree(spec, "unvalidatedValues"))
 	for from, to := range map[string]string{

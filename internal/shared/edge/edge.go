@@ -1,0 +1,117 @@
+// Package edge describes how load balancers and ingress controllers change a request before the mesh receives it.
+// Each product is one row in table.go. Snapshots keep the annotations that the rows read.
+package edge
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// Listener is what a load balancer does on one Service port.
+type Listener struct {
+	Product       string
+	TerminatesTLS bool
+	Reencrypts    bool // it opens a new TLS connection, without SNI or a client certificate
+	HTTP          bool // it adds X-Forwarded-For and X-Forwarded-Proto
+	ProxyProtocol bool
+	KeepsSource   bool // the connection has the client's address, even with the PROXY protocol
+}
+
+// Upstream is how an ingress controller sends requests to a backend.
+// By default, it connects to pod addresses in plaintext, and keeps the client's Host header.
+type Upstream struct {
+	ClusterIP bool
+	Host      string
+	DropsHost bool // the Host header is the address that it connects to
+	Protocol  string
+}
+
+// Port is a Service port with the annotations that apply to it.
+type Port struct {
+	*corev1.ServicePort
+	// Service and Ingress are annotations. Those of the Service take precedence.
+	Service, Ingress map[string]string
+	// Class is the Service's loadBalancerClass or, for the backend of an Ingress, the controller or name of the Ingress's class.
+	Class string
+
+	prefix string
+}
+
+// key expands a name of a row. A name with a slash is complete.
+func key(prefix, name string) string {
+	if strings.Contains(name, "/") {
+		return name
+	}
+	return prefix + name
+}
+
+func (p *Port) get(name string) string {
+	if value, set := p.Service[key(p.prefix, name)]; set {
+		return value
+	}
+	return p.Ingress[key(p.prefix, name)]
+}
+
+func (p *Port) has(name string) bool { return p.get(name) != "" }
+
+// lists reports whether a comma-separated annotation contains one of the values.
+func (p *Port) lists(name string, values ...string) bool {
+	return slices.ContainsFunc(strings.Split(p.get(name), ","), func(item string) bool {
+		return item != "" && slices.Contains(values, strings.ToLower(strings.TrimSpace(item)))
+	})
+}
+
+func (p *Port) listedIn(name string) bool {
+	return p.lists(name, "*", p.Name, strconv.Itoa(int(p.Port)))
+}
+
+// row describes one product. Its lists are separated by spaces.
+type row[T any] struct {
+	product     string
+	classes     string
+	prefix      string
+	annotations string // all that read uses
+	read        func(*Port) T
+}
+
+// lookUp applies the first row that has the port's class or, if byAnnotation is set, one of its annotations.
+func lookUp[T any](rows []row[T], p Port, byAnnotation bool) (product string, value T) {
+	for _, r := range rows {
+		p.prefix = r.prefix
+		if slices.Contains(strings.Fields(r.classes), p.Class) || byAnnotation && slices.ContainsFunc(strings.Fields(r.annotations), p.has) {
+			return r.product, r.read(&p)
+		}
+	}
+	return "", value
+}
+
+// ServiceListener returns the listener for a Service of type LoadBalancer. Its Product is empty if the provider is unknown.
+func ServiceListener(p Port) Listener { return named(lookUp(serviceBalancers, p, true)) }
+
+// IngressListener is like ServiceListener, for a cloud load balancer that an Ingress creates.
+func IngressListener(p Port) Listener { return named(lookUp(ingressBalancers, p, false)) }
+
+func named(product string, l Listener) Listener {
+	l.Product = product
+	return l
+}
+
+// Controller returns the app.kubernetes.io/name label of the pods that serve an Ingress, or "" if the controller is unknown.
+func Controller(p Port) (string, Upstream) { return lookUp(controllers, p, false) }
+
+// Reads reports whether a row depends on an annotation.
+func Reads(annotation string) bool { return slices.Contains(allKeys, annotation) }
+
+var allKeys = slices.Concat(keysOf(serviceBalancers), keysOf(ingressBalancers), keysOf(controllers))
+
+func keysOf[T any](rows []row[T]) (keys []string) {
+	for _, r := range rows {
+		for name := range strings.FieldsSeq(r.annotations) {
+			keys = append(keys, key(r.prefix, name))
+		}
+	}
+	return keys
+}
