@@ -63,23 +63,24 @@ func (e *Environment) checkUnchanged(ctx context.Context) string {
 	return d.Gates[0].Reason
 }
 
-// NextStep returns the advice for a file. Its last clause, to require the check, applies only if the check is known to work.
+// NextStep returns the advice for a file. The clause that requires the check applies only if the check is known to work.
 // r is nil if the settings file already existed.
 func (r *Repository) NextStep(file File) string {
-	preparation, _, requiresCheck := strings.Cut(file.NextStep, ", and then ")
+	preparation, rest, requiresCheck := strings.Cut(file.NextStep, ", and then ")
+	_, rest, _ = strings.Cut(rest, ".")
 	if !requiresCheck {
 		return file.NextStep
 	} else if r == nil {
-		return preparation + ". Require the check only if the following command finds your proxies and passes."
+		return preparation + ". Require the check only if the following command finds your proxies and passes." + rest
 	}
 	var names []string
 	for _, e := range r.Environments {
 		if len(e.Obstacles) > 0 {
-			names = append(names, e.Name)
+			names = append(names, "environment "+e.Name)
 		}
 	}
 	if len(names) == 0 {
 		return file.NextStep
 	}
-	return preparation + ". Do not require the check until you fix the problems of these environments: " + strings.Join(names, ", ") + "."
+	return preparation + ". Do not require the check until you fix the problems of " + strings.Join(names, ", ") + "." + rest
 }

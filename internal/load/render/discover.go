@@ -62,7 +62,8 @@ func (c claims) include(e *entry) bool {
 // discover returns the roots: the entries that no other entry deploys.
 func (r *run) discover(ctx context.Context) ([]*entry, error) {
 	r.candidates.addFiles(r.entries)
-	var all claims
+	all := claims{}
+	r.out.Summary.referenced = all // charts without a release come late, and see what the earlier entries use
 	var explored []*entry
 	isRoot := map[*entry]bool{}
 	order := r.explorationOrder()
@@ -86,7 +87,7 @@ func (r *run) discover(ctx context.Context) ([]*entry, error) {
 		r.skipVariants(e, order[i+1:], &all)
 	}
 	var roots []*entry
-	r.out.Summary.referenced, r.out.Summary.entries = all, map[string]bool{}
+	r.out.Summary.entries = map[string]bool{}
 	for _, e := range r.entries {
 		isRoot[e] = isRoot[e] && !slices.Contains(r.Undeployed, e.key)
 		r.out.Summary.entries[e.key] = isRoot[e]

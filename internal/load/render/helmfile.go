@@ -42,7 +42,8 @@ func isHelmfile(at source.Path, named bool) bool {
 		return false
 	}
 	text, _ := at.Read() // an unreadable file is reported as a manifest
-	return !resourceKey.Match(text) && helmfileKey.Match(text)
+	isTemplate := strings.HasPrefix(at.Base(), "helmfile.y") && (bytes.HasPrefix(text, []byte("{{")) || bytes.Contains(text, []byte("\n{{")))
+	return !resourceKey.Match(text) && (isTemplate || helmfileKey.Match(text))
 }
 
 // helmfileChoice records the environment for which a helmfile was read.

@@ -50,7 +50,8 @@ func (s *step) helmfileRelease(ctx context.Context) error {
 		}
 		build.Documents, build.Partial = append(build.Documents, docs...), build.Partial || !complete
 	}
-	if len(build.Overrides.Patches) > 0 && len(build.Documents) > 0 {
+	build.Overrides.Namespace = r.ForceNamespace
+	if (len(build.Overrides.Patches) > 0 || r.ForceNamespace != "") && len(build.Documents) > 0 {
 		built, err := build.Run(ctx, s.Pool)
 		if err != nil {
 			return fmt.Errorf("cannot apply the patches of release %s: %w", r.Name, err)

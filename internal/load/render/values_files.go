@@ -56,7 +56,8 @@ func (s *step) findValuesFiles() {
 		return !skip
 	})
 	for _, e := range s.entries {
-		if e.kind == fileEntry && !e.named && !bytes.Contains(e.text, []byte("apiVersion")) && path.Ext(e.name) != ".json" {
+		hasRelease := s.out.Summary.referenced[e.key]&readByController != 0
+		if e.kind == fileEntry && !e.named && !hasRelease && !bytes.Contains(e.text, []byte("apiVersion")) && path.Ext(e.name) != ".json" {
 			consider(e.path)
 		}
 	}

@@ -36,6 +36,7 @@ type releaseSpec struct {
 	APIVersions           []string      `yaml:"apiVersions"`
 	StrategicMergePatches []any         `yaml:"strategicMergePatches"`
 	JSONPatches           []any         `yaml:"jsonPatches"`
+	ForceNamespace        string        `yaml:"forceNamespace"`
 	PostRenderer          string        `yaml:"postRenderer"`
 	PostRendererArgs      []string      `yaml:"postRendererArgs"`
 	Source                result.Source `yaml:"-"`
@@ -64,6 +65,7 @@ type Release struct {
 	Inputs
 	Name, Namespace string
 	Context         string // empty for the helmfile's default cluster
+	ForceNamespace  string
 	Disabled        bool
 	Error           string
 
@@ -236,6 +238,7 @@ func (s *scope) fill(r *Release, st *state) (err error) {
 		script := s.describe(s.dir.Join(program)).Text
 		r.PostProcessors = append(r.PostProcessors, program, script, spec.PostRendererArgs, st.HelmDefaults.PostRendererArgs)
 	}
+	r.ForceNamespace = spec.ForceNamespace
 	r.Hooks, _ = s.hide(slices.Concat(st.Hooks, spec.Hooks), false).([]any)
 	if r.KubeVersion, r.APIVersions = cmp.Or(spec.KubeVersion, st.KubeVersion), spec.APIVersions; len(r.APIVersions) == 0 {
 		r.APIVersions = st.APIVersions
