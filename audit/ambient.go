@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/predict/proxymem"
 	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
@@ -43,6 +44,13 @@ func SelectsAmbientPod(snap *snapshot.Snapshot, s Selection) bool {
 
 func (s *Selection) ztunnels(view *mesh.View) []*mesh.Proxy {
 	return slices.DeleteFunc(slices.Clone(view.Ztunnels), func(p *mesh.Proxy) bool { return !s.selects(p) })
+}
+
+func lacksZtunnel(m *Mesh) bool {
+	return !slices.ContainsFunc(m.Views, func(view *mesh.View) bool { return len(view.Ztunnels) > 0 }) &&
+		slices.ContainsFunc(m.Views, func(view *mesh.View) bool {
+			return view.Ambient != nil && slices.ContainsFunc(view.Ambient.Pods, mesh.IsAmbient)
+		})
 }
 
 // addAmbient adds a view's ztunnels, and the workloads that its Envoy proxies subscribe to.
@@ -98,7 +106,7 @@ func (r *run) addZtunnels(view *mesh.View, ztunnels []*mesh.Proxy, lister *wds.L
 		Resources: result.Resources{WDS: addresses.Resources, WADS: policies.Resources},
 	}
 	r.out.Scopes = append(r.out.Scopes, s)
-	groups := map[[3]string]int{}
+	groups, memory := map[[3]string]int{}, proxymem.NewZtunnels(view, addresses, policies)
 	for _, p := range ztunnels {
 		key := [3]string{p.ClusterName(), p.Namespace, p.Workload}
 		i, found := groups[key]
@@ -113,6 +121,7 @@ func (r *run) addZtunnels(view *mesh.View, ztunnels []*mesh.Proxy, lister *wds.L
 		}
 		r.out.Groups[i].Proxies++
 		r.members[i] = append(r.members[i], p)
+		r.memory.addZtunnel(memory, p, i)
 	}
 	r.addShared(view, addresses, len(ztunnels), result.RestWorkloads)
 	r.addShared(view, policies, len(ztunnels), result.RestAuthorizations)

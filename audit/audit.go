@@ -367,6 +367,7 @@ func (a *assembly) finish(m *mesh.Mesh) {
 		out.Mesh.Totals.EndpointRows += n * int64(g.Counts.Endpoints)
 		out.Mesh.Totals.Bytes += n * g.Bytes.Total
 	}
+	out.Mesh.ZtunnelOmitted = lacksZtunnel(m)
 	sortProxies(out.Proxies)
 	out.Services, out.Remainder = a.ledger.lists()
 	for i := range out.Scopes {

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
 	"github.com/mesh-audit/mesh-audit/internal/predict/proxymem"
@@ -10,7 +11,7 @@ import (
 type memoryLedger struct {
 	resolver proxymem.Resolver
 	lists    map[listKey]*countedList // scopes share most of their lists
-	// ofMembers is indexed like assembly.members. It has no entry for a group of waypoints or ztunnels.
+	// ofMembers is indexed like assembly.members.
 	ofMembers map[int][]result.ProxyMemory
 }
 
@@ -41,11 +42,21 @@ func (l *memoryLedger) count(xdsType string, list []*result.Resource) *countedLi
 	return l.lists[key]
 }
 
-// add estimates the proxies of a scope, whose groups start at the index first.
-func (l *memoryLedger) add(s *xds.ScopeResult, first int) memoryRates {
+func (l *memoryLedger) init() {
 	if l.lists == nil {
 		l.lists, l.ofMembers = map[listKey]*countedList{}, map[int][]result.ProxyMemory{}
 	}
+}
+
+// addZtunnel estimates the next member of a group.
+func (l *memoryLedger) addZtunnel(model *proxymem.Ztunnels, p *mesh.Proxy, group int) {
+	l.init()
+	l.ofMembers[group] = append(l.ofMembers[group], model.Estimate(p, l.resolver.Settings(p)))
+}
+
+// add estimates the proxies of a scope, whose groups start at the index first.
+func (l *memoryLedger) add(s *xds.ScopeResult, first int) memoryRates {
+	l.init()
 	var shared proxymem.Counts
 	for _, xdsType := range proxymem.Types {
 		shared.Add(&l.count(xdsType, *s.Resources.Of(xdsType)).Counts)

@@ -62,9 +62,8 @@ func (w *diffWriter) details() {
 			w.Indent().Indent().Shell(next.command)
 		}
 	}
-	memory := memoryChangeText(d.Summary.Memory)
-	if failsOnlyOnMemory(d) && memory != "" {
-		w.Section(memory)
+	if failsOnlyOnMemory(d) {
+		w.memory()
 	}
 	w.unread()
 	w.unknown()
@@ -72,8 +71,8 @@ func (w *diffWriter) details() {
 	w.timeouts()
 	w.accepted()
 	w.findings()
-	if !failsOnlyOnMemory(d) && memory != "" {
-		w.Section(memory)
+	if !failsOnlyOnMemory(d) {
+		w.memory()
 	}
 	if w.short {
 		w.order()
@@ -186,7 +185,9 @@ func (w *diffWriter) changes() {
 
 func sizeHeading(s result.DiffSummary) string {
 	text := "Proxy configuration: " + signed(s.Istiod.Delta()) + " total"
-	switch {
+	switch a := s.Memory.Ambient; {
+	case isMigration(a):
+		text = "Proxy configuration: " + netChange(s.Istiod, a.Ztunnels.Bytes, a, signed)
 	case s.Istiod.Delta() == 0:
 		text = "Proxy configuration: total size unchanged"
 	case s.Istiod.Base != 0:

@@ -110,6 +110,9 @@ func (m *markdown) unfold(summary string, entries []string) {
 func (m *markdown) changes() {
 	if text := memoryChangeText(m.view.Summary.Memory); text != "" {
 		m.add("\n" + plain(text) + "\n")
+		for _, line := range migrationCosts(m.view.Summary.Memory) {
+			m.add("- " + plain(line) + "\n")
+		}
 	}
 	var entries []string
 	for _, b := range m.view.blocks() {

@@ -133,7 +133,11 @@ func (v *diffView) changesSection() htmlreport.Section {
 			table.Add(kind, htmlreport.Text(describe(c)), htmlreport.Int(b.audience.Proxies), cause)
 		}
 	}
-	return table.Section(strings.TrimSpace(v.costText() + " " + memoryChangeText(v.Summary.Memory)))
+	texts := []string{v.costText()}
+	if memory := memoryChangeText(v.Summary.Memory); memory != "" {
+		texts = append(append(texts, memory+"."), migrationCosts(v.Summary.Memory)...)
+	}
+	return table.Section(strings.Join(texts, " "))
 }
 
 func (v *diffView) oneSidedSection(title string, list []result.OneSided) htmlreport.Section {

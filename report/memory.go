@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,9 @@ import (
 // MemoryCaveat says what the memory estimates of a mesh leave out.
 func MemoryCaveat(m *result.MeshInfo) string {
 	text := "Memory estimates exclude the agent, Istio's metrics and traffic."
+	if m.ZtunnelOmitted {
+		text += " ztunnel is not in the input, so it is not estimated."
+	}
 	if m.Assumed == m.Proxies {
 		text += " If these manifests are only part of the mesh, add the rest with --on."
 	}
@@ -33,6 +37,10 @@ func printProxyMemory(w *textui.Printer, a *result.Audit, m result.ProxyMemory) 
 	assumed := map[bool]string{true: " (assumed)"}
 	text := fmt.Sprintf("Memory: %s after start-up, %s after a mesh-wide change, with %s%s", textui.Memory(m.StartBytes),
 		textui.Memory(m.PeakBytes), count(m.Workers, "worker", "workers"), assumed[m.WorkersAssumed])
+	if m.Workers == 0 {
+		text = fmt.Sprintf("Memory: %s when idle, %s during start-up, with %s on the node%s", textui.Memory(m.StartBytes),
+			textui.Memory(m.PeakBytes), count(int(m.LocalPods), "ambient pod", "ambient pods"), assumed[m.PerNode])
+	}
 	if m.LimitBytes > 0 {
 		text += "; limit " + textui.Memory(m.LimitBytes) + assumed[m.LimitAssumed]
 	}
@@ -46,17 +54,78 @@ func signedMemory(bytes int64) string {
 	return textui.Memory(bytes)
 }
 
-// memoryChangeText is empty unless the total or one proxy changes by at least 1%.
+// memoryChangeText is empty unless the change is a migration, or the total or one proxy changes by at least 1%.
 func memoryChangeText(m result.MemoryChange) string {
 	most := m.MostPercent
-	if total := m.Total.Percent(); max(total, -total, most.Bytes.Percent()) < 1 {
+	if total := m.Total.Percent(); max(total, -total, most.Bytes.Percent()) < 1 && !isMigration(m.Ambient) {
 		return ""
 	}
-	text := "Proxy memory: " + signedMemory(m.Total.Delta()) + " total (" + percent(m.Total.Percent()) + ")"
+	a := cmp.Or(m.Ambient, &result.AmbientChange{})
+	text := "Proxy memory: " + netChange(m.Total, a.Ztunnels.MemoryBytes, a, signedMemory)
 	if most.Bytes.Percent() >= 1 {
 		text += fmt.Sprintf("; %s grows most, from %s to %s", most.Workload, textui.Memory(most.Bytes.Base), textui.Memory(most.Bytes.Head))
 	}
 	return text
+}
+
+// netChange describes the change of a total. It has no percentage unless the total includes every ztunnel.
+func netChange(total, ztunnels result.Growth, a *result.AmbientChange, format func(int64) string) string {
+	text := format(total.Delta()) + " total"
+	switch {
+	case a.ZtunnelOmitted:
+		return text + " (ztunnel is not estimated)"
+	case a.PerNode && ztunnels.Delta() != 0:
+		return format(total.Delta()-ztunnels.Delta()) + " total for Envoy, " + format(ztunnels.Delta()) + " per node for ztunnel"
+	case a.PerNode, total.Base == 0:
+		return text
+	}
+	return text + " (" + percent(total.Percent()) + ")"
+}
+
+// isMigration reports whether a mesh with ambient mode gains or loses sidecars, waypoints or ztunnels.
+func isMigration(a *result.AmbientChange) bool {
+	return a != nil && (a.Sidecars.Proxies.Delta() != 0 || a.Waypoints.Proxies.Delta() != 0 || a.Ztunnels.Proxies.Delta() != 0)
+}
+
+// migrationCosts returns a sentence for each kind of proxy that a migration affects.
+func migrationCosts(m result.MemoryChange) (lines []string) {
+	a := m.Ambient
+	if !isMigration(a) {
+		return nil
+	}
+	add := func(kind string, t result.ProxyTotals, perNode bool) {
+		n, action := t.Proxies.Delta(), " added"
+		switch {
+		case n < 0:
+			n, action = -n, " removed"
+		case n == 0 && t.MemoryBytes.Delta() == 0 && t.Bytes.Delta() == 0:
+			return
+		case n == 0:
+			n, action = t.Proxies.Head, " changed"
+		}
+		if perNode {
+			action += " on each node"
+		}
+		lines = append(lines, fmt.Sprintf("%s%s: %s of memory, %s of configuration.", count(int(n), kind, kind+"s"), action,
+			signedMemory(t.MemoryBytes.Delta()), signed(t.Bytes.Delta())))
+	}
+	add("sidecar", a.Sidecars, false)
+	add("ztunnel", a.Ztunnels, a.PerNode)
+	add("waypoint", a.Waypoints, false)
+	add("gateway", a.Gateways, false)
+	if a.PerNode && a.Ztunnels.Proxies.Delta() != 0 {
+		lines = append(lines, "The number of nodes is unknown. For the net change, add a cluster snapshot with --on.")
+	}
+	return lines
+}
+
+func (w *diffWriter) memory() {
+	if heading := memoryChangeText(w.view.Summary.Memory); heading != "" {
+		p := w.Section(heading)
+		for _, line := range migrationCosts(w.view.Summary.Memory) {
+			p.Text(line)
+		}
+	}
 }
 
 // failsOnlyOnMemory reports whether all --fail-on conditions that match are about memory. The report then starts with it.

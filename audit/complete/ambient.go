@@ -145,15 +145,14 @@ func (c *completer) missingZtunnel() *template {
 	if c.ambientPods == 0 && !c.around.NeedsZtunnel || c.around.HasZtunnel || slices.ContainsFunc(c.podItems, isZtunnel) {
 		return nil
 	}
-	c.ztunnels = max(1, c.nodes)
 	return &template{
-		meta: metav1.ObjectMeta{Namespace: c.mesh.namespace, Name: "ztunnel"}, kind: "DaemonSet", replicas: c.ztunnels,
+		meta: metav1.ObjectMeta{Namespace: c.mesh.namespace, Name: "ztunnel"}, kind: "DaemonSet",
 		pod: &corev1.PodTemplateSpec{
 			ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "ztunnel", labelInject: "false", labelAmbient: "none"}},
 			Spec: corev1.PodSpec{ServiceAccountName: "ztunnel", Containers: []corev1.Container{{
 				Name: proxyContainer, Image: "docker.io/istio/ztunnel:" + c.mesh.version, Args: []string{"proxy", result.Ztunnel},
 				Env: []corev1.EnvVar{{Name: "ISTIO_META_CLUSTER_ID", Value: c.mesh.cluster}},
-			}}},
+			}}, Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}},
 		},
 	}
 }

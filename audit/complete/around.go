@@ -2,6 +2,8 @@ package complete
 
 import (
 	"iter"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // Around is what completion has to know of a mesh that the input is laid on.
@@ -10,6 +12,10 @@ type Around struct {
 	Nodes     int                                    // in it
 	Sliced    func(namespace, name string) bool      // the Service has endpoints that stay; nil: none has
 	Running   func(kind, namespace, name string) int // how many pods of the workload stay; nil: none
+
+	NodeList []snapshot.Node // if empty, DaemonSets select all of Nodes
+	// Occupied returns the nodes of a DaemonSet's current pods. It is nil if no pod in the mesh has a node.
+	Occupied func(namespace, name string) []string
 
 	HasZtunnel   bool // ztunnel already runs there
 	NeedsZtunnel bool // the input moves running pods to ambient mode

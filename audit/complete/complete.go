@@ -57,7 +57,7 @@ func Apply(r *load.Result, o Options) {
 		c.assigned = NewAssigned()
 	}
 	c.readMembership(o.Overrides)
-	c.nodes = c.around.Nodes
+	c.nodes = slices.Clip(c.around.NodeList)
 	if o.Around == nil { // else what runs there is known
 		c.delivery()
 	}
@@ -87,7 +87,7 @@ type completer struct {
 	namespace map[string]*corev1.Namespace
 	services  []item[*corev1.Service]
 	podItems  []item[*corev1.Pod]
-	nodes     int
+	nodes     []snapshot.Node
 	minimum   map[target]int32 // HPA minimum by scale target
 	sliced    map[target]bool  // services that have slices
 	endpoints []item[*corev1.Endpoints]
@@ -122,7 +122,7 @@ func (c *completer) index() {
 		case *corev1.Namespace:
 			c.namespace[obj.Name] = obj
 		case *corev1.Node:
-			c.nodes++
+			c.nodes = append(c.nodes, snapshot.Node{Meta: snapshot.Meta{Name: obj.Name, Labels: obj.Labels}, Taints: obj.Spec.Taints})
 		case *corev1.Service:
 			c.services = append(c.services, item[*corev1.Service]{obj, o.Source})
 		case *corev1.Pod:

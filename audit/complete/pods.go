@@ -20,6 +20,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/scheduling"
 )
 
 // template is a workload that runs pods.
@@ -59,7 +60,7 @@ func (c *completer) templates() []template {
 				t.pod.Spec.Subdomain = w.Spec.ServiceName
 			}
 		case *appsv1.DaemonSet:
-			t = template{meta: w.ObjectMeta, kind: "DaemonSet", selector: w.Spec.Selector, pod: &w.Spec.Template, replicas: max(1, c.nodes)}
+			t = template{meta: w.ObjectMeta, kind: "DaemonSet", selector: w.Spec.Selector, pod: &w.Spec.Template, replicas: 1}
 		case *appsv1.ReplicaSet:
 			t = template{meta: w.ObjectMeta, kind: "ReplicaSet", selector: w.Spec.Selector, pod: &w.Spec.Template, replicas: c.replicas("ReplicaSet", w.ObjectMeta, w.Spec.Replicas)}
 		case *batchv1.Job:
@@ -106,6 +107,9 @@ func (c *completer) pods() {
 	given := slices.Clone(c.podItems)
 	templates := c.templates()
 	running := indexPods(c.podItems, c.selectorKeys(templates))
+	scheduled := c.around.Occupied != nil ||
+		slices.ContainsFunc(given, func(p item[*corev1.Pod]) bool { return p.obj.Spec.NodeName != "" }) ||
+		slices.ContainsFunc(templates, func(t template) bool { return t.pod.Spec.NodeName != "" })
 	run := func(t template) {
 		stay := 0
 		if c.around.Running != nil {
@@ -114,9 +118,17 @@ func (c *completer) pods() {
 		if stay == 0 && running.runs(&t) {
 			return
 		}
+		var nodes []string
+		if t.kind == "DaemonSet" {
+			nodes = c.daemonNodes(&t, scheduled)
+			t.replicas = len(nodes)
+		}
 		made := 0
 		for i := stay; i < t.replicas; i++ {
 			pod := c.makePod(&t, i)
+			if nodes != nil {
+				pod.Spec.NodeName = cmp.Or(nodes[i], pod.Spec.NodeName)
+			}
 			key := target{"Pod", pod.Namespace, pod.Name}
 			slot := podSlot{target{t.kind, t.meta.Namespace, t.meta.Name}, i}
 			ip := ips.again(c.assigned.pods[slot])
@@ -149,8 +161,27 @@ func (c *completer) pods() {
 		c.start(p.obj, ips)
 	}
 	if ztunnel := c.missingZtunnel(); ztunnel != nil {
+		before := c.madePods
 		run(*ztunnel)
+		c.ztunnels = c.madePods - before
 	}
+}
+
+// daemonNodes returns the node of each pod of a DaemonSet. The names are empty unless other pods are scheduled too, because
+// istiod would hide the endpoints of a node-local Service from every proxy without a node.
+func (c *completer) daemonNodes(t *template, scheduled bool) []string {
+	if len(c.nodes) == 0 {
+		return make([]string, max(1, c.around.Nodes))
+	}
+	var occupied []string
+	if c.around.Occupied != nil {
+		occupied = c.around.Occupied(t.meta.Namespace, t.meta.Name)
+	}
+	nodes := scheduling.DaemonNodes(&t.pod.Spec, c.nodes, occupied)
+	if !scheduled {
+		return make([]string, max(1, len(nodes)))
+	}
+	return nodes
 }
 
 // start lets a Pod of the input run that has no status yet, as manifests have

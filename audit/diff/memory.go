@@ -14,6 +14,7 @@ func compareMemory(base, head *result.Audit) (out result.MemoryChange) {
 		return result.MemoryChange{Unknown: true}
 	}
 	out.Total = result.Growth{Base: base.Mesh.Totals.MemoryBytes, Head: head.Mesh.Totals.MemoryBytes}
+	out.Ambient = compareKinds(base, head)
 	key := func(a *result.Audit, p *result.Proxy) proxyName {
 		if p.Workload == "" {
 			return nameOf(a, p)
@@ -43,8 +44,35 @@ func compareMemory(base, head *result.Audit) (out result.MemoryChange) {
 	return out
 }
 
-// lacksMemory reports a saved report from a version that did not estimate memory.
+// compareKinds returns nil if neither mesh uses ambient mode.
+func compareKinds(base, head *result.Audit) *result.AmbientChange {
+	out := &result.AmbientChange{ZtunnelOmitted: base.Mesh.ZtunnelOmitted || head.Mesh.ZtunnelOmitted}
+	kinds := map[string]*result.ProxyTotals{
+		result.Sidecar: &out.Sidecars, result.Router: &out.Gateways, result.Waypoint: &out.Waypoints, result.Ztunnel: &out.Ztunnels,
+	}
+	add := func(a *result.Audit, side func(*result.Growth) *int64) {
+		for i := range a.Groups {
+			if g := &a.Groups[i]; kinds[g.Kind] != nil {
+				*side(&kinds[g.Kind].Proxies) += int64(g.Proxies)
+				*side(&kinds[g.Kind].Bytes) += int64(g.Proxies) * g.Bytes.Total
+			}
+		}
+		for i := range a.Proxies {
+			if p := &a.Proxies[i]; kinds[p.Kind] != nil {
+				*side(&kinds[p.Kind].MemoryBytes) += p.Memory.StartBytes
+				out.PerNode = out.PerNode || p.Memory.PerNode
+			}
+		}
+	}
+	add(base, func(g *result.Growth) *int64 { return &g.Base })
+	add(head, func(g *result.Growth) *int64 { return &g.Head })
+	if none := (result.ProxyTotals{}); out.Ztunnels == none && out.Waypoints == none && !out.ZtunnelOmitted {
+		return nil
+	}
+	return out
+}
+
+// lacksMemory reports a saved report from a version that did not estimate the memory of every kind of proxy.
 func lacksMemory(a *result.Audit) bool {
-	return a.Mesh.Totals.MemoryBytes == 0 &&
-		slices.ContainsFunc(a.Proxies, func(p result.Proxy) bool { return p.Kind == result.Sidecar || p.Kind == result.Router })
+	return slices.ContainsFunc(a.Proxies, func(p result.Proxy) bool { return p.Memory.StartBytes == 0 && p.Kind != result.Pod })
 }

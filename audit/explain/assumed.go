@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -20,6 +21,20 @@ func (x *explainer) stateAssumptions(out *result.Outcome, ends []follow.End) {
 	if svc := network.Doubt(&worst.Path).PodsOf; svc != nil {
 		*out = result.Outcome{Fate: dataplane.Unknown.String(), Reason: dataplane.EndpointsNotInInput, Share: out.Share,
 			Text: "depends on the pods of Service " + svc.Namespace + "/" + svc.Name + ", which an operator or an unrendered release might create"}
+	}
+	for _, step := range worst.Path.Steps {
+		ref := step.Object
+		if backend := worst.Path.BackendService(); backend != nil && step.Backend().Host == backend.Host {
+			ref = backend.Ref
+		} else if step.Hop != dataplane.KubeProxy {
+			continue
+		}
+		client := cmp.Or(step.Flow.At, step.Flow.From)
+		if out.Works && ref.Kind == "Service" && client != nil && network.AssumesLocalEndpoint(client, network.Service(ref.Namespace, ref.Name)) {
+			out.Text += ", assuming that Service " + ref.Namespace + "/" + ref.Name +
+				" has a pod on the client's node (internalTrafficPolicy is Local)"
+			break
+		}
 	}
 	var assumed []string
 	for _, answer := range out.AnsweredBy {

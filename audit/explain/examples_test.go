@@ -130,6 +130,11 @@ var examples = map[dataplane.Reason]example{
 	dataplane.NoEndpoints: {
 		mesh: edited(shop, "selector: {app: cart}", "selector: {app: none}"), request: jobToCart, blames: "Service cart",
 	},
+	dataplane.NoLocalEndpoints: {
+		mesh: strings.NewReplacer("selector: {app: cart}", "selector: {app: cart}, internalTrafficPolicy: Local",
+			"AccountName: cart", "AccountName: cart, nodeName: a", "AccountName: job", "AccountName: job, nodeName: b").Replace(shop),
+		request: jobToCart, blames: "Service cart",
+	},
 	dataplane.HeadlessTargetPort: {
 		mesh: edited(shop, "selector: {app: cart}", "selector: {app: cart}, clusterIP: None"), request: jobToCart, blames: "Service cart",
 	},

@@ -45,6 +45,9 @@ func passthroughCauses(t *traced) []result.Cause {
 	switch ztunnel := t.ztunnel(); {
 	case ztunnel == nil:
 		return bypassCauses(t)
+	case ztunnel.Route.Service != nil && ztunnel.Route.Workload != nil:
+		text := "a workload has the same address as this service, which has no endpoint for the port"
+		return []result.Cause{{Object: ztunnel.Object, Field: "spec.addresses", Text: text}}
 	case ztunnel.Route.Service != nil:
 		text := "ztunnel connects to the IP address that the client requested"
 		return []result.Cause{{Object: ztunnel.Object, Field: "spec.resolution", Text: text}}
@@ -124,6 +127,14 @@ func noEndpointsCauses(t *traced) []result.Cause {
 		host = z.Route.Service.Hostname
 	}
 	return t.orElse(t.causes.NoEndpoints(t.end.Rounds[0].Proxy, envoy.OutboundCluster(t.target.Port, "", host)), decidingObject)
+}
+
+func noLocalEndpointsCauses(t *traced) []result.Cause {
+	text := "internalTrafficPolicy is Local, and no ready endpoint is on the client's node, " + t.step.Flow.From.Node
+	if route := t.step.Route; route != nil && route.Waypoint != nil {
+		return []result.Cause{{Object: route.Waypoint.Ref(), Word: cause.NodeLocal, Text: "in the waypoint's Service, " + text}}
+	}
+	return []result.Cause{{Object: t.step.Object, Field: "spec.internalTrafficPolicy", Word: cause.NodeLocal, Text: text}}
 }
 
 func headlessPortText(t *traced) string {

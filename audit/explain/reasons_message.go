@@ -140,6 +140,9 @@ func originalDestinationCauses(t *traced) []result.Cause {
 }
 
 func unresolvedText(t *traced) string {
+	if t.step.Flow.From.Ambient {
+		return "ztunnel cannot resolve " + t.step.Flow.Endpoint.Name + ", the endpoint of " + t.called()
+	}
 	return t.at() + " cannot resolve " + t.step.Flow.Endpoint.Name + ", the endpoint of " + t.upstream()
 }
 

@@ -10,12 +10,12 @@ var proxyOutOfMemory = &Rule{
 	Run: func(p *Pass) {
 		network, reported := p.Ways.Network(), map[[2]string]bool{}
 		for _, pod := range network.Pods() {
-			workload := [2]string{pod.Cluster, workloadName(pod)}
-			if reported[workload] {
+			pod, excess := network.MemoryExcess(pod)
+			if excess == nil {
 				continue
 			}
-			excess := network.MemoryExcess(pod)
-			if excess == nil {
+			workload := [2]string{pod.Cluster, workloadName(pod)}
+			if reported[workload] {
 				continue
 			}
 			reported[workload] = true

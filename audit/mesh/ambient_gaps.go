@@ -44,7 +44,7 @@ func (v *View) ambientGaps(g *gaps) {
 	}
 	var onDemand []string
 	for _, p := range v.Ztunnels {
-		if isTrue(valuesOf(p.Pod.Proxy.Env)["XDS_ON_DEMAND"]) {
+		if p.RequestsOnDemand() {
 			onDemand = append(onDemand, p.Namespace+"/"+p.Name)
 		}
 	}
@@ -52,4 +52,9 @@ func (v *View) ambientGaps(g *gaps) {
 		g.add(result.Gap{Kind: result.Assumed, Proxies: onDemand, Counted: true,
 			Text: "XDS_ON_DEMAND is true, so ztunnel receives only the workloads that it requests. The predicted size is an upper bound"})
 	}
+}
+
+// RequestsOnDemand reports whether a ztunnel receives only the workloads that it requests.
+func (p *Proxy) RequestsOnDemand() bool {
+	return p.Kind == ZtunnelProxy && isTrue(valuesOf(p.Pod.Proxy.Env)["XDS_ON_DEMAND"])
 }

@@ -225,7 +225,13 @@ func (l *laying) input() *load.Result {
 }
 
 func (l *laying) around() *complete.Around {
+	var occupied func(namespace, name string) []string
+	if slices.ContainsFunc(l.base.Pods, func(p snapshot.Pod) bool { return p.Node != "" }) {
+		occupied = l.occupiedNodes
+	}
 	return &complete.Around{
+		NodeList:   l.base.Nodes,
+		Occupied:   occupied,
 		Addresses:  l.addresses,
 		Nodes:      l.keptNodes(),
 		HasZtunnel: l.base.Partial != "" || slices.ContainsFunc(l.base.Pods, func(p snapshot.Pod) bool { return runsProxy(&p, result.Ztunnel) }),

@@ -18,6 +18,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/scheduling"
 )
 
 // workloads decides which pods of the files' workloads stay. Where the template
@@ -42,6 +43,9 @@ func (l *laying) workloads() {
 		}
 		have := l.podsOf(k)
 		want := len(have) // what the file leaves open stays as it is
+		if k.Kind == "DaemonSet" && len(l.base.Nodes) > 0 {
+			have, want = l.rescheduleDaemons(k, &template.Spec)
+		}
 		if replicas != nil {
 			if l.open[k] = *replicas == nil; !l.open[k] {
 				want = int(**replicas)
@@ -82,6 +86,26 @@ func (l *laying) workloads() {
 			}
 		}
 	}
+}
+
+func (l *laying) occupiedNodes(namespace, name string) (nodes []string) {
+	for _, p := range l.podsOf(snapshot.Key{Kind: "DaemonSet", Namespace: namespace, Name: name}) {
+		nodes = append(nodes, p.Node)
+	}
+	return nodes
+}
+
+// rescheduleDaemons removes a DaemonSet's pods from the nodes that it no longer selects.
+func (l *laying) rescheduleDaemons(k snapshot.Key, spec *corev1.PodSpec) (kept []*snapshot.Pod, want int) {
+	nodes := scheduling.DaemonNodes(spec, l.base.Nodes, l.occupiedNodes(k.Namespace, k.Name))
+	for _, p := range l.podsOf(k) {
+		if p.Node == "" || slices.Contains(nodes, p.Node) {
+			kept = append(kept, p)
+		} else {
+			l.dropPod(p)
+		}
+	}
+	return kept, max(len(nodes), len(kept))
 }
 
 // cronJob replaces the pod that was synthesized for a CronJob. A cluster keeps its real pods; see RunCronJobs.

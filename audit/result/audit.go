@@ -41,6 +41,8 @@ type MeshInfo struct {
 	Partial       string         `json:"partial,omitempty"` // the only namespace that was read; empty if all namespaces were read
 	Totals        Totals         `json:"totals"`
 
+	// True if pods are in ambient mode, but the input has no ztunnel.
+	ZtunnelOmitted bool `json:"ztunnelOmitted,omitempty"`
 	// The IDs of all clusters, the local one first, if the mesh has several.
 	Clusters []string `json:"clusters,omitempty"`
 }
@@ -50,7 +52,7 @@ type Totals struct {
 	Connections  int   `json:"connections"`
 	EndpointRows int64 `json:"endpointRows"` // endpoints sent, summed over all connections
 	Bytes        int64 `json:"bytes"`        // configuration size, summed over all proxies
-	// Start-up memory, summed over all sidecars and gateways.
+	// Start-up memory, summed over all proxies.
 	MemoryBytes int64 `json:"memoryBytes,omitempty"`
 }
 
@@ -96,7 +98,7 @@ type Proxy struct {
 	Assumed   bool   `json:"assumed,omitempty"` // true if the pod was synthesized
 	// The cluster ID, if the mesh has several clusters.
 	Cluster string `json:"cluster,omitempty"`
-	// Omitted for waypoints and ztunnel.
+	// Older saved reports omit it.
 	Memory ProxyMemory `json:"memory,omitzero"`
 }
 

@@ -1,17 +1,21 @@
 package result
 
-// ProxyMemory is the estimated memory of an idle Envoy. It excludes the agent, Istio's metrics and traffic,
+// ProxyMemory is the estimated memory of an idle Envoy or ztunnel. It excludes the agent, Istio's metrics and traffic,
 // so it is a lower bound for the container.
 type ProxyMemory struct {
 	StartBytes int64 `json:"startBytes"` // after start-up
-	PeakBytes  int64 `json:"peakBytes"`  // after a change that replaces all clusters and listeners
-	Workers    int   `json:"workers"`    // number of worker threads
+	PeakBytes  int64 `json:"peakBytes"`  // after a change that replaces all clusters and listeners; for ztunnel, during start-up
+	Workers    int   `json:"workers"`    // number of worker threads; 0 for ztunnel
 	// The container's memory limit; omitted if it has none, or if a snapshot does not record it.
 	LimitBytes int64 `json:"limitBytes,omitempty"`
 	// True if the number of workers depends on a node or an Istio installation that is not in the input.
 	WorkersAssumed bool `json:"workersAssumed,omitempty"`
 	// True if the limit is Istio's default, because the installation is not in the input.
 	LimitAssumed bool `json:"limitAssumed,omitempty"`
+	// True for a ztunnel that represents every node, because the input has no Nodes.
+	PerNode bool `json:"perNode,omitempty"`
+	// For ztunnel, the number of ambient pods on its node. Pods without a node are spread evenly.
+	LocalPods int32 `json:"localPods,omitempty"`
 }
 
 // EnvoyObjects counts the parts of an xDS resource that take much more memory than their size suggests.
@@ -24,7 +28,7 @@ func (o *EnvoyObjects) Add(other EnvoyObjects) {
 	o.Regexes += other.Regexes
 }
 
-// MemoryChange compares the start-up memory of sidecars and gateways.
+// MemoryChange compares the start-up memory of proxies.
 type MemoryChange struct {
 	Total Growth `json:"total"` // summed over all proxies
 	// The proxy whose memory grows by the largest percentage; omitted if none grows.
@@ -33,6 +37,27 @@ type MemoryChange struct {
 	MostBytes ProxyGrowth `json:"mostBytes,omitzero"`
 	// True if one side is a saved report without memory estimates.
 	Unknown bool `json:"unknown,omitempty"`
+	// The totals for each kind of proxy; omitted without ambient mode.
+	Ambient *AmbientChange `json:"ambient,omitempty"`
+}
+
+// AmbientChange compares the cost of each kind of proxy in a mesh that uses ambient mode before or after a change.
+type AmbientChange struct {
+	Sidecars  ProxyTotals `json:"sidecars"`
+	Gateways  ProxyTotals `json:"gateways"`
+	Waypoints ProxyTotals `json:"waypoints"`
+	Ztunnels  ProxyTotals `json:"ztunnels"`
+	// True if the number of nodes is unknown. All totals then include the ztunnel of only one node.
+	PerNode bool `json:"perNode,omitempty"`
+	// True if the totals exclude ztunnel, because its pods were not read.
+	ZtunnelOmitted bool `json:"ztunnelOmitted,omitempty"`
+}
+
+// ProxyTotals are sums over all proxies of one kind.
+type ProxyTotals struct {
+	Proxies     Growth `json:"proxies"`
+	MemoryBytes Growth `json:"memoryBytes"`
+	Bytes       Growth `json:"bytes"` // configuration size
 }
 
 // ProxyGrowth is the start-up memory of one proxy before and after a change.

@@ -25,6 +25,7 @@ type Comparison struct {
 var rules = []func(*Comparison){
 	(*Comparison).checkFields,
 	(*Comparison).checkServicesWithoutPods,
+	(*Comparison).checkNodeLocalServices,
 	(*Comparison).checkDNSProxy,
 	(*Comparison).checkUnknownPrimary,
 	(*Comparison).checkAmbientClusters,

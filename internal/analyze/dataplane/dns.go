@@ -106,7 +106,7 @@ func (n *Network) Resolve(client *Pod, host string, port int) Answer {
 			target = Answer{Failure: NoSuchHost}
 			break
 		}
-		target = n.lookup(client, target.Service.Spec.ExternalName, port)
+		target = n.lookup(client.withClusterDNS(), target.Service.Spec.ExternalName, port)
 	}
 	answer.Records, answer.Failure, answer.target = target.Records, target.Failure, target.Service
 	return answer
@@ -135,6 +135,9 @@ func (n *Network) lookup(client *Pod, host string, port int) Answer {
 		}
 		answer := Answer{Object: svc.Ref(), Service: svc, Registered: registered}
 		answer.Records, answer.Failure = n.serviceRecords(proxy, svc, registered, name.pod)
+		if name.pod == "" && svc.Headless() && client.UsesZtunnelDNS() {
+			n.answerHeadless(client, &answer)
+		}
 		return answer
 	case registered != nil && registered.Kubernetes && len(n.clusters) > 1 && !client.UsesZtunnelDNS():
 		return n.remoteServiceAnswer(proxy, registered)
@@ -231,7 +234,7 @@ func (n *Network) serviceRecords(client *mesh.Proxy, svc *Service, registered *m
 	case len(svc.Spec.Selector) == 0: // another controller manages its endpoints
 		return recordFor(ExternalAddress), ""
 	}
-	if registered != nil && (client.AnswersDNS() || n.PodOf(client).UsesZtunnelDNS()) { // Istio's DNS proxy also knows WorkloadEntries
+	if registered != nil && client.AnswersDNS() { // Istio's DNS proxy also knows WorkloadEntries
 		return headlessRecord(client, registered)
 	}
 	return nil, NoEndpoints
@@ -240,7 +243,7 @@ func (n *Network) serviceRecords(client *mesh.Proxy, svc *Service, registered *m
 // headlessRecord returns an address that Istio's DNS proxy has for a headless Service.
 func headlessRecord(client *mesh.Proxy, svc *mesh.Service) ([]calls.Endpoint, Reason) {
 	for _, row := range client.View.EndpointsOfAllPorts(svc) {
-		if client.View.InHeadlessRecords(client, row.Backend) || !client.AnswersDNS() {
+		if client.View.InHeadlessRecords(client, row.Backend) {
 			return recordFor(FirstAddress([]string{row.Address})), ""
 		}
 	}

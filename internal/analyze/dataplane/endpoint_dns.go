@@ -1,8 +1,10 @@
 package dataplane
 
 import (
+	"cmp"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -32,10 +34,15 @@ func (endpointDNSHop) inspect(*Network, *Flow, *Fingerprint) {}
 
 // resolveEndpoint looks up the DNS name of an endpoint. inCluster is false if the input does not show where the name leads.
 func (n *Network) resolveEndpoint(proxy *Pod, e *calls.Endpoint) (answer Answer, inCluster bool) {
-	if e == nil || e.Name == "" || endpointPort(e) == 0 {
+	if e == nil || e.Name == "" || namedPort(e) == 0 {
 		return answer, false
 	}
-	answer = n.Resolve(proxy, e.Name, int(endpointPort(e)))
+	resolver := proxy
+	if proxy.Ambient { // ztunnel uses its own pod's search path
+		resolver = &Pod{Pod: &snapshot.Pod{IPs: proxy.IPs}, view: proxy.view, home: proxy.home}
+		resolver.Cluster, resolver.Namespace = proxy.Cluster, proxy.view.RootNamespace
+	}
+	answer = n.Resolve(resolver, e.Name, int(namedPort(e)))
 	if answer.Registered != nil {
 		for _, backend := range proxy.view.EndpointsOfAllPorts(answer.Registered) {
 			if backend.Labels.Include(map[string]string{snapshot.PlaceholderLabel: "true"}) {
@@ -43,20 +50,24 @@ func (n *Network) resolveEndpoint(proxy *Pod, e *calls.Endpoint) (answer Answer,
 			}
 		}
 	}
-	// The node's search domains may resolve a name that has a single label.
+	// The node's search domains may resolve a name that has a single label, but ztunnel cannot reach a Service by such a name.
+	isService := func(s *Service) bool { return s.Name == e.Name }
+	if proxy.Ambient && answer.Failure != "" && slices.ContainsFunc(n.services().all, isService) {
+		return answer, true
+	}
 	return answer, answer.Service != nil || answer.Failure == NoSuchHost && strings.Contains(e.Name, ".")
 }
 
+// namedPort returns the port of an endpoint of Envoy or ztunnel.
+func namedPort(e *calls.Endpoint) uint16 { return cmp.Or(uint16(endpointPort(e)), e.Address.Port()) }
+
 func resolvedAddress(record, named *calls.Endpoint) netip.AddrPort {
-	return netip.AddrPortFrom(record.Address.Addr(), uint16(endpointPort(named)))
+	return netip.AddrPortFrom(record.Address.Addr(), namedPort(named))
 }
 
-// inspectNamedEndpoints adds everything behind the endpoints of a cluster that name a Service.
-func (n *Network) inspectNamedEndpoints(f *Flow, cluster *calls.ClusterSurvey, fp *Fingerprint) {
-	if !cluster.HasNamedEndpoints() {
-		return
-	}
-	for _, group := range n.groupReplicas(cluster.Endpoints(&f.Call)) {
+// inspectNamedEndpoints adds everything behind the endpoints that name a Service.
+func (n *Network) inspectNamedEndpoints(f *Flow, groups []replicaGroup, fp *Fingerprint) {
+	for _, group := range groups {
 		answer, inCluster := n.resolveEndpoint(f.At, group.endpoint)
 		if !inCluster {
 			continue

@@ -165,7 +165,9 @@ func (n *Network) inspectCluster(f *Flow, cluster *calls.ClusterSurvey, fp *Fing
 		addValue(fp, mayRunElsewhere(f.At, cluster.Name))
 		return
 	}
-	n.inspectNamedEndpoints(f, cluster, fp)
+	if cluster.HasNamedEndpoints() {
+		n.inspectNamedEndpoints(f, n.groupReplicas(cluster.Endpoints(&f.Call)), fp)
+	}
 	inspectOnce(n.fingerprints.clusters, cluster, fp, func(fp *Fingerprint) {
 		addValue(fp, expectationsOf(f.At.view, cluster.Name))
 		n.inspectUpstream(cluster, n.groupReplicas(cluster.Endpoints(&f.Call)), fp)

@@ -33,7 +33,7 @@ func (p *Path) failedStage() stage {
 		return portExists
 	case reason == NoCluster:
 		return clusterExists
-	case reason == NoHealthyUpstream, reason == NoEndpoints, reason == EndpointNotResolved:
+	case reason == NoHealthyUpstream, reason == NoEndpoints, reason == NoLocalEndpoints, reason == EndpointNotResolved:
 		return hasEndpoints
 	case last.Hop != Container && (last.Flow.Via != calls.Inbound || last.Flow.At.relays()):
 		return routing

@@ -1,7 +1,14 @@
 package dataplane
 
 import (
+	"cmp"
+	"net/netip"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
 // kubeProxyHop translates the cluster IP of a Service to its endpoints. A proxy that selects an
@@ -13,13 +20,60 @@ func (kubeProxyHop) forward(n *Network, f *Flow) []branch {
 }
 
 func (kubeProxyHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
-	n.inspectService(n.services().byAddress[f.Destination.Addr()], int(f.Destination.Port()), fp)
+	svc, port := n.services().byAddress[f.Destination.Addr()], int(f.Destination.Port())
+	n.inspectService(svc, port, fp)
+	n.kubeProxyTopology(svc, port).inspect(fp)
+}
+
+// kubeProxyTopology follows Kubernetes' pkg/proxy/topology.go. kube-proxy applies trafficDistribution through hints in the
+// EndpointSlices, which are assumed to exist if every endpoint has a zone.
+func (n *Network) kubeProxyTopology(svc *Service, number int) *topology {
+	port := svc.Port(number)
+	if t, known := svc.topologies[number]; known || port == nil || !svc.nodeLocal() && svc.Spec.TrafficDistribution == nil {
+		return t
+	}
+	var tiers []wds.Scope
+	switch {
+	case svc.nodeLocal():
+		tiers = []wds.Scope{wds.SameNode}
+	case strings.EqualFold(svc.Annotations[corev1.AnnotationTopologyMode], "auto"): // takes precedence, and can use any endpoint
+	case *svc.Spec.TrafficDistribution == corev1.ServiceTrafficDistributionPreferSameNode:
+		tiers = []wds.Scope{wds.SameNode, wds.SameZone}
+	default:
+		tiers = []wds.Scope{wds.SameZone}
+	}
+	nodes, byAddress := n.pods().anonymous.view.Nodes, map[netip.Addr]wds.Location{}
+	for _, slice := range svc.slices {
+		for i := range slice.Endpoints {
+			e := &slice.Endpoints[i]
+			address := FirstAddress(e.Addresses)
+			location := cmp.Or(n.pods().byAddress[address].Location(), wds.Location{Locality: wds.NodeLocality(nodes[e.Node]), Node: e.Node})
+			if byAddress[address] = location; !svc.nodeLocal() && (location.Zone == "" || e.Zone == "" && !slice.Assumed) {
+				tiers = nil
+			}
+		}
+	}
+	endpoints := svc.endpoints(port)
+	locations := make([]wds.Location, len(endpoints))
+	for i, e := range endpoints {
+		locations[i] = byAddress[e.Address.Addr()]
+	}
+	if svc.topologies == nil {
+		svc.topologies = map[int]*topology{}
+	}
+	svc.topologies[number] = n.newTopology(tiers, svc.nodeLocal(), endpoints, locations)
+	return svc.topologies[number]
 }
 
 // balance spreads a flow over the endpoints of a Service.
 func (n *Network) balance(svc *Service, f *Flow) []branch {
 	step := Step{Object: svc.Ref()}
 	groups, failure := n.backends(svc, int(f.Destination.Port()))
+	if t := n.kubeProxyTopology(svc, int(f.Destination.Port())); t != nil && f.From != nil && f.From.Cluster == svc.Cluster {
+		if groups = n.groupReplicas(t.choose(f.From).endpoints); len(groups) == 0 {
+			failure = NoLocalEndpoints
+		}
+	}
 	if failure != "" {
 		return finish(step, failure)
 	}

@@ -53,6 +53,7 @@ const (
 	ServiceNotInInput   Reason = "ServiceNotInInput"
 	NoServicePort       Reason = "NoServicePort"
 	NoEndpoints         Reason = "NoEndpoints"
+	NoLocalEndpoints    Reason = "NoLocalEndpoints"
 	NotExposed          Reason = "NotExposed"
 	BalancerRequiresTLS Reason = "BalancerRequiresTLS"
 	NoGateway           Reason = "NoGateway"
@@ -145,6 +146,7 @@ var outcomes = map[Reason]struct {
 	ServiceNotInInput:   {Unknown, "whether the cluster has this Service, which is not in the input"},
 	NoServicePort:       {Unreachable, "the Service has no such port"},
 	NoEndpoints:         {Unreachable, "the Service has no ready endpoints"},
+	NoLocalEndpoints:    {Unreachable, "the Service has no ready endpoints on the client's node"},
 	NotExposed:          {Unreachable, "no Service exposes this port"},
 	BalancerRequiresTLS: {Rejected, "the load balancer accepts only TLS on this port"},
 	NoGateway:           {Unreachable, "no gateway serves this host"},

@@ -251,7 +251,7 @@ func (n *Network) groupReplicas(endpoints []calls.Endpoint) []replicaGroup {
 			}
 		} else if svc := n.services().byAddress[e.Address.Addr()]; svc != nil {
 			k.owner = objectName{svc.Namespace, svc.Name}
-		} else if !e.Address.IsValid() && strings.Contains(e.Name, ".svc") { // see endpointDNSHop
+		} else if !e.Address.IsValid() && strings.Contains(e.Name, ".svc") || e.Address.Addr() == ExternalAddress { // see endpointDNSHop
 			k.owner.name = e.Name
 		} else {
 			k.gateway = n.eastWest().byAddress[e.Address]

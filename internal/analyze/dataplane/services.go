@@ -16,9 +16,10 @@ type Service struct {
 	*snapshot.Config[*corev1.ServiceSpec]
 	ClusterIPs []netip.Addr
 
-	slices   []*snapshot.EndpointSlice
-	backends map[int][]replicaGroup // by Service port; see Network.backends
-	records  []calls.Endpoint       // see Service.addressRecords
+	slices     []*snapshot.EndpointSlice
+	backends   map[int][]replicaGroup // by Service port; see Network.backends
+	topologies map[int]*topology      // by Service port; see Network.kubeProxyTopology
+	records    []calls.Endpoint       // see Service.addressRecords
 }
 
 // Headless reports whether the Service's name resolves to the addresses of its pods.
@@ -73,6 +74,7 @@ type serviceIndex struct {
 	byNamespace map[string][]*Service
 	namespaces  map[string]bool
 
+	placements   placementCache
 	untranslated map[netip.AddrPort]bool // see Network.untranslatedPorts
 	entryPoints  map[*Pod][]EntryPoint   // see Network.EntryPoints
 }

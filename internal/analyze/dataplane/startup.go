@@ -33,7 +33,7 @@ type StartupKey struct {
 
 // Key returns the identity of the problem. A problem of ztunnel or of a namespace is the same for all its workloads.
 func (p *StartupProblem) Key() StartupKey {
-	if p.Reason == ZtunnelUntrusted {
+	if p.Reason == ZtunnelUntrusted || p.Reason == ProxyOutOfMemory && p.Pod.Ambient {
 		return StartupKey{cluster: p.Pod.Cluster, reason: p.Reason}
 	}
 	if p.Object.Kind == "Namespace" {

@@ -1,18 +1,66 @@
 package dataplane
 
 import (
+	"cmp"
+	"sync"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/predict/proxymem"
+	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
 // memoryCache is shared by the Networks of all clusters.
 type memoryCache struct {
 	resolver proxymem.Resolver
-	outbound map[any]*proxymem.Counts // by the key from configCache.source
+	outbound map[any]*proxymem.Counts                // by the key from configCache.source
+	ztunnels map[*mesh.View]map[string]ztunnelExcess // by node; "" has the first, if all of them exceed their limits
 }
 
-// MemoryExcess returns nil if a pod's proxy fits its memory limit, or if the network's audit does not cover the proxy.
-func (n *Network) MemoryExcess(pod *Pod) *proxymem.Excess {
+type ztunnelExcess struct {
+	pod *Pod
+	*proxymem.Excess
+}
+
+func (n *Network) ztunnelExcesses(view *mesh.View) map[string]ztunnelExcess {
+	cache := &n.startup.memory
+	if known := cache.ztunnels[view]; known != nil {
+		return known
+	}
+	model := sync.OnceValue(func() *proxymem.Ztunnels {
+		lister := wds.NewLister(wds.Of(view), wds.Options{})
+		return proxymem.NewZtunnels(view, lister.Addresses(), lister.Authorizations())
+	})
+	byNode := map[string]ztunnelExcess{}
+	for _, p := range view.Ztunnels {
+		if settings := cache.resolver.Settings(p); settings.Limit > 0 {
+			if excess := model().Check(p, settings); excess != nil {
+				byNode[p.Pod.Node] = ztunnelExcess{n.PodOf(p), excess}
+			}
+		}
+	}
+	if len(byNode) > 0 && len(byNode) == len(view.Ztunnels) {
+		byNode[""] = byNode[view.Ztunnels[0].Pod.Node]
+	}
+	if cache.ztunnels == nil {
+		cache.ztunnels = map[*mesh.View]map[string]ztunnelExcess{}
+	}
+	cache.ztunnels[view] = byNode
+	return byNode
+}
+
+// MemoryExcess checks the proxy that handles a pod's traffic, and returns the pod of that proxy. The excess is nil if it fits its limit.
+func (n *Network) MemoryExcess(pod *Pod) (*Pod, *proxymem.Excess) {
+	if !pod.Ambient {
+		return pod, n.envoyExcess(pod)
+	}
+	byNode := n.ztunnelExcesses(pod.view)
+	ztunnel := cmp.Or(byNode[pod.Node], byNode[""])
+	return ztunnel.pod, ztunnel.Excess
+}
+
+// envoyExcess returns nil if a pod's proxy fits its memory limit, or if the network's audit does not cover the proxy.
+func (n *Network) envoyExcess(pod *Pod) *proxymem.Excess {
 	if !pod.HasProxy() || !proxymem.Applies(pod.proxy) {
 		return nil
 	}
@@ -53,11 +101,12 @@ func (p *Pod) MemoryDefinition(excess *proxymem.Excess) (object result.Ref, fiel
 }
 
 func (n *Network) checkMemory(pod *Pod) *StartupProblem {
-	excess := n.MemoryExcess(pod)
+	owner, excess := n.MemoryExcess(pod)
 	if excess == nil || !excess.CannotStart {
 		return nil
 	}
 	problem := &StartupProblem{Reason: ProxyOutOfMemory, Cause: excess.Cause, Fix: excess.Fix}
-	problem.Object, problem.Field = pod.MemoryDefinition(excess)
+	problem.Object, problem.Field = owner.MemoryDefinition(excess)
+	problem.environmental = pod.Ambient && owner.ObservedReady()
 	return problem
 }

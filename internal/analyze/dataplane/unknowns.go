@@ -45,6 +45,8 @@ func (n *Network) weighUnknowns(f *Flow, step *Step) {
 	case NoHealthyUpstream:
 		if mayRunElsewhere(f.At, cluster) {
 			step.Outcome = outcomeFor(EndpointsNotInInput)
+		} else if lacksNodeName(f.At, backendOf(cluster)) {
+			step.Outcome = notModeled("the nodes that the pods run on (internalTrafficPolicy is Local)")
 		}
 	case NoCluster:
 		switch host := backendOf(cluster).Host; {
@@ -65,6 +67,14 @@ func (n *Network) weighUnknowns(f *Flow, step *Step) {
 		}
 	default:
 	}
+}
+
+// lacksNodeName reports whether a proxy receives no endpoints of a node-local Service because only one side has a node in the input.
+func lacksNodeName(client *Pod, backend Backend) bool {
+	svc := PreferredService(client.view.ServicesByHost(backend.Host), backend.Port)
+	return svc != nil && svc.NodeLocal && slices.ContainsFunc(client.view.BalancedByPort(svc, backend.Port), func(e *mesh.Endpoint) bool {
+		return e.Pod != "" && (e.Node == "") != (client.Node == "")
+	})
 }
 
 // hasVariablePrincipals reports whether any AuthorizationPolicy names a client with the placeholder of a variable.

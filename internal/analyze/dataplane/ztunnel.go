@@ -22,14 +22,19 @@ type ZtunnelRoute struct {
 	Waypoint  *mesh.Waypoint // receives the connection; may be nil
 	Endpoints []calls.Endpoint
 
-	share   float64
-	backend Backend
-	groups  []replicaGroup
-	outcome Outcome // final if there are no endpoints
+	share    float64
+	backend  Backend
+	groups   []replicaGroup
+	topology *topology
+	outcome  Outcome // final if there are no endpoints
 }
 
 func (ztunnelHop) forward(n *Network, f *Flow) (branches []branch) {
 	for _, route := range n.ztunnelRoutes(f) {
+		if route.topology != nil {
+			route = new(*route)
+			n.setEndpoints(route, NoLocalEndpoints, route.topology.choose(f.At).endpoints...)
+		}
 		step := &Step{Route: route, Outcome: route.outcome}
 		if route.Service != nil {
 			step.Object = route.Service.Model.Ref
@@ -46,6 +51,9 @@ func (ztunnelHop) forward(n *Network, f *Flow) (branches []branch) {
 				next.Tunnel = &calls.Tunnel{Address: group.endpoint.Tunnel, Identity: cmp.Or(f.Request.Source.Principal, f.At.Identity())}
 			}
 			hop, flow := n.connect(next)
+			if _, inCluster := n.resolveEndpoint(f.At, group.endpoint); inCluster {
+				hop = endpointDNSHop{}
+			}
 			branches = append(branches, branch{route.share * group.share, step, hop, flow})
 		}
 	}
@@ -62,6 +70,8 @@ func (ztunnelHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 			fp.addText(group.endpoint.Name)
 		}
 		n.inspectEndpoints(route.groups, fp)
+		n.inspectNamedEndpoints(f, route.groups, fp)
+		route.topology.inspect(fp)
 	}
 }
 
@@ -114,6 +124,9 @@ func ztunnelProblem(pod *Pod) (outcome Outcome, failed bool) {
 }
 
 func (n *Network) serviceRoutes(z *ztunnelState, svc *wds.Service, to netip.AddrPort) (routes []*ZtunnelRoute) {
+	if w := z.WorkloadAt(to.Addr()); w != nil {
+		return []*ZtunnelRoute{n.sharedAddressRoute(z, svc, w, to)}
+	}
 	const percent = 100
 	for _, weighted := range svc.WeightedWaypoints {
 		if weighted.Weight > 0 {
@@ -136,11 +149,39 @@ func (n *Network) serviceRoutes(z *ztunnelState, svc *wds.Service, to netip.Addr
 	case z.hasRemoteEndpoints(svc):
 		route.outcome = notModeled("an ambient east-west gateway")
 	default:
-		endpoints, failure := serviceEndpoints(svc, to)
-		route.backend = Backend{Host: svc.Hostname, Port: int(to.Port())}
-		n.setEndpoints(route, failure, endpoints...)
+		n.useService(route, to)
 	}
 	return []*ZtunnelRoute{route}
+}
+
+// sharedAddressRoute handles an address that belongs to both a workload and a service. ztunnel finds the workload first, so it skips
+// the service's waypoint. It still selects among the service's endpoints, but passes the connection through if there are none.
+func (n *Network) sharedAddressRoute(z *ztunnelState, svc *wds.Service, w *wds.Workload, to netip.AddrPort) *ZtunnelRoute {
+	route := &ZtunnelRoute{Service: svc, Workload: w, share: 1}
+	switch endpoints, _ := serviceEndpoints(svc, to); {
+	case len(endpoints) == 0 || svc.LoadBalancing.Mode == wds.Passthrough:
+		n.passThrough(route, to)
+	case svc.Endpoints[0].Waypoint != nil:
+		n.useWaypoint(z, route, svc.Endpoints[0].Waypoint, to)
+	default:
+		n.useService(route, to)
+	}
+	return route
+}
+
+// useService completes a route with the endpoints of its service.
+func (n *Network) useService(route *ZtunnelRoute, to netip.AddrPort) {
+	svc, failure := route.Service, NoEndpoints
+	if _, defined := ztunnelTargetPort(svc.Ports, to.Port()); !defined {
+		failure = NoServicePort
+	}
+	endpoints, locations := serviceEndpoints(svc, to)
+	route.backend, route.topology = Backend{Host: svc.Hostname, Port: int(to.Port())}, n.ztunnelTopology(svc, endpoints, locations)
+	n.setEndpoints(route, failure, endpoints...)
+}
+
+func (n *Network) ztunnelTopology(svc *wds.Service, endpoints []calls.Endpoint, locations []wds.Location) *topology {
+	return n.newTopology(svc.LoadBalancing.Tiers(), svc.LoadBalancing.Mode == wds.Strict, endpoints, locations)
 }
 
 // WaypointOutsideInput reports whether a waypoint that is not bound in the input is probably bound in the cluster: the input
@@ -159,16 +200,20 @@ func (n *Network) passThrough(route *ZtunnelRoute, to netip.AddrPort) {
 // useWaypoint tunnels to the pods of a waypoint. ztunnel does not fall back to the destination if there are none.
 func (n *Network) useWaypoint(z *ztunnelState, route *ZtunnelRoute, waypoint *wds.GatewayAddress, to netip.AddrPort) {
 	var endpoints []calls.Endpoint
+	var locations []wds.Location
 	address := netip.AddrPortFrom(cmp.Or(waypoint.Address, to.Addr()), mesh.HBONEPort)
-	if svc := cmp.Or(z.Service(waypoint.Namespace, waypoint.Hostname), z.serviceAt(waypoint.Address, waypoint.Namespace)); svc != nil {
-		endpoints, _ = serviceEndpoints(svc, address)
+	svc := cmp.Or(z.Service(waypoint.Namespace, waypoint.Hostname), z.serviceAt(waypoint.Address, waypoint.Namespace))
+	if svc != nil {
+		endpoints, locations = serviceEndpoints(svc, address)
 	} else if z.WorkloadAt(waypoint.Address) != nil {
 		endpoints = []calls.Endpoint{{Address: address}}
 	}
 	for i := range endpoints {
 		endpoints[i].Address, endpoints[i].Tunnel = to, endpoints[i].Address
 	}
-	route.Waypoint = waypoint.Gateway
+	if route.Waypoint = waypoint.Gateway; svc != nil {
+		route.topology = n.ztunnelTopology(svc, endpoints, locations)
+	}
 	n.setEndpoints(route, WaypointUnavailable, endpoints...)
 }
 
@@ -180,10 +225,9 @@ func (n *Network) setEndpoints(route *ZtunnelRoute, failure Reason, endpoints ..
 	}
 }
 
-// serviceEndpoints returns the healthy endpoints of a service port, and the reason to report if there are none. Locality
-// preferences are ignored, so the result covers clients on every node (ztunnel src/state.rs, load_balance).
-func serviceEndpoints(svc *wds.Service, to netip.AddrPort) (endpoints []calls.Endpoint, ifNone Reason) {
-	defaultPort, defined := ztunnelTargetPort(svc.Ports, to.Port())
+// serviceEndpoints returns the healthy endpoints of a service port, and their locations (ztunnel src/state.rs, load_balance).
+func serviceEndpoints(svc *wds.Service, to netip.AddrPort) (endpoints []calls.Endpoint, locations []wds.Location) {
+	defaultPort, _ := ztunnelTargetPort(svc.Ports, to.Port())
 	for _, w := range svc.Endpoints {
 		port := defaultPort
 		for _, membership := range w.Services {
@@ -195,14 +239,12 @@ func serviceEndpoints(svc *wds.Service, to netip.AddrPort) (endpoints []calls.En
 		if w.ApplicationTunnel != nil && to.Port() == mesh.HBONEPort { // such a waypoint's Service need not list the port
 			port = mesh.HBONEPort
 		}
-		if port != 0 && (!w.Unhealthy || svc.LoadBalancing.AllowUnhealthy) && (len(w.Addresses) > 0 || w.Hostname != "") {
+		if port != 0 && svc.Uses(w) && (len(w.Addresses) > 0 || w.Hostname != "") {
 			endpoints = append(endpoints, workloadEndpoint(w, netip.AddrPortFrom(addressLike(w, to.Addr()), port)))
+			locations = append(locations, wds.Location{Locality: *cmp.Or(w.Locality, &wds.Locality{}), Node: w.Node})
 		}
 	}
-	if !defined {
-		return endpoints, NoServicePort
-	}
-	return endpoints, NoEndpoints
+	return endpoints, locations
 }
 
 func ztunnelTargetPort(ports []wds.Port, number uint16) (target uint16, defined bool) {

@@ -119,6 +119,29 @@ func (n *Network) lookupInZtunnel(client *Pod, registered *mesh.Service) Answer 
 	return Answer{Records: recordFor(svc.Addresses[max(usable, 0)].Addr()), Object: svc.Model.Ref, Registered: svc.Model}
 }
 
+// answerHeadless replaces the records of a headless Service with the endpoints that ztunnel knows, which include WorkloadEntries.
+func (n *Network) answerHeadless(client *Pod, answer *Answer) {
+	svc := n.ztunnelState(client.view).Service(answer.Service.Namespace, n.Host(answer.Service))
+	if svc == nil || len(svc.Endpoints) == 0 || client.home != client.view.Home {
+		return
+	}
+	answer.Records, answer.Failure = nil, NoEndpoints
+	for _, w := range svc.Endpoints {
+		if svc.Uses(w) && len(w.Addresses) > 0 {
+			answer.Records, answer.Failure = append(answer.Records, recordFor(addressLike(w, client.Address))...), ""
+		}
+	}
+}
+
+// withClusterDNS returns the client as it resolves the target of an ExternalName Service. ztunnel leaves that to the cluster's DNS.
+func (p *Pod) withClusterDNS() *Pod {
+	if p.Ambient {
+		p = new(*p)
+		p.Ambient = false
+	}
+	return p
+}
+
 // ambientSettings is the part of a client's profile that ztunnel reads. It is zero for other clients.
 type ambientSettings struct {
 	captured, known, dns bool

@@ -67,6 +67,7 @@ func (c *Comparison) listClients() {
 	type replicaKey struct {
 		profiles   [2]dataplane.Profile
 		attributes [2]uint64
+		placements [2]uint64
 	}
 	known := map[replicaKey]*Client{}
 	c.inputHas, c.accounts, c.sidecarIn = map[string]bool{}, map[[2]string]bool{}, map[string]*Client{}
@@ -75,6 +76,7 @@ func (c *Comparison) listClients() {
 		for side, pod := range pods {
 			if pod != nil {
 				key.profiles[side], key.attributes[side] = c.Networks[side].Profile(pod), pod.Attributes()
+				key.placements[side] = c.Networks[side].Placement(pod)
 			}
 		}
 		client := known[key]

@@ -48,7 +48,7 @@ type grouper struct {
 
 	workloads  Set
 	modified   Set // workloads whose identity or labels differ between the meshes
-	moved      Set // those, and the workloads whose address differs
+	moved      Set // those, and the workloads whose address or location differs
 	byIdentity [2]map[string][]int
 	matching   [2]map[string]Set // workloads, by Condition.Key
 }
@@ -75,7 +75,7 @@ func newGrouper(c *Comparison) *grouper {
 		g.workloads.Add(client.ID)
 		if before, after := client.Pods[Base], client.Pods[Head]; before.Attributes() != after.Attributes() {
 			g.modified.Add(client.ID)
-		} else if before.Address != after.Address {
+		} else if before.Address != after.Address || before.Location() != after.Location() {
 			g.moved.Add(client.ID)
 		}
 	}

@@ -109,7 +109,7 @@ func (c *Condition) obstacle(d *result.Diff) string {
 	case c.subject == findings:
 		return d.Findings.NotJudged
 	case c.subject == proxyMemory && d.Summary.Memory.Unknown:
-		return "a saved report has no memory estimates. Save it again with this version of mesh-audit"
+		return "a saved report has no memory estimates for some proxies. Save it again with this version of mesh-audit"
 	case c.subject != requests:
 		return ""
 	case d.Summary.Proxies+d.Summary.Added == 0:

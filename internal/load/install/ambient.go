@@ -64,18 +64,20 @@ func (c *chart) ztunnel() ([]tree, error) {
 		annotations[revisionLabel] = v["revision"]
 	}
 	name := cmp.Or(text(v, "resourceName"), "ztunnel")
-	return []tree{c.nodeAgent(name, tree{"app": "ztunnel"}, annotations, tree{
-		"serviceAccountName": name,
-		"containers": []any{tree{
-			"name": snapshot.ProxyContainerName, "image": c.image(cmp.Or(text(v, "image"), "ztunnel"), text(v, "tag"), v),
-			"args": []any{"proxy", "ztunnel"}, "env": envList(env),
-		}},
-	})}, nil
+	proxy := tree{
+		"name": snapshot.ProxyContainerName, "image": c.image(cmp.Or(text(v, "image"), "ztunnel"), text(v, "tag"), v),
+		"args": []any{"proxy", "ztunnel"}, "env": envList(env),
+	}
+	copyTruthy(proxy, v, "resources")
+	pod := tree{"serviceAccountName": name, "containers": []any{proxy}}
+	copyTruthy(pod, v, "nodeSelector", "affinity", "tolerations")
+	return []tree{c.nodeAgent(name, tree{"app": "ztunnel"}, annotations, pod)}, nil
 }
 
 // nodeAgent returns a DaemonSet whose pods are outside the mesh.
 func (c *chart) nodeAgent(name string, selector, annotations, pod tree) tree {
 	labels := merge(selector, tree{injectLabel: "false", snapshot.DataplaneModeLabel: "none"})
+	pod = merge(tree{"tolerations": []any{tree{"operator": "Exists"}}}, pod)
 	return c.manifest("apps/v1", "DaemonSet", name, nil, workloadSpec(selector, labels, annotations, pod))
 }
 
@@ -100,7 +102,7 @@ func (in *installation) operatorNodeAgents(base chart, spec tree) error {
 		if err != nil {
 			return err
 		}
-		in.manifests = append(in.manifests, manifests...)
+		in.addComponent(name, manifests, tree{"resources": subtree(component, "k8s.resources")})
 	}
 	return nil
 }

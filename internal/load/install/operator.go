@@ -131,7 +131,7 @@ func (in *installation) addComponent(name string, manifests []tree, k8s tree) {
 			set(patch, to, k8s[from])
 		}
 		switch kind {
-		case "Deployment":
+		case "Deployment", "DaemonSet":
 			container, _ := list(manifest, "spec.template.spec.containers")[0].(tree)
 			container["env"] = mergeByKey("name", list(container, "env"), list(k8s, "env"))
 			container["resources"] = merge(subtree(container, "resources"), subtree(k8s, "resources"))

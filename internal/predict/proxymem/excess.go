@@ -42,9 +42,7 @@ func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
 	largest, byWorkers := largestCause(c, s)
 	e.Cause = fmt.Sprintf("Envoy needs at least %s, but %s limits it to %s. Beyond the %s of an empty Envoy, the largest part is for %s",
 		need, source, textui.Memory(s.Limit), textui.Memory(StartBytes(&Counts{Process: 1}, Settings{})), largest)
-	// The suggestion leaves half again for the agent, metrics and traffic.
-	const step = 32 << 20
-	e.Fix = fmt.Sprintf("Raise the limit to %dMi", int64(math.Ceil(1.5*float64(likely.PeakBytes)/step))*step>>20)
+	e.Fix = raiseLimit(likely.PeakBytes)
 	const wrongUnit = 16 << 10 // no one intends a limit of up to this many bytes
 	switch {
 	case s.Limit <= wrongUnit:
@@ -56,6 +54,12 @@ func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
 		e.Fix += ", or import fewer hosts with a Sidecar (kubectl mesh-audit suggest)"
 	}
 	return e
+}
+
+// raiseLimit suggests a limit that leaves half again for the agent, metrics and traffic.
+func raiseLimit(peak int64) string {
+	const step = 32 << 20
+	return fmt.Sprintf("Raise the limit to %dMi", int64(math.Ceil(1.5*float64(peak)/step))*step>>20)
 }
 
 func limitSource(p *mesh.Proxy, s Settings) (field, text string) {

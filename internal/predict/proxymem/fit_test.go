@@ -181,3 +181,24 @@ func TestFit(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// TestZtunnel checks the model against the resident memory of a real ztunnel.
+func TestZtunnel(t *testing.T) {
+	text, err := os.ReadFile("testdata/ztunnel.jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range bytes.Lines(text) {
+		var s struct {
+			proxymem.ZtunnelCounts
+			LocalPods  int
+			Idle, Peak float64
+		}
+		if err := json.Unmarshal(line, &s); err != nil {
+			t.Fatal(err)
+		}
+		if idle, peak := s.Bytes(s.LocalPods); max(math.Abs(float64(idle)/s.Idle-1), math.Abs(float64(peak)/s.Peak-1)) > proxymem.Error {
+			t.Errorf("estimated %d and %d bytes for %s", idle, peak, line)
+		}
+	}
+}

@@ -1,5 +1,5 @@
-// Package proxymem estimates the memory that Envoy needs for a proxy's configuration. The model is linear in counts
-// of Envoy objects. Its coefficients are fitted to the measurements in testdata; see "make proxy-memory".
+// Package proxymem estimates the memory that Envoy and ztunnel need for their configuration. The Envoy model is linear in
+// counts of Envoy objects. Its coefficients are fitted to the measurements in testdata; see "make proxy-memory".
 package proxymem
 
 import (

@@ -32,9 +32,9 @@ type Settings struct {
 // LimitAssumed reports that the limit is only Istio's default.
 func (s Settings) LimitAssumed() bool { return s.limitOrigin == snapshot.LimitAssumed }
 
-// Applies reports whether the model covers a proxy. Waypoints and ztunnel were not measured.
+// Applies reports whether the Envoy model covers a proxy.
 func Applies(p *mesh.Proxy) bool {
-	return (p.Kind == mesh.SidecarProxy || p.Kind == mesh.RouterProxy) && p.Pod.Proxy != nil
+	return (p.Kind == mesh.SidecarProxy || p.Kind == mesh.RouterProxy || p.Kind == mesh.WaypointProxy) && p.Pod.Proxy != nil
 }
 
 // Resolver finds the settings of proxies. Its zero value is ready to use, but not concurrently.

@@ -10,15 +10,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 )
 
-// The values of istio.workload.LoadBalancing.Scope.
-const (
-	sameRegion  = 1
-	sameZone    = 2
-	sameSubzone = 3
-	sameNode    = 4
-	sameNetwork = 6
-)
-
 // appProtocols has the values of istio.workload.AppProtocol.
 var appProtocols = map[mesh.Protocol]uint8{mesh.HTTP: 1, mesh.HTTP2: 2, mesh.GRPC: 3, mesh.TCP: 4, mesh.TLS: 5, mesh.HTTPS: 5}
 
@@ -86,13 +77,13 @@ func (b *builder) loadBalancing(model *mesh.Service) LoadBalancing {
 	case !model.Kubernetes && model.Resolution == mesh.Passthrough && b.view.Behaviours.Ambient.PassthroughServices:
 		lb.Mode, lb.AllowUnhealthy = Passthrough, true
 	case model.NodeLocal:
-		lb.Mode, lb.RoutingPreference = Strict, []uint32{sameNode}
+		lb.Mode, lb.RoutingPreference = Strict, []uint32{SameNode}
 	case distribution == mesh.PreferSameZone && !b.view.Behaviours.Ambient.PreferCloseIsZone:
-		lb.Mode, lb.RoutingPreference = Failover, []uint32{sameNetwork, sameRegion, sameZone, sameSubzone}
+		lb.Mode, lb.RoutingPreference = Failover, []uint32{sameNetwork, sameRegion, SameZone, sameSubzone}
 	case distribution == mesh.PreferSameZone:
-		lb.Mode, lb.RoutingPreference = Failover, []uint32{sameNetwork, sameRegion, sameZone}
+		lb.Mode, lb.RoutingPreference = Failover, []uint32{sameNetwork, sameRegion, SameZone}
 	case distribution == mesh.PreferSameNode:
-		lb.Mode, lb.RoutingPreference = Failover, []uint32{sameNetwork, sameRegion, sameZone, sameSubzone, sameNode}
+		lb.Mode, lb.RoutingPreference = Failover, []uint32{sameNetwork, sameRegion, SameZone, sameSubzone, SameNode}
 	}
 	return lb
 }
@@ -142,3 +133,6 @@ func (s *Service) portNames(number uint32) (name, target string) {
 	}
 	return name, target
 }
+
+// Uses reports whether the health of an endpoint lets ztunnel use it.
+func (s *Service) Uses(w *Workload) bool { return !w.Unhealthy || s.LoadBalancing.AllowUnhealthy }

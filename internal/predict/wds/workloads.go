@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -79,8 +78,8 @@ func (b *builder) newTemplate(object, waypointLabels *snapshot.Meta, name string
 func (b *builder) addPods(listedIn map[podName][]*Service) {
 	localities := make(map[string]*Locality, len(b.view.Nodes))
 	for name, node := range b.view.Nodes {
-		labels := node.Labels
-		localities[name] = newLocality(labels[corev1.LabelTopologyRegion], labels[corev1.LabelTopologyZone], labels["topology.istio.io/subzone"])
+		l := NodeLocality(node)
+		localities[name] = newLocality(l.Region, l.Zone, l.Subzone)
 	}
 	pods := b.view.Ambient.Pods
 	workloads := make([]Workload, len(pods))

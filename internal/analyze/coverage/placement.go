@@ -1,0 +1,24 @@
+package coverage
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// checkNodeLocalServices warns if requests to a Service start to depend on which nodes the scheduler selects.
+func (c *Comparison) checkNodeLocalServices() {
+	// A pod without a node needs the assumption whenever any other pod does.
+	pods := c.Head.Pods()
+	if len(pods) == 0 {
+		return
+	}
+	client := pods[max(0, slices.IndexFunc(pods, func(p *dataplane.Pod) bool { return p.Node == "" }))]
+	for _, svc := range c.Head.Services() {
+		before := c.Base.In(svc.Cluster).Service(svc.Namespace, svc.Name)
+		if c.Head.AssumesLocalEndpoint(client, svc) && !c.Base.AssumesLocalEndpoint(client, before) {
+			c.warn(svc.Ref(), "internalTrafficPolicy is Local, so requests fail on every node that has no pod of this Service. "+
+				"The input does not specify the nodes, so each client is assumed to have such a pod. To check this, use --on with a cluster snapshot.")
+		}
+	}
+}

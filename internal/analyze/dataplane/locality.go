@@ -1,0 +1,187 @@
+package dataplane
+
+import (
+	"fmt"
+	"hash/maphash"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
+)
+
+// Location returns where a pod runs. It is zero if the input does not specify the node.
+func (p *Pod) Location() wds.Location {
+	if p == nil || p.Node == "" {
+		return wds.Location{}
+	}
+	return wds.Location{Locality: wds.NodeLocality(p.view.Nodes[p.Node]), Node: p.Node}
+}
+
+// topology selects the endpoints of a service port that are closest to a client, for both ztunnel and kube-proxy.
+// A nil topology means that every client uses all endpoints.
+type topology struct {
+	tiers    []wds.Scope // most preferred first
+	areas    map[area]*endpointChoice
+	all      *endpointChoice // for a client on an unknown node
+	fallback *endpointChoice // for a client in none of the areas
+
+	digest     uint64
+	conditions []*Condition // one for each class of choices, except the class of all
+}
+
+// area is a node, a zone or another part of the cluster.
+type area struct {
+	tier wds.Scope
+	wds.Location
+}
+
+type endpointChoice struct {
+	endpoints []calls.Endpoint
+	class     uint64 // equal for choices that lead to the same workloads and ports
+}
+
+// newTopology returns nil if the node of a pod among the endpoints is unknown. In strict mode, there is no fallback.
+func (n *Network) newTopology(tiers []wds.Scope, strict bool, endpoints []calls.Endpoint, locations []wds.Location) *topology {
+	if len(tiers) == 0 || len(endpoints) == 0 || slices.ContainsFunc(endpoints, n.isUnscheduled) {
+		return nil
+	}
+	t := &topology{tiers: tiers, areas: map[area]*endpointChoice{}, all: n.newChoice(endpoints)}
+	if t.fallback = t.all; strict {
+		t.fallback = &endpointChoice{}
+	}
+	var order []area // keeps reports reproducible
+	members := map[area][]calls.Endpoint{}
+	for i, location := range locations {
+		for _, tier := range tiers {
+			key := area{tier, location.Within(tier)}
+			if members[key] = append(members[key], endpoints[i]); len(members[key]) == 1 {
+				order = append(order, key)
+			}
+		}
+	}
+	classes := slices.Compact([]uint64{t.all.class, t.fallback.class})
+	for _, key := range order {
+		choice := n.newChoice(members[key])
+		if t.areas[key] = choice; !slices.Contains(classes, choice.class) {
+			classes = append(classes, choice.class)
+		}
+		t.digest += maphash.Comparable(seed, [4]any{key, choice.class, t.all.class, strict})
+	}
+	for _, class := range classes[1:] {
+		t.conditions = append(t.conditions, &Condition{
+			Key: fmt.Sprint("topology ", t.digest, class), Matches: func(client *Pod) bool { return t.choose(client).class == class },
+		})
+	}
+	return t
+}
+
+func (n *Network) isUnscheduled(e calls.Endpoint) bool {
+	pod := n.pods().byAddress[e.NextHop().Addr()]
+	return pod != nil && pod.Node == ""
+}
+
+func (n *Network) newChoice(endpoints []calls.Endpoint) *endpointChoice {
+	choice, seen := &endpointChoice{endpoints: endpoints}, map[[3]any]bool{}
+	for _, e := range endpoints {
+		key := [3]any{e.Address, e.Name}
+		if pod := n.pods().byAddress[e.NextHop().Addr()]; pod != nil {
+			key = [3]any{e.Address.Port(), pod.Attributes(), n.policySet(pod).digest}
+		}
+		if !seen[key] {
+			seen[key] = true
+			choice.class += maphash.Comparable(seed, key)
+		}
+	}
+	return choice
+}
+
+func (t *topology) choose(client *Pod) *endpointChoice {
+	location := client.Location()
+	if location.Node == "" {
+		return t.all
+	}
+	for _, tier := range t.tiers {
+		if choice := t.areas[area{tier, location.Within(tier)}]; choice != nil {
+			return choice
+		}
+	}
+	return t.fallback
+}
+
+// distinguishesClients reports whether a client's node can affect the outcome of its requests.
+func (t *topology) distinguishesClients() bool { return t != nil && len(t.conditions) > 0 }
+
+func (t *topology) inspect(fp *Fingerprint) {
+	if t.distinguishesClients() {
+		fp.add(t.digest)
+		fp.addConditions(t.conditions...)
+	}
+}
+
+// placementCache belongs to one cluster.
+type placementCache struct {
+	topologies []*topology // those that distinguish clients
+	byNode     map[string]uint64
+}
+
+// Placement is equal for the pods of a cluster whose nodes lead them to the same workloads behind every service.
+func (n *Network) Placement(pod *Pod) uint64 {
+	if pod.Node == "" || pod.relays() {
+		return 0
+	}
+	n = n.In(pod.Cluster)
+	cache := &n.services().placements
+	if cache.byNode == nil {
+		cache.byNode = map[string]uint64{}
+		cache.topologies = slices.DeleteFunc(n.topologies(), func(t *topology) bool { return !t.distinguishesClients() })
+	}
+	if _, known := cache.byNode[pod.Node]; !known {
+		var fp Fingerprint
+		for _, t := range cache.topologies {
+			fp.add(t.choose(pod).class)
+		}
+		cache.byNode[pod.Node] = fp.Digest
+	}
+	return cache.byNode[pod.Node]
+}
+
+func (n *Network) topologies() (list []*topology) {
+	for _, svc := range n.services().all {
+		for _, port := range svc.Spec.Ports {
+			list = append(list, n.kubeProxyTopology(svc, int(port.Port)))
+		}
+	}
+	for _, svc := range wds.Of(ambientView(n.Mesh.Views)).Services {
+		for _, port := range svc.Ports {
+			if len(svc.LoadBalancing.RoutingPreference) > 0 {
+				endpoints, locations := serviceEndpoints(svc, netip.AddrPortFrom(ExternalAddress, uint16(port.ServicePort)))
+				list = append(list, n.ztunnelTopology(svc, endpoints, locations))
+			}
+		}
+	}
+	return list
+}
+
+func (s *Service) nodeLocal() bool {
+	policy := s.Spec.InternalTrafficPolicy
+	return policy != nil && *policy == corev1.ServiceInternalTrafficPolicyLocal && len(s.ClusterIPs) > 0
+}
+
+// AssumesLocalEndpoint reports whether a Service with internalTrafficPolicy Local is only assumed to have a pod on the
+// client's node. A DaemonSet with a pod for every known node needs no assumption. The Service can be nil.
+func (n *Network) AssumesLocalEndpoint(client *Pod, svc *Service) bool {
+	if svc == nil || !svc.nodeLocal() {
+		return false
+	}
+	n = n.In(svc.Cluster)
+	records, daemons := svc.addressRecords(), 0
+	for _, record := range records {
+		if pod := n.pods().byAddress[record.Address.Addr()]; pod != nil && pod.Owner.Kind == "DaemonSet" {
+			daemons++
+		}
+	}
+	return len(records) > 0 && daemons < max(1, len(client.view.Nodes)) && (client.Node == "" || slices.ContainsFunc(records, n.isUnscheduled))
+}

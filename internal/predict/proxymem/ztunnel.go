@@ -1,0 +1,89 @@
+package proxymem
+
+import (
+	"fmt"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// ztunnelModel has the resident bytes of the process, and of each unit.
+type ztunnelModel struct{ process, workload, service, addressByte, policy, policyByte, localPod float64 }
+
+// The coefficients are fitted to testdata/ztunnel.jsonl.
+var (
+	ztunnelIdle = ztunnelModel{19_000_000, 450, 930, 5.5, 3050, 3.7, 84_000}
+	ztunnelPeak = ztunnelModel{18_700_000, 720, 1250, 6.6, 3130, 3.6, 85_000}
+)
+
+// maxPodsPerNode is the kubelet's default limit.
+const maxPodsPerNode = 110
+
+// ZtunnelCounts describes the configuration that every ztunnel of a control plane receives.
+type ZtunnelCounts struct{ Workloads, Services, AddressBytes, Policies, PolicyBytes int64 }
+
+// Bytes returns the memory of an idle ztunnel, and its peak during start-up.
+func (c *ZtunnelCounts) Bytes(localPods int) (idle, peak int64) {
+	apply := func(m *ztunnelModel) int64 {
+		return int64(m.process + m.workload*float64(c.Workloads) + m.service*float64(c.Services) + m.addressByte*float64(c.AddressBytes) +
+			m.policy*float64(c.Policies) + m.policyByte*float64(c.PolicyBytes) + m.localPod*float64(localPods))
+	}
+	idle = apply(&ztunnelIdle)
+	return idle, max(idle, apply(&ztunnelPeak))
+}
+
+// Ztunnels estimates the ztunnels of one control plane.
+type Ztunnels struct {
+	counts ZtunnelCounts
+	pods   map[string]int // ambient pods, by the node of a ztunnel
+	spread int            // each ztunnel's share of the other ambient pods
+}
+
+// NewZtunnels takes the view's WDS and WADS resources. The view must have a ztunnel.
+func NewZtunnels(view *mesh.View, addresses, policies *wds.List) *Ztunnels {
+	config := wds.Of(view)
+	z := &Ztunnels{pods: map[string]int{}, counts: ZtunnelCounts{
+		int64(len(config.Workloads)), int64(len(config.Services)), addresses.Bytes, int64(len(policies.Resources)), policies.Bytes,
+	}}
+	scheduled, others := view.Ztunnels[0].Pod.Node != "", 0
+	for _, w := range config.Workloads {
+		switch {
+		case w.Pod == nil || !mesh.IsAmbient(w.Pod):
+		case scheduled && w.Node != "":
+			z.pods[w.Node]++
+		default:
+			others++
+		}
+	}
+	z.spread = min(maxPodsPerNode, (others+len(view.Ztunnels)-1)/len(view.Ztunnels))
+	return z
+}
+
+// Estimate returns the memory of one ztunnel.
+func (z *Ztunnels) Estimate(p *mesh.Proxy, s Settings) result.ProxyMemory {
+	pods := z.pods[p.Pod.Node] + z.spread
+	m := result.ProxyMemory{LimitBytes: s.Limit, LocalPods: int32(pods), PerNode: p.Pod.Assumed && p.Pod.Node == "" && len(p.View.Nodes) == 0}
+	m.StartBytes, m.PeakBytes = z.counts.Bytes(pods)
+	return m
+}
+
+// Check returns nil if a ztunnel's start-up fits its limit. It counts only the pods that are known to be on the node.
+func (z *Ztunnels) Check(p *mesh.Proxy, s Settings) *Excess {
+	idle, peak := z.counts.Bytes(z.pods[p.Pod.Node])
+	if s.Limit == 0 || peak <= s.Limit {
+		return nil
+	}
+	field, source := limitSource(p, s)
+	e := &Excess{
+		CannotStart: float64(peak) > (1+Error)*float64(s.Limit) && !p.RequestsOnDemand(), Field: field,
+		Cause: fmt.Sprintf("ztunnel needs %s to start and %s when idle, but %s limits it to %s", textui.Memory(peak), textui.Memory(idle),
+			source, textui.Memory(s.Limit)),
+		Fix: raiseLimit(z.Estimate(p, s).PeakBytes),
+	}
+	if float64(peak) > 2*ztunnelPeak.process {
+		e.Fix += ", or exclude namespaces with meshConfig.discoverySelectors"
+	}
+	return e
+}
