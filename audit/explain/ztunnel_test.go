@@ -35,7 +35,8 @@ func TestZtunnelRecordings(t *testing.T) {
 			r := &recordedRequest{From: words[0], URL: words[1]}
 			observed, predicted, servers := map[string]bool{}, map[string]bool{}, r.servers(t, simulator)
 			for _, word := range words[2:] {
-				if servers[word] || servers[""] && strings.Contains(word, ".") {
+				// The simulation omits the client's own address from the records of a headless Service.
+				if servers[word] || word == r.From || servers[""] && strings.Contains(word, ".") {
 					word = "works"
 				}
 				observed[word] = true

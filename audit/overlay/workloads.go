@@ -172,7 +172,11 @@ func sameTemplate(a, b *snapshot.Pod) bool {
 	}
 	x, _ := json.Marshal(a) // plain values: cannot fail
 	y, _ := json.Marshal(b)
-	return string(x) == string(y)
+	return string(x) == string(y) && sameLimits(a, b)
+}
+
+func sameLimits(a, b *snapshot.Pod) bool {
+	return a.ProxyLimits == nil || b.ProxyLimits == nil || *a.ProxyLimits == *b.ProxyLimits
 }
 
 // podsOf lists base's pods of a workload by name.
@@ -248,8 +252,7 @@ func (l *laying) injectsAnew(namespace string) bool {
 }
 
 func sameInjection(a, b *snapshot.Pod) bool {
-	same := maps.Equal(a.Annotations, b.Annotations) && sameProxy(a.Proxy, b.Proxy) && a.HostNetwork == b.HostNetwork
-	same = same && (a.ProxyLimits == nil || b.ProxyLimits == nil || *a.ProxyLimits == *b.ProxyLimits)
+	same := maps.Equal(a.Annotations, b.Annotations) && sameProxy(a.Proxy, b.Proxy) && a.HostNetwork == b.HostNetwork && sameLimits(a, b)
 	for _, label := range []string{"sidecar.istio.io/inject", "istio.io/rev"} {
 		same = same && a.Labels[label] == b.Labels[label]
 	}

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Command envoys sends requests through real Envoys and records what happens. It needs root.
+// Command envoys sends requests through real Envoys or ztunnels and records what happens. It needs root.
 //
 // Each argument is a directory with mesh.yaml and observed.json, whose requests it sends again. With -n, it first generates
 // such directories. TestEnvoyRecordings in audit/explain compares them with the simulation.
@@ -30,6 +30,8 @@ import (
 
 var (
 	envoy     = flag.String("envoy", os.Getenv("ENVOY"), "Envoy `binary`")
+	ztunnel   = flag.String("ztunnel", "", "ztunnel `binary`; runs ambient meshes instead, which have observed.txt")
+	cniRules  = flag.String("cni-rules", "", "istio-cni's rules, for -ztunnel (cni/pkg/iptables/testdata/default.golden)")
 	plugin    = flag.String("plugin", "../bin/kubectl-mesh_audit", "mesh-audit `binary`, which synthesizes the Pods")
 	judge     = flag.String("judge", "bin/judge", "`binary` that runs istiod's generator")
 	bootstrap = flag.String("bootstrap", "", "Istio's bootstrap template (tools/packaging/common/envoy_bootstrap.json)")
@@ -53,6 +55,8 @@ func main() {
 		err = command.Execute()
 	} else if flag.Parse(); *isolated != "" && *memory {
 		err = measure(context.Background(), flag.Arg(0))
+	} else if *isolated != "" && *ztunnel != "" {
+		err = recordAmbient(context.Background(), flag.Arg(0))
 	} else if *isolated != "" {
 		err = record(context.Background(), flag.Arg(0))
 	} else {
@@ -65,20 +69,28 @@ func main() {
 }
 
 func recordAll(ctx context.Context) error {
-	if *envoy == "" || *bootstrap == "" {
-		return errors.New("specify -bootstrap, and -envoy or ENVOY")
+	if (*envoy == "" || *bootstrap == "") && (*ztunnel == "" || *cniRules == "") {
+		return errors.New("specify -envoy and -bootstrap, or -ztunnel and -cni-rules")
 	}
 	dirs := flag.Args()
 	for i := range *meshes {
 		dir := filepath.Join(*output, fmt.Sprint("random-", *seed+i))
-		manifests, list := scenario.New(*seed+i, *requests)
-		if err := errors.Join(os.MkdirAll(dir, directoryMode), os.WriteFile(filepath.Join(dir, "mesh.yaml"), []byte(manifests), fileMode),
-			writeRequests(dir, list)); err != nil {
+		if err := errors.Join(os.MkdirAll(dir, directoryMode), writeScenario(dir, *seed+i)); err != nil {
 			return err
 		}
 		dirs = append(dirs, dir)
 	}
 	return runAll(ctx, dirs)
+}
+
+func writeScenario(dir string, seed uint64) error {
+	file := filepath.Join(dir, "mesh.yaml")
+	if *ztunnel != "" {
+		manifests, lines := scenario.NewAmbient(seed, *requests)
+		return errors.Join(os.WriteFile(file, []byte(manifests), fileMode), writeConnections(dir, lines))
+	}
+	manifests, list := scenario.New(seed, *requests)
+	return errors.Join(os.WriteFile(file, []byte(manifests), fileMode), writeRequests(dir, list))
 }
 
 // runAll runs each mesh in its own namespaces, and prints the results in order.
@@ -109,7 +121,7 @@ func runIsolated(ctx context.Context, dir string) ([]byte, error) {
 		return nil, err
 	}
 	result, err := outputOf(live.Isolate(exec.CommandContext(ctx, self, "-envoy", *envoy, "-plugin", *plugin, "-judge", *judge,
-		"-bootstrap", *bootstrap, fmt.Sprint("-memory=", *memory), "-isolated", temporary, dir)))
+		"-ztunnel", *ztunnel, "-cni-rules", *cniRules, "-bootstrap", *bootstrap, fmt.Sprint("-memory=", *memory), "-isolated", temporary, dir)))
 	if err = errors.Join(err, os.RemoveAll(temporary)); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}

@@ -48,6 +48,9 @@ func at(value any, path ...string) string {
 // adapt makes istiod's resources run on upstream Envoy, and adds an access log.
 // It removes Istio's own filters, and imitates its ALPN filter.
 func adapt(all *discovery.DeltaDiscoveryResponse, logFile string) error {
+	all.Resources = slices.DeleteFunc(all.Resources, func(r *discovery.Resource) bool {
+		return istioOnly.MatchString(r.GetResource().GetTypeUrl())
+	})
 	text, err := protojson.Marshal(all)
 	if err != nil {
 		return err
@@ -67,6 +70,9 @@ func adapt(all *discovery.DeltaDiscoveryResponse, logFile string) error {
 			if filters, ok := o[key].([]any); ok {
 				o[key] = upstreamFilters(filters)
 			}
+		}
+		if at(o, "factoryKey") == "istio.hashable_string" {
+			o["factoryKey"] = "envoy.hashable_string"
 		}
 		if o["match"] != nil && keepsALPN[at(o, "route", "cluster")] {
 			configs, _ := o["typedPerFilterConfig"].(object)

@@ -3,6 +3,8 @@
 package live
 
 import (
+	"cmp"
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -16,10 +18,13 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/types/known/anypb"
+	ca "istio.io/api/security/v1alpha1"
+	"istio.io/istio/security/pkg/pki/util"
 )
 
-// authority signs every certificate of a run. All of them share its throwaway key.
+// authority signs every certificate of a run. Except for ztunnel's, they share its throwaway key.
 type authority struct {
+	ca.UnimplementedIstioCertificateServiceServer
 	key             *ecdsa.PrivateKey
 	template        *x509.Certificate
 	rootPEM, keyPEM []byte
@@ -43,8 +48,18 @@ func newAuthority() (a *authority, err error) {
 
 func (a *authority) sign(c *x509.Certificate) ([]byte, error) {
 	c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour)
-	der, err := x509.CreateCertificate(rand.Reader, c, a.template, a.key.Public(), a.key)
+	der, err := x509.CreateCertificate(rand.Reader, c, a.template, cmp.Or[any](c.PublicKey, a.key.Public()), a.key)
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), err
+}
+
+// CreateCertificate signs a request from ztunnel, for any identity.
+func (a *authority) CreateCertificate(_ context.Context, r *ca.IstioCertificateRequest) (*ca.IstioCertificateResponse, error) {
+	request, err := util.ParsePemEncodedCSR([]byte(r.GetCsr()))
+	if err != nil {
+		return nil, err
+	}
+	leaf, err := a.sign(&x509.Certificate{URIs: request.URIs, PublicKey: request.PublicKey})
+	return &ca.IstioCertificateResponse{CertChain: []string{string(leaf), string(a.rootPEM)}}, err
 }
 
 // issue returns a certificate for a SPIFFE ID, or for a web server if the identity is empty.

@@ -32,7 +32,7 @@ func MeasureMemory(ctx context.Context, o Options, before, after *sent.Proxy) (o
 	if err := m.prepare(); err != nil {
 		return out, err
 	}
-	if err := replaceResolver(o.Dir, nil); err != nil { // each lookup fails immediately, instead of delaying the start
+	if err := errors.Join(replaceResolver(o.Dir, nil), m.serveDNS()); err != nil { // lookups fail without delaying the start
 		return out, err
 	}
 	if p.host, err = newHost("pod", "10.0.0.1"); err != nil {

@@ -31,8 +31,8 @@ import (
 const (
 	// ClientAddress is the address of the client outside the cluster.
 	ClientAddress = "203.0.113.7"
-	// internetAddress serves all hosts outside the cluster, on ports 80 and 443.
-	internetAddress = "192.0.2.10"
+	// InternetAddress serves all hosts outside the cluster, on ports 80 and 443.
+	InternetAddress = "192.0.2.10"
 	proxyUser       = 1337
 	startLimit      = 90 * time.Second
 )
@@ -42,6 +42,8 @@ type Options struct {
 	Envoy    string   // the path of the binary
 	IPTables []string // the command that runs istio-iptables
 	Dir      string   // an empty directory for sockets and logs
+	Ztunnel  string   // the path of the binary
+	CNIRules string   // the file with the iptables rules of an ambient pod
 	Workers  int      // 0 means 2
 }
 
@@ -62,6 +64,7 @@ type pod struct {
 	proxy  *sent.Proxy // nil: it has none
 	server *xdsServer
 	envoy  *exec.Cmd
+	cni    *net.UnixConn // of a ztunnel; it must stay open
 }
 
 func (p *pod) id() string { return p.Namespace + "/" + p.Name }
@@ -75,7 +78,7 @@ func Start(ctx context.Context, o Options, objects []mesh.Object, proxies []*sen
 	if err := m.addHosts(objects, proxies); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(m.addServices(objects), replaceResolver(o.Dir, m.names),
+	if err := errors.Join(m.addServices(objects), replaceResolver(o.Dir, m.names), m.serveDNS(),
 		m.startApplication("internet", m.internet, 80, 443)); err != nil {
 		return nil, err
 	}
@@ -97,21 +100,23 @@ func (m *Mesh) prepare() (err error) {
 	if err := becomeRouter(); err != nil {
 		return err
 	}
+	if m.authority, err = newAuthority(); err != nil || m.Envoy == "" {
+		return err
+	}
 	reachable := filepath.Join(m.Dir, "envoy")
 	if err := errors.Join(os.Chmod(m.Dir, 0o777), writeShared(reachable, nil), //nolint:gosec // test data only
 		syscall.Mount(m.Envoy, reachable, "", syscall.MS_BIND, "")); err != nil {
 		return fmt.Errorf("mounting %s: %w", m.Envoy, err)
 	}
 	m.Envoy = reachable
-	m.authority, err = newAuthority()
-	return err
+	return nil
 }
 
 func (m *Mesh) addHosts(objects []mesh.Object, proxies []*sent.Proxy) (err error) {
 	if m.outside, err = newHost("outside", ClientAddress); err != nil {
 		return err
 	}
-	if m.internet, err = newHost("internet", internetAddress); err != nil {
+	if m.internet, err = newHost("internet", InternetAddress); err != nil {
 		return err
 	}
 	for _, o := range objects {
@@ -142,7 +147,7 @@ func (m *Mesh) addServices(objects []mesh.Object) error {
 		var entry struct{ Spec struct{ Hosts []string } }
 		if o.Kind == "ServiceEntry" && json.Unmarshal(o.JSON, &entry) == nil {
 			for _, name := range entry.Spec.Hosts {
-				m.names[name] = internetAddress
+				m.names[name] = InternetAddress
 			}
 		}
 		if o.Kind != "Service" {
@@ -203,6 +208,9 @@ func (m *Mesh) startPod(ctx context.Context, p *pod) error {
 	}
 	if err := m.startApplication(p.id(), p.host, ports...); err != nil || p.proxy == nil {
 		return err
+	}
+	if p.proxy.Kind == "ztunnel" {
+		return m.startZtunnel(ctx, p)
 	}
 	if p.proxy.Kind == "sidecar" {
 		if err := p.do(func() error { return run("", m.IPTables[0], append(m.IPTables[1:], captureFlags(p.Annotations)...)...) }); err != nil {
@@ -271,17 +279,28 @@ func (m *Mesh) startEnvoy(ctx context.Context, p *pod) error {
 }
 
 func (m *Mesh) waitUntilReady(ctx context.Context, p *pod) error {
+	url, ready := "http://127.0.0.1:15000/ready", "LIVE"
+	if p.cni != nil {
+		url, ready = "http://127.0.0.1:15021/healthz/ready", "ready"
+	}
 	for start := time.Now(); p.proxy != nil; time.Sleep(100 * time.Millisecond) {
-		if text, err := m.Admin(ctx, p.id(), "/ready"); err == nil && strings.HasPrefix(text, "LIVE") {
+		if text, err := p.get(ctx, url); err == nil && strings.HasPrefix(text, ready) {
 			break
 		}
 		if time.Since(start) > startLimit {
-			log, err := os.ReadFile(m.file(p, ".log"))
-			const tail = 4 << 10
-			return errors.Join(err, fmt.Errorf("the Envoy of %s is not ready after %s:\n%s", p.id(), startLimit, log[max(0, len(log)-tail):]))
+			return fmt.Errorf("the proxy of %s is not ready after %s:\n%s", p.id(), startLimit, m.logTail(p))
 		}
 	}
 	return nil
+}
+
+func (m *Mesh) logTail(p *pod) string {
+	log, err := os.ReadFile(m.file(p, ".log"))
+	if err != nil {
+		return err.Error()
+	}
+	const tail = 4 << 10
+	return string(log[max(0, len(log)-tail):])
 }
 
 // Rejections returns the errors with which proxies rejected their configuration.

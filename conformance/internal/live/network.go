@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package live runs a mesh on real Envoys, with istiod's configuration and Istio's iptables rules. Each pod has a network
+// Package live runs a mesh on real proxies, with istiod's configuration and Istio's iptables rules. Each pod has a network
 // namespace. The calling process is their router, and must itself run in namespaces that have no way out: see Isolate.
 package live
 
@@ -107,13 +107,13 @@ func (h *host) dial(ctx context.Context, address string) (conn net.Conn, err err
 	return conn, err
 }
 
-// replaceResolver makes Envoy resolve only the given names, which map to addresses.
+// replaceResolver makes proxies resolve only the given names, which map to addresses.
 func replaceResolver(dir string, names map[string]string) error {
 	var hosts strings.Builder
 	for name, address := range names {
 		fmt.Fprintln(&hosts, address, name)
 	}
-	for file, text := range map[string]string{"hosts": hosts.String(), "resolv.conf": "nameserver 127.0.0.1\n"} {
+	for file, text := range map[string]string{"hosts": hosts.String(), "resolv.conf": "nameserver " + routerAddress + "\n"} {
 		own := filepath.Join(dir, file)
 		if err := errors.Join(writeShared(own, []byte(text)), unix.Mount(own, "/etc/"+file, "", unix.MS_BIND, "")); err != nil {
 			return fmt.Errorf("replacing /etc/%s: %w", file, err)

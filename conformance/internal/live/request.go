@@ -127,7 +127,7 @@ func (m *Mesh) route(from, name, port string) (*host, string, error) {
 		}
 		return nil, "", fmt.Errorf("gateway %s has no Service", from)
 	}
-	address := cmp.Or(m.names[name+"."+p.Namespace+".svc.cluster.local"], m.names[name+".svc.cluster.local"], m.names[name], internetAddress)
+	address := cmp.Or(m.names[name+"."+p.Namespace+".svc.cluster.local"], m.names[name+".svc.cluster.local"], m.names[name], InternetAddress)
 	return p.host, net.JoinHostPort(address, port), nil
 }
 
@@ -221,16 +221,12 @@ func exchangeGRPC(ctx context.Context, conn net.Conn, target string, header map[
 	return response{r.StatusCode, r.Header}
 }
 
-// Admin returns a page of the admin interface of a pod's Envoy, such as /memory.
-func (m *Mesh) Admin(ctx context.Context, name, path string) (string, error) {
-	p, err := m.pod(name)
-	if err != nil {
-		return "", err
-	}
+// get returns a page that a proxy serves in the host's namespace.
+func (h *host) get(ctx context.Context, url string) (string, error) {
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-		return p.dial(ctx, address)
+		return h.dial(ctx, address)
 	}}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1:15000"+path, http.NoBody)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
 		return "", err
 	}

@@ -41,7 +41,7 @@ func (s *xdsServer) DeltaAggregatedResources(stream discovery.AggregatedDiscover
 			s.mutex.Unlock()
 		}
 		url := request.GetTypeUrl()
-		all := !subscribed[url] && (strings.HasSuffix(url, ".Cluster") || strings.HasSuffix(url, ".Listener"))
+		all := !subscribed[url] && (strings.HasSuffix(url, ".Cluster") || strings.HasSuffix(url, ".Listener") || strings.Contains(url, "/istio."))
 		subscribed[url] = true
 		if err := s.respond(stream, request, all); err != nil {
 			return err

@@ -2,7 +2,7 @@
 
 // Package scenario generates small random meshes, and requests that depend on what one proxy sends to the next.
 //
-// Every mesh has the same workloads: the clients web and cron (no sidecar), the servers cart, stock and legacy (no sidecar), and the
+// Every sidecar mesh has the same workloads: the clients web and cron (no sidecar), the servers cart, stock and legacy (no sidecar), and the
 // gateway outer, which can forward to the gateway inner.
 package scenario
 
@@ -72,7 +72,7 @@ var apiVersions = map[string]string{
 	"PeerAuthentication": "security.istio.io/v1", "RequestAuthentication": "security.istio.io/v1",
 	"AuthorizationPolicy": "security.istio.io/v1",
 	"Gateway":             "networking.istio.io/v1", "VirtualService": "networking.istio.io/v1", "DestinationRule": "networking.istio.io/v1",
-	"ServiceEntry": "networking.istio.io/v1",
+	"ServiceEntry": "networking.istio.io/v1", "WorkloadEntry": "networking.istio.io/v1",
 }
 
 // add writes a resource in the namespace shop.

@@ -34,7 +34,7 @@ func (endpointDNSHop) inspect(*Network, *Flow, *Fingerprint) {}
 
 // resolveEndpoint looks up the DNS name of an endpoint. inCluster is false if the input does not show where the name leads.
 func (n *Network) resolveEndpoint(proxy *Pod, e *calls.Endpoint) (answer Answer, inCluster bool) {
-	if e == nil || e.Name == "" || namedPort(e) == 0 {
+	if e == nil || e.Name == "" || upstreamPort(e) == 0 {
 		return answer, false
 	}
 	resolver := proxy
@@ -42,7 +42,7 @@ func (n *Network) resolveEndpoint(proxy *Pod, e *calls.Endpoint) (answer Answer,
 		resolver = &Pod{Pod: &snapshot.Pod{IPs: proxy.IPs}, view: proxy.view, home: proxy.home}
 		resolver.Cluster, resolver.Namespace = proxy.Cluster, proxy.view.RootNamespace
 	}
-	answer = n.Resolve(resolver, e.Name, int(namedPort(e)))
+	answer = n.Resolve(resolver, e.Name, int(upstreamPort(e)))
 	if answer.Registered != nil {
 		for _, backend := range proxy.view.EndpointsOfAllPorts(answer.Registered) {
 			if backend.Labels.Include(map[string]string{snapshot.PlaceholderLabel: "true"}) {
@@ -58,15 +58,21 @@ func (n *Network) resolveEndpoint(proxy *Pod, e *calls.Endpoint) (answer Answer,
 	return answer, answer.Service != nil || answer.Failure == NoSuchHost && strings.Contains(e.Name, ".")
 }
 
-// namedPort returns the port of an endpoint of Envoy or ztunnel.
-func namedPort(e *calls.Endpoint) uint16 { return cmp.Or(uint16(endpointPort(e)), e.Address.Port()) }
+// upstreamPort returns the port of an endpoint of Envoy or ztunnel.
+func upstreamPort(e *calls.Endpoint) uint16 { return cmp.Or(uint16(endpointPort(e)), e.Address.Port()) }
 
 func resolvedAddress(record, named *calls.Endpoint) netip.AddrPort {
-	return netip.AddrPortFrom(record.Address.Addr(), namedPort(named))
+	return netip.AddrPortFrom(record.Address.Addr(), upstreamPort(named))
 }
 
-// inspectNamedEndpoints adds everything behind the endpoints that name a Service.
-func (n *Network) inspectNamedEndpoints(f *Flow, groups []replicaGroup, fp *Fingerprint) {
+// inspectNamedEndpoints adds everything behind the endpoints of a cluster that name a Service.
+func (n *Network) inspectNamedEndpoints(f *Flow, cluster *calls.ClusterSurvey, fp *Fingerprint) {
+	if cluster.HasNamedEndpoints() {
+		n.inspectNames(f, n.groupReplicas(cluster.Endpoints(&f.Call)), fp)
+	}
+}
+
+func (n *Network) inspectNames(f *Flow, groups []replicaGroup, fp *Fingerprint) {
 	for _, group := range groups {
 		answer, inCluster := n.resolveEndpoint(f.At, group.endpoint)
 		if !inCluster {

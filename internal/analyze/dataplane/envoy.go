@@ -165,9 +165,7 @@ func (n *Network) inspectCluster(f *Flow, cluster *calls.ClusterSurvey, fp *Fing
 		addValue(fp, mayRunElsewhere(f.At, cluster.Name))
 		return
 	}
-	if cluster.HasNamedEndpoints() {
-		n.inspectNamedEndpoints(f, n.groupReplicas(cluster.Endpoints(&f.Call)), fp)
-	}
+	n.inspectNamedEndpoints(f, cluster, fp)
 	inspectOnce(n.fingerprints.clusters, cluster, fp, func(fp *Fingerprint) {
 		addValue(fp, expectationsOf(f.At.view, cluster.Name))
 		n.inspectUpstream(cluster, n.groupReplicas(cluster.Endpoints(&f.Call)), fp)

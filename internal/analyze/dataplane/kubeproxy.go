@@ -32,15 +32,15 @@ func (n *Network) kubeProxyTopology(svc *Service, number int) *topology {
 	if t, known := svc.topologies[number]; known || port == nil || !svc.nodeLocal() && svc.Spec.TrafficDistribution == nil {
 		return t
 	}
-	var tiers []wds.Scope
+	var tiers []wds.Tier
 	switch {
 	case svc.nodeLocal():
-		tiers = []wds.Scope{wds.SameNode}
+		tiers = []wds.Tier{wds.SameNode}
 	case strings.EqualFold(svc.Annotations[corev1.AnnotationTopologyMode], "auto"): // takes precedence, and can use any endpoint
 	case *svc.Spec.TrafficDistribution == corev1.ServiceTrafficDistributionPreferSameNode:
-		tiers = []wds.Scope{wds.SameNode, wds.SameZone}
+		tiers = []wds.Tier{wds.SameNode, wds.SameZone}
 	default:
-		tiers = []wds.Scope{wds.SameZone}
+		tiers = []wds.Tier{wds.SameZone}
 	}
 	nodes, byAddress := n.pods().anonymous.view.Nodes, map[netip.Addr]wds.Location{}
 	for _, slice := range svc.slices {

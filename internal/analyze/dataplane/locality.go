@@ -23,7 +23,7 @@ func (p *Pod) Location() wds.Location {
 // topology selects the endpoints of a service port that are closest to a client, for both ztunnel and kube-proxy.
 // A nil topology means that every client uses all endpoints.
 type topology struct {
-	tiers    []wds.Scope // most preferred first
+	tiers    []wds.Tier // most preferred first
 	areas    map[area]*endpointChoice
 	all      *endpointChoice // for a client on an unknown node
 	fallback *endpointChoice // for a client in none of the areas
@@ -34,7 +34,7 @@ type topology struct {
 
 // area is a node, a zone or another part of the cluster.
 type area struct {
-	tier wds.Scope
+	tier wds.Tier
 	wds.Location
 }
 
@@ -44,7 +44,7 @@ type endpointChoice struct {
 }
 
 // newTopology returns nil if the node of a pod among the endpoints is unknown. In strict mode, there is no fallback.
-func (n *Network) newTopology(tiers []wds.Scope, strict bool, endpoints []calls.Endpoint, locations []wds.Location) *topology {
+func (n *Network) newTopology(tiers []wds.Tier, strict bool, endpoints []calls.Endpoint, locations []wds.Location) *topology {
 	if len(tiers) == 0 || len(endpoints) == 0 || slices.ContainsFunc(endpoints, n.isUnscheduled) {
 		return nil
 	}

@@ -70,7 +70,7 @@ func (ztunnelHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 			fp.addText(group.endpoint.Name)
 		}
 		n.inspectEndpoints(route.groups, fp)
-		n.inspectNamedEndpoints(f, route.groups, fp)
+		n.inspectNames(f, route.groups, fp)
 		route.topology.inspect(fp)
 	}
 }

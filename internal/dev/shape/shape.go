@@ -15,7 +15,7 @@ var Parameters = []string{
 	"http", "ports", "tcp", "auto", // services: HTTP on one port, HTTP on a port each, TCP, and without a declared protocol
 	"endpoints", "subsets", "routes", "regexes", // for each of those services
 	"headless", "dns", "policies", "tlshosts", // pods of a headless Service, ServiceEntries, rules on the client, gateway servers
-	"plaintext", "gateway", "allstats", "zones", // switches
+	"plaintext", "gateway", "waypoint", "allstats", "zones", // switches
 	"concurrency",
 }
 
@@ -101,7 +101,12 @@ func (g *generator) pod(namespace, name string, labels, annotations object) obje
 	ip := g.address(10)
 	var containers []object
 	role := "router"
-	if namespace != "client" || g.p["gateway"] == 0 {
+	switch {
+	case g.p["waypoint"] > 0 && namespace == "client":
+		role, labels["gateway.networking.k8s.io/gateway-name"], labels["gateway.istio.io/managed"] = "waypoint", name, "istio.io-mesh-controller"
+	case g.p["waypoint"] > 0:
+		annotations, containers = object{"ambient.istio.io/redirection": "enabled"}, []object{{"name": "app", "image": "app:1"}}
+	case namespace != "client" || g.p["gateway"] == 0:
 		role, labels["security.istio.io/tlsMode"] = "sidecar", "istio"
 		containers = []object{{"name": "app", "image": "app:1", "ports": []object{{"containerPort": 8080}}}}
 	}
@@ -137,11 +142,37 @@ func (g *generator) service(namespace, name, clusterIP string, port object, endp
 	}
 }
 
+// waypoint makes the client the waypoint of all services.
+const waypoint = `---
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {name: client, namespace: client}
+spec:
+  gatewayClassName: istio-waypoint
+  listeners: [{name: mesh, port: 15008, protocol: HBONE, allowedRoutes: {namespaces: {from: All}}}]
+status: {addresses: [{type: Hostname, value: client.client.svc.cluster.local}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: istiod, namespace: istio-system, labels: {app: istiod}}
+spec:
+  selector: {matchLabels: {app: istiod}}
+  template:
+    metadata: {labels: {app: istiod}}
+    spec:
+      containers: [{name: discovery, image: 'istio/pilot:1.31.0', args: [discovery], env: [{name: PILOT_ENABLE_AMBIENT, value: 'true'}]}]
+`
+
 func (g *generator) client() {
 	g.add("v1", "Namespace", "", "istio-system", object{})
 	g.add("v1", "Namespace", "", "client", object{})
+	labels := object{}
+	if g.p["waypoint"] > 0 {
+		labels = object{"istio.io/use-waypoint": "client", "istio.io/use-waypoint-namespace": "client"}
+		g.out.WriteString(waypoint)
+	}
 	for i := range teams {
-		g.add("v1", "Namespace", "", fmt.Sprint("team-", i), object{})
+		g.add("v1", "Namespace", "", fmt.Sprint("team-", i), object{"metadata": object{"labels": labels}})
 	}
 	meshConfig := fmt.Sprint("enableAutoMtls: ", g.p["plaintext"] == 0)
 	if g.changed {

@@ -14,20 +14,20 @@ type Location struct {
 	Node string
 }
 
-// Scope is a value of istio.workload.LoadBalancing.Scope.
-type Scope = uint32
+// Tier is a value of istio.workload.LoadBalancing.Scope.
+type Tier = uint32
 
 // The scopes that istiod uses.
 const (
-	sameRegion  Scope = 1
-	SameZone    Scope = 2
-	sameSubzone Scope = 3
-	SameNode    Scope = 4
-	sameNetwork Scope = 6
+	sameRegion  Tier = 1
+	SameZone    Tier = 2
+	sameSubzone Tier = 3
+	SameNode    Tier = 4
+	sameNetwork Tier = 6
 )
 
 // Within returns the part of a location that a scope compares.
-func (l Location) Within(scope Scope) Location {
+func (l Location) Within(scope Tier) Location {
 	switch scope {
 	case SameNode:
 		return Location{Node: l.Node}
@@ -40,7 +40,7 @@ func (l Location) Within(scope Scope) Location {
 }
 
 // Tiers returns the scopes within one network in which ztunnel looks for endpoints, narrowest first (ztunnel src/state.rs).
-func (lb *LoadBalancing) Tiers() (tiers []Scope) {
+func (lb *LoadBalancing) Tiers() (tiers []Tier) {
 	for _, scope := range slices.Backward(lb.RoutingPreference) {
 		if scope != sameNetwork {
 			tiers = append(tiers, scope)
