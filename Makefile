@@ -208,10 +208,20 @@ envoy-conformance: conformance-build ## Compare the request simulation with real
 	$(GO) test -vet=off -count=1 -v -run TestEnvoyRecordings ./audit/explain -recordings $(CURDIR)/conformance/bin/envoy-seeds -agreement 99.5
 	$(GO) test -vet=off -count=1 -exec '$(AS_ROOT) unshare --net' -run TestScripts/envoy-real ./plugin -envoy '$(abspath $(ENVOY))'
 
+ZTUNNEL_SEED   := $(or $(ZTUNNEL_SEED),$(BASE))
+ZTUNNEL_MESHES ?= 20
+
+.PHONY: ztunnel-conformance
+ztunnel-conformance: conformance-build ## Compare the request simulation with real ztunnels on random meshes (needs ZTUNNEL=BINARY, and root or sudo)
+	@echo "to repeat this run: make ztunnel-conformance ZTUNNEL_SEED=$(ZTUNNEL_SEED) ZTUNNEL_MESHES=$(ZTUNNEL_MESHES)"
+	cd conformance && $(AS_ROOT) rm -rf bin/ztunnel-seeds && $(AS_ROOT) bin/envoys -ztunnel '$(abspath $(ZTUNNEL))' -o bin/ztunnel-seeds \
+	  -cni-rules "$$($(GO) list -m -f '{{.Dir}}' istio.io/istio)/cni/pkg/iptables/testdata/default.golden" -seed $(ZTUNNEL_SEED) -n $(ZTUNNEL_MESHES)
+	$(GO) test -vet=off -count=1 -v -run TestZtunnelRecordings ./audit/explain -ztunnel-recordings $(CURDIR)/conformance/bin/ztunnel-seeds
+
 # A measurement mostly waits for Envoy to become idle, so several run concurrently. An interrupted run resumes from bin/shapes.
 .PHONY: proxy-memory proxy-memory-fit
 proxy-memory: conformance-build ## Measure real Envoys again and fit the proxy memory model (needs ENVOY=BINARY, and root or sudo)
-	set -e; for set in fitted unseen; do \
+	set -e; for set in fitted unseen waypoints; do \
 	  $(GO) run ./internal/dev/shape/cmd internal/predict/proxymem/testdata/$$set.jsonl bin/shapes/$$set; \
 	  (cd conformance && $(ENVOYS) -memory -jobs 3 ../bin/shapes/$$set/*) > bin/$$set.jsonl; \
 	  mv bin/$$set.jsonl internal/predict/proxymem/testdata/; done

@@ -55,7 +55,7 @@ func (v *diffView) nextStep() nextStep {
 	case failed("unsafe-order"):
 		return nextStep{text: "Split the change into steps that can be applied one after the other."}
 	case failed("memory"):
-		return nextStep{text: "Reduce the growth with a Sidecar, exportTo or fewer worker threads, or raise the --fail-on limit."}
+		return nextStep{text: "Reduce the growth with a Sidecar, exportTo, discoverySelectors or fewer workers, or raise the limit."}
 	case failed("bytes", "istiod"):
 		return nextStep{text: "Reduce the growth with a Sidecar or exportTo, or raise the limit."}
 	}

@@ -74,6 +74,8 @@ func netChange(total, ztunnels result.Growth, a *result.AmbientChange, format fu
 	switch {
 	case a.ZtunnelOmitted:
 		return text + " (ztunnel is not estimated)"
+	case a.PerNode && ztunnels.Delta() == total.Delta():
+		return format(total.Delta()) + " per node for ztunnel"
 	case a.PerNode && ztunnels.Delta() != 0:
 		return format(total.Delta()-ztunnels.Delta()) + " total for Envoy, " + format(ztunnels.Delta()) + " per node for ztunnel"
 	case a.PerNode, total.Base == 0:

@@ -2,7 +2,7 @@
 
 // Package scenario generates small random meshes, and requests that depend on what one proxy sends to the next.
 //
-// Every sidecar mesh has the same workloads: the clients web and cron (no sidecar), the servers cart, stock and legacy (no sidecar), and the
+// Every sidecar mesh has these workloads: the clients web and cron (no sidecar), the servers cart, stock and legacy (no sidecar), and the
 // gateway outer, which can forward to the gateway inner.
 package scenario
 

@@ -186,10 +186,14 @@ func (g *generator) client() {
 	endpoint := g.pod("client", "client", object{"app": "client"}, object{"proxy.istio.io/config": config})
 	g.service("client", "client", g.address(172), object{"name": "http", "port": 80}, []object{endpoint})
 	for i := range g.p["policies"] {
-		g.add("security.istio.io/v1", "AuthorizationPolicy", "client", fmt.Sprint("allow-", i), object{"spec": object{"rules": []object{{
+		spec := object{"rules": []object{{
 			"from": []object{{"source": object{"namespaces": []string{fmt.Sprint("caller-", i)}}}},
 			"to":   []object{{"operation": object{"methods": []string{"GET"}, "paths": []string{fmt.Sprintf("/api/%d/*", i)}}}},
-		}}}})
+		}}}
+		if g.p["waypoint"] > 0 {
+			spec["targetRefs"] = []object{{"group": "gateway.networking.k8s.io", "kind": "Gateway", "name": "client"}}
+		}
+		g.add("security.istio.io/v1", "AuthorizationPolicy", "client", fmt.Sprint("allow-", i), object{"spec": spec})
 	}
 	if g.p["gateway"] == 0 {
 		return

@@ -62,14 +62,14 @@ func readSamples(t *testing.T, name string) (samples []sample) {
 	return samples
 }
 
-// TestUnseenMeshes checks the model on random meshes that are not used for the fit.
+// TestUnseenMeshes checks the model on random meshes that are not used for the fit, and on waypoints.
 func TestUnseenMeshes(t *testing.T) {
 	const peakError = 0.25
 	samples := readSamples(t, "testdata/unseen.jsonl")
 	if len(samples) < 20 {
 		t.Fatalf("only %d measurements", len(samples))
 	}
-	for _, s := range samples {
+	for _, s := range append(samples, readSamples(t, "testdata/waypoints.jsonl")...) {
 		start, peak := float64(s.estimate.StartBytes)/(1<<20)/s.AnonMiB-1, float64(s.estimate.PeakBytes)/(1<<20)/s.PeakMiB-1
 		t.Logf("start-up %+5.1f%%, peak %+5.1f%%: %s", 100*start, 100*peak, s.Shape)
 		if math.Abs(start) > proxymem.Error || math.Abs(peak) > peakError {

@@ -10,25 +10,25 @@ import (
 )
 
 // ztunnelModel has the resident bytes of the process, and of each unit.
-type ztunnelModel struct{ process, workload, service, addressByte, policy, policyByte, localPod float64 }
+type ztunnelModel struct{ process, workload, service, endpoint, addressByte, policy, policyByte, localPod float64 }
 
 // The coefficients are fitted to testdata/ztunnel.jsonl.
 var (
-	ztunnelIdle = ztunnelModel{19_000_000, 450, 930, 5.5, 3050, 3.7, 84_000}
-	ztunnelPeak = ztunnelModel{18_700_000, 720, 1250, 6.6, 3130, 3.6, 85_000}
+	ztunnelIdle = ztunnelModel{19_000_000, 450, 930, 0, 5.5, 3050, 3.7, 84_000}
+	ztunnelPeak = ztunnelModel{18_700_000, 1310, 1490, 353, 3.15, 3200, 3.56, 85_400}
 )
 
 // maxPodsPerNode is the kubelet's default limit.
 const maxPodsPerNode = 110
 
 // ZtunnelCounts describes the configuration that every ztunnel of a control plane receives.
-type ZtunnelCounts struct{ Workloads, Services, AddressBytes, Policies, PolicyBytes int64 }
+type ZtunnelCounts struct{ Workloads, Services, AddressBytes, Policies, PolicyBytes, Endpoints int64 }
 
 // Bytes returns the memory of an idle ztunnel, and its peak during start-up.
 func (c *ZtunnelCounts) Bytes(localPods int) (idle, peak int64) {
 	apply := func(m *ztunnelModel) int64 {
 		return int64(m.process + m.workload*float64(c.Workloads) + m.service*float64(c.Services) + m.addressByte*float64(c.AddressBytes) +
-			m.policy*float64(c.Policies) + m.policyByte*float64(c.PolicyBytes) + m.localPod*float64(localPods))
+			m.endpoint*float64(c.Endpoints) + m.policy*float64(c.Policies) + m.policyByte*float64(c.PolicyBytes) + m.localPod*float64(localPods))
 	}
 	idle = apply(&ztunnelIdle)
 	return idle, max(idle, apply(&ztunnelPeak))
@@ -45,10 +45,11 @@ type Ztunnels struct {
 func NewZtunnels(view *mesh.View, addresses, policies *wds.List) *Ztunnels {
 	config := wds.Of(view)
 	z := &Ztunnels{pods: map[string]int{}, counts: ZtunnelCounts{
-		int64(len(config.Workloads)), int64(len(config.Services)), addresses.Bytes, int64(len(policies.Resources)), policies.Bytes,
+		int64(len(config.Workloads)), int64(len(config.Services)), addresses.Bytes, int64(len(policies.Resources)), policies.Bytes, 0,
 	}}
 	scheduled, others := view.Ztunnels[0].Pod.Node != "", 0
 	for _, w := range config.Workloads {
+		z.counts.Endpoints += int64(len(w.Services))
 		switch {
 		case w.Pod == nil || !mesh.IsAmbient(w.Pod):
 		case scheduled && w.Node != "":
