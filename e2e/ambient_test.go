@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"path/filepath"
 	"testing"
-	"time"
 )
 
 // TestAmbient compares the prediction for the ambient demo with a real istiod, from the live cluster and from its snapshot.
@@ -26,22 +25,22 @@ func TestAmbient(t *testing.T) {
 	if err := c.createObjects(t.Context(), objects); err != nil {
 		t.Fatal(err)
 	}
-	i := startIstiod(t, c, "PILOT_ENABLE_AMBIENT=true")
+	// istiod writes statuses after it becomes ready. A second istiod that writes nothing has read them all when it is ready.
+	t.Run("write statuses", func(t *testing.T) {
+		startIstiod(t, c, "PILOT_ENABLE_AMBIENT=true")
+		kubectl(t, c.kubeconfig, "wait", "gateways.gateway.networking.k8s.io", "--all", "--all-namespaces", "--timeout=2m",
+			"--for=condition=Accepted")
+	})
+	i := startIstiod(t, c, "PILOT_ENABLE_AMBIENT=true", "AMBIENT_ENABLE_STATUS=false",
+		"PILOT_ENABLE_GATEWAY_API_STATUS=false", "PILOT_ENABLE_GATEWAY_API_DEPLOYMENT_CONTROLLER=false")
 	snapshot := filepath.Join(t.TempDir(), "ambient.snap")
-	// istiod writes the status of Gateways after it becomes ready, so the first comparisons can differ.
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(3 * time.Second) {
-		mustAudit(t, c.kubeconfig, "snapshot", "-o", snapshot)
-		live, _ := verify(t, c, i)
-		saved, _ := verify(t, c, i, "-f", snapshot)
-		problems := append(ambientDifferences(live), ambientDifferences(saved)...)
-		if len(problems) == 0 {
-			t.Logf("%d proxies have the predicted names and bytes", live.Totals.Proxies)
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(problems)
-		}
+	mustAudit(t, c.kubeconfig, "snapshot", "-o", snapshot)
+	live, _ := verify(t, c, i)
+	saved, _ := verify(t, c, i, "-f", snapshot)
+	if problems := append(ambientDifferences(live), ambientDifferences(saved)...); len(problems) > 0 {
+		t.Fatal(problems)
 	}
+	t.Logf("%d proxies have the predicted names and bytes", live.Totals.Proxies)
 }
 
 func ambientDifferences(v *verified) (problems []string) {

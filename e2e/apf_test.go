@@ -2,12 +2,13 @@ package e2e
 
 import (
 	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"testing"
-	"time"
 )
 
 // fair is what the tests read of a FairnessReport.
@@ -73,14 +74,14 @@ func TestPriorityLevels(t *testing.T) {
 	}
 	kubectl(t, small.kubeconfig, "apply", "-f", objects)
 	defer kubectl(t, small.kubeconfig, "delete", "-f", objects)
-	for until := time.Now().Add(time.Minute); ; time.Sleep(time.Second) { // until the API server goes by them
-		f := fairnessOf(t, person)
-		if slices.Equal(f.predicted(), f.used()) && slices.Equal(f.used(), []string{"mesh-audit mesh-audit"}) {
-			break
-		}
-		if time.Now().After(until) {
-			t.Fatalf("predicted: %q, named in headers: %q", f.predicted(), f.used())
-		}
+	uid, server := kubectl(t, small.kubeconfig, "get", "flowschema", "mesh-audit", "-o=jsonpath={.metadata.uid}"), passThroughAs(t, person)
+	eventually(t, "the API server to use the FlowSchema", func() bool {
+		response := httptest.NewRecorder()
+		server.ServeHTTP(response, httptest.NewRequest(http.MethodGet, pods, nil))
+		return response.Header().Get("X-Kubernetes-PF-FlowSchema-UID") == uid
+	})
+	if f := fairnessOf(t, person); !slices.Equal(f.predicted(), f.used()) || !slices.Equal(f.used(), []string{"mesh-audit mesh-audit"}) {
+		t.Fatalf("predicted: %q, named in headers: %q", f.predicted(), f.used())
 	}
 	if err := os.WriteFile(objects+"2", []byte(mustAudit(t, person, "capacity", "apf", "-o", "yaml").stdout), 0o600); err != nil {
 		t.Fatal(err)

@@ -77,9 +77,8 @@ func (i *istiod) peak(t testing.TB) float64 {
 // istiod's peak memory depends on when its garbage collector runs. Without Sidecars, it varies between runs by about
 // as much as the tolerance on the saving, so the test compares means. With Sidecars, it varies by a few MiB.
 const (
-	runsWithSidecars       = 2
-	minRunsWithoutSidecars = 3
-	maxRunsWithoutSidecars = 10
+	runsWithSidecars    = 2
+	runsWithoutSidecars = 10
 )
 
 // TestCapacity compares the predicted peak memory with that of a real istiod, with and without a Sidecar in each
@@ -103,11 +102,7 @@ func TestCapacity(t *testing.T) {
 	}
 	kubectl(t, c.kubeconfig, "delete", "sidecars", "--all", "--all-namespaces")
 	open := peakMemory{predicted: predictPeak(t, c)}
-	for range minRunsWithoutSidecars {
-		open.measure(t, c)
-	}
-	// More runs separate noise from a wrong prediction. Every run counts towards the mean.
-	for open.runs < maxRunsWithoutSidecars && comparePeaks(open, scoped) != nil {
+	for range runsWithoutSidecars {
 		open.measure(t, c)
 	}
 	if err := comparePeaks(open, scoped); err != nil {
@@ -168,7 +163,7 @@ func (p *peakMemory) measure(t *testing.T, c *cluster) {
 		i := startIstiod(t, c)
 		all := connectPods(t, i, c, "", "proxied=yes")
 		t.Run("a change for all", func(t *testing.T) { // which is taken back then
-			all.awaitFullPush(t, c)
+			all.awaitFullPush(t, i, c)
 			peak := i.peak(t)
 			t.Logf("predicted %.0f MiB, measured %.0f MiB", p.predicted/(1<<20), peak/(1<<20))
 			p.total += peak

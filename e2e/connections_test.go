@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -21,9 +22,9 @@ import (
 // connections are many proxies' connections to istiod, which read all that is sent
 // and keep nothing.
 type connections struct {
-	group    sync.WaitGroup
-	complete atomic.Int64 // that have every type
-	received atomic.Int64 // responses
+	group     sync.WaitGroup
+	complete  atomic.Int64 // that have every type
+	listeners atomic.Int64 // LDS responses
 }
 
 // pace is below the 25 new streams a second that istiod takes with two processors.
@@ -41,9 +42,7 @@ func connectPods(t testing.TB, i *istiod, c *cluster, namespace, selector string
 	for n := range pods.Items {
 		proxies = append(proxies, agent(t, &pods.Items[n]))
 	}
-	all := connect(t, i, proxies)
-	all.settle()
-	return all
+	return connect(t, i, proxies)
 }
 
 // connect opens a connection for each proxy, until the test ends. All services are
@@ -56,12 +55,13 @@ func connect(t testing.TB, i *istiod, proxies []*corev3.Node) *connections {
 		cancel()
 		c.group.Wait()
 	})
+	arrivals := time.Tick(pace)
 	for _, node := range proxies {
-		time.Sleep(pace)
+		<-arrivals
 		c.group.Go(func() {
 			err := c.follow(ctx, i.xds, node)
 			for status.Code(err) == codes.ResourceExhausted { // A real proxy also reconnects after istiod's rate limit.
-				time.Sleep(time.Second)
+				<-arrivals
 				err = c.follow(ctx, i.xds, node)
 			}
 			if err != nil && ctx.Err() == nil {
@@ -95,7 +95,9 @@ func (c *connections) follow(ctx context.Context, address string, node *corev3.N
 		if err != nil {
 			return err
 		}
-		c.received.Add(1)
+		if response.GetTypeUrl() == listenerType {
+			c.listeners.Add(1)
+		}
 		requests := []*discoveryv3.DeltaDiscoveryRequest{{TypeUrl: response.GetTypeUrl(), ResponseNonce: response.GetNonce()}}
 		if first := !seen[response.GetTypeUrl()]; first {
 			seen[response.GetTypeUrl()] = true
@@ -130,18 +132,11 @@ func assignmentsOf(response *discoveryv3.DeltaDiscoveryResponse) (names []string
 }
 
 // awaitFullPush makes a change that affects every proxy until the test ends, and waits until istiod has pushed it.
-func (c *connections) awaitFullPush(t testing.TB, in *cluster) {
+func (c *connections) awaitFullPush(t testing.TB, i *istiod, in *cluster) {
 	t.Helper()
-	before := c.received.Load()
+	before := c.listeners.Load()
 	change(t, in, `{apiVersion: security.istio.io/v1, kind: PeerAuthentication, metadata: {name: default, namespace: istio-system},
   spec: {mtls: {mode: PERMISSIVE}}}`)
-	eventually(t, "istiod to push the change", func() bool { return c.received.Load() > before })
-	c.settle()
-}
-
-// settle waits until nothing more comes.
-func (c *connections) settle() {
-	for last := int64(-1); last != c.received.Load(); time.Sleep(5 * time.Second) {
-		last = c.received.Load()
-	}
+	eventually(t, "istiod to push the change", func() bool { return c.listeners.Load() >= before+c.complete.Load() })
+	eventually(t, "istiod to record the push", func() bool { return bytes.Contains(i.scrape(t), []byte("pilot_proxy_convergence_time")) })
 }

@@ -3,6 +3,9 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"maps"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strconv"
 	"strings"
@@ -12,10 +15,7 @@ import (
 	"time"
 
 	flowcontrolv1 "k8s.io/api/flowcontrol/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/tools/clientcmd"
 )
 
 type named struct{ uid, name string }
@@ -75,14 +75,16 @@ func TestFairness(t *testing.T) {
 		_ = small.kube.FlowcontrolV1().FlowSchemas().Delete(ctx, schema.Name, metav1.DeleteOptions{})
 		_ = small.kube.FlowcontrolV1().PriorityLevelConfigurations().Delete(ctx, level.Name, metav1.DeleteOptions{})
 	})
-	// The plugin looks up the level's name once, at the end, so the crowd must have left by then.
-	const crowded = 4 * time.Second
-	var o outcome
-	eventually(t, "a run that outlasts the crowd", func() bool {
-		time.AfterFunc(crowded, crowd(t, kubeconfig))
-		o = audit(t, kubeconfig, "scope", "-o", "json", "--api-stats")
-		return o.took > crowded+time.Second
+	server := passThroughAs(t, kubeconfig)
+	p := startProxy(t, small, func(w http.ResponseWriter, r *http.Request, n int) bool {
+		if r.URL.Path == pods && n == 0 {
+			crowd(server, w, r)
+		} else {
+			server.ServeHTTP(w, r)
+		}
+		return true
 	})
+	o := audit(t, p.kubeconfig, "scope", "-o", "json", "--api-stats")
 	rejected := 0
 	rejections := regexp.MustCompile(`priority level mesh-audit-tiny \(FlowSchema mesh-audit-squeezed\): \d+ served, (\d+) rejected`)
 	for _, m := range rejections.FindAllStringSubmatch(o.stderr, -1) {
@@ -108,36 +110,26 @@ func TestFairness(t *testing.T) {
 	t.Logf("%d rejections, %d kinds unread, %s", rejected, len(unread), o.took)
 }
 
-// crowd lists Pods as the user, 20 at a time, until it is stopped. It returns after the API server has begun to reject requests.
-func crowd(t testing.TB, kubeconfig string) (stop func()) {
-	t.Helper()
-	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
-	if err != nil {
-		t.Fatal(err)
-	}
-	config.QPS = -1
-	client, err := kubernetes.NewForConfig(config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	t.Cleanup(cancel)
+// crowd sends copies of a request, 20 at a time, until the server rejects one. It responds with that rejection.
+func crowd(server http.Handler, w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	var group sync.WaitGroup
 	var rejected atomic.Bool
 	for range 20 {
 		group.Go(func() {
-			for ctx.Err() == nil {
-				if apierrors.IsTooManyRequests(client.CoreV1().RESTClient().Get().Resource("pods").MaxRetries(0).Do(ctx).Error()) {
-					rejected.Store(true)
+			for ctx.Err() == nil && !rejected.Load() {
+				response := httptest.NewRecorder()
+				server.ServeHTTP(response, r.Clone(ctx))
+				if response.Code == http.StatusTooManyRequests && !rejected.Swap(true) {
+					maps.Copy(w.Header(), response.Header())
+					w.WriteHeader(response.Code)
+					_, _ = response.Body.WriteTo(w)
 				}
 			}
 		})
 	}
-	eventually(t, "the priority level to reject a request", rejected.Load)
-	return func() {
-		cancel()
-		group.Wait()
-	}
+	group.Wait()
 }
 
 // TestAPIStats: --api-stats counts what a proxy beside it counts.

@@ -216,7 +216,6 @@ func TestInterrupt(t *testing.T) {
 	cmd := command(t, p.kubeconfig, "mesh-audit", "scope", "-o", "json")
 	go func() {
 		<-asked
-		time.Sleep(200 * time.Millisecond)
 		_ = cmd.Process.Signal(os.Signal(syscall.SIGINT))
 	}()
 	o := finish(t, cmd)

@@ -67,6 +67,16 @@ func passThrough(t testing.TB, c *cluster) http.Handler {
 	return out
 }
 
+// passThroughAs sends requests on to the API server as the user of a kubeconfig.
+func passThroughAs(t testing.TB, kubeconfig string) http.Handler {
+	t.Helper()
+	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return passThrough(t, &cluster{config: config})
+}
+
 func writeKubeconfig(t testing.TB, server string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "kubeconfig")
