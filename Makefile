@@ -88,12 +88,12 @@ check: tidy lint check-generate test compat race ## Run the CI checks that need 
 
 # Only these targets need Node.js: the bundles are committed.
 WEB := internal/report/htmlreport/web
-.PHONY: page page-check page-test
+.PHONY: page page-check page-test picture
 
 $(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
 	cd $(WEB) && npm ci --ignore-scripts --no-audit --no-fund
 
-page page-check page-test: $(WEB)/node_modules/.package-lock.json
+page page-check page-test picture: $(WEB)/node_modules/.package-lock.json
 
 page: ## Bundle the script and stylesheet of the HTML report
 	cd $(WEB) && npm run -s build
@@ -103,6 +103,9 @@ page-check: ## Type-check and lint the HTML report's sources, and fail if a bund
 
 page-test: build ## Test the HTML reports in Chromium
 	cd $(WEB) && npm test
+
+picture: build ## Save the README's picture from the demo's HTML report (needs Chromium)
+	cd $(WEB) && SCREENSHOTS=$(CURDIR)/docs npx tsx --test --test-name-pattern 'before-and-after picture' test/report.test.ts
 
 CONFORM := cd conformance && bin/conform -plugin ../$(BIN) -judge bin/judge -complete -q
 CASES   := $(wildcard testdata/cases/*/input.yaml testdata/cases/*/base.yaml testdata/cases/*/head.yaml)

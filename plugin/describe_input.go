@@ -30,7 +30,7 @@ func (f *inputFlags) describe(g *global, args ...string) string {
 	case f.on != "":
 		sources = append(sources, f.on)
 	}
-	return strings.TrimSpace("Input: " + strings.Join(sources, ", ") + ". " + f.describeFilters(args...))
+	return "Input: " + strings.Join(sources, ", ") + ". " + f.describeFilters(args...)
 }
 
 func describeCluster(g *global) string {
@@ -39,7 +39,7 @@ func describeCluster(g *global) string {
 	return name + " at " + time.Now().UTC().Format("2006-01-02 15:04 MST")
 }
 
-// describeFilters lists the arguments and flags that select a part of the report, and the traffic files.
+// describeFilters lists the arguments and flags that select a part of the report, the traffic files, the date and the version.
 func (f *inputFlags) describeFilters(args ...string) string {
 	var sentences []string
 	for _, name := range []string{"namespace", "selector", "filter-namespace", "rule", "skip", "baseline", "type", "canary", "top"} {
@@ -57,6 +57,7 @@ func (f *inputFlags) describeFilters(args ...string) string {
 	if files := f.changedValues("traffic"); files != "" {
 		sentences = append(sentences, "Traffic data: "+files+".")
 	}
+	sentences = append(sentences, "Generated on "+time.Now().UTC().Format(time.DateOnly)+" by mesh-audit "+version()+".")
 	return strings.Join(sentences, " ")
 }
 

@@ -35,11 +35,11 @@ func TestDiffCallers(t *testing.T) {
 	}{
 		"a server that was not chosen refuses the gateway that was": {
 			behind(toInfo), behind(toInfo) + refused, []string{"web/gateway", "--fail-on", "lost"}, plugin.ExitYes,
-			`requests to 1 host will fail.*https?://a\.example\.com/ at gateway web/gateway\S+ .*→ 403 because AuthorizationPolicy web/inside`,
+			`requests to a\.example\.com \(via a gateway\) will fail.*https?://a\.example\.com/ at gateway web/gateway\S+ .*→ 403 because AuthorizationPolicy web/inside`,
 		},
 		"a route behind a catch-all loses nothing": {
 			behind(toCart + ", " + toInfo), behind(toInfo + ", " + toCart), []string{"--fail-on", "lost"}, plugin.ExitOK,
-			`^WARNING: requests to 1 host will go to a different service\. No new failures\. 1 of 3 proxies changes`,
+			`^WARNING: requests to a\.example\.com will go to a different service\. No new failures\. 1 of 3 proxies changes`,
 		},
 		"but another service answers": {
 			behind(toCart + ", " + toInfo), behind(toInfo + ", " + toCart), []string{"--fail-on", "rerouted"}, plugin.ExitYes,

@@ -288,7 +288,7 @@ func TestDiffCalls(t *testing.T) {
 		},
 		"one service by all its names, to a sidecar without interception": {
 			uncaught, strings.Replace(uncaught, "selector: {app: srv}", "selector: {app: gone}", 1),
-			`requests to 1 host will fail.*GET http://srv\S+/ from a/.* → 503 UH because Service a/srv`,
+			`requests to srv\.a .*will fail.*GET http://srv\S+/ from a/.* → 503 UH because Service a/srv`,
 		},
 		"a route for one of a service's names": {
 			pair, pair + inside("{match: [{authority: {exact: srv.a.svc.cluster.local}}], route: [{destination: {host: srv}}]}"),
@@ -313,7 +313,7 @@ func TestDiffCalls(t *testing.T) {
 		},
 		"a sidecar less, before a STRICT server": {
 			pair + strict, uninjected + strict,
-			`requests to 1 host will fail.* 1 workload will run without a proxy.* GET http://srv\S+/ from a/web-\S+.* → connection ` +
+			`requests to srv\.a .*will fail.* 1 workload will run without a proxy.* GET http://srv\S+/ from a/web-\S+.* → connection ` +
 				`closed\S* .*because Deployment a/web .* whose pods keep running without a proxy`,
 		},
 		"a sidecar less, where plaintext will do": {pair, uninjected,

@@ -50,7 +50,8 @@ spec:
 // its place.
 func TestDiffGateways(t *testing.T) {
 	base := edge + routed("one", "a.example.com", onlyPath)
-	const gone = `requests to 1 host will fail.*GET http://a\.example\.com/hostname at gateway web/gateway\S+ .*routed to info\S+ ` +
+	const gone = `requests to a\.example\.com \(via a gateway\) will fail.*` +
+		`GET http://a\.example\.com/hostname at gateway web/gateway\S+ .*routed to info\S+ ` +
 		`→ unreachable \(no gateway serves this host\) because Deployment web/gateway `
 	deployment := copied(edge, "Deployment", "gateway", "gateway, namespace", "gateway-v2, namespace")
 	inner := copied(edge, "Deployment", "gateway", "name: gateway", "name: inner", "app: gateway", "app: inner", "{app: inner", "{also: gw, app: inner") +

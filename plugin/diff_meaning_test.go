@@ -78,7 +78,7 @@ func TestDiffMeaning(t *testing.T) {
 		"a route to a subset that is not there": {
 			head: edit{replace: []string{"subset: v3}", "subset: v9}"}}, lost: true,
 			want: []string{
-				`^BREAKING: requests to 1 host will fail\. 7 of 8 proxies change\. ` +
+				`7 of 8 proxies change`, `^BREAKING: requests to reviews\.books \(from 7 pods\) will fail\. ` +
 					`\[fails\] GET http://reviews\.books\.svc\.cluster\.local:9080/ from books/details-v1-\S+ and 6 others routed ` +
 					`to reviews\S+ subset v1 \(80%\), reviews\S+ subset v3 \(20%\) → 503 NC for 20% of requests because VirtualService ` +
 					`books/reviews \(\S+:297\) changed: spec\.http\[0\]\.route\[1\]\.destination\.subset: v3 → v9 `,
@@ -141,7 +141,7 @@ func TestDiffMeaning(t *testing.T) {
 		"a workload removed": {
 			head: edit{drop: "Deployment books/ratings-v1"}, lost: true,
 			want: []string{
-				`requests to 1 host will fail.* Of 8 proxies, 1 is removed and \d+ changes?\. 1 workload has no proxies left`,
+				`requests to ratings\.books .*will fail.* Of 8 proxies, 1 is removed and \d+ changes?\. 1 workload has no proxies left`,
 				`GET http://ratings\S+ .*routed to ratings\S+ → 503 UH because Deployment books/ratings-v1 \(\S+\) removed`,
 				`Removed proxies - 1 proxy of books/ratings-v1 \(\S+ kB\)\. Cause: Deployment books/ratings-v1 removed`,
 			},

@@ -45,24 +45,30 @@ func AccessHTML(out io.Writer, r *result.AccessReport, input string) error {
 }
 
 func linkOf(e *result.AccessEntry) htmlreport.Link {
+	l := placedLink(e.AccessTarget, e.ClientKind, entryClients(e))
+	l.Access, l.Allowed, l.TLS = string(e.Access), permissionText(&e.Permission, unlimited), entryTLSText(e)
+	l.Path, l.Policies = e.Path, mapped(e.Policies, refText)
+	return l
+}
+
+// placedLink returns a link that has only its two ends.
+func placedLink(target result.AccessTarget, kind result.ClientKind, g result.ClientGroup) htmlreport.Link {
 	l := htmlreport.Link{
-		Target: targetText(e.AccessTarget, true), Clients: clientsText(e.ClientKind, entryClients(e), namedClients), Access: string(e.Access),
-		Allowed: permissionText(&e.Permission, unlimited), TLS: entryTLSText(e), Path: e.Path, Policies: mapped(e.Policies, refText),
-		Column: e.Namespace, Members: e.Clients,
+		Target: targetText(target, true), Clients: clientsText(kind, g, namedClients), Column: target.Namespace, Members: g.Clients,
 	}
 	if l.Column == "" {
 		l.Column = "(external hosts)"
 	}
 	switch l.Sources = []string{l.Clients}; {
-	case e.ClientKind == result.ClientWithoutProxy:
+	case kind == result.ClientWithoutProxy:
 		l.Row = "(no proxy)"
-	case e.ClientKind == result.ClientExternal:
+	case kind == result.ClientExternal:
 		l.Row, l.Sources, l.Members = "(outside)", []string{"outside the cluster"}, nil
-		if !slices.Contains(e.ClientPatterns, result.ExternalClients) {
-			l.Gateway = strings.Join(e.Clients, ", ")
+		if !slices.Contains(g.Patterns, result.ExternalClients) {
+			l.Gateway = strings.Join(g.Clients, ", ")
 		}
-	case len(e.Clients) <= namedClients:
-		l.Sources = e.Clients
+	case len(g.Clients) <= namedClients:
+		l.Sources = g.Clients
 	}
 	return l
 }

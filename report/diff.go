@@ -32,8 +32,7 @@ type DiffOptions struct {
 func Diff(out io.Writer, d *result.Diff, o DiffOptions) error {
 	p := textui.New(out, max(o.Width, 80), o.Color)
 	for _, e := range environmentsOf(d) {
-		v := e.verdict()
-		p.Headline(v.style, v.label, v.text())
+		p.Headline(e.headline())
 	}
 	for _, e := range detailed(environmentsOf(d)) {
 		w := &diffWriter{Printer: p, o: o, view: viewOf(OnlyType(e.Diff, o.Type))}
@@ -56,11 +55,9 @@ func (w *diffWriter) details() {
 		w.Headline(textui.Warning, "PARTIAL:", "only one namespace was read. Resources in other namespaces are missing.")
 	}
 	w.alerts()
-	if next := w.view.nextStep(); next.text != "" {
+	next := w.view.nextStep()
+	if next.text != "" {
 		w.Headline(textui.Bold, "Next:", next.text)
-		if next.command != "" {
-			w.Indent().Indent().Shell(next.command)
-		}
 	}
 	if failsOnlyOnMemory(d) {
 		w.memory()
@@ -70,6 +67,11 @@ func (w *diffWriter) details() {
 	w.requests(w.view.sections())
 	w.timeouts()
 	w.accepted()
+	if next.command != "" {
+		w.Blank()
+		w.Text(next.accept)
+		w.Indent().Indent().Shell(next.command)
+	}
 	w.findings()
 	if !failsOnlyOnMemory(d) {
 		w.memory()
@@ -177,6 +179,9 @@ func (w *diffWriter) changes() {
 		return
 	}
 	p := w.Section(sizeHeading(w.view.Summary))
+	if w.view.endangersRequests() {
+		p.Text(proxyCounts(w.view.Diff).sentences())
+	}
 	for _, kind := range result.ChangeKinds {
 		ofKind := slices.DeleteFunc(slices.Clone(blocks), func(b *block) bool { return b.kind != kind })
 		printFirst(p, ofKind, w.o.All, diffBlocks, func(b *block) { w.block(p, b) })

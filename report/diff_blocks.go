@@ -336,7 +336,7 @@ func fieldsText(fields []result.FieldChange) string {
 	const most = 3
 	var texts []string
 	for _, f := range fields[:min(most, len(fields))] {
-		texts = append(texts, f.Path+": "+valueText(f.Before)+" -> "+valueText(f.After))
+		texts = append(texts, cmp.Or(routeChangeText(f, fields), f.Path+": "+valueText(f.Before)+" -> "+valueText(f.After)))
 	}
 	if rest := len(fields) - most; rest > 0 {
 		texts = append(texts, count(rest, "more field", "more fields"))

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // environment is one of the reports in a document.
@@ -31,10 +32,9 @@ func detailed(all []environment) []environment {
 	})
 }
 
-func (e environment) verdict() *diffVerdict {
+func (e environment) headline() (style textui.Style, label, text string) {
 	v := verdictOf(viewOf(e.Diff))
-	v.label = strings.TrimSpace(e.prefix + v.label)
-	return v
+	return v.style, strings.TrimSpace(e.prefix + v.label), v.text()
 }
 
 // annotationsOf returns the results and the lint findings of all environments.

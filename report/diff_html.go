@@ -1,6 +1,7 @@
 package report
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -26,6 +27,35 @@ func (v *diffView) stats() []htmlreport.Stat {
 		stats = append(stats, stat(acceptedHeading, textui.Info, n))
 	}
 	return append(stats, stat("Proxies changed", textui.Plain, v.Summary.Changed))
+}
+
+// changedLinks returns the access that clients lose or gain, unless it is accepted.
+func (v *diffView) changedLinks() (links []htmlreport.Link) {
+	link := func(target result.AccessTarget, kind result.ClientKind, group string, c *result.CallChange) htmlreport.Link {
+		l := placedLink(target, kind, v.clients[group])
+		l.Path = c.PathAfter
+		return l
+	}
+	for i := range v.Access {
+		a := &v.Access[i]
+		if calls := v.openCalls(a); len(calls) > 0 {
+			l := link(a.AccessTarget, a.ClientKind, a.ClientGroup, calls[0])
+			l.Change, l.Allowed = string(a.Change), accessChangeText(a, namedRequests)
+			links = append(links, l)
+		}
+	}
+	changes := map[result.CallFate]result.AccessChangeKind{result.CallFails: result.AccessLost, result.CallWorks: result.AccessGained}
+	for _, c := range slices.Concat(v.byHost(func(c *result.CallChange) bool { return changes[c.Fate] != "" && v.accessOf[c] == nil })...) {
+		target, kind := targetOf(c), result.ClientWorkload
+		if target.Port = c.Call.Port; c.From.Kind == result.Router {
+			kind = result.ClientExternal
+		}
+		l := link(target, kind, c.ClientGroup, c)
+		l.Change, l.Allowed = string(changes[c.Fate]), requestText(&c.Call)+similarText(c)+": "+withFlagName(c.After.Text)
+		l.Target += strings.TrimSuffix(c.Call.Path, "/")
+		links = append(links, l)
+	}
+	return slices.Concat(groupBy(links, func(l htmlreport.Link) string { return l.Target })...)
 }
 
 func (v *diffView) htmlSection(s *section) htmlreport.Section {

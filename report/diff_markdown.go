@@ -24,11 +24,12 @@ const (
 // what does not fit is counted.
 func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	m := &markdown{left: markdownLimit - markdownTail}
-	m.add("### mesh-audit diff\n")
+	environments := detailed(environmentsOf(d))
+	names := listText(mapped(environments, func(e environment) string { return e.Environment }), namedClients)
+	m.add(strings.TrimSuffix("### mesh-audit: "+plain(names), ": ") + "\n")
 	for _, e := range environmentsOf(d) {
 		m.add("\n**" + plain(e.prefix+Verdict(e.Diff)) + "**\n")
 	}
-	environments := detailed(environmentsOf(d))
 	for i, e := range environments {
 		reserved := m.left - m.left/(len(environments)-i) // for the remaining environments
 		if m.view, m.left = viewOf(e.Diff), m.left-reserved; e.prefix != "" {
@@ -42,12 +43,15 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 
 // details writes everything below the headline.
 func (m *markdown) details(d *result.Diff) {
+	next := m.nextStep()
+	m.left -= len(next) // the results must leave room for it
 	m.alerts()
-	m.nextStep()
 	m.unread(d.Diagnostics, d.Gaps)
 	m.unknown()
 	m.requests()
 	m.findings()
+	m.left += len(next)
+	m.add(next)
 	m.changes()
 	m.oneSided(removedHeading, m.view.Gone)
 	m.oneSided(addedHeading, m.view.New)

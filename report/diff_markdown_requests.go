@@ -6,10 +6,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-func (m *markdown) nextStep() {
+func (m *markdown) nextStep() string {
 	next := m.view.nextStep()
 	if next.text == "" || len(m.view.Gates) == 0 && next.command == "" { // a comment has no exit code to explain
-		return
+		return ""
 	}
 	text := "\n**Next:** " + plain(next.text) + "\n"
 	if next.command != "" {
@@ -19,9 +19,9 @@ func (m *markdown) nextStep() {
 		}
 		var block strings.Builder
 		textui.New(&block, commandWidth, false).Shell(next.command)
-		text += "\n" + fence + "sh\n" + block.String() + fence + "\n"
+		text += "\n" + plain(next.accept) + "\n\n" + fence + "sh\n" + block.String() + fence + "\n"
 	}
-	m.add(text)
+	return text
 }
 
 // commandWidth is the number of columns that a code block in a GitHub comment shows without scrolling.

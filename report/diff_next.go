@@ -10,7 +10,8 @@ import (
 // nextStep is what to do about a verdict.
 type nextStep struct {
 	text    string
-	command string // follows the text; may be empty
+	accept  string // introduces the command
+	command string // accepts the change instead; may be empty
 }
 
 // nextStep returns the zero value if there is nothing to do.
@@ -24,19 +25,21 @@ func (v *diffView) nextStep() nextStep {
 		if v.AcceptCommand == "" {
 			return nextStep{text: fix}
 		}
-		return nextStep{fix + " " + accept + ", run this command and commit the file that it writes:", v.AcceptCommand}
+		return nextStep{fix, accept + ", run this command and commit the file that it writes:", v.AcceptCommand}
 	}
 	switch {
 	case v.Result == result.GateIncomplete && (compared(v.Summary) == 0 || v.NotJudged != "") && len(unreadOf(v.Diagnostics, v.Gaps)) == 0:
 		return nextStep{text: "Specify manifests, a snapshot or a cluster that contain the mesh's workloads."}
 	case v.Result == result.GateIncomplete && len(unreadOf(nil, failedDownloads(v.Gaps))) > 0:
 		return nextStep{text: "A download failed. Retry the check when the repository is available."}
+	case v.Result == result.GateIncomplete && len(v.droppedPaths()) == max(1, len(unreadOf(v.Diagnostics, v.Gaps))):
+		return orAccept("Restore the route, unless the new backend serves these requests.", "If the new backend serves them")
 	case v.Result == result.GateIncomplete:
-		return orAccept("Supply or correct the input that is named below.", "To accept that it is not analyzed")
+		return orAccept("Supply or correct the input that this report names.", "To accept that the input is not analyzed")
 	case v.Result != result.GateFailed:
 		return nextStep{}
 	case len(v.Gates) == 0 && v.hostsOf(hasFate(result.CallFails)) > 0:
-		return nextStep{text: "Fix the cause. If the change is intended, add --fail-on lost to see how to accept it."}
+		return nextStep{text: v.fix() + " If the change is intended, add --fail-on lost to see how to accept it."}
 	case len(v.Gates) == 0:
 		return nextStep{text: "Exit code 1 means that something differs. To fail only on broken requests, add --fail-on lost."}
 	case failed("lost") && v.Unaccepted().Summary.Rejected > 0:
@@ -49,7 +52,7 @@ func (v *diffView) nextStep() nextStep {
 		}
 		return orAccept(text, "To accept the change instead")
 	case failed("lost", "rerouted", "admitted"):
-		return orAccept("Fix the cause.", "If the change is intended")
+		return orAccept(v.fix(), "If the change is intended")
 	case failed("finding"):
 		return nextStep{text: "Fix the new lint findings, or suppress them with the annotation " + result.IgnoreAnnotation + "."}
 	case failed("unsafe-order"):
@@ -59,7 +62,27 @@ func (v *diffView) nextStep() nextStep {
 	case failed("bytes", "istiod"):
 		return nextStep{text: "Reduce the growth with a Sidecar or exportTo, or raise the limit."}
 	}
-	return nextStep{text: "Review the changes below."}
+	return nextStep{text: "Review the changes in this report."}
+}
+
+// fix says what to do about the resource that causes all new failures, if there is one.
+func (v *diffView) fix() string {
+	calls := slices.Concat(v.byHost(hasFate(result.CallFails))...)
+	var in *result.Input
+	if len(groupBy(calls, causeKey)) == 1 && len(calls[0].Causes) == 1 {
+		in = v.inputs[calls[0].Causes[0]]
+	}
+	switch {
+	case in == nil || in.Kind != result.InputObject:
+		return "Correct or revert each cause."
+	case in.Head.IsZero():
+		return "Keep " + refName(in.Ref()) + " until no client needs it."
+	case in.Ref().Kind == "AuthorizationPolicy", in.Ref().Kind == "NetworkPolicy":
+		return "Edit " + refText(in.Ref()) + " so that it allows the blocked clients."
+	case in.Base.IsZero():
+		return "Correct or remove " + refText(in.Ref()) + "."
+	}
+	return "Correct or revert the edit to " + refText(in.Ref()) + "."
 }
 
 // isNarrowed reports whether a failure only means that a policy limits a client to some requests, which may be all that it sends.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -41,6 +42,7 @@ func allUnread(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing
 		if !g.Blocking() {
 			continue
 		}
+		g = withoutUneditedService(g)
 		source := g.Object.Source
 		text := g.Text
 		if g.Object.Kind != "File" && !g.Object.IsZero() {
@@ -50,6 +52,14 @@ func allUnread(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing
 		out = append(out, unreadThing{source, onSide(g.Side) + text, g.Accepted})
 	}
 	return out
+}
+
+// withoutUneditedService removes the Service from a gap about a removed route. Only acceptance files need it.
+func withoutUneditedService(g result.Gap) result.Gap {
+	if _, ok := effect.DroppedPathsEffect(g); ok {
+		g.Object, g.Text = result.Ref{}, upperFirst(g.Text)
+	}
+	return g
 }
 
 // unreadName is the title of such a thing.

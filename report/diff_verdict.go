@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -23,61 +24,54 @@ func Verdict(d *result.Diff) string {
 	return strings.TrimSpace(v.label + " " + v.text())
 }
 
-// diffVerdict is a list of statements, most severe first. The first one determines the label.
+// diffVerdict is the headline of a report.
 type diffVerdict struct {
-	style      textui.Style
-	label      string
-	statements []string
+	style textui.Style
+	label string
+	statements
 }
 
-func (v *diffVerdict) add(style textui.Style, label, statement string) {
-	if v.label == "" {
-		v.style, v.label = style, label
-	} else {
-		statement = upperFirst(statement)
+// statements are sentences without their periods, most severe first. They start in lowercase.
+type statements []string
+
+func (s *statements) state(statement string) { *s = append(*s, statement) }
+
+func (s statements) sentences() string {
+	return strings.Join(mapped(s, func(statement string) string { return upperFirst(statement) + "." }), " ")
+}
+
+// text returns what follows the label.
+func (v *diffVerdict) text() string {
+	if !strings.HasSuffix(v.label, ":") {
+		return v.sentences()
 	}
-	v.statements = append(v.statements, statement+".")
+	return strings.TrimSpace(v.statements[0] + ". " + v.statements[1:].sentences())
 }
-
-func (v *diffVerdict) incomplete(statement string) { v.add(textui.Warning, incomplete, statement) }
-
-func (v *diffVerdict) warn(statement string) { v.add(textui.Warning, "WARNING:", statement) }
-
-func (v *diffVerdict) state(statement string) {
-	v.statements = append(v.statements, upperFirst(statement)+".")
-}
-
-func (v *diffVerdict) text() string { return strings.Join(v.statements, " ") }
 
 // upperFirst capitalizes a phrase that starts with an ASCII character.
 func upperFirst(phrase string) string { return strings.ToUpper(phrase[:1]) + phrase[1:] }
 
+// effects are the statements about a change, by severity.
+type effects struct{ failures, unknowns, accepted, warnings statements }
+
 // verdictOf summarizes the results that are not accepted.
 func verdictOf(view *diffView) *diffVerdict {
-	v, d := &diffVerdict{}, view.Unaccepted()
-	v.addFailures(view)
-	if d.Proven().Summary.Rejected > 0 {
-		v.add(textui.Error, breaking, "Envoy will reject the new configuration")
+	d := view.Unaccepted()
+	e := effects{failures: view.failures(d), unknowns: view.unknowns(d), warnings: view.warnings(d)}
+	if len(view.accepted()) > 0 {
+		e.accepted.state(view.acceptedText())
 	}
-	if foundNoProxies(d) {
-		v.add(textui.Warning, "NOTHING COMPARED:", nothingCompared)
-	}
-	v.addUnknowns(view, d)
-	lost := func(g result.Gate) bool { return g.Condition == "lost" && g.Result == result.GateFailed }
-	conclusive := v.label == "" && !slices.ContainsFunc(d.Gates, lost)
-	accepted := len(view.accepted()) > 0
-	if accepted {
-		v.add(textui.Success, "ACCEPTED:", view.acceptedText())
-	}
-	v.addWarnings(view, d)
-	if conclusive && accepted {
+	v := labelOf(d, e)
+	v.statements = slices.Concat(v.statements, e.failures, e.unknowns, e.accepted, e.warnings)
+	switch {
+	case len(e.failures)+len(e.unknowns) > 0 || slices.Contains(matchedConditions(d), "lost"):
+	case len(e.accepted) > 0:
 		v.state("no other failures")
-	} else if conclusive && (d.Summary.Changed+d.Summary.ToAmbient > 0 || len(d.Calls) > 0) {
-		if v.label == "" {
-			v.style, v.label = textui.Success, "No new failures."
-		} else {
-			v.state("no new failures")
-		}
+	case d.Summary.Changed+d.Summary.ToAmbient+len(d.Calls) == 0:
+	case v.label == "":
+		v.style, v.label = textui.Success, "No new failures."
+	default:
+		v.state("no new failures")
 	}
 	if n := view.hostsOf(isReweighted); n > 0 {
 		v.state("the traffic split changes for " + count(n, "host", "hosts"))
@@ -88,12 +82,62 @@ func verdictOf(view *diffView) *diffVerdict {
 	if n := d.Summary.ToAmbient; n > 0 {
 		v.state(count(n, "workload moves", "workloads move") + " from sidecars to ambient mode")
 	}
-	v.addProxies(d)
+	if !view.endangersRequests() {
+		v.statements = append(v.statements, proxyCounts(d)...)
+	}
 	if d.Filter != "" {
 		v.state("only proxies that match \"" + d.Filter + "\" are shown")
 	}
-	v.agreeWith(d)
-	return v
+	return &v
+}
+
+// labelOf starts the headline. The result selects the label, and the effects only choose among the labels of that result.
+// A report from the Go library has no result.
+func labelOf(d *result.Diff, e effects) diffVerdict {
+	fails, unknown, matched := len(e.failures) > 0, len(e.unknowns) > 0, strings.Join(matchedConditions(d), ",")
+	switch {
+	case foundNoProxies(d) && !fails:
+		return diffVerdict{textui.Warning, "NOTHING COMPARED:", nil}
+	case d.Result == result.GateIncomplete, d.Result == "" && unknown && !fails:
+		return diffVerdict{textui.Warning, "INCOMPLETE:", nil}
+	case d.Result == result.GatePassed && (fails || unknown):
+		return diffVerdict{textui.Warning, "PASSED:", statements{"no --fail-on condition matches"}}
+	case fails:
+		return diffVerdict{textui.Error, "BREAKING:", nil}
+	case failsOnlyOnMemory(d):
+		return diffVerdict{textui.Error, "FAILED:", statements{"proxy memory grows by more than --fail-on " + matched + " allows"}}
+	case matched != "":
+		return diffVerdict{textui.Error, "FAILED:", statements{"the change matches --fail-on " + matched}}
+	case len(e.accepted) > 0 && !unknown:
+		return diffVerdict{textui.Success, "ACCEPTED:", nil}
+	case len(e.warnings) > 0 || unknown:
+		return diffVerdict{textui.Warning, "WARNING:", nil}
+	}
+	return diffVerdict{}
+}
+
+func matchedConditions(d *result.Diff) (matched []string) {
+	for _, g := range d.Gates {
+		if g.Result == result.GateFailed {
+			matched = append(matched, g.Condition)
+		}
+	}
+	return matched
+}
+
+// endangersRequests reports whether the headline is about requests that may fail. It then omits the proxy counts.
+func (v *diffView) endangersRequests() bool {
+	return v.hostsOf(hasFate(result.CallFails))+len(v.droppedPaths()) > 0
+}
+
+// droppedPaths describes the removed routes whose requests reach a default route, unless they are accepted.
+func (v *diffView) droppedPaths() (s statements) {
+	for _, g := range v.Gaps {
+		if text, ok := effect.DroppedPathsEffect(g); ok && g.Accepted == nil {
+			s.state(text)
+		}
+	}
+	return s
 }
 
 func (v *diffView) acceptedText() string {
@@ -114,98 +158,76 @@ func isReweighted(c *result.CallChange) bool {
 	return c.Fate == result.CallElsewhere && !c.Rerouted() && len(c.Before.AnsweredBy) > 0
 }
 
-func (v *diffVerdict) addFailures(view *diffView) {
-	d, failing := view.Unaccepted(), hasFate(result.CallFails)
-	if view.hostsOf(failing) == 0 {
-		return
-	}
-	if !slices.ContainsFunc(d.Proven().Calls, func(c result.CallChange) bool { return failing(&c) }) {
-		v.incomplete(view.requestsTo(failing) + " might fail")
-		return
-	}
-	if view.narrowsAccess() { // nothing shows that clients send the requests that are now denied
-		failing = func(c *result.CallChange) bool { return c.Fate == result.CallFails && !view.showsAsAccess(c) }
-		restricted := view.hostsOf(func(c *result.CallChange) bool { return c.Fate == result.CallFails && view.showsAsAccess(c) })
-		defer v.add(textui.Error, breaking, "policies restrict access to "+count(restricted, "host", "hosts"))
-	}
-	if requests := view.requestsTo(failing); requests != "" {
-		v.add(textui.Error, breaking, requests+" will fail")
-	}
+func hasProvenFailure(d *result.Diff) bool {
+	return slices.ContainsFunc(d.Proven().Calls, func(c result.CallChange) bool { return c.Fate == result.CallFails })
 }
 
-// The labels that imply an exit code.
-const (
-	breaking   = "BREAKING:"
-	incomplete = "INCOMPLETE:"
-)
-
-// agreeWith makes the label match the exit code, which also depends on the --fail-on conditions.
-func (v *diffVerdict) agreeWith(d *result.Diff) {
-	relabel := func(style textui.Style, label, statement string) {
-		rest := v.statements
-		if len(rest) > 0 {
-			rest[0] = upperFirst(rest[0])
+func (v *diffView) failures(d *result.Diff) (s statements) {
+	if hasProvenFailure(d) {
+		narrows := v.narrowsAccess() // nothing shows that clients send the requests that are now denied
+		restricted := func(c *result.CallChange) bool { return c.Fate == result.CallFails && narrows && v.showsAsAccess(c) }
+		if hosts := v.byHost(func(c *result.CallChange) bool { return c.Fate == result.CallFails && !restricted(c) }); len(hosts) > 0 {
+			s.state("requests to " + hostsText(hosts, hostWithClients) + " will fail")
 		}
-		if strings.HasSuffix(v.label, ".") { // a sentence
-			rest = append([]string{v.label}, rest...)
-		}
-		v.style, v.label, v.statements = style, label, append([]string{statement + "."}, rest...)
-	}
-	var matched []string
-	for _, g := range d.Gates {
-		if g.Result == result.GateFailed {
-			matched = append(matched, g.Condition)
+		if narrows {
+			s.state("policies restrict access to " + hostsText(v.byHost(restricted), shortHost))
 		}
 	}
-	switch {
-	case d.Result == result.GateIncomplete && v.label == breaking:
-		v.style, v.label = textui.Warning, incomplete
-	case d.Result == result.GatePassed && (v.label == breaking || v.label == incomplete):
-		relabel(textui.Warning, "PASSED:", "no --fail-on condition matches")
-	case failsOnlyOnMemory(d) && v.label != breaking:
-		relabel(textui.Error, "FAILED:", "proxy memory grows by more than --fail-on "+strings.Join(matched, ",")+" allows")
-	case len(matched) > 0 && v.label != breaking:
-		relabel(textui.Error, "FAILED:", "the change matches --fail-on "+strings.Join(matched, ","))
-	case d.Result == result.GateFailed && v.label == incomplete:
-		v.label = "WARNING:"
+	if d.Proven().Summary.Rejected > 0 {
+		s.state("Envoy will reject the new configuration")
 	}
+	return s
 }
 
-func (v *diffVerdict) addUnknowns(view *diffView, d *result.Diff) {
-	before := len(v.statements)
+func (v *diffView) unknowns(d *result.Diff) (s statements) {
+	if requests := v.requestsTo(hasFate(result.CallFails)); requests != "" && !hasProvenFailure(d) {
+		s.state(requests + " might fail")
+	}
+	if foundNoProxies(d) {
+		s.state(nothingCompared)
+	}
+	dropped := v.droppedPaths()
+	if len(dropped) > namedHosts {
+		s.state("requests for " + withCommas(len(dropped)) + " removed routes now reach a default route")
+	} else {
+		s = append(s, dropped...)
+	}
+	before := len(s)
 	if n := d.Summary.Unknown; n > 0 {
-		v.incomplete("the effect of " + count(n, "changed resource", "changed resources") + " is unknown")
+		s.state("the effect of " + count(n, "changed resource", "changed resources") + " is unknown")
 	}
 	if d.NotJudged != "" {
-		v.incomplete("requests were not analyzed (" + d.NotJudged + ")")
+		s.state("requests were not analyzed (" + d.NotJudged + ")")
 	}
-	if requests := view.requestsTo(hasFate(result.CallUnjudged)); requests != "" {
-		v.incomplete("the outcome of " + requests + " is unknown")
+	if requests := v.requestsTo(hasFate(result.CallUnjudged)); requests != "" {
+		s.state("the outcome of " + requests + " is unknown")
 	}
-	if len(v.statements) == before && (d.Result == result.GateIncomplete || len(unreadOf(d.Diagnostics, d.Gaps)) > 0) {
-		v.incomplete(incompleteText)
+	if len(s) == before && len(unreadOf(d.Diagnostics, d.Gaps)) > len(dropped) || len(s) == 0 && d.Result == result.GateIncomplete {
+		s.state(incompleteText)
 	}
+	return s
 }
 
-func (v *diffVerdict) addWarnings(view *diffView, d *result.Diff) {
-	if n := view.hostsOf((*result.CallChange).Admitted); n > 0 {
-		v.warn("access to " + count(n, "host", "hosts") + " is opened")
+func (v *diffView) warnings(d *result.Diff) (s statements) {
+	if hosts := v.byHost((*result.CallChange).Admitted); len(hosts) > 0 {
+		s.state("access to " + hostsText(hosts, shortHost) + " is opened")
 	}
-	if requests := view.requestsTo((*result.CallChange).Rerouted); requests != "" {
-		v.warn(requests + " will go to a different service")
+	if requests := v.requestsTo((*result.CallChange).Rerouted); requests != "" && !v.endangersRequests() {
+		s.state(requests + " will go to a different service")
 	}
-	if requests := view.requestsTo(hasFate(result.CallPassedOn)); requests != "" {
-		v.warn(requests + " will become passthrough traffic")
+	if requests := v.requestsTo(hasFate(result.CallPassedOn)); requests != "" {
+		s.state(requests + " will become passthrough traffic")
 	}
 	if n := d.Summary.WithoutProxy; n > 0 {
-		v.warn(count(n, "workload", "workloads") + " will run without a proxy")
+		s.state(count(n, "workload", "workloads") + " will run without a proxy")
 	}
 	if changesSourceRanges(d) {
-		v.warn("a load balancer will allow different client addresses (loadBalancerSourceRanges)")
+		s.state("a load balancer will allow different client addresses (loadBalancerSourceRanges)")
 	}
 	if d.Order.Unsafe != "" {
-		v.warn("traffic is dropped temporarily, no matter in which order you apply the changed resources")
+		s.state("traffic is dropped temporarily, no matter in which order you apply the changed resources")
 	}
+	return s
 }
 
 func changesSourceRanges(d *result.Diff) bool {
@@ -216,7 +238,7 @@ func changesSourceRanges(d *result.Diff) bool {
 	})
 }
 
-func (v *diffVerdict) addProxies(d *result.Diff) {
+func proxyCounts(d *result.Diff) (counts statements) {
 	s := d.Summary
 	emptied := ""
 	if s.Emptied > s.ToAmbient {
@@ -224,51 +246,29 @@ func (v *diffVerdict) addProxies(d *result.Diff) {
 	}
 	switch proxies := count(s.Proxies, "proxy", "proxies"); {
 	case d.Unchanged:
-		v.state("no difference")
+		counts.state("no difference")
 	case compared(s) == 0, s.Proxies == 0 && s.ToAmbient > 0:
 	case s.Proxies == 0:
-		v.state("every proxy is either added or removed by the change")
+		counts.state("every proxy is either added or removed by the change")
 	case s.Changed > 0 && s.Removed > 0:
-		v.state(fmt.Sprintf("of %s proxies, %s removed and %s%s",
+		counts.state(fmt.Sprintf("of %s proxies, %s removed and %s%s",
 			withCommas(s.Proxies+s.Removed), count(s.Removed, "is", "are"), count(s.Changed, "changes", "change"), emptied))
 	case s.Changed > 0:
-		v.state(fmt.Sprintf("%s of %s %s", withCommas(s.Changed), proxies, verb(s.Changed, "changes", "change")))
+		counts.state(fmt.Sprintf("%s of %s %s", withCommas(s.Changed), proxies, verb(s.Changed, "changes", "change")))
 	case s.Unknown > 0:
-		v.state("no known difference for " + proxies)
+		counts.state("no known difference for " + proxies)
 	case len(d.Calls) > 0 || changesSourceRanges(d) || memoryChangeText(s.Memory) != "":
-		v.state("the configuration of " + proxies + " is unchanged")
+		counts.state("the configuration of " + proxies + " is unchanged")
 	default:
-		v.state("no difference for " + proxies)
+		counts.state("no difference for " + proxies)
 	}
 	if s.Added > 0 {
-		v.state(count(s.Added, "proxy", "proxies") + " added")
+		counts.state(count(s.Added, "proxy", "proxies") + " added")
 	}
 	if s.Removed > 0 && s.Changed == 0 {
-		v.state(count(s.Removed, "proxy", "proxies") + " removed" + emptied)
+		counts.state(count(s.Removed, "proxy", "proxies") + " removed" + emptied)
 	}
-}
-
-func hasFate(fate result.CallFate) func(*result.CallChange) bool {
-	return func(c *result.CallChange) bool { return c.Fate == fate }
-}
-
-// hostsOf counts the hosts of the matching changes that are not accepted.
-func (v *diffView) hostsOf(matches func(*result.CallChange) bool) int {
-	hosts := map[string]bool{}
-	for i := range v.Calls {
-		if c := &v.Calls[i]; c.Accepted == nil && matches(c) {
-			hosts[hostOfCall(c)] = true
-		}
-	}
-	return len(hosts)
-}
-
-// requestsTo returns "requests to N hosts" for the matching changes, or "" if none match.
-func (v *diffView) requestsTo(matches func(*result.CallChange) bool) string {
-	if n := v.hostsOf(matches); n > 0 {
-		return "requests to " + count(n, "host", "hosts")
-	}
-	return ""
+	return counts
 }
 
 // sharedCause describes the one input that causes every reported change, or returns "" if there is no such input.

@@ -1,6 +1,7 @@
 package report_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -46,6 +47,53 @@ func TestHeadlineAgreesWithExitCode(t *testing.T) {
 			if got != want && (got != "" || want != result.GatePassed) {
 				t.Errorf("--fail-on %s with results %b is %s, but the headline is %q", name, chosen, want, report.Verdict(d))
 			}
+		}
+	}
+}
+
+func TestHeadlineNamesHostsAndClients(t *testing.T) {
+	fails := func(host, kind, group string, pods int) result.CallChange {
+		from := result.Caller{Namespace: "shop", Name: "web", Kind: kind}
+		return result.CallChange{Fate: result.CallFails, Host: host, From: from, ClientGroup: group, Callers: pods}
+	}
+	cart, public := fails("cart.shop.svc.cluster.local", result.Sidecar, "c1", 11), fails("a.example", result.Router, "c2", 2)
+	for want, calls := range map[string][]result.CallChange{
+		"cart.shop (from 11 pods)":                               {cart, cart},
+		"cart.shop (from at least 11 pods)":                      {cart, fails(cart.Host, result.Sidecar, "c3", 2)},
+		"a.example (via a gateway) and cart.shop (from 11 pods)": {public, cart},
+		"3 hosts": {public, cart, fails("*", result.Sidecar, "c1", 11)},
+	} {
+		d := &result.Diff{Summary: result.DiffSummary{Proxies: 13, Changed: 12}, Calls: calls}
+		if got := report.Verdict(d); got != "BREAKING: requests to "+want+" will fail." {
+			t.Errorf("got %q, want %s", got, want)
+		}
+	}
+}
+
+// The findings fill the comment, which must still say what to do.
+func TestCommentGivesEffectCauseFixAndAcceptance(t *testing.T) {
+	const coupons = `{"match":[{"uri":{"prefix":"/coupons"}}],"route":[{"destination":{"host":"coupons"}}]}`
+	for want, fields := range map[string][]result.FieldChange{
+		"route /coupons removed": {{Path: "spec.http[1]", Before: coupons}},
+		"route /a, /b added":     {{Path: "spec.rules[0]", After: `{"matches":[{"path":{"value":"/a"}},{"path":{"value":"/b"}}]}`}},
+		"route /a removed":       {{Path: "spec.rules[0].http.paths[1]", Before: `{"path":"/a"}`}},
+		"route to web removed":   {{Path: "spec.http[1]", Before: `{"route":[{"destination":{"host":"web"}}]}`}},
+		`spec.rules\S+ {"from"`:  {{Path: "spec.rules[0]", Before: `{"from":[]}`}},
+		`spec.http\S+ {"match"`:  {{Path: "spec.http[1]", Before: coupons}, {Path: "spec.http[0].match[0].uri.prefix", After: "/coupons"}},
+	} {
+		ref := result.Ref{Kind: "Route", Name: "front", Source: result.Source{File: "routes.yaml", Line: 10}}
+		d := &result.Diff{
+			Environment: "production", AcceptCommand: "diff --accept REASON", Summary: result.DiffSummary{Proxies: 1},
+			Result: result.GateFailed, Gates: []result.Gate{{Condition: "lost", Result: result.GateFailed}},
+			Inputs: []result.Input{{ID: "i1", Kind: result.InputObject, Change: "changed", Base: ref, Head: ref, Fields: fields}},
+			Calls:  []result.CallChange{{Fate: result.CallFails, Host: "a", Causes: []string{"i1"}}},
+		}
+		d.Findings.New = make([]result.Finding, 10000)
+		var out strings.Builder
+		err := report.DiffMarkdown(&out, d)
+		order := `(?s)^### mesh-audit: production\s+\*\*BREAKING.*Cause:.*routes.yaml:10\): ` + want + `.*revert the edit.*--accept.*did not fit`
+		if err != nil || !regexp.MustCompile(order).MatchString(out.String()) {
+			t.Errorf("want %s, got %v:\n%.600s", want, err, out.String())
 		}
 	}
 }

@@ -58,16 +58,23 @@ func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 	return page.Write(out)
 }
 
+// chartedGrowth is the smallest change in a proxy's size, in percent, that is visible on the chart's log scale.
+const chartedGrowth = 5
+
 func (e environment) page(input string) *htmlreport.Page {
 	d, view := e.Diff, viewOf(e.Diff)
-	v, next := e.verdict(), view.nextStep()
+	style, label, text := e.headline()
+	next := view.nextStep()
 	page := &htmlreport.Page{
 		Command: "diff", Subject: d.Base.Label + " → " + d.Head.Label, Input: input,
-		Verdict: htmlreport.Message{Style: v.style, Label: v.label, Text: v.text()},
+		Verdict: htmlreport.Message{Style: style, Label: label, Text: text},
 		Stats:   view.stats(),
 	}
 	if len(d.Gates) > 0 || next.command != "" {
-		page.Next = htmlreport.Listing{Title: next.text, Code: next.command}
+		page.Next = next.text
+	}
+	if cause := view.sharedCause(); cause != "" {
+		page.Alerts = append(page.Alerts, htmlreport.Message{Label: "Cause:", Text: cause})
 	}
 	if d.Base.Mesh.Partial != "" || d.Head.Mesh.Partial != "" {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "PARTIAL:", Text: "Only one namespace was read."})
@@ -76,12 +83,15 @@ func (e environment) page(input string) *htmlreport.Page {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: a.style, Label: a.label, Text: a.text})
 	}
 	open := d.Unaccepted()
-	blocking, limitations := htmlreport.Limitations(open.Diagnostics, open.Gaps)
-	page.Add(blocking)
+	blocking, limitations := htmlreport.Limitations(open.Diagnostics, mapped(open.Gaps, withoutUneditedService))
+	page.Add(blocking, htmlreport.ChangeMap(view.changedLinks()))
 	for _, s := range view.sections() {
 		page.Add(view.htmlSection(s))
 	}
-	page.Add(view.timeoutsSection(), view.acceptedSection())
+	page.Add(view.timeoutsSection(), view.acceptedSection(), findingsSection(newFindings, d.Findings.New))
+	if next.command != "" {
+		page.Add(htmlreport.Section{Title: "How to accept", Listings: []htmlreport.Listing{{Title: next.accept, Code: next.command, Open: true}}})
+	}
 	var sizes []htmlreport.SizeChange
 	for i := range d.Groups {
 		g := &d.Groups[i]
@@ -89,7 +99,11 @@ func (e environment) page(input string) *htmlreport.Page {
 			Workload: g.Namespace + "/" + workloadName(g), Proxies: len(g.Proxies), Before: g.BaseBytes.Total, After: g.HeadBytes.Total,
 		})
 	}
-	page.Add(findingsSection(newFindings, d.Findings.New), view.orderSection(), htmlreport.SizeChanges(sizes), view.inputsSection(),
+	sizeSection := htmlreport.SizeChanges(sizes)
+	if max(d.Summary.MostGrowth.Percent(), -d.Summary.LeastGrowth.Percent()) < chartedGrowth {
+		sizeSection.Charts = nil
+	}
+	page.Add(view.orderSection(), sizeSection, view.inputsSection(),
 		view.changesSection(), view.oneSidedSection(removedHeading, d.Gone), view.oneSidedSection(addedHeading, d.New),
 		findingsSection(fixedFindings, d.Findings.Fixed), limitations)
 	for i := range page.Sections {

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // weighAssumptions gives no verdict if a request worked before the change, and its new outcome rests on an assumption.
@@ -206,9 +207,7 @@ func (c *classifier) checkDroppedPath(v *verdict) {
 		return
 	}
 	if paths := c.lostMatches(v.Request.Host, old, current); len(paths) > 0 { // an acceptance covers only the named paths
-		c.gaps.Block(svc.Ref,
-			"The gateway no longer routes some paths of %s (%s) to this Service. They go to the default backend %s, which might not serve them. "+
-				"If that is intended, accept it with --accept REASON.", v.Request.Host, strings.Join(paths, ", "), current)
+		c.gaps.Add(effect.DroppedPaths(svc.Ref, v.Request.Host, paths, current))
 	}
 }
 

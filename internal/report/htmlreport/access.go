@@ -16,6 +16,7 @@ type Link struct {
 	TLS      string   `json:"tls"`
 	Path     []string `json:"path,omitempty"`
 	Policies []string `json:"policies,omitempty"`
+	Change   string   `json:"change,omitempty"` // in a diff: lost, narrowed or gained; Allowed then describes the change
 
 	// In the graph, an edge leads from each source to the target, through the gateway if there is one.
 	Sources []string `json:"sources,omitempty"`
@@ -54,11 +55,7 @@ const (
 
 // AccessMap returns a section with a graph of the links, or with a matrix if they are too many. Links to one target must be adjacent.
 func AccessMap(links []Link) Section {
-	edges := 0
-	for i := range links {
-		edges += len(links[i].Sources)
-	}
-	switch {
+	switch edges := countEdges(links); {
 	case edges == 0:
 		return Section{}
 	case edges <= maxGraphEdges:
@@ -69,6 +66,31 @@ func AccessMap(links []Link) Section {
 	return Section{Title: "Access map", Charts: []Chart{{
 		Access: accessMatrix(links), Finding: "Each cell counts the destinations in one namespace that the clients of another can reach.",
 	}}}
+}
+
+// ChangeMap is like AccessMap for the links of a diff. Lost and gained access have separate matrices.
+func ChangeMap(links []Link) Section {
+	s := Section{Title: "Lost and gained access"}
+	if edges := countEdges(links); edges > 0 && edges <= maxGraphEdges {
+		s.Charts = []Chart{{Graph: links, Finding: "Arrows lead from clients to the destinations where requests now fail or succeed."}}
+		return s
+	}
+	for _, verb := range []string{"lose", "gain"} {
+		part := slices.DeleteFunc(slices.Clone(links), func(l Link) bool { return (l.Change == "gained") != (verb == "gain") })
+		if countEdges(part) > 0 {
+			s.Charts = append(s.Charts, Chart{
+				Access: accessMatrix(part), Finding: "Each cell counts the destinations to which a namespace's clients " + verb + " access.",
+			})
+		}
+	}
+	return s
+}
+
+func countEdges(links []Link) (edges int) {
+	for i := range links {
+		edges += len(links[i].Sources)
+	}
+	return edges
 }
 
 func accessMatrix(links []Link) *AccessMatrix {

@@ -22,7 +22,7 @@ type Page struct {
 	Input    string // its source and the filters that apply
 	Verdict  Message
 	Alerts   []Message
-	Next     Listing // the next step, with its command; may be empty
+	Next     string // the next step; may be empty
 	Stats    []Stat
 	Sections []Section
 }

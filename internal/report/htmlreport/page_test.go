@@ -21,7 +21,7 @@ func TestEveryFieldIsEscaped(t *testing.T) {
 	const name = `"></script><marquee>`
 	table := NewTable(name, name, name)
 	table.Add(Text(name), Number(1, name))
-	p := &Page{Command: name, Subject: name, Input: name, Verdict: Message{Label: name, Text: name}, Next: Listing{Title: name, Code: name}}
+	p := &Page{Command: name, Subject: name, Input: name, Verdict: Message{Label: name, Text: name}, Next: name}
 	p.Stats = []Stat{{Label: name, Value: name}}
 	names := []string{name}
 	p.Add(Section{

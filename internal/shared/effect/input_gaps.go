@@ -49,3 +49,16 @@ func RouteDetail(field string) string {
 	}
 	return ""
 }
+
+const mightNotServe = ". The default route's backend might not serve them."
+
+// DroppedPaths describes paths of a gateway's host that lose their route to a Service, so that the default backend receives them.
+func DroppedPaths(service result.Ref, host string, paths []string, backend string) result.Gap {
+	return Unknown(service, "requests for %s on %s now reach %s instead of %s.%s"+mightNotServe,
+		strings.Join(paths, ", "), host, strings.TrimSuffix(backend, ".svc.cluster.local"), service.Name, service.Namespace)
+}
+
+// DroppedPathsEffect returns the first sentence of a gap from DroppedPaths.
+func DroppedPathsEffect(gap result.Gap) (text string, ok bool) {
+	return strings.CutSuffix(gap.Text, mightNotServe)
+}

@@ -37,6 +37,7 @@ export interface Link {
   tls: string;
   path?: string[];
   policies?: string[];
+  change?: "lost" | "narrowed" | "gained";
   sources?: string[];
   gateway?: string;
   members?: string[];

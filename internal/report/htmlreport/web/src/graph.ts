@@ -1,7 +1,7 @@
 import { Graph, layout } from "@dagrejs/dagre";
 import { describeLinks } from "./access";
 import type { Link } from "./data";
-import { element, inspectorWidth, isWide, legend } from "./dom";
+import { element, inspectorWidth, isWide, legend, svg } from "./dom";
 import { clip, textWidth } from "./format";
 
 /** A node or an edge, with the links that pass through it. */
@@ -28,11 +28,12 @@ interface Arrow extends Shape {
 
 const maxLabelWidth = 240;
 
-function svg(tag: string, attributes: Record<string, string | number>, ...children: (Node | string)[]): SVGElement {
-  const node = document.createElementNS("http://www.w3.org/2000/svg", tag);
-  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, String(value));
-  node.append(...children);
-  return node;
+/** The marks of the text report, so that a change does not depend on color alone. */
+const marks = { lost: "−", narrowed: "~", gained: "+" };
+
+/** Returns the change that all links share, if any. */
+function changeOf(links: Link[]): string {
+  return links.every((link) => link.change === links[0]?.change) ? (links[0]?.change ?? "") : "";
 }
 
 /** Places clients on the left, gateways in the middle and destinations on the right. */
@@ -58,7 +59,7 @@ function arrange(links: Link[]): { boxes: Box[]; arrows: Arrow[]; width: number;
     graph.setEdge(...ends, arrow);
   };
   for (const link of links) {
-    const target = addBox("target", link.target, link);
+    const target = addBox("target", link.change ? `${marks[link.change]} ${link.target}` : link.target, link);
     const gateway = link.gateway ? addBox("gateway", link.gateway, link) : undefined;
     for (const source of link.sources ?? []) addArrow(addBox("client", source, link), gateway ?? target, link);
     if (gateway) addArrow(gateway, target, link);
@@ -70,10 +71,10 @@ function arrange(links: Link[]): { boxes: Box[]; arrows: Arrow[]; width: number;
   return { boxes: [...boxes.values()], arrows: [...arrows.values()], width: graph.graph().width ?? 0, height: graph.graph().height ?? 0 };
 }
 
-function drawBox({ name, role, width, height, x = 0, y = 0 }: Box): SVGElement {
+function drawBox({ name, role, links, width, height, x = 0, y = 0 }: Box): SVGElement {
   return svg(
     "g",
-    { class: `node ${role}` },
+    { class: `node ${role} ${role === "target" ? changeOf(links) : ""}` },
     svg("title", {}, name),
     svg("rect", { x: x - width / 2, y: y - height / 2, width, height, rx: role === "client" ? 14 : 4 }),
     svg("text", { x, y }, clip(name, maxLabelWidth)),
@@ -98,7 +99,7 @@ function drawArrow({ name, links, from, to, points = [] }: Arrow): SVGElement {
   const plaintext = links.some((link) => (to.role === "gateway" ? link.tls.startsWith("plaintext") : link.tls.endsWith("plaintext")));
   return svg(
     "g",
-    { class: `edge ${access} ${plaintext ? "plaintext" : ""}` },
+    { class: `edge ${access ?? changeOf(links)} ${plaintext ? "plaintext" : ""}` },
     svg("title", {}, name),
     svg("path", { d, class: "target-area" }),
     svg("path", { d, class: "line", "marker-end": "url(#arrow)" }),
@@ -144,7 +145,8 @@ export function drawGraph(links: Link[], label: string, width: number): Node[] {
   picker.addEventListener("change", () => select(choices[picker.selectedIndex]));
   select(choices[0]);
 
-  const key = legend("── All requests", "– – Some requests", "··· Unknown");
-  key.append(element("span", "plaintext", "── Plaintext"));
+  const key = links[0]?.change
+    ? legend(...Object.entries(marks).map(([change, mark]) => element("span", change, `${mark} Access ${change}`)))
+    : legend("── All requests", "– – Some requests", "··· Unknown", element("span", "plaintext", "── Plaintext"));
   return [element("div", "matrix", element("div", "", image, key), inspector)];
 }

@@ -5,6 +5,7 @@ import type { Chart } from "./data";
 import { element } from "./dom";
 import { drawGraph } from "./graph";
 import { enhanceFindings, enhanceTable } from "./lists";
+import { addSaveButton } from "./save";
 import { drawSizeMatrix } from "./sizes";
 import { drawTimeline } from "./timeline";
 import { drawTreemap } from "./treemap";
@@ -41,6 +42,7 @@ function mountChart(data: Element): void {
 document.querySelectorAll(".table").forEach(enhanceTable);
 document.querySelectorAll(".findings").forEach(enhanceFindings);
 document.querySelectorAll("figure script").forEach(mountChart);
+document.querySelectorAll(".charts:has(.matrix)").forEach(addSaveButton);
 document
   .querySelector(location.hash.includes("from=") ? ".matrix" : ":target")
   ?.closest("section")

@@ -18,6 +18,8 @@ export interface MatrixModel<C extends Cell> {
   subject: string;
   subjects: string;
   legend: string;
+  /** Selects the color of the cells. */
+  className?: string;
   format(value: number): string;
   value(c: C): number;
   tooltip(c: C): string;
@@ -59,7 +61,7 @@ function drawGrid<C extends Cell>(matrix: MatrixModel<C>, label: string, width: 
         x: "column",
         y: "row",
         inset: dense ? 0.3 : 1,
-        fill: "var(--accent)",
+        fill: "var(--tone)",
         fillOpacity: (c: C) => matrix.value(c),
         title: (c: C) => `${matrix.rows[c.row]} → ${matrix.columns[c.column]}\n${matrix.tooltip(c)}`,
       }),
@@ -118,6 +120,6 @@ export function drawMatrix<C extends Cell>(matrix: MatrixModel<C>, label: string
 
   const ramp = element("div", "ramp", ...[0, matrix.max / 2, matrix.max].map((tick) => element("span", "", matrix.format(tick))));
   const pickers = element("div", "controls", element("label", "", `${matrix.subjects} in`, from), element("label", "", "Services in", to));
-  const grid = element("div", "", svg, element("div", "legend", matrix.legend, ramp));
+  const grid = element("div", matrix.className ?? "", svg, element("div", "legend", matrix.legend, ramp));
   return [element("div", "matrix", grid, element("div", "inspector", pickers, details))];
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
-import { application, manifest, open, report, save, screenshot } from "./harness";
+import { application, manifest, open, report, save, savedPicture, screenshot } from "./harness";
 
 const markup = "</script><img src=x>";
 
@@ -68,7 +68,7 @@ for (const width of [1280, 400]) {
 test("a failure opens to show its path before and after", async (t) => {
   const page = await open(t, report("html", ["diff", "--demo", "--delete", "svc/shop/cart", "--fail-on", "lost"]));
   assert.match(await page.locator(".stats").innerText(), /^Hosts with new failures\s+2\s/);
-  assert.match(await page.locator(".next pre").innerText(), /--accept 'REASON'$/);
+  assert.match(await page.locator("#how-to-accept pre").innerText(), /--accept 'REASON'$/);
   const failure = page.locator("#new-failures article").first();
   await failure.getByText("Path, clients and requests").click();
   const [before, after] = await failure.locator(".path").allInnerTexts();
@@ -78,13 +78,30 @@ test("a failure opens to show its path before and after", async (t) => {
 });
 
 test("one deny-all policy is one item that lists every host and client", async (t) => {
-  const args = ["diff", "--base", save("base.json", applications(100)), "-f", save("deny.json", policy("istio-system", "deny", {}))];
+  const args = ["diff", "--base", save("base.json", applications(400)), "-f", save("deny.json", policy("istio-system", "deny", {}))];
   const page = await open(t, report("html", [...args, "--inject", "all", "--fail-on", "lost"]));
   assert.equal(await page.locator("#restricted-access article").count(), 1);
   assert.deepEqual((await page.locator("#restricted-access h4").allTextContents()).slice(2, 4), [
-    "Destinations: 100",
-    "Clients (lost): 100",
+    "Destinations: 400",
+    "Clients (lost): 400",
   ]);
+  assert.equal(await page.getByRole("img").count(), 1); // sizes barely change
+  assert.equal(await page.locator(".lost .cells rect", { hasText: /^team-.*\s8 destinations$/ }).count(), 50 * 50);
+  await screenshot(page, "diff-400");
+});
+
+test("diff draws lost, narrowed and gained access, and saves it with its colors", async (t) => {
+  const onlyGet = policy("team-2", "get", { rules: [{ to: [{ operation: { methods: ["GET"] } }] }] });
+  const base = save("before.json", applications(4) + policy("team-0", "deny", {}));
+  const head = save("after.json", applications(4) + policy("team-1", "deny", {}) + onlyGet);
+  const page = await open(t, report("html", ["diff", base, head, "--inject", "all"]));
+  await screenshot(page, "diff-access");
+  const picture = await savedPicture(t, page, "diff-access");
+  const targets = await picture.locator(".node.target title").allTextContents();
+  assert.deepEqual(targets.sort(), ["+ app-0.team-0:80", "~ app-2.team-2:80", "− app-1.team-1:80"]);
+  const colors = (p: Page) => p.locator(".edge .line").evaluateAll((lines) => lines.map((line) => getComputedStyle(line).stroke));
+  assert.equal(new Set(await colors(page)).size, 3);
+  assert.deepEqual(await colors(picture), await colors(page));
 });
 
 test("names with markup stay text", async (t) => {

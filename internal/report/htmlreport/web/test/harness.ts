@@ -63,6 +63,18 @@ export async function screenshot(page: Page, name: string): Promise<void> {
   if (process.env.SCREENSHOTS) await page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}.png`), fullPage: true });
 }
 
+/** Saves a report's picture as SVG, in SCREENSHOTS if that is set, and opens the file. */
+export async function savedPicture(t: TestContext, page: Page, name: string): Promise<Page> {
+  const file = join(process.env.SCREENSHOTS ?? directory, `${name}.svg`);
+  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Save as SVG" }).click()]);
+  await download.saveAs(file);
+  const picture = await browser.newPage();
+  t.after(() => picture.close());
+  await picture.goto(pathToFileURL(file).href);
+  assert.equal(await picture.locator("parsererror, script, img").count(), 0);
+  return picture;
+}
+
 export function manifest(apiVersion: string, kind: string, namespace: string, name: string, spec: object): string {
   return `${JSON.stringify({ apiVersion, kind, metadata: { namespace, name }, spec })}\n`;
 }

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import axe from "axe-core";
 import type { Page } from "playwright-core";
-import { application, manifest, open, report, save, screenshot } from "./harness";
+import { application, manifest, open, report, save, savedPicture, screenshot } from "./harness";
 
 const demos = {
   scope: { args: ["scope", "--demo"], verdict: /^27 proxies receive/, charts: 2 },
   suggest: { args: ["suggest", "--demo"], verdict: /^3 Sidecars would save/, charts: 3 },
-  diff: { args: ["diff", "--demo", "--delete", "svc/shop/cart"], verdict: /^BREAKING/, charts: 1 },
+  diff: { args: ["diff", "--demo", "--delete", "svc/shop/cart"], verdict: /^BREAKING/, charts: 2 },
   access: { args: ["access", "--demo=ambient"], verdict: /^\d+ services: 1 reachable from outside/, charts: 1 },
   lint: { args: ["lint", "--demo"], verdict: /^Found \d+ errors/, charts: 0 },
   simulate: {
@@ -114,7 +114,7 @@ test("before-and-after tooltips equal the JSON report", async (t) => {
   });
   const page = await open(t, report("html", demos.diff.args));
   assert.deepEqual(new Set(await page.locator(".after title").allTextContents()), new Set(want));
-  assert.equal(await page.locator("h2").first().innerText(), "New failures");
+  assert.deepEqual((await page.locator("h2").allInnerTexts()).slice(0, 2), ["Lost and gained access", "New failures"]);
 });
 
 test("timeline tooltips equal the JSON report", async (t) => {
@@ -144,6 +144,13 @@ test("suggest names its input and starts with the proposals", async (t) => {
   assert.match(await page.locator("header").innerText(), /Input: demo mesh\. Filter: -n shop\..*Risk:/s);
   assert.deepEqual((await page.locator("h2").allInnerTexts()).slice(0, 3), ["Changes by saving", "Proposed Sidecars", "Risks"]);
   assert.equal(await page.locator(".inspector h3").count(), 2);
+});
+
+test("the before-and-after picture has both matrices", async (t) => {
+  const page = await open(t, report("html", demos.suggest.args), { viewport: { width: 1040, height: 800 } });
+  const picture = await savedPicture(t, page, "before-after");
+  assert.equal(await picture.locator(".cells").count(), 2);
+  assert.deepEqual(await picture.locator(".cells title").allTextContents(), await page.locator(".cells title").allTextContents());
 });
 
 test("tables sort by value, not by text", async (t) => {

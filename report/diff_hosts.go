@@ -1,0 +1,81 @@
+package report
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// namedHosts is the number of hosts that a headline names. It counts any larger number.
+const namedHosts = 2
+
+func hasFate(fate result.CallFate) func(*result.CallChange) bool {
+	return func(c *result.CallChange) bool { return c.Fate == fate }
+}
+
+// byHost groups the matching changes that are not accepted.
+func (v *diffView) byHost(matches func(*result.CallChange) bool) [][]*result.CallChange {
+	var calls []*result.CallChange
+	for i := range v.Calls {
+		if c := &v.Calls[i]; c.Accepted == nil && matches(c) {
+			calls = append(calls, c)
+		}
+	}
+	return groupBy(calls, hostOfCall)
+}
+
+func (v *diffView) hostsOf(matches func(*result.CallChange) bool) int { return len(v.byHost(matches)) }
+
+// requestsTo returns "requests to HOSTS" for the matching changes, or "" if none match.
+func (v *diffView) requestsTo(matches func(*result.CallChange) bool) string {
+	if hosts := v.byHost(matches); len(hosts) > 0 {
+		return "requests to " + hostsText(hosts, shortHost)
+	}
+	return ""
+}
+
+func hostsText(hosts [][]*result.CallChange, name func([]*result.CallChange) string) string {
+	if len(hosts) > namedHosts {
+		return count(len(hosts), "host", "hosts")
+	}
+	return strings.Join(mapped(hosts, name), " and ")
+}
+
+// targetOf returns the host of a request, and its Service if it has one.
+func targetOf(c *result.CallChange) result.AccessTarget {
+	t := result.AccessTarget{Host: hostOfCall(c)}
+	if name, ok := strings.CutSuffix(t.Host, ".svc.cluster.local"); ok && strings.Count(name, ".") == 1 {
+		t.Service, t.Namespace, _ = strings.Cut(name, ".")
+	}
+	return t
+}
+
+func shortHost(calls []*result.CallChange) string {
+	if t := targetOf(calls[0]); t.Host != "*" {
+		return targetText(t, true)
+	}
+	return "unlisted hosts"
+}
+
+// hostWithClients adds who sends the requests, as in "cart.shop (from 23 pods)".
+func hostWithClients(calls []*result.CallChange) string {
+	var gateways, groups, clients []string
+	pods := 0
+	for _, c := range calls {
+		switch {
+		case c.From.Kind == result.Router:
+			gateways = []string{"via a gateway"}
+		case c.From.Name != "" && c.From.Namespace != "":
+			pods, groups = max(pods, c.Callers), append(groups, c.ClientGroup)
+		default: // hypothetical clients cannot be counted
+			groups = append(groups, c.ClientGroup)
+		}
+	}
+	if pods > 0 && len(distinct(groups)) > 1 { // groups can overlap
+		clients = []string{"from at least " + count(pods, "pod", "pods")}
+	} else if pods > 0 {
+		clients = []string{"from " + count(pods, "pod", "pods")}
+	}
+	return strings.TrimSuffix(shortHost(calls)+" ("+strings.Join(slices.Concat(clients, gateways), " and ")+")", " ()")
+}
