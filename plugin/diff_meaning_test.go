@@ -255,7 +255,7 @@ func TestDiffMeaning(t *testing.T) {
 		"an HTTP port that becomes gRPC": {
 			head: ratingsPort("grpc"), unsure: true, oneWay: true,
 			want: []string{
-				`outcome of requests to 1 host is unknown`,
+				`outcome of requests to ratings\.books is unknown`,
 				`GET http://ratings\S+:9080/ from .* depends on whether the application supports HTTP/2, .* because Service books/ratings`,
 			},
 			not: []string{`\[works\]`},

@@ -103,7 +103,11 @@ func (w *diffWriter) summarize() {
 		w.summary = append(w.summary, w.view.costText())
 	}
 	if n := len(w.view.silent()); w.short && n > 0 {
-		w.summary = append(w.summary, count(n, "changed resource does", "changed resources do")+" not affect proxy configuration.")
+		subject := "proxy configuration"
+		if w.view.Filter != "" {
+			subject = "the selected proxies"
+		}
+		w.summary = append(w.summary, count(n, "changed resource does", "changed resources do")+" not affect "+subject+".")
 	}
 	if len(others) > 0 {
 		w.summary = append(w.summary, otherGapsText(others)+".")

@@ -79,6 +79,8 @@ func (v *diffView) fix() string {
 		return "Keep " + refName(in.Ref()) + " until no client needs it."
 	case in.Ref().Kind == "AuthorizationPolicy", in.Ref().Kind == "NetworkPolicy":
 		return "Edit " + refText(in.Ref()) + " so that it allows the blocked clients."
+	case in.Ref().Kind == "Sidecar":
+		return "Import these hosts in " + refText(in.Ref()) + ", or show with --traffic that no client uses them."
 	case in.Base.IsZero():
 		return "Correct or remove " + refText(in.Ref()) + "."
 	}
