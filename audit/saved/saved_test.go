@@ -81,6 +81,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if slices.Contains([]string{"mesh.Diagnostics.Unrelated", "mesh.Diagnostics.Document", "mesh.Diagnostics.Template"}, path) {
 		return // deliberately not saved
 	}
+	if strings.HasSuffix(path, ".Gaps.Digest") { // only a comparison sets it
+		return
+	}
 	switch at := v.Addr().Interface().(type) {
 	case *corev1.ServiceSpec:
 		*at = corev1.ServiceSpec{ClusterIP: fmt.Sprint("10.0.0.", f.n), Ports: []corev1.ServicePort{{Port: 80}}}
