@@ -31,6 +31,10 @@ func TestSuggestOnRandomMeshes(t *testing.T) {
 		for i := range 15 * (seed % 2) { // enough for workload Sidecars
 			text += meshtest.Object("Service", fmt.Sprint("shop/idle", i), "ports: [{name: http, port: 80}]")
 		}
+		if seed%4 == 1 {
+			text += meshtest.Object("VirtualService", "shop/links", "hosts: [idle0]",
+				"http: ["+strings.Repeat("{match: [{uri: {exact: /old}}], redirect: {uri: /new}}, ", 300)+"]")
+		}
 		observed := "edge,ingress,cart.shop\n"
 		for _, client := range meshtest.Clients {
 			_, host, _ := strings.Cut(meshtest.MeshURLs[random.IntN(len(meshtest.MeshURLs))], "//")
@@ -39,6 +43,9 @@ func TestSuggestOnRandomMeshes(t *testing.T) {
 		base, traffic := savedAs(t, "base.yaml", []byte(text)), savedAs(t, "traffic.csv", []byte(observed))
 		r := suggestJSON(t, "-f", base, "--traffic", traffic)
 		notes := r.Notes
+		if seed == 1 && !strings.Contains(fmt.Sprint(r.Ranking), "shop/links") {
+			t.Errorf("the large VirtualService is not in the ranking %+v; skipped: %+v", r.Ranking, r.Skipped)
+		}
 		for i, c := range r.Ranking {
 			args := []string{"diff", "--base", base, "--traffic", traffic, "-o", "json", "--fail-on", "bytes>1%"}
 			verified := c.Evidence == suggest.ObservedTraffic // otherwise, diff assumes that any ambient pod is a client
@@ -80,6 +87,8 @@ func followStep(t *testing.T, mesh string, note suggest.Note) []string {
 	var old, added string
 	if m := regexp.MustCompile(`^Annotate Service (.*)/(.*) with (.*)=(".*")`).FindStringSubmatch(step); m != nil {
 		old, added = "kind: Service\nmetadata: {namespace: "+m[1]+", name: "+m[2], ", annotations: {"+m[3]+": "+m[4]+"}"
+	} else if m := regexp.MustCompile(`^Set (exportTo: .*) in VirtualService (.*)/(.*)\.$`).FindStringSubmatch(step); m != nil {
+		old, added = "kind: VirtualService\nmetadata: {namespace: "+m[2]+", name: "+m[3]+"}\nspec: {", m[1]+", "
 	} else if m := regexp.MustCompile(`^Add (\{.*\}) to the matchExpressions`).FindStringSubmatch(step); m != nil {
 		old, added = "data: {mesh: '{", "discoverySelectors: [{matchExpressions: ["+m[1]+"]}], "
 	} else if m := regexp.MustCompile(`^Set (.*) in meshConfig.defaultConfig.proxyMetadata`).FindStringSubmatch(step); m != nil {

@@ -35,7 +35,7 @@ func (p *planner) addNotes() error {
 	// The other changes require all clients of a Service to be known. Other clusters also use and define Services.
 	if p.snap.Overrides.Revision == "" && len(p.snap.Remotes) == 0 && p.blindSpot(p.allClients()) == "" {
 		users := p.usersByHost()
-		candidates = slices.Concat(candidates, p.headlessExports(users), p.unusedNamespaces(users))
+		candidates = slices.Concat(candidates, p.headlessExports(users), p.routeExports(users), p.unusedNamespaces(users))
 	}
 	before := sizesOf(p.current.Audit)
 	for _, c := range candidates {

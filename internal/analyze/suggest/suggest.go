@@ -70,7 +70,9 @@ func (o *Options) auditOptions() audit.Options {
 // Run computes and verifies the proposals. It fails if the traffic data is unfit as evidence,
 // or if the options select no sidecar proxy.
 func Run(snap *snapshot.Snapshot, o Options) (*Report, error) {
-	current, err := audit.Compute(snap, o.auditOptions())
+	options := o.auditOptions()
+	options.Costs = true
+	current, err := audit.Compute(snap, options)
 	if err != nil {
 		return nil, err
 	}

@@ -105,7 +105,7 @@ func TestLargest(t *testing.T) {
 	routes := meshtest.Object("VirtualService", "front/big", "hosts: [big]",
 		"http: ["+repeat(10, "{match: [{uri: {exact: /#}}], route: [{destination: {host: big, subset: v#}}]}", ", ")+"]")
 	for want, objects := range map[string]string{
-		"0 VirtualService: 400 routes, sent to 4 sidecars because gateways includes mesh": extras(400)[2],
+		"0 VirtualService: 400 routes, sent to 4 sidecars because gateways is unset or includes mesh": extras(400)[2],
 		"0 DestinationRule: 30 of 40 subsets without a route, sent to 5 proxies":          extras(40)[3] + routes,
 		"60 AuthorizationPolicy: copied into 60 filter chains, each sent to 1 proxy":      policies,
 	} {

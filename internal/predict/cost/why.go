@@ -75,7 +75,7 @@ func describe(withReceivers bool, accounts ...*account) result.ResourceCost {
 	case kind == "VirtualService" || kind == "Ingress" || strings.HasSuffix(kind, "Route"):
 		add(true, textui.Count(routes, "route", "routes"))
 		if kind == "VirtualService" && f.sidecars > 0 {
-			receivers = textui.Count(f.sidecars, "sidecar", "sidecars") + " because gateways includes mesh"
+			receivers = textui.Count(f.sidecars, "sidecar", "sidecars") + " because gateways is unset or includes mesh"
 		}
 	case kind == "EnvoyFilter":
 		add(true, "copied into every match")

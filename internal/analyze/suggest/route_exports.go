@@ -1,0 +1,77 @@
+package suggest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+// minRouteSharePercent is the share of all configuration from which a VirtualService is worth a prediction of the whole mesh.
+const minRouteSharePercent = 5
+
+// routeExports restricts costly public VirtualServices to the namespaces that use their hosts.
+func (p *planner) routeExports(users map[string]map[string]bool) (out []candidate) {
+	costs := p.current.Audit.Costs
+	if costs == nil {
+		costs = audit.Costs(p.current.Mesh(), audit.Selection{})
+	}
+	for _, cost := range costs.Resources {
+		if 100*cost.Total < minRouteSharePercent*p.report.Bytes || len(out) == maxExportNotes {
+			break
+		}
+		namespaces := p.routeUsers(cost.Object, users)
+		snap := *p.snap
+		snap.VirtualServices = slices.Clone(snap.VirtualServices)
+		vs := snapshot.Find(snap.VirtualServices, snapshot.Key{Kind: cost.Object.Kind, Namespace: cost.Object.Namespace, Name: cost.Object.Name})
+		if vs == nil || len(namespaces) == 0 {
+			continue
+		}
+		delete(namespaces, vs.Namespace)
+		vs.Spec = vs.Spec.DeepCopy()
+		vs.Spec.ExportTo = append([]string{"."}, sortedKeys(namespaces)...)
+		out = append(out, candidate{Note{
+			Kind: ExportTo, name: "exportTo on route " + vs.Namespace + "/" + vs.Name,
+			Title: "Export " + refText(cost.Object) + " only to its clients",
+			Steps: []string{fmt.Sprintf(`Set exportTo: ["%s"] in %s.`, strings.Join(vs.Spec.ExportTo, `", "`), refText(cost.Object))},
+			Risk:  "Clients in other namespaces will bypass these routes until you add their namespace to exportTo.",
+		}, &snap})
+	}
+	return out
+}
+
+// routeUsers returns the namespaces that need a VirtualService. It returns none unless the resource is one, and is public.
+func (p *planner) routeUsers(ref result.Ref, users map[string]map[string]bool) map[string]bool {
+	namespaces := map[string]bool{}
+	for _, view := range p.views {
+		i := slices.IndexFunc(view.VirtualServices, func(vs *mesh.VirtualService) bool { return vs.Ref() == ref })
+		if i < 0 || ref.Kind != "VirtualService" || !slices.Contains(view.VirtualServices[i].ExportTo, "*") {
+			continue
+		}
+		spec := view.VirtualServices[i].Spec
+		namespaces[ref.Namespace] = true
+		for host, clients := range users {
+			if slices.ContainsFunc(spec.GetHosts(), func(pattern string) bool { return hostname.Overlap(pattern, host) }) {
+				maps.Copy(namespaces, clients)
+			}
+		}
+		for _, gateway := range spec.GetGateways() {
+			if namespace, _, qualified := strings.Cut(gateway, "/"); qualified {
+				if len(p.gateways) == 0 {
+					return nil // exportTo must name the namespace of the gateway's pods, which is unknown
+				}
+				namespaces[namespace] = true
+				for _, c := range p.gateways {
+					namespaces[c.namespace] = true
+				}
+			}
+		}
+	}
+	return namespaces
+}
