@@ -56,6 +56,9 @@ func TestFailedDownloadsAreReported(t *testing.T) {
 		expectReport(t, diff+" --allow-network", noVerdict, "503.*retry")
 		expectReport(t, diff+" --allow-network --accepted accepted --accept Outage", passes, "^$")
 	}
+	outage := base.edited(t, "wiki.yaml", "/404", "/503")
+	commitAll(t, outage, outage.edited(t, "wiki.yaml", "1.0.0", "1.1.0"))
+	expectReport(t, diff+" --allow-network --accepted accepted --accept Upgrade", passes, "^$")
 	checkLastCommit(t, remote, remote.edited(t, "cart.yaml", "image: ", "image: new-"))
 	expectReport(t, diff+" --allow-network", passes, "503")
 }

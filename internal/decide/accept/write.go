@@ -15,6 +15,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -24,6 +25,9 @@ var removals = []result.OutcomeReason{dataplane.NoSuchHost, dataplane.NoServiceP
 // Cover adds the narrowest entries for the results that are not accepted yet, and reports whether there were any.
 // fails selects the changed requests that fail the check.
 func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths Paths) bool {
+	if slices.ContainsFunc(d.Gaps, func(g result.Gap) bool { return g.Blocking() && effect.IsFailedDownload(g) }) {
+		return false // a retry will give other results
+	}
 	groups, allowed, routes, added := d.ClientsByGroup(), allowedByCall(d), newRoutes(d), &File{}
 	for i := range d.Calls {
 		if c := &d.Calls[i]; c.Accepted == nil && isAcceptable(c) && fails(c) {

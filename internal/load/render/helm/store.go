@@ -43,7 +43,7 @@ type Found struct {
 	Resolved string      // the chart's version, if it is known
 	// IsCopy reports a local file that was selected by its name. It might differ from what the repository publishes.
 	IsCopy bool
-	// IsSupplied reports a copy in one of Store.Dirs, which the user provides in place of a download.
+	// IsSupplied reports a file that can replace a download: a copy in one of Store.Dirs, or a cached archive during an outage.
 	IsSupplied bool
 }
 
@@ -80,10 +80,15 @@ func (s *Store) Find(ctx context.Context, ref Reference, dirs ...source.Path) Fo
 	}
 	var archive download.Archive
 	if err = s.Hosts.Check(ref.Repository); err == nil {
+		var unconfirmed error
 		if s.IsNew(ref) {
-			_, _ = s.Downloads.Refresh(ctx, ref) // Get returns the error, unless the cache has this exact version
+			_, unconfirmed = s.Downloads.Refresh(ctx, ref)
 		}
-		archive, err = s.Downloads.Get(ctx, ref)
+		if archive, err = s.Downloads.Get(ctx, ref); err == nil && unconfirmed != nil {
+			// The cache bridges an outage, but cannot show that a withdrawn version can be installed.
+			local = Found{Reference: ref, Path: source.Open(nil, archive.File), Resolved: archive.Version}
+			local.IsSupplied, err = download.IsTemporary(unconfirmed), unconfirmed
+		}
 	}
 	if err == nil {
 		err = s.export(ref, archive)
