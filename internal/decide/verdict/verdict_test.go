@@ -1,6 +1,7 @@
 package verdict_test
 
 import (
+	"os"
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
