@@ -142,3 +142,10 @@ func TestRemoteBaseOnKnownHost(t *testing.T) {
 	t.Chdir(repository{"kustomization.yaml": "resources: ['" + server.URL + "/team/base']"}.write(t, t.TempDir()))
 	expectReport(t, "complete --allow-network=known --known-host "+host, passes, "name: cart")
 }
+
+func TestCommentCitesTheEditedLine(t *testing.T) {
+	route := strings.Replace(storefront["route.yaml"], "port: {number: 80}", "\n  port: {number: 80}", 1) // on line 6
+	base := storefront.with(repository{"route.yaml": route})
+	commitAll(t, base, base.edited(t, "route.yaml", "number: 80", "number: 81"))
+	expectReport(t, "diff --base HEAD^ --fail-on lost -o markdown", breaks, `Cause:\*\* VirtualService shop/web changed \(route.yaml:6\)`)
+}

@@ -161,6 +161,17 @@ var accessMarkers = map[result.AccessChangeKind]string{
 	result.AccessLost: "-", result.AccessNarrowed: "~", result.AccessKept: "=", result.AccessGained: "+",
 }
 
+// accessSummary replaces a description of narrowed access with an example, if it is too long to show what was lost.
+func (v *diffView) accessSummary(a *result.AccessChange, most int) string {
+	const maxLength = 240
+	text := accessChangeText(a, most)
+	denied := slices.IndexFunc(a.Calls, func(i int) bool { return i < len(v.Calls) && v.Calls[i].Fate == result.CallFails })
+	if most == unlimited || a.Change != result.AccessNarrowed || len(text) <= maxLength || denied < 0 {
+		return text
+	}
+	return "requests such as " + requestText(&v.Calls[a.Calls[denied]].Call) + " are now denied"
+}
+
 // accessChangeText describes the access of a row's clients after the change.
 func accessChangeText(a *result.AccessChange, most int) string {
 	before, after := permissionText(&a.Before, most), permissionText(&a.After, most)

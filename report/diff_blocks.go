@@ -30,6 +30,8 @@ type diffView struct {
 	told      map[string]bool // inputs of which the fields that changed are told
 	clients   map[string]result.ClientGroup
 	accessOf  map[*result.CallChange][]*result.AccessChange
+
+	citesEdits bool // a cause has the edited line instead of the resource's first line
 }
 
 func viewOf(d *result.Diff) *diffView {
@@ -210,7 +212,11 @@ func (v *diffView) inputTexts(inputs []*result.Input) []string {
 		k := keyOf(in)
 		switch n := numbers[k]; {
 		case !slices.Contains(controlled, k.kind) || n == 1:
-			text := inputText(in)
+			cited := *in
+			if v.citesEdits && in.EditedLine > 0 {
+				cited.Head.Source.Line = in.EditedLine
+			}
+			text := inputText(&cited)
 			if !v.told[in.ID] {
 				v.told[in.ID] = true
 				text += fieldsText(in.Fields)

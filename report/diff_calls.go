@@ -57,7 +57,7 @@ func (w *diffWriter) group(p *textui.Printer, g *causeGroup) {
 		p.Headline(textui.Plain, "", t.title(limit(w.o.All, namedClients), false))
 		printFirst(p.Indent(), t.rows, w.o.All, diffTargets, func(a *result.AccessChange) {
 			clients := w.view.rowClients(t, a, limit(w.o.All, namedClients))
-			p.Indent().Item(textui.Plain, accessMarkers[a.Change], clients+": "+accessChangeText(a, limit(w.o.All, namedRequests)))
+			p.Indent().Item(textui.Plain, accessMarkers[a.Change], clients+": "+w.view.accessSummary(a, limit(w.o.All, namedRequests)))
 		})
 	})
 	for _, it := range g.examples {

@@ -35,6 +35,7 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 		if m.view, m.left = viewOf(e.Diff), m.left-reserved; e.prefix != "" {
 			m.add("\n### Environment " + plain(e.Environment) + "\n")
 		}
+		m.view.citesEdits = true
 		m.details(e.Diff)
 		m.left += reserved
 	}

@@ -71,7 +71,7 @@ func (m *markdown) group(g *causeGroup) string {
 	for _, t := range g.targets[:min(len(g.targets), markdownRows)] {
 		title := plain(t.title(namedClients, len(g.targets) > 1))
 		for _, a := range t.rows {
-			s.WriteString(tableRow(title, plain(m.view.rowClients(t, a, namedClients)), plain(accessChangeText(a, namedRequests))))
+			s.WriteString(tableRow(title, plain(m.view.rowClients(t, a, namedClients)), plain(m.view.accessSummary(a, namedRequests))))
 			title = ""
 		}
 	}

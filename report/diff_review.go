@@ -248,7 +248,7 @@ func (v *diffView) accepted() (changes []*acceptedChange) {
 func (v *diffView) oneLine(c *result.CallChange) []string {
 	if v.showsAsAccess(c) {
 		return mapped(v.accessOf[c], func(a *result.AccessChange) string {
-			return targetText(a.AccessTarget, false) + " from " + v.changedClients(a, namedClients) + ": " + accessChangeText(a, namedRequests)
+			return targetText(a.AccessTarget, false) + " from " + v.changedClients(a, namedClients) + ": " + v.accessSummary(a, namedRequests)
 		})
 	}
 	client := v.clientNote(c)

@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/validation"
+	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
 // settings reads the view's mesh config and networks. Each source's mesh config
@@ -148,7 +149,7 @@ func (t configText) refused(g *gaps, problems []validation.Problem) {
 // ref names the object, with the line of a field.
 func (t configText) ref(field string) result.Ref {
 	ref := t.object
-	if line := lineOf(t.text, field); line > 0 && t.line > 0 {
+	if line := yamltext.FieldLine(t.text, field); line > 0 && t.line > 0 {
 		ref.Source.Line = t.line + line - 1
 	}
 	return ref

@@ -55,6 +55,7 @@ func Run(ctx context.Context, base, head *input.Mesh, o Options) (*result.Diff, 
 		d.Warnings = append(d.Warnings, unused...)
 	}
 	gate.Diff(d, o.Conditions)
+	o.locateEdits(ctx, d)
 	result.RenameCluster("", cmp.Or(d.Head.Mesh.LocalCluster(), d.Base.Mesh.LocalCluster()), d)
 	return d, nil
 }

@@ -1,4 +1,4 @@
-// Package yamltext builds the short YAML fragments that reports suggest as fixes.
+// Package yamltext builds the short YAML fragments that reports suggest as fixes, and finds the line of a field.
 package yamltext
 
 import (

@@ -1,4 +1,4 @@
-package mesh
+package yamltext
 
 import (
 	"strconv"
@@ -7,9 +7,9 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 )
 
-// lineOf is the line of a field, such as "a.b[1].c", in a YAML text, or of what
-// it is missing from; 0 if there is none.
-func lineOf(text, field string) int {
+// FieldLine returns the line of a field, such as "a.b[1].c", in a YAML text.
+// For a missing field, it returns the line of the nearest parent, or 0.
+func FieldLine(text, field string) int {
 	var root yaml.Node
 	if yaml.Unmarshal([]byte(text), &root) != nil || len(root.Content) == 0 {
 		return 0
