@@ -65,7 +65,7 @@ var onlyHere = map[string][]string{
 	"k8s.io/client-go/kubernetes/": {"audit/load", "audit/verify", "audit/complete"},
 	"github.com/spf13/cobra":       {"plugin"},
 	"sigs.k8s.io/kustomize":        {"internal/load/render/kustomize"},
-	"helm.sh/helm":                 {"internal/load/render/helm", "internal/load/render/download"},
+	"helm.sh/helm":                 {"internal/load/render/helm", "internal/load/render/download", "internal/load/render/helmfile"},
 	"github.com/envoyproxy/go-control-plane": {
 		"audit/calls", "audit/cause", "audit/envoy", "audit/explain", "audit/follow", "audit/sent", "audit/verify", "audit/xds", "audit/xds/",
 		"internal/analyze/dataplane",

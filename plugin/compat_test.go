@@ -33,6 +33,9 @@ func TestCompatSchemaFields(t *testing.T) {
 		}
 	}
 	for file, text := range readGlob(t, "../docs/*.schema.json") {
+		if filepath.Base(file) == "settings.schema.json" { // describes an input, not a report
+			continue
+		}
 		var schema jsonschema.Schema
 		if err := json.Unmarshal(text, &schema); err != nil {
 			t.Fatalf("%s: %v", file, err)
