@@ -86,3 +86,12 @@ func BenchmarkUnchangedEnvironments(b *testing.B) {
 	}
 	b.ReportMetric(all/one, "x-one-environment")
 }
+
+func TestBootstrapHelmfileIsNoEnvironment(t *testing.T) {
+	base := storefront.with(repository{
+		"apps/wiki.yaml":          remoteRelease("docs/wiki", "{service: {port: 80}}"),
+		"bootstrap/helmfile.yaml": "releases:\n- {name: wiki, namespace: docs, chart: 'oci://charts.example.com/wiki', version: 0.9.0}\n",
+	})
+	commitAll(t, base, base.edited(t, "route.yaml", "10s", "20s"))
+	expectReport(t, "diff --base HEAD^ --fail-on lost", passes, "No new failures")
+}

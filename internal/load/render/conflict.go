@@ -190,7 +190,7 @@ func (inv *inventory) add(id source.ID, d definition) {
 	object := result.Ref{Kind: id.Kind, Namespace: id.Namespace, Name: id.Name}
 	for _, other := range inv.versions[id] {
 		switch a := inv.partOf[other.step.entry]; {
-		case d.weight+other.weight == 0:
+		case d.weight+other.weight == 0, s.bootstraps(other.step), other.step.bootstraps(s):
 		case other.step.destination != s.destination && inv.Destination == "" && id != s.controller.ID:
 			if inv.ofDestinations == nil && d.conflictsWith(other) {
 				inv.ofDestinations = &Conflict{Object: object, Sources: []string{other.step.destinationName(), s.destinationName()}}
@@ -207,6 +207,11 @@ func (inv *inventory) add(id source.ID, d definition) {
 		}
 	}
 	inv.versions[id] = append(inv.versions[id], d)
+}
+
+// bootstraps reports that a helmfile installs what a Flux or Argo CD resource then takes over, in the same cluster.
+func (s *step) bootstraps(other *step) bool {
+	return s.entry.kind == helmfileEntry && s.controller.Kind == "" && other.entry.kind != helmfileEntry && other.controller.Kind != ""
 }
 
 // dependencies returns the dependsOn list of a Flux Kustomization.
