@@ -18,7 +18,7 @@ func (c *Comparison) checkNodeLocalServices() {
 		before := c.Base.In(svc.Cluster).Service(svc.Namespace, svc.Name)
 		if c.Head.AssumesLocalEndpoint(client, svc) && !c.Base.AssumesLocalEndpoint(client, before) {
 			c.warn(svc.Ref(), "internalTrafficPolicy is Local, so requests fail on every node that has no pod of this Service. "+
-				"The input does not specify the nodes, so each client is assumed to have such a pod. To check this, use --on with a cluster snapshot.")
+				"The input does not assign pods to nodes, so each client is assumed to have such a pod. To check this, use --on with a snapshot.")
 		}
 	}
 }

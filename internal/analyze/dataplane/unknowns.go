@@ -99,6 +99,9 @@ func hasVariablePrincipals(view *mesh.View) bool {
 // privateDomains are reserved (RFC 6761 and 6762), so no public registry has them.
 var privateDomains = strings.Fields("example test invalid local internal intranet private corp home lan")
 
+// originalDomains are the generic top-level domains of RFC 1591. Like country codes, they rarely name a namespace.
+var originalDomains = strings.Fields("com edu gov int mil net org")
+
 // PossibleService returns the Service outside the input, as namespace/name, that a request for an unknown host might reach, or "".
 // The DNS search path tries NAME.NAMESPACE as a Service before it tries an external domain.
 // Words such as "shop" are both namespaces and top-level domains, and count as domains only for HTTPS.
@@ -110,7 +113,7 @@ func (n *Network) PossibleService(p *Path) string {
 	case r.Source.External, !p.Steps[0].Object.IsZero(), p.Backend().Host != "":
 	case p.Outcome.Fate != LeftMesh && p.Outcome.Reason != RegistryOnly:
 	case namespace == "", strings.ContainsAny(namespace, ".:"), slices.Contains(privateDomains, namespace):
-	case public && (len(namespace) <= len("com") || r.Port == 443):
+	case public && (len(namespace) == len("io") || slices.Contains(originalDomains, namespace) || r.Port == 443):
 	case n.Inventory().Object(snapshot.Key{Kind: "Service", Namespace: namespace, Name: name}).Presence == inventory.Unknown:
 		return namespace + "/" + name
 	}
