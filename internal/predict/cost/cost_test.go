@@ -106,8 +106,8 @@ func TestLargest(t *testing.T) {
 		"http: ["+repeat(10, "{match: [{uri: {exact: /#}}], route: [{destination: {host: big, subset: v#}}]}", ", ")+"]")
 	for want, objects := range map[string]string{
 		"0 VirtualService: 400 routes, sent to 4 sidecars because gateways is unset or includes mesh": extras(400)[2],
-		"0 DestinationRule: 30 of 40 subsets without a route, sent to 5 proxies":          extras(40)[3] + routes,
-		"60 AuthorizationPolicy: copied into 60 filter chains, each sent to 1 proxy":      policies,
+		"0 DestinationRule: 30 of 40 subsets without a route, sent to 5 proxies":                      extras(40)[3] + routes,
+		"60 AuthorizationPolicy: copied into 60 filter chains, each sent to 1 proxy":                  policies,
 	} {
 		top := predict(t, meshtest.Load(t, base+objects)[0], true).Costs.Largest[0]
 		if got := fmt.Sprintf("%d %s: %s", top.Merged, top.Object.Kind, top.Why); got != want {

@@ -65,7 +65,7 @@ func FuzzLineEndings(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		unix, windows := describe(t, pool, text), describe(t, pool, strings.ReplaceAll(text, "\n", "\r\n"))
-		if strings.HasPrefix(unix, "<nil>") && !strings.ContainsAny(text, "\r\x00\xff") && unix != windows {
+		if strings.HasPrefix(unix, "<nil>") && !strings.ContainsAny(text, "\r\x00\ufffd") && unix != windows {
 			t.Errorf("got %s with CRLF, and %s without", windows, unix)
 		}
 	})
