@@ -96,6 +96,9 @@ func TestImports(t *testing.T) {
 			if isOurs && stageOf[ours] != "Shared" && !slices.Contains(mayImport[stage], stageOf[ours]) {
 				t.Errorf("%s (%s) must not import %s (%s)", pkg, stage, ours, stageOf[ours])
 			}
+			if isOurs && pkg == "audit/calls" {
+				t.Errorf("audit/calls must not import %s, because the conformance module links its directory", ours)
+			}
 			for prefix, where := range onlyHere {
 				if strings.HasPrefix(imported, prefix) && !slices.ContainsFunc(where, func(w string) bool { return pkg == w || strings.HasSuffix(w, "/") && strings.HasPrefix(pkg, w) }) {
 					t.Errorf("%s imports %s, which only %v may", pkg, imported, where)

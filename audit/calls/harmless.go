@@ -18,8 +18,6 @@ import (
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
-
-	"github.com/mesh-audit/mesh-audit/internal/analyze/envoycheck"
 )
 
 // HarmlessFilter is a filter that is not simulated, but whose configuration shows that it lets a request through.
@@ -35,7 +33,8 @@ func (w *walk) unsimulatedFilter(t trail, step Step, config, own *anypb.Any) tra
 	h, known := memo.harmless[key]
 	if !known {
 		h = &HarmlessFilter{}
-		if perRoute := envoycheck.Decode(own); own != nil && perRoute == nil || !h.read(envoycheck.Decode(config), perRoute) {
+		shared, _ := DecodeExtension(config) // a configuration that cannot be decoded is not harmless
+		if perRoute, _ := DecodeExtension(own); own != nil && perRoute == nil || !h.read(shared, perRoute) {
 			h = nil
 		}
 		remember(&memo.harmless, key, h)

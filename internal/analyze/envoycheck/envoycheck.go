@@ -17,6 +17,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
 )
 
 // Problem is a reason for Envoy to reject a resource.
@@ -175,13 +177,13 @@ func (c *Checker) extension(config *anypb.Any) findings {
 	if cached {
 		return f
 	}
-	if m, err := config.UnmarshalNew(); err == nil {
-		if typed, ok := m.(typedStruct); ok {
-			m, f.problem = decodeStruct(typed)
-		}
-		if m != nil {
-			f = c.inspect(m)
-		}
+	switch m, err := calls.DecodeExtension(config); {
+	case err != nil:
+		f.problem = problemf("", "%s", err)
+	case m != nil:
+		f = c.inspect(m)
+	case typeName(config.GetTypeUrl()).Name() == "TypedStruct":
+		f.problem = checkTypeName(extensionType(config))
 	}
 	c.extensions[key] = f
 	return f

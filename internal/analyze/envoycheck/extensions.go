@@ -2,6 +2,7 @@ package envoycheck
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -23,12 +24,29 @@ var categories = map[string]string{
 	"envoy.config.trace.":                 "tracer",
 }
 
+func typeName(url string) protoreflect.FullName {
+	return protoreflect.FullName(url[strings.LastIndexByte(url, '/')+1:])
+}
+
+var removedAPI = regexp.MustCompile(`^envoy\.(api|config)\.(.*\.)?v[12](alpha\d*)?\.`)
+
+// checkTypeName returns a problem if no build of Envoy has a type that is not linked in.
+func checkTypeName(name protoreflect.FullName) *Problem {
+	switch {
+	case removedAPI.MatchString(string(name)):
+		return problemf(string(name), "%s belongs to Envoy's v2 API, which was removed", name)
+	case strings.HasPrefix(string(name), "envoy.") && protoregistry.GlobalFiles.NumFilesByPackage(name.Parent()) > 0:
+		return problemf(string(name), "package %s has no type %s", name.Parent(), name.Name())
+	}
+	return nil
+}
+
 // extensionType returns the type of an extension's configuration, also inside a TypedStruct.
 func extensionType(config *anypb.Any) protoreflect.FullName {
 	name := typeName(config.GetTypeUrl())
 	if name.Name() == "TypedStruct" {
 		if m, err := config.UnmarshalNew(); err == nil {
-			if typed, ok := m.(typedStruct); ok {
+			if typed, ok := m.(interface{ GetTypeUrl() string }); ok {
 				return typeName(typed.GetTypeUrl())
 			}
 		}

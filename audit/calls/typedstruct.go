@@ -1,4 +1,4 @@
-package envoycheck
+package calls
 
 import (
 	"encoding/json"
@@ -21,55 +21,32 @@ type typedStruct interface {
 	GetValue() *structpb.Struct
 }
 
-// Decode returns an extension's configuration as Envoy reads it, or nil if it is missing, invalid or of an unknown type.
-func Decode(config *anypb.Any) proto.Message {
-	m, err := config.UnmarshalNew()
-	if err != nil {
-		return nil
+// DecodeExtension returns an extension's configuration as Envoy reads it, or the reason why Envoy cannot decode it.
+// Both are nil if the configuration is missing or its type is unknown.
+func DecodeExtension(config *anypb.Any) (proto.Message, error) {
+	m, _ := config.UnmarshalNew() // nil for an unknown type
+	typed, ok := m.(typedStruct)
+	if !ok {
+		return m, nil
 	}
-	if typed, ok := m.(typedStruct); ok {
-		m, _ = decodeStruct(typed)
+	known, _ := protoregistry.GlobalTypes.FindMessageByURL(typed.GetTypeUrl())
+	if known == nil {
+		return nil, nil
 	}
-	return m
-}
-
-// decodeStruct returns the message inside a TypedStruct, or the reason why Envoy cannot decode it. Both are nil if the type is unknown.
-func decodeStruct(typed typedStruct) (proto.Message, *Problem) {
-	name := typeName(typed.GetTypeUrl())
-	known, err := protoregistry.GlobalTypes.FindMessageByName(name)
-	if err != nil {
-		return nil, checkTypeName(name)
-	}
+	name := known.Descriptor().Name()
 	text, err := json.Marshal(lenientMessage(known.Descriptor(), typed.GetValue().AsMap()))
 	if err != nil {
-		return nil, problemf("", "the TypedStruct for %s is not valid JSON", name.Name())
+		return nil, fmt.Errorf("the TypedStruct for %s is not valid JSON", name)
 	}
-	m := known.New().Interface()
+	m = known.New().Interface()
 	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, m); err != nil {
-		return nil, problemf("", "the TypedStruct is not a valid %s: %s", name.Name(), jsonPosition.ReplaceAllString(err.Error(), ""))
+		return nil, fmt.Errorf("the TypedStruct is not a valid %s: %s", name, jsonPosition.ReplaceAllString(err.Error(), ""))
 	}
 	return m, nil
 }
 
 // jsonPosition refers to the re-encoded text, which users do not see.
 var jsonPosition = regexp.MustCompile(`^proto:[\s\x{a0}]*(syntax error )?(\(line \d+:\d+\): )?`)
-
-func typeName(url string) protoreflect.FullName {
-	return protoreflect.FullName(url[strings.LastIndexByte(url, '/')+1:])
-}
-
-var removedAPI = regexp.MustCompile(`^envoy\.(api|config)\.(.*\.)?v[12](alpha\d*)?\.`)
-
-// checkTypeName returns a problem if no build of Envoy has a type that is not linked in.
-func checkTypeName(name protoreflect.FullName) *Problem {
-	switch {
-	case removedAPI.MatchString(string(name)):
-		return problemf(string(name), "%s belongs to Envoy's v2 API, which was removed", name)
-	case strings.HasPrefix(string(name), "envoy.") && protoregistry.GlobalFiles.NumFilesByPackage(name.Parent()) > 0:
-		return problemf(string(name), "package %s has no type %s", name.Parent(), name.Name())
-	}
-	return nil
-}
 
 // lenientMessage rewrites the JSON of a message that Envoy's parser accepts and Go's does not. It drops unknown fields, as Envoy does
 // for dynamic configuration.
