@@ -54,11 +54,11 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 	linter=$(LINTER) && for module in conformance e2e; do \
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
-# apidiff exits with 0 even if it finds changes.
+# apidiff exits with 0 even if it finds changes. Programs cannot import an internal package, so its stage folder is not part of the API.
 compat: ## Check the Go API, flags, JSON fields and stored files against earlier releases
 	mkdir -p bin && for release in tools/api/*.zip; do \
 	  $(TOOL) apidiff -m -incompatible $$release $$($(GO) list -m) || exit 1; done > bin/apidiff.txt
-	! grep . bin/apidiff.txt
+	! sed -E 's,/internal/[a-z]+/([a-z]+[.]),/internal/\1,g' bin/apidiff.txt | grep -v ': changed from \(.*/internal/.*\) to \1$$'
 	$(GO) test -vet=off -run 'TestCompat|TestSchemaIsCurrent|TestScripts/compat-' ./plugin ./report
 
 FUZZTIME ?= 5m
