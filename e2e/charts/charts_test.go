@@ -134,9 +134,14 @@ var scenarios = map[string]func(u *user, repository http.Handler){
 			runs.Go(func() { u.diff(1, "403") })
 		}
 		runs.Wait()
-		before := u.count()
-		if u.diff(1, "403"); u.count() != before {
+		downloads := u.archives.Load() // the digest of a newly selected version is checked on every run
+		if u.diff(1, "403"); u.archives.Load() != downloads {
 			u.Error("a third run did not use the cache")
+		}
+		u.commit()
+		before := u.count()
+		if u.diff(0, "No difference"); u.count() != before {
+			u.Error("the repository was contacted for a cached version that both revisions use")
 		}
 	},
 	"new host": func(u *user, repository http.Handler) {

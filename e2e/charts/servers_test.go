@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -148,7 +149,8 @@ type front struct {
 
 	mu            sync.Mutex
 	requests      int
-	throttle, cut int // the number of archive requests to disturb
+	archives      atomic.Int64 // the requests for archives
+	throttle, cut int          // the number of archive requests to disturb
 }
 
 func startFront(t *testing.T, repository http.Handler) *front {
@@ -159,6 +161,9 @@ func startFront(t *testing.T, repository http.Handler) *front {
 		defer f.mu.Unlock()
 		f.requests++
 		isArchive := strings.HasSuffix(r.URL.Path, ".tgz") || strings.Contains(r.URL.Path, "/blobs/")
+		if isArchive {
+			f.archives.Add(1)
+		}
 		switch {
 		case isArchive && f.throttle > 0:
 			f.throttle--
