@@ -211,7 +211,7 @@ func (inv *inventory) add(id source.ID, d definition) {
 
 // bootstraps reports that a helmfile installs what a Flux or Argo CD resource then takes over, in the same cluster.
 func (s *step) bootstraps(other *step) bool {
-	return s.entry.kind == helmfileEntry && s.controller.Kind == "" && other.entry.kind != helmfileEntry && other.controller.Kind != ""
+	return s.entry.kind == helmfileEntry && other.entry.kind != helmfileEntry && other.controller.Kind != ""
 }
 
 // dependencies returns the dependsOn list of a Flux Kustomization.

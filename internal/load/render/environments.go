@@ -114,7 +114,9 @@ func (inv *inventory) choices() (out []Choice) {
 		if g.isMinor && i > 1 && !groups[1].isMinor {
 			break
 		}
-		if choice := inv.describe(g, false); !g.isMinor || choice.paths() <= maxMinorPaths {
+		choice := inv.describe(g, false)
+		isListed := slices.ContainsFunc(out, func(c Choice) bool { return slices.Equal(c.Arguments(), choice.Arguments()) })
+		if !isListed && (!g.isMinor || choice.paths() <= maxMinorPaths) {
 			out = append(out, choice)
 		}
 	}
