@@ -29,12 +29,15 @@ func TestNewFaultBesideAnOldOne(t *testing.T) {
 		"replicas": strings.NewReplacer("replicas: 7", "replicas: 0").Replace,
 		"selector": strings.NewReplacer("selector: {app: cart}", "selector: {app: kart}").Replace,
 		"policy":   add(object("AuthorizationPolicy", "shop/none", "selector: {matchLabels: {app: cart}}")),
+		"abort":    strings.NewReplacer("[{route:", "[{fault: {abort: {httpStatus: 500, percentage: {value: 100}}}, route:").Replace,
+		"gateway":  add(object("AuthorizationPolicy", "shop/closed", "selector: {matchLabels: {app: ingress}}")),
 		"tls": add(object("PeerAuthentication", "shop/default", "mtls: {mode: STRICT}") +
 			object("DestinationRule", "shop/cart", "host: cart", "trafficPolicy: {tls: {mode: DISABLE}}")),
 	}
 	for old, added := range map[string]string{
-		"port": "replicas selector policy", "subset": "port replicas selector policy", "replicas": "port subset selector policy tls",
-		"selector": "port subset", "policy": "port subset replicas selector tls", "tls": "port subset replicas selector policy",
+		"port": "replicas selector policy tls abort", "subset": "port replicas selector policy tls", "replicas": "port subset selector policy tls",
+		"selector": "port subset policy", "policy": "port subset replicas selector tls", "tls": "port subset replicas selector policy",
+		"abort": "port subset replicas selector policy tls", "gateway": "port subset replicas selector tls",
 	} {
 		for name := range strings.FieldsSeq(added) {
 			sides := audited(t, audit.Selection{}, faults[old](working), faults[name](faults[old](working)))

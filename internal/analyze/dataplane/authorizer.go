@@ -8,15 +8,15 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 )
 
-// authorizerHop starts the check request from a proxy to its external authorizer.
-type authorizerHop struct{}
+// clusterHop sends a request from a proxy to one of its clusters, without filters or routes.
+type clusterHop struct{ name string }
 
-func (authorizerHop) forward(n *Network, f *Flow) []branch {
-	return n.branchesOf(f, n.EnvoyFor(f).Send(f.authorizers[len(f.authorizers)-1], f.Call))
+func (h clusterHop) forward(n *Network, f *Flow) []branch {
+	return n.branchesOf(f, n.EnvoyFor(f).Send(h.name, f.Call))
 }
 
-// inspect has nothing to add: envoyHop inspects the authorizers of every filter chain.
-func (authorizerHop) inspect(*Network, *Flow, *Fingerprint) {}
+// inspect has nothing to add: envoyHop inspects these clusters.
+func (clusterHop) inspect(*Network, *Flow, *Fingerprint) {}
 
 // inspectAuthorizer adds the cluster of an external authorizer, and everything behind its endpoints.
 func (n *Network) inspectAuthorizer(f *Flow, name string, fp *Fingerprint) {
@@ -74,7 +74,7 @@ func (n *Network) authorize(f *Flow, step *Step) {
 func (n *Network) failedCheck(f *Flow, check *calls.AuthorizerCheck) *Path {
 	flow := &Flow{Call: check.Request, Request: &Request{}, From: f.At, At: f.At}
 	flow.Via, flow.authorizers = calls.Outbound, append(slices.Clip(f.authorizers), check.Cluster)
-	worst := Worst(n.trace(authorizerHop{}, flow))
+	worst := Worst(n.trace(clusterHop{check.Cluster}, flow))
 	if mayBeStatic := worst.Outcome.Reason == NoCluster && backendOf(check.Cluster).Host == ""; mayBeStatic || !worst.Outcome.Failed() {
 		return nil
 	}

@@ -159,9 +159,7 @@ func (n *Network) inspectCluster(f *Flow, cluster *calls.ClusterSurvey, fp *Fing
 		n.inspectEndpoints(n.groupReplicas(cluster.Endpoints(&f.Call)), fp)
 		return
 	case len(cluster.Endpoints(&f.Call)) == 0:
-		for _, address := range n.serviceAddresses(f.At, backendOf(cluster.Name).Host) { // see pastRoute
-			n.inspectAddress(address, fp)
-		}
+		n.inspectDetours(f, backendOf(cluster.Name).Host, fp)
 		addValue(fp, mayRunElsewhere(f.At, cluster.Name))
 		return
 	}

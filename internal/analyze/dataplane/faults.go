@@ -1,8 +1,6 @@
 package dataplane
 
 import (
-	"cmp"
-	"net/netip"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -65,6 +63,16 @@ func (p *Path) isWithdrawn() bool {
 // NewFault examines a request that fails in both meshes. It returns a path in the head that fails a check which the request passes
 // in the base, or nil. A repair that only lets the request reach another old fault gives nil, and so does a second denial.
 func NewFault(base *Network, before []Path, head *Network, after []Path) *Path {
+	fault := newFault(base, before, head, after)
+	if old := Worst(before); fault == nil && (old.Outcome.Reason == FaultInjected || old.DeniedAtIngress()) {
+		if fault = newFault(base, base.pastFilters(before), head, head.pastFilters(after)); fault != nil && old.isDenied() && fault.isDenied() {
+			return nil
+		}
+	}
+	return fault
+}
+
+func newFault(base *Network, before []Path, head *Network, after []Path) *Path {
 	for i := range after {
 		p := &after[i]
 		if !p.Outcome.Failed() || p.isWithdrawn() {
@@ -81,8 +89,12 @@ func NewFault(base *Network, before []Path, head *Network, after []Path) *Path {
 		if !old.Outcome.Failed() || old.isDenied() || old.Backend().Host != p.Backend().Host {
 			continue
 		}
-		if was, is := base.pastRoute(old, p.Backend().Port), head.pastRoute(p, p.Backend().Port); was != nil && is != nil {
-			if hidden := Worst(is); hidden.failedStage() != handshake && hidden.failsBefore(was) { // pastRoute only assumes its TLS mode
+		was, is := base.detours(old, p.Backend().Port), head.detours(p, p.Backend().Port)
+		for kind := range is {
+			if was[kind] == nil || is[kind] == nil {
+				continue
+			}
+			if hidden := Worst(is[kind]); (kind == viaCluster || hidden.failedStage() != handshake) && hidden.failsBefore(was[kind]) {
 				return hidden
 			}
 		}
@@ -96,37 +108,4 @@ func (p *Path) failsBefore(others []Path) bool {
 		return other.Outcome.Fate == Unknown || other.failedStage() <= p.failedStage() || other.isDenied() && p.isDenied() ||
 			other.isWithdrawn() || len(other.routers()) < len(p.routers()) // each proxy starts the checks again
 	})
-}
-
-// pastRoute continues a request as if its last route worked: it goes to the backend's Service with mutual TLS.
-// It uses the Service's first port if the given one is missing, and returns nil if the backend has no cluster IP.
-func (n *Network) pastRoute(p *Path, port int) []Path {
-	routers := p.routers()
-	if len(routers) == 0 {
-		return nil
-	}
-	at := routers[len(routers)-1].Flow
-	n = n.at(at)
-	addresses := n.serviceAddresses(at.At, p.Backend().Host)
-	if len(addresses) == 0 {
-		return nil
-	}
-	f := Flow{Call: at.Call, Request: at.Request, From: at.At}
-	f.TLS, f.Tunnel, f.Source = nil, nil, netip.AddrPortFrom(at.At.Address, clientPort)
-	f.Destination = addresses[max(0, slices.IndexFunc(addresses, func(a netip.AddrPort) bool { return int(a.Port()) == port }))]
-	f = f.withAutoMTLS()
-	f.TLS[0].Identity = cmp.Or(f.TLS[0].Identity, at.At.Identity())
-	return n.trace(n.connect(f))
-}
-
-// serviceAddresses returns the cluster IP of a host's Service with each of its ports.
-func (n *Network) serviceAddresses(client *Pod, host string) (addresses []netip.AddrPort) {
-	for _, model := range client.view.ServicesByHost(host) {
-		if svc := n.Service(model.Namespace, model.ObjectName); model.Kubernetes && svc != nil && len(svc.ClusterIPs) > 0 {
-			for _, port := range model.Ports {
-				addresses = append(addresses, netip.AddrPortFrom(svc.ClusterIPs[0], uint16(port.Number)))
-			}
-		}
-	}
-	return addresses
 }

@@ -92,6 +92,9 @@ func NewImpact(base, head *Network, namespaces ...string) *Impact {
 		for _, target := range pod.Proxy().Targets {
 			outbound.hosts[target.Service.Host] = true
 		}
+		if svc := head.Service(pod.Namespace, pod.Workload()); head.unselectedPod(svc) != nil {
+			outbound.hosts[head.Host(svc)] = true
+		}
 	}
 	for pair := range scopes {
 		if !outbound.addScope(&pair[0].Resources, &pair[1].Resources) {

@@ -106,7 +106,7 @@ func (c *outboundComparer) addDomain(domain string, port int) {
 	}
 }
 
-// clusters returns the names of the affected clusters. It returns nil if a cluster differs that inbound listeners can also use.
+// clusters returns the names and hosts of the affected clusters, or nil if a cluster differs that inbound listeners can also use.
 func (c *outboundComparer) clusters(before, after *result.Resources) map[string]bool {
 	var key [4]**result.Resource // scopes without a Sidecar share their lists
 	for i, list := range [][]*result.Resource{before.CDS, before.EDS, after.CDS, after.EDS} {
@@ -120,17 +120,19 @@ func (c *outboundComparer) clusters(before, after *result.Resources) map[string]
 	affected := map[string]bool{}
 	for old, current := range pairsByName(before.EDS, after.EDS) {
 		if r := cmp.Or(old, current); !sameResource(old, current) || c.reachesAffectedPod(r.Message) {
-			affected[r.Name] = true
+			affected[r.Name], affected[backendOf(r.Name).Host] = true, true
 		}
 	}
 	for old, current := range pairsByName(before.CDS, after.CDS) {
 		r, same := cmp.Or(old, current), sameResource(old, current)
 		if !same && r.Service == "" {
 			return nil
+		} else if !same {
+			affected[backendOf(r.Name).Host] = true // for the detours of a route whose own cluster is missing or empty
 		}
 		cluster, _ := r.Message.(*clusterv3.Cluster)
 		if !same || cluster == nil || cluster.GetClusterType() != nil || cluster.GetOriginalDstLbConfig() != nil ||
-			affected[cluster.GetEdsClusterConfig().GetServiceName()] || c.reachesAffectedPod(cluster.GetLoadAssignment()) {
+			affected[cmp.Or(cluster.GetEdsClusterConfig().GetServiceName(), r.Name)] || c.reachesAffectedPod(cluster.GetLoadAssignment()) {
 			affected[r.Name] = true
 		}
 	}
@@ -178,8 +180,9 @@ func (c *outboundComparer) affectedParts(before, after []result.Part, clusters m
 // leadsToAny reports whether a virtual host or a filter chain can select one of the clusters.
 func (c *outboundComparer) leadsToAny(part *result.Part, clusters map[string]bool) bool {
 	return slices.ContainsFunc(part.To, func(to string) bool {
+		host := to[strings.LastIndexByte(to, '|')+1:]
 		return clusters[strings.TrimPrefix(to, "cluster ")] || strings.HasPrefix(to, "inline-route") || strings.HasPrefix(to, "header ") ||
-			to == "plugin" || c.hosts[to[strings.LastIndexByte(to, '|')+1:]]
+			to == "plugin" || c.hosts[host] || clusters[host]
 	})
 }
 

@@ -193,20 +193,27 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 		return c.probe(ctx, d, client)
 	}
 	e := explorer{networks: c.Networks[:], sources: client.Sources[:], destination: d, budget: c.options.Budget}
+	var behindDenial []*Difference // a gateway's denial counts as a fault only if it admits no request
 	e.visit = func(t *Trace) {
 		before, after := Summarize(t.Paths[Base]), Summarize(t.Paths[Head])
 		var fault *dataplane.Path
 		if before.Failed() > 0 {
 			fault = dataplane.NewFault(c.Networks[Base], before.Paths, c.Networks[Head], after.Paths)
 		}
-		if fault != nil || !before.Equal(&after) || g.changed && inDoubt(d, &before, &after) {
-			visit(&Difference{
+		difference := func(fault *dataplane.Path) *Difference {
+			return &Difference{
 				Destination: d, Request: t.Request, Client: client, Clients: g.clients, Before: before, After: after, TestsMethod: t.TestsMethod,
 				NewFault: fault,
-			})
+			}
+		}
+		if fault != nil && before.Worst.DeniedAtIngress() && after.Worst.DeniedAtIngress() {
+			behindDenial, fault = append(behindDenial, difference(fault)), nil
+		}
+		if fault != nil || !before.Equal(&after) || g.changed && inDoubt(d, &before, &after) {
+			visit(difference(fault))
 		}
 		if c.options.StillFails != nil && client.Kind == GatewayClient && g.changed && before.AlwaysFails() && after.AlwaysFails() {
-			c.options.StillFails(&Difference{Destination: d, Request: t.Request, Client: client, Clients: g.clients, Before: before, After: after})
+			c.options.StillFails(difference(nil))
 		}
 	}
 	e.limited = func(limit Limit) {
@@ -215,6 +222,9 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 		}
 	}
 	err := e.run(ctx)
+	for i := 0; i < len(behindDenial) && !e.succeeded; i++ {
+		visit(behindDenial[i])
+	}
 	if g.changed && !e.succeeded && client.Kind == Workload {
 		c.addHostHeaders(d, e.foreignHosts)
 	}

@@ -1,0 +1,127 @@
+package dataplane
+
+import (
+	"cmp"
+	"net/netip"
+
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
+)
+
+// A detour continues a request as if its fault were repaired. Only viaCluster uses the real TLS mode; the others assume mutual TLS.
+const (
+	viaCluster  = iota // the backend's cluster without a subset
+	viaService         // the backend's cluster IP
+	viaWorkload        // see unselectedPod
+	detourKinds
+)
+
+// detours returns the paths from a request's last route to its backend, or nil for a detour that does not exist.
+// They use the Service's first port if the given one is missing.
+func (n *Network) detours(p *Path, port int) (paths [detourKinds][]Path) {
+	routers := p.routers()
+	if len(routers) == 0 {
+		return paths
+	}
+	router, host := routers[len(routers)-1], p.Backend().Host
+	at := router.Flow
+	n = n.at(at)
+	svc := n.serviceOfHost(at.At, host)
+	if svc == nil {
+		return paths
+	}
+	if svc.Port(port) == nil {
+		port = int(svc.Spec.Ports[0].Port)
+	}
+	if router.Envoy != nil {
+		paths[viaCluster] = n.sendToCluster(at, envoy.OutboundCluster(port, "", host))
+	}
+	f := Flow{Call: at.Call, Request: at.Request, From: at.At}
+	f.TLS, f.Tunnel, f.Source = nil, nil, netip.AddrPortFrom(at.At.Address, clientPort)
+	f = f.withAutoMTLS()
+	f.TLS[0].Identity = cmp.Or(f.TLS[0].Identity, at.At.Identity())
+	for i, address := range n.detourAddresses(svc, port) {
+		paths[viaService+i] = n.trace(n.connect(*f.to(address)))
+	}
+	return paths
+}
+
+// inspectDetours adds everything that the detours to a host read.
+func (n *Network) inspectDetours(f *Flow, host string, fp *Fingerprint) {
+	svc := n.serviceOfHost(f.At, host)
+	for i := 0; svc != nil && i < len(svc.Spec.Ports); i++ {
+		port := int(svc.Spec.Ports[i].Port)
+		fp.add(n.Analyzer.Cluster(n.EnvoyFor(f), envoy.OutboundCluster(port, "", host)).Digest)
+		for _, address := range n.detourAddresses(svc, port) {
+			n.inspectAddress(address, fp)
+		}
+	}
+}
+
+// detourAddresses returns the destination of viaService, and that of viaWorkload if it exists.
+func (n *Network) detourAddresses(svc *Service, number int) []netip.AddrPort {
+	addresses := []netip.AddrPort{netip.AddrPortFrom(svc.ClusterIPs[0], uint16(number))}
+	if pod, port := n.unselectedPod(svc), svc.Port(number); pod != nil && port != nil {
+		number = cmp.Or(int(port.TargetPort.IntVal), number)
+		for _, declared := range pod.Ports {
+			if declared.Name != "" && declared.Name == port.TargetPort.StrVal {
+				number = declared.Port
+			}
+		}
+		addresses = append(addresses, netip.AddrPortFrom(pod.Address, uint16(number)))
+	}
+	return addresses
+}
+
+// unselectedPod returns a pod of the workload that has the name of a Service without ready endpoints, or nil.
+func (n *Network) unselectedPod(svc *Service) *Pod {
+	if svc == nil || len(svc.addressRecords()) > 0 {
+		return nil
+	}
+	return n.Pod(Source{Namespace: svc.Namespace, Workload: svc.Name, Cluster: svc.Cluster})
+}
+
+// serviceOfHost returns the Service of a host if it has a cluster IP and a port, or nil.
+func (n *Network) serviceOfHost(client *Pod, host string) *Service {
+	for _, model := range client.view.ServicesByHost(host) {
+		if svc := n.Service(model.Namespace, model.ObjectName); model.Kubernetes && svc != nil && len(svc.ClusterIPs)*len(svc.Spec.Ports) > 0 {
+			return svc
+		}
+	}
+	return nil
+}
+
+func (n *Network) sendToCluster(at *Flow, name string) []Path {
+	f := *at
+	f.TLS, f.Tunnel = nil, nil
+	return n.trace(clusterHop{name}, &f)
+}
+
+// DeniedAtIngress reports whether a gateway's own policy denies an external request.
+func (p *Path) DeniedAtIngress() bool {
+	return p.Outcome.Reason == DeniedByPolicy && p.Steps[0].Hop == Ingress && p.Last().Flow.Origin == nil
+}
+
+// pastFilters replaces each path that ends at an injected abort, or at a gateway's denial, with the paths to its route's clusters.
+func (n *Network) pastFilters(paths []Path) (continued []Path) {
+	for i := range paths {
+		p, action := &paths[i], (*routev3.RouteAction)(nil)
+		if last := p.Last().Envoy; (p.Outcome.Reason == FaultInjected || p.DeniedAtIngress()) && last != nil && last.At(calls.Route) != nil {
+			route, _ := last.At(calls.Route).Message.(*routev3.Route)
+			action = route.GetRoute()
+		}
+		switch weighted := action.GetWeightedClusters().GetClusters(); {
+		case action.GetCluster() != "":
+			continued = append(continued, n.sendToCluster(p.Last().Flow, action.GetCluster())...)
+		case len(weighted) == 0:
+			continued = append(continued, *p)
+		default:
+			for _, cluster := range weighted { // istiod omits those without weight
+				continued = append(continued, n.sendToCluster(p.Last().Flow, cluster.GetName())...)
+			}
+		}
+	}
+	return continued
+}
