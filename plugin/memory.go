@@ -12,19 +12,12 @@ import (
 
 // tuneCollector adapts the garbage collector to a diff of a large mesh, unless the user has tuned it.
 func tuneCollector(snap *snapshot.Snapshot) (restore func()) {
-	const (
-		manyPods, veryManyPods = 1000, 100_000
-		// By default, the heap grows to twice the gigabytes that a very large diff keeps alive.
-		smallGrowthPercent = 35
-	)
-	switch {
-	case snap == nil || len(snap.Pods) < manyPods || os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "":
+	const manyPods, podsPerGigabyte = 1000, 50_000
+	if snap == nil || len(snap.Pods) < manyPods || os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return func() {}
-	case len(snap.Pods) >= veryManyPods:
-		previous := debug.SetGCPercent(smallGrowthPercent)
-		return func() { debug.SetGCPercent(previous) }
 	}
 	c := &collectorTuner{previous: debug.SetGCPercent(defaultGrowthPercent), previousLimit: debug.SetMemoryLimit(-1)}
+	c.extraBytes = laterCollectionBytes * uint64(max(0, len(snap.Pods)-podsPerGigabyte)) / podsPerGigabyte //nolint:gosec // not negative
 	c.collectAt(firstCollectionBytes)
 	return c.restore
 }
@@ -44,6 +37,7 @@ type collectorTuner struct {
 	previous      int
 	previousLimit int64
 	restored      bool
+	extraBytes    uint64 // added to each heap size, for a mesh that cannot fit in 1 GB
 }
 
 // nextCollection returns the heap size for the next collection. As the live heap outgrows the wanted size, the result
@@ -61,10 +55,10 @@ func (c *collectorTuner) collectAt(heapBytes uint64) {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
 	alive := max(live[0].Value.Uint64(), 1<<20)
-	next := nextCollection(alive, heapBytes)
-	debug.SetMemoryLimit(int64(max(memoryLimitBytes, next+memoryLimitBytes-laterCollectionBytes))) //nolint:gosec // a heap size
-	debug.SetGCPercent(min(int(100*next/alive)-100, maxGrowthPercent))                             //nolint:gosec // at most 90,000
-	runtime.AddCleanup(new(*int), c.collectAt, laterCollectionBytes)                               // runs after the next collection
+	next := nextCollection(alive, heapBytes+c.extraBytes)
+	debug.SetMemoryLimit(int64(max(memoryLimitBytes, next+max(memoryLimitBytes-laterCollectionBytes, next/12)))) //nolint:gosec // a heap size
+	debug.SetGCPercent(min(int(100*next/alive)-100, maxGrowthPercent))                                           //nolint:gosec // at most 90,000
+	runtime.AddCleanup(new(*int), c.collectAt, laterCollectionBytes)                                             // runs after the next collection
 }
 
 func (c *collectorTuner) restore() {

@@ -66,6 +66,7 @@ func (v *View) build(snap *snapshot.Snapshot, g *gaps) []result.Idle {
 		v.registry(snap)
 		v.indexPods(snap)
 		v.endpointTable(snap)
+		v.pods.byIP, v.pods.backends = nil, nil // only the endpoint table needs them
 	}
 	v.virtualServices(snap)
 	v.configs(snap)

@@ -100,8 +100,11 @@ func (cb *clusterBuilder) assignment(s *scope.Scope, name string) *result.Resour
 		made = cb.assign(key.assignmentKey, parts.Subset)
 		cb.assigned.set(key.assignmentKey, made)
 	}
+	if cb.memo.endpointParts[made.endpoints] == nil {
+		cb.memo.endpointParts[made.endpoints] = []result.Part{{Endpoints: new(made.endpoints)}}
+	}
 	r := &result.Resource{
-		Name: name, Bytes: made.bytes, Endpoints: made.endpoints, Parts: []result.Part{{Endpoints: &made.endpoints}}, Digest: made.digest,
+		Name: name, Bytes: made.bytes, Endpoints: made.endpoints, Parts: cb.memo.endpointParts[made.endpoints], Digest: made.digest,
 		Message: made.message,
 	}
 	if svc != nil {

@@ -26,6 +26,8 @@ type clusterMemo struct {
 	gateways    *networkGateways
 	local       *clusterLocalHosts
 	hbone       addressesByNetwork
+
+	endpointParts map[int][]result.Part // by the number of endpoints
 }
 
 func newClusterMemo() *clusterMemo {
@@ -37,6 +39,8 @@ func newClusterMemo() *clusterMemo {
 		edsNames:    map[*result.Resource]string{},
 		assignments: map[assignmentResourceKey]*result.Resource{},
 		metadata:    map[endpointMetadataKey]*corev3.Metadata{},
+
+		endpointParts: map[int][]result.Part{},
 	}
 }
 

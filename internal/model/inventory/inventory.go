@@ -82,6 +82,7 @@ func New(facts Facts) *Inventory {
 	for _, key := range facts.Elsewhere {
 		inv.elsewhere[key] = true
 	}
+	inv.facts.Defined = nil // indexed above
 	return inv
 }
 
