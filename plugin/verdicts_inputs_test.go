@@ -81,6 +81,19 @@ func TestSecretKeysAndNumbers(t *testing.T) {
 	expectReport(t, "explain shop/web http://cart/", passes, "timeout depends on a number from a Secret")
 }
 
+func TestDiffStatesNoPlaceholderNumber(t *testing.T) {
+	chart := func(first, second string) repository {
+		return chartWith("{}", meshtest.Object("VirtualService", "shop/cart", "hosts: [cart]",
+			"http: [{route: [{destination: {host: cart}, weight: "+first+" }, {destination: {host: cart, subset: v2}, weight: "+second+" }]}]"))
+	}
+	base := storefront.with(chart("100", "0")).
+		with(repository{"release.yaml": localRelease("shop/app", "{kind: Secret, name: values}"), "secret.yaml": secretValues("{canary: 5}")})
+	commitAll(t, base, base.with(chart("{{ sub 100 .Values.canary }}", "{{ .Values.canary }}")))
+	expectReport(t, "diff --base HEAD^ --fail-on lost", breaks, "for an unknown share of requests")
+	expectReport(t, "explain shop/web http://cart/", breaks, "for an unknown share of requests")
+	expectReport(t, "diff --base HEAD^ --fail-on lost -o json", breaks, `"after": "\(depends on a Secret\)"`)
+}
+
 func TestCauseIsTheEditedLine(t *testing.T) {
 	const target = "  target: {kind: VirtualService}\n"
 	overlay := storefront.with(repository{"route.yaml": "", "app/route.yaml": storefront["route.yaml"],

@@ -45,7 +45,11 @@ func explainNotes(e *result.Explanation) (notes []textui.Note) {
 	add := func(label, text string) { notes = append(notes, textui.Note{Label: label, Text: text}) }
 	if list := e.Outcome.AnsweredBy; len(list) > 1 || len(list) == 1 && list[0].Weight < 0.9995 {
 		for _, a := range list {
-			add("to", shareText(a.Weight)+" "+answerText(a))
+			if a.Weight == 0 {
+				add("to", answerText(a))
+			} else {
+				add("to", shareText(a.Weight)+" "+answerText(a))
+			}
 		}
 	}
 	var clusters []string
@@ -156,6 +160,9 @@ func statusText(status int) string {
 }
 
 func shareText(share float64) string {
+	if share == 0 { // a weight comes from a Secret
+		return "an unknown share"
+	}
 	return strings.TrimSuffix(strconv.FormatFloat(share*100, 'f', 1, 64), ".0") + "%"
 }
 

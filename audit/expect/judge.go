@@ -106,7 +106,7 @@ func nameOf(a *result.Answer) string {
 func haveText(o *result.Outcome) string {
 	have := EndingOf(o)
 	text := have.String()
-	if len(o.AnsweredBy) > 1 && len(have.AnsweredBy) > 1 {
+	if len(o.AnsweredBy) > 1 && len(have.AnsweredBy) > 1 && o.AnsweredBy[0].Weight > 0 {
 		parts := make([]string, len(o.AnsweredBy))
 		for i, a := range o.AnsweredBy {
 			parts[i] = fmt.Sprintf("%s (%.3g%%)", nameOf(&a), 100*a.Weight)
@@ -116,7 +116,7 @@ func haveText(o *result.Outcome) string {
 	if !o.Judged {
 		text = ""
 	}
-	if o.Share < 0.9995 {
+	if o.Share > 0 && o.Share < 0.9995 {
 		text += fmt.Sprintf(" for %.3g%% of requests", 100*o.Share)
 	}
 	switch {

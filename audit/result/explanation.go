@@ -78,7 +78,7 @@ type Outcome struct {
 	// Reason identifies why the request has this outcome. Unlike Text, it is stable. Later
 	// releases may add values.
 	Reason OutcomeReason `json:"reason,omitempty"`
-	// Fraction of requests with this outcome, above 0 and at most 1.
+	// Fraction of requests with this outcome, at most 1; 0 if it depends on a Secret.
 	Share float64 `json:"share"`
 	// Destinations that the request reaches. In an explain report, this includes every branch of a weighted route.
 	AnsweredBy []Answer `json:"answeredBy,omitempty"`
@@ -111,7 +111,7 @@ type Answer struct {
 	Service   string  `json:"service"` // host name of the service, or the requested address
 	Port      int     `json:"port,omitempty"`
 	Subset    string  `json:"subset,omitempty"`
-	Weight    float64 `json:"weight"`              // fraction of the requests that this destination receives
+	Weight    float64 `json:"weight"`              // fraction of the requests that this destination receives; 0 if unknown
 	Endpoints int     `json:"endpoints,omitempty"` // number of endpoints that accept requests
 	// The request as the backend receives it. Only the explain command sets this field and "tls".
 	Request *BackendRequest `json:"request,omitempty"`

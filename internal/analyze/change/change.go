@@ -90,6 +90,8 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 	err = access.AddChanges(ctx, d, a.comparison) // last, because it refers to d.Calls by position
 	d.Gaps = append(d.Gaps, explained()...)
 	a.addRejections(d, base, head)
+	hideSecretNumbers(d, base.Mesh, reach.Base)
+	hideSecretNumbers(d, head.Mesh, reach.Head)
 	return d, err
 }
 
