@@ -111,7 +111,10 @@ func (w *walk) enter(t trail, c *chain) {
 			case kind == "ext_authz" || strings.Contains(kind, "ratelimit") || kind == "wasm" || kind == "connection_limit" || kind == "lua",
 				f.GetConfigDiscovery() != nil && i < len(c.filters)-1:
 				step.Note = "may deny the connection"
-				t = w.unsimulatedFilter(t, step, f.GetTypedConfig(), nil)
+				var ended bool
+				if t, ended = w.unsimulatedFilter(t, step, f.GetTypedConfig(), nil); ended {
+					return
+				}
 			case i == len(c.filters)-1 || kind == "rbac": // one that is not modelled, or damaged
 				w.unjudged(t.step(step), "filter "+f.GetName())
 				return

@@ -89,7 +89,7 @@ func (w *walk) filters(t trail, m *manager, r *request, to chosen) {
 				t, ended = w.faults(t, step, config, own, r)
 			case !passive[f.kind]:
 				step.Note = "may modify or deny the request"
-				t = w.unsimulatedFilter(t, step, f.message.GetTypedConfig(), own)
+				t, ended = w.unsimulatedFilter(t, step, f.message.GetTypedConfig(), own)
 			}
 		}
 		if ended {

@@ -3,9 +3,11 @@ package calls
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	mutationrulesv3 "github.com/envoyproxy/go-control-plane/envoy/config/common/mutation_rules/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -27,25 +29,64 @@ type HarmlessFilter struct {
 	Headers []string // of the request that it may change, in lowercase
 }
 
-// unsimulatedFilter records a filter that is not simulated. own is the route's configuration for it, and can be nil.
-func (w *walk) unsimulatedFilter(t trail, step Step, config, own *anypb.Any) trail {
+// filterEffect is what the configuration of an unsimulated filter shows. At most one field is set.
+type filterEffect struct {
+	harmless *HarmlessFilter
+	denial   *Outcome // of all traffic
+}
+
+// unsimulatedFilter records a filter that is not simulated, and reports whether it ends the request.
+// own is the route's configuration for it, and can be nil.
+func (w *walk) unsimulatedFilter(t trail, step Step, config, own *anypb.Any) (trail, bool) {
 	memo, key := w.proxy.memo, [2]*anypb.Any{config, own}
-	h, known := memo.harmless[key]
+	effect, known := memo.harmless[key]
 	if !known {
-		h = &HarmlessFilter{}
 		shared, _ := DecodeExtension(config) // a configuration that cannot be decoded is not harmless
-		if perRoute, _ := DecodeExtension(own); own != nil && perRoute == nil || !h.read(shared, perRoute) {
-			h = nil
+		if perRoute, _ := DecodeExtension(own); own == nil || perRoute != nil {
+			if h := new(HarmlessFilter); h.read(shared, perRoute) {
+				effect.harmless = h
+			}
+			effect.denial = emptyBucketDenial(shared, perRoute)
 		}
-		remember(&memo.harmless, key, h)
+		remember(&memo.harmless, key, effect)
 	}
-	if h != nil {
+	if effect.denial != nil {
+		step.Note = "denies all traffic, because max_tokens is 0"
+		w.end(t.step(step), *effect.denial)
+		return t, true
+	}
+	if h := effect.harmless; h != nil {
 		if step.Note = "does not deny requests"; h.Limit != "" {
 			step.Note = "denies traffic above " + h.Limit
 		}
 		t.effects.Harmless = append(slices.Clip(t.effects.Harmless), HarmlessFilter{step.Name, h.Limit, h.Headers})
 	}
-	return t.step(step).may(step.Name)
+	return t.step(step).may(step.Name), false
+}
+
+// emptyBucketDenial returns the response of a local rate limit that has no tokens, or nil. Envoy ignores a fill interval below 1 ms.
+func emptyBucketDenial(config, own proto.Message) *Outcome {
+	empty := func(b *typev3.TokenBucket) bool {
+		return b.GetMaxTokens() == 0 && b.GetFillInterval().AsDuration() >= time.Millisecond
+	}
+	switch config := config.(type) {
+	case *networklimitv3.LocalRateLimit:
+		if empty(config.GetTokenBucket()) && config.GetRuntimeEnabled() == nil {
+			return &Outcome{Fate: Refused, Details: "local_rate_limited"}
+		}
+	case *locallimitv3.LocalRateLimit:
+		perRoute, _ := own.(*locallimitv3.LocalRateLimit)
+		config = cmp.Or(perRoute, config)
+		status := int(config.GetStatus().GetCode())
+		if status < http.StatusBadRequest {
+			status = http.StatusTooManyRequests
+		}
+		if empty(config.GetTokenBucket()) && len(config.GetDescriptors()) == 0 &&
+			fraction(config.GetFilterEnabled().GetDefaultValue())*fraction(config.GetFilterEnforced().GetDefaultValue()) == 1 {
+			return &Outcome{Fate: Refused, Status: status, Flag: "RL", Details: "local_rate_limited"}
+		}
+	}
+	return nil
 }
 
 // read reports whether a filter is harmless, and records its effects.

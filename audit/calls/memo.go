@@ -14,10 +14,10 @@ import (
 type memo struct {
 	matches      map[[2]string]verdict // by regular expression and string
 	unsimulated  map[routeKey][]string
-	decoded      map[string]decodedConfig          // by encoded value
-	transports   map[string]transport              // by encoded value
-	methodTests  *[]*routev3.HeaderMatcher         // nil except during WatchMethod
-	harmless     map[[2]*anypb.Any]*HarmlessFilter // by filter and route configuration
+	decoded      map[string]decodedConfig       // by encoded value
+	transports   map[string]transport           // by encoded value
+	methodTests  *[]*routev3.HeaderMatcher      // nil except during WatchMethod
+	harmless     map[[2]*anypb.Any]filterEffect // by filter and route configuration
 	versionReads int
 }
 

@@ -2,11 +2,13 @@ package explain
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // balancerCauses explains why a gateway rejects the connections of its load balancer.
@@ -14,6 +16,11 @@ func (t *traced) balancerCauses() []result.Cause {
 	if f, network := t.step.Flow, t.ways.Network(); f.Balanced != nil && f.Origin == nil {
 		if text := network.BalancerMismatch(f.At, f.Balanced); text != "" {
 			return []result.Cause{{Object: network.Balancer(f.At, f.Balanced).Object, Field: "metadata.annotations", Text: text}}
+		}
+		b := network.Balancer(f.At, f.Balanced)
+		if b.HidesClient && t.step.Outcome.Reason == dataplane.DeniedByPolicy && f.At.AddressPolicy(netip.Addr.IsValid, b.ProxyProtocol) != "" {
+			text := "connections arrive from " + string(b.Source) + " instead of the client's"
+			return []result.Cause{{Object: b.Object, Text: text}}
 		}
 	}
 	return nil

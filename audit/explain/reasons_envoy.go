@@ -272,6 +272,8 @@ func rejectedText(t *traced) string {
 	switch o := t.response(); {
 	case o.Flag == "UO":
 		return "the circuit breaker for " + t.upstream() + " allows no pending requests"
+	case o.Flag == "RL":
+		return "a local rate limit on " + t.at() + " has no tokens"
 	case o.Details == calls.WrongClientCertificate && len(t.end.Rounds) > 1:
 		return t.at() + " closes the connection because it does not accept the identity of " + nameOf(t.verifier().Proxy)
 	case turnsAway(t.end):
@@ -290,6 +292,8 @@ func rejectedText(t *traced) string {
 
 func rejectedCauses(t *traced) []result.Cause {
 	switch o := t.response(); {
+	case o.Details == "local_rate_limited":
+		return t.orElse(rateLimitCauses(t), decidingObject)
 	case o.Details == calls.ProxyProtocolTwice:
 		return t.causes.ProxyProtocolSources(t.last.Proxy)
 	case o.Details == calls.UpgradeFailed:
@@ -301,6 +305,15 @@ func rejectedCauses(t *traced) []result.Cause {
 		return t.orElse(slices.DeleteFunc([]result.Cause{trafficLimit(t.last, o.Flag)}, isUnnamed), decidingObject)
 	}
 	return afterBypass(closedCauses)(t)
+}
+
+func rateLimitCauses(t *traced) (out []result.Cause) {
+	for _, filter := range dataplane.EnvoyFiltersOf(t.last.Proxy) {
+		if strings.Contains(filter.Spec.String(), ".LocalRateLimit") {
+			out = append(out, result.Cause{Object: filter.Ref(), Text: "a local rate limit denies all traffic if its max_tokens is 0"})
+		}
+	}
+	return out
 }
 
 // rejectsClient reports whether a proxy rejects something that only this client or request does, so that others can succeed.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
 )
 
 // checkSourceRanges reports the load balancers that accept different client addresses after the change. The addresses of
@@ -21,7 +22,10 @@ func (c *Comparison) checkSourceRanges() {
 			continue
 		}
 		before, after := base.In(ref.Cluster).Service(ref.Namespace, ref.Name), head.In(ref.Cluster).Service(ref.Namespace, ref.Name)
-		if before == nil || after == nil || before.Spec.Type != corev1.ServiceTypeLoadBalancer || after.Spec.Type != before.Spec.Type {
+		if before == nil || after == nil {
+			continue
+		}
+		if c.checkSourceAddress(before, after); before.Spec.Type != corev1.ServiceTypeLoadBalancer || after.Spec.Type != before.Spec.Type {
 			continue
 		}
 		was, is := before.Spec.LoadBalancerSourceRanges, after.Spec.LoadBalancerSourceRanges
@@ -40,6 +44,27 @@ func (c *Comparison) checkSourceRanges() {
 		}
 		name := result.InCluster(ref.Namespace+"/"+ref.Name, ref.Cluster)
 		d.Warnings = append(d.Warnings, result.Warning{Source: ref.Source, Text: "Service " + name + ": " + text})
+	}
+}
+
+// checkSourceAddress reports a policy that now sees another source address. Only the load balancers of gateways are traced.
+func (c *Comparison) checkSourceAddress(before, after *dataplane.Service) {
+	pods, unread := c.Head.In(after.Cluster).Backends(after), c.Base.Mesh.Snapshot.In(after.Cluster).EdgeAnnotationsUnread
+	if len(pods) == 0 || min(before.Exposure(), after.Exposure()) == dataplane.ClusterOnly ||
+		unread && before.Spec.ExternalTrafficPolicy == after.Spec.ExternalTrafficPolicy {
+		return
+	}
+	for _, port := range after.Spec.Ports {
+		old, now := before.Listener(&port), after.Listener(&port)
+		switch policy := pods[0].AddressPolicy(netip.Addr.IsValid, now.ProxyProtocol); {
+		case policy == "" || old.Source == now.Source:
+			continue
+		case !pods[0].IsGateway() || unread:
+			c.gaps.Add(dataplane.UnknownSource(after.Ref(), now.Source, policy))
+		case old.Source == edge.FromClient:
+			c.warn(after.Ref(), "AuthorizationPolicy "+policy+" now sees "+string(now.Source)+" instead of the client's.")
+		}
+		return
 	}
 }
 

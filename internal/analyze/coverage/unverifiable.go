@@ -1,6 +1,7 @@
 package coverage
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,7 +24,7 @@ var unverifiable = []struct {
 		"mesh-audit does not read certificates. Check that the peer's certificate matches the new TLS setting."},
 	{regexp.MustCompile(`^[^=]*\.(m(in|ax)ProtocolVersion|cipherSuites)`),
 		"TLS negotiation is not simulated. Check that all clients support the new settings."},
-	{regexp.MustCompile(`^[^=]*\.proxyProtocol`), "Connections fail unless the server expects the same PROXY protocol setting."},
+	{regexp.MustCompile(`^spec\.[^=]*\.proxyProtocol`), "Connections fail unless the server expects the same PROXY protocol setting."},
 	{regexp.MustCompile(`\.insecureSkipVerify=true$`), "Proxies no longer verify the peer's certificate."},
 	{regexp.MustCompile(`^[^=]*\.(corsPolicy|cors)\.allow(Methods|Headers|Credentials)[^=]*=(false)?$`),
 		"A value was removed from the CORS policy. Browsers will block cross-origin requests that rely on that value."},
@@ -44,10 +45,23 @@ func (c *Comparison) checkUnverifiable() {
 		return strings.Contains(f.Before, "proxy_protocol") != strings.Contains(f.After, "proxy_protocol")
 	}
 	for i := range d.Changes {
-		if change := &d.Changes[i]; slices.ContainsFunc(change.Content, togglesProxyProtocol) {
+		if change := &d.Changes[i]; slices.ContainsFunc(change.Content, togglesProxyProtocol) && !c.tracesBalancers(change.Resource) {
 			c.warn(result.Ref{}, "The PROXY protocol is turned on or off for "+change.Resource+
 				". Connections fail unless the load balancer or server at the other end makes the same change.")
 			break
 		}
 	}
+}
+
+// tracesBalancers reports whether the input shows the load balancer of every gateway that has a listener's port.
+func (c *Comparison) tracesBalancers(listener string) (traced bool) {
+	for gateway, point := range c.Head.GatewayEntryPoints {
+		if strings.HasSuffix(listener, fmt.Sprint("_", point.TargetPort)) {
+			if b := c.Head.Balancer(gateway, point); b == nil || b.Product == "" {
+				return false
+			}
+			traced = true
+		}
+	}
+	return traced
 }

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
@@ -59,6 +60,10 @@ func (h ingressHop) forward(n *Network, f *Flow) []branch {
 		step.Object = svc.Ref()
 	}
 	switch {
+	case failure == NotExposed && flow != nil:
+		hidden := finish(step, failure)
+		hidden[0].step.Outcome.Details = "the load balancer is internal"
+		return hidden
 	case failure == NotExposed && svc != nil && svc.Port(f.Request.Port) != nil && svc.Exposure() < f.Request.Entry.Exposure:
 		hidden := finish(step, failure)
 		hidden[0].step.Outcome.Details = "a Service of type " + string(cmp.Or(svc.Spec.Type, corev1.ServiceTypeClusterIP)) +
@@ -83,7 +88,9 @@ func (h ingressHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 		return
 	}
 	if flow.Balanced != nil {
-		addValue(fp, n.Balancer(f.At, flow.Balanced).Listener)
+		b := *n.Balancer(f.At, flow.Balanced)
+		b.Object = result.Ref{} // a moved line changes no request
+		addValue(fp, b)
 	}
 	NetworkPolicy.inspect(n, flow, fp)
 }
@@ -97,9 +104,8 @@ func (ingressHop) route(n *Network, f *Flow) (*Service, *Flow, Reason) {
 			if point.Port == port && point.Exposure >= entry.Exposure && (entry.Service == "" || entry.Service == point.Service) {
 				svc, flow := n.Service(point.Namespace, point.Service), toGateway(point.TargetPort)
 				if balancer := n.Balancer(gateway, &point); balancer != nil {
-					if flow.Balanced = new(point); !balancer.forward(flow) {
-						return svc, nil, BalancerRequiresTLS
-					}
+					flow.Balanced = new(point)
+					return svc, flow, balancer.forward(flow)
 				}
 				return svc, flow, ""
 			}

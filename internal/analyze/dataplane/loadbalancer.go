@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"net/netip"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
@@ -17,6 +18,9 @@ import (
 type Balancer struct {
 	edge.Listener
 	Object result.Ref // the Service or Ingress that creates it
+
+	HidesClient bool // traced connections lose the client's address
+	closed      bool // it is no longer internet-facing
 }
 
 // RequiresTLS reports whether clients must use TLS. An Ingress can send the requests of both schemes to one Service port.
@@ -24,8 +28,13 @@ func (b *Balancer) RequiresTLS() bool {
 	return b != nil && b.TerminatesTLS && b.Object.Kind == "Service"
 }
 
-// Balancers has the load balancer of each Service port, or nil for a port that clients connect to directly.
-type Balancers map[servicePort]*Balancer
+// forwardsAddress reports whether the client's address arrives in a header.
+func (b *Balancer) forwardsAddress() bool { return b.HTTP || b.ProxyProtocol }
+
+type balancerCache struct {
+	byPort map[servicePort]*Balancer // nil for a port that clients connect to directly
+	edits  Balancers
+}
 
 type servicePort struct {
 	cluster, namespace, name string
@@ -38,42 +47,80 @@ func (p *EntryPoint) key(gateway *Pod) servicePort {
 
 // Balancer returns the load balancer that the input shows in front of an entry point, or nil.
 func (n *Network) Balancer(gateway *Pod, point *EntryPoint) *Balancer {
-	b, known := n.balancers[point.key(gateway)]
+	b, known := n.balancers.byPort[point.key(gateway)]
 	if !known {
-		b = n.In(gateway.Cluster).findBalancer(point)
-		n.balancers[point.key(gateway)] = b
+		b = n.findBalancer(gateway, point)
+		if edit, compared := n.balancers.edits[point.key(gateway)]; compared {
+			b = edit.apply(b)
+		} else if b != nil && b.Product == "" {
+			b = nil
+		}
+		if b != nil {
+			b.ProxyProtocol = n.sendsProxyHeader(b, gateway, point)
+		}
+		n.balancers.byPort[point.key(gateway)] = b
 	}
 	return b
 }
 
-func (n *Network) findBalancer(point *EntryPoint) *Balancer {
-	svc := n.Service(point.Namespace, point.Service)
-	if svc == nil || svc.Port(point.Port) == nil || n.Mesh.Snapshot.In(n.cluster).EdgeAnnotationsUnread {
+// findBalancer also returns a load balancer of an unknown provider.
+func (n *Network) findBalancer(gateway *Pod, point *EntryPoint) (b *Balancer) {
+	local := n.In(gateway.Cluster)
+	svc := local.Service(point.Namespace, point.Service)
+	if svc == nil || svc.Port(point.Port) == nil || n.Mesh.Snapshot.In(gateway.Cluster).EdgeAnnotationsUnread {
 		return nil
 	}
-	port := edge.Port{ServicePort: svc.Port(point.Port), Service: svc.Annotations, Class: ptr.Deref(svc.Spec.LoadBalancerClass, "")}
-	if l := edge.ServiceListener(port); l.Product != "" && svc.Spec.Type == corev1.ServiceTypeLoadBalancer {
-		return &Balancer{l, svc.Ref()}
-	}
-	for _, route := range n.ingressRoutes() {
-		if route.port.ServicePort != port.ServicePort || svc.Exposure() == LoadBalancer { // clients can also bypass the Ingress
+	for _, route := range local.ingressRoutes() {
+		if route.port.ServicePort != svc.Port(point.Port) || svc.Exposure() == LoadBalancer { // clients can also bypass the Ingress
 			continue
 		}
-		if l := edge.IngressListener(route.port); l.Product != "" {
-			return &Balancer{l, route.ingress.Ref()}
+		if l := edge.IngressListener(route.port); l.Product != "" && (b == nil || l.Scheme < b.Scheme) {
+			b = &Balancer{Listener: l, Object: route.ingress.Ref(), HidesClient: true}
 		}
 	}
-	return nil
+	if b != nil || svc.Exposure() == ClusterOnly {
+		return b
+	}
+	l := svc.Listener(svc.Port(point.Port))
+	return &Balancer{Listener: l, Object: svc.Ref(), HidesClient: l.Source == edge.FromBalancer}
 }
 
-// forward changes a connection as the load balancer does. It returns false if the load balancer closes the connection.
+// Listener returns how connections from outside the cluster arrive at a port.
+func (s *Service) Listener(port *corev1.ServicePort) edge.Listener {
+	p := edge.Port{ServicePort: port, Local: s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal}
+	if s.Spec.Type == corev1.ServiceTypeLoadBalancer {
+		p.Service, p.Class = s.Annotations, ptr.Deref(s.Spec.LoadBalancerClass, "")
+	}
+	return edge.ServiceListener(p)
+}
+
+// sendsProxyHeader assumes that the load balancer of an unknown provider does what the gateway expects.
+func (n *Network) sendsProxyHeader(b *Balancer, gateway *Pod, point *EntryPoint) bool {
+	if b.Product == "" {
+		for chain := range n.Analyzer.ChainMatches(n.Envoy(gateway, calls.Direct)) {
+			if int(chain.Address.Port()) == point.TargetPort {
+				return chain.AcceptsProxyProtocol
+			}
+		}
+	}
+	return b.ProxyProtocol
+}
+
+func trustedProxies(gateway *Pod) int {
+	return int(gateway.proxy.Config.GetGatewayTopology().GetNumTrustedProxies())
+}
+
+// forward changes a connection as the load balancer does, or returns why the connection fails.
 // A request that has forwarding headers, or is plaintext on a port such as 443, is taken to describe what the gateway receives.
-func (b *Balancer) forward(f *Flow) bool {
+func (b *Balancer) forward(f *Flow) Reason {
 	client, scheme := f.Source.Addr(), HTTP
+	if b.closed && !client.IsPrivate() {
+		return NotExposed
+	}
 	if len(f.TLS) > 0 {
 		scheme = HTTPS
 	} else if b.RequiresTLS() && f.Request.Port%1000 != 443 {
-		return false
+		return BalancerRequiresTLS
 	}
 	if b.Reencrypts {
 		f.TLS = []calls.TLS{{}}
@@ -83,22 +130,27 @@ func (b *Balancer) forward(f *Flow) bool {
 	if f.FromProxy = true; b.ProxyProtocol {
 		f.ProxyHeader = &calls.ProxyHeader{Client: client}
 	}
+	// The address of the load balancer or node is private and unknown, so any private address can stand for it.
+	hides, header := b.HidesClient && client.IsValid() && !client.IsPrivate(), http.Header{}
 	if b.HTTP {
-		header := http.Header{"X-Forwarded-For": {client.String()}, "X-Forwarded-Proto": {string(scheme)}}
-		maps.Copy(header, f.Header)
-		f.Header = header
+		header = http.Header{"X-Forwarded-For": {client.String()}, "X-Forwarded-Proto": {string(scheme)}}
+	} else if hops := trustedProxies(f.At); hides && hops > 0 { // proxies outside the input, such as a CDN, report the address
+		header.Set("X-Forwarded-For", client.String()+strings.Repeat(","+calls.Caller.String(), min(hops, maxTrustedProxies)-1))
 	}
-	// The load balancer's own address is private and unknown, so any private address can stand for it.
-	if (b.HTTP || b.ProxyProtocol) && !b.KeepsSource && client.IsValid() && !client.IsPrivate() {
+	maps.Copy(header, f.Header)
+	if f.Header = header; hides {
 		f.Source = netip.AddrPortFrom(calls.Caller, clientPort)
 	}
-	return true
+	return ""
 }
+
+// maxTrustedProxies limits the size of a synthesized X-Forwarded-For header.
+const maxTrustedProxies = 100
 
 // BalancerMismatch describes why a gateway accepts no connection from the load balancer of an entry point, or returns "".
 func (n *Network) BalancerMismatch(gateway *Pod, point *EntryPoint) (text string) {
 	b := n.Balancer(gateway, point)
-	if b == nil {
+	if b == nil || b.Product == "" {
 		return ""
 	}
 	for chain := range n.Analyzer.ChainMatches(n.Envoy(gateway, calls.Direct)) {
@@ -138,32 +190,3 @@ func (n *Network) GatewayEntryPoints(yield func(*Pod, *EntryPoint) bool) {
 		}
 	}
 }
-
-// CompareBalancers prepares two revisions for tracing, and returns the load balancers that both now ignore.
-// One that cannot connect in either revision is probably configured elsewhere, and would hide every change behind it.
-func CompareBalancers(base, head *Network) (ignored Balancers, gaps []result.Gap) {
-	ignored = Balancers{}
-	mismatched := map[servicePort]bool{}
-	for _, n := range []*Network{base, head} {
-		for gateway, point := range n.GatewayEntryPoints {
-			key, mismatch := point.key(gateway), n.BalancerMismatch(gateway, point)
-			switch old := base.balancers[key]; {
-			case base.Mesh.Snapshot.In(key.cluster).EdgeAnnotationsUnread, head.Mesh.Snapshot.In(key.cluster).EdgeAnnotationsUnread:
-				ignored[key] = nil
-			case n == base:
-				mismatched[key] = mismatch != ""
-			case mismatched[key] && mismatch != "":
-				ignored[key], gaps = nil, append(gaps, result.Gap{Kind: result.Assumed, Object: n.balancers[key].Object,
-					Text: "requests are assumed to reach the gateway, although both before and after the change " + mismatch})
-			case old != nil && old.ProxyProtocol && n.balancers[key] == nil: // the change removes the provider's last annotation
-				n.balancers[key] = &Balancer{edge.Listener{Product: old.Product}, old.Object}
-			}
-		}
-	}
-	base.OverrideBalancers(ignored)
-	head.OverrideBalancers(ignored)
-	return ignored, gaps
-}
-
-// OverrideBalancers replaces the load balancers of some ports.
-func (n *Network) OverrideBalancers(overrides Balancers) { maps.Copy(n.balancers, overrides) }

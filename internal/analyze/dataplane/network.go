@@ -29,7 +29,7 @@ type Network struct {
 	rejections   rejectionCache
 	startup      *startupState
 	failovers    failoverCache
-	balancers    Balancers
+	balancers    balancerCache
 
 	ztunnelDaemonSets func() []*snapshot.Workload
 
@@ -49,7 +49,7 @@ func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
 	n := &Network{
 		Mesh:       m,
 		Analyzer:   calls.NewAnalyzer(),
-		balancers:  Balancers{},
+		balancers:  balancerCache{map[servicePort]*Balancer{}, Balancers{}},
 		startup:    newStartupState(),
 		failovers:  failoverCache{map[uint64]map[string]Failover{}, map[failoverKey]Failover{}},
 		configs:    newConfigCache(audit),

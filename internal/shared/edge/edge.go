@@ -3,6 +3,7 @@
 package edge
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,8 +18,29 @@ type Listener struct {
 	Reencrypts    bool // it opens a new TLS connection, without SNI or a client certificate
 	HTTP          bool // it adds X-Forwarded-For and X-Forwarded-Proto
 	ProxyProtocol bool
-	KeepsSource   bool // the connection has the client's address, even with the PROXY protocol
+	Source        Source
+	Scheme        Scheme
 }
+
+// Source is whose address a pod sees as the source of a connection.
+type Source string
+
+// The sources. A row sets none if the load balancer sends the client's packets to a node port.
+const (
+	FromClient   Source = "the client's address"
+	FromNode     Source = "a node's address"
+	FromBalancer Source = "the load balancer's address"
+)
+
+// Scheme is where the clients of a load balancer can be.
+type Scheme int
+
+// The schemes, from the most to the least public.
+const (
+	InternetFacing    Scheme = iota
+	InternalByDefault        // unless the controller's settings or an existing load balancer have another scheme
+	Internal
+)
 
 // Upstream is how an ingress controller sends requests to a backend.
 // By default, it connects to pod addresses in plaintext, and keeps the client's Host header.
@@ -36,6 +58,7 @@ type Port struct {
 	Service, Ingress map[string]string
 	// Class is the Service's loadBalancerClass or, for the backend of an Ingress, the controller or name of the Ingress's class.
 	Class string
+	Local bool // the Service's externalTrafficPolicy
 
 	prefix string
 }
@@ -89,7 +112,18 @@ func lookUp[T any](rows []row[T], p Port, byAnnotation bool) (product string, va
 }
 
 // ServiceListener returns the listener for a Service of type LoadBalancer. Its Product is empty if the provider is unknown.
-func ServiceListener(p Port) Listener { return named(lookUp(serviceBalancers, p, true)) }
+func ServiceListener(p Port) Listener {
+	l := named(lookUp(serviceBalancers, p, true))
+	if p.Local {
+		l.Source = cmp.Or(l.Source, FromClient)
+	}
+	l.Source = cmp.Or(l.Source, FromNode) // kube-proxy masquerades the connection
+	if slices.ContainsFunc(internalAnnotations, func(name string) bool { return p.lists(name, "true", "internal", "0.0.0.0/0") }) &&
+		!p.has(aws+"scheme") {
+		l.Scheme = Internal
+	}
+	return l
+}
 
 // IngressListener is like ServiceListener, for a cloud load balancer that an Ingress creates.
 func IngressListener(p Port) Listener { return named(lookUp(ingressBalancers, p, false)) }
@@ -102,10 +136,12 @@ func named(product string, l Listener) Listener {
 // Controller returns the app.kubernetes.io/name label of the pods that serve an Ingress, or "" if the controller is unknown.
 func Controller(p Port) (string, Upstream) { return lookUp(controllers, p, false) }
 
-// Reads reports whether a row depends on an annotation.
-func Reads(annotation string) bool { return slices.Contains(allKeys, annotation) }
+// Reads reports whether a row depends on an annotation, which can end with a port number.
+func Reads(annotation string) bool {
+	return slices.Contains(allKeys, strings.TrimRight(annotation, ".0123456789"))
+}
 
-var allKeys = slices.Concat(keysOf(serviceBalancers), keysOf(ingressBalancers), keysOf(controllers))
+var allKeys = slices.Concat(keysOf(serviceBalancers), keysOf(ingressBalancers), keysOf(controllers), internalAnnotations)
 
 func keysOf[T any](rows []row[T]) (keys []string) {
 	for _, r := range rows {

@@ -8,18 +8,22 @@ import (
 )
 
 func TestServiceListener(t *testing.T) {
-	const aws, ocean = beta + "aws-load-balancer-", beta + "do-loadbalancer-"
+	const ocean = beta + "do-loadbalancer-"
 	for _, test := range []struct {
 		prefix, annotations string
 		want                Listener
 	}{
-		{aws, "ssl-cert=arn", Listener{TerminatesTLS: true}},
-		{aws, "ssl-cert=arn ssl-ports=8443 backend-protocol=ssl", Listener{}},
-		{aws, "ssl-cert=arn ssl-ports=80,web backend-protocol=https", Listener{TerminatesTLS: true, Reencrypts: true, HTTP: true}},
-		{aws, "type=external ssl-cert=arn backend-protocol=https", Listener{TerminatesTLS: true, KeepsSource: true}},
-		{aws, "type=external target-group-attributes=a=b,proxy_protocol_v2.enabled=true", Listener{ProxyProtocol: true, KeepsSource: true}},
-		{ocean, "certificate-id=1", Listener{TerminatesTLS: true, HTTP: true}},
-		{ocean, "protocol=http tls-passthrough=true", Listener{}},
+		{aws, "ssl-cert=arn internal=true", Listener{TerminatesTLS: true, Source: FromBalancer, Scheme: Internal}},
+		{aws, "ssl-cert=arn ssl-ports=8443 backend-protocol=ssl", Listener{Source: FromBalancer}},
+		{aws, "ssl-cert=arn ssl-ports=80,web backend-protocol=https",
+			Listener{TerminatesTLS: true, Reencrypts: true, HTTP: true, Source: FromBalancer}},
+		{aws, "type=external ssl-cert=arn backend-protocol=https", Listener{TerminatesTLS: true, Source: FromNode, Scheme: InternalByDefault}},
+		{aws, "type=nlb target-group-attributes=a=b,proxy_protocol_v2.enabled=true", Listener{ProxyProtocol: true, Source: FromNode}},
+		{aws, "nlb-target-type=ip scheme=internet-facing internal=true", Listener{Source: FromBalancer}},
+		{aws, "nlb-target-type=ip target-group-attributes.443=preserve_client_ip.enabled=true", Listener{Source: FromClient}},
+		{aws, "target-group-attributes=preserve_client_ip.enabled=false", Listener{Source: FromBalancer}},
+		{ocean, "certificate-id=1", Listener{TerminatesTLS: true, HTTP: true, Source: FromBalancer}},
+		{ocean, "protocol=http tls-passthrough=true", Listener{Source: FromBalancer}},
 	} {
 		p := Port{ServicePort: &corev1.ServicePort{Name: "web", Port: 443}, Service: map[string]string{}}
 		for pair := range strings.FieldsSeq(test.annotations) {

@@ -1,54 +1,103 @@
 package edge
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"fmt"
+)
 
-const beta = "service.beta.kubernetes.io/"
+const (
+	beta = "service.beta.kubernetes.io/"
+	aws  = beta + "aws-load-balancer-"
+)
 
+// internalAnnotations give a load balancer a private address. They select no row, because they show nothing about its protocols.
+var internalAnnotations = []string{
+	aws + "internal", beta + "azure-load-balancer-internal", beta + "do-loadbalancer-network", beta + "oci-load-balancer-internal",
+	beta + "openstack-internal-load-balancer", "load-balancer.hetzner.cloud/disable-public-network",
+	"networking.gke.io/load-balancer-type", "cloud.google.com/load-balancer-type",
+}
+
+// Each row follows the provider's cloud controller manager.
 var serviceBalancers = []row[Listener]{
-	// An NLB follows buildListenerSpec in aws-load-balancer-controller, and a classic one buildListener in cloud-provider-aws.
-	{"AWS", "service.k8s.aws/nlb eks.amazonaws.com/nlb", beta + "aws-load-balancer-",
-		"type ssl-cert ssl-ports backend-protocol proxy-protocol proxy-protocol-per-target-group target-group-attributes",
-		func(p *Port) Listener {
-			network := p.Class != "" || p.lists("type", "nlb", "nlb-ip", "external")
-			tls := p.has("ssl-cert") && (!p.has("ssl-ports") || p.listedIn("ssl-ports"))
-			https := tls && !network && p.lists("backend-protocol", "https")
-			return Listener{
-				TerminatesTLS: tls, Reencrypts: https || tls && p.lists("backend-protocol", "ssl"),
-				HTTP: https || !network && p.lists("backend-protocol", "http"), KeepsSource: network,
-				ProxyProtocol: p.lists("proxy-protocol", "*") || p.listedIn("proxy-protocol-per-target-group") ||
-					!p.has("proxy-protocol-per-target-group") && p.lists("target-group-attributes", "proxy_protocol_v2.enabled=true"),
-			}
-		}},
+	{"AWS", "service.k8s.aws/nlb eks.amazonaws.com/nlb", aws, "type scheme nlb-target-type ssl-cert ssl-ports backend-protocol " +
+		"proxy-protocol proxy-protocol-per-target-group target-group-attributes", awsListener},
 	{"DigitalOcean", "", beta + "do-loadbalancer-",
-		"protocol certificate-id certificate-name tls-ports http2-ports tls-passthrough enable-proxy-protocol",
+		"type protocol certificate-id certificate-name tls-ports http2-ports tls-passthrough enable-proxy-protocol",
 		func(p *Port) Listener {
+			if p.lists("type", "regional_network") {
+				return Listener{}
+			}
 			secure := p.listedIn("tls-ports") || p.listedIn("http2-ports") || !p.has("tls-ports") && p.Port == 443
 			tls := secure && (p.has("certificate-id") || p.has("certificate-name")) && !p.lists("tls-passthrough", "true")
 			return Listener{
 				TerminatesTLS: tls, HTTP: tls || !secure && p.lists("protocol", "http"), ProxyProtocol: p.lists("enable-proxy-protocol", "true"),
+				Source: FromBalancer,
 			}
 		}},
-	{"Oracle Cloud", "", beta + "oci-load-balancer-", "ssl-ports tls-secret tls-backendset-secret connection-proxy-protocol-version",
+	{"Oracle Cloud", "", beta + "oci-load-balancer-",
+		"ssl-ports tls-secret tls-backendset-secret backend-protocol connection-proxy-protocol-version",
 		func(p *Port) Listener {
 			tls := p.has("tls-secret") && p.listedIn("ssl-ports")
 			return Listener{
-				TerminatesTLS: tls, Reencrypts: tls && p.has("tls-backendset-secret"), ProxyProtocol: p.has("connection-proxy-protocol-version"),
+				TerminatesTLS: tls, Reencrypts: tls && p.has("tls-backendset-secret"), HTTP: p.lists("backend-protocol", "http"),
+				ProxyProtocol: p.has("connection-proxy-protocol-version"), Source: FromBalancer,
 			}
 		}},
 	{"Hetzner", "", "load-balancer.hetzner.cloud/", "protocol uses-proxyprotocol", func(p *Port) Listener {
 		return Listener{
 			TerminatesTLS: p.lists("protocol", "https"), HTTP: p.lists("protocol", "http", "https"),
-			ProxyProtocol: p.lists("uses-proxyprotocol", "true"),
+			ProxyProtocol: p.lists("uses-proxyprotocol", "true"), Source: FromBalancer,
 		}
 	}},
-	{"OpenStack", "", "loadbalancer.openstack.org/", "proxy-protocol", func(p *Port) Listener {
-		return Listener{ProxyProtocol: p.lists("proxy-protocol", "true", "v1", "v2")}
+	{"OpenStack", "", "loadbalancer.openstack.org/", "proxy-protocol x-forwarded-for default-tls-container-ref", func(p *Port) Listener {
+		return Listener{
+			TerminatesTLS: p.has("default-tls-container-ref"), HTTP: p.lists("x-forwarded-for", "true"),
+			ProxyProtocol: p.lists("proxy-protocol", "true", "v1", "v2"), Source: FromBalancer,
+		}
 	}},
 }
 
+// awsListener follows pkg/service in aws-load-balancer-controller for an NLB, and cloud-provider-aws for a classic load balancer.
+func awsListener(p *Port) Listener {
+	controller := p.Class != "" || p.lists("type", "nlb-ip", "external")
+	network := controller || p.lists("type", "nlb") || p.has("scheme") || p.has("nlb-target-type") || p.has("target-group-attributes")
+	enabled := func(attribute string, value bool) bool {
+		for _, name := range []string{"target-group-attributes", fmt.Sprint("target-group-attributes.", p.Port)} {
+			value = p.lists(name, attribute+".enabled=true") || value && !p.lists(name, attribute+".enabled=false")
+		}
+		return value
+	}
+	tls := p.has("ssl-cert") && (!p.has("ssl-ports") || p.listedIn("ssl-ports"))
+	https := tls && !network && p.lists("backend-protocol", "https")
+	l := Listener{
+		TerminatesTLS: tls, Reencrypts: https || tls && p.lists("backend-protocol", "ssl"),
+		HTTP: https || !network && p.lists("backend-protocol", "http"), Scheme: awsScheme(p, controller && !p.has("internal")),
+		ProxyProtocol: p.lists("proxy-protocol", "*") || p.listedIn("proxy-protocol-per-target-group") ||
+			!p.has("proxy-protocol-per-target-group") && enabled("proxy_protocol_v2", false),
+	}
+	if toPods := p.lists("type", "nlb-ip") || p.lists("nlb-target-type", "ip"); !network || !enabled("preserve_client_ip", !toPods) {
+		l.Source = FromBalancer
+	} else if toPods {
+		l.Source = FromClient
+	}
+	return l
+}
+
+func awsScheme(p *Port, internalByDefault bool) Scheme {
+	switch {
+	case p.lists("scheme", "internal"):
+		return Internal
+	case internalByDefault && !p.has("scheme"):
+		return InternalByDefault
+	}
+	return InternetFacing
+}
+
 var ingressBalancers = []row[Listener]{
-	{"AWS", "alb ingress.k8s.aws/alb eks.amazonaws.com/alb", "alb.ingress.kubernetes.io/", "backend-protocol", func(p *Port) Listener {
-		return Listener{TerminatesTLS: true, HTTP: true, Reencrypts: p.lists("backend-protocol", "https")}
+	{"AWS", "alb ingress.k8s.aws/alb eks.amazonaws.com/alb", "alb.ingress.kubernetes.io/", "backend-protocol scheme", func(p *Port) Listener {
+		return Listener{
+			TerminatesTLS: true, HTTP: true, Reencrypts: p.lists("backend-protocol", "https"), Source: FromBalancer, Scheme: awsScheme(p, true),
+		}
 	}},
 	// HTTP is not set, because this load balancer also adds its own address to X-Forwarded-For.
 	{"Google Cloud", "gce gce-internal", "cloud.google.com/", "app-protocols service.alpha.kubernetes.io/app-protocols",
@@ -57,13 +106,17 @@ var ingressBalancers = []row[Listener]{
 			for _, name := range []string{"app-protocols", "service.alpha.kubernetes.io/app-protocols"} {
 				_ = json.Unmarshal([]byte(p.get(name)), &byPort) // the default is HTTP
 			}
-			return Listener{TerminatesTLS: true, Reencrypts: byPort[p.Name] == "HTTPS" || byPort[p.Name] == "HTTP2"}
+			return Listener{
+				TerminatesTLS: true, Reencrypts: byPort[p.Name] == "HTTPS" || byPort[p.Name] == "HTTP2", Source: FromBalancer,
+				Scheme: map[string]Scheme{"gce-internal": Internal}[p.Class],
+			}
 		}},
 }
 
 var controllers = []row[Upstream]{
 	{"ingress-nginx", "nginx k8s.io/ingress-nginx", "nginx.ingress.kubernetes.io/", "service-upstream upstream-vhost backend-protocol",
 		func(p *Port) Upstream {
+			p.Service = nil // it reads only the Ingress's annotations
 			return Upstream{ClusterIP: p.lists("service-upstream", "true"), Host: p.get("upstream-vhost"), Protocol: p.get("backend-protocol")}
 		}},
 	{"nginx-ingress", "nginx.org/ingress-controller", "nginx.org/", "use-cluster-ip", func(p *Port) Upstream {
@@ -71,6 +124,7 @@ var controllers = []row[Upstream]{
 	}},
 	{"traefik", "traefik traefik.io/ingress-controller", "traefik.ingress.kubernetes.io/service.", "nativelb passhostheader serversscheme",
 		func(p *Port) Upstream {
+			p.Ingress = nil // it reads only the Service's annotations
 			return Upstream{ClusterIP: p.lists("nativelb", "true"), DropsHost: p.lists("passhostheader", "false"), Protocol: p.get("serversscheme")}
 		}},
 	{"kong", "kong ingress-controllers.konghq.com/kong", "konghq.com/",

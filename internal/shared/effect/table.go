@@ -30,12 +30,10 @@ var table = rows(
 		readOnlyRootFilesystem allowPrivilegeEscalation procMount seccompProfile appArmorProfile`},
 
 	group{"service.", Modeled, "", `selector clusterIP clusterIPs type externalName publishNotReadyAddresses ipFamilies ipFamilyPolicy
-		internalTrafficPolicy trafficDistribution loadBalancerSourceRanges`},
+		internalTrafficPolicy externalTrafficPolicy trafficDistribution loadBalancerSourceRanges`},
 	group{"service.", Inert, "", "sessionAffinity sessionAffinityConfig healthCheckNodePort"},
 	group{"service.", Unverifiable, "Check that DNS records and load balancers still lead to the Service.",
 		"externalIPs loadBalancerIP loadBalancerClass allocateLoadBalancerNodePorts ports.nodePort"},
-	group{"service.", Unverifiable, "It changes the client addresses that the pods see, and the nodes that accept connections.",
-		"externalTrafficPolicy"},
 	group{"service.ports.", Modeled, "", "name protocol appProtocol port targetPort"},
 )
 
