@@ -1,11 +1,12 @@
-# Run "make dist image". The build context is dist/.
-FROM alpine:3
+# Run "make dist". The build context is dist/.
+FROM docker.io/library/debian:stable-slim
 # A mounted repository belongs to another user, which Git rejects by default.
-RUN apk add --no-cache ca-certificates git && git config --system safe.directory '*'
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates git && rm -rf /var/lib/apt/lists/* && \
+    git config --system safe.directory '*'
 ARG TARGETARCH
-ADD kubectl-mesh_audit_linux_${TARGETARCH}.tar.gz /usr/local/bin/
+ADD kubectl-mesh_audit_linux_${TARGETARCH}.tar.gz /opt/mesh-audit/
 LABEL org.opencontainers.image.source=https://github.com/mesh-audit/mesh-audit org.opencontainers.image.licenses=Apache-2.0
 USER 65532:65532
-ENV HOME=/tmp
+ENV HOME=/tmp PATH=/opt/mesh-audit:/usr/local/bin:/usr/bin:/bin
 WORKDIR /repo
 ENTRYPOINT ["kubectl-mesh_audit"]

@@ -121,16 +121,22 @@ conformance-build: build ## Build istiod's generator and the conformance tools (
 
 VERSION   ?= v0.1.0
 PLATFORMS ?=
+IMAGE     ?= ghcr.io/mesh-audit/mesh-audit:$(VERSION)
+# The first container builder that works.
+BUILDER   ?= $(shell for name in docker podman buildah; do $$name info > /dev/null 2>&1 && echo $$name && break; done)
 
-dist: ## Build the archives, checksums, krew manifest and Homebrew formula of a release to dist/ (limit with PLATFORMS=linux/amd64,...)
+.PHONY: archives image
+dist: archives ## Build a release: the archives and, if Docker, Podman or Buildah is available, the container image
+	@builder='$(BUILDER)'; arch=$$($(GO) env GOARCH); \
+	if [ -z "$$builder" ]; then echo "The container image was not built: it needs Docker, Podman or Buildah."; \
+	elif ! grep -q linux_$$arch dist/checksums.txt; then echo "The container image was not built: PLATFORMS omits linux/$$arch."; \
+	else $(MAKE) image BUILDER="$$builder"; fi
+
+archives: ## Build the archives, checksums, krew manifest and Homebrew formula to dist/ (limit with PLATFORMS=linux/amd64,...)
 	$(GO) run ./internal/dev/dist -version $(VERSION) -only '$(PLATFORMS)'
 
-IMAGE       ?= ghcr.io/mesh-audit/mesh-audit:$(VERSION)
-IMAGE_FLAGS ?= --load
-
-.PHONY: image
-image: ## Build the container image from the archives in dist/ (needs Docker)
-	docker buildx build $(IMAGE_FLAGS) -t $(IMAGE) -f Dockerfile dist
+image: ## Build the container image from the archives in dist/
+	$(or $(BUILDER),docker) build $(IMAGE_FLAGS) -t $(IMAGE) -f Dockerfile dist
 
 KUBE := v1.37.2
 KUBE_FLAGS := -X k8s.io/component-base/version.gitVersion=$(KUBE) -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37
@@ -174,7 +180,7 @@ gateway-conformance: build e2e-build ## Check predictions against the Gateway AP
 	cd e2e && $(GO) test -vet=off -count=1 -timeout 20m -v -run TestGatewayConformance . -gateway-conformance
 
 dist-check: ## Build the release, and test each installation method and the generated CI jobs (needs the tools of .ci/install)
-	$(MAKE) -j 2 dist e2e-krew
+	$(MAKE) -j 2 archives e2e-krew
 	cd e2e && MESH_AUDIT_PLATFORMS='$(PLATFORMS)' $(GO) test -vet=off -count=1 -timeout 30m ./release
 
 vuln: ## Check dependencies for known vulnerabilities (needs the network)

@@ -23,7 +23,7 @@ jobs:
       - run: make vuln
       - name: Build twice, compare, and test the installation methods
         run: |
-          make dist VERSION="$GITHUB_REF_NAME"
+          make dist VERSION="$GITHUB_REF_NAME" IMAGE=mesh-audit:test
           cp dist/checksums.txt "$RUNNER_TEMP/first.txt"
           go clean -cache
           make dist-check VERSION="$GITHUB_REF_NAME"
@@ -31,13 +31,11 @@ jobs:
       - uses: docker/setup-qemu-action@v4
       - uses: docker/setup-buildx-action@v4
       - name: Test the image on a Git revision
-        run: |
-          make image IMAGE=mesh-audit:test
-          docker run --rm -v "$PWD:/repo:ro" mesh-audit:test diff --base HEAD -f e2e/release/testdata/mesh.yaml
+        run: docker run --rm -v "$PWD:/repo:ro" mesh-audit:test diff --base HEAD -f e2e/release/testdata/mesh.yaml
       - name: Publish
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
           docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
-          make image VERSION="$GITHUB_REF_NAME" IMAGE_FLAGS='--push --platform linux/amd64,linux/arm64'
+          make image VERSION="$GITHUB_REF_NAME" BUILDER='docker buildx' IMAGE_FLAGS='--push --platform linux/amd64,linux/arm64'
           gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes dist/*.tar.gz dist/*.zip dist/checksums.txt dist/mesh-audit.{yaml,rb}

@@ -36,6 +36,14 @@ type entry struct {
 // so that the bytes do not tell when they were built.
 var stamp = time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC)
 
+// goCommand runs the go tool on the plugin's main package.
+func (r *release) goCommand(p platform, args ...string) *exec.Cmd {
+	cmd := exec.Command("go", append(args, "-buildvcs=false", "./cmd/kubectl-mesh_audit")...)
+	cmd.Dir, cmd.Stderr = r.root, os.Stderr
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=", "GOOS="+p.os, "GOARCH="+p.arch, "GOAMD64=v1", "GOARM64=v8.0")
+	return cmd
+}
+
 // compile builds the plugin for a platform and returns the binary.
 func (r *release) compile(p platform) ([]byte, error) {
 	dir, err := os.MkdirTemp("", "dist")
@@ -45,11 +53,7 @@ func (r *release) compile(p platform) ([]byte, error) {
 	defer func() { _ = os.RemoveAll(dir) }()
 	out := filepath.Join(dir, binaryName)
 	flags := "-s -w -X github.com/mesh-audit/mesh-audit/plugin.released=" + r.version
-	cmd := exec.Command("go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-ldflags", flags,
-		"-o", out, "./cmd/kubectl-mesh_audit")
-	cmd.Dir = r.root
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=", "GOOS="+p.os, "GOARCH="+p.arch, "GOAMD64=v1", "GOARM64=v8.0")
-	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
+	cmd := r.goCommand(p, "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags", flags, "-o", out)
 	if err := cmd.Run(); err != nil {
 		return nil, fmt.Errorf("build for %s: %w", p, err)
 	}
@@ -57,9 +61,9 @@ func (r *release) compile(p platform) ([]byte, error) {
 }
 
 // pack makes the archive of a binary: zip for Windows, tar.gz for the others.
-func pack(p platform, binary, license []byte) (archive, error) {
+func pack(p platform, binary, license, notices []byte) (archive, error) {
 	a := archive{platform: p, name: fmt.Sprintf("%s_%s_%s", binaryName, p.os, p.arch)}
-	files := []entry{{p.executable(), 0o755, binary}, {"LICENSE", 0o644, license}}
+	files := []entry{{p.executable(), 0o755, binary}, {"LICENSE", 0o644, license}, {noticesName, 0o644, notices}}
 	write, suffix := tarGzip, ".tar.gz"
 	if p.os == "windows" {
 		write, suffix = zipped, ".zip"

@@ -15,6 +15,7 @@ const formula = `class MeshAudit < Formula
 %s
   def install
     bin.install "kubectl-mesh_audit"
+    prefix.install "THIRD_PARTY_NOTICES"
   end
 
   test do

@@ -86,7 +86,11 @@ func (r *release) build() error {
 		if err != nil {
 			return err
 		}
-		a, err := pack(p, binary, license)
+		notices, err := r.notices(p)
+		if err != nil {
+			return err
+		}
+		a, err := pack(p, binary, license, notices)
 		if err != nil {
 			return err
 		}

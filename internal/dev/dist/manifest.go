@@ -36,6 +36,7 @@ func (r *release) writeManifest(built []archive) error {
 			"files": []any{
 				map[string]any{"from": a.executable(), "to": "."},
 				map[string]any{"from": "LICENSE", "to": "."},
+				map[string]any{"from": noticesName, "to": "."},
 			},
 		})
 	}
