@@ -253,17 +253,9 @@ func (e *envoy) questions() []string {
 // eventually waits until it is so.
 func eventually(t testing.TB, what string, so func() bool) {
 	t.Helper()
-	if !poll(so) {
-		t.Fatalf("waiting for %s", what)
-	}
-}
-
-// poll reports whether the condition holds within a minute.
-func poll(condition func() bool) bool {
-	for begun := time.Now(); !condition(); time.Sleep(50 * time.Millisecond) {
+	for begun := time.Now(); !so(); time.Sleep(50 * time.Millisecond) {
 		if time.Since(begun) > time.Minute {
-			return false
+			t.Fatalf("waiting for %s", what)
 		}
 	}
-	return true
 }

@@ -132,15 +132,10 @@ func verify(t testing.TB, c *cluster, i *istiod, args ...string) (*verified, out
 	return v, o
 }
 
-// allEqual checks that every proxy is as predicted, its bytes too. istiod has some time to catch up with the API server.
+// allEqual checks that every proxy is as predicted, its bytes too. istiod must have started after the last change.
 func allEqual(t testing.TB, i *istiod, args ...string) {
 	t.Helper()
-	var v *verified
-	var o outcome
-	poll(func() bool {
-		v, o = verify(t, small, i, args...)
-		return o.status == 0
-	})
+	v, o := verify(t, small, i, args...)
 	if o.status != 0 || v.Totals.Proxies < 20 || v.Totals.Equal != v.Totals.Proxies {
 		t.Errorf("exit status %d, %d of %d proxies equal\n%s", o.status, v.Totals.Equal, v.Totals.Proxies, o.stderr)
 	}
@@ -201,6 +196,7 @@ func TestVerify(t *testing.T) {
 	t.Run("changed behind its back", func(t *testing.T) {
 		before := write(t, export(t, small.kubeconfig))
 		change(t, small, behind)
+		i := startIstiod(t, small)
 		allEqual(t, i)
 		v, o := verify(t, small, i, "-f", before)
 		if o.status != 1 {
@@ -226,7 +222,7 @@ func TestVerify(t *testing.T) {
 	})
 	t.Run("a Sidecar for all", func(t *testing.T) {
 		change(t, small, rootSidecar)
-		allEqual(t, i)
+		allEqual(t, startIstiod(t, small))
 	})
 }
 
