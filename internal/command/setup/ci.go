@@ -6,8 +6,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"text/template"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
 
 const projectURL = "https://github.com/mesh-audit/mesh-audit"
@@ -59,12 +62,22 @@ func ownCommit() string {
 	return buildCommit
 }
 
+// lacksConditions reports whether an existing settings file has an environment without "fail-on". The job must then set it.
+func lacksConditions(root string) bool {
+	name := ExistingSettings(root)
+	file, _ := settings.Load(name) // init has reported any error
+	return name != "" && slices.ContainsFunc(file.Environments(), func(environment string) bool {
+		selected, _ := file.Select(environment)
+		return len(selected.Values("fail-on")) == 0
+	})
+}
+
 // Jobs returns a CI configuration that checks every environment in the settings file. version is that of this binary.
 func Jobs(system, root, version string) File {
 	job := struct {
 		pin
-		Submodules, Included bool
-	}{pin: pinOf(version, ownCommit()), Submodules: exists(filepath.Join(root, ".gitmodules"))}
+		Submodules, Included, FailOn bool
+	}{pin: pinOf(version, ownCommit()), Submodules: exists(filepath.Join(root, ".gitmodules")), FailOn: lacksConditions(root)}
 	// Repository.NextStep can replace everything from ", and then".
 	const merge = "Merge the job with the settings file, and then "
 	name, next := ".github/workflows/mesh-audit.yaml", merge+"make mesh-audit a required status check."
