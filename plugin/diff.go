@@ -110,7 +110,8 @@ type diffFlags struct {
 	accept        acceptFlags
 	envoy         envoyFlag
 
-	skipUnchanged bool // see input.Sides
+	skipUnchanged bool     // see input.Sides
+	skipped       []string // see settings.Checked
 }
 
 // diffOptions are what a run needs.
@@ -338,6 +339,7 @@ func (f *diffFlags) report(g *global, checked []*diffCheck) error {
 		}
 	}
 	all.Diff = verdict.Combine(reports)
+	all.NotChecked = f.skipped
 	if err = f.print(g, g.streams.Out, f.output, &all); err == nil && f.reportDir != "" {
 		err = f.writeReportDir(g, &all, checked)
 	}

@@ -72,8 +72,8 @@ func (f *acceptFlags) recordCommand(cmd *cobra.Command) {
 // loadAccepted reads the accepted changes that count.
 func (o *diffOptions) loadAccepted(ctx context.Context, g *global) (err error) {
 	switch f := &o.accept; {
-	case o.sides.given("accept") && strings.TrimSpace(f.reason) == "":
-		return usageError("--accept needs a reason, such as --accept 'Retire the cart service'")
+	case o.sides.given("accept") && slices.Contains([]string{"", "REASON"}, strings.TrimSpace(f.reason)):
+		return usageError("--accept needs a reason for the change, such as --accept 'Retire the cart service'")
 	case o.sides.given("accepted") && f.dir == "":
 		return usageError("--accepted is empty: specify a directory, or omit the flag")
 	case f.reason != "" && f.dir == "":

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
@@ -59,7 +58,7 @@ func (f *diffFlags) checkEach(cmd *cobra.Command, g *global, args []string, all 
 			checked = slices.Insert(checked, 0, &diffCheck{Diff: verdict.Unread(name, err)})
 		case errors.As(err, new(unselectedError)):
 			reason, _, _ := strings.Cut(err.Error(), ". ")
-			all.Warnings = append(all.Warnings, result.Warning{Text: "Not checked: environment " + name + " (" + reason + ")."})
+			all.Skip(name, reason)
 		case len(all.Names) > 1:
 			return nil, fmt.Errorf("environment %s: %w", name, err)
 		}
@@ -70,7 +69,7 @@ func (f *diffFlags) checkEach(cmd *cobra.Command, g *global, args []string, all 
 	for _, name := range all.Dropped {
 		checked = append(checked, &diffCheck{Diff: verdict.Unread(name, errDroppedEnvironment)})
 	}
-	checked[0].Warnings = append(checked[0].Warnings, all.Warnings...)
+	f.skipped = all.Skipped
 	return checked, nil
 }
 
@@ -121,8 +120,10 @@ func (f *diffFlags) environments(cmd *cobra.Command, g *global) (all settings.Ch
 	}
 	if name := both.Check.DefaultEnvironment(); name != "" {
 		all.Names = []string{name}
-		if others := slices.DeleteFunc(both.Check.Environments(), func(other string) bool { return other == name }); len(others) > 0 {
-			all.Warnings = []result.Warning{{Text: "Only environment " + name + " is compared. Not checked: " + strings.Join(others, ", ") + "."}}
+		for _, other := range both.Check.Environments() {
+			if other != name {
+				all.Skip(other, "select it with --environment")
+			}
 		}
 	}
 	return all, nil

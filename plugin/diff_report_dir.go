@@ -22,7 +22,7 @@ func (f *diffFlags) writeReportDir(g *global, combined *diffCheck, checked []*di
 	if err := errors.Join(write("report.md", "markdown"), write("report.sarif", "sarif"), write("report.html", "html")); err != nil {
 		return err
 	}
-	var review, blocked bool
+	review, blocked := len(combined.NotChecked) > 0, false
 	for _, c := range checked {
 		review = review || c.hasAccepted || gate.NeedsReview(c.Diff)
 		blocked = blocked || gate.BlocksMerge(c.Diff)

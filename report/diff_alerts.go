@@ -20,11 +20,7 @@ type alert struct {
 func alertsOf(d *result.Diff) []alert {
 	var alerts []alert
 	for _, g := range d.Gates {
-		switch {
-		case g.Result != result.GateFailed, g.Condition == "lost": // the headline says what is lost
-		case g.Condition == "rerouted", g.Condition == "admitted": // their reasons count sample requests
-			alerts = append(alerts, alert{textui.Error, "Failed:", "--fail-on " + g.Condition})
-		default:
+		if g.Result == result.GateFailed && g.Condition != "lost" { // the headline says what is lost
 			alerts = append(alerts, alert{textui.Error, "Failed:", "--fail-on " + g.Condition + " (" + g.Reason + ")"})
 		}
 	}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -34,7 +35,39 @@ func detailed(all []environment) []environment {
 
 func (e environment) headline() (style textui.Style, label, text string) {
 	v := verdictOf(viewOf(e.Diff))
-	return v.style, strings.TrimSpace(e.prefix + v.label), v.text()
+	return v.style, strings.TrimSpace(e.prefix + v.label), v.text() + notCheckedText(e.Diff)
+}
+
+// notCheckedText ends the first headline.
+func notCheckedText(d *result.Diff) string {
+	if len(d.NotChecked) == 0 {
+		return ""
+	}
+	return " Not checked: " + verb(len(d.NotChecked), "environment ", "environments ") + listText(d.NotChecked, namedClients) + "."
+}
+
+func namesOf(list []environment) string {
+	return strings.Join(mapped(list, func(e environment) string { return e.Environment }), ", ")
+}
+
+// prefixOf names environments that share a text, unless the document has only one.
+func prefixOf(list []environment) string {
+	if list[0].prefix == "" {
+		return ""
+	}
+	return namesOf(list) + ": "
+}
+
+// withSameResults groups the environments that have the same headline, failures and findings. Their sizes can differ.
+func withSameResults(list []environment) [][]environment {
+	if len(list) == 1 {
+		return [][]environment{list}
+	}
+	return groupBy(list, func(e environment) string {
+		m := &markdown{left: math.MaxInt}
+		m.results(e.Diff)
+		return Verdict(e.Diff) + m.text.String()
+	})
 }
 
 // annotationsOf returns the results and the lint findings of all environments.

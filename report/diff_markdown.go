@@ -27,23 +27,43 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	environments := detailed(environmentsOf(d))
 	names := listText(mapped(environments, func(e environment) string { return e.Environment }), namedClients)
 	m.add(strings.TrimSuffix("### mesh-audit: "+plain(names), ": ") + "\n")
-	for _, e := range environmentsOf(d) {
-		m.add("\n**" + plain(e.prefix+Verdict(e.Diff)) + "**\n")
+	for _, same := range groupBy(environmentsOf(d), func(e environment) string { return Verdict(e.Diff) }) {
+		m.add("\n**" + plain(prefixOf(same)+Verdict(same[0].Diff)+notCheckedText(same[0].Diff)) + "**\n")
 	}
-	for i, e := range environments {
-		reserved := m.left - m.left/(len(environments)-i) // for the remaining environments
-		if m.view, m.left = viewOf(e.Diff), m.left-reserved; e.prefix != "" {
-			m.add("\n### Environment " + plain(e.Environment) + "\n")
+	groups := withSameResults(environments)
+	for i, same := range groups {
+		reserved := m.left - m.left/(len(groups)-i) // for the remaining environments
+		if m.left -= reserved; len(groups) > 1 {
+			m.add("\n### " + verb(len(same), "Environment ", "Environments ") + plain(namesOf(same)) + "\n")
 		}
-		m.view.citesEdits = true
-		m.details(e.Diff)
+		m.results(same[0].Diff)
+		variants := groupBy(same, func(e environment) string {
+			own := &markdown{left: m.left}
+			own.rollout(e.Diff)
+			return own.text.String()
+		})
+		for _, alike := range variants {
+			if len(variants) > 1 {
+				m.add("\n#### Details for " + plain(namesOf(alike)) + "\n")
+			}
+			m.rollout(alike[0].Diff)
+		}
 		m.left += reserved
 	}
 	return m.write(out, "diff")
 }
 
-// details writes everything below the headline.
-func (m *markdown) details(d *result.Diff) {
+// open selects the report to write. A view remembers the edits that it has described.
+func (m *markdown) open(d *result.Diff) {
+	if m.view == nil || m.view.Diff != d {
+		m.view = viewOf(d)
+		m.view.citesEdits = true
+	}
+}
+
+// results writes what a reviewer must act on.
+func (m *markdown) results(d *result.Diff) {
+	m.open(d)
 	next := m.nextStep()
 	m.left -= len(next) // the results must leave room for it
 	m.alerts()
@@ -53,6 +73,11 @@ func (m *markdown) details(d *result.Diff) {
 	m.findings()
 	m.left += len(next)
 	m.add(next)
+}
+
+// rollout writes the collapsed sections: the proxy configuration, its cost and the limitations.
+func (m *markdown) rollout(d *result.Diff) {
+	m.open(d)
 	m.changes()
 	m.oneSided(removedHeading, m.view.Gone)
 	m.oneSided(addedHeading, m.view.New)

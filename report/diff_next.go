@@ -34,6 +34,9 @@ func (v *diffView) nextStep() nextStep {
 		return nextStep{text: "A download failed. Retry the check when the repository is available."}
 	case v.Result == result.GateIncomplete && len(v.droppedPaths()) == max(1, len(unreadOf(v.Diagnostics, v.Gaps))):
 		return orAccept("Restore the route, unless the new backend serves these requests.", "If the new backend serves them")
+	case v.Result == result.GateIncomplete && !v.lacksInput():
+		return orAccept("mesh-audit cannot predict the effect of this change. Follow any advice in this report, or test the change.",
+			"If the change is safe")
 	case v.Result == result.GateIncomplete:
 		return orAccept("Supply or correct the input that this report names.", "To accept that the input is not analyzed")
 	case v.Result != result.GateFailed:
@@ -63,6 +66,12 @@ func (v *diffView) nextStep() nextStep {
 		return nextStep{text: "Reduce the growth with a Sidecar or exportTo, or raise the limit."}
 	}
 	return nextStep{text: "Review the changes in this report."}
+}
+
+// lacksInput reports whether a source or document could not be read.
+func (v *diffView) lacksInput() bool {
+	return len(unreadOf(v.Diagnostics, nil)) > 0 ||
+		slices.ContainsFunc(v.Gaps, func(g result.Gap) bool { return g.Kind == result.Unread && g.Accepted == nil })
 }
 
 // fix says what to do about the resource that causes all new failures, if there is one.

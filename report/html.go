@@ -2,6 +2,7 @@ package report
 
 import (
 	"io"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -49,11 +50,34 @@ func findingsSection(title string, findings []result.Finding) htmlreport.Section
 // input describes the filters and the traffic data.
 func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 	environments := environmentsOf(d)
-	page := environments[0].page(input)
-	for _, e := range environments[1:] {
-		other := e.page(input)
+	var pages []*htmlreport.Page
+	var sections []htmlreport.Section
+	var owners [][]environment // of each section, because environments share equal sections
+	for _, same := range withSameResults(environments) {
+		for i, e := range same {
+			e.prefix = prefixOf(same)
+			own := e.page(input)
+			if i == 0 {
+				pages = append(pages, own)
+			}
+			for _, s := range own.Sections {
+				if j := slices.IndexFunc(sections, func(other htmlreport.Section) bool { return reflect.DeepEqual(s, other) }); j >= 0 {
+					owners[j] = append(owners[j], e)
+				} else {
+					sections, owners = append(sections, s), append(owners, []environment{e})
+				}
+			}
+		}
+	}
+	for i := range sections {
+		if len(owners[i]) < len(environments) {
+			sections[i].Title = prefixOf(owners[i]) + sections[i].Title
+		}
+	}
+	page := pages[0]
+	page.Sections = sections
+	for _, other := range pages[1:] {
 		page.Alerts = append(append(page.Alerts, other.Verdict), other.Alerts...)
-		page.Add(other.Sections...)
 	}
 	return page.Write(out)
 }
@@ -100,15 +124,13 @@ func (e environment) page(input string) *htmlreport.Page {
 		})
 	}
 	sizeSection := htmlreport.SizeChanges(sizes)
+	sizeSection.Title = "Configuration size"
 	if max(d.Summary.MostGrowth.Percent(), -d.Summary.LeastGrowth.Percent()) < chartedGrowth {
 		sizeSection.Charts = nil
 	}
 	page.Add(view.orderSection(), sizeSection, view.inputsSection(),
 		view.changesSection(), view.oneSidedSection(removedHeading, d.Gone), view.oneSidedSection(addedHeading, d.New),
 		findingsSection(fixedFindings, d.Findings.Fixed), limitations)
-	for i := range page.Sections {
-		page.Sections[i].Title = e.prefix + page.Sections[i].Title
-	}
 	return page
 }
 

@@ -47,6 +47,8 @@ type Diff struct {
 	Environment string `json:"environment,omitempty"`
 	// The reports of the other checked environments. None of them has a worse result than this report.
 	OtherEnvironments []*Diff `json:"otherEnvironments,omitempty"`
+	// The environments that have no report, each with the reason.
+	NotChecked []string `json:"notChecked,omitempty"`
 	// True if the environment was not analyzed, because the change leaves its files and settings the same.
 	Unchanged bool `json:"unchanged,omitempty"`
 }

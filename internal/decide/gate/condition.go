@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -29,17 +30,15 @@ type Condition struct {
 
 var namedConditions = []Condition{
 	{"lost", requests, func(d *result.Diff) string {
-		return join(count(FailingRequests(d), "request will fail", "requests will fail"),
+		return join(requestsTo(d, fails, "will fail"),
 			count(d.Summary.WithoutProxy, "workload will run without a proxy", "workloads will run without a proxy"),
 			count(d.Summary.Rejected, "setting makes Envoy reject its configuration", "settings make Envoy reject its configuration"))
 	}},
 	{"rerouted", requests, func(d *result.Diff) string {
-		n := countRequests(d, (*result.CallChange).Rerouted)
-		return count(n, "request is routed to a different service", "requests are routed to a different service")
+		return requestsTo(d, (*result.CallChange).Rerouted, "are routed to a different service")
 	}},
 	{"admitted", requests, func(d *result.Diff) string {
-		n := countRequests(d, (*result.CallChange).Admitted)
-		return count(n, "previously denied request is now allowed", "previously denied requests are now allowed")
+		return requestsTo(d, (*result.CallChange).Admitted, "were denied and are now allowed")
 	}},
 	{"gained", proxyConfig, func(d *result.Diff) string {
 		n := 0
@@ -128,19 +127,31 @@ func NeedsVerifiedOrder(conditions []Condition) bool {
 }
 
 // FailingRequests counts the requests that start to fail, and the observed requests that become passthrough traffic.
-func FailingRequests(d *result.Diff) int {
-	return countRequests(d, func(c *result.CallChange) bool {
-		return c.Fate == result.CallFails || c.Fate == result.CallPassedOn && c.Seen
-	})
-}
-
-func countRequests(d *result.Diff, matches func(*result.CallChange) bool) (n int) {
+func FailingRequests(d *result.Diff) (n int) {
 	for i := range d.Calls {
-		if matches(&d.Calls[i]) {
+		if fails(&d.Calls[i]) {
 			n += 1 + d.Calls[i].Alike
 		}
 	}
 	return n
+}
+
+func fails(c *result.CallChange) bool {
+	return c.Fate == result.CallFails || c.Fate == result.CallPassedOn && c.Seen
+}
+
+// requestsTo counts hosts, as the headline does, because the requests are only samples. It returns "" if no change matches.
+func requestsTo(d *result.Diff, matches func(*result.CallChange) bool, effect string) string {
+	hosts := map[string]bool{}
+	for i := range d.Calls {
+		if c := &d.Calls[i]; matches(c) {
+			hosts[cmp.Or(c.Host, c.Call.Host)] = true
+		}
+	}
+	if len(hosts) == 0 {
+		return ""
+	}
+	return "requests to " + count(len(hosts), "host ", "hosts ") + effect
 }
 
 func differs(d *result.Diff) bool { return differences(d) != "" }

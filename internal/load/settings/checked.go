@@ -3,8 +3,6 @@ package settings
 import (
 	"slices"
 	"strings"
-
-	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
 // Checked are the environments that a comparison covers.
@@ -12,15 +10,15 @@ type Checked struct {
 	Names []string // the default environment first
 	// Dropped are no longer defined, although their manifests remain. If the base configures the check, a change cannot escape it that way.
 	Dropped []string
-	// Warnings name the environments that have nothing to compare.
-	Warnings []result.Warning
+	// Skipped describes the environments that have nothing to compare.
+	Skipped []string
 }
+
+// Skip records why an environment is not checked.
+func (c *Checked) Skip(name, why string) { c.Skipped = append(c.Skipped, name+" ("+why+")") }
 
 // Environments returns the environments to check. The comparison must not have selected one.
 func (c *Comparison) Environments() (checked Checked) {
-	skip := func(name, why string) {
-		checked.Warnings = append(checked.Warnings, result.Warning{Text: "Not checked: environment " + name + ", " + why + "."})
-	}
 	pathsOf := func(f *File) []string { return slices.Concat(f.Values("filename"), f.Values("kustomize")) }
 	hasAny := func(v *Version, f *File) bool {
 		return slices.ContainsFunc(pathsOf(f), func(name string) bool {
@@ -39,7 +37,7 @@ func (c *Comparison) Environments() (checked Checked) {
 		if keepsAll = false; c.fromBase && hasAny(&c.Head, old) {
 			checked.Dropped = append(checked.Dropped, name)
 		} else {
-			skip(name, "which the change removes")
+			checked.Skip(name, "removed by the change")
 		}
 	}
 	for _, name := range c.Head.Environments() {
@@ -47,9 +45,9 @@ func (c *Comparison) Environments() (checked Checked) {
 		case name == c.Check.DefaultEnvironment():
 			checked.Names = slices.Insert(checked.Names, 0, name)
 		case len(pathsOf(environment)) == 0 && (old == nil || len(pathsOf(old)) == 0):
-			skip(name, "which has no files")
+			checked.Skip(name, "no files")
 		case old == nil && keepsAll && !hasAny(&c.Base, environment):
-			skip(name, "which is new and has no earlier version to compare with")
+			checked.Skip(name, "new, with no earlier version to compare")
 		default:
 			checked.Names = append(checked.Names, name)
 		}
