@@ -1,6 +1,7 @@
 package suggest
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
 const (
@@ -45,14 +47,12 @@ func (p *planner) addNotes() error {
 		}
 		c.proxies, c.groups = changed.Audit.Proxies, changed.Audit.Groups
 		c.Saving = p.saving(before.inAll(p.views).add(sizesOf(changed.Audit).inAll(p.views), -1))
-		worthwhile, targets := p.significant(c.Saving.Bytes), p.targets
-		if c.Kind == GatewayClusterFilter {
-			worthwhile, targets = worthwhile || 2*c.Saving.Bytes > before.of(p.gateways).bytes(), nil
-		}
-		if !worthwhile {
+		if !p.significant(c.Saving.Bytes) && (c.Kind != GatewayClusterFilter || 2*c.Saving.Bytes <= before.of(p.gateways).bytes()) {
 			continue
 		}
-		if reason := p.checkNote(targets, changed); reason != "" {
+		if reason, err := p.checkNote(c.Kind, changed); err != nil {
+			return err
+		} else if reason != "" {
 			p.skip(c.Title, reason)
 		} else {
 			p.report.Notes = append(p.report.Notes, c.Note)
@@ -61,17 +61,23 @@ func (p *planner) addNotes() error {
 	return nil
 }
 
-func (p *planner) checkNote(targets []*target, changed *audit.Computation) string {
+// checkNote returns the reason why a change is unsafe, or "".
+func (p *planner) checkNote(kind NoteKind, changed *audit.Computation) (reason string, err error) {
 	after := p.newRebuiltModel(changed.Mesh())
-	for _, t := range targets {
-		if differences, _ := p.compareSidecars(&draft{target: t, clients: t.clients, needs: t.needs}, after); len(differences) > 0 {
-			return "The proposal would change " + differences[0].resource + ", which namespace " + t.namespace + " depends on."
+	var kept []*draft
+	for _, t := range p.targets {
+		d := &draft{target: t, clients: t.clients, needs: t.needs}
+		if kept = append(kept, d); kind == GatewayClusterFilter {
+			continue
+		}
+		if differences, _ := p.compareSidecars(d, after); len(differences) > 0 {
+			return "The proposal would change " + differences[0].resource + ", which namespace " + t.namespace + " depends on.", nil
 		}
 	}
-	if reason := p.compareGateways(p.gateways, after); reason != "" || p.replay == nil {
-		return reason
+	if reason = p.compareGateways(p.gateways, after); reason == "" {
+		err = p.compareRequests(changed, kept, func(_ *draft, d *reach.Difference) { reason = cmp.Or(reason, differenceText(d)) })
 	}
-	return p.replay.check(networkOf(changed), p.allClients(), nil)
+	return reason, err
 }
 
 // peerMetadata stops sending every workload's record to sidecars and gateways, which the ambient profile enables (AMB-20).

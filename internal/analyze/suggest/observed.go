@@ -98,6 +98,9 @@ func (p *planner) observe() error {
 			p.recordForAll(seen, p.targets, r, false)
 		} else if len(clients) == 0 {
 			p.recordForAll(seen, byNamespace[r.Namespace], r, !known)
+			for _, x := range p.indexes {
+				p.unproxied[name] = append(p.unproxied[name], x.resolve(pair[1], r.Namespace)...)
+			}
 		}
 	}
 	if err := p.checkCoverage(seen); err != nil || p.CheckOnly {

@@ -1,7 +1,7 @@
 // Package suggest proposes Sidecars and settings that reduce proxy configuration. It derives
 // the hosts that each namespace needs from observed traffic and from the mesh, and proposes
-// a change only if the predicted xDS for those hosts is identical before and after, and the
-// observed requests keep their outcomes.
+// a change only if the predicted xDS for those hosts is identical before and after, and diff's
+// comparison finds the same outcomes for their requests and for the gateways' routes.
 package suggest
 
 import (
@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // Options provide the evidence and select the proposals.
@@ -45,7 +46,7 @@ type planner struct {
 	snap     *snapshot.Snapshot
 	home     *mesh.Cluster // where the proposals are applied
 	views    []*mesh.View  // the control planes that read its Sidecars
-	replay   *replay       // nil without traffic data
+	network  *dataplane.Network
 	current  *audit.Computation
 	capacity *result.Capacity
 	base     *model
@@ -54,6 +55,7 @@ type planner struct {
 	targets  []*target
 	gateways []*client
 
+	unproxied  map[string][]string // the observed hosts of clients without an Envoy, by "namespace/workload"
 	outbound   outboundIndex
 	sorted     map[*scope.Scope][]*scope.Service // the services that a Sidecar can hide, by host
 	drafted    map[snapshot.Key]bool             // new workload Sidecars
@@ -63,7 +65,7 @@ type planner struct {
 
 // auditOptions retain the Envoy messages only if there are requests to trace.
 func (o *Options) auditOptions() audit.Options {
-	traces := o.Traffic != nil && !o.CheckOnly
+	traces := !o.CheckOnly
 	return audit.Options{Brief: true, Sizes: true, Parts: traces, Messages: traces}
 }
 
@@ -87,7 +89,7 @@ func newPlanner(current *audit.Computation, home *mesh.Cluster, o Options) *plan
 	snap := current.Mesh().Snapshot
 	p := &planner{
 		Options: o, snap: snap, current: current, home: home, views: current.Mesh().ViewsOf(home), indexes: map[string]*hostIndex{},
-		sorted:   map[*scope.Scope][]*scope.Service{},
+		sorted: map[*scope.Scope][]*scope.Service{}, network: networkOf(current), unproxied: map[string][]string{},
 		capacity: capacity.Estimate(capacity.Question{Snapshot: snap, Audit: current.Audit}),
 		report: &Report{
 			APIVersion: result.APIVersion, Kind: KindReport, Bytes: current.Audit.Mesh.Totals.Bytes, Gaps: current.Audit.Gaps,
@@ -98,9 +100,6 @@ func newPlanner(current *audit.Computation, home *mesh.Cluster, o Options) *plan
 	withoutSidecars.Sidecars = nil
 	p.base = p.newModel(current.Mesh())
 	p.unscoped = p.newModel(current.Mesh().WithSidecars(snap.WithCluster(home.RemoteName(), &withoutSidecars)))
-	if o.auditOptions().Messages {
-		p.replay = &replay{before: networkOf(current), requests: map[*client][]tracedRequest{}}
-	}
 	for _, view := range p.views {
 		p.indexes[view.Revision] = newHostIndex(view)
 	}
@@ -154,7 +153,9 @@ func (p *planner) proposeSidecars() error {
 		if applied, err = audit.Compute(p.withDrafts(drafts), p.auditOptions()); err != nil {
 			return err
 		}
-		p.verifyRequests(drafts, applied)
+		if err := p.verifyRequests(drafts, applied); err != nil {
+			return err
+		}
 	}
 	if p.Canary == "" && undoRejectedSplits(all) {
 		return p.proposeSidecars()

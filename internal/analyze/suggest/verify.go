@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -33,19 +32,6 @@ func (p *planner) verify(drafts []*draft) {
 			p.reject(d, reason)
 			return true
 		})
-	}
-}
-
-// verifyRequests rejects the drafts that change the outcome of an observed request.
-func (p *planner) verifyRequests(drafts []*draft, applied *audit.Computation) {
-	if p.replay == nil {
-		return
-	}
-	after := networkOf(applied)
-	for _, d := range drafts {
-		if reason := p.replay.check(after, d.clients, d.missing); reason != "" {
-			p.reject(d, reason)
-		}
 	}
 }
 
