@@ -29,6 +29,8 @@ type Options struct {
 	Brief bool
 	// Parts keeps those parts with Brief.
 	Parts bool
+	// Digests sets the digests of contents without Details.
+	Digests bool
 	// Messages retains the Envoy message of each resource, for tracing requests. With Brief, it requires Parts.
 	Messages bool
 	// WithZtunnels adds all ztunnels to a selection that includes a pod in ambient mode.

@@ -116,7 +116,7 @@ func (p *batch) prepare(view *mesh.View, o *Options) {
 	if o.Costs {
 		p.builder.Attribute()
 	}
-	if o.Details {
+	if o.Details || o.Digests {
 		p.builder.DigestContents()
 	}
 	if o.Messages {

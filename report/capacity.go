@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
@@ -188,7 +189,10 @@ func knobSavings(k result.Knob) string {
 		return "Uses " + memoryText(-k.Memory) + " more memory on the busiest istiod pod."
 	}
 	saved := []string{memoryText(k.Memory) + " on the busiest pod"}
-	if k.CPU > 0 {
+	if k.Memory < 1<<20 {
+		saved[0] = "less than 1 MiB on the busiest pod"
+	}
+	if k.CPU >= time.Millisecond.Seconds() {
 		saved = append(saved, secondsText(k.CPU)+" of CPU per push")
 	}
 	if k.Bytes > 0 {

@@ -1,6 +1,7 @@
 package suggest
 
 import (
+	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
@@ -32,13 +33,17 @@ func (p *planner) newModel(m *mesh.Mesh) *model {
 	return out
 }
 
-// newRebuiltModel models a mesh that has the same pods as the current one, but its own registry.
-func (p *planner) newRebuiltModel(m *mesh.Mesh) *model {
-	out := p.newModel(m)
+// newAuditedModel reuses the xDS of a mesh that has the same pods as the current one. The audit needs Parts and Digests.
+func (p *planner) newAuditedModel(c *audit.Computation) *model {
+	out, groups, scopes := p.newModel(c.Mesh()), sizesOf(c.Audit).groups, map[string]*result.Resources{}
+	for i := range c.Audit.Scopes {
+		scopes[c.Audit.Scopes[i].ID] = &c.Audit.Scopes[i].Resources
+	}
 	out.rebuilt = map[*mesh.Proxy]*mesh.Proxy{}
 	for i, view := range p.current.Mesh().Views {
 		for j, proxy := range view.Proxies {
-			out.rebuilt[proxy] = m.Views[i].Proxies[j]
+			own, g := c.Mesh().Views[i].Proxies[j], groups[c.Audit.Find(proxy.Namespace, proxy.QualifiedName()).Group]
+			out.rebuilt[proxy], out.predicted[own] = own, proxyConfig{scopes[g.Scope], &g.Resources}
 		}
 	}
 	return out

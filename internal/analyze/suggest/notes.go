@@ -63,7 +63,7 @@ func (p *planner) addNotes() error {
 
 // checkNote returns the reason why a change is unsafe, or "".
 func (p *planner) checkNote(kind NoteKind, changed *audit.Computation) (reason string, err error) {
-	after := p.newRebuiltModel(changed.Mesh())
+	after := p.newAuditedModel(changed)
 	var kept []*draft
 	for _, t := range p.targets {
 		d := &draft{target: t, clients: t.clients, needs: t.needs}

@@ -50,13 +50,14 @@ func (r *Report) SidecarCount() string {
 }
 
 // Recommendations returns the ranked changes for each primary cluster, without traffic data, for a capacity estimate.
+// The audit needs Costs, Parts and Digests.
 func Recommendations(current *audit.Computation, manifests []runtime.Object) ([]capacity.Other, error) {
 	var out []capacity.Other
 	for _, cluster := range current.Mesh().Clusters {
 		if !cluster.Primary || cluster.IgnoresConfig() {
 			continue
 		}
-		p := newPlanner(current, cluster, Options{Manifests: manifests, All: true})
+		p := newPlanner(current, cluster, Options{Manifests: manifests, All: true, forCapacity: true})
 		if err := p.plan(); err != nil {
 			return nil, err
 		}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -18,11 +17,7 @@ const minRouteSharePercent = 5
 
 // routeExports restricts costly public VirtualServices to the namespaces that use their hosts.
 func (p *planner) routeExports(users map[string]map[string]bool) (out []candidate) {
-	costs := p.current.Audit.Costs
-	if costs == nil {
-		costs = audit.Costs(p.current.Mesh(), audit.Selection{})
-	}
-	for _, cost := range costs.Resources {
+	for _, cost := range p.current.Audit.Costs.Resources {
 		if 100*cost.Total < minRouteSharePercent*p.report.Bytes || len(out) == maxExportNotes {
 			break
 		}

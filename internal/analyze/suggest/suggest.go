@@ -37,6 +37,8 @@ type Options struct {
 	AddOnly      bool // only add missing hosts to existing Sidecars
 	Force        bool // accept traffic data that is short, partial or mostly from unknown clients
 	Demo         bool // the traffic data is an example, which has no time window
+
+	forCapacity bool // the Sidecars are only measured, so their requests are not compared
 }
 
 // planner holds the state of one run.
@@ -63,10 +65,10 @@ type planner struct {
 	revisioned map[string]result.Ref             // a resource for each value of the istio.io/rev label; built on first use
 }
 
-// auditOptions retain the Envoy messages only if there are requests to trace.
+// auditOptions request what the verification compares.
 func (o *Options) auditOptions() audit.Options {
-	traces := !o.CheckOnly
-	return audit.Options{Brief: true, Sizes: true, Parts: traces, Messages: traces}
+	verifies := !o.CheckOnly
+	return audit.Options{Brief: true, Sizes: true, Parts: verifies, Digests: verifies, Messages: verifies && !o.forCapacity}
 }
 
 // Run computes and verifies the proposals. It fails if the traffic data is unfit as evidence,
@@ -98,7 +100,7 @@ func newPlanner(current *audit.Computation, home *mesh.Cluster, o Options) *plan
 	}
 	withoutSidecars := *p.config()
 	withoutSidecars.Sidecars = nil
-	p.base = p.newModel(current.Mesh())
+	p.base = p.newAuditedModel(current)
 	p.unscoped = p.newModel(current.Mesh().WithSidecars(snap.WithCluster(home.RemoteName(), &withoutSidecars)))
 	for _, view := range p.views {
 		p.indexes[view.Revision] = newHostIndex(view)
@@ -147,12 +149,12 @@ func (p *planner) proposeSidecars() error {
 	if err != nil {
 		return err
 	}
-	p.verify(all)
-	drafts, applied := slices.DeleteFunc(slices.Clone(all), isRejected), p.current
-	if len(drafts) > 0 {
-		if applied, err = audit.Compute(p.withDrafts(drafts), p.auditOptions()); err != nil {
-			return err
-		}
+	applied, err := p.verify(all)
+	if err != nil {
+		return err
+	}
+	drafts := slices.DeleteFunc(slices.Clone(all), isRejected)
+	if len(drafts) > 0 && !p.forCapacity {
 		if err := p.verifyRequests(drafts, applied); err != nil {
 			return err
 		}

@@ -1,11 +1,13 @@
 package suggest
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 )
 
@@ -111,6 +113,24 @@ func TestNotes(t *testing.T) {
 	r = run(t, mesh, observed+"edge,in,a.ops", Options{})
 	if len(r.Notes) != 1 || r.Notes[0].Kind != ExportTo || len(r.Skipped) != 1 {
 		t.Errorf("notes: %v; skipped: %v", r.Notes, r.Skipped)
+	}
+}
+
+// TestRequestsAreCompared changes only a server, which the client's xDS does not show.
+func TestRequestsAreCompared(t *testing.T) {
+	for app, unsafe := range map[string]bool{"a": true, "b": false} {
+		snap, o := prepare(t, baseMesh(), webToA, Options{Namespace: "shop"})
+		head, _ := prepare(t, baseMesh()+object("AuthorizationPolicy", "api/deny",
+			"selector: {matchLabels: {app: "+app+"}}, action: DENY, rules: [{to: [{operation: {paths: [/admin]}}]}]"), "", o)
+		before, errBefore := audit.Compute(snap, o.auditOptions())
+		after, errAfter := audit.Compute(head, o.auditOptions())
+		p := newPlanner(before, before.Mesh().Clusters[0], o)
+		if err := errors.Join(errBefore, errAfter, p.plan()); err != nil {
+			t.Fatal(err)
+		}
+		if reason, err := p.checkNote(ExportTo, after); err != nil || strings.HasPrefix(reason, "Requests from shop/web to a.api") != unsafe {
+			t.Errorf("policy on %s: %q, %v", app, reason, err)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -12,14 +13,22 @@ import (
 // repairRounds limits how often hosts are added to a draft that fails verification.
 const repairRounds = 3
 
-// verify rejects the drafts that change the configuration of a needed host.
+// verify rejects the drafts that change the configuration of a needed host, and returns the mesh with the other drafts.
 // A Sidecar affects only its own namespace, so each round checks all drafts in one mesh.
-func (p *planner) verify(drafts []*draft) {
-	pending := slices.Clone(drafts)
-	for round := 0; len(pending) > 0; round++ {
-		after := p.newModel(p.current.Mesh().WithSidecars(p.withDrafts(drafts)))
-		p.base.configs(samplesOf(clientsOf(pending))) // builds each shared scope once
-		after.configs(samplesOf(clientsOf(pending)))
+func (p *planner) verify(drafts []*draft) (*audit.Computation, error) {
+	if len(drafts) == 0 {
+		return p.current, nil
+	}
+	applied, err := audit.Compute(p.withDrafts(drafts), p.auditOptions())
+	if err != nil {
+		return nil, err
+	}
+	pending, after, round := slices.Clone(drafts), p.newAuditedModel(applied), 0
+	for ; len(pending) > 0; round++ {
+		if round > 0 {
+			after = p.newModel(p.current.Mesh().WithSidecars(p.withDrafts(drafts)))
+		}
+		after.configs(samplesOf(clientsOf(pending))) // builds each shared scope once
 		pending = slices.DeleteFunc(pending, func(d *draft) bool {
 			reason, differences := p.check(d, after)
 			if reason == "" {
@@ -33,6 +42,10 @@ func (p *planner) verify(drafts []*draft) {
 			return true
 		})
 	}
+	if round == 1 && !slices.ContainsFunc(drafts, isRejected) {
+		return applied, nil
+	}
+	return audit.Compute(p.withDrafts(slices.DeleteFunc(slices.Clone(drafts), isRejected)), p.auditOptions())
 }
 
 func (p *planner) reject(d *draft, reason string) {
