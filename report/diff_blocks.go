@@ -326,7 +326,7 @@ func runningOn(one *result.OneSided) string {
 func inputText(in *result.Input) string {
 	text := in.Text
 	if in.Kind == result.InputObject {
-		text = refName(in.Ref()) + " " + changeText(in)
+		text = refName(cmp.Or(in.Parameters, in.Ref())) + " " + changeText(in)
 		if source := in.Ref().Source; source.File != "" {
 			text += " (" + source.String() + ")"
 		}

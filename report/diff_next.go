@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -93,7 +94,7 @@ func (v *diffView) fix() string {
 	case in.Base.IsZero():
 		return "Correct or remove " + refText(in.Ref()) + "."
 	}
-	return "Correct or revert the edit to " + refText(in.Ref()) + "."
+	return "Correct or revert the edit to " + refText(cmp.Or(in.Parameters, in.Ref())) + "."
 }
 
 // isNarrowed reports whether a failure only means that a policy limits a client to some requests, which may be all that it sends.

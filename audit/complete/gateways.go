@@ -118,7 +118,12 @@ func (c *completer) deploy(g item[*gatewayv1.Gateway], kind string, deployment *
 	if network := template.Labels["topology.istio.io/network"]; network != "" && kind == result.Router {
 		proxy.Env = append(proxy.Env, corev1.EnvVar{Name: "ISTIO_META_NETWORK", Value: network}, corev1.EnvVar{Name: "ISTIO_META_REQUESTED_NETWORK_VIEW", Value: network})
 	}
-	for _, overlay := range c.overlays(g.obj) {
+	sources := map[string]result.Source{} // of the last patch, by key
+	for _, found := range c.overlays(g.obj) {
+		overlay := found.obj
+		for key := range overlay.Data {
+			sources[key] = found.source
+		}
 		var bad error
 		unfit := func(key string) {
 			if bad != nil {
@@ -137,8 +142,8 @@ func (c *completer) deploy(g item[*gatewayv1.Gateway], kind string, deployment *
 	if proxy, _ := snapshot.FindProxyContainer(&deployment.Spec.Template.Spec); proxy != nil && kind == result.Router {
 		c.setDefaultLimits(&deployment.Spec.Template.ObjectMeta, proxy, revision)
 	}
-	c.add(deployment, g.source)
-	c.add(service, g.source)
+	c.add(deployment, cmp.Or(sources["deployment"], g.source))
+	c.add(service, cmp.Or(sources["service"], g.source))
 	c.services = append(c.services, item[*corev1.Service]{service, g.source})
 }
 
@@ -151,23 +156,23 @@ func (c *completer) namespaceLabel(namespace, key string) string {
 
 // overlays are the ConfigMaps that change what is made: the oldest one for the class,
 // and the Gateway's own (GWA-32).
-func (c *completer) overlays(g *gatewayv1.Gateway) []*corev1.ConfigMap {
-	var ofClass, own []*corev1.ConfigMap
+func (c *completer) overlays(g *gatewayv1.Gateway) []item[*corev1.ConfigMap] {
+	var ofClass, own []item[*corev1.ConfigMap]
 	for _, o := range c.read.Objects {
 		cm, ok := o.Obj.(*corev1.ConfigMap)
 		if !ok {
 			continue
 		}
 		if cm.Labels["gateway.istio.io/defaults-for-class"] == string(g.Spec.GatewayClassName) && cm.Namespace == c.mesh.namespace {
-			ofClass = append(ofClass, cm)
+			ofClass = append(ofClass, item[*corev1.ConfigMap]{cm, o.Source})
 		}
 		if i := g.Spec.Infrastructure; i != nil && i.ParametersRef != nil && i.ParametersRef.Kind == "ConfigMap" &&
 			i.ParametersRef.Name == cm.Name && cm.Namespace == g.Namespace {
-			own = append(own, cm)
+			own = append(own, item[*corev1.ConfigMap]{cm, o.Source})
 		}
 	}
-	slices.SortStableFunc(ofClass, func(a, b *corev1.ConfigMap) int {
-		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
+	slices.SortStableFunc(ofClass, func(a, b item[*corev1.ConfigMap]) int {
+		return cmp.Or(a.obj.CreationTimestamp.Compare(b.obj.CreationTimestamp.Time), cmp.Compare(a.obj.Name, b.obj.Name))
 	})
 	if i := g.Spec.Infrastructure; i != nil && i.ParametersRef != nil && len(own) == 0 {
 		ref := i.ParametersRef

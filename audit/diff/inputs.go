@@ -57,6 +57,7 @@ func (c *comparer) readInputs() {
 	})
 	c.addObjects(c.withoutOwned(changed))
 	c.readControlPlanes()
+	c.addIndirectInputs(edited)
 	if len(c.out.Inputs) == 0 {
 		c.addObjects(c.owners(made))
 	}

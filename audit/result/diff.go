@@ -138,6 +138,8 @@ type Input struct {
 	Change string `json:"change"`
 	Base   Ref    `json:"base,omitzero"` // the resource before the change; not set for an added resource or a setting
 	Head   Ref    `json:"head,omitzero"` // the resource after the change; not set for a removed resource or a setting
+	// The edited ConfigMap, if the resource is generated for a Gateway that names it in parametersRef.
+	Parameters Ref `json:"parameters,omitzero"`
 	// Description of a changed control plane setting.
 	Text string `json:"text,omitempty"`
 	// Changed fields; empty for Pods, control plane settings and reports saved without content.
