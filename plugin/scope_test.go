@@ -3,6 +3,7 @@ package plugin_test
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -21,13 +22,31 @@ func TestScopeQuestions(t *testing.T) {
 		`25 of 27 proxies.* 21 have no Sidecar; 4 are gateways.\n.*istiod pushes`, `25 proxies poll DNS`, `LARGEST RESOURCES`,
 		`egress host "\./\*" imports`, `the Sidecar does not import`, `SERVICE FQDN`, `ClustersConfigDump`, `Service visibility`,
 		`edge/egress +1 `, `Sidecars`, `kind: Sidecar`, `Push cost`, `istiod has enough memory`,
+		`(?s)1 ztunnel added.*Push cost: [1-9]`, `(?s)Proxy configuration: \+.*Push cost: [1-9]`, `MA3013`, `^3 proxies receive`,
 	}
 	rows := regexp.MustCompile("\\?\\|`(.*)`\\|").FindAllStringSubmatch(manualPages(t)["docs/scope.md"], -1)
 	if len(rows) != len(answers) {
 		t.Fatalf("%d questions, but %d answers", len(rows), len(answers))
 	}
+	t.Chdir(t.TempDir())
+	const node = "---\n{apiVersion: v1, kind: Node, metadata: {name: %s}}\n"
+	write(t, "nodes.yaml", fmt.Sprintf(node+node, "a", "b"))
+	cart := meshtest.Object("Deployment", "shop/cart-v1", "replicas: 9, selector: {matchLabels: {app: cart, version: v1}}",
+		"template: {metadata: {labels: {app: cart, version: v1}}, spec: {serviceAccountName: cart, containers: [{name: app, image: app}]}}")
+	write(t, "replicas.yaml", cart)
+	write(t, "workload.yaml", strings.Replace(cart, "image:", "args: ['http://payment.billing:8080'], image:", 1))
+	const app = "---\n{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: %[1]s, namespace: argocd}, " +
+		"spec: {destination: {name: %[1]s}, source: {repoURL: 'https://git.example/mesh', path: %[1]s}}}\n"
+	write(t, "apps.yaml", fmt.Sprintf(app, "east")+fmt.Sprintf(app, "west"))
+	for cluster, replicas := range map[string]int{"east": 2, "west": 3} {
+		if err := os.Mkdir(cluster, 0o750); err != nil {
+			t.Fatal(err)
+		}
+		write(t, cluster+"/mesh.yaml", meshtest.Namespaces("shop")+meshtest.Workload{Name: "shop/" + cluster, Replicas: replicas}.String())
+	}
+	inputs := strings.NewReplacer("nodes.yaml --demo", "nodes.yaml --demo=ambient", "west --demo", "west")
 	for i, row := range rows {
-		status, out, errs := run(t, docArguments(row[1]+" --demo")...)
+		status, out, errs := run(t, docArguments(inputs.Replace(row[1]+" --demo"))...)
 		if status > plugin.ExitYes || !regexp.MustCompile(answers[i]).MatchString(out) {
 			t.Errorf("%s: exit code %d, want %s in:\n%s%s", row[1], status, answers[i], out, errs)
 		}
@@ -65,7 +84,7 @@ func TestLargeReportsFitOneScreen(t *testing.T) {
 // TestHostPushEqualsDiff scales up a workload that has no proxy, so that only the Service's endpoints change.
 func TestHostPushEqualsDiff(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, spec := range []string{"ports: [{name: tcp", "clusterIP: None, ports: [{name: tcp"} {
+	for _, spec := range []string{"ports: [{name: tcp", "clusterIP: None, ports: [{name: tcp", "clusterIP: None, ports: [{name: http"} {
 		for replicas, file := range map[int]string{2: "base.yaml", 3: "head.yaml"} {
 			write(t, file, meshtest.Namespaces("shop")+meshtest.Workload{Name: "shop/web", Replicas: 5}.String()+
 				meshtest.Object("Service", "shop/web", "selector: {app: web}, ports: [{name: http, port: 80}]")+

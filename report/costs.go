@@ -162,8 +162,16 @@ func ScopeOfHost(out io.Writer, a *result.Audit, h *result.HostReport, o ScopeOp
 	printWrapped(w, rows, o.Width)
 	printOmitted(w, len(c.Receivers)+1-len(rows))
 	w.Blank()
-	printCommand(w, "To reduce this, run:", "suggest", o)
+	printAdvice(w, a, o)
 	return finishScope(w, a, o)
+}
+
+func printAdvice(w *textui.Printer, a *result.Audit, o ScopeOptions) {
+	if costtext.Reducible(a) {
+		printCommand(w, "To reduce this, run:", "suggest", o)
+	} else {
+		w.Paragraph(costtext.AmbientAdvice)
+	}
 }
 
 // printCommand writes a command for the same input. It starts a new line if the command does not fit after the label.

@@ -47,7 +47,7 @@ func Scope(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	w := textui.New(out, o.Width, o.Color)
 	printHeadline(w, a)
 	if len(a.Proxies) > 0 {
-		printCommand(w, "To reduce this, run:", "suggest", o)
+		printAdvice(w, a, o)
 		if w.Blank(); a.Costs != nil {
 			printLargest(w, a.Costs, a.Mesh.Totals.Bytes, o.Width)
 		} else {

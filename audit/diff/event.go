@@ -93,7 +93,7 @@ func (c *comparer) eventOf(i int) *event {
 		c.endpointsEvent(e, in)
 		e.own, words = true, pushPod
 	case e.kind == "EndpointSlice", e.kind == "WorkloadEntry", e.kind == "Pod", workloadKinds[e.kind],
-		e.kind == "Node" && in.Change != "changed" && c.causesAny(in.ID): // through its DaemonSet pods
+		e.kind == "Node" && in.Change != "changed" && (c.causesAny(in.ID) || len(c.headlessHosts(e.object)) > 0): // through its DaemonSet pods
 		words = c.endpointsEvent(e, in)
 	case e.kind == "VirtualService", e.kind == "DestinationRule":
 		words = pushSidecar
@@ -168,7 +168,7 @@ func (c *comparer) endpointsEvent(e *event, in *result.Input) string {
 	case e.kind == "Pod" && in.Change == "changed":
 		e.hosts = distinct(append(c.podServices(e.object), c.changedHosts(in.ID)...))
 	default:
-		e.hosts = c.changedHosts(in.ID)
+		e.hosts = distinct(append(c.headlessHosts(e.object), c.changedHosts(in.ID)...))
 	}
 	e.kind = "Endpoints"
 	for _, host := range e.hosts {
@@ -191,6 +191,19 @@ func (c *comparer) endpointsEvent(e *event, in *result.Input) string {
 		return pushNames
 	}
 	return pushEndpoints
+}
+
+// headlessHosts returns the headless Services whose synthesized endpoints a workload or Node changes.
+// istiod pushes for them even if no proxy's configuration differs.
+func (c *comparer) headlessHosts(o object) (hosts []string) {
+	for i := range c.head.Services {
+		s := &c.head.Services[i]
+		if service := objectOf(s.Ref); s.Headless && c.inputs.completed[service] &&
+			(o.kind == "Node" || workloadKinds[o.kind] && o.namespace == s.Namespace && c.selects(service, o)) {
+			hosts = append(hosts, s.Host)
+		}
+	}
+	return hosts
 }
 
 func headlessKind(s *result.Service) headless {

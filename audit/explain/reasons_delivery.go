@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -130,7 +131,8 @@ func noEndpointsCauses(t *traced) []result.Cause {
 }
 
 func noLocalEndpointsCauses(t *traced) []result.Cause {
-	text := "internalTrafficPolicy is Local, and no ready endpoint is on the client's node, " + t.step.Flow.From.Node
+	text := "internalTrafficPolicy is Local, and no ready endpoint is on the client's node, " +
+		cmp.Or(t.step.Flow.From.Node, "because their node selectors or affinities share no node")
 	if route := t.step.Route; route != nil && route.Waypoint != nil {
 		return []result.Cause{{Object: route.Waypoint.Ref(), Word: cause.NodeLocal, Text: "in the waypoint's Service, " + text}}
 	}

@@ -58,7 +58,8 @@ func (l *laying) workloads() {
 		if !known {
 			was = before.Written
 		}
-		if !sameTemplate(before.Template, l.templates[k]) || was != snapshot.WrittenIn(template) && l.injectsAnew(k.Namespace) {
+		if !sameTemplate(before.Template, l.templates[k]) ||
+			was != snapshot.WrittenIn(template) && (l.injectsAnew(k.Namespace) || l.evicts(before, have, &template.Spec)) {
 			l.left[k] = have
 			for i, p := range have {
 				l.dropPod(p)
@@ -86,6 +87,19 @@ func (l *laying) workloads() {
 			}
 		}
 	}
+}
+
+// evicts reports whether a new template excludes a node on which one of the pods runs, or might run.
+func (l *laying) evicts(before *snapshot.Workload, pods []*snapshot.Pod, spec *corev1.PodSpec) bool {
+	var nodes []string
+	for _, p := range pods {
+		nodes = append(nodes, p.Node)
+	}
+	if before.Placement != nil && slices.Contains(nodes, "") {
+		nodes = scheduling.DaemonNodes(before.Placement, l.base.Nodes, nil)
+	}
+	allowed := scheduling.DaemonNodes(spec, l.base.Nodes, nodes)
+	return slices.ContainsFunc(nodes, func(node string) bool { return node != "" && !slices.Contains(allowed, node) })
 }
 
 func (l *laying) occupiedNodes(namespace, name string) (nodes []string) {

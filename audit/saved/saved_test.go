@@ -63,6 +63,7 @@ func TestEveryFieldComesBack(t *testing.T) {
 	for _, cluster := range want.Snapshot.Clusters() {
 		for i := range cluster.Workloads {
 			cluster.Workloads[i].NamedHosts = nil // values from an application's env must never be saved
+			cluster.Workloads[i].Placement = nil
 		}
 	}
 	if diff := cmp.Diff(want, have, protocmp.Transform()); diff != "" {

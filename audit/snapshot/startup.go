@@ -190,8 +190,13 @@ func trustedZtunnels(c *corev1.Container) (accounts string) {
 	return accounts
 }
 
-// digested omits SidecarCNIAnnotation and the chart's default for TrustedZtunnels, so that an earlier snapshot still equals its manifests.
+// digested omits requestLimitVariable, SidecarCNIAnnotation and the chart's default for TrustedZtunnels,
+// so that an earlier snapshot still equals its manifests.
 func (i *Istiod) digested() any {
+	if at := slices.IndexFunc(i.Env, func(e EnvVar) bool { return e.Name == requestLimitVariable }); at >= 0 {
+		i = new(*i)
+		i.Env = slices.Concat(i.Env[:at], i.Env[at+1:])
+	}
 	if i.Annotations[SidecarCNIAnnotation] != "" {
 		i = new(*i)
 		i.Annotations = maps.Clone(i.Annotations)

@@ -5,11 +5,15 @@ import (
 	"hash/maphash"
 	"net/netip"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
+	"github.com/mesh-audit/mesh-audit/internal/shared/scheduling"
 )
 
 // Location returns where a pod runs. It is zero if the input does not specify the node.
@@ -18,6 +22,24 @@ func (p *Pod) Location() wds.Location {
 		return wds.Location{}
 	}
 	return wds.Location{Locality: wds.NodeLocality(p.view.Nodes[p.Node]), Node: p.Node}
+}
+
+// possibleNodes returns the pod's node, or the nodes that its workload selects. It returns none if the pod can run anywhere.
+func (p *Pod) possibleNodes() []string {
+	switch {
+	case p == nil:
+		return nil
+	case p.Node != "":
+		return []string{p.Node}
+	case p.nodes == nil:
+		p.nodes = []string{}
+		kind, name := mesh.OwnerOf(p.Pod)
+		w := snapshot.Find(p.home.Snapshot.Workloads, snapshot.Key{Kind: kind, Namespace: p.Namespace, Name: name})
+		if w != nil && w.Placement != nil {
+			p.nodes = append(p.nodes, scheduling.DaemonNodes(w.Placement, p.home.Snapshot.Nodes, nil)...)
+		}
+	}
+	return p.nodes
 }
 
 // topology selects the endpoints of a service port that are closest to a client, for both ztunnel and kube-proxy.
@@ -43,9 +65,9 @@ type endpointChoice struct {
 	class     uint64 // equal for choices that lead to the same workloads and ports
 }
 
-// newTopology returns nil if the node of a pod among the endpoints is unknown. In strict mode, there is no fallback.
+// newTopology returns nil if too little is known about the endpoints' nodes. In strict mode, there is no fallback.
 func (n *Network) newTopology(tiers []wds.Tier, strict bool, endpoints []calls.Endpoint, locations []wds.Location) *topology {
-	if len(tiers) == 0 || len(endpoints) == 0 || slices.ContainsFunc(endpoints, n.isUnscheduled) {
+	if len(tiers) == 0 || len(endpoints) == 0 {
 		return nil
 	}
 	t := &topology{tiers: tiers, areas: map[area]*endpointChoice{}, all: n.newChoice(endpoints)}
@@ -54,6 +76,11 @@ func (n *Network) newTopology(tiers []wds.Tier, strict bool, endpoints []calls.E
 	}
 	var order []area // keeps reports reproducible
 	members := map[area][]calls.Endpoint{}
+	if slices.ContainsFunc(endpoints, n.isUnscheduled) {
+		if endpoints, locations = n.onPossibleNodes(endpoints); endpoints == nil || !strict || tiers[0] != wds.SameNode {
+			return nil
+		}
+	}
 	for i, location := range locations {
 		for _, tier := range tiers {
 			key := area{tier, location.Within(tier)}
@@ -76,6 +103,24 @@ func (n *Network) newTopology(tiers []wds.Tier, strict bool, endpoints []calls.E
 		})
 	}
 	return t
+}
+
+// onPossibleNodes assumes a replica on every node that can run one. It returns nil if a pod can run anywhere.
+func (n *Network) onPossibleNodes(endpoints []calls.Endpoint) (placed []calls.Endpoint, locations []wds.Location) {
+	seen := map[[2]string]bool{}
+	for _, e := range endpoints {
+		pod := n.pods().byAddress[e.NextHop().Addr()]
+		if len(pod.possibleNodes()) == 0 {
+			return nil, nil
+		}
+		if key := [2]string{pod.Workload(), pod.Node}; !seen[key] {
+			seen[key] = true
+			for _, node := range pod.possibleNodes() {
+				placed, locations = append(placed, e), append(locations, wds.Location{Node: node})
+			}
+		}
+	}
+	return placed, locations
 }
 
 func (n *Network) isUnscheduled(e calls.Endpoint) bool {
@@ -101,6 +146,11 @@ func (n *Network) newChoice(endpoints []calls.Endpoint) *endpointChoice {
 func (t *topology) choose(client *Pod) *endpointChoice {
 	location := client.Location()
 	if location.Node == "" {
+		nodes := client.possibleNodes()
+		hasEndpoint := func(node string) bool { return t.areas[area{wds.SameNode, wds.Location{Node: node}}] != nil }
+		if len(nodes) > 0 && t.tiers[0] == wds.SameNode && !slices.ContainsFunc(nodes, hasEndpoint) {
+			return t.fallback
+		}
 		return t.all
 	}
 	for _, tier := range t.tiers {
@@ -129,7 +179,7 @@ type placementCache struct {
 
 // Placement is equal for the pods of a cluster whose nodes lead them to the same workloads behind every service.
 func (n *Network) Placement(pod *Pod) uint64 {
-	if pod.Node == "" || pod.relays() {
+	if pod.relays() || len(pod.possibleNodes()) == 0 {
 		return 0
 	}
 	n = n.In(pod.Cluster)
@@ -138,14 +188,15 @@ func (n *Network) Placement(pod *Pod) uint64 {
 		cache.byNode = map[string]uint64{}
 		cache.topologies = slices.DeleteFunc(n.topologies(), func(t *topology) bool { return !t.distinguishesClients() })
 	}
-	if _, known := cache.byNode[pod.Node]; !known {
+	nodes := strings.Join(pod.possibleNodes(), ",")
+	if _, known := cache.byNode[nodes]; !known {
 		var fp Fingerprint
 		for _, t := range cache.topologies {
 			fp.add(t.choose(pod).class)
 		}
-		cache.byNode[pod.Node] = fp.Digest
+		cache.byNode[nodes] = fp.Digest
 	}
-	return cache.byNode[pod.Node]
+	return cache.byNode[nodes]
 }
 
 func (n *Network) topologies() (list []*topology) {

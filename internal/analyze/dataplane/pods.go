@@ -25,6 +25,7 @@ type Pod struct {
 	identity   string      // see Identity
 	workload   string      // see Workload
 	attributes uint64      // see Attributes
+	nodes      []string    // see possibleNodes
 	// mayBeInjected marks a synthesized pod whose namespace labels are not in the input.
 	mayBeInjected bool
 

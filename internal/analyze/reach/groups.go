@@ -75,7 +75,8 @@ func newGrouper(c *Comparison) *grouper {
 		g.workloads.Add(client.ID)
 		if before, after := client.Pods[Base], client.Pods[Head]; before.Attributes() != after.Attributes() {
 			g.modified.Add(client.ID)
-		} else if before.Address != after.Address || before.Location() != after.Location() {
+		} else if before.Address != after.Address || before.Location() != after.Location() ||
+			c.Networks[Base].Placement(before) != c.Networks[Head].Placement(after) {
 			g.moved.Add(client.ID)
 		}
 	}

@@ -81,6 +81,9 @@ func largestResources(a *result.Audit) htmlreport.Section {
 		table.Add(htmlreport.Text(costtext.Name(r)), htmlreport.Bytes(r.Total),
 			htmlreport.Number(r.Total, costtext.Share(r.Total, a.Mesh.Totals.Bytes)), htmlreport.Text(r.Why))
 	}
+	if !costtext.Reducible(a) {
+		return table.Section(costtext.ByKind(a.Costs) + " " + costtext.AmbientAdvice)
+	}
 	return table.Section(costtext.ByKind(a.Costs) + " To reduce this, run: kubectl mesh-audit suggest")
 }
 
@@ -93,7 +96,7 @@ func unusedSubsets(c *result.Costs) htmlreport.Section {
 }
 
 func namespaceCosts(c *result.Costs) htmlreport.Section {
-	table := htmlreport.NewTable("Size by namespace", "Namespace", "Proxies", "No Sidecar", "Memory", "Receives", "Causes")
+	table := htmlreport.NewTable("Size by namespace", "Namespace", "Proxies", "No Sidecar resource", "Memory", "Receives", "Causes")
 	for _, n := range c.Namespaces {
 		table.Add(htmlreport.Text(n.Name), htmlreport.Int(n.Proxies), htmlreport.Int(n.Unscoped), memoryCell(n.MemoryBytes),
 			htmlreport.Bytes(n.Received), htmlreport.Bytes(n.Caused))
@@ -127,7 +130,7 @@ func services(a *result.Audit) htmlreport.Section {
 			htmlreport.Bytes(c.Bytes), htmlreport.Bytes(c.Total), memoryCell(c.memory))
 		tiles[c.namespace] = append(tiles[c.namespace], htmlreport.Tile{Name: c.Name, Bytes: c.Total})
 	}
-	section := table.Section("")
+	section := table.Section("Unlike the largest resources above, these sizes exclude inbound configuration.")
 	top := a.Services[:min(len(a.Services), 10)]
 	var topBytes int64
 	for i := range top {

@@ -27,7 +27,7 @@ func (l *Ledger) Costs(a *result.Audit, m *mesh.Mesh) *result.Costs {
 		l.remainder(r.Name).total += r.Total
 	}
 	out := &result.Costs{
-		MeanServices: a.MeanServices(), Other: map[string]int64{}, LargeMessages: largeMessages(a),
+		MeanServices: a.MeanServices(), Other: map[string]int64{}, LargeMessages: largeMessages(a, istiodRequestLimit(m)),
 		Resources: make([]result.ResourceCost, 0, len(l.accounts)), Largest: []result.ResourceCost{},
 	}
 	var accounts []*account

@@ -1,10 +1,13 @@
 package cost
 
 import (
+	"cmp"
 	"math"
 	"slices"
+	"strconv"
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
@@ -38,8 +41,27 @@ func overhead(xdsType string, list []*result.Resource) (request, response int64)
 	return request, response
 }
 
+// istiodRequestLimit returns the lowest limit of any control plane. istiod ignores a value that is not an integer.
+func istiodRequestLimit(m *mesh.Mesh) (lowest int64) {
+	const variable = "ISTIO_GPRC_MAXRECVMSGSIZE"
+	for _, view := range m.Views {
+		value := m.Snapshot.Overrides.Env[variable]
+		for i := 0; view.Istiod != nil && i < len(view.Istiod.Env); i++ {
+			if e := view.Istiod.Env[i]; e.Name == variable {
+				value = cmp.Or(value, e.Value)
+			}
+		}
+		limit, err := strconv.ParseInt(value, 10, 64)
+		if err != nil || limit <= 0 {
+			limit = requestLimit
+		}
+		lowest = min(cmp.Or(lowest, limit), limit, math.MaxUint32) // gRPC's length prefix has 32 bits
+	}
+	return cmp.Or(lowest, requestLimit)
+}
+
 // largeMessages returns one entry for each kind of proxy, xDS type and direction that is near its limit.
-func largeMessages(a *result.Audit) (out []result.LargeMessage) {
+func largeMessages(a *result.Audit, istiodLimit int64) (out []result.LargeMessage) {
 	scopes, overheads := map[string]*result.Scope{}, map[listKey][2]int64{}
 	for i := range a.Scopes {
 		scopes[a.Scopes[i].ID] = &a.Scopes[i]
@@ -59,9 +81,9 @@ func largeMessages(a *result.Audit) (out []result.LargeMessage) {
 		}
 	}
 	for i := range a.Groups {
-		g, limit := &a.Groups[i], int64(agentResponseLimit)
+		g, limit, accepted := &a.Groups[i], int64(agentResponseLimit), min(istiodLimit, requestLimit)
 		if g.Kind == result.Ztunnel {
-			limit = ztunnelResponseLimit
+			limit, accepted = ztunnelResponseLimit, istiodLimit // it has no agent
 		}
 		for _, xdsType := range result.Types {
 			list := *scopes[g.Scope].Resources.Of(xdsType)
@@ -74,7 +96,7 @@ func largeMessages(a *result.Audit) (out []result.LargeMessage) {
 				sizes[0], sizes[1] = overhead(xdsType, list)
 				overheads[key] = sizes
 			}
-			check(g, xdsType, true, sizes[0], requestLimit)
+			check(g, xdsType, true, sizes[0], accepted)
 			check(g, xdsType, false, sizes[1]+*g.Bytes.Of(xdsType), limit)
 		}
 	}

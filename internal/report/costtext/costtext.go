@@ -86,6 +86,14 @@ func ByKind(c *result.Costs) string {
 const Namespaces = "A namespace's proxies receive configuration. Its Services, routes and policies cause configuration, " +
 	"also in the proxies of other namespaces."
 
+// Reducible reports whether suggest is the next step. Its Sidecars and settings mainly shrink sidecars and gateways.
+func Reducible(a *result.Audit) bool {
+	return slices.ContainsFunc(a.Groups, func(g result.Group) bool { return g.Kind == result.Sidecar || g.Kind == result.Router })
+}
+
+// AmbientAdvice is the next step for a mesh that is not Reducible.
+const AmbientAdvice = "To reduce this, exclude unused namespaces with meshConfig.discoverySelectors."
+
 // Warning describes a message that is near or above its gRPC limit.
 func Warning(m *result.LargeMessage) string {
 	proxies := m.Example
@@ -101,5 +109,5 @@ func Warning(m *result.LargeMessage) string {
 		where = "istiod"
 	}
 	return "The " + strings.ToUpper(m.Type) + " request from " + proxies + " is " + size +
-		". Above this default limit, a proxy cannot reconnect. Check that ISTIO_GPRC_MAXRECVMSGSIZE is raised on " + where + "."
+		". Above this limit, a proxy cannot reconnect. Check that ISTIO_GPRC_MAXRECVMSGSIZE is raised on " + where + "."
 }
