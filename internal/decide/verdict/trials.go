@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -151,8 +152,19 @@ func (o Options) try(d *result.Diff, ignored func(result.Gap) bool) (outcome res
 	outcome, reason = gate.Diff(&tried, o.Conditions), "their results differ"
 	if i := slices.IndexFunc(tried.Gates, func(g result.Gate) bool { return g.Result == outcome }); i >= 0 {
 		if reason = tried.Gates[i].Reason; outcome == result.GateIncomplete {
-			reason = "there is no verdict (" + strings.TrimSuffix(reason, ".") + ")"
+			reason = "there is no verdict (" + strings.TrimSuffix(cmp.Or(firstUnread(tried.Unaccepted()), reason), ".") + ")"
 		}
 	}
 	return outcome, reason
+}
+
+// firstUnread describes an invalid input, because the report of a trial is not shown. It returns "" if there is none.
+func firstUnread(d *result.Diff) string {
+	if i := slices.IndexFunc(d.Gaps, func(g result.Gap) bool { return g.Kind == result.Unread }); i >= 0 {
+		return d.Gaps[i].Text
+	}
+	if i := slices.IndexFunc(d.Diagnostics, func(found result.Diagnostic) bool { return found.Blocking() }); i >= 0 {
+		return fmt.Sprintf("%s: %s", d.Diagnostics[i].Source, d.Diagnostics[i].Text)
+	}
+	return ""
 }
