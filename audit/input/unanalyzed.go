@@ -79,45 +79,13 @@ func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
 	return gaps
 }
 
-func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, meshes ...*snapshot.Snapshot) (gaps []result.Gap) {
-	reported := map[[2]any]bool{}
-	report := func(side *render.Summary, parts []render.Unanalyzed, verb string) {
-		for _, part := range parts {
-			id := [2]any{inventory.KeyOf(part.Object)}
-			text := cmp.Or(part.Subject, "This input") + " was " + verb + ", but not analyzed. " + part.Reason
-			if part.Owner != "" {
-				id[1], text, part.Scope = part.Reason, part.Reason, render.AffectsProxies
-			}
-			switch {
-			case reported[id]:
-			case part.Scope == render.AffectsNothing && side == after:
-				gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: part.Object, Counted: true, Text: part.Reason})
-			case part.Scope == render.NotRequested:
-				reported[id] = true
-				gaps = append(gaps, result.Gap{Kind: result.Unmodelled, Object: part.Object, Text: text})
-			case slices.ContainsFunc(meshes, func(m *snapshot.Snapshot) bool { return mayAffect(&part, m) }):
-				reported[id] = true
-				gaps = append(gaps, effect.Unknown(part.Object, "%s", text))
-			}
-		}
-	}
-	added, removed := render.ChangedParts(before, after)
-	report(after, added, "added or changed")
-	versions := map[result.Ref][]string{}
-	for _, part := range added {
-		versions[part.Object] = append(versions[part.Object], part.Digest)
-	}
-	effect.SetDigests(gaps, versions)
-	if seesRemovals {
-		report(before, removed, "removed or replaced")
-	}
-	return gaps
+func unanalyzedGaps(before, after *render.Summary, seesRemovals bool, base, head *snapshot.Snapshot) []result.Gap {
+	return render.UnanalyzedGaps(before.Unanalyzed, after.Unanalyzed, seesRemovals, func(part *render.Unanalyzed) bool {
+		return mayAffect(part, base) || mayAffect(part, head)
+	})
 }
 
 func mayAffect(part *render.Unanalyzed, m *snapshot.Snapshot) bool {
-	if part.Scope == render.AffectsNothing {
-		return false
-	}
 	if part.Namespace == "" || part.Namespace == "istio-system" {
 		return true
 	}

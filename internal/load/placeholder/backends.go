@@ -120,10 +120,10 @@ func (x *index) keptBackends(before *index, backends []*backend) []*backend {
 
 // newBackends returns the unknown destinations that the previous revision did not assume. It includes a Service that the change
 // removes from the input only if it also adds or changes a release that may replace it.
-func (x *index) newBackends(before *index, assumed []*backend, changed []release.Release) []*backend {
+func (x *index) newBackends(before *index, assumed []*backend) []*backend {
 	return slices.DeleteFunc(x.unknownBackends(true), func(b *backend) bool {
 		if before.defined[b.key] {
-			return !slices.ContainsFunc(changed, func(r release.Release) bool { return containsRelease(b.owners, &r) })
+			return !slices.ContainsFunc(b.owners, func(r release.Release) bool { return !containsRelease(before.files.Releases, &r) })
 		}
 		return slices.ContainsFunc(assumed, func(old *backend) bool { return old.key == b.key }) ||
 			before.inventory.Object(b.key).Missing() && !x.inventory.Managed(b.key.Namespace) && len(b.owners) == 0

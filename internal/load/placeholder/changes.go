@@ -12,17 +12,11 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
-
-// changedReleases returns the unrendered releases that only one revision has, those of head first.
-// An edited release appears twice.
-func changedReleases(base, head []release.Release) []release.Release {
-	changed := append(effect.Unmatched(head, base, versionOf), effect.Unmatched(base, head, versionOf)...)
-	return slices.DeleteFunc(changed, func(r release.Release) bool { return r.Rendered })
-}
 
 func versionOf(r release.Release) [2]string { return [2]string{r.Namespace, r.Digest} }
 
@@ -56,51 +50,50 @@ func dependents(backends []*backend, gatewayAssumed bool) dependency {
 	}
 }
 
-// releaseGaps reports each changed release once. The gap blocks a gate if traffic depends on either version of the release.
+// releaseGaps records each release as an unanalyzed part. Its change blocks a gate if traffic depends on either version.
 func releaseGaps(base, head *load.Result, dependsOn dependency) []result.Gap {
-	changed, gaps := changedReleases(base.Releases, head.Releases), inertValueGaps(base.Releases, head.Releases)
-	position := map[[2]string]int{}
-	for i := range changed {
-		r := &changed[i]
-		id := [2]string{r.Namespace, r.Name}
-		text := "Release " + r.Name + " changed, but its Helm chart was not rendered, so the effect of the change is unknown."
-		unused := " No route in the input depends on this Helm release."
-		if r.Partial {
-			text = "Release " + r.Name + " changed, but some templates of its Helm chart were not rendered, " +
-				"so the effect on their resources is unknown."
-			unused = " No route in the input depends on those templates."
-		}
-		if noun(r) == "source" {
-			unused = "" // another gap reports the routes that the source itself might contain
-			text = "The settings for the external manifest source " + r.Name + " changed, but its manifests were not rendered, " +
-				"so the effect of the change is unknown."
-		}
-		if r.Gap.Kind == result.Unread { // the earlier resources stand in for it, so its dependents are not known
-			unused = ""
-		}
-		if _, listed := position[id]; !listed {
-			position[id] = len(gaps)
-			gaps = append(gaps, result.Gap{Kind: result.Unmodelled, Object: r.Object, Text: text + unused})
-		}
-		gap := &gaps[position[id]]
-		switch reason := dependsOn(r); {
-		case r.ControlPlane:
-			*gap = effect.Unknown(gap.Object, "The Istio installation changed, but mesh-audit cannot predict the effect. %s", r.Gap.Text)
-		case reason != "":
-			*gap = effect.Unknown(gap.Object, "%s %s%s", text, reason, remedy(r))
-		case r.OmitsRoutes:
-			*gap = effect.Unknown(gap.Object, "%s The templates that were not rendered define routes or policies.%s", text, remedy(r))
-		case !r.Partial && mayAlterRoutes(r, base):
-			*gap = effect.Unknown(gap.Object, "%s The change might affect routes that are defined in the release's Helm values.%s",
-				text, remedy(r))
-		}
-	}
+	var parts [2][]render.Unanalyzed
 	versions := map[result.Ref][]string{}
-	for _, r := range head.Releases {
-		versions[r.Object] = append(versions[r.Object], r.Digest)
+	for side, files := range []*load.Result{base, head} {
+		clear(versions) // an acceptance covers the head's versions
+		for _, r := range files.Releases {
+			part := render.Unanalyzed{Object: r.Object, Release: r.Namespace + "/" + r.Name, Digest: r.Namespace + "/" + r.Digest}
+			if !r.Rendered {
+				part.Scope, part.Reason = describeChange(&r, base, dependsOn(&r))
+			}
+			parts[side], versions[r.Object] = append(parts[side], part), append(versions[r.Object], r.Digest)
+		}
 	}
+	gaps := append(inertValueGaps(base.Releases, head.Releases),
+		render.UnanalyzedGaps(parts[0], parts[1], true, func(*render.Unanalyzed) bool { return true })...)
 	effect.SetDigests(gaps, versions)
 	return gaps
+}
+
+func describeChange(r *release.Release, base *load.Result, dependent string) (render.Scope, string) {
+	text := "Release " + r.Name + " changed, but its Helm chart was not rendered, so the effect of the change is unknown."
+	if noun(r) == "source" {
+		text = "The settings for the external manifest source " + r.Name + " changed, but its manifests were not rendered, " +
+			"so the effect of the change is unknown."
+	} else if r.Partial {
+		text = "Release " + r.Name + " changed, but some templates of its Helm chart were not rendered, " +
+			"so the effect on their resources is unknown."
+	}
+	switch {
+	case r.ControlPlane:
+		return render.AffectsProxies, "The Istio installation changed, but mesh-audit cannot predict the effect. " + r.Gap.Text
+	case dependent != "":
+		return render.AffectsProxies, text + " " + dependent + remedy(r)
+	case r.OmitsRoutes:
+		return render.AffectsProxies, text + " The templates that were not rendered define routes or policies." + remedy(r)
+	case !r.Partial && mayAlterRoutes(r, base):
+		return render.AffectsProxies, text + " The change might affect routes that are defined in the release's Helm values." + remedy(r)
+	case noun(r) == "source" || r.Gap.Kind == result.Unread: // another gap reports what it might contain
+		return render.NoticeOnly, text
+	case r.Partial:
+		return render.NoticeOnly, text + " No route in the input depends on those templates."
+	}
+	return render.NoticeOnly, text + " No route in the input depends on this Helm release."
 }
 
 // OverlayGaps reports the unrendered releases that differ between two sets of manifests that are overlaid on a mesh.
@@ -299,13 +292,13 @@ func remedy(r *release.Release) string {
 // A new release with hosts of its own cannot.
 func mayAlterRoutes(r *release.Release, base *load.Result) bool {
 	hosts := r.RouteHosts()
+	isSame := func(old release.Release) bool { return old.Namespace == r.Namespace && old.Name == r.Name }
+	if len(hosts) == 0 || slices.ContainsFunc(base.Releases, isSame) {
+		return len(hosts) > 0
+	}
 	var served []string
 	for i := range base.Releases {
-		old := &base.Releases[i]
-		if old.Namespace == r.Namespace && old.Name == r.Name {
-			return len(hosts) > 0
-		}
-		served = append(served, old.RouteHosts()...)
+		served = append(served, base.Releases[i].RouteHosts()...)
 	}
 	for key, declared := range declaredHosts(base) {
 		if !strings.HasPrefix(key.Kind, "Gateway") {

@@ -66,7 +66,6 @@ func AddToPair(base, head Input) {
 		indexes = indexAll([]Input{base, head})
 	}
 	before, after := indexes[0], indexes[1]
-	changed := changedReleases(base.Files.Releases, head.Files.Releases)
 	var assumedServed []gateway
 	if unserved := after.dropGatewaysWithoutPods(nil); base.AssumeGatewayPods {
 		assumedServed = unserved
@@ -76,7 +75,7 @@ func AddToPair(base, head Input) {
 	workloads := before.gatewayWorkloads(after.gateways)
 	backends := before.unknownBackends(true)
 	kept := after.withChangedUse(before, after.keptBackends(before, backends))
-	added := after.newBackends(before, backends, changed)
+	added := after.newBackends(before, backends)
 	replaced := slices.DeleteFunc(slices.Clone(added), func(b *backend) bool { return !before.defined[b.key] })
 
 	before.add(gateways, workloads, before.backendsFor(backends), before.meshConfig(before, before.providers))

@@ -136,9 +136,10 @@ func TestSecondRevision(t *testing.T) {
 
 // unevaluatedChanges returns the messages for the changed inputs of releases and controllers, which block a comparison.
 func unevaluatedChanges(base, head *render.Result) (text string) {
-	for _, part := range slices.Concat(render.ChangedParts(&base.Summary, &head.Summary)) {
-		if part.Owner != "" {
-			text += part.Reason
+	hasOwner := func(part *render.Unanalyzed) bool { return part.Owner != "" }
+	for _, gap := range render.UnanalyzedGaps(base.Summary.Unanalyzed, head.Summary.Unanalyzed, true, hasOwner) {
+		if gap.Blocking() {
+			text += gap.Text
 		}
 	}
 	return text

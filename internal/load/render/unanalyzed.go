@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -27,6 +28,9 @@ type Unanalyzed struct {
 	// Owner identifies the release or controller whose real output depends on the part. If it is set, the part is compared only
 	// if both revisions have parts with that owner, and Reason is the whole message. A part without a Reason is never reported.
 	Owner string
+	// Release is the namespace and name of an unrendered release. If it is set, Reason is the whole message,
+	// and all versions of the release share one gap.
+	Release string
 	// Subject names the part, if it is not the entire Object.
 	Subject string
 	// OnlyExisting reports that adding the part loses no request. OnlyNew reports that removing it loses none.
@@ -37,23 +41,61 @@ type Unanalyzed struct {
 	awaitsTrials bool // a ValuesTrial can show the effect of an edit
 }
 
-// ChangedParts returns the unanalyzed parts that only one of two revisions has, unless their addition or removal is harmless.
-func ChangedParts(before, after *Summary) (added, removed []Unanalyzed) {
+// UnanalyzedGaps compares the unanalyzed parts of two revisions. A changed part blocks a check if mayAffect accepts it.
+func UnanalyzedGaps(before, after []Unanalyzed, seesRemovals bool, mayAffect func(*Unanalyzed) bool) (gaps []result.Gap) {
+	position := map[any]int{}
+	report := func(part Unanalyzed, verb string) {
+		id := [4]string{part.Object.Kind, part.Object.Namespace, part.Object.Name}
+		gap := result.Gap{Kind: result.Unmodelled, Object: part.Object, Text: part.Reason}
+		switch {
+		case part.Release != "":
+			id = [4]string{part.Release}
+		case part.Owner != "":
+			id[3], part.Scope = part.Reason, AffectsProxies
+		default:
+			gap.Text = cmp.Or(part.Subject, "This input") + " was " + verb + ", but not analyzed. " + part.Reason
+		}
+		if part.Scope != NoticeOnly {
+			gap.Blocks = result.BlocksRequests
+		}
+		switch at, listed := position[id]; {
+		case listed && part.Release != "" && gap.Blocking():
+			gaps[at].Blocks, gaps[at].Text = gap.Blocks, gap.Text
+		case listed:
+		case part.Scope == AffectsNothing:
+			gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: part.Object, Counted: true, Text: part.Reason})
+		case part.Scope == NoticeOnly || mayAffect(&part):
+			position[id], gaps = len(gaps), append(gaps, gap)
+		}
+	}
+	added, removed := changedParts(before, after)
+	versions := map[result.Ref][]string{}
+	for _, part := range added {
+		report(part, "added or changed")
+		versions[part.Object] = append(versions[part.Object], part.Digest)
+	}
+	effect.SetDigests(gaps, versions)
+	for _, part := range removed {
+		if seesRemovals && (part.Scope != AffectsNothing || part.Owner != "") {
+			report(part, "removed or replaced")
+		}
+	}
+	return gaps
+}
+
+// changedParts returns the unanalyzed parts that only one of two revisions has, unless their addition or removal is harmless.
+func changedParts(before, after []Unanalyzed) (added, removed []Unanalyzed) {
 	existed, matters := map[string]bool{}, map[string]bool{}
-	for _, part := range before.Unanalyzed {
+	for _, part := range before {
 		existed[part.Owner] = true
 	}
-	for _, part := range after.Unanalyzed {
+	for _, part := range after {
 		matters[part.Owner] = matters[part.Owner] || existed[part.Owner] && part.Scope != AffectsNothing
 	}
 	identity := func(part Unanalyzed) [2]string { return [2]string{part.Owner, part.Digest} }
-	only := func(side, other *Summary) []Unanalyzed {
-		return slices.DeleteFunc(effect.Unmatched(side.Unanalyzed, other.Unanalyzed, identity), func(part Unanalyzed) bool {
-			return part.OnlyExisting && side == after || part.OnlyNew && side == before ||
-				part.Owner != "" && (part.Reason == "" || !matters[part.Owner])
-		})
-	}
-	return only(after, before), only(before, after)
+	isSilent := func(part Unanalyzed) bool { return part.Reason == "" || part.Owner != "" && !matters[part.Owner] }
+	return slices.DeleteFunc(effect.Unmatched(after, before, identity), func(p Unanalyzed) bool { return p.OnlyExisting || isSilent(p) }),
+		slices.DeleteFunc(effect.Unmatched(before, after, identity), func(p Unanalyzed) bool { return p.OnlyNew || isSilent(p) })
 }
 
 // Scope specifies what an unanalyzed part could affect.
@@ -64,7 +106,7 @@ const (
 	AffectsProxies Scope = iota
 	AffectsPods          // with or without a proxy
 	AffectsNothing       // it is not deployed, which the author of a change might not intend
-	NotRequested         // the options leave it out, as they do for kubectl
+	NoticeOnly           // the options omit it, or no route depends on it
 )
 
 // ignoredFile is a file that the walk does not read, although something else might deploy it.
@@ -118,7 +160,7 @@ func (r *run) noteSubdirectory(dir, top source.Path) {
 	for _, child := range children {
 		if at := dir.Join(child.Name()); !child.IsDir() && isManifestName(child.Name()) && !r.excluded(top, at) {
 			r.ignored = append(r.ignored, ignoredFile{
-				path: at, marker: isMeshManifest, scope: NotRequested, reason: "The file is in a subdirectory. To include it, specify -R.",
+				path: at, marker: isMeshManifest, scope: NoticeOnly, reason: "The file is in a subdirectory. To include it, specify -R.",
 			})
 		}
 	}
