@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -250,6 +251,8 @@ func (f *diffFlags) check(cmd *cobra.Command, g *global, args []string) (*diffCh
 	if err := o.loadAccepted(ctx, g); err != nil {
 		return nil, err
 	}
+	o.sides.Rendering.Pool = &sandbox.Pool{} // trials reuse what was rendered
+	defer o.sides.Rendering.Pool.Close()
 	base, head, err := o.sides.read(ctx, g)
 	if err != nil {
 		return nil, err

@@ -11,7 +11,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
-	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
@@ -22,7 +21,7 @@ type lastRead struct {
 	unconfirmed  []render.Unconfirmed
 	adopted      []render.Adopted
 	live         *snapshot.Snapshot
-	pool         *sandbox.Pool // has what was rendered
+	cache        *load.DocumentCache // nil without values trials
 	hasMoves     bool
 }
 
@@ -33,10 +32,12 @@ type assumptions struct {
 }
 
 func (c *comparison) rememberRead() {
-	c.last = &lastRead{live: c.live, hasMoves: c.hasMoves, pool: c.Rendering.Pool}
+	c.last = &lastRead{live: c.live, hasMoves: c.hasMoves}
 	if base, head := c.baseRead.summary(), c.headRead.summary(); base != nil && head != nil {
 		c.last.trials, c.last.awaitsTrials = render.ValuesTrials(base, head), head.AwaitsValuesTrials
-		c.last.adopted = head.Adopted
+		if c.last.adopted = head.Adopted; len(c.last.trials) > 0 {
+			c.last.cache = c.cache
+		}
 	}
 	for _, r := range []*reading{c.baseRead, c.headRead} {
 		if summary := r.summary(); summary != nil {
@@ -129,15 +130,7 @@ func (s *Sides) again() *Sides {
 	if live := s.last.live; live != nil {
 		again.Live = func(context.Context) (*snapshot.Snapshot, error) { return live, nil }
 	}
-	again.Rendering.Pool = s.last.pool
 	return &again
-}
-
-// EndTrials stops the rendering processes that repeated comparisons share. A later trial starts them again.
-func (s *Sides) EndTrials() {
-	if s.last != nil {
-		s.last.pool.Close()
-	}
 }
 
 // reread reads a side again from a tree. The user has already seen what the side contains.

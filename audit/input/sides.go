@@ -168,6 +168,9 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 		return c.laidOn(ctx)
 	}
 	cache := &load.DocumentCache{}
+	if s.last != nil {
+		cache = cmp.Or(s.last.cache, cache)
+	}
 	if revision, _ := s.Revisions(); c.Head != "" || revision != "" {
 		c.cache = cache
 	}

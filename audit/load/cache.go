@@ -2,15 +2,19 @@ package load
 
 import (
 	"crypto/sha256"
+	"slices"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
 // DocumentCache lets a second read skip the decoding of the YAML documents that it shares with the first.
 // The zero value is ready to use.
 type DocumentCache struct {
 	objects sync.Map // from documentKey to Object, whose Source.Line is relative to the document
+	texts   sync.Map // from textKey to *parsedText; see reuse
 	sealed  bool
 }
 
@@ -50,4 +54,37 @@ func (c *DocumentCache) decode(out *parsed, d document) {
 func (out *parsed) hasOnlyOneObject() bool {
 	return len(out.objects) == 1 && len(out.unmodelled)+len(out.diagnostics)+len(out.ignored)+len(out.elsewhere)+
 		len(out.customResources)+len(out.gaps)+len(out.passed) == 0
+}
+
+// textKey identifies a document at one place in the input.
+type textKey struct {
+	text      [sha256.Size]byte
+	place, at result.Source
+	from      origin
+}
+
+// reuse calls fill unless an earlier read had the same document at the same place. Copies of objects cost memory,
+// so they are kept only for repeated reads. The cache can be nil.
+func (c *DocumentCache) reuse(t *parsedText, d document, from origin, isRepeated bool, fill func()) {
+	if c == nil || d.json || d.element {
+		fill()
+		return
+	}
+	key := textKey{sha256.Sum256(d.text), result.Source{File: t.file, Line: d.line}, t.source(d.line), from}
+	key.from.at, key.from.namespace = nil, t.namespace
+	if cached, found := c.texts.Load(key); found && cached.(*parsedText).whole == t.whole {
+		*t = *cached.(*parsedText).clone()
+	} else if fill(); len(t.unmodelled) == 0 && (isRepeated || len(t.objects) == 0) {
+		c.texts.Store(key, t.clone())
+	}
+}
+
+// clone copies the objects, because a reader can change them.
+func (t parsedText) clone() *parsedText {
+	t.parsed = new(*t.parsed)
+	t.objects = slices.Clone(t.objects)
+	for i := range t.objects {
+		t.objects[i].Obj = t.objects[i].Obj.DeepCopyObject()
+	}
+	return &t
 }

@@ -27,7 +27,7 @@ const Stdin = render.Stdin
 // Problems with individual files, charts and documents are in the Result.
 func Files(ctx context.Context, o Options) (*Result, error) {
 	p := newParser(ctx, o.Namespace)
-	p.whole, p.cache = o.Whole, o.Cache
+	p.whole, p.cache, p.isTrial = o.Whole, o.Cache, len(o.Rendering.ValuesTrial.Files) > 0
 	rendered, err := render.RunIfChanged(ctx, render.Options{
 		Settings: o.Rendering, Filenames: o.Filenames, Kustomizations: o.AllKustomizations(), Exclude: o.Exclude, Recursive: o.Recursive,
 		MayBeMissing: o.MayBeMissing, Tree: o.Tree, Stdin: o.Stdin, Namespace: p.namespace,
@@ -120,6 +120,7 @@ type parser struct {
 	group     *errgroup.Group
 	namespace string
 	whole     bool
+	isTrial   bool
 	cache     *DocumentCache // can be nil
 	parsed    []*parsedText
 	result    Result
@@ -162,16 +163,18 @@ func (p *parser) parseAt(file string, data []byte, from origin) {
 			if err := p.ctx.Err(); err != nil {
 				return err
 			}
-			if from.found || from.at != nil {
-				doc = out.assumeHosts(doc)
-			}
-			p.cache.decode(out, doc)
-			out.settle(doc, from.found)
-			if from.guessed {
-				out.skipInvalidGuess()
-			}
-			text.findUnanalyzed(doc.text)
-			text.findEmbedded(doc)
+			p.cache.reuse(text, doc, from, p.isTrial, func() {
+				if from.found || from.at != nil {
+					doc = out.assumeHosts(doc)
+				}
+				p.cache.decode(out, doc)
+				out.settle(doc, from.found)
+				if from.guessed {
+					out.skipInvalidGuess()
+				}
+				text.findUnanalyzed(doc.text)
+				text.findEmbedded(doc)
+			})
 			return nil
 		})
 	}

@@ -123,3 +123,8 @@ func (c *Condition) obstacle(d *result.Diff) string {
 	}
 	return d.NotJudged
 }
+
+// NeedsFindings reports whether a condition depends on lint findings.
+func NeedsFindings(conditions []Condition) bool {
+	return slices.ContainsFunc(conditions, func(c Condition) bool { return c.subject == findings })
+}

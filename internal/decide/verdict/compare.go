@@ -92,7 +92,7 @@ func (o Options) startLint(before, after *audit.Computation) func(*result.Diff) 
 	o.Lint.Traffic, o.Lint.Validator = o.Sides.Traffic, o.Validator
 	skipped := "lint checks are skipped when diff compares only selected proxies"
 	switch {
-	case o.Filter != "":
+	case o.Filter != "" || o.skipsLint:
 	case before == nil || after == nil:
 		skipped = "lint checks cannot run on a saved scope report; compare with a snapshot or manifests instead"
 	case o.Lint.Traffic != nil: // the comparison uses the traffic first

@@ -73,6 +73,7 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 	if outcome, _ := o.try(d, resolved); outcome != result.GatePassed {
 		return nil
 	}
+	o.skipsLint = !gate.NeedsFindings(o.Conditions) && !edits.NoShortcuts
 	var gaps []result.Gap
 	resolves := slices.ContainsFunc(trials, func(t trial) bool { return t.resolves })
 	passed := map[[2]string]bool{} // by the digests of a preview

@@ -32,6 +32,8 @@ type Options struct {
 	Lint           lint.Options
 	Validator      calls.Validator // can be nil
 	Progressf      func(format string, args ...any)
+
+	skipsLint bool
 }
 
 // ErrNoProxy reports a selection that matches nothing in either mesh.
@@ -39,7 +41,6 @@ var ErrNoProxy = errors.New("no proxy")
 
 // Run compares two meshes, applies the accepted changes, runs the trials and evaluates the conditions.
 func Run(ctx context.Context, base, head *input.Mesh, o Options) (*result.Diff, error) {
-	defer o.Sides.EndTrials()
 	d, err := o.compare(ctx, base, head)
 	if err != nil {
 		return nil, err

@@ -64,21 +64,33 @@ var hostReference = regexp.MustCompile(`(?m)([a-z0-9-]+)\.([a-z0-9-]+)\.svc\b|` 
 // referrer is a root with the Services and Gateways that it defines and those that it mentions.
 type referrer struct {
 	*entry
+	docs      []source.Document
 	defined   map[string]bool
 	mentioned map[string]string // the namespace by name; empty for a short name in the root's own namespace
 	current   string            // the namespace of its resources that specify none
 	isChart   bool              // it is an unreferenced chart
 }
 
+// referrerOf examines a plain file once, also across values trials.
+func (r *run) referrerOf(e *entry) *referrer {
+	if e.kind != fileEntry {
+		return r.newReferrer(e)
+	}
+	known := r.out.Summary.referrers
+	if known[e.key] == nil {
+		known[e.key] = r.newReferrer(e)
+	}
+	return known[e.key]
+}
+
 func (r *run) newReferrer(e *entry) *referrer {
 	out := &referrer{entry: e, defined: map[string]bool{}, mentioned: map[string]string{}, current: r.Namespace}
-	var docs []source.Document
 	if e.own == nil {
-		docs = e.documents("apiVersion")
-	} else if docs = e.own.docs; len(e.own.installations) == 1 && e.own.installations[0].optional {
+		out.docs = e.documents("apiVersion")
+	} else if out.docs = e.own.docs; len(e.own.installations) == 1 && e.own.installations[0].optional {
 		out.isChart, out.current = true, e.own.installations[0].Namespace
 	}
-	for _, doc := range docs {
+	for _, doc := range out.docs {
 		namespace := cmp.Or(doc.Namespace, out.current)
 		if namespace == out.current && (doc.Kind == "Service" || doc.Kind == "Gateway") {
 			out.defined[doc.Name] = true
@@ -119,7 +131,7 @@ func (r *run) placeCharts(ctx context.Context, roots []*entry) error {
 	}
 	var placed, pending []*referrer
 	for _, e := range roots {
-		at := r.newReferrer(e)
+		at := r.referrerOf(e)
 		if isMovable(e) && r.knownNamespace(e) == "" && at.current != "istio-system" && len(e.controllers) == 0 && r.Namespace == "default" {
 			pending = append(pending, at)
 		} else {

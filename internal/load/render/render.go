@@ -162,6 +162,7 @@ type Summary struct {
 
 	helmfiles       map[string]string       // the environment that was read, by source.Path.Key
 	chartNamespaces map[string]string       // of unreferenced charts, by entry.key
+	referrers       map[string]*referrer    // of plain files, by entry.key
 	unusedValues    map[string]unusedValues // of unreferenced charts, by name
 	placeholders    map[string]bool         // the texts that stand in for secret or missing values
 	awaitsTrials    []Unanalyzed            // a chart's entry stands for all its gaps
@@ -208,8 +209,9 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	}
 	r.downloadAhead(ctx)
 	if earlier := r.withDefaults(); earlier != nil {
-		r.out.Summary.Installers = earlier.Installers
+		r.out.Summary.Installers, r.out.Summary.referrers = earlier.Installers, earlier.referrers
 	} else {
+		r.out.Summary.referrers = map[string]*referrer{}
 		r.recordInstallers(ctx)
 	}
 	roots, err := r.discover(ctx)

@@ -143,7 +143,9 @@ func (r *run) omitRedundantCharts(roots []*entry, steps []*step) {
 		}
 	}
 	for _, e := range roots {
-		define(e.documents("apiVersion"))
+		if e.kind == fileEntry {
+			define(r.referrerOf(e).docs)
+		}
 	}
 	for _, s := range steps {
 		if !isOptional(s) {

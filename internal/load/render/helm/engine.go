@@ -109,11 +109,32 @@ func runEngine(r *Request) (out engineOutput, err error) {
 			texts[name] = string(source.DropSchemas([]byte(texts[name])))
 		}
 		if !strings.HasSuffix(name, "NOTES.txt") {
-			out.Templates = append(out.Templates, renderedTemplate{names[name], slices.DeleteFunc(splitOutput(texts[name]), IsTransientHook)})
+			out.Templates = append(out.Templates, renderedTemplate{names[name], lastingDocuments(texts[name])})
 		}
 	}
 	out.Storable = removeSecretValues(out.Templates) && out.Failure == nil && len(out.Missing) == 0
 	return out, nil
+}
+
+// splitOutputs remembers recent outputs, because most templates render the same text with other values.
+// A child process serves one request at a time.
+var splitOutputs struct {
+	docs  map[string][]source.Document
+	bytes int
+}
+
+const maxRememberedBytes = 8 << 20
+
+// lastingDocuments returns a template's resources, except for transient hooks.
+func lastingDocuments(output string) []source.Document {
+	known := &splitOutputs
+	if known.docs == nil || known.bytes > maxRememberedBytes {
+		known.docs, known.bytes = map[string][]source.Document{}, 0
+	}
+	if _, found := known.docs[output]; !found {
+		known.docs[output], known.bytes = slices.DeleteFunc(splitOutput(output), IsTransientHook), known.bytes+len(output)
+	}
+	return slices.Clone(known.docs[output])
 }
 
 func skippedTemplates(chart *chartv2.Chart, rendered map[string]string) (texts []string) {
