@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 func applicationIn(namespace, name, path string) string {
@@ -81,6 +83,12 @@ func TestGatewaySelectsNoInstalledGateway(t *testing.T) {
 		"removed route": {[]repository{wrong, wrong.with(repository{"route.yaml": ""})}, noVerdict},
 	})
 	commitAll(t, wrong)
+	expectReport(t, "lint", breaks, "MA2008.*Gateway edge/public")
+	commitAll(t, wrong.edited(t, "edge.yaml", meshtest.GatewayWorkload("edge/ingress"), "").with(repository{
+		"stale.yaml": application("istio-addons", "missing"),
+		"api.yaml": "{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: api, namespace: edge}, " +
+			"spec: {gatewayClassName: istio, listeners: [{name: http, port: 80, protocol: HTTP}]}}",
+	}))
 	expectReport(t, "lint", breaks, "MA2008.*Gateway edge/public")
 	for _, files := range []repository{{"istio.yaml": ""}, {"more.yaml": remoteRelease("edge/istio-gateways", "{}")}} {
 		commitAll(t, wrong.with(files))

@@ -105,7 +105,22 @@ func indexServices(snap *snapshot.Snapshot) *serviceIndex {
 			svc.slices = append(svc.slices, &snap.Slices[i])
 		}
 	}
+	for i := range snap.WorkloadEntries {
+		entry := &snap.WorkloadEntries[i]
+		if svc := x.byName[objectName{entry.Namespace, entry.Name}]; svc != nil && entry.Placeholder() {
+			svc.addPlaceholder(entry.Spec.GetAddress())
+		}
+	}
 	return x
+}
+
+// addPlaceholder adds the WorkloadEntry that stands for the Service's unknown pods, which kube-proxy and DNS also know.
+func (s *Service) addPlaceholder(address string) {
+	slice := &snapshot.EndpointSlice{Assumed: true, Endpoints: []snapshot.SliceEndpoint{{Addresses: []string{address}}}}
+	for _, port := range s.Spec.Ports {
+		slice.Ports = append(slice.Ports, snapshot.SlicePort{Name: port.Name, Port: int(cmp.Or(port.TargetPort.IntVal, port.Port))})
+	}
+	s.slices = append(s.slices, slice)
 }
 
 // Services returns all Kubernetes Services, sorted by cluster, namespace and name.

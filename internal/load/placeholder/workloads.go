@@ -96,11 +96,10 @@ func (x *index) dropGatewaysWithoutPods(exceptions []gateway) (dropped []gateway
 }
 
 // installsAllGateways reports whether the input installs istiod and a gateway, and has no unread source that might install another.
-// A gateway that istiod deploys for the Gateway API does not show where the others are installed.
+// A source that fails to build installs nothing.
 func (x *index) installsAllGateways() bool {
-	return x.control.installed &&
-		slices.ContainsFunc(x.proxyLabels, func(pod map[string]string) bool { return pod["gateway.networking.k8s.io/gateway-name"] == "" }) &&
-		!slices.ContainsFunc(x.unrendered, func(r release.Release) bool { return r.MayBeIstio() }) &&
+	return x.control.installed && len(x.proxyLabels) > 0 &&
+		!slices.ContainsFunc(x.unrendered, func(r release.Release) bool { return r.MayBeIstio() && len(r.BuildInputs) == 0 }) &&
 		!slices.ContainsFunc(x.files.Releases, func(r release.Release) bool { return r.ControlPlane && r.Object.Kind == "HelmValues" })
 }
 
