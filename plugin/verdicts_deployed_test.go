@@ -27,6 +27,36 @@ func TestVerdictsForNewlyDeployedDirectories(t *testing.T) {
 	})
 }
 
+func TestVerdictsForNewlyDeclaredReleases(t *testing.T) {
+	const file, template = ".mesh-audit.yaml", "lock/templates/all.yaml"
+	base := storefront.with(repository{
+		"lock/Chart.yaml": "{apiVersion: v2, name: lock, version: 1.0.0}",
+		template:          meshtest.Object("AuthorizationPolicy", "shop/deny", "action: DENY", "rules: [{}]"),
+	})
+	declare := func(r repository) []repository {
+		return []repository{r, r.with(repository{file: r[file] + "releases: [{name: lock, namespace: shop, chart: ./lock}]"})}
+	}
+	harmless, described := repository{template: appWithService("shop/search")}, base.with(repository{file: "var: [A=b]\n"})
+	checkVerdicts(t, verdictCases{
+		"policy":                          {declare(base), noVerdict},
+		"workload":                        {declare(base.with(harmless)), passes},
+		"policy, with earlier settings":   {declare(described), noVerdict},
+		"workload, with earlier settings": {declare(described.with(harmless)), passes},
+		"policy that a script installs":   {declare(base.with(repository{"deploy.sh": "helm install lock ./lock -n shop"})), passes},
+		"policy in a new chart":           {[]repository{storefront, declare(base)[1]}, breaks},
+	})
+}
+
+func TestTrialNamesInvalidInput(t *testing.T) {
+	policy := meshtest.Object("AuthorizationPolicy", "shop/audit", "action: AUDIT", "rules: [{}]")
+	base := storefront.with(chartWith("audit: false", "{{ if .Values.audit }}\n"+policy+"{{ end }}")).
+		with(repository{"chart/values-prod.yaml": "audit: true"})
+	status, output := checkLastCommit(t, base, base.edited(t, "chart/templates/all.yaml", "AUDIT", "{{ .Values.no.action }}"))
+	if text := strings.Join(strings.Fields(output), " "); status != noVerdict || !strings.Contains(text, "<.Values.no.action>") {
+		t.Errorf("exit code %d, want %d and the template error:\n%s", status, noVerdict, output)
+	}
+}
+
 func TestOperatorImageSelectsIstioVersion(t *testing.T) {
 	const manifests = "{apiVersion: install.istio.io/v1alpha1, kind: IstioOperator, metadata: {name: istio, namespace: istio-system}, " +
 		"spec: {profile: minimal}}\n---\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: istio-operator, namespace: istio-operator}, " +
@@ -55,6 +85,7 @@ func TestExplainStatesWhatTheInputLacks(t *testing.T) {
 	dir := storefront.with(repository{
 		"wiki.yaml":  remoteRelease("docs/wiki", "{}") + publicRoute("docs/wiki", "wiki.example.com", "wiki"),
 		"index.yaml": meshtest.Object("Service", "docs/index", "selector: {app: index}", "ports: [{name: http, port: 80}]"),
+		"plain.yaml": "{apiVersion: v1, kind: Namespace, metadata: {name: plain}}\n" + appWithService("plain/job"),
 		"typo.yaml": meshtest.Workload{Name: "docs/search"}.String() +
 			meshtest.Object("Service", "docs/search", "selector: {app: other}", "ports: [{name: http, port: 80}]"),
 	}).write(t, t.TempDir())
@@ -68,6 +99,7 @@ func TestExplainStatesWhatTheInputLacks(t *testing.T) {
 		{"shop/web", "http://example.com/", "Works", passes},
 		{"shop/web", "http://ledger.shop/", "Fails", breaks},
 		{"edge/ingress", "http://wiki.example.com/", "assuming that the pods of Service docs/wiki", passes},
+		{"plain/job", "http://wiki.docs/", "assuming that the pods of Service docs/wiki", passes},
 		{"edge/ingress", "http://www.example.com/", "Works", passes},
 	} {
 		status, stdout, _ := run(t, "explain", c.client, c.url, "-f", dir)

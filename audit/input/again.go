@@ -23,6 +23,8 @@ type lastRead struct {
 	live         *snapshot.Snapshot
 	cache        *load.DocumentCache // nil without values trials
 	hasMoves     bool
+	renames      []string // see render.RenamedVariables
+	renameGaps   []result.Gap
 }
 
 // assumptions are those that only a repeated comparison makes.
@@ -35,6 +37,7 @@ func (c *comparison) rememberRead() {
 	c.last = &lastRead{live: c.live, hasMoves: c.hasMoves}
 	if base, head := c.baseRead.summary(), c.headRead.summary(); base != nil && head != nil {
 		c.last.trials, c.last.awaitsTrials = render.ValuesTrials(base, head), head.AwaitsValuesTrials
+		c.last.renames, c.last.renameGaps = render.RenamedVariables(base, head)
 		if c.last.adopted = head.Adopted; len(c.last.trials) > 0 {
 			c.last.cache = c.cache
 		}
@@ -59,7 +62,7 @@ type Trial struct {
 
 // DeploymentTrials returns two comparisons without paths that might not be deployed, and that can hide a failure.
 // The first omits unconfirmed paths from both meshes. A policy can hide only a change to proxy configuration, so proxiesChange
-// tells whether such paths count. The second omits from the base the paths that the change deploys through Flux or Argo CD.
+// tells whether such paths count. The second omits from the base the paths that the change starts to deploy.
 func (s *Sides) DeploymentTrials(proxiesChange bool) (unconfirmed, adopted Trial) {
 	if !s.canReadAgain() {
 		return Trial{}, Trial{}
@@ -93,13 +96,15 @@ func (s *Sides) ValuesTrials() (trials []Trial, awaitsTrials func(result.Gap) bo
 }
 
 // KeepingMovedResources returns sides whose head keeps the removed resources that might be deployed from a source
-// that cannot be read, with a blocking gap. It returns nil if the last comparison had no such resources.
+// that cannot be read, and the values of renamed variables, with a blocking gap. It returns nil if the last comparison had neither.
 func (s *Sides) KeepingMovedResources() *Sides {
-	if !s.canReadAgain() || !s.last.hasMoves {
+	if !s.canReadAgain() || !s.last.hasMoves && len(s.last.renames) == 0 {
 		return nil
 	}
 	again := s.again()
 	again.assumes.moves = true
+	again.Rendering.Variables = slices.Concat(s.Rendering.Variables, s.last.renames)
+	again.SettingsGaps = slices.Concat(s.SettingsGaps, s.last.renameGaps)
 	return again
 }
 

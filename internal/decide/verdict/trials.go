@@ -31,8 +31,8 @@ const (
 		"To see the result for these values, use --values, or add the chart to the \"releases\" list in .mesh-audit.yaml."
 	withoutPaths = "Nothing in the input shows that %s is deployed. Without it, %s. " +
 		"If it is deployed, name it with -f. Otherwise, skip it with --exclude."
-	newlyDeployed = "The change deploys %s through Flux or Argo CD. If that is new to the cluster, %s. " +
-		"If it is already deployed, add that exact path with -f, or accept the change with --accept REASON."
+	newlyDeployed = "The change adds %s to Flux, Argo CD or the \"releases\" list. If that is new to the cluster, %s. " +
+		"If it is already deployed, accept the change with --accept REASON. For Flux and Argo CD, you can instead add that path with -f."
 	withGatewayPods = "A Gateway in %s selects none of the installed gateways. If another repository installs its gateway, %s. " +
 		"Correct the Gateway's selector, or add its gateway with -f."
 	passesWithValues = "The change edits a Helm chart that no release refers to, or its values. " +

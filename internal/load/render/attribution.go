@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -87,8 +88,8 @@ func likeliestEdit(edits []editedLine, name string, before, after []byte) (best 
 
 // controllerEdits returns the edited lines of the step's controller, or the line of the patch that edits it.
 func (s *step) controllerEdits(before []byte) []editedLine {
-	if s.controller.Kind == helmfileReleaseKind { // its text is generated, and its values are compared one by one
-		return nil
+	if s.controller.Kind == helmfileReleaseKind { // its text is generated
+		return cmp.Or(s.parent, s.entry.own, s).helmfileEdits
 	}
 	if s.controller.Verbatim {
 		return editedLines(s.controller.Source, before, s.controller.Text)
@@ -104,6 +105,20 @@ func (s *step) controllerEdits(before []byte) []editedLine {
 		lines[i].at = at
 	}
 	return lines
+}
+
+// attributeHelmfile records the edits of a helmfile's own inputs, and points the resources of its removed releases to them.
+func (s *step) attributeHelmfile(baseRoot, root source.Path, files []string) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(files))) {
+		before, _ := baseRoot.Join(name).Read() // a missing file counts as empty
+		after, _ := root.Join(name).Read()
+		s.helmfileEdits = append(s.helmfileEdits, editedLines(result.Source{File: root.Join(name).String()}, before, after)...)
+	}
+	for _, old := range effect.Unmatched(s.Base.outputs[s.key()], s.docs, func(d source.Document) source.ID { return d.ID }) {
+		for _, doc := range s.Base.outputs[s.newStep(s.entry, s, old).key()] {
+			s.removed = append(s.removed, Edit{doc.ID, cmp.Or(likeliestEdit(s.helmfileEdits, old.Name, nil, nil), doc.Source)})
+		}
+	}
 }
 
 // attributeChanges points changed resources to the edited values, or to the release, if the templates are unchanged.
@@ -126,6 +141,7 @@ func (s *step) attributeChanges(r *release.Release, current *renderedChart, docs
 		i := slices.IndexFunc(base.values, func(old helm.ValuesFile) bool { return old.Source == file.Source })
 		switch {
 		case slices.ContainsFunc(base.values, func(old helm.ValuesFile) bool { return old.Digest == file.Digest }):
+		case s.controller.Kind == helmfileReleaseKind && file.Source == s.controller.Source: // controllerEdits covers inline values
 		case i >= 0 && file.Text != nil:
 			lines = append(lines, editedLines(file.Source, base.values[i].Text, file.Text)...)
 		default:

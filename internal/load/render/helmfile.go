@@ -50,6 +50,7 @@ func isHelmfile(at source.Path, named bool) bool {
 type helmfileChoice struct {
 	key, selected string
 	alternatives  []string // that the settings can select
+	root          source.Path
 }
 
 func (s *step) helmfileOptions() helmfile.Options {
@@ -112,11 +113,11 @@ func (s *step) helmfile(ctx context.Context, file source.Path, options helmfile.
 	for _, environment := range all {
 		s.claimHelmfileInputs(file, environment)
 	}
-	choice := helmfileChoice{file.Key(), wanted, rankEnvironments(all)}
+	choice := helmfileChoice{file.Key(), wanted, rankEnvironments(all), file.Root()}
 	switch likeliest := choice.alternatives[0]; {
 	case all[wanted] != nil:
-	case s.Base != nil && all[s.Base.helmfiles[choice.key]] != nil: // a new guess is not a change
-		choice.selected = s.Base.helmfiles[choice.key]
+	case s.Base != nil && all[s.Base.helmfiles[choice.key].selected] != nil: // a new guess is not a change
+		choice.selected = s.Base.helmfiles[choice.key].selected
 	case wanted == "" || likeliest == helmfile.DefaultEnvironment:
 		choice.selected = likeliest
 	default:
@@ -138,6 +139,8 @@ func (s *step) helmfile(ctx context.Context, file source.Path, options helmfile.
 	}
 	if err := cmp.Or(selected.Err, s.emitReleases(selected)); err != nil {
 		s.fail(fmt.Errorf("cannot evaluate the helmfile for environment %s: %w%s", choice.selected, err, blameUnknowns(selected.Unknowns)))
+	} else if s.Base != nil && !s.Base.helmfiles[choice.key].root.IsZero() {
+		s.attributeHelmfile(s.Base.helmfiles[choice.key].root, choice.root, selected.Files)
 	}
 }
 
@@ -232,11 +235,12 @@ func differences(a, b any) any {
 // checkHelmfileEnvironment records the environments of the helmfiles, and rejects a selection that none of them has.
 func (r *run) checkHelmfileEnvironment(steps []*step) error {
 	summary, wanted := &r.out.Summary, r.HelmfileEnvironment
-	summary.helmfiles = map[string]string{}
-	isKnown := wanted == "" || r.MayBeMissing && (r.Base == nil || slices.Contains(slices.Collect(maps.Values(r.Base.helmfiles)), wanted))
+	summary.helmfiles = map[string]helmfileChoice{}
+	isKnown := wanted == "" || r.MayBeMissing && (r.Base == nil ||
+		slices.ContainsFunc(slices.Collect(maps.Values(r.Base.helmfiles)), func(c helmfileChoice) bool { return c.selected == wanted }))
 	for _, s := range steps {
 		for _, choice := range s.helmfiles {
-			summary.helmfiles[choice.key], isKnown = choice.selected, isKnown || choice.selected == wanted || s.failed()
+			summary.helmfiles[choice.key], isKnown = choice, isKnown || choice.selected == wanted || s.failed()
 			for _, name := range choice.alternatives {
 				if !slices.Contains(summary.HelmfileEnvironments, name) {
 					summary.HelmfileEnvironments = append(summary.HelmfileEnvironments, name)

@@ -141,6 +141,12 @@ func (r *run) recordInstallers(ctx context.Context) {
 	if r.survey != nil {
 		r.survey.Installers = slices.Clone(all)
 	}
+	r.out.Summary.scripted = map[string]bool{}
+	for _, installer := range all {
+		for chart := range installer.namespaces {
+			r.out.Summary.scripted[chart] = true
+		}
+	}
 	for i := range r.Releases {
 		r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, Unanalyzed{Owner: r.Releases[i].digest()})
 	}

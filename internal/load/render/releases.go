@@ -21,6 +21,8 @@ type DeclaredRelease struct {
 	Version         string
 	Values          []DeclaredValues // later entries override earlier ones
 	Source          result.Source
+	// IsNew reports that the settings of the base revision lack the release. The base can still be rendered with it.
+	IsNew bool
 }
 
 // DeclaredValues are a values file or inline values.
@@ -35,7 +37,9 @@ func (s *step) declaredRelease(ctx context.Context) {
 	in := &installation{Request: helm.Request{Name: declared.Name, Namespace: declared.Namespace}}
 	local := dir.Join(declared.Chart)
 	if declared.Repository == "" && (strings.HasPrefix(declared.Chart, ".") || local.IsFile() || helm.IsChart(local)) {
-		in.location = local
+		if in.location = local; declared.IsNew && s.Base == nil && local.IsMissing() { // the change also adds the chart
+			return
+		}
 	} else {
 		s.findChartAt(ctx, in, strings.TrimPrefix(strings.TrimSuffix(declared.Repository, "/")+"/"+declared.Chart, "/"), declared.Version)
 	}

@@ -66,7 +66,7 @@ type Settings struct {
 	Copy bool
 	// ValuesTrial replaces the default values of some charts in a Git revision.
 	ValuesTrial ValuesTrial
-	// Undeployed are the keys of the entries that are read only if something refers to them. See Adopted.
+	// Undeployed are the keys of the entries that the base reads only if something refers to them. See Adopted.
 	Undeployed []string
 }
 
@@ -139,8 +139,9 @@ type Summary struct {
 	Unanalyzed  []Unanalyzed
 	Unconfirmed []Unconfirmed
 	Adopted     []Adopted
-	Removed     []Edit // of Helm values, in no particular order
-	Patched     []Edit // of kustomizations and patches, in no particular order
+	Unset       []string // the variables that have placeholders, in the order of their first use
+	Removed     []Edit   // of Helm values, in no particular order
+	Patched     []Edit   // of kustomizations and patches, in no particular order
 	Definitions map[source.ID][]Definition
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
 
@@ -160,12 +161,13 @@ type Summary struct {
 	values         map[string]map[string]any        // of each release, by step.chartKey
 	outputs        map[result.Ref][]source.Document // by step.key
 
-	helmfiles       map[string]string       // the environment that was read, by source.Path.Key
-	chartNamespaces map[string]string       // of unreferenced charts, by entry.key
-	referrers       map[string]*referrer    // of plain files, by entry.key
-	unusedValues    map[string]unusedValues // of unreferenced charts, by name
-	placeholders    map[string]bool         // the texts that stand in for secret or missing values
-	awaitsTrials    []Unanalyzed            // a chart's entry stands for all its gaps
+	helmfiles       map[string]helmfileChoice // by source.Path.Key
+	chartNamespaces map[string]string         // of unreferenced charts, by entry.key
+	referrers       map[string]*referrer      // of plain files, by entry.key
+	scripted        map[string]bool           // the charts that an Installer installs, by source.Path.Key
+	unusedValues    map[string]unusedValues   // of unreferenced charts, by name
+	placeholders    map[string]bool           // the texts that stand in for secret or missing values
+	awaitsTrials    []Unanalyzed              // a chart's entry stands for all its gaps
 }
 
 // run is the state of one call of Run.
@@ -306,11 +308,16 @@ func (r *run) collect(roots []*entry, steps []*step) {
 				summary.Notes = append(summary.Notes, note)
 			}
 		}
+		for _, name := range s.substitution.placeholders {
+			if !slices.Contains(summary.Unset, name) {
+				summary.Unset = append(summary.Unset, name)
+			}
+		}
 		summary.Deprecations = append(summary.Deprecations, s.deprecations...)
 	}
 	summary.Unanalyzed = append(summary.Unanalyzed, disabledTemplates(steps)...)
-	if gap := placeholderGap(steps); gap != nil {
-		out.Gaps = append(out.Gaps, *gap)
+	if len(summary.Unset) > 0 {
+		out.Gaps = append(out.Gaps, placeholderGap(summary.Unset))
 	}
 }
 

@@ -43,6 +43,7 @@ type step struct {
 	valuesFiles     fileDigests       // that are not applied to the chart; nil if none were looked for
 	valuesTexts     map[string][]byte // by file name
 	helmfiles       []helmfileChoice
+	helmfileEdits   []editedLine // of the helmfiles and their environment values
 	installations   []*installation
 	gaps            []result.Gap
 	claims          claims

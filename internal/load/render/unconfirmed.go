@@ -49,7 +49,7 @@ func modifiesSibling(overlay *entry) bool {
 	})
 }
 
-// Adopted is a path that the base revision reads on its own, and that the change deploys through Flux or Argo CD.
+// Adopted is a path that the base revision reads on its own, and that the change adds to Flux, Argo CD or the settings.
 // The base only assumes that the path is deployed, which hides the effect of deploying it.
 type Adopted struct{ Path, Key string }
 
@@ -58,6 +58,15 @@ func (r *run) collectAdopted() {
 	for _, e := range r.entries {
 		if r.Base != nil && r.Base.entries[e.key] && !e.named && !summary.entries[e.key] && summary.referenced[e.key]&readByController != 0 {
 			summary.Adopted = append(summary.Adopted, Adopted{e.name, e.key})
+		}
+		if r.Base != nil && e.release != nil && e.release.IsNew && e.own != nil && len(e.own.docs) > 0 {
+			switch chart := e.path.Join(e.release.Chart); {
+			case r.Base.scripted[chart.Key()] || publishedIstioChart.MatchString(e.release.Repository+"/"+e.release.Chart): // already installed
+			case e.own.hadOutput(): // the base uses the head's settings
+				summary.Adopted = append(summary.Adopted, Adopted{chart.String(), e.key})
+			case r.Base.entries[chart.Join("Chart.yaml").Key()]:
+				summary.Adopted = append(summary.Adopted, Adopted{chart.String(), chart.Join("Chart.yaml").Key()})
+			}
 		}
 	}
 }

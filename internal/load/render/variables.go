@@ -134,22 +134,26 @@ func hasDefault(text, name string) bool {
 	return slices.ContainsFunc([]string{":=", ":-", "="}, func(operator string) bool { return strings.Contains(text, "${"+name+operator) })
 }
 
-func placeholderGap(steps []*step) *result.Gap {
-	var names []string
-	for _, s := range steps {
-		names = append(names, s.substitution.placeholders...)
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	slices.Sort(names)
-	names = slices.Compact(names)
+func placeholderGap(unset []string) result.Gap {
+	names := slices.Sorted(slices.Values(unset))
 	for i, name := range names {
 		names[i] = name + "=" + source.Placeholder(name)
 	}
-	return &result.Gap{Kind: result.Assumed, Text: "Some Flux or helmfile variables are secret or are set outside the input, " +
+	return result.Gap{Kind: result.Assumed, Text: "Some Flux or helmfile variables are secret or are set outside the input, " +
 		"so mesh-audit uses placeholder values: " +
 		strings.Join(names, ", ") + ". Use --var KEY=VALUE to set them."}
+}
+
+// RenamedVariables pairs the unset variables that a change introduces with those that it no longer uses.
+// It returns assignments that give each pair the same placeholder, and a gap for that assumption.
+func RenamedVariables(base, head *Summary) (assignments []string, gaps []result.Gap) {
+	removed, added := effect.Unmatched(base.Unset, head.Unset, strings.Clone), effect.Unmatched(head.Unset, base.Unset, strings.Clone)
+	for i := range min(len(removed), len(added)) {
+		assignments = append(assignments, added[i]+"="+source.Placeholder(removed[i]))
+		gaps = append(gaps, effect.Unknown(result.Ref{Kind: "Variable", Name: added[i]},
+			"This variable replaces %s, and requests might fail if their values differ. Set both with --var KEY=VALUE.", removed[i]))
+	}
+	return assignments, gaps
 }
 
 // replaceVariables applies --var to text that no Flux Kustomization deploys. Other variables stay as they are.

@@ -13,6 +13,7 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
@@ -144,7 +145,7 @@ func (c *Comparison) baseCheck() File {
 // so the head's values also apply if the base describes nothing.
 func (c *Comparison) BaseInput(head load.Options, typed map[string]bool) *load.Options {
 	base := c.Base.File
-	if !base.isEnvironment && (c.Head.isEnvironment || base.Releases == nil && base.values["values"] == nil && base.values["var"] == nil) {
+	if c.baseDescribesNothing() {
 		return nil
 	}
 	lists := map[string]*[]string{"values": &head.Rendering.Values, "var": &head.Rendering.Variables}
@@ -161,4 +162,25 @@ func (c *Comparison) BaseInput(head load.Options, typed map[string]bool) *load.O
 	}
 	head.Rendering.Releases = base.Releases
 	return &head
+}
+
+func (c *Comparison) baseDescribesNothing() bool {
+	base := &c.Base
+	return !base.isEnvironment && (c.Head.isEnvironment || base.Releases == nil && base.values["values"] == nil && base.values["var"] == nil)
+}
+
+// markNewReleases finds the releases that the change adds. Each might be new to the cluster, or only to the settings.
+func (c *Comparison) markNewReleases() {
+	var names []string
+	for i := range c.Head.Releases {
+		r := &c.Head.Releases[i]
+		isSame := func(old render.DeclaredRelease) bool { return old.Name == r.Name && old.Namespace == r.Namespace }
+		if r.IsNew = c.baseRev != "" && !slices.ContainsFunc(c.Base.Releases, isSame); r.IsNew {
+			names = append(names, r.Name)
+		}
+	}
+	if len(names) > 0 && c.baseDescribesNothing() {
+		c.warn(c.Head.Name, "The change adds the first releases to the settings ("+strings.Join(names, ", ")+"). "+
+			"This report assumes that they are already deployed, unless the change also adds their charts.")
+	}
 }

@@ -163,6 +163,7 @@ func (c *Comparison) warn(name, text string) {
 }
 
 func (c *Comparison) describeChanges() {
+	c.markNewReleases()
 	format := func(values []string) string { return "[" + strings.Join(values, ", ") + "]" }
 	for _, key := range slices.Concat(PathKeys, Keys) {
 		before, after := c.Base.values[key], c.Head.values[key]
