@@ -59,7 +59,7 @@ func (e *Environment) print(p *textui.Printer) {
 	}
 	if len(e.Releases) > 0 {
 		notes = append(notes, textui.Note{Label: "copied", Text: "The literal values of " + textui.Count(len(e.Releases), "release", "releases") +
-			` from scripts or Terraform. Add any other values under "releases" in ` + settings.FileName + ", and keep the list up to date."})
+			` from scripts, Skaffold or Terraform. Add other values under "releases" in ` + settings.FileName + ", and keep the list up to date."})
 	}
 	for _, obstacle := range e.Obstacles {
 		notes = append(notes, textui.Note{Label: "problem", Text: obstacle.What}, textui.Note{Label: "fix", Text: obstacle.Remedy})

@@ -17,7 +17,7 @@ import (
 
 // Installer is a file that installs Helm charts with a tool whose settings are not evaluated.
 type Installer struct {
-	Tool    string // "Terraform", "Zarf" or "a script"
+	Tool    string // "Terraform", "Skaffold", "Zarf" or "a script"
 	Source  result.Source
 	Command string // prints the manifests
 	// Release is set if the file shows the namespace and all values files. Its paths are relative to the current directory.
@@ -43,7 +43,7 @@ var (
 // noteTooling remembers a file that might install charts.
 func (r *run) noteTooling(at, top source.Path) {
 	name := at.From(at.Root())
-	if (scriptPath.MatchString(name) || infrastructurePath.MatchString(name) || at.Base() == "zarf.yaml") &&
+	if (scriptPath.MatchString(name) || infrastructurePath.MatchString(name) || at.Base() == "zarf.yaml" || skaffoldName.MatchString(at.Base())) &&
 		!r.excluded(top, at) && !isBelowAny(at, testDirectories) && !isBelowAny(at, sampleDirectories) {
 		r.tooling = append(r.tooling, at)
 	}
@@ -73,6 +73,8 @@ func (r *run) findInstallers(ctx context.Context) (out []Installer) {
 				Tool: "Zarf", Source: result.Source{File: file.String()}, namespaces: zarfNamespaces(file, text),
 				Command: "zarf dev inspect manifests " + shell.Quote(file.Dir().String()),
 			})
+		case skaffoldName.MatchString(file.Base()):
+			found = skaffoldInstallers(file, text, charts)
 		case scriptPath.MatchString(file.From(file.Root())):
 			found = scriptInstallers(file, string(text), charts)
 		case bytes.Contains(text, []byte("helm_release")) && !modules[file.Dir()]:
