@@ -89,7 +89,7 @@ func TestGatewaySelectsNoInstalledGateway(t *testing.T) {
 		"api.yaml": "{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: api, namespace: edge}, " +
 			"spec: {gatewayClassName: istio, listeners: [{name: http, port: 80, protocol: HTTP}]}}",
 	}))
-	expectReport(t, "lint", breaks, "MA2008.*Gateway edge/public")
+	expectReport(t, "lint", noVerdict, "error.MA2008.*Gateway edge/public") // the Application cannot be read
 	for _, files := range []repository{{"istio.yaml": ""}, {"more.yaml": remoteRelease("edge/istio-gateways", "{}")}} {
 		commitAll(t, wrong.with(files))
 		expectReport(t, "lint", passes, "assumes a gateway")

@@ -16,7 +16,7 @@ import (
 )
 
 // findObstacles records why the check would block every change, or would pass without seeing the routes.
-func (e *Environment) findObstacles(ctx context.Context, survey *render.Survey) {
+func (e *Environment) findObstacles(ctx context.Context, survey *render.Survey, omitted []string) {
 	add := func(what, remedy string) { e.Obstacles = append(e.Obstacles, Missing{what, remedy}) }
 	if e.Proxies == 0 {
 		add("The environment has no proxies, so there are no requests to check.",
@@ -35,7 +35,8 @@ func (e *Environment) findObstacles(ctx context.Context, survey *render.Survey) 
 		return strings.HasSuffix(kind, "Route") || strings.HasSuffix(kind, "VirtualService")
 	})
 	unchecked := slices.DeleteFunc(slices.Clone(survey.RouteCharts), func(chart string) bool {
-		return hasRoutes && !slices.ContainsFunc(survey.Unassigned, func(dir string) bool { return strings.HasPrefix(chart+"/", dir+"/") })
+		return hasRoutes && !slices.Contains(omitted, chart) &&
+			!slices.ContainsFunc(survey.Unassigned, func(dir string) bool { return strings.HasPrefix(chart+"/", dir+"/") })
 	})
 	if len(unchecked) > 0 {
 		add("The routes in these charts are not checked: "+some(unchecked, maxNames)+".",

@@ -47,10 +47,7 @@ func (e *Environment) missingMesh(files *load.Result, hints []render.VersionHint
 		out = append(out, Missing{"The manifests have no Istio gateway. If routes refer to one, a placeholder stands in for it.", useSnapshot})
 	}
 	if slices.ContainsFunc(files.Gaps, func(g result.Gap) bool { return g.Kind == result.Assumed && g.Object.Kind == "Gateway" }) {
-		out = append(out, Missing{
-			"Some Gateways select gateway pods that are not in the manifests, so mesh-audit assumes which ports those gateways expose.",
-			useSnapshot,
-		})
+		out = append(out, Missing{"Some Gateways select gateway pods that are not in the manifests.", useSnapshot})
 	}
 	if len(e.Variables) > 0 {
 		var names []string

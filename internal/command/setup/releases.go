@@ -3,6 +3,7 @@ package setup
 import (
 	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -15,10 +16,17 @@ import (
 
 // scriptedReleases returns the releases that scripts and Terraform install from the charts that an environment renders with
 // default values. It includes Istio's charts if the manifests do not install Istio.
-func scriptedReleases(installers []render.Installer, files *load.Result, lacksIstio bool) (out []render.DeclaredRelease) {
+func (e *Environment) scriptedReleases(installers []render.Installer, files *load.Result, lacksIstio bool) (out []render.DeclaredRelease) {
+	named := slices.DeleteFunc(slices.Clone(e.localFiles()), func(name string) bool {
+		return !slices.ContainsFunc(installers, func(i render.Installer) bool { return i.Release != nil && i.Release.Chart == name })
+	})
+	if len(named) == len(e.localFiles())+len(e.Kustomizations) { // releases replace those paths, but an environment needs one
+		named = nil
+	}
 	for _, installer := range installers {
 		usesDefaults := func(g result.Gap) bool { return g.Object.Kind == "Chart" && g.Object.Name == installer.Release.Chart }
-		if installer.Release != nil && (installer.IsIstio && lacksIstio || slices.ContainsFunc(files.Gaps, usesDefaults)) {
+		if installer.Release != nil && (installer.IsIstio && lacksIstio || slices.ContainsFunc(files.Gaps, usesDefaults) ||
+			slices.Contains(named, installer.Release.Chart)) {
 			release := *installer.Release
 			release.Source = result.Source{File: settings.FileName, Line: len(out) + 1} // paths are relative to the current directory
 			out = append(out, release)
@@ -46,6 +54,21 @@ func (r *Repository) declares(installer *render.Installer) bool {
 	return slices.ContainsFunc(r.Environments, func(e *Environment) bool {
 		return slices.ContainsFunc(e.Releases, func(d render.DeclaredRelease) bool { return installs(installer, &d) })
 	})
+}
+
+// omittedCharts returns the charts that a tool installs, but that no environment renders.
+func (r *Repository) omittedCharts() (charts []string) {
+	for _, i := range r.Installers {
+		renders := func(e *Environment) bool {
+			return slices.ContainsFunc(e.files.Objects, func(o load.Object) bool {
+				return strings.HasPrefix(o.Source.File, path.Join(i.Release.Chart, "templates"))
+			})
+		}
+		if i.Release != nil && !r.declares(&i) && !slices.ContainsFunc(r.Environments, renders) {
+			charts = append(charts, i.Release.Chart)
+		}
+	}
+	return charts
 }
 
 func (r *Repository) writeReleases(text *strings.Builder, e *Environment) {

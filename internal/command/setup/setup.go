@@ -89,7 +89,7 @@ func Discover(ctx context.Context, root string, exclude []string) (*Repository, 
 		}
 	}
 	for _, e := range repo.Environments {
-		e.findObstacles(ctx, survey)
+		e.findObstacles(ctx, survey, repo.omittedCharts())
 	}
 	repo.makeNamesUnique()
 	return repo, ctx.Err()
@@ -189,9 +189,13 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 	if err != nil {
 		return err
 	}
-	releases := scriptedReleases(d.installers, files, len(mesh.Snapshot.Istiods) == 0)
+	named, releases := e.Filenames, e.scriptedReleases(d.installers, files, len(mesh.Snapshot.Istiods) == 0)
 	for ; len(releases) != len(e.Releases); releases = withoutFailures(releases, files) {
 		files, e.Releases, options.Rendering.Releases = nil, releases, releases
+		e.Filenames = slices.DeleteFunc(slices.Clone(named), func(name string) bool {
+			return slices.ContainsFunc(releases, func(r render.DeclaredRelease) bool { return r.Chart == name })
+		})
+		options.Filenames = e.localFiles()
 		if mesh, err = options.Read(ctx); err != nil {
 			return err
 		}

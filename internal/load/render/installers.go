@@ -43,8 +43,8 @@ var (
 // noteTooling remembers a file that might install charts.
 func (r *run) noteTooling(at, top source.Path) {
 	name := at.From(at.Root())
-	if (scriptPath.MatchString(name) || infrastructurePath.MatchString(name) || at.Base() == "zarf.yaml" || skaffoldName.MatchString(at.Base())) &&
-		!r.excluded(top, at) && !isBelowAny(at, testDirectories) && !isBelowAny(at, sampleDirectories) {
+	if (scriptPath.MatchString(name) || infrastructurePath.MatchString(name) || at.Base() == "zarf.yaml" ||
+		skaffoldName.MatchString(at.Base())) && !r.excluded(top, at) && !isBelowAny(at, testDirectories) && !isBelowAny(at, sampleDirectories) {
 		r.tooling = append(r.tooling, at)
 	}
 }
