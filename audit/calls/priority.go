@@ -31,7 +31,11 @@ func activeEndpoints(c *clusterv3.Cluster, policy *endpointv3.ClusterLoadAssignm
 		level := levels[priority]
 		healthy := slices.DeleteFunc(slices.Clone(level), unhealthy)
 		share := float64(len(healthy)) / float64(len(level))
-		normal = append(normal, healthy...)
+		if normal == nil && len(healthy) > 0 {
+			normal = healthy
+		} else {
+			normal = append(normal, healthy...)
+		}
 		if capacity += factor * share; capacity >= 100 {
 			return normal
 		}

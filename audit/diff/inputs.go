@@ -69,7 +69,7 @@ func (c *comparer) readInputs() {
 // eachChanged tells of the objects that are not the same on both sides. One that
 // completion made up on one side is not there.
 func (c *comparer) eachChanged(note func(change string, was, is *result.Object)) {
-	before := map[object]*result.Object{}
+	before := make(map[object]*result.Object, len(c.base.Objects))
 	for i := range c.base.Objects {
 		before[objectOf(c.base.Objects[i].Ref)] = &c.base.Objects[i]
 	}

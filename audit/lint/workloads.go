@@ -21,7 +21,7 @@ func (p *Pass) workloads(namespace string) []workload {
 		return p.work[namespace]
 	}
 	snap := p.Mesh.Snapshot
-	p.work = map[string][]workload{}
+	p.work = map[string][]workload{"": make([]workload, 0, len(snap.Pods)+len(snap.Workloads))}
 	add := func(w workload) {
 		if w.labels[snapshot.PlaceholderLabel] != "" {
 			return

@@ -87,8 +87,11 @@ func (e *endpointSource) lbEndpoint(row *mesh.Endpoint) *endpointv3.LbEndpoint {
 	}
 	out := &endpointv3.LbEndpoint{
 		HealthStatus:        healthStatus(health),
-		LoadBalancingWeight: wrapperspb.UInt32(max(row.Weight, 1)),
+		LoadBalancingWeight: defaultWeight,
 		Metadata:            e.metadata(row),
+	}
+	if row.Weight > 1 {
+		out.LoadBalancingWeight = wrapperspb.UInt32(row.Weight)
 	}
 	if e.tunnels(row) {
 		e.throughTunnel(out, row)
@@ -127,3 +130,6 @@ func socketAddress(address string, port int) *corev3.Address {
 		Address: address, PortSpecifier: &corev3.SocketAddress_PortValue{PortValue: uint32(port)},
 	}}}
 }
+
+// defaultWeight is shared by most endpoints, and must not be changed.
+var defaultWeight = wrapperspb.UInt32(1)

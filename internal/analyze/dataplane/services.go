@@ -59,6 +59,7 @@ func (s *Service) addressRecords() []calls.Endpoint {
 }
 
 func (s *Service) appendReady(list []calls.Endpoint, slice *snapshot.EndpointSlice, port int) []calls.Endpoint {
+	list = slices.Grow(list, len(slice.Endpoints))
 	for i := range slice.Endpoints {
 		if e := &slice.Endpoints[i]; e.Ready == nil || *e.Ready || s.Spec.PublishNotReadyAddresses {
 			list = append(list, calls.Endpoint{Address: netip.AddrPortFrom(FirstAddress(e.Addresses), uint16(port)), Name: e.Hostname})

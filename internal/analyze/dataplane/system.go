@@ -65,6 +65,7 @@ func (n *Network) SystemRequests() (list []SystemRequest) {
 			}})
 		}
 	}
+	list = slices.Grow(list, len(n.firstReplicas()))
 	for _, pod := range n.firstReplicas() {
 		if probe := annotatedScrape(pod); probe.Port != 0 {
 			object, field := pod.Definition("metadata.annotations[prometheus.io/scrape]")

@@ -32,6 +32,8 @@ type Client struct {
 	Replicas int
 	// Unconfirmed marks a NamedPrincipal that is a client only because of Options.MayExist.
 	Unconfirmed bool
+
+	alone Set // has only this client; built on first use
 }
 
 // Renamed reports whether the client's workload has a different name in the head mesh.

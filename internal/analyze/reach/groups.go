@@ -144,7 +144,10 @@ func (g *grouper) appendIndividuals(groups []group, clients []*Client, d *Destin
 		}
 		changed := f[Base].Digest != f[Head].Digest || d.Redeclared()
 		if compared := changed || g.options.Exhaustive || g.single; compared || g.options.WatchReleases {
-			groups = append(groups, group{clients: SetOf(client.ID), changed: changed, probe: !compared})
+			if client.alone == nil {
+				client.alone = SetOf(client.ID)
+			}
+			groups = append(groups, group{clients: client.alone, changed: changed, probe: !compared})
 		}
 	}
 	return groups, nil
@@ -174,17 +177,18 @@ func (g *grouper) candidates(d *Destination) (candidates []*candidate, err error
 			k.individual = client.ID
 		}
 		if merged[k] == nil {
-			merged[k] = &candidate{fingerprints: f}
+			merged[k] = &candidate{f, clients}
 			candidates = append(candidates, merged[k])
+		} else {
+			merged[k].clients.AddAll(clients)
 		}
-		merged[k].clients.AddAll(clients)
 	}
 	return candidates, nil
 }
 
 func (c *Client) sidecars() [2]bool { return [2]bool{c.Pods[Base].HasProxy(), c.Pods[Head].HasProxy()} }
 
-// partition divides the workloads into sets whose members are known to have equal fingerprints.
+// partition divides the workloads into new sets whose members are known to have equal fingerprints.
 func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 	if g.options.Exhaustive {
 		for id := range g.workloads.All {
@@ -196,7 +200,7 @@ func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var covered, specific Set
+	var specific Set
 	owners := g.index.ownersOf(d.Request.Host, d.Request.Header.Get("Host"))
 	knowing, positions := g.classesThatKnow(d, owners), map[[2]uint64]int{}
 	for id := range knowing.All {
@@ -213,11 +217,15 @@ func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 			positions[key], parts = len(parts), append(parts, nil)
 		}
 		parts[positions[key]].AddAll(g.classes[id].clients)
-		covered.AddAll(g.classes[id].clients)
 	}
+	covered := parts
 	for _, f := range fallbacks.groups {
 		if !f.classes.SubsetOf(specific) {
-			parts = append(parts, f.clients.Without(covered))
+			rest := slices.Clone(f.clients)
+			for _, part := range covered {
+				rest.removeAll(part)
+			}
+			parts = append(parts, rest)
 		}
 	}
 	return parts, nil

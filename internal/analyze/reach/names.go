@@ -2,7 +2,7 @@ package reach
 
 import (
 	"cmp"
-	"encoding/binary"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,7 +71,7 @@ func (c *Comparison) namer() *namer {
 
 // Names returns the names of some clients, together with other names.
 func (c *Comparison) Names(clients Set, others ...string) *Names {
-	n, key := c.namer(), strings.Join(others, " ")+"\n"+clients.key()
+	n, key := c.namer(), fmt.Sprint(others, clients.key())
 	if n.bySet[key] == nil {
 		names := slices.Grow(slices.Clone(others), clients.CountIn(clients))
 		for id := range clients.All {
@@ -80,17 +80,6 @@ func (c *Comparison) Names(clients Set, others ...string) *Names {
 		n.bySet[key] = n.summarize(names)
 	}
 	return n.bySet[key]
-}
-
-// key is equal for equal sets.
-func (s Set) key() string {
-	key := make([]byte, 0, 10*len(s))
-	for i, word := range s {
-		if word != 0 {
-			key = binary.LittleEndian.AppendUint64(binary.AppendUvarint(key, uint64(i)), word)
-		}
-	}
-	return string(key)
 }
 
 func (n *namer) summarize(all []string) *Names {

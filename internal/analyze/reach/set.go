@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Set is a bit set of small integers, such as client IDs. The zero value is empty. Only Add and
-// AddAll modify their receiver.
+// Set is a bit set of small integers, such as client IDs. The zero value is empty. Only Add,
+// AddAll and removeAll modify their receiver.
 type Set []uint64
 
 const wordSize = 64
@@ -69,10 +69,14 @@ func (s Set) Without(other Set) Set {
 		return s
 	}
 	rest := slices.Clone(s)
-	for i := range min(len(s), len(other)) {
-		rest[i] &^= other[i]
-	}
+	rest.removeAll(other)
 	return rest
+}
+
+func (s Set) removeAll(other Set) {
+	for i := range min(len(s), len(other)) {
+		s[i] &^= other[i]
+	}
 }
 
 // First returns the smallest member, or -1 if the set is empty.
@@ -118,8 +122,24 @@ func (s Set) CountIn(other Set) (count int) {
 	return count
 }
 
+// setKey is equal for equal sets. Unlike the set, it does not grow with the mesh.
+type setKey uint64
+
+func (s Set) key() setKey {
+	var digest uint64
+	for i, word := range s {
+		if word != 0 {
+			digest = mix(digest, [2]uint64{uint64(i), word})
+		}
+	}
+	return setKey(digest)
+}
+
 // SetPool stores equal sets once. A set of clients for each destination would grow with the square of the mesh.
-type SetPool struct{ byKey map[string]Set }
+type SetPool struct {
+	byKey map[setKey]Set
+	union Set // reused
+}
 
 // Union returns a read-only set with the members of both sets.
 func (p *SetPool) Union(a, b Set) Set {
@@ -127,13 +147,13 @@ func (p *SetPool) Union(a, b Set) Set {
 		return a
 	}
 	if p.byKey == nil {
-		p.byKey = map[string]Set{}
+		p.byKey = map[setKey]Set{}
 	}
-	union := slices.Clone(b)
-	union.AddAll(a)
-	key := union.key()
+	p.union = append(p.union[:0], b...)
+	p.union.AddAll(a)
+	key := p.union.key()
 	if p.byKey[key] == nil {
-		p.byKey[key] = union
+		p.byKey[key] = slices.Clone(p.union)
 	}
 	return p.byKey[key]
 }

@@ -14,9 +14,10 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 	originOf := func(r *dataplane.SystemRequest) origin {
 		return origin{r.Object.Kind, r.Object.Namespace, r.Object.Name, r.Target}
 	}
-	earlier := map[origin][]dataplane.SystemRequest{}
-	for _, r := range append(c.Networks[Base].SystemRequests(), c.Networks[Base].IngressRequests()...) {
-		earlier[originOf(&r)] = append(earlier[originOf(&r)], r)
+	earlier := map[origin][]*dataplane.SystemRequest{}
+	requests := append(c.Networks[Base].SystemRequests(), c.Networks[Base].IngressRequests()...)
+	for i := range requests {
+		earlier[originOf(&requests[i])] = append(earlier[originOf(&requests[i])], &requests[i])
 	}
 	if len(earlier) == 0 {
 		return nil
@@ -27,9 +28,9 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 			return err
 		}
 		candidates := earlier[originOf(&head)]
-		i := slices.IndexFunc(candidates, func(r dataplane.SystemRequest) bool { return r.Host == head.Host && r.Port == head.Port })
+		i := slices.IndexFunc(candidates, func(r *dataplane.SystemRequest) bool { return r.Host == head.Host && r.Port == head.Port })
 		if i < 0 {
-			i = slices.IndexFunc(candidates, func(r dataplane.SystemRequest) bool { return r.Field == head.Field })
+			i = slices.IndexFunc(candidates, func(r *dataplane.SystemRequest) bool { return r.Field == head.Field })
 		}
 		if i < 0 {
 			continue
