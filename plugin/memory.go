@@ -55,9 +55,12 @@ func (c *collectorTuner) collectAt(heapBytes uint64) {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
 	alive := max(live[0].Value.Uint64(), 1<<20)
-	next := nextCollection(alive, heapBytes+c.extraBytes)
+	next, growthLimit := nextCollection(alive, heapBytes+c.extraBytes), maxGrowthPercent
+	if c.extraBytes > 0 {
+		growthLimit = defaultGrowthPercent / 2 // rare early collections leave many partly used spans
+	}
 	debug.SetMemoryLimit(int64(max(memoryLimitBytes, next+max(memoryLimitBytes-laterCollectionBytes, next/12)))) //nolint:gosec // a heap size
-	debug.SetGCPercent(min(int(100*next/alive)-100, maxGrowthPercent))                                           //nolint:gosec // at most 90,000
+	debug.SetGCPercent(min(int(100*next/alive)-100, growthLimit))                                                //nolint:gosec // at most 90,000
 	runtime.AddCleanup(new(*int), c.collectAt, laterCollectionBytes)                                             // runs after the next collection
 }
 
