@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -24,8 +25,11 @@ func (c *classifier) checkNewFault(v *verdict) {
 	}
 	before, after := describeOutcome(&v.Before), describeOutcome(&v.After)
 	before.Text = "already fails for another reason: " + before.Text
-	if v.NewFault.Outcome.Reason != after.Reason {
-		after.Text += ", which hides a new fault: " + problemText(&v.NewFault.Outcome)
+	switch fault := &v.NewFault.Outcome; {
+	case fault.Reason == dataplane.UndeclaredPort:
+		after.Text += fmt.Sprintf(", with a new fault: no container declares port %d", fault.ContainerPort)
+	case fault.Reason != after.Reason:
+		after.Text += ", which hides a new fault: " + problemText(fault)
 	}
 	v.category, v.before, v.after = broken, &before, &after
 	if doubt := c.Networks[reach.Head].Doubt(v.NewFault).Text; doubt != "" {

@@ -15,9 +15,10 @@ import (
 func TestNewFaultBesideAnOldOne(t *testing.T) {
 	object := meshtest.Object
 	working := meshtest.Namespaces("shop") + meshtest.GatewayWorkload("shop/ingress") +
-		meshtest.Workload{Name: "shop/web"}.String() + meshtest.Workload{Name: "shop/cart", Replicas: 7}.String() +
+		meshtest.Workload{Name: "shop/web"}.String() +
+		meshtest.Workload{Name: "shop/cart", Replicas: 7, Ports: "{containerPort: 8080}"}.String() +
 		object("Service", "shop/ingress", "selector: {app: ingress}", "ports: [{name: http, port: 80}]") +
-		object("Service", "shop/cart", "selector: {app: cart}", "ports: [{name: http, port: 80}, {name: http-admin, port: 90}]") +
+		object("Service", "shop/cart", "selector: {app: cart}", "ports: [{name: http, port: 80, targetPort: 8080}, {name: http-admin, port: 90}]") +
 		object("Gateway", "shop/public", "selector: {app: ingress}",
 			"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]") +
 		object("VirtualService", "shop/site", "hosts: [a.example.com]", "gateways: [public, mesh]",
@@ -31,15 +32,19 @@ func TestNewFaultBesideAnOldOne(t *testing.T) {
 		"policy":   add(object("AuthorizationPolicy", "shop/none", "selector: {matchLabels: {app: cart}}")),
 		"abort":    strings.NewReplacer("[{route:", "[{fault: {abort: {httpStatus: 500, percentage: {value: 100}}}, route:").Replace,
 		"gateway":  add(object("AuthorizationPolicy", "shop/closed", "selector: {matchLabels: {app: ingress}}")),
+		"target":   strings.NewReplacer("targetPort: 8080", "targetPort: 9999").Replace,
+		"network":  add(object("NetworkPolicy", "shop/closed", "podSelector: {matchLabels: {app: cart}}")),
 		"tls": add(object("PeerAuthentication", "shop/default", "mtls: {mode: STRICT}") +
 			object("DestinationRule", "shop/cart", "host: cart", "trafficPolicy: {tls: {mode: DISABLE}}")),
 	}
 	for old, added := range map[string]string{
-		"port": "replicas selector policy tls abort", "subset": "port replicas selector policy tls", "replicas": "port subset selector policy tls",
+		"port": "replicas selector policy tls abort", "subset": "port replicas selector policy tls",
+		"replicas": "port subset selector policy tls",
 		"selector": "port subset policy", "policy": "port subset replicas selector tls", "tls": "port subset replicas selector policy",
 		"abort": "port subset replicas selector policy tls", "gateway": "port subset replicas selector tls",
+		"network": "port selector",
 	} {
-		for name := range strings.FieldsSeq(added) {
+		for name := range strings.FieldsSeq(added + " target") {
 			sides := audited(t, audit.Selection{}, faults[old](working), faults[name](faults[old](working)))
 			for i, want := range []bool{true, false} {
 				d, err := change.Diff(t.Context(), sides[i].Side, sides[1-i].Side, change.Options{})

@@ -3,6 +3,7 @@ package dataplane
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 
@@ -12,9 +13,10 @@ import (
 
 // A detour continues a request as if its fault were repaired. Only viaCluster uses the real TLS mode; the others assume mutual TLS.
 const (
-	viaCluster  = iota // the backend's cluster without a subset
-	viaService         // the backend's cluster IP
-	viaWorkload        // see unselectedPod
+	viaCluster   = iota // the backend's cluster without a subset
+	viaService          // the backend's cluster IP
+	viaWorkload         // see unselectedPod
+	viaContainer        // the application's port, without its sidecar
 	detourKinds
 )
 
@@ -44,6 +46,9 @@ func (n *Network) detours(p *Path, port int) (paths [detourKinds][]Path) {
 	f.TLS[0].Identity = cmp.Or(f.TLS[0].Identity, at.At.Identity())
 	for i, address := range n.detourAddresses(svc, port) {
 		paths[viaService+i] = n.trace(n.connect(*f.to(address)))
+		if end := Worst(paths[viaService+i]).Last().Flow; end.At != nil && !end.At.relays() {
+			paths[viaContainer] = n.trace(Container, &Flow{Call: calls.Call{Destination: end.Destination}, Request: at.Request, At: end.At})
+		}
 	}
 	return paths
 }
@@ -99,12 +104,15 @@ func (n *Network) sendToCluster(at *Flow, name string) []Path {
 	return n.trace(clusterHop{name}, &f)
 }
 
-// DeniedAtIngress reports whether a gateway's own policy denies an external request.
+// DeniedAtIngress reports whether a gateway's own policy, or a NetworkPolicy behind the gateway, denies an external request.
 func (p *Path) DeniedAtIngress() bool {
-	return p.Outcome.Reason == DeniedByPolicy && p.Steps[0].Hop == Ingress && p.Last().Flow.Origin == nil
+	forwarded := p.Last().Flow.Origin != nil
+	return p.Steps[0].Hop == Ingress &&
+		(p.Outcome.Reason == DeniedByPolicy && !forwarded || p.Outcome.Reason == BlockedByNetworkPolicy && forwarded)
 }
 
 // pastFilters replaces each path that ends at an injected abort, or at a gateway's denial, with the paths to its route's clusters.
+// It also continues a gateway's request that a NetworkPolicy blocks.
 func (n *Network) pastFilters(paths []Path) (continued []Path) {
 	for i := range paths {
 		p, action := &paths[i], (*routev3.RouteAction)(nil)
@@ -113,6 +121,11 @@ func (n *Network) pastFilters(paths []Path) (continued []Path) {
 			action = route.GetRoute()
 		}
 		switch weighted := action.GetWeightedClusters().GetClusters(); {
+		case p.Outcome.Reason == BlockedByNetworkPolicy && p.DeniedAtIngress():
+			for _, rest := range n.trace(InboundCapture, p.Last().Flow) {
+				rest.Steps = slices.Concat(p.Steps, rest.Steps)
+				continued = append(continued, rest)
+			}
 		case action.GetCluster() != "":
 			continued = append(continued, n.sendToCluster(p.Last().Flow, action.GetCluster())...)
 		case len(weighted) == 0:

@@ -75,18 +75,19 @@ func NewFault(base *Network, before []Path, head *Network, after []Path) *Path {
 func newFault(base *Network, before []Path, head *Network, after []Path) *Path {
 	for i := range after {
 		p := &after[i]
-		if !p.Outcome.Failed() || p.isWithdrawn() {
+		if !p.Outcome.Failed() && p.Outcome.Reason != UndeclaredPort || p.isWithdrawn() {
 			continue
 		}
 		earlier := slices.DeleteFunc(slices.Clone(before), func(old Path) bool { return old.Backend() != p.Backend() })
 		if len(earlier) == 0 {
 			earlier = before
 		}
-		if p.failsBefore(earlier) {
+		if p.failsBefore(earlier) || p.leavesDeclaredPort(earlier) {
 			return p
 		}
 		old := Worst(earlier)
-		if !old.Outcome.Failed() || old.isDenied() || old.Backend().Host != p.Backend().Host {
+		if !old.Outcome.Failed() || old.isDenied() && old.Last().Flow.Destination == p.Last().Flow.Destination ||
+			old.Backend().Host != p.Backend().Host {
 			continue
 		}
 		was, is := base.detours(old, p.Backend().Port), head.detours(p, p.Backend().Port)
@@ -94,12 +95,21 @@ func newFault(base *Network, before []Path, head *Network, after []Path) *Path {
 			if was[kind] == nil || is[kind] == nil {
 				continue
 			}
-			if hidden := Worst(is[kind]); (kind == viaCluster || hidden.failedStage() != handshake) && hidden.failsBefore(was[kind]) {
+			hidden := Worst(is[kind])
+			if hidden.leavesDeclaredPort(was[kind]) ||
+				!old.isDenied() && (kind == viaCluster || hidden.failedStage() != handshake) && hidden.failsBefore(was[kind]) {
 				return hidden
 			}
 		}
 	}
 	return nil
+}
+
+// leavesDeclaredPort reports whether p reaches a port that no container declares, while all other paths reach a declared one.
+func (p *Path) leavesDeclaredPort(others []Path) bool {
+	return p.Outcome.Reason == UndeclaredPort && !slices.ContainsFunc(others, func(other Path) bool {
+		return other.Outcome.ContainerPort == 0 || other.Outcome.Reason == UndeclaredPort
+	})
 }
 
 // failsBefore reports whether all other paths pass the check that p fails.
