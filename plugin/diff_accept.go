@@ -3,6 +3,7 @@ package plugin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/revision"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -166,6 +168,12 @@ func writeAccepted(g *global, checked []*diffCheck) error {
 			g.notef("%sAccepted: %s", c.prefix(checked), report.Clean(text))
 		}
 		g.noteGates("warning: "+c.prefix(checked)+"this result cannot be accepted: ", c.Gates)
+	}
+	isIncomplete := func(c *diffCheck) bool {
+		return c.Result == result.GateIncomplete && slices.ContainsFunc(c.Gaps, effect.IsFailedDownload)
+	}
+	if slices.ContainsFunc(checked, isIncomplete) {
+		return unreadError(errors.New("a download failed, so run the command again"))
 	}
 	if written == 0 {
 		g.notef("note: there is nothing to accept, so no file was written")

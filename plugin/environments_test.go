@@ -57,6 +57,35 @@ func TestAcceptedReleaseCoversOneVersion(t *testing.T) {
 	expectReport(t, diff, noVerdict, "Release wiki changed")
 }
 
+func TestAcceptedUnknownOutcomeCoversOneEdit(t *testing.T) {
+	const script = "function envoy_on_request(h) if h:headers():get('a') then h:respond({[':status']='403'}, '') end end"
+	head := storefront.with(repository{"lua.yaml": meshtest.Object("EnvoyFilter", "shop/lua", "configPatches: [{applyTo: HTTP_FILTER, "+
+		"match: {context: SIDECAR_INBOUND}, patch: {operation: INSERT_FIRST, value: {name: lua, typed_config: "+
+		`{'@type': type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua, inline_code: "`+script+`"}}}}]`)})
+	commitAll(t, storefront, head)
+	const diff = "diff --base HEAD^ --fail-on lost --accepted accepted"
+	expectReport(t, diff+" --accept Reviewed", passes, "reviewed.yaml")
+	expectReport(t, diff, passes, "^ACCEPTED[^W]*Accepted changes") // without a warning
+	head.edited(t, "route.yaml", "10s", "20s").write(t, ".")
+	expectReport(t, diff, passes, "ACCEPTED")
+	head.edited(t, "lua.yaml", "if h", "if not h").write(t, ".")
+	expectReport(t, diff, noVerdict, "unless lua denies it")
+}
+
+func TestRenamedEnvironmentIsCompared(t *testing.T) {
+	mesh := storefront["edge.yaml"] + storefront["shop.yaml"]
+	named := func(name, added string) repository {
+		return repository{"prod/mesh.yaml": mesh, name + "/mesh.yaml": mesh + added,
+			".mesh-audit.yaml": fmt.Sprintf("environments: {prod: {filename: [prod]}, %s: {filename: [%[1]s]}}", name)}
+	}
+	for added, want := range map[string]int{"": passes, meshtest.Object("AuthorizationPolicy", "shop/deny"): breaks} {
+		commitAll(t, named("staging", ""), named("stage", added).with(repository{"staging/mesh.yaml": ""}))
+		if status, stdout, stderr := run(t, strings.Fields("diff --base HEAD^ --fail-on lost --settings-from base")...); status != want {
+			t.Errorf("exit code %d, want %d:\n%s%s", status, want, stdout, stderr)
+		}
+	}
+}
+
 // BenchmarkUnchangedEnvironments compares the CPU time for ten overlays, of which one changes, with that for the changed one alone.
 func BenchmarkUnchangedEnvironments(b *testing.B) {
 	base := repository{

@@ -54,11 +54,11 @@ func TestFailedDownloadsAreReported(t *testing.T) {
 	for _, outage := range []repository{base.edited(t, "wiki.yaml", "/404", "/503"), remote} {
 		checkLastCommit(t, outage, outage.edited(t, "route.yaml", "10s", "20s"))
 		expectReport(t, diff+" --allow-network", noVerdict, "503.*retry")
-		expectReport(t, diff+" --allow-network --accepted accepted --accept Outage", passes, "^$")
+		expectReport(t, diff+" --allow-network --accepted accepted --accept Outage", noVerdict, "^$")
 	}
 	outage := base.edited(t, "wiki.yaml", "/404", "/503")
 	commitAll(t, outage, outage.edited(t, "wiki.yaml", "1.0.0", "1.1.0"))
-	expectReport(t, diff+" --allow-network --accepted accepted --accept Upgrade", passes, "^$")
+	expectReport(t, diff+" --allow-network --accepted accepted --accept Upgrade", noVerdict, "^$")
 	checkLastCommit(t, remote, remote.edited(t, "cart.yaml", "image: ", "image: new-"))
 	expectReport(t, diff+" --allow-network", passes, "503")
 }

@@ -42,7 +42,7 @@ func (c *comparer) readInputs() {
 			in.Base = was.Ref
 		}
 		if is != nil {
-			in.Head = is.Ref
+			in.Head, in.Digest = is.Ref, is.Digest
 		}
 		if was != nil && is != nil {
 			in.Fields = fieldChanges(was.Content, is.Content)

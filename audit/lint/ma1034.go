@@ -32,7 +32,8 @@ var networkPolicyBlocks = &Rule{
 		for r := range p.gatewayProbes {
 			for _, e := range p.trace(&r) {
 				// A gateway may be closed to external clients on purpose.
-				if last := e.Path.Last(); e.Path.Outcome.Reason == dataplane.BlockedByNetworkPolicy && last.Flow.From != nil {
+				if last := e.Path.Last(); e.Path.Outcome.Reason == dataplane.BlockedByNetworkPolicy && last.Flow.From != nil &&
+					!p.hasUnknownPorts(e.Path.BackendService(), last.Object) {
 					report(last.Block, r.group, "NetworkPolicy blocks a gateway route to "+e.Path.Backend().Host, "503 UF")
 				}
 			}
@@ -51,7 +52,7 @@ func (p *Pass) reportServicePorts(g *result.Group, proxy *mesh.Proxy) {
 			continue
 		}
 		isTarget := slices.ContainsFunc(proxy.Targets, func(other mesh.ServiceTarget) bool { return other.TargetPort == t.Port.Number })
-		if policy := policies.Opening(proxy.Pod, t.Port.Number); !policy.IsZero() && !isTarget {
+		if policy := policies.Opening(proxy.Pod, t.Port.Number); !policy.IsZero() && !isTarget && !p.hasUnknownPorts(t.Service, policy) {
 			p.Report(result.Finding{
 				Object: policy, Field: "spec.ingress", Symptom: "blocked connections",
 				Message: fmt.Sprintf("NetworkPolicy allows Service port %d instead of target port %d", t.Port.Number, t.TargetPort),

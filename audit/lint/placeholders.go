@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
@@ -36,6 +37,15 @@ func (p *Pass) dependsOnAssumedIdentity(policy result.Ref, denied *dataplane.Pat
 			"because the gateway's identity cannot be determined from the input", name)
 	}
 	return name != ""
+}
+
+// hasUnknownPorts records a policy as unchecked if the ports of a service, which can be nil, are placeholders.
+func (p *Pass) hasUnknownPorts(svc *mesh.Service, policy result.Ref) bool {
+	unknown := svc != nil && svc.Labels[placeholder.UnknownPortsLabel] != ""
+	if unknown {
+		p.NotJudged(policy, "cannot check the policy, because the ports of %s depend on a secret or missing value", svc.Host)
+	}
+	return unknown
 }
 
 const variableNote = "cannot check whether the route matches its Gateway, " +

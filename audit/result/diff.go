@@ -144,6 +144,8 @@ type Input struct {
 	Text string `json:"text,omitempty"`
 	// Changed fields; empty for Pods, control plane settings and reports saved without content.
 	Fields []FieldChange `json:"fields,omitempty"`
+	// Digest identifies the resource's content after the change.
+	Digest string `json:"-"`
 	// The line of the first changed field in the head's file, if it is known.
 	EditedLine int `json:"editedLine,omitempty"`
 	// True if the resource uses a feature that is not modeled, so the reported changes may be incomplete.

@@ -54,7 +54,7 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 	groups, allowed := d.ClientsByGroup(), allowedByCall(d)
 	for i := range d.Calls {
 		if c := &d.Calls[i]; isAcceptable(c) {
-			c.Accepted = coverCall(c, groups[c.ClientGroup].Clients, allowed[i], byHost[hostOf(c)])
+			c.Accepted = coverCall(d, c, groups[c.ClientGroup].Clients, allowed[i], byHost[hostOf(c)])
 		}
 	}
 	for _, u := range unanalyzedOf(d, paths) {
@@ -111,18 +111,22 @@ func cover(entries []*entry, matches func(*entry) bool) (first *result.Acceptanc
 }
 
 // coverCall returns an acceptance if the entries together cover every request, method and client of a result.
-func coverCall(c *result.CallChange, clients []string, allowed map[string]string, entries []*entry) (first *result.Acceptance) {
+func coverCall(d *result.Diff, c *result.CallChange, clients []string, allowed map[string]string, entries []*entry) *result.Acceptance {
 	if len(entries) == 0 {
 		return nil
 	}
-	complete, outcome := true, outcomeOf(c)
+	var first *result.Acceptance
+	complete, outcomes := true, []string{"", outcomeOf(d, c)}
+	if c.Fate == result.CallUnjudged {
+		outcomes = append(outcomes, unknownOutcome)
+	}
 	for _, r := range requestsOf(c) {
 		for _, method := range orAny(r.Methods) {
 			sample, anyMethod := sampleOf(c, &r.Call, method), sampleOf(c, &r.Call, "")
 			matching := slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool {
 				return e.Port != 0 && e.Port != r.Port || !strings.HasPrefix(r.Path, e.Path) ||
 					e.Method != "" && !strings.EqualFold(e.Method, method) ||
-					e.Backend != "" && !answeredBefore(c, e.Backend) || e.Outcome != "" && e.Outcome != outcome ||
+					e.Backend != "" && !answeredBefore(c, e.Backend) || !slices.Contains(outcomes, e.Outcome) ||
 					e.Only != nil && !slices.Contains(e.Only, sample) && !slices.Contains(e.Only, anyMethod)
 			})
 			for _, client := range orAny(clients) {
@@ -171,6 +175,12 @@ func namesOf(object result.Ref) []string {
 }
 
 func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
+	digests := map[string]string{}
+	for i := range d.Inputs {
+		if in := &d.Inputs[i]; in.Digest != "" {
+			digests[namesOf(in.Head)[0]] = in.Digest
+		}
+	}
 	add := func(object result.Ref, file, text string, accepted **result.Acceptance) {
 		var names []string
 		if object.Kind == "File" {
@@ -184,7 +194,7 @@ func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 		if len(names) == 0 { // such as a limit of the search, which only its message identifies
 			names = []string{strings.TrimSpace(text)}
 		}
-		list = append(list, unanalyzed{names: names, accepted: accepted})
+		list = append(list, unanalyzed{names: names, accepted: accepted, digest: digests[names[0]]})
 	}
 	for i := range d.Diagnostics {
 		if x := &d.Diagnostics[i]; x.Blocking() {
@@ -194,7 +204,8 @@ func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 	for i := range d.Gaps {
 		if g := &d.Gaps[i]; g.Blocking() && !effect.IsFailedDownload(*g) { // an outage needs a retry
 			add(g.Object, g.Object.Source.File, g.Text, &g.Accepted)
-			list[len(list)-1].message, list[len(list)-1].digest = messageOf(g), g.Digest
+			added := &list[len(list)-1]
+			added.message, added.digest = messageOf(g), cmp.Or(g.Digest, added.digest)
 		}
 	}
 	for i := range d.Inputs {

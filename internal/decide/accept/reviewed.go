@@ -2,6 +2,7 @@ package accept
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Acceptance files store the strings in this file, so their format must not change.
@@ -34,12 +36,12 @@ func sampleOf(c *result.CallChange, r *result.Call, method string) string {
 }
 
 // outcomeOf describes the outcome after the change. Like the conditions, it ignores the subsets and weights of working routes.
-func outcomeOf(c *result.CallChange) string {
+func outcomeOf(d *result.Diff, c *result.CallChange) string {
 	after := &c.After
 	text := cmp.Or(string(after.Reason), string(c.Fate))
 	switch {
 	case c.Fate == result.CallUnjudged:
-		return "unknown"
+		return unknownOutcome + " after edit " + editDigest(d, c)
 	case after.Works && c.Fate != result.CallFails && len(after.AnsweredBy) > 0:
 		var services []string
 		for _, a := range after.AnsweredBy {
@@ -57,6 +59,27 @@ func outcomeOf(c *result.CallChange) string {
 		text += ", skipping a security check"
 	}
 	return text
+}
+
+// unknownOutcome, without a digest, covers the unknown outcome of any edit.
+const unknownOutcome = "unknown"
+
+// editDigest identifies the causes of an unknown outcome, and the changed policies that could deny the request unnoticed.
+func editDigest(d *result.Diff, c *result.CallChange) string {
+	var digests []string
+	for i := range d.Inputs {
+		in := &d.Inputs[i]
+		isBackend := func(a result.Answer) bool { return strings.Contains(a.Service, "."+in.Head.Namespace+".svc.") }
+		isPolicy := strings.HasSuffix(in.Head.Kind, "Policy") || strings.HasSuffix(in.Head.Kind, "Authentication")
+		onlyTiming := len(in.Fields) > 0 && !slices.ContainsFunc(in.Fields, func(f result.FieldChange) bool {
+			return !slices.Contains([]string{"timeout", "retries"}, effect.RouteDetail(f.Path))
+		})
+		if slices.Contains(c.Causes, in.ID) && (!onlyTiming || len(c.Causes) == 1) || isPolicy && slices.ContainsFunc(c.Before.AnsweredBy, isBackend) {
+			digests = append(digests, in.Digest)
+		}
+	}
+	slices.Sort(digests)
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(strings.Join(digests, ""))))
 }
 
 // allowedByCall describes the requests that policies allow after the change, by index in d.Calls and by client, if they allow

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -31,11 +32,12 @@ func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths 
 	groups, allowed, routes, added := d.ClientsByGroup(), allowedByCall(d), newRoutes(d), &File{}
 	for i := range d.Calls {
 		if c := &d.Calls[i]; c.Accepted == nil && isAcceptable(c) && fails(c) {
-			added.Requests = append(added.Requests, entriesFor(c, groups[c.ClientGroup], allowed[i], routes[hostOf(c)])...)
+			added.Requests = append(added.Requests, entriesFor(d, c, groups[c.ClientGroup], allowed[i], routes[hostOf(c)])...)
 		}
 	}
 	for _, u := range unanalyzedOf(d, paths) {
-		if *u.accepted == nil {
+		restatesGate := slices.ContainsFunc(d.Gates, func(g result.Gate) bool { return gate.Describe(g) == u.names[0] })
+		if *u.accepted == nil && !restatesGate {
 			added.Unanalyzed = append(added.Unanalyzed, Name{Text: u.names[0], Message: u.message, Digest: u.digest})
 		}
 	}
@@ -51,7 +53,8 @@ func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths 
 }
 
 // entriesFor returns an entry for each port of a result, and for each set of its clients that keep the same access.
-func entriesFor(c *result.CallChange, group result.ClientGroup, allowed map[string]string, routes []string) (entries []Request) {
+func entriesFor(d *result.Diff, c *result.CallChange, group result.ClientGroup, allowed map[string]string, routes []string) []Request {
+	var entries []Request
 	samples, clients := map[int][]string{}, map[string][]string{}
 	for _, r := range requestsOf(c) {
 		for _, method := range orAny(r.Methods) {
@@ -64,7 +67,7 @@ func entriesFor(c *result.CallChange, group result.ClientGroup, allowed map[stri
 	for _, port := range slices.Sorted(maps.Keys(samples)) {
 		for _, access := range slices.Sorted(maps.Keys(clients)) {
 			r := Request{
-				Host: hostOf(c), Port: port, From: clients[access], Backend: routedBackend(c), Outcome: outcomeOf(c), Allowed: access,
+				Host: hostOf(c), Port: port, From: clients[access], Backend: routedBackend(c), Outcome: outcomeOf(d, c), Allowed: access,
 				Only: slices.Compact(slices.Sorted(slices.Values(samples[port]))), NewRoutes: routes,
 			}
 			if len(clients) == 1 {

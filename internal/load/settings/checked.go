@@ -36,7 +36,7 @@ func (c *Comparison) Environments() (checked Checked) {
 		}
 		if keepsAll = false; c.fromBase && hasAny(&c.Head, old) {
 			checked.Dropped = append(checked.Dropped, name)
-		} else {
+		} else if name != c.renamedEnvironment() {
 			checked.Skip(name, "removed by the change")
 		}
 	}

@@ -117,11 +117,14 @@ func (f File) checkPaths() error {
 
 // selectEnvironment tolerates a base that does not define the environment yet.
 func (c *Comparison) selectEnvironment(name string) (err error) {
+	renamed := c.renamedEnvironment()
 	if c.Head.File, err = c.Head.Select(name); err != nil {
 		return err
 	}
 	if name != "" && c.Base.environments[name] == nil {
-		return nil
+		if name = renamed; name == "" {
+			return nil
+		}
 	}
 	c.Base.File, err = c.Base.Select(name)
 	return err
@@ -183,4 +186,13 @@ func (c *Comparison) markNewReleases() {
 		c.warn(c.Head.Name, "The change adds the first releases to the settings ("+strings.Join(names, ", ")+"). "+
 			"This report assumes that they are already deployed, unless the change also adds their charts.")
 	}
+}
+
+// renamedEnvironment returns the old name if the change replaces exactly one environment with another, or "".
+func (c *Comparison) renamedEnvironment() string {
+	removed := slices.DeleteFunc(c.Base.Environments(), func(name string) bool { return c.Head.environments[name] != nil })
+	if len(removed) != 1 || len(c.Base.environments) != len(c.Head.environments) {
+		return ""
+	}
+	return removed[0]
 }
