@@ -252,8 +252,18 @@ func (x *podIndex) runs(t *template) bool {
 		return false
 	}
 	return slices.ContainsFunc(x.candidates(t.meta.Namespace, matchLabels(t.selector)), func(pod *corev1.Pod) bool {
-		return selector.Matches(labels.Set(pod.Labels))
+		return selector.Matches(labels.Set(pod.Labels)) && !t.isOtherDeployment(pod)
 	})
+}
+
+// isOtherDeployment reports a pod that another Deployment controls. Overlapping selectors do not share such pods.
+func (t *template) isOtherDeployment(pod *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	if owner == nil || owner.Kind != "ReplicaSet" || t.kind != "Deployment" {
+		return false
+	}
+	name, generated := strings.CutSuffix(owner.Name, "-"+pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey])
+	return generated && name != t.meta.Name
 }
 
 func (c *completer) makePod(t *template, i int) *corev1.Pod {
