@@ -86,6 +86,19 @@ func TestRenamedEnvironmentIsCompared(t *testing.T) {
 	}
 }
 
+func TestChangeThatAddsTheSettingsIsChecked(t *testing.T) {
+	head := storefront.with(repository{".mesh-audit.yaml": "fail-on: lost\nenvironments: {prod: {filename: [.]}}"})
+	for want, edit := range map[int]repository{
+		passes: head.edited(t, "route.yaml", "10s", "20s"), breaks: head.with(repository{"route.yaml": ""}),
+	} {
+		commitAll(t, storefront, edit)
+		status, stdout, stderr := run(t, strings.Fields("diff --base HEAD^ --settings-from base -o json")...)
+		if status != want || !strings.Contains(stdout, `"condition": "lost"`) {
+			t.Errorf("exit code %d, want %d from the condition lost:\n%s", status, want, stderr)
+		}
+	}
+}
+
 // BenchmarkUnchangedEnvironments compares the CPU time for ten overlays, of which one changes, with that for the changed one alone.
 func BenchmarkUnchangedEnvironments(b *testing.B) {
 	base := repository{

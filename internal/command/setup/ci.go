@@ -66,7 +66,11 @@ func ownCommit() string {
 func lacksConditions(root string) bool {
 	name := ExistingSettings(root)
 	file, _ := settings.Load(name) // init has reported any error
-	return name != "" && slices.ContainsFunc(file.Environments(), func(environment string) bool {
+	environments := file.Environments()
+	if len(environments) == 0 {
+		environments = []string{""}
+	}
+	return name != "" && slices.ContainsFunc(environments, func(environment string) bool {
 		selected, _ := file.Select(environment)
 		return len(selected.Values("fail-on")) == 0
 	})

@@ -138,6 +138,9 @@ func (c *Comparison) baseCheck() File {
 		for _, key := range []string{"exclude", "destination", "helmfile-environment"} {
 			check.values[key] = c.Head.values[key]
 		}
+		if c.Base.Name == "" && slices.Contains(c.Head.values["fail-on"], "lost") { // the change adds the settings, and the job with them
+			check.values["fail-on"] = []string{"lost"}
+		}
 		maps.Copy(check.values, c.Base.values)
 	}
 	return check
