@@ -62,7 +62,8 @@ func (v *diffView) nextStep() nextStep {
 	case failed("unsafe-order"):
 		return nextStep{text: "Split the change into steps that can be applied one after the other."}
 	case failed("memory"):
-		return nextStep{text: "Reduce the growth with a Sidecar, exportTo, discoverySelectors or fewer workers, or raise the limit."}
+		return nextStep{text: "Raise the limit, or reduce the growth with discoverySelectors. " +
+			"For Envoy, a Sidecar, exportTo or fewer workers also help."}
 	case failed("bytes", "istiod"):
 		return nextStep{text: "Reduce the growth with a Sidecar or exportTo, or raise the limit."}
 	}

@@ -139,6 +139,9 @@ func (c *completer) environment(pod *corev1.Pod, k *corev1.Container, workload, 
 	field("POD_NAMESPACE", "metadata.namespace")
 	field("INSTANCE_IP", "status.podIP")
 	field("SERVICE_ACCOUNT", "spec.serviceAccountName")
+	if pod.Spec.NodeName != "" {
+		field("ISTIO_META_NODE_NAME", "spec.nodeName")
+	}
 	config := c.mesh.proxyConfig(pod, c.mesh.versionOf(revision))
 	if len(config) > 0 {
 		text, _ := json.Marshal(config)

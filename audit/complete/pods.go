@@ -125,10 +125,11 @@ func (c *completer) pods() {
 		}
 		made := 0
 		for i := stay; i < t.replicas; i++ {
-			pod := c.makePod(&t, i)
-			if nodes != nil {
-				pod.Spec.NodeName = cmp.Or(nodes[i], pod.Spec.NodeName)
+			if nodes != nil && nodes[i] != "" {
+				t.pod = new(*t.pod)
+				t.pod.Spec.NodeName = nodes[i]
 			}
+			pod := c.makePod(&t, i)
 			key := target{"Pod", pod.Namespace, pod.Name}
 			slot := podSlot{target{t.kind, t.meta.Namespace, t.meta.Name}, i}
 			ip := ips.again(c.assigned.pods[slot])
@@ -179,7 +180,7 @@ func (c *completer) daemonNodes(t *template, scheduled bool) []string {
 	}
 	nodes := scheduling.DaemonNodes(&t.pod.Spec, c.nodes, occupied)
 	if !scheduled {
-		return make([]string, max(1, len(nodes)))
+		return make([]string, len(nodes))
 	}
 	return nodes
 }

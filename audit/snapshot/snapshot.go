@@ -297,7 +297,7 @@ type Workload struct {
 	// NamedHosts are the possible host names in the containers' env, command and args. Because other values can look like
 	// host names, they are not saved in snapshot files, and must not be printed.
 	NamedHosts []string `json:"-"`
-	// Placement has the scheduling constraints of a template with a node selector or node affinity, and is otherwise nil.
+	// Placement has the scheduling constraints of a DaemonSet, or of a template with a node selector or affinity. It can be nil.
 	// It is not saved in snapshot files, because the pods of a cluster name their nodes.
 	Placement *corev1.PodSpec `json:"-"`
 }

@@ -26,6 +26,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkFields,
 	(*Comparison).checkServicesWithoutPods,
 	(*Comparison).checkNodeLocalServices,
+	(*Comparison).checkZtunnelNodes,
 	(*Comparison).checkDNSProxy,
 	(*Comparison).checkUnknownPrimary,
 	(*Comparison).checkAmbientClusters,

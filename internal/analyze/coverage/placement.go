@@ -18,7 +18,17 @@ func (c *Comparison) checkNodeLocalServices() {
 		before := c.Base.In(svc.Cluster).Service(svc.Namespace, svc.Name)
 		if c.Head.AssumesLocalEndpoint(client, svc) && !c.Base.AssumesLocalEndpoint(client, before) {
 			c.warn(svc.Ref(), "internalTrafficPolicy is Local, so requests fail on every node that has no pod of this Service. "+
-				"The input does not assign pods to nodes, so each client is assumed to have such a pod. To check this, use --on with a snapshot.")
+				"Unless node selectors rule it out, each client is assumed to have such a pod. To check this, use --on with a snapshot.")
 		}
+	}
+}
+
+// checkZtunnelNodes gives no verdict if ambient pods can newly be scheduled to a node without a ztunnel.
+func (c *Comparison) checkZtunnelNodes() {
+	known, _ := c.Base.NodesWithoutZtunnel()
+	nodes, daemonSet := c.Head.NodesWithoutZtunnel()
+	if i := slices.IndexFunc(nodes, func(node string) bool { return !slices.Contains(known, node) }); i >= 0 {
+		c.gaps.Block(daemonSet.Ref(), "ztunnel does not run on Node %s, so ambient pods there cannot start or connect. "+
+			"Let the DaemonSet select that node, or keep ambient pods away from it.", nodes[i])
 	}
 }

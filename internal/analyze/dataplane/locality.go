@@ -148,7 +148,8 @@ func (t *topology) choose(client *Pod) *endpointChoice {
 	if location.Node == "" {
 		nodes := client.possibleNodes()
 		hasEndpoint := func(node string) bool { return t.areas[area{wds.SameNode, wds.Location{Node: node}}] != nil }
-		if len(nodes) > 0 && t.tiers[0] == wds.SameNode && !slices.ContainsFunc(nodes, hasEndpoint) {
+		unserved := len(slices.DeleteFunc(slices.Clone(nodes), hasEndpoint))
+		if unserved > 0 && t.tiers[0] == wds.SameNode && (unserved == len(nodes) || client.Owner.Kind == "DaemonSet") { // it runs on all
 			return t.fallback
 		}
 		return t.all
@@ -188,7 +189,7 @@ func (n *Network) Placement(pod *Pod) uint64 {
 		cache.byNode = map[string]uint64{}
 		cache.topologies = slices.DeleteFunc(n.topologies(), func(t *topology) bool { return !t.distinguishesClients() })
 	}
-	nodes := strings.Join(pod.possibleNodes(), ",")
+	nodes := pod.Owner.Kind + " " + strings.Join(pod.possibleNodes(), ",")
 	if _, known := cache.byNode[nodes]; !known {
 		var fp Fingerprint
 		for _, t := range cache.topologies {
@@ -235,4 +236,35 @@ func (n *Network) AssumesLocalEndpoint(client *Pod, svc *Service) bool {
 		}
 	}
 	return len(records) > 0 && daemons < max(1, len(client.view.Nodes)) && (client.Node == "" || slices.ContainsFunc(records, n.isUnscheduled))
+}
+
+// NodesWithoutZtunnel returns the nodes that can run an ambient pod, although no DaemonSet of ztunnel selects them.
+func (n *Network) NodesWithoutZtunnel() (nodes []string, daemonSet *snapshot.Workload) {
+	all, seen := n.Mesh.Snapshot.Nodes, map[string]bool{}
+	for _, daemonSet = range n.ztunnelDaemonSets() {
+		if daemonSet.Placement == nil { // a snapshot file does not store it
+			return nil, nil
+		}
+		for _, node := range scheduling.DaemonNodes(daemonSet.Placement, all, nil) {
+			seen[node] = true
+		}
+	}
+	if daemonSet == nil || len(seen) == len(all) {
+		return nil, nil
+	}
+	untainted := scheduling.DaemonNodes(&corev1.PodSpec{}, all, nil)
+	for _, pod := range n.ownPods() {
+		possible := untainted
+		if !pod.Ambient {
+			continue
+		} else if own := pod.possibleNodes(); len(own) > 0 {
+			possible = own
+		}
+		for _, node := range possible {
+			if !seen[node] && pod.view.Nodes[node] != nil {
+				seen[node], nodes = true, append(nodes, node)
+			}
+		}
+	}
+	return nodes, daemonSet
 }

@@ -70,15 +70,16 @@ func (z *Ztunnels) Estimate(p *mesh.Proxy, s Settings) result.ProxyMemory {
 	return m
 }
 
-// Check returns nil if a ztunnel's start-up fits its limit. It counts only the pods that are known to be on the node.
+// Check returns nil if a ztunnel's start-up fits its limit. Only the pods that are known to be on the node prove a failure.
 func (z *Ztunnels) Check(p *mesh.Proxy, s Settings) *Excess {
-	idle, peak := z.counts.Bytes(z.pods[p.Pod.Node])
+	_, least := z.counts.Bytes(z.pods[p.Pod.Node])
+	idle, peak := z.counts.Bytes(z.pods[p.Pod.Node] + z.spread)
 	if s.Limit == 0 || peak <= s.Limit {
 		return nil
 	}
 	field, source := limitSource(p, s)
 	e := &Excess{
-		CannotStart: float64(peak) > (1+Error)*float64(s.Limit) && !p.RequestsOnDemand(), Field: field,
+		CannotStart: float64(least) > (1+Error)*float64(s.Limit) && !p.RequestsOnDemand(), Field: field,
 		Cause: fmt.Sprintf("ztunnel needs %s to start and %s when idle, but %s limits it to %s", textui.Memory(peak), textui.Memory(idle),
 			source, textui.Memory(s.Limit)),
 		Fix: raiseLimit(z.Estimate(p, s).PeakBytes),
