@@ -83,6 +83,10 @@ func (v *diffView) fix() string {
 	if len(groupBy(calls, causeKey)) == 1 && len(calls[0].Causes) == 1 {
 		in = v.inputs[calls[0].Causes[0]]
 	}
+	if in != nil && v.citesEdits && in.EditedLine > 0 {
+		in = new(*in)
+		in.Head.Source.Line = in.EditedLine
+	}
 	switch {
 	case in == nil || in.Kind != result.InputObject:
 		return "Correct or revert each cause."

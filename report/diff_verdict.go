@@ -150,6 +150,9 @@ func (v *diffView) acceptedText() string {
 	if len(hosts) == 0 {
 		return "the results under \"" + acceptedHeading + "\" are intended"
 	}
+	if v.Result == result.GateFailed {
+		return "a separate effect on requests to " + count(len(hosts), "host", "hosts") + " is intended"
+	}
 	return "the effect on requests to " + count(len(hosts), "host", "hosts") + " is intended"
 }
 
