@@ -108,6 +108,8 @@ func (n *Network) missingBackend(p *Path) string {
 		return NotInInput("the workload of Service "+name, inv.Workloads(svc.Namespace))
 	case reason == NoCluster && backend.Subset != "" && inv.Managed(svc.Namespace):
 		return NotInInput("the DestinationRule for subset "+backend.Subset+" of Service "+name, inv.Workloads(svc.Namespace))
+	case reason == MTLSWithoutSidecar && !n.pods().usesLabels && !inv.Complete():
+		return "no Namespace in the input enables sidecar injection, but something else might. Use --inject"
 	case reason == MTLSWithoutSidecar:
 		return NotInInput("Namespace "+svc.Namespace+", which may enable sidecar injection,",
 			inv.Object(snapshot.Key{Kind: "Namespace", Name: svc.Namespace}))

@@ -107,6 +107,7 @@ type podIndex struct {
 	byAddress  map[netip.Addr]*Pod
 	byWorkload map[objectName]*Pod // the first pod; built on first use
 	anonymous  *Pod
+	usesLabels bool // some Namespace has an injection label
 
 	firstReplicas []*Pod // see Network.firstReplicas
 }
@@ -140,11 +141,13 @@ func indexPods(m *mesh.Mesh, c *mesh.Cluster) *podIndex {
 		declared[ns.Name] = !ns.Implied
 		usesLabels = usesLabels || ns.Labels["istio-injection"] != "" || ns.Labels["istio.io/rev"] != ""
 	}
+	x.usesLabels = usesLabels
+	knowsLabels := usesLabels || len(c.Snapshot.Istiods) > 0 // an installation without labels runs only gateways
 	for i := range pods {
 		pod := &pods[i]
 		x.all[i] = Pod{
 			Pod: pod, Address: FirstAddress(pod.IPs), view: view, home: c,
-			mayBeInjected: pod.Assumed && (!usesLabels || !declared[pod.Namespace]) && pod.Labels["sidecar.istio.io/inject"] != "false",
+			mayBeInjected: pod.Assumed && (!knowsLabels || !declared[pod.Namespace]) && pod.Labels["sidecar.istio.io/inject"] != "false",
 		}
 		if pod.Proxy == nil && mesh.IsAmbient(pod) {
 			x.all[i].Ambient, x.all[i].view, x.all[i].mayBeInjected = true, ambient, false
