@@ -70,6 +70,9 @@ func TestAcceptedUnknownOutcomeCoversOneEdit(t *testing.T) {
 	expectReport(t, diff, passes, "ACCEPTED")
 	head.edited(t, "lua.yaml", "if h", "if not h").write(t, ".")
 	expectReport(t, diff, noVerdict, "unless lua denies it")
+	expectReport(t, "diff --base HEAD --fail-on lost", noVerdict, "unless lua denies it") // the same edit after the merge
+	head.edited(t, "route.yaml", "10s", "20s").write(t, ".")
+	expectReport(t, "diff --base HEAD --fail-on lost", passes, "No new failures")
 }
 
 func TestRenamedEnvironmentIsCompared(t *testing.T) {

@@ -148,6 +148,10 @@ func increased(before, after float64) bool { return reach.CompareShares(after, b
 // compareOutcomes sets the category from the traced outcomes alone.
 func (*classifier) compareOutcomes(v *verdict) {
 	before, after := &v.Before, &v.After
+	filters := newFilters(before, after)
+	if len(filters) == 0 && !before.AlwaysFails() {
+		filters = after.Worst.EditedFilters(before.Worst)
+	}
 	switch {
 	case increased(before.Failed(), after.Failed()):
 		v.category = broken
@@ -157,9 +161,9 @@ func (*classifier) compareOutcomes(v *verdict) {
 		}
 	case increased(after.Failed(), before.Failed()):
 		v.category = fixed
-	case len(newFilters(before, after)) > 0:
+	case len(filters) > 0:
 		outcome := describeOutcome(after)
-		outcome.Judged, outcome.Text = false, outcome.Text+", unless "+strings.Join(newFilters(before, after), " or ")+" denies it"
+		outcome.Judged, outcome.Text = false, outcome.Text+", unless "+strings.Join(filters, " or ")+" denies it"
 		v.category, v.after = uncertain, &outcome
 	case increased(after.Shares[dataplane.Unknown], before.Shares[dataplane.Unknown]) && len(before.Backends) == 0:
 		// There is no earlier routing to compare with.

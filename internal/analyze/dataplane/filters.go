@@ -2,6 +2,10 @@ package dataplane
 
 import (
 	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 )
@@ -41,4 +45,30 @@ func (p *Path) DecidingFilters() (names []string) {
 		}
 	}
 	return names
+}
+
+// EditedFilters returns the deciding filters that an earlier path has only with another configuration.
+func (p *Path) EditedFilters(earlier *Path) []string {
+	return slices.DeleteFunc(p.DecidingFilters(), func(name string) bool {
+		known := earlier.filterConfigs(name)
+		return len(known) == 0 || !slices.ContainsFunc(p.filterConfigs(name), func(config proto.Message) bool {
+			return !slices.ContainsFunc(known, func(old proto.Message) bool { return proto.Equal(old, config) })
+		})
+	})
+}
+
+// filterConfigs omits external authorization, whose requests are traced.
+func (p *Path) filterConfigs(name string) (configs []proto.Message) {
+	for step := range p.Proxies() {
+		for _, s := range step.Envoy.Steps {
+			filter, isFilter := s.Message.(interface{ GetTypedConfig() *anypb.Any })
+			if !isFilter || s.Name != name || strings.Contains(filter.GetTypedConfig().GetTypeUrl(), ".ext_authz.") {
+				continue
+			}
+			if config, _ := calls.DecodeExtension(filter.GetTypedConfig()); config != nil { // an invalid one is reported as rejected
+				configs = append(configs, config)
+			}
+		}
+	}
+	return configs
 }

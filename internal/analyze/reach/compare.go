@@ -251,7 +251,7 @@ func inDoubt(d *Destination, before, after *Summary) bool {
 			return true
 		}
 	}
-	if _, _, changed := ChangedHandling(before, after); changed {
+	if _, _, changed := ChangedHandling(before, after); changed || len(after.Worst.EditedFilters(before.Worst)) > 0 {
 		return true
 	}
 	return d.Redeclared() || slices.ContainsFunc(after.Paths, func(p dataplane.Path) bool { return p.Outcome.Reason == dataplane.NotModeled })
