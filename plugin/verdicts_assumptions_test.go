@@ -70,7 +70,14 @@ func TestIstioOnlyAsGateway(t *testing.T) {
 			t.Errorf("%s: want sidecars: %t\n%.2000s%s", name, c.sidecars, stdout, stderr)
 		}
 	}
-	checkVerdicts(t, verdictCases{"removed route": {[]repository{base, base.with(repository{"route.yaml": ""})}, breaks}})
+	mutual := base.with(repository{
+		"rule.yaml": meshtest.Object("DestinationRule", "shop/web", "host: web", "trafficPolicy: {tls: {mode: ISTIO_MUTUAL}}"),
+	})
+	checkVerdicts(t, verdictCases{
+		"removed route":                 {[]repository{base, base.with(repository{"route.yaml": ""})}, breaks},
+		"mutual TLS":                    {[]repository{base, mutual}, breaks},
+		"removed route with mutual TLS": {[]repository{mutual, mutual.with(repository{"route.yaml": ""})}, noVerdict},
+	})
 }
 
 func TestGatewaySelectsNoInstalledGateway(t *testing.T) {

@@ -37,8 +37,11 @@ func fieldChanges(base, head json.RawMessage) []result.FieldChange {
 	for _, path := range fields.Keys(x, y) {
 		out = append(out, fields.Changes("spec.template."+path, x[path], y[path])...)
 	}
-	// A new tls block has this default without anyone writing it.
-	return slices.DeleteFunc(out, func(c result.FieldChange) bool { return c.Before+c.After == "TLS_AUTO" })
+	redirects := slices.ContainsFunc(out, func(c result.FieldChange) bool { return strings.HasSuffix(c.Path, ".httpsRedirect") })
+	// A new tls block has these defaults without anyone writing them.
+	return slices.DeleteFunc(out, func(c result.FieldChange) bool {
+		return c.Before+c.After == "TLS_AUTO" || c.Before+c.After == "PASSTHROUGH" && redirects
+	})
 }
 
 // podPaths are where a template has what snapshot.Pod keeps of it.
