@@ -59,9 +59,10 @@ func (c *collectorTuner) collectAt(heapBytes uint64) {
 	if c.extraBytes > 0 {
 		growthLimit = defaultGrowthPercent / 2 // rare early collections leave many partly used spans
 	}
-	debug.SetMemoryLimit(int64(max(memoryLimitBytes, next+max(memoryLimitBytes-laterCollectionBytes, next/12)))) //nolint:gosec // a heap size
-	debug.SetGCPercent(min(int(100*next/alive)-100, growthLimit))                                                //nolint:gosec // at most 90,000
-	runtime.AddCleanup(new(*int), c.collectAt, laterCollectionBytes)                                             // runs after the next collection
+	runtimeBytes := max(memoryLimitBytes-laterCollectionBytes, next/12)
+	debug.SetMemoryLimit(int64(max(memoryLimitBytes, next+runtimeBytes))) //nolint:gosec // a heap size
+	debug.SetGCPercent(min(int(100*next/alive)-100, growthLimit))         //nolint:gosec // at most 90,000
+	runtime.AddCleanup(new(*int), c.collectAt, laterCollectionBytes)      // runs after the next collection
 }
 
 func (c *collectorTuner) restore() {

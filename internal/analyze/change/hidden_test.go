@@ -18,7 +18,8 @@ func TestNewFaultBesideAnOldOne(t *testing.T) {
 		meshtest.Workload{Name: "shop/web"}.String() +
 		meshtest.Workload{Name: "shop/cart", Replicas: 7, Ports: "{containerPort: 8080}"}.String() +
 		object("Service", "shop/ingress", "selector: {app: ingress}", "ports: [{name: http, port: 80}]") +
-		object("Service", "shop/cart", "selector: {app: cart}", "ports: [{name: http, port: 80, targetPort: 8080}, {name: http-admin, port: 90}]") +
+		object("Service", "shop/cart", "selector: {app: cart}",
+			"ports: [{name: http, port: 80, targetPort: 8080}, {name: http-admin, port: 90}]") +
 		object("Gateway", "shop/public", "selector: {app: ingress}",
 			"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]") +
 		object("VirtualService", "shop/site", "hosts: [a.example.com]", "gateways: [public, mesh]",

@@ -74,7 +74,8 @@ func editDigest(d *result.Diff, c *result.CallChange) string {
 		onlyTiming := len(in.Fields) > 0 && !slices.ContainsFunc(in.Fields, func(f result.FieldChange) bool {
 			return !slices.Contains([]string{"timeout", "retries"}, effect.RouteDetail(f.Path))
 		})
-		if slices.Contains(c.Causes, in.ID) && (!onlyTiming || len(c.Causes) == 1) || isPolicy && slices.ContainsFunc(c.Before.AnsweredBy, isBackend) {
+		if slices.Contains(c.Causes, in.ID) && (!onlyTiming || len(c.Causes) == 1) ||
+			isPolicy && slices.ContainsFunc(c.Before.AnsweredBy, isBackend) {
 			digests = append(digests, in.Digest)
 		}
 	}
