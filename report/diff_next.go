@@ -62,7 +62,7 @@ func (v *diffView) nextStep() nextStep {
 	case failed("unsafe-order"):
 		return nextStep{text: "Split the change into steps that can be applied one after the other."}
 	case failed("memory"):
-		return nextStep{text: "Raise the limit, or reduce the growth with discoverySelectors. " +
+		return nextStep{text: "Reduce the growth with discoverySelectors, or raise the limit. " +
 			"For Envoy, a Sidecar, exportTo or fewer workers also help."}
 	case failed("bytes", "istiod"):
 		return nextStep{text: "Reduce the growth with a Sidecar or exportTo, or raise the limit."}
