@@ -212,11 +212,7 @@ func (v *diffView) inputTexts(inputs []*result.Input) []string {
 		k := keyOf(in)
 		switch n := numbers[k]; {
 		case !slices.Contains(controlled, k.kind) || n == 1:
-			cited := *in
-			if v.citesEdits && in.EditedLine > 0 {
-				cited.Head.Source.Line = in.EditedLine
-			}
-			text := inputText(&cited)
+			text := inputText(v.cited(in))
 			if !v.told[in.ID] {
 				v.told[in.ID] = true
 				text += fieldsText(in.Fields)
@@ -367,4 +363,13 @@ func valueText(value string) string {
 		return string(r[:most]) + "…"
 	}
 	return value
+}
+
+// cited returns an input with the line that this report points to. The input can be nil.
+func (v *diffView) cited(in *result.Input) *result.Input {
+	if in != nil && v.citesEdits && in.EditedLine > 0 {
+		in = new(*in)
+		in.Head.Source.Line = in.EditedLine
+	}
+	return in
 }

@@ -81,11 +81,7 @@ func (v *diffView) fix() string {
 	calls := slices.Concat(v.byHost(hasFate(result.CallFails))...)
 	var in *result.Input
 	if len(groupBy(calls, causeKey)) == 1 && len(calls[0].Causes) == 1 {
-		in = v.inputs[calls[0].Causes[0]]
-	}
-	if in != nil && v.citesEdits && in.EditedLine > 0 {
-		in = new(*in)
-		in.Head.Source.Line = in.EditedLine
+		in = v.cited(v.inputs[calls[0].Causes[0]])
 	}
 	switch {
 	case in == nil || in.Kind != result.InputObject:

@@ -50,25 +50,35 @@ func (p *Path) DecidingFilters() (names []string) {
 // EditedFilters returns the deciding filters that an earlier path has only with another configuration.
 func (p *Path) EditedFilters(earlier *Path) []string {
 	return slices.DeleteFunc(p.DecidingFilters(), func(name string) bool {
-		known := earlier.filterConfigs(name)
-		return len(known) == 0 || !slices.ContainsFunc(p.filterConfigs(name), func(config proto.Message) bool {
+		before, after := earlier.filterConfigs(name), p.filterConfigs(name)
+		if slices.EqualFunc(before, after, func(a, b *anypb.Any) bool { return proto.Equal(a, b) }) {
+			return true
+		}
+		known := decodeAll(before)
+		return len(known) == 0 || !slices.ContainsFunc(decodeAll(after), func(config proto.Message) bool {
 			return !slices.ContainsFunc(known, func(old proto.Message) bool { return proto.Equal(old, config) })
 		})
 	})
 }
 
 // filterConfigs omits external authorization, whose requests are traced.
-func (p *Path) filterConfigs(name string) (configs []proto.Message) {
+func (p *Path) filterConfigs(name string) (configs []*anypb.Any) {
 	for step := range p.Proxies() {
 		for _, s := range step.Envoy.Steps {
 			filter, isFilter := s.Message.(interface{ GetTypedConfig() *anypb.Any })
-			if !isFilter || s.Name != name || strings.Contains(filter.GetTypedConfig().GetTypeUrl(), ".ext_authz.") {
-				continue
-			}
-			if config, _ := calls.DecodeExtension(filter.GetTypedConfig()); config != nil { // an invalid one is reported as rejected
-				configs = append(configs, config)
+			if isFilter && s.Name == name && !strings.Contains(filter.GetTypedConfig().GetTypeUrl(), ".ext_authz.") {
+				configs = append(configs, filter.GetTypedConfig())
 			}
 		}
 	}
 	return configs
+}
+
+func decodeAll(configs []*anypb.Any) (decoded []proto.Message) {
+	for _, config := range configs {
+		if m, _ := calls.DecodeExtension(config); m != nil { // an invalid one is reported as rejected
+			decoded = append(decoded, m)
+		}
+	}
+	return decoded
 }

@@ -135,14 +135,13 @@ func indexPods(m *mesh.Mesh, c *mesh.Cluster) *podIndex {
 	view := m.ServingView(c)
 	x.all, x.anonymous = make([]Pod, len(pods)), &Pod{Pod: &snapshot.Pod{}, view: view, home: c}
 	x.anonymous.Cluster = c.RemoteName()
-	ambient, declared, usesLabels := ambientView(append(m.ViewsOf(c), view)), map[string]bool{}, false
+	ambient, declared := ambientView(append(m.ViewsOf(c), view)), map[string]bool{}
 	for i := range c.Snapshot.Namespaces {
 		ns := &c.Snapshot.Namespaces[i]
 		declared[ns.Name] = !ns.Implied
-		usesLabels = usesLabels || ns.Labels["istio-injection"] != "" || ns.Labels["istio.io/rev"] != ""
+		x.usesLabels = x.usesLabels || ns.Labels["istio-injection"] != "" || ns.Labels["istio.io/rev"] != ""
 	}
-	x.usesLabels = usesLabels
-	knowsLabels := usesLabels || len(c.Snapshot.Istiods) > 0 // an installation without labels runs only gateways
+	knowsLabels := x.usesLabels || len(c.Snapshot.Istiods) > 0 // an installation without labels runs only gateways
 	for i := range pods {
 		pod := &pods[i]
 		x.all[i] = Pod{

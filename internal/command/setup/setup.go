@@ -88,8 +88,9 @@ func Discover(ctx context.Context, root string, exclude []string) (*Repository, 
 			}
 		}
 	}
+	omitted := repo.omittedCharts()
 	for _, e := range repo.Environments {
-		e.findObstacles(ctx, survey, repo.omittedCharts())
+		e.findObstacles(ctx, survey, omitted)
 	}
 	repo.makeNamesUnique()
 	return repo, ctx.Err()
