@@ -238,7 +238,14 @@ type Gap struct {
 	Digest string `json:"digest,omitempty"`
 	// In a diff, set if the limitation is accepted, so that it blocks no check.
 	Accepted *Acceptance `json:"accepted,omitempty"`
+	// Identifies the cause independently of the text, such as "no-gateway-pods". Most limitations have no code.
+	Code GapCode `json:"code,omitempty"`
+	// The field of the object that the limitation is about, such as "spec.http[0].timeout".
+	Field string `json:"field,omitempty"`
 }
+
+// GapCode identifies the cause of a Gap. Stored files contain codes, so a code never changes.
+type GapCode string
 
 // Idle is a resource, or part of one, from which istiod generates no configuration.
 type Idle struct {

@@ -201,6 +201,9 @@ func gap(c *coder, g *result.Gap) {
 	if c.format >= 9 {
 		c.row((*string)(&g.Blocks))
 	}
+	if c.format >= 12 {
+		c.row((*string)(&g.Code), long(&g.Field))
+	}
 }
 
 func diagnostic(c *coder, d *result.Diagnostic) {
