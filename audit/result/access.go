@@ -20,6 +20,8 @@ type AccessReport struct {
 	Unreachable []AccessTarget `json:"unreachable,omitempty"`
 	Gaps        []Gap          `json:"gaps,omitempty"`
 	Diagnostics []Diagnostic   `json:"diagnostics,omitempty"`
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // AccessSummary counts the selected destinations. Except for externalHosts, it counts Kubernetes Services.

@@ -27,6 +27,8 @@ type Audit struct {
 	Objects     []Object     `json:"objects,omitempty"`     // every input resource, so that the diff command can compare saved reports
 	// Skipped template files; diff reports those that the other side contains as resources.
 	Templates []Diagnostic `json:"-"`
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // MeshInfo summarizes the mesh for the header of a report.

@@ -11,6 +11,8 @@ type Capacity struct {
 	Kind       string   `json:"kind"`
 	Istiods    []Istiod `json:"istiods"` // one entry for each istiod revision
 	Gaps       []Gap    `json:"gaps"`
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // Origin says where a figure comes from.
@@ -69,6 +71,9 @@ type Istiod struct {
 
 	// The calibration used, if any.
 	Calibration *Calibration `json:"calibration,omitempty"`
+
+	// True if istiod runs outside the cluster. There is then no verdict, and the figures assume the Helm chart's defaults.
+	External bool `json:"external,omitempty"`
 }
 
 // Load is the work that the mesh creates for istiod.

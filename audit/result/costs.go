@@ -7,7 +7,7 @@ type Costs struct {
 	Scoped       int `json:"scoped"`       // number of sidecar proxies to which a Sidecar resource applies
 	// Every resource that causes configuration, largest first. The sizes in "resources" and "other" add up to mesh.totals.bytes.
 	Resources []ResourceCost `json:"resources"`
-	// The first entries of "resources", after similar resources of one kind are merged.
+	// The first entries of "resources", after similar resources of one kind are merged. Entries that span namespaces come last.
 	Largest []ResourceCost `json:"largest"`
 	// Bytes that no single resource causes, by the names in "remainder". "pods" is the list of all pods in ambient mode (WDS).
 	Other         map[string]int64 `json:"other"`
@@ -38,6 +38,8 @@ type NamespaceCost struct {
 	Received    int64  `json:"received"`              // bytes that the namespace's proxies receive
 	Caused      int64  `json:"caused"`                // bytes that its resources and pods cause in all selected proxies
 	MemoryBytes int64  `json:"memoryBytes,omitempty"` // start-up memory of its proxies
+	// True if the namespace has Services, but no proxy, pod in ambient mode or istiod.
+	OutsideMesh bool `json:"outsideMesh,omitempty"`
 }
 
 // UnusedSubsets lists the subsets of a DestinationRule that no route refers to.

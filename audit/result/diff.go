@@ -49,6 +49,8 @@ type Diff struct {
 	NotChecked []string `json:"notChecked,omitempty"`
 	// True if the environment was not analyzed, because the change leaves its files and settings the same.
 	Unchanged bool `json:"unchanged,omitempty"`
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // DiffSide describes the mesh before the change (base) or after the change (head).

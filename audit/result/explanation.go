@@ -24,6 +24,8 @@ type Explanation struct {
 	Gaps      []Gap    `json:"gaps,omitempty"` // limitations that may affect the proxies in the request path
 	// Connections lists the connections that proxies open along Path, with their TLS settings.
 	Connections []HopConnection `json:"connections,omitempty"`
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // Sighting is an observed response flag or status.

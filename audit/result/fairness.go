@@ -16,6 +16,8 @@ type Fairness struct {
 	// Priority levels that served mesh-audit's requests, if a cluster was read.
 	Used []APILevel `json:"used,omitempty"`
 	Gaps []Gap      `json:"gaps"`
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // Asker is a client of the API server.

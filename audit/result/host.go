@@ -14,6 +14,8 @@ type HostReport struct {
 	Groups     []HostGroup `json:"groups"`  // proxy groups, largest first; groups that receive the host come before those that do not
 	// The size of the configuration; set only by the scope command.
 	Cost *HostCost `json:"cost,omitempty"`
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // HostGroup is a set of proxies that receive (or do not receive) configuration for a host for the same reason.

@@ -18,7 +18,9 @@ type Lint struct {
 	Gaps      []Gap      `json:"gaps,omitempty"`     // limitations that make the analysis incomplete
 	// Problems with input documents.
 	Diagnostics []Diagnostic `json:"diagnostics,omitempty"`
-	Filtered    int          `json:"filtered,omitempty"` // number of findings hidden by -l or --filter-namespace
+	Filtered    int          `json:"filtered,omitempty"` // number of findings hidden by -n, -l or --filter-namespace
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // Unjudged is a lint check that could not be completed, for example because it needs a resource outside the input.
@@ -64,6 +66,8 @@ type Finding struct {
 	More     bool     `json:"more,omitempty"`     // true if more workloads are affected than "examples" lists
 	Symptom  string   `json:"symptom,omitempty"`  // the effect on clients, such as "503 NC"
 	Fix      []Fix    `json:"fix,omitempty"`      // alternative fixes, each verified on a copy of the mesh
+	// Commands that resolve the finding, if no manifest needs to change.
+	Commands []string `json:"commands,omitempty"`
 }
 
 // Same reports a finding of the same rule on the same field, wherever the object stands.

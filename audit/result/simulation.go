@@ -10,6 +10,8 @@ type Simulation struct {
 	Event      string      `json:"event"` // the simulated event as specified on the command line, such as "scale=34"
 	Istiods    []Simulated `json:"istiods"`
 	Gaps       []Gap       `json:"gaps"`
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // Simulated is the simulation of one revision. Times are in seconds since the event.

@@ -13,6 +13,8 @@ type TestReport struct {
 	// Problems with the mesh's input documents.
 	Diagnostics []Diagnostic `json:"diagnostics,omitempty"`
 	Gaps        []Gap        `json:"gaps,omitempty"` // limitations that make the test run incomplete
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // CallTest is the result of one test.

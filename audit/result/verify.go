@@ -12,6 +12,8 @@ type Verification struct {
 	Proxies    []Verified     `json:"proxies"` // results for each proxy, sorted by namespace and name
 	Gaps       []Gap          `json:"gaps"`    // limitations of the prediction
 	Totals     VerifiedTotals `json:"totals"`
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // VerifiedTotals counts the proxies that match the prediction, differ from it or could not be read.
