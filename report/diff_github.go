@@ -79,7 +79,7 @@ const (
 // findingLevels are the levels of annotations that are no notices.
 var findingLevels = map[result.ChangeKind]string{
 	unreadInput: "error", reviewWarning: "warning", nothing: "warning", unknownEffect: "warning", bareWorkload: "warning",
-	callKind(result.CallFails): "error", callKind(result.CallUnjudged): "warning",
+	callKind(result.CallFails): "error", callKind(result.CallUnjudged): "warning", callKind(result.CallUnreachable): "warning",
 }
 
 func annotationPlace(s result.Source) string {
@@ -113,22 +113,23 @@ type diffFinding struct {
 
 // findingTitles name the effect of a changed input.
 var findingTitles = map[result.ChangeKind]string{
-	callKind(result.CallFails):     "new failures",
-	callKind(result.CallUnjudged):  "requests whose outcome cannot be predicted",
-	callKind(result.CallPassedOn):  "new passthrough traffic",
-	callKind(result.CallUncalled):  "potential failures with no known client",
-	callKind(result.CallElsewhere): "rerouted requests",
-	callKind(result.CallWorks):     "requests that now succeed",
-	unknownEffect:                  "unknown effect",
-	bareWorkload:                   "workloads that lose their proxies",
-	goneProxies:                    "removed proxies",
-	fewerProxies:                   "fewer replicas",
-	newProxies:                     "added proxies",
-	result.Lost:                    "removed proxy configuration",
-	result.Gained:                  "added proxy configuration",
-	result.Moved:                   "moved proxy configuration",
-	result.Changed:                 "modified proxy configuration",
-	result.ResizedOnly:             "resized proxy configuration",
+	callKind(result.CallFails):       "new failures",
+	callKind(result.CallUnjudged):    "requests whose outcome cannot be predicted",
+	callKind(result.CallPassedOn):    "new passthrough traffic",
+	callKind(result.CallUncalled):    "potential failures with no known client",
+	callKind(result.CallElsewhere):   "rerouted requests",
+	callKind(result.CallWorks):       "requests that now succeed",
+	callKind(result.CallUnreachable): "unreachable routes and dependencies",
+	unknownEffect:                    "unknown effect",
+	bareWorkload:                     "workloads that lose their proxies",
+	goneProxies:                      "removed proxies",
+	fewerProxies:                     "fewer replicas",
+	newProxies:                       "added proxies",
+	result.Lost:                      "removed proxy configuration",
+	result.Gained:                    "added proxy configuration",
+	result.Moved:                     "moved proxy configuration",
+	result.Changed:                   "modified proxy configuration",
+	result.ResizedOnly:               "resized proxy configuration",
 }
 
 // Places turns the place of an object into the one that it is annotated at; the

@@ -134,6 +134,8 @@ type AccessChange struct {
 	After       Permission       `json:"after"`
 	// Indexes of the entries in "calls" that this change summarizes.
 	Calls []int `json:"calls"`
+	// True if narrowed access leaves no allowed request to one of the services behind the host.
+	LosesBackend bool `json:"losesBackend,omitempty"`
 }
 
 // Names for the clients that are not workloads or gateways.

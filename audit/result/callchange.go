@@ -16,10 +16,13 @@ const (
 	CallUncalled  CallFate = "uncalled"  // it would fail now, but nobody is known who makes it
 	CallElsewhere CallFate = "elsewhere" // others answer it, or as many do in other shares
 	CallWorks     CallFate = "works"     // it failed, and does not any more
+
+	// CallUnreachable means that the change declares a route or dependency for the request, and that it does not work.
+	CallUnreachable CallFate = "unreachable"
 )
 
 // CallFates are all of them, in their order.
-var CallFates = []CallFate{CallFails, CallUnjudged, CallPassedOn, CallUncalled, CallElsewhere, CallWorks}
+var CallFates = []CallFate{CallFails, CallUnjudged, CallPassedOn, CallUncalled, CallElsewhere, CallWorks, CallUnreachable}
 
 // Rerouted reports whether a different set of services receives the request. A host that was
 // passthrough traffic and now has its own service is not rerouted.
@@ -80,6 +83,35 @@ type CallChange struct {
 	// The steps of the example request before the change. "pathAfter" has those after the change.
 	PathBefore []string `json:"pathBefore,omitempty"`
 	PathAfter  []string `json:"pathAfter,omitempty"`
+	// The route or dependency that declares the request, if the request matches --fail-on unreachable.
+	Declaration *Declaration `json:"declaration,omitempty"`
+	// For a failure inside the mesh, the affected clients that are known to need the host.
+	KnownClients []KnownClient `json:"knownClients,omitempty"`
 	// Set if the change is accepted.
 	Accepted *Acceptance `json:"accepted,omitempty"`
+}
+
+// DeclarationKind classifies a Declaration.
+type DeclarationKind string
+
+// The kinds of declarations.
+const (
+	NewRoute      DeclarationKind = "newRoute"      // a route that the change adds
+	HiddenRoute   DeclarationKind = "hiddenRoute"   // a route whose requests all match another route first
+	NewDependency DeclarationKind = "newDependency" // a host that a workload names only after the change
+)
+
+// Declaration is the part of a manifest which shows that a request is meant to work.
+type Declaration struct {
+	Kind   DeclarationKind `json:"kind"`
+	Object Ref             `json:"object"`
+	Field  string          `json:"field,omitempty"` // such as "spec.http[1]"
+}
+
+// KnownClient is a workload that is known to need a host.
+type KnownClient struct {
+	Client string `json:"client"` // as "namespace/name"
+	// The evidence, as a phrase that follows the client's name, such as "names cart.shop in its env".
+	Evidence string `json:"evidence"`
+	Object   Ref    `json:"object,omitzero"` // the resource that contains the evidence; not set for observed traffic
 }

@@ -16,6 +16,14 @@ type HostReport struct {
 	Cost *HostCost `json:"cost,omitempty"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+	// The receiving proxies that are known to need the host; set only by the scope command.
+	Need *HostNeed `json:"need,omitempty"`
+}
+
+// HostNeed describes the proxies that receive a host and are known to need it.
+type HostNeed struct {
+	Proxies int           `json:"proxies"`
+	Clients []KnownClient `json:"clients,omitempty"` // their workloads
 }
 
 // HostGroup is a set of proxies that receive (or do not receive) configuration for a host for the same reason.
