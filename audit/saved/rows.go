@@ -180,6 +180,7 @@ func (c *coder) row(fields ...any) {
 		case *snapshot.Meta:
 			c.row(&v.Kind, &v.Namespace, long(&v.Name), &v.Labels, &v.Annotations, &v.Created, long(&v.ResourceVersion), &v.Source)
 			c.cluster(&v.Cluster)
+			c.ownership(&v.Ownership)
 		case message:
 			c.kubernetes(v)
 		default:

@@ -80,6 +80,7 @@ func (b *Builder) metaOf(kind string, m *metav1.ObjectMeta, src result.Source) M
 		Labels:      b.intern.labels(m.Labels),
 		Annotations: b.intern.annotations(m.Annotations, annotationFilter(kind)),
 		Source:      src,
+		Ownership:   b.ownershipOf(kind, m),
 	}
 	if !m.CreationTimestamp.IsZero() {
 		meta.Created = m.CreationTimestamp.Unix()

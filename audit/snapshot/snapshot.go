@@ -30,6 +30,8 @@ type Meta struct {
 
 	// Cluster is the remote cluster that has the object. It is empty for the local cluster.
 	Cluster string `json:"-"`
+	// Ownership is nil for most manifests and pods, and in a snapshot of format 11 or less.
+	Ownership *Ownership `json:"-"`
 }
 
 // Ref names the object.

@@ -41,6 +41,7 @@ type Table interface {
 
 	only(keep func(*Meta) bool) Table
 	shares(other Table) bool
+	specOf(k Key) any
 	settle()
 	sort()
 	absorb(other Table)

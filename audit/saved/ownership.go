@@ -1,0 +1,13 @@
+package saved
+
+import "github.com/mesh-audit/mesh-audit/audit/snapshot"
+
+func (c *coder) ownership(v **snapshot.Ownership) {
+	if c.format < 12 {
+		return
+	}
+	optional(c, v, func(c *coder, o *snapshot.Ownership) {
+		list(c, &o.Owners, func(c *coder, owner *snapshot.OwnerRef) { c.row(owner) })
+		c.row(&o.Applied, &o.Recorded)
+	})
+}
