@@ -17,6 +17,12 @@ import (
 func (r *run) recordInstallers(ctx context.Context) {
 	all := r.findInstallers(ctx)
 	if r.survey != nil {
+		for _, installer := range all {
+			r.hideSecretValues(ctx, installer.Release)
+			for _, variant := range installer.Variants {
+				r.hideSecretValues(ctx, variant.Release)
+			}
+		}
 		r.survey.Installers = slices.Clone(all)
 	}
 	r.out.Summary.scripted, r.out.Summary.computed = map[string]bool{}, map[string][]helm.Parameter{}

@@ -85,6 +85,9 @@ func (r *run) findInstallers(ctx context.Context) (out []Installer) {
 		case bytes.Contains(text, []byte("helm_release")) && !modules[file.Dir()]:
 			found, modules[file.Dir()] = r.terraformInstallers(ctx, file.Dir(), charts), true
 		}
+		if len(found) > 0 && !infrastructurePath.MatchString(file.Base()) && isIgnoredByGit(ctx, file) {
+			continue
+		}
 		for _, installer := range found {
 			isCertain := installer.Release != nil && !isTestPath(file)
 			repeats := func(earlier Installer) bool { return earlier.known != nil && installer.repeats(&earlier, isCertain) }

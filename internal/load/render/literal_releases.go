@@ -3,7 +3,6 @@ package render
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -38,32 +37,9 @@ func (r *literalRelease) addFile(name string) {
 func (r *literalRelease) addInline(values *helm.Values) {
 	resolved, err := values.Resolve()
 	if r.isPartial = r.isPartial || err != nil; len(resolved) > 0 {
-		hideCredentials("", resolved)
+		hideValues(nil, resolved, looksLikeCredential)
 		r.Values = append(r.Values, DeclaredValues{Inline: resolved})
 	}
-}
-
-// hideCredentials replaces the values whose keys suggest a credential. It modifies maps and lists in place.
-func hideCredentials(key string, value any) any {
-	switch v := value.(type) {
-	case map[string]any:
-		for name, field := range v {
-			if name == "value" { // of an environment variable
-				v[name] = hideCredentials(fmt.Sprint(cmp.Or(v["name"], any(key))), field)
-			} else {
-				v[name] = hideCredentials(name, field)
-			}
-		}
-	case []any:
-		for i := range v {
-			v[i] = hideCredentials(key, v[i])
-		}
-	case string, float64:
-		if credentialName.MatchString(key) && !strings.HasSuffix(key, "Name") || urlCredentials.MatchString(fmt.Sprint(v)) {
-			return source.Placeholder(key)
-		}
-	}
-	return value
 }
 
 var publishedIstioChart = regexp.MustCompile(`^(/istio[\w-]*|[^$@]*://[^$@]*istio[^$@]*)/(istiod|gateway|cni|ztunnel)$`)
@@ -110,10 +86,13 @@ var terraformTemplate = regexp.MustCompile(`templatefile\(\s*"(?:\$\{path\.\w+\}
 func (r *run) terraformInstallers(ctx context.Context, module source.Path, charts []source.Path) (out []Installer) {
 	files := map[string]string{}
 	for _, file := range module.Join("{*.tf,*.tofu,*.auto.tfvars,terraform.tfvars}").Glob() {
+		if isIgnoredByGit(ctx, file) {
+			continue
+		}
 		text, _ := file.Read() // the file is only a hint
 		files[file.Base()] = string(text)
 		for _, match := range terraformTemplate.FindAllStringSubmatch(string(text), -1) {
-			if template, err := module.Join(match[1]).Read(); err == nil {
+			if template, err := module.Join(match[1]).Read(); err == nil && !isIgnoredByGit(ctx, module.Join(match[1])) {
 				files[terraform.FilePrefix+path.Clean(match[1])] = string(template)
 			}
 		}
