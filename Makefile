@@ -54,11 +54,18 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 	linter=$(LINTER) && for module in conformance e2e; do \
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
-# apidiff exits with 0 even if it finds changes. Programs cannot import an internal package, so its stage folder is not part of the API.
-compat: ## Check the Go API, flags, JSON fields and stored files against earlier releases
-	mkdir -p bin && for release in tools/api/*.zip; do \
-	  $(TOOL) apidiff -m -incompatible $$release $$($(GO) list -m) || exit 1; done > bin/apidiff.txt
-	! sed -E 's,/internal/[a-z]+/([a-z]+[.]),/internal/\1,g' bin/apidiff.txt | grep -v ': changed from \(.*/internal/.*\) to \1$$'
+# Each release keeps the Go API of the previous one, so the latest release covers them all.
+API_RELEASE := 6b97970a
+
+bin/api/%.zip:
+	mkdir -p bin/api && apidiff=$$($(TOOL) -n apidiff) && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
+	  git archive -o "$$source/release.tar" $* && cd "$$source" && tar -xf release.tar && \
+	  "$$apidiff" -m -w api.zip $$($(GO) list -m) && mv api.zip '$(CURDIR)/$@'
+
+# apidiff exits with 0 even if it finds changes.
+compat: bin/api/$(API_RELEASE).zip ## Check the Go API, flags, JSON fields and stored files against earlier releases (needs the Git history)
+	$(TOOL) apidiff -m -incompatible $< $$($(GO) list -m) > bin/apidiff.txt
+	! grep . bin/apidiff.txt
 	$(GO) test -vet=off -run 'TestCompat|TestSchemaIsCurrent|TestScripts/compat-' ./plugin ./report
 
 FUZZTIME ?= 5m
