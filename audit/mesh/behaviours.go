@@ -83,6 +83,7 @@ type Behaviours struct {
 	RetryBackoff   bool // SIZE-23: retries.backoff and retryIgnorePreviousHosts are obeyed
 
 	OwnMemoryGoal bool // CP-4: istiod sets GOMEMLIMIT itself, to 90 % of its cgroup's limit; before, the chart to all of it
+	StreamsLists  bool // CP-7: informers request streaming lists, the default from client-go 0.35
 	OwnProcessors bool // CP-4: Go decides on GOMAXPROCS; before, the chart does
 	LimitKnown    bool // CP-4: Go then goes by the container's limit (istiod is built as Go 1.25 has it); before, by the machine
 }
@@ -174,6 +175,7 @@ var behaviours = []behaviour{
 	{"GWA-44", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.WaypointOwners = true }},
 	{"GWA-49", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.PolicySections = true }},
 	{"CP-4", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.OwnMemoryGoal = true }},
+	{"CP-7", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.StreamsLists = true }},
 	{"CP-4", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.OwnProcessors = true }},
 	{"CP-4", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.LimitKnown = true }},
 	{"AMB-15", []Version{{1, 25, 0, ""}}, func(b *Behaviours) { b.Ambient.NamespaceIngressLabel = true }},

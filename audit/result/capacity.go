@@ -55,7 +55,7 @@ type Istiod struct {
 	Load     Load     `json:"load"` // load summed over all istiod pods
 	Settings Settings `json:"settings"`
 
-	// Measurements from --metrics, if specified.
+	// Measurements from --prometheus or --metrics, if specified.
 	Scraped *Scraped `json:"scraped,omitempty"`
 
 	Cases  []Case `json:"cases"`  // scenarios, starting with the current state
@@ -86,6 +86,12 @@ type Load struct {
 	Assignments int64 `json:"endpointBytes"` // size of the endpoint configuration (EDS), included in "bytes"
 	// Number of pods that discoverySelectors exclude. istiod still keeps them in memory.
 	UndiscoveredPods int `json:"undiscoveredPods,omitempty"`
+	// Size of each proxy's largest endpoint (EDS) resource, summed over all connections.
+	LargestAssignments int64 `json:"largestEndpointBytes,omitempty"`
+	// Number of pods with an Istio proxy that istiod watches, including those of other revisions.
+	InjectedPods int `json:"injectedPods,omitempty"`
+	// Number of pods without an Istio proxy that istiod watches.
+	PlainPods int `json:"plainPods,omitempty"`
 }
 
 // Settings determine the capacity of an istiod pod. Memory is in bytes.
@@ -104,7 +110,7 @@ type Settings struct {
 	MaxUnavailable string `json:"maxUnavailable"`
 }
 
-// Scraped contains the metrics of running istiod pods, as supplied with --metrics.
+// Scraped contains the metrics of running istiod pods, as supplied with --prometheus or --metrics.
 // A variation near the floor means that connections are balanced.
 type Scraped struct {
 	Pods []ScrapedPod `json:"pods"`
@@ -121,6 +127,8 @@ type ScrapedPod struct {
 	Resident    int64  `json:"residentBytes"`
 	Quiet       int64  `json:"predictedQuietBytes"` // predicted memory between pushes
 	Peak        int64  `json:"predictedPeakBytes"`  // predicted memory during a full push
+	// With --prometheus, the highest resident memory in the last 7 days.
+	Highest int64 `json:"highestResidentBytes,omitempty"`
 }
 
 // Verdict is the result of a scenario.
@@ -157,8 +165,11 @@ type Case struct {
 	Peak        int64   `json:"peakBytes"`   // resident memory during a full push
 	Memory      int64   `json:"memoryBytes"` // memory available to the pod
 	Text        string  `json:"text,omitempty"`
-	// True if the load exceeds the measured range of 1,000 connections per pod or 6,000 endpoints.
+	// True if the load exceeds the measured range of connections per pod, endpoints or Service size.
 	Beyond bool `json:"beyondMeasured,omitempty"`
+	// Resident memory of a new pod that starts without streaming lists; omitted if no pod starts in this scenario.
+	// It is included in "peakBytes" if istiod is known not to use streaming lists.
+	Startup int64 `json:"startupBytes,omitempty"`
 }
 
 // Enough is the container memory in bytes, or the number of pods, that is sufficient for every scenario.
@@ -169,6 +180,10 @@ type Enough struct {
 	Hindered string `json:"hindered,omitempty"`
 	// Replicas needed at the current memory size; 0 if no schedulable number is enough.
 	Pods int `json:"pods"`
+	// The reason that the recommendation cannot be lower than istiod's current memory, if any.
+	NotLowered string `json:"notLowered,omitempty"`
+	// True if the recommendation is to keep the current memory settings.
+	Unchanged bool `json:"unchanged,omitempty"`
 }
 
 // Knob is a recommendation and its effect on the busiest pod in the worst scenario.
@@ -178,6 +193,8 @@ type Knob struct {
 	CPU    float64 `json:"cpuSeconds"`          // CPU time saved per full push
 	Bytes  int64   `json:"bytes"`               // configuration saved over all connections
 	Needs  string  `json:"condition,omitempty"` // prerequisites and side effects of the recommendation
+	// True for the change that was proposed with --on.
+	Proposed bool `json:"proposed,omitempty"`
 }
 
 // Conflict is an istiod or autoscaling setting that conflicts with another.

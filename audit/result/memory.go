@@ -16,6 +16,8 @@ type ProxyMemory struct {
 	PerNode bool `json:"perNode,omitempty"`
 	// For ztunnel, the number of ambient pods on its node. Pods without a node are spread evenly.
 	LocalPods int32 `json:"localPods,omitempty"`
+	// With --prometheus, the highest working set of the istio-proxy container in the last hour; omitted if it has no metrics.
+	MeasuredBytes int64 `json:"measuredBytes,omitempty"`
 }
 
 // EnvoyObjects counts the parts of an xDS resource that take much more memory than their size suggests.
