@@ -2,7 +2,6 @@ package traffic
 
 import (
 	"slices"
-	"time"
 
 	telemetry "istio.io/api/telemetry/v1alpha1"
 
@@ -10,21 +9,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
 )
-
-// FileWindow is the period that one file covers.
-type FileWindow struct {
-	File   string
-	Length time.Duration // 0 if the file does not show it
-}
-
-// Windows returns the period of each file, in the order of the input.
-func (s *Seen) Windows() []FileWindow { return s.windows }
-
-// cover records a period for the file that is being read.
-func (s *Seen) cover(length time.Duration) {
-	w := &s.windows[len(s.windows)-1]
-	w.Length = max(w.Length, length)
-}
 
 // DisabledMetrics has the Telemetry resources that disable the client metrics of a workload. A zero Ref means enabled.
 type DisabledMetrics struct {

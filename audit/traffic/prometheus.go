@@ -57,7 +57,13 @@ func (s *Seen) readPrometheus(text []byte) (complete, all int, err error) {
 		if r.Workloads[0] != "" && r.Host != "" {
 			complete++
 		}
-		s.add(r)
+		r = s.add(r)
+		if series.Metric[labelValue] == "days" {
+			length := daysOf(series.Value)
+			s.tcpMetrics = true
+			s.cover(length)
+			s.dated = append(s.dated, datedRecord{r, len(s.windows) - 1, clusterOf(series.Metric), length})
+		}
 		for _, sample := range series.Values {
 			covered.include(time.Unix(int64(sample[0]), 0))
 		}
@@ -66,7 +72,11 @@ func (s *Seen) readPrometheus(text []byte) (complete, all int, err error) {
 	return complete, len(response.Data.Result), nil
 }
 
-// labelExport marks a series that the documented queries add to their result. It shows that the query included
+// labelValue is "days" on each series that mesh-audit exports. Such an export includes TCP connections,
+// and each value is the number of days on which the series has samples.
+const labelValue = "mesh_audit_value"
+
+// labelExport marks a series that the queries of earlier releases add to their result. It shows that the query included
 // TCP connections, and its value is the age of the oldest data in days.
 const labelExport = "mesh_audit_export"
 

@@ -37,12 +37,15 @@ func ReadFiles(names []string) (*Seen, error) {
 //   - CSV with a namespace, a workload and a host in each row, and optionally a method and a path
 //
 // A file without records is an error.
-func (s *Seen) Read(text io.Reader) error {
+func (s *Seen) Read(text io.Reader) error { return s.ReadNamed("", text) }
+
+// ReadNamed is like Read. Reports show the name as the source of the records.
+func (s *Seen) ReadNamed(name string, text io.Reader) error {
 	all, err := userfile.ReadStream(text, userfile.Data)
 	if err != nil {
 		return err
 	}
-	return s.parse("", all)
+	return s.parse(name, all)
 }
 
 var (

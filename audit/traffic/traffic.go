@@ -51,6 +51,7 @@ type Seen struct {
 	partial       []result.Warning
 	serverReports bool
 	windows       []FileWindow
+	dated         []datedRecord
 	logged        map[string]bool // the clients that have access logs, as in byClient
 	metrics       *result.Source  // the first Prometheus response
 	tcpMetrics    bool            // a Prometheus response is known to include TCP connections
@@ -103,8 +104,8 @@ func (s *Seen) Calls() iter.Seq2[string, string] {
 	}
 }
 
-// add normalizes and stores a record. A host that cannot be parsed becomes unknown.
-func (s *Seen) add(r Record) {
+// add normalizes, stores and returns a record. A host that cannot be parsed becomes unknown.
+func (s *Seen) add(r Record) Record {
 	r.Passthrough = r.Passthrough || isPassthrough(r.Host)
 	var err error
 	if r.Host, r.Port, err = parseHost(r.Host); err != nil {
@@ -115,7 +116,7 @@ func (s *Seen) add(r Record) {
 	r.request = Request{}
 	key := recordKey{r.client(), r.destination(), r.DestinationOnly}
 	if s.distinct[key] {
-		return
+		return r
 	}
 	if s.distinct == nil {
 		s.distinct, s.byClient, s.logged = map[recordKey]bool{}, map[string]map[destination]bool{}, map[string]bool{}
@@ -134,6 +135,7 @@ func (s *Seen) add(r Record) {
 		}
 		s.byClient[client][key.to] = true
 	}
+	return r
 }
 
 // isPassthrough recognizes the clusters for destinations that the proxy has no configuration for.

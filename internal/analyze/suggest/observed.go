@@ -7,35 +7,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
-
-const (
-	day               = 24 * time.Hour
-	minimumWindow     = 7 * day  // includes weekly jobs
-	recommendedWindow = 35 * day // includes monthly jobs
-)
-
-// Query is the PromQL that exports traffic data. It uses last_over_time because the counter
-// of a job that sends one request starts at 1 and never increases. The last term adds a series with the
-// age of the oldest data in days, which shows a shorter retention. Server-side series are included
-// because diff has no other record of clients without a proxy.
-const Query = `group by (reporter, source_workload_namespace, source_workload, destination_service, destination_service_name) (
-  last_over_time(istio_requests_total[35d])
-  or last_over_time(istio_tcp_connections_opened_total[35d])
-)
-or label_replace(ceil((time() - min_over_time(
-  timestamp(count(last_over_time(istio_requests_total{reporter="source"}[1d])))[35d:1d]
-)) / 86400), "mesh_audit_export", "http,tcp", "", "")`
-
-// watchQuery is the PromQL for traffic that matches no imported host.
-const watchQuery = `sum by (source_workload_namespace, source_workload, destination_service) (
-  {__name__=~"istio_requests_total|istio_tcp_connections_opened_total",
-  destination_service_name=~"PassthroughCluster|BlackHoleCluster"})`
 
 // coverage records how well the traffic data matches the mesh.
 type coverage struct {
@@ -103,10 +78,10 @@ func (p *planner) observe() error {
 			}
 		}
 	}
-	if err := p.checkCoverage(seen); err != nil || p.CheckOnly {
+	if err := p.checkCoverage(seen); err != nil {
 		return err
 	}
-	return p.checkWindow()
+	return p.checkWindow(func(r traffic.Record) bool { return seen.pairs[[2]string{clientName(r), normalize(r.Host)}] })
 }
 
 func clientName(r traffic.Record) string {
@@ -208,7 +183,7 @@ func (p *planner) allClients() []*client {
 }
 
 func (p *planner) checkCoverage(c *coverage) error {
-	summary := &TrafficSummary{Pairs: len(c.selected), WindowSeconds: int64(p.Traffic.Window().Seconds())}
+	summary := &TrafficSummary{Pairs: len(c.selected)}
 	p.report.Traffic = summary
 	for pair, matched := range c.selected {
 		if matched {
@@ -244,40 +219,6 @@ func (p *planner) checkCoverage(c *coverage) error {
 			examples(sortedKeys(c.unknownHosts)))
 	}
 	return nil
-}
-
-func (p *planner) checkWindow() error {
-	const advice = "Export 35 days of data to include traffic from monthly jobs."
-	windows := p.Traffic.Windows()
-	longest := slices.MaxFunc(windows, func(a, b traffic.FileWindow) int { return cmp.Compare(a.Length, b.Length) })
-	covered := cmp.Or(longest.File, "the traffic data") + " covers only " + durationText(longest.Length)
-	unknown := slices.IndexFunc(windows, func(w traffic.FileWindow) bool { return w.Length == 0 })
-	switch {
-	case p.Demo, longest.Length >= recommendedWindow:
-	case longest.Length == 0:
-		p.warnf("The traffic data does not show how many days it covers. Make sure that it covers 35 days, so that it includes traffic from " +
-			"monthly jobs.")
-	case unknown >= 0:
-		p.warnf("%s does not show how many days of traffic it covers, and %s. %s", windows[unknown].File, covered, advice)
-	case longest.Length < minimumWindow && !p.Force:
-		return fmt.Errorf("%s, so it can miss traffic from weekly jobs. Export at least 7 days, or specify --force", covered)
-	default:
-		p.warnf("The traffic data might miss infrequent requests, because %s. %s", covered, advice)
-	}
-	return nil
-}
-
-// durationText rounds down to the largest unit.
-func durationText(d time.Duration) string {
-	switch {
-	case d >= day:
-		return textui.Count(int(d/day), "day", "days")
-	case d >= time.Hour:
-		return textui.Count(int(d/time.Hour), "hour", "hours")
-	case d >= time.Minute:
-		return textui.Count(int(d/time.Minute), "minute", "minutes")
-	}
-	return "a few seconds"
 }
 
 func (p *planner) warnf(format string, args ...any) {
