@@ -101,7 +101,7 @@ func (v *diffView) fix() string {
 // isNarrowed reports whether a failure only means that a policy limits a client to some requests, which may be all that it sends.
 func (v *diffView) isNarrowed(c *result.CallChange) bool {
 	return c.Fate == result.CallFails && c.Accepted == nil && v.showsAsAccess(c) &&
-		slices.ContainsFunc(v.accessOf[c], func(a *result.AccessChange) bool { return a.Change == result.AccessNarrowed })
+		slices.ContainsFunc(v.accessOf[c], func(a *result.AccessChange) bool { return a.Change == result.AccessNarrowed && !a.LosesBackend })
 }
 
 func (v *diffView) narrowsAccess() bool { return v.hostsOf(v.isNarrowed) > 0 }

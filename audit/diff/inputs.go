@@ -80,7 +80,7 @@ func (c *comparer) eachChanged(note func(change string, was, is *result.Object))
 			note(result.InputUnread, nil, is)
 		case was == nil, replaced:
 			note("added", nil, is)
-		case was.Digest != is.Digest && !onlyMarked(was, is):
+		case was.Digest != is.Digest && !onlyMarked(was, is) && !c.differsOnlyInUnsavedFields(was, is):
 			note("changed", was, is)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
 // gatewaysElsewhere reports a VirtualService for gateways whose pods run elsewhere: no proxy here has its
@@ -46,7 +47,7 @@ func (p *Pass) aims() iter.Seq[aim] {
 				if route.GetFault().GetAbort().GetPercentage().GetValue() != 100 && !aimsOf(view, vs, "http", i, route.GetRoute(), yield) {
 					return
 				}
-				if slices.ContainsFunc(placesOf(vs, i), place.takesAll) {
+				if slices.ContainsFunc(routespec.Matches(vs, i), routespec.Match.IsUnconditional) {
 					break
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
@@ -34,13 +35,13 @@ var routeUnreachable = &Rule{
 // unreached tells of the routes of a VirtualService that come after others which take their
 // calls, up to the first that takes all.
 func (p *Pass) unreached(vs *mesh.VirtualService) {
-	before := takers{}
+	before := routespec.Earlier{}
 	for i := range vs.Spec.GetHttp() {
-		here := placesOf(vs, i)
+		here := routespec.Matches(vs, i)
 		var taken []int
-		var by *place
+		var by *routespec.Match
 		for j, at := range here {
-			if first := before.first(at); first != nil {
+			if first := before.Covering(at); first != nil {
 				taken, by = append(taken, j), first
 			}
 		}
@@ -50,20 +51,20 @@ func (p *Pass) unreached(vs *mesh.VirtualService) {
 				_, field = vs.Route("http", i, fmt.Sprintf(".match[%d]", taken[0]))
 			}
 			takes := "matches the same requests"
-			if by.takesAll() {
+			if by.IsUnconditional() {
 				takes = "matches all requests"
 			}
 			p.Report(result.Finding{
 				Object: object, Field: field,
 				Message: "route is unreachable",
-				Cause:   fmt.Sprintf("The earlier route %s %s, so Envoy never reaches this route.", by.from(object), takes),
+				Cause:   fmt.Sprintf("The earlier route %s %s, so Envoy never reaches this route.", routeName(by, object), takes),
 			})
-			if by.takesAll() {
+			if by.IsUnconditional() {
 				return
 			}
 		}
 		for _, at := range here {
-			before.add(at)
+			before.Add(at)
 		}
 	}
 }
@@ -201,9 +202,9 @@ func portsAt(view *mesh.View, vs *mesh.VirtualService, gateways []string) (out [
 	return slices.Compact(out)
 }
 
-// from names the place as seen from an object: by its field alone where it is in the same.
-func (at *place) from(object result.Ref) string {
-	in, field := at.vs.Route("http", at.route, "")
+// routeName names a route as seen from an object: by its field alone where it is in the same.
+func routeName(at *routespec.Match, object result.Ref) string {
+	in, field := at.VirtualService.Route("http", at.Route, "")
 	if in == object {
 		return field
 	}

@@ -5,11 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
 // A gateway joins the routes of all objects for a host in the order of their creation, and
@@ -61,54 +60,47 @@ func (p *Pass) takenAt(host string, list []*mesh.VirtualService, told map[lostRo
 	if len(list) < 2 {
 		return
 	}
-	some, all := takers{}, takers{} // which each call fits come last
+	some, all := routespec.Earlier{}, routespec.Earlier{} // which each call fits come last
 	for _, vs := range list {
-		var here []place
+		var here []routespec.Match
 		for i := range vs.Spec.GetHttp() {
-			here = append(here, placesOf(vs, i)...)
-			if here[len(here)-1].takesAll() {
+			here = append(here, routespec.Matches(vs, i)...)
+			if here[len(here)-1].IsUnconditional() {
 				break
 			}
 		}
 		for _, at := range here {
 			before := some
-			if at.catchesAll() {
+			if at.IsCatchAll() {
 				before = all
 			}
-			by := before.first(at)
-			if by == nil || by.doesAs(&at) {
+			by := before.Covering(at)
+			if by == nil || by.SameAction(at) {
 				continue
 			}
-			if lost := (lostRoute{vs, by.vs, at.route, by.route}); !told[lost] {
+			if lost := (lostRoute{vs, by.VirtualService, at.Route, by.Route}); !told[lost] {
 				told[lost] = true
-				object, field := vs.Route("http", at.route, "")
+				object, field := vs.Route("http", at.Route, "")
 				p.Report(result.Finding{
 					Object: object, Field: field,
 					Message: fmt.Sprintf("route for %s is unreachable at the gateway", host),
-					Cause:   fmt.Sprintf("%s matches the same requests and %s.", by.from(object), by.whyFirst(vs)),
+					Cause:   fmt.Sprintf("%s matches the same requests and %s.", routeName(by, object), whyFirst(by, vs)),
 				})
 			}
 		}
 		for _, at := range here {
-			if at.catchesAll() {
-				all.add(at)
+			if at.IsCatchAll() {
+				all.Add(at)
 			} else {
-				some.add(at)
+				some.Add(at)
 			}
 		}
 	}
 }
 
-// doesAs reports that two routes do the same with their calls.
-func (at *place) doesAs(other *place) bool {
-	x, y := proto.CloneOf(at.vs.Spec.Http[at.route]), proto.CloneOf(other.vs.Spec.Http[other.route])
-	x.Match, x.Name, y.Match, y.Name = nil, "", nil, ""
-	return proto.Equal(x, y)
-}
-
 // whyFirst says why the routes of its object come before those of another.
-func (at *place) whyFirst(other *mesh.VirtualService) string {
-	switch first := at.vs; {
+func whyFirst(at *routespec.Match, other *mesh.VirtualService) string {
+	switch first := at.VirtualService; {
 	case first.Created == 0 && other.Created == 0:
 		return "takes precedence unless it is created after this resource"
 	case first.Created < other.Created:

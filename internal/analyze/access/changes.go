@@ -113,6 +113,7 @@ func (c *changes) add(g *reach.Group) {
 		row.Change = result.AccessLost
 	case loses:
 		row.Change = result.AccessNarrowed
+		row.LosesBackend = losesBackend(g)
 	case !gains:
 		if row.Change = result.AccessKept; row.After.Access != result.AccessNone && g.Client.Kind != reach.AnonymousPod {
 			c.merge(g, row, "", g.Clients)
@@ -131,6 +132,28 @@ func (c *changes) add(g *reach.Group) {
 			}
 		}
 	}
+}
+
+// losesBackend reports whether a service that answered some requests of a group now denies all of them itself.
+func losesBackend(g *reach.Group) bool {
+	denies, answers := map[string]bool{}, map[string]bool{}
+	for _, t := range g.Traces {
+		worked := !dataplane.Worst(t.Paths[reach.Base]).Outcome.Failed()
+		for i := range t.Paths[reach.Head] {
+			p := &t.Paths[reach.Head][i]
+			if !p.Outcome.Failed() {
+				answers[p.Backend().Host] = true
+			} else if worked && p.IsDenied() {
+				denies[p.Backend().Host] = true
+			}
+		}
+	}
+	for host := range denies {
+		if host != "" && !answers[host] {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *changes) merge(g *reach.Group, row result.AccessChange, fate result.CallFate, clients reach.Set) {

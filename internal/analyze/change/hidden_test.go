@@ -58,6 +58,13 @@ func TestNewFaultBesideAnOldOne(t *testing.T) {
 					t.Fatal(err)
 				}
 				for _, client := range []string{result.Router, result.Sidecar} {
+					// A client that a policy already denied loses nothing. Only a gateway's route shows that the request is meant to work.
+					if want && client == result.Sidecar && (old == "policy" || old == "network") {
+						if slices.ContainsFunc(d.Calls, func(c result.CallChange) bool { return c.Fate == result.CallFails && c.From.Workload == "web" }) {
+							t.Errorf("old fault %s, %s added: the denied client counts as broken", old, name)
+						}
+						continue
+					}
 					if got := slices.ContainsFunc(d.Calls, func(c result.CallChange) bool {
 						return c.Fate == result.CallFails && (!want || c.Host == "a.example.com" && c.From.Kind == client)
 					}); got != want {

@@ -228,7 +228,7 @@ func (c *classifier) weighSpelling(v *verdict) {
 // weighTargetedDenial handles a DENY rule that blocks exactly what it names, where the search made up
 // the request only because the rule names it: an address, a principal outside the input, or TRACE.
 func (c *classifier) weighTargetedDenial(v *verdict) {
-	if v.category != broken || denyingRule(v.After.Worst) == "" {
+	if v.category != broken || v.After.Worst.DenyingRule() == "" {
 		return
 	}
 	if v.Request.Method == http.MethodTrace || v.Client.Kind == reach.NamedPrincipal {
@@ -242,17 +242,6 @@ func (c *classifier) weighTargetedDenial(v *verdict) {
 			v.category = unused
 		}
 	}
-}
-
-// denyingRule returns the DENY rule that rejected a request. It returns "" if no ALLOW rule matched.
-func denyingRule(p *dataplane.Path) string {
-	if a := p.Last().Authorization; a != nil && a.Policy != nil && !a.RequiresMTLS() {
-		return a.Policy.ResourceName()
-	}
-	if last := p.Last(); p.Outcome.Reason == dataplane.DeniedByPolicy && last.Envoy != nil {
-		return last.Envoy.Steps[len(last.Envoy.Steps)-1].Rule
-	}
-	return ""
 }
 
 // weighAnonymousClient handles clients without a sidecar that the input does not contain. It keeps

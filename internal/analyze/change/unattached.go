@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
-
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
@@ -64,14 +62,5 @@ func (f *assumedFailures) attachmentDoubt(snap *snapshot.Snapshot, route, gatewa
 	if !snap.Has(gateway) {
 		return dataplane.NotInInput("Gateway "+gateway.Namespace+"/"+gateway.Name, f.base.Inventory().Object(gateway))
 	}
-	if r := snapshot.Find(snap.Routing, gateway); r != nil && !f.base.Inventory().Declares(route.Namespace) {
-		if spec, ok := r.Spec.(*gatewayv1.GatewaySpec); ok && slices.ContainsFunc(spec.Listeners, selectsNamespaces) {
-			return "the Gateway selects namespaces by label, and Namespace " + route.Namespace + " is not in the input"
-		}
-	}
-	return inventory.VariableHost(snap, route, gateway)
-}
-
-func selectsNamespaces(l gatewayv1.Listener) bool {
-	return l.AllowedRoutes != nil && l.AllowedRoutes.Namespaces != nil && l.AllowedRoutes.Namespaces.Selector != nil
+	return f.base.Inventory().AttachmentDoubt(snap, route, gateway)
 }

@@ -48,8 +48,8 @@ func (p *Path) routers() []*Step {
 	return slices.DeleteFunc(slices.Clone(p.Steps), func(s *Step) bool { return s.Backend().Host == "" })
 }
 
-// isDenied reports whether access control ends a path. That is usually intended.
-func (p *Path) isDenied() bool {
+// IsDenied reports whether access control ends a path. That is usually intended.
+func (p *Path) IsDenied() bool {
 	return slices.Contains([]Reason{DeniedByPolicy, InvalidToken, BlockedByNetworkPolicy}, p.Outcome.Reason) ||
 		p.Outcome.Reason == NoFilterChain && p.Last().Flow.Origin == nil
 }
@@ -73,7 +73,7 @@ func NewFault(base *Network, before []Path, head *Network, after []Path) *Path {
 	}
 	fault := newFault(base, before, head, after)
 	if old := Worst(before); fault == nil && (old.Outcome.Reason == FaultInjected || old.DeniedByGateway() || old.blockedBehindGateway()) {
-		if fault = newFault(base, base.pastFilters(before), head, head.pastFilters(after)); fault != nil && old.isDenied() && fault.isDenied() {
+		if fault = newFault(base, base.pastFilters(before), head, head.pastFilters(after)); fault != nil && old.IsDenied() && fault.IsDenied() {
 			return nil
 		}
 	}
@@ -94,7 +94,7 @@ func newFault(base *Network, before []Path, head *Network, after []Path) *Path {
 			return p
 		}
 		old := Worst(earlier)
-		if !old.Outcome.Failed() || old.IsWithdrawn() || old.isDenied() && old.Last().Flow.Destination == p.Last().Flow.Destination ||
+		if !old.Outcome.Failed() || old.IsWithdrawn() || old.IsDenied() && old.Last().Flow.Destination == p.Last().Flow.Destination ||
 			old.Backend().Host != p.Backend().Host {
 			continue
 		}
@@ -126,7 +126,7 @@ func hiddenFault(base *Network, old *Path, head *Network, p *Path, from stage) *
 		}
 		hidden := Worst(is[kind])
 		dependsOnTLS := hidden.failedStage() == handshake || hidden.Last().Flow.At.IsGateway() && hidden.failedStage() == routing
-		if hidden.leavesDeclaredPort(was[kind]) || !old.isDenied() && (kind <= viaCluster || !dependsOnTLS) && hidden.failsBefore(was[kind]) {
+		if hidden.leavesDeclaredPort(was[kind]) || !old.IsDenied() && (kind <= viaCluster || !dependsOnTLS) && hidden.failsBefore(was[kind]) {
 			return hidden
 		}
 	}
@@ -146,7 +146,7 @@ func (p *Path) failsBefore(others []Path) bool {
 		if host := p.Backend().Host; p.reachesGateway(host) != other.reachesGateway(host) && p.failedStage() <= hasEndpoints {
 			return p.reachesGateway(host)
 		}
-		return other.Outcome.Fate == Unknown || other.failedStage() <= p.failedStage() || other.isDenied() && p.isDenied() ||
+		return other.Outcome.Fate == Unknown || other.failedStage() <= p.failedStage() || other.IsDenied() && p.IsDenied() ||
 			other.IsWithdrawn() || len(other.routers()) < len(p.routers()) // each proxy starts the checks again
 	})
 }

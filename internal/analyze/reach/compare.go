@@ -210,7 +210,8 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 		return c.probe(ctx, d, client)
 	}
 	e := explorer{networks: c.Networks[:], sources: client.Sources[:], destination: d, budget: c.options.Budget}
-	var behindDenial []*Difference // a gateway's denial counts as a fault only if it admits no request
+	var behindDenial []*Difference    // new faults in gateway requests that a policy already denied
+	reported := map[outcomeKey]bool{} // the outcomes of the other changed requests
 	e.visit = func(t *Trace) {
 		before, after := Summarize(t.Paths[Base]), Summarize(t.Paths[Head])
 		var fault *dataplane.Path
@@ -223,11 +224,16 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 				NewFault: fault,
 			}
 		}
-		if fault != nil && before.Worst.DeniedByGateway() && after.Worst.DeniedByGateway() {
-			behindDenial, fault = append(behindDenial, difference(fault)), nil
+		if fault != nil && before.alwaysDenied() { // only a gateway's route shows that the request is meant to work
+			if client.Kind == GatewayClient {
+				behindDenial = append(behindDenial, difference(fault))
+			}
+			fault = nil
 		}
 		if fault != nil || !before.Equal(&after) || g.changed && inDoubt(d, &before, &after) {
-			visit(difference(fault))
+			found := difference(fault)
+			reported[found.outcomeKey()] = true
+			visit(found)
 		}
 		if c.options.StillFails != nil && client.Kind == GatewayClient && g.changed && before.AlwaysFails() && after.AlwaysFails() {
 			c.options.StillFails(difference(nil))
@@ -239,8 +245,11 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 		}
 	}
 	err := e.run(ctx)
-	for i := 0; i < len(behindDenial) && !e.succeeded; i++ {
-		visit(behindDenial[i])
+	for _, found := range behindDenial {
+		closedOnPurpose := e.succeeded && found.Before.Worst.DeniedByGateway() && found.After.Worst.DeniedByGateway()
+		if !closedOnPurpose && !reported[found.outcomeKey()] {
+			visit(found)
+		}
 	}
 	if g.changed && !e.succeeded && client.Kind == Workload {
 		c.addHostHeaders(d, e.foreignHosts)

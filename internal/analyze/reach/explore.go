@@ -33,6 +33,23 @@ func Requests(ctx context.Context, n *dataplane.Network, r dataplane.Request) (t
 	return traces, limits, err
 }
 
+// Plausible is like Requests, but starts at the path of r and also tries other paths. It omits the paths that no client is
+// expected to send. complete is false if the search reached a limit. rule is the first hop, and can be nil.
+func Plausible(
+	ctx context.Context, n *dataplane.Network, r dataplane.Request, rule *dataplane.IngressRule,
+) (traces []*Trace, complete bool) {
+	complete = true
+	e := explorer{
+		networks: []*dataplane.Network{n}, sources: []dataplane.Source{r.Source}, destination: &Destination{Request: r}, budget: DefaultBudget,
+		firstPaths: []string{r.Path}, plausiblePaths: true, ingress: rule,
+		visit:   func(t *Trace) { traces = append(traces, t) },
+		limited: func(Limit) { complete = false },
+	}
+	e.destination.Request.Path = ""
+	err := e.run(ctx)
+	return traces, complete && err == nil
+}
+
 // explorer searches the requests from one client to one destination, in three nested loops: host
 // names, paths, and the remaining details. Tracing a request reveals the rules of every proxy that
 // it reaches in any mesh, and those rules add entries to all three loops.

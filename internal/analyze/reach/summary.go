@@ -90,6 +90,11 @@ func (s *Summary) Failed() float64 {
 // AlwaysFails reports whether the request fails on every path.
 func (s *Summary) AlwaysFails() bool { return s.Failed() > 1-Epsilon }
 
+// alwaysDenied reports whether access control ends the request on every path.
+func (s *Summary) alwaysDenied() bool {
+	return !slices.ContainsFunc(s.Paths, func(p dataplane.Path) bool { return !p.IsDenied() })
+}
+
 // SameRouting reports whether the same backends receive the same shares, with the same redirects.
 func (s *Summary) SameRouting(other *Summary) bool {
 	same := func(a, b BackendShare) bool { return a.Backend == b.Backend && CompareShares(a.Share, b.Share) == 0 }

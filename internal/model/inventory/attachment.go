@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -46,4 +48,19 @@ func hostsOf(snap *snapshot.Snapshot, key snapshot.Key) (hosts []string) {
 		}
 	}
 	return hosts
+}
+
+// AttachmentDoubt explains why a Gateway in the input, of either API, might accept a route that it appears to reject.
+// It returns "" if the input decides the question.
+func (inv *Inventory) AttachmentDoubt(snap *snapshot.Snapshot, route, gateway snapshot.Key) string {
+	if r := snapshot.Find(snap.Routing, gateway); r != nil && !inv.Declares(route.Namespace) {
+		if spec, ok := r.Spec.(*gatewayv1.GatewaySpec); ok && slices.ContainsFunc(spec.Listeners, selectsNamespaces) {
+			return "the Gateway selects namespaces by label, and Namespace " + route.Namespace + " is not in the input"
+		}
+	}
+	return VariableHost(snap, route, gateway)
+}
+
+func selectsNamespaces(l gatewayv1.Listener) bool {
+	return l.AllowedRoutes != nil && l.AllowedRoutes.Namespaces != nil && l.AllowedRoutes.Namespaces.Selector != nil
 }
