@@ -1,26 +1,17 @@
 package plugin
 
 import (
-	"context"
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
-	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
-	"github.com/mesh-audit/mesh-audit/internal/load/render"
-	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitcache"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -31,7 +22,7 @@ the current cluster, and head is the cluster with the -f and -k manifests applie
 each also be a directory, file, snapshot, saved scope report or Git revision. Write git:REV if a path
 has the same name as the revision. With a Git revision as base, -f and -k select paths in the
 repository and head defaults to the working tree. Use --base A...B to compare from the merge base.
-Without -f, -k or --environment, a comparison with a revision checks every environment in
+Without -f, -k or --environment, a comparison of revisions or checkouts checks every environment in
 .mesh-audit.yaml, and exits with the worst result. A preview, such as --delete, uses the manifests of
 --environment if you specify it.
 
@@ -112,23 +103,6 @@ type diffFlags struct {
 	lint          ruleFlags
 	accept        acceptFlags
 	envoy         envoyFlag
-
-	unlisted      settings.Part // checked with the settings of another environment
-	skipUnchanged bool          // see render.Comparison
-	skipped       []string      // see settings.Checked
-
-	parts settings.Parts // that the check found
-}
-
-// diffOptions are what a run needs.
-type diffOptions struct {
-	diffFlags
-	selection selection
-	gates     []gate.Condition
-	seen      *traffic.Seen // nil: no traffic is known
-	rules     lint.Options
-	accepted  []*accept.File
-	scope     accept.Scope
 }
 
 func newDiffCommand(g *global) *cobra.Command { return new(diffFlags).command(g) }
@@ -142,16 +116,7 @@ func (f *diffFlags) command(g *global) *cobra.Command {
 		Example:           diffExample,
 		ValidArgsFunction: completeSides(g, &f.sides),
 		Args:              cobra.MaximumNArgs(3),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			checked, err := f.checkEnvironments(cmd, g, args)
-			if err != nil {
-				return err
-			}
-			if f.accept.reason != "" {
-				return writeAccepted(g, checked)
-			}
-			return f.report(g, checked)
-		},
+		RunE:              func(cmd *cobra.Command, args []string) error { return f.run(cmd, g, args) },
 	}
 	f.sides.add(cmd)
 	flags := cmd.Flags()
@@ -180,194 +145,100 @@ func (f *diffFlags) command(g *global) *cobra.Command {
 	return cmd
 }
 
-func (f *diffFlags) toOptions(g *global, args []string) (*diffOptions, error) {
-	o := &diffOptions{diffFlags: *f}
-	err := f.sides.validate(f.selector)
-	if err != nil {
-		return nil, err
+func (f *diffFlags) run(cmd *cobra.Command, g *global, args []string) error {
+	ctx := gitcache.With(cmd.Context())
+	if err := f.clearReportDir(); err != nil {
+		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
-	if o.xdsType, err = xdsTypeOf(f.xdsType); err != nil {
-		return nil, err
+	args, err := f.sides.take(args)
+	if err == nil {
+		err = f.validate()
 	}
-	if f.show != "summary" && f.show != "all" {
-		return nil, usageError("--show %q: use summary or all", f.show)
-	}
-	if o.gates, err = parseConditions(f.failOn); err != nil {
-		return nil, err
-	}
-	if o.seen, err = traffic.ReadFiles(f.traffic); err != nil {
-		return nil, usageError("--traffic %w", err)
-	}
-	if o.rules, err = f.lint.toOptions(); err != nil {
-		return nil, err
-	}
-	selector := f.selector
-	if f.sides.prune {
-		selector = "" // of what is deleted
-	}
-	selected, err := selectionOf(g, args, selector, f.allNamespaces)
-	o.selection = selected
-	return o, err
-}
-
-// parseConditions parses the values of --fail-on, each of which may be a comma-separated list.
-func parseConditions(values []string) (conditions []gate.Condition, err error) {
-	for _, value := range values {
-		for text := range strings.SplitSeq(value, ",") {
-			condition, err := gate.Parse(strings.TrimSpace(text))
-			if err != nil {
-				return nil, usageError("--fail-on %q: %w%s", text, err, didYouMean(text, gate.Names()))
-			}
-			conditions = append(conditions, condition)
-		}
-	}
-	return conditions, nil
-}
-
-// diffCheck is the analysis of one environment, with everything that printing it needs.
-type diffCheck struct {
-	*result.Diff
-	places      report.Places
-	filters     string       // see describeFilters
-	accepted    *accept.File // from --accept
-	acceptedDir string
-	hasAccepted bool // the change adds or edits a file in acceptedDir
-}
-
-// unselectedError reports that a mesh has none of the proxies that the command line selects.
-type unselectedError struct{ error }
-
-func (e unselectedError) Unwrap() error { return e.error }
-
-// check applies the settings, reads both meshes and returns the verdict. It prints no report.
-func (f *diffFlags) check(cmd *cobra.Command, g *global, args []string) (*diffCheck, error) {
-	ctx := cmd.Context()
-	if err := f.settings(cmd, g); err != nil {
-		return nil, err
-	}
-	o, err := f.toOptions(g, args)
-	if err != nil {
-		return nil, err
-	}
-	if o.output == "sarif" || o.output == "github" || o.reportDir != "" {
-		o.sides.Places = input.NewPlaces(ctx)
-	}
-	o.sides.Traffic, o.sides.Rendering.SkipUnchanged = o.seen, o.skipUnchanged && o.filter() == ""
-	if err := o.loadAccepted(ctx, g); err != nil {
-		return nil, err
-	}
-	o.sides.Rendering.Pool = &sandbox.Pool{} // trials reuse what was rendered
-	defer o.sides.Rendering.Pool.Close()
-	base, head, err := o.sides.read(ctx, g)
-	if errors.Is(err, render.ErrUnchanged) {
-		d := verdict.Unchanged(o.environmentName(), o.gates, o.sides.settingsWarnings)
-		return &diffCheck{Diff: d, accepted: &accept.File{}}, nil
-	} else if err != nil {
-		return nil, err
-	}
-	if err := o.selection.resolve(base, head); err != nil {
-		return nil, unselectedError{err}
-	}
-	places, files := o.sides.Places, *head
-	files.Snapshot = nil // the next environment needs the memory
-	c := &diffCheck{
-		places:  func(s result.Source, gone bool) result.Source { return places.Annotated(s, gone, &files) },
-		filters: o.sides.input.describeFilters(strings.Fields(o.selection.asked)...), acceptedDir: o.accept.dir,
-		hasAccepted: len(o.accepted) > 0,
-	}
-	c.Diff, c.accepted, err = o.decide(ctx, g, base, head)
-	return c, err
-}
-
-// decide returns the verdict. With --accept, it also returns the file to write.
-func (o *diffOptions) decide(ctx context.Context, g *global, base, head *input.Mesh) (d *result.Diff, file *accept.File, err error) {
-	for _, m := range []*input.Mesh{base, head} {
-		if m.Report != nil && o.selection.Labels != nil {
-			return nil, nil, usageError("-l cannot be used with %s, because a saved report does not include pod labels", m.Label)
-		}
-	}
-	defer tuneCollector(head.Snapshot)()
-	bar := g.newProgress()
-	options := verdict.Options{
-		Sides: o.sides.Sides, Select: o.selection.Selection, Filter: o.filter(), Conditions: o.gates,
-		Accepted: o.accepted, Paths: o.rootPaths(ctx), Lint: o.rules, Progressf: bar.printf,
-		SelectsByInput: o.selection.Namespace != "" && !o.selection.narrowed() && o.selection.Labels == nil && o.sides.UsesNamespace(),
-	}
-	if options.Validator, err = o.envoy.open(ctx); err != nil {
-		return nil, nil, err
-	}
-	if o.accept.reason != "" {
-		file, d, err = verdict.Accept(ctx, base, head, options, o.accept.reason)
-		o.scope.Limit(file)
-	} else {
-		d, err = verdict.Run(ctx, base, head, options)
-	}
-	if bar.done(); errors.Is(err, verdict.ErrNoProxy) {
-		return nil, nil, unselectedError{usageError("%w. To compare the proxies of all namespaces, add -A", err)}
-	} else if err != nil {
-		return nil, nil, unreadError(err)
-	}
-	if o.seen != nil && !g.quiet && base.Report == nil && head.Report == nil {
-		for _, warning := range o.seen.Warnings() {
-			g.once("warning: --traffic: " + report.Clean(warning))
-		}
-	}
-	d.Environment = o.environmentName()
-	d.AcceptCommand, d.Warnings = o.accept.suggestion(), slices.Concat(o.sides.settingsWarnings, o.sides.Warnings(), d.Warnings)
-	return d, file, o.envoy.finish(g, &d.Gaps)
-}
-
-// filter returns the arguments that select proxies, or "" if all proxies are compared.
-func (o *diffOptions) filter() string {
-	var args []string
-	if o.selection.narrowed() {
-		args = append(args, o.selection.asked)
-	}
-	if namespace := o.sides.Namespace; namespace != "" && !o.allNamespaces && o.selection.Namespace != "" {
-		args = append(args, "-n", namespace)
-	}
-	if o.selection.Labels != nil {
-		args = append(args, "-l", o.selector)
-	}
-	return shell.Join(args...)
-}
-
-// report prints one document for all environments, and returns the worst exit code.
-func (f *diffFlags) report(g *global, checked []*diffCheck) error {
-	xdsType, err := xdsTypeOf(f.xdsType)
 	if err != nil {
 		return err
 	}
-	var all diffCheck
-	var reports []*result.Diff
-	for _, c := range checked {
-		if reports = append(reports, report.OnlyType(c.Diff, xdsType)); c.places != nil {
-			all = *c
+	options, err := f.planOptions(ctx, g, args)
+	if err != nil {
+		return err
+	}
+	request, err := f.request(ctx, cmd, g)
+	if err != nil {
+		return err
+	}
+	plan, err := settings.Open(ctx, request)
+	if err != nil {
+		return inputError(err)
+	}
+	defer plan.Close()
+	outcome, err := verdict.RunAll(ctx, plan, options)
+	g.printRemoteStats(f.sides.Remotes, f.sides.BaseRemotes, f.sides.HeadRemotes)
+	if err != nil {
+		return inputError(err)
+	}
+	if f.accept.reason != "" {
+		return writeAccepted(g, outcome)
+	}
+	return f.report(cmd, g, args, outcome)
+}
+
+// validate checks the flags that no setting affects.
+func (f *diffFlags) validate() (err error) {
+	switch given := f.sides.given; {
+	case f.sides.settingsFrom != "base" && f.sides.settingsFrom != "current":
+		return usageError("--settings-from %q: use current or base", f.sides.settingsFrom)
+	case f.show != "summary" && f.show != "all":
+		return usageError("--show %q: use summary or all", f.show)
+	case given("accept") && strings.TrimSpace(f.accept.reason) == "":
+		return usageError("--accept needs a reason for the change, such as --accept 'Retire the cart service'")
+	case given("accepted") && f.accept.dir == "":
+		return usageError("--accepted is empty: specify a directory, or omit the flag")
+	case given("environment") && f.sides.input.environment == "":
+		return usageError("--environment is empty")
+	}
+	_, err = xdsTypeOf(f.xdsType)
+	return cmp.Or(f.sides.validate(f.selector), err)
+}
+
+// diffDocument is the report of all environments, with everything that printing it needs.
+type diffDocument struct {
+	*result.Diff
+	places  report.Places
+	filters string // see describeFilters
+}
+
+// report prints one document for all environments, and returns the worst exit code.
+func (f *diffFlags) report(cmd *cobra.Command, g *global, args []string, outcome *verdict.Outcome) error {
+	all := &diffDocument{filters: f.sides.input.describeFilters(args...)}
+	for _, c := range outcome.Checks {
+		if c.Annotated != nil {
+			all.places = c.Annotated
+			c.Report.AcceptCommand = acceptCommand(cmd, c.AcceptedDir)
 		}
 	}
-	all.Diff = verdict.Combine(reports)
-	all.NotChecked = f.skipped
-	if err = f.print(g, g.streams.Out, f.output, &all); err == nil && f.reportDir != "" {
-		err = f.writeReportDir(g, &all, checked)
+	xdsType, _ := xdsTypeOf(f.xdsType) // checked by validate
+	all.Diff = outcome.Report(func(d *result.Diff) *result.Diff { return report.OnlyType(d, xdsType) })
+	err := f.print(g, g.streams.Out, f.output, all)
+	if err == nil && f.reportDir != "" {
+		err = f.writeReportDir(g, all, outcome.Checks)
 	}
 	if err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
-	for _, c := range checked {
-		g.noteGates(c.prefix(checked), c.Gates)
+	for _, c := range outcome.Checks {
+		g.noteGates(environmentPrefix(c, outcome), c.Report.Gates)
 	}
 	return exitFor(all.Result)
 }
 
-// prefix names the environment in a message, if there are several.
-func (c *diffCheck) prefix(all []*diffCheck) string {
-	if len(all) == 1 {
+// environmentPrefix names the environment in a message, if there are several.
+func environmentPrefix(c *verdict.Check, all *verdict.Outcome) string {
+	if len(all.Checks) == 1 {
 		return ""
 	}
-	return c.Environment + ": "
+	return c.Report.Environment + ": "
 }
 
-func (f *diffFlags) print(g *global, out io.Writer, format string, c *diffCheck) error {
+func (f *diffFlags) print(g *global, out io.Writer, format string, c *diffDocument) error {
 	d := c.Diff
 	switch format {
 	case "json":

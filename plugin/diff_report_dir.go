@@ -8,11 +8,28 @@ import (
 	"path/filepath"
 
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
+// clearReportDir removes the files of an earlier run, so that they cannot be mistaken for the result of a run that fails.
+func (f *diffFlags) clearReportDir() error {
+	if f.reportDir == "" {
+		return nil
+	}
+	for _, name := range []string{"result.env", "report.md", "report.sarif", "report.html"} {
+		name = filepath.Join(f.reportDir, name)
+		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
+			if err := os.Remove(name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // writeReportDir implements --report-dir. result.env is written last, so it exists only if the reports are complete.
-func (f *diffFlags) writeReportDir(g *global, combined *diffCheck, checked []*diffCheck) error {
+func (f *diffFlags) writeReportDir(g *global, combined *diffDocument, checked []*verdict.Check) error {
 	if err := os.MkdirAll(f.reportDir, 0o777); err != nil {
 		return err
 	}
@@ -24,8 +41,8 @@ func (f *diffFlags) writeReportDir(g *global, combined *diffCheck, checked []*di
 	}
 	review, blocked := len(combined.NotChecked) > 0, false
 	for _, c := range checked {
-		review = review || c.hasAccepted || gate.NeedsReview(c.Diff)
-		blocked = blocked || gate.BlocksMerge(c.Diff)
+		review = review || c.HasAccepted || gate.NeedsReview(c.Report)
+		blocked = blocked || gate.BlocksMerge(c.Report)
 	}
 	return userfile.WriteBytes(filepath.Join(f.reportDir, "result.env"), fmt.Appendf(nil, "review=%t\nblocked=%t\n", review, blocked), 0o666)
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
 
 // Exit statuses, the same for every command and output format.
@@ -43,11 +43,10 @@ func unreadError(err error) error { return &exitError{status: ExitUnread, cause:
 // inputError gives an error of audit/input its status; what has one keeps it.
 func inputError(err error) error {
 	var exit *exitError
-	var misuse *input.Misuse
 	switch {
 	case err == nil, errors.As(err, &exit):
 		return err
-	case errors.As(err, &misuse):
+	case settings.IsInvalid(err):
 		return &exitError{status: ExitUsage, cause: err}
 	}
 	return unreadError(err)

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/mesh-audit/mesh-audit/audit/demo"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/typo"
 )
 
 const textFormat = "text"
@@ -90,13 +90,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	return usageError("%w%s\nSee '%s --help'", err, hint, cmd.CommandPath())
 }
 
-// didYouMean returns a line that suggests the name of which typed is a misspelling, or "".
-func didYouMean(typed string, names []string) string {
-	if i := slices.IndexFunc(names, func(name string) bool { return name != typed && snapshot.Nearly(name, typed) }); i >= 0 {
-		return "\nDid you mean " + names[i] + "?"
-	}
-	return ""
-}
+func didYouMean(typed string, names []string) string { return typo.Hint(typed, names) }
 
 // alternatives returns "a, b or c".
 func alternatives(values []string) string {

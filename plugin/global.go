@@ -34,6 +34,8 @@ type global struct {
 	remotes      []input.Remote           // from the settings file
 	remoteStats  sync.Map                 // *result.APIStats by kubeconfig context
 	environments []string                 // names in the settings file, if none is selected
+	// manifestNamespace is the namespace setting. It applies to manifests, and selects no proxies.
+	manifestNamespace string
 	// withoutCluster is the advice for an unreadable cluster, if the default of using -f does not apply.
 	withoutCluster string
 	told           map[string]bool // diagnostics that are on the error output

@@ -1,32 +1,28 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/bmatcuk/doublestar/v4"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/demo"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
 // placeholderBytes is the length of the key set that istiod sends while it could
 // not fetch one (Istio pilot/pkg/model/jwks_resolver.go PublicOnlyJwks).
 const placeholderBytes = 426
-
-// maxKeySetBytes bounds --jwks-bytes: a key set is written into every chain that
-// checks its tokens.
-const maxKeySetBytes = 1 << 20
 
 // inputFlags say where the mesh comes from.
 type inputFlags struct {
@@ -129,30 +125,7 @@ func (f *inputFlags) validate() error {
 	if err := f.validateLive(); err != nil {
 		return err
 	}
-	for _, pattern := range f.Exclude {
-		if pattern == "" || !doublestar.ValidatePattern(pattern) {
-			return usageError("--exclude %q: invalid glob pattern", pattern)
-		}
-	}
-	for _, name := range f.Inject {
-		if !isNamespace(name) || len(f.Inject) > 1 && (name == "all" || name == "none") {
-			return usageError("--inject %s: specify a list of namespaces, or a single value of \"all\" or \"none\"", strings.Join(f.Inject, ","))
-		}
-	}
-	if f.Istiod.Version != "" {
-		if err := audit.CheckVersion(f.Istiod.Version); err != nil {
-			return usageError("--istio-version: %w", err)
-		}
-	}
-	if f.Istiod.KeySetBytes < 1 || f.Istiod.KeySetBytes > maxKeySetBytes {
-		return usageError("--jwks-bytes %d: must be from 1 to %d", f.Istiod.KeySetBytes, maxKeySetBytes)
-	}
-	for _, kv := range f.Istiod.Env {
-		if name, _, ok := strings.Cut(kv, "="); !ok || name == "" {
-			return usageError("--set-env %q: must be KEY=VALUE", kv)
-		}
-	}
-	return nil
+	return inputError(settings.Validate(f.Options))
 }
 
 // validateLive checks the flags of the cluster.
@@ -191,20 +164,26 @@ func (f *inputFlags) mesh(ctx context.Context, g *global) (*input.Mesh, error) {
 
 // bind connects the options with the process: its input, its messages, its cluster.
 func (f *inputFlags) bind(g *global) {
-	f.Stdin, f.Namespace, f.Notef = g.streams.In, g.namespace(), g.notef
+	f.Stdin, f.Namespace, f.Notef = g.streams.In, cmp.Or(g.namespace(), g.manifestNamespace), g.notef
 	f.Command, f.Environments, f.Rendering.Releases = commandWithoutPaths(f.cmd), g.environments, g.releases
 	f.AssumeGateways = slices.Contains([]string{"explain", "test", "access"}, f.cmd.Name())
-	f.bindCaches(g)
 	f.Loaded = func(read *load.Result) {
 		g.tell(read)
 		if f.loaded != nil {
 			f.loaded(read)
 		}
 	}
-	f.Live = func(ctx context.Context) (*snapshot.Snapshot, error) { return f.readLive(ctx, g) }
-	if f.LiveContext = f.contextReader(g); f.Remotes == nil {
+	if f.Remotes == nil {
 		f.Remotes = g.remotes
 	}
+	f.connect(g)
+}
+
+// connect gives the options access to the clusters and the caches.
+func (f *inputFlags) connect(g *global) {
+	f.bindCaches(g)
+	f.Live = func(ctx context.Context) (*snapshot.Snapshot, error) { return f.readLive(ctx, g) }
+	f.LiveContext = f.contextReader(g)
 }
 
 func (f *inputFlags) readLive(ctx context.Context, g *global) (*snapshot.Snapshot, error) {

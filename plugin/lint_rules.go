@@ -1,15 +1,13 @@
 package plugin
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -33,61 +31,12 @@ func (f *ruleFlags) add(cmd *cobra.Command, prefix string) {
 	_ = cmd.RegisterFlagCompletionFunc(prefix+"skip", completeRules)
 }
 
-func (f *ruleFlags) toOptions() (o lint.Options, err error) {
-	chosen, err := rulesOf(f.prefix+"rule", f.rules)
-	if err != nil {
-		return o, err
-	}
-	skipped, err := rulesOf(f.prefix+"skip", f.skip)
-	if err != nil {
-		return o, err
-	}
-	o.Rules, o.SmallCosts = []*lint.Rule{}, len(f.rules) > 0
-	for _, r := range lint.Rules {
-		if (len(f.rules) == 0 || chosen[r]) && !skipped[r] {
-			o.Rules = append(o.Rules, r)
-		}
-	}
-	if f.budget != "" {
-		most, err := gate.ParseBytes(f.budget)
-		if err != nil {
-			return o, usageError("--%sbudget %q: specify a size such as 200KiB", f.prefix, f.budget)
-		}
-		o.Budget = int64(most)
-	}
-	o.Severities = map[string]result.Severity{}
-	for _, text := range f.severities {
-		name, severity, _ := strings.Cut(text, "=")
-		rules, err := rulesOf(f.prefix+"severity", []string{name})
-		if err != nil {
-			return o, err
-		}
-		if !slices.Contains(result.Severities, result.Severity(severity)) {
-			return o, usageError("--%sseverity %q: must be RULE=error, RULE=warning or RULE=info", f.prefix, text)
-		}
-		for rule := range rules {
-			o.Severities[rule.ID] = result.Severity(severity)
-		}
-	}
-	return o, nil
+func (f *ruleFlags) toOptions() (lint.Options, error) {
+	options, err := verdict.LintRules{Prefix: f.prefix, Rules: f.rules, Skip: f.skip, Severities: f.severities, Budget: f.budget}.Options()
+	return options, inputError(err)
 }
 
-// rulesOf are the rules that the values of a flag name.
-func rulesOf(flag string, names []string) (map[*lint.Rule]bool, error) {
-	out := map[*lint.Rule]bool{}
-	for _, name := range names {
-		known := len(out)
-		for _, r := range lint.Rules {
-			if r.Name == name || name != "" && strings.HasPrefix(r.ID, strings.ToUpper(name)) {
-				out[r] = true
-			}
-		}
-		if len(out) == known && lint.Find(name) == nil {
-			return nil, usageError("--%s: %s", flag, unknownRule(name))
-		}
-	}
-	return out, nil
-}
+func unknownRule(name string) string { return verdict.UnknownRule(name) }
 
 func completeRules(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	var out []string
@@ -95,23 +44,6 @@ func completeRules(*cobra.Command, []string, string) ([]string, cobra.ShellCompD
 		out = append(out, r.ID+"\t"+r.Name)
 	}
 	return out, cobra.ShellCompDirectiveNoFileComp
-}
-
-func unknownRule(name string) string {
-	if r := lint.Lookup(name); r != nil {
-		return r.ID + " is reported by the capacity command, not by lint"
-	}
-	matches := func(r *lint.Rule) bool {
-		return len(name) > len("MA") && strings.HasPrefix(r.ID, strings.ToUpper(name))
-	}
-	if slices.ContainsFunc(lint.CapacityRules, matches) {
-		return "MA5xxx rules are reported by the capacity command, not by lint"
-	}
-	names := make([]string, len(lint.Rules))
-	for i, r := range lint.Rules {
-		names[i] = r.Name
-	}
-	return fmt.Sprintf("there is no rule %q. To list the rules, run: kubectl mesh-audit lint --list%s", name, didYouMean(name, names))
 }
 
 func listRules(g *global, format string) error {

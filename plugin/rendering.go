@@ -2,7 +2,6 @@ package plugin
 
 import (
 	"errors"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,25 +76,9 @@ func (f *inputFlags) validateRendering() error {
 			return usageError("--%s must not be empty", name)
 		}
 	}
-	for _, assignment := range f.Rendering.Variables {
-		if name, _, ok := strings.Cut(assignment, "="); !ok || name == "" {
-			return usageError("--var %q: expected KEY=VALUE", assignment)
-		}
-	}
-	for _, name := range f.Rendering.KnownHosts {
-		if err := render.CheckHost(name); err != nil {
-			return usageError("--known-host: %w", err)
-		}
-	}
 	for _, value := range []string{"known", "false"} { // without "=", the flag allows every host
 		if f.Rendering.Network == render.NetworkAllowed && slices.Contains(f.flags.Args(), value) {
 			return usageError("--allow-network needs an equals sign before its value: --allow-network=%s", value)
-		}
-	}
-	downloads := f.Rendering.Network == render.NetworkAllowed || f.Rendering.Network == render.NetworkKnown
-	for _, dir := range f.Rendering.ChartDirs {
-		if info, err := os.Stat(dir); (err != nil || !info.IsDir()) && !downloads {
-			return usageError("--chart-dir %s: no such directory", dir)
 		}
 	}
 	return nil

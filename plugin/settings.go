@@ -1,7 +1,7 @@
 package plugin
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -23,7 +23,7 @@ func (g *global) usesSettings(cmd *cobra.Command) bool {
 	return demo != nil && demo.Value.String() == "" && g.settingsFile != "none"
 }
 
-// settings applies the repository's settings file. diff uses diffFlags.settings instead.
+// settings applies the repository's settings file. diff uses settings.Plan instead.
 func (g *global) settings(cmd *cobra.Command) error {
 	if !g.usesSettings(cmd) && cmd.Flags().Changed("environment") {
 		return usageError("--environment needs a settings file, so it cannot be used with --demo or --settings none")
@@ -40,8 +40,9 @@ func (g *global) settings(cmd *cobra.Command) error {
 	}
 	if laysFiles(cmd.Flags()) {
 		g.releases, g.remotes = file.Releases, file.Remotes()
+		g.manifestNamespace = cmp.Or(file.Values(settings.NamespaceKey)...)
 	}
-	return g.applySettings(cmd, file, settings.Keys, []string{"remote"})
+	return g.applySettings(cmd, file, settings.Keys, []string{"remote", settings.NamespaceKey})
 }
 
 // selectEnvironment loads the settings for --environment, and applies the environment's paths.
@@ -61,48 +62,9 @@ func (g *global) selectEnvironment(cmd *cobra.Command) (settings.File, error) {
 	g.environments = file.Environments()
 	err = g.applySettings(cmd, file, settings.PathKeys, nil)
 	if err == nil && name != "" && !flags.Changed("filename") && !flags.Changed("kustomize") {
-		err = usageError("%s: environment %s has no files. Set its \"filename\" or \"kustomize\" key, or specify -f", file.Name, name)
+		err = inputError(file.NoFilesError(name))
 	}
 	return file, err
-}
-
-// settings applies the settings files of both sides.
-func (f *diffFlags) settings(cmd *cobra.Command, g *global) error {
-	sides := &f.sides
-	if !g.usesSettings(cmd) {
-		return nil
-	}
-	typed := map[string]bool{}
-	cmd.Flags().Visit(func(flag *pflag.Flag) { typed[flag.Name] = true })
-	if _, err := g.selectEnvironment(cmd); err != nil {
-		return err
-	}
-	both, err := settings.Compare(cmd.Context(), g.settingsFile, sides.input.environment, sides.Sides, sides.settingsFrom == "base")
-	if err != nil {
-		return usageError("%w", err)
-	}
-	defer both.Close()
-	checkKeys := slices.DeleteFunc(slices.Clone(settings.Keys), func(key string) bool { return slices.Contains(settings.RenderingKeys, key) })
-	checkKeys = slices.DeleteFunc(checkKeys, func(key string) bool { return key == settings.KnownHostKey })
-	if err := g.applySettings(cmd, both.Check, checkKeys, settings.SideKeys); err != nil {
-		return err
-	}
-	if err := g.applySettings(cmd, both.Head.File, settings.RenderingKeys, nil); err != nil {
-		return err
-	}
-	g.releases, sides.BaseInput = both.Head.Releases, both.BaseInput(sides.Options.Options, typed)
-	both.SetKnownHosts(sides.Sides, typed)
-	if err := both.SetControlPlanes(sides.Sides); errors.Is(err, settings.ErrMeshConfig) {
-		return unreadError(err)
-	} else if err != nil {
-		return usageError("%w", err)
-	}
-	if !typed["remote"] {
-		both.SetRemotes(sides.Sides)
-	}
-	both.GuardInputs(cmd.Context(), sides.Sides, f.traffic)
-	sides.settingsWarnings = both.Warnings
-	return nil
 }
 
 // fromSettings annotates a flag that the settings file has set.
@@ -115,7 +77,7 @@ func (g *global) applySettings(cmd *cobra.Command, file settings.File, keys, exc
 	for _, key := range keys {
 		flag := settingOf(cmd, key)
 		if flag == nil || flag.Changed || flag.Name == "fail-on" && flags.Changed("series") || // --series has no verdict
-			(key == "on" || key == "remote") && cmd.Name() != "diff" && !laysFiles(flags) {
+			(key == "on" || key == "remote" || key == settings.NamespaceKey) && !laysFiles(flags) {
 			continue
 		}
 		for _, value := range file.Values(key) {

@@ -1,7 +1,6 @@
 package plugin
 
 import (
-	"context"
 	"os"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
 // sideFlags say which two meshes are compared.
@@ -21,8 +19,7 @@ type sideFlags struct {
 	prune bool
 	given func(name string) bool // whether the flag is on the command line
 
-	settingsFrom     string
-	settingsWarnings []result.Warning
+	settingsFrom string
 }
 
 func (f *sideFlags) add(cmd *cobra.Command) {
@@ -114,23 +111,9 @@ func (f *sideFlags) validate(selector string) error {
 		}
 		f.Prune = parsed
 	}
-	if err := f.Check(); err != nil {
-		return inputError(err)
-	}
-	if f.input.onlyNamespace != "" && !f.ReadsCluster() {
-		return usageError("--only-namespace applies only to a live cluster. To filter the report, use -n")
-	}
 	options := *f.input.Options
 	options.Filenames, options.Kustomizations = nil, nil // These are overlays, so they can accompany --demo and --only-namespace.
 	rest := f.input
 	rest.Options = &options
 	return rest.validate()
-}
-
-// read reads both meshes.
-func (f *sideFlags) read(ctx context.Context, g *global) (base, head *input.Mesh, err error) {
-	f.input.bind(g)
-	defer g.printRemoteStats(f.Remotes, f.BaseRemotes, f.HeadRemotes)
-	base, head, err = f.Read(ctx)
-	return base, head, inputError(err)
 }

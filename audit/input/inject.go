@@ -125,7 +125,7 @@ func (o *Options) checkInjected(read []*reading) error {
 	}
 	delete(known, "")
 	for _, name := range o.Inject {
-		if !known[name] {
+		if !known[name] && !o.Rendering.InheritsInject {
 			return misuse("--inject %s: the input has no such namespace. Available namespaces: %s",
 				name, strings.Join(slices.Sorted(maps.Keys(known)), ", "))
 		}

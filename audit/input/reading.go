@@ -63,6 +63,9 @@ func (c *comparison) close() {
 // read takes a value of a flag: empty for the live cluster, a path that exists,
 // else a git revision.
 func (c *comparison) read(ctx context.Context, value, what string) (*reading, error) {
+	if what == "--base" && c.Rendering.BaseIsCheckout || what == "--head" && c.Rendering.HeadIsCheckout {
+		return c.readCheckout(ctx, value, what == "--base")
+	}
 	if value != "" && !strings.HasPrefix(value, "git:") && exists(value) && !c.isBareRef(ctx, value) {
 		return c.readPath(ctx, value)
 	}
@@ -314,7 +317,8 @@ func (c *comparison) checkNames() error {
 // filesHavePlace refuses -f and -k where no side is a revision in which they
 // could be paths.
 func (c *comparison) filesHavePlace() error {
-	if c.Files() && c.baseRead.tree == nil && c.headRead.tree == nil {
+	hasCheckout := c.Rendering.BaseIsCheckout || c.Rendering.HeadIsCheckout
+	if c.Files() && !hasCheckout && c.baseRead.tree == nil && c.headRead.tree == nil {
 		return misuse("-f and -k cannot be used here, because %s and %s already specify the mesh before and after the change. "+
 			"Remove -f and -k, or compare with a Git revision", c.baseRead.label, c.headRead.label)
 	}

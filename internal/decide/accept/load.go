@@ -27,7 +27,13 @@ func Load(ctx context.Context, dir, base, head string, scope Scope) ([]*File, er
 	if err != nil {
 		return nil, err
 	}
-	if inRepository := input.NewPlaces(ctx).At(result.Source{File: dir}).File; base != "" && inRepository != "" {
+	if scope.BaseDir != "" {
+		before, err := readDisk(scope.BaseDir)
+		if err != nil {
+			return nil, err
+		}
+		current, replaced = current.since(before), before.since(current)
+	} else if inRepository := input.NewPlaces(ctx).At(result.Source{File: dir}).File; base != "" && inRepository != "" {
 		if current, replaced, err = changedFiles(ctx, inRepository, base, head, current); err != nil {
 			return nil, err
 		}

@@ -1,9 +1,16 @@
 package accept
 
 import (
+	"cmp"
+	"context"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
 
 // Scope identifies the mesh that a check is about.
@@ -13,6 +20,31 @@ type Scope struct {
 	Inputs []string
 	// HasSiblings reports that the repository has other environments.
 	HasSiblings bool
+	// BaseDir has the accepted changes of the base, if the sides are separate checkouts.
+	BaseDir string
+}
+
+// ScopeOf returns the scope of an environment's check.
+func ScopeOf(ctx context.Context, e *settings.Environment) Scope {
+	scope := Scope{Environment: e.Name, HasSiblings: e.HasSiblings, BaseDir: e.BaseAcceptedDir}
+	places := input.NewPlaces(ctx)
+	for _, name := range slices.Concat(e.Sides.Filenames, e.Sides.AllKustomizations(), e.Sides.Rendering.Values) {
+		if inside := places.At(result.Source{File: name}).File; inside != "" {
+			scope.Inputs = append(scope.Inputs, inside)
+		}
+	}
+	return scope
+}
+
+// PathsOf converts the file names of a comparison. With a Git revision, a checkout or annotations, they already start at the root.
+func PathsOf(ctx context.Context, sides *input.Sides) Paths {
+	if base, head := sides.Revisions(); base != "" || head != "" || sides.Places != nil || sides.Rendering.HeadIsCheckout {
+		return filepath.ToSlash
+	}
+	places := input.NewPlaces(ctx)
+	return func(file string) string {
+		return cmp.Or(places.At(result.Source{File: file}).File, filepath.ToSlash(file))
+	}
 }
 
 // Limit makes a new file apply to this scope only.

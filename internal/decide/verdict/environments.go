@@ -1,47 +1,118 @@
 package verdict
 
 import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
 
-// Unchanged returns the report of an environment whose input the change does not touch.
-func Unchanged(environment string, conditions []gate.Condition, warnings []result.Warning) *result.Diff {
-	d := blank(environment)
-	d.Unchanged, d.Warnings = true, warnings
-	gate.Diff(d, conditions)
-	return d
+// PlanOptions describe the checks of all environments. Each function can be nil.
+type PlanOptions struct {
+	// Select limits the comparison to some proxies, and Filter describes it. ByNamespace reports that only -n does so.
+	Select      audit.Selection
+	Filter      string
+	ByNamespace bool
+	LintRules   []string
+	// Reason is not empty to accept the results.
+	Reason string
+
+	// Connect gives an environment's input access to clusters and caches.
+	Connect func(*input.Options)
+	// Resolve replaces Select after the meshes are read.
+	Resolve func(base, head *input.Mesh) (audit.Selection, error)
+	// Around runs the analysis of one environment. It can add a validator and a progress display to the options.
+	Around func(head *input.Mesh, o Options, analyze Analysis) (*result.Diff, error)
+	Warn   func(text string)
 }
 
-// blank returns a report without an analysis.
-func blank(environment string, gaps ...result.Gap) *result.Diff {
-	empty := &result.Audit{Mesh: result.MeshInfo{ControlPlanes: []result.ControlPlane{}}, Gaps: gaps}
-	d := audit.Compare(empty, empty, "", "")
-	d.Environment = environment
-	return d
+// Analysis is Run or Accept for two meshes that are already read.
+type Analysis func(Options) (*result.Diff, error)
+
+// runner is the state of one call of RunAll.
+type runner struct {
+	PlanOptions
+	plan *settings.Plan
 }
 
-// Unread returns the report of an environment that could not be loaded.
-func Unread(environment string, err error) *result.Diff {
-	d := blank(environment, result.Gap{Kind: result.Unread, Text: err.Error()})
-	d.Result = result.GateIncomplete
-	return d
-}
-
-// Combine returns the worst of several environments' reports, with the others attached. Among equals, the first one leads.
-func Combine(reports []*result.Diff) *result.Diff {
-	rank := func(d *result.Diff) int {
-		order := []result.GateResult{result.GateFailed, result.GateIncomplete, result.GatePassed}
-		if d.Unchanged && d.Result == result.GatePassed {
-			return len(order)
+// RunAll calls Run or Accept for each environment, and combines the results.
+func RunAll(ctx context.Context, p *settings.Plan, o PlanOptions) (*Outcome, error) {
+	r := runner{o, p}
+	var checks []*Check
+	for i, name := range slices.Backward(p.Names) {
+		var c *Check
+		if i == 0 {
+			c = r.checkDefault(ctx, name, checks)
+		} else {
+			c = r.check(ctx, name, settings.Part{}, true)
 		}
-		return slices.Index(order, d.Result)
+		if c.err != nil && ctx.Err() != nil {
+			return nil, c.err
+		}
+		checks = slices.Concat([]*Check{c}, checks, r.checkUnlisted(ctx, c))
 	}
-	reports = slices.SortedStableFunc(slices.Values(reports), func(a, b *result.Diff) int { return rank(a) - rank(b) })
-	worst := *reports[0]
-	worst.OtherEnvironments = reports[1:]
-	return &worst
+	for _, name := range p.Dropped {
+		checks = append(checks, &Check{name: name, state: dropped, err: errDropped})
+	}
+	outcome, err := combine(checks, p.Skipped)
+	if err != nil || o.Reason == "" {
+		return outcome, err
+	}
+	for _, c := range outcome.Checks {
+		if c.err != nil { // its results are unknown, so a file would be incomplete
+			return nil, fmt.Errorf("environment %s: %w", cmp.Or(c.name, "default"), c.err)
+		}
+	}
+	return outcome, nil
+}
+
+// checkDefault checks the first environment. If no other one changes, it is analyzed in any case, so that the report has its figures.
+func (r runner) checkDefault(ctx context.Context, name string, others []*Check) *Check {
+	hasState := func(states ...state) bool {
+		return slices.ContainsFunc(others, func(c *Check) bool { return slices.Contains(states, c.state) })
+	}
+	skipUnchanged := hasState(checked, unread)
+	c := r.check(ctx, name, settings.Part{}, skipUnchanged)
+	lacksVerdict := c.err != nil || c.Report.Result == result.GateIncomplete
+	if !skipUnchanged && lacksVerdict && hasState(unchanged) {
+		if again := r.check(ctx, name, settings.Part{}, true); again.state == alreadyBroken {
+			return again
+		}
+	}
+	return c
+}
+
+var (
+	errUnlisted    = errors.New("not in the settings")
+	errOutsideMesh = errors.New("not in the settings, and no proxies were found")
+)
+
+// checkUnlisted checks the helmfile environments and destinations that a check found, but that the settings lack.
+func (r runner) checkUnlisted(ctx context.Context, listed *Check) (checks []*Check) {
+	if listed.err != nil {
+		return nil
+	}
+	for _, part := range r.plan.Unlisted(listed.parts) {
+		c := &Check{name: part.Name, state: withoutMesh, err: errUnlisted}
+		if !listed.isOverlay {
+			c = r.check(ctx, listed.name, part, true)
+		}
+		assumesProxies := listed.parts.ShowsMesh && !c.parts.ShowsMesh && !c.injects
+		switch {
+		case c.state == unselected, c.state == checked && (assumesProxies || !gate.HasProxies(c.Report)):
+			c = &Check{name: part.Name, state: outsideMesh, err: errOutsideMesh}
+		case c.state == unread, c.state == invalid:
+			c.state = unread
+			c.err = fmt.Errorf("%w\nTo skip it, add an environment with only \"%s: %s\" to %s", c.err, part.Key, part.Name, settings.FileName)
+		}
+		checks = append(checks, c)
+	}
+	return checks
 }

@@ -67,25 +67,38 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 		if previewed && (passed[digests] || digests[0] == digests[1] && d.Summary.Changed == 0) {
 			continue
 		}
-		_, other, err := o.widened().repeat(ctx, t, base, head)
+		outcome, blocking, err := o.runTrial(ctx, t, values, base, head)
 		if err != nil {
 			return err
 		}
-		outcome, reason, hasValues := result.GateIncomplete, "", t.Assumes == render.WithValues
-		if other != nil && gate.HasProxies(other) {
-			if outcome, reason = o.try(other, func(g result.Gap) bool { return !hasValues && values.Resolves(g) }); outcome != result.GatePassed {
-				gaps = append(gaps, o.gapFor(t, reason))
-			}
+		gaps = append(gaps, blocking...)
+		passed[digests] = previewed && outcome == result.GatePassed
+		if t.Assumes == render.WithValues && outcome == result.GateIncomplete {
+			resolves = false
 		}
-		passed[digests], resolves = previewed && outcome == result.GatePassed, resolves && (!hasValues || outcome != result.GateIncomplete)
 	}
 	if resolves {
-		if d.Gaps = slices.DeleteFunc(d.Gaps, values.Resolves); len(gaps) == 0 {
-			gaps = []result.Gap{{Kind: result.Assumed, Text: passesWithValues}}
-		}
+		d.Gaps = slices.DeleteFunc(d.Gaps, values.Resolves)
+	}
+	if resolves && len(gaps) == 0 {
+		gaps = []result.Gap{{Kind: result.Assumed, Text: passesWithValues}}
 	}
 	d.Gaps = append(d.Gaps, gaps...)
 	return ctx.Err()
+}
+
+// runTrial returns the result of one trial, with a gap if it blocks the check. values is any of the trials WithValues.
+func (o Options) runTrial(ctx context.Context, t, values render.Trial, base, head *input.Mesh) (result.GateResult, []result.Gap, error) {
+	_, d, err := o.widened().repeat(ctx, t, base, head)
+	if err != nil || d == nil || !gate.HasProxies(d) {
+		return result.GateIncomplete, nil, err
+	}
+	awaitsValues := func(g result.Gap) bool { return t.Assumes != render.WithValues && values.Resolves(g) }
+	outcome, reason := o.try(d, awaitsValues)
+	if outcome == result.GatePassed {
+		return outcome, nil, nil
+	}
+	return outcome, []result.Gap{o.gapFor(t, reason)}, nil
 }
 
 func find(trials []render.Trial, a render.Assumption) (render.Trial, bool) {

@@ -1,4 +1,4 @@
-// Package verdict takes two meshes to the result of diff. Run shows the whole way.
+// Package verdict owns the result of diff. Run checks two meshes, and RunAll checks every environment.
 package verdict
 
 import (

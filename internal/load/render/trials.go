@@ -14,6 +14,10 @@ type Comparison struct {
 	Preview bool
 	// SkipUnchanged makes loading return ErrUnchanged if two Git revisions have the same input and settings.
 	SkipUnchanged bool
+	// BaseIsCheckout and HeadIsCheckout report that the side is a directory in which only the named paths are read.
+	BaseIsCheckout, HeadIsCheckout bool
+	// InheritsInject reports that the injected namespaces were listed for another cluster, so the input can lack them.
+	InheritsInject bool
 	// KeepsMoves keeps the removed resources that might be deployed from a source that cannot be read, with a blocking gap.
 	KeepsMoves bool
 	// Trial is zero in the first comparison. Loading both sides sets Trials to those that apply to the input.

@@ -12,7 +12,7 @@ import (
 
 // Checked are the environments that a comparison covers.
 type Checked struct {
-	Names []string // the default environment first
+	Names []string // the default environment first; "" is the input of the command line
 	// Dropped are no longer defined, although their manifests remain. If the base configures the check, a change cannot escape it that way.
 	Dropped []string
 	// Skipped describes the environments that have nothing to compare.
@@ -66,8 +66,8 @@ func (p *Parts) Record(selected *render.Settings, read *load.Result) {
 // Skip records why an environment is not checked.
 func (c *Checked) Skip(name, why string) { c.Skipped = append(c.Skipped, name+" ("+why+")") }
 
-// Unselected returns the parts that no environment selects. It returns each part only once.
-func (c *Checked) Unselected(found Parts) (out []Part) {
+// unselected returns the parts that no environment selects. It returns each part only once.
+func (c *Checked) unselected(found Parts) (out []Part) {
 	for i, part := range slices.Concat(found.head, found.destinations) {
 		if c.selected != nil && !c.selected[part] && (i < len(found.head) || !slices.Contains(c.retired, part)) {
 			c.selected[part], out = true, append(out, part)
@@ -76,8 +76,8 @@ func (c *Checked) Unselected(found Parts) (out []Part) {
 	return out
 }
 
-// Environments returns the environments to check. The comparison must not have selected one.
-func (c *Comparison) Environments() (checked Checked) {
+// environments returns the environments to check. The comparison must not have selected one.
+func (c *comparison) environments() (checked Checked) {
 	pathsOf := func(f *File) []string { return slices.Concat(f.Values("filename"), f.Values("kustomize")) }
 	hasAny := func(v *Version, f *File) bool {
 		return slices.ContainsFunc(pathsOf(f), func(name string) bool {

@@ -7,12 +7,10 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	yaml "go.yaml.in/yaml/v3"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -20,8 +18,8 @@ import (
 var (
 	// PathKeys select the files of an environment. They are not valid at the top level.
 	PathKeys = []string{"filename", "recursive", "kustomize"}
-	// RenderingKeys affect what the files render to. In a comparison, each side has its own values.
-	RenderingKeys = []string{"values", "var"}
+	// renderingKeys affect what the files render to. In a comparison, each side has its own values.
+	renderingKeys = []string{"values", "var"}
 
 	// repositoryPathKeys have paths that must stay inside the Git repository.
 	repositoryPathKeys = []string{"filename", "kustomize", "values", "chart-dir", "accepted"}
@@ -116,7 +114,7 @@ func (f File) checkPaths() error {
 }
 
 // selectEnvironment tolerates a base that does not define the environment yet.
-func (c *Comparison) selectEnvironment(name string) (err error) {
+func (c *comparison) selectEnvironment(name string) (err error) {
 	renamed := c.renamedEnvironment()
 	if c.Head.File, err = c.Head.Select(name); err != nil {
 		return err
@@ -131,11 +129,11 @@ func (c *Comparison) selectEnvironment(name string) (err error) {
 }
 
 // baseCheck returns the base's settings for the check. An environment that only the head defines keeps its selection of the input.
-func (c *Comparison) baseCheck() File {
+func (c *comparison) baseCheck() File {
 	check := c.Base.File
 	if c.Head.isEnvironment && !check.isEnvironment {
 		check.Name, check.values = cmp.Or(check.Name, c.Head.Name), map[string][]string{}
-		for _, key := range []string{"exclude", "destination", "helmfile-environment"} {
+		for _, key := range []string{"exclude", destinationKey, helmfileKey, NamespaceKey} {
 			check.values[key] = c.Head.values[key]
 		}
 		if c.Base.Name == "" && slices.Contains(c.Head.values["fail-on"], "lost") { // the change adds the settings, and the job with them
@@ -146,37 +144,13 @@ func (c *Comparison) baseCheck() File {
 	return check
 }
 
-// BaseInput returns the input of the base revision: the head's input, with the base's own values for the keys
-// that are not on the command line. Describing an existing deployment for the first time is not a change,
-// so the head's values also apply if the base describes nothing.
-func (c *Comparison) BaseInput(head load.Options, typed map[string]bool) *load.Options {
-	base := c.Base.File
-	if c.baseDescribesNothing() {
-		return nil
-	}
-	lists := map[string]*[]string{"values": &head.Rendering.Values, "var": &head.Rendering.Variables}
-	if base.isEnvironment {
-		lists["filename"], lists["kustomize"] = &head.Filenames, &head.Kustomizations
-		if !typed["recursive"] {
-			head.Recursive, _ = strconv.ParseBool(strings.Join(base.values["recursive"], "")) // false if unset
-		}
-	}
-	for key, list := range lists {
-		if !typed[key] {
-			*list = base.Values(key)
-		}
-	}
-	head.Rendering.Releases = base.Releases
-	return &head
-}
-
-func (c *Comparison) baseDescribesNothing() bool {
+func (c *comparison) baseDescribesNothing() bool {
 	base := &c.Base
 	return !base.isEnvironment && (c.Head.isEnvironment || base.Releases == nil && base.values["values"] == nil && base.values["var"] == nil)
 }
 
 // markNewReleases finds the releases that the change adds. Each might be new to the cluster, or only to the settings.
-func (c *Comparison) markNewReleases() {
+func (c *comparison) markNewReleases() {
 	var names []string
 	for i := range c.Head.Releases {
 		r := &c.Head.Releases[i]
@@ -192,7 +166,7 @@ func (c *Comparison) markNewReleases() {
 }
 
 // renamedEnvironment returns the old name if the change replaces exactly one environment with another, or "".
-func (c *Comparison) renamedEnvironment() string {
+func (c *comparison) renamedEnvironment() string {
 	removed := slices.DeleteFunc(c.Base.Environments(), func(name string) bool { return c.Head.environments[name] != nil })
 	if len(removed) != 1 || len(c.Base.environments) != len(c.Head.environments) {
 		return ""

@@ -59,9 +59,9 @@ func (f File) Remotes() []input.Remote {
 	return remotes
 }
 
-// SetRemotes gives each side the remote clusters that its own settings list.
+// setRemotes gives each side the remote clusters that its own settings list.
 // Listing the clusters of an existing mesh for the first time is not a change.
-func (c *Comparison) SetRemotes(sides *input.Sides) {
+func (c *comparison) setRemotes(sides *input.Sides) {
 	base, head := c.Base.Remotes(), c.Head.Remotes()
 	if c.Base.values["remote"] == nil || slices.Equal(base, head) {
 		sides.Remotes = head

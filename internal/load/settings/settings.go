@@ -25,11 +25,16 @@ import (
 // FileName is the name of a repository's settings file.
 const FileName = ".mesh-audit.yaml"
 
+const alternativeFileName = ".mesh-audit.yml"
+
+// NamespaceKey sets the namespace of manifests that specify none. Unlike -n, it does not filter a report.
+const NamespaceKey = "namespace"
+
 // Keys are the valid keys. Except for the last three, each is the name of a flag, optionally prefixed with a command.
 var Keys = []string{
 	"on", "inject", "exclude", "fail-on", "istio-version", "revision", "mesh-config", "set-env", "jwks-bytes",
 	"lint-fail-on", "lint-skip", "lint-severity", "lint-budget", "capacity-fail-on", "accepted",
-	"values", "var", "chart-dir", "known-host", "destination", "helmfile-environment", "remote",
+	"values", "var", "chart-dir", "known-host", "destination", "helmfile-environment", "remote", NamespaceKey,
 	"releases", "environments", defaultEnvironmentKey,
 }
 
@@ -90,7 +95,7 @@ func find() string {
 func candidates() (names []string) {
 	const maxNames = 128
 	for dir := "."; len(names) < maxNames; dir = filepath.Join(dir, "..") {
-		names = append(names, filepath.Join(dir, FileName), filepath.Join(dir, ".mesh-audit.yml"))
+		names = append(names, filepath.Join(dir, FileName), filepath.Join(dir, alternativeFileName))
 		if _, err := os.Stat(filepath.Join(dir, ".git")); err == nil {
 			return names
 		}
@@ -140,6 +145,9 @@ func (f *File) set(key, value *yaml.Node) error {
 	for _, v := range list {
 		if v = cmp.Or(v.Alias, v); v.Kind != yaml.ScalarNode || v.Tag == "!!null" || v.Value == "" {
 			return fmt.Errorf("line %d: %s must be a non-empty string or a list of strings", v.Line, key.Value)
+		}
+		if key.Value == NamespaceKey && (len(list) > 1 || !isNamespace(v.Value)) {
+			return fmt.Errorf("line %d: namespace must be one valid namespace name", v.Line)
 		}
 		f.values[key.Value] = append(f.values[key.Value], v.Value)
 	}

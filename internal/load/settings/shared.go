@@ -16,9 +16,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
-// GuardInputs handles a change to the inputs of the check itself: the --on mesh, the traffic files and an environment's paths.
+// guardInputs handles a change to the inputs of the check itself: the --on mesh, the traffic files and an environment's paths.
 // If the base configures the check, such a change cannot weaken it.
-func (c *Comparison) GuardInputs(ctx context.Context, sides *input.Sides, traffic []string) {
+func (c *comparison) guardInputs(ctx context.Context, sides *input.Sides, traffic []string) {
 	modified := func(name string) bool { return c.repo != nil && name != "" && c.repo.Modified(ctx, c.baseRev, name) }
 	warn := func(flag, name, consequence string) {
 		c.warn(name, "This change modifies the "+flag+" input. "+consequence)
@@ -49,7 +49,7 @@ func (c *Comparison) GuardInputs(ctx context.Context, sides *input.Sides, traffi
 }
 
 // removesLines reports whether the base's version of a file has a line that the version on disk lacks.
-func (c *Comparison) removesLines(name string) bool {
+func (c *comparison) removesLines(name string) bool {
 	before, err := c.readTracked(&c.Base, name, userfile.Data)
 	if err != nil {
 		return !errors.Is(err, fs.ErrNotExist)
@@ -67,7 +67,7 @@ func (c *Comparison) removesLines(name string) bool {
 	return false
 }
 
-func (c *Comparison) blockingGap(name, text string) result.Gap {
+func (c *comparison) blockingGap(name, text string) result.Gap {
 	at := c.places.At(result.Source{File: name})
 	file := result.Ref{Kind: "File", Name: at.File, Source: at}
 	return result.Gap{Kind: result.Unmodelled, Object: file, Blocks: result.BlocksRequests, Text: text}
@@ -83,15 +83,17 @@ func (v *Version) has(places *input.Places, name string) bool {
 }
 
 // droppedPaths reports the paths that still exist, but that the environment no longer includes. They might still be deployed.
-func (c *Comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
-	current := slices.Concat(sides.Filenames, sides.AllKustomizations())
-	for _, name := range slices.Concat(sides.BaseInput.Filenames, sides.BaseInput.AllKustomizations()) {
+func (c *comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
+	current := c.inHead(slices.Concat(sides.Filenames, sides.AllKustomizations()))
+	previousFiles := c.inHead(sides.BaseInput.Filenames)
+	for _, name := range slices.Concat(previousFiles, sides.BaseInput.AllKustomizations()) {
 		includes := func(dir string) bool {
 			relative, err := filepath.Rel(dir, name)
-			return err == nil && filepath.IsLocal(relative) && (relative == "." || sides.Recursive)
+			isDirectChild := filepath.Dir(name) == dir && hasManifestExtension(name)
+			return err == nil && filepath.IsLocal(relative) && (relative == "." || sides.Recursive || isDirectChild)
 		}
 		dropped := c.Head.has(c.places, name) && !slices.ContainsFunc(current, includes)
-		if !dropped && sides.BaseInput.Recursive && !sides.Recursive && slices.Contains(sides.BaseInput.Filenames, name) {
+		if !dropped && sides.BaseInput.Recursive && !sides.Recursive && slices.Contains(previousFiles, name) {
 			name = c.unreadSubdirectory(name, current)
 			dropped = name != ""
 		}
@@ -104,7 +106,7 @@ func (c *Comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
 }
 
 // unreadSubdirectory returns a subdirectory with manifests that is not among the paths, and that only "recursive" includes, or "".
-func (c *Comparison) unreadSubdirectory(dir string, paths []string) (found string) {
+func (c *comparison) unreadSubdirectory(dir string, paths []string) (found string) {
 	if !c.Head.has(c.places, dir) {
 		return ""
 	}
@@ -115,10 +117,30 @@ func (c *Comparison) unreadSubdirectory(dir string, paths []string) (found strin
 		return ""
 	}
 	_ = top.Walk(func(at source.Path, isDir bool) bool { // reading the manifests reports errors
-		if !isDir && !isListed(at) && !isListed(at.Dir()) && slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(at.Base())) {
+		if !isDir && !isListed(at) && !isListed(at.Dir()) && hasManifestExtension(at.Base()) {
 			found = filepath.Join(dir, at.Dir().From(top))
 		}
 		return found == "" && !strings.HasPrefix(at.Base(), ".") && !isBuilt(at)
 	})
 	return found
+}
+
+func hasManifestExtension(name string) bool {
+	return slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name))
+}
+
+// inHead replaces each glob with the paths that it matches in the head's revision.
+func (c *comparison) inHead(names []string) (paths []string) {
+	for _, name := range names {
+		if c.Head.tree == nil || c.Head.has(c.places, name) {
+			paths = append(paths, name)
+			continue
+		}
+		matches, _ := fs.Glob(c.Head.tree, c.places.At(result.Source{File: name}).File) // reading the manifests reports an invalid pattern
+		for _, match := range matches {
+			relative, _ := filepath.Rel(c.repo.Prefix, match) // both start at the repository's root
+			paths = append(paths, relative)
+		}
+	}
+	return paths
 }

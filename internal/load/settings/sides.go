@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -21,12 +19,12 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
-// SideKeys describe the mesh rather than the check. In a comparison, each side has its own values.
-var SideKeys = []string{"istio-version", "mesh-config", "set-env", "remote"}
+// sideKeys describe the mesh rather than the check. In a comparison, each side has its own values.
+var sideKeys = []string{"istio-version", "mesh-config", "set-env", "remote"}
 
-// Comparison has the settings of both sides of a diff.
-type Comparison struct {
-	// Check supplies all keys other than SideKeys.
+// comparison has the settings of both sides of a diff.
+type comparison struct {
+	// Check supplies all keys other than sideKeys.
 	Check      File
 	Base, Head Version
 	// Warnings describe the changes to the check that a reviewer should see.
@@ -44,70 +42,60 @@ type Version struct {
 	File
 	tree     fs.FS // where the paths in the file are resolved; nil for the disk
 	workTree bool
+	checkout string // the side's directory, if it has its own settings file
 }
 
-// Compare finds each side's version of the settings file. name is empty for the nearest file. If fromBase
-// is set, the base's version configures the check, so that a change cannot weaken its own check.
-// The caller must call Close.
-func Compare(ctx context.Context, name, environment string, sides *input.Sides, fromBase bool) (_ *Comparison, err error) {
-	local, err := Load(name)
-	c := &Comparison{Check: local, Base: Version{File: local}, Head: Version{File: local}, fromBase: fromBase}
-	defer func() {
-		if err != nil {
-			c.Close()
-		}
-	}()
-	if err != nil {
-		return c, err
+// read finds each side's version of the settings file.
+func (c *comparison) read(ctx context.Context, r *Request) error {
+	if r.NoFile {
+		return nil
 	}
-	baseRev, headRev := sides.Revisions()
-	if c.baseRev = baseRev; baseRev != "" || headRev != "" {
+	local, err := Load(r.File)
+	if err != nil {
+		return err
+	}
+	c.Check, c.Base.File, c.Head.File = local, local, local
+	if r.File == "" {
+		if err := errors.Join(c.Base.fromCheckout(r.Sides.Base), c.Head.fromCheckout(r.Sides.Head)); err != nil {
+			return err
+		}
+	}
+	baseRev, headRev := r.revisions()
+	c.baseRev = baseRev
+	if baseRev != "" || headRev != "" {
 		c.repo, _ = revision.Open(ctx, ".") // reading the manifests reports the same error
 		c.places = input.NewPlaces(ctx)
 	}
-	if name == "" {
-		if err := errors.Join(c.Base.fromDirectory(sides.Base), c.Head.fromDirectory(sides.Head)); err != nil {
-			return c, err
-		}
-	}
 	if c.repo != nil && baseRev != "" {
-		err = c.fromGit(ctx, &c.Base, baseRev, name)
+		err = c.fromGit(ctx, &c.Base, baseRev, r.File)
 	}
-	if c.repo != nil && err == nil && (headRev != "" || sides.Head == "") {
-		err = c.fromGit(ctx, &c.Head, headRev, name)
-	}
-	if err == nil {
-		c.Check, err = c.Check.Select(environment)
-	}
-	if err == nil {
-		err = c.selectEnvironment(environment)
-	}
-	if fromBase {
-		c.Check = c.baseCheck()
-	}
-	c.describeChanges()
-	return c, err
-}
-
-// Close stops the Git processes.
-func (c *Comparison) Close() {
-	for _, tree := range c.opened {
-		_ = tree.Close() // only read
-	}
-}
-
-// fromDirectory uses the settings file of a side that is a separate checkout.
-func (v *Version) fromDirectory(dir string) (err error) {
-	name := filepath.Join(dir, FileName)
-	if _, statErr := os.Stat(name); dir != "" && statErr == nil {
-		v.File, err = Load(name)
+	if c.repo != nil && err == nil && (headRev != "" || r.Sides.Head == "") {
+		err = c.fromGit(ctx, &c.Head, headRev, r.File)
 	}
 	return err
 }
 
+// forEnvironment returns a copy in which each file has the settings of an environment, or of the top level if the name is empty.
+func (c comparison) forEnvironment(name string) (_ *comparison, err error) {
+	if c.Check.environments[name] == nil && c.Head.environments[name] != nil { // the head is not the current checkout
+		c.Check = c.Head.File
+	}
+	c.Check, err = c.Check.Select(name)
+	if err == nil {
+		err = c.selectEnvironment(name)
+	}
+	if c.fromBase {
+		c.Check = c.baseCheck()
+	}
+	c.Warnings = slices.Clone(c.Warnings)
+	c.Base.Releases, c.Head.Releases = slices.Clone(c.Base.Releases), slices.Clone(c.Head.Releases)
+	c.describeChanges()
+	return &c, err
+}
+
 // open returns a revision, or the working tree if rev is empty. It returns nil after an error,
 // which reading the manifests reports with more context.
-func (c *Comparison) open(ctx context.Context, rev string) fs.FS {
+func (c *comparison) open(ctx context.Context, rev string) fs.FS {
 	if rev != "" {
 		if tree, err := c.repo.Tree(ctx, rev); err == nil {
 			c.opened = append(c.opened, tree)
@@ -120,7 +108,7 @@ func (c *Comparison) open(ctx context.Context, rev string) fs.FS {
 	return nil
 }
 
-func (c *Comparison) fromGit(ctx context.Context, v *Version, rev, explicit string) error {
+func (c *comparison) fromGit(ctx context.Context, v *Version, rev, explicit string) error {
 	if v.tree, v.workTree = c.open(ctx, rev), rev == ""; v.tree == nil || v.workTree && v.Name != "" {
 		return nil
 	}
@@ -145,7 +133,7 @@ func (c *Comparison) fromGit(ctx context.Context, v *Version, rev, explicit stri
 	return nil
 }
 
-func (c *Comparison) readTracked(v *Version, name string, limit userfile.Limit) ([]byte, error) {
+func (c *comparison) readTracked(v *Version, name string, limit userfile.Limit) ([]byte, error) {
 	if v.tree != nil {
 		if path := c.places.At(result.Source{File: name}).File; path != "" {
 			return userfile.ReadFS(v.tree, path, limit)
@@ -154,7 +142,7 @@ func (c *Comparison) readTracked(v *Version, name string, limit userfile.Limit) 
 	return nil, fs.ErrNotExist
 }
 
-func (c *Comparison) warn(name, text string) {
+func (c *comparison) warn(name, text string) {
 	source := result.Source{File: name}
 	if c.places != nil {
 		source = cmp.Or(c.places.At(source), source)
@@ -162,7 +150,7 @@ func (c *Comparison) warn(name, text string) {
 	c.Warnings = append(c.Warnings, result.Warning{Source: source, Text: text})
 }
 
-func (c *Comparison) describeChanges() {
+func (c *comparison) describeChanges() {
 	c.markNewReleases()
 	format := func(values []string) string { return "[" + strings.Join(values, ", ") + "]" }
 	for _, key := range slices.Concat(PathKeys, Keys) {
@@ -172,7 +160,7 @@ func (c *Comparison) describeChanges() {
 		}
 		text := fmt.Sprintf("The setting %s changes from %s to %s.", key, format(before), format(after))
 		switch used := c.Check.values[key]; {
-		case slices.Contains(slices.Concat(SideKeys, PathKeys, RenderingKeys), key):
+		case slices.Contains(slices.Concat(sideKeys, PathKeys, renderingKeys), key):
 		case slices.Equal(used, before):
 			text += " This comparison uses the setting's old value."
 		case slices.Equal(used, after):
@@ -182,8 +170,8 @@ func (c *Comparison) describeChanges() {
 	}
 }
 
-// SetControlPlanes gives each side the control plane that its own settings describe.
-func (c *Comparison) SetControlPlanes(sides *input.Sides) (err error) {
+// setControlPlanes gives each side the control plane that its own settings describe.
+func (c *comparison) setControlPlanes(sides *input.Sides) (err error) {
 	base, head := &sides.BaseDefaults, &sides.HeadDefaults
 	if *head, err = c.controlPlane(&c.Head, sides.Istiod.MeshConfig); err != nil {
 		return err
@@ -197,7 +185,7 @@ func (c *Comparison) SetControlPlanes(sides *input.Sides) (err error) {
 	return err
 }
 
-func (c *Comparison) controlPlane(v *Version, meshConfigFlag string) (o snapshot.Overrides, err error) {
+func (c *comparison) controlPlane(v *Version, meshConfigFlag string) (o snapshot.Overrides, err error) {
 	istiod := input.Istiod{Env: v.values["set-env"], Version: strings.Join(v.values["istio-version"], ",")}
 	for _, variable := range istiod.Env {
 		if strings.IndexByte(variable, '=') < 1 {
@@ -225,10 +213,10 @@ func (c *Comparison) controlPlane(v *Version, meshConfigFlag string) (o snapshot
 		o.MeshConfigYAML, o.MeshConfigFrom.Line, err = load.MeshConfig(text)
 	}
 	if err != nil {
-		return o, fmt.Errorf("%w %s: %w", ErrMeshConfig, names[0], err)
+		return o, fmt.Errorf("%w %s: %w", errMeshConfig, names[0], err)
 	}
 	return o, nil
 }
 
-// ErrMeshConfig marks unreadable input, as opposed to an invalid setting.
-var ErrMeshConfig = errors.New("cannot read mesh configuration")
+// errMeshConfig marks unreadable input, as opposed to an invalid setting.
+var errMeshConfig = errors.New("cannot read mesh configuration")

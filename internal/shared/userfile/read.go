@@ -82,16 +82,19 @@ func ReadRaw(tree fs.FS, name string, limit Limit) ([]byte, error) {
 		return nil, named(name, tooLarge(limit))
 	case tree != nil:
 		return fs.ReadFile(tree, name)
+	case !info.Mode().IsRegular():
+		return pipeReader(name, limit)()
 	}
+	return readDisk(name, info.Size(), limit)
+}
+
+func readDisk(name string, expected int64, limit Limit) ([]byte, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close() //nolint:errcheck // opened read-only
-	if !info.Mode().IsRegular() {
-		limit = min(limit, streamLimit)
-	}
-	data, err := readChunks(file, info.Size(), limit)
+	data, err := readChunks(file, expected, limit)
 	return data, named(name, err)
 }
 

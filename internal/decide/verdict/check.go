@@ -1,0 +1,179 @@
+package verdict
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/typo"
+)
+
+// unselectedError reports that a mesh has none of the selected proxies.
+type unselectedError struct{ error }
+
+func (e unselectedError) Unwrap() error { return e.error }
+
+// check takes one environment to its state.
+func (r runner) check(ctx context.Context, name string, part settings.Part, skipUnchanged bool) *Check {
+	c := &Check{name: cmp.Or(part.Name, name), Accepted: &accept.File{}}
+	e, err := r.plan.Environment(ctx, name, part)
+	if err == nil {
+		e.Sides.Rendering.SkipUnchanged = skipUnchanged && r.Filter == ""
+		c.Report, err = r.readAndAnalyze(ctx, e, c)
+	}
+	c.err = err
+	switch {
+	case err == nil && c.Report.Unchanged:
+		c.state = unchanged
+	case err == nil:
+		c.state = checked
+	case errors.Is(err, render.ErrAlreadyBroken):
+		c.state = alreadyBroken
+	case errors.As(err, new(unselectedError)):
+		c.state = unselected
+	case settings.IsInvalid(err):
+		c.state = invalid
+	default:
+		c.state = unread
+	}
+	return c
+}
+
+// readAndAnalyze returns an environment's report, and records the other facts about it in c.
+func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *Check) (*result.Diff, error) {
+	sides := &e.Sides
+	o, err := r.optionsFor(ctx, e)
+	if err != nil {
+		return nil, err
+	}
+	c.isOverlay = sides.On != ""
+	c.injects = len(sides.Inject) > 0
+	if r.Connect != nil {
+		r.Connect(&sides.Options)
+	}
+	loaded := sides.Loaded
+	sides.Loaded = func(read *load.Result) {
+		loaded(read)
+		c.parts.Record(&sides.Rendering, read)
+	}
+	if sides.Rendering.Pool == nil { // trials reuse what was rendered
+		sides.Rendering.Pool = &sandbox.Pool{}
+		defer sides.Rendering.Pool.Close()
+	}
+	base, head, err := sides.Read(ctx)
+	if errors.Is(err, render.ErrUnchanged) {
+		return unchangedReport(e.Name, o.Conditions, e.Warnings), nil
+	} else if err != nil {
+		return nil, err
+	}
+	o.Select, err = r.selectProxies(base, head)
+	if err != nil {
+		return nil, err
+	}
+	o.SelectsByInput = r.ByNamespace && sides.UsesNamespace()
+	places, files := sides.Places, *head
+	files.Snapshot = nil // the next environment needs the memory
+	c.Annotated = func(s result.Source, gone bool) result.Source { return places.Annotated(s, gone, &files) }
+	c.AcceptedDir = e.AcceptedDir
+	c.HasAccepted = len(o.Accepted) > 0
+
+	d, err := r.around(head, o, func(o Options) (d *result.Diff, err error) {
+		if r.Reason == "" {
+			return Run(ctx, base, head, o)
+		}
+		c.Accepted, d, err = Accept(ctx, base, head, o, r.Reason)
+		accept.ScopeOf(ctx, e).Limit(c.Accepted)
+		return d, err
+	})
+	if errors.Is(err, ErrNoProxy) {
+		return nil, unselectedError{settings.Invalidf("%w. To compare the proxies of all namespaces, add -A", err)}
+	} else if err != nil {
+		return nil, err
+	}
+	if sides.Traffic != nil && r.Warn != nil && base.Report == nil && head.Report == nil {
+		for _, warning := range sides.Traffic.Warnings() {
+			r.Warn("--traffic: " + warning)
+		}
+	}
+	d.Environment = e.Name
+	d.Warnings = slices.Concat(e.Warnings, sides.Warnings(), d.Warnings)
+	return d, nil
+}
+
+func (r runner) around(head *input.Mesh, o Options, analyze Analysis) (*result.Diff, error) {
+	if r.Around == nil {
+		return analyze(o)
+	}
+	return r.Around(head, o, analyze)
+}
+
+func (r runner) selectProxies(base, head *input.Mesh) (audit.Selection, error) {
+	for _, m := range []*input.Mesh{base, head} {
+		if m.Report != nil && r.Select.Labels != nil {
+			return r.Select, settings.Invalidf("-l cannot be used with %s, because a saved report does not include pod labels", m.Label)
+		}
+	}
+	if r.Resolve == nil {
+		return r.Select, nil
+	}
+	selected, err := r.Resolve(base, head)
+	if err != nil && !result.LeftOut(head.Diagnostics) { // otherwise, the proxy might be in an unread document
+		err = unselectedError{err}
+	}
+	return selected, err
+}
+
+// optionsFor parses an environment's check settings, and reads the accepted changes that count.
+func (r runner) optionsFor(ctx context.Context, e *settings.Environment) (o Options, err error) {
+	o = Options{Sides: &e.Sides, Filter: r.Filter, Paths: filepath.ToSlash, Progressf: func(string, ...any) {}}
+	o.Conditions, err = parseConditions(e.FailOn)
+	if err != nil {
+		return o, err
+	}
+	o.Lint, err = LintRules{Prefix: "lint-", Rules: r.LintRules, Skip: e.LintSkip, Severities: e.LintSeverity, Budget: e.LintBudget}.Options()
+	if err == nil && r.Reason != "" && e.AcceptedDir == "" {
+		err = settings.Invalidf(`--accept needs a directory for accepted changes. Add "accepted: %s" to %s, or specify --accepted DIR`,
+			settings.SuggestedAcceptedDir, settings.FileName)
+	}
+	if err != nil || e.AcceptedDir == "" {
+		return o, err
+	}
+	base, head := e.Sides.Revisions()
+	o.Accepted, err = accept.Load(ctx, e.AcceptedDir, base, head, accept.ScopeOf(ctx, e))
+	if err != nil {
+		return o, settings.Invalidf("%w", err)
+	}
+	o.Paths = accept.PathsOf(ctx, &e.Sides)
+	if places := e.Sides.Places; places != nil {
+		for _, f := range o.Accepted {
+			f.Name = cmp.Or(places.At(result.Source{File: f.Name}).File, f.Name)
+		}
+	}
+	return o, nil
+}
+
+// parseConditions parses the values of --fail-on, each of which may be a comma-separated list.
+func parseConditions(values []string) (conditions []gate.Condition, err error) {
+	for _, value := range values {
+		for text := range strings.SplitSeq(value, ",") {
+			condition, err := gate.Parse(strings.TrimSpace(text))
+			if err != nil {
+				return nil, settings.Invalidf("--fail-on %q: %w%s", text, err, typo.Hint(text, gate.Names()))
+			}
+			conditions = append(conditions, condition)
+		}
+	}
+	return conditions, nil
+}

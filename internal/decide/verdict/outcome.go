@@ -1,0 +1,151 @@
+package verdict
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// state is how the check of one environment ended.
+type state int
+
+const (
+	checked       state = iota
+	unchanged           // the change does not touch its input
+	alreadyBroken       // unchanged, but its input cannot be rendered
+	unselected          // it has none of the selected proxies
+	outsideMesh         // a part that the settings lack, without proxies
+	withoutMesh         // a part that the settings lack, so that its --on mesh is unknown
+	unread
+	invalid // its settings must be corrected
+	dropped // the change removes it from the settings, but its manifests remain
+)
+
+// Check is the result for one environment.
+type Check struct {
+	Report *result.Diff
+	// Annotated converts a location for annotations. It is nil if no mesh was read.
+	Annotated func(s result.Source, gone bool) result.Source
+	// AcceptedDir has the accepted changes. HasAccepted reports that the change adds or edits one.
+	AcceptedDir string
+	HasAccepted bool
+	// Accepted is the file to write, if PlanOptions.Reason is set.
+	Accepted *accept.File
+
+	name  string
+	state state
+	err   error // why there is no analysis
+
+	parts     settings.Parts
+	isOverlay bool
+	injects   bool // the settings name the namespaces with sidecars
+}
+
+// Outcome is the result for all environments.
+type Outcome struct {
+	Checks     []*Check // each has a report
+	NotChecked []string
+}
+
+var errDropped = errors.New("the change removes this environment from the settings, but its manifests still exist. " +
+	"If they are no longer deployed, delete them in the same change")
+
+// combine maps the states of the environments to the outcome. It returns an error instead if no environment
+// has a report of its own, or if one is invalid. No error hides the failure of another environment.
+func combine(checks []*Check, notChecked []string) (*Outcome, error) {
+	hasFailed := func(c *Check) bool { return c.state == checked && c.Report.Result == result.GateFailed }
+	first := slices.IndexFunc(checks, func(c *Check) bool { return c.state == invalid })
+	if first >= 0 && len(checks) > 1 && !slices.ContainsFunc(checks, hasFailed) {
+		return nil, fmt.Errorf("environment %s: %w", checks[first].name, checks[first].err)
+	}
+	if !slices.ContainsFunc(checks, func(c *Check) bool { return c.Report != nil }) {
+		return nil, checks[0].err
+	}
+	outcome, omitted := &Outcome{}, settings.Checked{Skipped: slices.Clone(notChecked)}
+	for _, c := range checks {
+		switch c.state {
+		case checked, unchanged:
+			outcome.Checks = append(outcome.Checks, c)
+		case unread, invalid, dropped:
+			c.Report = unreadReport(c.name, c.err)
+			outcome.Checks = append(outcome.Checks, c)
+		case alreadyBroken, outsideMesh, withoutMesh:
+			omitted.Skip(c.name, c.err.Error())
+		case unselected:
+			omitted.Skip(c.name, "no proxy matches the selection")
+		}
+	}
+	outcome.NotChecked = omitted.Skipped
+	return outcome, nil
+}
+
+// Report returns one document for all environments. view can narrow the report of each.
+func (o *Outcome) Report(view func(*result.Diff) *result.Diff) *result.Diff {
+	var reports []*result.Diff
+	for _, c := range o.Checks {
+		reports = append(reports, view(c.Report))
+	}
+	all := worstFirst(reports)
+	all.NotChecked = o.NotChecked
+	return all
+}
+
+// Unaccepted returns the worst result that remains after accepting a change.
+func (o *Outcome) Unaccepted() (result.GateResult, error) {
+	worst := result.GatePassed
+	for _, c := range o.Checks {
+		switch d := c.Report; {
+		case d.Result == result.GateIncomplete && slices.ContainsFunc(d.Gaps, effect.IsFailedDownload):
+			return d.Result, errors.New("a download failed, so run the command again")
+		case d.Result == result.GateFailed && len(d.Gates) == 0: // without conditions, an accepted change is still a difference
+		case d.Result != result.GatePassed && worst != result.GateFailed:
+			worst = d.Result
+		}
+	}
+	return worst, nil
+}
+
+// unchangedReport returns the report of an environment whose input the change does not touch.
+func unchangedReport(environment string, conditions []gate.Condition, warnings []result.Warning) *result.Diff {
+	d := blank(environment)
+	d.Unchanged, d.Warnings = true, warnings
+	gate.Diff(d, conditions)
+	return d
+}
+
+// blank returns a report without an analysis.
+func blank(environment string, gaps ...result.Gap) *result.Diff {
+	empty := &result.Audit{Mesh: result.MeshInfo{ControlPlanes: []result.ControlPlane{}}, Gaps: gaps}
+	d := audit.Compare(empty, empty, "", "")
+	d.Environment = environment
+	return d
+}
+
+// unreadReport returns the report of an environment that could not be loaded.
+func unreadReport(environment string, err error) *result.Diff {
+	d := blank(environment, result.Gap{Kind: result.Unread, Text: err.Error()})
+	d.Result = result.GateIncomplete
+	return d
+}
+
+// worstFirst returns the worst of several environments' reports, with the others attached. Among equals, the first one leads.
+func worstFirst(reports []*result.Diff) *result.Diff {
+	rank := func(d *result.Diff) int {
+		order := []result.GateResult{result.GateFailed, result.GateIncomplete, result.GatePassed}
+		if d.Unchanged && d.Result == result.GatePassed {
+			return len(order)
+		}
+		return slices.Index(order, d.Result)
+	}
+	reports = slices.SortedStableFunc(slices.Values(reports), func(a, b *result.Diff) int { return rank(a) - rank(b) })
+	worst := *reports[0]
+	worst.OtherEnvironments = reports[1:]
+	return &worst
+}

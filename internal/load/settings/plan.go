@@ -1,0 +1,254 @@
+package settings
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/revision"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+// Request is the command line of a comparison.
+type Request struct {
+	Values
+	// Typed has the names of the flags on the command line. They take precedence over the settings.
+	Typed map[string]bool
+	// File is the name of the settings file, or "" for the nearest one. With NoFile, none is read.
+	File   string
+	NoFile bool
+	// FromBase lets the base's settings configure the check, so that a change cannot weaken its own check.
+	FromBase bool
+	// FromMergeBase replaces a base revision with its merge base, if the head is behind it.
+	FromMergeBase bool
+	// Environment selects one environment. NamesInput reports that this or another flag selects the input.
+	Environment string
+	NamesInput  bool
+	// TrafficFiles are the sources of Sides.Traffic.
+	TrafficFiles []string
+}
+
+// previewFlags describe a change without editing a manifest.
+var previewFlags = []string{
+	"delete", "head-istio-version", "base-istio-version", "mesh-config", "base-mesh-config", "set-env", "base-set-env",
+	"head-remote", "base-remote",
+}
+
+func (r *Request) typedAny(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return r.Typed[name] })
+}
+
+// previewsEnvironment reports whether the flags describe a change to the manifests of an environment.
+func (r *Request) previewsEnvironment() bool {
+	return r.Environment != "" && r.typedAny(previewFlags...) && r.Sides.Base == "" && r.Sides.Head == "" &&
+		!r.typedAny("filename", "kustomize", "prune", "context", "kubeconfig", "cluster", "server", "only-namespace")
+}
+
+// revisions returns the Git revisions that the sides are after the settings add paths. Without paths, no side is a revision.
+func (r *Request) revisions() (base, head string) {
+	sides := r.Sides
+	sides.Filenames = []string{"."}
+	return sides.Revisions()
+}
+
+// useMergeBase keeps --accept from accepting the loss of what the target branch has gained since this branch left it.
+func (r *Request) useMergeBase(ctx context.Context) {
+	base, head := r.revisions()
+	repo, err := revision.Open(ctx, ".")
+	if base == "" || strings.Contains(base, "...") || err != nil { // reading the manifests reports the error
+		return
+	}
+	mergeBase := base + "..." + cmp.Or(head, "HEAD")
+	tree, err := repo.Tree(ctx, mergeBase)
+	if err != nil {
+		r.Sides.Notef("warning: cannot compare from the merge base: %v", err)
+		return
+	}
+	_ = tree.Close() // nothing was read
+	if !repo.Unchanged(ctx, base, mergeBase, "") {
+		r.Sides.Base = "git:" + mergeBase
+		r.Sides.Notef("note: your branch is behind %s, so --accept compares from the merge base, as --base %s does", base, mergeBase)
+	}
+}
+
+// Plan lists the environments of a comparison, and supplies the options of each.
+type Plan struct {
+	Checked
+
+	request      Request
+	files        *comparison // no environment is selected
+	stdin        []byte      // nil unless several environments read standard input
+	releasePipes func()
+}
+
+// Open reads the settings of both sides once. The caller must call Close.
+func Open(ctx context.Context, r Request) (*Plan, error) {
+	r.Sides.Rendering.Preview = r.Sides.Rendering.Preview || r.previewsEnvironment()
+	r.useWorkTree()
+	if r.FromMergeBase {
+		r.useMergeBase(ctx)
+	}
+	p := &Plan{request: r, files: &comparison{fromBase: r.FromBase}, releasePipes: userfile.RetainPipes()}
+	err := p.files.read(ctx, &r)
+	if err == nil {
+		p.Checked, err = p.list()
+	}
+	if err == nil && r.Sides.On == load.Stdin && len(p.Names) > 1 {
+		p.stdin, err = userfile.ReadRawStream(r.Sides.Stdin, userfile.Data)
+	}
+	if err != nil {
+		p.Close()
+		return nil, &InvalidError{err}
+	}
+	return p, nil
+}
+
+// Close stops the Git processes.
+func (p *Plan) Close() {
+	p.releasePipes()
+	for _, tree := range p.files.opened {
+		_ = tree.Close() // only read
+	}
+}
+
+// list returns the environments to check. Git revisions and checkouts contain every environment.
+// A cluster or snapshot is one mesh, so only the default environment is compared with it.
+func (p *Plan) list() (Checked, error) {
+	r := &p.request
+	base, head := r.revisions()
+	isPreview := r.Sides.Head == "" && r.typedAny(previewFlags...)
+	baseHasAll := base != "" || p.files.Base.checkout != "" && !isPreview
+	headHasAll := head != "" || p.files.Head.checkout != "" || r.Sides.Head == ""
+	hasAll := baseHasAll && headHasAll
+	describesHead := r.Sides.Head != "" || isPreview
+	checked := Checked{Names: []string{r.Environment}}
+	if r.NoFile || r.NamesInput || describesHead && !hasAll && base == "" && head == "" {
+		return checked, nil
+	}
+	files := *p.files
+	files.fromBase = files.fromBase && baseHasAll
+	top, err := files.forEnvironment("")
+	if err != nil {
+		return checked, err
+	}
+	if hasAll && len(top.Head.environments) > 0 {
+		if all := top.environments(); len(all.Names) > 0 {
+			return all, nil
+		}
+	}
+	name := top.Check.DefaultEnvironment()
+	checked.Names = []string{name}
+	for _, other := range top.Check.Environments() {
+		if name != "" && other != name {
+			checked.Skip(other, "select it with --environment")
+		}
+	}
+	return checked, nil
+}
+
+// Environment has the options for checking one mesh.
+type Environment struct {
+	Values
+	// Name appears in reports and accepted changes. It is empty if no environment is selected.
+	Name        string
+	HasSiblings bool
+	// BaseAcceptedDir is the base's version of AcceptedDir, if the base is a checkout.
+	BaseAcceptedDir string
+	// Warnings describe the changes to the check that a reviewer should see.
+	Warnings []result.Warning
+}
+
+// Environment returns a new value that shares no mutable state with another environment.
+// A part that is not zero replaces the environment's own destination or helmfile environment.
+func (p *Plan) Environment(ctx context.Context, name string, part Part) (*Environment, error) {
+	e := &Environment{Values: p.request.clone(), Name: cmp.Or(part.Name, name)}
+	e.HasSiblings = name != "" && len(p.files.Check.environments) > 1 || part.Name != ""
+	sides := &e.Sides
+	if sides.Traffic != nil {
+		sides.Traffic = new(*sides.Traffic) // Attribute replaces some of its fields
+	}
+	if p.stdin != nil {
+		sides.Stdin = bytes.NewReader(p.stdin)
+	}
+	if name != p.request.Environment {
+		sides.Command += " " + shell.Join("--environment", name)
+	}
+	typed := map[string]bool{part.Key: true}
+	maps.Copy(typed, p.request.Typed)
+	if field, ok := e.fields()[part.Key].(*string); ok {
+		*field = part.Name
+		sides.Rendering.InheritsInject = true
+	}
+	err := p.configure(ctx, e, name, typed)
+	if err == nil {
+		err = p.request.validate(e)
+	}
+	if err != nil && !errors.Is(err, errMeshConfig) {
+		return nil, &InvalidError{err}
+	}
+	return e, err
+}
+
+// configure applies the settings of both sides.
+func (p *Plan) configure(ctx context.Context, e *Environment, name string, typed map[string]bool) error {
+	c, err := p.files.forEnvironment(name)
+	if err != nil {
+		return err
+	}
+	sides, base := &e.Sides, e.clone()
+	if name != "" && !sides.Files() {
+		c.useCheckouts(sides)
+	}
+	checkKeys := slices.DeleteFunc(slices.Clone(Keys), func(key string) bool { return slices.Contains(renderingKeys, key) })
+	for _, from := range []struct {
+		file File
+		keys []string
+	}{{c.Head.File, PathKeys}, {c.Check, checkKeys}, {c.Head.File, renderingKeys}} {
+		flags, err := e.apply(from.file, from.keys, typed)
+		if err != nil {
+			return err
+		}
+		if len(flags) > 0 {
+			sides.Notef("note: %s sets %s", from.file.Name, strings.Join(flags, " "))
+		}
+	}
+	if name != "" && !sides.Files() {
+		return c.Head.NoFilesError(name)
+	}
+	sides.Environments = c.Check.Environments()
+	sides.Rendering.Releases = c.Head.Releases
+	if file, differs := c.baseFile(sides); differs {
+		_, checkErr := base.apply(c.Check, checkKeys, typed)
+		_, ownErr := base.apply(file, slices.Concat(PathKeys, renderingKeys), typed)
+		if err := cmp.Or(checkErr, ownErr); err != nil {
+			return err
+		}
+		sides.BaseInput = &base.Sides.Options.Options
+		sides.BaseInput.Rendering.Releases = file.Releases
+	}
+	if !typed["accepted"] {
+		c.locateAccepted(e)
+	}
+	if !typed["remote"] {
+		c.setRemotes(sides)
+	}
+	c.setKnownHosts(sides, typed)
+	c.guardInputs(ctx, sides, p.request.TrafficFiles)
+	e.Warnings = c.Warnings
+	return c.setControlPlanes(sides)
+}
+
+// Unlisted returns the parts that a check found, but that no environment selects. It returns each part only once.
+func (p *Plan) Unlisted(found Parts) []Part {
+	if p.request.typedAny(destinationKey, helmfileKey) {
+		return nil
+	}
+	return p.unselected(found)
+}
