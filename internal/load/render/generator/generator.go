@@ -1,0 +1,119 @@
+// Package generator runs the command of --render, which prints manifests.
+// The command is the user's code, so it must never come from a file in the repository.
+package generator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+const (
+	// Variable has the name of the environment while the command runs.
+	Variable = "MESH_AUDIT_ENVIRONMENT"
+	// OutputName is the file name of the command's output in reports.
+	OutputName = "(rendered)"
+)
+
+// Run is one execution of a command. If Command is empty, there is nothing to run.
+type Run struct {
+	Command     string
+	Environment string
+	// Revision is the Git revision to run in. If it is empty, the command runs in Dir or the current directory.
+	Revision, Dir string
+	Runner        *Runner
+}
+
+// Runner has the limits and results that the runs of one command share. It is not safe for concurrent use.
+type Runner struct {
+	Timeout  time.Duration
+	MaxBytes userfile.Limit
+
+	recent    []outcome
+	checkouts map[string]checkout // by revision; nil if each run has its own
+}
+
+type outcome struct {
+	run    Run
+	output []byte
+	err    error
+}
+
+// checkout is a temporary copy of a revision. dir corresponds to the current directory.
+type checkout struct{ root, dir string }
+
+// NewRunner returns a runner with the documented limits. A timeout of zero selects the default.
+func NewRunner(timeout time.Duration) *Runner {
+	return &Runner{Timeout: cmp.Or(timeout, 5*time.Minute), MaxBytes: 256 << 20}
+}
+
+// ShareCheckouts makes all runs in a revision use one checkout, until remove is called.
+func (r *Runner) ShareCheckouts() (remove func()) {
+	r.checkouts = map[string]checkout{}
+	return func() {
+		for _, c := range r.checkouts {
+			c.remove()
+		}
+		r.checkouts = nil
+	}
+}
+
+// Error reports a run without usable output.
+type Error struct {
+	run     Run
+	problem error
+	stderr  []string // the last lines
+}
+
+func (e *Error) Error() string {
+	text := "the --render command"
+	if where := cmp.Or(e.run.Revision, e.run.Dir); where != "" {
+		text += " in " + where
+	}
+	text += " " + e.problem.Error()
+	if len(e.stderr) > 0 {
+		text += ". Its standard error ends with: " + strings.Join(e.stderr, " | ")
+	}
+	return text
+}
+
+// Output returns the command's standard output as UTF-8. Callers must not modify it.
+// The last two results are kept, because a comparison can read each side several times.
+func (run Run) Output(ctx context.Context) ([]byte, error) {
+	r := run.Runner
+	if r == nil {
+		return nil, errors.New("--render is not available here")
+	}
+	for _, known := range r.recent {
+		if known.run == run {
+			return known.output, known.err
+		}
+	}
+	output, err := r.start(ctx, run)
+	r.recent = append([]outcome{{run, output, err}}, r.recent[:min(1, len(r.recent))]...)
+	return output, err
+}
+
+func (r *Runner) start(ctx context.Context, run Run) ([]byte, error) {
+	if run.Revision == "" {
+		return r.execute(ctx, run, run.Dir)
+	}
+	if c, found := r.checkouts[run.Revision]; found {
+		return r.execute(ctx, run, c.dir)
+	}
+	c, err := checkOut(ctx, run.Revision)
+	if err != nil {
+		return nil, &Error{run: run, problem: fmt.Errorf("cannot start, because the checkout failed: %w", err)}
+	}
+	if r.checkouts == nil {
+		defer c.remove()
+	} else {
+		r.checkouts[run.Revision] = c
+	}
+	return r.execute(ctx, run, c.dir)
+}

@@ -1,0 +1,109 @@
+package generator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+const (
+	stderrBytes = 2000
+	stderrLines = 10
+	// A background process can keep the streams open for this long after the command has ended.
+	stderrDelay = 200 * time.Millisecond
+	stdoutDelay = 3 * time.Second
+)
+
+var declaresKind = regexp.MustCompile(`kind["']?\s*:`)
+
+// execute runs the command in a directory, and then stops every process that it has started.
+func (r *Runner) execute(ctx context.Context, run Run, dir string) ([]byte, error) {
+	ctx, stop := context.WithTimeoutCause(ctx, r.Timeout, fmt.Errorf("did not finish within %s (see --timeout)", r.Timeout))
+	defer stop()
+	cmd := shellCommand(ctx, run.Command)
+	cmd.Dir = dir
+	cmd.Env = append(withoutRepository(cmd.Environ()), Variable+"="+run.Environment)
+	cmd.Cancel = func() error { return killAll(cmd.Process) }
+	cmd.WaitDelay = stderrDelay
+	stderr := &tail{}
+	cmd.Stderr = stderr
+	output, err := r.capture(cmd)
+	switch {
+	case errors.Is(ctx.Err(), context.Canceled):
+		return nil, ctx.Err()
+	case ctx.Err() != nil:
+		err = context.Cause(ctx)
+	case errors.Is(err, userfile.ErrTooLarge):
+		err = fmt.Errorf("printed more than the limit of %s", r.MaxBytes)
+	case err != nil:
+		err = fmt.Errorf("failed (%w)", err)
+	case !declaresKind.Match(output):
+		err = errors.New("printed no manifests on standard output")
+	default:
+		return output, nil
+	}
+	return nil, &Error{run, err, lastLines(stderr.data)}
+}
+
+// capture returns the standard output of a command that succeeds.
+func (r *Runner) capture(cmd *exec.Cmd) ([]byte, error) {
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer reader.Close() //nolint:errcheck // only read
+	cmd.Stdout = writer
+	if err := errors.Join(cmd.Start(), writer.Close()); err != nil {
+		return nil, err
+	}
+	var output []byte
+	var readErr error
+	read := make(chan struct{})
+	go func() {
+		defer close(read)
+		output, readErr = userfile.ReadRawStream(reader, r.MaxBytes)
+		if readErr != nil {
+			_ = killAll(cmd.Process) // it might have ended
+		}
+	}()
+	defer killAll(cmd.Process) //nolint:errcheck // usually, no process is left
+	err = cmd.Wait()
+	if errors.Is(err, exec.ErrWaitDelay) { // a background process has only standard error, or is noticed below
+		err = nil
+	}
+	select {
+	case <-read:
+	case <-time.After(stdoutDelay):
+		return nil, cmp.Or(err, errors.New("a background process kept standard output open, so the manifests might be incomplete"))
+	}
+	if err := cmp.Or(readErr, err); err != nil {
+		return nil, err
+	}
+	return userfile.Decode(output)
+}
+
+// tail keeps the end of a stream.
+type tail struct{ data []byte }
+
+func (t *tail) Write(data []byte) (int, error) {
+	t.data = append(t.data, data...)
+	t.data = t.data[max(0, len(t.data)-stderrBytes):]
+	return len(data), nil
+}
+
+func lastLines(text []byte) (lines []string) {
+	for line := range strings.Lines(strings.ToValidUTF8(string(text), "")) {
+		if words := strings.Fields(line); len(words) > 0 {
+			lines = append(lines, strings.Join(words, " "))
+		}
+	}
+	return lines[max(0, len(lines)-stderrLines):]
+}

@@ -1,0 +1,23 @@
+//go:build unix
+
+package generator
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"syscall"
+)
+
+// shellCommand fails if any step fails, because partial output looks like deleted resources. Not every sh has pipefail.
+// The command gets its own session, so that it cannot wait for a terminal and its processes can be stopped together.
+func shellCommand(ctx context.Context, text string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", text)
+	if cmd.Err != nil {
+		cmd = exec.CommandContext(ctx, "/bin/sh", "-e", "-c", text)
+	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	return cmd
+}
+
+func killAll(leader *os.Process) error { return syscall.Kill(-leader.Pid, syscall.SIGKILL) }
