@@ -175,7 +175,6 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if f.Traffic, err = f.readTraffic(); err != nil {
 		return usageError("--traffic %w", err)
 	}
-	f.input.Whole = true // keeps the env and args of running Pods
 	f.input.keepManifests(&f.Manifests)
 	in, err := f.input.mesh(cmd.Context(), g)
 	if err != nil {

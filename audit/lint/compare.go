@@ -24,7 +24,7 @@ func Start(base, head *audit.Computation, o Options) (finish func(d *result.Diff
 		o.Rules = Rules
 	}
 	edited := edits.Between(base, head)
-	identical := len(edited.Changed) == 0 && edited.Complete && sameNamedHosts(base.Mesh().Snapshot, head.Mesh().Snapshot)
+	identical := len(edited.Changed) == 0 && edited.Complete && sameNamedHosts(base.Mesh(), head.Mesh())
 	passes := func() [2]*Pass { return runPasses(base, head, edited, &o) }
 	if !identical {
 		passes = background.Start(passes)

@@ -6,7 +6,6 @@ package lint
 
 import (
 	"cmp"
-	"iter"
 	"slices"
 	"strings"
 
@@ -34,10 +33,9 @@ type Options struct {
 	// Progress is called as proxies are finished; nil: not at all.
 	Progress func(done, total int)
 
-	observed  func() iter.Seq2[string, string] // see Pass.observed
-	witnesses map[witnessKey]calls.Call        // see Pass.witnessesOfDeadEnds; can be nil
-	analyzer  *calls.Analyzer                  // for the two sides of a diff, which share most messages; can be nil
-	base      *audit.Computation               // of a diff, which meshes with a suggested fix can reuse; can be nil
+	witnesses map[witnessKey]calls.Call // see Pass.witnessesOfDeadEnds; can be nil
+	analyzer  *calls.Analyzer           // for the two sides of a diff, which share most messages; can be nil
+	base      *audit.Computation        // of a diff, which meshes with a suggested fix can reuse; can be nil
 }
 
 // Watched are the decisions that the rules ask a computation for (audit.Options.Watch).

@@ -33,6 +33,8 @@ var systemClientBlocked = &Rule{
 			f := result.Finding{Object: r.Object, Field: r.Field, Message: fmt.Sprintf("the API server cannot reach %s:%d", r.Host, r.Port)}
 			if r.Target != "" {
 				f.Message = fmt.Sprintf("Prometheus cannot scrape port %d of %s", r.Port, r.Target)
+			} else if r.Source.System == dataplane.Flagger {
+				f.Message = fmt.Sprintf("Flagger cannot reach %s:%d", r.Host, r.Port)
 			}
 			if causes := explain.Causes(p.Ways, &e); len(causes) > 0 {
 				f.Cause = sentence(causes[0].Text)

@@ -12,7 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 var sidecarCutsUsedHost = &Rule{
@@ -23,14 +23,16 @@ var sidecarCutsUsedHost = &Rule{
 		if p.traffic == nil {
 			return
 		}
-		byName := map[string][]*result.Group{}
-		for g := range p.sidecars() {
-			for _, name := range traffic.ClientNames(p.nameOf(g)) {
-				byName[name] = append(byName[name], g)
+		observed := map[dependency.Client][]string{}
+		for _, o := range p.dependencies.Observations() {
+			for _, r := range o.Records {
+				if !r.Weak && !slices.Contains(observed[r.Client], r.Host) {
+					observed[r.Client] = append(observed[r.Client], r.Host)
+				}
 			}
 		}
-		for host, caller := range p.observed() {
-			for _, g := range byName[caller] {
+		for g, proxy := range p.sidecars() {
+			for _, host := range observed[dependency.ClientOf(proxy.Pod)] {
 				p.cutOff(g, host, "The traffic data shows requests from "+p.nameOf(g)+" to this host.", result.SeverityError)
 			}
 		}

@@ -6,18 +6,29 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 var sidecarOmitsNamedHost = &Rule{
 	ID: "MA3013", Name: "sidecar-omits-named-host", Severity: result.SeverityWarning, Since: "0.1.0",
 	Needs: []string{"Sidecar", "Service", "ServiceEntry"},
 	Run: func(p *Pass) {
+		if len(p.Mesh.Snapshot.Sidecars) == 0 {
+			return
+		}
+		named := map[dependency.Client][]dependency.Record{}
+		for _, r := range p.dependencies.Named() {
+			named[r.Client] = append(named[r.Client], r)
+		}
 		for g, proxy := range p.sidecars() {
-			workload, services := dataplane.NamedServices(p.Mesh.Snapshot, proxy)
-			for _, svc := range services {
+			for _, r := range named[dependency.ClientOf(proxy.Pod)] {
+				svc := r.ProxiedService(proxy)
+				if svc == nil {
+					continue
+				}
 				s, call := p.Audit.ScopeByID(g.Scope), callTo(proxy, svc)
 				if s.By.Kind != "Sidecar" || p.leadsToHost(s, svc.Host) || follow.PassesBy(proxy, call.Destination) || !p.ask(proxy.View) {
 					continue
@@ -30,10 +41,14 @@ var sidecarOmitsNamedHost = &Rule{
 				if end, err := p.Ways.Call(proxy, call); err == nil && follow.Worst(end).Outcome.Fate >= calls.Refused {
 					impact = symptom(follow.Worst(end).Outcome)
 				}
+				cause := "The host appears in a container's env, command or args."
+				if r.Kind == dependency.ConfigMap {
+					cause = "The host appears in this ConfigMap, which the workload reads."
+				}
 				p.Report(result.Finding{
-					Object: workload.Ref(), Symptom: impact, Fix: p.Causes.Edits(&causes[0], siteOf(proxy, svc)),
+					Object: r.Source, Symptom: impact, Fix: p.Causes.Edits(&causes[0], siteOf(proxy, svc)),
 					Message: fmt.Sprintf("%s names %s, which %s does not import", p.nameOf(g), svc.Host, refText(causes[0].Object)),
-					Cause:   "The host appears in a container's env, command or args.",
+					Cause:   cause,
 				}, g)
 			}
 		}
@@ -41,15 +56,23 @@ var sidecarOmitsNamedHost = &Rule{
 }
 
 // sameNamedHosts compares what only MA3013 reads. An edit of a container's env is not a changed input, because istiod ignores it.
-func sameNamedHosts(base, head *snapshot.Snapshot) bool {
-	return len(head.Sidecars) == 0 || slices.EqualFunc(base.Workloads, head.Workloads, func(a, b snapshot.Workload) bool {
-		return a.Written == b.Written || slices.Equal(a.NamedHosts, b.NamedHosts)
-	})
+func sameNamedHosts(base, head *mesh.Mesh) bool {
+	same := func(a, b dependency.Record) bool { return a.Client == b.Client && a.Host == b.Host }
+	return len(head.Snapshot.Sidecars) == 0 || slices.EqualFunc(dependency.New(base, nil).Named(), dependency.New(head, nil).Named(), same)
 }
 
-// namedOnOneSide reports a finding on an unchanged workload whose hosts one side lacks, because that side is a snapshot file.
+// namedOnOneSide reports a finding that one side cannot have, because it is an older snapshot file or lacks the ConfigMap.
+// A change to the pod template can still cause such a finding.
 func namedOnOneSide(before, after *Pass, f *finding) bool {
+	if f.Rule != "MA3013" {
+		return false
+	}
 	key := objectKey(f.Object)
 	a, b := snapshot.Find(before.Mesh.Snapshot.Workloads, key), snapshot.Find(after.Mesh.Snapshot.Workloads, key)
-	return f.Rule == "MA3013" && a != nil && b != nil && a.Written == b.Written && len(a.NamedHosts) != len(b.NamedHosts)
+	if a != nil && b != nil && a.Written != b.Written {
+		return false
+	}
+	return slices.ContainsFunc(slices.Concat(before.dependencies.Named(), after.dependencies.Named()), func(r dependency.Record) bool {
+		return objectKey(r.Source) == key && !r.Undefined && (before.dependencies.MayOmit(r) || after.dependencies.MayOmit(r))
+	})
 }

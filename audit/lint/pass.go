@@ -3,7 +3,6 @@ package lint
 import (
 	"cmp"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
 )
 
@@ -30,6 +30,8 @@ type Pass struct {
 	// Conflicts are service ports that another one keeps from a listener (LDS-9).
 	Conflicts []scope.Exclusion
 
+	dependencies *dependency.Index
+
 	find       func(string) *Rule // Find, which rules cannot call: it knows them all
 	computed   *audit.Computation
 	gaps       []result.Gap // of the audit, as they apply to lint
@@ -38,14 +40,13 @@ type Pass struct {
 	findings   []*finding
 	said       map[saying]*finding
 	notJudged  []result.Unjudged
-	asked      int                              // see ask
-	budget     int64                            // bytes that a connection may have; 0: any
-	severities map[string]result.Severity       // instead of the rules' own, by id
-	smallCosts bool                             // whether to report small costs
-	traffic    *traffic.Seen                    // nil: it is not known who calls whom
-	observed   func() iter.Seq2[string, string] // traffic.Calls, shared by the passes of one command
-	whole      func() bool                      // see allClustersWhole
-	rules      map[ruleKey]*destinationRule     // see ruleNamed
+	asked      int                          // see ask
+	budget     int64                        // bytes that a connection may have; 0: any
+	severities map[string]result.Severity   // instead of the rules' own, by id
+	smallCosts bool                         // whether to report small costs
+	traffic    *traffic.Seen                // nil: it is not known who calls whom
+	whole      func() bool                  // see allClustersWhole
+	rules      map[ruleKey]*destinationRule // see ruleNamed
 	unused     []unusedRule
 	work       map[string][]workload                   // see workloads
 	selections map[string]selecting                    // see selected
@@ -89,10 +90,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 		configured: map[*result.Part][]*result.Part{},
 	}
 	p.budget, p.severities, p.smallCosts, p.traffic = o.Budget, o.Severities, o.SmallCosts, o.Traffic
-	if o.observed == nil && o.Traffic != nil {
-		o.observed = sync.OnceValue(o.Traffic.Calls)
-	}
-	p.observed, p.witnesses = o.observed, o.witnesses
+	p.dependencies, p.witnesses = dependency.New(p.Mesh, o.Traffic), o.witnesses
 	p.whole = sync.OnceValue(p.allClustersWhole)
 	p.Ways = follow.FromAudit(p.Mesh, p.Audit)
 	p.Ways.Network().UseValidator(o.Validator)

@@ -36,6 +36,7 @@ type parsed struct {
 	elsewhere      []snapshot.Key
 
 	customResources []snapshot.Key
+	appConfigs      []snapshot.AppConfig
 	gaps            []result.Gap
 	passed          []Passed
 

@@ -84,6 +84,8 @@ type Result struct {
 	Diagnostics    []result.Diagnostic
 	Ignored        map[string]int // objects of kinds that istiod does not read, by kind.group
 	Elsewhere      []snapshot.Key // see snapshot.Snapshot.Elsewhere
+	// AppConfigs have the hosts that the CustomResources name.
+	AppConfigs []snapshot.AppConfig
 	// CustomResources are the resources for which an operator might create Services and pods.
 	CustomResources []snapshot.Key
 	Gaps            []result.Gap // files that could not be read
@@ -133,6 +135,9 @@ func (r *Result) Snapshot() *snapshot.Snapshot {
 	}
 	for _, k := range r.Elsewhere {
 		b.Elsewhere(k)
+	}
+	for _, config := range r.AppConfigs {
+		b.AddAppConfig(config)
 	}
 	return b.Build()
 }

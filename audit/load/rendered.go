@@ -102,6 +102,7 @@ func (out *parsed) tell(gk groupKind, root *yaml.Node) {
 		k.Kind, k.Name = gk.Kind, o.Metadata.Name
 	} else {
 		out.customResources = append(out.customResources, snapshot.Key{Kind: gk.Kind, Namespace: k.Namespace, Name: o.Metadata.Name})
+		out.addAppConfig(gk, k.Namespace, o.Metadata.Name, root)
 	}
 	out.elsewhere = append(out.elsewhere, k)
 	if kindName(gk) == knativeService {

@@ -33,9 +33,9 @@ func decodeRunning(it *item, pod *corev1.Pod, last *replicaTemplate) bool {
 	pod.Status.Conditions = slices.DeleteFunc(slices.Clone(pod.Status.Conditions),
 		func(c corev1.PodCondition) bool { return c.Type != corev1.PodReady })
 	proxy, _ := snapshot.FindProxyContainer(&pod.Spec)
-	for i := range pod.Spec.Containers { // arguments and variables are read only of the proxy and of init containers
+	for i := range pod.Spec.Containers { // only the limits of the proxy are read
 		if c := &pod.Spec.Containers[i]; c != proxy {
-			c.Command, c.Args, c.Env, c.Resources.Limits = nil, nil, nil, nil
+			c.Resources.Limits = nil
 		}
 	}
 	return true

@@ -339,6 +339,7 @@ func (l *laying) merged(rows *snapshot.Snapshot, overrides snapshot.Overrides) *
 		maps.Copy(out.CRDs, l.base.CRDs)
 		maps.Copy(out.CRDs, rows.CRDs)
 	}
+	out.AppConfigs = l.appConfigs(rows)
 	out.Overrides = overrides
 	out.ImplyNamespaces()
 	return &out

@@ -18,6 +18,7 @@ const (
 	keyStartup
 	keyChecks
 	keyLimits
+	keyMentions
 )
 
 func portsKey(list []snapshot.ContainerPort) []byte {

@@ -103,6 +103,7 @@ func (c *coder) mesh(m *Mesh) {
 			c.row(long(&v.Spec))
 		}
 	})
+	appConfigs(c, s)
 	if c.format < 11 {
 		s.EdgeAnnotationsUnread = true
 	} else {
@@ -308,6 +309,9 @@ func byName[V any](c *coder, v *map[string]V, one func(*coder, *V)) {
 func workload(c *coder, w *snapshot.Workload) {
 	c.row(&w.Meta, &w.Owner, &w.Replicas, &w.PodLabels)
 	optional(c, &w.Template, pod)
+	if c.format >= 12 {
+		sharedOptional(c, &w.Mentions, keyMentions, mentions)
+	}
 	if c.format >= 8 {
 		c.row(&w.Written)
 	}
@@ -358,6 +362,9 @@ func pod(c *coder, p *snapshot.Pod) {
 	shared(c, &p.Ports, func() []byte { return portsKey(p.Ports) }, ports)
 	shared(c, &p.Proxy, func() []byte { return proxyKey(p.Proxy) }, func(c *coder, v **snapshot.ProxyContainer) { optional(c, v, proxy) })
 	c.row(&p.Assumed)
+	if c.format >= 12 {
+		sharedOptional(c, &p.Mentions, keyMentions, mentions)
+	}
 	if c.format >= 10 {
 		sharedOptional(c, &p.Startup, keyStartup, podStartup)
 		sharedOptional(c, &p.Checks, keyChecks, podChecks)

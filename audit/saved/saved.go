@@ -5,7 +5,7 @@
 // containers and port lists are written once and then referenced by index. Any change to the rows needs
 // a new format number. The reader accepts all earlier formats.
 //
-// snapshot.Builder, not this package, decides which data may leave the cluster.
+// snapshot.Builder decides which data may leave the cluster, except that mentions.go filters the addresses of applications.
 package saved
 
 import (
@@ -57,7 +57,7 @@ func Write(w io.Writer, m *Mesh) error {
 	if err != nil {
 		return err
 	}
-	m = &Mesh{Snapshot: snap, Diagnostics: m.Diagnostics}
+	m = &Mesh{Snapshot: withMatchedMentions(snap), Diagnostics: m.Diagnostics}
 	file, err := encode(m, gzip.DefaultCompression)
 	if errors.Is(err, errRatio) {
 		// A very repetitive mesh looks like a decompression bomb. Huffman coding compresses at most 8:1.

@@ -101,6 +101,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 	case *k8snetworkingv1.NetworkPolicySpec:
 		at.PodSelector.MatchLabels = map[string]string{"app": fmt.Sprint(f.n)}
 		return
+	case *snapshot.Address: // only the names of services are saved
+		*at = snapshot.Address{Host: fmt.Sprint("db", f.n, ".data.svc"), Scheme: "tcp", Port: 5432, Place: "env", Weak: true}
+		return
 	case *corev1.Taint:
 		at.Key = fmt.Sprint("key", f.n)
 		return
@@ -160,6 +163,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 func TestDemoComesBack(t *testing.T) {
 	want := demoMesh(t)
 	data := write(t, want)
+	want.Snapshot.MentionsFiltered = true
+	istiod := snapshot.Find(want.Snapshot.Workloads, want.Snapshot.Istiods[0].Key())
+	istiod.Mentions.Addresses = nil // its arguments name no service
 	have, err := saved.Read(bytes.NewReader(data))
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ func (b *Builder) Absorb(other *Builder) {
 	for i, t := range s.Tables() {
 		t.absorb(others[i])
 	}
+	s.AppConfigs = append(s.AppConfigs, o.AppConfigs...)
 	s.Gaps = append(s.Gaps, o.Gaps...)
 	if len(o.Unhealthy) > 0 && s.Unhealthy == nil {
 		s.Unhealthy = map[string]bool{}

@@ -18,8 +18,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
-// Caller is a resource that makes the API server or Prometheus send requests: a webhook configuration, an APIService,
-// a CRD with a conversion webhook, a PodMonitor or a ServiceMonitor. A Prometheus resource is a Caller without targets.
+// Caller is a resource that makes the API server, Flagger or Prometheus send requests: a webhook configuration, an APIService,
+// a CRD with a conversion webhook, a Canary, a PodMonitor or a ServiceMonitor. A Prometheus resource is a Caller without targets.
 type Caller struct {
 	Meta
 	Targets []CallerTarget `json:",omitempty"`
@@ -31,7 +31,7 @@ type Caller struct {
 // CallerTarget is a Service that the API server calls, or a port that Prometheus scrapes.
 type CallerTarget struct {
 	Probe                     // Field is in the Caller
-	Namespace, Service string `json:",omitempty"` // only for the API server
+	Namespace, Service string `json:",omitempty"` // not for Prometheus
 	// ServicePort and ContainerPort are port names. They replace Probe.Port, which is a container port for a monitor.
 	ServicePort, ContainerPort string `json:",omitempty"`
 }
@@ -102,6 +102,8 @@ func (b *Builder) addCaller(u *unstructured.Unstructured, src result.Source) boo
 		if spec.Conversion.Strategy == "Webhook" {
 			c.addService("spec.conversion.webhook.clientConfig.service", spec.Conversion.Webhook.ClientConfig.Service)
 		}
+	case "Canary":
+		c.addCanaryWebhooks(u)
 	case "PodMonitor":
 		c.addEndpoints(&o, "spec.podMetricsEndpoints", spec.PodMetricsEndpoints)
 	case "ServiceMonitor":
@@ -133,9 +135,9 @@ func (b *Builder) keepCaller(kind string, m *metav1.ObjectMeta, src result.Sourc
 	return true
 }
 
-// FromAPIServer reports whether the API server sends the requests. Otherwise, Prometheus does.
+// FromAPIServer reports whether the API server sends the requests. Otherwise, Flagger or Prometheus does.
 func (c *Caller) FromAPIServer() bool {
-	return c.Kind != "PodMonitor" && c.Kind != "ServiceMonitor" && c.Kind != "Prometheus"
+	return c.Kind != "PodMonitor" && c.Kind != "ServiceMonitor" && c.Kind != "Prometheus" && c.Kind != "Canary"
 }
 
 func (c *Caller) addService(field string, ref *admissionv1.ServiceReference) {

@@ -21,6 +21,8 @@ type interner struct {
 	lastLabels, lastAnnotations map[string]string
 	lastStartup                 *PodStartup
 	lastChecks                  *PodChecks
+	lastTemplate                Key
+	lastMentions                *Mentions
 }
 
 func newInterner() interner {

@@ -142,7 +142,11 @@ func (d *digester) row(meta *Meta, row any) {
 		}
 	case *Istiod:
 		d.add(meta, r.digested())
-	case *Routing, *Caller:
+	case *Caller:
+		if meta.Kind != "Canary" { // clusters, and older snapshots and reports, lack it and must equal their manifests
+			d.keep(meta, r)
+		}
+	case *Routing:
 		d.keep(meta, r)
 	case *Scaler, *Budget, *Config[*flowcontrolv1.FlowSchemaSpec], *Config[*flowcontrolv1.PriorityLevelConfigurationSpec]: // they change nothing that istiod sends
 	case *Unmodelled:

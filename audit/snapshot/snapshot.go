@@ -121,6 +121,13 @@ type Snapshot struct {
 	// Callers make the API server or Prometheus send requests. istiod does not read them.
 	Callers []Caller
 
+	// AppConfigs are sorted by Key. They are not among the Tables, because istiod does not read them.
+	AppConfigs []AppConfig `json:"-"`
+	// MentionsUnread is true if the snapshot file predates Mentions and AppConfigs.
+	MentionsUnread bool `json:"-"`
+	// MentionsFiltered is true if Mentions and AppConfigs lack the addresses that matched no service when the snapshot was saved.
+	MentionsFiltered bool `json:"-"`
+
 	InvalidCABundles []InvalidCABundle
 	UnusedCABundles  []UnusedCABundle
 
@@ -298,7 +305,11 @@ type Workload struct {
 	Untraced map[string]string `json:"-"`
 	// NamedHosts are the possible host names in the containers' env, command and args. Because other values can look like
 	// host names, they are not saved in snapshot files, and must not be printed.
+	//
+	// Deprecated: Use Mentions.
 	NamedHosts []string `json:"-"`
+	// Mentions is nil if the template refers to nothing, or if a Deployment or CronJob controls the workload.
+	Mentions *Mentions `json:"-"`
 	// Placement has the scheduling constraints of a DaemonSet, or of a template with a node selector or affinity. It can be nil.
 	// It is not saved in snapshot files, because the pods of a cluster name their nodes.
 	Placement *corev1.PodSpec `json:"-"`
@@ -330,6 +341,8 @@ type Pod struct {
 	Startup *PodStartup `json:",omitempty"`
 	// Checks can be nil. It is not part of the digest, so that an earlier snapshot still equals its manifests.
 	Checks *PodChecks `json:"-"`
+	// Mentions is nil if the pod refers to nothing, and for a template or a synthesized pod.
+	Mentions *Mentions `json:"-"`
 }
 
 // ContainerPort is one declared port of a container.

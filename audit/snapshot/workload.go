@@ -24,10 +24,13 @@ func (b *Builder) addWorkload(kind string, m *metav1.ObjectMeta, replicas int, t
 		Replicas:  max(replicas, 0),
 		PodLabels: b.intern.labels(template.Labels),
 	}
+	if w.Owner.Kind != "Deployment" && w.Owner.Kind != "CronJob" {
+		w.Mentions = mentionsOf(&template.Spec, m.Namespace)
+	}
 	if w.Owner == (OwnerRef{}) || kind == "CronJob" {
 		pod := b.podOf(&template.ObjectMeta, &template.Spec, result.Source{})
 		w.Template, w.Written, w.Untraced = &pod, WrittenIn(template), effect.Untraced(&template.Spec)
-		w.NamedHosts = namedHosts(&template.Spec)
+		w.NamedHosts = w.Mentions.namedHosts()
 		if s := &template.Spec; kind == "DaemonSet" || len(s.NodeSelector) > 0 || s.Affinity != nil && s.Affinity.NodeAffinity != nil {
 			w.Placement = new(placement(s))
 		}
@@ -167,6 +170,7 @@ func (b *Builder) AddConfigMap(o *corev1.ConfigMap, src result.Source, lines map
 	_, networks := o.Data["meshNetworks"]
 	if o.Name != "istio" && !mesh && !networks {
 		b.addCABundle(o, src)
+		b.addAppConfigMap(o, src)
 		return false
 	}
 	cm := ConfigMap{Meta: b.metaOf("ConfigMap", &o.ObjectMeta, src), Data: allowedData(o.Data)}

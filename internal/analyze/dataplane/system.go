@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -21,31 +22,36 @@ type SystemClient string
 const (
 	APIServer  SystemClient = "kube-apiserver"
 	Prometheus SystemClient = "prometheus"
+	Flagger    SystemClient = "flagger"
 )
 
 // Known reports whether c is one of the system clients.
-func (c SystemClient) Known() bool { return c == APIServer || c == Prometheus }
+func (c SystemClient) Known() bool { return c == APIServer || c == Prometheus || c == Flagger }
 
 // SystemRequest is a request that a resource makes a system client send.
 type SystemRequest struct {
 	Request
 	Object result.Ref
 	Field  string
-	// Target is the scraped workload, as namespace/name. It is empty for the API server.
+	// Target is the scraped workload, as namespace/name. It is empty for a webhook.
 	Target string
 }
 
 // podDomain ends the host NAME.NAMESPACE.pod, which stands for the pod addresses of a workload.
 const podDomain = ".pod"
 
-// SystemRequests returns the requests of the local cluster's API server and of Prometheus.
+// SystemRequests returns the requests of the local cluster's API server, Flagger and Prometheus.
 func (n *Network) SystemRequests() (list []SystemRequest) {
 	if len(n.Mesh.Views) == 0 {
 		return nil
 	}
-	scraper := n.SystemSource(Prometheus)
+	scraper, flagger := n.SystemSource(Prometheus), sync.OnceValue(func() Source { return n.SystemSource(Flagger) })
 	for i := range n.Mesh.Snapshot.Callers {
 		c := &n.Mesh.Snapshot.Callers[i]
+		if c.Kind == "Canary" {
+			list = append(list, n.canaryRequests(flagger(), c)...)
+			continue
+		}
 		for _, t := range c.Targets {
 			if !c.FromAPIServer() {
 				list = append(list, n.monitorRequests(scraper, c, &t)...)
@@ -77,15 +83,34 @@ func (n *Network) SystemRequests() (list []SystemRequest) {
 	return list
 }
 
-// SystemSource returns the source of a system client's requests. For Prometheus, that is its pod if the input has one.
+// SystemSource returns the source of a system client's requests. That is its pod if the input has one.
 func (n *Network) SystemSource(client SystemClient) (source Source) {
-	if client == Prometheus {
-		if i := slices.IndexFunc(n.firstReplicas(), runsPrometheus); i >= 0 {
+	if runs := systemPods[client]; runs != nil {
+		if i := slices.IndexFunc(n.firstReplicas(), runs); i >= 0 {
 			source = n.firstReplicas()[i].Source()
 		}
 	}
 	source.System = client
 	return source
+}
+
+// canaryRequests returns Flagger's requests to the webhooks of a Canary.
+func (n *Network) canaryRequests(from Source, c *snapshot.Caller) (list []SystemRequest) {
+	view := n.Mesh.Views[0]
+	for _, t := range c.Targets {
+		if namespace := cmp.Or(t.Namespace, from.Namespace); view.Namespaces[namespace] != nil {
+			list = append(list, SystemRequest{Object: c.Ref(), Field: t.Field, Request: Request{
+				Source: from, Scheme: Scheme(t.Scheme), Method: "POST", Host: view.KubernetesHost(t.Service, namespace), Port: t.Port, Path: t.Path,
+			}})
+		}
+	}
+	return list
+}
+
+var systemPods = map[SystemClient]func(*Pod) bool{Prometheus: runsPrometheus, Flagger: runsFlagger}
+
+func runsFlagger(pod *Pod) bool {
+	return cmp.Or(pod.Labels["app.kubernetes.io/name"], pod.Labels["app"]) == "flagger"
 }
 
 // runsPrometheus recognizes the labels of the Prometheus Operator, the community chart and Istio's sample.
@@ -217,7 +242,7 @@ func (n *Network) admitsSystemClient(client SystemClient, c netpol.Connection) n
 	d := n.policies().Evaluate(c)
 	c.From = netpol.AssumedPod("kube-system", "konnectivity-agent", nil) // relays for the API server of many managed clusters
 	if d.Verdict != netpol.Denied || n.policies().Evaluate(c).Verdict != netpol.Denied ||
-		client == Prometheus && n.policies().AdmitsOtherPods(c.To.Pod, c.Port) {
+		client != APIServer && n.policies().AdmitsOtherPods(c.To.Pod, c.Port) {
 		return netpol.Decision{Verdict: netpol.Allowed}
 	}
 	return d

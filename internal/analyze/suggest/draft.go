@@ -1,6 +1,7 @@
 package suggest
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -86,16 +87,30 @@ func (p *planner) drafts() ([]*draft, error) {
 		if reason := p.blindSpot(t.clients); reason != "" {
 			changed, workloads = p.keepWildcards(d, reason), nil
 		}
-		if len(workloads) > 0 {
-			rest := without(t.clients, clientsOf(workloads))
-			d = p.newDraft(t, rest, p.needsOf(t, rest))
-			d.requires, changed = workloads, len(rest) > 0 && p.writeHosts(d)
-		}
-		if out = append(out, workloads...); changed {
-			out = append(out, d)
-		}
+		out = append(out, p.withWorkloads(d, changed, workloads)...)
 	}
 	return out, nil
+}
+
+// withWorkloads returns the workload Sidecars of a target, then the Sidecar for its other clients if that one changes.
+func (p *planner) withWorkloads(d *draft, changed bool, workloads []*draft) []*draft {
+	t := d.target
+	rest := without(t.clients, clientsOf(workloads))
+	if len(rest) == 0 || slices.ContainsFunc(rest, isForwarder) { // exemptions would save nothing
+		workloads = slices.DeleteFunc(workloads, func(w *draft) bool { return w.addOnly })
+		rest = without(t.clients, clientsOf(workloads))
+	}
+	if len(workloads) > 0 {
+		d = p.newDraft(t, rest, p.needsOf(t, rest, &t.absent))
+		d.requires, changed = workloads, len(rest) > 0 && p.writeHosts(d)
+	}
+	if reason := forwarding(rest); changed && reason != "" {
+		changed = p.keepWildcards(d, reason)
+	}
+	if !changed {
+		return workloads
+	}
+	return append(slices.Clone(workloads), d)
 }
 
 // keepWildcards reduces a draft to adding its missing hosts, and reports whether it has any.
@@ -181,7 +196,7 @@ func (p *planner) canary() ([]*draft, error) {
 	case t.hasSelector():
 		return nil, fmt.Errorf("--canary %s: %s already selects this workload. Choose another workload", p.Canary, refText(t.applied.Ref()))
 	}
-	if reason := p.blindSpot([]*client{c}); reason != "" {
+	if reason := cmp.Or(p.blindSpot([]*client{c}), forwarding([]*client{c})); reason != "" {
 		p.skip("Canary Sidecar for "+c.workload(), reason)
 		return nil, nil
 	}
@@ -201,7 +216,7 @@ func (p *planner) canary() ([]*draft, error) {
 
 // selectorFor finds labels that select all pods of the client and no other workload, or nil.
 func (p *planner) selectorFor(c *client) map[string]string {
-	for _, selector := range []map[string]string{applicationSelector(c), commonLabels(c)} {
+	for _, selector := range []map[string]string{c.selector, commonLabels(c)} {
 		if len(selector) > 0 && p.selectsOnly(selector, []*client{c}) {
 			return selector
 		}

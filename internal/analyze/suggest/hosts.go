@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/validation"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 // importNothing stands for an empty list of hosts, which Istio rejects.
@@ -77,7 +78,7 @@ func (l *hostList) addNamespace(namespace, evidence string) {
 
 // addHosts adds the services that the listener has for the hosts, then the routes of all
 // imported services. A service imported without its routes would silently be routed differently.
-func (l *hostList) addHosts(x *hostIndex, from *scope.EgressListener, hosts needs, withRoutesOfOthers bool) {
+func (l *hostList) addHosts(x *dependency.Hosts, from *scope.EgressListener, hosts needs, withRoutesOfOthers bool) {
 	routed := maps.Clone(hosts)
 	for _, svc := range from.Services {
 		if !hosts.has(svc.Host) {
@@ -85,6 +86,9 @@ func (l *hostList) addHosts(x *hostIndex, from *scope.EgressListener, hosts need
 				routed.add(svc.Host, "imported")
 			}
 			continue
+		}
+		if dependency.IsGenerated(svc.Service) {
+			l.addNamespace(svc.Namespace, "the next release replaces "+svc.Host+" with a Service of another name")
 		}
 		l.add(entry{svc.Namespace, svc.Host}, hosts[svc.Host])
 		for _, alias := range svc.Aliases {
@@ -94,7 +98,7 @@ func (l *hostList) addHosts(x *hostIndex, from *scope.EgressListener, hosts need
 		}
 	}
 	for _, host := range sortedKeys(routed) {
-		for _, vs := range x.routesMatching(host) {
+		for _, vs := range x.RoutesMatching(host) {
 			if slices.Contains(from.VirtualServices, vs) {
 				l.addRoutes(vs, host)
 			}
@@ -118,11 +122,11 @@ func (l *hostList) addRoutes(vs *mesh.VirtualService, host string) {
 }
 
 // addUndefined adds the needed hosts that the input has no service for, in case the cluster does.
-func (l *hostList) addUndefined(x *hostIndex, hosts needs) {
+func (l *hostList) addUndefined(x *dependency.Hosts, hosts needs) {
 	for _, host := range sortedKeys(hosts) {
-		namespace := x.namespaceOf(host)
-		if x.view.ServicesByHost(host) != nil || host == "*" || !validEntry("*/"+host) ||
-			namespace == "" && (x.view.Whole || x.routesFor[host] != nil && x.routesTo[host] == nil) {
+		namespace := x.NamespaceOf(host)
+		if x.View.ServicesByHost(host) != nil || host == "*" || !validEntry("*/"+host) ||
+			namespace == "" && (x.View.Whole || x.RoutesFor[host] != nil && x.RoutesTo[host] == nil) {
 			continue
 		}
 		for _, limit := range l.limits {
@@ -211,6 +215,8 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 			l.limits = append(l.limits, e)
 		} else if text == "./*" {
 			l.keep(text, "own namespace")
+		} else if t.applied == nil {
+			l.keep(text, cmp.Or(forwarding(d.clients), "imported today"))
 		} else {
 			l.keep(text, cmp.Or(d.needs[e.host], "kept from "+refText(t.applied.Ref())))
 		}
@@ -268,7 +274,7 @@ func (p *planner) mostlyNeeded(s *scope.Scope, from *scope.EgressListener, hosts
 	}
 	return slices.DeleteFunc(sortedKeys(needed), func(namespace string) bool {
 		visible := 0
-		for _, svc := range p.index(s.View).byNamespace[namespace] {
+		for _, svc := range p.index(s.View).ByNamespace[namespace] {
 			if p.base.revisions[s.View.Revision].scoper.Visible(svc, s.Namespace) {
 				visible++
 			}

@@ -79,7 +79,8 @@ func TestHosts(t *testing.T) {
 		},
 		"EnvoyFilter for gateways": {mesh: lua("GATEWAY"), want: "api/a.api@"},
 		"allowed principal":        {mesh: allow("principals: [cluster.local/ns/shop/sa/job]"), want: "api/a.api@ api/b.api@"},
-		"allowed namespace prefix": {mesh: allow(`namespaces: ["sh*"]`), want: "api/a.api@ api/b.api@"},
+		"allowed namespace prefix": {mesh: allow(`namespaces: ["sh*"]`), want: "api/a.api@"},
+		"allowed namespace":        {mesh: allow(`namespaces: [shop]`), want: "api/a.api@ api/b.api@"},
 		"policy for everyone":      {mesh: allow(`principals: ["*", "cluster.local/*", cluster.local/ns/shop2/sa/x]`), want: "api/a.api@"},
 		"env and args": {
 			mesh: deployment("shop/idle", 0, `args: [--db=c.ops], env: [{name: URL, value: "http://b.ops.svc:8080/x"}]`),

@@ -99,12 +99,13 @@ const (
 // measure turns the drafts that save bytes or add a missing host into proposals.
 func (p *planner) measure(drafts []*draft, applied *result.Audit) []Proposal {
 	required := map[*draft]bool{}
+	before, after := sizesOf(p.current.Audit), sizesOf(applied)
 	for _, d := range drafts {
+		proposed := before.of(d.clients).bytes() > after.of(d.clients).bytes() || len(d.missing) > 0
 		for _, workload := range d.requires {
-			required[workload] = true
+			required[workload] = proposed
 		}
 	}
-	before, after := sizesOf(p.current.Audit), sizesOf(applied)
 	var out []Proposal
 	for i, d := range drafts {
 		was, is := before.of(d.clients), after.of(d.clients)

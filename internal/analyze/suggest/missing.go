@@ -9,7 +9,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // findMissing reports the observed hosts that a client would receive if no Sidecar applied to it.
@@ -49,18 +48,18 @@ func (p *planner) findMissing(t *target) {
 	}
 }
 
-// findMissingDeclared reports the hosts that a client's containers name, as lint rule MA3013 does.
+// findMissingDeclared reports the hosts that a client names, as lint rule MA3013 does.
 func (p *planner) findMissingDeclared(t *target, c *client) {
-	proxy := c.samples[0]
-	_, services := dataplane.NamedServices(p.snap, proxy)
-	for _, svc := range services {
-		_, observed := c.observed[svc.Host]
-		if !observed && p.omitting(c.samples, svc.Host, &c.evidence) != nil {
-			p.report.Missing = append(p.report.Missing,
-				MissingHost{Sidecar: t.applied.Ref(), Client: c.namespace + "/" + c.name, Host: svc.Host, Declared: true})
-			c.missing.add(svc.Host, namedBy(c))
-			p.routeGraph(p.unscoped.scopeOf(proxy)).addDependencies(c.missing)
+	proxy, reported := c.samples[0], needs{}
+	for _, r := range c.named {
+		_, observed := c.observed[r.Host]
+		if observed || r.ProxiedService(proxy) == nil || p.omitting(c.samples, r.Host, &c.evidence) == nil || !reported.add(r.Host, r.Reason()) {
+			continue
 		}
+		p.report.Missing = append(p.report.Missing,
+			MissingHost{Sidecar: t.applied.Ref(), Client: c.namespace + "/" + c.name, Host: r.Host, Declared: true})
+		c.missing.add(r.Host, r.Reason())
+		p.routeGraph(p.unscoped.scopeOf(proxy)).addDependencies(c.missing)
 	}
 }
 
@@ -100,11 +99,11 @@ func (p *planner) omits(m *model, proxy *mesh.Proxy, host string, e *evidence) b
 	case visible == nil:
 		// The name of a Service from another repository shows its namespace.
 		x := p.index(s.View)
-		routed := !passthrough && slices.ContainsFunc(x.routesTo[host], func(vs *mesh.VirtualService) bool {
+		routed := !passthrough && slices.ContainsFunc(x.RoutesTo[host], func(vs *mesh.VirtualService) bool {
 			return p.routeGraph(s).imported[vs]
 		})
-		return !s.View.Whole && s.View.ServicesByHost(host) == nil && x.namespaceOf(host) != "" && validEntry("*/"+host) &&
-			!routed && !lists(s.Sidecar, proxy.Namespace, entry{x.namespaceOf(host), host})
+		return !s.View.Whole && s.View.ServicesByHost(host) == nil && x.NamespaceOf(host) != "" && validEntry("*/"+host) &&
+			!routed && !lists(s.Sidecar, proxy.Namespace, entry{x.NamespaceOf(host), host})
 	case visible.Resolution == mesh.Alias:
 		return hasAlias(all, host) && !hasAlias(s, host)
 	case visible.Pulled:
@@ -130,7 +129,7 @@ func lists(s *sidecar, namespace string, service entry) bool {
 
 // workloadSidecarFor returns a Sidecar with a selector in the proxy's namespace that imports a host, or nil.
 func (p *planner) workloadSidecarFor(proxy *mesh.Proxy, host string) *sidecar {
-	service := entry{p.index(proxy.View).namespaceOf(host), host}
+	service := entry{p.index(proxy.View).NamespaceOf(host), host}
 	if svc := p.unscoped.scopeOf(proxy).Service(host); svc != nil {
 		service.namespace = svc.Namespace
 	}

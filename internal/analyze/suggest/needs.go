@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 // needs maps each required host to the first evidence found for it.
@@ -29,16 +30,20 @@ func (n needs) merge(other needs) {
 }
 
 // needsOf returns the hosts that some of a target's clients require.
-func (p *planner) needsOf(t *target, clients []*client) needs {
+func (p *planner) needsOf(t *target, clients []*client, others ...*evidence) needs {
 	sources := []*evidence{&t.evidence}
 	for _, c := range clients {
 		sources = append(sources, &c.evidence)
 	}
+	sources = append(sources, others...)
 	out := needs{}
 	for _, e := range sources {
 		for host := range e.observed {
 			out.add(host, "observed")
 		}
+	}
+	for _, e := range sources {
+		out.merge(e.related)
 	}
 	observed := sortedKeys(out)
 	for _, e := range sources {
@@ -49,7 +54,6 @@ func (p *planner) needsOf(t *target, clients []*client) needs {
 		for _, host := range observed {
 			graph.addEntryPoints(out, host)
 		}
-		graph.addLocalRoutes(out)
 		graph.addDependencies(out)
 	}
 	return out
@@ -57,13 +61,13 @@ func (p *planner) needsOf(t *target, clients []*client) needs {
 
 // routeGraph connects hosts through the routes and aliases that a scope imports.
 type routeGraph struct {
-	*hostIndex
+	*dependency.Hosts
 	scope    *scope.Scope
 	imported map[*mesh.VirtualService]bool
 }
 
 func (p *planner) routeGraph(s *scope.Scope) *routeGraph {
-	g := &routeGraph{hostIndex: p.index(s.View), scope: s, imported: map[*mesh.VirtualService]bool{}}
+	g := &routeGraph{Hosts: p.index(s.View), scope: s, imported: map[*mesh.VirtualService]bool{}}
 	for _, l := range s.Egress {
 		for _, vs := range l.VirtualServices {
 			g.imported[vs] = true
@@ -75,10 +79,10 @@ func (p *planner) routeGraph(s *scope.Scope) *routeGraph {
 // addEntryPoints adds every host through which a client can reach the destination. Istio's
 // destination_service label is the service after routing, not the name that the client used.
 func (g *routeGraph) addEntryPoints(n needs, destination string) {
-	routes := slices.Clone(g.routesTo[destination])
-	for _, svc := range g.view.ServicesByHost(destination) {
+	routes := slices.Clone(g.RoutesTo[destination])
+	for _, svc := range g.View.ServicesByHost(destination) {
 		for _, alias := range svc.Aliases {
-			routes = append(routes, g.routesTo[alias.Host]...)
+			routes = append(routes, g.RoutesTo[alias.Host]...)
 		}
 	}
 	for _, vs := range routes {
@@ -88,14 +92,14 @@ func (g *routeGraph) addEntryPoints(n needs, destination string) {
 		evidence := "routed to " + destination + " by " + refText(vs.Ref())
 		for _, host := range vs.Spec.GetHosts() {
 			n.add(host, evidence)
-			candidates := slices.Concat(g.wildcards, g.byName[strings.ToLower(host)])
+			candidates := slices.Concat(g.Wildcards, g.ByName[strings.ToLower(host)])
 			if hostname.IsWildcard(host) {
 				for _, svc := range g.scope.Services {
 					candidates = append(candidates, svc.Host)
 				}
 			}
 			for _, candidate := range candidates {
-				if overlap(host, candidate) && g.scope.Service(candidate) != nil {
+				if dependency.Overlap(host, candidate) && g.scope.Service(candidate) != nil {
 					n.add(candidate, evidence)
 				}
 			}
@@ -103,28 +107,7 @@ func (g *routeGraph) addEntryPoints(n needs, destination string) {
 	}
 }
 
-// addLocalRoutes adds the hosts and destinations of the VirtualServices in the scope's namespace.
-func (g *routeGraph) addLocalRoutes(n needs) {
-	for _, l := range g.scope.Egress {
-		for _, vs := range l.VirtualServices {
-			if vs.Namespace != g.scope.Namespace {
-				continue
-			}
-			for _, host := range vs.Spec.GetHosts() {
-				if svc := g.scope.Service(host); svc != nil && svc.Namespace != vs.Namespace {
-					n.add(host, "host of "+refText(vs.Ref()))
-				}
-			}
-			for _, host := range g.destinations[vs] {
-				if svc := g.scope.Service(host); svc == nil || svc.Namespace != vs.Namespace {
-					n.add(host, "destination of "+refText(vs.Ref()))
-				}
-			}
-		}
-	}
-}
-
-// addDependencies adds the aliases, alias targets and route destinations of all hosts, transitively.
+// addDependencies adds the aliases, alias targets, headless peers and route destinations of all hosts, transitively.
 func (g *routeGraph) addDependencies(n needs) {
 	queue := sortedKeys(n)
 	add := func(host, evidence string) {
@@ -135,9 +118,12 @@ func (g *routeGraph) addDependencies(n needs) {
 	for i := 0; i < len(queue); i++ {
 		host := queue[i]
 		// Cluster DNS resolves an ExternalName Service even if the proxy does not import it.
-		for _, svc := range g.view.ServicesByHost(host) {
-			for _, target := range g.lookUp(svc.ExternalName, svc.Namespace) {
+		for _, svc := range g.View.ServicesByHost(host) {
+			for _, target := range g.LookUp(svc.ExternalName, svc.Namespace) {
 				add(target, "target of ExternalName "+refText(svc.Ref))
+			}
+			for _, peer := range g.HeadlessPeers(svc) {
+				add(peer.Host, "headless Service for the pods of "+host)
 			}
 		}
 		if svc := g.scope.Service(host); svc != nil {
@@ -146,14 +132,14 @@ func (g *routeGraph) addDependencies(n needs) {
 			}
 		}
 		// A wildcard ServiceEntry serves the ports, or namespaces, that an exact host does not.
-		for _, wildcard := range g.wildcards {
-			if g.scope.Service(wildcard) != nil && g.namespaceOf(host) == "" && hostname.Within(host, wildcard) {
+		for _, wildcard := range g.Wildcards {
+			if g.scope.Service(wildcard) != nil && g.NamespaceOf(host) == "" && hostname.Within(host, wildcard) {
 				add(wildcard, "matches "+host)
 			}
 		}
-		for _, vs := range g.routesMatching(host) {
+		for _, vs := range g.RoutesMatching(host) {
 			if g.imported[vs] {
-				for _, destination := range g.destinations[vs] {
+				for _, destination := range g.Destinations[vs] {
 					add(destination, "destination of "+refText(vs.Ref()))
 				}
 			}

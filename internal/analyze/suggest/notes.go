@@ -14,7 +14,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
 
 const (
@@ -129,15 +131,17 @@ func (p *planner) gatewayFilter() []candidate {
 		cfg, hosts := &snap.EnvoyFilters[i], needs{}
 		for _, proxy := range proxies {
 			if proxy.View.Behaviours.GatewayExtras && patchesGateway(cfg, proxy) {
-				p.index(proxy.View).addNamed(hosts, "", "named", envoyFilterStrings(cfg, mesh.RouterProxy)...)
+				for _, host := range p.index(proxy.View).NamedByFilter(cfg, mesh.RouterProxy) {
+					hosts.add(host, "named")
+				}
 			}
 		}
-		listed := strings.FieldsFunc(cfg.Annotations[referencedServices], func(r rune) bool { return r == ',' })
+		listed := strings.FieldsFunc(cfg.Annotations[dependency.ReferencedServices], func(r rune) bool { return r == ',' })
 		for _, ref := range listed {
 			delete(hosts, ref[strings.IndexByte(ref, '/')+1:])
 		}
 		if len(hosts) > 0 {
-			note.Steps = append(note.Steps, annotate(&cfg.Meta, referencedServices, append(listed, sortedKeys(hosts)...)))
+			note.Steps = append(note.Steps, annotate(&cfg.Meta, dependency.ReferencedServices, append(listed, sortedKeys(hosts)...)))
 		}
 	}
 	note.Steps = append(note.Steps, "Set "+gatewayFilterFlag+"=true in istiod's environment.")
@@ -170,7 +174,7 @@ func (p *planner) usersByHost() map[string]map[string]bool {
 		add(t.namespace, sortedKeys(t.needs))
 		if t.applied != nil {
 			for _, listener := range t.applied.Spec.GetEgress() {
-				add(t.namespace, namesIn(strings.Join(listener.GetHosts(), " ")))
+				add(t.namespace, slices.Collect(podtext.Names(strings.Join(listener.GetHosts(), " "))))
 			}
 		}
 	}
@@ -182,22 +186,23 @@ func (p *planner) usersByHost() map[string]map[string]bool {
 	// A route needs its destinations even if the pods of its gateway are not in the input.
 	for _, view := range p.views {
 		for _, vs := range view.VirtualServices {
-			add(vs.Namespace, destinationsOf(vs.Spec))
+			add(vs.Namespace, dependency.DestinationsOf(vs.Spec))
 			for _, gateway := range vs.Spec.GetGateways() {
 				if namespace, _, qualified := strings.Cut(gateway, "/"); qualified {
-					add(namespace, destinationsOf(vs.Spec))
+					add(namespace, dependency.DestinationsOf(vs.Spec))
 				}
 			}
 		}
 	}
-	if p.Traffic == nil {
-		return out
+	ambient := map[dependency.Client]bool{}
+	for i := range p.snap.Pods {
+		if pod := &p.snap.Pods[i]; mesh.IsAmbient(pod) {
+			ambient[dependency.ClientOf(pod)] = true
+		}
 	}
-	for _, r := range p.Traffic.Records() {
-		for _, x := range p.indexes {
-			if r.Namespace != "" && r.Namespace != "unknown" {
-				add(r.Namespace, x.resolve(normalize(r.Host), r.Namespace))
-			}
+	for _, r := range p.dependencies.All() {
+		if r.Kind == dependency.Observed && r.Client.Name != "" || ambient[r.Client] {
+			add(r.Client.Namespace, []string{r.Host})
 		}
 	}
 	return out
@@ -214,7 +219,9 @@ func (p *planner) headlessExports(users map[string]map[string]bool) []candidate 
 		if !cost.Headless || cost.Ref.Kind != "Service" || !p.significant(cost.Total) || len(out) == maxExportNotes {
 			continue
 		}
-		others := slices.DeleteFunc(sortedKeys(users[cost.Host]), func(namespace string) bool { return namespace == cost.Namespace })
+		others := slices.Concat(sortedKeys(users[cost.Host]), p.forwarderNamespaces())
+		slices.Sort(others)
+		others = slices.DeleteFunc(slices.Compact(others), func(namespace string) bool { return namespace == cost.Namespace })
 		i := slices.IndexFunc(p.snap.Services, func(s snapshot.Config[*corev1.ServiceSpec]) bool { return s.Ref() == cost.Ref })
 		if i < 0 || 2*len(others) > len(namespaces) || !p.public(&cost) || p.routedFromElsewhere(cost.Host) {
 			continue
@@ -234,7 +241,7 @@ func (p *planner) headlessExports(users map[string]map[string]bool) []candidate 
 // routedFromElsewhere reports a destination of another host's mesh routes. Hiding it would leave those routes without a cluster.
 func (p *planner) routedFromElsewhere(host string) bool {
 	return slices.ContainsFunc(p.views, func(view *mesh.View) bool {
-		return slices.ContainsFunc(p.index(view).routesTo[host], func(vs *mesh.VirtualService) bool {
+		return slices.ContainsFunc(p.index(view).RoutesTo[host], func(vs *mesh.VirtualService) bool {
 			return !slices.Equal(vs.Spec.GetHosts(), []string{host})
 		})
 	})

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 // coverage records how well the traffic data matches the mesh.
@@ -18,11 +18,12 @@ type coverage struct {
 	selected     map[[2]string]bool // the pairs of the selected namespace
 	noSidecar    map[[2]string]bool // those of them whose client has no Envoy proxy
 	clients      map[string]bool    // true if in the input
+	departed     map[string]bool    // clients that are not in the input, although their namespace and a destination are
 	unknownHosts map[string]bool
 	unidentified map[string]bool // destinations that could be any service
 }
 
-// observe assigns the traffic records to clients and rejects data that is unfit as evidence.
+// observe summarizes the traffic data, and rejects data that is unfit as evidence.
 func (p *planner) observe() error {
 	if p.Traffic == nil {
 		return nil
@@ -40,138 +41,60 @@ func (p *planner) observe() error {
 		}
 		p.warnf("%s might be incomplete (%s).", partial.Source, partial.Text)
 	}
-	byName, byNamespace := p.clientsByName(), p.targetsByNamespace()
+	byNamespace := p.targetsByNamespace()
 	elsewhere := p.workloadsOfOtherPrimaries()
 	seen := &coverage{
 		pairs: map[[2]string]bool{}, selected: map[[2]string]bool{}, noSidecar: map[[2]string]bool{},
-		clients: map[string]bool{}, unknownHosts: map[string]bool{}, unidentified: map[string]bool{},
+		clients: map[string]bool{}, departed: map[string]bool{}, unknownHosts: map[string]bool{}, unidentified: map[string]bool{},
 	}
-	for _, r := range p.Traffic.Records() {
-		if r.Namespace == "unknown" {
-			continue // a client without a proxy, reported by the server
+	for _, o := range p.dependencies.Observations() {
+		var clients []*client
+		for _, id := range o.Clients {
+			clients = append(clients, p.clients[id]...)
 		}
-		clients, known := byName.find(r)
-		name := clientName(r)
-		if !known && elsewhere[name] {
-			continue
-		}
-		seen.clients[name] = known
-		pair := [2]string{name, normalize(r.Host)}
-		matched := seen.pairs[pair]
-		for _, c := range clients {
-			c.reported = c.reported || !r.DestinationOnly
-			for _, proxy := range c.samples {
-				matched = seen.record(&c.evidence, p.index(proxy.View), c.namespace, r) || matched
-			}
-		}
-		seen.pairs[pair] = matched
-		if p.Namespace == "" || r.Namespace == p.Namespace ||
-			slices.ContainsFunc(clients, func(c *client) bool { return c.namespace == p.Namespace }) {
-			seen.selected[pair], seen.noSidecar[pair] = matched, known && len(clients) == 0
-		}
-		if len(clients) == 0 && r.Namespace == "" {
-			p.recordForAll(seen, p.targets, r, false)
-		} else if len(clients) == 0 {
-			p.recordForAll(seen, byNamespace[r.Namespace], r, !known)
-			for _, x := range p.indexes {
-				p.unproxied[name] = append(p.unproxied[name], x.resolve(pair[1], r.Namespace)...)
-			}
+		if len(clients) > 0 || !elsewhere[clientName(*o.Record)] {
+			p.count(seen, &o, clients, len(byNamespace[o.Namespace]) > 0)
 		}
 	}
 	if err := p.checkCoverage(seen); err != nil {
 		return err
 	}
-	return p.checkWindow(func(r traffic.Record) bool { return seen.pairs[[2]string{clientName(r), normalize(r.Host)}] })
+	return p.checkWindow(func(r traffic.Record) bool { return seen.pairs[[2]string{clientName(r), r.Host}] })
+}
+
+// count adds a traffic record to the coverage. Its clients are those that have a proxy.
+func (p *planner) count(seen *coverage, o *dependency.Observation, clients []*client, hasSidecars bool) {
+	name, known, defined := clientName(*o.Record), len(o.Clients) > 0, false
+	relevant := len(clients) > 0 || hasSidecars || o.Namespace == ""
+	for _, r := range o.Records {
+		defined = defined || !r.Undefined && !r.Weak
+		if r.Undefined && relevant {
+			seen.unknownHosts[r.Host] = true
+		}
+		if len(clients) == 0 {
+			p.unproxied[name] = append(p.unproxied[name], r.Host)
+		}
+	}
+	if o.Unidentified && relevant {
+		seen.unidentified[fmt.Sprintf("%q from %s (%s)", o.Host, name, cmp.Or(o.Source.String(), "traffic data"))] = true
+	}
+	seen.clients[name] = known
+	if !known && hasSidecars && defined {
+		seen.departed[name] = true
+	}
+	pair, selected := [2]string{name, o.Host}, p.Namespace == "" || o.Namespace == p.Namespace
+	seen.pairs[pair] = seen.pairs[pair] || defined && len(clients) > 0
+	for _, c := range clients {
+		c.reported = c.reported || !o.DestinationOnly
+		selected = selected || c.namespace == p.Namespace
+	}
+	if selected {
+		seen.selected[pair], seen.noSidecar[pair] = seen.pairs[pair], known && len(clients) == 0
+	}
 }
 
 func clientName(r traffic.Record) string {
 	return strings.TrimPrefix(r.Namespace+"/"+cmp.Or(r.Workloads[0], "(unnamed)"), "/")
-}
-
-// recordForAll adds a record without a client to several targets. A renamed workload, a finished Job or a VM can be
-// under any Sidecar of its namespace.
-func (p *planner) recordForAll(seen *coverage, targets []*target, r traffic.Record, stranger bool) {
-	for _, t := range targets {
-		name := clientName(r)
-		if stranger && t.strangers[name] == nil {
-			e := newEvidence()
-			t.strangers[name] = &e
-		}
-		for _, s := range t.scopes {
-			seen.record(&t.evidence, p.index(s.View), t.namespace, r)
-			if stranger {
-				seen.record(t.strangers[name], p.index(s.View), t.namespace, r)
-			}
-		}
-	}
-}
-
-// record adds a record's host to the evidence and reports whether the input defines that host.
-func (c *coverage) record(e *evidence, x *hostIndex, namespace string, r traffic.Record) bool {
-	name := normalize(r.Host)
-	hosts := x.resolve(name, namespace)
-	found := len(hosts) > 0
-	// A Service or ServiceEntry can be deployed from another repository or cluster.
-	switch service := x.serviceName(name); {
-	case found && strings.HasPrefix(name, "*"): // as in diff, a wildcard stands for every host under it
-		for _, svc := range x.view.Services {
-			if overlap(svc.Host, name) {
-				e.declared.add(svc.Host, "matches the observed destination "+name)
-			}
-		}
-	case found:
-	case service != "":
-		hosts, c.unknownHosts[service] = []string{service}, true
-	case r.Passthrough:
-	case !validEntry("*/" + name): // an address, "unknown", or the bare name of a Service in another namespace
-		c.unidentified[fmt.Sprintf("%q from %s (%s)", name, clientName(r), cmp.Or(r.Source.String(), "traffic data"))] = true
-		for _, svc := range x.view.Services {
-			if svc.Name == name || svc.ObjectName == name {
-				e.declared.add(svc.Host, "might be the service that the traffic data lists as "+name)
-			}
-		}
-	case !x.view.Whole:
-		hosts, c.unknownHosts[name] = []string{name}, true
-	}
-	for _, host := range hosts {
-		e.observed[host] = e.observed[host] || r.Passthrough
-		if r.Port != 0 && !slices.Contains(e.ports[host], r.Port) {
-			e.ports[host] = append(e.ports[host], r.Port)
-		}
-	}
-	return found
-}
-
-// clientNames finds clients by "namespace/name" and by "/name". Workloads without a proxy have an empty entry.
-type clientNames map[string][]*client
-
-func (p *planner) clientsByName() clientNames {
-	out := clientNames{}
-	for name := range mesh.PlainPods(p.snap) {
-		out[name] = nil
-	}
-	for _, c := range p.allClients() {
-		names := []string{c.name}
-		for _, proxy := range slices.Concat(c.samples, c.proxies) {
-			names = append(names, proxy.Name, proxy.WorkloadName, proxy.Labels.Get(workloadNameLabel))
-		}
-		slices.Sort(names)
-		for _, name := range slices.Compact(names) {
-			for _, key := range traffic.ClientNames(c.namespace + "/" + name) {
-				out[key] = append(out[key], c)
-			}
-		}
-	}
-	return out
-}
-
-func (n clientNames) find(r traffic.Record) ([]*client, bool) {
-	for _, name := range r.Workloads {
-		if clients, ok := n[r.Namespace+"/"+name]; ok && name != "" {
-			return clients, true
-		}
-	}
-	return nil, false
 }
 
 func (p *planner) allClients() []*client {
@@ -198,7 +121,7 @@ func (p *planner) checkCoverage(c *coverage) error {
 	case !slices.Contains(slices.Collect(maps.Values(c.pairs)), true):
 		return errors.New("the traffic data does not match this mesh: it shows no traffic between the workloads and the hosts in the input")
 	// Cluster-wide data is fine for a repository that holds a part of the cluster, if it covers that part.
-	case len(unknown) > known && 2*known < len(p.allClients()) && !p.Force:
+	case len(unknown)-len(c.departed) > known && 2*known < len(p.allClients()) && !p.Force:
 		return fmt.Errorf("the traffic data does not match this mesh: %d of its %d clients are not in the input (%s). "+
 			"If the data is correct, specify --force", len(unknown), len(c.clients), examples(unknown))
 	case len(unknown) > 0 && p.CheckOnly:

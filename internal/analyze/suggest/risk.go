@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 // risks classifies the hosts that a proxy would no longer import by what happens to a request for them.
@@ -17,7 +18,7 @@ func (p *planner) risks(proxy *mesh.Proxy, m *model, config *result.Resources) [
 	before, after := p.base.scopeOf(proxy), m.scopeOf(proxy)
 	if p.sorted[before] == nil {
 		p.sorted[before] = slices.DeleteFunc(slices.Clone(before.Services), func(svc *scope.Service) bool {
-			return svc.Pulled || isPlaceholder(svc.Service) || svc.Resolution == mesh.Alias
+			return svc.Pulled || dependency.IsPlaceholder(svc.Service) || svc.Resolution == mesh.Alias
 		})
 		slices.SortFunc(p.sorted[before], func(a, b *scope.Service) int { return strings.Compare(a.Host, b.Host) })
 	}
@@ -47,7 +48,7 @@ func (p *planner) outcome(proxy *mesh.Proxy, s *scope.Scope, captured []int, svc
 		return Unresolved
 	case s.OutboundPolicy.GetEgressProxy() != nil:
 		return EgressProxy
-	case p.index(s.View).requiresMTLS(svc.Service):
+	case p.requiresMTLS(s.View, svc.Service):
 		return Reset
 	}
 	return Passthrough
@@ -69,16 +70,13 @@ func capturedPorts(proxy *mesh.Proxy, config *result.Resources) (ports []int) {
 	return ports
 }
 
-func (x *hostIndex) requiresMTLS(svc *mesh.Service) bool {
-	strict, ok := x.strict[svc]
+func (p *planner) requiresMTLS(view *mesh.View, svc *mesh.Service) bool {
+	strict, ok := p.strict[svc]
 	if !ok {
-		strict = slices.ContainsFunc(x.view.Endpoints.Of(svc.Host, svc.Namespace), func(e mesh.Endpoint) bool {
-			return (e.MTLS || e.HBONE) && x.view.MTLSMode(e.Namespace, e.Labels, e.Port) == mesh.MTLSStrict
+		strict = slices.ContainsFunc(view.Endpoints.Of(svc.Host, svc.Namespace), func(e mesh.Endpoint) bool {
+			return (e.MTLS || e.HBONE) && view.MTLSMode(e.Namespace, e.Labels, e.Port) == mesh.MTLSStrict
 		})
-		x.strict[svc] = strict
+		p.strict[svc] = strict
 	}
 	return strict
 }
-
-// isPlaceholder reports a ServiceEntry that represents a provider whose host is unknown.
-func isPlaceholder(svc *mesh.Service) bool { return svc.Entry != nil && svc.Entry.Placeholder() }

@@ -28,6 +28,9 @@ func (p *planner) routeExports(users map[string]map[string]bool) (out []candidat
 		if vs == nil || len(namespaces) == 0 {
 			continue
 		}
+		for _, namespace := range p.forwarderNamespaces() {
+			namespaces[namespace] = true
+		}
 		delete(namespaces, vs.Namespace)
 		vs.Spec = vs.Spec.DeepCopy()
 		vs.Spec.ExportTo = append([]string{"."}, sortedKeys(namespaces)...)

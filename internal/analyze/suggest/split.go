@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 // application is a set of workloads, such as the versions of a service, that one workloadSelector selects.
@@ -21,6 +22,7 @@ type application struct {
 // applicationLabels identify an application. The first set of which a pod has any label applies.
 // Version labels are absent, because the next release would not match the selector.
 var applicationLabels = [][]string{
+	{dependency.KnativeServiceLabel},
 	{"app", "component"},
 	{"app.kubernetes.io/name", "app.kubernetes.io/instance", "app.kubernetes.io/component"},
 	{"k8s-app", "name", "service", "run"},
@@ -42,7 +44,7 @@ func applicationSelector(c *client) map[string]string {
 func (p *planner) applications(t *target) (out []*application) {
 	bySelector := map[string]*application{}
 	for _, c := range t.clients {
-		if selector := applicationSelector(c); selector != nil && !c.inseparable {
+		if selector := c.selector; selector != nil && !c.inseparable {
 			key := labels.Set(selector).String()
 			if bySelector[key] == nil {
 				bySelector[key] = &application{name: c.name, selector: selector}
@@ -109,7 +111,7 @@ func countImported(s *scope.Scope, hosts needs) (own, foreign int) {
 // unneededNeighbors counts the services that a target would no longer import if a list of hosts replaced "./*".
 func (p *planner) unneededNeighbors(t *target, hosts needs) int {
 	s := t.scopes[0]
-	all := len(p.index(s.View).byNamespace[t.namespace])
+	all := len(p.index(s.View).ByNamespace[t.namespace])
 	needed, _ := countImported(s, hosts)
 	if 2*needed >= all || t.applied != nil && !lists(t.applied, t.namespace, entry{t.namespace, "*"}) {
 		return 0
@@ -130,6 +132,10 @@ func (p *planner) split(t *target) (out []*draft) {
 	_, all := countImported(s, t.needs)
 	narrowsAll := t.applied == nil || lists(t.applied, t.namespace, entry{"*", "*"})
 	for _, a := range p.applications(t) {
+		if slices.ContainsFunc(a.clients, isForwarder) {
+			out = append(out, p.exemption(t, a))
+			continue
+		}
 		required := p.needsOf(t, a.clients)
 		_, foreign := countImported(s, required)
 		omitted := p.unneededNeighbors(t, required)
@@ -139,7 +145,7 @@ func (p *planner) split(t *target) (out []*draft) {
 		light := p.destinationsKnown(a.clients) && worthListing(omitted, s)
 		heavy := !light && narrowsAll && 2*foreign > all && foreign >= minimumExclusive && len(a.clients) < len(t.clients)
 		if heavy {
-			_, shared := countImported(s, p.needsOf(t, without(t.clients, a.clients)))
+			_, shared := countImported(s, p.needsOf(t, without(t.clients, a.clients), &t.absent))
 			heavy = all-shared >= minimumExclusive && 2*shared < all
 		}
 		if light || heavy {
@@ -175,7 +181,7 @@ func (p *planner) declareNeighbors(t *target, mightOmitTCP bool) {
 	}
 	isTCP := func(port mesh.Port) bool { return !port.Protocol.IsHTTP() && !port.Protocol.IsAuto() }
 	for _, s := range t.scopes {
-		for _, svc := range p.index(s.View).byNamespace[t.namespace] {
+		for _, svc := range p.index(s.View).ByNamespace[t.namespace] {
 			if mightOmitTCP && slices.ContainsFunc(svc.Ports, isTCP) {
 				t.declared.add(svc.Host, "TCP service in the same namespace; the traffic data has no TCP connections")
 			}

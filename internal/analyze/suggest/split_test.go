@@ -31,7 +31,8 @@ func TestSplitNamespace(t *testing.T) {
 		"second version":   {workload("x", "app: s0, version: v2", ""), xToS5, s0 + " ./s5.shop@", 20},
 		"silent version":   {workload("x", "app: s0, version: v2", ""), "", "s1: ./s1.shop@ ./s2.shop@", 19},
 		"nested selectors": {workload("x", "app: s0, component: worker", ""), xToS5, "x: ./s0.shop@ ./s5.shop@", 20},
-		"unknown client":   {"", xToS5, s0 + " ./s5.shop@", 20},
+		"departed client":  {"", xToS5, s0, 20},
+		"departed version": {"", "shop,s0-v1,s5.shop", s0 + " ./s5.shop@", 20},
 		"route":            {route("shop/old", "s7", "s1"), "", s0 + " ./s7.shop@", 20},
 		"existing Sidecar": {object("Sidecar", "shop/default", "egress: [{hosts: [./*, istio-system/*]}]"), "", s0 + " istio-system/*", 20},
 		"mounted ConfigMap": {

@@ -19,12 +19,13 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 // Options provide the evidence and select the proposals.
 type Options struct {
 	Traffic *traffic.Seen // nil: use declared dependencies only
-	// Manifests supply what a snapshot omits: container environments, ConfigMaps and annotations.
+	// Manifests supply the annotations of existing Sidecars, which a snapshot omits.
 	Manifests []runtime.Object
 
 	Namespace    string // propose for this namespace only
@@ -53,9 +54,13 @@ type planner struct {
 	capacity *result.Capacity
 	base     *model
 	unscoped *model // the mesh without any Sidecar
-	indexes  map[string]*hostIndex
+	indexes  map[string]*dependency.Hosts
 	targets  []*target
 	gateways []*client
+
+	dependencies *dependency.Index
+	clients      map[dependency.Client][]*client
+	strict       map[*mesh.Service]bool // cache of requiresMTLS
 
 	unproxied  map[string][]string // the observed hosts of clients without an Envoy, by "namespace/workload"
 	outbound   outboundIndex
@@ -90,7 +95,9 @@ func Run(snap *snapshot.Snapshot, o Options) (*Report, error) {
 func newPlanner(current *audit.Computation, home *mesh.Cluster, o Options) *planner {
 	snap := current.Mesh().Snapshot
 	p := &planner{
-		Options: o, snap: snap, current: current, home: home, views: current.Mesh().ViewsOf(home), indexes: map[string]*hostIndex{},
+		Options: o, snap: snap, current: current, home: home, views: current.Mesh().ViewsOf(home),
+		indexes: map[string]*dependency.Hosts{}, dependencies: dependency.New(current.Mesh(), o.Traffic),
+		clients: map[dependency.Client][]*client{}, strict: map[*mesh.Service]bool{},
 		sorted: map[*scope.Scope][]*scope.Service{}, network: networkOf(current), unproxied: map[string][]string{},
 		capacity: capacity.Estimate(capacity.Question{Snapshot: snap, Audit: current.Audit}),
 		report: &Report{
@@ -103,7 +110,7 @@ func newPlanner(current *audit.Computation, home *mesh.Cluster, o Options) *plan
 	p.base = p.newAuditedModel(current)
 	p.unscoped = p.newModel(current.Mesh().WithSidecars(snap.WithCluster(home.RemoteName(), &withoutSidecars)))
 	for _, view := range p.views {
-		p.indexes[view.Revision] = newHostIndex(view)
+		p.indexes[view.Revision] = p.dependencies.Hosts(view)
 	}
 	if snap.Partial != "" {
 		text := "only namespace " + snap.Partial + " was read, so the routes and policies of other namespaces are unknown"
@@ -117,14 +124,13 @@ func (p *planner) plan() error {
 	if err := p.observe(); err != nil {
 		return err
 	}
-	p.declare()
-	p.scanManifests()
+	p.assignEvidence()
 	if err := p.filterTargets(); err != nil {
 		return err
 	}
 	for _, t := range p.targets {
 		p.findMissing(t)
-		t.needs = p.needsOf(t, t.clients)
+		t.needs = p.needsOf(t, t.clients, &t.absent)
 	}
 	if p.CheckOnly {
 		return nil
@@ -202,3 +208,5 @@ func (p *planner) skip(subject, reason string) {
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
 func refText(r result.Ref) string { return r.Kind + " " + r.Namespace + "/" + r.Name }
+
+func (p *planner) index(view *mesh.View) *dependency.Hosts { return p.indexes[view.Revision] }

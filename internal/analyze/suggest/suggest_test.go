@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 func TestUnfitTraffic(t *testing.T) {
@@ -137,13 +138,15 @@ func TestRequestsAreCompared(t *testing.T) {
 // FuzzNames checks that no surrounding text hides a host, and that no name produces an invalid Sidecar.
 func FuzzNames(f *testing.F) {
 	snap, _ := prepare(f, baseMesh(), "", Options{})
-	x := newHostIndex(mesh.New(snap).Views[0])
+	x := dependency.NewHosts(mesh.New(snap).Views[0])
 	for _, seed := range []string{"", "http://[::1]:80/", "outbound_.80_._.x.y.svc", "..svc *.svc -.-.svc", "type.googleapis.com/"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		found := needs{}
-		x.addNamed(found, "shop", "named", text+"|A.api:"+text)
+		for _, host := range x.NamedIn(text + "|A.api:" + text) {
+			found.add(host, "named")
+		}
 		if !found.has(expand("a.api@")) {
 			t.Errorf("a.api was not found in %v", found)
 		}

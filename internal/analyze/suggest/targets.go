@@ -9,10 +9,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
-
-// workloadNameLabel overrides the source_workload label of Istio's metrics.
-const workloadNameLabel = "service.istio.io/workload-name"
 
 // client is a workload that sends requests through a proxy.
 type client struct {
@@ -20,24 +18,17 @@ type client struct {
 	proxies               []*mesh.Proxy // running
 	// samples has one proxy for each distinct scope. It is synthesized if no pod is running.
 	samples []*mesh.Proxy
+	// ids are its names in the dependency index. An operator's resource or a CronJob can own several workloads.
+	ids       []dependency.Client
+	named     []dependency.Record
+	forwarder dependency.Forwarder
+	selector  map[string]string // of its application; can be nil
 	evidence
 	reported    bool // its own proxy reported outbound traffic
 	inseparable bool // a Sidecar of its own failed verification
 }
 
 func (c *client) workload() string { return c.kind + "/" + c.name }
-
-// evidence is what is known about the destinations of a client or a namespace.
-type evidence struct {
-	observed map[string]bool  // by host; true if seen as passthrough or blackhole traffic
-	ports    map[string][]int // by host, if the data shows them
-	declared needs
-	missing  needs // observed hosts that the Sidecar omits, with their dependencies
-}
-
-func newEvidence() evidence {
-	return evidence{observed: map[string]bool{}, ports: map[string][]int{}, declared: needs{}, missing: needs{}}
-}
 
 // target is the set of clients in one namespace to which the same Sidecar, or none, applies.
 type target struct {
@@ -46,6 +37,7 @@ type target struct {
 	clients   []*client
 	scopes    []*scope.Scope // one for each revision
 	evidence                 // applies to all clients
+	absent    evidence       // of the clients without a proxy; new workload Sidecars omit these hosts
 	needs     needs
 	// strangers has the traffic of the namespace's clients that are not in the input, by name.
 	strangers map[string]*evidence
@@ -67,7 +59,8 @@ func (p *planner) findTargets() {
 		key := proxy.Namespace + " " + proxy.Kind.String() + " " + s.Key.Sidecar
 		t := targets[key]
 		if t == nil {
-			t = &target{namespace: proxy.Namespace, applied: s.Sidecar, evidence: newEvidence(), strangers: map[string]*evidence{}}
+			t = &target{namespace: proxy.Namespace, applied: s.Sidecar, evidence: newEvidence(), absent: newEvidence()}
+			t.strangers = map[string]*evidence{}
 			targets[key] = t
 		}
 		if !slices.ContainsFunc(t.scopes, func(known *scope.Scope) bool { return known.View == s.View }) {
@@ -79,6 +72,9 @@ func (p *planner) findTargets() {
 			c = &client{namespace: proxy.Namespace, evidence: newEvidence()}
 			c.kind, c.name, _ = strings.Cut(workload, "/")
 			clients[[2]string{key, workload}], t.clients = c, append(t.clients, c)
+		}
+		if id := dependency.ClientOf(proxy.Pod); !slices.Contains(c.ids, id) {
+			c.ids, p.clients[id] = append(c.ids, id), append(p.clients[id], c)
 		}
 		if !slices.Contains(sampled[c], s) {
 			sampled[c], c.samples = append(sampled[c], s), append(c.samples, proxy)

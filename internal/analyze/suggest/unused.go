@@ -14,6 +14,9 @@ func (p *planner) findUnused() {
 		if p.Traffic == nil || !t.ownsSidecar() || t.namespace == t.scopes[0].View.RootNamespace || p.blindSpot(t.clients) != "" {
 			continue
 		}
+		if slices.ContainsFunc(t.clients, isForwarder) {
+			continue
+		}
 		d := p.newDraft(t, t.clients, t.needs)
 		for _, listener := range d.sidecar.Spec.GetEgress() {
 			listener.Hosts = slices.DeleteFunc(listener.Hosts, func(text string) bool {

@@ -84,9 +84,9 @@ func (p *planner) check(d *draft, after *model) (string, []difference) {
 			if s := after.scopeOf(proxy).Sidecar; s == nil || s.Namespace != d.sidecar.Namespace || s.Name != d.sidecar.Name {
 				return "istiod would not apply the proposed Sidecar to " + c.workload() + ". Check discoverySelectors.", nil
 			}
-			for _, e := range []*evidence{&c.evidence, &d.target.evidence} {
+			for _, e := range slices.AppendSeq([]*evidence{&c.evidence}, maps.Values(d.target.strangers)) {
 				for _, host := range sortedKeys(e.observed) {
-					if e.missing.has(host) && p.omits(after, proxy, host, e) {
+					if d.missing.has(host) && p.omits(after, proxy, host, e) {
 						return "The Sidecar would still not import " + host + " even with this host in its egress list. " +
 							"Check whether an egress entry that starts with ~ excludes the host.", nil
 					}
@@ -110,6 +110,11 @@ func (p *planner) check(d *draft, after *model) (string, []difference) {
 func (p *planner) compareSidecars(d *draft, m *model) ([]difference, *result.Resources) {
 	proxies, required, added := samplesOf(d.clients), d.needs, d.missing
 	observed := maps.Clone(d.target.observed)
+	for host := range d.target.absent.related {
+		if required.has(host) {
+			observed[host] = false
+		}
+	}
 	for _, c := range d.clients {
 		maps.Copy(observed, c.observed)
 	}

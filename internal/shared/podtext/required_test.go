@@ -1,4 +1,4 @@
-package snapshot
+package podtext
 
 import (
 	"fmt"
@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-func TestInitCalls(t *testing.T) {
+func TestRequired(t *testing.T) {
 	env := []corev1.EnvVar{{Name: "DB", Value: "db.data"}, {Name: "UNUSED", Value: "http://other:80"}}
 	for command, want := range map[string]string{
 		"fetch http://store.keys:8200/v1/web":                 "http store.keys 8200",
@@ -28,7 +28,7 @@ func TestInitCalls(t *testing.T) {
 		"chown -R app:1000 /data":                             "",
 	} {
 		var got []string
-		for _, call := range initCalls(&corev1.PodSpec{InitContainers: []corev1.Container{{Args: []string{command}, Env: env}}}) {
+		for _, call := range Required(&corev1.Container{Args: []string{command}, Env: env}) {
 			got = append(got, fmt.Sprint(call.Scheme, " ", call.Host, " ", call.Port))
 		}
 		if strings.Join(got, ", ") != want {
@@ -37,10 +37,10 @@ func TestInitCalls(t *testing.T) {
 	}
 }
 
-func FuzzInitCalls(f *testing.F) {
+func FuzzRequired(f *testing.F) {
 	f.Add("until nc -z db 5432; do curl http://u:p@cart:80/; done")
 	f.Fuzz(func(t *testing.T, command string) {
-		for _, call := range addressesIn(command) {
+		for _, call := range requiredIn(command) {
 			if !strings.Contains(command, call.Host) || strings.ContainsAny(call.Host, "@:/ ") || call.Port < 1 || call.Port > 65535 {
 				t.Errorf("%q: got %+v", command, call)
 			}

@@ -1,0 +1,129 @@
+package snapshot
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
+)
+
+// Mentions are the hosts and ConfigMaps that the applications of a pod refer to.
+type Mentions struct {
+	Addresses  []Address
+	ConfigMaps []ConfigMapUse
+}
+
+// Address is a possible destination in an application's configuration. Other values can look like hosts,
+// so a snapshot file contains only the addresses that match a service.
+type Address struct {
+	Host   string // lower case, as written
+	Scheme string // http, https, grpc or tcp; empty if unknown
+	Port   int    // 0 if unknown
+	Place  string // "env", "args", or the key of a ConfigMap
+	Weak   bool   // the text contains the name, but does not use it as an address
+}
+
+// ConfigMapUse is a key that a pod mounts or reads a variable from. An empty key means all keys.
+type ConfigMapUse struct{ Name, Key string }
+
+// AppConfig has the addresses in a ConfigMap, or in a custom resource from which an operator creates pods.
+// Neither is read from a cluster.
+type AppConfig struct {
+	Object    result.Ref
+	Addresses []Address
+}
+
+// Key returns the name of the object.
+func (c *AppConfig) Key() Key { return Key{c.Object.Kind, c.Object.Namespace, c.Object.Name} }
+
+// AddAppConfig records the addresses in an object.
+func (b *Builder) AddAppConfig(c AppConfig) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.snap.AppConfigs = append(b.snap.AppConfigs, c)
+}
+
+func (b *Builder) addAppConfigMap(o *corev1.ConfigMap, src result.Source) {
+	ref := result.Ref{Kind: "ConfigMap", Namespace: o.Namespace, Name: o.Name, Source: src}
+	b.snap.AppConfigs = append(b.snap.AppConfigs, AppConfig{ref, addressesOf(podtext.InConfigMap(o.Data))})
+}
+
+// settleAppConfigs sorts the list and keeps the last definition of each object.
+func (s *Snapshot) settleAppConfigs() {
+	slices.Reverse(s.AppConfigs)
+	slices.SortStableFunc(s.AppConfigs, func(a, b AppConfig) int { return a.Key().Compare(b.Key()) })
+	s.AppConfigs = slices.CompactFunc(s.AppConfigs, func(a, b AppConfig) bool { return a.Key() == b.Key() })
+}
+
+func addressesOf(found []podtext.Address) (list []Address) {
+	list = slices.Grow(list, len(found))
+	for _, a := range found {
+		list = append(list, Address(a))
+	}
+	return list
+}
+
+// mentionsOf returns nil if the pod refers to nothing.
+func mentionsOf(spec *corev1.PodSpec, namespace string) *Mentions {
+	m := Mentions{Addresses: addressesOf(podtext.InPod(spec, namespace))}
+	for _, use := range podtext.ConfigMaps(spec) {
+		m.ConfigMaps = append(m.ConfigMaps, ConfigMapUse{use[0], use[1]})
+	}
+	if len(m.Addresses)+len(m.ConfigMaps) == 0 {
+		return nil
+	}
+	return &m
+}
+
+// podMentions scans one pod for all replicas. A synthesized pod adds nothing to its workload's template.
+func (b *Builder) podMentions(p *Pod, spec *corev1.PodSpec) *Mentions {
+	if p.Assumed {
+		return nil
+	}
+	if !slices.Contains([]string{"ReplicaSet", "StatefulSet", "DaemonSet", "Job"}, p.Owner.Kind) {
+		return mentionsOf(spec, p.Namespace)
+	}
+	template := Key{p.Owner.Kind, p.Namespace, p.Owner.Name + p.Labels["controller-revision-hash"]}
+	if template != b.intern.lastTemplate {
+		b.intern.lastTemplate, b.intern.lastMentions = template, mentionsOf(spec, p.Namespace)
+	}
+	return b.intern.lastMentions
+}
+
+func (m *Mentions) namedHosts() (hosts []string) {
+	for _, a := range cmp.Or(m, &Mentions{}).Addresses {
+		if !a.Weak {
+			hosts = append(hosts, a.Host)
+		}
+	}
+	return slices.Compact(hosts)
+}
+
+// InitCall is a connection that the command of an init container appears to open. Only the address is kept,
+// because the rest of a command can contain credentials.
+type InitCall struct {
+	Field     string // of the container, in the pod's spec
+	Scheme    string // http, https or tcp
+	Host      string
+	Port      int
+	ProxyUser bool // the container runs as the proxy's user or group
+}
+
+func initCalls(spec *corev1.PodSpec) (calls []InitCall) {
+	for i := range spec.InitContainers {
+		c := &spec.InitContainers[i]
+		if nativeSidecar(c) || strings.HasPrefix(c.Name, "istio-") {
+			continue
+		}
+		field := fmt.Sprintf("initContainers[%d]", i)
+		for _, a := range podtext.Required(c) {
+			calls = append(calls, InitCall{Field: field, Scheme: a.Scheme, Host: a.Host, Port: a.Port, ProxyUser: proxyUser(spec, c, field) != ""})
+		}
+	}
+	return calls
+}

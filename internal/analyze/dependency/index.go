@@ -1,0 +1,139 @@
+// Package dependency records which workload needs which host, with the evidence from traffic data and manifests.
+// A missing record proves nothing, because an address can also come from a Secret or from code.
+package dependency
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+)
+
+// Index has the dependencies of one mesh. It builds each part on first use, and is safe for concurrent use.
+// Callers must not modify the lists that it returns.
+type Index struct {
+	mesh    *mesh.Mesh
+	traffic *traffic.Seen
+
+	hosts        map[*mesh.View]func() *Hosts
+	views        func() map[string][]*mesh.View // that have proxies in a namespace
+	workloads    func() *workloads
+	addresses    func() []Record // the named hosts that have the form of an address
+	observations func() []Observation
+	classes      func() map[string]bool // of Ingresses
+	records      func() *records
+}
+
+type records struct {
+	all           []Record
+	byHost        map[string][]int
+	byApplication map[Client][]int
+}
+
+// New returns the index of a mesh. The traffic data can be nil.
+func New(m *mesh.Mesh, seen *traffic.Seen) *Index {
+	x := &Index{mesh: m, traffic: seen, hosts: map[*mesh.View]func() *Hosts{}}
+	for _, view := range m.Views {
+		x.hosts[view] = sync.OnceValue(func() *Hosts { return NewHosts(view) })
+	}
+	x.views = sync.OnceValue(x.findViews)
+	x.workloads = sync.OnceValue(func() *workloads { return findWorkloads(m) })
+	x.addresses = sync.OnceValue(func() []Record { return x.findNamed(false) })
+	x.observations = sync.OnceValue(x.observe)
+	x.records = sync.OnceValue(x.collect)
+	x.classes = sync.OnceValue(func() map[string]bool { return ingressClasses(m.Snapshot) })
+	return x
+}
+
+// Hosts returns the hosts of one of the mesh's Views.
+func (x *Index) Hosts(view *mesh.View) *Hosts { return x.hosts[view]() }
+
+// All returns every record, strongest first.
+func (x *Index) All() []Record { return x.records().all }
+
+// Clients returns the records for a host, strongest first.
+func (x *Index) Clients(host string) []Record { return x.pick(x.records().byHost[host]) }
+
+// OfApplication returns the records of a workload and of the other revisions of its application, strongest first.
+func (x *Index) OfApplication(c Client) []Record {
+	return x.pick(x.records().byApplication[x.workloads().applicationOf(c)])
+}
+
+// Of returns the records of a workload's application, then those that apply to its whole namespace.
+func (x *Index) Of(c Client) []Record {
+	return append(x.OfApplication(c), x.OfApplication(Client{Namespace: c.Namespace})...)
+}
+
+func (x *Index) pick(positions []int) []Record {
+	all, list := x.All(), make([]Record, len(positions))
+	for i, position := range positions {
+		list[i] = all[position]
+	}
+	return list
+}
+
+func (x *Index) collect() *records {
+	all := slices.Concat(x.addresses(), x.findNamed(true), x.systemRecords())
+	for _, o := range x.Observations() {
+		all = append(all, o.Records...)
+	}
+	for _, view := range x.mesh.Views {
+		h, w := x.Hosts(view), x.workloads()
+		all = slices.Concat(all, h.proxyRecords(w), h.gatewayRecords(), h.namespaceRecords(), h.policyRecords(w))
+	}
+	slices.SortStableFunc(all, strongestFirst)
+	out := &records{all: all[:0], byHost: map[string][]int{}, byApplication: map[Client][]int{}}
+	seen := map[Record]bool{} // several revisions of istiod read the same resources
+	for _, r := range all {
+		r.Name = cmp.Or(r.Name, r.Host)
+		if seen[r] {
+			continue
+		}
+		seen[r] = true
+		application := x.workloads().applicationOf(r.Client)
+		out.byHost[r.Host] = append(out.byHost[r.Host], len(out.all))
+		out.byApplication[application] = append(out.byApplication[application], len(out.all))
+		out.all = append(out.all, r)
+	}
+	return out
+}
+
+func (x *Index) findViews() map[string][]*mesh.View {
+	views := map[string][]*mesh.View{}
+	for _, view := range x.mesh.Views {
+		for i, proxy := range view.Proxies {
+			if i == 0 || proxy.Namespace != view.Proxies[i-1].Namespace {
+				views[proxy.Namespace] = append(views[proxy.Namespace], view)
+			}
+		}
+	}
+	return views
+}
+
+// viewsFor returns the control planes in whose registries the clients of a namespace look up hosts.
+func (x *Index) viewsFor(namespace string) []*mesh.View {
+	if len(x.mesh.Views) > 1 && x.views()[namespace] != nil {
+		return x.views()[namespace]
+	}
+	return x.mesh.Views
+}
+
+// resolve returns the hosts that a client in a namespace can mean by a name, sorted.
+func (x *Index) resolve(name, namespace string) (hosts []string) {
+	for _, view := range x.viewsFor(namespace) {
+		hosts = append(hosts, x.Hosts(view).resolve(name, namespace)...)
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// forHosts returns a copy of a record for each host.
+func forHosts(r Record, hosts ...string) (list []Record) {
+	for _, host := range hosts {
+		r.Host = host
+		list = append(list, r)
+	}
+	return list
+}

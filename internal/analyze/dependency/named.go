@@ -1,0 +1,182 @@
+package dependency
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
+)
+
+// Named returns the hosts that workloads use as addresses in their env, args and ConfigMaps. It omits weak evidence,
+// and is much cheaper than All.
+func (x *Index) Named() []Record {
+	return slices.DeleteFunc(slices.Clone(x.addresses()), func(r Record) bool { return r.Weak })
+}
+
+// NewlyNamed returns the records of head.Named whose application did not name the same host and port in the base.
+func NewlyNamed(base, head *Index) []Record {
+	type address struct {
+		application Client
+		host        string
+		port        int
+	}
+	named := head.Named()
+	if len(named) == 0 {
+		return nil
+	}
+	known := map[address]bool{}
+	for _, r := range base.addresses() {
+		application := base.workloads().applicationOf(r.Client)
+		known[address{application, r.Host, r.Port}], known[address{application, r.Name, r.Port}] = true, true
+	}
+	return slices.DeleteFunc(named, func(r Record) bool {
+		application := head.workloads().applicationOf(r.Client)
+		sameHost := known[address{application, r.Host, r.Port}] && !hostname.IsWildcard(r.Host)
+		return sameHost || known[address{application, r.Name, r.Port}] || base.MayOmit(r)
+	})
+}
+
+// MayOmit reports whether this mesh's workload might name a host of another revision without the index showing it.
+// Snapshot files store only the names that match a service, or none, and ConfigMaps are not read from a cluster.
+func (x *Index) MayOmit(r Record) bool {
+	snap := x.mesh.Snapshot.In(r.Source.Cluster)
+	switch {
+	case x.workloads().byClient[r.Client] == nil:
+		return false
+	case snap.MentionsUnread:
+		return true
+	case r.Kind == ConfigMap && findConfigMap(snap, r.Source.Namespace, r.Source.Name) == nil:
+		return snap.Running()
+	}
+	return snap.MentionsFiltered && !strings.Contains(r.Host, ".svc.") && len(x.resolve(r.Name, r.Client.Namespace)) == 0
+}
+
+func findConfigMap(snap *snapshot.Snapshot, namespace, name string) *snapshot.AppConfig {
+	key := snapshot.Key{Kind: "ConfigMap", Namespace: namespace, Name: name}
+	i, found := slices.BinarySearchFunc(snap.AppConfigs, key, func(c snapshot.AppConfig, k snapshot.Key) int { return c.Key().Compare(k) })
+	if !found {
+		return nil
+	}
+	return &snap.AppConfigs[i]
+}
+
+// findNamed returns the records either for the addresses, or for the other words, in the configuration of applications.
+func (x *Index) findNamed(words bool) (list []Record) {
+	if len(x.mesh.Views) == 0 {
+		return nil
+	}
+	add := func(r Record, a snapshot.Address) {
+		if a.Weak == words {
+			list = append(list, x.recordsFor(r, a)...)
+		}
+	}
+	readers := map[*snapshot.AppConfig][]reader{}
+	for _, w := range x.workloads().all {
+		known := map[snapshot.Address]bool{}
+		for _, spec := range w.specs {
+			for _, a := range spec.Addresses {
+				r := Record{Client: w.Client, Kind: Env, Weak: spec.secondary, Source: spec.source, relation: "named in the env or args of"}
+				if a.Place == podtext.Args {
+					r.Kind = Args
+				}
+				if !known[a] || w.templated && !spec.secondary {
+					known[a] = true
+					add(r, a)
+				}
+			}
+			for _, use := range spec.ConfigMaps {
+				config := findConfigMap(x.mesh.Snapshot.In(spec.source.Cluster), w.Namespace, use.Name)
+				readers[config] = append(readers[config], reader{w, use.Key, spec.secondary})
+			}
+		}
+	}
+	for cluster, snap := range x.mesh.Snapshot.Clusters() {
+		for i := range snap.AppConfigs {
+			config := &snap.AppConfigs[i]
+			visitConfig(config, cluster, readers[config], add)
+		}
+	}
+	return list
+}
+
+// reader is a workload that uses one key of a ConfigMap, or all of them.
+type reader struct {
+	*workload
+	key       string
+	secondary bool // see podSpec
+}
+
+// visitConfig visits each address of a ConfigMap or custom resource for each client that can use it.
+func visitConfig(config *snapshot.AppConfig, cluster string, readers []reader, visit func(Record, snapshot.Address)) {
+	// Without a known reader, any workload of the namespace could get a ConfigMap from the API server.
+	r := Record{Client: Client{Namespace: config.Object.Namespace}, Kind: ConfigMap, Weak: true, Source: config.Object, relation: "named in"}
+	r.Source.Cluster = cluster
+	if config.Object.Kind != "ConfigMap" {
+		r.Kind, r.Client.Name = CustomResource, config.Object.Name
+	}
+	// A ConfigMap that several applications share does not show which of them uses an address.
+	shared := slices.ContainsFunc(readers, func(other reader) bool { return other.application != readers[0].application })
+	for _, a := range config.Addresses {
+		if len(readers) == 0 {
+			visit(r, a)
+		}
+		for _, by := range readers {
+			r.Client = by.Client
+			r.Weak = by.secondary || by.key != a.Place && (shared || by.key != "")
+			visit(r, a)
+		}
+	}
+}
+
+// recordsFor completes a record for each host that an address matches.
+func (x *Index) recordsFor(r Record, a snapshot.Address) []Record {
+	namespace := r.Client.Namespace
+	h := x.Hosts(x.viewsFor(namespace)[0])
+	if hostname.IsWildcard(a.Host) && h.View.ServicesByHost(a.Host) == nil {
+		return nil
+	}
+	hosts := slices.DeleteFunc(x.resolve(a.Host, namespace), func(host string) bool { return host == "*" })
+	if len(hosts) == 0 {
+		r.Undefined, hosts = true, h.undefinedHost(a, r)
+	}
+	r.Scheme, r.Port, r.Weak = a.Scheme, a.Port, r.Weak || a.Weak
+	if !a.Weak {
+		r.Name = a.Host
+	}
+	list := forHosts(r, hosts...)
+	for i := range list { // applications often have their own address in order to advertise it
+		labels, _ := x.PodLabels(r.Client)
+		if own := h.View.Service(list[i].Host, namespace); own != nil && snapshot.Selects(own.Selector, labels) {
+			list[i].Weak = true
+		}
+	}
+	return list
+}
+
+// undefinedHost returns the host of an address that matches no service, if its form leaves no doubt that it is one.
+func (x *Hosts) undefinedHost(a snapshot.Address, r Record) []string {
+	service := x.serviceName(a.Host)
+	switch {
+	case service != "" && (strings.Contains(a.Host, ".svc") || a.Scheme != "" || a.Port != 0):
+		return []string{service}
+	case a.Scheme == "", r.Kind == ConfigMap: // files also contain links, schemas and the names of nginx upstreams
+		return nil
+	case !strings.Contains(a.Host, "."):
+		return []string{x.View.KubernetesHost(a.Host, r.Client.Namespace)}
+	}
+	return []string{a.Host}
+}
+
+// ProxiedService returns the service of a named host, or nil unless requests to it pass through this proxy of the client.
+func (r Record) ProxiedService(proxy *mesh.Proxy) *mesh.Service {
+	svc := dataplane.PreferredService(proxy.View.ServicesByHost(r.Host), r.Port)
+	if svc == nil || r.Source.Cluster != proxy.Home.RemoteName() ||
+		!slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return port.Protocol != mesh.UDP }) {
+		return nil
+	}
+	return svc
+}

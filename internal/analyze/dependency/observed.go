@@ -1,0 +1,130 @@
+package dependency
+
+import (
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+)
+
+// workloadNameLabel overrides the source_workload label of Istio's metrics.
+const workloadNameLabel = "service.istio.io/workload-name"
+
+// Observation is a traffic record, matched to the mesh.
+type Observation struct {
+	*traffic.Record
+	// Clients are the workloads in the input that have the record's name. If there is none, Records use the name as written.
+	Clients []Client
+	Records []Record
+	// Unidentified is true if the destination could be any service: an address, "unknown", or a name without its namespace.
+	Unidentified bool
+}
+
+// Observations returns the traffic records, except those of the clients without a proxy that only servers report.
+func (x *Index) Observations() []Observation { return x.observations() }
+
+func (x *Index) observe() (list []Observation) {
+	if x.traffic == nil || len(x.mesh.Views) == 0 {
+		return nil
+	}
+	byName, records := x.clientsByName(), x.traffic.Records()
+	for i := range records {
+		o := Observation{Record: &records[i]}
+		if o.Namespace == "unknown" {
+			continue
+		}
+		for _, name := range o.Workloads {
+			if o.Clients == nil && name != "" {
+				o.Clients = byName[o.Namespace+"/"+name]
+			}
+		}
+		for _, c := range x.sendersOf(&o) {
+			x.addDestination(&o, c)
+		}
+		list = append(list, o)
+	}
+	return list
+}
+
+// sendersOf returns the possible clients of a record. One without a name or namespace can come from any workload.
+func (x *Index) sendersOf(o *Observation) (clients []Client) {
+	switch {
+	case o.Clients != nil:
+		return o.Clients
+	case o.Namespace != "" && o.Workloads[0] == "unknown":
+		return []Client{{Namespace: o.Namespace}}
+	case o.Namespace != "":
+		return []Client{{o.Namespace, o.Workloads[0]}}
+	}
+	for _, namespace := range slices.Sorted(maps.Keys(x.workloads().byNamespace)) {
+		clients = append(clients, Client{Namespace: namespace})
+	}
+	return clients
+}
+
+// clientsByName finds workloads by the names that metrics and access logs use, as in traffic.ClientNames.
+func (x *Index) clientsByName() map[string][]Client {
+	byName := map[string][]Client{}
+	add := func(c Client, names ...string) {
+		for _, name := range slices.Compact(names) {
+			for _, key := range traffic.ClientNames(c.Namespace + "/" + name) {
+				if name != "" && !slices.Contains(byName[key], c) {
+					byName[key] = append(byName[key], c)
+				}
+			}
+		}
+	}
+	for _, w := range x.workloads().all {
+		add(w.Client, w.Name, w.labels[workloadNameLabel])
+	}
+	for _, view := range x.mesh.Views {
+		for _, proxy := range view.Proxies {
+			_, owner, _ := strings.Cut(proxy.Workload, "/")
+			add(ClientOf(proxy.Pod), proxy.Name, proxy.WorkloadName, owner)
+		}
+	}
+	return byName
+}
+
+func (x *Index) addDestination(o *Observation, c Client) {
+	r := Record{
+		Client: c, Name: o.Host, Port: o.Port, Kind: Observed, Passthrough: o.Passthrough,
+		Source: result.Ref{Kind: "File", Name: o.Source.File, Source: o.Source}, relation: "observed",
+	}
+	h, hosts := x.Hosts(x.viewsFor(c.Namespace)[0]), x.resolve(o.Host, c.Namespace)
+	addCandidates := func(relation string, matches func(*mesh.Service) bool) {
+		for _, svc := range h.View.Services {
+			if matches(svc) {
+				o.Records = append(o.Records, Record{Client: c, Host: svc.Host, Kind: Observed, Weak: true, Source: r.Source, relation: relation})
+			}
+		}
+	}
+	// A Service or ServiceEntry can be deployed from another repository or cluster.
+	switch service := h.serviceName(o.Host); {
+	case len(hosts) > 0 && hostname.IsWildcard(o.Host):
+		addCandidates("matches the observed destination "+o.Host, func(svc *mesh.Service) bool { return Overlap(svc.Host, o.Host) })
+	case len(hosts) > 0:
+	case service != "":
+		hosts, r.Undefined = []string{service}, true
+	case o.Passthrough:
+	case !isQualifiedName(o.Host):
+		o.Unidentified = true
+		addCandidates("might be the service that the traffic data lists as "+o.Host, func(svc *mesh.Service) bool {
+			return svc.Name == o.Host || svc.ObjectName == o.Host
+		})
+	case !h.View.Whole:
+		hosts, r.Undefined = []string{o.Host}, true
+	}
+	o.Records = append(o.Records, forHosts(r, hosts...)...)
+}
+
+func isQualifiedName(name string) bool {
+	return strings.Contains(name, ".") && net.ParseIP(name) == nil && len(validation.IsDNS1123Subdomain(strings.TrimPrefix(name, "*."))) == 0
+}

@@ -1,0 +1,133 @@
+package dependency
+
+import (
+	"slices"
+	"strings"
+
+	security "istio.io/api/security/v1beta1"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+)
+
+// identity is a client that a policy names. Either part can be empty, which means any.
+type identity struct{ namespace, account string }
+
+// policyRecords returns the services whose AuthorizationPolicies admit a client by name.
+func (x *Hosts) policyRecords(w *workloads) (list []Record) {
+	for _, cfg := range x.View.Policies.AuthorizationPolicies {
+		var clients []Client
+		for _, id := range admittedBy(cfg.Spec, cfg.Namespace) {
+			clients = append(clients, w.withIdentity(id)...)
+		}
+		if len(clients) == 0 {
+			continue
+		}
+		services := x.ByNamespace[cfg.Namespace]
+		if cfg.Namespace == x.View.RootNamespace {
+			services = x.View.Services
+		}
+		targeted := cfg.Spec.GetSelector() != nil || len(scope.TargetRefs(cfg.Spec)) > 0
+		for _, svc := range services {
+			if !x.protects(cfg.Spec, svc) {
+				continue
+			}
+			for _, c := range clients {
+				if c != (Client{Namespace: svc.Namespace}) { // most namespaces admit their own workloads
+					weak := !targeted || w.byClient[c] == nil
+					list = append(list, Record{Client: c, Host: svc.Host, Kind: Policy, Weak: weak, Source: cfg.Ref(), relation: "allowed by"})
+				}
+			}
+		}
+	}
+	return list
+}
+
+// withIdentity returns the workloads that use a service account. If there is none, the account's name stands for a future one.
+func (w *workloads) withIdentity(id identity) (clients []Client) {
+	anyAccount := id.account == "" || id.account == "default" // most workloads share the default account
+	candidates := w.byNamespace[id.namespace]
+	switch {
+	case anyAccount && id.namespace == "":
+		return nil
+	case anyAccount:
+		return []Client{{Namespace: id.namespace}}
+	case id.namespace == "":
+		candidates = w.all
+	}
+	for _, one := range candidates {
+		if one.account == id.account {
+			clients = append(clients, one.Client)
+		}
+	}
+	if clients == nil && id.namespace != "" {
+		return []Client{{id.namespace, id.account}}
+	}
+	return clients
+}
+
+// admittedBy returns the clients that an ALLOW policy lists, or that a DENY policy exempts.
+// A wildcard such as team-* grants access to a group, and does not show that any member needs it.
+func admittedBy(policy *security.AuthorizationPolicy, namespace string) (list []identity) {
+	add := func(key string, values, notValues []string) {
+		if policy.GetAction() == security.AuthorizationPolicy_DENY {
+			values = notValues
+		} else if policy.GetAction() != security.AuthorizationPolicy_ALLOW {
+			return
+		}
+		for _, value := range values {
+			id := parseIdentity(key, value, namespace)
+			if strings.Contains(id.account, "*") {
+				id.account = ""
+			}
+			if !strings.Contains(id.namespace, "*") && !slices.Contains(list, id) {
+				list = append(list, id)
+			}
+		}
+	}
+	for _, rule := range policy.GetRules() {
+		for _, from := range rule.GetFrom() {
+			s := from.GetSource()
+			add("source.namespace", s.GetNamespaces(), s.GetNotNamespaces())
+			add("source.principal", s.GetPrincipals(), s.GetNotPrincipals())
+			add("source.serviceAccount", s.GetServiceAccounts(), s.GetNotServiceAccounts())
+		}
+		for _, c := range rule.GetWhen() {
+			add(c.GetKey(), c.GetValues(), c.GetNotValues())
+		}
+	}
+	return list
+}
+
+func parseIdentity(key, value, policyNamespace string) (id identity) {
+	switch key {
+	case "source.namespace":
+		id.namespace = value
+	case "source.principal":
+		_, path, _ := strings.Cut(value, "/ns/")
+		id.namespace, _, _ = strings.Cut(path, "/")
+		_, id.account, _ = strings.Cut(value, "/sa/")
+	case "source.serviceAccount":
+		id = identity{policyNamespace, value}
+		if namespace, account, qualified := strings.Cut(value, "/"); qualified {
+			id = identity{namespace, account}
+		}
+	}
+	return id
+}
+
+// protects reports whether a policy applies to the workloads behind a service.
+func (x *Hosts) protects(policy *security.AuthorizationPolicy, svc *mesh.Service) bool {
+	if refs := scope.TargetRefs(policy); len(refs) > 0 {
+		for _, ref := range refs {
+			if ref.GetKind() == svc.Ref.Kind && ref.GetName() == svc.Ref.Name ||
+				ref.GetKind() == "Gateway" && ref.GetName() == svc.Selector[scope.GatewayNameLabel] {
+				return true
+			}
+		}
+		return false
+	}
+	labels := policy.GetSelector().GetMatchLabels()
+	return !svc.External && (mesh.LabelsSubset(labels, svc.Selector) ||
+		slices.ContainsFunc(x.View.Endpoints.Of(svc.Host, svc.Namespace), func(e mesh.Endpoint) bool { return e.Labels.Include(labels) }))
+}

@@ -1,0 +1,119 @@
+package dependency
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+// Client is a workload. An empty Name means any workload of the namespace. An empty Namespace means that the namespace is unknown,
+// or that the client is not a pod.
+type Client struct{ Namespace, Name string }
+
+// ClientOf returns the workload of a pod.
+func ClientOf(pod *snapshot.Pod) Client {
+	if pod.Owner.Kind == "Node" { // a static pod
+		return Client{pod.Namespace, pod.Name}
+	}
+	_, name := mesh.OwnerOf(pod)
+	return Client{pod.Namespace, name}
+}
+
+func (c Client) String() string {
+	switch {
+	case c.Namespace == "":
+		return cmp.Or(c.Name, "an unidentified client")
+	case c.Name == "":
+		return "namespace " + c.Namespace
+	}
+	return c.Namespace + "/" + c.Name
+}
+
+func (c Client) compare(other Client) int {
+	return cmp.Or(strings.Compare(c.Namespace, other.Namespace), strings.Compare(c.Name, other.Name))
+}
+
+// Kind is the type of evidence for a dependency.
+type Kind int
+
+// The kinds of evidence, from the most to the least direct.
+const (
+	Observed       Kind = iota // in the traffic data
+	Env                        // named in a container's env
+	Args                       // named in a container's command or args
+	ConfigMap                  // named in a ConfigMap
+	CustomResource             // named in a resource from which an operator creates pods
+	Proxy                      // Envoy or the pod's resolver connects to the host
+	Ingress                    // the backend of an Ingress that the client serves
+	Webhook                    // the API server or Flagger calls the host
+	Scrape                     // a ServiceMonitor selects the Service
+	Route                      // a gateway routes to the host, or the namespace has routing rules for it
+	Policy                     // an AuthorizationPolicy of the server names the client
+	ServiceEntry               // the namespace defines the host, or the host is exported to it by name
+)
+
+// Record is one piece of evidence that a client needs a host.
+type Record struct {
+	Client Client
+	Host   string // as in the service registry, where it can be a wildcard
+	Name   string // the DNS name that the client uses
+	// Undefined is true if the input has no service for the host.
+	Undefined bool
+	Scheme    string // http, https, grpc or tcp; empty if unknown
+	Port      int    // 0 if unknown
+	Path      string // never taken from an application's configuration, where it can be a credential
+
+	Kind Kind
+	// Weak evidence keeps a host in a Sidecar, but must never fail a check.
+	Weak bool
+	// Passthrough is true if the client's proxy had no configuration for an observed request.
+	Passthrough bool
+	Source      result.Ref // zero for the mesh configuration
+
+	relation string // what the host is to Source, such as "JWKS host of"
+}
+
+// Reason describes the evidence without the client and the host, such as "allowed by AuthorizationPolicy shop/cart".
+func (r Record) Reason() string {
+	if r.Kind == Observed || r.Source.IsZero() {
+		return r.relation
+	}
+	return r.relation + " " + r.Source.Kind + " " + strings.TrimPrefix(r.Source.Namespace+"/"+r.Source.Name, "/")
+}
+
+// String describes the record in a sentence without a final period.
+func (r Record) String() string {
+	host, _, _ := strings.Cut(r.Host, ".svc.")
+	var text string
+	switch r.Kind {
+	case Observed:
+		text = "calls " + host + " in the traffic data"
+	case Env:
+		text = "names " + host + " in its env"
+	case Args:
+		text = "names " + host + " in its command or args"
+	case ConfigMap, CustomResource:
+		text = "names " + host + " in " + r.Source.Kind + " " + r.Source.Name
+	case Policy:
+		text = "is " + r.Reason() + " to call " + host
+	default:
+		text = "needs " + host + ": " + r.Reason()
+	}
+	if location := r.Source.Source.String(); location != "" {
+		text += " (" + location + ")"
+	}
+	return r.Client.String() + " " + text
+}
+
+func strongestFirst(a, b Record) int {
+	switch {
+	case a.Weak == b.Weak:
+		return int(a.Kind - b.Kind)
+	case a.Weak:
+		return 1
+	}
+	return -1
+}

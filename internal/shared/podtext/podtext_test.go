@@ -1,0 +1,86 @@
+package podtext
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// strong lists the addresses that are not weak, as "scheme host port".
+func strong(addresses []Address) string {
+	var list []string
+	for _, a := range addresses {
+		if !a.Weak {
+			list = append(list, strings.TrimSpace(fmt.Sprint(a.Scheme, " ", a.Host, " ", a.Port)))
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+func inContainer(c corev1.Container) []Address {
+	return InPod(&corev1.PodSpec{Containers: []corev1.Container{c}}, "shop")
+}
+
+func TestArguments(t *testing.T) {
+	for text, want := range map[string]string{
+		"jdbc:postgresql://user:secret@db/app?ssl=true": "tcp db 0",
+		"amqp://me:12/a.b@queue:5672":                   "tcp queue 5672",
+		"https://registry.example/@scope":               "https registry.example 443",
+		"user:secret@tcp(db.data:3306)/app":             "db.data 3306",
+		"--brokers=a.data:9092,b.data:9092":             "a.data 9092, b.data 9092",
+		"--redis-host cache worker":                     "cache 0",
+		"dns:///Cart.shop.:80":                          "grpc cart.shop 80",
+		"${URL:-http://cart}":                           "http cart 80",
+		"--docs=https://a.example --docs=http://docs":   "http docs 80",
+		"--mode cache":                                  "",
+		"--cors-origin=http://web":                      "",
+		"--topic orders.shop postgres:16 s3://cart":     "",
+		"http://cart.$(UNKNOWN):80":                     "",
+	} {
+		if got := strong(inContainer(corev1.Container{Args: []string{text}})); got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestVariables(t *testing.T) {
+	env := []corev1.EnvVar{
+		{Name: "NS", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.namespace"}}},
+		{Name: "CART", Value: "http://cart.$(NS):8080/secret"}, {Name: "DB_HOST", Value: "db"}, {Name: "DB_PORT", Value: "5432"},
+		{Name: "NO_PROXY", Value: "a.shop,b.shop"}, {Name: "MODE", Value: "cache"}, {Name: "BOMB", Value: "1"},
+	}
+	env = append(env, slices.Repeat([]corev1.EnvVar{{Name: "BOMB", Value: "$(BOMB)$(BOMB)"}}, 64)...)
+	found := inContainer(corev1.Container{Env: env})
+	if strong(found) != "http cart.shop 8080, db 5432" || !slices.Contains(found, Address{Host: "cache", Place: Env, Weak: true}) {
+		t.Errorf("got %v", found)
+	}
+}
+
+func TestFiles(t *testing.T) {
+	for text, want := range map[string]string{
+		"db:\n  host: db\n  name: cart\n":                "db 0",
+		`{"host":"db","url":"http://cart"}`:              "http cart 80, db 0",
+		"location / {\n proxy_pass http://cart:81;\n}\n": "http cart 81",
+		"# url: http://old\nlogger: cart.shop\n":         "",
+		"allowedOrigins:\n- http://web\n- http://app\n":  "",
+	} {
+		if got := strong(InConfigMap(map[string]string{"app.conf": text})); got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+// FuzzInPod checks that no preceding line hides an address, and that a host has no other part of a value.
+func FuzzInPod(f *testing.F) {
+	f.Add(`--a=b:80 "c": d://e:f@g/h # $(I)`)
+	f.Fuzz(func(t *testing.T, text string) {
+		found := inContainer(corev1.Container{Args: []string{text, "\n--url=http://cart"}})
+		leaks := slices.ContainsFunc(found, func(a Address) bool { return a.Host == "" || strings.ContainsAny(a.Host, "@:/= ") })
+		if leaks || !strings.Contains(strong(found), "http cart 80") {
+			t.Errorf("got %v", found)
+		}
+	})
+}

@@ -1,0 +1,255 @@
+package podtext
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// scanner collects the distinct addresses of several texts. It runs for every workload and ConfigMap, so it avoids regular expressions.
+type scanner struct {
+	files bool // the texts can be configuration files, where many words contain a dot
+	found map[Address]bool
+	words map[string]string // the place of each possible name
+}
+
+// role is what the name of a variable, option or key shows about its value.
+type role int
+
+const (
+	unknownValue role = iota
+	hostValue         // a host, even if it is a single word
+	labelValue        // not a host, unless it is a URL
+	linkValue         // probably for a browser, unless it has the form of a cluster address
+	listedValue       // hosts that the application does not connect to
+)
+
+var (
+	hostSuffixes  = []string{"host", "hostname", "addr", "addres", "addresse", "server", "endpoint", "broker", "url"}
+	labelSuffixes = []string{"image", "topic", "queue", "user", "username", "password", "secret", "token", "key", "service_name"}
+	listedWords   = []string{
+		"no_proxy", "noproxy", "nonproxy", "allow", "origin", "cors", "audience", "issuer", "advertise", "redirect", "callback", "public",
+		"xmlns",
+	}
+	linkWords = []string{
+		"_link", "link_", "docs", "documentation", "help", "support", "homepage", "website", "logo", "terms", "privacy", "react_app_", "vite_",
+		"frontend_url", "external_url", "external-url", "root_url", "site_url", "app_url",
+	}
+)
+
+func roleOf(setting string) role {
+	singular := strings.TrimSuffix(setting, "s")
+	endsWith := func(suffix string) bool { return strings.HasSuffix(singular, suffix) }
+	contains := func(word string) bool { return strings.Contains(setting, word) }
+	switch {
+	case slices.ContainsFunc(listedWords, contains):
+		return listedValue
+	case slices.ContainsFunc(linkWords, contains):
+		return linkValue
+	case slices.ContainsFunc(hostSuffixes, endsWith):
+		return hostValue
+	case slices.ContainsFunc(labelSuffixes, endsWith):
+		return labelValue
+	}
+	return unknownValue
+}
+
+// scan reads the value of one setting.
+func (s *scanner) scan(place, setting, value string, siblings map[string]string) {
+	value = strings.ToLower(value)
+	s.addWords(place, value)
+	isFile := s.files && strings.Contains(value, "\n")
+	for v := range valuesIn(strings.ToLower(setting), value) {
+		a, ok := parseAddress(v.word)
+		qualified := strings.Contains(a.Host, ".svc") || !isFile && strings.Contains(a.Host, ".")
+		looksLikeAddress := a.Scheme != "" || a.Port != 0 || qualified
+		if !ok || !looksLikeAddress && !v.adjacent {
+			continue
+		}
+		switch r := roleOf(v.setting); {
+		case r == listedValue, r == labelValue && v.adjacent && a.Scheme == "":
+		case r == linkValue && a.Port == 0 && strings.Contains(a.Host, ".") && !strings.Contains(a.Host, ".svc"):
+		case looksLikeAddress, r == hostValue, r == linkValue && strings.HasSuffix(v.setting, "host"):
+			a.Place = place
+			if a.Port == 0 {
+				a.Port = defaultPort(setting, a.Scheme, siblings)
+			}
+			s.add(a)
+		}
+	}
+}
+
+// defaultPort returns the port of an address that has none, or 0. DB_PORT supplies that of DB_HOST, and might supply that of DB_URL.
+func defaultPort(setting, scheme string, siblings map[string]string) int {
+	prefix := setting[:strings.LastIndexByte(setting, '_')+1]
+	port, found := siblings[prefix+"PORT"]
+	switch {
+	case !found, prefix == "": // PORT alone is the application's own
+		return parsePort(urlPorts[scheme])
+	case scheme == "":
+		return parsePort(port)
+	}
+	return 0
+}
+
+// value is a word with the last option or key before it.
+type value struct {
+	setting, word string
+	adjacent      bool // it is in the first value, or comma-separated list, after the setting
+}
+
+// valuesIn splits a command line or a configuration file. It skips comments.
+func valuesIn(setting, text string) iter.Seq[value] {
+	isPunctuation := func(r rune) bool {
+		return r == ',' || r == ';' || r == '"' || r == '\'' || r == '(' || r == ')' || r == '[' || r == ']' || r == '{' || r == '}'
+	}
+	return func(yield func(value) bool) {
+		adjacent := true
+		for line := range strings.Lines(strings.ReplaceAll(text, `":`, `: `)) {
+			for field := range strings.FieldsSeq(line) {
+				if field[0] == '#' || field == "//" {
+					break
+				}
+				hasValue := false
+				for word := range strings.FieldsFuncSeq(field, isPunctuation) {
+					if name, rest := cutSetting(word); name != "" {
+						setting, word, adjacent = name, rest, true
+					}
+					hasValue = word != ""
+					if hasValue && !yield(value{setting, word, adjacent}) {
+						return
+					}
+				}
+				adjacent = adjacent && (!hasValue || strings.HasSuffix(field, ","))
+			}
+			adjacent = false
+		}
+	}
+}
+
+// cutSetting splits "name=value", "--name" and "name:". The name is empty for any other word.
+func cutSetting(word string) (name, rest string) {
+	name, rest, assigned := strings.Cut(word, "=")
+	isOption := word[0] == '-' && word != "-"
+	if strings.Contains(name, "/") || !assigned && !isOption && !strings.HasSuffix(word, ":") {
+		return "", word
+	}
+	return strings.TrimSuffix(name, ":"), rest
+}
+
+// schemes maps the scheme of a URL to its protocol. Any other scheme is tcp. An empty protocol means that the URL names no TCP server.
+var schemes = map[string]string{
+	"http": "http", "ws": "http", "https": "https", "wss": "https", "grpc": "grpc", "dns": "grpc", "xds": "grpc",
+	"file": "", "unix": "", "sqlite": "", "s3": "", "s3a": "", "gs": "", "spiffe": "", "udp": "",
+}
+
+var urlPorts = map[string]string{"http": "80", "https": "443"}
+
+// lowestPort separates ports from versions, as in postgres:16.
+const lowestPort = 21
+
+// parseAddress reads a URL, or a host with an optional port and path.
+func parseAddress(word string) (a Address, ok bool) {
+	if scheme, rest, isURL := strings.Cut(word, "://"); isURL && !strings.Contains(scheme, "/") {
+		protocol, known := schemes[scheme[strings.LastIndexAny(scheme, ":=-")+1:]]
+		if known && protocol == "" {
+			return a, false
+		}
+		a.Scheme, word = cmp.Or(protocol, "tcp"), strings.TrimPrefix(rest, "/")
+	}
+	// A password can contain any character, so the host follows the last @, unless that is clearly in the path.
+	if at := strings.LastIndexByte(word, '@'); at >= 0 && strings.ContainsAny(authorityOf(word), ":@") {
+		word = word[at+1:]
+	}
+	host, port, hasPort := strings.Cut(authorityOf(word), ":")
+	a.Host, a.Port = strings.TrimSuffix(host, "."), parsePort(port)
+	return a, isName(a.Host) && a.Host != "localhost" && (!hasPort || a.Port >= lowestPort)
+}
+
+func authorityOf(word string) string {
+	if end := strings.IndexAny(word, "/?"); end >= 0 {
+		return word[:end]
+	}
+	return word
+}
+
+// parsePort returns 0 for an invalid port.
+func parsePort(text string) int {
+	if text == "" {
+		return 0
+	}
+	port, err := strconv.ParseUint(text, 10, 16)
+	if err != nil {
+		return 0
+	}
+	return int(port)
+}
+
+// maxName is the length limit of a DNS name (RFC 1035).
+const maxName = 253
+
+func isName(word string) bool {
+	return word != "" && len(word) <= maxName && word[0] >= 'a' && !strings.ContainsFunc(word, endsName) && !strings.Contains(word, "..")
+}
+
+func endsName(r rune) bool {
+	return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '.' && r != '-'
+}
+
+// Names yields the possible DNS names, wildcards and IPv4 addresses in any text, such as URLs, cluster names and Lua code.
+func Names(text string) iter.Seq[string] {
+	// Protobuf type URLs would match a ServiceEntry for *.googleapis.com.
+	text = strings.ReplaceAll(strings.ToLower(text), "type.googleapis.com/", "/")
+	return func(yield func(string) bool) {
+		for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return endsName(r) && r != '*' }) {
+			name := strings.Trim(word, ".-")
+			plausible := name != "" && len(name) <= maxName && (name[0] >= 'a' || strings.Contains(name, "."))
+			if plausible && !yield(name) {
+				return
+			}
+		}
+	}
+}
+
+func (s *scanner) addWords(place, text string) {
+	if s.files {
+		place = ""
+	}
+	for name := range Names(text) {
+		if s.words == nil {
+			s.words = map[string]string{}
+		}
+		if _, known := s.words[name]; !known {
+			s.words[name] = place
+		}
+	}
+}
+
+func (s *scanner) add(a Address) {
+	if s.found == nil {
+		s.found = map[Address]bool{}
+	}
+	s.found[a] = true
+}
+
+// addresses returns the sorted result. It copies the hosts, so that the texts can be freed.
+func (s *scanner) addresses() (list []Address) {
+	list = slices.Grow(list, len(s.words))
+	for a := range s.found {
+		delete(s.words, a.Host)
+		a.Host = strings.Clone(a.Host)
+		list = append(list, a)
+	}
+	for name, place := range s.words {
+		list = append(list, Address{Host: strings.Clone(name), Place: place, Weak: true})
+	}
+	slices.SortFunc(list, func(a, b Address) int {
+		if a.Host != b.Host {
+			return strings.Compare(a.Host, b.Host)
+		}
+		return cmp.Or(b.Port-a.Port, strings.Compare(b.Scheme, a.Scheme), strings.Compare(b.Place, a.Place))
+	})
+	return list
+}
