@@ -45,10 +45,10 @@ const accessExample = `  # Show who can reach the services of a namespace
   kubectl mesh-audit access -f manifests/ -R -o html > access.html`
 
 type accessFlags struct {
-	input              inputFlags
-	output, from       string
-	only               []string
-	all, allNamespaces bool
+	input        inputFlags
+	output, from string
+	only         []string
+	all          bool
 }
 
 func newAccessCommand(g *global) *cobra.Command {
@@ -74,7 +74,7 @@ func newAccessCommand(g *global) *cobra.Command {
 			}
 			return f.run(cmd.Context(), g, strings.Join(args, ""))
 		},
-		ValidArgsFunction: cobra.NoFileCompletions,
+		ValidArgsFunction: completeHosts(g, &f.input),
 	}
 	f.input.add(cmd, true)
 	f.input.addOn(cmd)
@@ -84,7 +84,6 @@ func newAccessCommand(g *global) *cobra.Command {
 	flags.StringSliceVar(&f.only, "only", nil, "Show only services that meet these `conditions`: "+strings.Join(access.Conditions, ", "))
 	fixedCompletion(cmd, "only", access.Conditions...)
 	flags.BoolVar(&f.all, "all", false, "List every destination, client and request instead of a summary")
-	flags.BoolVarP(&f.allNamespaces, "all-namespaces", "A", false, "Show all namespaces (the default unless -n is given)")
 	_ = cmd.RegisterFlagCompletionFunc("from", completeProxies(g, &f.input))
 	return cmd
 }
@@ -97,11 +96,11 @@ func (f *accessFlags) run(ctx context.Context, g *global, service string) error 
 	defer tuneCollector(in.Snapshot)()
 	m, bar := audit.Open(in.Snapshot), g.newProgress()
 	options := access.Options{Progress: func(done, total int) { bar.printf("tracing requests: %d of %d destinations checked", done, total) }}
-	namespace := g.namespace()
-	if f.allNamespaces {
-		namespace = ""
-	}
+	namespace := g.selectedNamespace()
 	targets := newTargetFilter(service, namespace)
+	if targets.namespace == "" && !strings.Contains(targets.name, ".") {
+		targets.namespace = g.namespaceOfService(in.Snapshot, targets.name)
+	}
 	if service != "" || namespace != "" {
 		options.Target = targets.selects
 	}
@@ -179,6 +178,7 @@ func clientFilter(g *global, m *audit.Mesh, name string, diagnostics []result.Di
 }
 
 func (f *accessFlags) print(g *global, r *result.AccessReport, service string) error {
+	r.Context = g.context
 	out := g.streams.Out
 	switch f.output {
 	case "json":

@@ -320,6 +320,7 @@ func estimate(
 }
 
 func (f *capacityFlags) print(g *global, c *result.Capacity) error {
+	c.Context = g.context
 	out := g.streams.Out
 	switch f.output {
 	case "json":

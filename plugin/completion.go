@@ -13,9 +13,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/metadata"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/mesh-audit/mesh-audit/audit"
@@ -150,7 +147,7 @@ const (
 // entries of the kubeconfig.
 func registerCompletions(root *cobra.Command, g *global) {
 	namespaces := func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-		return g.complete(cmd, prefix, "", "namespaces", metav1.ListOptions{})
+		return completeFrom(cmd, prefix, func(ctx context.Context) []string { return g.objectNames(ctx, "", "namespace", "", "") })
 	}
 	_ = root.RegisterFlagCompletionFunc("namespace", namespaces)
 	for _, cmd := range root.Commands() {
@@ -174,23 +171,23 @@ func registerCompletions(root *cobra.Command, g *global) {
 }
 
 // completeProxies completes what names a proxy: workloads of the files or the demo
-// mesh that the flags name, else the cluster's pods that have a proxy.
+// mesh that the flags name, else those of the cluster.
 func completeProxies(g *global, from *inputFlags) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-		const none = cobra.ShellCompDirectiveNoFileComp
-		if from.Demo != "" || from.Files() {
-			ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
-			defer cancel()
-			return from.workloads(ctx, g.namespace(), prefix), none
+		qualifier := ""
+		if len(args) > 0 && isTypeAndName(args[0], prefix) {
+			qualifier = args[0] + "/"
 		}
-		if len(args) > 0 {
-			return nil, none
+		names, directive := completeFrom(cmd, qualifier+prefix, func(ctx context.Context) []string {
+			if from.Demo != "" || from.Files() {
+				return from.workloads(ctx, g.namespace(), qualifier+prefix)
+			}
+			return g.clusterWorkloads(ctx, qualifier+prefix)
+		})
+		for i := range names {
+			names[i] = strings.TrimPrefix(names[i], qualifier)
 		}
-		namespace, _, err := g.config.ToRawKubeConfigLoader().Namespace()
-		if err != nil {
-			return nil, none
-		}
-		return g.complete(cmd, prefix, namespace, "pods", metav1.ListOptions{LabelSelector: "security.istio.io/tlsMode"})
+		return names, directive
 	}
 }
 
@@ -255,37 +252,6 @@ func (f *inputFlags) workloads(ctx context.Context, namespace, prefix string) []
 		names = alone
 	}
 	return slices.Sorted(maps.Keys(names))
-}
-
-// complete asks the cluster for the names of objects; whatever goes wrong completes nothing.
-func (g *global) complete(cmd *cobra.Command, prefix, namespace, resource string, o metav1.ListOptions) ([]string, cobra.ShellCompDirective) {
-	const none = cobra.ShellCompDirectiveNoFileComp
-	config, err := g.config.ToRESTConfig()
-	if err != nil {
-		return nil, none
-	}
-	client, err := metadata.NewForConfig(config)
-	if err != nil {
-		return nil, none
-	}
-	ctx := cmd.Context()
-	if ctx == nil {
-		ctx = context.Background()
-	}
-	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
-	defer cancel()
-	o.Limit = completionLimit
-	list, err := client.Resource(corev1.SchemeGroupVersion.WithResource(resource)).Namespace(namespace).List(ctx, o)
-	if err != nil {
-		return nil, none
-	}
-	var names []string
-	for i := range list.Items {
-		if name := list.Items[i].Name; strings.HasPrefix(name, prefix) {
-			names = append(names, name)
-		}
-	}
-	return names, none
 }
 
 func fixedCompletion(cmd *cobra.Command, flag string, values ...string) {

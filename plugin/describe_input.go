@@ -1,7 +1,6 @@
 package plugin
 
 import (
-	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -34,9 +33,7 @@ func (f *inputFlags) describe(g *global, args ...string) string {
 }
 
 func describeCluster(g *global) string {
-	raw, _ := g.config.ToRawKubeConfigLoader().RawConfig() // there is no kubeconfig inside a pod
-	name := strings.TrimSpace("live cluster " + cmp.Or(*g.config.Context, raw.CurrentContext))
-	return name + " at " + time.Now().UTC().Format("2006-01-02 15:04 MST")
+	return "live cluster " + g.context + " at " + time.Now().UTC().Format("2006-01-02 15:04 MST")
 }
 
 // describeFilters lists the arguments and flags that select a part of the report, the traffic files, the date and the version.

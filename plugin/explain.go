@@ -98,7 +98,7 @@ func newExplainCommand(g *global) *cobra.Command {
 			if err := o.validate(g, cmd, args); err != nil {
 				return err
 			}
-			return o.run(cmd.Context(), g, len(args))
+			return o.run(cmd.Context(), g, args)
 		},
 	}
 	o.input.add(cmd, true)
@@ -200,7 +200,7 @@ func (o *explainOptions) ask(target string) error {
 	return nil
 }
 
-func (o *explainOptions) run(ctx context.Context, g *global, args int) error {
+func (o *explainOptions) run(ctx context.Context, g *global, arguments []string) error {
 	if o.code != "" {
 		return report.Code(g.streams.Out, explain.LookUp(o.code), g.width())
 	}
@@ -226,7 +226,13 @@ func (o *explainOptions) run(ctx context.Context, g *global, args int) error {
 		}
 		return o.runHost(g, m, gate.Mesh(false, in.Diagnostics, in.Snapshot.AllGaps()))
 	}
-	from := audit.ProxiesOf
+	if o.namesTypeAndName(m, arguments) {
+		arguments = []string{arguments[0] + "/" + arguments[1]}
+		if err := o.validate(g, o.input.cmd, arguments); err != nil {
+			return err
+		}
+	}
+	args, from := len(arguments), audit.ProxiesOf
 	if args == 2 && o.resource == "" && o.configDump == "" {
 		from = clientsOrZtunnels
 	} else if args == 1 {
@@ -267,6 +273,7 @@ func (o *explainOptions) run(ctx context.Context, g *global, args int) error {
 		}
 	}
 	e := answer.Explanation
+	e.Context = g.context
 	e.Gaps = append(gate.Limits(in.Diagnostics, in.Templates), e.Gaps...)
 	result.RenameCluster("", m.LocalName(), e)
 	err = o.print(g, e, func() error {
@@ -276,6 +283,15 @@ func (o *explainOptions) run(ctx context.Context, g *global, args int) error {
 		return err
 	}
 	return exitFor(gate.Explain(e))
+}
+
+// namesTypeAndName distinguishes "job report" from a client named job that calls the host report.
+func (o *explainOptions) namesTypeAndName(m *audit.Mesh, args []string) bool {
+	if len(args) != 2 || !isTypeAndName(args[0], args[1]) {
+		return false
+	}
+	_, err := o.selection.named(m, allPods, nil)
+	return err != nil
 }
 
 // print writes a document as -o says, or as text.
@@ -297,13 +313,14 @@ func (o *explainOptions) print(g *global, document any, text func() error) error
 
 // findHost resolves the value of --host.
 func findHost(g *global, m *audit.Mesh, host string) (*result.HostReport, error) {
+	bare, _, _ := strings.Cut(host, ":")
+	names := []string{host, qualifiedHost(m, host, g.namespaceOfService(m.Snapshot, bare))}
 	if namespace, name, found := strings.Cut(host, "/"); found && !strings.ContainsAny(namespace, ".:") {
-		if h := explain.Host(m, name+"."+namespace); h != nil {
-			return h, nil
-		}
+		names = slices.Insert(names, 0, name+"."+namespace)
 	}
-	for _, name := range []string{host, qualifiedHost(m, host, g.namespace())} {
+	for _, name := range names {
 		if h := explain.Host(m, name); h != nil {
+			h.Context = g.context
 			return h, nil
 		}
 	}

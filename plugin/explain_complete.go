@@ -3,10 +3,8 @@ package plugin
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 )
@@ -15,7 +13,11 @@ import (
 func completeCall(g *global, from *inputFlags) cobra.CompletionFunc {
 	callers, hosts := completeProxies(g, from), completeHosts(g, from)
 	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-		switch len(args) {
+		position := len(args)
+		if position > 0 && isTypeAndName(args[0], "") {
+			position--
+		}
+		switch position {
 		case 0:
 			return callers(cmd, args, prefix)
 		case 1:
@@ -28,22 +30,15 @@ func completeCall(g *global, from *inputFlags) cobra.CompletionFunc {
 // completeHosts completes the hosts of Services and ServiceEntries.
 func completeHosts(g *global, from *inputFlags) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-		const none = cobra.ShellCompDirectiveNoFileComp
 		if from.Demo == "" && !from.Files() {
-			namespace, _, err := g.config.ToRawKubeConfigLoader().Namespace()
-			if err != nil {
-				return nil, none
-			}
-			return g.complete(cmd, prefix, namespace, "services", metav1.ListOptions{})
+			return completeFrom(cmd, prefix, g.clusterHosts)
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
-		defer cancel()
-		return from.hosts(ctx, prefix), none
+		return completeFrom(cmd, prefix, from.hosts)
 	}
 }
 
 // hosts are those that files give, as a caller of another namespace writes them.
-func (f *inputFlags) hosts(ctx context.Context, prefix string) (out []string) {
+func (f *inputFlags) hosts(ctx context.Context) (out []string) {
 	options := *f.Options
 	options.Notef, options.Loaded = func(string, ...any) {}, func(*load.Result) {}
 	if slices.Contains(options.Filenames, load.Stdin) {
@@ -59,7 +54,5 @@ func (f *inputFlags) hosts(ctx context.Context, prefix string) (out []string) {
 	for i := range mesh.Snapshot.ServiceEntries {
 		out = append(out, mesh.Snapshot.ServiceEntries[i].Spec.GetHosts()...)
 	}
-	out = slices.DeleteFunc(out, func(host string) bool { return !strings.HasPrefix(host, prefix) })
-	slices.Sort(out)
-	return slices.Compact(out)
+	return out
 }

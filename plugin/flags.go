@@ -13,49 +13,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/typo"
 )
 
-const textFormat = "text"
-
-// outputValue is the value of -o. As in kubectl, the last one wins.
-type outputValue struct {
-	target  *string  // empty for text
-	formats []string // nil if the value is a file name
-}
-
-func (v *outputValue) String() string { return *v.target }
-
-func (v *outputValue) Type() string {
-	if v.formats == nil {
-		return "file"
-	}
-	return "format"
-}
-
-func (v *outputValue) Set(value string) error {
-	if value == textFormat && v.formats != nil {
-		value = ""
-	}
-	*v.target = value
-	return nil
-}
-
-// addOutputFlag defines -o with the given formats besides text, the default, for which target is empty.
-func addOutputFlag(cmd *cobra.Command, target *string, formats ...string) {
-	formats = append([]string{textFormat}, formats...)
-	cmd.Flags().VarP(&outputValue{target, formats}, "output", "o", "Output format: "+alternatives(formats))
-	fixedCompletion(cmd, "output", formats...)
-}
-
-func checkOutputFlag(cmd *cobra.Command) error {
-	flag := cmd.Flags().Lookup("output")
-	if flag == nil {
-		return nil
-	}
-	if v, ok := flag.Value.(*outputValue); ok && v.formats != nil && *v.target != "" && !slices.Contains(v.formats, *v.target) {
-		return usageError("unknown output format %q: use %s", *v.target, alternatives(v.formats))
-	}
-	return nil
-}
-
 // acceptAllFlag lets scripts pass --all to a command that never shortens its output.
 func acceptAllFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("all", false, "Has no effect, because this command always prints its full output")

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -39,6 +40,10 @@ type global struct {
 	// withoutCluster is the advice for an unreadable cluster, if the default of using -f does not apply.
 	withoutCluster string
 	told           map[string]bool // diagnostics that are on the error output
+
+	allNamespaces bool           // -A
+	context       string         // of the live cluster; empty until it has been read
+	command       *cobra.Command // that is running
 }
 
 func (g *global) addFlags(flags *pflag.FlagSet) {

@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -169,6 +170,9 @@ func (f *inputFlags) bind(g *global) {
 	f.AssumeGateways = slices.Contains([]string{"explain", "test", "access"}, f.cmd.Name())
 	f.Loaded = func(read *load.Result) {
 		g.tell(read)
+		if read.Saved != nil && f.live && livecluster.IsSourceOf(read.Saved.Snapshot) {
+			g.announce("", read.Saved.Snapshot)
+		}
 		if f.loaded != nil {
 			f.loaded(read)
 		}
@@ -225,5 +229,10 @@ func (f *inputFlags) readLive(ctx context.Context, g *global) (*snapshot.Snapsho
 	case err != nil:
 		return nil, g.noCluster(err)
 	}
+	g.context = g.contextName(config)
+	if err := f.requireIstio(g.context, snap); err != nil {
+		return nil, err
+	}
+	g.announce(g.context, snap)
 	return snap, nil
 }

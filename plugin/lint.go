@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -24,7 +26,8 @@ import (
 const lintLong = `Find problems in the mesh and suggest fixes.
 
 The rules check the configuration that proxies receive, and trace requests through it. A check that
-depends on resources outside the input is listed as inconclusive.
+depends on resources outside the input is listed as inconclusive. The text shows the first three
+findings of each rule. On a cluster, -n reports only the findings in that namespace.
 
 Rules:
   MA1xxx  Requests fail.
@@ -110,15 +113,15 @@ func newLintCommand(g *global) *cobra.Command {
 	f.rules.add(cmd, "")
 	f.envoy.add(cmd)
 	flags.StringVarP(&f.selector, "selector", "l", "", "Report only findings that affect proxies with these pod labels")
-	flags.StringSliceVar(&f.namespaces, "filter-namespace", nil, "Report only findings on resources in these namespaces (the -n flag does "+
-		"not filter findings)")
+	flags.StringSliceVar(&f.namespaces, "filter-namespace", nil, "Report only findings on resources in these namespaces (on a cluster, "+
+		"-n does the same)")
 	flags.BoolVar(&f.list, "list", false, "List the rules and exit")
 	flags.StringVar(&f.baseline, "baseline", "", "Hide the findings that are in this report, saved earlier with lint -o json")
 	flags.StringArrayVar(&f.traffic, "traffic", nil, "File with observed traffic (repeatable). "+
 		"lint checks that each Sidecar imports the hosts that its workloads use")
 	_ = cmd.MarkFlagFilename("baseline", "json")
 	_ = cmd.MarkFlagFilename("traffic", "json", "csv")
-	flags.BoolVar(&f.all, "all", false, "List every limitation of the analysis, and every check that needs resources outside the input")
+	flags.BoolVar(&f.all, "all", false, "List every finding, limitation and inconclusive check instead of the first few")
 	fixedCompletion(cmd, "fail-on", "error", "warning", "info", "never")
 	return cmd
 }
@@ -195,12 +198,17 @@ func (f *lintFlags) filter(g *global, snap *snapshot.Snapshot) (lint.Filter, err
 			known = append(known, cluster.Namespaces[i].Name)
 		}
 	}
-	for _, name := range f.namespaces {
-		if !slices.Contains(known, name) {
-			return lint.Filter{}, usageError("--filter-namespace: the mesh has no namespace %q%s", name, didYouMean(name, known))
+	flag, namespaces := "--filter-namespace", f.namespaces
+	// With files, -n is the namespace of the manifests that have none.
+	if onCluster := g.context != "" && !f.input.Files(); onCluster && len(namespaces) == 0 {
+		flag, namespaces = "-n", strings.Fields(g.selectedNamespace())
+	}
+	for _, name := range namespaces {
+		if !slices.Contains(known, name) && !livecluster.IsUnread(snap.Gaps, "Namespace") {
+			return lint.Filter{}, usageError("%s: the mesh has no namespace %q%s", flag, name, didYouMean(name, known))
 		}
 	}
-	return lint.Filter{Namespaces: f.namespaces, Labels: selected.Labels}, nil
+	return lint.Filter{Namespaces: namespaces, Labels: selected.Labels}, nil
 }
 
 func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
@@ -226,6 +234,11 @@ func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
 		return err
 	}
 	answer.Diagnostics = in.Diagnostics
+	for _, finding := range answer.Findings {
+		for i, command := range finding.Commands {
+			finding.Commands[i] = g.withConnection(command)
+		}
+	}
 	gate.NoteTemplates(answer, in.Templates)
 	result.RenameCluster("", localCluster(in.Snapshot), answer)
 	for _, gap := range answer.Gaps {
@@ -240,6 +253,7 @@ func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
 }
 
 func (f *lintFlags) print(ctx context.Context, g *global, l *result.Lint, in *input.Mesh) error {
+	l.Context = g.context
 	root := input.NewPlaces(ctx)
 	places := func(s result.Source, _ bool) result.Source { return root.In(in, s) }
 	switch f.output {

@@ -1,12 +1,14 @@
 package plugin
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -109,9 +111,56 @@ func (c *candidate) servicePods(snapshots ...*snapshot.Snapshot) (pods, namespac
 	return pods, namespaces
 }
 
+// lookUp returns the workload and the pods that the candidate names, with or without a proxy. Either can be missing.
+func (c *candidate) lookUp(snap *snapshot.Snapshot) (workload *snapshot.Workload, pods []*snapshot.Pod) {
+	if c.Canonical != "" {
+		return nil, nil
+	}
+	named := func(namespace, pod, kind, name string) bool {
+		return c.Has(namespace, pod, strings.ToLower(kind)+"/"+name)
+	}
+	if i := slices.IndexFunc(snap.Workloads, func(w snapshot.Workload) bool { return named(w.Namespace, "", w.Kind, w.Name) }); i >= 0 {
+		workload = &snap.Workloads[i]
+	}
+	for i := range snap.Pods {
+		p := &snap.Pods[i]
+		if kind, name := mesh.OwnerOf(p); named(p.Namespace, p.Name, kind, name) || named(p.Namespace, "", p.Owner.Kind, p.Owner.Name) {
+			pods = append(pods, p)
+		}
+	}
+	return workload, pods
+}
+
+// preferContextNamespace limits a name without a namespace to that of the kubeconfig context, if the name exists there.
+func (s *selection) preferContextNamespace(snapshots ...*snapshot.Snapshot) {
+	if !s.narrowed() {
+		return
+	}
+	namespace := s.global.preferredNamespace()
+	existsThere := func(c candidate) bool {
+		if c.Namespace != "" {
+			return false
+		}
+		c.Namespace = namespace
+		return slices.ContainsFunc(snapshots, func(snap *snapshot.Snapshot) bool {
+			workload, pods := c.lookUp(snap)
+			backends, _ := c.servicePods(snap)
+			return workload != nil || len(pods)+len(backends) > 0
+		})
+	}
+	if namespace == "" || !slices.ContainsFunc(s.candidates, existsThere) {
+		return
+	}
+	for i := range s.candidates {
+		s.candidates[i].Namespace = cmp.Or(s.candidates[i].Namespace, namespace)
+	}
+	s.Selection = s.candidates[0].Selection
+}
+
 // find narrows the selection to the first candidate for which list returns proxies, and returns them.
 // All commands resolve names here.
 func (s *selection) find(list func(audit.Selection) []result.Proxy, snapshots ...*snapshot.Snapshot) ([]result.Proxy, error) {
+	s.preferContextNamespace(snapshots...)
 	for _, c := range s.candidates {
 		if c.service != "" {
 			var namespaces map[string]bool

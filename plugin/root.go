@@ -128,12 +128,14 @@ func NewCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	root.AddCommand(group("answer", newScopeCommand(g), newLintCommand(g), newExplainCommand(g), newAccessCommand(g), newDiffCommand(g),
 		newTestCommand(g), newVerifyCommand(g), newCapacityCommand(g), newSuggestCommand(g))...)
 	root.AddCommand(group("input", newSnapshotCommand(g), newCompleteCommand(g))...)
-	root.AddCommand(group("plugin", newInitCommand(g), newCompletionCommand(g), newOptionsCommand(g), newVersionCommand(g))...)
+	root.AddCommand(group("plugin", newInitCommand(g), newRBACCommand(g), newCompletionCommand(g),
+		newOptionsCommand(g), newVersionCommand(g))...)
 	root.SetHelpCommandGroupID("plugin")
 	root.SetHelpFunc(g.help)
 	root.SetVersionTemplate("mesh-audit {{.Version}}\n")
 	root.Flags().Bool("version", false, "Print the version")
 	for _, cmd := range root.Commands() {
+		g.followKubectl(cmd)
 		onlyOnce(cmd.Flags())
 	}
 	registerCompletions(root, g)

@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -32,7 +33,10 @@ you can name a proxy in these ways:
   shop/cart       A pod, workload or Service in a namespace
   cart            A pod, workload or Service in any namespace, or in the one set with -n
   cart.shop       The form that istioctl uses
-  deploy/cart-v1  A specific type: deploy, sts, ds, rs, job, cronjob, pod or svc`
+  deploy/cart-v1  A specific type: deploy, sts, ds, rs, job, cronjob, pod or svc
+  deploy cart-v1  The same, as two arguments
+
+On a cluster, a name is looked up in the namespace of the kubeconfig context first.`
 
 const scopeExample = `  # Show every proxy in a directory of manifests
   kubectl mesh-audit scope -f manifests/ -R
@@ -60,16 +64,15 @@ const scopeExample = `  # Show every proxy in a directory of manifests
 
 // scopeFlags are what was typed.
 type scopeFlags struct {
-	input         inputFlags
-	output        string
-	by            string
-	selector      string
-	xdsType       string
-	host          string
-	all           bool
-	allNamespaces bool
-	resources     bool
-	details       bool
+	input     inputFlags
+	output    string
+	by        string
+	selector  string
+	xdsType   string
+	host      string
+	all       bool
+	resources bool
+	details   bool
 }
 
 // scopeOptions are what a run needs.
@@ -99,16 +102,16 @@ func newScopeCommand(g *global) *cobra.Command {
 	f.input.add(cmd, true)
 	f.input.addOn(cmd)
 	flags := cmd.Flags()
-	addOutputFlag(cmd, &f.output, "wide", "json", "yaml", "envoy", "html")
+	addOutputFlag(cmd, &f.output, "wide", "json", "yaml", "envoy", "html", "name")
 	flags.StringVar(&f.by, "by", "proxy", "Group the table by proxy, resource, service or namespace")
 	flags.StringVarP(&f.selector, "selector", "l", "", "Select proxies by pod labels")
 	flags.StringVar(&f.xdsType, "type", "", "With PROXY, show only this xDS type: "+xdsTypes)
 	flags.StringVar(&f.host, "host", "", "Show only the configuration for this host, and who receives it")
 	flags.BoolVar(&f.all, "all", false, "Show every table row instead of a shortened list")
-	flags.BoolVarP(&f.allNamespaces, "all-namespaces", "A", false, "Show all namespaces (the default unless -n is given)")
 	flags.BoolVar(&f.resources, "resources", false, "Include the name and size of every xDS resource in JSON or YAML")
 	flags.BoolVar(&f.details, "details", false,
 		"Include every xDS resource in JSON or YAML, with its filter chains, its virtual hosts and the reason that it is sent")
+	_ = cmd.RegisterFlagCompletionFunc("host", completeHosts(g, &f.input))
 	fixedCompletion(cmd, "by", scopeGroupings...)
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")
 	return cmd
@@ -155,11 +158,13 @@ func (f *scopeFlags) toOptions(g *global, args []string) (*scopeOptions, error) 
 	if o.xdsType, err = xdsTypeOf(f.xdsType); err != nil {
 		return nil, err
 	}
-	if o.selection, err = selectionOf(g, args, f.selector, f.allNamespaces); err != nil {
+	if o.selection, err = selectionOf(g, args, f.selector, false); err != nil {
 		return nil, err
 	}
 	data := f.output == "json" || f.output == "yaml" || f.output == "envoy"
 	switch {
+	case f.output == "name" && (f.xdsType+f.host != "" || f.by != "proxy"):
+		return nil, usageError("-o name lists pods, and cannot be combined with --by, --type or --host")
 	case f.xdsType != "" && len(args) == 0:
 		return nil, usageError("--type requires a pod or workload argument")
 	case f.xdsType+f.host != "" && (f.output == "html" || f.by != "proxy" || f.resources || f.details):
@@ -226,6 +231,7 @@ func (o *scopeOptions) predict(g *global, in *input.Mesh) (*audit.Computation, e
 }
 
 func (o *scopeOptions) report(g *global, in *input.Mesh) error {
+	o.selection.preferContextNamespace(in.Snapshot)
 	// Resolving a name indexes the whole mesh again, so try its most common meaning first.
 	computed, err := o.predict(g, in)
 	if err == nil && o.selection.narrowed() && (len(computed.Audit.Proxies) == 0 || len(in.Snapshot.Remotes) > 0) {
@@ -238,7 +244,7 @@ func (o *scopeOptions) report(g *global, in *input.Mesh) error {
 		return unreadError(err)
 	}
 	a := computed.Audit
-	a.Diagnostics = in.Diagnostics
+	a.Diagnostics, a.Context = in.Diagnostics, g.context
 	var exit *exitError
 	if err := o.print(g, computed, in.Snapshot); errors.As(err, &exit) {
 		return err
@@ -252,6 +258,7 @@ func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snaps
 	out, a := g.streams.Out, computed.Audit
 	table := g.textOptions(o.all)
 	table.Wide, table.InputFlags = o.output == "wide", inputArguments(o.input.flags)
+	table.Announced = livecluster.IsSourceOf(snap)
 	table.FullTables = table.FullTables && os.Getenv("COLUMNS") == ""
 	if o.host != "" && !o.selection.narrowed() {
 		return o.printHost(g, computed, table)
@@ -261,6 +268,8 @@ func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snaps
 		nameLocalCluster(a, o.resources || o.details)
 	}
 	switch o.output {
+	case "name":
+		return printPodNames(out, a.Proxies)
 	case "html":
 		sayUnread(g, a)
 		return sizereport.ScopeHTML(out, computed, o.input.describe(g, o.input.flags.Args()...))
@@ -303,6 +312,16 @@ func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snaps
 		return report.Proxy(out, a, p, options)
 	}
 	return report.Scope(out, a, table)
+}
+
+// printPodNames prints the pods of proxies as kubectl get -o name does.
+func printPodNames(out io.Writer, proxies []result.Proxy) error {
+	for i := range proxies {
+		if _, err := fmt.Fprintln(out, "pod/"+report.Clean(proxies[i].Name)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (o *scopeOptions) printHost(g *global, computed *audit.Computation, table report.ScopeOptions) error {

@@ -11,6 +11,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
 // workloadTypes are the types that TYPE/NAME may have, as kubectl takes them.
@@ -28,11 +30,17 @@ type selection struct {
 	audit.Selection
 	asked      string      // the name as it was typed; empty: none was
 	candidates []candidate // the possible meanings of asked; Selection is the first one until the name is resolved
+	global     *global
+}
+
+// newSelection selects the proxies of -n and -A.
+func (g *global) newSelection() selection {
+	return selection{Selection: audit.Selection{Namespace: g.selectedNamespace()}, global: g}
 }
 
 // selectionOf says which proxies -n, -A, -l and the one argument ask for.
 func selectionOf(g *global, args []string, selector string, allNamespaces bool) (selection, error) {
-	s := selection{Selection: audit.Selection{Namespace: g.namespace()}}
+	s := g.newSelection()
 	if allNamespaces {
 		s.Namespace = ""
 	}
@@ -139,7 +147,7 @@ func (s *selection) notFound(snap *snapshot.Snapshot, told []result.Diagnostic) 
 		return err
 	}
 	err := s.others(snap)
-	if result.LeftOut(told) {
+	if result.LeftOut(told) || livecluster.IsUnread(snap.Gaps, "Pod") {
 		return unreadError(fmt.Errorf("%w\nThe workload might be defined in a part of the input that could not be read", err))
 	}
 	return err
@@ -157,12 +165,8 @@ func (s *selection) others(snap *snapshot.Snapshot) error {
 		}
 		return usageError("%s selects no pods with a proxy%s", s.asked, inNamespace(c.Namespace))
 	}
-	if workload := s.waiting(snap.OfCluster(s.Cluster)); workload != "" {
-		return usageError("%s has no pods now: it is scaled to zero or is between job runs", workload)
-	}
-	if workload := s.uninjected(snap.OfCluster(s.Cluster)); workload != "" {
-		return usageError("%s exists, but has no proxy: sidecar injection is not enabled. Check the namespace labels (istio-injection, "+
-			"istio.io/rev) and the pod labels (sidecar.istio.io/inject, istio.io/rev)", workload)
+	if err := s.withoutProxy(snap.OfCluster(s.Cluster), c); err != nil {
+		return err
 	}
 	where := "the mesh"
 	if s.Namespace != "" {
@@ -205,28 +209,26 @@ func withServices(names []string, snap *snapshot.Snapshot) []string {
 	return names
 }
 
-// waiting names the workload that was asked for if it runs no pods; empty otherwise.
-func (s *selection) waiting(snap *snapshot.Snapshot) string {
-	for i := range snap.Workloads {
-		if w := &snap.Workloads[i]; w.Replicas == 0 && s.Has(w.Namespace, "", strings.ToLower(w.Kind)+"/"+w.Name) {
-			return w.Kind + " " + w.Namespace + "/" + w.Name
-		}
+// withoutProxy explains why a workload or pod has no proxy. It returns nil if there is no such workload or pod.
+func (s *selection) withoutProxy(snap *snapshot.Snapshot, c candidate) error {
+	workload, pods := c.lookUp(snap)
+	var object *snapshot.Meta
+	switch {
+	case workload != nil:
+		object = &workload.Meta
+	case len(pods) > 0:
+		object = &pods[0].Meta
+	default:
+		return nil
 	}
-	return ""
-}
-
-// uninjected names the workload or pod that was asked for if it is there
-// without a proxy; empty otherwise.
-func (s *selection) uninjected(snap *snapshot.Snapshot) string {
-	for i := range snap.Workloads {
-		if w := &snap.Workloads[i]; s.Has(w.Namespace, "", strings.ToLower(w.Kind)+"/"+w.Name) {
-			return w.Kind + " " + w.Namespace + "/" + w.Name
-		}
+	name := object.Kind + " " + object.Namespace + "/" + object.Name
+	pods = slices.DeleteFunc(pods, func(p *snapshot.Pod) bool { return p.Namespace != object.Namespace })
+	if len(pods) == 0 && (workload.Replicas == 0 || workload.Kind == "Job") {
+		return usageError("%s has no pods now: it is scaled to zero or is between job runs", name)
 	}
-	for i := range snap.Pods {
-		if p := &snap.Pods[i]; p.Proxy == nil && s.Has(p.Namespace, p.Name, "") {
-			return "Pod " + p.Namespace + "/" + p.Name
-		}
+	reason, command := injector.WhyNoProxy(snap, pods)
+	if command != "" && object.Cluster == "" {
+		reason += ":\n  " + s.global.withConnection(command)
 	}
-	return ""
+	return usageError("%s %s", name, reason)
 }

@@ -104,6 +104,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags.StringVar(&f.Canary, "canary", "", "Generate a trial Sidecar for one workload, such as deploy/web")
 	flags.BoolVar(&f.Force, "force", false,
 		"Generate Sidecars even if the input or traffic data is incomplete, or the traffic data covers less than 7 days")
+	_ = cmd.RegisterFlagCompletionFunc("canary", completeProxies(g, &f.input))
 	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
 	return cmd
 }
@@ -130,7 +131,7 @@ func (f *suggestFlags) validate(g *global, flags *pflag.FlagSet) error {
 		return usageError("-o yaml and --update require --traffic, because a Sidecar that omits a host can cause an outage. " +
 			"Export traffic with --print-query, or accept the risk with --declared-only")
 	}
-	f.Namespace, f.canary.Namespace = g.namespace(), g.namespace()
+	f.Namespace, f.canary = g.selectedNamespace(), g.newSelection()
 	if flags.Changed("canary") {
 		return f.canary.ask(f.Canary)
 	}
@@ -265,6 +266,7 @@ func (f *suggestFlags) updateFile(g *global, r *suggest.Report) error {
 }
 
 func (f *suggestFlags) print(g *global, r *suggest.Report, command sizereport.Commands) error {
+	r.Context = g.context
 	switch f.output {
 	case "yaml":
 		return r.WriteYAML(g.streams.Out)
@@ -293,7 +295,7 @@ func repeatCommand(cmd *cobra.Command) string {
 		list, isList := flag.Value.(pflag.SliceValue)
 		switch {
 		case slices.Contains([]string{"output", "check", "declared-only"}, flag.Name):
-		case local.Lookup(flag.Name) == nil && !slices.Contains([]string{"namespace", "context", "kubeconfig", "settings"}, flag.Name):
+		case local.Lookup(flag.Name) == nil && !slices.Contains(append([]string{"namespace", "settings"}, connectionFlags...), flag.Name):
 		case isList:
 			for _, value := range list.GetSlice() {
 				args = append(args, name, value)

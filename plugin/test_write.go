@@ -25,7 +25,7 @@ func (f *testFlags) record(g *global, m *audit.Mesh, followed *explain.Calls) er
 		if err != nil {
 			return usageError("--write: %w", err)
 		}
-		callers := firstOfEach(slices.DeleteFunc(meshMembers(m, audit.Selection{Namespace: g.namespace()}), onlyForwards))
+		callers := firstOfEach(slices.DeleteFunc(meshMembers(m, audit.Selection{Namespace: g.selectedNamespace()}), onlyForwards))
 		list, err := f.callsFrom(followed, callers, target)
 		if err != nil {
 			return unreadError(err)

@@ -25,7 +25,7 @@ Specify one source for the actual configuration:
   --config-dump FILE  The output of Envoy's /config_dump?include_eds, or of "istioctl proxy-config all POD -o json".
                       For a ztunnel, the output of its /config_dump.
   --live              The running proxies, through port-forward to the admin port, or exec if that fails. Secrets are
-                      never requested. deploy/rbac-verify.yaml lists the required permissions.
+                      never requested. This needs get and create on pods/portforward.
   --xds HOST:PORT     istiod's plaintext xDS port (15010), queried on behalf of each proxy.
 
 The report lists missing, unexpected and different xDS resources, with possible causes. Sizes are
@@ -122,9 +122,9 @@ func (o *verifyOptions) validate(g *global, args []string) error {
 			return usageError("-l %q: %w", o.selector, err)
 		}
 	}
-	o.namespace = g.namespace()
+	o.namespace = g.selectedNamespace()
 	for _, arg := range args {
-		t := selection{Selection: audit.Selection{Namespace: o.namespace}}
+		t := g.newSelection()
 		if err := t.ask(arg); err != nil {
 			return err
 		}
@@ -351,6 +351,7 @@ func (o *verifyOptions) compare(ctx context.Context, g *global, a *result.Audit,
 }
 
 func (o *verifyOptions) report(g *global, a *result.Audit, v *result.Verification) error {
+	v.Context = g.context
 	var err error
 	switch o.output {
 	case "json":

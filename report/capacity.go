@@ -36,6 +36,10 @@ func CapacityMarkdown(out io.Writer, c *result.Capacity) error {
 }
 
 func capacityParts(c *result.Istiod, all bool) []part {
+	if c.External {
+		text := "istiod runs outside this cluster, so its memory cannot be checked."
+		return []part{{style: textui.Warning, label: "NOT ANALYZED:", texts: []string{text}}, istiodLoad(c)}
+	}
 	parts := []part{capacityHeadline(c), istiodLoad(c)}
 	if c.Verdict != result.NothingToJudge {
 		parts = append(parts, scenarios(c.Cases), recommendations(c))

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -17,18 +19,21 @@ const (
 )
 
 // printHeadline writes the totals and any warnings about them.
-func printHeadline(w *textui.Printer, a *result.Audit) {
+func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
+	if len(unreadOf(a.Diagnostics, a.Gaps)) > 0 && !o.Announced {
+		w.Headline(textui.Warning, "INCOMPLETE:", incompleteText+".")
+	}
 	if len(a.Proxies) > 0 {
 		text := costtext.Headline(a.Mesh.Totals)
 		if n := a.MeanServices(); n > 0 { // an older saved report has no counts
 			text += " The average proxy receives " + withCommas(n) + " of " + count(a.Mesh.Services, "service.", "services.")
 		}
-		if c := a.Costs; c != nil && c.Sidecars > 0 {
+		if c := a.Costs; c != nil && c.Sidecars > 0 && !livecluster.IsUnread(a.Gaps, "Sidecar") {
 			text += " A Sidecar resource applies to " + withCommas(c.Scoped) + " of " + count(c.Sidecars, "sidecar.", "sidecars.")
 		}
 		w.Paragraph(text)
 	}
-	if a.Mesh.Partial != "" {
+	if a.Mesh.Partial != "" && !o.Announced {
 		w.Headline(textui.Warning, "PARTIAL:", "only namespace "+a.Mesh.Partial+" was read. Resources in other namespaces are missing.")
 	}
 	printLargeMessages(w, a.Costs)
@@ -65,8 +70,21 @@ func printResources(w *textui.Printer, title string, list []result.ResourceCost,
 	}
 }
 
+// largest returns the n largest entries in their original order.
+func largest(list []result.ResourceCost, n int) []result.ResourceCost {
+	bySize := slices.SortedStableFunc(slices.Values(list), func(x, y result.ResourceCost) int { return cmp.Compare(y.Total, x.Total) })
+	omitted := bySize[min(len(list), n):]
+	return slices.DeleteFunc(slices.Clone(list), func(r result.ResourceCost) bool { return slices.Contains(omitted, r) })
+}
+
+func printOutsideMesh(w *textui.Printer, a *result.Audit) {
+	if text := costtext.OutsideMesh(a.Costs, a.Mesh.Totals.Bytes); text != "" {
+		w.Paragraph(text)
+	}
+}
+
 func printLargest(w *textui.Printer, c *result.Costs, total int64, width int) {
-	printResources(w, "LARGEST RESOURCES", c.Largest[:min(len(c.Largest), resourceRows)], total, width)
+	printResources(w, "LARGEST RESOURCES", largest(c.Largest, resourceRows), total, width)
 	text, subsets, bytes := costtext.ByKind(c), 0, int64(0)
 	for _, unused := range c.UnusedSubsets {
 		subsets, bytes = subsets+len(unused.Names), bytes+unused.Total
@@ -86,7 +104,7 @@ func printOmitted(w *textui.Printer, n int) {
 // ScopeByResource ranks resources by the configuration that they cause. It requires an audit with costs.
 func ScopeByResource(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	w, c := textui.New(out, o.Width, o.Color), cmp.Or(a.Costs, &result.Costs{})
-	printHeadline(w, a)
+	printHeadline(w, a, o)
 	shown := min(len(c.Resources), limit(o.All, listRows))
 	printResources(w, "RESOURCE", c.Resources[:shown], a.Mesh.Totals.Bytes, o.tableWidth())
 	printOmitted(w, len(c.Resources)-shown)
@@ -102,7 +120,7 @@ func ScopeByResource(out io.Writer, a *result.Audit, o ScopeOptions) error {
 // ScopeByNamespace writes the configuration that each namespace receives and causes. It requires an audit with costs.
 func ScopeByNamespace(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	w, list, total := textui.New(out, o.Width, o.Color), cmp.Or(a.Costs, &result.Costs{}).Namespaces, a.Mesh.Totals.Bytes
-	printHeadline(w, a)
+	printHeadline(w, a, o)
 	sized := func(bytes int64) string { return bytesText(bytes) + " (" + costtext.Share(bytes, total) + ")" }
 	rows, shared := [][]string{{"NAMESPACE", "PROXIES", "NO SIDECAR", "MEMORY", "RECEIVES", "CAUSES"}}, total
 	for i, n := range list {

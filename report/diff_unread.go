@@ -5,6 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -89,6 +90,9 @@ func (w *diffWriter) unread() { printIncomplete(w.Printer, w.view.Diagnostics, w
 
 // printIncomplete lists the diagnostics and gaps that keep a check from passing.
 func printIncomplete(p *textui.Printer, diagnostics []result.Diagnostic, gaps []result.Gap, all bool) {
+	if !all {
+		gaps = livecluster.MergeForbidden(gaps)
+	}
 	if list := unreadOf(diagnostics, gaps); len(list) > 0 {
 		p = p.Section(unreadHeading)
 		printFirst(p, list, all, diffLines, func(u unreadThing) { p.Text(u.line()) })

@@ -43,6 +43,9 @@ func findingNotes(f *result.Finding) []textui.Note {
 		}
 		notes = append(notes, note)
 	}
+	if len(f.Commands) > 0 {
+		notes = append(notes, textui.Note{Label: "fix", Text: "Run:", Code: strings.Join(f.Commands, "\n")})
+	}
 	return notes
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -34,6 +35,7 @@ func printGaps(p *textui.Printer, list []result.Gap, all bool) {
 		}
 		return
 	}
+	list = livecluster.MergeForbidden(list)
 	listed := slices.DeleteFunc(slices.Clone(list), func(g result.Gap) bool { return g.Kind == result.Assumed && !g.Counted })
 	for _, group := range alikeGaps(failedDownloads(list)) { // never cut off
 		printGroup(group)

@@ -2,6 +2,7 @@ package report
 
 import (
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -11,9 +12,7 @@ import (
 // Lint writes the findings, most severe first, and a closing count.
 func Lint(out io.Writer, l *result.Lint, o ScopeOptions) error {
 	p := textui.New(out, o.Width, o.Color)
-	for i := range l.Findings {
-		printFinding(p, &l.Findings[i])
-	}
+	printFindings(p, l.Findings, o.All)
 	if len(l.Unjudged) > 0 {
 		section := p.Section("Inconclusive checks (they depend on resources outside the input)")
 		printFirst(section, l.Unjudged, o.All, mostUnjudged, func(u result.Unjudged) {
@@ -25,6 +24,31 @@ func Lint(out io.Writer, l *result.Lint, o ScopeOptions) error {
 	p.Blank()
 	p.Paragraph(lintSummary(l))
 	return p.Err()
+}
+
+// findingsPerRule is how many findings of one rule the text shows in full.
+const findingsPerRule = 3
+
+// printFindings writes the first findings of each rule, and then names the resources of the others.
+func printFindings(p *textui.Printer, findings []result.Finding, all bool) {
+	byRule := map[string][]result.Ref{}
+	for i := range findings {
+		byRule[findings[i].Rule] = append(byRule[findings[i].Rule], findings[i].Object)
+	}
+	shown, most := map[string]int{}, limit(all, findingsPerRule)
+	for i := range findings {
+		f := &findings[i]
+		if shown[f.Rule] == most {
+			continue
+		}
+		printFinding(p, f)
+		shown[f.Rule]++
+		if rest := byRule[f.Rule][shown[f.Rule]:]; shown[f.Rule] == most && len(rest) > 0 {
+			p.Blank()
+			p.Text("... and " + count(len(rest), "more finding", "more findings") + " of " + f.Rule + " (use --all to list): " +
+				listText(slices.Compact(mapped(rest, refName)), findingsPerRule))
+		}
+	}
 }
 
 // mostUnjudged is of how many things that are not judged the text tells.

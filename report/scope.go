@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -28,10 +29,12 @@ type ScopeOptions struct {
 	// Width is the number of columns that a line should not pass: text is wrapped,
 	// long names are cut at their start, and a narrow table has fewer columns; 0: no limit.
 	Width int
-	// FullTables keeps every column and complete names in tables, whatever the Width.
+	// FullTables keeps complete names in tables, whatever the Width.
 	FullTables bool
 	// InputFlags are the shell-quoted flags that selected the input. Suggested commands repeat them.
 	InputFlags string
+	// Announced is true if the caller has already stated which parts of a cluster were not read.
+	Announced bool
 }
 
 // tableWidth returns the width that tables must fit, or 0 for no limit.
@@ -45,10 +48,11 @@ func (o ScopeOptions) tableWidth() int {
 // Scope summarizes a mesh: its totals, the largest resources, and what each workload receives.
 func Scope(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	w := textui.New(out, o.Width, o.Color)
-	printHeadline(w, a)
+	printHeadline(w, a, o)
 	if len(a.Proxies) > 0 {
 		printAdvice(w, a, o)
 		if w.Blank(); a.Costs != nil {
+			printOutsideMesh(w, a)
 			printLargest(w, a.Costs, a.Mesh.Totals.Bytes, o.Width)
 		} else {
 			services(w, a, limit(o.All, resourceRows), o.tableWidth())
@@ -125,7 +129,8 @@ type row struct {
 	size                                  string
 	bytes                                 result.Bytes // in a wide table only
 	proxies, services                     int
-	others                                int // workloads that are merged into the row
+	others                                int    // workloads that are merged into the row
+	namespaces                            string // of the merged workloads, if they are in several
 	total                                 int64
 	memory                                int64 // of the largest proxy
 	ownerless                             bool  // where is the name of the first pod
@@ -201,25 +206,47 @@ func mergeSimilar(rows []row) (out []row) {
 		position int
 		size     int64
 		names    map[string]bool
+		proxies  map[string]int // by namespace
 	}
+	var namespaces []map[string]int // of each merged row
 	last := map[[3]string]merged{}
 	for _, r := range rows {
 		scope, _, _ := strings.Cut(r.scope, " ")
 		key := [3]string{r.kind, r.cluster, scope}
+		namespace, _, _ := strings.Cut(r.where, "/")
 		m, found := last[key]
 		if !found || 100*r.perProxy() < (100-tolerancePercent)*m.size {
-			last[key], out = merged{len(out), r.perProxy(), map[string]bool{r.where: true}}, append(out, r)
+			last[key] = merged{len(out), r.perProxy(), map[string]bool{r.where: true}, map[string]int{namespace: r.proxies}}
+			out, namespaces = append(out, r), append(namespaces, last[key].proxies)
 			continue
 		}
 		into := &out[m.position]
 		m.names[r.where] = true
+		m.proxies[namespace] += r.proxies
 		into.proxies, into.total, into.others = into.proxies+r.proxies, into.total+r.total, len(m.names)-1
 		if into.memory = max(into.memory, r.memory); into.scope != r.scope {
 			into.scope = scope + "s"
 		}
 	}
+	for i := range out {
+		out[i].namespaces = namespacesLabel(namespaces[i])
+	}
 	slices.SortStableFunc(out, func(x, y row) int { return cmp.Compare(y.total, x.total) })
 	return out
+}
+
+// namespacesLabel names the namespaces with the most proxies. It returns "" if there is only one namespace.
+func namespacesLabel(proxies map[string]int) string {
+	const named = 2
+	if len(proxies) < named {
+		return ""
+	}
+	names := slices.SortedFunc(maps.Keys(proxies), func(x, y string) int { return cmp.Or(proxies[y]-proxies[x], cmp.Compare(x, y)) })
+	label := "in " + strings.Join(names[:named], ", ")
+	if len(names) > named {
+		label += " +" + withCommas(len(names)-named)
+	}
+	return label
 }
 
 func (r *row) perProxy() int64 { return r.total / int64(max(r.proxies, 1)) }
@@ -253,7 +280,9 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 		rows[0] = append(rows[0], "TOTAL", "MEMORY", "SCOPE", "KIND", "REVISION", "VERSION")
 	}
 	for _, r := range shown {
-		if r.others > 0 {
+		if r.namespaces != "" {
+			r.where = r.namespaces
+		} else if r.others > 0 {
 			r.where += " +" + withCommas(r.others)
 		}
 		cells := []string{withCommas(r.proxies), r.where, fmt.Sprint(r.services), fmt.Sprint(r.counts.LDS), fmt.Sprint(r.counts.RDS),
@@ -279,11 +308,11 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 			rows[i+1] = slices.Insert(rows[i+1], 2, Clean(shown[i].cluster))
 		}
 	}
-	if !o.Wide && o.tableWidth() > 0 {
-		fit(rows, o.Width)
+	if !o.Wide && o.Width > 0 {
+		fit(rows, o.Width, o.FullTables)
 	}
 	if w.Table(rows); len(all) < unmerged {
-		w.Text("+N counts other workloads of nearly the same size (use --all to list).")
+		w.Text("Similar workloads share a row. +N counts other workloads or namespaces (use --all to list).")
 	}
 	if rest := all[len(shown):]; len(rest) > 0 {
 		proxies, bytes := 0, int64(0)
@@ -328,7 +357,7 @@ func where(s string, o ScopeOptions) string {
 }
 
 // fit omits the least important columns of the table of proxies, and then shortens names, until the table fits the width.
-func fit(rows [][]string, width int) {
+func fit(rows [][]string, width int, keepNames bool) {
 	excess := func() int {
 		sum := -2 - width
 		for column := range rows[0] {
@@ -348,6 +377,9 @@ func fit(rows [][]string, width int) {
 				rows[i] = slices.Delete(r, column, column+1)
 			}
 		}
+	}
+	if keepNames {
+		return
 	}
 	room := max(len("WORKLOAD"), columnWidth(rows, 1)-excess())
 	for _, r := range rows {

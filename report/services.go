@@ -12,7 +12,7 @@ import (
 // Fanout writes the table of services: who receives each and what it weighs.
 func Fanout(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	w := textui.New(out, o.Width, o.Color)
-	printHeadline(w, a)
+	printHeadline(w, a, o)
 	w.Blank()
 	services(w, a, limit(o.All, fanoutRows), o.tableWidth())
 	return finishScope(w, a, o)

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
 // Question is what an estimate is made of.
@@ -72,6 +73,11 @@ func Estimate(q Question) *result.Capacity {
 		out.Istiods = append(out.Istiods, own.istiod(&c, loads[controlPlane{c.Cluster, c.Revision}], others))
 	}
 	slices.SortStableFunc(out.Istiods, func(a, b result.Istiod) int { return cmp.Compare(fullness(b.Cases), fullness(a.Cases)) })
+	if livecluster.HasExternalIstiod(q.Snapshot) {
+		out.Gaps = append(out.Gaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll,
+			Text: "istiod's replicas, memory and other clusters are unknown. If you operate it, run capacity on its cluster, " +
+				"and add this cluster with --remote"})
+	}
 	if len(q.Snapshot.Remotes) > 0 {
 		out.Gaps = append(out.Gaps, result.Gap{Kind: result.Assumed,
 			Text: "the memory model was measured in a single-cluster mesh. For this multicluster mesh, the estimate includes the endpoints of " +
@@ -154,6 +160,9 @@ func (q *Question) istiod(c *result.ControlPlane, load result.Load, others []map
 	e.cases()
 	e.Never = e.never(unreadOf(q.Audit))
 	e.Verdict = e.verdict()
+	if livecluster.HasExternalIstiod(q.Snapshot) {
+		e.External, e.Verdict = true, result.NothingToJudge
+	}
 	now := e.loadOf(&e.Load, float64(e.Cases[0].Connections), &e.Settings)
 	e.Push = now.push(&e.Settings)
 	e.PublishedMemory = int64(now.published())

@@ -150,7 +150,7 @@ func (p *Pass) mainFindings() []*finding {
 }
 
 // independentRules report problems that no other finding on the same object explains.
-var independentRules = []string{"MA1050", "MA1053", "MA2018", "MA2024", "MA2031"}
+var independentRules = []string{"MA1050", "MA1053", "MA2018", "MA2024", "MA2025", "MA2031"}
 
 // unread reports that objects of one of the kinds could not be read.
 func (p *Pass) unread(kinds []string) bool {

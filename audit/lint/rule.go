@@ -99,6 +99,7 @@ var Rules = []*Rule{
 	wildcardPathsHidden,
 	portSettingsDropPolicy,
 	meshSettingIgnored,
+	podsNeedRestart,
 	needsWaypoint,
 	waypointUnusable,
 	gatewayBypassesWaypoint,

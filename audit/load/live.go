@@ -17,6 +17,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
 // LiveOptions say how to read a cluster.
@@ -59,10 +60,8 @@ func Live(ctx context.Context, o LiveOptions) (*snapshot.Snapshot, error) {
 			o.Stats.User = l.user
 		}()
 	}
-	if err := within(ctx, l.discover); errors.Is(ctx.Err(), context.Canceled) {
-		return nil, cancelled(ctx)
-	} else if err != nil {
-		return nil, fmt.Errorf("cannot reach the cluster at %s: %s%s", o.Config.Host, l.reason(ctx, "", err), waiting(ctx, o.Config))
+	if err := l.reach(ctx); err != nil {
+		return nil, err
 	}
 	group := errgroup.Group{}
 	group.SetLimit(parallelLists)
@@ -94,6 +93,17 @@ func Live(ctx context.Context, o LiveOptions) (*snapshot.Snapshot, error) {
 		return nil, cancelled(ctx)
 	}
 	return l.builder.Build(), nil
+}
+
+// reach makes the first request, which discovers the API resources.
+func (l *live) reach(ctx context.Context) error {
+	config := l.options.Config
+	if err := within(ctx, l.discover); errors.Is(ctx.Err(), context.Canceled) {
+		return cancelled(ctx)
+	} else if err != nil {
+		return fmt.Errorf("cannot reach the cluster at %s: %s%s", config.Host, l.reason(ctx, "", err), waiting(ctx, config))
+	}
+	return nil
 }
 
 // within runs the first request, but gives up when ctx ends: the kubeconfig's
@@ -223,6 +233,15 @@ func (l *live) progress(kind string, n int) {
 // gap notes a kind that was not read, and what is not known for it.
 func (l *live) gap(kind result.GapKind, object result.Ref, format string, args ...any) {
 	l.builder.Gap(liveGap(kind, object, format, args...))
+}
+
+// requestFailed notes a resource that could not be read. cause can be nil.
+func (l *live) requestFailed(cause error, object result.Ref, format string, args ...any) {
+	gap := liveGap(result.Unread, object, format, args...)
+	if apierrors.IsForbidden(cause) {
+		gap.Code = livecluster.Forbidden
+	}
+	l.builder.Gap(gap)
 }
 
 func liveGap(kind result.GapKind, object result.Ref, format string, args ...any) result.Gap {

@@ -37,7 +37,7 @@ func (l *live) readMeshConfigs(ctx context.Context) {
 			if c.shared {
 				missing = "the shared mesh config (SHARED_MESH_CONFIG)"
 			}
-			l.gap(result.Unread, ref, "cannot get ConfigMap %s/%s: %s; the analysis has no data on %s",
+			l.requestFailed(err, ref, "cannot get ConfigMap %s/%s: %s; the analysis has no data on %s",
 				c.namespace, c.name, l.reason(ctx, "configmaps", err), missing)
 		}
 	}
@@ -94,7 +94,7 @@ func (l *live) readNamespace(ctx context.Context) {
 	l.gap(result.Assumed, ref, "only namespace %s was read. Other namespaces, nodes and the control plane are not included", name)
 	ns := &corev1.Namespace{}
 	if err := l.get(ctx, "namespaces", "", name, ns); err != nil {
-		l.gap(result.Unread, ref, "cannot get namespace %s: %s. The namespace's injection and revision labels are unknown",
+		l.requestFailed(err, ref, "cannot get namespace %s: %s. The namespace's injection and revision labels are unknown",
 			name, l.reason(ctx, "namespaces", err))
 		return
 	}

@@ -33,7 +33,7 @@ func (l *live) readCRDs(ctx context.Context) {
 		group.Go(func() error { return l.readCRD(ctx, k) })
 	}
 	if err := group.Wait(); err != nil {
-		l.gap(result.Unread, result.Ref{Kind: "CustomResourceDefinition"},
+		l.requestFailed(err, result.Ref{Kind: "CustomResourceDefinition"},
 			"cannot get %s: %s. The Gateway API CRD versions are assumed to be compatible with istiod",
 			liveResource(crdResource.Resource, crdResource.Group), l.reason(ctx, crdResource.Resource, err))
 	}

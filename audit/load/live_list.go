@@ -30,11 +30,11 @@ func (l *live) read(ctx context.Context, k liveKind, namespace string) {
 	other := l.otherVersion(k)
 	switch {
 	case len(asked) == 0 && other != "":
-		l.unread(k, "the API server serves this resource only in the unsupported API version "+other)
+		l.unread(k, nil, "the API server serves this resource only in the unsupported API version "+other)
 	case len(asked) == 0, apierrors.IsNotFound(err) && !l.served[asked[len(asked)-1]]:
 		l.absent(k)
 	case err != nil:
-		l.unread(k, l.reason(ctx, k.resourceName(), err))
+		l.unread(k, err, l.reason(ctx, k.resourceName(), err))
 	}
 }
 
@@ -47,11 +47,11 @@ func (l *live) absent(k liveKind) {
 		l.gap(result.Assumed, result.Ref{Kind: k.Kind},
 			"the %s CRD is not installed in the cluster, so the analysis has no data on %s", kindName(k.groupKind), k.facts)
 	default: // every Kubernetes has it
-		l.unread(k, "the API server does not serve this resource")
+		l.unread(k, nil, "the API server does not serve this resource")
 	}
 }
 
-func (l *live) unread(k liveKind, why string) {
+func (l *live) unread(k liveKind, err error, why string) {
 	if k.groupKind == networkPolicy { // optional, because existing roles may not grant it
 		l.builder.NetworkPoliciesUnread()
 		l.gap(result.Assumed, result.Ref{Kind: k.Kind}, "cannot list %s: %s; NetworkPolicies are not evaluated", k.resourceName(), why)
@@ -61,7 +61,7 @@ func (l *live) unread(k liveKind, why string) {
 		l.gap(result.Assumed, result.Ref{Kind: k.Kind}, "cannot list %s: %s; %s are not checked", k.resourceName(), why, k.facts)
 		return
 	}
-	l.gap(result.Unread, result.Ref{Kind: k.Kind}, "cannot list %s: %s; the analysis has no data on %s", k.resourceName(), why, k.facts)
+	l.requestFailed(err, result.Ref{Kind: k.Kind}, "cannot list %s: %s; the analysis has no data on %s", k.resourceName(), why, k.facts)
 }
 
 // mayServeOf are the versions of a kind that are worth asking for.

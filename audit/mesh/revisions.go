@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
 // DefaultRevision is the name of the unnamed revision.
@@ -48,8 +49,16 @@ func viewsOf(snap *snapshot.Snapshot, gaps *gaps) []*View {
 		if view.Flags.Ambient {
 			settings = "the ambient profile"
 		}
-		gaps.add(result.Gap{Kind: result.Assumed, All: true, Text: "no Istio installation was found in the input, so Istio " +
-			view.Version.String() + " with " + settings + " is assumed"})
+		reason, version := "no Istio installation was found in the input", view.Version.String()
+		external := livecluster.HasExternalIstiod(snap)
+		if external {
+			reason = "istiod runs outside the cluster"
+		}
+		if view.VersionAssumed && livecluster.ProxyVersion(snap) != "" {
+			version += " (the version of the newest proxy)"
+		}
+		gaps.add(result.Gap{Kind: result.Assumed, All: true, Counted: external, Text: reason + ", so Istio " +
+			version + " with " + settings + " is assumed"})
 	}
 	views := make([]*View, 0, len(byRevision))
 	for _, view := range byRevision {
@@ -144,7 +153,7 @@ func anyMeshConfigMap(snap *snapshot.Snapshot) *snapshot.ConfigMap {
 }
 
 // istiodVersion takes the version that the user gave, else that of the image's
-// tag, else that of the labels that charts write.
+// tag, else that of the labels that charts write. Without an istiod, a cluster's proxies supply the version.
 func istiodVersion(snap *snapshot.Snapshot, istiod *snapshot.Istiod) (v Version, assumed bool) {
 	if v, ok := ParseVersion(snap.Overrides.IstioVersion); ok {
 		return v, false
@@ -159,6 +168,11 @@ func istiodVersion(snap *snapshot.Snapshot, istiod *snapshot.Istiod) (v Version,
 			if v, ok := ParseVersion(candidate); ok {
 				return v, false
 			}
+		}
+	}
+	if istiod == nil {
+		if v, ok := ParseVersion(livecluster.ProxyVersion(snap)); ok {
+			return v, true
 		}
 	}
 	v, _ = ParseVersion(snapshot.DefaultVersion)

@@ -30,6 +30,7 @@ type Options struct {
 // Report returns the access of every client to every destination.
 func Report(ctx context.Context, m *mesh.Mesh, o Options) (*result.AccessReport, error) {
 	network := dataplane.New(m)
+	network.AssumeUnlabeledClients()
 	b := &builder{
 		Comparison: reach.Single(network, reach.Options{Progress: o.Progress}), network: network, options: o,
 		report:  &result.AccessReport{APIVersion: result.APIVersion, Kind: result.KindAccessReport, Entries: []result.AccessEntry{}},

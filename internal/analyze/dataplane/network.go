@@ -38,6 +38,8 @@ type Network struct {
 	eastWest func() *eastWestIndex
 
 	inventory, meshInventory func() *inventory.Inventory
+
+	anonymousIsUnlabeled bool // see AssumeUnlabeledClients
 }
 
 // New returns the data plane of a mesh.

@@ -23,7 +23,7 @@ type Block struct {
 }
 
 func (networkPolicyHop) forward(n *Network, f *Flow) []branch {
-	if n.policies() == nil || !subjectToPolicies(f) {
+	if n.policies() == nil || !n.subjectToPolicies(f) {
 		return proceed(Step{}, InboundCapture, f)
 	}
 	c := netpol.Connection{From: sourcePeer(f), To: destinationPeer(f), Port: int(f.NextHop().Port())}
@@ -75,12 +75,14 @@ func (n *Network) isInternalGateway(pod *Pod) bool {
 }
 
 // subjectToPolicies is false if the connection stays in the pod, or if its real source, destination or port is not known here.
-func subjectToPolicies(f *Flow) bool {
+func (n *Network) subjectToPolicies(f *Flow) bool {
 	switch {
 	case f.fromSystemClient():
 		return true
-	case f.Destination.Addr().IsLoopback(), f.From != nil && f.From.Namespace == "":
+	case f.Destination.Addr().IsLoopback():
 		return false
+	case f.From != nil && f.From.Namespace == "":
+		return n.anonymousIsUnlabeled && f.At != nil
 	case f.From == nil:
 		return f.Request.Source.External
 	}
@@ -99,6 +101,9 @@ func (p *Pod) peer() netpol.Peer {
 func sourcePeer(f *Flow) netpol.Peer {
 	if f.From == nil {
 		return netpol.Peer{Address: realAddress(f.Source.Addr())}
+	}
+	if f.From.Namespace == "" {
+		return netpol.UnlabeledPod()
 	}
 	if f.At != nil && f.At.Cluster != f.From.Cluster { // selectors do not match across clusters, and the address can be translated
 		return netpol.Peer{}
@@ -140,6 +145,14 @@ func describePeer(pod *Pod, otherwise string) string {
 func (n *Network) IgnoreNetworkPolicies() {
 	for _, c := range n.clusters {
 		c.policies = func() *netpol.Evaluator { return nil }
+	}
+}
+
+// AssumeUnlabeledClients applies NetworkPolicies to the anonymous pod without a proxy, as a pod without labels.
+// By default it is exempt, because it also stands for the pods that the policies admit. Call it before the first trace.
+func (n *Network) AssumeUnlabeledClients() {
+	for _, c := range n.clusters {
+		c.anonymousIsUnlabeled = true
 	}
 }
 

@@ -36,6 +36,14 @@ type Peer struct {
 	Partial bool
 }
 
+// unnamedNamespace is not a valid name, so no selector names it.
+const unnamedNamespace = "(any)"
+
+// UnlabeledPod returns a pod without labels, in a namespace without labels. Only rules that are open to any pod admit it.
+func UnlabeledPod() Peer {
+	return Peer{Pod: &snapshot.Pod{Meta: snapshot.Meta{Namespace: unnamedNamespace}, Assumed: true}}
+}
+
 // Connection is a connection after Service address translation.
 type Connection struct {
 	From, To Peer
@@ -88,6 +96,7 @@ func New(s *snapshot.Snapshot) *Evaluator {
 		e.namespaces[n.Name] = namespace{labels.Merge(n.Labels, labels.Set{corev1.LabelMetadataName: n.Name}), known}
 		e.namespaceDigest = digest(e.namespaceDigest, e.namespaces[n.Name].labels.String(), known)
 	}
+	e.namespaces[unnamedNamespace] = namespace{labels.Set{corev1.LabelMetadataName: unnamedNamespace}, true}
 	for i := range s.NetworkPolicies {
 		e.add(&s.NetworkPolicies[i])
 	}

@@ -40,6 +40,8 @@ type Report struct {
 
 	current *audit.Computation
 	applied func() (*audit.Computation, error) // the mesh with the listed proposals
+	// The kubeconfig context, if a live cluster was read.
+	Context string `json:"context,omitempty"`
 }
 
 // Change summarizes the proposed Sidecars, or one note.

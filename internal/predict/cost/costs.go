@@ -51,8 +51,34 @@ func (l *Ledger) Costs(a *result.Audit, m *mesh.Mesh) *result.Costs {
 	for _, group := range groups[:min(len(groups), largestRows)] {
 		out.Largest = append(out.Largest, describe(len(a.Proxies) > 1, group...))
 	}
+	// Nobody can act on the remainder of ordinary resources, however large it is.
+	slices.SortStableFunc(out.Largest, func(x, y result.ResourceCost) int { return min(x.Namespaces, 1) - min(y.Namespaces, 1) })
 	l.addNamespaces(out, a)
+	markOutsideMesh(out, m)
 	return out
+}
+
+// markOutsideMesh considers all pods, not only those of the selected proxies.
+func markOutsideMesh(c *result.Costs, m *mesh.Mesh) {
+	outside := map[string]bool{}
+	for i := range c.Resources {
+		if object := &c.Resources[i].Object; object.Kind == "Service" {
+			outside[object.Namespace] = true
+		}
+	}
+	for _, view := range m.Views {
+		delete(outside, view.Namespace)
+	}
+	for _, cluster := range m.Clusters {
+		for i := range cluster.Snapshot.Pods {
+			if pod := &cluster.Snapshot.Pods[i]; pod.Proxy != nil || mesh.IsAmbient(pod) {
+				delete(outside, pod.Namespace)
+			}
+		}
+	}
+	for i := range c.Namespaces {
+		c.Namespaces[i].OutsideMesh = outside[c.Namespaces[i].Name]
+	}
 }
 
 func largestFirst(x, y *account) int {

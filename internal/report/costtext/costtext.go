@@ -83,6 +83,28 @@ func ByKind(c *result.Costs) string {
 	return "In total: " + strings.Join(append(parts, textui.Bytes(other)+" shared or built in."), ", ")
 }
 
+// OutsideMesh states what the namespaces without proxies cause. It returns "" if that is less than 10% of the total.
+func OutsideMesh(c *result.Costs, total int64) string {
+	const named = 3
+	var names []string
+	var caused int64
+	for _, n := range c.Namespaces {
+		if n.OutsideMesh {
+			names, caused = append(names, n.Name), caused+n.Caused
+		}
+	}
+	if caused == 0 || 10*caused < total {
+		return ""
+	}
+	subject := textui.Count(len(names), "namespace without proxies causes", "namespaces without proxies cause")
+	list := strings.Join(names[:min(len(names), named)], ", ")
+	if len(names) > named {
+		list += " and " + textui.Number(len(names)-named) + " more"
+	}
+	return fmt.Sprintf("%s %s (%s): %s. Sidecars or discoverySelectors can exclude the Services that the mesh does not use.",
+		subject, textui.Bytes(caused), Share(caused, total), list)
+}
+
 // Namespaces explains the table of namespaces.
 const Namespaces = "A namespace's proxies receive configuration. Its Services, routes and policies cause configuration, " +
 	"also in the proxies of other namespaces."

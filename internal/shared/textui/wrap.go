@@ -2,6 +2,7 @@ package textui
 
 import (
 	"iter"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -19,7 +20,7 @@ func Wrap(first, rest, text string, width int) []string {
 	}
 	var lines []string
 	line, used, empty := first, Width(first), true
-	for word := range words(text) {
+	for word := range withUnits(words(text)) {
 		if !empty && used+Width(strings.TrimRight(word, " ")) > width {
 			lines = append(lines, strings.TrimRight(line, " "))
 			line, used = rest, Width(rest)
@@ -48,6 +49,29 @@ func words(text string) iter.Seq[string] {
 				word = rest
 			}
 		}
+	}
+}
+
+var (
+	endsWithNumber = regexp.MustCompile(`\d $`)
+	startsWithUnit = regexp.MustCompile(`^([kMGT]?B|[KMGT]iB|bytes?|[mµ]?s|min|h|CPUs?|(second|minute|hour|day)s?)\b`)
+)
+
+// withUnits joins each number with the unit that follows it, so that no line ends between them.
+func withUnits(words iter.Seq[string]) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		pending := ""
+		for word := range words {
+			if pending == "" || startsWithUnit.MatchString(word) && endsWithNumber.MatchString(pending) {
+				pending += word
+				continue
+			}
+			if !yield(pending) {
+				return
+			}
+			pending = word
+		}
+		yield(pending)
 	}
 }
 

@@ -1,0 +1,50 @@
+// Package livereport writes the lines that start every report on a cluster, and the roles for reading that cluster.
+package livereport
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// Context names the cluster that was read, and notes if it runs no istiod.
+func Context(p *textui.Printer, name string, s *snapshot.Snapshot) {
+	switch {
+	case livecluster.LacksIstio(s):
+		name += " (Istio is not installed)"
+	case livecluster.HasExternalIstiod(s):
+		name += " (managed or external control plane: istiod does not run in this cluster)"
+	}
+	p.Headline(textui.Bold, "Context:", name)
+}
+
+// Omissions states which parts of the cluster were not read, if any. rbacCommand is the command that prints the roles.
+func Omissions(p *textui.Printer, s *snapshot.Snapshot, rbacCommand string) {
+	var forbidden, failed []result.Gap
+	for _, gap := range s.Gaps {
+		switch {
+		case gap.Kind != result.Unread || gap.Object.Source.File != "":
+		case gap.Code == livecluster.Forbidden:
+			forbidden = append(forbidden, gap)
+		default:
+			failed = append(failed, gap)
+		}
+	}
+	const consequence = ". The results can be wrong."
+	if len(forbidden) > 0 {
+		p.Headline(textui.Warning, "INCOMPLETE:", "you cannot read "+livecluster.DescribeKinds(forbidden)+consequence)
+		p.Code("To print the roles that you need, run: " + rbacCommand)
+	}
+	if s.Partial == "" && slices.ContainsFunc(forbidden, func(g result.Gap) bool { return g.Object.Kind == "Pod" }) {
+		p.Text("If you have access to only one namespace, use --only-namespace.")
+	}
+	if len(failed) > 0 {
+		p.Headline(textui.Warning, "INCOMPLETE:", livecluster.DescribeKinds(failed)+" could not be read completely"+consequence)
+	}
+	if s.Partial != "" {
+		p.Headline(textui.Warning, "PARTIAL:", "only namespace "+s.Partial+" was read. Resources in other namespaces are missing.")
+	}
+}

@@ -1,0 +1,48 @@
+package livereport
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+const roleName = "mesh-audit"
+
+// Roles writes a ClusterRole, and a Role for each control plane namespace, after a comment on how to bind them.
+func Roles(w io.Writer, p *load.Permissions) error {
+	var text strings.Builder
+	text.WriteString("# Read-only permissions for mesh-audit. Apply this file, and then bind the roles:\n")
+	fmt.Fprintf(&text, "#   kubectl create clusterrolebinding %[1]s --clusterrole=%[1]s --user=USER\n", roleName)
+	typeOf := func(kind string) metav1.TypeMeta {
+		return metav1.TypeMeta{APIVersion: rbacv1.SchemeGroupVersion.String(), Kind: kind}
+	}
+	roles := []any{rbacv1.ClusterRole{TypeMeta: typeOf("ClusterRole"), ObjectMeta: metav1.ObjectMeta{Name: roleName}, Rules: p.Cluster}}
+	for _, namespace := range slices.Sorted(maps.Keys(p.Namespaces)) {
+		fmt.Fprintf(&text, "#   kubectl -n %s create rolebinding %s --role=%[2]s --user=USER\n", textui.Clean(shell.Quote(namespace)), roleName)
+		roles = append(roles, rbacv1.Role{
+			TypeMeta: typeOf("Role"), ObjectMeta: metav1.ObjectMeta{Name: roleName, Namespace: namespace}, Rules: p.Namespaces[namespace],
+		})
+	}
+	for i, role := range roles {
+		document, err := yaml.Marshal(role)
+		if err != nil {
+			return err
+		}
+		if i > 0 {
+			text.WriteString("---\n")
+		}
+		text.Write(document)
+	}
+	_, err := io.WriteString(w, text.String())
+	return err
+}

@@ -1,0 +1,103 @@
+package plugin
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"k8s.io/client-go/rest"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/command/livereport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// connectionFlags select the cluster and the user. Suggested commands repeat them. None of them holds a token or password.
+var connectionFlags = []string{
+	"kubeconfig", "context", "cluster", "user", "server", "as", "as-group", "as-uid", "as-user-extra", "request-timeout",
+	"certificate-authority", "client-certificate", "client-key", "tls-server-name", "insecure-skip-tls-verify",
+}
+
+// withConnection appends the connection flags of the command line to a suggested command.
+func (g *global) withConnection(command string) string {
+	flags := flagArguments(g.command.Flags(), func(name string) bool { return slices.Contains(connectionFlags, name) })
+	return strings.TrimSpace(command + " " + shell.Join(flags...))
+}
+
+// contextName returns the kubeconfig context. If a flag replaces its cluster, or inside a pod, it returns the API server's address.
+func (g *global) contextName(config *rest.Config) string {
+	raw, _ := g.config.ToRawKubeConfigLoader().RawConfig() // restConfig has reported any error
+	if name := cmp.Or(*g.config.Context, raw.CurrentContext); name != "" && *g.config.APIServer+*g.config.ClusterName == "" {
+		return name
+	}
+	if address, err := url.Parse(config.Host); err == nil {
+		return address.Redacted()
+	}
+	return config.Host
+}
+
+// kubectlNamespace returns the namespace that kubectl would use.
+func (g *global) kubectlNamespace() string {
+	namespace, _, _ := g.config.ToRawKubeConfigLoader().Namespace() // without a kubeconfig, there is none
+	return namespace
+}
+
+// selectedNamespace returns the namespace to which -n and -A limit a report, or "" for all namespaces.
+func (g *global) selectedNamespace() string {
+	if g.allNamespaces {
+		return ""
+	}
+	return g.namespace()
+}
+
+// preferredNamespace returns the namespace in which a name is looked up first. It is empty until a cluster has been read.
+func (g *global) preferredNamespace() string {
+	if g.context == "" || g.allNamespaces {
+		return ""
+	}
+	return g.kubectlNamespace()
+}
+
+// namespaceOfService returns the namespace for a Service name without one, or "" to search all namespaces.
+func (g *global) namespaceOfService(snap *snapshot.Snapshot, name string) string {
+	preferred := g.preferredNamespace()
+	if snapshot.Find(snap.Services, snapshot.Key{Kind: "Service", Namespace: preferred, Name: name}) != nil {
+		return preferred
+	}
+	return g.selectedNamespace()
+}
+
+// requireIstio rejects a cluster without Istio, which usually means a wrong context, unless the command line supplies Istio.
+func (f *inputFlags) requireIstio(contextName string, snap *snapshot.Snapshot) error {
+	mayAddIstio := f.Files() || len(f.Remotes) > 0 || f.Istiod.Version != ""
+	if mayAddIstio || slices.Contains([]string{"diff", "snapshot", "apf"}, f.cmd.Name()) || !livecluster.LacksIstio(snap) {
+		return nil
+	}
+	return unreadError(fmt.Errorf("there is no mesh: Istio is not installed in context %s (no istiod, sidecar injector or proxy).\n"+
+		"Select another cluster with --context. To analyze this cluster anyway, specify --istio-version", contextName))
+}
+
+// announce starts the output with what was read of a cluster. For a snapshot file, contextName is empty.
+// If standard output is for programs, it writes only what needs attention, to standard error.
+func (g *global) announce(contextName string, snap *snapshot.Snapshot) {
+	var text strings.Builder
+	cmd := g.command
+	out, p := g.streams.ErrOut, textui.New(&text, 0, false)
+	if printsText(cmd) {
+		out, p = g.streams.Out, textui.New(&text, g.width(), g.colored())
+	} else if g.quiet {
+		return
+	}
+	if contextName != "" && (printsText(cmd) || cmd.Name() == "snapshot" || livecluster.LacksIstio(snap)) {
+		livereport.Context(p, contextName, snap)
+	}
+	livereport.Omissions(p, snap, g.withConnection("kubectl mesh-audit rbac"))
+	if !g.told[text.String()] { // diff can read its input several times
+		g.told[text.String()] = true
+		fmt.Fprint(out, text.String())
+	}
+}

@@ -1,0 +1,55 @@
+package plugin
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/command/livereport"
+)
+
+const rbacLong = `Print the read-only roles that mesh-audit needs in the current cluster.
+
+The output has a ClusterRole, and a Role for each namespace that runs istiod. Each Role names the
+mesh ConfigMaps of the installed revisions, so print the roles again after you add a revision.
+A comment shows how to bind the roles. This command does not change the cluster.`
+
+const rbacTimeout = time.Minute
+
+func newRBACCommand(g *global) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:        "rbac",
+		SuggestFor: []string{"role", "roles", "permissions"},
+		Short:      "Print the roles for reading the current cluster",
+		Long:       rbacLong,
+		Example: `  # Write the roles to a file for a cluster administrator
+  kubectl mesh-audit rbac > mesh-audit-rbac.yaml`,
+		Args:              cobra.NoArgs,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE:              func(cmd *cobra.Command, _ []string) error { return printRoles(cmd.Context(), g) },
+	}
+	addOutputFlag(cmd, new(string), "yaml")
+	acceptAllFlag(cmd)
+	return cmd
+}
+
+func printRoles(ctx context.Context, g *global) error {
+	g.withoutCluster = "The roles depend on the cluster's Istio revisions. Select a cluster with --context"
+	config, err := g.restConfig()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, rbacTimeout)
+	defer cancel()
+	permissions, err := load.RequiredPermissions(ctx, load.LiveOptions{Config: config, UserAgent: pluginName + "/" + version()})
+	if err != nil {
+		return g.noCluster(err)
+	}
+	if permissions.Assumed {
+		g.notef("warning: no istiod is visible to you in context %s, so the Role assumes the default revision in istio-system. "+
+			"Run this command again after the ClusterRole is bound.", g.contextName(config))
+	}
+	return livereport.Roles(g.streams.Out, permissions)
+}
