@@ -12,5 +12,5 @@ spec:
     finds misconfigurations and estimates istiod's memory needs.
     It never writes to the cluster or reads its Secrets.
   caveats: |
-    For the required RBAC permissions, see deploy/rbac.yaml in the repository.
+    To print the required RBAC roles, run: kubectl mesh-audit rbac
     To enable tab completion, run: kubectl mesh-audit completion install

@@ -81,8 +81,8 @@ func writeKubeconfig(t testing.TB, server string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "kubeconfig")
 	config := clientcmdapi.Config{
-		Clusters: map[string]*clientcmdapi.Cluster{"c": {Server: server}}, CurrentContext: "c",
-		Contexts: map[string]*clientcmdapi.Context{"c": {Cluster: "c"}},
+		Clusters: map[string]*clientcmdapi.Cluster{"c": {Server: server}}, CurrentContext: "envtest", // reports name it
+		Contexts: map[string]*clientcmdapi.Context{"envtest": {Cluster: "c"}},
 	}
 	text, err := clientcmd.Write(config)
 	if err != nil {

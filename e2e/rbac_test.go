@@ -105,6 +105,23 @@ func TestRights(t *testing.T) {
 	}
 }
 
+// TestPrintedRoles checks that a user without permissions is sent to the rbac command, and that its roles suffice.
+func TestPrintedRoles(t *testing.T) {
+	before := audit(t, small.kubeconfig, "scope", "--as", "newcomer")
+	if before.status != 3 || !strings.HasPrefix(before.stdout, "Context: envtest\nINCOMPLETE: ") ||
+		!strings.Contains(before.stdout, "kubectl mesh-audit rbac --as newcomer\n") {
+		t.Fatalf("exit status %d\n%s%s", before.status, before.stdout, before.stderr)
+	}
+	for document := range strings.SplitSeq(mustAudit(t, small.kubeconfig, "rbac", "--as", "newcomer").stdout, "\n---\n") {
+		var role rbacv1.Role
+		if err := yaml.UnmarshalStrict([]byte(document), &role); err != nil {
+			t.Fatal(err)
+		}
+		bind(t, small, "newcomer", "printed-"+role.Kind, role.Rules, role.Namespace)
+	}
+	mustAudit(t, small.kubeconfig, "capacity", "--as", "newcomer")
+}
+
 // TestRightsForCapacity: what scales istiod is read with the role in its namespace, and
 // told where it may not be.
 func TestRightsForCapacity(t *testing.T) {

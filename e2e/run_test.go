@@ -117,10 +117,11 @@ func decode(t testing.TB, o outcome) *scopeReport {
 // sourceless is a JSON document without the places that objects were read from.
 func sourceless(t testing.TB, text string) string {
 	t.Helper()
-	var v any
+	var v map[string]any
 	if err := json.Unmarshal([]byte(text), &v); err != nil {
 		t.Fatal(err)
 	}
+	delete(v, "context")
 	dropSources(v)
 	out, err := json.MarshalIndent(v, "", " ")
 	if err != nil {

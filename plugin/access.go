@@ -25,7 +25,7 @@ gets through. For example, a Sidecar that omits a service does not block it.
 
 SERVICE is NAME, NAMESPACE/NAME or a hostname, with an optional :PORT. Use -n to show the Services of
 one namespace. Clients in other namespaces are always included. --only no-proxy selects the services
-that pods without a proxy can reach.
+that any pod without a proxy can reach.
 
 Exit codes:
   0  The report is complete.

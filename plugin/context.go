@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/pflag"
 	"k8s.io/client-go/rest"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -22,9 +23,14 @@ var connectionFlags = []string{
 	"certificate-authority", "client-certificate", "client-key", "tls-server-name", "insecure-skip-tls-verify",
 }
 
+// isConnectionFlag is false for a --server URL that contains credentials.
+func isConnectionFlag(flag *pflag.Flag) bool {
+	return slices.Contains(connectionFlags, flag.Name) && (flag.Name != "server" || !strings.Contains(flag.Value.String(), "@"))
+}
+
 // withConnection appends the connection flags of the command line to a suggested command.
 func (g *global) withConnection(command string) string {
-	flags := flagArguments(g.command.Flags(), func(name string) bool { return slices.Contains(connectionFlags, name) })
+	flags := flagArguments(g.command.Flags(), func(name string) bool { return isConnectionFlag(g.command.Flag(name)) })
 	return strings.TrimSpace(command + " " + shell.Join(flags...))
 }
 
@@ -35,7 +41,8 @@ func (g *global) contextName(config *rest.Config) string {
 		return name
 	}
 	if address, err := url.Parse(config.Host); err == nil {
-		return address.Redacted()
+		address.User = nil
+		return address.String()
 	}
 	return config.Host
 }
@@ -44,6 +51,15 @@ func (g *global) contextName(config *rest.Config) string {
 func (g *global) kubectlNamespace() string {
 	namespace, _, _ := g.config.ToRawKubeConfigLoader().Namespace() // without a kubeconfig, there is none
 	return namespace
+}
+
+// applyNamespace returns the namespace that the kubeconfig context specifies for manifests without one, or "".
+func (g *global) applyNamespace() string {
+	raw, _ := g.config.ToRawKubeConfigLoader().RawConfig() // reading the cluster reports any error
+	if current := raw.Contexts[cmp.Or(*g.config.Context, raw.CurrentContext)]; current != nil {
+		return current.Namespace
+	}
+	return ""
 }
 
 // selectedNamespace returns the namespace to which -n and -A limit a report, or "" for all namespaces.
@@ -71,14 +87,16 @@ func (g *global) namespaceOfService(snap *snapshot.Snapshot, name string) string
 	return g.selectedNamespace()
 }
 
-// requireIstio rejects a cluster without Istio, which usually means a wrong context, unless the command line supplies Istio.
-func (f *inputFlags) requireIstio(contextName string, snap *snapshot.Snapshot) error {
-	mayAddIstio := f.Files() || len(f.Remotes) > 0 || f.Istiod.Version != ""
-	if mayAddIstio || slices.Contains([]string{"diff", "snapshot", "apf"}, f.cmd.Name()) || !livecluster.LacksIstio(snap) {
+// requireIstio rejects a live cluster without Istio, which usually means a wrong context, unless the input adds Istio to it.
+func (g *global) requireIstio(analyzed *snapshot.Snapshot) error {
+	if !g.lacksIstio || analyzed == nil || slices.Contains([]string{"snapshot", "apf"}, g.command.Name()) {
 		return nil
 	}
-	return unreadError(fmt.Errorf("there is no mesh: Istio is not installed in context %s (no istiod, sidecar injector or proxy).\n"+
-		"Select another cluster with --context. To analyze this cluster anyway, specify --istio-version", contextName))
+	if len(analyzed.Istiods)+len(analyzed.Webhooks)+len(analyzed.Remotes) > 0 || analyzed.Overrides.IstioVersion != "" {
+		return nil
+	}
+	return unreadError(fmt.Errorf("context %s has no istiod, sidecar injector or proxy.\n"+
+		"Select another cluster with --context. To analyze this cluster anyway, specify --istio-version", g.context))
 }
 
 // announce starts the output with what was read of a cluster. For a snapshot file, contextName is empty.

@@ -46,7 +46,8 @@ func joinTypeAndName(cmd *cobra.Command, args []string) []string {
 	case name == "scope", name == "explain" && len(args) == 3:
 		return joinAt(0)
 	case name == "diff" && len(args) == 2 && isTypeAndName(args[0], args[1]):
-		if cmd.Flags().Changed("base") || cmd.Flags().Changed("head") || !namesMesh(cmd.Context(), args[0]) || !namesMesh(cmd.Context(), args[1]) {
+		hasSides := cmd.Flags().Changed("base") || cmd.Flags().Changed("head")
+		if hasSides || !namesMesh(cmd.Context(), args[0]) || !namesMesh(cmd.Context(), args[1]) {
 			return joinAt(0)
 		}
 	case name == "diff":

@@ -217,6 +217,7 @@ func (f *diffFlags) report(cmd *cobra.Command, g *global, args []string, outcome
 	}
 	xdsType, _ := xdsTypeOf(f.xdsType) // checked by validate
 	all.Diff = outcome.Report(func(d *result.Diff) *result.Diff { return report.OnlyType(d, xdsType) })
+	all.Context = g.context
 	err := f.print(g, g.streams.Out, f.output, all)
 	if err == nil && f.reportDir != "" {
 		err = f.writeReportDir(g, all, outcome.Checks)

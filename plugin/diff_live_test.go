@@ -50,7 +50,7 @@ func TestSnapshotOfLiveCluster(t *testing.T) {
 		t.Fatal(errs)
 	}
 	status, saved, errs := run(t, append(args, "-f", file)...)
-	if status != plugin.ExitOK || saved != live {
+	if status != plugin.ExitOK || saved != strings.Replace(live, ",\n  \"context\": \"c\"", "", 1) {
 		t.Errorf("exit status %d, %d bytes of JSON, live %d\n%s", status, len(saved), len(live), errs)
 	}
 }

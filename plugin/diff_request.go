@@ -60,6 +60,9 @@ func (f *diffFlags) planOptions(ctx context.Context, g *global, args []string) (
 			return own.Selection, err
 		},
 		Around: func(head *input.Mesh, o verdict.Options, analyze verdict.Analysis) (*result.Diff, error) {
+			if err := g.requireIstio(head.Snapshot); err != nil {
+				return nil, err
+			}
 			defer tuneCollector(head.Snapshot)()
 			return f.analyze(ctx, g, o, analyze)
 		},

@@ -2,7 +2,6 @@ package plugin
 
 import (
 	"errors"
-	"slices"
 	"strconv"
 	"strings"
 

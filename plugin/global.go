@@ -44,6 +44,7 @@ type global struct {
 	allNamespaces bool           // -A
 	context       string         // of the live cluster; empty until it has been read
 	command       *cobra.Command // that is running
+	lacksIstio    bool           // in the live cluster
 }
 
 func (g *global) addFlags(flags *pflag.FlagSet) {

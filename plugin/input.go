@@ -155,12 +155,20 @@ func (f *inputFlags) mesh(ctx context.Context, g *global) (*input.Mesh, error) {
 	}
 	f.bind(g)
 	defer g.printRemoteStats(f.Remotes)
-	if f.on != "" {
-		_, head, err := (&input.Sides{Options: *f.Options, On: f.on, Base: f.base}).Read(ctx)
-		return head, inputError(err)
+	if f.on == "live" && f.base == "" {
+		f.Namespace = cmp.Or(f.Namespace, g.applyNamespace())
 	}
-	mesh, err := f.Read(ctx)
-	return mesh, inputError(err)
+	var mesh *input.Mesh
+	var err error
+	if f.on != "" {
+		_, mesh, err = (&input.Sides{Options: *f.Options, On: f.on, Base: f.base}).Read(ctx)
+	} else {
+		mesh, err = f.Read(ctx)
+	}
+	if err != nil {
+		return nil, inputError(err)
+	}
+	return mesh, g.requireIstio(mesh.Snapshot)
 }
 
 // bind connects the options with the process: its input, its messages, its cluster.
@@ -230,9 +238,7 @@ func (f *inputFlags) readLive(ctx context.Context, g *global) (*snapshot.Snapsho
 		return nil, g.noCluster(err)
 	}
 	g.context = g.contextName(config)
-	if err := f.requireIstio(g.context, snap); err != nil {
-		return nil, err
-	}
+	g.lacksIstio = livecluster.LacksIstio(snap)
 	g.announce(g.context, snap)
 	return snap, nil
 }

@@ -96,8 +96,9 @@ func commandWithoutPaths(cmd *cobra.Command) string {
 // inputArguments returns the flags that select the mesh, for suggesting another command on the same input.
 func inputArguments(flags *pflag.FlagSet) string {
 	return shell.Join(flagArguments(flags, func(name string) bool {
-		common := []string{"filename", "recursive", "kustomize", "demo", "on", "base", "namespace", "context", "kubeconfig", "settings"}
-		return (slices.Contains(common, name) || sectionOf(name).input) && flags.Lookup(name).Annotations[fromSettings] == nil
+		common := []string{"filename", "recursive", "kustomize", "demo", "on", "base", "namespace", "settings"}
+		selectsInput := slices.Contains(common, name) || sectionOf(name).input || isConnectionFlag(flags.Lookup(name))
+		return selectsInput && flags.Lookup(name).Annotations[fromSettings] == nil
 	})...)
 }
 

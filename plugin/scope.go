@@ -258,7 +258,7 @@ func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snaps
 	out, a := g.streams.Out, computed.Audit
 	table := g.textOptions(o.all)
 	table.Wide, table.InputFlags = o.output == "wide", inputArguments(o.input.flags)
-	table.Announced = livecluster.IsSourceOf(snap)
+	table.Announced = g.context != "" || livecluster.IsSourceOf(snap)
 	table.FullTables = table.FullTables && os.Getenv("COLUMNS") == ""
 	if o.host != "" && !o.selection.narrowed() {
 		return o.printHost(g, computed, table)

@@ -295,7 +295,7 @@ func repeatCommand(cmd *cobra.Command) string {
 		list, isList := flag.Value.(pflag.SliceValue)
 		switch {
 		case slices.Contains([]string{"output", "check", "declared-only"}, flag.Name):
-		case local.Lookup(flag.Name) == nil && !slices.Contains(append([]string{"namespace", "settings"}, connectionFlags...), flag.Name):
+		case local.Lookup(flag.Name) == nil && flag.Name != "namespace" && flag.Name != "settings" && !isConnectionFlag(flag):
 		case isList:
 			for _, value := range list.GetSlice() {
 				args = append(args, name, value)

@@ -22,14 +22,26 @@ func Capacity(out io.Writer, c *result.Capacity, o ScopeOptions) error {
 	for i := range c.Istiods {
 		parts = append(parts, capacityParts(&c.Istiods[i], o.All)...)
 	}
-	return printParts(out, parts, c.Gaps, o)
+	return printParts(out, withoutApproval(parts, c.Gaps), c.Gaps, o)
+}
+
+// withoutApproval qualifies each passing verdict if part of the mesh was not read.
+func withoutApproval(parts []part, gaps []result.Gap) []part {
+	unread := slices.ContainsFunc(gaps, func(g result.Gap) bool { return g.Kind == result.Unread })
+	for i := range parts {
+		if p := &parts[i]; unread && p.style == textui.Success {
+			p.style, p.label = textui.Warning, "INCOMPLETE:"
+			p.texts[0] = "for the resources that could be read, " + p.texts[0]
+		}
+	}
+	return parts
 }
 
 // CapacityMarkdown writes the capacity report as Markdown.
 func CapacityMarkdown(out io.Writer, c *result.Capacity) error {
 	w := &errWriter{w: out}
 	for i := range c.Istiods {
-		w.markdown(capacityParts(&c.Istiods[i], false))
+		w.markdown(withoutApproval(capacityParts(&c.Istiods[i], false), c.Gaps))
 	}
 	w.markdownGaps(c.Gaps)
 	return w.err

@@ -20,7 +20,7 @@ const (
 
 // printHeadline writes the totals and any warnings about them.
 func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
-	if len(unreadOf(a.Diagnostics, a.Gaps)) > 0 && !o.Announced {
+	if result.LeftOut(a.Diagnostics) || len(unreadOf(nil, a.Gaps)) > 0 && !o.Announced {
 		w.Headline(textui.Warning, "INCOMPLETE:", incompleteText+".")
 	}
 	if len(a.Proxies) > 0 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -13,9 +14,14 @@ import (
 func Lint(out io.Writer, l *result.Lint, o ScopeOptions) error {
 	p := textui.New(out, o.Width, o.Color)
 	printFindings(p, l.Findings, o.All)
-	if len(l.Unjudged) > 0 {
+	unjudged := l.Unjudged
+	if !o.All && slices.ContainsFunc(l.Gaps, func(g result.Gap) bool { return g.Code == livecluster.Forbidden }) {
+		// The missing permissions explain the rules that were skipped.
+		unjudged = slices.DeleteFunc(slices.Clone(unjudged), func(u result.Unjudged) bool { return u.Object.IsZero() })
+	}
+	if len(unjudged) > 0 {
 		section := p.Section("Inconclusive checks (they depend on resources outside the input)")
-		printFirst(section, l.Unjudged, o.All, mostUnjudged, func(u result.Unjudged) {
+		printFirst(section, unjudged, o.All, mostUnjudged, func(u result.Unjudged) {
 			section.Text(strings.TrimPrefix(strings.TrimSpace(u.Rule+" "+refText(u.Object))+": "+u.Text, ": "))
 		})
 	}

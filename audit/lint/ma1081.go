@@ -15,6 +15,7 @@ var systemClientBlocked = &Rule{
 	Needs: []string{"AuthorizationPolicy", "PeerAuthentication", "Namespace", "Service", "Pod"},
 	Run: func(p *Pass) {
 		network := p.Ways.Network()
+		reported := map[saying]bool{}
 		for _, r := range network.SystemRequests() {
 			// Many manifests have scrape annotations that nothing reads.
 			if r.Target != "" && r.Object.Kind != "PodMonitor" && r.Object.Kind != "ServiceMonitor" && r.Source.Namespace == "" {
@@ -42,7 +43,11 @@ var systemClientBlocked = &Rule{
 					f.Cause = refText(causes[0].Object) + " blocks the request. " + f.Cause
 				}
 			}
-			p.Report(f)
+			// The webhooks of one configuration usually share their Service.
+			if key := (saying{object: f.Object, message: f.Message, cause: f.Cause}); !reported[key] {
+				reported[key] = true
+				p.Report(f)
+			}
 		}
 	},
 }

@@ -35,6 +35,7 @@ func RequiredPermissions(ctx context.Context, o LiveOptions) (*Permissions, erro
 			crds = append(crds, k.resourceName())
 		}
 	}
+	slices.Sort(crds)
 	istiods, webhooks := l.builder.Istiods(), l.builder.Webhooks()
 	p := &Permissions{
 		Cluster:    append(listRules(listed), getRule("", "namespaces", nil), getRule(crdResource.Group, crdResource.Resource, crds)),
