@@ -121,6 +121,7 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 	s.reportVersions(in)
 	in.Name, in.Namespace = r.Name, cmp.Or(in.Namespace, s.Namespace)
 	in.ValuesIncomplete = in.guessed
+	in.KeepsSecrets = s.keepsSecrets
 	if s.CacheDir != "" && !in.hasSecretValues && !s.usesVariables(values) {
 		in.CacheDir = filepath.Join(s.CacheDir, "releases")
 	}

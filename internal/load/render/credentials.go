@@ -74,7 +74,7 @@ func (r *run) hideSecretValues(ctx context.Context, release *DeclaredRelease) {
 	if !dir.Join(release.Chart).IsDir() {
 		return
 	}
-	s := &step{run: r, entry: &entry{kind: releaseEntry, path: dir, top: dir, named: true, release: release}}
+	s := &step{run: r, keepsSecrets: true, entry: &entry{kind: releaseEntry, path: dir, top: dir, named: true, release: release}}
 	s.declaredRelease(ctx)
 	var secrets, others []byte
 	for _, doc := range s.docs {

@@ -28,6 +28,8 @@ type step struct {
 	downloaded bool // it built a kustomization with remote resources
 	guessed    bool // it generated Applications from incomplete parameters, so they might not exist
 
+	keepsSecrets bool // see helm.Request
+
 	destination     string // the cluster; empty for the one in which the controllers run
 	targetNamespace string
 	sourceURL       string // normalized

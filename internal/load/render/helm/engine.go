@@ -112,7 +112,7 @@ func runEngine(r *Request) (out engineOutput, err error) {
 			out.Templates = append(out.Templates, renderedTemplate{names[name], lastingDocuments(texts[name])})
 		}
 	}
-	out.Storable = removeSecretValues(out.Templates) && out.Failure == nil && len(out.Missing) == 0
+	out.Storable = !r.KeepsSecrets && removeSecretValues(out.Templates) && out.Failure == nil && len(out.Missing) == 0
 	return out, nil
 }
 

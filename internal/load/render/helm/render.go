@@ -19,6 +19,7 @@ type Request struct {
 	IgnoreDefaults  bool // do not use the chart's values.yaml
 	IsUpgrade       bool
 	IsPatched       bool // a patch can refer to the schema of a CustomResourceDefinition, so schemas are kept
+	KeepsSecrets    bool `json:",omitempty"` // the output has the values of Secrets, and is not cached
 	KubeVersion     string
 	APIVersions     []string
 	// ValuesIncomplete makes a template error affect only that template, as it does when a dependency is missing.
