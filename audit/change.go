@@ -49,7 +49,7 @@ func (c *Computation) keep(batches []*batch) {
 
 // Compute is Run for a mesh whose Change is to be audited too.
 func Compute(snap *snapshot.Snapshot, o Options) (*Computation, error) {
-	if o.Details && o.Messages {
+	if (o.Details || o.Digests) && o.Messages {
 		o.pool = &xds.MessagePool{}
 	}
 	return newRun(mesh.New(snap), o, nil).all()
@@ -114,6 +114,7 @@ func (c *Computation) Change(snap *snapshot.Snapshot, progress func(done, total 
 func (c *Computation) ChangeTo(m *Mesh, progress func(done, total int)) (*Computation, error) {
 	o := c.options
 	o.Progress = progress
+	o.Costs = false
 	r := newRun(m, o, c)
 	if err := r.listObjects(); err != nil {
 		return nil, err

@@ -46,11 +46,11 @@ func (p *Pass) withoutTracer(view *mesh.View, provider, cluster string) {
 }
 
 func (p *Pass) listenersName(at *mesh.Proxy, cluster string) bool {
-	e, err := p.Ways.Engine(at)
+	config, err := p.Ways.Config(at)
 	if err != nil {
 		return false
 	}
-	for _, m := range e.Config.Messages["lds"] {
+	for _, m := range config.Messages["lds"] {
 		if text, err := proto.Marshal(m); err == nil && bytes.Contains(text, []byte(cluster)) {
 			return true
 		}

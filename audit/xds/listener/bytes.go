@@ -1,7 +1,6 @@
 package listener
 
 import (
-	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	tracev3 "github.com/envoyproxy/go-control-plane/envoy/config/trace/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -115,30 +114,6 @@ func fieldSize(length int) int {
 func tagFieldSize(name, value string) int {
 	literal := fieldSize(len(value))
 	return 1 + protowire.SizeBytes(fieldSize(len(name))+1+protowire.SizeBytes(literal))
-}
-
-// tagSites finds the connection managers with tracing in a listener.
-func tagSites(l *listenerv3.Listener) []tagSite {
-	var sites []tagSite
-	chains := l.FilterChains
-	if l.DefaultFilterChain != nil {
-		chains = append(append([]*listenerv3.FilterChain(nil), chains...), l.DefaultFilterChain)
-	}
-	for _, fc := range chains {
-		for _, f := range fc.Filters {
-			m := &hcmv3.HttpConnectionManager{}
-			if !f.GetTypedConfig().MessageIs(m) || f.GetTypedConfig().UnmarshalTo(m) != nil {
-				continue
-			}
-			if site := tracingSite(m); site != nil {
-				site.sizes = []int{
-					proto.Size(m.Tracing), proto.Size(m), proto.Size(f.GetTypedConfig()), proto.Size(f), proto.Size(fc),
-				}
-				sites = append(sites, *site)
-			}
-		}
-	}
-	return sites
 }
 
 // tracingSite says what in a connection manager's tracing depends on the proxy,

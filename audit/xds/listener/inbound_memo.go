@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
@@ -36,15 +35,6 @@ type inboundChain struct {
 	*decodedChain
 	part result.Part // without origin
 	port int         // index of the port that it belongs to; -1: passthrough
-}
-
-// decodedChain holds what depends only on a chain's content. Decoding is expensive, so equal chains share it through the run's pool.
-type decodedChain struct {
-	once  sync.Once
-	sites []inboundSite
-	// content is the chain's, without the hosts in its routes' operations.
-	content                       result.Digest
-	targets, operations, failures []string
 }
 
 // inboundSite is a connection manager in a chain.
@@ -119,21 +109,6 @@ func (in *inboundBuilder) buildShape() *inboundShape {
 		shape.chains = append(shape.chains, c)
 	}
 	return shape
-}
-
-func (in *inboundBuilder) decode(fc *listenerv3.FilterChain) *decodedChain {
-	c, _ := in.Pool.Intern("", in.Digests.Of(fc), &decodedChain{}).(*decodedChain)
-	c.once.Do(func() {
-		managers := envoy.ConnectionManagers(fc)
-		for i, m := range managers {
-			if m != nil {
-				c.sites = append(c.sites, siteOf(m, fc.Filters[i]))
-			}
-		}
-		c.targets = envoy.ChainTargets(fc)
-		c.content, c.operations, c.failures = in.Digests.ChainDetails(fc, managers)
-	})
-	return c
 }
 
 func siteOf(m *hcmv3.HttpConnectionManager, f *listenerv3.Filter) inboundSite {

@@ -35,7 +35,10 @@ func (b *Builder) resourceOf(l *listenerv3.Listener, origins chainOrigins, becau
 	if l.GetName() == envoy.MainInternal && l.GetFilterChainMatcher() == nil {
 		l, origins = withoutPodAddresses(l, origins)
 	}
-	r.Parts, r.Digest, r.Message = b.Digests.ListenerParts(l, origins), b.Digests.Listener(l), b.Retained(l)
-	b.filters.NoteExtensions(r, l)
+	decoded := b.decodeListener(l, origins)
+	r.Parts, r.Digest, r.Message = decoded.parts, b.Digests.Listener(l), b.Retained(l)
+	if b.filters.MayDiscover() && len(decoded.extensions) > 0 {
+		b.filters.NoteDiscovered(r, decoded.extensions)
+	}
 	return r
 }

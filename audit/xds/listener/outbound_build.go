@@ -221,12 +221,13 @@ func (o *outboundBuilder) measure(l *listenerv3.Listener, origins map[*listenerv
 	if l == nil {
 		return &builtListener{}
 	}
-	built := &builtListener{patched: patched, name: l.Name, parts: o.Digests.ListenerParts(l, origins), digest: o.Digests.Listener(l)}
+	decoded := o.decodeListener(l, origins)
+	built := &builtListener{patched: patched, name: l.Name, parts: decoded.parts, digest: o.Digests.Listener(l)}
 	built.routes, built.message = envoy.RouteNames(built.parts), o.Retained(l)
 	if o.filters.MayDiscover() {
-		built.extensions = envoy.ExtensionNames(l)
+		built.extensions = decoded.extensions
 	}
-	built.tags = &tagged{bytes: o.Size(l), own: o.own, sites: tagSites(l), conventional: o.conventional}
+	built.tags = &tagged{bytes: o.Size(l), own: o.own, sites: decoded.tagSites, conventional: o.conventional}
 	built.growth = o.patcher.Contributions(l.Name, built.tags.bytes)
 	return built
 }
@@ -238,7 +239,7 @@ func (o *outboundBuilder) added() []*Listener {
 		l := &Listener{}
 		l.Name = a.Listener.Name
 		l.Digest = o.Digests.Listener(a.Listener)
-		l.Parts = o.Digests.ListenerParts(a.Listener, a.Origins())
+		l.Parts = o.decodeListener(a.Listener, a.Origins()).parts
 		l.Routes = envoy.RouteNames(l.Parts)
 		l.Bytes, l.Message = o.Size(a.Listener), o.Retained(a.Listener)
 		o.filters.NoteExtensions(&l.Resource, a.Listener)

@@ -127,12 +127,19 @@ func (n *Network) rejectionsAt(pod *Pod, config *calls.Proxy) []*Rejection {
 
 // mayBeUndecodable reports whether unvalidated input can reach a proxy's clusters, or its listeners outside their extensions.
 func (n *Network) mayBeUndecodable(proxy *mesh.Proxy) bool {
-	patchesListener := func(p *networking.EnvoyFilter_EnvoyConfigObjectPatch) bool {
-		return p.GetApplyTo() == networking.EnvoyFilter_LISTENER || p.GetApplyTo() == networking.EnvoyFilter_FILTER_CHAIN
+	hasInvalidPatch := func(f *snapshot.EnvoyFilter) bool {
+		return slices.ContainsFunc(f.Spec.GetConfigPatches(), n.rejections.checker.MayBeUndecodable)
 	}
-	return n.RejectionRisk(proxy).Clusters || slices.ContainsFunc(EnvoyFiltersOf(proxy), func(f *snapshot.EnvoyFilter) bool {
-		return slices.ContainsFunc(f.Spec.GetConfigPatches(), patchesListener)
-	})
+	return n.HasValidator() || n.riskOfView(proxy.View).Clusters || slices.ContainsFunc(EnvoyFiltersOf(proxy), hasInvalidPatch)
+}
+
+func (n *Network) riskOfView(view *mesh.View) Risk {
+	risk, known := n.rejections.risks[view]
+	if !known {
+		risk = meshRisk(view)
+		n.rejections.risks[view] = risk
+	}
+	return risk
 }
 
 // Risk lists the types of a proxy's resources that can contain unvalidated input. Checking a resource costs more than
@@ -145,11 +152,7 @@ func (n *Network) RejectionRisk(proxy *mesh.Proxy) Risk {
 		return Risk{true, true, true}
 	}
 	view, gateway := proxy.View, proxy.Kind == mesh.RouterProxy
-	risk, known := n.rejections.risks[view]
-	if !known {
-		risk = meshRisk(view)
-		n.rejections.risks[view] = risk
-	}
+	risk := n.riskOfView(view)
 	risk.Listeners, risk.Routes = risk.Listeners || gateway || len(n.InvalidSettings(proxy)) > 0, risk.Routes || gateway
 	// An IPv6 waypoint can get an empty address matcher for a headless Service.
 	risk.Listeners = risk.Listeners || proxy.Kind == mesh.WaypointProxy && !proxy.IPv4 && !view.Behaviours.HBONE.SkipUnaddressed

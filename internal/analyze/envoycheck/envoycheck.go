@@ -6,7 +6,6 @@ package envoycheck
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"math"
@@ -17,6 +16,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
+	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 )
@@ -60,15 +60,11 @@ func problemf(value, format string, args ...any) *Problem {
 // Checker checks resources and caches the results, because proxies share them. A checked resource must not change.
 // The zero value is ready to use. It is not safe for concurrent use.
 type Checker struct {
-	extensions map[extensionKey]findings
-	resources  map[proto.Message]findings
+	buffer    []byte
+	patches   map[*networking.EnvoyFilter_EnvoyConfigObjectPatch]bool
+	resources map[proto.Message]findings
 
 	subscribers map[*listenerv3.Listener]map[string]filter
-}
-
-type extensionKey struct {
-	typeURL string
-	digest  [sha256.Size]byte
 }
 
 type findings struct {
@@ -80,13 +76,11 @@ type findings struct {
 // hasCluster reports whether the proxy receives an outbound cluster.
 func (c *Checker) Check(resource proto.Message, version int, hasCluster func(name string) bool) *Problem {
 	if c.resources == nil {
-		c.resources, c.extensions = map[proto.Message]findings{}, map[extensionKey]findings{}
+		c.resources = map[proto.Message]findings{}
 	}
-	f, cached := c.resources[resource]
-	if !cached {
-		if f = c.inspect(resource); f.problem != nil && violation(resource) != nil {
-			f.problem = &Problem{Text: f.problem.Text, Value: f.problem.Value, Undecodable: true}
-		}
+	f, known := c.resources[resource]
+	if !known {
+		f = c.inspectResource(resource)
 		c.resources[resource] = f
 	}
 	// Clusters with other names may be defined in the bootstrap configuration.
@@ -172,19 +166,31 @@ func (f *findings) merge(other findings) {
 }
 
 func (c *Checker) extension(config *anypb.Any) findings {
-	key := extensionKey{config.GetTypeUrl(), sha256.Sum256(config.GetValue())}
-	f, cached := c.extensions[key]
-	if cached {
+	return cached(config.GetTypeUrl(), config.GetValue(), func() (f findings) {
+		switch m, err := calls.DecodeExtension(config); {
+		case err != nil:
+			f.problem = problemf("", "%s", err)
+		case m != nil:
+			f = c.inspect(m)
+		case typeName(config.GetTypeUrl()).Name() == "TypedStruct":
+			f.problem = checkTypeName(extensionType(config))
+		}
+		return f
+	})
+}
+
+func (c *Checker) inspectResource(resource proto.Message) findings {
+	inspect := func() findings {
+		f := c.inspect(resource)
+		if f.problem != nil && violation(resource) != nil {
+			f.problem = &Problem{Text: f.problem.Text, Value: f.problem.Value, Undecodable: true}
+		}
 		return f
 	}
-	switch m, err := calls.DecodeExtension(config); {
-	case err != nil:
-		f.problem = problemf("", "%s", err)
-	case m != nil:
-		f = c.inspect(m)
-	case typeName(config.GetTypeUrl()).Name() == "TypedStruct":
-		f.problem = checkTypeName(extensionType(config))
+	encoded, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(c.buffer[:0], resource)
+	if err != nil {
+		return inspect()
 	}
-	c.extensions[key] = f
-	return f
+	c.buffer = encoded
+	return cached(string(proto.MessageName(resource)), encoded, inspect)
 }

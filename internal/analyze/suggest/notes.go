@@ -43,7 +43,7 @@ func (p *planner) addNotes() error {
 	}
 	before := sizesOf(p.current.Audit)
 	for _, c := range candidates {
-		changed, err := audit.Compute(c.snap, p.auditOptions())
+		changed, err := p.current.Change(c.snap, nil)
 		if err != nil {
 			return err
 		}

@@ -31,7 +31,9 @@ func (p *planner) compareRequests(changed *audit.Computation, drafts []*draft, r
 			}
 		}
 	}
-	return reach.Compare(p.network, networkOf(changed), reach.Options{}).DifferencesFor(context.Background(), func(c *reach.Client) []string {
+	head := networkOf(changed)
+	head.Analyzer = p.network.Analyzer // the audits share their messages
+	return reach.Compare(p.network, head, reach.Options{}).DifferencesFor(context.Background(), func(c *reach.Client) []string {
 		pod := c.Pods[reach.Base]
 		if pod.Ambient {
 			return p.unproxied[pod.Namespace+"/"+pod.Workload()]

@@ -19,7 +19,7 @@ func (p *planner) verify(drafts []*draft) (*audit.Computation, error) {
 	if len(drafts) == 0 {
 		return p.current, nil
 	}
-	applied, err := audit.Compute(p.withDrafts(drafts), p.auditOptions())
+	applied, err := p.current.Change(p.withDrafts(drafts), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (p *planner) verify(drafts []*draft) (*audit.Computation, error) {
 	if round == 1 && !slices.ContainsFunc(drafts, isRejected) {
 		return applied, nil
 	}
-	return audit.Compute(p.withDrafts(slices.DeleteFunc(slices.Clone(drafts), isRejected)), p.auditOptions())
+	return p.current.Change(p.withDrafts(slices.DeleteFunc(slices.Clone(drafts), isRejected)), nil)
 }
 
 func (p *planner) reject(d *draft, reason string) {
