@@ -219,7 +219,7 @@ func (w *diffWriter) block(p *textui.Printer, b *block) {
 		printChange(p, b.kind, b.summary())
 	} else {
 		for _, c := range b.changes {
-			printChange(p, b.kind, describe(c))
+			printChange(p, b.kind, w.view.withoutInventedAddresses(describe(c)))
 		}
 	}
 	notes := []textui.Note{{Label: "impact", Text: w.view.who(b.audience, limit(w.o.All, diffWorkloads))}}

@@ -17,7 +17,7 @@ type alert struct {
 func alertsOf(d *result.Diff) []alert {
 	var alerts []alert
 	for _, g := range d.Gates {
-		if g.Result == result.GateFailed && g.Condition != "lost" { // the headline says what is lost
+		if g.Result == result.GateFailed && g.Condition != "lost" && g.Condition != unreachableCondition { // the headline describes those
 			alerts = append(alerts, alert{textui.Error, "Failed:", "--fail-on " + g.Condition + " (" + g.Reason + ")"})
 		}
 	}

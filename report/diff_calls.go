@@ -108,6 +108,9 @@ func (v *diffView) causes(c *result.CallChange) string {
 			inputs = append(inputs, in)
 		}
 	}
+	if len(inputs) == 0 && isUnreachable(c) {
+		return declarationText(c)
+	}
 	if len(inputs) == 0 {
 		return "unknown"
 	}
@@ -127,6 +130,9 @@ func similarText(c *result.CallChange) string {
 
 // callNotes returns the client, both outcomes and the explanation of a request, for every format.
 func (v *diffView) callNotes(c *result.CallChange) []textui.Note {
+	if isUnreachable(c) {
+		return v.unreachableNotes(c)
+	}
 	notes := []textui.Note{
 		v.clientNote(c),
 		{Label: "before", Text: withFlagName(c.Before.Text)},
@@ -151,6 +157,8 @@ func explanationNotes(c *result.CallChange) (notes []textui.Note) {
 func (v *diffView) clientNote(c *result.CallChange) textui.Note {
 	name := c.From.Namespace + "/" + v.clientName(c.From)
 	switch {
+	case c.From.Kind == result.Router && c.From.Name == "":
+		name = "external clients"
 	case c.From.Kind == result.Router && c.Callers > 1:
 		return textui.Note{Label: "via", Text: fmt.Sprintf("gateway %s (%d pods)", name, c.Callers)}
 	case c.From.Kind == result.Router:

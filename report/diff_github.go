@@ -211,12 +211,15 @@ func (f *findings) calls() {
 		for _, id := range c.Causes {
 			inputs = append(inputs, f.view.inputs[id])
 		}
-		switch {
+		if isUnreachable(c) && len(inputs) == 0 {
+			inputs = []*result.Input{{ID: refText(c.Declaration.Object), Kind: result.InputObject, Head: c.Declaration.Object}}
+		}
+		switch it := (&item{[]*result.CallChange{c}}); {
 		case c.Accepted != nil:
 		case f.view.showsAsAccess(c):
-			f.add(callKind(c.Fate), inputs, append(f.view.oneLine(c), noteLines(f.view.exampleNotes(&item{[]*result.CallChange{c}}))...)...)
+			f.add(callKind(c.Fate), inputs, append(f.view.oneLine(c), noteLines(f.view.exampleNotes(it))...)...)
 		default:
-			f.add(callKind(c.Fate), inputs, requestText(&c.Call)+similarText(c)+"; "+strings.Join(noteLines(f.view.callNotes(c)), "; "))
+			f.add(callKind(c.Fate), inputs, requestText(&c.Call)+similarText(c)+"; "+strings.Join(noteLines(f.view.notes(it, namedClients)), "; "))
 		}
 	}
 	for _, c := range f.view.accepted() {

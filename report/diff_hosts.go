@@ -72,7 +72,9 @@ func hostWithClients(calls []*result.CallChange) string {
 			groups = append(groups, c.ClientGroup)
 		}
 	}
-	if pods > 0 && len(distinct(groups)) > 1 { // groups can overlap
+	if known := distinct(mapped(knownClientsOf(calls), func(k result.KnownClient) string { return k.Client })); len(known) > 0 {
+		clients = []string{"used by " + listText(known, namedHosts)}
+	} else if pods > 0 && len(distinct(groups)) > 1 { // groups can overlap
 		clients = []string{"from at least " + count(pods, "pod", "pods")}
 	} else if pods > 0 {
 		clients = []string{"from " + count(pods, "pod", "pods")}

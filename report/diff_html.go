@@ -23,6 +23,9 @@ func (v *diffView) stats() []htmlreport.Stat {
 		stat("Hosts rerouted", textui.Info, v.hostsOf(hasFate(result.CallElsewhere))),
 		stat("New lint findings", textui.Warning, len(v.Findings.New)),
 	}
+	if n := v.hostsOf(isUnreachable); n > 0 {
+		stats = append(stats, stat("Hosts that do not work as declared", textui.Error, n))
+	}
 	if n := len(v.accepted()); n > 0 {
 		stats = append(stats, stat(acceptedHeading, textui.Info, n))
 	}

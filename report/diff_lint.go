@@ -43,12 +43,15 @@ func (m *markdown) findings() {
 		}
 		return out
 	}
+	brief := func(f result.Finding) string {
+		return fmt.Sprintf("- **%s %s** %s, in %s\n", f.Severity, f.Rule, plain(f.Message), code(refText(f.Object)))
+	}
 	f := &m.view.Findings
 	if len(f.New) > 0 {
 		m.show(newFindings, entries(f.New))
 	}
-	m.unfold(fmt.Sprintf("%s: %d", fixedFindings, len(f.Fixed)), entries(f.Fixed))
-	m.unfold(fmt.Sprintf("%s: %d", knownFindings, len(f.Known)), entries(f.Known))
+	m.unfold(fmt.Sprintf("%s: %d", fixedFindings, len(f.Fixed)), mapped(f.Fixed, brief))
+	m.unfold(fmt.Sprintf("%s: %d", knownFindings, len(f.Known)), mapped(f.Known, brief))
 }
 
 // lintFindings are those to be shown at the changed lines: the new ones, and as notes what

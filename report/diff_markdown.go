@@ -83,11 +83,7 @@ func (m *markdown) rollout(d *result.Diff) {
 	m.oneSided(addedHeading, m.view.New)
 	m.order()
 	m.push()
-	if d.Result == result.GatePassed {
-		m.gaps(m.view.concerns())
-	} else {
-		m.gaps(d.Gaps, nil)
-	}
+	m.gaps(m.view.concerns())
 }
 
 // write ends the comment of a command.
@@ -100,15 +96,18 @@ func (m *markdown) write(out io.Writer, command string) error {
 }
 
 type markdown struct {
-	view      *diffView
-	text      strings.Builder
-	left      int
-	dropped   int    // entries
-	suggested string // the accept command, which covers all environments
+	view    *diffView
+	text    strings.Builder
+	left    int
+	dropped int             // entries
+	written map[string]bool // advice and commands, which appear once for all environments
 }
 
 // add appends a piece if it fits.
 func (m *markdown) add(piece string) {
+	if m.view != nil {
+		piece = m.view.withoutInventedAddresses(piece)
+	}
 	if len(piece) > m.left {
 		m.dropped++
 		return
@@ -131,6 +130,9 @@ func (m *markdown) unfold(summary string, entries []string) {
 	}
 	m.left -= len(detailsEnd)
 	m.add(head)
+	if m.view != nil {
+		entries = shortened(entries)
+	}
 	for _, e := range entries {
 		m.add(e)
 	}
@@ -230,12 +232,12 @@ func (m *markdown) gaps(gaps, others []result.Gap) {
 	var entries []string
 	for _, g := range gaps {
 		if g.Kind == result.Unmodelled && !g.Blocking() {
-			entries = append(entries, "- "+plain(GapText(g))+"\n")
+			entries = append(entries, "- "+plain(m.once(GapText(g)))+"\n")
 		}
 	}
 	m.unfold(gapsHeading, entries)
 	if len(others) > 0 {
-		m.add("\n<sub>Not shown: " + otherGapsText(others) + ". To list them, run `diff --all`.</sub>\n")
+		m.add("\n<sub>Not shown: " + omittedGapsText(others) + ". To list them, run `diff --all`.</sub>\n")
 	}
 }
 

@@ -11,9 +11,11 @@ func (m *markdown) nextStep() string {
 	if next.text == "" || len(m.view.Gates) == 0 && next.command == "" { // a comment has no exit code to explain
 		return ""
 	}
-	text := "\n**Next:** " + plain(next.text) + "\n"
-	if next.command != "" && next.command != m.suggested {
-		m.suggested = next.command
+	text := ""
+	if m.isFirst(next.text) {
+		text = "\n**Next:** " + plain(next.text) + "\n"
+	}
+	if next.command != "" && m.isFirst(next.command) {
 		fence := "```"
 		for strings.Contains(next.command, fence) {
 			fence += "`"
@@ -32,7 +34,7 @@ const commandWidth = 100
 func (m *markdown) requests() {
 	for _, s := range m.view.sections() {
 		if s.minor {
-			m.unfold(s.summary(), mapped(s.groups, m.group))
+			m.unfold(s.summary(), mapped(s.groups, m.briefGroup))
 			continue
 		}
 		m.add("\n#### " + plain(s.title) + "\n")
@@ -40,7 +42,7 @@ func (m *markdown) requests() {
 		for _, g := range s.groups[:open] {
 			m.add(m.group(g))
 		}
-		m.unfold(count(len(s.groups)-open, "more cause", "more causes"), mapped(s.groups[open:], m.group))
+		m.unfold(count(len(s.groups)-open, "more cause", "more causes"), mapped(s.groups[open:], m.briefGroup))
 	}
 	bullet := func(text string) string { return "- " + plain(text) + "\n" }
 	if texts := m.view.timeouts(); len(texts) > 0 {
@@ -56,6 +58,19 @@ func (m *markdown) requests() {
 	}
 }
 
+// briefGroup describes a cause and its first request in one list item.
+func (m *markdown) briefGroup(g *causeGroup) string {
+	if len(g.items) == 0 {
+		return m.group(g)
+	}
+	all := &item{}
+	for _, it := range g.items {
+		all.calls = append(all.calls, it.calls...)
+	}
+	example, suffix := all.request()
+	return "- " + code(example) + suffix + ": " + plain(m.once(withFlagName(all.calls[0].After.Text))) + ". Cause: " + plain(g.cause) + "\n"
+}
+
 // markdownRows limits the requests or destinations of one cause, so that one cause cannot fill the comment.
 const markdownRows = 30
 
@@ -64,7 +79,11 @@ func (m *markdown) group(g *causeGroup) string {
 	s.WriteString("\n**Cause:** " + plain(g.cause) + "\n\n")
 	for _, it := range g.items[:min(len(g.items), markdownRows)] {
 		example, suffix := it.request()
-		s.WriteString("- " + code(example) + suffix + "\n" + noteList(m.view.notes(it, namedClients)))
+		notes := m.view.notes(it, namedClients)
+		for i := range notes {
+			notes[i].Text = m.once(notes[i].Text)
+		}
+		s.WriteString("- " + code(example) + suffix + "\n" + noteList(notes))
 	}
 	if len(g.targets) > 0 {
 		s.WriteString(tableHead("Destination", "Clients", "Access"))

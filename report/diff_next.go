@@ -41,7 +41,7 @@ func (v *diffView) nextStep() nextStep {
 	case v.Result == result.GateIncomplete:
 		return orAccept("Supply or correct the input that this report names.", "To accept that the input is not analyzed")
 	case v.Result != result.GateFailed:
-		return nextStep{}
+		return nextStep{text: v.unreachableFix()}
 	case len(v.Gates) == 0 && v.hostsOf(hasFate(result.CallFails)) > 0:
 		return nextStep{text: v.fix() + " If the change is intended, add --fail-on lost to see how to accept it."}
 	case len(v.Gates) == 0:
@@ -55,7 +55,9 @@ func (v *diffView) nextStep() nextStep {
 			text += " For clients without a proxy, use \"unknown\" as the namespace and workload."
 		}
 		return orAccept(text, "To accept the change instead")
-	case failed("lost", "rerouted", "admitted"):
+	case failed(unreachableCondition) && v.hostsOf(hasFate(result.CallFails)) == 0:
+		return orAccept(v.unreachableFix(), "If the change is intended")
+	case failed("lost", unreachableCondition, "rerouted", "admitted"):
 		return orAccept(v.fix(), "If the change is intended")
 	case failed("finding"):
 		return nextStep{text: "Fix the new lint findings, or suppress them with the annotation " + result.IgnoreAnnotation + "."}
@@ -76,8 +78,17 @@ func (v *diffView) lacksInput() bool {
 		slices.ContainsFunc(v.Gaps, func(g result.Gap) bool { return g.Kind == result.Unread && g.Accepted == nil })
 }
 
-// fix says what to do about the resource that causes all new failures, if there is one.
+// fix says how to undo the new failures, and how to complete the change instead.
 func (v *diffView) fix() string {
+	text := v.causeFix()
+	if others := v.forgotten(); len(others) > 0 {
+		text += " To keep the change, also update " + listText(others, namedClients) + "."
+	}
+	return strings.TrimSpace(text + " " + v.unreachableFix())
+}
+
+// causeFix says what to do about the resource that causes all new failures, if there is one.
+func (v *diffView) causeFix() string {
 	calls := slices.Concat(v.byHost(hasFate(result.CallFails))...)
 	var in *result.Input
 	if len(groupBy(calls, causeKey)) == 1 && len(calls[0].Causes) == 1 {

@@ -35,12 +35,13 @@ type item struct {
 const mergeAbove = 3
 
 var fateTitles = map[result.CallFate]string{
-	result.CallFails:     "New failures",
-	result.CallUnjudged:  "Requests whose outcome cannot be predicted",
-	result.CallPassedOn:  "New passthrough traffic (bypasses mesh routing and mTLS)",
-	result.CallUncalled:  "Potential failures (no client is known to send these requests)",
-	result.CallElsewhere: "Rerouted requests",
-	result.CallWorks:     "Requests that now succeed",
+	result.CallFails:       "New failures",
+	result.CallUnjudged:    "Requests whose outcome cannot be predicted",
+	result.CallPassedOn:    "New passthrough traffic (bypasses mesh routing and mTLS)",
+	result.CallUncalled:    "Potential failures (no client is known to send these requests)",
+	result.CallElsewhere:   "Rerouted requests",
+	result.CallUnreachable: "Routes and dependencies that do not work",
+	result.CallWorks:       "Requests that now succeed",
 }
 
 // sections returns the changed requests that are not accepted, the most important first.
@@ -65,6 +66,7 @@ func (v *diffView) sections() []*section {
 	all := []*section{
 		withFate(result.CallFails, textui.Error),
 		v.accessSection("Restricted access", textui.Error, result.CallFails),
+		withFate(result.CallUnreachable, textui.Error),
 		withFate(result.CallUnjudged, textui.Warning),
 		v.accessSection("Opened access", textui.Warning, result.CallWorks),
 		requests("Removed protection", textui.Warning, (*result.CallChange).Admitted),
@@ -96,7 +98,12 @@ func groupBy[T any, K comparable](values []T, keyOf func(T) K) (groups [][]T) {
 	return groups
 }
 
-func causeKey(c *result.CallChange) string { return fmt.Sprint(c.Causes, c.Together) }
+func causeKey(c *result.CallChange) string {
+	if isUnreachable(c) && len(c.Causes) == 0 {
+		return declarationText(c)
+	}
+	return fmt.Sprint(c.Causes, c.Together)
+}
 
 func itemsOf(calls []*result.CallChange) (items []*item) {
 	for _, alike := range groupBy(calls, func(c *result.CallChange) any {
@@ -157,7 +164,7 @@ func (it *item) request() (example, suffix string) {
 
 // notes returns the details of an item, with at most most hosts.
 func (v *diffView) notes(it *item, most int) []textui.Note {
-	notes := v.callNotes(it.calls[0])
+	notes := append(knownClientNotes(it.calls, most), v.callNotes(it.calls[0])...)
 	if hosts := it.hosts(); len(hosts) > 1 {
 		notes = append(notes, textui.Note{Label: "hosts", Text: listText(hosts, most)})
 	}

@@ -113,7 +113,7 @@ func (m *markdown) unread(diagnostics []result.Diagnostic, gaps []result.Gap) {
 	}
 	entries := make([]string, len(list))
 	for i := range list {
-		entries[i] = "- " + plain(list[i].line()) + "\n"
+		entries[i] = "- " + plain(m.once(list[i].line())) + "\n"
 	}
 	m.show(unreadHeading, entries)
 }

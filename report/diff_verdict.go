@@ -52,19 +52,19 @@ func (v *diffVerdict) text() string {
 func upperFirst(phrase string) string { return strings.ToUpper(phrase[:1]) + phrase[1:] }
 
 // effects are the statements about a change, by severity.
-type effects struct{ failures, unknowns, accepted, warnings statements }
+type effects struct{ failures, unreachable, unknowns, accepted, warnings statements }
 
 // verdictOf summarizes the results that are not accepted.
 func verdictOf(view *diffView) *diffVerdict {
 	d := view.Unaccepted()
-	e := effects{failures: view.failures(d), unknowns: view.unknowns(d), warnings: view.warnings(d)}
+	e := effects{failures: view.failures(d), unreachable: view.unreachable(), unknowns: view.unknowns(d), warnings: view.warnings(d)}
 	if len(view.accepted()) > 0 {
 		e.accepted.state(view.acceptedText())
 	}
 	v := labelOf(d, e)
-	v.statements = slices.Concat(v.statements, e.failures, e.unknowns, e.accepted, e.warnings)
+	v.statements = slices.Concat(v.statements, e.failures, e.unreachable, e.unknowns, e.accepted, e.warnings)
 	switch {
-	case len(e.failures)+len(e.unknowns) > 0 || slices.Contains(matchedConditions(d), "lost"):
+	case len(e.failures)+len(e.unreachable)+len(e.unknowns) > 0 || slices.Contains(matchedConditions(d), "lost"):
 	case len(e.accepted) > 0:
 		v.state("no other failures")
 	case d.Summary.Changed+d.Summary.ToAmbient+len(d.Calls) == 0:
@@ -104,13 +104,15 @@ func labelOf(d *result.Diff, e effects) diffVerdict {
 		return diffVerdict{textui.Warning, "PASSED:", statements{"no --fail-on condition matches"}}
 	case fails:
 		return diffVerdict{textui.Error, "BREAKING:", nil}
+	case matched == unreachableCondition && len(e.unreachable) > 0:
+		return diffVerdict{textui.Error, "FAILED:", nil}
 	case failsOnlyOnMemory(d):
 		return diffVerdict{textui.Error, "FAILED:", statements{"proxy memory grows by more than --fail-on " + matched + " allows"}}
 	case matched != "":
 		return diffVerdict{textui.Error, "FAILED:", statements{"the change matches --fail-on " + matched}}
-	case len(e.accepted) > 0 && !unknown:
+	case len(e.accepted) > 0 && !unknown && len(e.unreachable) == 0:
 		return diffVerdict{textui.Success, "ACCEPTED:", nil}
-	case len(e.warnings) > 0 || unknown:
+	case len(e.warnings)+len(e.unreachable) > 0 || unknown:
 		return diffVerdict{textui.Warning, "WARNING:", nil}
 	}
 	return diffVerdict{}
@@ -127,7 +129,7 @@ func matchedConditions(d *result.Diff) (matched []string) {
 
 // endangersRequests reports whether the headline is about requests that may fail. It then omits the proxy counts.
 func (v *diffView) endangersRequests() bool {
-	return v.hostsOf(hasFate(result.CallFails))+len(v.droppedPaths()) > 0
+	return v.hostsOf(hasFate(result.CallFails))+v.hostsOf(isUnreachable)+len(v.droppedPaths()) > 0
 }
 
 // droppedPaths describes the removed routes whose requests reach a default route, unless they are accepted.

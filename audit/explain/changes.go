@@ -27,7 +27,7 @@ func Failures(head *mesh.Mesh, audit *result.Audit, changes []result.CallChange)
 	causes := cause.New(head, ways)
 	for i := range changes {
 		c := &changes[i]
-		if c.Fate != result.CallFails {
+		if c.Fate != result.CallFails && (c.Fate != result.CallUnreachable || c.Why != nil) {
 			continue
 		}
 		if explained == maxExplained || explained >= minExplained && ways.Work() > maxExplainedWork {

@@ -51,12 +51,7 @@ func hideDetail(o *result.Outcome, field string) {
 	case "mirrors":
 		o.Mirrors = nil
 	case "weights":
-		for i := range o.AnsweredBy {
-			o.AnsweredBy[i].Weight = 0
-		}
-		if o.Share < 0.9995 {
-			o.Share = 0
-		}
+		dataplane.HideShares(o)
 	case "":
 		*o = result.Outcome{Fate: dataplane.Unknown.String(), Share: 1, Text: "depends on " + field + ", which comes from a Secret"}
 	default:

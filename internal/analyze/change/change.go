@@ -83,6 +83,11 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 		return nil, err
 	}
 	d := a.diff()
+	unreachable, err := a.findUnreachable(ctx)
+	if err != nil {
+		return nil, err
+	}
+	a.addUnreachable(d, unreachable)
 	d.SummarizeImpact(true)
 	nameObservedHosts(d, o.Traffic)
 	explained := func() []result.Gap { return nil }

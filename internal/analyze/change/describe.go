@@ -101,20 +101,31 @@ func describeOutcome(s *reach.Summary) result.Outcome {
 			Clusters: dataplane.ServerClusters(s.Paths, func(p *dataplane.Path) bool { return p.Backend() == b.Backend }),
 		})
 	}
+	isSplit := len(s.Backends) > 1 || outcome.Share < 1-reach.Epsilon
+	if gap := s.Worst.SecretShare; gap != nil && isSplit {
+		dataplane.HideShares(&outcome)
+		outcome.Notes = append(outcome.Notes, gap.Text)
+	}
 	if o.Disposition() == dataplane.Delivered {
-		outcome.Text = deliveryText(r, o, s.Backends)
+		outcome.Text = deliveryText(r, o, outcome.AnsweredBy)
 	} else if outcome.Text = problemText(o); outcome.Share < 1-reach.Epsilon {
 		outcome.Text += " for " + percent(outcome.Share) + " of requests"
 	}
 	if o.Reason == dataplane.EndpointsNotInInput {
-		outcome.Text = deliveryText(r, o, s.Backends) + "; success " + outcome.Text
+		outcome.Text = deliveryText(r, o, outcome.AnsweredBy) + "; success " + outcome.Text
 	}
 	return outcome
 }
 
-func percent(share float64) string { return fmt.Sprintf("%.3g%%", 100*share) }
+// percent formats a share. Zero means that it depends on a Secret.
+func percent(share float64) string {
+	if share == 0 {
+		return "an unknown share"
+	}
+	return fmt.Sprintf("%.3g%%", 100*share)
+}
 
-func deliveryText(r *dataplane.Request, o *dataplane.Outcome, backends []reach.BackendShare) string {
+func deliveryText(r *dataplane.Request, o *dataplane.Outcome, backends []result.Answer) string {
 	switch {
 	case o.Reason == dataplane.RedirectedToHTTPS, o.Location == "https://"+r.Header.Get("Host")+r.Path:
 		return "redirected to HTTPS"
@@ -124,16 +135,16 @@ func deliveryText(r *dataplane.Request, o *dataplane.Outcome, backends []reach.B
 		return fmt.Sprintf("direct response %d from the proxy", o.Status)
 	case o.Cluster == envoy.AllowAnyDynamicDNSCluster:
 		return "forwarded to the external host, which the proxy resolves with DNS"
-	case backends[0].Host == "":
+	case backends[0].Service == "":
 		return "delivered"
 	}
 	names := make([]string, len(backends))
 	for i, b := range backends {
-		if names[i] = b.Host + ":" + strconv.Itoa(b.Port); b.Subset != "" {
+		if names[i] = b.Service + ":" + strconv.Itoa(b.Port); b.Subset != "" {
 			names[i] += " subset " + b.Subset
 		}
-		if b.Share < 1-reach.Epsilon {
-			names[i] += " (" + percent(b.Share) + ")"
+		if b.Weight < 1-reach.Epsilon {
+			names[i] += " (" + percent(b.Weight) + ")"
 		}
 	}
 	return "routed to " + strings.Join(names, ", ")

@@ -1,8 +1,6 @@
 package change
 
 import (
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -10,9 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
-var percentage = regexp.MustCompile(`[\d.]+%`)
-
-// hideSecretNumbers rewrites the field values and shares of one side that would state a placeholder number as a fact.
+// hideSecretNumbers replaces the field values of one side that would state a placeholder number as a fact.
 func hideSecretNumbers(d *result.Diff, m *mesh.Mesh, side int) {
 	for _, gap := range m.Snapshot.AllGaps() {
 		field, ok := effect.SecretField(gap)
@@ -27,15 +23,6 @@ func hideSecretNumbers(d *result.Diff, m *mesh.Mesh, side int) {
 					keyOf(in.Ref()) == keyOf(gap.Object) {
 					*value = "(depends on a Secret)"
 				}
-			}
-		}
-		isRoute := func(vs *mesh.VirtualService) bool { return keyOf(vs.Ref()) == keyOf(gap.Object) }
-		for i := range d.Calls {
-			c := &d.Calls[i]
-			o := []*result.Outcome{&c.Before, &c.After}[side]
-			if (effect.RouteDetail(field) == "weights" || strings.Contains(field, ".abort.percentage")) && percentage.MatchString(o.Text) &&
-				slices.ContainsFunc(m.Views, func(v *mesh.View) bool { return slices.ContainsFunc(routesOf(v, c.Host), isRoute) }) {
-				o.Text, o.Notes = percentage.ReplaceAllString(o.Text, "an unknown share"), append(o.Notes, gap.Text)
 			}
 		}
 	}

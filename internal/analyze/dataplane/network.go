@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"net/netip"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -32,6 +33,7 @@ type Network struct {
 	balancers    balancerCache
 
 	ztunnelDaemonSets func() []*snapshot.Workload
+	secretShares      func() []secretShare
 
 	cluster  string     // empty for the local cluster
 	clusters []*Network // in the order of Mesh.Clusters; see clusters.go
@@ -59,6 +61,7 @@ func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
 		ztunnels:   map[*mesh.View]*ztunnelState{},
 		rejections: rejectionCache{byConfig: map[*calls.Proxy]func() []*Rejection{}, risks: map[*mesh.View]Risk{}},
 	}
+	n.secretShares = sync.OnceValue(func() []secretShare { return findSecretShares(m) })
 	return n.addClusters()
 }
 

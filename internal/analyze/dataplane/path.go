@@ -22,6 +22,8 @@ type Path struct {
 	Target *Path
 	// Harmless lists the filters that are not simulated, but cannot deny or reroute this request.
 	Harmless []calls.HarmlessFilter
+	// SecretShare is set if Share results from a placeholder for a number in a Secret.
+	SecretShare *result.Gap
 }
 
 // Step records what one hop did with a request.

@@ -86,6 +86,7 @@ var ErrNoSource = errors.New("client not found")
 // Trace returns every path that a request can take. The shares of the paths add up to 1.
 func (n *Network) Trace(r Request) ([]Path, error) {
 	paths, err := n.traceOnce(r)
+	n.markSecretShares(paths)
 	for i := range paths {
 		if paths[i].Outcome.Location != "" && paths[i].Outcome.Succeeded() {
 			n.followRedirects(r, &paths[i])

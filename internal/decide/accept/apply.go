@@ -91,7 +91,7 @@ func Rejections(d *result.Diff, files []*File) {
 // isAcceptable reports whether a changed request can match a --fail-on condition or prevent a verdict.
 func isAcceptable(c *result.CallChange) bool {
 	return c.Fate == result.CallFails || c.Fate == result.CallUnjudged || c.Fate == result.CallPassedOn && c.Seen ||
-		c.Rerouted() || c.Admitted()
+		c.Rerouted() || c.Admitted() || c.Declaration != nil
 }
 
 func hostOf(c *result.CallChange) string { return strings.ToLower(cmp.Or(c.Host, c.Call.Host)) }
@@ -133,7 +133,7 @@ func coverCall(d *result.Diff, c *result.CallChange, clients []string, allowed m
 			matching := slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool {
 				return e.Port != 0 && e.Port != r.Port || !strings.HasPrefix(r.Path, e.Path) ||
 					e.Method != "" && !strings.EqualFold(e.Method, method) ||
-					e.Backend != "" && !answeredBefore(c, e.Backend) || !slices.Contains(outcomes, e.Outcome) ||
+					e.Backend != "" && !answeredBefore(c, e.Backend) || !matchesOutcome(c, outcomes, e.Outcome) ||
 					e.Only != nil && !slices.Contains(e.Only, sample) && !slices.Contains(e.Only, anyMethod)
 			})
 			for _, client := range orAny(clients) {

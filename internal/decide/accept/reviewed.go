@@ -52,7 +52,9 @@ func outcomeOf(d *result.Diff, c *result.CallChange) string {
 	case after.Status != 0:
 		text = fmt.Sprint(after.Status, " ", text)
 	}
-	if share := fmt.Sprintf("%.3g%%", 100*after.Share); !after.Works && share != "100%" {
+	if share := fmt.Sprintf("%.3g%%", 100*after.Share); !after.Works && after.Share == 0 {
+		text += unknownShare
+	} else if !after.Works && share != "100%" {
 		text += " for " + share
 	}
 	if !after.Works && after.Reason == c.Before.Reason && after.Share == c.Before.Share { // an old fault hides the reviewed one
@@ -65,6 +67,24 @@ func outcomeOf(d *result.Diff, c *result.CallChange) string {
 		text += ", skipping a security check"
 	}
 	return text
+}
+
+// unknownShare replaces a percentage that depends on a Secret.
+const unknownShare = " for an unknown share"
+
+var (
+	storedShare = regexp.MustCompile(` for [\d.]+%`)
+	storedEdit  = regexp.MustCompile(` after edit \w+`)
+)
+
+// matchesOutcome reports whether a stored outcome is among those of a request. For a share that depends on a Secret, earlier
+// releases stored the placeholder's percentage, and no digest if the percentage changed.
+func matchesOutcome(c *result.CallChange, outcomes []string, stored string) bool {
+	if c.After.Share != 0 || !storedShare.MatchString(stored) {
+		return slices.Contains(outcomes, stored)
+	}
+	stored = storedShare.ReplaceAllString(stored, unknownShare)
+	return slices.ContainsFunc(outcomes, func(o string) bool { return o == stored || storedEdit.ReplaceAllString(o, "") == stored })
 }
 
 // unknownOutcome, without a digest, covers the unknown outcome of any edit.

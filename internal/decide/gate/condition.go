@@ -34,6 +34,9 @@ var namedConditions = []Condition{
 			count(d.Summary.WithoutProxy, "workload will run without a proxy", "workloads will run without a proxy"),
 			count(d.Summary.Rejected, "setting makes Envoy reject its configuration", "settings make Envoy reject its configuration"))
 	}},
+	{"unreachable", requests, func(d *result.Diff) string {
+		return requestsTo(d, func(c *result.CallChange) bool { return c.Declaration != nil }, "do not work as the change declares")
+	}},
 	{"rerouted", requests, func(d *result.Diff) string {
 		return requestsTo(d, (*result.CallChange).Rerouted, "are routed to a different service")
 	}},
@@ -157,11 +160,17 @@ func requestsTo(d *result.Diff, matches func(*result.CallChange) bool, effect st
 func differs(d *result.Diff) bool { return differences(d) != "" }
 
 func differences(d *result.Diff) string {
+	changed := 0
+	for i := range d.Calls {
+		if d.Calls[i].Fate != result.CallUnreachable { // such a request did not work before either
+			changed++
+		}
+	}
 	return join(
 		count(d.Summary.Changed, "proxy changes", "proxies change"),
 		count(d.Summary.Added, "proxy is added", "proxies are added"),
 		count(d.Summary.Removed, "proxy is removed", "proxies are removed"),
-		count(len(d.Calls), "request has a different outcome", "requests have a different outcome"),
+		count(changed, "request has a different outcome", "requests have a different outcome"),
 		unknownEffects(d))
 }
 

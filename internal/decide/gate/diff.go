@@ -40,7 +40,9 @@ func decideDiff(d *result.Diff, conditions []Condition) result.GateResult {
 			outcome.Reason = subjectOf(gap) + gap.Text
 		case obstacle != "":
 			outcome.Reason = obstacle
-			newGaps = append(newGaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: Describe(outcome)})
+			if !slices.ContainsFunc(d.Gates, func(earlier result.Gate) bool { return earlier.Reason == obstacle }) {
+				newGaps = append(newGaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: Describe(outcome)})
+			}
 		default:
 			outcome.Result = result.GatePassed
 		}

@@ -1,10 +1,30 @@
 package gate
 
-import "github.com/mesh-audit/mesh-audit/audit/result"
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
 
 // NeedsReview reports whether the report of one environment is worth a pull request comment.
 func NeedsReview(d *result.Diff) bool {
-	return d.Result != result.GatePassed || differs(d) || len(d.Findings.New)+len(d.Warnings) > 0
+	results := len(d.Calls) + len(d.Findings.New) + len(d.Warnings) + d.Summary.WithoutProxy + d.Summary.ToAmbient + d.Summary.Unknown
+	return d.Result != result.GatePassed || results > 0 || d.Order.Unsafe != "" || changesMoreThanPods(d)
+}
+
+var workloadKinds = []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", "Pod"}
+
+// changesMoreThanPods ignores the configuration that follows from replacing or scaling pods, as every new image does.
+func changesMoreThanPods(d *result.Diff) bool {
+	isWorkload := map[string]bool{}
+	for i := range d.Inputs {
+		in := &d.Inputs[i]
+		isWorkload[in.ID] = slices.Contains(workloadKinds, in.Ref().Kind) && in.Text == "" // a text describes istiod's settings
+	}
+	return slices.ContainsFunc(d.Changes, func(c result.Change) bool {
+		listsPods := c.Type == "eds" || c.Type == "wds"
+		return !listsPods && slices.ContainsFunc(c.Inputs, func(id string) bool { return !isWorkload[id] })
+	})
 }
 
 // BlocksMerge reports whether a condition matches or the analysis is incomplete. Without conditions, a difference alone does not block.

@@ -1,0 +1,112 @@
+package change
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/declared"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// findUnreachable returns the routes and dependencies that the change declares, and that do not work.
+// Unread input proves nothing here, because it can contain the missing policy or the earlier version of the route.
+func (a *Analysis) findUnreachable(ctx context.Context) ([]*declared.Failure, error) {
+	d := a.diff()
+	unread := result.LeftOut(d.Diagnostics) || slices.ContainsFunc(d.Gaps, func(g result.Gap) bool { return g.Kind == result.Unread })
+	if a.comparison == nil || unread {
+		return nil, nil
+	}
+	failures, err := declared.Routes(ctx, a.networks[reach.Base], a.networks[reach.Head])
+	return slices.DeleteFunc(failures, func(f *declared.Failure) bool { return !a.selects(f) }), err
+}
+
+// selects reports whether the selected proxies include a failure's client, or a workload in the namespace of its route.
+func (a *Analysis) selects(f *declared.Failure) bool {
+	for workload := range a.selected {
+		if f.Kind != result.NewDependency && workload[0] == f.Object.Namespace {
+			return true
+		}
+	}
+	return a.selected == nil || a.selected.has(f.Client)
+}
+
+// addUnreachable adds failures to the report. A request that is already reported as lost only gets its declaration.
+func (a *Analysis) addUnreachable(d *result.Diff, failures []*declared.Failure) {
+	type key struct {
+		result.Declaration
+		host, client, outcome string
+	}
+	groups, members := reach.NewClientGroups(d), d.ClientsByGroup()
+	var added []result.CallChange
+	positions := map[key]int{}
+	for _, f := range failures {
+		c, client := a.describeUnreachable(f), result.ExternalClients
+		if f.Client != nil {
+			client = reach.WorkloadName(f.Client)
+		}
+		lost := slices.IndexFunc(d.Calls, func(known result.CallChange) bool {
+			return isLostAs(&c, &known) && (f.Kind != result.NewDependency || slices.Contains(members[known.ClientGroup].Clients, client))
+		})
+		k := key{f.Declaration, c.Host, client, c.After.Text}
+		if lost >= 0 {
+			d.Calls[lost].Declaration = cmp.Or(d.Calls[lost].Declaration, c.Declaration)
+		} else if i, known := positions[k]; known {
+			added[i].Requests = mergeRequests(added[i].Requests, c.Requests)
+			added[i].Alike = len(added[i].Requests) - 1
+		} else {
+			c.ClientGroup = groups.ID(a.comparison.Names(nil, client))
+			positions[k] = len(added)
+			added = append(added, c)
+		}
+	}
+	d.Calls = append(d.Calls, added...)
+}
+
+// isLostAs reports whether a new failure includes an unreachable request.
+func isLostAs(c, known *result.CallChange) bool {
+	if known.Fate != broken || known.Host != c.Host || (known.From.Kind == result.Router) != (c.From.Kind == result.Router) {
+		return false
+	}
+	return slices.ContainsFunc(known.Requests, func(r result.AffectedRequest) bool {
+		return r.Path == c.Call.Path && (r.Port == c.Call.Port || c.From.Name == "")
+	})
+}
+
+var untracedOutcomes = map[result.OutcomeReason]string{
+	declared.RouteHidden:     "another route receives all of this route's requests",
+	declared.RouteNotApplied: "the route has no effect",
+}
+
+func (a *Analysis) describeUnreachable(f *declared.Failure) result.CallChange {
+	call := describeRequest(&reach.Difference{Request: f.Request, Destination: &reach.Destination{Request: f.Request}})
+	c := result.CallChange{
+		Fate: result.CallUnreachable, Declaration: &f.Declaration, KnownClients: f.Evidence,
+		Host: f.Host, Call: call, Requests: []result.AffectedRequest{{Call: call}},
+		From:   describeClient(&reach.Client{Pods: [2]*dataplane.Pod{reach.Head: f.Client}}),
+		Before: result.Outcome{Text: "not compared"},
+	}
+	if f.Client != nil {
+		c.Callers = 1
+	} else if f.Request.Source.External {
+		c.From.Kind = result.Router
+	}
+	if f.Paths != nil {
+		after := reach.Summarize(f.Paths)
+		c.After = describeOutcome(&after)
+		c.PathAfter = reach.Steps(after.Worst)
+	} else {
+		c.After = result.Outcome{Fate: dataplane.Unreachable.String(), Judged: true, Share: 1, Reason: f.Reason, Text: untracedOutcomes[f.Reason]}
+		c.Why = []result.Cause{f.Cause}
+	}
+	for i := range a.diff().Inputs {
+		in := &a.diff().Inputs[i]
+		declares := f.Kind != result.NewDependency && keyOf(in.Head) == keyOf(f.Object) // inputs do not include edits of env or args
+		if declares || f.Kind == result.HiddenRoute && keyOf(in.Head) == keyOf(f.Cause.Object) {
+			c.Causes = append(c.Causes, in.ID)
+		}
+	}
+	return c
+}

@@ -1,0 +1,104 @@
+// Package declared checks that the routes and dependencies which a change declares can be reached.
+//
+// Comparing outcomes cannot find these faults, because the requests did not work before the change either.
+// The package reports only what the input proves. It skips deliberate denials, and failures that missing input could explain.
+package declared
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+)
+
+// Reasons for the failures that the configuration shows without a trace. Acceptance files store them.
+const (
+	RouteHidden     result.OutcomeReason = "RouteHidden"
+	RouteNotApplied result.OutcomeReason = "RouteNotApplied"
+)
+
+// Failure is a declared request that does not work in the head mesh.
+type Failure struct {
+	result.Declaration
+	Host    string // the full name, or a wildcard
+	Request dataplane.Request
+	Client  *dataplane.Pod // nil if no proxy has the route
+	// Paths are those of the request. Without them, Reason and Cause describe the failure.
+	Paths  []dataplane.Path
+	Reason result.OutcomeReason
+	Cause  result.Cause
+	// Evidence shows where the client of a dependency names the host.
+	Evidence []result.KnownClient
+}
+
+// Routes returns the new routes that do not work, and the routes that the change hides.
+func Routes(ctx context.Context, base, head *dataplane.Network) ([]*Failure, error) {
+	if len(head.Mesh.Views) == 0 {
+		return nil, nil
+	}
+	hosts := editedHosts(base.Mesh, head.Mesh)
+	before, after := newChecker(ctx, base, hosts), newChecker(ctx, head, hosts)
+	failures := slices.Concat(after.newlyHidden(before), after.newRoutes(before), after.newlyIgnored(before),
+		after.newDelegates(before), after.newIngressRules(before))
+	return failures, ctx.Err()
+}
+
+// checker examines one mesh.
+type checker struct {
+	*dataplane.Network
+	ctx      context.Context //nolint:containedctx // lives for one check
+	routes   []*route        // of the edited hosts
+	servers  func() map[string][]server
+	searches map[searchKey]*search
+}
+
+func newChecker(ctx context.Context, n *dataplane.Network, hosts map[string]bool) *checker {
+	c := &checker{Network: n, ctx: ctx, routes: listRoutes(n.Mesh, hosts), searches: map[searchKey]*search{}}
+	c.servers = sync.OnceValue(c.listServers)
+	markHidden(c.routes)
+	return c
+}
+
+// newRoutes skips a route that already failed in another resource or on another gateway.
+func (c *checker) newRoutes(base *checker) (failures []*Failure) {
+	earlier := base.routesByRequests()
+	for _, r := range c.routes {
+		isSame := func(old *route) bool {
+			return old.gateway == r.gateway && inventory.KeyOf(old.object) == inventory.KeyOf(r.object)
+		}
+		if slices.ContainsFunc(earlier[r.requests], isSame) {
+			continue
+		}
+		f := c.check(r)
+		if f != nil && !slices.ContainsFunc(earlier[r.requests], func(old *route) bool { return base.check(old) != nil }) {
+			failures = append(failures, f.of(r, result.NewRoute))
+		}
+	}
+	return failures
+}
+
+// check returns nil unless the route is proven not to work.
+func (c *checker) check(r *route) *Failure {
+	switch {
+	case r.hiddenBy != nil, r.rejects(), c.ctx.Err() != nil:
+		return nil
+	case r.gateway == meshGateway:
+		return c.checkInMesh(r)
+	}
+	return c.checkAtGateway(r)
+}
+
+func (f *Failure) of(r *route, kind result.DeclarationKind) *Failure {
+	f.Declaration = result.Declaration{Kind: kind, Object: r.object, Field: r.field}
+	f.Host = r.host
+	return f
+}
+
+func nameOf(ref result.Ref) string {
+	kind, _, _ := strings.Cut(ref.Kind, ".")
+	return kind + " " + ref.Namespace + "/" + ref.Name
+}

@@ -1,0 +1,87 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+const unreachableCondition = "unreachable"
+
+// unreachable states the routes and dependencies that the change declares, and that do not work.
+func (v *diffView) unreachable() (s statements) {
+	for _, row := range []struct {
+		kind         result.DeclarationKind
+		one, several string
+	}{
+		{result.NewRoute, "the new route for %s does not work", "new routes for %s do not work"},
+		{result.HiddenRoute, "the route for %s is hidden by another route", "routes for %s are hidden by other routes"},
+		{result.NewDependency, "the new dependency on %s cannot be reached", "new dependencies on %s cannot be reached"},
+	} {
+		hosts := v.byHost(func(c *result.CallChange) bool { return isUnreachable(c) && c.Declaration.Kind == row.kind })
+		if calls := slices.Concat(hosts...); len(calls) == 1 {
+			s.state(fmt.Sprintf(row.one, shortHost(calls)+strings.TrimSuffix(calls[0].Call.Path, "/")))
+		} else if len(calls) > 1 {
+			s.state(fmt.Sprintf(row.several, hostsText(hosts, shortHost)))
+		}
+	}
+	return s
+}
+
+func isUnreachable(c *result.CallChange) bool {
+	return c.Fate == result.CallUnreachable && c.Declaration != nil
+}
+
+// unreachableNotes describe a declared request. It has no earlier outcome to show.
+func (v *diffView) unreachableNotes(c *result.CallChange) []textui.Note {
+	var notes []textui.Note
+	if d := c.Declaration; d.Kind != result.NewDependency {
+		notes = append(notes, textui.Note{Label: "route", Text: strings.TrimSpace(refText(d.Object) + " " + d.Field)})
+	}
+	notes = append(notes, v.clientNote(c), textui.Note{Label: "result", Text: withFlagName(c.After.Text)})
+	return append(notes, explanationNotes(c)...)
+}
+
+// declarationText is the cause of an unreachable request whose edit changes no proxy's input.
+func declarationText(c *result.CallChange) string {
+	if len(c.KnownClients) > 0 {
+		return knownClientText(c.KnownClients[0])
+	}
+	return refText(c.Declaration.Object)
+}
+
+// unreachableFix names the resources that keep the declared requests from working.
+func (v *diffView) unreachableFix() string {
+	var steps []string
+	for _, c := range slices.Concat(v.byHost(isUnreachable)...) {
+		steps = append(steps, v.unreachableStep(c))
+	}
+	steps = distinct(steps)
+	if len(steps) > namedHosts {
+		return strings.Join(steps[:namedHosts], " ") + " Then correct the other routes and dependencies in this report."
+	}
+	return strings.Join(steps, " ")
+}
+
+func (v *diffView) unreachableStep(c *result.CallChange) string {
+	own, blocker := c.Declaration, cmp.Or(c.Why...)
+	switch kind := blocker.Object.Kind; {
+	case own.Kind == result.HiddenRoute && blocker.Object == own.Object && kind == "VirtualService":
+		return "In " + refText(own.Object) + ", move " + own.Field + " above " + blocker.Field + ", or remove it."
+	case own.Kind == result.HiddenRoute:
+		return "Narrow or remove " + blocker.Field + " of " + refText(blocker.Object) + ", or remove the hidden route."
+	case kind == "AuthorizationPolicy", kind == "NetworkPolicy":
+		return "Allow the requests of " + v.clientNote(c).Text + " in " + refText(blocker.Object) + ", or in a new policy."
+	case kind == "Sidecar" && strings.HasPrefix(blocker.Field, "spec.egress"):
+		return "Import " + hostOfCall(c) + " in " + refText(blocker.Object) + "."
+	case c.After.Reason == "RegistryOnly" && targetOf(c).Service == "" && kind != "ServiceEntry":
+		return "Add a ServiceEntry for " + hostOfCall(c) + ", or correct " + refText(own.Object) + "."
+	case blocker.Object.Name == "" || blocker.Object == own.Object:
+		return "Correct " + refText(own.Object) + "."
+	}
+	return "Update " + refText(blocker.Object) + ", or correct " + refText(own.Object) + "."
+}

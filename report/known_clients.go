@@ -1,0 +1,87 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+func knownClientText(k result.KnownClient) string {
+	if k.Object.Source.File == "" {
+		return k.Client + " " + k.Evidence
+	}
+	return k.Client + " " + k.Evidence + " (" + k.Object.Source.String() + ")"
+}
+
+func knownClientsOf(calls []*result.CallChange) (known []result.KnownClient) {
+	for _, c := range calls {
+		known = append(known, c.KnownClients...)
+	}
+	return known
+}
+
+// knownClientNotes give the evidence that workloads send some failing requests, or state that there is none.
+func knownClientNotes(calls []*result.CallChange, most int) []textui.Note {
+	isUnconfirmed := func(c *result.CallChange) bool {
+		return c.Fate == result.CallFails && c.From.Kind != result.Router && c.From.Workload != "" && !c.Seen
+	}
+	texts := distinct(mapped(knownClientsOf(calls), knownClientText))
+	switch {
+	case isUnreachable(calls[0]): // its cause is the evidence
+		return nil
+	case len(texts) == 0 && slices.ContainsFunc(calls, isUnconfirmed):
+		texts = []string{"none is known, but an address can also come from a Secret or from code"}
+	case len(texts) > most:
+		texts = append(texts[:most], "and "+withCommas(len(texts)-most)+" more")
+	}
+	return mapped(texts, func(text string) textui.Note { return textui.Note{Label: "client", Text: text} })
+}
+
+// forgotten names the unchanged resources that still depend on what the change removes or renames.
+func (v *diffView) forgotten() []string {
+	var objects []result.Ref
+	for _, c := range slices.Concat(v.byHost(hasFate(result.CallFails))...) {
+		if blocker := cmp.Or(c.Why...).Object; !v.isEdited(blocker) && slices.Contains(referringKinds, blocker.Kind) {
+			objects = append(objects, blocker)
+		}
+		if c.After.Reason == "NoSuchHost" || c.After.Reason == "NoServicePort" { // the clients use the old address
+			for _, known := range c.KnownClients {
+				if known.Object.Kind != "AuthorizationPolicy" {
+					objects = append(objects, known.Object)
+				}
+			}
+		}
+	}
+	for i := range v.Findings.New {
+		f := &v.Findings.New[i]
+		if f.Severity == result.SeverityError && !v.isEdited(f.Object) && slices.Contains(referringKinds, f.Object.Kind) {
+			objects = append(objects, f.Object)
+		}
+	}
+	return distinct(mapped(slices.DeleteFunc(objects, result.Ref.IsZero), refText))
+}
+
+// referringKinds are the kinds that refer to other resources by name, port or label.
+var referringKinds = []string{
+	"AuthorizationPolicy", "NetworkPolicy", "Sidecar", "VirtualService", "DestinationRule", "Gateway", "Service",
+	"HTTPRoute", "GRPCRoute", "TLSRoute", "TCPRoute", "Ingress",
+}
+
+func (v *diffView) isEdited(object result.Ref) bool {
+	return slices.ContainsFunc(v.Inputs, func(in result.Input) bool { return refName(in.Ref()) == refName(object) })
+}
+
+// printNeed writes how many of the proxies that receive a host are known to need it.
+func printNeed(p *textui.Printer, need *result.HostNeed, all bool) {
+	switch {
+	case need == nil:
+	case need.Proxies == 0:
+		p.Paragraph("None of these proxies is known to need the host, but an address can also come from a Secret or from code.")
+	default:
+		p.Text(count(need.Proxies, "of these proxies is", "of these proxies are") + " known to need the host:")
+		printFirst(p.Indent(), mapped(need.Clients, knownClientText), all, diffLines, p.Indent().Text)
+		p.Blank()
+	}
+}
