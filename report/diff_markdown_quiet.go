@@ -23,7 +23,7 @@ func shortened(entries []string) []string {
 func (m *markdown) once(message string) string {
 	sentences := strings.SplitAfter(message, ". ")
 	advice := slices.DeleteFunc(sentences[1:], func(s string) bool { return !m.isFirst(strings.TrimRight(s, ". ")) })
-	return strings.TrimSpace(sentences[0] + strings.Join(advice, ""))
+	return strings.TrimSuffix(sentences[0]+strings.Join(advice, ""), " ")
 }
 
 // isFirst records a text, and reports whether it is new to the comment.
