@@ -130,8 +130,9 @@ func (m *markdown) unfold(summary string, entries []string) {
 	}
 	m.left -= len(detailsEnd)
 	m.add(head)
-	if m.view != nil {
-		entries = shortened(entries)
+	if m.view != nil && len(entries) > foldedEntries {
+		m.dropped += len(entries) - foldedEntries
+		entries = entries[:foldedEntries]
 	}
 	for _, e := range entries {
 		m.add(e)

@@ -11,14 +11,6 @@ import (
 // foldedEntries limits a collapsed section of a diff comment. The HTML report and --all have the rest.
 const foldedEntries = 10
 
-// shortened replaces the end of a long list with a count.
-func shortened(entries []string) []string {
-	if len(entries) <= foldedEntries+1 {
-		return entries
-	}
-	return append(entries[:foldedEntries:foldedEntries], "\n... and "+withCommas(len(entries)-foldedEntries)+" more.\n")
-}
-
 // once omits the advice that the comment already contains. A message states its problem in the first sentence, and advice follows.
 func (m *markdown) once(message string) string {
 	sentences := strings.SplitAfter(message, ". ")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/declared"
@@ -53,7 +54,7 @@ func networks(t *testing.T, before, after string) (base, head *dataplane.Network
 		return name
 	}
 	sides := input.Sides{Base: write(before), Head: write(after)}
-	sides.Namespace = func() string { return "default" }
+	sides.Loaded, sides.Notef = func(*load.Result) {}, t.Logf
 	old, current, err := sides.Read(t.Context())
 	if err != nil {
 		t.Fatal(err)

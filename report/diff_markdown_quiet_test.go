@@ -1,0 +1,32 @@
+package report_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/report"
+)
+
+func TestCommentOmitsNoise(t *testing.T) {
+	d := &result.Diff{Result: result.GateIncomplete, Summary: result.DiffSummary{Proxies: 1}}
+	d.Head.Mesh.Assumed = 1
+	d.Warnings = []result.Warning{{Text: "10.244.0.7 is not in 10.244.1.0/24"}}
+	for i := range 3 {
+		d.Gaps = append(d.Gaps,
+			result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf("Chart %d is missing. Download it.", i)},
+			result.Gap{Kind: result.Unmodelled, Object: result.Ref{Kind: "Application", Name: fmt.Sprint("addon", i)}, Text: "not rendered"})
+	}
+	var out strings.Builder
+	if err := report.DiffMarkdown(&out, d); err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]int{
+		"is missing": 3, "Download it": 1, "addon": 0, "3 unchanged inputs": 1, "10.244.0.7": 0, "10.244.1.0/24": 1,
+	} {
+		if got := strings.Count(out.String(), text); got != want {
+			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)
+		}
+	}
+}
