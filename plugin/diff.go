@@ -31,6 +31,7 @@ lists new lint findings, proxy configuration changes, a safe apply order and the
 
 Conditions for --fail-on:
   lost          A request starts to fail, Envoy rejects an update, or a workload loses its proxy.
+  unreachable   A new route or dependency does not work, or another route now hides a route.
   rerouted      A request is routed to a different service.
   admitted      A request that a policy denied is now allowed.
   finding       There is a new lint error or warning.
@@ -140,7 +141,7 @@ func (f *diffFlags) command(g *global) *cobra.Command {
 	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")
 	fixedCompletion(cmd, "show", "summary", "all")
-	fixedCompletion(cmd, "fail-on", "lost", "rerouted", "admitted", "gained", "changed", "any", "unsafe-order",
+	fixedCompletion(cmd, "fail-on", "lost", "unreachable", "rerouted", "admitted", "gained", "changed", "any", "unsafe-order",
 		"finding", "never", "bytes>10%", "bytes>200KiB", "memory>10%", "istiod>5%")
 	return cmd
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
@@ -330,6 +331,7 @@ func (o *scopeOptions) printHost(g *global, computed *audit.Computation, table r
 		return err
 	}
 	h.Cost = computed.HostCost(h.Host)
+	h.Need = dependency.New(computed.Mesh(), nil).HostNeed(h)
 	write, isData := map[string]func(io.Writer, any) error{"json": report.DocumentJSON, "yaml": report.DocumentYAML}[o.output]
 	if isData || h.Cost == nil {
 		sayUnread(g, computed.Audit)

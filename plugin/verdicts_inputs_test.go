@@ -95,6 +95,7 @@ func TestDiffStatesNoPlaceholderNumber(t *testing.T) {
 	expectReport(t, "diff --base HEAD^ --fail-on lost", breaks, "for an unknown share of requests")
 	expectReport(t, "explain shop/web http://cart/", breaks, "for an unknown share of requests")
 	expectReport(t, "diff --base HEAD^ --fail-on lost -o json", breaks, `"after": "\(depends on a Secret\)"`)
+	expectReport(t, "diff --base HEAD^ --fail-on lost -o json", breaks, `"reason": "NoCluster", "share": 0,.*"sees": "[^"%]*unknown share`)
 }
 
 func TestPlaceholderPortIsNoFact(t *testing.T) {

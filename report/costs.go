@@ -168,6 +168,7 @@ func ScopeOfHost(out io.Writer, a *result.Audit, h *result.HostReport, o ScopeOp
 	}
 	w.Paragraph(fmt.Sprintf("%s is sent to %s of %s, %s in total. %s.", h.Host, withCommas(proxies),
 		count(len(a.Proxies), "proxy", "proxies"), bytesText(c.Total), strings.Join(kinds, "; ")))
+	printNeed(w, h.Need, o.All)
 	if c.DNSProxies > 0 {
 		w.Paragraph(count(c.DNSProxies, "proxy polls", "proxies poll") + " DNS for this host, even without traffic to it.")
 	} else if push := "When one of its endpoints changes, istiod pushes " + bytesText(c.PushBytes) + "."; c.Headless {

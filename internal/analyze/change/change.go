@@ -21,6 +21,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/access"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/coverage"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
@@ -83,7 +84,9 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 		return nil, err
 	}
 	d := a.diff()
-	unreachable, err := a.findUnreachable(ctx)
+	before, after := dependency.New(base.Mesh, o.Traffic), dependency.New(head.Mesh, o.Traffic)
+	addKnownClients(d, before, after)
+	unreachable, err := a.findUnreachable(ctx, before, after)
 	if err != nil {
 		return nil, err
 	}

@@ -8,19 +8,24 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/declared"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
 // findUnreachable returns the routes and dependencies that the change declares, and that do not work.
 // Unread input proves nothing here, because it can contain the missing policy or the earlier version of the route.
-func (a *Analysis) findUnreachable(ctx context.Context) ([]*declared.Failure, error) {
+func (a *Analysis) findUnreachable(ctx context.Context, before, after *dependency.Index) ([]*declared.Failure, error) {
 	d := a.diff()
 	unread := result.LeftOut(d.Diagnostics) || slices.ContainsFunc(d.Gaps, func(g result.Gap) bool { return g.Kind == result.Unread })
 	if a.comparison == nil || unread {
 		return nil, nil
 	}
-	failures, err := declared.Routes(ctx, a.networks[reach.Base], a.networks[reach.Head])
-	return slices.DeleteFunc(failures, func(f *declared.Failure) bool { return !a.selects(f) }), err
+	routes, err := declared.Routes(ctx, a.networks[reach.Base], a.networks[reach.Head])
+	if err != nil {
+		return nil, err
+	}
+	dependencies, err := declared.Dependencies(ctx, a.networks[reach.Head], before, after)
+	return slices.DeleteFunc(slices.Concat(routes, dependencies), func(f *declared.Failure) bool { return !a.selects(f) }), err
 }
 
 // selects reports whether the selected proxies include a failure's client, or a workload in the namespace of its route.

@@ -83,7 +83,7 @@ func (r *Repository) Settings() File {
 	var text strings.Builder
 	text.WriteString("# yaml-language-server: $schema=" + projectURL + "/raw/main/docs/settings.schema.json\n")
 	fmt.Fprintf(&text, "# Settings for kubectl mesh-audit: %s/blob/main/docs/configuration.md\n", projectURL)
-	text.WriteString("fail-on: lost\naccepted: .mesh-audit/accepted\n")
+	text.WriteString("fail-on: [lost, unreachable]\naccepted: .mesh-audit/accepted\n")
 	fmt.Fprintf(&text, "default-environment: %s\nenvironments:\n", scalar(r.Environments[0].Name))
 	list := func(key string, values []string, convert func(string) string) {
 		if len(values) > 0 {

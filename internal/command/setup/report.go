@@ -94,7 +94,7 @@ func (e *Environment) describeVersions() string {
 
 // CheckCommand returns the command that checks uncommitted changes. r is nil if the settings file already existed.
 func (r *Repository) CheckCommand() string {
-	const command = "kubectl mesh-audit diff --base HEAD --fail-on lost"
+	const command = "kubectl mesh-audit diff --base HEAD --fail-on lost,unreachable"
 	if r == nil || r.Environments[0].needsDownloads {
 		return command + " --allow-network=known"
 	}

@@ -138,6 +138,9 @@ func (c *comparison) baseCheck() File {
 		}
 		if c.Base.Name == "" && slices.Contains(c.Head.values["fail-on"], "lost") { // the change adds the settings, and the job with them
 			check.values["fail-on"] = []string{"lost"}
+			if slices.Contains(c.Head.values["fail-on"], "unreachable") {
+				check.values["fail-on"] = []string{"lost", "unreachable"}
+			}
 		}
 		maps.Copy(check.values, c.Base.values)
 	}

@@ -1,0 +1,36 @@
+package change
+
+import (
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+)
+
+// addKnownClients lists, for each new failure inside the mesh, the affected workloads that are known to need the host.
+// A workload that the change points to another address is no longer such a client.
+func addKnownClients(d *result.Diff, before, after *dependency.Index) {
+	groups := d.ClientsByGroup()
+	for i := range d.Calls {
+		c := &d.Calls[i]
+		if c.Fate != broken || !hasWorkloadClients(c) || len(before.Clients(c.Host))+len(after.Clients(c.Host)) == 0 {
+			continue
+		}
+		var records []dependency.Record
+		for _, name := range groups[c.ClientGroup].Clients {
+			workload, _, _ := strings.Cut(name, "@")
+			var client dependency.Client
+			client.Namespace, client.Name, _ = strings.Cut(workload, "/")
+			if r, needs := after.Needs(client, c.Host, c.Call.Port); needs {
+				records = append(records, r)
+			} else if r, needed := before.Needs(client, c.Host, c.Call.Port); needed && after.Keeps(r) {
+				records = append(records, r)
+			}
+		}
+		c.KnownClients = dependency.KnownClients(records)
+	}
+}
+
+func hasWorkloadClients(c *result.CallChange) bool {
+	return c.From.Kind != result.Router && c.From.Workload != ""
+}

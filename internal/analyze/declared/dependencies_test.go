@@ -1,0 +1,56 @@
+package declared_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/declared"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+)
+
+func TestDependencies(t *testing.T) {
+	old := meshtest.Workload{Name: "shop/orders"}.String()
+	names := func(value string) string {
+		return edited(old, "image: app", "image: app, env: [{name: API_ADDR, value: '"+value+"'}]")
+	}
+	added, closed := names("http://cart.shop"), meshtest.MeshConfig("outboundTrafficPolicy: {mode: REGISTRY_ONLY}")
+	sidecar := object("Sidecar", "shop/default", "egress: [{hosts: [edge/*]}]")
+	entry := object("ServiceEntry", "shop/pay", "hosts: [api.pay.io], resolution: DNS, ports: [{number: 443, name: tls, protocol: TLS}]")
+	inAnyMode := []edit{
+		{"works", old, added, ""},
+		{"policy", old, added + onlyWeb, dataplane.DeniedByPolicy},
+		{"new workload", "", added + onlyWeb, dataplane.DeniedByPolicy},
+		{"host without a port", old, names("cart.shop.svc.cluster.local") + onlyWeb, dataplane.DeniedByPolicy},
+		{"already named", added + onlyWeb, added + onlyWeb, ""},
+		{"renamed workload", added + onlyWeb, edited(added, "orders", "sales") + onlyWeb, ""},
+		{"only a word", old, edited(names("cart"), "API_ADDR", "TEAM") + onlyWeb, ""},
+		{"DENY rule", old, added + policy("cart", "DENY", edited(fromWeb, "web", "orders")), ""},
+		{"wrong port", old, names("cart:8080"), dataplane.NoServicePort},
+		{"mistyped", old, names("http://cartt.shop.svc.cluster.local"), dataplane.NoSuchHost},
+		{"elsewhere", old, names("http://blog.cms.svc.cluster.local") + closed, ""},
+		{"external", old, names("https://api.pay.io"), ""},
+		{"UDP", old, names("stats:8125") + object("Service", "shop/stats", "selector: {app: web}, ports: [{port: 8125, protocol: UDP}]"), ""},
+	}
+	withSidecars := []edit{
+		{"passthrough", old, added + sidecar, ""},
+		{"not imported", old, added + sidecar + closed, dataplane.RegistryOnly},
+		{"no ServiceEntry", old, names("https://api.pay.io") + closed, dataplane.RegistryOnly},
+		{"ServiceEntry", old, names("https://api.pay.io") + closed + entry, ""},
+		{"link", old, edited(names("https://docs.pay.io"), "API_ADDR", "DOCS_URL") + closed, ""},
+		{"own public URL", old, names("https://shop.example.com") + closed + gateway + site(web), ""},
+		{"one operation", old, added + policy("cart", "ALLOW", "{to: [{operation: {methods: [POST], paths: [/items]}}]}"), ""},
+	}
+	check := func(mode, common string, edits []edit) {
+		for _, e := range edits {
+			t.Run(mode+"/"+e.name, func(t *testing.T) {
+				base, head := networks(t, common+e.before, common+e.after)
+				failures, err := declared.Dependencies(t.Context(), head, dependency.New(base.Mesh, nil), dependency.New(head.Mesh, nil))
+				expectReason(t, failures, err, e.want)
+			})
+		}
+	}
+	check("sidecars", apps, slices.Concat(inAnyMode, withSidecars))
+	check("ambient", inAmbientMode(apps), inAnyMode)
+}

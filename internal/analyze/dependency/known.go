@@ -1,0 +1,80 @@
+package dependency
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+// KnownClient returns the record as reports show it.
+func (r Record) KnownClient() result.KnownClient {
+	client := r.Client.String()
+	known := result.KnownClient{Client: client, Object: r.Source}
+	r.Source.Source = result.Source{}
+	known.Evidence = strings.TrimPrefix(r.String(), client+" ")
+	return known
+}
+
+// Needs returns the strongest evidence that a workload needs a port of a host. Port 0 means any port.
+// It ignores weak evidence, and evidence about a whole namespace.
+func (x *Index) Needs(c Client, host string, port int) (Record, bool) {
+	records := x.records()
+	for _, i := range records.byApplication[x.workloads().applicationOf(c)] {
+		r := &records.all[i]
+		if r.Host == host && !r.Weak && (port == 0 || r.Port == 0 || r.Port == port) {
+			return *r, true
+		}
+	}
+	return Record{}, false
+}
+
+// KnownClients lists the clients of some records, each once, with the most direct evidence first.
+func KnownClients(records []Record) (clients []result.KnownClient) {
+	seen := map[Client]bool{}
+	for _, r := range slices.SortedStableFunc(slices.Values(records), strongestFirst) {
+		if !seen[r.Client] {
+			seen[r.Client] = true
+			clients = append(clients, r.KnownClient())
+		}
+	}
+	return clients
+}
+
+// HostNeed counts the proxies that receive a host and are known to need it.
+func (x *Index) HostNeed(h *result.HostReport) *result.HostNeed {
+	receivers := map[string]bool{}
+	for i := range h.Groups {
+		for _, name := range h.Groups[i].Proxies {
+			receivers[name] = h.Groups[i].Knows
+		}
+	}
+	var records []Record
+	for _, view := range x.mesh.Views {
+		for _, proxy := range view.Proxies {
+			name := proxy.Namespace + "/" + proxy.Name
+			receives := receivers[name] || receivers[result.InCluster(name, proxy.ClusterName())]
+			if r, needs := x.Needs(ClientOf(proxy.Pod), h.Host, 0); needs && receives {
+				records = append(records, r)
+			}
+		}
+	}
+	return &result.HostNeed{Proxies: len(records), Clients: KnownClients(records)}
+}
+
+// Keeps reports whether a record of an earlier revision still shows a need, although its host might no longer exist.
+// Only removing an address from the client's own configuration withdraws the evidence.
+func (x *Index) Keeps(r Record) bool {
+	isNamed := func(a snapshot.Address) bool { return a.Host == r.Name && a.Port == r.Port }
+	switch r.Kind {
+	case Env, Args:
+		w := x.workloads().byClient[r.Client]
+		return w != nil && slices.ContainsFunc(w.specs, func(spec podSpec) bool { return slices.ContainsFunc(spec.Addresses, isNamed) })
+	case ConfigMap:
+		config := findConfigMap(x.mesh.Snapshot.In(r.Source.Cluster), r.Source.Namespace, r.Source.Name)
+		return config != nil && slices.ContainsFunc(config.Addresses, isNamed)
+	default:
+		return true
+	}
+}
