@@ -8,10 +8,11 @@ import (
 
 // Around is what completion has to know of a mesh that the input is laid on.
 type Around struct {
-	Addresses iter.Seq[string]                       // in use there; nil: none
-	Nodes     int                                    // in it
-	Sliced    func(namespace, name string) bool      // the Service has endpoints that stay; nil: none has
-	Running   func(kind, namespace, name string) int // how many pods of the workload stay; nil: none
+	Addresses iter.Seq[string]                        // in use there; nil: none
+	Nodes     int                                     // in it
+	Sliced    func(namespace, name string) bool       // the Service has endpoints that stay; nil: none has
+	Running   func(kind, namespace, name string) int  // how many pods of the workload stay; nil: none
+	Has       func(kind, namespace, name string) bool // the resource exists after the input is applied; can be nil
 
 	NodeList []snapshot.Node // if empty, DaemonSets select all of Nodes
 	// Occupied returns the nodes of a DaemonSet's current pods. It is nil if no pod in the mesh has a node.
@@ -19,6 +20,10 @@ type Around struct {
 
 	HasZtunnel   bool // ztunnel already runs there
 	NeedsZtunnel bool // the input moves running pods to ambient mode
+}
+
+func (a *Around) has(kind, namespace, name string) bool {
+	return a.Has != nil && a.Has(kind, namespace, name)
 }
 
 // Assigned are made-up addresses by what they were made up for.

@@ -58,7 +58,7 @@ func Apply(r *load.Result, o Options) {
 	}
 	c.readMembership(o.Overrides)
 	c.nodes = slices.Clip(c.around.NodeList)
-	if o.Around == nil { // else what runs there is known
+	if o.Around == nil { // otherwise, package overlay decides what these controllers update
 		c.delivery()
 	}
 	c.flaggerRoutes()

@@ -59,8 +59,8 @@ func (c *completer) flaggerRoutes() {
 		if err != nil {
 			reject(err.Error())
 		}
-		// An overlay does not create the primary Service, so the mesh must already have it.
-		if len(objects) == 0 || c.around.Sliced != nil && !c.around.Sliced(canary.GetNamespace(), objects[0].GetName()+"-primary") {
+		// An overlay without the Canary's target does not create the primary Service.
+		if len(objects) == 0 || c.around.Has != nil && !c.around.Has("Service", canary.GetNamespace(), objects[0].GetName()+"-primary") {
 			continue
 		}
 		for _, obj := range objects {

@@ -55,8 +55,10 @@ func (c *completer) gateways() {
 			continue
 		}
 		deployment, service := gatewayapi.Deployed(g.obj, c.admitted(g.obj, sets), options)
-		if !gatewayapi.Managed(&g.obj.Spec, c.mesh.gateways.Manual) ||
-			have[target{"Deployment", g.obj.Namespace, deployment.Name}] || have[target{"Service", g.obj.Namespace, service.Name}] {
+		exists := func(kind string) bool {
+			return have[target{kind, g.obj.Namespace, service.Name}] || c.around.has(kind, g.obj.Namespace, service.Name)
+		}
+		if !gatewayapi.Managed(&g.obj.Spec, c.mesh.gateways.Manual) || exists("Deployment") || exists("Service") {
 			if options.Waypoint {
 				c.addressOwnWaypoint(g.obj)
 			}

@@ -131,7 +131,7 @@ func (c *completer) pods() {
 			}
 			pod := c.makePod(&t, i)
 			key := target{"Pod", pod.Namespace, pod.Name}
-			slot := podSlot{target{t.kind, t.meta.Namespace, t.meta.Name}, i}
+			slot := c.slotOf(&t, i)
 			ip := ips.again(c.assigned.pods[slot])
 			if ip == "" {
 				c.leftOut++
@@ -166,6 +166,15 @@ func (c *completer) pods() {
 		run(*ztunnel)
 		c.ztunnels = c.madePods - before
 	}
+}
+
+// slotOf omits the hash from the name of a Rollout's synthesized ReplicaSet, so that its pods keep their addresses after an update.
+func (c *completer) slotOf(t *template, number int) podSlot {
+	slot := podSlot{target{t.kind, t.meta.Namespace, t.meta.Name}, number}
+	if c.assigned.pods[slot] == "" && t.meta.Annotations[AssumedAnnotation] != "" {
+		slot.workload.name = strings.TrimSuffix(t.meta.Name, "-"+t.pod.Labels[rolloutHash])
+	}
+	return slot
 }
 
 // daemonNodes returns the node of each pod of a DaemonSet. The names are empty unless other pods are scheduled too, because

@@ -24,7 +24,7 @@ func (c *comparison) deletions(base *snapshot.Snapshot, files *load.Result) ([]s
 	}
 	var out []snapshot.Key
 	if len(c.Delete) > 0 {
-		all := overlay.Keys(base, func(*snapshot.Meta) bool { return true })
+		all := append(overlay.Keys(base, func(*snapshot.Meta) bool { return true }), overlay.Owners(base)...)
 		for _, text := range c.Delete {
 			text, cluster, qualified := strings.Cut(text, "@")
 			if qualified && cluster != mesh.LocalCluster(base) {

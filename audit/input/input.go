@@ -92,6 +92,7 @@ func (o *Options) Read(ctx context.Context) (*Mesh, error) {
 		return nil, err
 	}
 	if read.Saved != nil {
+		o.placeAsDeployed(read.Saved.Snapshot, read)
 		m := onSnapshot(read, overrides, complete.Injection{Namespaces: o.Inject})
 		return m, checkLocalID(m.Snapshot)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
 )
 
 // preview returns the mesh that the files describe, and that mesh with the deletions and control plane of the options.
@@ -31,13 +32,14 @@ func (c *comparison) preview(ctx context.Context) (base, head *Mesh, err error) 
 		return nil, nil, err
 	}
 	if overrides := c.forBase.On(layers[0].overrides()); c.On != "" {
+		c.placeAsDeployed(base.Snapshot, files)
 		checkOverlay(files, files, overrides, base.Snapshot)
-		base = c.lay(base, c.baseRead, overrides, nil, nil)
+		base = c.lay(base, c.baseRead, overlay.Options{Overrides: overrides})
 	}
 	nothing := &reading{label: c.changeLabel(), files: &load.Result{}}
 	gone, err := c.deletions(base.Snapshot, nothing.files)
 	if err != nil {
 		return nil, nil, err
 	}
-	return base, c.lay(base, nothing, c.forHead.On(layers[0].overrides()), gone, nil), nil
+	return base, c.lay(base, nothing, overlay.Options{Overrides: c.forHead.On(layers[0].overrides()), Delete: gone}), nil
 }

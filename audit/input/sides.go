@@ -221,18 +221,21 @@ func (c *comparison) changed(ctx context.Context) (base, head *Mesh, err error) 
 	if base, err = c.mesh(ctx, c.baseRead, c.forBase); err != nil {
 		return nil, nil, err
 	}
+	c.placeAsDeployed(base.Snapshot, files)
 	gone, err := c.deletions(base.Snapshot, files)
 	if err != nil {
 		return nil, nil, err
 	}
 	overrides := c.forHead.On(c.baseRead.overrides())
 	checkOverlay(c.baseRead.releasesIn(files), files, overrides, base.Snapshot)
-	return base, &Mesh{
+	head = &Mesh{
 		Label: base.Label + " with " + c.changeLabel(), Diagnostics: slices.Concat(base.Diagnostics, files.Diagnostics),
 		Templates: slices.Concat(base.Templates, files.Templates()),
 		Snapshot: overlay.Apply(base.Snapshot, files,
 			overlay.Options{Overrides: overrides, Inject: c.inject, Assigned: c.assigned, Delete: gone}),
-	}, nil
+	}
+	base.Snapshot = withUnlisted(base.Snapshot, head.Snapshot)
+	return base, head, nil
 }
 
 // changeLabel names what makes head from base.
@@ -344,35 +347,32 @@ func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	c.placeAsDeployed(on.Snapshot, c.baseRead.files, c.headRead.files)
 	checkOverlay(c.baseRead.files, c.baseRead.files, c.forBase.On(rest.overrides()), on.Snapshot)
 	checkOverlay(c.baseRead.files, c.headRead.files, c.forHead.On(rest.overrides()), on.Snapshot)
 	c.attributePatches()
-	before := overlay.Written(c.baseRead.files)
-	if base = on; c.Base != "" {
-		base = c.lay(on, c.baseRead, c.forBase.On(rest.overrides()), nil, nil)
-	}
-	gone, err := c.deletions(on.Snapshot, c.headRead.files)
+	forHead := overlay.Options{Overrides: c.forHead.On(rest.overrides()), Before: overlay.Written(c.baseRead.files)}
+	forHead.Delete, err = c.deletions(on.Snapshot, c.headRead.files)
 	if err != nil {
 		return nil, nil, err
 	}
-	kept := map[snapshot.Key]bool{}
-	for _, k := range overlay.KeysOf(c.headRead.files) {
-		kept[k] = true
+	if c.Base == "" {
+		head = c.lay(on, c.headRead, forHead)
+		on.Snapshot = withUnlisted(on.Snapshot, head.Snapshot)
+		return on, head, nil
 	}
-	for _, k := range overlay.KeysOf(c.baseRead.files) {
-		if !kept[k] {
-			gone = append(gone, k)
-		}
-	}
-	return base, c.lay(on, c.headRead, c.forHead.On(rest.overrides()), gone, before), nil
+	forHead.Revisions = overlay.CompareRevisions(c.baseRead.files, c.headRead.files, forHead.Overrides)
+	base = c.lay(on, c.baseRead, overlay.Options{Overrides: c.forBase.On(rest.overrides()), Revisions: forHead.Revisions})
+	return base, c.lay(on, c.headRead, forHead), nil
 }
 
-func (c *comparison) lay(on *Mesh, files *reading, overrides snapshot.Overrides, gone []snapshot.Key, before map[snapshot.Key]int64) *Mesh {
+func (c *comparison) lay(on *Mesh, files *reading, o overlay.Options) *Mesh {
+	o.Inject, o.Assigned = c.inject, c.assigned
 	return &Mesh{
 		Label:       files.label + " on " + on.Label,
 		Diagnostics: slices.Concat(on.Diagnostics, files.files.Diagnostics),
 		Templates:   slices.Concat(on.Templates, files.files.Templates()),
-		Snapshot:    overlay.Apply(on.Snapshot, files.files, overlay.Options{Overrides: overrides, Inject: c.inject, Assigned: c.assigned, Delete: gone, Before: before}),
+		Snapshot:    overlay.Apply(on.Snapshot, files.files, o),
 		tree:        files.tree,
 	}
 }

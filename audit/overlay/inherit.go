@@ -9,11 +9,14 @@ import (
 
 	meta "istio.io/api/meta/v1alpha1"
 	networking "istio.io/api/networking/v1alpha3"
+	extensionsv1alpha1 "istio.io/client-go/pkg/apis/extensions/v1alpha1"
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -56,8 +59,19 @@ func (l *laying) inheritFields(k snapshot.Key, obj any) {
 	switch o := obj.(type) {
 	case *corev1.Service:
 		if before := snapshot.Find(l.base.Services, k); before != nil {
-			inheritService(&o.Spec, before.Spec)
+			inheritService(&o.Spec, l.withoutOwnedPolicies(before))
+			l.pinSelector(o, before.Spec.Selector)
 		}
+	case *gatewayv1.Gateway:
+		if before := snapshot.Find(l.base.Routing, k); before != nil {
+			inheritGatewayAddress(o, before)
+		}
+	case *admissionv1.MutatingWebhookConfiguration:
+		if before := snapshot.Find(l.base.Webhooks, k); before != nil {
+			inheritSelectors(o, before)
+		}
+	case *extensionsv1alpha1.WasmPlugin:
+		o.ResourceVersion = cmp.Or(o.ResourceVersion, l.find(k).ResourceVersion)
 	case *networkingv1.ServiceEntry:
 		if before := snapshot.Find(l.base.ServiceEntries, k); before != nil {
 			inheritAddresses(o, before.Allocated)
@@ -71,11 +85,36 @@ func (l *laying) inheritFields(k snapshot.Key, obj any) {
 		l.inheritHealth(k, o)
 	case *corev1.Pod:
 		before := l.pod(k)
-		if o.Status.PodIP == "" && len(o.Status.PodIPs) == 0 {
-			o.Status = restoreStatus(before)
-		}
 		o.Spec.NodeName = cmp.Or(o.Spec.NodeName, before.Node)
 		o.Spec.ServiceAccountName = cmp.Or(o.Spec.ServiceAccountName, before.ServiceAccount)
+	}
+}
+
+// inheritSelectors adds the empty selectors that the API server stores for omitted ones.
+func inheritSelectors(now *admissionv1.MutatingWebhookConfiguration, before *snapshot.Webhook) {
+	for i := range min(len(now.Webhooks), len(before.Webhooks)) {
+		hook, old := &now.Webhooks[i], &before.Webhooks[i]
+		if old.NamespaceSelector.Size() == 0 {
+			hook.NamespaceSelector = cmp.Or(hook.NamespaceSelector, old.NamespaceSelector)
+		}
+		if old.ObjectSelector.Size() == 0 {
+			hook.ObjectSelector = cmp.Or(hook.ObjectSelector, old.ObjectSelector)
+		}
+	}
+}
+
+// inheritWorkload keeps the parts of a workload that its manifest does not determine.
+func (l *laying) inheritWorkload(w *snapshot.Workload) {
+	before := l.workload(w.Key())
+	if before == nil {
+		return
+	}
+	w.Owner = cmp.Or(w.Owner, before.Owner)
+	if l.open[w.Key()] || w.Kind == "DaemonSet" && w.Replicas == 0 { // a DaemonSet's count comes from its status
+		w.Replicas = before.Replicas
+	}
+	if l.onlyScaled[w.Key()] {
+		w.PodLabels, w.Template, w.Written, w.Untraced = before.PodLabels, before.Template, before.Written, before.Untraced
 	}
 }
 
@@ -85,7 +124,7 @@ func (l *laying) inheritFields(k snapshot.Key, obj any) {
 func inheritService(now, before *corev1.ServiceSpec) {
 	now.Type = cmp.Or(now.Type, corev1.ServiceTypeClusterIP)
 	now.SessionAffinity = cmp.Or(now.SessionAffinity, before.SessionAffinity)
-	if now.SessionAffinity == before.SessionAffinity && now.SessionAffinityConfig == nil {
+	if now.SessionAffinity == corev1.ServiceAffinityClientIP && now.SessionAffinityConfig == nil {
 		now.SessionAffinityConfig = before.SessionAffinityConfig
 	}
 	clustered := func(s *corev1.ServiceSpec) bool { return s.Type != corev1.ServiceTypeExternalName }

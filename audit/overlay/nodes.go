@@ -37,8 +37,6 @@ func (l *laying) scaleDaemonSets() map[*corev1.Pod]*snapshot.Pod {
 	if len(added) == 0 && after == before {
 		return nil
 	}
-	l.files = new(*l.files) // the caller's files must not gain pods
-	l.files.Objects = slices.Clone(l.files.Objects)
 	copies := map[*corev1.Pod]*snapshot.Pod{}
 	l.podsOf(snapshot.Key{}) // builds l.pods
 	for _, k := range slices.SortedFunc(maps.Keys(l.pods), snapshot.Key.Compare) {

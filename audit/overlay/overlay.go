@@ -1,16 +1,18 @@
 // Package overlay applies manifests to a copy of a mesh, as kubectl apply would.
 //
-// A resource replaces the one with the same kind, namespace and name, and keeps the fields that the API
-// server and istiod had set. New resources are newer than all existing ones. The pods of a changed
-// workload, and the endpoints of the Services that select them, are synthesized again.
+// A manifest is merged with the resource of the same kind, namespace and name: only the fields of the previous apply are removed.
+// New resources are newer than all existing ones. The resources that controllers created stay unless their owner changes
+// or is deleted. The pods of a changed workload, and the endpoints of the Services that select them, are synthesized again.
 //
 // The original mesh is not modified. Unchanged resources are shared with it.
 package overlay
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -31,22 +33,33 @@ type Options struct {
 	// them; of others the mesh knows it.
 	Before map[snapshot.Key]int64
 	Delete []snapshot.Key // what is taken away with all that hangs on it; what is not there is passed over
+	// Revisions is set if the files are one of two compared revisions. Applying the head deletes what only the base has.
+	Revisions *Revisions
 }
 
 // Apply lays the objects of files on base. It fills in the objects of files.
 // What was wrong with the files stays in files.Diagnostics.
 func Apply(base *snapshot.Snapshot, files *load.Result, o Options) *snapshot.Snapshot {
 	l := newLaying(base, files, o.Assigned)
-	l.written = o.Before
+	l.written, l.revisions = o.Before, cmp.Or(o.Revisions, l.revisions)
 	for _, obj := range files.Objects {
 		l.given[keyOf(obj)] = true
+		l.mergeForeign(obj)
 	}
 	for i := range files.Unmodelled {
 		m := &files.Unmodelled[i]
 		l.given[m.Key()] = true
 	}
 	l.remove(o.Delete)
-	l.redeployWaypoints(o.Overrides)
+	if files == l.revisions.head {
+		l.remove(l.revisions.removed)
+		for _, key := range l.revisions.removedCustom {
+			l.removeDependents(owner{Key: key, custom: true})
+		}
+	}
+	l.deliver()
+	l.redeployGateways(o.Overrides)
+	l.mirrorEndpoints()
 	l.inherit()
 	l.workloads()
 	copies := l.scaleDaemonSets()
@@ -57,7 +70,6 @@ func Apply(base *snapshot.Snapshot, files *load.Result, o Options) *snapshot.Sna
 		return p.Annotations[snapshot.RedirectionAnnotation] != ""
 	})
 	complete.Apply(input, complete.Options{Overrides: o.Overrides, Inject: o.Inject, Around: around, Assigned: l.assigned})
-	l.keepWaypoints(input)
 	rows := l.rows(input)
 	restoreCopies(rows, copies)
 	out := l.merged(rows, o.Overrides)
@@ -67,11 +79,12 @@ func Apply(base *snapshot.Snapshot, files *load.Result, o Options) *snapshot.Sna
 
 func newLaying(base *snapshot.Snapshot, files *load.Result, assigned *complete.Assigned) *laying {
 	l := &laying{
-		base: base, tables: base.Tables(), files: files, young: 1,
+		base: base, tables: base.Tables(), files: new(*files), young: 1, revisions: &Revisions{}, running: sync.OnceValue(base.Running),
 		given: map[snapshot.Key]bool{}, gone: map[snapshot.Key]bool{}, goneNamespaces: map[string]bool{},
 		stay: map[snapshot.Key]int{}, open: map[snapshot.Key]bool{}, left: map[snapshot.Key][]*snapshot.Pod{}, templates: map[snapshot.Key]*snapshot.Pod{},
-		remade: map[snapshot.Key]bool{}, assigned: assigned,
+		remade: map[snapshot.Key]bool{}, assigned: assigned, onlyScaled: map[snapshot.Key]bool{}, keptPods: map[snapshot.Key]bool{},
 	}
+	l.files.Objects = slices.Clone(files.Objects) // the caller's list must not gain generated objects
 	if l.assigned == nil {
 		l.assigned = complete.NewAssigned()
 	}
@@ -105,6 +118,12 @@ type laying struct {
 	remade    map[snapshot.Key]bool            // Services whose endpoints are made anew
 	assigned  *complete.Assigned
 
+	revisions  *Revisions            // never nil
+	running    func() bool           // see snapshot.Snapshot.Running
+	graph      *ownerGraph           // see ownerGraph
+	onlyScaled map[snapshot.Key]bool // generated workloads whose template stays, although base does not have it
+	keptPods   map[snapshot.Key]bool // see applyPod
+
 	context map[any]bool // objects of base that completion needs to see
 }
 
@@ -123,37 +142,6 @@ func keyOf(o load.Object) snapshot.Key {
 		kind = snapshot.GatewayKind
 	}
 	return snapshot.Key{Kind: kind, Namespace: m.GetNamespace(), Name: m.GetName()}
-}
-
-// remove takes objects away. A namespace takes what is in it along.
-func (l *laying) remove(keys []snapshot.Key) {
-	for _, k := range keys {
-		if l.given[k] || l.find(k) == nil {
-			continue
-		}
-		l.gone[k] = true
-		switch k.Kind {
-		case "Namespace":
-			l.goneNamespaces[k.Name] = true
-		case snapshot.GatewayKind:
-			l.remove(l.deployedFor(k))
-		case "Service":
-			l.dropSlices(k)
-		case "Pod":
-			if p := l.pod(k); p != nil {
-				l.movePod(p)
-			}
-		case "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job":
-			for _, p := range l.podsOf(k) {
-				l.dropPod(p)
-			}
-			for i := range l.base.Workloads {
-				if w := &l.base.Workloads[i]; w.Namespace == k.Namespace && w.Owner == (snapshot.OwnerRef{Kind: k.Kind, Name: k.Name}) {
-					l.gone[w.Key()] = true
-				}
-			}
-		}
-	}
 }
 
 func (l *laying) dropPod(p *snapshot.Pod) {
@@ -199,6 +187,11 @@ func (l *laying) input() *load.Result {
 	for i := range b.Webhooks {
 		add(b.Webhooks[i].Key(), load.Object{Obj: restoreWebhook(&b.Webhooks[i])})
 	}
+	for i := range b.Routing {
+		if row := &b.Routing[i]; row.Kind == "GatewayClass" || row.Kind == "ListenerSet" {
+			add(row.Key(), load.Object{Obj: restoreRouting(row)})
+		}
+	}
 	selectors := map[string][]map[string]string{} // of the services to be made anew, by namespace
 	for _, obj := range l.files.Objects {
 		if s, ok := obj.Obj.(*corev1.Service); ok && len(s.Spec.Selector) > 0 && !l.sliced(s.Namespace, s.Name) {
@@ -208,7 +201,7 @@ func (l *laying) input() *load.Result {
 	for i := range b.Services {
 		s := &b.Services[i]
 		if k := s.Key(); l.remade[k] && !l.given[k] {
-			add(k, load.Object{Obj: &corev1.Service{TypeMeta: typeOf("v1", "Service"), ObjectMeta: objectMeta(&s.Meta), Spec: *s.Spec.DeepCopy()}, Source: s.Source})
+			add(k, load.Object{Obj: restoreService(s), Source: s.Source})
 			selectors[s.Namespace] = append(selectors[s.Namespace], s.Spec.Selector)
 		}
 	}
@@ -236,6 +229,10 @@ func (l *laying) around() *complete.Around {
 		Nodes:      l.keptNodes(),
 		HasZtunnel: l.base.Partial != "" || slices.ContainsFunc(l.base.Pods, func(p snapshot.Pod) bool { return runsProxy(&p, result.Ztunnel) }),
 		Sliced:     l.sliced,
+		Has: func(kind, namespace, name string) bool {
+			k := snapshot.Key{Kind: kind, Namespace: namespace, Name: name}
+			return l.given[k] || l.find(k) != nil && !l.isGone(l.find(k))
+		},
 		Running: func(kind, namespace, name string) int {
 			k := snapshot.Key{Kind: kind, Namespace: namespace, Name: name}
 			if !l.given[k] && l.find(k) != nil {
@@ -281,21 +278,15 @@ func (l *laying) rows(input *load.Result) *snapshot.Snapshot {
 	rows := kept.Snapshot()
 	l.dropMadeNamespaces(rows)
 	for i := range rows.Workloads {
-		if w := &rows.Workloads[i]; l.open[w.Key()] {
-			w.Replicas = l.workload(w.Key()).Replicas
-		}
+		l.inheritWorkload(&rows.Workloads[i])
 	}
 	for _, t := range rows.Tables() {
 		for m := range t.All() {
-			if m.Created != 0 {
-				continue
-			}
-			m.Created = l.young
-			if have := l.find(m.Key()); have != nil {
-				m.Created = have.Created
-			}
+			before := cmp.Or(l.find(m.Key()), &snapshot.Meta{Created: l.young})
+			m.Created, m.Ownership = cmp.Or(m.Created, before.Created), cmp.Or(m.Ownership, before.Ownership)
 		}
 	}
+	l.restoreKeptPods(rows)
 	l.resettle(rows)
 	return rows
 }

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -55,12 +54,7 @@ func Partly(base, head *snapshot.Snapshot, changed map[snapshot.Key]bool) *snaps
 			l.dropSlices(k)
 		}
 	}
-	if len(l.remade) == 0 {
-		return out
-	}
-	input := l.input()
-	complete.Apply(input, complete.Options{Overrides: out.Overrides, Around: l.around(), Assigned: l.assigned})
-	return l.merged(l.rows(input), out.Overrides)
+	return l.withRemadeSlices()
 }
 
 func gatewayOf(m *snapshot.Meta) snapshot.Key {

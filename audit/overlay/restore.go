@@ -7,7 +7,9 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -25,6 +27,25 @@ func objectMeta(m *snapshot.Meta) metav1.ObjectMeta {
 		out.CreationTimestamp = metav1.Unix(m.Created, 0)
 	}
 	return out
+}
+
+func restoreService(row *snapshot.Config[*corev1.ServiceSpec]) *corev1.Service {
+	return &corev1.Service{TypeMeta: typeOf("v1", "Service"), ObjectMeta: objectMeta(&row.Meta), Spec: *row.Spec.DeepCopy()}
+}
+
+// restoreRouting supports the kinds that determine what istiod deploys.
+func restoreRouting(row *snapshot.Routing) runtime.Object {
+	kind, _, _ := strings.Cut(row.Kind, ".")
+	typeMeta, meta := typeOf(gatewayv1.GroupVersion.String(), kind), objectMeta(&row.Meta)
+	switch spec := row.Spec.(type) {
+	case *gatewayv1.GatewayClassSpec:
+		return &gatewayv1.GatewayClass{TypeMeta: typeMeta, ObjectMeta: meta, Spec: *spec.DeepCopy()}
+	case *gatewayv1.GatewaySpec:
+		return &gatewayv1.Gateway{TypeMeta: typeMeta, ObjectMeta: meta, Spec: *spec.DeepCopy()}
+	case *gatewayv1.ListenerSetSpec:
+		return &gatewayv1.ListenerSet{TypeMeta: typeMeta, ObjectMeta: meta, Spec: *spec.DeepCopy()}
+	}
+	return nil
 }
 
 func restoreIstiod(row *snapshot.Istiod) *appsv1.Deployment {

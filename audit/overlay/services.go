@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 
+	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
@@ -52,6 +53,16 @@ func (l *laying) services() {
 			decide(keyOf(o), &s.Spec, before[keyOf(o)])
 		}
 	}
+}
+
+// withRemadeSlices returns the mesh with new endpoints for the Services in l.remade.
+func (l *laying) withRemadeSlices() *snapshot.Snapshot {
+	if len(l.remade) == 0 {
+		return l.base
+	}
+	input := l.input()
+	complete.Apply(input, complete.Options{Overrides: l.base.Overrides, Around: l.around(), Assigned: l.assigned})
+	return l.merged(l.rows(input), l.base.Overrides)
 }
 
 // sliced reports whether a Service has endpoints that stay.

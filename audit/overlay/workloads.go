@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
+	"math"
 	"slices"
-	"strings"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
@@ -28,65 +28,88 @@ func (l *laying) workloads() {
 	minimum := autoscaled(l.files.Objects)
 	for _, o := range l.files.Objects {
 		template, replicas := templateOf(o)
-		k := keyOf(o)
-		if job, ok := o.Obj.(*batchv1.CronJob); ok {
-			l.cronJob(k, job)
-		}
-		if template == nil || metav1.GetControllerOfNoCopy(o.Obj.(metav1.Object)) != nil {
-			continue
-		}
-		l.templates[k] = snapshot.TemplateOf(template)
-		before := l.workload(k)
-		if before == nil {
-			l.moved = append(l.moved, podLabels{k.Namespace, template.Labels})
-			continue
-		}
-		have := l.podsOf(k)
-		want := len(have) // what the file leaves open stays as it is
-		if k.Kind == "DaemonSet" && len(l.base.Nodes) > 0 {
-			have, want = l.rescheduleDaemons(k, &template.Spec)
-		}
-		if replicas != nil {
-			if l.open[k] = *replicas == nil; !l.open[k] {
-				want = int(**replicas)
+		switch obj := o.Obj.(type) {
+		case *batchv1.CronJob:
+			l.cronJob(keyOf(o), obj)
+		case *corev1.Pod:
+			l.applyPod(obj)
+		case metav1.Object:
+			if template != nil && metav1.GetControllerOfNoCopy(obj) == nil {
+				l.applyWorkload(keyOf(o), template, replicas, minimum[keyOf(o)])
 			}
-			want = max(want, minimum[k])
-			n := int32(want)
-			*replicas = &n
 		}
-		was, known := l.written[k]
-		if !known {
-			was = before.Written
-		}
-		if !sameTemplate(before.Template, l.templates[k]) ||
-			was != snapshot.WrittenIn(template) && (l.injectsAnew(k.Namespace) || l.evicts(before, have, &template.Spec)) {
-			l.left[k] = have
-			for i, p := range have {
-				l.dropPod(p)
-				if len(p.IPs) > 0 {
-					l.assigned.Pod(k.Kind, k.Namespace, k.Name, i, p.IPs[0])
-				}
-			}
-			l.moved = append(l.moved, podLabels{k.Namespace, template.Labels})
-			continue
-		}
-		l.stay[k] = min(want, len(have))
-		for _, p := range have[l.stay[k]:] {
+	}
+}
+
+// applyWorkload sets replicas, which is nil for a DaemonSet, to the number of pods that the workload will have.
+func (l *laying) applyWorkload(k snapshot.Key, template *corev1.PodTemplateSpec, replicas **int32, minimum int) {
+	before, newPods := l.workload(k), podLabels{k.Namespace, template.Labels}
+	if before != nil && before.Template != nil && before.Template.ServiceAccount != "" { // the API server fills in both fields
+		template.Spec.ServiceAccountName = cmp.Or(template.Spec.ServiceAccountName, template.Spec.DeprecatedServiceAccount)
+	}
+	l.templates[k] = snapshot.TemplateOf(template)
+	if before == nil {
+		l.moved = append(l.moved, newPods)
+		return
+	}
+	have := l.activePods(k)
+	want := cmp.Or(len(have), before.Replicas)
+	if k.Kind == "DaemonSet" && len(l.base.Nodes) > 0 && (before.Written != snapshot.WrittenIn(template) || len(have) == 0) {
+		have, want = l.rescheduleDaemons(k, &template.Spec)
+	}
+	if replicas != nil {
+		l.open[k] = *replicas == nil
+		want = max(int(ptr.Deref(*replicas, int32(want))), minimum)
+		*replicas = new(int32(want))
+	}
+	switch {
+	case l.restarts(before, template, have):
+		l.left[k] = have
+		l.retirePods(k, have)
+		l.moved = append(l.moved, newPods)
+	case want == before.Replicas && l.keepsPodCount(k, have):
+		l.stay[k] = math.MaxInt
+		return
+	case want > len(have):
+		l.left[k], l.stay[k] = have, len(have)
+		l.moved = append(l.moved, newPods)
+	default:
+		l.stay[k] = want
+		for _, p := range have[want:] {
 			l.dropPod(p)
 		}
-		if want > len(have) {
-			l.left[k] = have
-			l.moved = append(l.moved, podLabels{k.Namespace, template.Labels})
+		return
+	}
+	for _, p := range l.podsOf(k) { // completion would take them for replicas
+		if p.Terminating || hasEnded(p) {
+			l.dropPod(p)
 		}
 	}
-	for _, o := range l.files.Objects {
-		if p, ok := o.Obj.(*corev1.Pod); ok {
-			l.moved = append(l.moved, podLabels{p.Namespace, p.Labels})
-			if before := l.pod(keyOf(o)); before != nil {
-				l.movePod(before)
-			}
-		}
+}
+
+// restarts reports whether a workload's pods are replaced by pods that differ for the mesh.
+func (l *laying) restarts(before *snapshot.Workload, template *corev1.PodTemplateSpec, pods []*snapshot.Pod) bool {
+	k, digest := before.Key(), snapshot.WrittenIn(template)
+	if l.onlyScaled[k] {
+		return false
 	}
+	if !sameTemplate(before.Template, l.templates[k]) {
+		return true
+	}
+	isStale := func(p *snapshot.Pod) bool { return l.predatesInjectionLabels(p, before.Template) }
+	if before.Written != 0 && before.Written != digest && slices.ContainsFunc(pods, isStale) {
+		return true
+	}
+	return cmp.Or(l.written[k], before.Written) != digest && (l.injectsAnew(k.Namespace) || l.evicts(before, pods, &template.Spec))
+}
+
+// keepsPodCount reports whether an unchanged workload keeps pods that do not match its replica count, as a finished Job or a rollout
+// in progress does. If two revisions are compared, a workload without pods gets some in both, so that its requests are checked.
+func (l *laying) keepsPodCount(k snapshot.Key, pods []*snapshot.Pod) bool {
+	if k.Kind == "DaemonSet" {
+		return len(pods) == l.workload(k).Replicas && len(l.base.Nodes) > 0 && !l.changesKind("Node")
+	}
+	return l.running() && (len(pods) > 0 || l.revisions.head == nil)
 }
 
 // evicts reports whether a new template excludes a node on which one of the pods runs, or might run.
@@ -112,7 +135,7 @@ func (l *laying) occupiedNodes(namespace, name string) (nodes []string) {
 // rescheduleDaemons removes a DaemonSet's pods from the nodes that it no longer selects.
 func (l *laying) rescheduleDaemons(k snapshot.Key, spec *corev1.PodSpec) (kept []*snapshot.Pod, want int) {
 	nodes := scheduling.DaemonNodes(spec, l.base.Nodes, l.occupiedNodes(k.Namespace, k.Name))
-	for _, p := range l.podsOf(k) {
+	for _, p := range l.activePods(k) {
 		if p.Node == "" || slices.Contains(nodes, p.Node) {
 			kept = append(kept, p)
 		} else {
@@ -193,44 +216,6 @@ func sameLimits(a, b *snapshot.Pod) bool {
 	return a.ProxyLimits == nil || b.ProxyLimits == nil || *a.ProxyLimits == *b.ProxyLimits
 }
 
-// podsOf lists base's pods of a workload by name.
-func (l *laying) podsOf(k snapshot.Key) []*snapshot.Pod {
-	if l.pods == nil {
-		l.pods = map[snapshot.Key][]*snapshot.Pod{}
-		for i := range l.base.Pods {
-			p := &l.base.Pods[i]
-			if w, ok := l.workloadOf(p); ok {
-				l.pods[w] = append(l.pods[w], p)
-			}
-		}
-	}
-	return l.pods[k]
-}
-
-// workloadOf follows a pod's owners, by the ReplicaSet or by the hash in its
-// name, to the workload that the user wrote.
-func (l *laying) workloadOf(p *snapshot.Pod) (snapshot.Key, bool) {
-	owner := snapshot.Key{Kind: p.Owner.Kind, Namespace: p.Namespace, Name: p.Owner.Name}
-	if owner.Kind == "" {
-		return owner, false
-	}
-	if w := l.workload(owner); w != nil {
-		if w.Owner.Kind != "" {
-			owner.Kind, owner.Name = w.Owner.Kind, w.Owner.Name
-		}
-		return owner, true
-	}
-	if name, found := strings.CutSuffix(owner.Name, "-00000000"); found && p.Assumed { // the Job that package complete makes up
-		return snapshot.Key{Kind: "CronJob", Namespace: p.Namespace, Name: name}, true
-	}
-	if hash := p.Labels[appsv1.DefaultDeploymentUniqueLabelKey]; owner.Kind == "ReplicaSet" && hash != "" {
-		if name, found := strings.CutSuffix(owner.Name, "-"+hash); found {
-			return snapshot.Key{Kind: "Deployment", Namespace: p.Namespace, Name: name}, true
-		}
-	}
-	return owner, true
-}
-
 // resettle gives the pods that were predicted for a workload of base what the
 // template does not decide and the pods before them had: the node, and, unless
 // what injection goes by changed, the proxy as it was injected.
@@ -261,7 +246,7 @@ func (l *laying) injectsAnew(namespace string) bool {
 			return webhooks
 		}
 		before := snapshot.Find(l.base.Namespaces, keyOf(o))
-		return before == nil || !maps.Equal(before.Labels, ns.Labels)
+		return before == nil || !maps.Equal(before.Labels, withKeysOf(ns.Labels, before.Labels, corev1.LabelMetadataName))
 	})
 }
 

@@ -169,6 +169,9 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 	if err := a.addOtherPhase(ctx, head, otherPhase); err != nil {
 		return err
 	}
+	if err := a.addRestarts(ctx, base.Mesh.Snapshot, head.Mesh.Snapshot); err != nil {
+		return err
+	}
 	if err := a.addEmptyBackends(ctx); err != nil {
 		return err
 	}

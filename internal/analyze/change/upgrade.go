@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
@@ -72,9 +73,27 @@ func (a *Analysis) addOtherPhase(ctx context.Context, head Side, other *upgradeP
 	for name, cluster := range head.Mesh.Snapshot.Clusters() {
 		snap = snap.WithCluster(name, withProxyVersions(cluster, other.versions))
 	}
-	network := a.newNetwork(mesh.New(snap), head.Audit)
+	return a.addPhase(ctx, a.newNetwork(mesh.New(snap), head.Audit), other.name, options)
+}
+
+// addRestarts adds the findings that appear when running pods restart under the changed injection labels of their Namespace.
+func (a *Analysis) addRestarts(ctx context.Context, base, head *snapshot.Snapshot) error {
+	snap := head
+	for name, cluster := range head.Clusters() {
+		if restarted := overlay.Restarted(base.In(name), cluster); restarted != nil {
+			snap = snap.WithCluster(name, restarted)
+		}
+	}
+	if snap == head {
+		return nil
+	}
+	return a.addPhase(ctx, a.newNetwork(mesh.New(snap), nil), "after the pods restart", reach.Options{})
+}
+
+// addPhase adds the findings that another state of the head mesh has in addition.
+func (a *Analysis) addPhase(ctx context.Context, network *dataplane.Network, name string, options reach.Options) error {
 	network.Analyzer = a.networks[reach.Head].Analyzer
-	findings, gaps, err := a.compare(ctx, network, a.lazyEvidence(), "tracing requests "+other.name, options)
+	findings, gaps, err := a.compare(ctx, network, a.lazyEvidence(), "tracing requests "+name, options)
 	for _, g := range gaps {
 		if d := a.diff(); !slices.ContainsFunc(d.Gaps, func(k result.Gap) bool { return k.Object == g.Object && k.Text == g.Text }) {
 			d.Gaps = append(d.Gaps, g)
@@ -91,7 +110,7 @@ func (a *Analysis) addOtherPhase(ctx context.Context, head Side, other *upgradeP
 	}
 	for _, f := range findings {
 		if !known[identity(f)] {
-			f.After.Text, f.replays = f.After.Text+", "+other.name, nil // the meshes for replays have the head's proxies
+			f.After.Text, f.replays = f.After.Text+", "+name, nil // the meshes for replays have the head's proxies
 			a.findings = append(a.findings, f)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/lint"
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/rejected"
@@ -18,7 +19,7 @@ import (
 
 // compare collects the facts about the selected proxies of two meshes, and marks those that are accepted.
 func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.Diff, error) {
-	before, after, err := o.predict(base, head)
+	before, after, err := o.predict(withReadyPods(base, head))
 	if err != nil {
 		return nil, err
 	}
@@ -49,6 +50,15 @@ func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.D
 	}
 	accept.Apply(d, o.Accepted, o.Paths)
 	return d, nil
+}
+
+// withReadyPods keeps a temporary outage from deciding the verdict.
+func withReadyPods(base, head *input.Mesh) (readyBase, readyHead *input.Mesh) {
+	readyBase, readyHead = new(*base), new(*head)
+	if base.Snapshot != nil && head.Snapshot != nil {
+		readyBase.Snapshot, readyHead.Snapshot = overlay.AssumeReady(base.Snapshot, head.Snapshot)
+	}
+	return readyBase, readyHead
 }
 
 func (o Options) showStage(stage string, done, total int) {

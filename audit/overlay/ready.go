@@ -1,0 +1,128 @@
+package overlay
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+// AssumeReady returns two versions of a mesh in which the pods that are not ready in the base are ready.
+// Otherwise, requests to those pods would fail on both sides, which hides any change that breaks them.
+func AssumeReady(base, head *snapshot.Snapshot) (readyBase, readyHead *snapshot.Snapshot) {
+	readyBase, readyHead = base, head
+	for name, after := range head.Clusters() {
+		before := base.In(name)
+		pods := unreadyPods(before, after)
+		if len(pods) == 0 {
+			continue
+		}
+		was := withReadyPods(before, pods, name)
+		is := new(*after)
+		if isShared(before.Pods, after.Pods) && isShared(before.Slices, after.Slices) && isShared(before.Services, after.Services) {
+			is.Pods, is.Slices = was.Pods, was.Slices // a comparison skips the tables that both sides share
+		} else {
+			is = withReadyPods(after, pods, name)
+		}
+		first := slices.MinFunc(slices.Collect(maps.Keys(pods)), snapshot.Key.Compare)
+		gap := result.Gap{Kind: result.Assumed, Counted: true, Text: fmt.Sprintf(
+			"Pods that are not ready, such as %s/%s, are assumed to become ready (%d in total).", first.Namespace, first.Name, len(pods))}
+		was.Gaps, is.Gaps = append(slices.Clip(before.Gaps), gap), append(slices.Clip(after.Gaps), gap)
+		readyBase, readyHead = readyBase.WithCluster(name, was), readyHead.WithCluster(name, is)
+	}
+	return readyBase, readyHead
+}
+
+func isShared[T any](a, b []T) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
+
+// unreadyPods returns the pods that are expected to become ready, with their addresses.
+func unreadyPods(base, head *snapshot.Snapshot) map[snapshot.Key][]string {
+	l, pods := &laying{base: base}, map[snapshot.Key][]string{}
+	var pending []snapshot.Key
+	for i := range base.Pods {
+		pod := &base.Pods[i]
+		if pod.Ready && !pod.Terminating || !l.willServe(pod) {
+			continue
+		}
+		if other := snapshot.Find(head.Pods, pod.Key()); other != nil && other.Ready != pod.Ready && !other.Assumed {
+			continue // its readiness is the change
+		}
+		pods[pod.Key()] = pod.IPs
+		if len(pod.IPs) == 0 {
+			pending = append(pending, pod.Key())
+		}
+	}
+	// Synthesized pods are numbered from the start of this network, so its end is rarely in use.
+	address, used := netip.MustParseAddr("10.247.255.254"), map[string]bool{}
+	if len(pending) > 0 {
+		for _, s := range []*snapshot.Snapshot{base, head} {
+			for ip := range (&laying{base: s}).addresses {
+				used[ip] = true
+			}
+		}
+	}
+	for _, key := range pending {
+		for used[address.String()] {
+			address = address.Prev()
+		}
+		pods[key], used[address.String()] = []string{address.String()}, true
+	}
+	return pods
+}
+
+// willServe reports whether an unready pod is expected to serve requests. A terminating pod stands in for a missing replacement.
+func (l *laying) willServe(pod *snapshot.Pod) bool {
+	if pod.Assumed || hasEnded(pod) || pod.Owner.Kind == "Job" {
+		return false
+	}
+	if !pod.Terminating {
+		return true
+	}
+	key, _ := l.workloadOf(pod)
+	w := l.workload(key)
+	return w != nil && w.Replicas > 0 && len(l.activePods(key)) == 0
+}
+
+func withReadyPods(s *snapshot.Snapshot, addresses map[snapshot.Key][]string, cluster string) *snapshot.Snapshot {
+	out := *s
+	out.Pods, out.Slices = slices.Clone(s.Pods), slices.Clone(s.Slices)
+	l := newLaying(&out, &load.Result{}, nil)
+	for key, ips := range addresses {
+		pod := snapshot.Find(out.Pods, key)
+		if pod == nil || pod.Assumed {
+			continue
+		}
+		if len(pod.IPs) == 0 {
+			pod.IPs = ips
+			l.movePod(pod)
+		}
+		pod.Ready, pod.Terminating, pod.Phase = true, false, string(corev1.PodRunning)
+		pod.Annotations = labels.Merge(pod.Annotations, labels.Set{snapshot.AssumedAnnotation: "status"})
+	}
+	isAffected := func(e snapshot.SliceEndpoint) bool {
+		return addresses[snapshot.Key{Kind: e.TargetKind, Namespace: e.TargetNamespace, Name: e.TargetName}] != nil
+	}
+	for i := range out.Slices {
+		slice := &out.Slices[i]
+		if !slices.ContainsFunc(slice.Endpoints, isAffected) {
+			continue
+		}
+		slice.Endpoints = slices.Clone(slice.Endpoints)
+		for j := range slice.Endpoints {
+			if e := &slice.Endpoints[j]; isAffected(*e) {
+				e.Ready, e.Serving, e.Terminating = new(true), new(true), new(false)
+			}
+		}
+	}
+	l.services()
+	out.Slices = l.withRemadeSlices().Slices
+	out.MarkRemote(cluster)
+	return &out
+}

@@ -1,0 +1,68 @@
+package overlay
+
+import (
+	"slices"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/mesh-audit/mesh-audit/audit/complete"
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/applied"
+)
+
+// Revisions is what two revisions of the same manifests reveal beyond the mesh that they are applied to.
+type Revisions struct {
+	head   *load.Result
+	fields map[snapshot.Key]applied.Fields // set by either revision
+	edited map[snapshot.Key]bool           // generated resources that differ; a Rollout stands for its ReplicaSet
+
+	// The resources that only the base has. Custom resources are separate, because their kinds can have the names of others.
+	removed, removedCustom []snapshot.Key
+}
+
+// CompareRevisions returns the Options.Revisions for applying either base or head. Call it before Apply modifies them.
+func CompareRevisions(base, head *load.Result, overrides snapshot.Overrides) *Revisions {
+	r := &Revisions{head: head, fields: map[snapshot.Key]applied.Fields{}, edited: map[snapshot.Key]bool{}}
+	for _, o := range slices.Concat(base.Objects, head.Objects) {
+		r.fields[keyOf(o)] = applied.Union(r.fields[keyOf(o)], applied.InManifest(o.Obj))
+	}
+	r.removed = missingFrom(KeysOf(head), KeysOf(base))
+	r.removedCustom = missingFrom(head.CustomResources, base.CustomResources)
+	after := generatedBy(head, overrides)
+	for key, old := range generatedBy(base, overrides) {
+		switch {
+		case after[key] != nil:
+			r.edited[key] = !isRoute(key) && !equality.Semantic.DeepEqual(old, after[key])
+		case r.fields[key] == nil:
+			r.removed = append(r.removed, key)
+		}
+	}
+	return r
+}
+
+// generatedBy returns the resources that controllers create for the manifests.
+func generatedBy(files *load.Result, overrides snapshot.Overrides) map[snapshot.Key]runtime.Object {
+	objects := map[snapshot.Key]runtime.Object{}
+	for _, o := range complete.Generated(files, overrides) {
+		if key := keyOf(o); key.Kind != "ReplicaSet" {
+			objects[key] = o.Obj
+		}
+	}
+	for _, d := range deliveriesIn(files) {
+		for _, o := range d.generate() {
+			objects[d.identity(o)] = o.Obj
+		}
+	}
+	return objects
+}
+
+// missingFrom returns the keys that are not in a list.
+func missingFrom(list, keys []snapshot.Key) []snapshot.Key {
+	present := map[snapshot.Key]bool{}
+	for _, key := range list {
+		present[key] = true
+	}
+	return slices.DeleteFunc(slices.Clone(keys), func(key snapshot.Key) bool { return present[key] })
+}
