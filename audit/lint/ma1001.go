@@ -3,6 +3,7 @@ package lint
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -30,7 +31,7 @@ var providerClusterMissing = &Rule{
 // withoutTracer looks for scopes whose listeners name a tracer's cluster that they lack.
 func (p *Pass) withoutTracer(view *mesh.View, provider, cluster string) {
 	for s, at := range p.scopes() {
-		if at.View != view || named(s.Resources.CDS, cluster) != nil || !p.ask(view) || !p.listenersName(at, cluster) {
+		if at.View != view || named(s.Resources.CDS, cluster) != nil || !p.ask(view) || !p.listenersName(s, at, cluster) {
 			continue
 		}
 		f := result.Finding{Object: s.By, Field: "spec.egress", Symptom: "connection refused"}
@@ -45,15 +46,22 @@ func (p *Pass) withoutTracer(view *mesh.View, provider, cluster string) {
 	}
 }
 
-func (p *Pass) listenersName(at *mesh.Proxy, cluster string) bool {
-	config, err := p.Ways.Config(at)
-	if err != nil {
-		return false
-	}
-	for _, m := range config.Messages["lds"] {
-		if text, err := proto.Marshal(m); err == nil && bytes.Contains(text, []byte(cluster)) {
-			return true
+func (p *Pass) listenersName(s *result.Scope, at *mesh.Proxy, cluster string) bool {
+	var listeners []proto.Message
+	for _, r := range slices.Concat(p.groups[s.ID][0].Resources.LDS, s.Resources.LDS) {
+		if m, ok := r.Message.(proto.Message); ok {
+			listeners = append(listeners, m)
 		}
 	}
-	return false
+	if len(listeners) == 0 { // the audit did not retain its messages
+		config, err := p.Ways.Config(at)
+		if err != nil {
+			return false
+		}
+		listeners = config.Messages["lds"]
+	}
+	return slices.ContainsFunc(listeners, func(m proto.Message) bool {
+		text, err := proto.Marshal(m)
+		return err == nil && bytes.Contains(text, []byte(cluster))
+	})
 }

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/xds"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/rejected"
 )
@@ -51,6 +52,17 @@ type patchUse struct {
 func (p *Pass) patchUses() map[patchID]*patchUse {
 	uses := map[patchID]*patchUse{}
 	var budget rejected.BuildBudget
+	// A builder patches a resource that scopes share only once, so the matches of all scopes are collected.
+	builders, matched := map[*mesh.View]*xds.Builder{}, map[*configPatch]bool{}
+	addMatches := func(proxy *mesh.Proxy, inbound bool) {
+		if builders[proxy.View] == nil {
+			recorder := scope.NewRecorder()
+			builders[proxy.View] = xds.New(proxy.View, scope.NewScoper(proxy.View, recorder), recorder)
+		}
+		for _, patch := range builders[proxy.View].MatchedPatches(proxy, inbound) {
+			matched[patch] = true
+		}
+	}
 	for s := range p.scopes() {
 		for i, g := range p.groups[s.ID] {
 			proxy := p.Proxy(g)
@@ -59,13 +71,12 @@ func (p *Pass) patchUses() map[patchID]*patchUse {
 					continue
 				}
 				open := openPatches(uses, proxy, inbound)
-				var matched []*configPatch
 				built := len(open) > 0 && budget.Spend(proxy, s, inbound)
 				if built {
-					matched = p.Ways.Sender(proxy.View).MatchedPatches(proxy, inbound)
+					addMatches(proxy, inbound)
 				}
 				for _, o := range open {
-					o.matched, o.skipped = slices.Contains(matched, o.patch), o.skipped || !built
+					o.matched, o.skipped = matched[o.patch], o.skipped || !built
 				}
 			}
 		}

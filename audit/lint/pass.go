@@ -48,6 +48,7 @@ type Pass struct {
 	whole      func() bool                  // see allClustersWhole
 	rules      map[ruleKey]*destinationRule // see ruleNamed
 	unused     []unusedRule
+	fixed      *result.Ref                             // the resource whose fix is being tried, or nil. Warnings about others can be skipped.
 	work       map[string][]workload                   // see workloads
 	selections map[string]selecting                    // see selected
 	lost       map[lostKey][]lostHost                  // see lostHosts

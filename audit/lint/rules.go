@@ -53,7 +53,8 @@ func (p *Pass) findUnused() []unusedRule {
 	}
 	for _, view := range p.Mesh.Views {
 		for _, rule := range view.DestinationRules {
-			if rule.MadeOf != nil || applied[rule.Namespace+"/"+rule.Name] {
+			isUnrelated := p.fixed != nil && (p.fixed.Namespace != rule.Namespace || p.fixed.Name != rule.Name)
+			if isUnrelated || rule.MadeOf != nil || applied[rule.Namespace+"/"+rule.Name] {
 				continue
 			}
 			hosts, namespaces := p.servicesOf(view, view.ResolveHost(rule.Spec.GetHost(), rule.Namespace))

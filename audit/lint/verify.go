@@ -115,6 +115,7 @@ func (p *Pass) countAt(rule *Rule) map[findingPlace]int {
 // outcomeOf analyzes an edited mesh for a finding whose rule had count findings at its place. That rule runs first, because most
 // useless edits leave the finding.
 func outcomeOf(after *Pass, gone *finding, count int, rules []*Rule) outcome {
+	after.fixed = &gone.Object
 	own, at := Find(gone.Rule), placeOfFinding(gone)
 	if after.countAt(own)[at] >= count || slices.ContainsFunc(after.findings, func(f *finding) bool {
 		return placeOfFinding(f) == at && sameDescription(&f.Finding, &gone.Finding)

@@ -1,6 +1,8 @@
 package mesh
 
 import (
+	"sync"
+
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
@@ -107,6 +109,9 @@ func known[M proto.Message](v Version, m M) M {
 // walkNewer reports whether any field of m is newer than v, and calls act, if
 // there is one, for each.
 func walkNewer(v Version, m protoreflect.Message, act func(protoreflect.Message, protoreflect.FieldDescriptor)) bool {
+	if v.AtLeast(1, newestFieldIn(m.Descriptor()), 0) {
+		return false
+	}
 	found := false
 	m.Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
 		if minor := fieldsSince[field.FullName()]; minor != 0 && !v.AtLeast(1, minor, 0) {
@@ -122,6 +127,30 @@ func walkNewer(v Version, m protoreflect.Message, act func(protoreflect.Message,
 		return act != nil || !found
 	})
 	return found
+}
+
+var newestFields sync.Map // by protoreflect.MessageDescriptor
+
+// newestFieldIn returns the last minor version that added a field to a message type or to the types in it, or 0.
+func newestFieldIn(root protoreflect.MessageDescriptor) int {
+	cached, _ := newestFields.Load(root)
+	newest, found := cached.(int)
+	if found {
+		return newest
+	}
+	visited := map[protoreflect.MessageDescriptor]bool{root: true}
+	for pending := []protoreflect.MessageDescriptor{root}; len(pending) > 0; pending = pending[1:] {
+		for i := range pending[0].Fields().Len() {
+			field := pending[0].Fields().Get(i)
+			newest = max(newest, fieldsSince[field.FullName()])
+			if inner := field.Message(); inner != nil && !visited[inner] {
+				visited[inner] = true
+				pending = append(pending, inner)
+			}
+		}
+	}
+	newestFields.Store(root, newest)
+	return newest
 }
 
 // eachMessage calls visit with the messages that a field holds.

@@ -21,6 +21,9 @@ import (
 // one.
 func yamlObject(text string) (raw map[string]any, refused []validation.Problem) {
 	raw = map[string]any{}
+	if text == "" {
+		return raw, nil
+	}
 	if err := yaml.Unmarshal([]byte(text), &raw); err != nil {
 		return nil, []validation.Problem{{Text: "not a YAML mapping: " + strings.TrimPrefix(err.Error(),
 			"error unmarshaling JSON: while decoding JSON: json: ")}}

@@ -71,7 +71,7 @@ func (b *Builder) ShareWith(other *Builder) { b.clusters.ShareWith(other.cluster
 func (b *Builder) Keep(keep func(proto.Message)) { b.run.Keep = keep }
 
 // MatchedPatches builds a proxy's inbound or outbound resources, and returns the entries of configPatches that select
-// something in them. The builder must be new, because cached resources are not patched again.
+// something in them. Cached resources are not patched again, so a later call can omit what an earlier one returned.
 func (b *Builder) MatchedPatches(p *mesh.Proxy, inbound bool) (out []*networking.EnvoyFilter_EnvoyConfigObjectPatch) {
 	b.patcher.Matched = map[*patch.Patch]bool{}
 	if inbound {

@@ -57,6 +57,9 @@ func (b *Builder) Inbound(s *scope.Scope, p *mesh.Proxy) []*result.Resource {
 	}
 	in := &inboundBuilder{Builder: b, s: s, p: p, mtls: b.View.WorkloadMTLS(p.Namespace, p.Labels), patches: b.patcher.For(p)}
 	in.ports = in.inboundPorts()
+	if in.ExclusionsOnly && !in.patches.RemovesFromListeners() {
+		return nil
+	}
 	if virtual, ok := in.sharedVirtual(); ok {
 		return sortedListeners(append(in.tunnelListeners(), virtual))
 	}

@@ -92,9 +92,6 @@ func (in *inboundBuilder) buildShape() *inboundShape {
 	if in.filters.MayDiscover() {
 		shape.discovered = envoy.ExtensionNames(l)
 	}
-	if in.ExclusionsOnly {
-		return shape
-	}
 	decoded := map[*listenerv3.FilterChain]*decodedChain{}
 	parts, chains := envoy.ListenerChainsFunc(l, origins, func(fc *listenerv3.FilterChain) []string {
 		decoded[fc] = in.decode(fc)

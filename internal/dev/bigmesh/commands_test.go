@@ -260,3 +260,24 @@ func gatewayPolicies(size int) (base, change string) {
 	}
 	return strings.Join(objects, ""), policy(0, "GET")
 }
+
+// BenchmarkVaried measures a random mesh in which few proxies share a scope, and which has many findings and possible savings.
+func BenchmarkVaried(b *testing.B) {
+	w := newWorkspace(b)
+	text, err := exec.CommandContext(b.Context(), "gzip", "-dc", "testdata/varied.yaml.gz").Output()
+	if err != nil {
+		b.Fatal(err)
+	}
+	w.write(b, "varied.yaml", string(text))
+	for _, command := range []string{"lint", "suggest", "capacity"} {
+		b.Run(command, func(b *testing.B) { w.compare(b, command+" -f varied.yaml", "scope -f varied.yaml", "times-scope") })
+	}
+}
+
+// BenchmarkSince measures scope --since for a mesh that has gained services and proxies.
+func BenchmarkSince(b *testing.B) {
+	w := newWorkspace(b)
+	w.run(b, w.generator, "-shape open -services 950 -proxies 2900 -format snap -o earlier.snap")
+	w.run(b, w.generator, "-shape open -format snap -o current.snap")
+	w.compare(b, "scope -f current.snap --since earlier.snap", "scope -f current.snap", "times-scope")
+}
