@@ -12,6 +12,8 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/remotecommand"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/podport"
 )
 
 // defaultAdminPort is the default port of Envoy's admin interface, which listens on localhost only.
@@ -113,7 +115,7 @@ func (a *Admin) exec(ctx context.Context, namespace, pod string) (*Actual, error
 		if err != nil {
 			return nil, err
 		}
-		executor, err := remotecommand.NewFallbackExecutor(socket, old, webSocketRefused)
+		executor, err := remotecommand.NewFallbackExecutor(socket, old, podport.WebSocketRefused)
 		if err != nil {
 			return nil, err
 		}
