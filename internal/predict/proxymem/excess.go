@@ -18,10 +18,14 @@ type Excess struct {
 	Cause, Fix  string // sentences without a final period
 }
 
-// MayExceed reports whether Check can find an excess for a proxy with this estimate.
-func MayExceed(m result.ProxyMemory) bool { return m.LimitBytes > 0 && m.PeakBytes > m.LimitBytes }
+// runtimeBytes is the memory for the agent, Istio's metrics and moderate traffic. Istio's performance page reports
+// about 60 MB for a sidecar at 1,000 requests per second, of which this model explains 16 MiB.
+const runtimeBytes = 40 << 20
 
-// Check returns nil if the proxy's peak fits its limit. An assumed number of workers counts as one.
+// MayExceed reports whether Check can find an excess for a proxy with this estimate.
+func MayExceed(m result.ProxyMemory) bool { return m.LimitBytes > 0 && m.PeakBytes+runtimeBytes > m.LimitBytes }
+
+// Check returns nil if the proxy's peak, its agent and moderate traffic fit its limit. An assumed number of workers counts as one.
 func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
 	likely := Estimate(c, s)
 	if s.WorkersAssumed {
@@ -42,7 +46,12 @@ func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
 	largest, byWorkers := largestCause(c, s)
 	e.Cause = fmt.Sprintf("Envoy needs at least %s, but %s limits it to %s. Beyond the %s of an empty Envoy, the largest part is for %s",
 		need, source, textui.Memory(s.Limit), textui.Memory(StartBytes(&Counts{Process: 1}, Settings{})), largest)
-	e.Fix = raiseLimit(likely.PeakBytes)
+	if least.PeakBytes <= s.Limit {
+		e.Cause = fmt.Sprintf("Envoy needs at least %s, and %s limits it to %s. That leaves %s for the Istio agent, metrics and traffic, "+
+			"which need about %s at 1,000 requests per second",
+			need, source, textui.Memory(s.Limit), textui.Memory(s.Limit-least.PeakBytes), textui.Memory(runtimeBytes))
+	}
+	e.Fix = raiseLimit(likely.PeakBytes, runtimeBytes)
 	const wrongUnit = 16 << 10 // no one intends a limit of up to this many bytes
 	switch {
 	case s.Limit <= wrongUnit:
@@ -56,10 +65,10 @@ func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
 	return e
 }
 
-// raiseLimit suggests a limit that leaves half again for the agent, metrics and traffic.
-func raiseLimit(peak int64) string {
+// raiseLimit suggests a limit that leaves half again, or at least the reserve, for the agent, metrics and traffic.
+func raiseLimit(peak, reserve int64) string {
 	const step = 32 << 20
-	return fmt.Sprintf("Raise the limit to %dMi", int64(math.Ceil(1.5*float64(peak)/step))*step>>20)
+	return fmt.Sprintf("Raise the limit to %dMi", int64(math.Ceil(float64(peak+max(peak/2, reserve))/step))*step>>20)
 }
 
 func limitSource(p *mesh.Proxy, s Settings) (field, text string) {

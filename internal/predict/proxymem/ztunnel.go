@@ -82,7 +82,7 @@ func (z *Ztunnels) Check(p *mesh.Proxy, s Settings) *Excess {
 		CannotStart: float64(least) > (1+Error)*float64(s.Limit) && !p.RequestsOnDemand(), Field: field,
 		Cause: fmt.Sprintf("ztunnel needs %s to start and %s when idle, but %s limits it to %s", textui.Memory(peak), textui.Memory(idle),
 			source, textui.Memory(s.Limit)),
-		Fix: raiseLimit(z.Estimate(p, s).PeakBytes),
+		Fix: raiseLimit(z.Estimate(p, s).PeakBytes, 0),
 	}
 	if float64(peak) > 2*ztunnelPeak.process {
 		e.Fix += ", or exclude namespaces with meshConfig.discoverySelectors"
