@@ -22,9 +22,10 @@ import (
 // connections are many proxies' connections to istiod, which read all that is sent
 // and keep nothing.
 type connections struct {
-	group     sync.WaitGroup
-	complete  atomic.Int64 // that have every type
-	listeners atomic.Int64 // LDS responses
+	group       sync.WaitGroup
+	complete    atomic.Int64 // that have every type
+	listeners   atomic.Int64 // LDS responses
+	assignments atomic.Int64 // EDS responses
 }
 
 // pace is below the 25 new streams a second that istiod takes with two processors.
@@ -97,6 +98,9 @@ func (c *connections) follow(ctx context.Context, address string, node *corev3.N
 		}
 		if response.GetTypeUrl() == listenerType {
 			c.listeners.Add(1)
+		}
+		if response.GetTypeUrl() == endpointType {
+			c.assignments.Add(1)
 		}
 		requests := []*discoveryv3.DeltaDiscoveryRequest{{TypeUrl: response.GetTypeUrl(), ResponseNonce: response.GetNonce()}}
 		if first := !seen[response.GetTypeUrl()]; first {

@@ -20,7 +20,10 @@ func Capacity(out io.Writer, c *result.Capacity, o ScopeOptions) error {
 			texts: []string{"a remote cluster could not be read, so the estimates are too low."}})
 	}
 	for i := range c.Istiods {
-		parts = append(parts, capacityParts(&c.Istiods[i], o.All)...)
+		parts = append(parts, capacityParts(&c.Istiods[i], o.All, !o.All && needsNoAction(&c.Istiods[i]))...)
+	}
+	if !o.All {
+		parts = append(parts, omittedParts(c)...)
 	}
 	return printParts(out, withoutApproval(parts, c.Gaps), c.Gaps, o)
 }
@@ -41,20 +44,23 @@ func withoutApproval(parts []part, gaps []result.Gap) []part {
 func CapacityMarkdown(out io.Writer, c *result.Capacity) error {
 	w := &errWriter{w: out}
 	for i := range c.Istiods {
-		w.markdown(withoutApproval(capacityParts(&c.Istiods[i], false), c.Gaps))
+		w.markdown(withoutApproval(capacityParts(&c.Istiods[i], false, false), c.Gaps))
 	}
 	w.markdownGaps(c.Gaps)
 	return w.err
 }
 
-func capacityParts(c *result.Istiod, all bool) []part {
+func capacityParts(c *result.Istiod, all, brief bool) []part {
 	if c.External {
 		text := "istiod runs outside this cluster, so its memory cannot be checked."
 		return []part{{style: textui.Warning, label: "NOT ANALYZED:", texts: []string{text}}, istiodLoad(c)}
 	}
 	parts := []part{capacityHeadline(c), istiodLoad(c)}
 	if c.Verdict != result.NothingToJudge {
-		parts = append(parts, scenarios(c.Cases), recommendations(c))
+		parts = append(parts, scenarios(c.Cases))
+	}
+	if c.Verdict != result.NothingToJudge && (!brief || c.Scraped != nil) {
+		parts = append(parts, recommendations(c))
 	}
 	if c.Scraped != nil {
 		parts = append(parts, scraped(c.Scraped))
@@ -62,7 +68,28 @@ func capacityParts(c *result.Istiod, all bool) []part {
 	if len(c.Conflicts) > 0 {
 		parts = append(parts, conflicts(c.Conflicts))
 	}
-	return append(parts, figures(c, all))
+	if !brief {
+		parts = append(parts, figures(c, all))
+	}
+	return parts
+}
+
+// needsNoAction reports whether every scenario fits, and the user asked about no change or calibration.
+func needsNoAction(c *result.Istiod) bool {
+	fits := c.Verdict == result.Fits || c.Verdict == result.NothingToJudge
+	notable := slices.ContainsFunc(c.Cases, func(s result.Case) bool { return s.Event || s.Beyond })
+	proposed := slices.ContainsFunc(c.Knobs, func(k result.Knob) bool { return k.Proposed })
+	return fits && !notable && !proposed && c.Calibration == nil
+}
+
+// omittedParts follows a report that omits the recommendations of a revision.
+func omittedParts(c *result.Capacity) []part {
+	for i := range c.Istiods {
+		if istiod := &c.Istiods[i]; istiod.Verdict == result.Fits && needsNoAction(istiod) && istiod.Scraped == nil {
+			return []part{{texts: []string{istiod.Enough.NotLowered + ".", "For recommendations and the inputs of the estimate, use --all."}}}
+		}
+	}
+	return nil
 }
 
 // scenarioLabels translates the case names of the JSON report for display.
@@ -170,19 +197,28 @@ func scenarios(cases []result.Case) part {
 	}
 	if len(extrapolated) > 0 {
 		p.notes = append(p.notes,
-			"The memory estimates are based on measurements of istiod with up to 1,000 connections per pod and 6,000 endpoints. "+
-				"The following scenarios exceed that range, so their estimates are extrapolated: "+
+			"The memory estimates are based on measurements of istiod with up to 9,500 connections per pod, 20,000 endpoints, "+
+				"and 10,000 endpoints in one Service. The following scenarios exceed that range, so their estimates are extrapolated: "+
 				strings.Join(extrapolated, ", ")+".")
 	}
 	return p
 }
 
-func recommendations(c *result.Istiod) part {
-	request, limit := c.Enough.Request>>20, c.Enough.Limit>>20
-	memory := []string{fmt.Sprintf("A memory request of %dMi and a limit of %dMi are enough for istiod in every scenario.", request, limit)}
-	if request == limit {
-		memory[0] = fmt.Sprintf("A memory request and limit of %dMi are enough for istiod in every scenario.", limit)
+func memoryAdvice(e *result.Enough) []string {
+	request, limit := e.Request>>20, e.Limit>>20
+	switch {
+	case e.Unchanged:
+		return []string{"Keep istiod's current memory settings.", e.NotLowered + "."}
+	case e.NotLowered != "":
+		return []string{fmt.Sprintf("Give istiod a memory request of %dMi, and no limit below %dMi.", request, limit), e.NotLowered + "."}
+	case request == limit:
+		return []string{fmt.Sprintf("A memory request and limit of %dMi are enough for istiod in every scenario.", limit)}
 	}
+	return []string{fmt.Sprintf("A memory request of %dMi and a limit of %dMi are enough for istiod in every scenario.", request, limit)}
+}
+
+func recommendations(c *result.Istiod) part {
+	memory := memoryAdvice(&c.Enough)
 	if c.Enough.Hindered != "" {
 		memory = append(memory, "The cluster cannot currently provide the recommended memory. "+c.Enough.Hindered+".")
 	}
@@ -226,6 +262,12 @@ func scraped(s *result.Scraped) part {
 		p.rows = append(p.rows, []string{
 			pod.Name, fmt.Sprint(pod.Connections), memoryText(pod.Resident), memoryText(pod.Quiet), memoryText(max(pod.Peak, pod.Resident)),
 		})
+	}
+	if slices.ContainsFunc(s.Pods, func(pod result.ScrapedPod) bool { return pod.Highest > 0 }) {
+		p.rows[0] = slices.Insert(p.rows[0], 3, "7-DAY HIGH")
+		for i, pod := range s.Pods {
+			p.rows[i+1] = slices.Insert(p.rows[i+1], 3, memoryText(pod.Highest))
+		}
 	}
 	balance := "balanced"
 	if s.Uneven {

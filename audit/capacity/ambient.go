@@ -23,6 +23,6 @@ func ambientAssumption(a *result.Audit, revision string) string {
 	}
 	return fmt.Sprintf("ambient mode configuration uses as much istiod memory per byte as sidecar configuration does. This assumption "+
 		"applies to ambient proxies (%s, %s) and to workload data (WDS), because the memory model was measured without ambient mode. To "+
-		"compare the estimate with your istiod pods, use --metrics",
+		"compare the estimate with your istiod pods, use --prometheus",
 		counted(kinds[result.Ztunnel], "ztunnel"), counted(kinds[result.Waypoint], "waypoint"))
 }

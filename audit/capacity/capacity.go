@@ -20,6 +20,8 @@ type Question struct {
 	Others   []Other       // what would help, from the model
 	WhatIf   WhatIf
 	Scrapes  []Scrape // of the pods of the one istiod that is asked for; empty: their connections are even
+	// Monitored has the pods of all revisions, as Prometheus reports them. It replaces Scrapes.
+	Monitored []Scrape
 
 	Calibration *result.Calibration // to the user's own pods; nil: memory is as it was measured elsewhere
 }
@@ -54,7 +56,10 @@ func Estimate(q Question) *result.Capacity {
 		others[i] = loadsOf(q.Others[i].Audit, q.Others[i].Many)
 	}
 	all := 0
+	injectedPods, plainPods := countPods(q.Snapshot)
 	for plane, l := range loads {
+		l.InjectedPods, l.PlainPods = injectedPods, plainPods
+		loads[plane] = l
 		if only := q.Snapshot.Overrides.Revision; only == "" || only == plane.revision {
 			all += l.Connections
 		}
@@ -64,6 +69,9 @@ func Estimate(q Question) *result.Capacity {
 			continue
 		}
 		own := q
+		if len(q.Monitored) > 0 {
+			own.Scrapes = q.monitoredPodsOf(&c)
+		}
 		if c.Ref.Cluster != "" {
 			remote := *q.Snapshot.In(c.Ref.Cluster)
 			remote.Overrides = q.Snapshot.Overrides.On(remote.Overrides)
@@ -83,13 +91,13 @@ func Estimate(q Question) *result.Capacity {
 			Text: "the memory model was measured in a single-cluster mesh. For this multicluster mesh, the estimate includes the endpoints of " +
 				"all clusters. A Service that several clusters define is counted once"})
 	}
-	if len(q.Scrapes) == 0 {
+	if len(q.Scrapes)+len(q.Monitored) == 0 {
 		out.Gaps = append(out.Gaps, result.Gap{Kind: result.Assumed,
-			Text: "proxy connections are assumed to be spread evenly across istiod's pods. Use --metrics to supply the real counts"})
+			Text: "proxy connections are assumed to be spread evenly across istiod's pods. Use --prometheus to read the real counts"})
 	}
 	out.Gaps = append(out.Gaps,
 		result.Gap{Kind: result.Assumed,
-			Text: "the memory model was measured with up to 1,000 connections, 6,000 endpoints and 2 CPUs. Its estimates are typically off by " +
+			Text: "the memory model was measured with up to 9,500 connections, 20,000 endpoints and 2 CPUs. Its estimates are typically off by " +
 				"15%, and peaks can be 30% higher than predicted"})
 	return out
 }
@@ -99,6 +107,14 @@ func loadsOf(a *result.Audit, many map[string]int) map[controlPlane]result.Load 
 	groups := make(map[string]*result.Group, len(a.Groups))
 	for i := range a.Groups {
 		groups[a.Groups[i].ID] = &a.Groups[i]
+	}
+	largestAssignment := make(map[string]int64, len(a.Scopes))
+	for i := range a.Scopes {
+		var largest int64
+		for _, assignment := range a.Scopes[i].Resources.EDS {
+			largest = max(largest, assignment.Bytes)
+		}
+		largestAssignment[a.Scopes[i].ID] = largest
 	}
 	loads := map[controlPlane]result.Load{}
 	for _, c := range a.Mesh.ControlPlanes {
@@ -117,6 +133,7 @@ func loadsOf(a *result.Audit, many map[string]int) map[controlPlane]result.Load 
 		l.Names += int64(n * g.Counts.CDS)
 		l.Bytes += int64(n) * g.Bytes.Total
 		l.Assignments += int64(n) * g.Bytes.EDS
+		l.LargestAssignments += int64(n) * largestAssignment[g.Scope]
 		loads[plane] = l
 	}
 	return loads
@@ -156,7 +173,14 @@ func (q *Question) istiod(c *result.ControlPlane, load result.Load, others []map
 	if l := e.loadOf(&e.Load, 1, &e.Settings); l.quiet() < filePages {
 		e.Calibration = nil // it was fitted to another mesh
 	}
-	e.scraped(q.Scrapes)
+	switch {
+	case len(q.Monitored) == 0:
+		e.scraped(q.Scrapes, "--metrics")
+	case len(q.Scrapes) == 0:
+		e.unseen = "that connections are spread evenly, because Prometheus has no metrics for this istiod's pods"
+	default:
+		e.scraped(q.Scrapes, "--prometheus")
+	}
 	e.cases()
 	e.Never = e.never(unreadOf(q.Audit))
 	e.Verdict = e.verdict()
@@ -171,7 +195,7 @@ func (q *Question) istiod(c *result.ControlPlane, load result.Load, others []map
 	e.knobs(q.Others, others)
 	e.conflicts()
 	e.Assumed = e.assumed(q.Snapshot, q.Audit)
-	for _, text := range []string{e.manyProcessors(), e.unseen, e.exceeds, ambientAssumption(q.Audit, c.Revision)} {
+	for _, text := range []string{e.manyProcessors(), e.startupAssumption(), e.unseen, e.exceeds, ambientAssumption(q.Audit, c.Revision)} {
 		if text != "" {
 			e.Assumed = append(e.Assumed, text)
 		}
@@ -194,6 +218,7 @@ func (e *istiod) loadOf(l *result.Load, connections float64, s *result.Settings)
 	return podLoad{
 		services: float64(l.Services), endpoints: float64(l.Endpoints), connections: connections, undiscovered: float64(l.UndiscoveredPods),
 		names: float64(l.Names) / all, bytes: float64(l.Bytes) / all,
+		largestAssignment: float64(l.LargestAssignments) / all, injectedPods: float64(l.InjectedPods), plainPods: float64(l.PlainPods),
 		inFlight: float64(busy), extraInFlight: float64(s.PushThrottle.Value - busy), tls: true, gcPercent: float64(s.GC.Value), own: e.Calibration, times: e.times(),
 	}
 }

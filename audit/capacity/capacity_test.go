@@ -162,8 +162,8 @@ func TestEvent(t *testing.T) {
 	if have := float64(event.Peak) / (1 << 20); math.Abs(have-want) > 1 {
 		t.Errorf("the event's peak is %.1f MiB, want %.1f", have, want)
 	}
-	if !event.Beyond || now.Beyond {
-		t.Errorf("9,000 endpoints are more than was measured, 3,000 not: %+v, %+v", event, now)
+	if larger := estimate(t, yaml, "1.31.0", l, "endpoints=x7").Cases[3]; !larger.Beyond || event.Beyond {
+		t.Errorf("21,000 endpoints are outside the measured range, and 9,000 are inside: %+v, %+v", larger, event)
 	}
 	if event.Verdict != result.Tight {
 		t.Errorf("the event is %s with %d of %d", event.Verdict, event.Peak, event.Memory)

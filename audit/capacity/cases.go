@@ -96,7 +96,13 @@ func (e *istiod) add(m *moment, which, pods int, connections float64, text strin
 	c := result.Case{
 		Name: m.names[which], Event: m.event, Pods: pods, Connections: ceil(l.connections), Memory: m.settings.Memory.Value, Text: text,
 		Live: int64(l.live()), Quiet: int64(l.quiet()), Peak: int64(l.peak()), Verdict: result.Fits,
-		Beyond: l.connections > measuredConnections || l.endpoints > measuredEndpoints,
+		Beyond: l.beyondMeasured(),
+	}
+	if startsPod := which > 0; startsPod {
+		c.Startup = int64(l.startup())
+	}
+	if !e.pod.requestsStreamingLists() {
+		c.Peak = max(c.Peak, c.Startup)
 	}
 	memory := float64(c.Memory)
 	switch {

@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 
@@ -19,22 +20,71 @@ const step = 128 * mebi
 // mostPods bounds the pods that are advised.
 const mostPods = 100
 
-// enough is with what every case fits: with memory, the limit by the highest peak and
-// the request by what is used between pushes, so that an autoscaler adds no pods for it; or
-// with pods.
-func (e *istiod) enough() result.Enough {
-	var out result.Enough
-	part := 1.0
-	if e.scales() {
-		part = aimed
-	}
-	up := func(n float64) int64 { return (int64(n) + step - 1) / step * step }
+// worstError is the highest ratio of a measured peak to its prediction (conformance/measurements.md).
+const worstError = 1.3
+
+func roundUp(bytes float64) int64 { return (int64(bytes) + step - 1) / step * step }
+
+// highestPeak includes a start-up without streaming lists, because the API server's support for them is unknown.
+func (e *istiod) highestPeak() float64 {
+	var highest int64
 	for i := range e.Cases {
-		out.Limit = max(out.Limit, up(float64(e.Cases[i].Peak)/comfortable))
-		out.Request = max(out.Request, up(float64(e.Cases[i].Quiet)/part))
+		highest = max(highest, e.Cases[i].Peak, e.Cases[i].Startup)
+	}
+	return float64(highest)
+}
+
+// neededMemory sizes the limit for the highest peak, and the request for steady use, so that an autoscaler adds no pods for it.
+func (e *istiod) neededMemory() (request, limit int64) {
+	var steady, unexplained, measured int64
+	for i := range e.Cases {
+		steady = max(steady, e.Cases[i].Quiet)
+	}
+	if e.Scraped != nil {
+		for _, p := range e.Scraped.Pods {
+			unexplained = max(unexplained, p.Resident-int64(float64(p.Quiet)*max(e.Scraped.Times, 1)))
+			measured = max(measured, p.Highest, p.Resident)
+		}
+	}
+	utilization := 1.0
+	if e.scales() {
+		utilization = aimed
+	}
+	peak := max(e.highestPeak()+float64(unexplained), float64(measured))
+	return roundUp(float64(steady+unexplained) / utilization), roundUp(worstError * peak)
+}
+
+// reasonNotToLower is empty if the estimate is reliable enough to recommend less memory than istiod has.
+func (e *istiod) reasonNotToLower() string {
+	hasNoMemory := func(p result.ScrapedPod) bool { return p.Resident == 0 }
+	switch {
+	case slices.ContainsFunc(e.Cases, func(c result.Case) bool { return c.Beyond }):
+		return "The load is outside the range in which the memory model was measured, so istiod might need more than estimated"
+	case e.Scraped == nil && e.Calibration == nil:
+		return "The estimate excludes the ConfigMaps and Secrets that istiod caches. To check it with istiod's real memory, use --prometheus"
+	case e.Scraped != nil && (e.unseen != "" || slices.ContainsFunc(e.Scraped.Pods, hasNoMemory)):
+		return "The memory of some istiod pods was not measured"
+	}
+	return ""
+}
+
+// enough returns the memory, or the number of pods, with which every scenario fits.
+func (e *istiod) enough() result.Enough {
+	out := result.Enough{NotLowered: e.reasonNotToLower()}
+	out.Request, out.Limit = e.neededMemory()
+	if out.NotLowered != "" {
+		request, available := e.pod.asked.Memory().Value(), e.Settings.Memory.Value
+		if e.found == nil {
+			request = chartMemory
+		}
+		out.Unchanged = out.Limit <= available && out.Request <= cmp.Or(request, available) && len(e.Never) == 0
+		out.Request = max(out.Request, request)
+		out.Limit = max(out.Limit, available, e.pod.limits.Memory().Value())
 	}
 	out.Request = min(out.Request, out.Limit)
-	out.Hindered = e.hindered(&out)
+	if !out.Unchanged {
+		out.Hindered = e.hindered(&out)
+	}
 	out.Pods = 1 + sort.Search(mostPods, func(n int) bool {
 		return !slices.ContainsFunc(e.with(n+1).Cases, func(c result.Case) bool { return (c.Event || e.whatIf.Memory == 0) && c.Verdict != result.Fits })
 	})

@@ -27,6 +27,7 @@ func reach(now podLoad, all *result.Load, memory float64) result.Reach {
 		l := now
 		return sort.Search(farthest, func(n int) bool {
 			l.endpoints = float64(n + 1)
+			l.largestAssignment = now.largestAssignment * l.endpoints / max(now.endpoints, 1)
 			l.bytes = now.bytes + perEndpoint*(l.endpoints-now.endpoints)
 			return l.peak() > part*memory
 		})
@@ -53,7 +54,7 @@ func (e *istiod) knobs(others []Other, loads []map[controlPlane]result.Load) {
 	add := func(after podLoad, bytes int64, text, needs string, always bool) {
 		a, _ := before.pushCost()
 		b, _ := after.pushCost()
-		k := result.Knob{Text: text, Needs: needs, Memory: int64(before.peak() - after.peak()), CPU: a - b, Bytes: bytes}
+		k := result.Knob{Text: text, Needs: needs, Memory: int64(before.peak() - after.peak()), CPU: a - b, Bytes: bytes, Proposed: always}
 		if k.Memory > hardest.Memory/100 || k.Bytes > 0 || always {
 			e.Knobs = append(e.Knobs, k)
 		}
@@ -67,6 +68,7 @@ func (e *istiod) knobs(others []Other, loads []map[controlPlane]result.Load) {
 		after.connections *= float64(small.Connections) / float64(large.Connections)
 		after.names, after.bytes = float64(small.Names)/float64(small.Connections), float64(small.Bytes)/float64(small.Connections)
 		after.services, after.endpoints = float64(small.Services), float64(small.Endpoints)
+		after.largestAssignment = float64(small.LargestAssignments) / float64(small.Connections)
 		after.undiscovered = float64(small.UndiscoveredPods)
 		if o.Asked {
 			o.Text = "Apply " + o.Text

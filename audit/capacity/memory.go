@@ -14,27 +14,31 @@ const (
 // podLoad is what weighs on one istiod pod. Per connection: names of clusters,
 // and bytes of config.
 type podLoad struct {
-	services, endpoints float64
-	undiscovered        float64 // pods outside discoverySelectors
-	connections         float64
-	names, bytes        float64
-	inFlight            float64 // connections that are pushed to at once
-	extraInFlight       float64 // of more than the processors keep busy
-	tls                 bool    // connections are encrypted, as those of all injected proxies
-	gcPercent           float64 // GOGC; 0: 100
+	services, endpoints     float64
+	undiscovered            float64 // pods outside discoverySelectors
+	injectedPods, plainPods float64
+	largestAssignment       float64 // bytes of a proxy's largest EDS resource
+	connections             float64
+	names, bytes            float64
+	inFlight                float64 // connections that are pushed to at once
+	extraInFlight           float64 // of more than the processors keep busy
+	tls                     bool    // the clients are real proxies, which use TLS and list Envoy's extensions
+	gcPercent               float64 // GOGC; 0: 100
 
 	own   *result.Calibration // to pods of this mesh; nil: none
 	times float64             // by which its pods were seen to use more; 0: 1
 }
 
-// The coefficients are fits to 35 measurements of a real istiod with up to 1,000
-// connections and 6,000 endpoints (conformance/measurements.md).
-
-// What was measured at the most.
+// The range in which the formulas were compared with a real istiod (conformance/measurements.md).
 const (
-	measuredConnections = 1000
-	measuredEndpoints   = 6000
+	measuredConnections = 9500
+	measuredEndpoints   = 20_000
+	measuredAssignment  = 1.7 * mega
 )
+
+func (l *podLoad) beyondMeasured() bool {
+	return l.connections > measuredConnections || l.endpoints > measuredEndpoints || l.largestAssignment > measuredAssignment
+}
 
 // cached counts the endpoints and the undiscovered pods. istiod applies discoverySelectors after its informers have
 // stored an object (Istio pkg/kube/kubetypes/types.go). The cost of such a pod was not measured; that of an endpoint includes its pod.
@@ -44,13 +48,13 @@ func (l *podLoad) cached() float64 { return l.endpoints + l.undiscovered }
 func (l *podLoad) live() float64 {
 	perConnection := 0.030 + 0.00020*l.names
 	if l.tls {
-		perConnection += 0.08
+		perConnection += 0.08 + 0.075 // TLS, and the extension list that istiod keeps in Proxy.XdsNode
 	}
 	perService := 0.0058
 	if l.connections > 0 {
 		perService += 0.009 // istiod's cache of what it sends
 	}
-	return mega * (19 + perService*l.services + 0.0070*l.cached() + l.connections*perConnection)
+	return mega * (19 + perService*l.services + 0.0070*l.cached() + 0.0042*l.injectedPods + l.connections*perConnection)
 }
 
 // quiet is the resident memory in bytes soon after pushes, however many there were at
@@ -63,7 +67,20 @@ func (l *podLoad) quiet() float64 {
 // are far more endpoints than were measured.
 func (l *podLoad) peak() float64 {
 	mebibytes := 126 + 0.0155*l.cached() + l.connections*(0.27+0.00042*l.names) + 2.9*l.flying(l.extraInFlight)
-	return max(l.quiet(), l.calibrated(mebi*mebibytes+l.encryption()))
+	return max(l.quiet(), l.calibrated(mebi*mebibytes+l.encryption())) + l.endpointPush()
+}
+
+// endpointPush is the extra memory in bytes for a change of the largest Service. gRPC queues one message
+// of any size for each connection, so the push throttle limits only the building of those messages.
+func (l *podLoad) endpointPush() float64 {
+	const buildFactor = 15 // in addition to the 2.9 of peak
+	return l.transient(l.largestAssignment * (l.connections + buildFactor*l.concurrentPushes(l.extraInFlight)))
+}
+
+// transient scales a short allocation. A calibration is fitted to averages, which do not show it.
+// A low GOGC was not measured with one, so it reduces nothing.
+func (l *podLoad) transient(bytes float64) float64 {
+	return bytes * max(1, (1+l.gcPercent/100)/2) * cmp.Or(l.times, 1)
 }
 
 // calibrated is what was measured, collected under the pod's GOGC, as the user's own pods
@@ -85,12 +102,14 @@ func (l *podLoad) collected(memory float64) float64 {
 	return filePages + (memory-filePages)*(1+cmp.Or(l.gcPercent, 100)/100)/2
 }
 
-// flying is the config in MB that is being sent at once. A throttle above what
-// the processors keep busy counted 0.4 times in the one measurement of it.
-func (l *podLoad) flying(extra float64) float64 {
+// flying is the config in MB that is being sent at once.
+func (l *podLoad) flying(extra float64) float64 { return l.concurrentPushes(extra) * l.bytes / mega }
+
+// concurrentPushes gives the pushes that wait for a CPU the weight that one measurement showed.
+func (l *podLoad) concurrentPushes(extra float64) float64 {
 	busy := min(l.connections, l.inFlight)
 	waiting := min(l.connections-busy, extra)
-	return (busy + 0.4*waiting) * l.bytes / mega
+	return busy + 0.4*waiting
 }
 
 // encryption is what TLS adds: the heap's part, and as much again until it is collected.

@@ -16,9 +16,11 @@ import (
 
 // Scrape is what one istiod pod said of itself to Prometheus.
 type Scrape struct {
-	Pod         string // the file's name without its extension
+	Pod         string // the pod's name or address, or the file's name without its extension
 	Connections int
-	Resident    int64 // bytes
+	Resident    int64  // bytes
+	Namespace   string // empty if unknown
+	Highest     int64  // the highest recent value of Resident; 0 if unknown
 }
 
 // ParseScrape reads the metrics of a pod, as its port 15014 gives them.
@@ -52,7 +54,7 @@ func ParseScrape(file string, text []byte) (Scrape, error) {
 
 // scraped takes the pods and connections as they are in the place of those that were
 // predicted.
-func (e *istiod) scraped(list []Scrape) {
+func (e *istiod) scraped(list []Scrape, flag string) {
 	if len(list) == 0 {
 		return
 	}
@@ -60,7 +62,9 @@ func (e *istiod) scraped(list []Scrape) {
 	for _, s := range list {
 		n := float64(s.Connections)
 		l := e.loadOf(&e.Load, n, &e.Settings)
-		out.Pods = append(out.Pods, result.ScrapedPod{Name: s.Pod, Connections: s.Connections, Resident: s.Resident, Quiet: int64(l.quiet()), Peak: int64(l.peak())})
+		out.Pods = append(out.Pods, result.ScrapedPod{
+			Name: s.Pod, Connections: s.Connections, Resident: s.Resident, Highest: s.Highest, Quiet: int64(l.quiet()), Peak: int64(l.peak()),
+		})
 		all, connections = all+n, append(connections, n)
 	}
 	out.Evenness = result.EvennessOf(connections)
@@ -68,13 +72,13 @@ func (e *istiod) scraped(list []Scrape) {
 	e.exceeded()
 	if pods := int(e.Settings.Replicas.Value); e.missing(len(list), all) {
 		each := max(all/float64(len(list)), (float64(e.Load.Connections)-all)/float64(pods-len(list)))
-		e.unseen = fmt.Sprintf("each istiod pod without a --metrics file has %d connections (metrics were supplied for %d of %d pods)",
+		e.unseen = fmt.Sprintf("each istiod pod without metrics has %d connections (metrics were supplied for %d of %d pods)",
 			ceil(each), len(list), pods)
 		for len(connections) < pods {
 			all, connections = all+each, append(connections, each)
 		}
 	} else {
-		e.Settings.Replicas = result.Figure{Value: int64(len(list)), From: result.Given, Text: "--metrics"}
+		e.Settings.Replicas = result.Figure{Value: int64(len(list)), From: result.Given, Text: flag}
 	}
 	slices.Sort(connections)
 	for i := range min(len(e.above), len(connections)) {

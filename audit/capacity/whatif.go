@@ -51,6 +51,9 @@ func (w *WhatIf) on(l result.Load) result.Load {
 	times := float64(out.Connections) / float64(max(l.Connections, 1))
 	out.Names = int64(times * float64(l.Names))
 	out.Assignments = int64(times * float64(l.Assignments) * float64(out.Endpoints) / float64(max(l.Endpoints, 1)))
+	endpointGrowth := float64(out.Endpoints) / float64(max(l.Endpoints, 1))
+	out.LargestAssignments = int64(times * endpointGrowth * float64(l.LargestAssignments))
+	out.InjectedPods = int(max(times, endpointGrowth) * float64(l.InjectedPods))
 	out.Bytes = int64(times*float64(l.Bytes-l.Assignments)) + out.Assignments
 	return out
 }
