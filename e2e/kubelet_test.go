@@ -25,7 +25,8 @@ const standInNode = "stand-in"
 // kubelet stands in for a node's: it has no pods, and connects the streams that
 // the API server opens for port-forward and exec to the Envoys that are given.
 type kubelet struct {
-	server *httptest.Server
+	server    *httptest.Server
+	listeners sync.Map // the addresses of other servers than Envoy, by namespace/pod:port
 
 	mu      sync.Mutex
 	envoys  map[string]*envoy // by namespace/pod
@@ -96,10 +97,14 @@ func (k *kubelet) in(pod string) (e *envoy, refuses bool) {
 func (k *kubelet) PortForward(ctx context.Context, pod, _ string, port int32, stream io.ReadWriteCloser) error {
 	defer func() { _ = stream.Close() }()
 	e, refuses := k.in(pod)
-	if e == nil || refuses || port != 15000 {
+	address, _ := k.listeners.Load(fmt.Sprint(pod, ":", port))
+	if e != nil && port == 15000 {
+		address = e.server.Listener.Addr().String()
+	}
+	if address == nil || refuses {
 		return fmt.Errorf("failed to connect to localhost:%d inside namespace of %s: connection refused", port, pod)
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", e.server.Listener.Addr().String())
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address.(string))
 	if err != nil {
 		return err
 	}

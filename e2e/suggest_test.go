@@ -29,7 +29,11 @@ func TestSuggest(t *testing.T) {
 			"destination_service=%q,destination_service_name=%q} 1 %d\n", metric, namespace, workload, host, name, time.Now().Add(-age).Unix())
 	}
 	const requests, connections, day = "istio_requests_total", "istio_tcp_connections_opened_total", 24 * time.Hour
-	prometheus := startPrometheus(t, sample(requests, "shop/checkout-v1", "payment.billing.svc.cluster.local", "payment", 31*day)+
+	week := "" // suggest requires data on seven days
+	for age := 7 * day; age > 0; age -= day {
+		week += sample(requests, "shop/checkout-v1", "cart.shop.svc.cluster.local", "cart", age)
+	}
+	prometheus := startPrometheus(t, week+sample(requests, "shop/checkout-v1", "payment.billing.svc.cluster.local", "payment", 31*day)+
 		sample(requests, "shop/cart-v1", "payment.billing:9000", "PassthroughCluster", time.Second)+
 		sample(connections, "billing/ledger-v1", "kafka.data.svc.cluster.local", "kafka", day)+
 		sample(connections, "billing/ledger-v1", "orders-db.data.svc.cluster.local", "orders-db", 40*day))
@@ -65,29 +69,37 @@ func TestSuggest(t *testing.T) {
 }
 
 // startPrometheus serves the OpenMetrics samples on loopback and returns the URL. It scrapes nothing.
-func startPrometheus(t *testing.T, samples string) string {
+func startPrometheus(t *testing.T, samples string, flags ...string) string {
 	t.Helper()
 	data, address := t.TempDir(), fmt.Sprint("127.0.0.1:", freePort(t))
-	backfill := exec.Command("promtool", "tsdb", "create-blocks-from", "openmetrics", write(t, samples+"# EOF\n"), data)
+	backfill := exec.Command("promtool", "tsdb", "create-blocks-from", "openmetrics", "--max-block-duration=2000h",
+		write(t, samples+"# EOF\n"), data)
 	if out, err := backfill.CombinedOutput(); err != nil {
 		t.Fatalf("this test needs prometheus and promtool on the PATH: %v\n%s", err, out)
 	}
 	cmd := exec.CommandContext(t.Context(), "prometheus", "--config.file", write(t, "global: {}\n"), "--storage.tsdb.path", data,
 		"--storage.tsdb.retention.time", "60d", "--web.listen-address", address, "--log.level", "error")
+	cmd.Args = append(cmd.Args, flags...)
+	return startMetricsServer(t, address, "/-/ready", cmd)
+}
+
+// startMetricsServer returns the server's URL when it is ready.
+func startMetricsServer(t *testing.T, address, readyPath string, cmd *exec.Cmd) string {
+	t.Helper()
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Wait() }) // the context kills it
 	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		if r, err := http.Get("http://" + address + "/-/ready"); err == nil {
+		if r, err := http.Get("http://" + address + readyPath); err == nil {
 			_ = r.Body.Close()
 			if r.StatusCode == http.StatusOK {
 				return "http://" + address
 			}
 		}
 	}
-	t.Fatal("Prometheus did not become ready")
+	t.Fatalf("%s did not become ready", cmd.Path)
 	return ""
 }
 

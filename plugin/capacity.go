@@ -45,6 +45,9 @@ only if you specify them.` + queries + moreQueries
 const capacityExample = `  # Check the current cluster
   kubectl mesh-audit capacity
 
+  # Use the measured connections and memory of each istiod pod
+  kubectl mesh-audit capacity --prometheus auto
+
   # Plan for three times the proxies and twice the endpoints on ten istiod pods
   kubectl mesh-audit capacity --what-if connections=x3,endpoints=x2,replicas=10 --demo
 
@@ -56,13 +59,6 @@ const capacityExample = `  # Check the current cluster
 
   # Estimate the savings from proposed Sidecar resources
   kubectl mesh-audit capacity --on live -f sidecars.yaml
-
-  # Use the measured connections and memory of each istiod pod
-  api=/api/v1/namespaces/istio-system/pods
-  for pod in $(kubectl -n istio-system get pods -l app=istiod -o name); do
-    kubectl get --raw "$api/${pod#pod/}:15014/proxy/metrics" > "${pod#pod/}.txt"
-  done
-  kubectl mesh-audit capacity --metrics "$(ls istiod-*.txt | paste -sd,)"
 
   # Analyze a past incident
   kubectl mesh-audit capacity --series connections=xds.csv,throttled=throttled.csv,cpu=cpu.csv`
@@ -76,6 +72,7 @@ type capacityFlags struct {
 	all    bool
 	failOn string
 
+	server  prometheusFlags
 	metrics []string
 	series  seriesFlags
 
@@ -110,11 +107,12 @@ func newCapacityCommand(g *global) *cobra.Command {
 	flags.StringVar(&f.on, "on", "", "Analyze the -f and -k manifests as if they were applied to this mesh: a snapshot file, a directory, "+
 		"or \"live\" for the cluster")
 	flags.StringSliceVar(&f.metrics, "metrics", nil, "Files with metrics scraped from istiod's port 15014, one file per istiod pod")
+	f.server.add(cmd, "istiod's connections and memory")
 	f.series.add(cmd, history.Names, "Exported time series of a past incident, as FILE or NAME=FILE (see above)")
 	f.calibration.add(cmd)
 	flags.StringVar(&f.failOn, "fail-on", "never",
 		"When to exit with code 1: tight (istiod uses over 85% of its memory), will-not-fit (istiod runs out of memory) or never")
-	flags.BoolVar(&f.all, "all", false, "List every limitation and assumption of the analysis")
+	flags.BoolVar(&f.all, "all", false, "Show the recommendations and inputs even if every scenario fits, and every limitation")
 	fixedCompletion(cmd, "fail-on", "tight", "will-not-fit", "never")
 	_ = cmd.MarkFlagFilename("on")
 	cmd.AddCommand(newSimulateCommand(g), newAlertsCommand(g), newFitCommand(g), newFairnessCommand(g))
@@ -135,11 +133,18 @@ func (f *capacityFlags) validate() (capacity.WhatIf, error) {
 	if len(f.series.files) > 0 && (f.whatIf != "" || len(f.metrics) > 0 || f.calibration != "" || f.failOn != "never") {
 		return capacity.WhatIf{}, usageError("--series cannot be combined with --what-if, --metrics, --calibration or --fail-on")
 	}
+	if f.server.target != "" && len(f.series.files)+len(f.metrics) > 0 {
+		return capacity.WhatIf{}, usageError("--prometheus cannot be combined with --metrics or --series")
+	}
 	return whatIf, nil
 }
 
 func (f *capacityFlags) run(ctx context.Context, g *global, whatIf capacity.WhatIf) error {
 	scrapes, err := f.scrapes(g)
+	if err != nil {
+		return err
+	}
+	monitored, err := f.server.istiodPods(g)
 	if err != nil {
 		return err
 	}
@@ -154,7 +159,7 @@ func (f *capacityFlags) run(ctx context.Context, g *global, whatIf capacity.What
 		return err
 	}
 	bar := g.newProgress()
-	question := capacity.Question{WhatIf: whatIf, Scrapes: scrapes, Calibration: calibration}
+	question := capacity.Question{WhatIf: whatIf, Scrapes: scrapes, Monitored: monitored, Calibration: calibration}
 	answer, err := estimate(in, proposal, manifests, question, func(done, total int) {
 		bar.printf("computing configuration: %d of %d proxies", done, total)
 	})

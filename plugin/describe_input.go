@@ -54,6 +54,9 @@ func (f *inputFlags) describeFilters(args ...string) string {
 	if files := f.changedValues("traffic"); files != "" {
 		sentences = append(sentences, "Traffic data: "+files+".")
 	}
+	if server := f.changedValues("prometheus"); server != "" {
+		sentences = append(sentences, "Prometheus: "+server+".")
+	}
 	sentences = append(sentences, "Generated on "+time.Now().UTC().Format(time.DateOnly)+" by mesh-audit "+version()+".")
 	return strings.Join(sentences, " ")
 }

@@ -100,7 +100,7 @@ type diffFlags struct {
 	all           bool
 	allNamespaces bool
 	failOn        []string
-	traffic       []string
+	traffic       trafficFlags
 	lint          ruleFlags
 	accept        acceptFlags
 	envoy         envoyFlag
@@ -132,13 +132,12 @@ func (f *diffFlags) command(g *global) *cobra.Command {
 	flags.BoolVarP(&f.allNamespaces, "all-namespaces", "A", false,
 		"Compare the proxies of all namespaces, even if -n is specified")
 	flags.StringArrayVar(&f.failOn, "fail-on", nil, "Exit with code 1 only for these comma-separated conditions (see above)")
-	flags.StringArrayVar(&f.traffic, "traffic", nil,
+	f.traffic.add(cmd,
 		"File with observed traffic (repeatable). Limits \"--fail-on lost\" to the hosts that each client uses")
 	f.lint.add(cmd, "lint-")
 	f.accept.add(cmd)
 	cmd.MarkFlagsMutuallyExclusive("accept", "report-dir")
 	f.envoy.add(cmd)
-	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")
 	fixedCompletion(cmd, "show", "summary", "all")
 	fixedCompletion(cmd, "fail-on", "lost", "unreachable", "rerouted", "admitted", "gained", "changed", "any", "unsafe-order",

@@ -9,7 +9,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
@@ -26,15 +25,15 @@ func (f *diffFlags) request(ctx context.Context, cmd *cobra.Command, g *global) 
 		},
 		Typed: map[string]bool{}, File: g.settingsFile, NoFile: !g.usesSettings(cmd),
 		FromBase: f.sides.settingsFrom == "base", FromMergeBase: f.accept.reason != "",
-		Environment: f.sides.input.environment, NamesInput: namesInput(cmd), TrafficFiles: f.traffic,
+		Environment: f.sides.input.environment, NamesInput: namesInput(cmd), TrafficFiles: f.traffic.files,
 	}
 	cmd.Flags().Visit(func(flag *pflag.Flag) { r.Typed[flag.Name] = true })
 	if f.output == "sarif" || f.output == "github" || f.reportDir != "" {
 		r.Sides.Places = input.NewPlaces(ctx)
 	}
-	r.Sides.Traffic, err = traffic.ReadFiles(f.traffic)
+	r.Sides.Traffic, err = f.traffic.read(g)
 	if err != nil {
-		return r, usageError("--traffic %w", err)
+		return r, err
 	}
 	return r, nil
 }

@@ -30,6 +30,7 @@ var sections = []section{
 	}},
 	{"Multicluster flags", true, []string{"remote", "base-remote", "head-remote"}},
 	{"Cluster access flags", true, []string{"only-namespace", "timeout", "qps", "burst", "chunk-size", "api-stats"}},
+	{"Prometheus flags", false, []string{"prometheus-selector", "prometheus-config"}},
 	{"Lint flags", false, []string{"lint-budget", "lint-rule", "lint-severity", "lint-skip"}},
 	{"Less common flags", false, []string{"show", "settings-from", "prune", "envoy"}},
 }

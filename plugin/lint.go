@@ -16,7 +16,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
@@ -74,7 +73,7 @@ type lintFlags struct {
 	baseline   string
 	selector   string
 	namespaces []string
-	traffic    []string
+	traffic    trafficFlags
 	all        bool
 	list       bool
 	envoy      envoyFlag
@@ -97,7 +96,7 @@ func newLintCommand(g *global) *cobra.Command {
 				return explainRule(g, args)
 			}
 			f.rules.rules = append(f.rules.rules, args...) // of the input that is given
-			o, err := f.toOptions()
+			o, err := f.toOptions(g)
 			if err != nil {
 				return err
 			}
@@ -117,10 +116,9 @@ func newLintCommand(g *global) *cobra.Command {
 		"-n does the same)")
 	flags.BoolVar(&f.list, "list", false, "List the rules and exit")
 	flags.StringVar(&f.baseline, "baseline", "", "Hide the findings that are in this report, saved earlier with lint -o json")
-	flags.StringArrayVar(&f.traffic, "traffic", nil, "File with observed traffic (repeatable). "+
+	f.traffic.add(cmd, "File with observed traffic (repeatable). "+
 		"lint checks that each Sidecar imports the hosts that its workloads use")
 	_ = cmd.MarkFlagFilename("baseline", "json")
-	_ = cmd.MarkFlagFilename("traffic", "json", "csv")
 	flags.BoolVar(&f.all, "all", false, "List every finding, limitation and inconclusive check instead of the first few")
 	fixedCompletion(cmd, "fail-on", "error", "warning", "info", "never")
 	return cmd
@@ -138,7 +136,7 @@ func explainRule(g *global, args []string) error {
 	return err
 }
 
-func (f *lintFlags) toOptions() (o lint.Options, err error) {
+func (f *lintFlags) toOptions(g *global) (o lint.Options, err error) {
 	if err := f.input.validate(); err != nil {
 		return o, err
 	}
@@ -148,8 +146,9 @@ func (f *lintFlags) toOptions() (o lint.Options, err error) {
 	if o, err = f.rules.toOptions(); err != nil {
 		return o, err
 	}
-	if o.Traffic, err = traffic.ReadFiles(f.traffic); err != nil {
-		return o, usageError("--traffic %w", err)
+	o.Traffic, err = f.traffic.read(g)
+	if err != nil {
+		return o, err
 	}
 	if f.baseline != "" {
 		if o.Known, err = readBaseline(f.baseline); err != nil {

@@ -51,6 +51,9 @@ const scopeExample = `  # Show every proxy in a directory of manifests
   # Show what each namespace receives and causes
   kubectl mesh-audit scope --by namespace --demo
 
+  # Compare the memory estimates with the proxies' real usage
+  kubectl mesh-audit scope --prometheus auto
+
   # Show who receives a service
   kubectl mesh-audit scope --host kafka.data --demo
 
@@ -74,6 +77,7 @@ type scopeFlags struct {
 	all       bool
 	resources bool
 	details   bool
+	server    prometheusFlags
 }
 
 // scopeOptions are what a run needs.
@@ -113,6 +117,7 @@ func newScopeCommand(g *global) *cobra.Command {
 	flags.BoolVar(&f.details, "details", false,
 		"Include every xDS resource in JSON or YAML, with its filter chains, its virtual hosts and the reason that it is sent")
 	_ = cmd.RegisterFlagCompletionFunc("host", completeHosts(g, &f.input))
+	f.server.add(cmd, "the proxies' measured memory")
 	fixedCompletion(cmd, "by", scopeGroupings...)
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")
 	return cmd
@@ -166,6 +171,8 @@ func (f *scopeFlags) toOptions(g *global, args []string) (*scopeOptions, error) 
 	switch {
 	case f.output == "name" && (f.xdsType+f.host != "" || f.by != "proxy"):
 		return nil, usageError("-o name lists pods, and cannot be combined with --by, --type or --host")
+	case f.server.target != "" && (f.by != "proxy" || f.host != "" || f.output == "envoy"):
+		return nil, usageError("--prometheus cannot be combined with --by, --host or -o envoy")
 	case f.xdsType != "" && len(args) == 0:
 		return nil, usageError("--type requires a pod or workload argument")
 	case f.xdsType+f.host != "" && (f.output == "html" || f.by != "proxy" || f.resources || f.details):
@@ -246,6 +253,9 @@ func (o *scopeOptions) report(g *global, in *input.Mesh) error {
 	}
 	a := computed.Audit
 	a.Diagnostics, a.Context = in.Diagnostics, g.context
+	if err := o.server.measureProxies(g, a.Proxies); err != nil {
+		return err
+	}
 	var exit *exitError
 	if err := o.print(g, computed, in.Snapshot); errors.As(err, &exit) {
 		return err

@@ -15,11 +15,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/demo"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
@@ -42,29 +40,29 @@ Exit codes:
   0  Success.
   1  --check found a host in use that the client's Sidecar does not import.
   2  Invalid usage, or unusable traffic data.
-  3  The input is incomplete.`
+  3  The input is incomplete, or Prometheus could not be read.`
 
 const suggestExample = `  # Try it on the demo mesh, which includes traffic data
   kubectl mesh-audit suggest --demo
 
-  # Export the observed traffic from Prometheus
-  kubectl mesh-audit suggest --print-query |
-    curl -fsS "$PROMETHEUS/api/v1/query" --data-urlencode query@- > traffic.json
+  # Find Prometheus in the cluster, and rank the changes that its traffic data allows
+  kubectl mesh-audit suggest --prometheus auto
 
-  # Create or regenerate a file of Sidecars
-  kubectl mesh-audit suggest --traffic traffic.json --update sidecars.yaml
+  # Create or regenerate a file of Sidecars, and save the traffic data for CI
+  kubectl mesh-audit suggest --prometheus auto --update sidecars.yaml --save-traffic traffic.json
 
   # Fail if a committed Sidecar omits an observed host
   kubectl mesh-audit suggest -f manifests/ -R --traffic traffic.json --check`
 
 type suggestFlags struct {
 	suggest.Options
-	canary     selection
-	input      inputFlags
-	output     string
-	traffic    []string
-	printQuery bool
-	update     string
+	canary      selection
+	input       inputFlags
+	output      string
+	traffic     trafficFlags
+	saveTraffic string
+	printQuery  bool
+	update      string
 }
 
 func newSuggestCommand(g *global) *cobra.Command {
@@ -79,8 +77,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.printQuery {
-				_, err := fmt.Fprintln(g.streams.Out, suggest.Query)
-				return err
+				return f.printExportQuery(g)
 			}
 			if err := f.validate(g, cmd.Flags()); err != nil {
 				return err
@@ -92,7 +89,8 @@ func newSuggestCommand(g *global) *cobra.Command {
 	f.input.addOn(cmd)
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "yaml", "json", "html")
-	flags.StringArrayVar(&f.traffic, "traffic", nil, "Observed traffic: a Prometheus result, Kiali graph, access log or CSV file (repeatable)")
+	f.traffic.add(cmd, "Observed traffic: a Prometheus result, Kiali graph, access log or CSV file (repeatable)")
+	flags.StringVar(&f.saveTraffic, "save-traffic", "", "Save the traffic from --prometheus to this file, for use with --traffic")
 	flags.BoolVar(&f.printQuery, "print-query", false, "Print the Prometheus query for --traffic and exit")
 	flags.BoolVar(&f.DeclaredOnly, "declared-only", false,
 		"Generate Sidecars without traffic data, using only the hosts that the manifests refer to")
@@ -105,7 +103,6 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags.BoolVar(&f.Force, "force", false,
 		"Generate Sidecars even if the input or traffic data is incomplete, or the traffic data covers less than 7 days")
 	_ = cmd.RegisterFlagCompletionFunc("canary", completeProxies(g, &f.input))
-	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
 	return cmd
 }
 
@@ -113,23 +110,25 @@ func (f *suggestFlags) validate(g *global, flags *pflag.FlagSet) error {
 	if err := f.input.validate(); err != nil {
 		return err
 	}
-	observed := len(f.traffic) > 0 || f.input.Demo != "" && !f.DeclaredOnly
+	observed := f.traffic.specified() || f.input.Demo != "" && !f.DeclaredOnly
 	switch {
 	case flags.Changed("top") && f.Top < 1:
 		return usageError("--top must be at least 1")
 	case f.Top > 0 && f.All:
 		return usageError("--top cannot be combined with --all")
 	case f.DeclaredOnly && observed:
-		return usageError("--declared-only cannot be combined with --traffic")
+		return usageError("--declared-only cannot be combined with --prometheus or --traffic")
+	case f.saveTraffic != "" && f.traffic.server.target == "":
+		return usageError("--save-traffic requires --prometheus")
 	case f.CheckOnly && !observed && !f.DeclaredOnly:
-		return usageError("--check requires --traffic or --declared-only")
+		return usageError("--check requires --prometheus, --traffic or --declared-only")
 	case f.update != "" && (f.CheckOnly || f.output != "" || flags.Changed("canary")):
 		return usageError("--update cannot be combined with --check, --canary or -o")
 	case f.CheckOnly && f.output != "" && f.output != "json":
 		return usageError("--check supports only -o text or json")
 	case f.writesManifests() && !observed && !f.DeclaredOnly:
-		return usageError("-o yaml and --update require --traffic, because a Sidecar that omits a host can cause an outage. " +
-			"Export traffic with --print-query, or accept the risk with --declared-only")
+		return usageError("-o yaml and --update require --traffic or --prometheus, because a Sidecar that omits a host can cause an outage. " +
+			"Add --prometheus auto, or accept the risk with --declared-only")
 	}
 	f.Namespace, f.canary = g.selectedNamespace(), g.newSelection()
 	if flags.Changed("canary") {
@@ -159,22 +158,10 @@ func (f *suggestFlags) resolveCanary(in *input.Mesh) error {
 	return nil
 }
 
-func (f *suggestFlags) readTraffic() (*traffic.Seen, error) {
-	if len(f.traffic) > 0 || f.input.Demo == "" || f.DeclaredOnly {
-		return traffic.ReadFiles(f.traffic)
-	}
-	text, err := demo.Traffic(f.input.Demo)
-	if err != nil {
-		return nil, err
-	}
-	f.Demo = true
-	seen := &traffic.Seen{}
-	return seen, seen.Read(bytes.NewReader(text))
-}
-
 func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
-	if f.Traffic, err = f.readTraffic(); err != nil {
-		return usageError("--traffic %w", err)
+	f.Traffic, err = f.readTraffic(g)
+	if err != nil {
+		return err
 	}
 	f.input.keepManifests(&f.Manifests)
 	in, err := f.input.mesh(cmd.Context(), g)
@@ -190,6 +177,12 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	r, err := suggest.Run(in.Snapshot, f.Options)
 	if err != nil {
 		return usageError("%w", err)
+	}
+	if err := cmd.Context().Err(); err != nil {
+		return unreadError(fmt.Errorf("interrupted: %w", err))
+	}
+	if err := f.writeTraffic(g); err != nil {
+		return err
 	}
 	r.Diagnostics = in.Diagnostics
 	outcome := gate.Mesh(f.CheckOnly && len(r.Missing) > 0, r.Diagnostics, r.Gaps)
@@ -294,7 +287,7 @@ func repeatCommand(cmd *cobra.Command) string {
 		}
 		list, isList := flag.Value.(pflag.SliceValue)
 		switch {
-		case slices.Contains([]string{"output", "check", "declared-only"}, flag.Name):
+		case slices.Contains([]string{"output", "check", "declared-only", "save-traffic"}, flag.Name):
 		case local.Lookup(flag.Name) == nil && flag.Name != "namespace" && flag.Name != "settings" && !isConnectionFlag(flag):
 		case isList:
 			for _, value := range list.GetSlice() {

@@ -33,6 +33,9 @@ func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 		}
 		w.Paragraph(text)
 	}
+	if text := costtext.MeasuredMemory(a.Proxies); text != "" {
+		w.Paragraph(text)
+	}
 	if a.Mesh.Partial != "" && !o.Announced {
 		w.Headline(textui.Warning, "PARTIAL:", "only namespace "+a.Mesh.Partial+" was read. Resources in other namespaces are missing.")
 	}

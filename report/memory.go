@@ -45,6 +45,9 @@ func printProxyMemory(w *textui.Printer, a *result.Audit, m result.ProxyMemory) 
 		text += "; limit " + textui.Memory(m.LimitBytes) + assumed[m.LimitAssumed]
 	}
 	w.Text(text + ". " + MemoryCaveat(&a.Mesh))
+	if m.MeasuredBytes > 0 {
+		w.Text("Measured memory: " + textui.Memory(m.MeasuredBytes) + ", the istio-proxy container's highest usage in the last hour.")
+	}
 }
 
 func signedMemory(bytes int64) string {

@@ -132,7 +132,7 @@ type row struct {
 	others                                int    // workloads that are merged into the row
 	namespaces                            string // of the merged workloads, if they are in several
 	total                                 int64
-	memory                                int64 // of the largest proxy
+	memory, measured                      int64 // of the largest proxy
 	ownerless                             bool  // where is the name of the first pod
 }
 
@@ -146,8 +146,10 @@ func scopeLabel(kind string, s *result.Scope) string {
 
 func groupRowsOf(a *result.Audit, wide bool) []row {
 	first, memory := map[string]*result.Proxy{}, map[string]int64{}
+	measured := map[string]int64{}
 	for i := range a.Proxies {
 		p := &a.Proxies[i]
+		measured[p.Group] = max(measured[p.Group], p.Memory.MeasuredBytes)
 		if memory[p.Group] = max(memory[p.Group], p.Memory.StartBytes); first[p.Group] == nil {
 			first[p.Group] = p
 		}
@@ -180,6 +182,7 @@ func groupRowsOf(a *result.Audit, wide bool) []row {
 		}
 		rows[at].proxies += g.Proxies
 		rows[at].memory = max(rows[at].memory, memory[g.ID])
+		rows[at].measured = max(rows[at].measured, measured[g.ID])
 		rows[at].total += g.Bytes.Total * int64(g.Proxies)
 	}
 	slices.SortStableFunc(rows, func(x, y row) int {
@@ -224,6 +227,7 @@ func mergeSimilar(rows []row) (out []row) {
 		m.names[r.where] = true
 		m.proxies[namespace] += r.proxies
 		into.proxies, into.total, into.others = into.proxies+r.proxies, into.total+r.total, len(m.names)-1
+		into.measured = max(into.measured, r.measured)
 		if into.memory = max(into.memory, r.memory); into.scope != r.scope {
 			into.scope = scope + "s"
 		}
@@ -300,6 +304,13 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 			cells = append(cells, r.kind, r.revision, r.version)
 		}
 		rows = append(rows, cells)
+	}
+	if slices.ContainsFunc(all, func(r row) bool { return r.measured > 0 }) {
+		column := slices.Index(rows[0], "MEMORY") + 1
+		rows[0] = slices.Insert(rows[0], column, "MEASURED")
+		for i := range shown {
+			rows[i+1] = slices.Insert(rows[i+1], column, memoryCell(shown[i].measured))
+		}
 	}
 	if len(a.Mesh.Clusters) > 0 {
 		rows[0][slices.Index(rows[0], "CLUSTERS")] = "ENVOY CLUSTERS"

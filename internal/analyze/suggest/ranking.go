@@ -80,7 +80,7 @@ func Recommendations(current *audit.Computation, manifests []runtime.Object) ([]
 }
 
 func (p *planner) recommendation(c Change) (capacity.Other, error) {
-	const check = "To verify it and get the steps, run kubectl mesh-audit suggest --traffic FILE"
+	const check = "To verify it and get the steps, run kubectl mesh-audit suggest --prometheus auto"
 	if c.Kind == Sidecars {
 		_, after, err := p.report.BeforeAndAfter()
 		if err != nil {

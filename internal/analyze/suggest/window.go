@@ -16,18 +16,6 @@ const (
 	recommendedWindow = 31 * day // includes monthly jobs
 )
 
-// Query is the PromQL that exports traffic data. It uses last_over_time because the counter
-// of a job that sends one request starts at 1 and never increases. The last term adds a series with the
-// age of the oldest data in days, which shows a shorter retention. Server-side series are included
-// because diff has no other record of clients without a proxy.
-const Query = `group by (reporter, source_workload_namespace, source_workload, destination_service, destination_service_name) (
-  last_over_time(istio_requests_total[35d])
-  or last_over_time(istio_tcp_connections_opened_total[35d])
-)
-or label_replace(ceil((time() - min_over_time(
-  timestamp(count(last_over_time(istio_requests_total{reporter="source"}[1d])))[35d:1d]
-)) / 86400), "mesh_audit_export", "http,tcp", "", "")`
-
 // watchQuery is the PromQL for traffic that matches no imported host.
 // It repeats the matcher, because Google's managed Prometheus rejects a regular expression for the metric name.
 const watchQuery = `sum by (source_workload_namespace, source_workload, destination_service) (
@@ -54,7 +42,7 @@ func (p *planner) checkWindow(inMesh func(traffic.Record) bool) error {
 	case unknown >= 0:
 		p.warnf("%s does not show how many days of traffic it covers, and %s. %s", windows[unknown].File, covered, advice)
 	case longest.Length < minimumWindow && !p.Force:
-		return fmt.Errorf("%s, so it can miss traffic from weekly jobs. Export at least 7 days, or specify --force", covered)
+		return fmt.Errorf("%s, so it can miss traffic from weekly jobs. Collect at least 7 days, or specify --force", covered)
 	default:
 		p.warnf("The traffic data might miss infrequent requests, because %s. %s", covered, advice)
 	}

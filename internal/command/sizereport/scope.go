@@ -168,7 +168,7 @@ func proxies(a *result.Audit) htmlreport.Section {
 	type key struct{ workload, scope, cluster string }
 	groups, scopes := groupsByID(a), scopesByID(a)
 	largest, count := map[key]*result.Group{}, map[key]int{}
-	memory := map[key]int64{}
+	memory, measured := map[key]int64{}, map[key]int64{}
 	var keys []key
 	for i := range a.Proxies {
 		g := groups[a.Proxies[i].Group]
@@ -177,12 +177,18 @@ func proxies(a *result.Audit) htmlreport.Section {
 			keys = append(keys, k)
 		}
 		memory[k] = max(memory[k], a.Proxies[i].Memory.StartBytes)
+		if bytes := a.Proxies[i].Memory.MeasuredBytes; bytes > measured[k] {
+			measured[k] = bytes
+		}
 		if largest[k] == nil || g.Bytes.Total > largest[k].Bytes.Total {
 			largest[k] = g
 		}
 	}
 	slices.SortStableFunc(keys, func(a, b key) int { return cmp.Compare(largest[b].Bytes.Total, largest[a].Bytes.Total) })
 	columns := []string{"Workload", "Scope", "Proxies", "Services", "Listeners", "Clusters", "Endpoints", "Per proxy", "Memory"}
+	if len(measured) > 0 {
+		columns = append(columns, "Measured memory")
+	}
 	if len(a.Mesh.Clusters) > 0 {
 		columns[slices.Index(columns, "Clusters")] = "Envoy clusters"
 		columns = slices.Insert(columns, 1, "Cluster")
@@ -193,6 +199,9 @@ func proxies(a *result.Audit) htmlreport.Section {
 		cells := []htmlreport.Cell{htmlreport.Text(k.workload), htmlreport.Text(k.scope), htmlreport.Int(count[k]),
 			htmlreport.Int(scopes[g.Scope].Services), htmlreport.Int(g.Counts.LDS),
 			htmlreport.Int(g.Counts.CDS), htmlreport.Int(g.Counts.Endpoints), htmlreport.Bytes(g.Bytes.Total), memoryCell(memory[k])}
+		if len(measured) > 0 {
+			cells = append(cells, memoryCell(measured[k]))
+		}
 		if len(a.Mesh.Clusters) > 0 {
 			cells = slices.Insert(cells, 1, htmlreport.Text(k.cluster))
 		}

@@ -195,7 +195,7 @@ func (c Commands) Update(r *suggest.Report) string {
 	if r.Traffic == nil && c.File != "" {
 		c.Suggest += " --declared-only"
 	} else if r.Traffic == nil {
-		c.Suggest += " --traffic traffic.json"
+		c.Suggest += " --prometheus auto"
 	}
 	if c.Canary {
 		return c.Suggest + " -o yaml > canary.yaml"
@@ -209,10 +209,8 @@ func nextSteps(r *suggest.Report, command Commands) []textui.Note {
 		return nil
 	case r.Traffic == nil:
 		return []textui.Note{
-			{Label: "1.", Text: "Export the observed traffic from Prometheus:",
-				Code: "kubectl mesh-audit suggest --print-query |\n" +
-					`  curl -f "$PROMETHEUS/api/v1/query" --data-urlencode query@- > traffic.json`},
-			{Label: "2.", Text: "Verify the changes against that traffic:", Code: command.Suggest + " --traffic traffic.json"},
+			{Label: "1.", Text: "Verify the changes against the traffic in your cluster's Prometheus, or specify a file with --traffic:",
+				Code: command.Suggest + " --prometheus auto"},
 		}
 	}
 	return []textui.Note{

@@ -1,0 +1,56 @@
+package plugin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// trafficFlags select the sources of observed traffic.
+type trafficFlags struct {
+	files           []string
+	server          prometheusFlags
+	allowIncomplete bool
+
+	export []byte // the server's data as a traffic file; set by read
+}
+
+func (f *trafficFlags) add(cmd *cobra.Command, usage string) {
+	cmd.Flags().StringArrayVar(&f.files, "traffic", nil, usage)
+	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
+	f.server.add(cmd, "observed traffic")
+}
+
+func (f *trafficFlags) specified() bool { return len(f.files) > 0 || f.server.target != "" }
+
+// read combines the files and the server's data. It returns nil if there is no source.
+func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
+	seen, err := traffic.ReadFiles(f.files)
+	if err != nil {
+		return nil, usageError("--traffic %w", err)
+	}
+	err = f.server.use(g, prometheus.TrafficMetrics, func(ctx context.Context, client *prometheus.Client) error {
+		bar := g.newProgress()
+		data, err := client.Traffic(ctx, prometheus.TrafficOptions{AllowIncomplete: f.allowIncomplete, Progress: func(days, pairs int) {
+			bar.printf("reading traffic: %d of %d days, %d series", days, prometheus.TrafficDays, pairs)
+		}})
+		bar.done()
+		if err != nil {
+			return err
+		}
+		g.notef("note: read traffic from %s, which has data for %d of the last %d days", client.Name, data.Days, prometheus.TrafficDays)
+		if data.StaleDays > 0 {
+			g.notef("warning: the newest traffic data is %s old, so it omits newer dependencies", textui.Count(data.StaleDays, "day", "days"))
+		}
+		f.export = data.File
+		seen = cmp.Or(seen, &traffic.Seen{})
+		return seen.ReadNamed(client.Name, bytes.NewReader(data.File))
+	})
+	return seen, err
+}
