@@ -182,11 +182,23 @@ func (c *coder) row(fields ...any) {
 			c.row(&v.Kind, &v.Namespace, long(&v.Name), &v.Labels, &v.Annotations, &v.Created, long(&v.ResourceVersion), &v.Source)
 			c.cluster(&v.Cluster)
 			c.ownership(&v.Ownership)
+			providerAnnotations(c, v)
 		case message:
 			c.kubernetes(v)
 		default:
 			panic(fmt.Sprintf("snapshots cannot store a field of type %T", field))
 		}
+	}
+}
+
+func providerAnnotations(c *coder, m *snapshot.Meta) {
+	if c.format < 12 || m.Kind != "Service" && m.Kind != "Ingress" {
+		return
+	}
+	isKnown := m.ProviderAnnotations != nil
+	c.row(&isKnown, &m.ProviderAnnotations)
+	if isKnown && m.ProviderAnnotations == nil {
+		m.ProviderAnnotations = map[string]string{}
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
 )
 
 // Builder collects objects and makes a Snapshot of them. Each object is
@@ -81,6 +82,9 @@ func (b *Builder) metaOf(kind string, m *metav1.ObjectMeta, src result.Source) M
 		Annotations: b.intern.annotations(m.Annotations, annotationFilter(kind)),
 		Source:      src,
 		Ownership:   b.ownershipOf(kind, m),
+	}
+	if kind == "Service" || kind == "Ingress" {
+		meta.ProviderAnnotations = edge.Digests(m.Annotations)
 	}
 	if !m.CreationTimestamp.IsZero() {
 		meta.Created = m.CreationTimestamp.Unix()

@@ -32,6 +32,9 @@ type Meta struct {
 	Cluster string `json:"-"`
 	// Ownership is nil for most manifests and pods, and in a snapshot of format 11 or less.
 	Ownership *Ownership `json:"-"`
+	// ProviderAnnotations are the load balancer and ingress controller annotations of a Service or Ingress that Annotations omits.
+	// A value is a digest, unless it is a Boolean or a small number. The map is nil in a snapshot of format 11 or less.
+	ProviderAnnotations map[string]string `json:"-"`
 }
 
 // Ref names the object.

@@ -4,6 +4,7 @@ package coverage
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
@@ -39,6 +40,9 @@ var rules = []func(*Comparison){
 	(*Comparison).checkUnverifiable,
 	(*Comparison).checkExtensions,
 	(*Comparison).checkSourceRanges,
+	(*Comparison).checkGatewayServices,
+	(*Comparison).checkIngresses,
+	(*Comparison).checkProbedPorts,
 	(*Comparison).checkPodSecurity,
 }
 
@@ -56,7 +60,10 @@ func (c *Comparison) warn(object result.Ref, text string) {
 	if !object.IsZero() {
 		text = fmt.Sprintf("%s %s/%s: %s", object.Kind, object.Namespace, object.Name, text)
 	}
-	c.Diff.Warnings = append(c.Diff.Warnings, result.Warning{Source: object.Source, Text: text})
+	isSame := func(w result.Warning) bool { return w.Source == object.Source && w.Text == text }
+	if !slices.ContainsFunc(c.Diff.Warnings, isSame) {
+		c.Diff.Warnings = append(c.Diff.Warnings, result.Warning{Source: object.Source, Text: text})
+	}
 }
 
 var keyOf = inventory.KeyOf

@@ -1,13 +1,20 @@
 package coverage
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // editedServices includes the Services that istiod generates for the edited Gateways.
@@ -40,10 +47,6 @@ func (c *Comparison) checkBalancerAnnotations(before, after *dataplane.Service) 
 			c.warn(after.Ref(), text)
 		}
 	}
-	if name := edge.UnmodeledEdit(before.Annotations, after.Annotations); name != "" {
-		report("Annotation " + name + " changed, but mesh-audit does not model it. " +
-			"Check that clients can reach the load balancer, and that the pods accept its protocol.")
-	}
 	if port := edge.UnservedHealthPort(after.Annotations, after.Spec); port != "" &&
 		port != edge.UnservedHealthPort(before.Annotations, before.Spec) {
 		report("The load balancer's health check uses port " + port + ", which its targets might not serve. " +
@@ -58,5 +61,43 @@ func (c *Comparison) checkBalancerAnnotations(before, after *dataplane.Service) 
 			report("The load balancer's TLS or PROXY protocol setting changed. Check that the application accepts the new protocol.")
 			return
 		}
+	}
+}
+
+// checkGatewayServices visits every gateway's load balancer, because the diff's inputs omit most provider annotations.
+func (c *Comparison) checkGatewayServices() {
+	for cluster, head := range c.Head.Mesh.Snapshot.Clusters() {
+		if head.EdgeAnnotationsUnread || c.Base.Mesh.Snapshot.In(cluster).EdgeAnnotationsUnread {
+			continue
+		}
+		network := c.Head.In(cluster)
+		for _, after := range network.Services() {
+			if after.Spec.Type != corev1.ServiceTypeLoadBalancer || !slices.ContainsFunc(network.Backends(after), (*dataplane.Pod).IsGateway) {
+				continue
+			}
+			if before := c.Base.In(cluster).Service(after.Namespace, after.Name); before != nil && !before.Placeholder() &&
+				!after.Placeholder() && before.Spec.Type == after.Spec.Type {
+				c.checkProviderAnnotations(&before.Meta, &after.Meta, true)
+			}
+		}
+	}
+}
+
+// checkProviderAnnotations compares two versions of a Service or Ingress in front of a gateway.
+func (c *Comparison) checkProviderAnnotations(before, after *snapshot.Meta, isTraced bool) {
+	old, now := before.Annotations, after.Annotations
+	if before.ProviderAnnotations != nil && after.ProviderAnnotations != nil {
+		old, now = labels.Merge(old, before.ProviderAnnotations), labels.Merge(now, after.ProviderAnnotations)
+	}
+	unmodeled, unverifiable := edge.UntracedEdits(old, now, isTraced)
+	for _, name := range unmodeled {
+		gap := effect.Unknown(after.Ref(), "Annotation %s changed, but mesh-audit does not model it. "+
+			"Check that clients can still reach the gateway, and then accept the change with --accept REASON.", name)
+		gap.Field = fmt.Sprintf("metadata.annotations[%q]", name)
+		gap.Digest = fmt.Sprintf("%.4x", sha256.Sum256([]byte(now[name])))
+		c.gaps.Add(gap)
+	}
+	for _, name := range unverifiable {
+		c.warn(after.Ref(), "Annotation "+name+" changed. Check that DNS records and clients match the new setting.")
 	}
 }

@@ -27,8 +27,14 @@ type IngressRule struct {
 	Field, Class string
 	// Pod is the ingress controller or, if the input has none, the gateway behind the Ingress. It can be nil.
 	Pod       *Pod
-	ToGateway bool
+	ToGateway bool // the backend is a gateway, and requests to it are traced
 
+	Ingress       *snapshot.Meta
+	ClassName     string // as the Ingress selects it; Class can be its controller
+	FrontsGateway bool   // like ToGateway, but also for a controller that is not modeled
+
+	written    string // the whole path
+	pathType   networkingv1.PathType
 	tls, exact bool
 	pattern    *regexp.Regexp
 	service    *Service            // nil if it is missing
@@ -57,9 +63,12 @@ func (n *Network) IngressRules() []*IngressRule {
 			continue
 		}
 		class, release := cmp.Or(o.Annotations["kubernetes.io/ingress.class"], ptr.Deref(spec.IngressClassName, defaultClass)), ""
+		className := class
 		if defined := snapshot.Find(snap.Routing, snapshot.Key{Kind: "IngressClass", Name: class}); defined != nil {
 			classSpec, _ := defined.Spec.(*networkingv1.IngressClassSpec)
 			class, release = classSpec.Controller, defined.Labels[releaseLabel]
+		} else if o.Annotations["kubernetes.io/ingress.class"] == "" && edge.IgnoresClassName(class) {
+			class += " (in spec.ingressClassName, which GKE ignores)"
 		}
 		ingress := edge.Port{Ingress: o.Annotations, Class: class}
 		name, _ := edge.Controller(ingress)
@@ -74,7 +83,10 @@ func (n *Network) IngressRules() []*IngressRule {
 			}
 			declared := edge.Route{Host: host, Path: path.Path, Backend: to.Name, Port: cmp.Or(to.Port.Name, strconv.Itoa(int(to.Port.Number)))}
 			for _, route := range edge.Routes(ingress, declared) {
-				rule := &IngressRule{Route: route, Object: o.Ref(), Field: field, Pod: controllers[key], Class: class, tls: len(spec.TLS) > 0}
+				rule := &IngressRule{
+					Route: route, Object: o.Ref(), Field: field, Pod: controllers[key], Class: class, tls: len(spec.TLS) > 0,
+					Ingress: &o.Meta, ClassName: className,
+				}
 				n.setBackend(rule, ingress)
 				rule.setPath(route.Path, ptr.Deref(path.PathType, ""))
 				x.ingressRules = append(x.ingressRules, rule)
@@ -109,13 +121,20 @@ func (n *Network) setBackend(rule *IngressRule, port edge.Port) {
 	rule.listener, rule.upstream = edge.IngressListener(port), upstream
 	// The SNI of a controller's TLS connections depends on settings that are not read.
 	modeled := rule.IsBalancer() || controller != "" && port.Port%1000 != 443
-	if pods := n.Backends(svc); modeled && len(pods) > 0 && pods[0].IsGateway() {
+	pods := n.Backends(svc)
+	rule.FrontsGateway = len(pods) > 0 && pods[0].IsGateway()
+	if modeled && rule.FrontsGateway {
 		rule.Pod, rule.ToGateway = cmp.Or(rule.Pod, pods[0]), true
 	}
 }
 
-// setPath reads an implementation-specific path as a glob for a load balancer, and as a regular expression for a controller.
+// setPath reads a path as the glob or regular expression that it appears to be. PathProblem reports whether the controller agrees.
 func (rule *IngressRule) setPath(path string, kind networkingv1.PathType) {
+	rule.written, rule.pathType = path, kind
+	isGlob := rule.IsBalancer() && !edge.IsRegex(path)
+	if rule.IsBalancer() && !isGlob { // an ALB drops the slash that Kubernetes requires before the expression
+		path = "/" + strings.TrimLeft(path, "/^")
+	}
 	rule.Path, rule.exact = path, kind == networkingv1.PathTypeExact
 	if rule.upstream.Rewrite == path { // ingress-nginx ignores it
 		rule.upstream.Rewrite = ""
@@ -126,7 +145,7 @@ func (rule *IngressRule) setPath(path string, kind networkingv1.PathType) {
 	switch quoted := regexp.QuoteMeta(path); {
 	case kind == networkingv1.PathTypePrefix && rule.Path == path, path == "":
 		path = strings.TrimSuffix(quoted, "/") + "(?:/|$)"
-	case rule.exact, rule.IsBalancer():
+	case rule.exact, isGlob:
 		path = strings.NewReplacer(`\*`, ".*", `\?`, ".").Replace(quoted) + "$"
 	}
 	rule.pattern, _ = regexp.Compile("^" + path) // nil for syntax that only PCRE has

@@ -5,6 +5,7 @@ package edge
 import (
 	"cmp"
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -149,9 +150,14 @@ func named(product string, l Listener) Listener {
 // Controller returns the app.kubernetes.io/name label of the pods that serve an Ingress, or "" if the controller is unknown.
 func Controller(p Port) (string, Upstream) { return lookUp(controllers, p, false) }
 
-// Reads reports whether this package depends on an annotation.
+var listenerSetting = regexp.MustCompile(`proxy-?protocol|(load-?balancer|/\w?lb\.).*` +
+	`(send-proxy|ppv2|enable-features|(protocol(-port)?|(ssl|tls|https)(-ports)?|cert(ificate)?(-id)?s?|internal|(address|ip)-type)$)`)
+
+// Reads reports whether a snapshot keeps an annotation's value. With more annotations, stored snapshots and reports would differ
+// from their manifests. Digests covers the others.
 func Reads(annotation string) bool {
-	return hasRow(annotation) || isUnmodeled(annotation) || healthCheckPort.MatchString(annotation)
+	return hasRow(annotation) || healthCheckPort.MatchString(annotation) ||
+		listenerSetting.MatchString(annotation) && !strings.Contains(annotation, "health")
 }
 
 // hasRow also accepts an annotation that ends with a port number or the name of a backend.

@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -24,6 +25,8 @@ func TestServiceListener(t *testing.T) {
 		{aws, "nlb-target-type=ip target-group-attributes.443=preserve_client_ip.enabled=true", Listener{Source: FromClient}},
 		{aws, "target-group-attributes=preserve_client_ip.enabled=false", Listener{Source: FromBalancer}},
 		{ocean, "certificate-id=1", Listener{TerminatesTLS: true, HTTP: true, Source: FromBalancer}},
+		{ocean, "protocol=tcp", Listener{Source: FromNode}},
+		{ocean, "protocol=tcp type=REGIONAL", Listener{Source: FromBalancer}},
 		{ocean, "protocol=http tls-passthrough=true", Listener{Source: FromBalancer}},
 		{beta + "scw-loadbalancer-", "proxy-protocol-v2=80,443 certificate-ids=8443:a", Listener{ProxyProtocol: true, Source: FromBalancer}},
 		{beta + "scw-loadbalancer-", "protocol-http=* http-backend-tls=443", Listener{HTTP: true, Reencrypts: true, Source: FromBalancer}},
@@ -71,4 +74,22 @@ func FuzzALBRoutes(f *testing.F) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	})
+}
+
+func TestUntracedEdits(t *testing.T) {
+	const passes, blocks, warns = "0 0", "1 0", "0 1"
+	for name, want := range map[string]string{
+		alb + "transforms.gw": blocks, alb + "backend-protocol-version": blocks, alb + "healthcheck-path": blocks,
+		nginx + "whitelist-source-range": blocks, "haproxy.org/path-rewrite": blocks, "kubernetes.io/ingress.allow-http": blocks,
+		beta + "azure-load-balancer-health-probe-request-path": blocks, beta + "load-balancer-source-ranges": blocks,
+		"cloud.google.com/backend-config": blocks, "kubernetes.io/elb.class": blocks, digitalOcean + "protocol": blocks,
+		alb + "ssl-policy": warns, "metallb.io/loadBalancerIPs": warns, "lbipam.cilium.io/ips": warns,
+		alb + "tags": passes, alb + "scheme": passes, alb + "certificate-arn": passes, aws + "healthcheck-interval": passes,
+		"cloud.google.com/neg-status": passes, "example.com/owner": passes, "acme.cert-manager.io/http01-ingress-class": passes,
+	} {
+		unmodeled, unverifiable := UntracedEdits(map[string]string{name: "a"}, map[string]string{name: "b"}, true)
+		if got := fmt.Sprint(len(unmodeled), len(unverifiable)); got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
 }

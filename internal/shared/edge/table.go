@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	beta = "service.beta.kubernetes.io/"
-	aws  = beta + "aws-load-balancer-"
+	beta         = "service.beta.kubernetes.io/"
+	aws          = beta + "aws-load-balancer-"
+	digitalOcean = beta + "do-loadbalancer-"
 
 	alb, albClasses     = "alb.ingress.kubernetes.io/", "alb ingress.k8s.aws/alb eks.amazonaws.com/alb"
 	nginx, nginxClasses = "nginx.ingress.kubernetes.io/", "nginx k8s.io/ingress-nginx"
@@ -26,10 +27,13 @@ var internalAnnotations = []string{
 var serviceBalancers = []row[Listener]{
 	{"AWS", "service.k8s.aws/nlb eks.amazonaws.com/nlb", aws, "type scheme nlb-target-type ssl-cert ssl-ports backend-protocol " +
 		"proxy-protocol proxy-protocol-per-target-group target-group-attributes", awsListener},
-	{"DigitalOcean", "", beta + "do-loadbalancer-",
+	{"DigitalOcean", "", digitalOcean,
 		"type protocol certificate-id certificate-name tls-ports http2-ports tls-passthrough enable-proxy-protocol",
 		func(p *Port) Listener {
-			if p.lists("type", "regional_network") {
+			// The default type forwards packets. Settings that only a proxy supports suggest an older load balancer, which keeps its type.
+			needsProxy := p.has("certificate-id") || p.has("certificate-name") || p.lists("enable-proxy-protocol", "true") ||
+				p.lists("protocol", "http", "https", "http2")
+			if p.lists("type", "regional_network") || !p.has("type") && !needsProxy {
 				return Listener{}
 			}
 			secure := p.listedIn("tls-ports") || p.listedIn("http2-ports") || !p.has("tls-ports") && p.Port == 443

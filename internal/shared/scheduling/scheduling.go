@@ -3,7 +3,6 @@ package scheduling
 
 import (
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -13,19 +12,20 @@ import (
 )
 
 // DaemonNodes returns the nodes on which a DaemonSet has a pod. The occupied nodes, which already have one, come first and keep
-// their order. Kubernetes lets DaemonSets tolerate the taints for node conditions.
+// their order.
 func DaemonNodes(s *corev1.PodSpec, nodes []snapshot.Node, occupied []string) []string {
 	keeps := map[string]bool{}
 	for _, name := range occupied {
 		keeps[name] = name != ""
 	}
 	var added []string
+	tolerations := daemonTolerations(s)
 	for _, node := range nodes {
 		node.Labels = labels.Merge(labels.Set{corev1.LabelOSStable: "linux", corev1.LabelHostname: node.Name}, node.Labels) // set by the kubelet
 		switch {
 		case !Selects(s, &node) || s.NodeName != "" && s.NodeName != node.Name:
 			keeps[node.Name] = false
-		case !keeps[node.Name] && Tolerates(s.Tolerations, slices.DeleteFunc(slices.Clone(node.Taints), isCondition)):
+		case !keeps[node.Name] && Tolerates(tolerations, node.Taints):
 			added = append(added, node.Name)
 		}
 	}
@@ -33,7 +33,22 @@ func DaemonNodes(s *corev1.PodSpec, nodes []snapshot.Node, occupied []string) []
 	return append(slices.DeleteFunc(slices.Clone(occupied), func(name string) bool { return !keeps[name] }), slices.Compact(added)...)
 }
 
-func isCondition(t corev1.Taint) bool { return strings.HasPrefix(t.Key, "node.kubernetes.io/") }
+// daemonTolerations adds the node conditions that every DaemonSet tolerates
+// (https://kubernetes.io/docs/concepts/workloads/controllers/daemonset/#taints-and-tolerations).
+func daemonTolerations(s *corev1.PodSpec) []corev1.Toleration {
+	keys := []string{
+		corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable, corev1.TaintNodeUnschedulable,
+		corev1.TaintNodeDiskPressure, corev1.TaintNodeMemoryPressure, corev1.TaintNodePIDPressure,
+	}
+	if s.HostNetwork {
+		keys = append(keys, corev1.TaintNodeNetworkUnavailable)
+	}
+	tolerations := slices.Clone(s.Tolerations)
+	for _, key := range keys {
+		tolerations = append(tolerations, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists})
+	}
+	return tolerations
+}
 
 // Selects reports whether the pod's node selector and affinity allow a node.
 func Selects(s *corev1.PodSpec, n *snapshot.Node) bool {

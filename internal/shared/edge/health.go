@@ -11,29 +11,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// Providers name their annotations alike, so these patterns also match those that have no row.
-var (
-	listenerSetting = regexp.MustCompile(`proxy-?protocol|(load-?balancer|/\w?lb\.).*` +
-		`(send-proxy|ppv2|enable-features|(protocol(-port)?|(ssl|tls|https)(-ports)?|cert(ificate)?(-id)?s?|internal|(address|ip)-type)$)`)
-	healthCheckPort = regexp.MustCompile(`(load-?balancer|kubernetes\.io/port_).*health.*[-_]port$`)
-)
-
-func isUnmodeled(annotation string) bool {
-	return listenerSetting.MatchString(annotation) && !hasRow(annotation) && !strings.Contains(annotation, "health")
-}
-
-// UnmodeledEdit returns an edited annotation that appears to set a load balancer's protocol or scheme, but that no row reads.
-// It returns "" if there is none. Replacing a certificate changes no protocol.
-func UnmodeledEdit(before, after map[string]string) string {
-	isOn := func(value string) bool { return !slices.Contains([]string{"", "false", "off", "none"}, value) }
-	for _, name := range slices.Concat(slices.Sorted(maps.Keys(after)), slices.Sorted(maps.Keys(before))) {
-		old, now := before[name], after[name]
-		if isUnmodeled(name) && (isOn(old) != isOn(now) || isOn(now) && old != now && !strings.Contains(name, "cert")) {
-			return name
-		}
-	}
-	return ""
-}
+// Providers name their annotations alike, so this pattern also matches those that have no row.
+var healthCheckPort = regexp.MustCompile(`(load-?balancer|kubernetes\.io/port_).*health.*[-_]port$`)
 
 // proxyStatusPorts answer health checks in every pod that has a proxy.
 var proxyStatusPorts = []string{"15020", "15021"}

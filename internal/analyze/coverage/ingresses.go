@@ -1,0 +1,88 @@
+package coverage
+
+import (
+	"cmp"
+	"path"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// checkIngresses reports the edits of a gateway's Ingresses that no trace shows. It compares the rules that serve the same request,
+// so it also covers an Ingress that is renamed, or that takes requests from another.
+func (c *Comparison) checkIngresses() {
+	if c.Base.Mesh.Snapshot.EdgeAnnotationsUnread || c.Head.Mesh.Snapshot.EdgeAnnotationsUnread {
+		return
+	}
+	c.checkIngressPaths()
+	for _, old := range c.Base.IngressRules() {
+		if !old.FrontsGateway {
+			continue
+		}
+		for _, r := range c.requestsFor(old) {
+			matchedBefore, matchedAfter := c.Base.MatchIngress(&r), c.Head.MatchIngress(&r)
+			before, after := matchedBefore, matchedAfter
+			if old.Ingress.ProviderAnnotations != nil && (after == nil || after.Ingress.ProviderAnnotations != nil) {
+				before, after = c.Base.FirstMatch(before, &r), c.Head.FirstMatch(after, &r)
+			}
+			if before == old {
+				c.compareIngressRules(old, after, old.ToGateway && before == matchedBefore && after == matchedAfter)
+			}
+		}
+	}
+}
+
+// requestsFor returns requests that a rule of the base matches, including one for each rule of the head that overlaps it.
+func (c *Comparison) requestsFor(rule *dataplane.IngressRule) (requests []dataplane.Request) {
+	for _, other := range append([]*dataplane.IngressRule{rule}, c.Head.IngressRules()...) {
+		host := strings.Replace(other.Host, "*", calls.Anything, 1)
+		if other.Host == "*" {
+			host = strings.Replace(rule.Host, "*", calls.Anything, 1)
+		}
+		for _, example := range []string{other.Path, path.Join("/", other.Path, calls.Anything)} {
+			if rule.Matches(host, example) {
+				requests = append(requests, rule.Request(dataplane.Request{Host: host, Path: example}))
+			}
+		}
+	}
+	return requests
+}
+
+// compareIngressRules compares the rules that serve a request before and after the change. now is nil if there is none.
+func (c *Comparison) compareIngressRules(old, now *dataplane.IngressRule, isTraced bool) {
+	if !isTraced && (now == nil || now.Target() != old.Target()) {
+		c.gaps.Block(cmp.Or(now, old).Object, "Requests for %s%s might no longer reach the gateway's Service %s, "+
+			"because no Ingress rule matches them or another rule takes precedence. Check the hosts, paths, backends and rule order.",
+			old.Host, old.Path, old.Target())
+		return
+	}
+	if now == nil || !now.FrontsGateway {
+		return
+	}
+	if old.ClassName != now.ClassName {
+		c.gaps.Block(now.Object, "The Ingress class of a gateway changed from %q to %q. "+
+			"Check that a controller serves the new class, and that DNS points to it.", old.ClassName, now.ClassName)
+		return
+	}
+	if closed := effect.Unmatched(old.ListenPorts(), now.ListenPorts(), strings.Clone); len(closed) > 0 {
+		c.gaps.Block(now.Object, "The Ingress no longer accepts %s. Check that no client uses it.", strings.Join(closed, " or "))
+	}
+	c.checkProviderAnnotations(old.Ingress, now.Ingress, old.ToGateway)
+	c.checkProviderAnnotations(&old.Service().Meta, &now.Service().Meta, old.ToGateway)
+}
+
+// checkIngressPaths reports the new paths that a controller might reject or match literally. It can then reject the whole Ingress.
+func (c *Comparison) checkIngressPaths() {
+	known := map[string]bool{}
+	for _, rule := range c.Base.IngressRules() {
+		known[rule.PathProblem()] = true
+	}
+	for _, rule := range c.Head.IngressRules() {
+		entersMesh := rule.FrontsGateway || rule.Pod.HasProxy()
+		if problem := rule.PathProblem(); entersMesh && problem != "" && !known[problem] && rule.Ingress.ProviderAnnotations != nil {
+			c.gaps.Block(rule.Object, "%s.", problem)
+		}
+	}
+}

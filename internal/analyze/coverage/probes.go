@@ -1,0 +1,39 @@
+package coverage
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// checkProbedPorts reports a targetPort that leaves the only kind of port that a pod is known to listen on: that of a probe.
+// Traces cover the pods that declare their ports.
+func (c *Comparison) checkProbedPorts() {
+	for _, ref := range c.editedServices() {
+		head := c.Head.In(ref.Cluster)
+		before, after := c.Base.In(ref.Cluster).Service(ref.Namespace, ref.Name), head.Service(ref.Namespace, ref.Name)
+		if before == nil || after == nil {
+			continue
+		}
+		for _, pod := range head.Backends(after) {
+			for _, port := range after.Spec.Ports {
+				if earlier := before.Port(int(port.Port)); earlier != nil {
+					c.checkProbedPort(ref, pod, dataplane.TargetPort(earlier, pod), dataplane.TargetPort(&port, pod))
+				}
+			}
+		}
+	}
+}
+
+func (c *Comparison) checkProbedPort(service result.Ref, pod *dataplane.Pod, old, now int) {
+	isProbed := func(port int) bool {
+		return pod.Checks != nil && slices.ContainsFunc(pod.Checks.Probes, func(p snapshot.Probe) bool { return p.Port == port })
+	}
+	isDeclared, declaresOthers := dataplane.DeclaresPort(pod.Pod, now)
+	if now != 0 && !isDeclared && !declaresOthers && isProbed(old) && !isProbed(now) {
+		c.gaps.Block(service, "targetPort changed from %d to %d, but the probes of %s still use port %[1]d. "+
+			"If the application listens on port %[2]d, add it to the container's ports.", old, now, workloadName(pod))
+	}
+}
