@@ -70,3 +70,31 @@ var tuningField = regexp.MustCompile(`^spec\.(http|rules)\[\d+\]\.(timeouts?|ret
 func onlyTunes(in *result.Input) bool {
 	return len(in.Fields) > 0 && !slices.ContainsFunc(in.Fields, func(f result.FieldChange) bool { return !tuningField.MatchString(f.Path) })
 }
+
+var (
+	servicePort = regexp.MustCompile(`^spec\.ports\[\d+\]$`)
+	portNumber  = regexp.MustCompile(`\bport"?: ?(\d+)`)
+	routeTarget = regexp.MustCompile(`\b(destination|mirror)"?:`)
+	targetPort  = regexp.MustCompile(`\bnumber"?:`)
+)
+
+// onlyAddsUnusedPorts reports a Service that gains ports on which no skipped document depends.
+// A route destination without a port depends on all of them, because it needs a Service with only one.
+func (c *comparer) onlyAddsUnusedPorts(in *result.Input) bool {
+	if in.Ref().Kind != "Service" || len(in.Fields) == 0 {
+		return false
+	}
+	for _, field := range in.Fields {
+		number := portNumber.FindStringSubmatch(field.After)
+		if !servicePort.MatchString(field.Path) || field.Before != "" || number == nil {
+			return false
+		}
+		for document := range c.head.skipped {
+			omitsPort := len(routeTarget.FindAllString(document, -1)) > len(targetPort.FindAllString(document, -1))
+			if strings.Contains(document, number[1]) || omitsPort && strings.Contains(document, in.Ref().Name) {
+				return false
+			}
+		}
+	}
+	return true
+}

@@ -91,7 +91,7 @@ func (c *comparer) footprint() *footprint {
 	changed, altersEndpoints := map[object]bool{}, false
 	for i := range c.out.Inputs {
 		in := &c.out.Inputs[i]
-		if c.onlyRollsOut(in) || onlyTunes(in) {
+		if c.onlyRollsOut(in) || onlyTunes(in) || c.onlyAddsUnusedPorts(in) {
 			continue
 		}
 		o := scoped(objectOf(in.Ref()))

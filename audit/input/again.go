@@ -25,7 +25,11 @@ func (c *comparison) listTrials(head *Mesh) {
 		}
 	}
 	trials := slices.DeleteFunc(append(render.Trials(before, after), gateways), func(t render.Trial) bool { return len(t.Files) == 0 })
-	if moves.Variables, moves.Gaps = render.RenamedVariables(before, after); c.hasMoves || len(moves.Variables) > 0 {
+	moves.Variables, moves.Gaps = render.RenamedVariables(before, after)
+	overlays, gaps := render.NewOverlays(before, after)
+	moves.Files = overlays
+	moves.Gaps = append(moves.Gaps, gaps...)
+	if c.hasMoves || len(moves.Variables)+len(moves.Files) > 0 {
 		trials = append(trials, moves)
 	}
 	if c.Rendering.Trials = trials; len(trials) > 0 && trials[0].Assumes == render.WithValues {

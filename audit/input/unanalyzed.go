@@ -89,6 +89,9 @@ func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
 }
 
 func mayAffect(part *render.Unanalyzed, m *snapshot.Snapshot) bool {
+	if part.Scope == render.AffectsGateways {
+		return slices.ContainsFunc(m.Pods, func(pod snapshot.Pod) bool { return pod.Namespace == part.Namespace && ISGW })
+	}
 	if part.Namespace == "" || part.Namespace == "istio-system" {
 		return true
 	}

@@ -39,6 +39,7 @@ type parsed struct {
 	appConfigs      []snapshot.AppConfig
 	gaps            []result.Gap
 	passed          []Passed
+	unknownFields   []unknownField
 
 	template *replicaTemplate // see replicas
 }
@@ -350,6 +351,7 @@ func (out *parsed) add(it *item, h head, k kind, ref result.Ref) {
 	}
 	for i := range warnings { // one may be why the API server refuses the rest
 		out.warn(ref, &warnings[i])
+		out.noteUnknownField(it, ref, warnings[i].unknownField, k.spec != nil)
 	}
 	if p != nil {
 		out.fail(ref, it.line, p)

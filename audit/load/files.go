@@ -174,6 +174,7 @@ func (p *parser) parseAt(file string, data []byte, from origin) {
 				}
 				text.findUnanalyzed(doc.text)
 				text.findEmbedded(doc)
+				text.findProviderResources(doc)
 			})
 			return nil
 		})

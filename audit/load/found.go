@@ -3,6 +3,7 @@ package load
 import (
 	"bytes"
 	"cmp"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -119,7 +120,7 @@ var manifestField = regexp.MustCompile(`(?i)\b(apiVersion|kind|metadata|spec)["'
 func isManifest(root *yaml.Node, text []byte) bool {
 	switch {
 	case root != nil && root.Kind == yaml.MappingNode:
-		return hasManifestFields(topLevelFields(root))
+		return hasManifestFields(topLevelFields(root)) && !isForeign(root)
 	case root != nil && root.Kind == yaml.SequenceNode:
 		return slices.ContainsFunc(root.Content, func(n *yaml.Node) bool {
 			fields := topLevelFields(n)
@@ -135,6 +136,35 @@ func isManifest(root *yaml.Node, text []byte) bool {
 		}
 	}
 	return false
+}
+
+// isForeign reports another product's document that shares a kind's name. It has no apiVersion, and none of the kind's spec fields.
+func isForeign(root *yaml.Node) bool {
+	var doc struct {
+		Kind string
+		Spec yaml.Node
+	}
+	if _, hasVersion := topLevelFields(root)["apiversion"]; hasVersion || root.Decode(&doc) != nil {
+		return false
+	}
+	known := map[string][]int{}
+	for name, k := range kinds {
+		for _, newObject := range k.versions {
+			if name.Kind != doc.Kind {
+				break
+			}
+			if spec, found := reflect.TypeOf(newObject()).Elem().FieldByName("Spec"); found && spec.Type.Kind() == reflect.Struct {
+				addNames(known, spec.Type, nil)
+			}
+		}
+	}
+	written := topLevelFields(&doc.Spec)
+	for name := range known {
+		if _, found := written[strings.ToLower(strings.ReplaceAll(name, "_", ""))]; found {
+			return false
+		}
+	}
+	return len(known) > 0 && len(written) > 0
 }
 
 // topLevelFields returns the keys of a mapping in lower case, with their scalar values.

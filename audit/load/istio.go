@@ -117,7 +117,9 @@ func isNull(n *yaml.Node) bool {
 
 func (e *encoder) unknownField(f pair, path string) {
 	if len(e.warnings) < maxWarnings {
-		e.warnings = append(e.warnings, *problemf(f.line, "unknown field %q: the API server drops it", path))
+		p := problemf(f.line, "unknown field %q: the API server drops it", path)
+		p.unknownField = path
+		e.warnings = append(e.warnings, *p)
 	}
 }
 

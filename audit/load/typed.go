@@ -90,7 +90,9 @@ func (it *item) strictError(text string) (p *problem, repeated bool) {
 	if m[2] == "status" || strings.HasPrefix(m[2], "status.") {
 		return nil, false
 	}
-	return problemf(line, "unknown field %q: it has no effect", m[2]), false
+	p = problemf(line, "unknown field %q: it has no effect", m[2])
+	p.unknownField = m[2]
+	return p, false
 }
 
 // typeError words an error of decoding.

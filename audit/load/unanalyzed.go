@@ -24,6 +24,8 @@ type parsedText struct {
 	deployer   source.Deployer
 	hash       uint64 // of the text
 	unanalyzed []render.Unanalyzed
+
+	providerResources []render.Unanalyzed
 }
 
 var textSeed = maphash.MakeSeed()
@@ -188,8 +190,16 @@ func trafficDigest(o Object) string {
 func (p *parser) summarize(summary *render.Summary) {
 	summary.Definitions = map[source.ID][]render.Definition{}
 	first := map[source.ID]Object{}
+	summary.Unanalyzed = append(summary.Unanalyzed, p.usedProviderResources()...)
 	for _, t := range p.parsed {
 		summary.Unanalyzed = append(summary.Unanalyzed, t.unanalyzed...)
+		for _, field := range t.unknownFields {
+			if field.isIstio {
+				summary.NewerFields = append(summary.NewerFields, field.Unanalyzed)
+			} else {
+				summary.Unanalyzed = append(summary.Unanalyzed, field.Unanalyzed)
+			}
+		}
 		for _, o := range t.objects {
 			id := idOf(o)
 			if !configuresTraffic(id) && id.Group != "apps" {

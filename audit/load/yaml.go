@@ -16,6 +16,8 @@ import (
 type problem struct {
 	line int // in the document's file; 0: somewhere in the document
 	text string
+
+	unknownField string // its path, if that is the problem
 }
 
 func (p *problem) Error() string { return p.text }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
@@ -41,24 +42,30 @@ func (c *Comparison) checkTemplate(before, after *snapshot.Workload) {
 		}
 		return
 	}
+	if maps.Equal(before.Untraced, after.Untraced) {
+		return
+	}
+	inMesh := c.isInMesh(after)
+	if !inMesh && !c.isBehindService(after) {
+		return
+	}
 	all := maps.Clone(before.Untraced)
 	maps.Copy(all, after.Untraced)
 	for _, path := range slices.Sorted(maps.Keys(all)) {
-		if before.Untraced[path] != after.Untraced[path] && c.takesPartInMesh(after) {
+		if effect.Differs(path, before.Untraced[path], after.Untraced[path], inMesh) {
 			c.checkField(after.Ref(), path, "spec.template.spec"+strings.TrimPrefix(path, "pod"))
 		}
 	}
 }
 
-// takesPartInMesh reports whether a workload's pods are in the mesh or behind a Service.
-func (c *Comparison) takesPartInMesh(w *snapshot.Workload) bool {
-	network := c.Head.In(w.Cluster)
-	for _, pod := range network.Pods() {
-		if pod.Namespace == w.Namespace && pod.InMesh() && snapshot.Selects(w.PodLabels, pod.Labels) {
-			return true
-		}
-	}
-	for _, svc := range network.Services() {
+func (c *Comparison) isInMesh(w *snapshot.Workload) bool {
+	return slices.ContainsFunc(c.Head.In(w.Cluster).Pods(), func(pod *dataplane.Pod) bool {
+		return pod.Namespace == w.Namespace && pod.InMesh() && snapshot.Selects(w.PodLabels, pod.Labels)
+	})
+}
+
+func (c *Comparison) isBehindService(w *snapshot.Workload) bool {
+	for _, svc := range c.Head.In(w.Cluster).Services() {
 		if svc.Namespace == w.Namespace && snapshot.Selects(svc.Spec.Selector, w.PodLabels) {
 			return true
 		}

@@ -46,6 +46,9 @@ func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapsho
 		return cmp.Compare(a.Version.Minor, b.Version.Minor)
 	})
 	version, isAssumed := oldest.Version, oldest.Istiod == nil && overrides.IstioVersion == "" && r.Rendering != nil
+	if r.Rendering != nil && version.AtLeast(1, firstUnsupportedMinor, 0) {
+		r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, r.Rendering.NewerFields...)
+	}
 	if isAssumed { // an assumed version says nothing about the CRDs that istiod needs
 		r.Objects = slices.DeleteFunc(r.Objects, isGatewayAPICRD)
 	}

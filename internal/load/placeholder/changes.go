@@ -161,6 +161,12 @@ func (x *index) unknownPods(before *index, backends []*backend, scope string, wi
 			return "Service " + b.key.Namespace + "/" + b.key.Name + ", which are not in the input"
 		}
 	}
+	for _, r := range x.files.Releases {
+		mayBeInScope := r.Namespace == "" || inScope(r.Namespace)
+		if r.DownloadFailed && r.Chart == "" && mayBeInScope && (withoutProxy || x.mayBeInMesh(scope)) {
+			return "the remote resource " + r.Name + ", whose download failed"
+		}
+	}
 	for _, r := range x.unrendered {
 		isSame := func(old release.Release) bool { return old.Namespace == scope && old.Name == r.Name }
 		if r.Namespace == scope && x.namespaces[scope] != nil && x.mayBeInMesh(scope) && r.Chart != "" && (!r.Partial || r.OmitsBackends) &&

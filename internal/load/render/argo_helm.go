@@ -53,6 +53,13 @@ func (s *step) argoRelease(ctx context.Context, in *installation, from *argoSour
 		in.Values.Parameters = append(in.Values.Parameters, helm.Parameter{Name: p.Name, Value: string(text), Literal: true})
 	}
 	docs, _ := s.install(ctx, in)
+	if in.Chart != nil && len(in.Chart.Metadata.Unlocked) > 0 { // "helm dependency build" fails (Helm pkg/downloader/manager.go)
+		s.unevaluated = append(s.unevaluated, Unanalyzed{
+			Digest: "outdated lock", OnlyNew: true,
+			Reason: "The lock file of chart " + in.location.String() +
+				` is out of date, so Argo CD cannot render it. Run "helm dependency update".`,
+		})
+	}
 	return docs
 }
 

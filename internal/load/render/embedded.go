@@ -50,7 +50,7 @@ func Embedded(doc *source.Document) []Unanalyzed {
 // It also returns the literal Gateways among them, because other routes would fail without those.
 func embeddedInValues(r *release.Release) ([]Unanalyzed, []source.Document) {
 	search := embeddedSearch{
-		object: r.Object, namespace: r.Namespace, inValues: true,
+		object: r.Object, namespace: r.Namespace, inValues: true, isPartial: r.Partial,
 		reason: "The resource is defined in the values of Helm release " + r.Name + ", whose chart was not rendered. " +
 			"To render the chart, use --chart-dir or --allow-network.",
 	}
@@ -62,6 +62,7 @@ type embeddedSearch struct {
 	object            result.Ref
 	namespace, reason string
 	inValues          bool
+	isPartial         bool // see release.Release.Partial
 	found             []Unanalyzed
 	gateways          []source.Document
 }
@@ -106,7 +107,10 @@ func (e *embeddedSearch) visit(key string, value any) {
 			e.add("An embedded "+kind, namespace, fields)
 		}
 	case e.inValues && policyValue.MatchString(key) && len(fields)+len(items) > 0 && fields["enabled"] != false:
-		e.add("The setting "+key, e.namespace, value)
+		// The comparison of releases covers a gateway's routes, and knows whether their hosts are new.
+		if isRoute := len((&release.Release{Values: map[string]any{key: value}}).RouteHosts()) > 0; !isRoute || e.isPartial {
+			e.add("The setting "+key, e.namespace, value)
+		}
 	default:
 		e.children(value)
 	}

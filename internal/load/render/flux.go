@@ -45,10 +45,11 @@ type fluxKustomizationSpec struct {
 
 // fluxSource is the spec of a GitRepository, OCIRepository or HelmRepository.
 type fluxSource struct {
-	URL, Ignore string
-	Insecure    bool
-	Suspend     bool
-	Ref         struct{ Branch, Tag, Semver, SemverFilter, Name, Commit, Digest string }
+	URL, Ignore   string
+	Insecure      bool
+	Suspend       bool
+	LayerSelector struct{ MediaType string }
+	Ref           struct{ Branch, Tag, Semver, SemverFilter, Name, Commit, Digest string }
 }
 
 // revision returns the reference that takes precedence.

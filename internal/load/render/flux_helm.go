@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -169,6 +170,7 @@ func (s *step) fluxChart(ctx context.Context, in *installation, release *helmRel
 	case "OCIRepository":
 		in.ref = chartAt(address, cmp.Or(from.Ref.Semver, from.Ref.Tag))
 		in.ref.Digest, in.ref.TagFilter, in.ref.IsTag = from.Ref.Digest, from.Ref.SemverFilter, from.Ref.Semver == ""
+		in.ref.Layer = cmp.Or(from.LayerSelector.MediaType, download.FirstLayer)
 	default:
 		in.ref = helm.Reference{Name: spec.Chart, Version: spec.Version, Repository: address}
 	}

@@ -82,8 +82,10 @@ func (s *step) resourceSet(ctx context.Context) error {
 		}
 	}
 	docs, err := appset.ExpandResourceSet(ctx, s.Pool, append(spec.Steps, spec.ResourceTemplates), inputs, s.controller.Source)
+	seen := map[source.ID]bool{} // of several enabled resources with the same name, the first wins
 	for i := 0; i < len(docs) && err == nil; i++ {
-		if annotation(&docs[i], fluxOperatorGroup+"/reconcile") != "disabled" {
+		if annotation(&docs[i], fluxOperatorGroup+"/reconcile") != "disabled" && !seen[docs[i].ID] {
+			seen[docs[i].ID] = !docs[i].Invalid
 			err = spec.CommonMetadata.addTo(&docs[i])
 			s.docs = append(s.docs, docs[i])
 		}

@@ -113,6 +113,7 @@ func (s *step) helmfileChart(ctx context.Context, r *helmfile.Release, at helmfi
 		}})
 		return docs, true, err
 	}
+	s.hideSecretKeys(ctx, in, r.SecretKeys)
 	docs, complete = s.install(ctx, in)
 	return docs, complete, nil
 }
@@ -147,6 +148,7 @@ func (s *step) helmfileInstallation(r *helmfile.Release, alias string) *installa
 			s.substitution.placeholders = append(s.substitution.placeholders, u.Name)
 			continue
 		}
+		in.hasSecretValues = in.hasSecretValues || !u.IsOutput
 		in.hide(valuePath{u.Name, u.Name}, u.Digest)
 		in.hidden[len(in.hidden)-1].description = u.Description
 		s.assume("mesh-audit reads no secrets and runs no commands, so the release was evaluated with placeholders for their values")

@@ -134,7 +134,9 @@ type Summary struct {
 	Destinations, HelmfileEnvironments []string
 
 	// A comparison uses the following fields. Loading adds the facts that need decoded resources.
-	Unanalyzed  []Unanalyzed
+	Unanalyzed []Unanalyzed
+	// NewerFields are the unknown fields of Istio resources. They are unanalyzed if Istio is newer than the supported versions.
+	NewerFields []Unanalyzed
 	Adopted     []Adopted
 	Unset       []string // the variables that have placeholders, in the order of their first use
 	Removed     []Edit   // of Helm values, in no particular order
@@ -153,6 +155,7 @@ type Summary struct {
 	empty          []*entry // see entry.isEmpty
 	unconfirmed    []string // see collectUnconfirmed
 	overlays       []string // those of unconfirmed that modify a kustomization that might be deployed on its own
+	newOverlays    []string // those of overlays that the base lacks
 	hasDestination bool
 	downloaded     map[result.Ref]bool // by step.key
 	builds         map[string]*builtKustomization

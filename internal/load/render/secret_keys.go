@@ -2,8 +2,10 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -51,6 +53,9 @@ var apiFields = sync.OnceValue(func() map[string]bool {
 	return names
 })
 
+// IsAPIField reports whether Kubernetes, Istio or Envoy has a field with this name.
+func IsAPIField(name string) bool { return apiFields()[name] }
+
 // wellKnownKey matches the labels, annotations and environment variables of Istio and Kubernetes.
 var wellKnownKey = regexp.MustCompile(`^([a-z.]+\.)?(istio|kubernetes|k8s)\.io/|^(PILOT|ISTIO|ENABLE)_[A-Z0-9_]+$`)
 
@@ -91,4 +96,72 @@ func (in *installation) hideKey(parent valuePath, key string) string {
 
 func containsWord(text []byte, word string) bool {
 	return bytes.Contains(text, []byte(word)) && regexp.MustCompile(`\W`+regexp.QuoteMeta(word)+`\W`).Match(text)
+}
+
+// minSecretLength is the length from which a secret is also recognized inside a longer text.
+const minSecretLength = 6
+
+// hideSecretKeys replaces the keys of a helmfile's secrets that the chart does not define. The helmfile's templates can have
+// copied them anywhere, and the placeholders of the values below them are derived from them.
+func (s *step) hideSecretKeys(ctx context.Context, in *installation, keys []string) {
+	if len(keys) == 0 || in.location.IsZero() {
+		return
+	}
+	in.hasSecretValues = true
+	in.publicText = sync.OnceValue(func() []byte {
+		chart, _ := s.store.Load(ctx, in.location, false) // installing the release reports errors
+		return chart.Text()
+	})
+	values := len(in.hidden)
+	renamed := map[string]string{}
+	for _, key := range keys {
+		if shown := in.hideKey(valuePath{}, key); shown != key {
+			renamed[key] = shown
+		}
+	}
+	for i := range in.hidden[:values] {
+		h := &in.hidden[i]
+		for _, key := range keys {
+			h.path.shown = strings.Trim(strings.ReplaceAll("."+h.path.shown+".", "."+key+".", "."+cmp.Or(renamed[key], key)+"."), ".")
+		}
+		if h.path.shown != h.path.actual && strings.HasPrefix(h.placeholder, "var-") { // addresses and ports reveal nothing
+			renamed[h.placeholder] = cmp.Or(renamed[h.placeholder], source.Placeholder(h.path.shown))
+			h.placeholder = renamed[h.placeholder]
+		}
+	}
+	var pairs []string
+	for _, old := range slices.Backward(slices.Sorted(maps.Keys(renamed))) { // a text comes before its prefixes
+		if len(old) >= minSecretLength {
+			pairs = append(pairs, old, renamed[old])
+		}
+	}
+	replacer := strings.NewReplacer(pairs...)
+	replace := func(text string) string { return cmp.Or(renamed[text], replacer.Replace(text)) }
+	in.Values.Merged, _ = replaceTexts(in.Values.Merged, replace).(map[string]any)
+	in.Values.Parameters = slices.Clone(in.Values.Parameters)
+	for i := range in.Values.Parameters {
+		p := &in.Values.Parameters[i]
+		p.Name, p.Value = replace(p.Name), replace(p.Value)
+	}
+}
+
+// replaceTexts returns a copy of a value with other keys and strings.
+func replaceTexts(value any, replace func(string) string) any {
+	switch v := value.(type) {
+	case string:
+		return replace(v)
+	case map[string]any:
+		out := map[string]any{}
+		for key, field := range v {
+			out[replace(key)] = replaceTexts(field, replace)
+		}
+		return out
+	case []any:
+		out := make([]any, len(v))
+		for i, item := range v {
+			out[i] = replaceTexts(item, replace)
+		}
+		return out
+	}
+	return value
 }

@@ -36,7 +36,7 @@ const (
 	WithoutUnconfirmed            // no unconfirmed path is in either mesh
 	WithoutAdopted                // the paths that the change starts to deploy are not in the base
 	WithGatewayPods               // another repository installs the pods of the Gateways that select no installed gateway
-	WithMoves                     // see KeepsMoves; renamed variables also keep their values
+	WithMoves                     // see KeepsMoves; renamed variables also keep their values, and new overlays are not deployed
 )
 
 // Trial repeats a comparison under an assumption about some files.
@@ -52,7 +52,7 @@ type Trial struct {
 
 // OmitsFiles reports whether the trial removes its files from both meshes.
 func (t Trial) OmitsFiles() bool {
-	return t.Assumes == WithoutOverlays || t.Assumes == WithoutUnconfirmed
+	return t.Assumes == WithoutOverlays || t.Assumes == WithoutUnconfirmed || t.Assumes == WithMoves
 }
 
 // Trials returns the trials for the files of two sides. A side that does not consist of manifests is empty.

@@ -106,10 +106,11 @@ type Scope int
 
 // The scopes of an unanalyzed part.
 const (
-	AffectsProxies Scope = iota
-	AffectsPods          // with or without a proxy
-	AffectsNothing       // it is not deployed, which the author of a change might not intend
-	NoticeOnly           // the options omit it, or no route depends on it
+	AffectsProxies  Scope = iota
+	AffectsPods           // with or without a proxy
+	AffectsGateways       // only if its namespace has one
+	AffectsNothing        // it is not deployed, which the author of a change might not intend
+	NoticeOnly            // the options omit it, or no route depends on it
 )
 
 // ignoredFile is a file that the walk does not read, although something else might deploy it.

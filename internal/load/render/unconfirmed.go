@@ -3,9 +3,12 @@ package render
 import (
 	"regexp"
 	"slices"
+	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // baseDirectory matches the conventional names of kustomizations that only overlays deploy.
@@ -28,10 +31,25 @@ func (r *run) collectUnconfirmed() {
 		restricts := slices.ContainsFunc(docs, func(doc source.Document) bool { return slices.Contains(restrictiveKinds, doc.Kind) })
 		if e.kind == kustomizationEntry && modifiesSibling(e) {
 			summary.unconfirmed, summary.overlays = append(summary.unconfirmed, e.name), append(summary.overlays, e.name)
+			if r.Base != nil && !r.Base.hasEntry(e.key) {
+				summary.newOverlays = append(summary.newOverlays, e.name)
+			}
 		} else if restricts && len(summary.deployed) > 0 {
 			summary.unconfirmed = append(summary.unconfirmed, e.name)
 		}
 	}
+}
+
+// NewOverlays returns the unconfirmed overlays that a change adds, with the gaps that replace any failures that they cause.
+func NewOverlays(base, head *Summary) (names []string, gaps []result.Gap) {
+	if len(effect.Unmatched(base.overlays, head.overlays, strings.Clone)) > 0 { // the change might rename one
+		return nil, nil
+	}
+	for _, name := range head.newOverlays {
+		gaps = append(gaps, effect.Unknown(fileRef(name), "Requests fail with this new overlay, but nothing in the input shows "+
+			"that it is deployed. If it is deployed, name it with -f. Otherwise, skip it with --exclude."))
+	}
+	return head.newOverlays, gaps
 }
 
 func modifiesSibling(overlay *entry) bool {

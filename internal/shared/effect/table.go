@@ -1,6 +1,10 @@
 package effect
 
-import "strings"
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
 
 // table has a row for each field of the pod spec, its containers and the Service spec.
 // The model reads the image, arguments and environment of Istio's own containers, although they are inert for applications.
@@ -12,7 +16,7 @@ var table = rows(
 		resourceClaims resources hostnameOverride schedulingGroup evictionResponders`},
 	group{"pod.", NotAnalyzed, "It changes how the pod resolves names.", "hostAliases dnsConfig.nameservers"},
 	group{"pod.", Unverifiable, "Check that the pod still resolves the short names that it uses.", "dnsConfig.searches dnsConfig.options"},
-	group{"pod.", NotAnalyzed, "It can keep Istio from capturing the pod's traffic.", "runtimeClassName hostUsers os"},
+	group{"pod.", NotAnalyzed, "It can keep Istio from capturing the pod's traffic.", captureFields},
 	group{"pod.", Unverifiable, "The pod receives no requests until a controller clears the gate.", "readinessGates schedulingGates"},
 
 	group{"pod.securityContext.", Modeled, "", "runAsUser runAsGroup"},
@@ -36,6 +40,20 @@ var table = rows(
 		"externalIPs loadBalancerIP loadBalancerClass allocateLoadBalancerNodePorts ports.nodePort"},
 	group{"service.ports.", Modeled, "", "name protocol appProtocol port targetPort"},
 )
+
+// captureFields cannot affect a pod outside the mesh.
+const captureFields = "runtimeClassName hostUsers os"
+
+// defaults has the values, as JSON, that mean the same as an unset field.
+var defaults = map[string]string{"pod.hostUsers": "true", "pod.os": `{"name":"linux"}`}
+
+// Differs reports whether two values from Untraced can affect a pod differently.
+func Differs(path, before, after string, inMesh bool) bool {
+	if !inMesh && slices.Contains(strings.Fields(captureFields), strings.TrimPrefix(path, "pod.")) {
+		return false
+	}
+	return cmp.Or(before, defaults[path]) != cmp.Or(after, defaults[path])
+}
 
 // group is a shorthand for the rows that differ only in their field. The fields are separated by white space.
 type group struct {

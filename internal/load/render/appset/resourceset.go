@@ -29,7 +29,7 @@ var resourceSetTask = sandbox.Task[resourceSetRequest, []string]{Name: "Resource
 
 func init() { resourceSetTask.ServeIfChild() }
 
-// ExpandResourceSet renders each template for each input. Of several resources with the same name, the first wins.
+// ExpandResourceSet renders each template for each input.
 func ExpandResourceSet(
 	ctx context.Context, pool *sandbox.Pool, templates []ResourceTemplates, inputs []map[string]any, declared result.Source,
 ) (out []source.Document, err error) {
@@ -37,12 +37,10 @@ func ExpandResourceSet(
 		inputs = []parameters{nil}
 	}
 	texts, err := resourceSetTask.Run(ctx, pool, &resourceSetRequest{templates, inputs})
-	seen := map[source.ID]bool{}
 	for _, text := range texts {
 		for _, doc := range source.Split("", []byte(text)) {
-			if doc.Source, doc.Verbatim = declared, false; doc.Invalid || !seen[doc.ID] {
-				seen[doc.ID], out = true, append(out, doc)
-			}
+			doc.Source, doc.Verbatim = declared, false
+			out = append(out, doc)
 		}
 	}
 	return out, err

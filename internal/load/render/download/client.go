@@ -86,6 +86,8 @@ func (c *Client) Refresh(ctx context.Context, ref Reference) (Archive, error) {
 		fetch := c.fromIndex
 		if address.Scheme == "oci" {
 			fetch = c.fromRegistry
+		} else if ref.File != "" {
+			fetch = c.fromURL
 		}
 		archive, err := fetch(ctx, ref, address)
 		if err != nil && ctx.Err() != nil {

@@ -151,6 +151,19 @@ func (c *Client) fromIndex(ctx context.Context, ref Reference, repository *url.U
 	return c.store(ref, data)
 }
 
+// fromURL downloads an archive that a release names directly.
+func (c *Client) fromURL(ctx context.Context, ref Reference, dir *url.URL) (Archive, error) {
+	login, err := c.userConfig().repositoryLogin(dir)
+	if err != nil {
+		return Archive{}, err
+	}
+	data, _, err := get(ctx, c.network.client(dir, dir, login), dir.JoinPath(ref.File), maxArchiveBytes)
+	if err != nil {
+		return Archive{}, login.explain(err)
+	}
+	return c.store(ref, data)
+}
+
 // statusError is an HTTP response other than 200.
 type statusError struct {
 	host string

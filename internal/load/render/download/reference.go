@@ -22,10 +22,24 @@ type Reference struct {
 	IsTag     bool   `json:"ociIsTag,omitempty"`     // Version is a tag, even if it looks like a range; empty means "latest"
 	TagFilter string `json:"ociTagFilter,omitempty"` // a regular expression for the tags that a range considers
 	PlainHTTP bool   `json:"ociPlainHTTP,omitempty"` // the registry might not support TLS
+	// Layer is the media type of the chart's layer. Empty means Helm's type.
+	Layer string `json:"-"`
+
+	// File is the name of an archive directly below Repository, which then needs no index.
+	File string `json:"archiveFile,omitempty"`
 }
 
+// FirstLayer is the value of Reference.Layer that falls back to the first layer, as Flux does without a layerSelector.
+const FirstLayer = "*"
+
+var archiveName = regexp.MustCompile(`^(.+?)(?:-(v?\d+\.\d+\.\d+.*))?\.(?:tgz|tar\.gz)$`)
+
 // Normalized moves a digest or tag out of the name or version, and the directories of an OCI chart's name into the repository.
+// For the URL of an archive, it takes the name and version from the file name.
 func (r Reference) Normalized() Reference {
+	if parts := archiveName.FindStringSubmatch(r.Name); parts != nil && r.File == "" && strings.HasPrefix(r.Repository, "http") {
+		r.File, r.Name, r.Version = parts[0], parts[1], parts[2]
+	}
 	if !strings.HasPrefix(r.Repository, "oci://") {
 		return r
 	}

@@ -38,6 +38,7 @@ var ErrNotAChart = errors.New("the OCI artifact is not a Helm chart")
 type registry struct {
 	*remote.Repository
 	login login
+	layer string // see Reference.Layer
 }
 
 func (c *Client) openRegistry(client *http.Client, host, path string) (*registry, error) {
@@ -60,6 +61,7 @@ func (c *Client) fromRegistry(ctx context.Context, ref Reference, address *url.U
 	if err != nil {
 		return Archive{}, err
 	}
+	r.layer = ref.Layer
 	archive, err := c.pull(ctx, r, ref)
 	dial, failed := errors.AsType[*net.OpError](err)
 	if errors.Is(err, http.ErrSchemeMismatch) && (ref.PlainHTTP || isLoopback(address)) || ref.PlainHTTP && failed && dial.Op == "dial" {
@@ -157,11 +159,24 @@ func (r *registry) manifest(ctx context.Context, reference string) (digest strin
 			return descriptor.Digest.String(), layer, err
 		}
 	}
-	i := slices.IndexFunc(manifest.Layers, func(l ocispec.Descriptor) bool { return slices.Contains(chartLayers, l.MediaType) })
+	i := r.selectLayer(manifest.Layers)
 	if i < 0 {
 		return "", layer, ErrNotAChart
 	}
 	return descriptor.Digest.String(), manifest.Layers[i], nil
+}
+
+// selectLayer returns the index of the layer with the chart, or -1.
+func (r *registry) selectLayer(layers []ocispec.Descriptor) int {
+	types := chartLayers
+	if r.layer != "" && r.layer != FirstLayer {
+		types = []string{r.layer}
+	}
+	i := slices.IndexFunc(layers, func(l ocispec.Descriptor) bool { return slices.Contains(types, l.MediaType) })
+	if i < 0 && r.layer == FirstLayer && len(layers) > 0 {
+		return 0
+	}
+	return i
 }
 
 func (c *Client) storeLayer(ctx context.Context, r *registry, ref Reference, layer ocispec.Descriptor) (Archive, error) {

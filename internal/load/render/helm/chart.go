@@ -37,6 +37,8 @@ type Metadata struct {
 	Dependencies []Reference `json:"dependencies"`
 
 	stale map[string]string // the locked versions that Chart.yaml no longer allows, by dependency
+	// Unlocked are the dependencies that a lock file lacks or contradicts, and that the charts directory does not supply.
+	Unlocked []Reference `json:"-"`
 }
 
 // Chart is the content of a chart directory or archive.
@@ -80,6 +82,12 @@ func ReadMetadata(dir source.Path) (Metadata, error) {
 	}
 	metadata.stale = map[string]string{}
 	for i, dependency := range metadata.Dependencies {
+		isLocked := slices.ContainsFunc(lock.Dependencies, func(locked Reference) bool {
+			return locked.Name == dependency.Name && satisfies(locked.Version, dependency.Version)
+		})
+		if len(lock.Dependencies) > 0 && !isLocked && FindIn(dir.Join("charts"), Reference{Name: dependency.Name}).IsZero() {
+			metadata.Unlocked = append(metadata.Unlocked, dependency)
+		}
 		for _, locked := range lock.Dependencies {
 			if locked.Name != dependency.Name {
 				continue

@@ -237,6 +237,9 @@ func (s *Store) Unavailable(ref Reference) string {
 	} else if ref.Version != "" {
 		args = append(args, "--version", ref.Version)
 	}
+	if ref.File != "" {
+		args = []string{"pull", address.JoinPath(ref.File).String()}
+	}
 	if len(s.Dirs) > 0 {
 		return text + "Use --allow-network, or run: helm " + shell.Join(append(args, "--destination", s.Dirs[0])...)
 	}

@@ -49,6 +49,9 @@ var errorLine = regexp.MustCompile(`\bline \d+`)
 
 // MergeText adds values from YAML.
 func (v *Values) MergeText(from result.Source, text []byte) error {
+	if err := source.CheckNesting(from.File, text); err != nil {
+		return err
+	}
 	values, err := loader.LoadValues(bytes.NewReader(text))
 	if err != nil { // the parser's message can quote values
 		if line := errorLine.FindString(err.Error()); line != "" {

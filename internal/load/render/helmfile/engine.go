@@ -128,13 +128,18 @@ func (e *engine) requiredEnv(name string) string {
 	return e.unknown(variablePrefix+name, name)
 }
 
-// exec runs nothing. The unknown output depends on the command and on the files that it names.
+// exec runs nothing. The unknown output depends on the command and on the files and directories that it names.
 func (e *engine) exec(command string, args []any, input ...string) string {
 	identity := []any{command, args, input}
 	for word := range strings.FieldsSeq(command + " " + fmt.Sprintln(args...)) {
 		identity = append(identity, e.file(word).Text)
+		if name, _, _ := strings.Cut(word, "/*"); strings.Trim(name, "./") != "" {
+			identity = append(identity, e.file(name).Entries)
+		}
 	}
-	return e.unknown(fmt.Sprintf("the output of exec %q", command), "exec-"+source.Digest(command, args)[:6], identity...)
+	output := e.unknown(fmt.Sprintf("the output of exec %q", command), "exec-"+source.Digest(command, args)[:6], identity...)
+	e.out.Unknowns[len(e.out.Unknowns)-1].IsOutput = true
+	return output
 }
 
 func (e *engine) file(name string) file {

@@ -7,9 +7,10 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"maps"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -44,6 +45,8 @@ type Inputs struct {
 	Files       []string // from the repository's root
 	Unavailable []string // values files outside the repository
 	Unknowns    []Unknown
+	// SecretKeys are the map keys that only secrets files contain. They can be data, such as API keys.
+	SecretKeys []string
 }
 
 // Unknown is a value that only the real deployment has. Templates see its placeholder.
@@ -51,6 +54,7 @@ type Unknown struct {
 	Description       string // a noun phrase
 	Name, Placeholder string
 	Digest            string // changes if the real value might change
+	IsOutput          bool   // of a command
 }
 
 // IsVariable reports whether Options.Variables can supply the value.
@@ -76,22 +80,27 @@ type evaluation struct {
 	Options
 	execute func(*request) (response, error)
 	reads   int
+	public  map[string]string // the texts of the files without secrets, by name
 	out     Result
 }
 
 // Evaluate reads a helmfile and the files that it includes.
 func Evaluate(ctx context.Context, file source.Path, o Options) *Result {
 	e := &evaluation{Options: o, execute: func(r *request) (response, error) { return task.Run(ctx, o.Pool, r) }}
-	e.out.Err = e.visit(file, nil, o.Selectors, nil)
+	e.public = map[string]string{}
+	e.out.Err = (&scope{evaluation: e, Inputs: &e.out.Inputs}).visit(file, nil, inclusion{Selectors: o.Selectors}, nil)
+	e.listSecretKeys()
 	e.out.Environments = slices.Compact(slices.Sorted(slices.Values(e.out.Environments)))
 	return &e.out
 }
 
-func (e *evaluation) visit(file source.Path, overrides tree, selectors []string, parents []source.Path) error {
+// visit reads a helmfile in a new scope. parent is nil for the first file.
+func (s *scope) visit(file source.Path, parent *state, how inclusion, parents []source.Path) error {
 	if len(parents) > maxDepth || slices.Contains(parents, file) {
 		return fmt.Errorf("%s: %w", file, errTooLarge)
 	}
-	s := &scope{evaluation: e, Inputs: &e.out.Inputs, dir: file.Dir(), overrides: overrides}
+	e, selectors := s.evaluation, how.Selectors
+	s.dir = file.Dir()
 	st, err := s.load(file, 0)
 	_, isDefined := st.Environments[e.Environment]
 	if !isDefined && e.Environment != DefaultEnvironment && len(st.Environments) > 0 {
@@ -99,11 +108,12 @@ func (e *evaluation) visit(file source.Path, overrides tree, selectors []string,
 	} else if err != nil {
 		return err
 	}
+	st.inherit(parent, how.Inherits)
 	for _, child := range st.Helmfiles {
 		if child.SelectorsInherited || child.Selectors == nil {
 			child.Selectors = selectors
 		}
-		err = cmp.Or(err, s.include(child, st.MissingFileHandler, append(slices.Clone(parents), file)))
+		err = cmp.Or(err, s.include(child, st, append(slices.Clone(parents), file)))
 	}
 	first := len(e.out.Releases)
 	for _, spec := range st.Releases {
@@ -115,7 +125,7 @@ func (e *evaluation) visit(file source.Path, overrides tree, selectors []string,
 	return err
 }
 
-func (s *scope) include(child inclusion, missingFileHandler string, parents []source.Path) error {
+func (s *scope) include(child inclusion, st *state, parents []source.Path) error {
 	layers, err := s.layers(child.Values, "", false)
 	if err != nil {
 		return err
@@ -127,21 +137,42 @@ func (s *scope) include(child inclusion, missingFileHandler string, parents []so
 	files := pattern.Glob()
 	if isRemote(child.Path) {
 		s.out.Remote = append(s.out.Remote, Remote{child.Path, merged(layers)})
-	} else if len(files) == 0 && cmp.Or(missingFileHandler, "Error") == "Error" {
+	} else if len(files) == 0 && cmp.Or(st.MissingFileHandler, "Error") == "Error" {
 		return fmt.Errorf("%s: cannot include %s: %w", file, pattern, fs.ErrNotExist)
 	}
 	for _, at := range files {
-		err = cmp.Or(err, s.visit(at, merged(layers), child.Selectors, parents))
+		own := &scope{evaluation: s.evaluation, Inputs: s.Inputs, overrides: merged(layers)}
+		if slices.Contains(child.Inherits, "environments") {
+			own.defaults, own.environment = s.defaults, mergeState(s.environment, s.overrides)
+		}
+		err = cmp.Or(err, own.visit(at, st, child, parents))
 	}
 	return err
 }
 
 func (r *Release) matches(selector string) bool {
-	all := labels.Set{"name": r.Name, "namespace": r.Namespace, "chart": r.Chart[strings.LastIndexByte(r.Chart, '/')+1:]}
-	maps.Copy(all, r.spec.Labels)
 	parsed, err := labels.Parse(selector)
 	if err != nil {
 		r.Error = fmt.Sprintf("invalid selector %q", selector)
 	}
-	return err != nil || parsed.Matches(all)
+	return err != nil || parsed.Matches(labels.Set(r.spec.Labels))
+}
+
+var keyWord = regexp.MustCompile(`[\w-]+`)
+
+// listSecretKeys gives each release the keys of its own secrets and of the environment's, unless another file shows them.
+func (e *evaluation) listSecretKeys() {
+	shown := sync.OnceValue(func() map[string]bool {
+		words := map[string]bool{}
+		for _, text := range e.public {
+			for _, word := range keyWord.FindAllString(text, -1) {
+				words[word] = true
+			}
+		}
+		return words
+	})
+	for i := range e.out.Releases {
+		r := &e.out.Releases[i]
+		r.SecretKeys = slices.DeleteFunc(slices.Concat(r.SecretKeys, e.out.SecretKeys), func(key string) bool { return shown()[key] })
+	}
 }

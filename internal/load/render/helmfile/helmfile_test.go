@@ -2,6 +2,7 @@ package helmfile
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -37,18 +38,33 @@ var examples = map[string]string{
 	web + "wait: true\n- {name: a, chart: a/b, needs: [web]}":     "<nil> []",
 	web + "version: a{{`{{ .Release.Name }}`}}":                   "suffix .gotmpl",
 	web + "version: '{{ .Environment.Name }}'":                    "<nil> []",
+	web + "values: ['helmfile.*']":                                "matches several files",
+	web + "resolveOCIVersions: true":                              "<nil> []",
+	web + "values: [{a: '{{ .Environment.Name }}'}]":              "map[a:{{ .Environment.Name }}]",
+	web + "valuesPathPrefix: la\n  values: [bel.gotmpl]":          "map[label:web]",
+	web + "installed: false\n  inherit: [{template: a}]\ntemplates: {a: {installed: true}}": "disabled=false",
+	web + "values: [{a: " + strings.Repeat("[", 1001) + strings.Repeat("]", 1001) + "}]":    "nested more than 1000",
+
+	"values: [{v: 1}]\nenvironments: {default: {values: [{v: null}]}}\n---\n" + web + "version: '{{ .Values.v }}'": "repo/web 1",
+
+	"environments: {default: {values: [{v: 3}]}}\nhelmfiles: [{path: child.gotmpl, inherits: [environments]}]": "repo/web 3",
+
+	"environments: {default: {mergeStrategy: fallback, values: [{a: 4}, v.gotmpl]}}\n---\nbases: [child.gotmpl]": "repo/web 4",
+
 	"releases: 3": "line 1",
 }
 
 func describe(t *testing.T, pool *sandbox.Pool, text string) string {
 	files := fstest.MapFS{
 		"helmfile.yaml": {Data: []byte(text)}, "secret.yaml": {Data: []byte("password: hunter2")},
+		"label.gotmpl": {Data: []byte("label: {{ .Release.Labels.name }}")}, "v.gotmpl": {Data: []byte("v: {{ .Values.a }}")},
+		"child.gotmpl":  {Data: []byte(web + "version: {{ .Values.v }}")},
 		"helmfile.lock": {Data: []byte("dependencies: [{name: web, version: 1.2.3}]")},
 	}
 	out := Evaluate(t.Context(), source.Open(files, "helmfile.yaml"), Options{DefaultEnvironment, map[string]string{"SET": "5"}, nil, pool})
 	description := fmt.Sprintln(out.Err, out.Problems)
 	for _, r := range out.Releases {
-		description += fmt.Sprintln(r.Source, r.Chart, r.Version, r.Values, r.Error)
+		description += fmt.Sprintln(r.Source, r.Chart, r.Version, r.Values, r.Error, "disabled="+strconv.FormatBool(r.Disabled))
 	}
 	return description
 }

@@ -30,6 +30,7 @@ type releaseSpec struct {
 	SetString             []setting     `yaml:"setString"`
 	SetTemplate           []setting     `yaml:"setTemplate"`
 	ValuesTemplate        []any         `yaml:"valuesTemplate"`
+	ValuesPathPrefix      string        `yaml:"valuesPathPrefix"`
 	InstalledTemplate     string        `yaml:"installedTemplate"`
 	ConditionTemplate     string        `yaml:"conditionTemplate"`
 	MissingFileHandler    string        `yaml:"missingFileHandler"`
@@ -89,6 +90,7 @@ func (s *scope) newRelease(st *state, spec releaseSpec) Release {
 	r, own := Release{Source: spec.Source}, *s
 	own.Inputs, own.release, own.namespace = &r.Inputs, &spec, st.Namespace
 	err := own.expand(st)
+	extend(&spec, releaseSpec{Labels: map[string]string{"name": spec.Name, "namespace": spec.Namespace, "chart": path.Base(spec.Chart)}})
 	r.Name, r.Namespace, r.spec = cmp.Or(spec.Name, "unnamed"), spec.Namespace, &spec
 	r.Location = s.locateChart(st, cmp.Or(spec.Chart, spec.Directory), spec.Version)
 	if spec.KubeContext != st.HelmDefaults.KubeContext && spec.KubeContext != s.context {
@@ -123,10 +125,18 @@ func (s *scope) inherit(st *state, spec releaseSpec, depth int) (out releaseSpec
 				value.SetZero()
 			}
 		}
-		extend(&out, template)
+		out.add(template)
 	}
-	extend(&out, spec)
+	out.add(spec)
 	return out, nil
+}
+
+// add applies a later template, or the release itself. helmfile's merge treats false as empty, so it cannot override true.
+func (r *releaseSpec) add(layer releaseSpec) {
+	if r.Installed == "true" {
+		layer.Installed = ""
+	}
+	extend(r, layer)
 }
 
 // expand applies the release's templates, and evaluates the expressions in its fields.
@@ -161,7 +171,7 @@ func (s *scope) expand(st *state) (err error) {
 	for _, list := range [][]any{r.Values, r.Secrets} {
 		for i := range list {
 			if name, isFile := list[i].(string); isFile {
-				list[i] = expanded(name)
+				list[i] = r.ValuesPathPrefix + expanded(name)
 			}
 		}
 	}

@@ -11,7 +11,6 @@ import (
 
 	"dario.cat/mergo"
 	yaml "go.yaml.in/yaml/v3"
-	"helm.sh/helm/v4/pkg/chart/v2/loader"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -53,7 +52,9 @@ type inclusion struct {
 	Path               string
 	Values             []any
 	Selectors          []string
+	Inherits           []string
 	SelectorsInherited bool `yaml:"selectorsInherited"`
+	Other              tree `yaml:",inline"`
 }
 
 // UnmarshalYAML also accepts a path alone.
@@ -123,6 +124,9 @@ func (s *scope) parse(file source.Path, part string, depth int) (st state, err e
 	if !isTemplate && text != part && (strings.Contains(text, "{{") || yaml.Unmarshal([]byte(part), new(state)) != nil) {
 		s.out.Problems = append(s.out.Problems, Problem{result.Source{File: file.String()}, "templates need the suffix .gotmpl in version 1"})
 	}
+	if err := source.CheckNesting(file.String(), []byte(text)); err != nil {
+		return st, err
+	}
 	for _, doc := range source.Cut(file.String(), []byte(text)) {
 		var own state
 		if err := yaml.Unmarshal([]byte(strings.Repeat("\n", doc.Source.Line-1)+string(doc.Text)), &own); err != nil {
@@ -130,8 +134,55 @@ func (s *scope) parse(file source.Path, part string, depth int) (st state, err e
 		}
 		extend(&st, own)
 	}
+	if !isTemplate && text != part {
+		keepInlineExpressions(part, st.Releases)
+	}
 	locate(st.Releases, file, part)
 	return st, nil
+}
+
+// keepInlineExpressions restores the inline values of a file that is valid without rendering. Version 1 passes them to Helm as text.
+func keepInlineExpressions(part string, releases []releaseSpec) {
+	var written state
+	if yaml.Unmarshal([]byte(part), &written) != nil || len(written.Releases) != len(releases) {
+		return
+	}
+	for i, r := range written.Releases {
+		if len(r.Values) != len(releases[i].Values) || len(r.Set) != len(releases[i].Set) {
+			continue
+		}
+		releases[i].Set, releases[i].SetString = r.Set, r.SetString
+		for j, entry := range r.Values {
+			if _, isFile := entry.(string); !isFile {
+				releases[i].Values[j] = entry
+			}
+		}
+	}
+}
+
+// inherit fills the categories that an included helmfile takes from its parent. Its own settings take precedence.
+func (st *state) inherit(parent *state, categories []string) {
+	var shared state
+	for _, category := range categories {
+		switch category {
+		case "repositories":
+			st.Repositories = slices.Concat(st.Repositories, parent.Repositories)
+		case "apiVersions":
+			st.APIVersions = slices.Concat(parent.APIVersions, st.APIVersions)
+		case "helmDefaults":
+			shared.HelmDefaults = parent.HelmDefaults
+		case "commonLabels":
+			shared.CommonLabels = parent.CommonLabels
+		case "kubeVersion":
+			shared.KubeVersion = parent.KubeVersion
+		case "templates":
+			templates := map[string]releaseSpec{}
+			maps.Copy(templates, parent.Templates)
+			maps.Copy(templates, st.Templates)
+			st.Templates = templates
+		}
+	}
+	_ = mergo.Merge(st, shared) // fails only for different types
 }
 
 var nameField = regexp.MustCompile(`\bname: *["']?([\w.-]+)`)
@@ -183,13 +234,15 @@ func (s *scope) apply(part *state, depth int) error {
 	selected := all.Environments[s.Environment]
 	handler := cmp.Or(selected.MissingFileHandler, all.MissingFileHandler)
 	defaults, defaultsErr := s.layers(all.Values, "", false)
-	values, valuesErr := s.layers(selected.Values, handler, false)
+	reader := *s
+	reader.seesEarlierLayers = selected.MergeStrategy == "fallback"
+	values, valuesErr := reader.layers(selected.Values, handler, false)
 	secrets, secretsErr := s.layers(selected.Secrets, handler, true)
-	if selected.MergeStrategy == "fallback" {
-		slices.Reverse(values)
+	if reader.seesEarlierLayers {
+		values = []Layer{{Values: firstWins(values)}}
 	}
-	s.defaults = loader.MergeMaps(s.defaults, merged(defaults))
-	s.environment = loader.MergeMaps(s.environment, merged(append(values, secrets...)))
+	s.defaults = mergeState(s.defaults, merged(defaults))
+	s.environment = mergeState(s.environment, merged(append(values, secrets...)))
 	s.context = cmp.Or(s.context, selected.KubeContext)
 	return cmp.Or(defaultsErr, valuesErr, secretsErr)
 }

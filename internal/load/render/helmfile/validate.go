@@ -23,8 +23,8 @@ const (
 		forceConflicts forceGoGetter helmStuckGrace historyMax insecureSkipTLSVerify keyring kubedogBurst kubedogQPS missingFileHandlerConfig
 		plainHttp recreatePods reuseValues rollbackOnFailure serverSide skipCRDs skipDeps skipKinds skipRefresh skipSchemaValidation
 		suppressDiff suppressOutputLineRegex syncArgs syncReleaseLabels takeOwnership templateArgs timeout trackFailedLogs trackFailOnError
-		trackKinds trackLogs trackMode trackResources trackTimeout unitTests updateStrategy valuesPathPrefix verify verifyTemplate wait
-		waitForJobs waitRetries waitTemplate`
+		trackKinds trackLogs trackMode trackResources trackTimeout unitTests updateStrategy verify verifyTemplate wait
+		waitForJobs waitRetries waitTemplate resolveOCIVersions`
 )
 
 // validate checks one file, whose releases cannot need those of another file.
@@ -43,6 +43,9 @@ func validate(file result.Source, st *state, releases []Release) (problems []Pro
 	checkKeys(file, st.HelmDefaults.Other, otherReleaseKeys)
 	for _, name := range slices.Sorted(maps.Keys(st.Environments)) {
 		checkKeys(file, st.Environments[name].Other, "missingFileHandlerConfig")
+	}
+	for _, child := range st.Helmfiles {
+		checkKeys(file, child.Other, "")
 	}
 	defined, enabled := map[[2]string]bool{}, map[[3]string]bool{}
 	for _, r := range releases {

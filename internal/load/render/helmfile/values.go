@@ -55,16 +55,17 @@ type scope struct {
 	overrides             tree // from the including helmfile
 	namespace, context    string
 	release               *releaseSpec // nil outside a release
+	seesEarlierLayers     bool         // the merge strategy is "fallback"
 }
 
 func (s *scope) values() tree {
-	return loader.MergeMaps(s.defaults, loader.MergeMaps(s.environment, s.overrides))
+	return mergeState(s.defaults, mergeState(s.environment, s.overrides))
 }
 
 func (s *scope) data() tree {
 	data := tree{
 		"Values": s.values(), "Namespace": s.namespace,
-		"Environment": tree{"Name": s.Environment, "KubeContext": s.context, "Values": loader.MergeMaps(s.environment, s.overrides)},
+		"Environment": tree{"Name": s.Environment, "KubeContext": s.context, "Values": mergeState(s.environment, s.overrides)},
 	}
 	if data["StateValues"] = data["Values"]; s.release != nil {
 		r := s.release
@@ -81,6 +82,7 @@ func (s *scope) read(at source.Path) (string, error) {
 	}
 	s.Files = append(s.Files, at.From(at.Root()))
 	text, err := at.Read()
+	s.public[at.Key()] = string(text)
 	return strings.ReplaceAll(string(text), "\r\n", "\n"), err
 }
 
@@ -155,9 +157,15 @@ func (s *scope) layers(entries []any, handler string, areSecrets bool) (out []La
 			continue
 		case isMissing:
 			return nil, fmt.Errorf("cannot read %s: %w", s.dir.Join(name), fs.ErrNotExist)
+		case s.release != nil && len(files) > 1:
+			s.out.Problems = append(s.out.Problems, Problem{s.release.Source, "the pattern " + name + " of a release matches several files"})
 		}
 		for _, at := range files {
-			layer, err := s.readLayer(at, areSecrets)
+			reader := *s
+			if s.seesEarlierLayers {
+				reader.defaults = mergeState(firstWins(out), s.defaults)
+			}
+			layer, err := reader.readLayer(at, areSecrets)
 			if err != nil {
 				return nil, err
 			}
@@ -188,8 +196,14 @@ func (s *scope) readLayer(at source.Path, isSecret bool) (Layer, error) {
 	if isSecret {
 		delete(values, "sops")
 		written = ""
+		delete(s.public, at.Key())
+		s.SecretKeys = append(s.SecretKeys, keysOf(values)...)
 	}
+	first := len(s.Unknowns)
 	values, _ = s.hide(values, isSecret).(tree)
+	for i := first; isSecret && i < len(s.Unknowns); i++ { // the path can contain a secret key
+		s.Unknowns[i].Description = "a secret value in " + at.String()
+	}
 	return Layer{values, at.From(at.Root()), written}, nil
 }
 
@@ -199,6 +213,41 @@ func merged(layers []Layer) (out tree) {
 		out = loader.MergeMaps(out, layer.Values)
 	}
 	return out
+}
+
+// mergeState merges the values of templates. Unlike in Helm, null does not replace a value (helmfile pkg/maputil).
+func mergeState(base, layer tree) tree {
+	out := tree{}
+	maps.Copy(out, base)
+	for key, value := range layer {
+		old, wasMap := out[key].(tree)
+		if fields, isMap := value.(tree); isMap && wasMap {
+			out[key] = mergeState(old, fields)
+		} else if value != nil || out[key] == nil {
+			out[key] = value
+		}
+	}
+	return out
+}
+
+func firstWins(layers []Layer) (out tree) {
+	for _, layer := range layers {
+		out = mergeState(layer.Values, out)
+	}
+	return out
+}
+
+// keysOf returns the map keys at every depth.
+func keysOf(value any) (keys []string) {
+	fields, _ := value.(tree)
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		keys = append(append(keys, key), keysOf(fields[key])...)
+	}
+	items, _ := value.([]any)
+	for _, item := range items {
+		keys = append(keys, keysOf(item)...)
+	}
+	return keys
 }
 
 var secretReference = regexp.MustCompile(`ref\+\w+://`)
@@ -216,7 +265,9 @@ func (s *scope) hide(values any, isSecret bool) any {
 		return source.Placeholder(path)
 	})
 	for _, path := range slices.Sorted(maps.Keys(hidden)) {
-		s.Unknowns = append(s.Unknowns, Unknown{"the secret value " + path, path, source.Placeholder(path), source.Digest(hidden[path])})
+		s.Unknowns = append(s.Unknowns, Unknown{
+			Description: "the secret value " + path, Name: path, Placeholder: source.Placeholder(path), Digest: source.Digest(hidden[path]),
+		})
 	}
 	return values
 }

@@ -119,6 +119,7 @@ func (p *plan) run(ctx context.Context, pool *sandbox.Pool) (*Output, error) {
 		task = &onlineTask
 	} else if p.out.Downloaded {
 		task, r.Hosts = &restrictedTask, b.Hosts.Allowed()
+		r.Users = p.users
 	}
 	for {
 		built, err := task.Run(ctx, pool, r)

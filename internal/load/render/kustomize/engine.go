@@ -39,6 +39,7 @@ type request struct {
 	Unrestricted bool              // a kustomization may load files outside its directory
 	CustomSchema bool
 	Hosts        []string // for restrictedTask
+	Users        []string // in the URLs of the remote resources, each followed by @
 }
 
 type response struct {

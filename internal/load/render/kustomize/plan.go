@@ -32,7 +32,8 @@ type plan struct {
 	partial        bool
 	unlisted       bool // a newer Kustomize might accept a kustomization whose inputs were not listed
 	out            Output
-	err            error // the first one; planning continues in order to list all inputs
+	err            error    // the first one; planning continues in order to list all inputs
+	users          []string // see request
 }
 
 type kustomization struct {
@@ -282,6 +283,9 @@ func (p *plan) documents(key string) []source.Document {
 // remotePrefix is how Kustomize distinguishes a repository or URL from a path (api/internal/git/repospec.go).
 var remotePrefix = regexp.MustCompile(`(?i)^(git::)?([a-z][a-z0-9+.-]*://|[a-z][a-z0-9-]*@|github\.com[/:])`)
 
+// urlUser accepts no character with which the user could end the URL's authority, and so name another host.
+var urlUser = regexp.MustCompile(`^(?:git::)?(?:\w+://)?([\w.+-]+@)`)
+
 func isRemote(dir source.Path, name string) bool {
 	if strings.Contains(name, "\n") || !remotePrefix.MatchString(name) && !strings.Contains(name, "?ref=") {
 		return false
@@ -297,6 +301,9 @@ func (p *plan) omitRemote(k *kustomization, name string) bool {
 	cause := cmp.Or(p.build.Hosts.Check(name), p.offline)
 	if p.build.Network && cause == nil {
 		p.out.Downloaded = true
+		if match := urlUser.FindStringSubmatch(name); match != nil && !slices.Contains(p.users, match[1]) {
+			p.users = append(p.users, match[1])
+		}
 		return false
 	}
 	p.partial = true

@@ -62,8 +62,12 @@ func rewrite(prefix, replacement string) [2]string {
 func runRestricted(r *request) (response, error) {
 	http.DefaultTransport = download.OnlyHosts(r.Hosts)
 	settings := [][2]string{{"http.followRedirects", "false"}, {"url.unknown-host://.insteadOf", ""}}
+	forms := []string{"https://%s/", "http://%s/", "ssh://git@%s/", "git@%s:"}
+	for _, user := range r.Users {
+		forms = append(forms, "https://"+user+"%s/", "http://"+user+"%s/", "ssh://"+user+"%s/", user+"%s:")
+	}
 	for _, host := range r.Hosts {
-		for _, form := range []string{"https://%s/", "http://%s/", "ssh://git@%s/", "git@%s:"} {
+		for _, form := range forms {
 			prefix := fmt.Sprintf(form, host)
 			settings = append(settings, rewrite(prefix, prefix))
 		}

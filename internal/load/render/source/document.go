@@ -53,7 +53,12 @@ func (d *Document) Ref() result.Ref {
 }
 
 // Decode fills a value that has JSON field names, as the Kubernetes tools do.
-func (d *Document) Decode(into any) error { return sigsyaml.Unmarshal(d.Text, into) }
+func (d *Document) Decode(into any) error {
+	if CheckNesting("", d.Text) != nil {
+		return ErrTooDeep
+	}
+	return sigsyaml.Unmarshal(d.Text, into)
+}
 
 // Split returns the documents of a text. A List is replaced by its items.
 func Split(file string, text []byte) []Document {
