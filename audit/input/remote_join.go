@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 )
 
 // remoteVersion is a remote cluster that is being added to one side of a comparison, or to a single mesh.
@@ -151,7 +152,8 @@ func (o *Options) addRemote(ctx context.Context, name string, versions []*remote
 		snapshots = append(snapshots, move.apply(v.files.Snapshot()))
 	}
 	if len(manifests) == 2 {
-		addHiddenChanges(manifests[0].files.Rendering, manifests[1].files.Rendering, true, snapshots[0], snapshots[1])
+		change := &render.Change{Base: manifests[0].files.Rendering, Head: manifests[1].files.Rendering, SeesRemovals: true}
+		addHiddenChanges(change, snapshots[0], snapshots[1])
 	}
 	for i, v := range manifests {
 		v.attach(name, snapshots[i])

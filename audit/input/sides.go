@@ -143,7 +143,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 			c.addIdleClients(base, head)
 			base.dropUnmatchedCronJobPods(head)
 			head.dropUnmatchedCronJobPods(base)
-			c.reportUnanalyzed(base, head)
+			c.reportUnanalyzed(ctx, base, head)
 			s.warnings = slices.Concat(c.replacedClusters(base), c.repairs, render.Warnings(c.baseRead.summary(), c.headRead.summary()))
 			c.listTrials(head)
 			err = c.join(ctx, base, head)

@@ -2,6 +2,8 @@ package input
 
 import (
 	"cmp"
+	"context"
+	"io/fs"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
@@ -24,7 +26,7 @@ func (r *reading) summary() *render.Summary {
 }
 
 // reportUnanalyzed adds a gap for each part of the change that the comparison cannot see.
-func (c *comparison) reportUnanalyzed(base, head *Mesh) {
+func (c *comparison) reportUnanalyzed(ctx context.Context, base, head *Mesh) {
 	before, after := base.Snapshot, head.Snapshot
 	if before == nil || after == nil {
 		return
@@ -41,22 +43,31 @@ func (c *comparison) reportUnanalyzed(base, head *Mesh) {
 			head.Snapshot = overlay.Apply(after, backends, overlay.Options{Overrides: after.Overrides})
 		}
 	}
-	addHiddenChanges(c.baseRead.summary(), cmp.Or(c.headRead, c.overlaid).summary(), c.headRead != nil, base.Snapshot, head.Snapshot)
+	change := &render.Change{Base: c.baseRead.summary(), Head: cmp.Or(c.headRead, c.overlaid).summary(), SeesRemovals: c.headRead != nil}
+	if base.tree != nil && head.tree != nil && c.Rendering.Trial.Assumes == render.SameInput {
+		change.Files = c.repo.Changed(ctx, c.baseRead.revision, c.headRead.revision)
+		change.Trees = [2]fs.FS{base.tree, head.tree}
+		for _, remote := range otherClusters("", c.remoteSets()...) {
+			change.Remotes = append(change.Remotes, remote.Rendering)
+		}
+	}
+	c.Rendering.Outside = addHiddenChanges(change, base.Snapshot, head.Snapshot)
 }
 
 // addHiddenChanges compares two versions of the manifests of one cluster, and adds the changes that the analysis omits to head.
 // A cluster or snapshot does not show which parts changed, and an overlay is not complete enough to show removals.
-func addHiddenChanges(before, after *render.Summary, isComplete bool, base, head *snapshot.Snapshot) {
-	if before == nil || after == nil {
-		return
+// It returns the changed files that are outside the input.
+func addHiddenChanges(change *render.Change, base, head *snapshot.Snapshot) []string {
+	if change.Base == nil || change.Head == nil {
+		return nil
 	}
-	gaps := render.UnanalyzedGaps(before.Unanalyzed, after.Unanalyzed, isComplete, func(part *render.Unanalyzed) bool {
-		return mayAffect(part, base) || mayAffect(part, head)
-	})
-	if isComplete {
-		gaps = slices.Concat(render.CompareDefinitions(before, after), gaps, identityGaps(after.Unanalyzed, base, head))
+	change.MayAffect = func(part *render.Unanalyzed) bool { return mayAffect(part, base) || mayAffect(part, head) }
+	gaps, outside := render.Account(change)
+	if change.SeesRemovals {
+		gaps = slices.Concat(render.CompareDefinitions(change.Base, change.Head), gaps, identityGaps(change.Head.Unanalyzed, base, head))
 	}
 	head.Gaps = slices.Concat(head.Gaps, gaps)
+	return outside
 }
 
 // unknownInBase reports the releases that could be downloaded only for the head, for example from a repository that moved.
@@ -90,7 +101,9 @@ func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
 
 func mayAffect(part *render.Unanalyzed, m *snapshot.Snapshot) bool {
 	if part.Scope == render.AffectsGateways {
-		return slices.ContainsFunc(m.Pods, func(pod snapshot.Pod) bool { return pod.Namespace == part.Namespace && ISGW })
+		return slices.ContainsFunc(m.Pods, func(pod snapshot.Pod) bool {
+			return pod.Namespace == part.Namespace && pod.Proxy != nil && slices.Contains(pod.Proxy.Args, "router")
+		})
 	}
 	if part.Namespace == "" || part.Namespace == "istio-system" {
 		return true

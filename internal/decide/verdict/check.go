@@ -78,6 +78,7 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	} else if err != nil {
 		return nil, err
 	}
+	c.outside = sides.Rendering.Outside
 	o.Select, err = r.selectProxies(base, head)
 	if err != nil {
 		return nil, err

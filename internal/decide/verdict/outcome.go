@@ -44,6 +44,7 @@ type Check struct {
 	err   error // why there is no analysis
 
 	parts     settings.Parts
+	outside   []string // see render.Account
 	isOverlay bool
 	injects   bool // the settings name the namespaces with sidecars
 }

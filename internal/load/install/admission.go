@@ -46,7 +46,7 @@ func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapsho
 		return cmp.Compare(a.Version.Minor, b.Version.Minor)
 	})
 	version, isAssumed := oldest.Version, oldest.Istiod == nil && overrides.IstioVersion == "" && r.Rendering != nil
-	if r.Rendering != nil && version.AtLeast(1, firstUnsupportedMinor, 0) {
+	if r.Rendering != nil && uint64(version.Minor) > minorOf(snapshot.DefaultVersion) {
 		r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, r.Rendering.NewerFields...)
 	}
 	if isAssumed { // an assumed version says nothing about the CRDs that istiod needs

@@ -155,10 +155,8 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 		return nil, nil
 	}
 	if from.Plugin != nil {
-		s.omitManifests(release.Release{Digest: s.inputDigest(dir)},
-			"mesh-audit does not run Argo CD config management plugins, "+
-				"so the plugin's output for "+dir.String()+" was not analyzed. To include it, "+
-				"run the plugin yourself and pipe its output to mesh-audit with -f -.")
+		s.omitGenerated("mesh-audit does not run Argo CD config management plugins, "+
+			"so the plugin's output for "+dir.String()+" was not analyzed.", filesBelow(dir), s.spec)
 		return nil, nil
 	}
 	if included, err := s.enter(dir, withheldExceptApps); !included {
@@ -210,7 +208,7 @@ func (s *step) argoDirectory(dir source.Path, options argoDirectory) (docs []sou
 		case matches(options.Exclude) || options.Include != "" && !matches(options.Include):
 			s.claims.add(file.Key(), withheld)
 		case path.Ext(file.Base()) == ".jsonnet":
-			s.omitManifests(release.Release{Digest: s.inputDigest()}, "Jsonnet is not evaluated, so "+file.String()+" was not analyzed")
+			s.omitGenerated("Jsonnet is not evaluated, so "+file.String()+" was not analyzed.", filesBelow(dir), s.spec)
 		case isManifestName(file.Base()) && !strings.HasPrefix(file.Base(), ".argocd-source"):
 			s.use(file)
 			if text, err := file.Read(); err != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -25,7 +24,7 @@ func (r *run) recordInstallers(ctx context.Context) {
 		}
 		r.survey.Installers = slices.Clone(all)
 	}
-	r.out.Summary.scripted, r.out.Summary.computed = map[string]bool{}, map[string][]helm.Parameter{}
+	r.out.Summary.scripted = map[string]bool{}
 	for _, installer := range all {
 		for chart := range installer.namespaces {
 			r.out.Summary.scripted[chart] = true
@@ -43,7 +42,7 @@ func (r *run) compareWithSettings(ctx context.Context, installer *Installer) (is
 	if installer.known == nil {
 		return false
 	}
-	r.compareRepeated(ctx, installer)
+	installed := installedChart{first: *installer}
 	for _, name := range slices.Sorted(maps.Keys(installer.Variants)) {
 		variant := installer.Variants[name]
 		if slices.ContainsFunc(r.entries, func(e *entry) bool {
@@ -64,6 +63,7 @@ func (r *run) compareWithSettings(ctx context.Context, installer *Installer) (is
 			continue
 		}
 		isDeclared = true
+		installed.copied = new(*installer)
 		isAlike := r.rendersAlike(ctx, e, installer.Release)
 		if !isAlike && !e.hasValuesOf(installer.Release) {
 			continue
@@ -74,63 +74,14 @@ func (r *run) compareWithSettings(ctx context.Context, installer *Installer) (is
 			r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, Unanalyzed{Owner: part.Owner, Digest: part.Digest})
 			part.Digest = "the same resources"
 		}
-		r.compareComputed(ctx, e, installer.computed, part.Object)
 	}
 	if !isDeclared {
 		part.Reason, part.warning = "", part.Subject+" was added or changed, but its values are not checked, because it is not in "+advice
 		part.Digest += " unlisted"
 	}
 	r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, part)
+	r.installed = append(r.installed, installed)
 	return isDeclared
-}
-
-// compareRepeated reports an edit of a later command for a declared release, unless an environment has the new values.
-// The commands are compared while their number and the first one stay the same.
-func (r *run) compareRepeated(ctx context.Context, first *Installer) {
-	at := slices.IndexFunc(r.entries, func(e *entry) bool { return e.declares(first) })
-	for i := 0; at >= 0 && i < len(first.repeated); i++ {
-		later := &first.repeated[i]
-		part := Unanalyzed{
-			Object: fileRef(later.Source.File), Owner: source.Digest(first.known.digest(), len(first.repeated)),
-			Digest: later.known.digest(), OnlyNew: true,
-		}
-		if part.Digest != first.known.digest() && !r.rendersAlike(ctx, r.entries[at], later.Release) {
-			part.Reason = "The command for Helm release " + later.known.Name + " changed, but the analysis uses the values of " +
-				first.Source.String() + ". To check the new values, add an environment for them to .mesh-audit.yaml."
-		}
-		for name, variant := range first.Variants {
-			if variant.known.digest() == part.Digest { // its own environment reports edits
-				part.Digest = name
-			}
-		}
-		part.Object.Source = later.Source
-		r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, part)
-	}
-}
-
-// compareComputed reports the edited flags whose values are unknown, unless neither a text nor false would affect the release.
-func (r *run) compareComputed(ctx context.Context, e *entry, flags []helm.Parameter, script result.Ref) {
-	owner := e.release.digest()
-	if r.out.Summary.computed[owner] = flags; r.Base == nil {
-		return
-	}
-	before, existed := r.Base.computed[owner]
-	identity := func(p helm.Parameter) string { return p.Name + "=" + shellVariable.ReplaceAllString(p.Value, "$1$2$3") }
-	for _, p := range append(effect.Unmatched(flags, before, identity), effect.Unmatched(before, flags, identity)...) {
-		hasEffect := func(value string) bool {
-			inline, err := (&helm.Values{Parameters: []helm.Parameter{{Name: p.Name, Value: value}}}).Resolve()
-			trial := *e.release
-			trial.Values = append(slices.Clone(trial.Values), DeclaredValues{Inline: inline})
-			return err != nil || !r.hasSameResources(ctx, e, e.path, &trial)
-		}
-		if existed && !credentialName.MatchString(p.Name) && (hasEffect(source.Placeholder(p.Name)) || hasEffect("false")) {
-			r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, Unanalyzed{
-				Object: script, Owner: owner, Digest: source.Digest(p), OnlyNew: true,
-				Reason: "The change affects the Helm value " + p.Name + ", which is known only when the script runs. " +
-					`To check it, set its new value under "releases" in .mesh-audit.yaml.`,
-			})
-		}
-	}
 }
 
 // rendersAlike reports whether a declared release differs from an installer's only in inline values that have no effect.

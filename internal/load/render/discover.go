@@ -26,6 +26,7 @@ const (
 	withheld                           // with everything below it, the path is deployed only where something reads it
 	// withheldExceptApps is withheld for the directory of an Application. Other Applications can be stored below it.
 	withheldExceptApps
+	compared // it is not rendered, but an Unanalyzed part covers its content
 
 	read = readByBuild | readByController
 )

@@ -160,7 +160,16 @@ func (s *step) helmfile(ctx context.Context, file source.Path, options helmfile.
 		s.omitManifests(release.Release{Repository: remote.URL, Digest: source.Digest(remote)},
 			"the included helmfile "+remote.URL+" is not in this repository, so it was not analyzed")
 	}
-	if err := cmp.Or(selected.Err, s.emitReleases(selected)); err != nil {
+	err := cmp.Or(selected.Err, s.emitReleases(selected))
+	needsCommand := slices.ContainsFunc(selected.Unknowns, func(u helmfile.Unknown) bool { return u.IsOutput })
+	if err != nil && needsCommand && len(selected.Releases) == 0 && !s.hadOutput() {
+		var inputs []source.Path
+		for _, name := range slices.Concat(selected.Files, selected.Directories) {
+			inputs = append(inputs, filesBelow(file.Root().Join(name))...)
+		}
+		s.omitGenerated(fmt.Sprintf("the helmfile cannot be evaluated without running its commands: %v%s.",
+			err, blameUnknowns(selected.Unknowns)), inputs, selected.Unknowns)
+	} else if err != nil {
 		s.fail(fmt.Errorf("cannot evaluate the helmfile for environment %s: %w%s", choice.selected, err, blameUnknowns(selected.Unknowns)))
 	} else if s.Base != nil && !s.Base.helmfiles[choice.key].root.IsZero() {
 		s.attributeHelmfile(s.Base.helmfiles[choice.key].root, choice.root, selected.Files)

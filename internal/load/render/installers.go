@@ -28,6 +28,7 @@ type Installer struct {
 	Variants map[string]*Installer
 
 	known      *DeclaredRelease  // what the file shows of the release; nil for Zarf
+	chart      source.Path       // zero unless the chart is local
 	repeated   []Installer       // the later commands for the same release, except those of tests
 	computed   []helm.Parameter  // see literalRelease
 	namespaces map[string]string // by the key of a local chart's directory; empty if the namespace is unknown
@@ -42,7 +43,7 @@ func (i Installer) String() string {
 var (
 	scriptPath = regexp.MustCompile(`(?i)(\.(sh|bash|mk)|(^|/)(makefile|justfile|taskfile[^/]*|\.gitlab-ci\.yml)|/workflows/[^/]*)$`)
 	// infrastructurePath matches the files that can install Istio or enable a managed add-on.
-	infrastructurePath = regexp.MustCompile(`\.(tf|tofu|tfvars|bicep|env)$`)
+	infrastructurePath = regexp.MustCompile(`\.(tf|tofu|tfvars(\.json)?|bicep|env)$|(^|/)terragrunt\.hcl$`)
 )
 
 // noteTooling remembers a file that might install charts.

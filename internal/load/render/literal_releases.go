@@ -54,6 +54,7 @@ func (r *literalRelease) installer(tool string, charts []source.Path) (_ Install
 	})
 	if at >= 0 && r.Chart != "" && r.Repository == "" {
 		r.Chart, r.Version, out.namespaces = places[at].String(), "", map[string]string{places[at].Key(): r.Namespace}
+		out.chart = places[at]
 	} else if out.IsIstio = publishedIstioChart.MatchString(r.Repository + "/" + r.Chart); !out.IsIstio {
 		return out, false
 	} else if path.Base(r.Chart) != "gateway" {

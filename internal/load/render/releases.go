@@ -49,6 +49,9 @@ func (s *step) declaredRelease(ctx context.Context) {
 		}
 	}
 	docs, _ := s.install(ctx, in)
+	if len(declared.Values) == 0 && !in.location.IsZero() {
+		s.dependsOnDisabledRoutes(in.location)
+	}
 	s.emit(docs, declared.Namespace)
 }
 

@@ -163,13 +163,12 @@ type Summary struct {
 	values         map[string]map[string]any        // of each release, by step.chartKey
 	outputs        map[result.Ref][]source.Document // by step.key
 
-	helmfiles       map[string]helmfileChoice   // by source.Path.Key
-	chartNamespaces map[string]string           // of unreferenced charts, by entry.key
-	referrers       map[string]*referrer        // of plain files, by entry.key
-	scripted        map[string]bool             // the charts that an Installer installs, by source.Path.Key
-	computed        map[string][]helm.Parameter // of the installers, by the digest of their declared release
-	unusedValues    map[string]*step            // the unreferenced charts that were rendered with their defaults, by name
-	placeholders    map[string]bool             // the texts that stand in for secret or missing values
+	helmfiles       map[string]helmfileChoice // by source.Path.Key
+	chartNamespaces map[string]string         // of unreferenced charts, by entry.key
+	referrers       map[string]*referrer      // of plain files, by entry.key
+	scripted        map[string]bool           // the charts that an Installer installs, by source.Path.Key
+	unusedValues    map[string]*step          // the unreferenced charts that were rendered with their defaults, by name
+	placeholders    map[string]bool           // the texts that stand in for secret or missing values
 }
 
 // run is the state of one call of Run.
@@ -180,6 +179,8 @@ type run struct {
 	ignored   []ignoredFile
 	templates []source.Path
 	tooling   []source.Path // scripts and other files that might install charts
+	programs  []source.Path // in configuration languages, such as Jsonnet
+	installed []installedChart
 	remotes   remotes
 	// candidates are all ConfigMaps, Secrets and Flux sources that discovery saw, deployed or not.
 	candidates index
@@ -244,6 +245,11 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	r.collect(roots, steps)
 	r.collectIgnored()
 	r.collectTemplates()
+	if r.MayBeMissing && r.withDefaults() == nil { // only the first comparison needs the unevaluated inputs
+		r.collectPrograms()
+		r.collectAnnotatedYAML()
+		r.collectTerraform(ctx, r.collectInstallers())
+	}
 	return &r.out, nil
 }
 

@@ -20,22 +20,45 @@ type skaffoldPipeline struct {
 		Helm struct{ Releases []skaffoldRelease }
 	}
 	Profiles []skaffoldPipeline
+	Name     string
+	Patches  []struct {
+		Op, Path string
+		Value    any
+	}
 }
 
-// skaffoldRelease omits setValueTemplates, whose values come from the build.
 type skaffoldRelease struct {
 	Name, Namespace, ChartPath, RemoteChart, Repo, Version string
 	ValuesFiles                                            []string
-	Overrides, SetValues                                   map[string]any
+	Overrides, SetValues, SetValueTemplates                map[string]any
+	SetFiles                                               map[string]string
 }
 
-// releases returns those of the first profile that has any, unless the pipeline has its own.
+// releases returns those of the pipeline and of all its profiles, because any profile can be deployed.
 func (p *skaffoldPipeline) releases() []skaffoldRelease {
 	found := slices.Concat(p.Manifests.Helm.Releases, p.Deploy.Helm.Releases)
-	for i := 0; len(found) == 0 && i < len(p.Profiles); i++ {
-		found = p.Profiles[i].releases()
+	for i := range p.Profiles {
+		found = append(found, p.Profiles[i].releases()...)
 	}
 	return found
+}
+
+var patchedValue = regexp.MustCompile(`^/(?:deploy|manifests)(?:$|/helm(?:/releases/\d+/(setValues|setValueTemplates|overrides)(.*))?)`)
+
+// patchedValues returns what the profiles' patches might change in a release. The patches are not applied.
+func (p *skaffoldPipeline) patchedValues() (out []helm.Parameter) {
+	for _, profile := range p.Profiles {
+		for _, patch := range profile.Patches {
+			switch match := patchedValue.FindStringSubmatch(patch.Path); {
+			case match == nil:
+			case match[1] == "":
+				out = append(out, helm.Parameter{Value: fmt.Sprintln(profile.Name, patch.Op, patch.Path, patch.Value)})
+			default:
+				out = append(out, setFlags(strings.ReplaceAll(match[2], "/", "."), patch.Value)...)
+			}
+		}
+	}
+	return out
 }
 
 func (r *run) skaffoldInstallers(file source.Path, text []byte, charts []source.Path) (out []Installer) {
@@ -48,6 +71,7 @@ func (r *run) skaffoldInstallers(file source.Path, text []byte, charts []source.
 		for _, from := range pipeline.releases() {
 			if installer, found := from.literal(file, charts).installer("Skaffold", charts); found {
 				installer.Source = doc.Source
+				installer.computed = append(installer.computed, pipeline.patchedValues()...)
 				out = append(out, installer)
 			}
 		}
@@ -69,22 +93,33 @@ func (from *skaffoldRelease) literal(file source.Path, charts []source.Path) *li
 		r.addFile(name)
 	}
 	r.addInline(&helm.Values{Merged: from.Overrides})
-	r.setAll("", from.SetValues)
+	r.set = setFlags("", from.SetValues)
+	for _, p := range setFlags("", from.SetValueTemplates) {
+		if notLiteral.MatchString(p.Value) {
+			r.computed = append(r.computed, p)
+		} else {
+			r.set = append(r.set, p)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(from.SetFiles)) {
+		r.computed = append(r.computed, helm.Parameter{Name: name, Value: from.SetFiles[name]})
+	}
 	return r
 }
 
-// setAll adds a --set flag for each scalar in nested values.
-func (r *literalRelease) setAll(path string, value any) {
+// setFlags returns a --set flag for each scalar in nested values.
+func setFlags(path string, value any) (flags []helm.Parameter) {
 	switch v := value.(type) {
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(v)) {
-			r.setAll(strings.TrimPrefix(path+"."+key, "."), v[key])
+			flags = append(flags, setFlags(strings.TrimPrefix(path+"."+key, "."), v[key])...)
 		}
 	case []any:
 		for i := range v {
-			r.setAll(fmt.Sprintf("%s[%d]", path, i), v[i])
+			flags = append(flags, setFlags(fmt.Sprintf("%s[%d]", path, i), v[i])...)
 		}
 	default:
-		r.set = append(r.set, helm.Parameter{Name: path, Value: fmt.Sprint(cmp.Or(v, "null"))})
+		flags = []helm.Parameter{{Name: path, Value: fmt.Sprint(cmp.Or(v, "null"))}}
 	}
+	return flags
 }

@@ -90,6 +90,9 @@ func (s *step) standaloneChart(ctx context.Context) {
 	if !isTrial {
 		s.dependsOnTemplates(docs)
 	}
+	if !isTrial && len(s.Values) == 0 {
+		s.dependsOnDisabledRoutes(e.path)
+	}
 	for i := range docs {
 		docs[i].Guessed = optional
 	}

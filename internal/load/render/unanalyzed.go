@@ -2,7 +2,6 @@ package render
 
 import (
 	"bytes"
-	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -44,73 +42,17 @@ type Unanalyzed struct {
 	template, templateDigest string
 }
 
-// UnanalyzedGaps compares the unanalyzed parts of two revisions. A changed part blocks a check if mayAffect accepts it.
-func UnanalyzedGaps(before, after []Unanalyzed, seesRemovals bool, mayAffect func(*Unanalyzed) bool) (gaps []result.Gap) {
-	position := map[any]int{}
-	report := func(part Unanalyzed, verb string) {
-		id := [4]string{part.Object.Kind, part.Object.Namespace, part.Object.Name}
-		gap := result.Gap{Kind: result.Unmodelled, Object: part.Object, Text: part.Reason}
-		switch {
-		case part.Release != "":
-			id = [4]string{part.Release}
-		case part.Owner != "":
-			id[3], part.Scope = part.Reason, AffectsProxies
-		default:
-			gap.Text = cmp.Or(part.Subject, "This input") + " was " + verb + ", but not analyzed. " + part.Reason
-		}
-		if part.Scope != NoticeOnly {
-			gap.Blocks = result.BlocksRequests
-		}
-		switch at, listed := position[id]; {
-		case listed && part.Release != "" && gap.Blocking():
-			gaps[at].Blocks, gaps[at].Text = gap.Blocks, gap.Text
-		case listed:
-		case part.Scope == AffectsNothing:
-			gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: part.Object, Counted: true, Text: part.Reason})
-		case part.Scope == NoticeOnly || mayAffect(&part):
-			position[id], gaps = len(gaps), append(gaps, gap)
-		}
-	}
-	added, removed := changedParts(before, after)
-	versions := map[result.Ref][]string{}
-	for _, part := range added {
-		report(part, "added or changed")
-		versions[part.Object] = append(versions[part.Object], part.Digest)
-	}
-	for _, part := range removed {
-		if seesRemovals && (part.Scope != AffectsNothing || part.Owner != "") {
-			report(part, "removed or replaced")
-		}
-	}
-	effect.SetDigests(gaps, versions)
-	return gaps
-}
-
-// changedParts returns the unanalyzed parts that only one of two revisions has, unless their addition or removal is harmless.
-func changedParts(before, after []Unanalyzed) (added, removed []Unanalyzed) {
-	existed, matters := map[string]bool{}, map[string]bool{}
-	for _, part := range before {
-		existed[part.Owner] = true
-	}
-	for _, part := range after {
-		matters[part.Owner] = matters[part.Owner] || existed[part.Owner] && part.Scope != AffectsNothing
-	}
-	identity := func(part Unanalyzed) [2]string { return [2]string{part.Owner, part.Digest} }
-	isSilent := func(part Unanalyzed) bool { return part.Reason == "" || part.Owner != "" && !matters[part.Owner] }
-	return slices.DeleteFunc(effect.Unmatched(after, before, identity), func(p Unanalyzed) bool { return p.OnlyExisting || isSilent(p) }),
-		slices.DeleteFunc(effect.Unmatched(before, after, identity), func(p Unanalyzed) bool { return p.OnlyNew || isSilent(p) })
-}
-
 // Scope specifies what an unanalyzed part could affect.
 type Scope int
 
 // The scopes of an unanalyzed part.
 const (
-	AffectsProxies  Scope = iota
-	AffectsPods           // with or without a proxy
-	AffectsGateways       // only if its namespace has one
-	AffectsNothing        // it is not deployed, which the author of a change might not intend
-	NoticeOnly            // the options omit it, or no route depends on it
+	AffectsProxies          Scope = iota
+	AffectsPods                   // with or without a proxy
+	AffectsGateways               // only if its namespace has one
+	AffectsNothing                // it is not deployed, which the author of a change might not intend
+	NoticeOnly                    // the options omit it, or no route depends on it
+	affectsOtherEnvironment       // the one that Subject names
 )
 
 // ignoredFile is a file that the walk does not read, although something else might deploy it.
@@ -124,7 +66,8 @@ type ignoredFile struct {
 const (
 	trafficGroups   = `(\w+\.istio\.io|networking\.k8s\.io)/v`
 	orExclude       = "If it is not deployed, skip it with --exclude."
-	renderOrExclude = "Render the file, and pass the output with -f. " + orExclude
+	useRender       = "To analyze the real output, use --render COMMAND."
+	renderOrExclude = useRender + " " + orExclude
 )
 
 var (
@@ -149,9 +92,7 @@ func (r *run) noteIgnored(at, top source.Path, isLink bool) {
 		r.ignoreManifests(at, top, nil, isMeshManifest, AffectsProxies,
 			"Symbolic links to directories are not followed. To include the file, pass the link's target with -f. "+orExclude)
 	case slices.Contains(programExtensions, path.Ext(at.Base())):
-		r.ignored = append(r.ignored, ignoredFile{
-			path: at, marker: mentionsTrafficAPI, reason: "The file appears to generate routes or policies. " + renderOrExclude,
-		})
+		r.programs = append(r.programs, at)
 	}
 }
 
@@ -164,6 +105,7 @@ func (r *run) collectTemplates() {
 			continue
 		}
 		seen[at.Key()] = true
+		r.out.Summary.referenced.add(at.Key(), compared)
 		r.out.Templates = append(r.out.Templates, File{Name: at.String(), Data: text})
 	}
 }
@@ -222,9 +164,7 @@ func (r *run) collectIgnored() {
 		if err != nil || !file.marker.Match(text) || slices.ContainsFunc(r.entries, func(e *entry) bool { return bytes.Equal(e.text, text) }) {
 			continue
 		}
-		for _, part := range comparedParts(file.path, string(text), file.marker) {
-			add(file.path.String(), part, file.scope, file.reason)
-		}
+		add(file.path.String(), source.Significant(string(text)), file.scope, file.reason)
 	}
 	for _, e := range r.entries {
 		if e.besideKustomization && !summary.entries[e.key] && summary.referenced[e.key]&read == 0 && isTrafficManifest.Match(e.text) {
@@ -261,6 +201,25 @@ func (s *step) omitManifests(r release.Release, text string) {
 		part.Reason = "It might contain routes or policies that affect the mesh. Use --allow-network to download it."
 	}
 	s.unanalyzed = append(s.unanalyzed, part)
+}
+
+// omitGenerated is omitManifests for a program that is not run, but whose input files are in the repository.
+func (s *step) omitGenerated(text string, inputs []source.Path, settings ...any) {
+	definesMesh := false
+	for _, file := range withMentionedFiles(inputs) {
+		s.claims.add(file.Key(), compared)
+		if digest := significantFile(file); digest != "" {
+			content, _ := file.Read() // the digest covers an unreadable file
+			definesMesh = definesMesh || declaresServiceOrTraffic.Match(content) || bytes.Contains(content, []byte("istio"))
+			settings = append(settings, file.Base(), digest)
+		}
+	}
+	s.omitManifests(release.Release{Digest: source.Digest(settings...)}, text+" "+useRender)
+	part := &s.unanalyzed[len(s.unanalyzed)-1]
+	part.Reason += " " + useRender
+	if definesMesh { // the output can also contain what puts its namespace in the mesh
+		part.Namespace = ""
+	}
 }
 
 // noteRepeatedKeys records the resources of a HelmRelease that repeat a YAML key. Helm uses the last value, but the post-renderer

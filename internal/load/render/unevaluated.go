@@ -17,8 +17,7 @@ func (s *step) dependsOn(text string, values ...any) {
 
 // dependsOnValues records Helm values that the analysis cannot use. The description is a noun phrase.
 func (s *step) dependsOnValues(description string, content ...any) {
-	s.dependsOn("The effect of the change is unknown, because it involves "+description+". "+
-		"To check it, render the release with its real values in both revisions, and compare the output.", content...)
+	s.dependsOn("The effect of the change is unknown, because it involves "+description+". "+useRender, content...)
 }
 
 // warnIfNew records an input that the analysis omits, but that rarely affects requests.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -129,5 +130,44 @@ func (s *step) dependsOnTemplates(docs []source.Document) {
 			part.Reason, part.awaitsTrials = changed+"the chart's default values disable it. "+declareRelease, true
 		}
 		s.unevaluated, chart.hasDisabled = append(s.unevaluated, part), chart.hasDisabled || part.Reason != ""
+	}
+}
+
+var meshAPI = regexp.MustCompile(`(\.istio\.io|gateway\.networking\.k8s\.io)/v`)
+
+// dependsOnDisabledRoutes records the disabled routes and policies of a chart that was rendered without any values.
+// The values that enable them can be in another repository. Those that a values file configures are left to its trial.
+func (s *step) dependsOnDisabledRoutes(chart source.Path) {
+	if !s.MayBeMissing || len(s.charts) != 1 || s.charts[0].skipped != nil || !chart.IsDir() {
+		return
+	}
+	var supplied []value
+	for _, text := range s.valuesTexts {
+		supplied = append(supplied, valuesInText(result.Source{}, string(text))...)
+	}
+	s.unevaluated = append(s.unevaluated, Unanalyzed{Owner: "templates"})
+	defaults := valuesInFile(chart.Join("values.yaml"))
+	for _, file := range filesBelow(chart.Join("templates")) {
+		text, _ := file.Read() // rendering reports errors
+		if !meshAPI.Match(text) || strings.HasPrefix(file.Base(), "_") {
+			continue
+		}
+		var used, switches valuePaths
+		used.addReferences(helmValue, string(text))
+		switches.addReferences(helmValue, source.Statements(string(text)))
+		own := slices.DeleteFunc(slices.Clone(defaults), func(v value) bool { return !used.overlap(v.Path) })
+		edit := Unanalyzed{
+			Object: fileRef(file.String()), Owner: file.From(chart), OnlyNew: true,
+			Digest: source.Digest(source.Significant(string(text)), own),
+		}
+		removal := Unanalyzed{Object: edit.Object, Owner: "templates", Digest: file.Base(), OnlyExisting: true}
+		isTried := slices.ContainsFunc(supplied, func(v value) bool { return v.Content != false && switches.overlap(v.Path) })
+		if !slices.Contains(s.usedTemplates, file.String()) && !isTried && !readsCluster.Match(text) {
+			edit.Reason = "This Helm template or its values changed, but it was not analyzed, because no values in the input enable it. " +
+				`Supply the deployed values with --values, or under "releases" in .mesh-audit.yaml.`
+			removal.Reason = edit.Reason
+			s.charts[0].hasDisabled = true
+		}
+		s.unevaluated = append(s.unevaluated, edit, removal)
 	}
 }

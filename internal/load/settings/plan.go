@@ -252,3 +252,6 @@ func (p *Plan) Unlisted(found Parts) []Part {
 	}
 	return p.unselected(found)
 }
+
+// CoversRepository reports whether the settings, and not the command line, select what is checked.
+func (p *Plan) CoversRepository() bool { return !p.request.NoFile && !p.request.NamesInput }

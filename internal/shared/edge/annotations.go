@@ -34,7 +34,7 @@ var (
 
 // IsProviderAnnotation reports whether an annotation can change how a load balancer or ingress controller handles requests.
 func IsProviderAnnotation(name string) bool {
-	return providerAnnotation.MatchString(name) && !inertAnnotation.MatchString(name)
+	return strings.Contains(name, "/") && providerAnnotation.MatchString(name) && !inertAnnotation.MatchString(name)
 }
 
 // noDigests is shared, because most Services have no provider annotations.

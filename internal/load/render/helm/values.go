@@ -42,6 +42,11 @@ type Parameter struct {
 	Literal     bool // commas and backslashes in Value have no special meaning
 }
 
+// SplitPath splits the name of a --set flag.
+func SplitPath(name string) []string {
+	return strings.FieldsFunc(name, func(c rune) bool { return strings.ContainsRune(".[]", c) })
+}
+
 // Merge adds values that override the earlier ones.
 func (v *Values) Merge(values map[string]any) { v.Merged = loader.MergeMaps(v.Merged, values) }
 

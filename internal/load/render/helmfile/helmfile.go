@@ -43,6 +43,7 @@ type Options struct {
 // Inputs are what a helmfile or release depends on.
 type Inputs struct {
 	Files       []string // from the repository's root
+	Directories []string // that a template lists or passes to a command
 	Unavailable []string // values files outside the repository
 	Unknowns    []Unknown
 	// SecretKeys are the map keys that only secrets files contain. They can be data, such as API keys.

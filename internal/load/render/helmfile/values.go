@@ -121,6 +121,9 @@ func (s *scope) describe(at source.Path) file {
 	for _, entry := range entries {
 		f.Entries = append(f.Entries, dirEntry{entry.Name(), entry.IsDir()})
 	}
+	if f.IsDir && !at.Contains(s.dir) {
+		s.Directories = append(s.Directories, at.From(at.Root()))
+	}
 	if f.IsFile {
 		f.Text, err = s.read(at)
 	}

@@ -1,10 +1,11 @@
 // Package terraform finds the helm_release resources of a Terraform module. It evaluates literals, locals and the values
-// that the module's own files assign to its variables.
+// that the module's own files assign to its variables. Without evaluating them, it also lists everything else that feeds a resource.
 package terraform
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -91,15 +92,18 @@ func evaluate(files map[string]string) (releases []Release, _ error) {
 	assigned, here := object{}, cty.StringVal(".")
 	scope := &hcl.EvalContext{Functions: maps.Clone(functions), Variables: object{"path": cty.ObjectVal(object{"module": here, "root": here})}}
 	scope.Functions["templatefile"] = templateFile(files)
-	for _, name := range slices.Sorted(maps.Keys(files)) {
+	// The *.auto.tfvars files override terraform.tfvars.
+	const lowest = "terraform.tfvars"
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(files)), func(name string) bool { return name == lowest })
+	for _, name := range append([]string{lowest}, others...) {
 		if strings.HasPrefix(name, FilePrefix) {
 			continue
 		}
-		file, problems := hclsyntax.ParseConfig([]byte(files[name]), name, hcl.InitialPos)
-		if problems.HasErrors() && strings.Contains(files[name], "helm_release") { // other files can be encrypted
-			return nil, problems
+		body, err := parse(name, files[name])
+		if err != nil && strings.Contains(files[name], "helm_release") { // other files can be encrypted
+			return nil, err
 		}
-		if body, ok := file.Body.(*hclsyntax.Body); ok && !problems.HasErrors() {
+		if err == nil {
 			if blocks = append(blocks, body.Blocks...); path.Ext(name) == ".tfvars" {
 				maps.Copy(assigned, attributes(body, scope))
 			}
@@ -132,6 +136,29 @@ func evaluate(files map[string]string) (releases []Release, _ error) {
 		}
 	}
 	return releases, nil
+}
+
+// parse reads a file in Terraform's native syntax.
+func parse(name, text string) (*hclsyntax.Body, error) {
+	tokens, _ := hclsyntax.LexConfig([]byte(text), name, hcl.InitialPos) // parsing reports errors
+	depth := 0
+	for _, token := range tokens {
+		switch token.Type {
+		case hclsyntax.TokenOBrace, hclsyntax.TokenOBrack, hclsyntax.TokenOParen:
+			depth++
+		case hclsyntax.TokenCBrace, hclsyntax.TokenCBrack, hclsyntax.TokenCParen:
+			depth--
+		default:
+		}
+		if depth > source.MaxNesting {
+			return nil, fmt.Errorf("%s:%d: %w", name, token.Range.Start.Line, source.ErrTooDeep)
+		}
+	}
+	file, problems := hclsyntax.ParseConfig([]byte(text), name, hcl.InitialPos)
+	if body, ok := file.Body.(*hclsyntax.Body); ok && !problems.HasErrors() {
+		return body, nil
+	}
+	return nil, problems
 }
 
 // attributes evaluates a block. Its nested blocks become lists, and an expression that fails is unknown.

@@ -1,11 +1,15 @@
 package terraform
 
 import (
+	"errors"
+	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 const module = `resource "helm_release" "web" {
@@ -40,6 +44,56 @@ func FuzzEvaluate(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		if got, _ := evaluate(map[string]string{"main.tf": text}); len(got) > strings.Count(text, "resource") {
 			t.Errorf("too many releases: %+v", got)
+		}
+	})
+}
+
+func TestVariableFilePrecedence(t *testing.T) {
+	got, err := evaluate(map[string]string{"main.tf": module, "terraform.tfvars": `team = "shop"`, "a.auto.tfvars": `team = "auto"`})
+	if err != nil || got[0].Namespace != "auto" {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestNestingLimit(t *testing.T) {
+	_, err := evaluate(map[string]string{"main.tf": module + "a = " + strings.Repeat("[", 5000) + strings.Repeat("]", 5000)})
+	if !errors.Is(err, source.ErrTooDeep) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestFindDependencies(t *testing.T) {
+	found, err := findDependencies(map[string]string{
+		"app/main.tf":           `resource "helm_release" "a" { values = [yamlencode({ route = { host = var.site.host } })] }`,
+		"root/main.tf":          "module \"a\" {\nsource = \"../app\"\nsite = local.site\n}",
+		"root/locals.tf":        `locals { site = { host = "www.${var.domain}", size = var.size, loop = local.site } }`,
+		"root/env/prod.tfvars":  "domain = \"prod.test\"\nsize = 3",
+		"live/terragrunt.hcl":   `inputs = { domain = "live.test" }`,
+		"other/main.tf":         "",
+		"other/separate.tfvars": `domain = "other.test"`,
+	})
+	if err != nil || len(found.Resources) != 1 {
+		t.Fatalf("got %+v, %v", found, err)
+	}
+	var got []string
+	for _, in := range found.Resources[0].Inputs {
+		got = append(got, fmt.Sprint(in.Source.File, in.Path, in.Text))
+	}
+	want := []string{
+		`root/locals.tf[route host]"www.${var.domain}"`, "live/terragrunt.hcl[route host]live.test", "root/env/prod.tfvars[route host]prod.test",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func FuzzFindDependencies(f *testing.F) {
+	f.Add(module, `team = var.team`)
+	f.Fuzz(func(t *testing.T, text, variables string) {
+		files := map[string]string{"main.tf": text, "a.tfvars": variables}
+		first, _ := findDependencies(files)
+		if again, _ := findDependencies(files); !reflect.DeepEqual(first.Resources, again.Resources) {
+			t.Errorf("got %+v, and then %+v", first, again)
 		}
 	})
 }

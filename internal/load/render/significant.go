@@ -1,0 +1,118 @@
+package render
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+// isMeshDocument reports a resource that affects the mesh, or that deploys other resources.
+func isMeshDocument(doc source.Document) bool {
+	return weightOf(&doc) > 0 || isController(doc) || doc.Invalid && isMeshManifest.Match(doc.Text)
+}
+
+var (
+	// codeComment matches the start of ytt's code, which YAML parsers read as a comment.
+	codeComment = regexp.MustCompile(`(?m)(^|[ \t])#@([ \t]|\w+/|$)`)
+	// applicationKind matches the manifests and templates of kinds that only an application reads.
+	applicationKind = regexp.MustCompile(
+		`(?m)^kind: *(ConfigMap|\w*Secret|\w*Role(Binding)?|PersistentVolume\w*|\w+Monitor|PrometheusRule)\s`)
+)
+
+// significantFile returns a digest of the parts of an unrendered file that can affect traffic, or "" if there are none.
+// It applies the rules for harmless edits to manifests, Helm values and code.
+func significantFile(file source.Path) string {
+	if documentation.MatchString(file.Base()) || file.IsMissing() {
+		return ""
+	}
+	text, err := file.Read()
+	if err != nil {
+		data, _ := file.ReadRaw(userfile.Config) // an unreadable file counts as empty
+		return source.Digest(data)
+	}
+	if !isManifestName(file.Base()) {
+		return source.Digest(source.Significant(withoutComments(string(text))))
+	}
+	var parts []any
+	isIstio := strings.Contains(file.String(), "istio")
+	for _, doc := range source.Cut("", codeComment.ReplaceAll(text, []byte("$1{%$2"))) { // as a template statement, code is significant
+		var values map[string]any
+		switch {
+		case applicationKind.Match(doc.Text) && !bytes.Contains(doc.Text, []byte("istio")) && !DeclaresTraffic(doc.Text):
+			if logic := source.Statements(string(doc.Text)); logic != "" { // it can enclose the next document
+				parts = append(parts, logic)
+			}
+		case doc.Decode(&values) != nil || values["metadata"] != nil && !kustomize.IsFileName(file.Base()):
+			parts = append(parts, source.Significant(string(doc.Text)))
+		case file.Base() == "Chart.yaml":
+			parts = append(parts, values["name"], values["dependencies"])
+		default:
+			if !isIstio {
+				delete(values, "images")
+			}
+			parts = append(parts, effect.SignificantValues(values, isIstio))
+		}
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return source.Digest(parts...)
+}
+
+var (
+	ownDirectory  = regexp.MustCompile(`\$\{path\.\w+\}`)
+	interpolation = regexp.MustCompile(`\$\{[^}]*\}|\{\{[^}"]*\}\}|\$\w+`)
+	// pathWord matches a word with a dot or slash.
+	pathWord = regexp.MustCompile(`[\w*-]*[./][\w*./-]*\w[/*]*`)
+)
+
+// mentionedPaths returns the files and directories that a text names relative to dir. A variable in a name matches any text.
+func mentionedPaths(dir source.Path, text string) (paths []source.Path) {
+	text = interpolation.ReplaceAllString(ownDirectory.ReplaceAllString(text, "."), "*")
+	for _, word := range slices.Compact(slices.Sorted(slices.Values(pathWord.FindAllString(text, -1)))) {
+		at := dir.Join(word)
+		if word[0] == '/' || strings.Contains(word, "**") || at.Contains(dir) {
+			continue
+		}
+		paths = append(paths, slices.DeleteFunc(at.Glob(), func(p source.Path) bool { return !p.IsFile() && !p.IsDir() })...)
+	}
+	return paths
+}
+
+// filesBelow returns the files of a directory, or the path itself.
+func filesBelow(at source.Path) (files []source.Path) {
+	if !at.IsDir() {
+		return []source.Path{at}
+	}
+	_ = at.Walk(func(file source.Path, isDir bool) bool { // an unreadable directory counts as empty
+		if !isDir {
+			files = append(files, file)
+		}
+		return true
+	})
+	return files
+}
+
+// withMentionedFiles adds the files that the given files name, directly or through others.
+func withMentionedFiles(files []source.Path) (all []source.Path) {
+	seen := map[string]bool{}
+	for pending := slices.Clone(files); len(pending) > 0; pending = pending[1:] {
+		file := pending[0]
+		if seen[file.Key()] || documentation.MatchString(file.Base()) {
+			continue
+		}
+		seen[file.Key()] = true
+		all = append(all, file)
+		text, _ := file.Read() // an unreadable file names no others
+		for _, at := range mentionedPaths(file.Dir(), withoutComments(codeComment.ReplaceAllString(string(text), " "))) {
+			pending = append(pending, filesBelow(at)...)
+		}
+	}
+	return all
+}
