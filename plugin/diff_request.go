@@ -47,7 +47,8 @@ func (f *diffFlags) planOptions(ctx context.Context, g *global, args []string) (
 	selected, err := selectionOf(g, args, selector, f.allNamespaces)
 	return verdict.PlanOptions{
 		Select: selected.Selection, Filter: f.filter(g, &selected), LintRules: f.lint.rules, Reason: f.accept.reason,
-		ByNamespace: selected.Namespace != "" && !selected.narrowed() && selected.Labels == nil,
+		ByNamespace:      selected.Namespace != "" && !selected.narrowed() && selected.Labels == nil,
+		ContextNamespace: g.applyNamespace,
 		Connect: func(options *input.Options) {
 			own := f.sides.input
 			own.Options = options

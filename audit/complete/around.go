@@ -18,6 +18,9 @@ type Around struct {
 	// Occupied returns the nodes of a DaemonSet's current pods. It is nil if no pod in the mesh has a node.
 	Occupied func(namespace, name string) []string
 
+	// ProxyVersion is the version of new proxies if neither the input nor the overrides have an Istio version. It can be empty.
+	ProxyVersion string
+
 	HasZtunnel   bool // ztunnel already runs there
 	NeedsZtunnel bool // the input moves running pods to ambient mode
 }

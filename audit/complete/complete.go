@@ -48,6 +48,9 @@ type Options struct {
 // thing that it made up. Applying it again changes nothing.
 func Apply(r *load.Result, o Options) {
 	controlPlane := cmp.Or(o.ControlPlane, r)
+	if o.Around != nil && o.Around.ProxyVersion != "" && len(findMesh(controlPlane, o.Overrides).versions) == 0 {
+		o.Overrides.IstioVersion = cmp.Or(o.Overrides.IstioVersion, o.Around.ProxyVersion)
+	}
 	c := &completer{injected: map[string]bool{}, read: r, mesh: findMesh(controlPlane, o.Overrides), around: o.Around, assigned: o.Assigned}
 	c.standbyPods = map[*corev1.Pod]string{}
 	if c.around == nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
 // Options are what happens beside laying the files on the mesh.
@@ -222,7 +223,13 @@ func (l *laying) around() *complete.Around {
 	if slices.ContainsFunc(l.base.Pods, func(p snapshot.Pod) bool { return p.Node != "" }) {
 		occupied = l.occupiedNodes
 	}
+	proxyVersion := ""
+	if len(l.base.Istiods) == 0 {
+		proxyVersion = livecluster.ProxyVersion(l.base)
+	}
 	return &complete.Around{
+		ProxyVersion: proxyVersion,
+
 		NodeList:   l.base.Nodes,
 		Occupied:   occupied,
 		Addresses:  l.addresses,

@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/typo"
 )
 
@@ -63,6 +64,9 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	if r.Connect != nil {
 		r.Connect(&sides.Options)
 	}
+	if r.ContextNamespace != nil && sides.Base == "" && sides.Prune == nil && sides.ReadsCluster() {
+		sides.Namespace = cmp.Or(sides.Namespace, r.ContextNamespace())
+	}
 	loaded := sides.Loaded
 	sides.Loaded = func(read *load.Result) {
 		loaded(read)
@@ -84,6 +88,9 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 		return nil, err
 	}
 	o.SelectsByInput = r.ByNamespace && sides.UsesNamespace()
+	if base.Snapshot != nil && livecluster.IsSourceOf(base.Snapshot) { // as in kubectl diff, such a namespace filters nothing
+		o = o.widened()
+	}
 	places, files := sides.Places, *head
 	files.Snapshot = nil // the next environment needs the memory
 	c.Annotated = func(s result.Source, gone bool) result.Source { return places.Annotated(s, gone, &files) }

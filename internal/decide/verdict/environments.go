@@ -31,6 +31,8 @@ type PlanOptions struct {
 	// Around runs the analysis of one environment. It can add a validator and a progress display to the options.
 	Around func(head *input.Mesh, o Options, analyze Analysis) (*result.Diff, error)
 	Warn   func(text string)
+	// ContextNamespace returns the default namespace for a preview of kubectl apply. It can be nil.
+	ContextNamespace func() string
 }
 
 // Analysis is Run or Accept for two meshes that are already read.
