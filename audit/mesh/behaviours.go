@@ -33,6 +33,8 @@ type Behaviours struct {
 	ExactHostLookup              bool // SC-10: egress hosts that are all exact are looked up, not matched
 	RouterScopes                 bool // SC-4, TRAP-3: routers are never given the default scope of a sidecar
 	GatewayExtras                bool // CDS-11, CDS-13: a filtered router without a Gateway keeps the extras; "ns/host" of a provider is scoped; EnvoyFilters' references count
+	StableGatewayExtras          bool // CDS-13: incremental pushes keep the clusters that EnvoyFilters refer to (istio/istio#62067)
+	HeadlessListenerFlag         bool // HL-5: PILOT_ENABLE_HEADLESS_FILTER_CHAIN_LISTENER exists
 	SDSProvider                  bool // CDS-13: an sds provider's service is kept; a lightstep or opencensus one's no longer
 
 	WorkloadHealth        bool // REG-14, REG-20: what WorkloadEntries and pods of a ServiceEntry have is their health, and where unhealthy endpoints are sent, unhealthy ones count
@@ -103,7 +105,9 @@ var behaviours = []behaviour{
 	{"SC-7", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.EgressExclusions = true }},
 	{"SC-10", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.ExactHostLookup = true }},
 	{"SC-4", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.RouterScopes = true }},
+	{"HL-5", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.HeadlessListenerFlag = true }},
 	{"CDS-13", []Version{{1, 26, 0, ""}}, func(b *Behaviours) { b.GatewayExtras = true }},
+	{"CDS-13", []Version{{1, 30, 6, ""}, {1, 31, 2, ""}}, func(b *Behaviours) { b.StableGatewayExtras = true }},
 	{"CDS-13", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.SDSProvider = true }},
 	{"REG-9", []Version{{1, 25, 0, ""}}, func(b *Behaviours) { b.TrafficDistribution = true }},
 	{"REG-9", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.SameZoneTrafficDistribution = true }},

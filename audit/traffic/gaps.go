@@ -2,10 +2,12 @@ package traffic
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -17,7 +19,7 @@ type excused struct {
 	proxiesOnly bool     // clients without a proxy are not affected
 	replayed    bool     // diff has checked the observed HTTP requests of clients without a proxy
 	deniedPort  int      // set if the server denies the request, which also affects requests to its pod IP
-	namespaces  []string // of the affected clients; nil if they can be anywhere
+	egress      bool     // sidecars no longer import the host
 }
 
 // Warnings summarizes the clients and Services of the traffic data that are in neither mesh.
@@ -36,7 +38,7 @@ func (s *Seen) Warnings() (warnings []string) {
 // Gaps returns a blocking gap for each record that could not be attributed and that might be a request
 // that the change breaks. Without this check, such a record would make the failure look unobserved.
 func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
-	failures := excusedFailures(d)
+	failures := s.excusedFailures(d)
 	if len(failures) == 0 || len(s.records) == 0 {
 		return nil
 	}
@@ -46,7 +48,7 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 			Object: result.Ref{Kind: "File", Name: at.File, Source: at}, Text: fmt.Sprintf(format, args...),
 		})
 	}
-	known := clientsOf(slices.Concat(s.base.workloads, s.head.workloads))
+	known := clientsOf(slices.Concat(s.base.workloads, s.head.workloads, s.base.defined))
 	if !slices.ContainsFunc(s.records, func(r Record) bool { return known.sent(&r) }) {
 		block(s.records[0].Source, "no client in the traffic data belongs to this mesh. "+
 			"Check that the columns are in the right order and that the data comes from this cluster")
@@ -65,16 +67,8 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 	for _, p := range s.partial {
 		block(p.Source, "the traffic data might be incomplete (%s). Export the data again", p.Text)
 	}
-	namespaces := map[string]bool{}
-	for _, workload := range s.base.workloads {
-		namespace, _, _ := strings.Cut(workload, "/")
-		namespaces[namespace] = true
-	}
-	for i := range s.records {
-		r := &s.records[i]
-		if reason := s.doubt(r, known.sent(r), namespaces[r.Namespace], failures); reason != "" {
-			block(r.Source, "%s", reason)
-		}
+	for r, reason := range s.Unattributed(d) {
+		block(r.Source, "%s", reason)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.inbound)) {
 		if host := s.onlyLoggedByServer(name, failures); host != "" {
@@ -86,15 +80,36 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 	return gaps
 }
 
+// Unattributed yields the records that Gaps reports individually, each with the explanation.
+func (s *Seen) Unattributed(d *result.Diff) iter.Seq2[Record, string] {
+	failures, known := s.excusedFailures(d), clientsOf(slices.Concat(s.base.workloads, s.head.workloads))
+	probes := sync.OnceValues(func() (base, head *importProbe) { return newImportProbe(s.base.mesh), newImportProbe(s.head.mesh) })
+	return func(yield func(Record, string) bool) {
+		for _, r := range s.records {
+			affects := func(f *excused) bool {
+				if !f.egress {
+					return true
+				}
+				base, head := probes()
+				return mayLose(base, head, &r, f.hosts[0])
+			}
+			if reason := s.doubt(&r, known.sent(&r), failures, affects); reason != "" && !yield(r, reason) {
+				return
+			}
+		}
+	}
+}
+
 // doubt explains why a record might be one of the failures. It returns nothing if it cannot be.
-func (s *Seen) doubt(r *Record, knownClient, knownNamespace bool, failures []excused) string {
+func (s *Seen) doubt(r *Record, knownClient bool, failures []excused, affects func(*excused) bool) string {
 	to, client := r.destination(), strings.TrimPrefix(r.client(), "/")
 	if r.Workloads[0] == "" || r.Workloads[0] == unknown {
 		client = "an unidentified client"
 	}
 	candidates := s.candidates(to, r.Namespace)
-	for _, f := range failures {
-		if f.proxiesOnly && r.Workloads[0] == unknown || knownNamespace && f.namespaces != nil && !slices.Contains(f.namespaces, r.Namespace) {
+	for i := range failures {
+		f := &failures[i]
+		if f.proxiesOnly && r.Workloads[0] == unknown {
 			continue
 		}
 		if f.replayed && r.client() == UnknownClient && s.matches(to, r.Namespace, f.hosts[0]) && s.hasPaths(UnknownClient, to) {
@@ -105,19 +120,21 @@ func (s *Seen) doubt(r *Record, knownClient, knownNamespace bool, failures []exc
 			mightBe = s.candidates(destination{host: to.host}, r.Namespace)
 		}
 		for _, host := range f.hosts {
+			unknownSender := !knownClient && s.matches(to, r.Namespace, host)
 			switch {
-			case !knownClient && s.matches(to, r.Namespace, host) && clientsOf(s.head.idle).sent(r):
+			case !unknownSender && (host == Unregistered || !mightBe(host)), !affects(f):
+			case unknownSender && clientsOf(s.head.idle).sent(r):
 				return fmt.Sprintf("the change breaks some requests to %s, and the --traffic data shows that %s uses that host. This client has 0 "+
 					"replicas, so its requests cannot be simulated. To check them, "+
 					"set the client's replicas to at least 1 in the manifests that you compare", r.Host, client)
-			case !knownClient && s.matches(to, r.Namespace, host):
+			case unknownSender:
 				return fmt.Sprintf("the change breaks requests to %s. The --traffic data shows that %s uses that host, but this client was not found "+
 					"in the mesh. Add the client's manifests, or remove the traffic record if it is obsolete", r.Host, client)
-			case host != Unregistered && mightBe(host) && r.logged && r.Host == unknown:
+			case r.logged && r.Host == unknown:
 				return fmt.Sprintf("the change breaks requests to %s. "+
 					"An access log line from %s does not show its destination, so mesh-audit cannot check whether that request is affected. "+
 					"Add %%UPSTREAM_CLUSTER%% to the log format, or remove the line", host, client)
-			case host != Unregistered && mightBe(host):
+			default:
 				return fmt.Sprintf("the change breaks requests to %[1]s. The traffic data shows that %[3]s sends requests to %[2]q, which might be "+
 					"the same host. Specify the full hostname in that traffic record, or remove the record", host, r.Host, client)
 			}
@@ -176,10 +193,11 @@ var routingKinds = []string{"Sidecar", "VirtualService", "DestinationRule", "Ser
 // securityKinds are enforced at the server, however the client addresses it.
 var securityKinds = []string{"AuthorizationPolicy", "RequestAuthentication", "PeerAuthentication", "NetworkPolicy"}
 
-func excusedFailures(d *result.Diff) (failures []excused) {
-	inputs := map[string]result.Ref{}
+func (s *Seen) excusedFailures(d *result.Diff) (failures []excused) {
+	inputs, onlyEgress := map[string]result.Ref{}, map[string]bool{}
 	for i := range d.Inputs {
 		inputs[d.Inputs[i].ID] = d.Inputs[i].Ref()
+		onlyEgress[d.Inputs[i].ID] = s.changesOnlyEgress(d.Inputs[i].Ref())
 	}
 	for i := range d.Calls {
 		c := &d.Calls[i]
@@ -187,23 +205,23 @@ func excusedFailures(d *result.Diff) (failures []excused) {
 			continue
 		}
 		f := excused{hosts: []string{c.Call.Host}, replayed: c.After.Reason == result.DeniedByPolicy && c.Call.Path != ""}
-		for _, backend := range c.Before.AnsweredBy {
-			f.hosts = append(f.hosts, backend.Service)
-		}
-		routing, egress := len(c.Causes) > 0, len(c.Causes) > 0
+		routing, egress := len(c.Causes) > 0, len(c.Causes) > 0 && c.From.Kind == result.Sidecar && s.base.mesh != nil
 		for _, id := range c.Causes {
 			cause := inputs[id]
 			kind, _, _ := strings.Cut(cause.Kind, ".")
 			// A Sidecar in the server's namespace might also have changed its ingress listeners.
-			ingress := kind == "Sidecar" && strings.HasSuffix(shortName(c.Call.Host), "."+cause.Namespace)
+			ingress := kind == "Sidecar" && !onlyEgress[id] && strings.HasSuffix(shortName(c.Call.Host), "."+cause.Namespace)
 			if slices.Contains(securityKinds, kind) && len(c.Before.AnsweredBy) > 0 && c.From.Kind != result.Router {
 				f.deniedPort = c.Call.Port
 			}
 			routing = routing && slices.Contains(routingKinds, kind) && !ingress
-			egress = egress && kind == "Sidecar" && cause.Namespace == c.From.Namespace && !ingress
+			egress = egress && (kind == "Sidecar" && !ingress || onlyEgress[id])
 		}
-		if f.proxiesOnly = routing || c.Call.Host == Unregistered; egress {
-			f.namespaces = []string{c.From.Namespace}
+		f.proxiesOnly, f.egress = routing || egress || c.Call.Host == Unregistered, egress
+		for _, backend := range c.Before.AnsweredBy {
+			if !egress || !s.base.gateways[c.Call.Host] { // the client of a gateway reports the gateway
+				f.hosts = append(f.hosts, backend.Service)
+			}
 		}
 		failures = append(failures, f)
 	}

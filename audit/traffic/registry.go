@@ -11,10 +11,13 @@ import (
 
 // registry indexes the names of one mesh.
 type registry struct {
+	mesh      *mesh.Mesh
 	workloads []string                   // "namespace/name", as telemetry reports them
 	idle      []string                   // likewise, the workloads that are scaled to zero
+	defined   []string                   // likewise, all workloads with a template, whether or not they have pods
 	hosts     []string                   // full hostnames, except those of placeholders
 	services  map[string][]*mesh.Service // by shortName
+	gateways  map[string]bool            // the hosts of their Services
 	wildcards []*mesh.Service
 	aliases   map[string][]string // full hostnames, by IP address or by the shortName of an ExternalName Service
 }
@@ -31,18 +34,25 @@ func workloadOf(p *mesh.Proxy) string {
 }
 
 func registryOf(m *mesh.Mesh) registry {
-	r := registry{services: map[string][]*mesh.Service{}, aliases: map[string][]string{}}
+	r := registry{mesh: m, services: map[string][]*mesh.Service{}, aliases: map[string][]string{}, gateways: map[string]bool{}}
 	for name := range mesh.PlainPods(m.Snapshot) {
 		r.workloads = append(r.workloads, name)
 	}
 	for i := range m.Snapshot.Workloads {
-		if w := &m.Snapshot.Workloads[i]; w.Replicas == 0 && (w.Kind == "Deployment" || w.Kind == "StatefulSet") {
+		w := &m.Snapshot.Workloads[i]
+		r.defined = append(r.defined, w.Namespace+"/"+w.Name)
+		if w.Replicas == 0 && (w.Kind == "Deployment" || w.Kind == "StatefulSet") {
 			r.idle = append(r.idle, w.Namespace+"/"+w.Name)
 		}
 	}
 	for _, view := range m.Views {
 		for _, p := range view.Proxies {
 			r.workloads = append(r.workloads, workloadOf(p))
+			for _, target := range p.Targets {
+				if p.Kind == mesh.RouterProxy {
+					r.gateways[target.Service.Host] = true
+				}
+			}
 		}
 		for _, svc := range view.Services {
 			short := shortName(svc.Host)

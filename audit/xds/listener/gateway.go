@@ -57,9 +57,9 @@ func (b *Builder) Gateway(s *scope.Scope, p *mesh.Proxy) ([]*result.Resource, []
 			continue
 		}
 		built, origins := r.build(name, l)
-		because := slices.Concat(b.routes.GatewayReasons("GW-5", l.servers), policies, b.patcher.ListenerReasons(built, patches, networking.EnvoyFilter_GATEWAY))
+		because := slices.Concat(b.routes.GatewayReasons("GW-5", l.servers), policies)
 		if built, origins = b.patcher.Listener(built, origins, patches, networking.EnvoyFilter_GATEWAY); built != nil {
-			r.send(built, origins, because)
+			r.send(built, origins, append(because, b.patcher.AppliedReasons()...))
 		}
 	}
 	for _, added := range b.patcher.AddedListeners(patches, networking.EnvoyFilter_GATEWAY) {

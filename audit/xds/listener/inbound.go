@@ -138,10 +138,10 @@ func (in *inboundBuilder) portReasons(own result.ReasonID) []result.ReasonID {
 
 // resource patches a listener; nil: a patch removes it.
 func (in *inboundBuilder) resource(l *listenerv3.Listener, origins map[*listenerv3.FilterChain]envoy.Origin, because []result.ReasonID) *result.Resource {
-	because = append(because, in.patcher.ListenerReasons(l, in.patches, networking.EnvoyFilter_SIDECAR_INBOUND)...)
 	inline := in.inline
 	in.inline = nil
 	l, origins = in.patcher.Listener(l, origins, in.patches, networking.EnvoyFilter_SIDECAR_INBOUND)
+	because = append(because, in.patcher.AppliedReasons()...)
 	if l == nil {
 		return nil
 	}

@@ -216,8 +216,8 @@ func blackHoleFilters(stats []*listenerv3.Filter) []*listenerv3.Filter {
 
 // measure patches a listener and takes what its message tells.
 func (o *outboundBuilder) measure(l *listenerv3.Listener, origins map[*listenerv3.FilterChain]envoy.Origin) *builtListener {
-	patched := o.patcher.ListenerReasons(l, o.patches, networking.EnvoyFilter_SIDECAR_OUTBOUND)
 	l, origins = o.patcher.Listener(l, origins, o.patches, networking.EnvoyFilter_SIDECAR_OUTBOUND)
+	patched := o.patcher.AppliedReasons()
 	if l == nil {
 		return &builtListener{}
 	}

@@ -17,30 +17,29 @@ func (b *Patcher) patchReason(rule string, p *Patch) result.ReasonID {
 	return b.Rec.Included(result.Reason{Rule: rule, Object: p.Filter.Ref(), Field: p.Field(), Text: "patched by an EnvoyFilter"})
 }
 
-// ListenerReasons are the reasons for what EnvoyFilters change of a listener.
-func (b *Patcher) ListenerReasons(l *listenerv3.Listener, e *Set, context networking.EnvoyFilter_PatchContext) []result.ReasonID {
-	if b.Brief || !e.changeListeners(context) {
-		return nil
-	}
-	c := &listenerPatcher{Patcher: b, patches: e, context: context, l: l}
-	var ids []result.ReasonID
-	for _, p := range slices.Concat(e.Of(networking.EnvoyFilter_LISTENER), e.Of(networking.EnvoyFilter_LISTENER_FILTER)) {
-		another := p.ApplyTo == networking.EnvoyFilter_LISTENER && p.Operation == networking.EnvoyFilter_Patch_ADD
-		if !another && c.matches(p) {
-			ids = append(ids, b.patchReason("LDS-14", p))
-		}
-	}
-	chains := append(slices.Clone(l.GetFilterChains()), l.GetDefaultFilterChain())
-	for _, kind := range []networking.EnvoyFilter_ApplyTo{
-		networking.EnvoyFilter_FILTER_CHAIN, networking.EnvoyFilter_NETWORK_FILTER, networking.EnvoyFilter_HTTP_FILTER,
-	} {
-		for _, p := range e.Of(kind) {
-			if slices.ContainsFunc(chains, func(fc *listenerv3.FilterChain) bool { return fc != nil && c.matchesChain(fc, p) }) {
+// AppliedReasons returns a reason for each patch that the last call of Listener or Routes applied.
+func (b *Patcher) AppliedReasons() (ids []result.ReasonID) {
+	slices.SortStableFunc(b.applied, func(p, q *Patch) int { return int(p.ApplyTo - q.ApplyTo) })
+	for _, p := range b.applied {
+		switch p.ApplyTo {
+		case networking.EnvoyFilter_ROUTE_CONFIGURATION, networking.EnvoyFilter_VIRTUAL_HOST, networking.EnvoyFilter_HTTP_ROUTE:
+			ids = append(ids, b.patchReason("VIS-11", p))
+		default:
+			addsAnother := p.ApplyTo == networking.EnvoyFilter_LISTENER && p.Operation == networking.EnvoyFilter_Patch_ADD
+			if !addsAnother {
 				ids = append(ids, b.patchReason("LDS-14", p))
 			}
 		}
 	}
 	return ids
+}
+
+// ListenerReasons returns a reason for each patch that applies to a listener.
+//
+// Deprecated: Call AppliedReasons after Listener, which avoids patching twice.
+func (b *Patcher) ListenerReasons(l *listenerv3.Listener, e *Set, context networking.EnvoyFilter_PatchContext) []result.ReasonID {
+	b.Listener(l, nil, e, context)
+	return b.AppliedReasons()
 }
 
 // ClusterReasons are the reasons for what EnvoyFilters change of a cluster;
@@ -60,6 +59,8 @@ func (b *Patcher) ClusterReasons(c *clusterv3.Cluster, e *Set, context networkin
 
 // RouteReasons are the reasons for what EnvoyFilters change of a route
 // configuration.
+//
+// Deprecated: Call AppliedReasons after Routes, which omits the patches that match no virtual host or route.
 func (b *Patcher) RouteReasons(name string, e *Set, context networking.EnvoyFilter_PatchContext, servicePorts func(int) []int) []result.ReasonID {
 	if b.Brief {
 		return nil

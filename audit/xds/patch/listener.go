@@ -40,6 +40,7 @@ type listenerPatcher struct {
 func (b *Patcher) Listener(l *listenerv3.Listener, origins map[*listenerv3.FilterChain]envoy.Origin, e *Set,
 	context networking.EnvoyFilter_PatchContext,
 ) (*listenerv3.Listener, map[*listenerv3.FilterChain]envoy.Origin) {
+	b.applied = b.applied[:0]
 	if !e.changeListeners(context) {
 		return l, origins
 	}

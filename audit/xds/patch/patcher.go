@@ -21,6 +21,7 @@ type Patcher struct {
 	patches     *patchIndex              // nil: not read yet
 	patchValues map[*Patch]proto.Message // decoded; nil: not yet
 	growth      growth
+	applied     []*Patch // see AppliedReasons
 }
 
 // New makes a Patcher for a run.
@@ -29,6 +30,9 @@ func New(r *run.Run) *Patcher { return &Patcher{Run: r} }
 func (b *Patcher) record(p *Patch, matched bool) {
 	if matched && b.Matched != nil {
 		b.Matched[p] = true
+	}
+	if matched && !b.Brief && !slices.Contains(b.applied, p) {
+		b.applied = append(b.applied, p)
 	}
 	if matched && b.Attribute {
 		b.growth.applied.Add(result.Contribution{Object: p.Filter.Ref(), Bytes: int64(proto.Size(b.Value(p))), Count: 1})

@@ -52,6 +52,7 @@ type routePatcher struct {
 // which patch added a virtual host. Routes are replaced and never changed: they
 // may be shared. servicePorts is for routers; nil otherwise.
 func (b *Patcher) Routes(rc *routev3.RouteConfiguration, e *Set, context networking.EnvoyFilter_PatchContext, servicePorts func(port int) []int) map[*routev3.VirtualHost]*Patch {
+	b.applied = b.applied[:0]
 	b.startPatching(rc.GetName(), rc)
 	r := &routePatcher{Patcher: b, rc: rc, context: context, servicePorts: servicePorts, added: map[*routev3.VirtualHost]*Patch{}}
 	for _, p := range e.Of(networking.EnvoyFilter_ROUTE_CONFIGURATION) {

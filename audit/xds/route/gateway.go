@@ -199,8 +199,8 @@ func (r *gatewayRoute) resource(rc *routev3.RouteConfiguration, hosts []*routerV
 	}
 	because, routed := r.GatewayReasons("RDS-2", servers), r.gatewayContributions(hosts)
 	if patches := r.patcher.For(r.p); patches.ChangeRoutes(networking.EnvoyFilter_GATEWAY) {
-		because = append(because, r.patcher.RouteReasons(rc.GetName(), patches, networking.EnvoyFilter_GATEWAY, r.merged.ServicePorts)...)
 		added := r.patcher.Routes(rc, patches, networking.EnvoyFilter_GATEWAY, r.merged.ServicePorts)
+		because = append(because, r.patcher.AppliedReasons()...)
 		for vh, patch := range added {
 			if _, ok := by[vh.GetName()]; !ok {
 				by[vh.GetName()] = patch.Filter.Ref()

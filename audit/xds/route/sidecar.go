@@ -97,8 +97,8 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 	out.Because, out.Contributions = append(b.originsOf(hosts), because), b.hostContributions(hosts)
 	if patched {
 		rc := b.routeConfiguration(name, hosts)
-		out.Because = append(out.Because, b.patcher.RouteReasons(name, patches, networking.EnvoyFilter_SIDECAR_OUTBOUND, nil)...)
 		added := b.patcher.Routes(rc, patches, networking.EnvoyFilter_SIDECAR_OUTBOUND, nil)
+		out.Because = append(out.Because, b.patcher.AppliedReasons()...)
 		out.Name = rc.GetName()
 		out.Bytes, out.Message = b.Size(rc), b.Retained(rc)
 		out.Digest, out.Objects = b.Digests.Configuration(rc), envoy.RouteConfigurationObjects(rc)

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -49,6 +50,7 @@ func (a *Analysis) findOrder(ctx context.Context) error {
 		return checked && regression == nil
 	})
 	a.diff().Order = audit.Ordered(a.diff().Inputs, slices.Concat(hazards, s.movedRules(ctx, hazards), renamedPorts(a.diff().Inputs)))
+	a.diff().Order.Unsafe = cmp.Or(a.diff().Order.Unsafe, a.filteredClusterRace())
 	return s.err
 }
 

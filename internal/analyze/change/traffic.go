@@ -3,6 +3,9 @@ package change
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
@@ -76,6 +79,9 @@ func (c *classifier) reportedHosts(v *verdict) (hosts []string, relayed bool) {
 	for i := range v.Before.Paths {
 		gatewayService := "" // the host that the previous proxy routed to
 		for step := range v.Before.Paths[i].Proxies() {
+			if step.Flow.At.IsGateway() && v.staysInMesh() && c.isEntrance(v, gatewayService) {
+				break // the client reports the gateway's Service, and other clients explain the gateway's own traffic
+			}
 			if host := step.Backend().Host; host != "" {
 				if step.Flow.Origin != nil && c.traffic.Called(host, []string{workloadName(step.Flow.At)}) {
 					relayed = relayed || gatewayService == "" || !c.hasObservedClient(gatewayService)
@@ -85,6 +91,15 @@ func (c *classifier) reportedHosts(v *verdict) (hosts []string, relayed bool) {
 		}
 	}
 	return slices.Compact(hosts), relayed
+}
+
+// isEntrance reports whether clients address a gateway's Service themselves, unlike that of an egress gateway.
+func (c *classifier) isEntrance(v *verdict, gatewayService string) bool {
+	return slices.ContainsFunc(v.Client.Pods[reach.Base].Proxy().View.ServicesByHost(gatewayService), func(svc *mesh.Service) bool {
+		isAlias := func(alias mesh.AliasName) bool { return alias.Host == v.Destination.Name() }
+		exposed := svc.Type == string(corev1.ServiceTypeLoadBalancer) || svc.Type == string(corev1.ServiceTypeNodePort)
+		return exposed || svc.Host == v.Destination.Name() || slices.ContainsFunc(svc.Aliases, isAlias)
+	})
 }
 
 func (c *classifier) hasObservedClient(host string) bool {

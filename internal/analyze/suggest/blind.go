@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 const revisionLabel = "istio.io/rev"
@@ -85,16 +86,36 @@ func (p *planner) warnOfUnknownHosts() {
 	if len(p.report.Proposals) == 0 {
 		return
 	}
+	if p.snap.MentionsUnread {
+		p.warnf("This snapshot lacks the hosts that workloads name in their env and args. Take a new snapshot.")
+	}
 	views := p.views
 	if slices.ContainsFunc(views, func(view *mesh.View) bool { return !scope.MeshConfigKnown(view) }) {
 		p.warnf("The mesh configuration is not in the input. If it defines tracing, access log or authorization providers, " +
 			"specify --mesh-config so that the Sidecars import their services.")
 	}
-	hasTCP := func(svc *mesh.Service) bool {
-		return slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return !port.Protocol.IsHTTP() })
+	effect := "keep every TCP service"
+	if p.Force {
+		effect = "might omit TCP services"
 	}
-	if p.Traffic != nil && slices.ContainsFunc(views[0].Services, hasTCP) && p.Traffic.MightOmitTCP(p.current.Mesh()) {
-		p.warnf("The traffic data shows no TCP connections, so the Sidecars might omit TCP services. " +
-			"Export the traffic data with the query from --print-query.")
+	if len(p.uncoveredTCP()) > 0 {
+		p.warnf("The traffic data shows no TCP connections, so the Sidecars %s. Export it with the query from --print-query.", effect)
 	}
+}
+
+// uncoveredTCP returns the services whose clients are unknown, because the traffic data seems to count only HTTP requests.
+func (p *planner) uncoveredTCP() (services []*mesh.Service) {
+	if p.Traffic == nil || !p.Traffic.MightOmitTCP(p.current.Mesh()) {
+		return nil
+	}
+	for _, view := range p.views {
+		for _, svc := range view.Services {
+			usesHTTP := slices.ContainsFunc(p.dependencies.Clients(svc.Host), func(r dependency.Record) bool { return r.Kind == dependency.Observed })
+			mightBeTCP := func(port mesh.Port) bool { return port.Protocol.IsTCP() || port.Protocol.IsAuto() && !usesHTTP }
+			if slices.ContainsFunc(svc.Ports, mightBeTCP) && !view.LeadsToIstiod(svc) {
+				services = append(services, svc)
+			}
+		}
+	}
+	return services
 }

@@ -41,9 +41,9 @@ func (e *evidence) add(r *dependency.Record, own bool) {
 
 // assignEvidence distributes the records of the dependency index to the clients and targets.
 func (p *planner) assignEvidence() {
-	mightOmitTCP := p.Traffic != nil && p.Traffic.MightOmitTCP(p.current.Mesh())
+	uncovered := p.uncoveredTCP()
 	for _, t := range p.targets {
-		p.declareNeighbors(t, mightOmitTCP)
+		p.declareNeighbors(t, uncovered)
 		for _, r := range p.dependencies.OfApplication(dependency.Client{Namespace: t.namespace}) {
 			t.add(&r, true)
 		}
@@ -87,12 +87,14 @@ func (p *planner) assignOwn(c *client) {
 }
 
 // assignAbsent handles a client that has no proxy now, such as a finished pod or a deleted workload. If it returns,
-// it gets the namespace's Sidecar, unless its labels match an application. Unknown labels might be those of any batch workload.
+// it gets the namespace's Sidecar, unless its labels match an application. Unknown labels might be those of a workload
+// with a similar name, or of any batch workload.
 func (p *planner) assignAbsent(t *target, r *dependency.Record) {
 	t.absent.add(r, false)
 	labels, known := p.dependencies.PodLabels(r.Client)
 	for _, c := range t.clients {
-		if snapshot.Selects(c.selector, labels) || !known && c.isTransient() {
+		similar := strings.HasPrefix(r.Client.Name, c.name+"-") || strings.HasPrefix(r.Client.Name+"-", c.selector["app"]+"-")
+		if snapshot.Selects(c.selector, labels) || !known && (similar || c.isTransient()) {
 			c.add(r, false)
 		}
 	}

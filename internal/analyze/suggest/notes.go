@@ -12,7 +12,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
@@ -20,7 +19,6 @@ import (
 )
 
 const (
-	gatewayFilterFlag  = "PILOT_FILTER_GATEWAY_CLUSTER_CONFIG"
 	peerMetadataFlag   = "PEER_METADATA_DISCOVERY"
 	exportToAnnotation = "networking.istio.io/exportTo"
 	// maxExportNotes limits the work: each note requires a prediction of the whole mesh.
@@ -35,7 +33,7 @@ type candidate struct {
 
 // addNotes measures and verifies the changes other than Sidecars.
 func (p *planner) addNotes() error {
-	candidates := append(p.gatewayFilter(), p.peerMetadata()...)
+	candidates := slices.Concat(p.gatewayFilter(), p.headlessListeners(), p.peerMetadata())
 	// The other changes require all clients of a Service to be known. Other clusters also use and define Services.
 	if p.snap.Overrides.Revision == "" && len(p.snap.Remotes) == 0 && p.blindSpot(p.allClients()) == "" {
 		users := p.usersByHost()
@@ -52,7 +50,7 @@ func (p *planner) addNotes() error {
 		if !p.significant(c.Saving.Bytes) && (c.Kind != GatewayClusterFilter || 2*c.Saving.Bytes <= before.of(p.gateways).bytes()) {
 			continue
 		}
-		if reason, err := p.checkNote(c.Kind, changed); err != nil {
+		if reason, err := p.checkNote(&c.Note, changed); err != nil {
 			return err
 		} else if reason != "" {
 			p.skip(c.Title, reason)
@@ -64,12 +62,13 @@ func (p *planner) addNotes() error {
 }
 
 // checkNote returns the reason why a change is unsafe, or "".
-func (p *planner) checkNote(kind NoteKind, changed *audit.Computation) (reason string, err error) {
+func (p *planner) checkNote(note *Note, changed *audit.Computation) (reason string, err error) {
 	after := p.newAuditedModel(changed)
 	var kept []*draft
 	for _, t := range p.targets {
 		d := &draft{target: t, clients: t.clients, needs: t.needs}
-		if kept = append(kept, d); kind == GatewayClusterFilter {
+		kept = append(kept, d)
+		if note.Kind == GatewayClusterFilter || note.Kind == HeadlessListeners { // the latter is meant to change listeners
 			continue
 		}
 		if differences, _ := p.compareSidecars(d, after); len(differences) > 0 {
@@ -78,6 +77,13 @@ func (p *planner) checkNote(kind NoteKind, changed *audit.Computation) (reason s
 	}
 	if reason = p.compareGateways(p.gateways, after); reason == "" {
 		err = p.compareRequests(changed, kept, func(_ *draft, d *reach.Difference) { reason = cmp.Or(reason, differenceText(d)) })
+	}
+	if reason != "" || err != nil || note.Kind != ExportTo && note.Kind != HeadlessListeners {
+		return reason, err
+	}
+	list, err := p.objections(changed, note.edited)
+	if len(list) > 0 {
+		reason = list[0].text
 	}
 	return reason, err
 }
@@ -113,41 +119,6 @@ func (p *planner) peerMetadata() []candidate {
 			"Then restart the pods."},
 		Risk: `The metrics of sidecars and gateways will label peers without a sidecar as "unknown".`,
 	}, snap}}
-}
-
-func (p *planner) gatewayFilter() []candidate {
-	proxies := slices.DeleteFunc(samplesOf(p.gateways), func(proxy *mesh.Proxy) bool { return proxy.Kind != mesh.RouterProxy })
-	if !slices.ContainsFunc(proxies, func(proxy *mesh.Proxy) bool { return !proxy.View.Flags.FilterGatewayClusterConfig }) {
-		return nil
-	}
-	note := Note{
-		Kind: GatewayClusterFilter, name: "Gateway cluster filter", Title: "Stop sending unused clusters to gateways",
-		Risk: "With this setting, gateways receive only the clusters that their routes use. " +
-			"Requests to a new route can fail until its cluster arrives.",
-	}
-	snap := *p.config()
-	snap.EnvoyFilters = slices.Clone(snap.EnvoyFilters)
-	for i := range snap.EnvoyFilters {
-		cfg, hosts := &snap.EnvoyFilters[i], needs{}
-		for _, proxy := range proxies {
-			if proxy.View.Behaviours.GatewayExtras && patchesGateway(cfg, proxy) {
-				for _, host := range p.index(proxy.View).NamedByFilter(cfg, mesh.RouterProxy) {
-					hosts.add(host, "named")
-				}
-			}
-		}
-		listed := strings.FieldsFunc(cfg.Annotations[dependency.ReferencedServices], func(r rune) bool { return r == ',' })
-		for _, ref := range listed {
-			delete(hosts, ref[strings.IndexByte(ref, '/')+1:])
-		}
-		if len(hosts) > 0 {
-			note.Steps = append(note.Steps, annotate(&cfg.Meta, dependency.ReferencedServices, append(listed, sortedKeys(hosts)...)))
-		}
-	}
-	note.Steps = append(note.Steps, "Set "+gatewayFilterFlag+"=true in istiod's environment.")
-	changed := p.snap.WithCluster(p.home.RemoteName(), &snap)
-	changed.Overrides = snapshot.Overrides{Env: map[string]string{gatewayFilterFlag: "true"}}.On(changed.Overrides)
-	return []candidate{{note, changed}}
 }
 
 // annotate sets an annotation on a copied object and returns the instruction for doing so.
@@ -229,7 +200,7 @@ func (p *planner) headlessExports(users map[string]map[string]bool) []candidate 
 		snap := *p.snap
 		snap.Services = slices.Clone(snap.Services)
 		out = append(out, candidate{Note{
-			Kind: ExportTo, name: "exportTo on " + cost.Namespace + "/" + cost.Ref.Name,
+			Kind: ExportTo, edited: cost.Ref, name: "exportTo on " + cost.Namespace + "/" + cost.Ref.Name,
 			Title: "Export headless " + refText(cost.Ref) + " only to its clients",
 			Steps: []string{annotate(&snap.Services[i].Meta, exportToAnnotation, append([]string{"."}, others...))},
 			Risk:  "Before a client in another namespace can use the service, you must add that namespace to the exportTo annotation.",
@@ -322,9 +293,4 @@ func namespacesOf[S any](configs []snapshot.Config[S]) []string {
 		out[i] = configs[i].Namespace
 	}
 	return out
-}
-
-func patchesGateway(cfg *snapshot.EnvoyFilter, proxy *mesh.Proxy) bool {
-	return (cfg.Namespace == proxy.Namespace || cfg.Namespace == proxy.View.RootNamespace) &&
-		scope.Attaches(scope.EnvoyFilterPolicy{EnvoyFilter: cfg.Spec}, cfg.Namespace, proxy)
 }

@@ -25,7 +25,7 @@ func (p *planner) rankChanges() {
 		evidence := ClientsUnknown
 		if p.Traffic != nil && (kind != DiscoverySelectors || !unreported) {
 			evidence = ObservedTraffic
-		} else if kind == GatewayClusterFilter || kind == PeerMetadataDiscovery {
+		} else if kind == GatewayClusterFilter || kind == HeadlessListeners || kind == PeerMetadataDiscovery {
 			evidence = ConfiguredRoutes
 		}
 		r.Ranking = append(r.Ranking, Change{Kind: kind, Name: name, Saving: saving, Evidence: evidence})

@@ -23,6 +23,9 @@ type Report struct {
 	Selected  Total `json:"selected"`
 	Available Total `json:"available"`
 
+	// True if the input is a cluster, from which the ConfigMaps of applications are not read.
+	ConfigMapsUnread bool `json:"configMapsUnread,omitempty"`
+
 	// All proposed changes, largest saving first. Each saving is relative to the current mesh, so the savings overlap.
 	Ranking []Change `json:"ranking,omitempty"`
 	// Hosts that existing Sidecars list, but that no workload is known to need.
@@ -154,7 +157,7 @@ type MissingHost struct {
 	Sidecar result.Ref `json:"sidecar"`
 	Client  string     `json:"client"` // the client, as "namespace/workload"
 	Host    string     `json:"host"`
-	// True if the host is in the client's env or args, but not in the traffic data.
+	// True if the host is in the client's env, args or ConfigMaps, but not in the traffic data.
 	Declared bool `json:"declared,omitempty"`
 }
 
@@ -164,6 +167,7 @@ type NoteKind string
 // The kinds of notes.
 const (
 	GatewayClusterFilter  NoteKind = "gatewayClusterFilter"
+	HeadlessListeners     NoteKind = "headlessListeners"
 	ExportTo              NoteKind = "exportTo"
 	DiscoverySelectors    NoteKind = "discoverySelectors"
 	PeerMetadataDiscovery NoteKind = "peerMetadataDiscovery"
@@ -180,7 +184,8 @@ type Note struct {
 	Risk   string   `json:"risk"`
 	Saving Saving   `json:"saving"`
 
-	name string // see Change
+	name   string     // see Change
+	edited result.Ref // zero for a setting
 	// The sizes after the change.
 	proxies []result.Proxy
 	groups  []result.Group

@@ -169,8 +169,8 @@ func (p *planner) workloadDraft(t *target, a *application, required needs, lists
 	return d
 }
 
-// declareNeighbors adds the services of its own namespace that a workload can need although the traffic data does not show them.
-func (p *planner) declareNeighbors(t *target, mightOmitTCP bool) {
+// declareNeighbors adds the services that a workload can need although the traffic data does not show them.
+func (p *planner) declareNeighbors(t *target, uncovered []*mesh.Service) {
 	for _, c := range t.clients {
 		for _, proxy := range c.samples {
 			// Replicas connect to each other, and the Service's DestinationRule also configures the inbound cluster.
@@ -179,12 +179,9 @@ func (p *planner) declareNeighbors(t *target, mightOmitTCP bool) {
 			}
 		}
 	}
-	isTCP := func(port mesh.Port) bool { return !port.Protocol.IsHTTP() && !port.Protocol.IsAuto() }
-	for _, s := range t.scopes {
-		for _, svc := range p.index(s.View).ByNamespace[t.namespace] {
-			if mightOmitTCP && slices.ContainsFunc(svc.Ports, isTCP) {
-				t.declared.add(svc.Host, "TCP service in the same namespace; the traffic data has no TCP connections")
-			}
+	for _, svc := range uncovered {
+		if !p.Force || svc.Namespace == t.namespace {
+			t.declared.add(svc.Host, "TCP service; the traffic data has no TCP connections")
 		}
 	}
 }

@@ -112,6 +112,7 @@ func newPlanner(current *audit.Computation, home *mesh.Cluster, o Options) *plan
 	for _, view := range p.views {
 		p.indexes[view.Revision] = p.dependencies.Hosts(view)
 	}
+	p.report.ConfigMapsUnread = snap.Running() && len(snap.AppConfigs) == 0
 	if snap.Partial != "" {
 		text := "only namespace " + snap.Partial + " was read, so the routes and policies of other namespaces are unknown"
 		p.report.Gaps = append(p.report.Gaps, result.Gap{Kind: result.Unread, All: true, Text: text})
@@ -163,6 +164,13 @@ func (p *planner) proposeSidecars() error {
 	if len(drafts) > 0 && !p.forCapacity {
 		if err := p.verifyRequests(drafts, applied); err != nil {
 			return err
+		}
+		again, err := p.answerObjections(drafts, applied)
+		if err != nil {
+			return err
+		}
+		if again {
+			return p.proposeSidecars()
 		}
 	}
 	if p.Canary == "" && undoRejectedSplits(all) {

@@ -35,7 +35,7 @@ func TestUnfitTraffic(t *testing.T) {
 		}
 	}
 	run(t, baseMesh(), series(toA, `[1000,"1"],[1060,"1"]`), Options{CheckOnly: true}) // fails on an error
-	for days, warnings := range map[int]int{7: 1, 34: 1, 35: 0} {
+	for days, warnings := range map[int]int{7: 1, 30: 1, 31: 0} {
 		r := run(t, baseMesh()+meshConfig("{}"), series(toA, fmt.Sprintf(`[1000,"1"],[%d,"1"]`, 1000+days*86400)), Options{})
 		if len(r.Warnings) != warnings {
 			t.Errorf("%d days: %q", days, r.Warnings)
@@ -129,7 +129,7 @@ func TestRequestsAreCompared(t *testing.T) {
 		if err := errors.Join(errBefore, errAfter, p.plan()); err != nil {
 			t.Fatal(err)
 		}
-		if reason, err := p.checkNote(ExportTo, after); err != nil || strings.HasPrefix(reason, "Requests from shop/web to a.api") != unsafe {
+		if reason, err := p.checkNote(&Note{Kind: ExportTo}, after); err != nil || strings.HasPrefix(reason, "Requests from shop/web to a.api") != unsafe {
 			t.Errorf("policy on %s: %q, %v", app, reason, err)
 		}
 	}

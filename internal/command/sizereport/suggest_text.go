@@ -7,7 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
-	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -20,29 +20,83 @@ const (
 
 // SuggestText writes the ranked changes, their risks and the next steps. It lists at least top Sidecars.
 func SuggestText(p *textui.Printer, r *suggest.Report, command Commands, all bool, top int) error {
-	page := suggestPage{Report: r, command: command, top: top, rows: math.MaxInt, risks: riskLines(r)}
+	page := suggestPage{Report: r, command: command, top: top, risks: riskLines(r)}
+	page.rows, page.changes, page.remarks = math.MaxInt, math.MaxInt, math.MaxInt
 	if !all {
-		for page.rows = suggestRows; page.rows > 0; page.rows-- {
-			var text strings.Builder
-			if page.print(textui.New(&text, suggestColumns, false)); strings.Count(text.String(), "\n") <= suggestLines+top {
-				break
-			}
-		}
+		page.shorten()
 	}
 	page.print(p)
 	return p.Err()
 }
 
-// suggestPage is a text report with a limit on the length of its lists.
+// suggestPage is a text report with limits on the length of its lists.
 type suggestPage struct {
 	*suggest.Report
-	command   Commands
-	risks     []string
-	rows, top int
+	command Commands
+	risks   []string
+	top     int
+
+	rows    int // Sidecars
+	changes int // instructions for the other changes
+	remarks int // entries in each other list; 0 also reduces explanations to one sentence
+}
+
+// shorten fits the report on the screen. Remarks go first, and the report grows longer rather than lose its main results.
+func (r *suggestPage) shorten() {
+	const fewestRows, fewestChanges = 5, 2
+	tooLong := func() bool {
+		var text strings.Builder
+		r.print(textui.New(&text, suggestColumns, false))
+		return strings.Count(text.String(), "\n") > suggestLines+r.top
+	}
+	r.rows, r.changes, r.remarks = suggestRows, suggestRows, suggestRows
+	for r.remarks > 0 && tooLong() {
+		r.remarks--
+	}
+	for r.changes > fewestChanges && tooLong() {
+		r.changes--
+	}
+	for r.rows > fewestRows && tooLong() {
+		r.rows--
+	}
+}
+
+// brief returns the first sentence of a text if the report is short of space.
+func (r *suggestPage) brief(text string) string {
+	if first, _, more := strings.Cut(text, ". "); more && r.remarks == 0 {
+		return first + "."
+	}
+	return text
+}
+
+// printChanges prints the steps of the changes other than Sidecars. Consecutive changes with the same risk show it once.
+func (r *suggestPage) printChanges(p *textui.Printer) {
+	if len(r.Notes) == 0 {
+		return
+	}
+	section, shown := p.Section(notesHeading), min(r.changes, len(r.Notes))
+	for i, f := range noteFindings(r.Report)[:shown] {
+		risk := len(f.Notes) - 1
+		f.Notes[risk].Text = r.brief(r.Notes[i].Risk)
+		if r.remarks > 0 {
+			section.Text(f.Headline)
+			section.Indent().Notes(f.Notes...)
+		} else if i+1 < shown && r.Notes[i+1].Risk == r.Notes[i].Risk {
+			section.Notes(f.Notes[:risk]...)
+		} else {
+			section.Notes(f.Notes...)
+		}
+	}
+	printOmitted(section, len(r.Notes)-shown)
 }
 
 func (r *suggestPage) print(p *textui.Printer) {
-	for _, m := range append([]htmlreport.Message{verdict(r.Report)}, alerts(r.Report)...) {
+	headline := verdict(r.Report)
+	p.Headline(headline.Style, headline.Label, headline.Text)
+	for _, m := range alerts(r.Report) {
+		if m.Style == textui.Warning {
+			m.Text = r.brief(m.Text)
+		}
 		p.Headline(m.Style, m.Label, m.Text)
 	}
 	p.Blank()
@@ -50,22 +104,16 @@ func (r *suggestPage) print(p *textui.Printer) {
 	r.printRanking(p)
 	r.printProposals(p)
 	printLines(p, riskHeading, r.risks, len(r.risks))
-	if len(r.Notes) > 0 {
-		section := p.Section(notesHeading)
-		printSome(section, noteFindings(r.Report), r.rows/2, func(f textui.Finding) {
-			section.Text(f.Headline)
-			section.Indent().Notes(f.Notes...)
-		})
-	}
+	r.printChanges(p)
 	var unused, skipped []string
 	for _, u := range r.Unused {
-		unused = append(unused, unusedText(u)+": "+firstNames(u.Hosts, max(r.rows/3, 1)))
+		unused = append(unused, unusedText(u)+": "+firstNames(u.Hosts, max(r.remarks/3, 1)))
 	}
 	for _, s := range r.Skipped {
-		skipped = append(skipped, s.Subject+": "+s.Reason)
+		skipped = append(skipped, s.Subject+": "+r.brief(s.Reason))
 	}
-	printLines(p, unusedHeading, unused, r.rows)
-	printLines(p, skippedHeading, skipped, r.rows)
+	printLines(p, unusedHeading, unused, max(r.remarks, 1))
+	printLines(p, skippedHeading, skipped, max(r.remarks, 1))
 	if steps := nextSteps(r.Report, r.command); len(steps) > 0 {
 		section := p.Section(nextHeading)
 		for _, step := range steps {
@@ -73,7 +121,7 @@ func (r *suggestPage) print(p *textui.Printer) {
 			section.Indent().Code(step.Code)
 		}
 	}
-	printLimitations(p, r.Report, r.rows)
+	printLimitations(p, r.Diagnostics, r.Gaps, r.remarks)
 }
 
 func printSome[T any](p *textui.Printer, list []T, n int, printOne func(T)) {
@@ -121,7 +169,7 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	if all {
 		rows = math.MaxInt
 	}
-	printLimitations(p, r, rows)
+	printLimitations(p, r.Diagnostics, r.Gaps, rows)
 	return p.Err()
 }
 
@@ -187,14 +235,14 @@ func riskLines(r *suggest.Report) (lines []string) {
 }
 
 // printLimitations only counts routine assumptions, such as synthesized pod addresses, unless rows is unlimited.
-func printLimitations(p *textui.Printer, r *suggest.Report, rows int) {
+func printLimitations(p *textui.Printer, diagnostics []result.Diagnostic, gaps []result.Gap, rows int) {
 	var blocking, others, routine []string
-	for _, d := range r.Diagnostics {
+	for _, d := range diagnostics {
 		if d.Blocking() {
 			blocking = append(blocking, "skipped: "+d.Source.String()+": "+d.Text)
 		}
 	}
-	for _, g := range r.Gaps {
+	for _, g := range livecluster.MergeForbidden(gaps) {
 		switch text := report.GapText(g); {
 		case g.Blocking():
 			blocking = append(blocking, text)
@@ -204,7 +252,7 @@ func printLimitations(p *textui.Printer, r *suggest.Report, rows int) {
 			routine = append(routine, text)
 		}
 	}
-	if len(blocking)+len(r.Gaps) == 0 {
+	if len(blocking)+len(gaps) == 0 {
 		return
 	}
 	section := p.Section("Limitations and assumptions")

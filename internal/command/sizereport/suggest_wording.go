@@ -96,6 +96,11 @@ func alerts(r *suggest.Report) []htmlreport.Message {
 		if unmatched := t.Pairs - t.Matched - t.WithoutSidecar; unmatched > 0 {
 			text += " For " + textui.Count(unmatched, "pair", "pairs") + ", the client or the host is not in the analyzed mesh."
 		}
+		unread := "Secrets or code"
+		if r.ConfigMapsUnread {
+			unread = "ConfigMaps, " + unread
+		}
+		text += " Hosts that your resources name are kept too, but not unobserved hosts that appear only in " + unread + "."
 		out = append(out, htmlreport.Message{Style: textui.Success, Label: "Verified:", Text: text})
 	}
 	for _, text := range r.Warnings {

@@ -1,0 +1,43 @@
+package change
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// filteredClusterRace explains why no order is safe if a gateway with the cluster filter loses a backend of a route that stays in use.
+// istiod pushes clusters before routes, so the old route briefly has no cluster (istio/istio#29131). It returns "" otherwise.
+func (a *Analysis) filteredClusterRace() string {
+	scopers := map[*mesh.View]*scope.Scoper{}
+	for _, f := range a.findings {
+		if f.From.Kind != result.Router || !f.Before.Works || !f.After.Works {
+			continue
+		}
+		from := dataplane.Source{Namespace: f.From.Namespace, Pod: f.From.Name, Cluster: remoteName(a.diff(), f.From.Cluster)}
+		gateway := a.networks[reach.Head].Pod(from)
+		if !gateway.IsGateway() || !gateway.Proxy().View.Flags.FilterGatewayClusterConfig {
+			continue
+		}
+		view := gateway.Proxy().View
+		if scopers[view] == nil {
+			scopers[view] = scope.NewScoper(view, scope.NewRecorder())
+		}
+		services := scopers[view].For(gateway.Proxy()).Services
+		for _, old := range f.Before.AnsweredBy {
+			stillUsed := slices.ContainsFunc(f.After.AnsweredBy, func(backend result.Answer) bool { return backend.Service == old.Service })
+			kept := slices.ContainsFunc(services, func(svc *scope.Service) bool { return svc.Host == old.Service })
+			if !stillUsed && !kept && old.Service != "" {
+				return fmt.Sprintf("with PILOT_FILTER_GATEWAY_CLUSTER_CONFIG, gateway %s loses its cluster for %s before it receives the new route, "+
+					"so requests to %s briefly fail (NC). Keep another route to the old backend, and remove that route in a later change.",
+					workloadName(gateway), old.Service, f.Call.Host)
+			}
+		}
+	}
+	return ""
+}

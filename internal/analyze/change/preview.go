@@ -1,0 +1,24 @@
+package change
+
+import (
+	"context"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// Preview returns only the requests and gaps that Diff would report for two meshes. It neither compares their configuration nor
+// searches for causes, so it is much cheaper. The traffic data must be attributed to the same meshes.
+func Preview(ctx context.Context, base, head *dataplane.Network, seen *traffic.Seen) (*result.Diff, error) {
+	d := &result.Diff{}
+	a := &Analysis{options: Options{Traffic: seen}, networks: [2]*dataplane.Network{base, head}, diff: func() *result.Diff { return d }}
+	findings, gaps, err := a.compare(ctx, head, noEvidence, "", reach.Options{})
+	if err != nil {
+		return nil, err
+	}
+	setCalls(d, findings)
+	d.Gaps = gaps
+	return d, nil
+}

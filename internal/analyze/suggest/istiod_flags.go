@@ -1,0 +1,109 @@
+package suggest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+)
+
+const (
+	gatewayFilterFlag    = "PILOT_FILTER_GATEWAY_CLUSTER_CONFIG"
+	headlessListenerFlag = "PILOT_ENABLE_HEADLESS_FILTER_CHAIN_LISTENER"
+)
+
+func (p *planner) gatewayFilter() []candidate {
+	proxies := slices.DeleteFunc(samplesOf(p.gateways), func(proxy *mesh.Proxy) bool { return proxy.Kind != mesh.RouterProxy })
+	if !slices.ContainsFunc(proxies, func(proxy *mesh.Proxy) bool { return !proxy.View.Flags.FilterGatewayClusterConfig }) {
+		return nil
+	}
+	note := Note{
+		Kind: GatewayClusterFilter, name: "Gateway cluster filter", Title: "Stop sending unused clusters to gateways",
+		Risk: "Live requests briefly get 503 whenever a route switches to another Service, or a new route arrives before its cluster. " +
+			"diff --fail-on unsafe-order reports such a switch.",
+	}
+	if reason := p.droppedReference(); reason != "" {
+		p.skip(note.Title, reason)
+		return nil
+	}
+	snap := *p.config()
+	snap.EnvoyFilters = slices.Clone(snap.EnvoyFilters)
+	for i := range snap.EnvoyFilters {
+		cfg, hosts := &snap.EnvoyFilters[i], needs{}
+		for _, proxy := range proxies {
+			if proxy.View.Behaviours.GatewayExtras && patchesGateway(cfg, proxy) {
+				for _, host := range p.index(proxy.View).NamedByFilter(cfg, mesh.RouterProxy) {
+					hosts.add(host, "named")
+				}
+			}
+		}
+		listed := strings.FieldsFunc(cfg.Annotations[dependency.ReferencedServices], func(r rune) bool { return r == ',' })
+		for _, ref := range listed {
+			delete(hosts, ref[strings.IndexByte(ref, '/')+1:])
+		}
+		if len(hosts) > 0 {
+			note.Steps = append(note.Steps, annotate(&cfg.Meta, dependency.ReferencedServices, append(listed, sortedKeys(hosts)...)))
+		}
+	}
+	return withFlag(note, p.snap.WithCluster(p.home.RemoteName(), &snap), gatewayFilterFlag)
+}
+
+func patchesGateway(cfg *snapshot.EnvoyFilter, proxy *mesh.Proxy) bool {
+	return (cfg.Namespace == proxy.Namespace || cfg.Namespace == proxy.View.RootNamespace) &&
+		scope.Attaches(scope.EnvoyFilterPolicy{EnvoyFilter: cfg.Spec}, cfg.Namespace, proxy)
+}
+
+// droppedReference explains why the filter would remove a cluster that a gateway's EnvoyFilter needs, or returns "".
+// The prediction covers only full pushes, so it cannot show this.
+func (p *planner) droppedReference() string {
+	for _, c := range p.gateways {
+		proxy := c.samples[0]
+		if proxy.Kind != mesh.RouterProxy || proxy.View.Behaviours.StableGatewayExtras {
+			continue
+		}
+		records := p.dependencies.OfApplication(c.ids[0])
+		for _, r := range records {
+			keeps := func(other dependency.Record) bool {
+				return other.Host == r.Host && (other.Kind == dependency.Route || other.Kind == dependency.Proxy && other.Source.IsZero())
+			}
+			if r.Source.Kind == "EnvoyFilter" && !slices.ContainsFunc(records, keeps) {
+				return fmt.Sprintf("%s needs %s, which no route uses. With the filter, Istio %s removes that cluster on incremental pushes, even if "+
+					"an annotation lists it. Upgrade to Istio 1.30.6, 1.31.2 or later first.", refText(r.Source), r.Host, proxy.View.Version)
+			}
+		}
+	}
+	return ""
+}
+
+// headlessListeners replaces the listener for each pod of a headless TCP Service with a filter chain.
+func (p *planner) headlessListeners() []candidate {
+	var bytes int64
+	for _, cost := range p.current.Audit.Services {
+		if cost.Headless {
+			bytes += cost.Total
+		}
+	}
+	available := func(view *mesh.View) bool {
+		return view.Behaviours.HeadlessListenerFlag && !view.Flags.HeadlessFilterChainListener
+	}
+	if !p.significant(bytes) || !slices.ContainsFunc(p.views, available) {
+		return nil
+	}
+	note := Note{
+		Kind: HeadlessListeners, name: "Shared headless listeners", Title: "Use one listener for all pods of a headless TCP Service",
+		Risk: "Envoy drains the old listeners once, which closes open connections to these pods. The setting requires Istio 1.32.",
+	}
+	return withFlag(note, p.snap, headlessListenerFlag)
+}
+
+// withFlag completes a change that enables a feature flag of istiod.
+func withFlag(note Note, snap *snapshot.Snapshot, flag string) []candidate {
+	note.Steps = append(note.Steps, "Set "+flag+"=true in istiod's environment.")
+	changed := *snap
+	changed.Overrides = snapshot.Overrides{Env: map[string]string{flag: "true"}}.On(snap.Overrides)
+	return []candidate{{note, &changed}}
+}

@@ -1,0 +1,128 @@
+package suggest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+)
+
+// objection is a reason why diff --fail-on lost would not pass a change with the same traffic data.
+type objection struct {
+	clients []string // as namespace/workload; nil if the objection concerns the whole change
+	host    string   // that would become unreachable; empty if the analysis would only be incomplete
+	text    string
+}
+
+// objections runs diff's analysis of requests on a changed mesh. Causes are the changed resources.
+// Without traffic data, diff assumes that every client uses every host, so it is not asked.
+func (p *planner) objections(changed *audit.Computation, causes ...result.Ref) (list []objection, err error) {
+	if p.Traffic == nil {
+		return nil, nil
+	}
+	seen := *p.Traffic
+	seen.Attribute(p.current.Mesh(), changed.Mesh())
+	d, err := change.Preview(context.Background(), p.network, networkOf(changed), &seen)
+	if err != nil {
+		return nil, err
+	}
+	var ids []string
+	for i, ref := range causes {
+		ids = append(ids, strconv.Itoa(i))
+		d.Inputs = append(d.Inputs, result.Input{ID: ids[i], Head: ref})
+	}
+	groups := d.ClientsByGroup()
+	for i := range d.Calls {
+		c := &d.Calls[i]
+		c.Causes = ids
+		if c.Fate == result.CallFails || c.Fate == result.CallUnjudged || c.Fate == result.CallPassedOn && c.Seen {
+			text := fmt.Sprintf("diff would report requests from %s/%s to %s: %s.", c.From.Namespace, c.From.Workload, c.Call.Host, c.After.Text)
+			list = append(list, objection{groups[c.ClientGroup].Clients, cmp.Or(c.Host, c.Call.Host), text})
+		}
+	}
+	if p.Force {
+		return list, nil
+	}
+	incomplete := func(reason string) string {
+		return "diff would be incomplete: " + strings.TrimSuffix(reason, ".") + ". To propose the change anyway, specify --force."
+	}
+	for r, reason := range seen.Unattributed(d) {
+		list = append(list, objection{clients: []string{r.Namespace + "/" + r.Workloads[0]}, text: incomplete(reason)})
+	}
+	if len(list) > 0 { // the gaps would repeat them without the client
+		return list, nil
+	}
+	for _, gap := range append(d.Gaps, seen.Gaps(d)...) {
+		if gap.Blocking() {
+			list = append(list, objection{text: incomplete(gap.Text)})
+		}
+	}
+	return list, nil
+}
+
+// answerObjections imports the hosts that diff would miss, and rejects the drafts that it would still not pass.
+// It reports whether the Sidecars must be drafted again.
+func (p *planner) answerObjections(drafts []*draft, applied *audit.Computation) (again bool, err error) {
+	var causes []result.Ref
+	for _, d := range drafts {
+		causes = append(causes, d.sidecar.Ref())
+	}
+	list, err := p.objections(applied, causes...)
+	if err != nil {
+		return false, err
+	}
+	for _, o := range list {
+		for _, d := range o.concerns(drafts) {
+			if d.needs.has(o.host) || d.missing.has(o.host) || d.target.scopes[0].Service(o.host) == nil {
+				continue
+			}
+			again = true
+			for _, c := range d.clients {
+				c.declared.add(o.host, "the traffic data does not rule out requests to this host")
+			}
+		}
+	}
+	if again {
+		for _, t := range p.targets {
+			t.needs = p.needsOf(t, t.clients, &t.absent)
+		}
+		return true, nil
+	}
+	for _, o := range list {
+		for _, d := range slices.DeleteFunc(o.concerns(drafts), isRejected) {
+			p.reject(d, o.text)
+		}
+	}
+	return false, nil
+}
+
+// concerns returns the drafts of an objection's clients. If it has none of them, it returns those of their namespaces, or else all.
+func (o *objection) concerns(drafts []*draft) []*draft {
+	named := map[string]bool{}
+	for _, name := range o.clients {
+		workload, _, _ := strings.Cut(name, "@") // in a remote cluster
+		namespace, _, _ := strings.Cut(name, "/")
+		named[workload], named[namespace] = true, true
+	}
+	var own, nearby []*draft
+	for _, d := range drafts {
+		if slices.ContainsFunc(d.clients, func(c *client) bool { return named[c.ids[0].String()] }) {
+			own = append(own, d)
+		} else if named[d.target.namespace] {
+			nearby = append(nearby, d)
+		}
+	}
+	switch {
+	case own != nil:
+		return own
+	case nearby != nil:
+		return nearby
+	}
+	return slices.Clone(drafts)
+}
