@@ -9,6 +9,11 @@ inputs:
   kustomize:
     description: Kustomization directories, one per line.
     default: ""
+  render:
+    description: >-
+      Shell command that prints the manifests of the environment in $MESH_AUDIT_ENVIRONMENT. It runs the pull request's code,
+      so check out with "persist-credentials: false". It does not receive the token input.
+    default: ""
   base:
     description: Git revision to compare with. Defaults to the commit that the pull request is based on, or the commit before the push.
     default: ""
@@ -190,6 +195,7 @@ runs:
         BASE: ${{ steps.fetch.outputs.base }}
         FILES: ${{ inputs.files }}
         KUSTOMIZE: ${{ inputs.kustomize }}
+        RENDER: ${{ inputs.render }}
         "ON": ${{ inputs.on }}
         FAIL_ON: ${{ inputs.fail-on }}
         ACCEPTED: ${{ inputs.accepted }}
@@ -203,6 +209,8 @@ runs:
         JOB: ${{ github.workflow }} ${{ github.job }} ${{ toJSON(matrix) }}
       run: |
         set -euo pipefail
+        # The render command must not inherit these variables. For example, many Makefiles use KUSTOMIZE and ARGS.
+        export -n BINARY BASE FILES KUSTOMIZE RENDER ON FAIL_ON ACCEPTED ENVOY NETWORK CACHE_NAME RESTORED ARGS KEY API JOB
         args=(diff -q --base "$BASE")
         # add LINES [FLAG] appends each line, preceded by the flag.
         add() {
@@ -213,6 +221,7 @@ runs:
         add "$FILES" -f
         if [ -n "$FILES" ]; then args+=(-R); fi
         add "$KUSTOMIZE" -k
+        if [ -n "$RENDER" ]; then args+=(--render "$RENDER"); fi
         add "$ON" --on
         add "$FAIL_ON" --fail-on
         add "$ACCEPTED" --accepted
@@ -231,7 +240,7 @@ runs:
 
         mkdir -p "$RUNNER_TEMP/mesh-audit"
         to=$(mktemp -d "$RUNNER_TEMP/mesh-audit/report.XXXXXX")
-        marker="<!-- mesh-audit $(git hash-object --stdin <<< "${KEY:-$JOB $FILES $KUSTOMIZE ${ON##*/}}") -->"
+        marker="<!-- mesh-audit $(git hash-object --stdin <<< "${KEY:-$JOB $FILES $KUSTOMIZE ${ON##*/}$RENDER}") -->"
         if [[ "$help" == *--report-dir* ]]; then args+=(--report-dir "$to"); fi
         status=0
         "$BINARY" "${args[@]}" -o github 2> "$to/errors.txt" || status=$?

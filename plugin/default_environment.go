@@ -13,7 +13,11 @@ func namesInput(cmd *cobra.Command) bool {
 	flags := cmd.Flags()
 	anyChanged := func(names ...string) bool { return slices.ContainsFunc(names, flags.Changed) }
 	switch {
-	case flags.Lookup("environment") == nil, anyChanged("environment", "filename", "kustomize", "series"):
+	case flags.Lookup("environment") == nil, anyChanged("environment", "series"):
+		return true
+	case anyChanged("render"): // the command needs the environment's name
+		return false
+	case anyChanged("filename", "kustomize"):
 		return true
 	case cmd.Name() == "snapshot", cmd.Name() == "verify": // their subject is a running cluster
 		return true

@@ -21,6 +21,9 @@ func (f *inputFlags) describe(g *global, args ...string) string {
 			sources[i] = "current directory"
 		}
 	}
+	if f.Rendering.Generator.Command != "" {
+		sources = append(sources, "the output of --render")
+	}
 	switch {
 	case f.Demo != "":
 		sources = append(sources, "demo mesh")

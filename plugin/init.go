@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/spf13/cobra"
@@ -19,13 +20,17 @@ const initLong = `Find the environments in the current repository, and save them
 
 The other commands then read the default environment, so they need no -f. For each environment,
 init prints the Istio version, the gateways and the inputs that are still missing. It also runs the
-check without a change, and reports a problem if the check cannot work yet.
+check without a change and with a trial break, and reports a problem if the check cannot work yet.
+
+If a generator produces your manifests, specify its command with --render. init tries the command,
+and writes it into the CI job.
 
 init downloads nothing and never replaces a file. If .mesh-audit.yaml exists, --ci writes a job for
 the environments that it defines.`
 
 type initFlags struct {
 	ci      string
+	render  string
 	dryRun  bool
 	exclude []string
 }
@@ -40,7 +45,10 @@ func newInitCommand(g *global) *cobra.Command {
   kubectl mesh-audit init --dry-run
 
   # Write the settings file and a GitHub Actions workflow
-  kubectl mesh-audit init --ci github`,
+  kubectl mesh-audit init --ci github
+
+  # Check the output of a generator
+  kubectl mesh-audit init --ci github --render 'jsonnet -y main.jsonnet'`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("ci") && !slices.Contains(setup.CISystems, f.ci) {
@@ -51,12 +59,19 @@ func newInitCommand(g *global) *cobra.Command {
 					return usageError("--exclude %q: invalid glob pattern", pattern)
 				}
 			}
+			if cmd.Flags().Changed("render") && strings.TrimSpace(f.render) == "" {
+				return usageError("--render must not be empty")
+			}
+			if f.render != "" && setup.Root() != "." {
+				return usageError("run init --render in the repository's root, because a CI job runs the command there")
+			}
 			return f.run(cmd.Context(), g)
 		},
 	}
 	cmd.Flags().StringVar(&f.ci, "ci", "", "Also write a CI job that checks every environment: "+alternatives(setup.CISystems))
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "Print the files instead of writing them")
 	cmd.Flags().StringArrayVar(&f.exclude, "exclude", nil, "Skip files and directories whose name or path matches this glob (repeatable)")
+	cmd.Flags().StringVar(&f.render, "render", "", renderUsage)
 	fixedCompletion(cmd, "ci", setup.CISystems...)
 	addOutputFlag(cmd, new(string))
 	acceptAllFlag(cmd)
@@ -103,22 +118,34 @@ func (f *initFlags) generate(ctx context.Context, p *textui.Printer) (repo *setu
 		if err != nil {
 			return nil, nil, usageError("%w", err)
 		}
-		if len(file.Environments()) == 0 {
-			return nil, nil, usageError("%s already exists, but defines no environments. Add those that \"init --dry-run\" prints", existing)
+		if len(file.WithInput(f.render != "")) == 0 {
+			return nil, nil, usageError("%s already exists, but defines no environments with manifests. "+
+				`Add those that "init --dry-run" prints, or specify --render`, existing)
 		}
+		repo, err = setup.FromSettings(ctx, file, f.render)
+		if err != nil {
+			return nil, nil, unreadError(err)
+		}
+		repo.PrintObstacles(p)
 	case existing != "" && !f.dryRun:
 		return nil, nil, usageError("%s already exists. Use --dry-run to print the new content", existing)
 	default:
-		if repo, err = setup.Discover(ctx, root, f.exclude); err != nil {
+		if f.render == "" {
+			repo, err = setup.Discover(ctx, root, f.exclude)
+		} else {
+			repo, err = setup.FromGenerator(ctx, f.render)
+		}
+		if err != nil {
 			return nil, nil, unreadError(err)
 		}
 		if repo.Print(p); len(repo.Environments) == 0 {
-			return nil, nil, unreadError(errors.New("no workloads, Services or Istio resources found in this repository"))
+			return nil, nil, unreadError(errors.New("no workloads, Services or Istio resources found in this repository. " +
+				"If a generator produces them, run init with --render COMMAND"))
 		}
 		files = append(files, repo.Settings())
 	}
 	if f.ci != "" {
-		files = append(files, setup.Jobs(f.ci, root, version()))
+		files = append(files, repo.Jobs(f.ci, version()))
 	}
 	return repo, files, nil
 }

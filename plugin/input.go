@@ -16,14 +16,11 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/report"
 )
-
-// placeholderBytes is the length of the key set that istiod sends while it could
-// not fetch one (Istio pilot/pkg/model/jwks_resolver.go PublicOnlyJwks).
-const placeholderBytes = 426
 
 // inputFlags say where the mesh comes from.
 type inputFlags struct {
@@ -35,6 +32,7 @@ type inputFlags struct {
 	flags         *pflag.FlagSet
 	on, base      string // the rest of the mesh, and the files that were there before; see addOn
 	live          bool   // the command may read a cluster
+	isOverlay     bool   // the manifests are applied to a mesh, so they can accompany --demo and --only-namespace
 	environment   string
 	onlyNamespace string
 	qps           float32
@@ -70,21 +68,22 @@ func (f *inputFlags) add(cmd *cobra.Command, live bool) {
 		"Namespaces assumed to have sidecar injection, or \"all\" or \"none\" (default: inferred from the manifests)")
 	_ = cmd.MarkFlagFilename("filename", "yaml", "yml", "json", "snap")
 	_ = cmd.MarkFlagDirname("kustomize")
-	f.Istiod.KeySetBytes = placeholderBytes
+	f.Istiod.KeySetBytes = settings.DefaultKeySetBytes
 	if f.live = live; !live {
 		return
 	}
 	flags.Var(&remoteFlag{remotes: &f.Remotes}, "remote", "Add another cluster of a multicluster mesh, "+
 		"as NAME=PATH or NAME=context:CONTEXT (repeatable)")
-	flags.IntVar(&f.Istiod.KeySetBytes, "jwks-bytes", placeholderBytes, "Assumed size in bytes of each JSON Web Key Set (JWKS) that "+
-		"istiod fetches from a jwksUri")
+	flags.IntVar(&f.Istiod.KeySetBytes, "jwks-bytes", settings.DefaultKeySetBytes,
+		"Assumed size in bytes of each JSON Web Key Set (JWKS) that "+
+			"istiod fetches from a jwksUri")
 	flags.StringVar(&f.Istiod.Revision, "revision", "", "Analyze only the proxies of this istiod revision")
 	flags.StringVar(&f.onlyNamespace, "only-namespace", "", "Read only this namespace from the cluster, and ignore the rest of the mesh")
 	flags.Float32Var(&f.qps, "qps", 50, "Maximum API requests per second")
 	flags.IntVar(&f.burst, "burst", 100, "Maximum burst of API requests above --qps")
 	flags.Int64Var(&f.chunkSize, "chunk-size", 500, "Maximum number of objects per page of a list request")
 	flags.BoolVar(&f.apiStats, "api-stats", false, "Print API request statistics on standard error")
-	flags.DurationVar(&f.timeout, "timeout", 5*time.Minute, "Time limit for reading the cluster")
+	flags.DurationVar(&f.timeout, "timeout", 5*time.Minute, "Time limit for reading the cluster, and for each run of --render")
 }
 
 // addOn defines the flags by which a command judges the mesh that diff has as its head.
@@ -114,10 +113,10 @@ func (f *inputFlags) validate() error {
 	if f.Demo != "" && !slices.Contains(demo.Names, f.Demo) {
 		return usageError("--demo=%s: use one of %s", f.Demo, strings.Join(demo.Names, ", "))
 	}
-	if f.Demo != "" && f.Files() {
+	if f.Demo != "" && f.Files() && !f.isOverlay {
 		return usageError("--demo cannot be used together with -f or -k")
 	}
-	if f.onlyNamespace != "" && (f.Demo != "" || f.Files()) {
+	if f.onlyNamespace != "" && (f.Demo != "" || f.Files() && !f.isOverlay) {
 		return usageError("--only-namespace applies only to a live cluster. To filter the report, use -n (for lint, --filter-namespace)")
 	}
 	if err := f.validateRendering(); err != nil {
@@ -175,6 +174,10 @@ func (f *inputFlags) mesh(ctx context.Context, g *global) (*input.Mesh, error) {
 func (f *inputFlags) bind(g *global) {
 	f.Stdin, f.Namespace, f.Notef = g.streams.In, cmp.Or(g.namespace(), g.manifestNamespace), g.notef
 	f.Command, f.Environments, f.Rendering.Releases = commandWithoutPaths(f.cmd), g.environments, g.releases
+	if run := &f.Rendering.Generator; run.Command != "" {
+		run.Environment = f.environment
+		run.Runner = generator.NewRunner(f.timeout)
+	}
 	f.AssumeGateways = slices.Contains([]string{"explain", "test", "access"}, f.cmd.Name())
 	f.Loaded = func(read *load.Result) {
 		g.tell(read)

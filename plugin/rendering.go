@@ -10,13 +10,17 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
+
+const renderUsage = "Shell `command` that prints the manifests. The environment's name is in $" + generator.Variable
 
 // addRendering defines the flags for Helm, Flux and Argo CD.
 func (f *inputFlags) addRendering(cmd *cobra.Command) {
 	flags, r := cmd.Flags(), &f.Rendering
 	f.cmd = cmd
+	flags.StringVar(&r.Generator.Command, "render", "", renderUsage)
 	flags.StringArrayVar(&r.Values, "values", nil, "Values file for a Helm chart specified with -f (repeatable)")
 	flags.StringArrayVar(&r.ChartDirs, "chart-dir", nil, "Directory with remote Helm charts as NAME-VERSION.tgz (repeatable)")
 	flags.StringArrayVar(&r.Variables, "var", nil, "Flux or helmfile variable as KEY=VALUE (repeatable)")
@@ -71,6 +75,9 @@ func (f *inputFlags) bindCaches(g *global) {
 }
 
 func (f *inputFlags) validateRendering() error {
+	if f.flags.Changed("render") && strings.TrimSpace(f.Rendering.Generator.Command) == "" {
+		return usageError("--render must not be empty")
+	}
 	for _, name := range []string{"kustomize", "values", "chart-dir"} {
 		if list, ok := f.flags.Lookup(name).Value.(pflag.SliceValue); ok && slices.Contains(list.GetSlice(), "") {
 			return usageError("--%s must not be empty", name)
@@ -96,7 +103,7 @@ func commandWithoutPaths(cmd *cobra.Command) string {
 // inputArguments returns the flags that select the mesh, for suggesting another command on the same input.
 func inputArguments(flags *pflag.FlagSet) string {
 	return shell.Join(flagArguments(flags, func(name string) bool {
-		common := []string{"filename", "recursive", "kustomize", "demo", "on", "base", "namespace", "settings"}
+		common := []string{"filename", "recursive", "kustomize", "render", "demo", "on", "base", "namespace", "settings"}
 		selectsInput := slices.Contains(common, name) || sectionOf(name).input || isConnectionFlag(flags.Lookup(name))
 		return selectsInput && flags.Lookup(name).Annotations[fromSettings] == nil
 	})...)

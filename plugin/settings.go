@@ -59,9 +59,12 @@ func (g *global) selectEnvironment(cmd *cobra.Command) (settings.File, error) {
 	case name == "" && flags.Changed("environment"):
 		return file, usageError("--environment is empty")
 	}
+	if flags.Changed("render") {
+		file = file.ForGenerator()
+	}
 	g.environments = file.Environments()
 	err = g.applySettings(cmd, file, settings.PathKeys, nil)
-	if err == nil && name != "" && !flags.Changed("filename") && !flags.Changed("kustomize") {
+	if err == nil && name != "" && !flags.Changed("filename") && !flags.Changed("kustomize") && !flags.Changed("render") {
 		err = inputError(file.NoFilesError(name))
 	}
 	return file, err
@@ -104,7 +107,8 @@ func (g *global) applySettings(cmd *cobra.Command, file settings.File, keys, exc
 // laysFiles tells whether files are given that are no mesh by themselves.
 func laysFiles(flags *pflag.FlagSet) bool {
 	names, _ := flags.GetStringSlice("filename")
-	return (len(names) > 0 || flags.Changed("kustomize")) && !slices.ContainsFunc(names, func(name string) bool { return filepath.Ext(name) == ".snap" })
+	return (len(names) > 0 || flags.Changed("kustomize") || flags.Changed("render")) &&
+		!slices.ContainsFunc(names, func(name string) bool { return filepath.Ext(name) == ".snap" })
 }
 
 // settingOf is the command's flag that a setting is for; nil: it has none. What begins

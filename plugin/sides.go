@@ -25,6 +25,7 @@ type sideFlags struct {
 func (f *sideFlags) add(cmd *cobra.Command) {
 	f.Sides = &input.Sides{}
 	f.input.Options = &f.Sides.Options
+	f.input.isOverlay = true
 	f.input.add(cmd, true)
 	flags := cmd.Flags()
 	f.given = flags.Changed
@@ -111,9 +112,5 @@ func (f *sideFlags) validate(selector string) error {
 		}
 		f.Prune = parsed
 	}
-	options := *f.input.Options
-	options.Filenames, options.Kustomizations = nil, nil // These are overlays, so they can accompany --demo and --only-namespace.
-	rest := f.input
-	rest.Options = &options
-	return rest.validate()
+	return f.input.validate()
 }

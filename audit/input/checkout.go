@@ -24,6 +24,9 @@ func (c *comparison) readCheckout(ctx context.Context, dir string, isBase bool) 
 	from.Kustomize, from.Kustomizations = "", fromCheckout(dir, own.AllKustomizations()...)
 	rendering := &from.Rendering
 	rendering.WorkTree = dir
+	rendering.Generator = own.Rendering.Generator
+	rendering.Generator.Dir = dir
+	rendering.GeneratorMayFail = isBase
 	rendering.Values = fromCheckout(dir, own.Rendering.Values...)
 	rendering.Variables = own.Rendering.Variables
 	rendering.Releases = slices.Clone(own.Rendering.Releases)

@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 )
 
 // Options say where one mesh is, and what is known better than it says itself.
@@ -68,7 +69,16 @@ func (m *Misuse) Unwrap() error { return m.error }
 func misuse(format string, args ...any) error { return &Misuse{fmt.Errorf(format, args...)} }
 
 // Files reports whether the mesh is read from files.
-func (o *Options) Files() bool { return len(o.Filenames)+len(o.AllKustomizations()) > 0 }
+func (o *Options) Files() bool { return len(o.inputNames()) > 0 }
+
+// inputNames returns the named paths, and the name of a generator's output.
+func (o *Options) inputNames() []string {
+	names := slices.Concat(o.Filenames, o.AllKustomizations())
+	if o.Rendering.Generator.Command != "" {
+		names = append(names, generator.OutputName)
+	}
+	return names
+}
 
 // Read reads one mesh.
 func (o *Options) Read(ctx context.Context) (*Mesh, error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/revision"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 )
 
 // Places turns where things were read into places that annotations can have:
@@ -49,7 +50,7 @@ func (p *Places) inside(name string) (string, bool) {
 		}
 		inside = filepath.ToSlash(rel)
 	}
-	return inside, fs.ValidPath(inside)
+	return inside, fs.ValidPath(inside) && name != generator.OutputName
 }
 
 // rewrite makes the places of what was read from the disk paths from the root;
@@ -112,7 +113,7 @@ func (p *Places) rewrite(r *load.Result) {
 // Annotated is the place that an annotation gets: none in what is no file of the
 // repository, and of what is gone the line only if the head still has the file.
 func (p *Places) Annotated(s result.Source, gone bool, head *Mesh) result.Source {
-	if s.File == load.Stdin || filepath.IsAbs(s.File) || strings.HasPrefix(s.File, "../") {
+	if s.File == load.Stdin || s.File == generator.OutputName || filepath.IsAbs(s.File) || strings.HasPrefix(s.File, "../") {
 		return result.Source{}
 	}
 	if gone && s.File != "" && !p.has(head, s.File) {
@@ -134,7 +135,7 @@ func (p *Places) has(head *Mesh, file string) bool {
 
 // In is At for what was read of a mesh: beside a revision, its places are those from the root.
 func (p *Places) In(m *Mesh, s result.Source) result.Source {
-	if m.tree != nil {
+	if m.tree != nil && s.File != generator.OutputName {
 		return s
 	}
 	return p.At(s)

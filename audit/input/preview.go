@@ -2,7 +2,6 @@ package input
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
@@ -15,7 +14,7 @@ func (c *comparison) preview(ctx context.Context) (base, head *Mesh, err error) 
 	if err != nil {
 		return nil, nil, err
 	}
-	c.baseRead = &reading{label: strings.Join(slices.Concat(c.Filenames, c.AllKustomizations()), ", "), files: files}
+	c.baseRead = &reading{label: strings.Join(c.inputNames(), ", "), files: files}
 	layers := []*reading{c.baseRead}
 	if c.On != "" {
 		rest, err := c.readRest(ctx)

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/revision"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 )
 
 // liveName stands for the live cluster where a path may stand.
@@ -63,7 +64,8 @@ func (c *comparison) close() {
 // read takes a value of a flag: empty for the live cluster, a path that exists,
 // else a git revision.
 func (c *comparison) read(ctx context.Context, value, what string) (*reading, error) {
-	if what == "--base" && c.Rendering.BaseIsCheckout || what == "--head" && c.Rendering.HeadIsCheckout {
+	isCheckout := what == "--base" && c.Rendering.BaseIsCheckout || what == "--head" && c.Rendering.HeadIsCheckout
+	if isCheckout || c.Rendering.Generator.Command != "" && len(c.inputNames()) == 1 && isDirectory(value) {
 		return c.readCheckout(ctx, value, what == "--base")
 	}
 	if value != "" && !strings.HasPrefix(value, "git:") && exists(value) && !c.isBareRef(ctx, value) {
@@ -130,6 +132,7 @@ func (c *comparison) readRestFromBase(ctx context.Context) (*reading, error) {
 	}
 	from.Filenames, from.Kustomize, from.Kustomizations, from.Tree, from.MayBeMissing = []string{inside}, "", nil, r.tree, true
 	from.Rendering.Releases, from.Rendering.Copy = nil, true
+	from.Rendering.Generator = generator.Run{}
 	c.shareHosts(&from.Rendering, true)
 	files, err := from.load(ctx)
 	if err == nil && nothingIn(files) {
@@ -150,6 +153,7 @@ func (c *comparison) readPath(ctx context.Context, name string) (*reading, error
 	from := c.Options
 	from.Filenames, from.Kustomize, from.Demo, from.MayBeMissing = []string{name}, "", "", true
 	from.Kustomizations, from.Rendering.Releases, from.Rendering.Copy = nil, nil, true
+	from.Rendering.Generator = generator.Run{}
 	c.shareHosts(&from.Rendering, name == c.Base)
 	from.Cache = c.cache
 	files, err := from.load(ctx)
@@ -188,7 +192,7 @@ func (c *comparison) readChange(ctx context.Context) (*load.Result, error) {
 func (c *comparison) readRevision(ctx context.Context, value, what string) (*reading, error) {
 	if !c.Files() {
 		return nil, misuse("%s %q is not a file or directory. If it is a Git revision, "+
-			"specify the paths to compare with -f or -k", what, value)
+			"specify the paths to compare with -f or -k, or a command with --render", what, value)
 	}
 	if slices.Contains(c.Filenames, load.Stdin) {
 		return nil, misuse("standard input (-f -) cannot be read from a Git revision")
@@ -252,6 +256,8 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 	if from.Rendering, err = c.renderingInTree(&own.Rendering); err != nil {
 		return nil, err
 	}
+	from.Rendering.Generator.Revision = r.revision
+	from.Rendering.GeneratorMayFail = isBase
 	from.Rendering.Submodules = r.submodules
 	from.Rendering.Downloads, from.Rendering.CacheDir = c.Rendering.Downloads, c.Rendering.CacheDir
 	c.shareHosts(&from.Rendering, isBase)

@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/revision"
 	"github.com/mesh-audit/mesh-audit/audit/saved"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 )
 
 // Remote is another cluster of the mesh. Exactly one of Path and Context is set.
@@ -84,6 +85,7 @@ func newRemoteReader(o *Options, places *Places) *remoteReader {
 	}
 	// These options select parts of the local cluster's files.
 	from := &r.options
+	from.Rendering.Generator = generator.Run{}
 	from.Kustomize, from.Kustomizations, from.Recursive = "", nil, true
 	from.Rendering.Values, from.Rendering.Releases, from.Rendering.Destination, from.Rendering.HelmfileEnvironment = nil, nil, "", ""
 	return r

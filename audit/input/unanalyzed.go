@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -34,7 +35,7 @@ func (c *comparison) reportUnanalyzed(ctx context.Context, base, head *Mesh) {
 	after.Gaps = slices.Concat(after.Gaps, placeholder.InjectorGaps(before, after), placeholder.WaypointGaps(before, after), c.SettingsGaps)
 	if c.baseRead.summary() != nil && c.headRead.summary() != nil {
 		before.Gaps = slices.Concat(before.Gaps, unknownInBase(c.baseRead.files.Releases, c.headRead.files.Releases))
-		after.Gaps = append(after.Gaps, c.emptyBaseGaps()...)
+		after.Gaps = append(after.Gaps, c.emptyBaseGaps(ctx)...)
 	}
 	if before.Partial != "" && before.Partial == after.Partial {
 		backends, gaps := placeholder.ForUnreadNamespaces(before, after)
@@ -87,12 +88,19 @@ func unknownInBase(base, head []release.Release) (gaps []result.Gap) {
 
 // emptyBaseGaps detects paths that no revision contains, such as a directory of generated manifests.
 // Every resource in them would look new in every comparison, so no request could be lost.
-func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
+func (c *comparison) emptyBaseGaps(ctx context.Context) (gaps []result.Gap) {
 	const advice = " If the manifests are generated, generate them for both revisions and compare the two directories."
 	for _, name := range c.untracked {
 		gaps = append(gaps, effect.Unknown(result.Ref{}, "Git ignores %s, so it has no earlier version to compare with."+advice, name))
 	}
-	if len(gaps) == 0 && c.On == "" && len(c.baseRead.missing) > 0 && len(c.baseRead.summary().Definitions) == 0 {
+	if len(gaps) == 0 && c.baseRead.tree != nil && c.Head == "" {
+		for _, name := range gitignore.Filter(ctx, c.repo.top, c.headRead.summary().FilesAddedTo(c.baseRead.summary())) {
+			gaps = append(gaps, effect.Unknown(result.Ref{Kind: "File", Name: name}, "Git ignores %s, so it has no earlier version to "+
+				"compare with. If it is generated, specify the command with --render. If it is not deployed, skip it with --exclude.", name))
+		}
+	}
+	lacksInput := len(c.baseRead.missing) > 0 || c.Rendering.Generator.Command != "" && nothingIn(c.baseRead.files)
+	if len(gaps) == 0 && c.On == "" && lacksInput && len(c.baseRead.summary().Definitions) == 0 {
 		const text = "The input has no workloads or routes in %s, so there are no requests to check against the change."
 		gaps = append(gaps, effect.Unknown(result.Ref{}, text+advice, c.baseRead.label))
 	}

@@ -1,6 +1,7 @@
 package input
 
 import (
+	"bytes"
 	"context"
 	"io/fs"
 	"reflect"
@@ -12,7 +13,7 @@ import (
 
 // pairedWithHead returns the base's tree. With SkipUnchanged, loading from it stops if the head has the same files.
 func (c *comparison) pairedWithHead(ctx context.Context, base *reading) fs.FS {
-	if !c.Rendering.SkipUnchanged || !c.onlyFilesDiffer() {
+	if !c.Rendering.SkipUnchanged || !c.onlyFilesDiffer() || c.generatedOutputDiffers(ctx) {
 		return base.tree
 	}
 	// Reading the head reports any error.
@@ -39,4 +40,19 @@ func (c *comparison) onlyFilesDiffer() bool {
 	return len(c.Delete)+len(c.Remotes)+len(c.BaseRemotes)+len(c.HeadRemotes)+len(c.SettingsGaps) == 0 && c.Prune == nil &&
 		reflect.DeepEqual(c.forBase, c.forHead) &&
 		(c.BaseInput == nil || reflect.DeepEqual(settingsOf(c.BaseInput), settingsOf(&c.Options.Options)))
+}
+
+// generatedOutputDiffers runs the command of --render on both sides. Reading the sides reuses the results, and reports any error.
+func (c *comparison) generatedOutputDiffers(ctx context.Context) bool {
+	base, head := c.Rendering.Generator, c.Rendering.Generator
+	if base.Command == "" {
+		return false
+	}
+	base.Revision, head.Revision = c.Revisions()
+	if c.Head != "" && head.Revision == "" {
+		return true
+	}
+	before, baseErr := base.Output(ctx)
+	after, headErr := head.Output(ctx)
+	return baseErr != nil || headErr != nil || !bytes.Equal(before, after)
 }

@@ -61,8 +61,12 @@ func TestScripts(t *testing.T) {
 		}
 	}
 	testscript.Run(t, params(nil, "testdata/action.txtar", "testdata/install.txtar", "testdata/pipelines.txtar"))
-	t.Run("github", func(t *testing.T) { testscript.Run(t, params(githubJob, "testdata/review.txtar")) })
-	t.Run("gitlab", func(t *testing.T) { testscript.Run(t, params(gitlabJob, "testdata/review.txtar")) })
+	t.Run("github", func(t *testing.T) {
+		testscript.Run(t, params(githubJob, "testdata/review.txtar", "testdata/render.txtar"))
+	})
+	t.Run("gitlab", func(t *testing.T) {
+		testscript.Run(t, params(gitlabJob, "testdata/review.txtar", "testdata/render.txtar"))
+	})
 }
 
 func exitCode(ts *testscript.TestScript, err error) int {

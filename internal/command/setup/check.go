@@ -6,25 +6,21 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
-	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // findObstacles records why the check would block every change, or would pass without seeing the routes.
-func (e *Environment) findObstacles(ctx context.Context, survey *render.Survey, omitted []string) {
+func (e *Environment) findObstacles(ctx context.Context, check *trial, survey *render.Survey, omitted []string) {
 	add := func(what, remedy string) { e.Obstacles = append(e.Obstacles, Missing{what, remedy}) }
 	if e.Proxies == 0 {
 		add("The environment has no proxies, so there are no requests to check.",
-			"Supply the missing inputs. If the cluster does not run Istio, remove the environment from "+settings.FileName+".")
-	} else if reason := e.checkUnchanged(ctx); reason != "" {
-		add("The check does not pass, even without a change: "+strings.TrimSuffix(reason, ".")+".",
-			`Run "kubectl mesh-audit diff --base HEAD --fail-on lost" for details.`)
+			supplyMesh+" If the cluster does not run Istio, remove the environment from "+settings.FileName+".")
+	} else {
+		e.Obstacles = check.run(ctx)
 	}
 	for _, r := range e.files.Releases {
 		if r.Gap.Kind == result.Unread && r.Repository == "" && strings.HasPrefix(r.Object.Kind, render.HelmfileKind) {
@@ -54,35 +50,10 @@ func (e *Environment) findObstacles(ctx context.Context, survey *render.Survey, 
 	}
 }
 
-// checkUnchanged compares the last commit with itself, as CI does for an unrelated change. It returns why that does not pass, or "".
-func (e *Environment) checkUnchanged(ctx context.Context) string {
-	sides := &input.Sides{Options: e.options, Base: "git:HEAD", Head: "git:HEAD", BaseVersion: e.options.Istiod.Version}
-	base, head, err := sides.Read(ctx)
-	if err != nil { // the files are not committed yet
-		sides.Base, sides.Head, sides.Rendering.Preview = "", "", true
-		if base, head, err = sides.Read(ctx); err != nil {
-			return err.Error()
-		}
-	}
-	lost, _ := gate.Parse("lost") // a valid condition
-	d, err := verdict.Run(ctx, base, head, verdict.Options{
-		Sides: sides, Conditions: []gate.Condition{lost}, Progressf: e.options.Notef,
-	})
-	if err != nil {
-		return err.Error()
-	}
-	return d.Gates[0].Reason
-}
-
-// NextStep returns the advice for a file. The clause that requires the check applies only if the check is known to work.
-// r is nil if the settings file already existed.
+// NextStep returns the advice for a file. It recommends requiring the check only if the check is known to work.
 func (r *Repository) NextStep(file File) string {
-	preparation, rest, requiresCheck := strings.Cut(file.NextStep, ", and then ")
-	_, rest, _ = strings.Cut(rest, ".")
-	if !requiresCheck {
+	if file.Requirement == "" {
 		return file.NextStep
-	} else if r == nil {
-		return preparation + ". Require the check only if the following command finds your proxies and passes." + rest
 	}
 	var names []string
 	for _, e := range r.Environments {
@@ -91,7 +62,7 @@ func (r *Repository) NextStep(file File) string {
 		}
 	}
 	if len(names) == 0 {
-		return file.NextStep
+		return file.NextStep + " Then " + file.Requirement + "."
 	}
-	return preparation + ". Do not require the check until you fix the problems of " + strings.Join(names, ", ") + "." + rest
+	return file.NextStep + " Do not require the check until you fix the problems of " + strings.Join(names, ", ") + "."
 }

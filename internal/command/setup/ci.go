@@ -11,6 +11,7 @@ import (
 	"text/template"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
 const projectURL = "https://github.com/mesh-audit/mesh-audit"
@@ -77,17 +78,24 @@ func lacksConditions(root string) bool {
 }
 
 // Jobs returns a CI configuration that checks every environment in the settings file. version is that of this binary.
-func Jobs(system, root, version string) File {
+func (r *Repository) Jobs(system, version string) File {
+	root := r.Root
 	job := struct {
 		pin
 		Submodules, Included, FailOn bool
+		Render                       string // a YAML scalar
 	}{pin: pinOf(version, ownCommit()), Submodules: exists(filepath.Join(root, ".gitmodules")), FailOn: lacksConditions(root)}
-	// Repository.NextStep can replace everything from ", and then".
-	const merge = "Merge the job with the settings file, and then "
-	name, next := ".github/workflows/mesh-audit.yaml", merge+"make mesh-audit a required status check."
+	next := "Merge the job with the settings file."
+	if r.Generator != "" {
+		job.Render = renderInput(system, r.Generator)
+		next = "In the job, install the programs that the command needs. " + next
+	}
+	name := ".github/workflows/mesh-audit.yaml"
+	requirement := "make mesh-audit a required status check"
 	if system == "gitlab" {
 		name = ".gitlab-ci.yml"
-		next = "For merge request comments, set the CI/CD variable MESH_AUDIT_GITLAB_TOKEN. " + merge + "require pipelines to succeed."
+		requirement = "require pipelines to succeed"
+		next = "For merge request comments, set the CI/CD variable MESH_AUDIT_GITLAB_TOKEN. " + next
 		if job.Included = exists(filepath.Join(root, name)); job.Included {
 			name = ".gitlab/mesh-audit.yml"
 			next = `Add "local: ` + name + `" to the "include" list in .gitlab-ci.yml. The job joins your merge request or branch ` +
@@ -96,5 +104,14 @@ func Jobs(system, root, version string) File {
 	}
 	var text strings.Builder
 	_ = template.Must(template.ParseFS(jobTemplates, "ci_"+system+".tmpl")).Execute(&text, job) // only a wrong template can fail
-	return File{Name: filepath.Join(root, name), Text: text.String(), NextStep: strings.TrimSpace(job.DevNote + " " + next)}
+	next = strings.TrimSpace(job.DevNote + " " + next)
+	return File{Name: filepath.Join(root, name), Text: text.String(), NextStep: next, Requirement: requirement}
+}
+
+// renderInput returns the YAML value that passes a command to a job, so that the CI system expands nothing in it.
+func renderInput(system, command string) string {
+	if system == "gitlab" {
+		return scalar("render=" + shell.Quote(command))
+	}
+	return scalar(strings.ReplaceAll(command, "${{", "${{ '${{' }}"))
 }

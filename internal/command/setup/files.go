@@ -10,6 +10,7 @@ import (
 
 	yaml "go.yaml.in/yaml/v3"
 
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
@@ -19,6 +20,8 @@ import (
 type File struct {
 	Name, Text string
 	NextStep   string // what the user must do for the file to take effect; usually empty
+	// Requirement is the action that makes a CI job block merges.
+	Requirement string
 }
 
 // Root returns the root of the current Git repository relative to the current directory, or else ".".
@@ -102,6 +105,10 @@ func (r *Repository) Settings() File {
 		return name
 	}
 	for _, e := range r.Environments {
+		if r.Generator != "" {
+			fmt.Fprintf(&text, "  %s: {} # --render runs once for each environment, whose name is in $%s\n", e.Name, generator.Variable)
+			continue
+		}
 		fmt.Fprintf(&text, "  %s:\n", scalar(e.Name))
 		list("filename:", e.localFiles(), filename)
 		if e.Recursive {

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,7 +18,8 @@ func (r *Repository) Print(p *textui.Printer) {
 		if installer.IsIstio || r.declares(&installer) {
 			continue
 		}
-		fix := `List the charts under "releases" in ` + settings.FileName + ", or render them and pass the output to -f:"
+		fix := `List the charts under "releases" in ` + settings.FileName +
+			", or run init with --render and a command that prints all manifests, such as:"
 		p.Finding(textui.Finding{
 			Style: textui.Warning, Label: "warning", Location: installer.Source.String(),
 			Headline: installer.Tool + " installs Helm charts with values that mesh-audit does not use",
@@ -53,7 +55,7 @@ func (e *Environment) print(p *textui.Printer) {
 		gateways = strings.Join(e.Gateways, ", ")
 	}
 	notes := []textui.Note{
-		{Label: "input", Text: shell.Join(choice.Arguments()...)},
+		{Label: "input", Text: cmp.Or(shell.Join(choice.Arguments()...), "the output of --render")},
 		{Label: "Istio", Text: e.describeVersions()},
 		{Label: "gateways", Text: gateways},
 		{Label: "mesh", Text: textui.Count(e.Proxies, "proxy", "proxies") + ", " + textui.Count(e.Services, "service", "services")},
@@ -62,13 +64,14 @@ func (e *Environment) print(p *textui.Printer) {
 		notes = append(notes, textui.Note{Label: "copied", Text: "The literal values of " + textui.Count(len(e.Releases), "release", "releases") +
 			` from scripts, Skaffold or Terraform. Add other values under "releases" in ` + settings.FileName + ", and keep the list up to date."})
 	}
-	for _, obstacle := range e.Obstacles {
-		notes = append(notes, textui.Note{Label: "problem", Text: obstacle.What}, textui.Note{Label: "fix", Text: obstacle.Remedy})
+	p.Notes(slices.Concat(notes, notesFor("problem", e.Obstacles), notesFor("missing", e.Missing))...)
+}
+
+func notesFor(label string, list []Missing) (notes []textui.Note) {
+	for _, missing := range list {
+		notes = append(notes, textui.Note{Label: label, Text: missing.What}, textui.Note{Label: "fix", Text: missing.Remedy})
 	}
-	for _, missing := range e.Missing {
-		notes = append(notes, textui.Note{Label: "missing", Text: missing.What}, textui.Note{Label: "fix", Text: missing.Remedy})
-	}
-	p.Notes(notes...)
+	return notes
 }
 
 func (e *Environment) describeVersions() string {
@@ -92,10 +95,13 @@ func (e *Environment) describeVersions() string {
 	return strings.Join(slices.Compact(versions), ", ")
 }
 
-// CheckCommand returns the command that checks uncommitted changes. r is nil if the settings file already existed.
+// CheckCommand returns the command that checks uncommitted changes.
 func (r *Repository) CheckCommand() string {
-	const command = "kubectl mesh-audit diff --base HEAD --fail-on lost,unreachable"
-	if r == nil || r.Environments[0].needsDownloads {
+	command := "kubectl mesh-audit diff --base HEAD --fail-on lost,unreachable"
+	if r.Generator != "" {
+		command += " " + shell.Join("--render", r.Generator)
+	}
+	if r.Environments[0].needsDownloads {
 		return command + " --allow-network=known"
 	}
 	return command

@@ -17,7 +17,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
 
 // Repository is the result of discovery. Paths are relative to the current directory.
@@ -26,6 +28,8 @@ type Repository struct {
 	Environments []*Environment // the first is the default
 	Installers   []render.Installer
 	Unassigned   []string
+	// Generator is the command of --render, or "".
+	Generator string
 }
 
 // Environment is a selection of the repository, with what it contains.
@@ -43,7 +47,6 @@ type Environment struct {
 	// Obstacles are the reasons why the environment's check cannot work yet.
 	Obstacles []Missing
 
-	options    input.Options
 	installers []render.Installer // of its variant
 	files      *load.Result       // of the local cluster
 
@@ -56,6 +59,7 @@ type Missing struct{ What, Remedy string }
 // discovery is the state of one call of Discover.
 type discovery struct {
 	pool       *sandbox.Pool // the environments reuse what the survey rendered
+	generator  generator.Run
 	hints      []render.VersionHint
 	installers []render.Installer
 }
@@ -80,12 +84,25 @@ func Discover(ctx context.Context, root string, exclude []string) (*Repository, 
 			e.Name = strings.TrimPrefix(e.Name+"-helm", "default-")
 		}
 	}
+	repo.makeNamesUnique()
+	return repo, d.tryChecks(ctx, repo, survey)
+}
+
+// tryChecks finds the obstacles of each environment, with the settings that init is about to write.
+func (d *discovery) tryChecks(ctx context.Context, repo *Repository, survey *render.Survey) error {
+	if len(repo.Environments) == 0 {
+		return ctx.Err()
+	}
+	generated := repo.Settings()
+	file, err := settings.Parse(generated.Name, []byte(generated.Text))
+	if err != nil {
+		return err
+	}
 	omitted := repo.omittedCharts()
 	for _, e := range repo.Environments {
-		e.findObstacles(ctx, survey, omitted)
+		e.findObstacles(ctx, &trial{settings: &file, environment: e.Name, rendering: d.rendering()}, survey, omitted)
 	}
-	repo.makeNamesUnique()
-	return repo, ctx.Err()
+	return ctx.Err()
 }
 
 func (d *discovery) addEnvironments(ctx context.Context, repo *Repository, exclude []string) (*render.Survey, error) {
@@ -117,7 +134,7 @@ func (d *discovery) addEnvironments(ctx context.Context, repo *Repository, exclu
 }
 
 func (d *discovery) rendering() render.Settings {
-	return render.Settings{Pool: d.pool, Network: render.NetworkDenied}
+	return render.Settings{Pool: d.pool, Network: render.NetworkDenied, Generator: d.generator}
 }
 
 // split inspects an environment. If it has several helmfile environments or clusters, each becomes an environment.
@@ -241,7 +258,7 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 			return err
 		}
 	}
-	e.options, e.files = options, files
+	e.files = files
 	info := audit.Describe(mesh.Snapshot)
 	e.ControlPlanes, e.Services = info.ControlPlanes, info.Services
 	for _, proxy := range audit.Proxies(mesh.Snapshot, audit.Selection{}) {

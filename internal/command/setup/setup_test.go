@@ -79,3 +79,17 @@ func TestCreateWritesAllOrNothing(t *testing.T) {
 		t.Errorf("error %v, content %q", err, text)
 	}
 }
+
+func TestCopiedDirectoryIsNotSplitByFile(t *testing.T) {
+	files := map[string]string{
+		"argo-prod/root.yaml": `{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: shop},
+  spec: {source: {path: k8s/prod}, destination: {namespace: default}}}`,
+	}
+	for _, name := range []string{"cart", "search", "web"} {
+		files["k8s/prod/"+name+".yaml"] = strings.Replace(service("80"), "web", name, 1)
+		files["k8s/staging/"+name+"/service.yaml"] = strings.Replace(service("81"), "web", name, 1)
+	}
+	if file := discover(t, files); len(file.Environments()) != 2 || valueOf(t, file, "staging", "filename") != "k8s/staging" {
+		t.Errorf("environments: %v", file.Environments())
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
@@ -66,7 +67,9 @@ func combine(checks []*Check, notChecked []string) (*Outcome, error) {
 	if first >= 0 && len(checks) > 1 && !slices.ContainsFunc(checks, hasFailed) {
 		return nil, fmt.Errorf("environment %s: %w", checks[first].name, checks[first].err)
 	}
-	if !slices.ContainsFunc(checks, func(c *Check) bool { return c.Report != nil }) {
+	// A failed generator gets a report, so that a pull request comment shows its error.
+	hasReport := func(c *Check) bool { return c.Report != nil || errors.As(c.err, new(*generator.Error)) }
+	if !slices.ContainsFunc(checks, hasReport) {
 		return nil, checks[0].err
 	}
 	outcome, omitted := &Outcome{}, settings.Checked{Skipped: slices.Clone(notChecked)}

@@ -49,7 +49,7 @@ func Account(c *Change) (gaps []result.Gap, outside []string) {
 		case isIncomplete:
 		case variants[name] != nil:
 			outside = append(outside, variants[name]...)
-		case c.Base.uses(before) || c.Head.uses(after):
+		case c.Base.uses(before) || c.Head.uses(after) || c.feedsGenerator(name):
 		case slices.ContainsFunc(c.Remotes, func(s *Summary) bool { return s != nil && s.uses(after) }):
 		case (hasMeshResources(before) || hasMeshResources(after)) && significantFile(before) != significantFile(after):
 			outside = append(outside, name)

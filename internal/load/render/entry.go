@@ -80,6 +80,8 @@ func isFollowable(doc source.Document) bool {
 // read gives up when ctx ends, because a pipe might never have a writer.
 func (r *run) read(ctx context.Context, e *entry) ([]byte, error) {
 	switch {
+	case e.data != nil: // generated
+		return e.data, nil
 	case e.name == Stdin && r.Stdin == nil:
 		return nil, errors.New("standard input is not available; specify a file instead")
 	case !e.named && e.mayBeLink:

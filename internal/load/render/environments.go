@@ -201,6 +201,9 @@ func groupAround(first *part, ranked []*part) *group {
 	g := newGroup(first)
 	own, foreign := namesOf(first)
 	g.name = environmentName(first)
+	if first.kind == fileEntry && len(first.controllers) == 0 && isConventional(g.name) { // one file is only a part of its environment
+		own = append(own, strings.Join(splitWords(g.name), " "))
+	}
 	if slices.ContainsFunc(commonEnvironments, func(name string) bool { return slices.Contains(own, name) }) {
 		foreign = append(foreign, commonEnvironments...)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -44,6 +45,10 @@ type Settings struct {
 	Destination string // the only Argo CD or Flux destination cluster to include; empty means all
 	// HelmfileEnvironment selects the environment of all helmfiles. If it is empty, each uses its most likely one.
 	HelmfileEnvironment string
+
+	// Generator prints manifests, in addition to those of the named paths.
+	Generator        generator.Run
+	GeneratorMayFail bool
 
 	Network    Network
 	KnownHosts []string
@@ -130,6 +135,8 @@ type Summary struct {
 	Notes        []string
 	Deprecations []string
 	Installers   []Installer
+	// Generated are the Applications whose mesh resources come from a tool that mesh-audit does not run.
+	Generated []string
 	// Destinations and HelmfileEnvironments are the alternatives that the corresponding settings select from.
 	Destinations, HelmfileEnvironments []string
 
@@ -148,6 +155,7 @@ type Summary struct {
 	specDigests    *sync.Map // by a controller's text
 	served         map[string]bool
 	sync           *syncState
+	output         []byte // of Settings.Generator
 	hasUndefined   bool
 	deployed       map[source.ID]bool
 	entries        map[string]bool // by entry.key; true if it was read directly
@@ -206,6 +214,9 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		r.out.Summary.specDigests = o.Base.specDigests
 	}
 	if err := r.walk(); err != nil {
+		return nil, err
+	}
+	if err := r.addGenerated(ctx); err != nil {
 		return nil, err
 	}
 	r.readFiles(ctx)
@@ -284,6 +295,9 @@ func (r *run) collect(roots []*entry, steps []*step) {
 	}
 	for _, s := range steps {
 		summary.count(s)
+		if s.generatesMesh {
+			summary.Generated = append(summary.Generated, s.controller.Name)
+		}
 		summary.downloaded[s.key()] = s.downloaded
 		s.dependsOnVariables()
 		s.recordUnevaluated()

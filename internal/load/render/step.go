@@ -19,14 +19,15 @@ import (
 // step renders one entry or controller. Steps run in parallel, so each one collects its own results.
 type step struct {
 	*run
-	entry      *entry
-	parent     *step           // the controller that deploys this one
-	controller source.Document // zero if the step renders the entry itself
-	spec       string          // digest of the controller's spec
-	object     result.Ref      // what gaps refer to
-	known      *index
-	downloaded bool // it built a kustomization with remote resources
-	guessed    bool // it generated Applications from incomplete parameters, so they might not exist
+	entry         *entry
+	parent        *step           // the controller that deploys this one
+	controller    source.Document // zero if the step renders the entry itself
+	spec          string          // digest of the controller's spec
+	object        result.Ref      // what gaps refer to
+	known         *index
+	generatesMesh bool // see omitGenerated
+	downloaded    bool // it built a kustomization with remote resources
+	guessed       bool // it generated Applications from incomplete parameters, so they might not exist
 
 	keepsSecrets bool // see helm.Request
 

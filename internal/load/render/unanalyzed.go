@@ -219,6 +219,7 @@ func (s *step) omitGenerated(text string, inputs []source.Path, settings ...any)
 	part.Reason += " " + useRender
 	if definesMesh { // the output can also contain what puts its namespace in the mesh
 		part.Namespace = ""
+		s.generatesMesh = true
 	}
 }
 

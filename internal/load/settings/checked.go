@@ -122,7 +122,7 @@ func (c *comparison) environments() (checked Checked) {
 		switch environment, old := c.Head.environments[name], c.Base.environments[name]; {
 		case name == c.Check.DefaultEnvironment():
 			checked.Names = slices.Insert(checked.Names, 0, name)
-		case len(pathsOf(environment)) == 0 && (old == nil || len(pathsOf(old)) == 0):
+		case !environment.hasInput(c.hasGenerator) && (old == nil || !old.hasInput(c.hasGenerator)):
 			checked.Skip(name, "no files")
 		case old == nil && keepsAll && !hasAny(&c.Base, environment):
 			checked.Skip(name, "new, with no earlier version to compare")

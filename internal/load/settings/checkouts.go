@@ -27,7 +27,7 @@ func (r *Request) useWorkTree() {
 	withoutHead := *r
 	withoutHead.Sides.Head = ""
 	base, head := withoutHead.revisions()
-	if base == "" || head != "" || r.NoFile || r.Sides.Files() {
+	if base == "" || head != "" || r.NoFile || r.namesPaths() {
 		return
 	}
 	named, namedErr := os.Stat(r.Sides.Head)
@@ -74,4 +74,12 @@ func (f File) movedTo(name string) File {
 		f.Releases[i].Source.File = f.Name
 	}
 	return f
+}
+
+// ifDirectory returns the name of a directory, or else "".
+func ifDirectory(name string) string {
+	if info, err := os.Stat(name); err != nil || !info.IsDir() {
+		return ""
+	}
+	return name
 }

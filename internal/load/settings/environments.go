@@ -124,6 +124,7 @@ func (c *comparison) selectEnvironment(name string) (err error) {
 			return nil
 		}
 	}
+	c.baseName = name
 	c.Base.File, err = c.Base.Select(name)
 	return err
 }

@@ -24,6 +24,8 @@ type Request struct {
 	// File is the name of the settings file, or "" for the nearest one. With NoFile, none is read.
 	File   string
 	NoFile bool
+	// Proposed replaces the settings file of both sides, so that it can be tried before it is committed.
+	Proposed *File
 	// FromBase lets the base's settings configure the check, so that a change cannot weaken its own check.
 	FromBase bool
 	// FromMergeBase replaces a base revision with its merge base, if the head is behind it.
@@ -82,10 +84,10 @@ func (r *Request) useMergeBase(ctx context.Context) {
 type Plan struct {
 	Checked
 
-	request      Request
-	files        *comparison // no environment is selected
-	stdin        []byte      // nil unless several environments read standard input
-	releasePipes func()
+	request  Request
+	files    *comparison // no environment is selected
+	stdin    []byte      // nil unless several environments read standard input
+	cleanups []func()
 }
 
 // Open reads the settings of both sides once. The caller must call Close.
@@ -95,7 +97,11 @@ func Open(ctx context.Context, r Request) (*Plan, error) {
 	if r.FromMergeBase {
 		r.useMergeBase(ctx)
 	}
-	p := &Plan{request: r, files: &comparison{fromBase: r.FromBase}, releasePipes: userfile.RetainPipes()}
+	p := &Plan{request: r, files: &comparison{fromBase: r.FromBase, hasGenerator: r.hasGenerator()}}
+	p.cleanups = append(p.cleanups, userfile.RetainPipes())
+	if r.hasGenerator() {
+		p.cleanups = append(p.cleanups, r.Sides.Rendering.Generator.Runner.ShareCheckouts())
+	}
 	err := p.files.read(ctx, &r)
 	if err == nil {
 		p.Checked, err = p.list()
@@ -110,9 +116,11 @@ func Open(ctx context.Context, r Request) (*Plan, error) {
 	return p, nil
 }
 
-// Close stops the Git processes.
+// Close stops the Git processes, and removes the temporary checkouts.
 func (p *Plan) Close() {
-	p.releasePipes()
+	for _, cleanup := range p.cleanups {
+		cleanup()
+	}
 	for _, tree := range p.files.opened {
 		_ = tree.Close() // only read
 	}
@@ -203,7 +211,10 @@ func (p *Plan) configure(ctx context.Context, e *Environment, name string, typed
 		return err
 	}
 	sides, base := &e.Sides, e.clone()
-	if name != "" && !sides.Files() {
+	if c.hasGenerator {
+		c.useGenerator(&base.Sides, sides, name)
+	}
+	if (name != "" || c.hasGenerator) && !p.request.namesPaths() {
 		c.useCheckouts(sides)
 	}
 	checkKeys := slices.DeleteFunc(slices.Clone(Keys), func(key string) bool { return slices.Contains(renderingKeys, key) })

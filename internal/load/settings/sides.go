@@ -30,11 +30,13 @@ type comparison struct {
 	// Warnings describe the changes to the check that a reviewer should see.
 	Warnings []result.Warning
 
-	repo     *revision.Repo // nil if neither side is a Git revision
-	places   *input.Places
-	baseRev  string
-	fromBase bool
-	opened   []io.Closer
+	repo         *revision.Repo // nil if neither side is a Git revision
+	places       *input.Places
+	baseRev      string
+	fromBase     bool
+	hasGenerator bool
+	baseName     string // of the selected environment, which the change might rename
+	opened       []io.Closer
 }
 
 // Version is the settings file of one side.
@@ -47,7 +49,14 @@ type Version struct {
 
 // read finds each side's version of the settings file.
 func (c *comparison) read(ctx context.Context, r *Request) error {
+	if c.hasGenerator { // the command needs no settings file
+		c.Base.checkout, c.Head.checkout = ifDirectory(r.Sides.Base), ifDirectory(r.Sides.Head)
+	}
 	if r.NoFile {
+		return nil
+	}
+	if r.Proposed != nil {
+		c.Check, c.Base.File, c.Head.File = *r.Proposed, *r.Proposed, *r.Proposed
 		return nil
 	}
 	local, err := Load(r.File)

@@ -18,6 +18,10 @@ import (
 // SuggestedAcceptedDir is the directory that messages propose for accepted changes.
 const SuggestedAcceptedDir = ".mesh-audit/accepted"
 
+// DefaultKeySetBytes is the length of the key set that istiod sends while it cannot fetch one
+// (Istio pilot/pkg/model/jwks_resolver.go PublicOnlyJwks).
+const DefaultKeySetBytes = 426
+
 // maxKeySetBytes limits --jwks-bytes, because each filter chain that validates a token contains the key set.
 const maxKeySetBytes = 1 << 20
 
@@ -37,7 +41,7 @@ func IsInvalid(err error) bool {
 
 // NoFilesError reports that an environment selects no input.
 func (f File) NoFilesError(name string) error {
-	return Invalidf(`%s: environment %s has no files. Set its "filename" or "kustomize" key, or specify -f`, f.Name, name)
+	return Invalidf(`%s: environment %s has no files. Set its "filename" or "kustomize" key, or specify -f or --render`, f.Name, name)
 }
 
 func isNamespace(name string) bool { return len(validation.IsDNS1123Label(name)) == 0 }

@@ -1,0 +1,55 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// newDiscovery prepares the inspection of environments that the user has specified. command is that of --render, or "".
+func newDiscovery(command string) *discovery {
+	return &discovery{pool: &sandbox.Pool{}, generator: generator.Run{Command: command, Runner: generator.NewRunner(0)}}
+}
+
+// FromGenerator describes the output of a command as one environment. The current directory must be the repository's root.
+func FromGenerator(ctx context.Context, command string) (*Repository, error) {
+	d := newDiscovery(command)
+	defer d.pool.Close()
+	e := &Environment{Environment: render.Environment{Name: "default"}}
+	d.generator.Environment = e.Name
+	if err := d.inspect(ctx, e); err != nil {
+		return nil, fmt.Errorf("%w\nIf the command needs the name of an environment in $%s, "+
+			`first write "environments: {NAME: {}}" to %s, and run init with --ci`, err, generator.Variable, settings.FileName)
+	}
+	repo := &Repository{Root: ".", Environments: []*Environment{e}, Generator: command}
+	return repo, d.tryChecks(ctx, repo, &render.Survey{})
+}
+
+// FromSettings tries the check of each environment in an existing settings file. It finds only their obstacles.
+func FromSettings(ctx context.Context, file settings.File, command string) (*Repository, error) {
+	d := newDiscovery(command)
+	defer d.pool.Close()
+	repo := &Repository{Root: filepath.Dir(file.Name), Generator: command}
+	for _, name := range file.WithInput(command != "") {
+		check := &trial{settings: &file, environment: name, rendering: d.rendering()}
+		e := &Environment{Environment: render.Environment{Name: name}, Obstacles: check.run(ctx), needsDownloads: command == ""}
+		repo.Environments = append(repo.Environments, e)
+	}
+	return repo, ctx.Err()
+}
+
+// PrintObstacles lists the problems of each environment.
+func (r *Repository) PrintObstacles(p *textui.Printer) {
+	for _, e := range r.Environments {
+		if len(e.Obstacles) > 0 {
+			p.Section("Environment " + e.Name).Notes(notesFor("problem", e.Obstacles)...)
+			p.Blank()
+		}
+	}
+}
