@@ -91,7 +91,7 @@ func (v *diffView) accessGroup(targets []*targetChanges) *causeGroup {
 		if c.Fate == result.CallWorks {
 			return [3]string{string(c.Before.Reason), c.LostProtection}
 		}
-		return [3]string{string(c.After.Reason), fmt.Sprint(strings.Contains(c.After.Text, "ztunnel"))} // it denies differently from Envoy
+		return [3]string{string(c.After.Reason), fmt.Sprint(c.After.Status)} // Envoy can respond, but ztunnel only closes the connection
 	}) {
 		g.examples = append(g.examples, &item{alike})
 	}

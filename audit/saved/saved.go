@@ -124,6 +124,9 @@ func Read(r io.Reader) (*Mesh, error) {
 	if _, err := in.ReadByte(); !errors.Is(err, io.EOF) {
 		return nil, damaged(errors.New("unexpected data at the end of the file"))
 	}
+	if c.format < 12 {
+		migrateGapCodes(m.Snapshot)
+	}
 	if c.format < 9 {
 		migrateAmbient(m.Snapshot)
 	}

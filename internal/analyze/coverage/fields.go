@@ -19,7 +19,7 @@ func (c *Comparison) checkFields() {
 		in := &c.Diff.Inputs[i]
 		for _, field := range in.Fields {
 			if path, inSpec := strings.CutPrefix(field.Path, "spec."); inSpec && in.Head.Kind == "Service" {
-				c.checkField(in.Head, "service."+path, field.Path)
+				c.checkField(in.Head, "service."+path, field.Path, field.After)
 			}
 		}
 	}
@@ -53,7 +53,7 @@ func (c *Comparison) checkTemplate(before, after *snapshot.Workload) {
 	maps.Copy(all, after.Untraced)
 	for _, path := range slices.Sorted(maps.Keys(all)) {
 		if effect.Differs(path, before.Untraced[path], after.Untraced[path], inMesh) {
-			c.checkField(after.Ref(), path, "spec.template.spec"+strings.TrimPrefix(path, "pod"))
+			c.checkField(after.Ref(), path, "spec.template.spec"+strings.TrimPrefix(path, "pod"), after.Untraced[path])
 		}
 	}
 }
@@ -73,11 +73,14 @@ func (c *Comparison) isBehindService(w *snapshot.Workload) bool {
 	return false
 }
 
-func (c *Comparison) checkField(object result.Ref, path, displayed string) {
+func (c *Comparison) checkField(object result.Ref, path, displayed, value string) {
 	switch row := effect.Of(path); row.Status {
 	case effect.NotAnalyzed:
-		c.gaps.Block(object, "%s changed, and mesh-audit does not analyze this field. %s", displayed,
+		gap := effect.Unknown(object, "%s changed, and mesh-audit does not analyze this field. %s", displayed,
 			strings.TrimSpace(row.Advice+" Check the change, and then accept it with --accept REASON."))
+		gap.Field = displayed
+		gap.Digest = effect.Digest(value)
+		c.gaps.Add(gap)
 	case effect.Unverifiable:
 		c.warn(object, displayed+" changed. "+row.Advice)
 	case effect.Modeled, effect.Inert:

@@ -55,10 +55,7 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 		}
 	}
 	for _, u := range unanalyzedOf(d, paths) {
-		*u.accepted = cover(unanalyzed, func(e *entry) bool {
-			return slices.Contains(u.names, e.name.Text) && (e.name.Message == "" || e.name.Message == u.message) &&
-				(e.name.Digest == "" || e.name.Digest == u.digest)
-		})
+		*u.accepted = cover(unanalyzed, func(e *entry) bool { return u.matches(e.name) })
 	}
 	for i := range d.Gone {
 		if gone := &d.Gone[i]; gone.WithoutProxy > 0 {
@@ -171,8 +168,25 @@ func matchesClient(pattern, client string) bool {
 type unanalyzed struct {
 	names    []string // that an entry can use, the narrowest first
 	accepted **result.Acceptance
-	message  string // see messageOf
-	digest   string
+	gap      result.Gap // zero for an invalid document or a resource with an unknown effect
+	digest   string     // of the changed resource
+}
+
+// entry returns the narrowest entry. Without a digest of its own, only its message distinguishes a gap from others of the same name.
+func (u *unanalyzed) entry() Name {
+	if u.gap.Digest != "" {
+		return Name{Text: u.names[0], Field: u.gap.Field, Digest: u.gap.Digest}
+	}
+	return Name{Text: u.names[0], Message: messageOf(&u.gap), Digest: u.digest}
+}
+
+func (u *unanalyzed) matches(entry Name) bool {
+	allows := func(wanted, actual string) bool { return wanted == "" || wanted == actual }
+	isReviewedVersion := u.gap.Digest != "" && entry.Digest == u.gap.Digest
+	// An entry with a message can predate the gap's digest, and has that of the resource.
+	hasOtherVersion := u.gap.Digest != "" && entry.Digest != "" && entry.Message == ""
+	return slices.Contains(u.names, entry.Text) && allows(entry.Field, u.gap.Field) &&
+		(isReviewedVersion || !hasOtherVersion && allows(entry.Message, messageOf(&u.gap)) && allows(entry.Digest, u.digest))
 }
 
 func namesOf(object result.Ref) []string {
@@ -211,8 +225,7 @@ func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 	for i := range d.Gaps {
 		if g := &d.Gaps[i]; g.Blocking() && !effect.IsFailedDownload(*g) { // an outage needs a retry
 			add(g.Object, g.Object.Source.File, g.Text, &g.Accepted)
-			added := &list[len(list)-1]
-			added.message, added.digest = messageOf(g), cmp.Or(g.Digest, added.digest)
+			list[len(list)-1].gap = *g
 		}
 	}
 	for i := range d.Inputs {

@@ -60,6 +60,8 @@ type Request struct {
 // Name is an entry that names one thing.
 type Name struct {
 	Text string `yaml:"name"`
+	// Field limits an unanalyzed entry to one field of a resource.
+	Field string `yaml:"field,omitempty"`
 	// Message limits an unanalyzed entry to one reason for the missing verdict.
 	Message string `yaml:"message,omitempty"`
 	// Digest limits an unanalyzed entry to the reviewed version of the input.
@@ -73,7 +75,7 @@ func (r Request) key() string {
 	return fmt.Sprintf("%#v", r)
 }
 
-func (n Name) key() string { return n.Text + "\n" + n.Message + "\n" + n.Digest }
+func (n Name) key() string { return n.Text + "\n" + n.Field + "\n" + n.Message + "\n" + n.Digest }
 
 // without removes the entries that are known or repeated.
 func without[E interface{ key() string }](entries, known []E) []E {
@@ -209,12 +211,13 @@ func (f *File) add(key string, item *yaml.Node) error {
 	case key == "withoutProxy" && !clientPattern.MatchString(name.Text):
 		return errorAt(item.Line, "each withoutProxy entry must be NAMESPACE/WORKLOAD or NAMESPACE/*")
 	case key == "unanalyzed" && item.Kind == yaml.MappingNode:
-		fields, err := fieldsOf(item, "name", "message", "digest")
+		fields, err := fieldsOf(item, "name", "field", "message", "digest")
 		if err != nil {
 			return err
 		}
+		name.Field = textOf(fields["field"])
 		name.Text, name.Message, name.Digest = textOf(fields["name"]), textOf(fields["message"]), textOf(fields["digest"])
-		for _, key := range []string{"message", "digest"} {
+		for _, key := range []string{"field", "message", "digest"} {
 			if fields[key] != nil && textOf(fields[key]) == "" {
 				return errorAt(fields[key].Line, "%s must be a non-empty string", key)
 			}

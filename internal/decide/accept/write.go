@@ -36,9 +36,8 @@ func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths 
 		}
 	}
 	for _, u := range unanalyzedOf(d, paths) {
-		restatesGate := slices.ContainsFunc(d.Gates, func(g result.Gate) bool { return gate.Describe(g) == u.names[0] })
-		if *u.accepted == nil && !restatesGate {
-			added.Unanalyzed = append(added.Unanalyzed, Name{Text: u.names[0], Message: u.message, Digest: u.digest})
+		if *u.accepted == nil && u.gap.Code != gate.UndecidedCode {
+			added.Unanalyzed = append(added.Unanalyzed, u.entry())
 		}
 	}
 	for i := range d.Gone {
@@ -100,7 +99,7 @@ func routedBackend(c *result.CallChange) string {
 func (f *File) Marshal() ([]byte, error) {
 	texts := func(names []Name) (list []any) {
 		for _, name := range names {
-			if name.Message != "" || name.Digest != "" {
+			if name.Message != "" || name.Field != "" || name.Digest != "" {
 				list = append(list, name)
 			} else {
 				list = append(list, name.Text)

@@ -7,6 +7,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
+// UndecidedCode marks a gap that only repeats why a condition cannot be evaluated.
+const UndecidedCode result.GapCode = "undecided-condition"
+
 // Diff evaluates the conditions and records their outcomes in the report. Call it once, after the
 // analysis and before printing. Without conditions, any difference fails.
 func Diff(d *result.Diff, conditions []Condition) result.GateResult {
@@ -41,7 +44,7 @@ func decideDiff(d *result.Diff, conditions []Condition) result.GateResult {
 		case obstacle != "":
 			outcome.Reason = obstacle
 			if !slices.ContainsFunc(d.Gates, func(earlier result.Gate) bool { return earlier.Reason == obstacle }) {
-				newGaps = append(newGaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: Describe(outcome)})
+				newGaps = append(newGaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Code: UndecidedCode, Text: Describe(outcome)})
 			}
 		default:
 			outcome.Result = result.GatePassed

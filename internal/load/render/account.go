@@ -110,6 +110,9 @@ func UnanalyzedGaps(before, after []Unanalyzed, seesRemovals bool, mayAffect fun
 		default:
 			gap.Text = cmp.Or(part.Subject, "This input") + " was " + verb + ", but not analyzed. " + part.Reason
 		}
+		if part.awaitsTrials {
+			gap.Code = awaitsTrialsCode
+		}
 		if part.Scope != NoticeOnly {
 			gap.Blocks = result.BlocksRequests
 		}

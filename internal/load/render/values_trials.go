@@ -192,10 +192,15 @@ func layerings(base, head *step) (out [][]string) {
 	return out
 }
 
+// awaitsTrialsCode marks the gap of an Unanalyzed part with awaitsTrials.
+const awaitsTrialsCode result.GapCode = "unknown-values"
+
 // Resolves reports whether the trials WithValues, taken together, show the effect of the edit behind a gap.
 func (t valuesTrial) Resolves(g result.Gap) bool {
 	isObject := func(ref result.Ref) bool { return ref.Kind == g.Object.Kind && ref.Name == g.Object.Name }
-	isPart := func(part Unanalyzed) bool { return part.awaitsTrials && isObject(part.Object) && part.Reason == g.Text }
+	isPart := func(part Unanalyzed) bool {
+		return part.awaitsTrials && isObject(part.Object) && g.Code == awaitsTrialsCode
+	}
 	return g.Object.Cluster == "" && g.Blocks == result.BlocksRequests &&
 		slices.ContainsFunc(t.changed, func(s *step) bool { return isObject(s.object) || slices.ContainsFunc(s.unevaluated, isPart) })
 }

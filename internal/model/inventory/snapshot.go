@@ -105,15 +105,18 @@ func eachResource(snap *snapshot.Snapshot, visit func(*snapshot.Meta, snapshot.K
 	}
 }
 
+// NoGatewayPodsCode is the code of the gap NoGatewayPods.
+const NoGatewayPodsCode result.GapCode = "no-gateway-pods"
+
 // NoGatewayPods returns the gap which records that the pods of a Gateway are probably absent.
 func NoGatewayPods(gateway result.Ref) result.Gap {
-	return result.Gap{Kind: result.Assumed, Object: gateway, Counted: true,
+	return result.Gap{Kind: result.Assumed, Object: gateway, Counted: true, Code: NoGatewayPodsCode,
 		Text: "This Gateway selects none of the gateways that the input installs with Istio, so it is assumed to receive no requests. " +
 			"If another repository installs its gateway, add that gateway with -f."}
 }
 
 // IsNoGatewayPods reports whether a gap comes from NoGatewayPods.
-func IsNoGatewayPods(g result.Gap) bool { return g.Text == NoGatewayPods(g.Object).Text }
+func IsNoGatewayPods(g result.Gap) bool { return g.Code == NoGatewayPodsCode }
 
 // LacksGatewayPods reports whether a snapshot has the gap NoGatewayPods for a Gateway.
 func LacksGatewayPods(snap *snapshot.Snapshot, gateway result.Ref) bool {

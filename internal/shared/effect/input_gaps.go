@@ -1,6 +1,8 @@
 package effect
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -22,16 +24,21 @@ func FailedDownload(name string, declared result.Source, text string, isTemporar
 // IsFailedDownload recognizes the result of FailedDownload.
 func IsFailedDownload(gap result.Gap) bool { return gap.Object.Kind == downloadKind }
 
-const isPlaceholder = " depends on a number from a Secret, so its value is unknown. The analysis uses a placeholder."
+// The codes of the gaps in this file.
+const (
+	SecretNumberCode result.GapCode = "secret-number"
+	droppedPathsCode result.GapCode = "dropped-paths"
+)
 
 // SecretNumber describes a field of a route or policy, such as spec.http[0].timeout, that was rendered from a placeholder number.
 func SecretNumber(object result.Ref, field string) result.Gap {
-	return result.Gap{Kind: result.Assumed, Object: object, Counted: true, Text: field + isPlaceholder}
+	return result.Gap{Kind: result.Assumed, Object: object, Counted: true, Code: SecretNumberCode, Field: field,
+		Text: field + " depends on a number from a Secret, so its value is unknown. The analysis uses a placeholder."}
 }
 
-// SecretField returns the field of a gap from SecretNumber. Snapshots store only the text of a gap.
+// SecretField returns the field of a gap from SecretNumber.
 func SecretField(gap result.Gap) (field string, ok bool) {
-	return strings.CutSuffix(gap.Text, isPlaceholder)
+	return gap.Field, gap.Code == SecretNumberCode
 }
 
 // routeDetails maps the fields of a VirtualService or HTTPRoute to the details that they set, by their names in a test file.
@@ -50,15 +57,22 @@ func RouteDetail(field string) string {
 	return ""
 }
 
-const mightNotServe = ". The default route's backend might not serve them."
-
 // DroppedPaths describes paths of a gateway's host that lose their route to a Service, so that the default backend receives them.
 func DroppedPaths(service result.Ref, host string, paths []string, backend string) result.Gap {
-	return Unknown(service, "requests for %s on %s now reach %s instead of %s.%s"+mightNotServe,
+	gap := Unknown(service, "requests for %s on %s now reach %s instead of %s.%s. The default route's backend might not serve them.",
 		strings.Join(paths, ", "), host, strings.TrimSuffix(backend, ".svc.cluster.local"), service.Name, service.Namespace)
+	gap.Code = droppedPathsCode
+	gap.Digest = Digest(host, paths, backend)
+	return gap
 }
 
 // DroppedPathsEffect returns the first sentence of a gap from DroppedPaths.
 func DroppedPathsEffect(gap result.Gap) (text string, ok bool) {
-	return strings.CutSuffix(gap.Text, mightNotServe)
+	text, _, _ = strings.Cut(gap.Text, ". ")
+	return text, gap.Code == droppedPathsCode
+}
+
+// Digest returns a value for Gap.Digest, so that accepting the gap covers only these facts.
+func Digest(facts ...any) string {
+	return fmt.Sprintf("%.4x", sha256.Sum256(fmt.Appendln(nil, facts...)))
 }
