@@ -89,7 +89,7 @@ func unknownInBase(base, head []release.Release) (gaps []result.Gap) {
 // emptyBaseGaps detects paths that no revision contains, such as a directory of generated manifests.
 // Every resource in them would look new in every comparison, so no request could be lost.
 func (c *comparison) emptyBaseGaps(ctx context.Context) (gaps []result.Gap) {
-	const advice = " If the manifests are generated, generate them for both revisions and compare the two directories."
+	const advice = " If the manifests are generated, specify the command with --render."
 	for _, name := range c.untracked {
 		gaps = append(gaps, effect.Unknown(result.Ref{}, "Git ignores %s, so it has no earlier version to compare with."+advice, name))
 	}
@@ -99,8 +99,7 @@ func (c *comparison) emptyBaseGaps(ctx context.Context) (gaps []result.Gap) {
 				"compare with. If it is generated, specify the command with --render. If it is not deployed, skip it with --exclude.", name))
 		}
 	}
-	lacksInput := len(c.baseRead.missing) > 0 || c.Rendering.Generator.Command != "" && nothingIn(c.baseRead.files)
-	if len(gaps) == 0 && c.On == "" && lacksInput && len(c.baseRead.summary().Definitions) == 0 {
+	if len(gaps) == 0 && c.On == "" && len(c.baseRead.missing) > 0 && len(c.baseRead.summary().Definitions) == 0 {
 		const text = "The input has no workloads or routes in %s, so there are no requests to check against the change."
 		gaps = append(gaps, effect.Unknown(result.Ref{}, text+advice, c.baseRead.label))
 	}

@@ -1,6 +1,7 @@
 package generator
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -22,7 +23,18 @@ const (
 	stdoutDelay = 3 * time.Second
 )
 
-var declaresKind = regexp.MustCompile(`kind["']?\s*:`)
+var kindField = regexp.MustCompile(`kind["']?\s*:\s*["']?\w+`)
+
+// hasResource is false for text without manifests, and for empty lists.
+func hasResource(text []byte) bool {
+	for at := kindField.FindIndex(text); at != nil; at = kindField.FindIndex(text) {
+		if !bytes.HasSuffix(text[:at[1]], []byte("List")) {
+			return true
+		}
+		text = text[at[1]:]
+	}
+	return false
+}
 
 // execute runs the command in a directory, and then stops every process that it has started.
 func (r *Runner) execute(ctx context.Context, run Run, dir string) ([]byte, error) {
@@ -45,7 +57,7 @@ func (r *Runner) execute(ctx context.Context, run Run, dir string) ([]byte, erro
 		err = fmt.Errorf("printed more than the limit of %s", r.MaxBytes)
 	case err != nil:
 		err = fmt.Errorf("failed (%w)", err)
-	case !declaresKind.Match(output):
+	case !hasResource(output):
 		err = errors.New("printed no manifests on standard output")
 	default:
 		return output, nil
