@@ -54,6 +54,9 @@ const scopeExample = `  # Show every proxy in a directory of manifests
   # Compare the memory estimates with the proxies' real usage
   kubectl mesh-audit scope --prometheus auto
 
+  # Show what grew since a snapshot, or confirm a saving
+  kubectl mesh-audit scope --since last-week.snap
+
   # Show who receives a service
   kubectl mesh-audit scope --host kafka.data --demo
 
@@ -74,6 +77,7 @@ type scopeFlags struct {
 	selector  string
 	xdsType   string
 	host      string
+	since     string
 	all       bool
 	resources bool
 	details   bool
@@ -112,6 +116,7 @@ func newScopeCommand(g *global) *cobra.Command {
 	flags.StringVarP(&f.selector, "selector", "l", "", "Select proxies by pod labels")
 	flags.StringVar(&f.xdsType, "type", "", "With PROXY, show only this xDS type: "+xdsTypes)
 	flags.StringVar(&f.host, "host", "", "Show only the configuration for this host, and who receives it")
+	flags.StringVar(&f.since, "since", "", "Show what grew or shrank since this snapshot `file`")
 	flags.BoolVar(&f.all, "all", false, "Show every table row instead of a shortened list")
 	flags.BoolVar(&f.resources, "resources", false, "Include the name and size of every xDS resource in JSON or YAML")
 	flags.BoolVar(&f.details, "details", false,
@@ -190,6 +195,9 @@ func (f *scopeFlags) toOptions(g *global, args []string) (*scopeOptions, error) 
 }
 
 func (o *scopeOptions) run(ctx context.Context, g *global) error {
+	if o.input.flags.Changed("since") {
+		return o.reportGrowth(ctx, g)
+	}
 	in, err := o.input.mesh(ctx, g)
 	if err != nil {
 		return err

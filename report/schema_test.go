@@ -13,6 +13,7 @@ import (
 	"github.com/invopop/jsonschema"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/growth"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 )
 
@@ -36,6 +37,7 @@ var schemas = map[string]struct {
 	"../docs/simulation-report.schema.json": {&result.Simulation{}, "SimulationReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/history-report.schema.json":    {&result.History{}, "HistoryReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/suggest-report.schema.json":    {&suggest.Report{}, "SuggestReport of mesh-audit (" + result.APIVersion + ")"},
+	"../docs/growth-report.schema.json":     {&growth.Report{}, "GrowthReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/fit-report.schema.json":        {&result.Fit{}, "FitReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/fairness-report.schema.json":   {&result.Fairness{}, "FairnessReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/capacity-report.schema.json":   {&result.Capacity{}, "CapacityReport of mesh-audit (" + result.APIVersion + ")"},
@@ -84,7 +86,7 @@ func schema(t *testing.T, of any, title string) []byte {
 		},
 	}
 	t.Chdir("..")
-	for _, dir := range []string{"./audit/result", "./internal/analyze/suggest"} {
+	for _, dir := range []string{"./audit/result", "./internal/analyze/suggest", "./internal/analyze/growth"} {
 		if err := r.AddGoComments("github.com/mesh-audit/mesh-audit", dir); err != nil {
 			t.Fatal(err)
 		}
