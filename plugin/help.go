@@ -35,6 +35,9 @@ var sections = []section{
 	{"Less common flags", false, []string{"show", "settings-from", "prune", "envoy"}},
 }
 
+// alwaysDescribed are the flags of sections that the short help describes too, because most repositories need them.
+var alwaysDescribed = []string{"environment", "allow-network"}
+
 // sectionOf returns the section of a flag, or the zero value for a flag that the help always shows.
 func sectionOf(flag string) section {
 	for _, s := range sections {
@@ -75,7 +78,9 @@ func (g *global) help(cmd *cobra.Command, _ []string) {
 		p.Shell(strings.Join(examples, "\n\n"))
 	}
 	flags := cmd.LocalNonPersistentFlags()
-	printFlags(p, "Flags", flags, func(name string) bool { return name != "help" && sectionOf(name).title == "" })
+	printFlags(p, "Flags", flags, func(name string) bool {
+		return name != "help" && sectionOf(name).title == "" || !g.verbose && slices.Contains(alwaysDescribed, name)
+	})
 	// The short help names every flag, because the GitHub Action searches it for the features of a version.
 	var others []string
 	for _, s := range sections {
@@ -84,7 +89,7 @@ func (g *global) help(cmd *cobra.Command, _ []string) {
 			continue
 		}
 		for _, name := range s.flags {
-			if flags.Lookup(name) != nil {
+			if flags.Lookup(name) != nil && !slices.Contains(alwaysDescribed, name) {
 				others = append(others, "--"+name)
 			}
 		}

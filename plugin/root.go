@@ -20,11 +20,11 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-const rootLong = `Find out what an Istio change will break before you merge it.
+const rootLong = `See which configuration each Istio proxy receives, what it costs, and how to reduce it safely.
 
-mesh-audit reads your manifests (-f, -k) or a live cluster, predicts the Envoy configuration that
-istiod sends to each proxy, and traces requests through it. It never writes to a cluster or reads
-its Secrets.
+mesh-audit reads a live cluster or your manifests (-f, -k), and predicts the Envoy configuration
+that istiod sends to each proxy. It also traces requests through that configuration, to show what
+a change would break. It never writes to a cluster or reads its Secrets.
 
 Exit codes:
   0  The command succeeded and its checks passed.
@@ -32,18 +32,19 @@ Exit codes:
   2  The command line or settings are invalid, or the input contains several environments.
   3  The analysis is incomplete. Partial results are still reported.`
 
-const rootExample = `  # Find problems in the built-in demo mesh
-  kubectl mesh-audit lint --demo
+const rootExample = `  # Show what the proxies of the current cluster receive (or try --demo)
+  kubectl mesh-audit scope
 
-  # See what breaks if a Service is deleted
-  kubectl mesh-audit diff --demo --delete svc/shop/cart
+  # Generate Sidecars from observed traffic, and check them
+  kubectl mesh-audit suggest --prometheus auto --update sidecars.yaml
+  kubectl mesh-audit diff -f sidecars.yaml --prometheus auto --fail-on lost
+
+  # Find problems in the built-in demo mesh
+  kubectl mesh-audit lint --demo
 
   # Set up your repository, and check the changes on your branch
   kubectl mesh-audit init
-  kubectl mesh-audit diff --base origin/main...HEAD --fail-on lost
-
-  # Show the configuration size of each proxy in the current cluster
-  kubectl mesh-audit scope`
+  kubectl mesh-audit diff --base origin/main...HEAD`
 
 // Main runs the command line and returns the exit status.
 func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams) int {
@@ -100,7 +101,7 @@ func NewCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	g := &global{config: config, streams: streams, told: map[string]bool{}}
 	root := &cobra.Command{
 		Use:           "kubectl-mesh_audit",
-		Short:         "Find out what an Istio change will break before you merge it",
+		Short:         "Measure and shrink Istio proxy configuration",
 		Long:          rootLong,
 		Example:       rootExample,
 		Version:       version(),

@@ -27,10 +27,11 @@ const scopeLong = `Show the configuration that istiod sends to each proxy, and i
 
 The summary shows the total, the resources that cause most of it, and what each workload receives.
 Sizes are the xDS bytes that a proxy receives when it connects, as in istiod's
-pilot_xds_config_size_bytes metric. Without -f, -k or --demo, the current cluster is read.
+pilot_xds_config_size_bytes metric. Without -f, -k or --demo, scope reads the default environment
+in .mesh-audit.yaml or, if there is none, the current cluster.
 
-Specify PROXY to summarize one proxy, and add --all to list its xDS resources. In every command,
-you can name a proxy in these ways:
+Specify PROXY to summarize one proxy, and add --all to list its xDS resources. You can name a
+proxy in these ways:
   shop/cart       A pod, workload or Service in a namespace
   cart            A pod, workload or Service in any namespace, or in the one set with -n
   cart.shop       The form that istioctl uses
