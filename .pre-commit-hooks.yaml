@@ -2,8 +2,14 @@
   name: mesh-audit
   description: Fail if the commit breaks a request in an environment of .mesh-audit.yaml.
   language: golang
-  entry: kubectl-mesh_audit diff --quiet
-  args: [--base=HEAD, --fail-on=lost]
+  # The head is the index, because the working tree can have untracked files. "pre-commit run --from-ref" sets the base.
+  entry: >-
+    sh -ec '
+    [ -e .mesh-audit.yaml ] || echo "mesh-audit: .mesh-audit.yaml is missing. Run kubectl mesh-audit init, or add -f to the args of the hook." >&2;
+    staged=$(git -c user.name=mesh-audit -c user.email=mesh-audit commit-tree --no-gpg-sign -p HEAD -m staged "$(git write-tree)");
+    base=$(git merge-base "${PRE_COMMIT_FROM_REF:-HEAD}" HEAD);
+    exec kubectl-mesh_audit diff --quiet --base "git:$base" --head "git:$staged" "$@"' mesh-audit
+  args: [--fail-on=lost]
   pass_filenames: false
   always_run: true # pre-commit does not count deleted files as changed
   stages: [pre-commit, manual]

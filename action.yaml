@@ -85,6 +85,7 @@ runs:
         # github.action_ref can be a commit SHA. The release workflow checks that this version equals its tag.
         VERSION: ${{ inputs.version || 'v0.1.0' }}
         SERVER: ${{ github.server_url }}
+        REPOSITORY: ${{ github.action_repository || github.repository }} # a local action has no action_repository
       run: |
         set -euo pipefail
         if [ -n "$BINARY" ]; then
@@ -94,7 +95,12 @@ runs:
         to="$RUNNER_TEMP/mesh-audit"
         echo "binary=$to/kubectl-mesh_audit" >> "$GITHUB_OUTPUT"
         if [[ "$VERSION" =~ ^([0-9a-f]{12,40}|main)$ ]]; then
-          GOBIN=$to CGO_ENABLED=0 go install "github.com/mesh-audit/mesh-audit/cmd/kubectl-mesh_audit@$VERSION"
+          mkdir -p "$to"
+          source=$(mktemp -d "$to/source.XXXXXX")
+          clone() { GIT_TERMINAL_PROMPT=0 git clone -q --filter=blob:none --no-checkout "$1/$REPOSITORY" "$source"; }
+          clone "$SERVER" || clone https://github.com
+          git -C "$source" checkout -q "$VERSION"
+          CGO_ENABLED=0 go -C "$source" build -o "$to/" ./cmd/kubectl-mesh_audit
           exit 0
         fi
         case "$RUNNER_OS" in Linux) os=linux ;; macOS) os=darwin ;; *) echo "::error::mesh-audit: no release for $RUNNER_OS"; exit 2 ;; esac
@@ -102,11 +108,11 @@ runs:
         archive="kubectl-mesh_audit_${os}_${arch}.tar.gz"
         mkdir -p "$to"
         download() {
-          local from="$1/mesh-audit/mesh-audit/releases/download/$VERSION"
+          local from="$1/$REPOSITORY/releases/download/$VERSION"
           curl -fsSL --retry 3 -o "$to/$archive" "$from/$archive" && curl -fsSL --retry 3 -o "$to/checksums.txt" "$from/checksums.txt"
         }
-        if ! download https://github.com && ! download "$SERVER"; then # GitHub Enterprise Server can have a mirror
-          echo "::error::mesh-audit: cannot download release $VERSION. Set the version input to a published release or commit"
+        if ! download "$SERVER" && ! download https://github.com; then # the order in which GitHub Enterprise Server resolves actions
+          echo "::error::mesh-audit: cannot download release $VERSION of $REPOSITORY. Set the version input to a published release or commit"
           exit 2
         fi
         want=$(awk -v name="$archive" '$2 == name { print $1 }' "$to/checksums.txt")

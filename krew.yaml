@@ -1,15 +1,14 @@
-# Template for the krew manifest. "make dist" adds the version and platforms and writes dist/mesh-audit.yaml.
+# Template for the krew manifest. "make dist" adds the version, homepage and platforms and writes dist/mesh-audit.yaml.
 apiVersion: krew.googlecontainertools.github.com/v1alpha2
 kind: Plugin
 metadata:
   name: mesh-audit
 spec:
-  homepage: https://github.com/mesh-audit/mesh-audit
-  shortDescription: Find what an Istio change will break
+  shortDescription: Measure and shrink Istio proxy configuration
   description: |
-    Predicts the Envoy configuration that istiod sends to each proxy, from a
-    live cluster or from manifests. Shows which requests a change breaks,
-    finds misconfigurations and estimates istiod's memory needs.
+    Shows which configuration istiod sends to each proxy and what it costs,
+    from a live cluster or from manifests. Generates Sidecar resources that
+    reduce it, and shows which requests a change would break.
     It never writes to the cluster or reads its Secrets.
   caveats: |
     To print the required RBAC roles, run: kubectl mesh-audit rbac

@@ -11,6 +11,7 @@ import (
 	"github.com/owenrumney/go-sarif/v3/pkg/report/v210/sarif"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/project"
 )
 
 // sarifRules are the kinds of changes as SARIF rules.
@@ -38,8 +39,6 @@ var sarifRules = map[result.ChangeKind]struct{ id, level, text string }{
 	newProxies:                       {"mesh-diff/new", "note", "Proxies are added"},
 }
 
-const projectURI = "https://github.com/mesh-audit/mesh-audit"
-
 // mostResults is how many results GitHub's code scanning keeps of a run; it
 // refuses one with more than 25,000 (docs.github.com, "SARIF support for code
 // scanning").
@@ -50,7 +49,7 @@ const mostResults = 5000
 // without a place: what else changed is in notifications, and so is how many
 // results, the last of the report, are left out because GitHub keeps no more.
 func DiffSARIF(out io.Writer, d *result.Diff, version string, places Places) error {
-	run := sarif.NewRunWithInformationURI("mesh-audit", projectURI)
+	run := sarif.NewRunWithInformationURI("mesh-audit", project.URL())
 	run.Tool.Driver.WithVersion(version)
 	for _, kind := range slices.Concat([]result.ChangeKind{unreadInput, reviewWarning, nothing, unknownEffect, bareWorkload},
 		callKinds(), result.ChangeKinds, []result.ChangeKind{goneProxies, fewerProxies, newProxies, acceptedResult}) {

@@ -11,6 +11,7 @@ import (
 	"github.com/owenrumney/go-sarif/v3/pkg/report/v210/sarif"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/project"
 )
 
 // lintLevels are the severities in SARIF, and in GitHub's annotations.
@@ -28,7 +29,7 @@ func findingLines(f *result.Finding) []string {
 // field, so that it is the same one when lines move. Code scanning takes no result
 // without a place: findings on objects that stand in no file are notifications.
 func LintSARIF(out io.Writer, l *result.Lint, version string, places Places) error {
-	run := sarif.NewRunWithInformationURI("mesh-audit", projectURI)
+	run := sarif.NewRunWithInformationURI("mesh-audit", project.URL())
 	run.Tool.Driver.WithVersion(version)
 	lintRules(run, l.Rules)
 	unread := unreadOf(l.Diagnostics, l.Gaps)
@@ -48,7 +49,7 @@ func lintRules(run *sarif.Run, rules []result.LintRule) {
 		run.AddRule(r.ID).WithName(r.Name).WithShortDescription(sarif.NewMultiformatMessageString().WithText(r.Title)).
 			WithFullDescription(sarif.NewMultiformatMessageString().WithText(r.About)).
 			WithHelp(sarif.NewMultiformatMessageString().WithText(r.About).WithMarkdown(r.About)).
-			WithHelpURI(projectURI + "/blob/main/docs/lint-rules.md#" + r.Name)
+			WithHelpURI(project.URL() + "/blob/main/docs/lint-rules.md#" + r.Name)
 	}
 }
 

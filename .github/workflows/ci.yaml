@@ -16,7 +16,8 @@ jobs:
           fetch-depth: 0 # The linter compares with the latest release.
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make lint test
   check:
@@ -28,7 +29,8 @@ jobs:
           fetch-depth: 0 # The linter compares with the latest release.
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
           cache-dependency-path: "**/go.sum"
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
@@ -39,7 +41,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make race
   # Compiles the newest Kubernetes. TestCapacity needs a machine to itself, because istiod's peak memory rises when it is short of CPU.
@@ -50,7 +53,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: sudo apt-get update -q && sudo apt-get install -qy --no-install-recommends prometheus
       - run: make e2e
@@ -61,7 +65,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
       - run: make vuln
   vet:
     runs-on: ubuntu-latest
@@ -70,6 +75,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make vet

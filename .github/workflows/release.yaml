@@ -14,7 +14,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
       - name: Check that action.yaml downloads this release
         run: grep -F "inputs.version || '$GITHUB_REF_NAME'" action.yaml
       - uses: mamba-org/setup-micromamba@v2
@@ -38,4 +39,6 @@ jobs:
         run: |
           docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
           make image VERSION="$GITHUB_REF_NAME" BUILDER='docker buildx' IMAGE_FLAGS='--push --platform linux/amd64,linux/arm64'
-          gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes dist/*.tar.gz dist/*.zip dist/checksums.txt dist/mesh-audit.{yaml,rb}
+          prerelease=false
+          if [[ "$GITHUB_REF_NAME" == *-* ]]; then prerelease=true; fi
+          gh release create "$GITHUB_REF_NAME" --prerelease="$prerelease" --verify-tag --generate-notes dist/*.tar.gz dist/*.zip dist/checksums.txt dist/mesh-audit.{yaml,rb}

@@ -43,6 +43,8 @@ func githubJob(ts *testscript.TestScript, neg bool, args []string) {
 	steps := workflow.Jobs["mesh-audit"].Steps
 	args = append(args, "inputs.version="+ts.Getenv("VERSION"), // the default of a released action
 		"github.event.pull_request.number=7", "github.event.pull_request.head.sha="+git(ts, "rev-parse", "HEAD"))
+	actionRepository, _, _ := strings.Cut(steps[len(steps)-1].Uses, "@")
+	args = append(args, "github.action_repository="+actionRepository)
 	for name, value := range steps[len(steps)-1].With {
 		args = append(args, "inputs."+name+"="+value)
 	}

@@ -55,7 +55,7 @@ func TestManifest(t *testing.T) {
 	}
 	for i, p := range manifest.Spec.Platforms {
 		base, name := p.URI[:strings.LastIndex(p.URI, "/")], filepath.Base(p.URI)
-		if base != "https://github.com/mesh-audit/mesh-audit/releases/download/"+manifest.Spec.Version || !strings.Contains(name, want[i]) {
+		if base != "https://github.com/"+repository+"/releases/download/"+manifest.Spec.Version || !strings.Contains(name, want[i]) {
 			t.Errorf("address %s", p.URI)
 		}
 		archive, err := os.ReadFile(filepath.Join(dist, name))

@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"errors"
 	"net/http/httptest"
 	"os"
@@ -14,6 +15,9 @@ import (
 )
 
 const archive = "kubectl-mesh_audit_" + runtime.GOOS + "_" + runtime.GOARCH + ".tar.gz"
+
+// repository is the OWNER/NAME that the release was built for.
+var repository = cmp.Or(os.Getenv("MESH_AUDIT_REPOSITORY"), "mesh-audit/mesh-audit")
 
 func TestScripts(t *testing.T) {
 	run := func(name string, args ...string) string {
@@ -35,6 +39,7 @@ func TestScripts(t *testing.T) {
 		"ROOT=" + root, "ARCHIVE=" + archive, "VERSION=" + version, "GIT_CONFIG_NOSYSTEM=1",
 		"PATH=" + bin + ":" + os.Getenv("PATH"), "GOPROXY=off", "GOSUMDB=off",
 		"RUNNER_OS=Linux", "RUNNER_ARCH=" + map[string]string{"amd64": "X64", "arm64": "ARM64"}[runtime.GOARCH],
+		"REPOSITORY=" + repository, "github.action_repository=" + repository,
 		"github.repository=o/r", "github.token=" + token, "GOGC=" + os.Getenv("GOGC"),
 	}
 	// With other values, each installation would download and compile all dependencies.
@@ -55,7 +60,7 @@ func TestScripts(t *testing.T) {
 				env.Vars = append(env.Vars, "HOME="+work, "GIT_CONFIG_GLOBAL="+work+"/gitconfig", "FORGE="+server.URL,
 					"github.api_url="+server.URL, "github.server_url="+server.URL,
 					"GITHUB_STEP_SUMMARY="+work+"/summary.md", "RUNNER_TEMP="+work+"/temp", "runner.temp="+work+"/temp")
-				releases := work + "/served/mesh-audit/mesh-audit/releases/download/"
+				releases := work + "/served/" + repository + "/releases/download/"
 				return errors.Join(os.CopyFS(work, os.DirFS("testdata")), os.MkdirAll(releases, 0o700), os.Symlink(root+"/dist", releases+version))
 			},
 		}

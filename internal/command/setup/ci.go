@@ -11,10 +11,9 @@ import (
 	"text/template"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/project"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
-
-const projectURL = "https://github.com/mesh-audit/mesh-audit"
 
 // CISystems are the values of --ci.
 var CISystems = []string{"github", "gitlab"}
@@ -84,7 +83,9 @@ func (r *Repository) Jobs(system, version string) File {
 		pin
 		Submodules, Included, FailOn bool
 		Render                       string // a YAML scalar
+		Repository                   string // that publishes mesh-audit
 	}{pin: pinOf(version, ownCommit()), Submodules: exists(filepath.Join(root, ".gitmodules")), FailOn: lacksConditions(root)}
+	job.Repository = project.Repository
 	next := "Merge the job with the settings file."
 	if r.Generator != "" {
 		job.Render = renderInput(system, r.Generator)

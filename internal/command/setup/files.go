@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/project"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -84,8 +85,8 @@ func writeSetting(text *strings.Builder, indentedKey, value string) {
 // Settings returns the settings file.
 func (r *Repository) Settings() File {
 	var text strings.Builder
-	text.WriteString("# yaml-language-server: $schema=" + projectURL + "/raw/main/docs/settings.schema.json\n")
-	fmt.Fprintf(&text, "# Settings for kubectl mesh-audit: %s/blob/main/docs/configuration.md\n", projectURL)
+	text.WriteString("# yaml-language-server: $schema=" + project.URL() + "/raw/main/docs/settings.schema.json\n")
+	fmt.Fprintf(&text, "# Settings for kubectl mesh-audit: %s/blob/main/docs/configuration.md\n", project.URL())
 	text.WriteString("fail-on: [lost, unreachable]\naccepted: .mesh-audit/accepted\n")
 	fmt.Fprintf(&text, "default-environment: %s\nenvironments:\n", scalar(r.Environments[0].Name))
 	list := func(key string, values []string, convert func(string) string) {

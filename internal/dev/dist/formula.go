@@ -9,7 +9,7 @@ import (
 
 const formula = `class MeshAudit < Formula
   desc "Predict Istio proxy configuration, its cost, and what a change breaks"
-  homepage "https://github.com/mesh-audit/mesh-audit"
+  homepage %q
   version %q
   license "Apache-2.0"
 %s
@@ -39,5 +39,6 @@ func (r *release) writeFormula(built []archive) error {
 			downloads += fmt.Sprintf("\n  on_%s do\n%s  end\n", system.name, blocks)
 		}
 	}
-	return os.WriteFile(filepath.Join(r.out, "mesh-audit.rb"), fmt.Appendf(nil, formula, strings.TrimPrefix(r.version, "v"), downloads), 0o644)
+	text := fmt.Appendf(nil, formula, r.homepage(), strings.TrimPrefix(r.version, "v"), downloads)
+	return os.WriteFile(filepath.Join(r.out, "mesh-audit.rb"), text, 0o644)
 }

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/project"
 )
 
 // platform is what an archive is built for.
@@ -24,16 +26,18 @@ var platforms = []platform{
 
 // release says what to build.
 type release struct {
-	version   string // with its v
-	url       string // folder that the archives are downloaded from
-	root, out string // folders: the sources, the results
-	platforms []platform
+	version    string // with its v
+	repository string // OWNER/NAME on GitHub
+	url        string // folder that the archives are downloaded from
+	root, out  string // folders: the sources, the results
+	platforms  []platform
 }
 
 func main() {
 	r := release{platforms: platforms}
 	only := ""
 	flag.StringVar(&r.version, "version", "", "version of the release, for example v0.1.0")
+	flag.StringVar(&r.repository, "repository", project.Repository, "GitHub repository that publishes the release, as OWNER/NAME")
 	flag.StringVar(&r.url, "url", "", "base URL of the archives (default: the release's page on GitHub)")
 	flag.StringVar(&r.root, "C", ".", "folder of the sources")
 	flag.StringVar(&r.out, "o", "dist", "folder to write to")
@@ -58,7 +62,7 @@ func (r *release) choose(only string) error {
 		return fmt.Errorf("-version %q: specify a version such as v0.1.0", r.version)
 	}
 	if r.url == "" {
-		r.url = "https://github.com/mesh-audit/mesh-audit/releases/download/" + r.version
+		r.url = r.homepage() + "/releases/download/" + r.version
 	}
 	if only == "" {
 		return nil
@@ -102,6 +106,8 @@ func (r *release) build() error {
 	}
 	return errors.Join(r.writeChecksums(built), r.writeManifest(built), r.writeFormula(built))
 }
+
+func (r *release) homepage() string { return "https://github.com/" + r.repository }
 
 func (r *release) urlOf(a archive) string { return strings.TrimSuffix(r.url, "/") + "/" + a.name }
 

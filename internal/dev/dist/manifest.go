@@ -26,6 +26,7 @@ func (r *release) writeManifest(built []archive) error {
 		return fmt.Errorf("krew.yaml: no spec")
 	}
 	spec["version"] = r.version
+	spec["homepage"] = r.homepage()
 	var list []any
 	for _, a := range built {
 		list = append(list, map[string]any{
