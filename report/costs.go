@@ -171,7 +171,6 @@ func ScopeOfHost(out io.Writer, a *result.Audit, h *result.HostReport, o ScopeOp
 	}
 	w.Paragraph(fmt.Sprintf("%s is sent to %s of %s, %s in total. %s.", h.Host, withCommas(proxies),
 		count(len(a.Proxies), "proxy", "proxies"), bytesText(c.Total), strings.Join(kinds, "; ")))
-	printNeed(w, h.Need, o.All)
 	if c.DNSProxies > 0 {
 		w.Paragraph(count(c.DNSProxies, "proxy polls", "proxies poll") + " DNS for this host, even without traffic to it.")
 	} else if push := "When one of its endpoints changes, istiod pushes " + bytesText(c.PushBytes) + "."; c.Headless {
@@ -179,6 +178,7 @@ func ScopeOfHost(out io.Writer, a *result.Audit, h *result.HostReport, o ScopeOp
 	} else if c.PushBytes > 0 {
 		w.Paragraph(push)
 	}
+	printNeed(w, h.Need, o.All)
 	w.Text("Defined by " + listText(mapped(h.Objects, refText), limit(o.All, resourceRows)))
 	w.Blank()
 	printWrapped(w, rows, o.Width)

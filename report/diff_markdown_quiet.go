@@ -28,6 +28,22 @@ func (m *markdown) isFirst(text string) bool {
 	return isNew
 }
 
+// withUnchangedInputsCounted returns a report with at most one warning about the unread input that the change does not edit.
+func withUnchangedInputsCounted(d *result.Diff) *result.Diff {
+	isUnchanged := func(w result.Warning) bool { return w.Unchanged }
+	counted := *d
+	counted.Warnings = slices.DeleteFunc(slices.Clone(d.Warnings), isUnchanged)
+	n := len(d.Warnings) - len(counted.Warnings)
+	if n < 2 {
+		return d
+	}
+	first := d.Warnings[slices.IndexFunc(d.Warnings, isUnchanged)]
+	example := strings.TrimPrefix(first.Source.String()+": "+first.Text, ": ")
+	text := withCommas(n) + " unchanged inputs could not be read. For example, " + example
+	counted.Warnings = append(counted.Warnings, result.Warning{Text: text})
+	return &counted
+}
+
 // omittedGapsText counts the limitations that do not concern the change.
 func omittedGapsText(gaps []result.Gap) string {
 	inputs := map[result.Ref]bool{}

@@ -14,6 +14,7 @@ func TestCommentOmitsNoise(t *testing.T) {
 	d.Head.Mesh.Assumed = 1
 	d.Warnings = []result.Warning{{Text: "10.244.0.7 is not in 10.244.1.0/24"}}
 	for i := range 3 {
+		d.Warnings = append(d.Warnings, result.Warning{Text: fmt.Sprint("Skipped ", i), Unchanged: true})
 		d.Gaps = append(d.Gaps,
 			result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf("Chart %d is missing. Download it.", i)},
 			result.Gap{Kind: result.Unmodelled, Object: result.Ref{Kind: "Application", Name: fmt.Sprint("addon", i)}, Text: "not rendered"})
@@ -23,7 +24,8 @@ func TestCommentOmitsNoise(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]int{
-		"is missing": 3, "Download it": 1, "addon": 0, "3 unchanged inputs": 1, "10.244.0.7": 0, "10.244.1.0/24": 1,
+		"is missing": 3, "Download it": 1, "addon": 0, "3 unchanged inputs that": 1,
+		"3 unchanged inputs could": 1, "Skipped": 1, "10.244.0.7": 0, "10.244.1.0/24": 1,
 	} {
 		if got := strings.Count(out.String(), text); got != want {
 			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)

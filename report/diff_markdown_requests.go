@@ -71,13 +71,13 @@ func (m *markdown) briefGroup(g *causeGroup) string {
 	return "- " + code(example) + suffix + ": " + plain(m.once(withFlagName(all.calls[0].After.Text))) + ". Cause: " + plain(g.cause) + "\n"
 }
 
-// markdownRows limits the requests or destinations of one cause, so that one cause cannot fill the comment.
+// markdownRows limits the destinations of one cause, so that one cause cannot fill the comment.
 const markdownRows = 30
 
 func (m *markdown) group(g *causeGroup) string {
 	var s strings.Builder
 	s.WriteString("\n**Cause:** " + plain(g.cause) + "\n\n")
-	for _, it := range g.items[:min(len(g.items), markdownRows)] {
+	for _, it := range g.items[:min(len(g.items), diffCalls)] {
 		example, suffix := it.request()
 		notes := m.view.notes(it, namedClients)
 		for i := range notes {
@@ -95,7 +95,7 @@ func (m *markdown) group(g *causeGroup) string {
 			title = ""
 		}
 	}
-	if rest := len(g.items) + len(g.targets) - markdownRows; rest > 0 {
+	if rest := max(len(g.items)-diffCalls, len(g.targets)-markdownRows); rest > 0 {
 		s.WriteString("\n... and " + withCommas(rest) + " more. Run `kubectl mesh-audit diff --all` to see them.\n")
 	}
 	for _, it := range g.examples {

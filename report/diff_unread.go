@@ -2,6 +2,7 @@ package report
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -18,6 +19,7 @@ type unreadThing struct {
 	source   result.Source // zero: none known
 	text     string        // with the side, without the place
 	accepted *result.Acceptance
+	problem  string // the end of text, which several inputs can share
 }
 
 // unreadOf lists what an answer is incomplete for, documents first.
@@ -36,7 +38,7 @@ func allUnread(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing
 			if !object.IsZero() {
 				text = refText(object) + ": " + text
 			}
-			out = append(out, unreadThing{x.Source, onSide(x.Side) + text, x.Accepted})
+			out = append(out, unreadThing{x.Source, onSide(x.Side) + text, x.Accepted, x.Text})
 		}
 	}
 	for _, g := range gaps {
@@ -50,7 +52,7 @@ func allUnread(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing
 			g.Object.Source = result.Source{}
 			text = refText(g.Object) + ": " + text
 		}
-		out = append(out, unreadThing{source, onSide(g.Side) + text, g.Accepted})
+		out = append(out, unreadThing{source, onSide(g.Side) + text, g.Accepted, g.Text})
 	}
 	return out
 }
@@ -111,9 +113,14 @@ func (m *markdown) unread(diagnostics []result.Diagnostic, gaps []result.Gap) {
 	if len(list) == 0 {
 		return
 	}
-	entries := make([]string, len(list))
-	for i := range list {
-		entries[i] = "- " + plain(m.once(list[i].line())) + "\n"
+	var entries []string
+	for _, alike := range groupBy(list, func(u unreadThing) string { return u.problem }) {
+		entry := "- " + plain(m.once(alike[0].line())) + "\n"
+		subjects := mapped(alike[1:], func(u unreadThing) string { return strings.TrimRight(strings.TrimSuffix(u.line(), u.problem), ": ") })
+		if others := listText(subjects, namedClients); others != "" {
+			entry += "  - also: " + plain(others) + "\n"
+		}
+		entries = append(entries, entry)
 	}
 	m.show(unreadHeading, entries)
 }

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
@@ -42,8 +43,14 @@ func knownClientNotes(calls []*result.CallChange, most int) []textui.Note {
 // forgotten names the unchanged resources that still depend on what the change removes or renames.
 func (v *diffView) forgotten() []string {
 	var objects []result.Ref
+	// If one policy loses a rule, another one denies the request, as it is meant to.
+	isForgotten := func(object result.Ref) bool {
+		return slices.Contains(referringKinds, object.Kind) && !slices.ContainsFunc(v.Inputs, func(in result.Input) bool {
+			return refName(in.Ref()) == refName(object) || in.Ref().Kind == object.Kind && strings.HasSuffix(object.Kind, "Policy")
+		})
+	}
 	for _, c := range slices.Concat(v.byHost(hasFate(result.CallFails))...) {
-		if blocker := cmp.Or(c.Why...).Object; !v.isEdited(blocker) && slices.Contains(referringKinds, blocker.Kind) {
+		if blocker := cmp.Or(c.Why...).Object; isForgotten(blocker) {
 			objects = append(objects, blocker)
 		}
 		if c.After.Reason == "NoSuchHost" || c.After.Reason == "NoServicePort" { // the clients use the old address
@@ -56,7 +63,7 @@ func (v *diffView) forgotten() []string {
 	}
 	for i := range v.Findings.New {
 		f := &v.Findings.New[i]
-		if f.Severity == result.SeverityError && !v.isEdited(f.Object) && slices.Contains(referringKinds, f.Object.Kind) {
+		if f.Severity == result.SeverityError && isForgotten(f.Object) {
 			objects = append(objects, f.Object)
 		}
 	}
@@ -67,10 +74,6 @@ func (v *diffView) forgotten() []string {
 var referringKinds = []string{
 	"AuthorizationPolicy", "NetworkPolicy", "Sidecar", "VirtualService", "DestinationRule", "Gateway", "Service",
 	"HTTPRoute", "GRPCRoute", "TLSRoute", "TCPRoute", "Ingress",
-}
-
-func (v *diffView) isEdited(object result.Ref) bool {
-	return slices.ContainsFunc(v.Inputs, func(in result.Input) bool { return refName(in.Ref()) == refName(object) })
 }
 
 // printNeed writes how many of the proxies that receive a host are known to need it.

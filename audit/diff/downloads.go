@@ -21,7 +21,7 @@ func (c *comparer) reportDownloads() {
 			if gap.Side == "base" {
 				name += " (before the change)"
 			}
-			d.Warnings = append(d.Warnings, result.Warning{Source: gap.Object.Source, Text: name + ": " + gap.Text})
+			d.Warnings = append(d.Warnings, result.Warning{Source: gap.Object.Source, Text: name + ": " + gap.Text, Unchanged: gap.Side == ""})
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (c *comparer) classifySkipped() {
 		}
 		if d.Side, d.Unrelated = "", isInert(d) || !change.touches(d); d.Unrelated {
 			out.Warnings = append(out.Warnings, result.Warning{
-				Source: d.Source, Text: "Skipped a document that is unrelated to this change (" + d.Text + ").",
+				Source: d.Source, Text: "Skipped a document that is unrelated to this change (" + d.Text + ").", Unchanged: true,
 			})
 		} else {
 			d.Text = strings.TrimSuffix(d.Text, ".") + ". This document might refer to or select a resource that the change affects."

@@ -38,6 +38,8 @@ type Gate struct {
 type Warning struct {
 	Source Source `json:"source,omitzero"`
 	Text   string `json:"text"`
+	// True if the warning is about input that could not be read, and that the change does not edit.
+	Unchanged bool `json:"unchanged,omitempty"`
 }
 
 // Proven returns the part of a comparison that does not result from unread input. A resource that could not be read looks

@@ -8,8 +8,9 @@ import (
 
 // NeedsReview reports whether the report of one environment is worth a pull request comment.
 func NeedsReview(d *result.Diff) bool {
-	results := len(d.Calls) + len(d.Findings.New) + len(d.Warnings) + d.Summary.WithoutProxy + d.Summary.ToAmbient + d.Summary.Unknown
-	return d.Result != result.GatePassed || results > 0 || d.Order.Unsafe != "" || changesMoreThanPods(d)
+	results := len(d.Calls) + len(d.Findings.New) + d.Summary.WithoutProxy + d.Summary.ToAmbient + d.Summary.Unknown
+	warns := slices.ContainsFunc(d.Warnings, func(w result.Warning) bool { return !w.Unchanged })
+	return d.Result != result.GatePassed || warns || results > 0 || d.Order.Unsafe != "" || changesMoreThanPods(d)
 }
 
 var workloadKinds = []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", "Pod"}
