@@ -39,7 +39,7 @@ func TestDiffCallers(t *testing.T) {
 		},
 		"a route behind a catch-all loses nothing": {
 			behind(toCart + ", " + toInfo), behind(toInfo + ", " + toCart), []string{"--fail-on", "lost"}, plugin.ExitOK,
-			`^WARNING: requests to a\.example\.com will go to a different service\. No new failures\. 1 of 3 proxies changes`,
+			`^WARNING: the route for a\.example\.com/cart is hidden by another route`,
 		},
 		"but another service answers": {
 			behind(toCart + ", " + toInfo), behind(toInfo + ", " + toCart), []string{"--fail-on", "rerouted"}, plugin.ExitYes,

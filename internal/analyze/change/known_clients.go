@@ -13,7 +13,8 @@ func addKnownClients(d *result.Diff, before, after *dependency.Index) {
 	groups := d.ClientsByGroup()
 	for i := range d.Calls {
 		c := &d.Calls[i]
-		if c.Fate != broken || !hasWorkloadClients(c) || len(before.Clients(c.Host))+len(after.Clients(c.Host)) == 0 {
+		host := serviceHost(c.Host)
+		if c.Fate != broken || !hasWorkloadClients(c) || len(before.Clients(host))+len(after.Clients(host)) == 0 {
 			continue
 		}
 		var records []dependency.Record
@@ -21,9 +22,9 @@ func addKnownClients(d *result.Diff, before, after *dependency.Index) {
 			workload, _, _ := strings.Cut(name, "@")
 			var client dependency.Client
 			client.Namespace, client.Name, _ = strings.Cut(workload, "/")
-			if r, needs := after.Needs(client, c.Host, c.Call.Port); needs {
+			if r, needs := after.Needs(client, host, c.Call.Port); needs {
 				records = append(records, r)
-			} else if r, needed := before.Needs(client, c.Host, c.Call.Port); needed && after.Keeps(r) {
+			} else if r, needed := before.Needs(client, host, c.Call.Port); needed && after.Keeps(r) {
 				records = append(records, r)
 			}
 		}
@@ -33,4 +34,12 @@ func addKnownClients(d *result.Diff, before, after *dependency.Index) {
 
 func hasWorkloadClients(c *result.CallChange) bool {
 	return c.From.Kind != result.Router && c.From.Workload != ""
+}
+
+// serviceHost removes the pod's label from a name such as kafka-0.brokers.data.svc.cluster.local.
+func serviceHost(host string) string {
+	if labels := strings.Split(host, "."); len(labels) > 3 && labels[3] == "svc" {
+		return strings.Join(labels[1:], ".")
+	}
+	return host
 }

@@ -22,7 +22,8 @@ func rule(match, backend string) string {
 func prefix(path, backend string) string { return rule("uri: {prefix: "+path+"}", backend) }
 
 func site(rules ...string) string {
-	return object("VirtualService", "shop/site", "hosts: [shop.example.com]", "gateways: [edge/public]", "http: ["+strings.Join(rules, ",")+"]")
+	return object("VirtualService", "shop/site", "hosts: [shop.example.com]", "gateways: [edge/public]",
+		"http: ["+strings.Join(rules, ",")+"]")
 }
 
 func edited(text string, pairs ...string) string { return strings.NewReplacer(pairs...).Replace(text) }
@@ -170,7 +171,8 @@ func TestIngresses(t *testing.T) {
 			"backend: {service: {name: "+backend+", port: {number: "+port+"}}}}]}}]")
 		return edited(meshtest.Annotated(text, "kubernetes.io/ingress.class: "+class), "networking.istio.io", "networking.k8s.io")
 	}
-	controllers := "---\n{apiVersion: install.istio.io/v1alpha1, kind: IstioOperator, metadata: {name: a, namespace: istio-system}, spec: {}}\n" +
+	controllers := "---\n{apiVersion: install.istio.io/v1alpha1, kind: IstioOperator, " +
+		"metadata: {name: a, namespace: istio-system}, spec: {}}\n" +
 		meshtest.Workload{Name: "edge/nginx", Labels: "app.kubernetes.io/name: ingress-nginx, app.kubernetes.io/component: controller"}.String()
 	checkRoutes(t, apps+controllers, []edit{
 		{"Istio", "", ingress("istio", "cart", "80"), ""},
