@@ -243,7 +243,7 @@ func AddedBy(proxy *mesh.Proxy, resourceType networking.EnvoyFilter_ApplyTo) map
 	return out
 }
 
-// RouteProblem returns the first redirect code, regular expression or header value of a route that Envoy rejects, or nil.
+// RouteProblem returns the first redirect, rewrite, regular expression or header value of a route that Envoy rejects, or nil.
 func RouteProblem(route *networking.HTTPRoute) (first *envoycheck.Problem) {
 	if code := route.GetRedirect().GetRedirectCode(); code != 0 && !slices.Contains([]uint32{301, 302, 303, 307, 308}, code) {
 		return &envoycheck.Problem{Text: envoycheck.NoAction} // istiod generates a route without one
@@ -272,7 +272,9 @@ func RouteProblem(route *networking.HTTPRoute) (first *envoycheck.Problem) {
 			}
 		}
 	}
-	return cmp.Or(first, envoycheck.Regex(route.GetRewrite().GetUriRegexRewrite().GetMatch()))
+	rewrite, redirect := route.GetRewrite(), route.GetRedirect()
+	return cmp.Or(first, envoycheck.Regex(rewrite.GetUriRegexRewrite().GetMatch()), envoycheck.URLParts(
+		rewrite.GetUri(), rewrite.GetAuthority(), rewrite.GetUriRegexRewrite().GetRewrite(), redirect.GetUri(), redirect.GetAuthority()))
 }
 
 // imports reports whether a proxy's scope has the service port of an outbound cluster.

@@ -65,7 +65,9 @@ func loadTimeProblem(m proto.Message) *Problem {
 	case *networklimitv3.LocalRateLimit:
 		return checkTokenBucket(m.GetTokenBucket())
 	case *routev3.RouteAction:
-		return checkAction(m)
+		return cmp.Or(checkAction(m), URLParts(m.GetPrefixRewrite(), m.GetHostRewriteLiteral(), m.GetRegexRewrite().GetSubstitution()))
+	case *routev3.RedirectAction:
+		return URLParts(m.GetHostRedirect(), m.GetPathRedirect(), m.GetPrefixRewrite())
 	case *listenerv3.ListenerFilter:
 		return checkFilterType(m, "listener filter")
 	case *listenerv3.Filter:
@@ -120,6 +122,17 @@ func Regex(pattern string) *Problem {
 		return nil
 	}
 	return problemf(pattern, "%q is not a valid RE2 regular expression (%s)", pattern, invalid.Code)
+}
+
+// forbiddenInHeaders are the characters that Envoy's API excludes with the constraint HTTP_HEADER_VALUE.
+const forbiddenInHeaders = "\x00\r\n"
+
+// URLParts returns a problem if Envoy rejects a host or path of a rewrite or redirect.
+func URLParts(parts ...string) *Problem {
+	if slices.ContainsFunc(parts, func(part string) bool { return strings.ContainsAny(part, forbiddenInHeaders) }) {
+		return problemf("", "a rewrite or redirect contains a line break or a null character")
+	}
+	return nil
 }
 
 // checkChainMatches follows Envoy's filter_chain_manager_impl.cc.
