@@ -50,7 +50,7 @@ func (f *Finder) NoCluster(p *mesh.Proxy, name string, called int) []result.Caus
 	if len(out) == 0 && svc.Port(c.Port) == nil || nobody && !hides(out) {
 		return []result.Cause{NoPort(svc, c.Port)}
 	}
-	return out
+	return append(f.clusterLocalEntry(p, svc, c.Port), out...)
 }
 
 // withoutSubset returns the name of the cluster for all endpoints. A waypoint's names have the form inbound-vip|80|http/v1|host.

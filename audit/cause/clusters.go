@@ -64,6 +64,23 @@ func (f *Finder) excludedClusters(p *mesh.Proxy, svc *mesh.Service, port int) (o
 	return out
 }
 
+// clusterLocalEntry explains why an imported ServiceEntry has no DNS cluster, if it is cluster-local (EDS-4, CDS-5).
+// Before Istio 1.26, the endpoint for the host itself belongs to no cluster.
+func (f *Finder) clusterLocalEntry(p *mesh.Proxy, svc *mesh.Service, port int) []result.Cause {
+	if svc.Entry == nil || !strings.HasPrefix(svc.Entry.Spec.GetResolution().String(), "DNS") || f.Known(p, svc.Host) == nil {
+		return nil
+	}
+	rows := p.View.EndpointsByPort(svc, port)
+	isLocal := func(e *mesh.Endpoint) bool { return e.Cluster == p.Cluster }
+	if len(rows) == 0 || slices.ContainsFunc(rows, isLocal) || !p.View.ClusterLocalHosts()(svc.Host) {
+		return nil
+	}
+	c := f.MeshSetting(p.View, "serviceSettings", "clusterLocal applies to "+svc.Host+", so istiod drops the ServiceEntry's endpoints, "+
+		"which do not belong to the proxy's cluster. Limit the setting to *.svc."+p.View.Domain)
+	c.Word = ClusterLocal
+	return []result.Cause{c}
+}
+
 // hiddenAcrossNetworks explains why a proxy gets none of a service's endpoints because of its network view or, for an east-west
 // gateway, because of mutual TLS (NET-10, EDS-10). It returns "" if neither applies.
 func hiddenAcrossNetworks(p *mesh.Proxy, cluster string, ready []*mesh.Endpoint) string {

@@ -71,6 +71,9 @@ func (f *Finder) ztunnelRule(policy *wds.Authorization, group int, c wds.Connect
 // TestsSourceAddress reports whether a rule has ipBlocks, notIpBlocks or a condition on source.ip.
 func TestsSourceAddress(rule *security.Rule) bool { return len(conditionsOn(rule, "source.ip")) > 0 }
 
+// TestsRemoteAddress reports whether a rule has remoteIpBlocks, notRemoteIpBlocks or a condition on remote.ip.
+func TestsRemoteAddress(rule *security.Rule) bool { return len(conditionsOn(rule, "remote.ip")) > 0 }
+
 // UnenforceableRules describes what ztunnel does with each rule of a policy that has HTTP fields.
 func UnenforceableRules(policy *wds.Authorization) (out []result.Cause) {
 	var rules []int

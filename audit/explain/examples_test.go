@@ -320,6 +320,11 @@ var examples = map[dataplane.Reason]example{
 		request: "shop/web http://vm.example.org", blames: "WorkloadEntry vm",
 	},
 
+	dataplane.RootCertificateUnknown: {
+		mesh: withConfig(shop, "discoverySelectors: [{matchLabels: {kubernetes.io/metadata.name: shop}}]") +
+			meshtest.Workload{Name: "edge/tool"}.String(),
+		request: "edge/tool http://cart.shop", blames: "Namespace edge",
+	},
 	dataplane.InjectionRejected: {
 		mesh: edited(shop, "server: default", "traffic.sidecar.istio.io/excludeInboundPorts: 1-9"), request: webToCart, blames: "Deployment cart",
 	},

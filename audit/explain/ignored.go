@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -36,7 +37,8 @@ func (x *explainer) ignored(e *follow.End) (out []result.Cause) {
 			out = slices.Concat(out, x.causes.ShadowedSidecars(r.Proxy), cause.OutOfNamespaceGateways(r.Proxy, host))
 		}
 		out = slices.Concat(out, x.causes.Ignored(r.Proxy, host, destination), x.causes.UnappliedRules(r.Proxy, destination),
-			x.causes.SkippedServers(r.Proxy, int(r.Port()), host), x.ignoredRoutes(r, host))
+			x.causes.SkippedServers(r.Proxy, int(r.Port()), host), x.ignoredRoutes(r, host), x.shadowedRegexRoutes(r, host),
+			x.unservedIngresses(r, host))
 	}
 	return out
 }
@@ -70,6 +72,61 @@ func (x *explainer) ignoredRoutes(r *follow.Round, host string) (out []result.Ca
 				Object: vs.Ref(), Field: fmt.Sprintf("spec.http[%d]", i),
 				Text: fmt.Sprintf("this route also matches the path, but %s %s/%s takes precedence", winner.Kind, winner.Namespace, winner.Name),
 			})
+		}
+	}
+	return out
+}
+
+// shadowedRegexRoutes returns the Gateway API routes whose regular expression matches the path, but that istiod sorts after
+// the prefix that wins (GWA-42).
+func (x *explainer) shadowedRegexRoutes(r *follow.Round, host string) (out []result.Cause) {
+	at := r.Branch.At(calls.Route)
+	if at == nil || at.Message == nil {
+		return nil
+	}
+	path, _, _ := strings.Cut(r.Call.Path, "?")
+	matches := func(m *networking.HTTPMatchRequest) bool {
+		if m.GetUri().GetRegex() == "" || m.GetMethod() != nil || len(m.GetHeaders())+len(m.GetQueryParams()) > 0 {
+			return false
+		}
+		pattern, err := regexp.Compile("^(?:" + m.GetUri().GetRegex() + ")$")
+		return err == nil && pattern.MatchString(path) && !pattern.MatchString("/") // a catch-all is meant to come last
+	}
+	for _, vs := range r.Proxy.View.VirtualServices {
+		if vs.MadeOf == nil || specific(vs, host) == 0 {
+			continue
+		}
+		winner, winnerField := x.routeObject(r, at)
+		isAfterWinner := false
+		for i, route := range vs.Spec.GetHttp() {
+			object, field := vs.Route("http", i, "")
+			if object == winner && field == winnerField {
+				isAfterWinner = true
+			} else if isAfterWinner && slices.ContainsFunc(route.GetMatch(), matches) {
+				out = append(out, result.Cause{Object: object, Field: field, Text: fmt.Sprintf("this route also matches the path, but %s %s/%s "+
+					"takes precedence. istiod sorts regular expressions after exact and prefix matches", winner.Kind, winner.Namespace, winner.Name)})
+			}
+		}
+	}
+	return out
+}
+
+// unservedIngresses returns the Ingresses for a host that istiod assigns to other gateway pods (ING-2).
+func (x *explainer) unservedIngresses(r *follow.Round, host string) (out []result.Cause) {
+	if r.Proxy.Kind != mesh.RouterProxy {
+		return nil
+	}
+	for _, g := range r.Proxy.View.Gateways {
+		if _, _, bound := r.Proxy.Bound(g); bound || g.Ref().Kind != "Ingress" {
+			continue
+		}
+		hasRoute := func(vs *mesh.VirtualService) bool {
+			return slices.Contains(vs.Spec.GetGateways(), g.Namespace+"/"+g.Name) && specific(vs, host) > 0 &&
+				(r.Branch.Outcome.Cluster == "" || routeForPath(vs, r.Call.Path) >= 0)
+		}
+		if slices.ContainsFunc(r.Proxy.View.VirtualServices, hasRoute) {
+			out = append(out, result.Cause{Object: g.Ref(), Text: "istiod serves Ingresses only on gateway pods with the label istio=" +
+				g.Spec.GetSelector()["istio"] + ". To use this gateway, set meshConfig.ingressSelector to the value of its istio label"})
 		}
 	}
 	return out

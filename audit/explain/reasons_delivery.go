@@ -84,6 +84,9 @@ func noSuchHostCauses(t *traced) []result.Cause {
 	case !t.step.Object.IsZero():
 		return decidingObject(t)
 	}
+	if meant := t.ways.Network().MistypedService(t.pod(), t.target.Host); meant != nil {
+		return []result.Cause{{Object: meant.Ref(), Text: "this Service has a similar name. Did you mean " + t.ways.Network().Host(meant) + "?"}}
+	}
 	missing := t.ways.Network().ServiceNamed(t.pod(), t.target.Host)
 	return []result.Cause{{Object: missing, Word: cause.UnknownHost, Text: "this Service does not exist"}}
 }

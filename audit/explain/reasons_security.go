@@ -31,9 +31,9 @@ func deniedCauses(t *traced) []result.Cause {
 	case t.step.Authorization.RequiresMTLS():
 		return append(peerAuthentication(t.last), t.withoutHBONE(t.end)...)
 	case t.end.Path.Outcome.DeniedByZtunnel:
-		return append(t.causes.DeniedByZtunnel(t.step.Authorization), t.clientIdentity(t.end)...)
+		return append(t.withGatewayAddress(t.causes.DeniedByZtunnel(t.step.Authorization)), t.clientIdentity(t.end)...)
 	}
-	return afterBypass(func(t *traced) []result.Cause { return t.denied(t.end) })(t)
+	return afterBypass(func(t *traced) []result.Cause { return t.withGatewayAddress(t.denied(t.end)) })(t)
 }
 
 func invalidTokenText(t *traced) string {

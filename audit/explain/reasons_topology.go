@@ -67,6 +67,9 @@ func gatewayDownCauses(t *traced) []result.Cause {
 func unconnectedCauses(t *traced) []result.Cause {
 	steps := t.end.Path.Steps
 	step := steps[slices.IndexFunc(steps, func(s *dataplane.Step) bool { return s.Unconnected != nil })]
+	if c, found := t.ways.Network().UnaddressedGateways()[step.Unconnected.Network()]; found {
+		return []result.Cause{c}
+	}
 	return []result.Cause{{Object: t.causes.Owner(step.Unconnected.Pod), Text: fmt.Sprintf(
 		"the pods are in network %s, and the client is in %s. Traffic between networks requires mutual TLS and an east-west gateway. The "+
 			"gateway's Service needs an external address and the label topology.istio.io/network=%[1]s",

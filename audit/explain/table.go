@@ -113,6 +113,8 @@ func init() {
 		dataplane.ProbeMayBeBlocked:    {text: dependsOn, causes: startupCauses},
 		dataplane.ZtunnelUntrusted:     {text: message, causes: startupCauses},
 
+		dataplane.RootCertificateUnknown: {text: dependsOn, causes: startupCauses},
+
 		// Several clusters.
 		dataplane.EndpointsNotInInput:   {text: dependsOn, causes: missingClustersCauses},
 		dataplane.ServiceInOtherCluster: {text: otherClusterText, causes: otherClusterCauses},

@@ -29,6 +29,10 @@ func (x *explainer) shaped(e *follow.End) (out []result.Cause) {
 		if at := r.Branch.At(calls.Route); at != nil && at.Message != nil {
 			object, field := x.routeObject(r, at)
 			add(result.Cause{Object: object, Field: field, Text: "this resource routes the request"})
+			if cors := r.Branch.Effects.CORS; cors != nil && !cors.Allowed {
+				add(result.Cause{Object: object, Field: field, Text: "no entry in the CORS policy's allowOrigins matches the Origin header. " +
+					"An exact match needs the same scheme, host and port"})
+			}
 		} else if at == nil && r.Branch.Outcome.Location != "" {
 			for _, c := range x.toHTTPS(r) {
 				add(c)

@@ -140,6 +140,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	defer stopRemotes()
 	defer func() {
 		if err == nil {
+			alignNativeSidecarPorts(base, head)
 			c.addIdleClients(base, head)
 			base.dropUnmatchedCronJobPods(head)
 			head.dropUnmatchedCronJobPods(base)
@@ -322,7 +323,7 @@ func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 	switch {
 	case c.Head != "":
 		c.headRead, err = c.readFiles(ctx, c.Head, "--head")
-	case c.Files() && (c.baseRead.tree != nil || c.Base == ""):
+	case c.Files():
 		c.headRead, err = c.readWorkTree(ctx)
 	case c.Base == "":
 		c.headRead = &reading{label: c.changeLabel(), files: &load.Result{}}

@@ -67,7 +67,8 @@ func (p *Pass) runAndRelease(o *Options) *Pass {
 func compareFindings(before, after *Pass, d *result.Diff, o *Options) {
 	both := func(f *finding) bool {
 		is := func(r *Rule) bool { return r.ID == f.Rule }
-		return slices.ContainsFunc(before.judged, is) && slices.ContainsFunc(after.judged, is) && !namedOnOneSide(before, after, f)
+		return slices.ContainsFunc(before.judged, is) && slices.ContainsFunc(after.judged, is) && !namedOnOneSide(before, after, f) &&
+			!inManifestsOfOneSide(before, after, f)
 	}
 	was, _ := before.told()
 	is, accepted := after.told()

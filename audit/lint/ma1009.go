@@ -51,8 +51,7 @@ type mismatch struct {
 var forOutsiders = regexp.MustCompile(`(?i)metric|prom|monitor|webhook|health|probe|admin|mgmt|management`)
 
 // pastProxy are the clusters for ports of pods whose annotations may keep connections from
-// their proxy, though callers in the mesh need them. A port that a pod also calls past its proxy is for
-// its peers, as members of a database's cluster have it.
+// their proxy, though callers in the mesh need them.
 func pastProxy(view *mesh.View) map[string]bool {
 	out := map[string]bool{}
 	for _, proxy := range view.Proxies {
@@ -60,16 +59,29 @@ func pastProxy(view *mesh.View) map[string]bool {
 			continue
 		}
 		for _, t := range proxy.Targets {
-			if follow.PassesBy(proxy, netip.AddrPortFrom(follow.Resolve(proxy, t.Service, t.Port.Number), uint16(t.Port.Number))) {
+			if seemsUnusedByMesh(proxy, t) && !capturesNoInboundPort(proxy) {
 				continue
 			}
 			ofWebhook := t.Port.Number == 443 || t.Port.Protocol.IsTLS() // what the API server calls
-			if !ofWebhook && t.Service.Type != string(corev1.ServiceTypeLoadBalancer) && !forOutsiders.MatchString(t.Port.Name) && !forOutsiders.MatchString(t.Service.ObjectName) {
+			if !ofWebhook && t.Service.Type != string(corev1.ServiceTypeLoadBalancer) && !forOutsiders.MatchString(t.Port.Name) {
 				out[envoy.OutboundCluster(t.Port.Number, "", t.Service.Host)] = true
 			}
 		}
 	}
 	return out
+}
+
+// seemsUnusedByMesh reports a Service that is named for monitoring, or a port that also bypasses the sidecar in the outbound direction,
+// as it does between the members of a database cluster.
+func seemsUnusedByMesh(proxy *mesh.Proxy, t mesh.ServiceTarget) bool {
+	address := netip.AddrPortFrom(follow.Resolve(proxy, t.Service, t.Port.Number), uint16(t.Port.Number))
+	return forOutsiders.MatchString(t.Service.ObjectName) || follow.PassesBy(proxy, address)
+}
+
+// capturesNoInboundPort reports a setting that does not single out a port, and so shows nothing about the port's clients.
+func capturesNoInboundPort(proxy *mesh.Proxy) bool {
+	ports, isSet := proxy.Pod.Annotations["traffic.sidecar.istio.io/includeInboundPorts"]
+	return isSet && ports == ""
 }
 
 // mismatches follows calls to the clusters that have one of the rules, or are for pods whose
@@ -215,6 +227,10 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 		f.Field = "metadata.annotations"
 		if f.Object.Kind != "Pod" {
 			f.Field = "spec.template.metadata.annotations"
+		}
+		isUsed := func(t mesh.ServiceTarget) bool { return !seemsUnusedByMesh(last.Proxy, t) }
+		if capturesNoInboundPort(last.Proxy) && !slices.ContainsFunc(last.Proxy.Targets, isUsed) {
+			f.Severity = result.SeverityWarning
 		}
 		f.Message = fmt.Sprintf("mTLS connections to %s bypass the server's sidecar", to)
 		f.Cause = fmt.Sprintf("Pod annotations exclude port %d from the sidecar, so the application receives encrypted traffic.", last.Port())

@@ -17,6 +17,7 @@ var preflightDenied = &Rule{
 	ID: "MA1039", Name: "cors-preflight-denied", Severity: result.SeverityWarning, Since: "0.1.0",
 	Needs: []string{"AuthorizationPolicy", "VirtualService", "Gateway"},
 	Run: func(p *Pass) {
+		p.reportImpossibleOrigins()
 		for r := range p.gatewayProbes {
 			if r.vs == nil {
 				continue

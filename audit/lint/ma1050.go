@@ -5,6 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
@@ -23,11 +24,23 @@ var httpRuleAtZtunnel = &Rule{
 				for _, c := range cause.UnenforceableRules(policy) {
 					p.Report(result.Finding{
 						Object: c.Object, Field: c.Field, Message: "policy rule uses HTTP fields that ztunnel cannot evaluate",
-						Cause: fmt.Sprintf("The policy applies to %s. %s To enforce HTTP rules, use a waypoint and attach the policy with targetRefs.",
-							workloadName(pod), sentence(c.Text)),
+						Cause: fmt.Sprintf("The policy applies to %s. %s %s", workloadName(pod), sentence(c.Text), p.httpRuleAdvice(c)),
 					})
 				}
 			}
 		}
 	},
+}
+
+// httpRuleAdvice does not recommend a waypoint for client addresses: the policy would then not apply to external clients at all.
+func (p *Pass) httpRuleAdvice(c result.Cause) string {
+	if policy := snapshot.Find(p.input().In(c.Object.Cluster).AuthorizationPolicies, objectKey(c.Object)); policy != nil {
+		for i, rule := range policy.Spec.GetRules() {
+			if c.Field == fmt.Sprintf("spec.rules[%d]", i) && cause.TestsRemoteAddress(rule) {
+				return "To restrict external clients by address, apply the policy to the ingress gateway. " +
+					"The pods see only the gateway's address, and gateways bypass waypoints by default."
+			}
+		}
+	}
+	return "To enforce HTTP rules, use a waypoint and attach the policy with targetRefs."
 }

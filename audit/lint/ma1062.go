@@ -2,6 +2,7 @@ package lint
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -15,6 +16,14 @@ var networkLabelsContradict = &Rule{
 	ID: "MA1062", Name: "network-labels-contradict", Severity: result.SeverityWarning, Since: "0.1.0",
 	Needs: []string{"Namespace", "Service", "Pod"},
 	Run: func(p *Pass) {
+		unaddressed := p.Ways.Network().UnaddressedGateways()
+		for _, network := range slices.Sorted(maps.Keys(unaddressed)) {
+			c := unaddressed[network]
+			p.Report(result.Finding{
+				Object: c.Object, Field: c.Field, Symptom: "503 UF for clients in other networks",
+				Message: "network " + network + " has no usable east-west gateway", Cause: sentence(c.Text),
+			})
+		}
 		for _, view := range p.Mesh.Views {
 			for _, g := range view.NetworkGateways() {
 				// A Service without a selector can stand for the gateway of another cluster.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
@@ -59,7 +60,42 @@ var alwaysFails = &Rule{
 		for _, r := range p.waypointSamples() {
 			check(r)
 		}
+		p.reportClusterLocalEntries()
 	},
+}
+
+// reportClusterLocalEntries covers the ServiceEntries that lose their cluster, and therefore have no sample.
+func (p *Pass) reportClusterLocalEntries() {
+	found := map[result.Ref]*finding{} // one setting affects many hosts
+	for s, client := range p.scopes() {
+		if client.Kind != mesh.SidecarProxy || len(client.View.Config.GetServiceSettings()) == 0 {
+			continue
+		}
+		isClusterLocal := client.View.ClusterLocalHosts()
+		for _, svc := range p.Causes.Scope(client).Services {
+			if svc.Entry == nil || len(svc.Ports) == 0 || !isClusterLocal(svc.Host) {
+				continue
+			}
+			cluster := envoy.OutboundCluster(svc.Ports[0].Number, "", svc.Host)
+			if named(s.Resources.CDS, cluster) != nil || !p.ask(client.View) {
+				continue
+			}
+			causes := p.Causes.NoCluster(client, cluster, 0)
+			if len(causes) == 0 || causes[0].Word != cause.ClusterLocal {
+				continue
+			}
+			c := causes[0]
+			if found[c.Object] == nil {
+				found[c.Object] = p.Report(result.Finding{
+					Object: c.Object, Field: c.Field, Symptom: "503 NC", Cause: sentence(c.Text), Message: "requests to " + svc.Host + " always fail",
+				})
+			}
+			for _, g := range p.groups[s.ID] {
+				found[c.Object].touched[g] = true
+			}
+			break
+		}
+	}
 }
 
 // serviceSample is a request to a service port that stands for those of several groups of sidecars.

@@ -35,6 +35,8 @@ func startupFinding(problem *dataplane.StartupProblem) result.Finding {
 		f.Message = "ztunnel cannot get certificates for the pods in ambient mode"
 	case problem.Reason == dataplane.ProbeMayBeBlocked: // one finding for all pods that the policy selects
 		f.Severity, f.Message = result.SeverityWarning, "NetworkPolicy may block the probes of pods in ambient mode"
+	case problem.Reason == dataplane.RootCertificateUnknown:
+		f.Severity, f.Message = result.SeverityWarning, "pods with a sidecar may not start in namespace "+problem.Object.Name
 	case problem.Object.Kind == "Namespace":
 		f.Message = "pods with a sidecar cannot start in namespace " + problem.Object.Name
 	case !problem.Certain():

@@ -55,7 +55,7 @@ func (c *DocumentCache) reuse(t *parsedText, d document, from origin, isRepeated
 
 func (t parsedText) hasOnlyOneLocation() bool {
 	return len(t.objects) == 1 && len(t.objects[0].TextLines)+len(t.diagnostics)+len(t.ignored)+len(t.elsewhere)+
-		len(t.customResources)+len(t.gaps)+len(t.passed)+len(t.unanalyzed) == 0
+		len(t.customResources)+len(t.secretSources)+len(t.gaps)+len(t.passed)+len(t.unanalyzed) == 0
 }
 
 // clone copies the objects, because a reader can change them.

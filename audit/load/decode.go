@@ -36,6 +36,7 @@ type parsed struct {
 	elsewhere      []snapshot.Key
 
 	customResources []snapshot.Key
+	secretSources   []snapshot.SecretSource
 	appConfigs      []snapshot.AppConfig
 	gaps            []result.Gap
 	passed          []Passed
@@ -179,12 +180,13 @@ func (out *parsed) skipUnread(d document) bool {
 		return false
 	}
 	out.ignored = append(out.ignored, kindName(gk))
-	if tells(gk) || slices.Contains(foreignRouteKinds, gk.Kind) || mayCall(gk, d.text) {
+	if tells(gk) || slices.Contains(foreignRouteKinds, gk.Kind) || mayCall(gk, d.text) || isSecretSource(gk) {
 		if root, p := parseYAML(d); p == nil && root != nil {
 			it := item{line: root.Line, node: root}
 			out.tellOf(&it, gk)
 			if h, p := headOf(&it); p == nil {
 				out.addCaller(&it, h)
+				out.addSecretSources(it, h)
 			}
 		}
 	}
@@ -273,6 +275,7 @@ func (out *parsed) single(it item, h head) {
 	}
 	ref := h.ref()
 	ref.Source = out.source(it.line)
+	out.addSecretSources(it, h)
 	k, read := kinds[gk]
 	if command := renderers[gk]; command != "" {
 		if h.name == "" {

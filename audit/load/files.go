@@ -215,6 +215,7 @@ func (p *parser) finish() (*Result, error) {
 		r.Gaps, r.Passed = append(r.Gaps, d.gaps...), append(r.Passed, d.passed...)
 		r.Elsewhere, r.CustomResources = append(r.Elsewhere, d.elsewhere...), append(r.CustomResources, d.customResources...)
 		r.AppConfigs = append(r.AppConfigs, d.appConfigs...)
+		r.SecretSources = append(r.SecretSources, d.secretSources...)
 		for _, kind := range d.ignored {
 			r.Ignored[kind]++
 		}

@@ -86,6 +86,8 @@ type Result struct {
 	Elsewhere      []snapshot.Key // see snapshot.Snapshot.Elsewhere
 	// AppConfigs have the hosts that the CustomResources name.
 	AppConfigs []snapshot.AppConfig
+	// SecretSources are the manifests that might provide TLS Secrets.
+	SecretSources []snapshot.SecretSource
 	// CustomResources are the resources for which an operator might create Services and pods.
 	CustomResources []snapshot.Key
 	Gaps            []result.Gap // files that could not be read
@@ -139,7 +141,9 @@ func (r *Result) Snapshot() *snapshot.Snapshot {
 	for _, config := range r.AppConfigs {
 		b.AddAppConfig(config)
 	}
-	return b.Build()
+	snap := b.Build()
+	snap.SecretSources = r.SecretSources
+	return snap
 }
 
 // seconds since 1970, 0 for the zero time.

@@ -74,6 +74,7 @@ type Behaviours struct {
 	WasmFailurePolicy    bool // SIZE-27: a WasmPlugin's failStrategy is a failure policy, for proxies of 1.25 on; before, the flag fail_open
 	WasmFailurePolicyAll bool // SIZE-27: … for all proxies
 
+	NativeSidecarPorts    bool // IN-2: a named target port can belong to a native sidecar container
 	NativeSidecars        bool // INJ-1: sidecars are native by default
 	InterfaceNamesChecked bool // INJ-2: the injector validates the annotations that name network interfaces
 
@@ -171,6 +172,7 @@ var behaviours = []behaviour{
 	{"GWA-39", []Version{{1, 25, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.Retries = true }},
 	{"GWA-40", []Version{{1, 27, 9, ""}, {1, 28, 6, ""}, {1, 29, 2, ""}}, func(b *Behaviours) { b.GatewayAPI.SNIWithinListener = true }},
 	{"GWA-40", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.TerminatedTLSRoute = true }},
+	{"IN-2", []Version{{1, 28, 5, ""}, {1, 29, 1, ""}}, func(b *Behaviours) { b.NativeSidecarPorts = true }},
 	{"INJ-1", []Version{{1, 27, 0, ""}}, func(b *Behaviours) { b.NativeSidecars = true }},
 	{"INJ-2", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.InterfaceNamesChecked = true }},
 	{"GWA-41", []Version{{1, 0, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.JointConversion = true }},

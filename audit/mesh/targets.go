@@ -91,7 +91,7 @@ func (v *View) kubernetesTargets(p *Proxy, index *targetIndex) []ServiceTarget {
 		for _, s := range index.selecting[selectorKey{p.Namespace, key, value}] {
 			if snapshot.Selects(s.Selector, p.Pod.Labels) {
 				selected = true
-				out = append(out, selectedTargets(s, p.Pod)...)
+				out = append(out, v.selectedTargets(s, p.Pod)...)
 			}
 		}
 	}
@@ -143,7 +143,11 @@ func workloadEntryTargets(w *workloadInstance, index *targetIndex) []ServiceTarg
 
 // selectedTargets are the ports of a Service that selects the pod, each target
 // port and protocol once (Istio GetProxyServiceTargetsByPod).
-func selectedTargets(s *Service, pod *snapshot.Pod) []ServiceTarget {
+func (v *View) selectedTargets(s *Service, pod *snapshot.Pod) []ServiceTarget {
+	isNative := func(port snapshot.ContainerPort) bool { return port.NativeSidecar }
+	if !v.Behaviours.NativeSidecarPorts && slices.ContainsFunc(pod.Ports, isNative) {
+		pod = &snapshot.Pod{Ports: slices.DeleteFunc(slices.Clone(pod.Ports), isNative)}
+	}
 	var out []ServiceTarget
 	for _, to := range portsTo(s, pod) {
 		if !slices.ContainsFunc(out, func(t ServiceTarget) bool {

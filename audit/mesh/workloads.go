@@ -138,6 +138,9 @@ func (v *View) podInstance(pod *snapshot.Pod) *workloadInstance {
 	}
 	ports := map[string]uint32{}
 	for _, port := range pod.Ports {
+		if port.NativeSidecar && !v.Behaviours.NativeSidecarPorts {
+			continue
+		}
 		if _, found := ports[port.Name]; !found && port.Name != "" && port.Protocol == "TCP" && port.Port > 0 {
 			ports[port.Name] = uint32(port.Port)
 		}

@@ -74,6 +74,7 @@ func Apply(base *snapshot.Snapshot, files *load.Result, o Options) *snapshot.Sna
 	rows := l.rows(input)
 	restoreCopies(rows, copies)
 	out := l.merged(rows, o.Overrides)
+	out.SecretSources = l.secretSources()
 	replacePods(out, reenrolled)
 	return out
 }

@@ -20,6 +20,7 @@ type Revisions struct {
 
 	// The resources that only the base has. Custom resources are separate, because their kinds can have the names of others.
 	removed, removedCustom []snapshot.Key
+	baseSecretSources      []snapshot.SecretSource
 }
 
 // CompareRevisions returns the Options.Revisions for applying either base or head. Call it before Apply modifies them.
@@ -30,6 +31,7 @@ func CompareRevisions(base, head *load.Result, overrides snapshot.Overrides) *Re
 	}
 	r.removed = missingFrom(KeysOf(head), KeysOf(base))
 	r.removedCustom = missingFrom(head.CustomResources, base.CustomResources)
+	r.baseSecretSources = base.SecretSources
 	after := generatedBy(head, overrides)
 	for key, old := range generatedBy(base, overrides) {
 		switch {

@@ -3,6 +3,7 @@ package saved
 import (
 	"encoding/binary"
 	"fmt"
+	"strconv"
 
 	"sigs.k8s.io/yaml"
 
@@ -29,7 +30,7 @@ func portsKey(list []snapshot.ContainerPort) []byte {
 	for i := range list {
 		p := &list[i]
 		key = appendText(appendText(appendText(key, p.Name), p.Protocol), p.Container)
-		key = binary.AppendVarint(key, int64(p.Port))
+		key = strconv.AppendBool(binary.AppendVarint(key, int64(p.Port)), p.NativeSidecar)
 	}
 	return key
 }

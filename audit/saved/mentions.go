@@ -13,6 +13,7 @@ import (
 
 func mentions(c *coder, m *snapshot.Mentions) {
 	list(c, &m.Addresses, address)
+	c.row(&m.NginxVersion)
 	list(c, &m.ConfigMaps, func(c *coder, use *snapshot.ConfigMapUse) { c.row(&use.Name, &use.Key) })
 }
 
@@ -25,9 +26,11 @@ func appConfigs(c *coder, s *snapshot.Snapshot) {
 	}
 	c.row(&s.MentionsUnread, &s.MentionsFiltered)
 	list(c, &s.AppConfigs, func(c *coder, config *snapshot.AppConfig) {
-		c.row(&config.Object)
+		c.row(&config.Object, &config.SetsNginxHTTPVersion)
 		list(c, &config.Addresses, address)
+		list(c, &config.NginxUpstreams, address)
 	})
+	list(c, &s.SecretSources, secretSource)
 }
 
 // withMatchedMentions returns a copy of a mesh without the addresses that match no service. They can be any part of a value.
@@ -49,6 +52,7 @@ func withMatchedMentions(s *snapshot.Snapshot) *snapshot.Snapshot {
 		for i := range cluster.AppConfigs {
 			config := &cluster.AppConfigs[i]
 			config.Addresses = known.filter(config.Addresses, config.Object.Namespace)
+			config.NginxUpstreams = known.filter(config.NginxUpstreams, config.Object.Namespace)
 		}
 		out = out.WithCluster(name, &cluster)
 	}
@@ -99,7 +103,7 @@ func (k *knownNames) filterMentions(m *snapshot.Mentions, namespace string) *sna
 	if m == nil {
 		return nil
 	}
-	return &snapshot.Mentions{Addresses: k.filter(m.Addresses, namespace), ConfigMaps: m.ConfigMaps}
+	return &snapshot.Mentions{Addresses: k.filter(m.Addresses, namespace), ConfigMaps: m.ConfigMaps, NginxVersion: m.NginxVersion}
 }
 
 func (k *knownNames) filter(addresses []snapshot.Address, namespace string) (kept []snapshot.Address) {

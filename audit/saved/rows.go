@@ -389,7 +389,12 @@ func proxyLimits(c *coder, l *snapshot.ProxyLimits) {
 }
 
 func ports(c *coder, v *[]snapshot.ContainerPort) {
-	list(c, v, func(c *coder, p *snapshot.ContainerPort) { c.row(&p.Name, &p.Port, &p.Protocol, &p.Container) })
+	list(c, v, func(c *coder, p *snapshot.ContainerPort) {
+		c.row(&p.Name, &p.Port, &p.Protocol, &p.Container)
+		if c.format >= 12 {
+			c.row(&p.NativeSidecar)
+		}
+	})
 }
 
 func proxy(c *coder, p *snapshot.ProxyContainer) { c.row(&p.Image, &p.Args, &p.Env, &p.Native) }

@@ -25,10 +25,19 @@ type UnusedCABundle struct {
 // addCABundle records a candidate without its data. Build drops those that no policy names.
 func (b *Builder) addCABundle(o *corev1.ConfigMap, src result.Source) {
 	b.hasCA[Key{"ConfigMap", o.Namespace, o.Name}] = o.Data["ca.crt"] != ""
-	if o.Data["ca.crt"]+o.Data["cacert"] == "" && len(o.Data) > 0 { // a controller may fill an empty ConfigMap
+	if o.Data["ca.crt"]+o.Data["cacert"] == "" && !mayBeFilled(o) {
 		b.snap.InvalidCABundles = append(b.snap.InvalidCABundles,
 			InvalidCABundle{Meta{Kind: "ConfigMap", Namespace: o.Namespace, Name: o.Name, Source: src}})
 	}
+}
+
+// mayBeFilled reports an empty ConfigMap with an annotation or label that might ask a controller to add the data.
+func mayBeFilled(o *corev1.ConfigMap) bool {
+	isMarked := len(o.Annotations) > 0
+	for label := range o.Labels {
+		isMarked = isMarked || strings.Contains(label, "inject")
+	}
+	return len(o.Data) == 0 && isMarked
 }
 
 func (s *Snapshot) settleCABundles(hasCA map[Key]bool) {

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/nginx"
 	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
 
@@ -16,6 +17,8 @@ import (
 type Mentions struct {
 	Addresses  []Address
 	ConfigMaps []ConfigMapUse
+	// NginxVersion is the version of a public nginx image in a pod with ConfigMaps, "latest" for a floating tag, or empty.
+	NginxVersion string
 }
 
 // Address is a possible destination in an application's configuration. Other values can look like hosts,
@@ -36,6 +39,10 @@ type ConfigMapUse struct{ Name, Key string }
 type AppConfig struct {
 	Object    result.Ref
 	Addresses []Address
+	// NginxUpstreams are the destinations of proxy_pass directives that use the default HTTP version,
+	// unless another ConfigMap of the pod has SetsNginxHTTPVersion.
+	NginxUpstreams       []Address
+	SetsNginxHTTPVersion bool
 }
 
 // Key returns the name of the object.
@@ -50,7 +57,12 @@ func (b *Builder) AddAppConfig(c AppConfig) {
 
 func (b *Builder) addAppConfigMap(o *corev1.ConfigMap, src result.Source) {
 	ref := result.Ref{Kind: "ConfigMap", Namespace: o.Namespace, Name: o.Name, Source: src}
-	b.snap.AppConfigs = append(b.snap.AppConfigs, AppConfig{ref, addressesOf(podtext.InConfigMap(o.Data))})
+	proxied := nginx.Scan(o.Data)
+	config := AppConfig{Object: ref, Addresses: addressesOf(podtext.InConfigMap(o.Data)), SetsNginxHTTPVersion: proxied.SetsVersion}
+	for _, to := range proxied.Upstreams {
+		config.NginxUpstreams = append(config.NginxUpstreams, Address{Host: to.Host, Scheme: "http", Port: to.Port, Place: to.File})
+	}
+	b.snap.AppConfigs = append(b.snap.AppConfigs, config)
 }
 
 // settleAppConfigs sorts the list and keeps the last definition of each object.
@@ -76,6 +88,9 @@ func mentionsOf(spec *corev1.PodSpec, namespace string) *Mentions {
 	}
 	if len(m.Addresses)+len(m.ConfigMaps) == 0 {
 		return nil
+	}
+	if len(m.ConfigMaps) > 0 {
+		m.NginxVersion = nginx.Version(spec)
 	}
 	return &m
 }

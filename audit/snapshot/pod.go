@@ -51,11 +51,11 @@ func (b *Builder) podOf(m *metav1.ObjectMeta, spec *corev1.PodSpec, src result.S
 		ProxyLimits:    b.proxyLimitsOf(m.Annotations, spec),
 	}
 	for i := range spec.Containers {
-		p.Ports = b.appendPorts(p.Ports, &spec.Containers[i])
+		p.Ports = b.appendPorts(p.Ports, &spec.Containers[i], false)
 	}
 	for i := range spec.InitContainers {
 		if nativeSidecar(&spec.InitContainers[i]) {
-			p.Ports = b.appendPorts(p.Ports, &spec.InitContainers[i])
+			p.Ports = b.appendPorts(p.Ports, &spec.InitContainers[i], true)
 		}
 	}
 	b.addStartup(&p, m, spec)
@@ -95,17 +95,18 @@ func (b *Builder) owner(m *metav1.ObjectMeta) OwnerRef {
 
 // appendPorts adds the ports of a container in the order of istiod's FindPort:
 // containers before native sidecars (pilot/pkg/serviceregistry/kube/controller/util.go).
-func (b *Builder) appendPorts(ports []ContainerPort, c *corev1.Container) []ContainerPort {
+func (b *Builder) appendPorts(ports []ContainerPort, c *corev1.Container, native bool) []ContainerPort {
 	for _, p := range c.Ports {
 		protocol := string(p.Protocol)
 		if protocol == "" {
 			protocol = string(corev1.ProtocolTCP)
 		}
 		ports = append(ports, ContainerPort{
-			Name:      b.intern.string(p.Name),
-			Port:      int(p.ContainerPort),
-			Protocol:  b.intern.string(protocol),
-			Container: b.intern.string(c.Name),
+			Name:          b.intern.string(p.Name),
+			Port:          int(p.ContainerPort),
+			Protocol:      b.intern.string(protocol),
+			Container:     b.intern.string(c.Name),
+			NativeSidecar: native,
 		})
 	}
 	return ports

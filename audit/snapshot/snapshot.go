@@ -126,7 +126,9 @@ type Snapshot struct {
 
 	// AppConfigs are sorted by Key. They are not among the Tables, because istiod does not read them.
 	AppConfigs []AppConfig `json:"-"`
-	// MentionsUnread is true if the snapshot file predates Mentions and AppConfigs.
+	// SecretSources are in the order of the input, and are not among the Tables either.
+	SecretSources []SecretSource `json:"-"`
+	// MentionsUnread is true if the snapshot file predates Mentions, AppConfigs and SecretSources.
 	MentionsUnread bool `json:"-"`
 	// MentionsFiltered is true if Mentions and AppConfigs lack the addresses that matched no service when the snapshot was saved.
 	MentionsFiltered bool `json:"-"`
@@ -354,6 +356,8 @@ type ContainerPort struct {
 	Port      int
 	Protocol  string // TCP, UDP, SCTP
 	Container string
+	// NativeSidecar marks the port of an init container with restartPolicy Always. It is false in a snapshot of format 11 or less.
+	NativeSidecar bool `json:"-"`
 }
 
 // ProxyContainer is the istio-proxy container of a pod.

@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
 // checkHandling reports a request that still reaches its backend, but in a form that the server or a browser may not accept.
@@ -63,7 +64,8 @@ func (c *classifier) lostOrigin(v *verdict, before dataplane.Handling) string {
 		}
 		return allowed
 	}
-	for _, origin := range c.Networks[reach.Base].Analyzer.CORSOrigins(before.CORSPolicy) {
+	for _, sample := range c.Networks[reach.Base].Analyzer.CORSOrigins(before.CORSPolicy) {
+		origin := routespec.BrowserOrigin(sample)
 		if allows(reach.Base, origin) && !allows(reach.Head, origin) {
 			return "the application sets CORS headers itself (the route's CORS policy no longer allows origin " + origin + ")"
 		}

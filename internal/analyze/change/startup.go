@@ -19,6 +19,9 @@ func (a *Analysis) skipLastingStartupProblems() {
 	a.lastingProblems = map[dataplane.StartupKey]bool{}
 	for _, pod := range head.Pods() {
 		for _, p := range head.StartupProblems(pod) {
+			if p.Reason == dataplane.RootCertificateUnknown && base.In(pod.Cluster).HasRootCertificate(pod.Namespace) {
+				a.lastingProblems[p.Key()] = true // the namespace keeps its ConfigMap
+			}
 			if !inBase[p.Key()] || a.lastingProblems[p.Key()] {
 				continue
 			}

@@ -38,6 +38,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkAmbient,
 	(*Comparison).checkHiddenProviders,
 	(*Comparison).checkUnverifiable,
+	(*Comparison).checkTLSSecrets,
 	(*Comparison).checkExtensions,
 	(*Comparison).checkSourceRanges,
 	(*Comparison).checkGatewayServices,

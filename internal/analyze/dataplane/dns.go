@@ -147,7 +147,11 @@ func (n *Network) lookup(client *Pod, host string, port int) Answer {
 	case registered == nil && inCluster:
 		return Answer{Failure: n.missingService(name.service)}
 	case registered == nil:
-		if registered = n.registry(proxy.View).wildcardFor(host); registered == nil {
+		registered = n.registry(proxy.View).wildcardFor(host)
+		if registered == nil && n.MistypedService(client, host) != nil {
+			return Answer{Failure: NoSuchHost}
+		}
+		if registered == nil {
 			return Answer{Records: recordFor(ExternalAddress)}
 		}
 	}

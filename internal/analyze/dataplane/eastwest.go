@@ -51,6 +51,9 @@ func (n *Network) indexEastWestGateways() *eastWestIndex {
 			x.managed[g.Network] = true
 		}
 	}
+	for network := range n.UnaddressedGateways() {
+		x.managed[network] = true
+	}
 	return x
 }
 

@@ -96,6 +96,8 @@ const (
 	ProbeFails           Reason = "ProbeFails"
 	ProbeMayBeBlocked    Reason = "ProbeMayBeBlocked"
 	ZtunnelUntrusted     Reason = "ZtunnelUntrusted"
+
+	RootCertificateUnknown Reason = "RootCertificateUnknown"
 )
 
 // Reasons why the next hop cannot process what a proxy sends.
@@ -132,6 +134,8 @@ var outcomes = map[Reason]struct {
 		"but the request does not go through an east-west gateway"},
 	NetworkGatewayDown:    {Unreachable, "the east-west gateway has no ready pods"},
 	NetworkGatewayUnknown: {Unknown, "whether the destination's network has an east-west gateway that is not in the input"},
+
+	RootCertificateUnknown: {Unknown, "whether sidecars can start in a namespace that discoverySelectors exclude"},
 
 	InjectionRejected:    {Unreachable, "a pod is rejected at admission"},
 	InitContainerBlocked: {Unreachable, "a pod cannot start, because its init container needs the sidecar"},

@@ -46,6 +46,7 @@ func (p *StartupProblem) Key() StartupKey {
 var startupChecks = []func(*Network, *Pod) *StartupProblem{
 	(*Network).checkInjection,
 	(*Network).checkLimitRanges,
+	(*Network).checkQuotas,
 	(*Network).checkPodSecurity,
 	(*Network).checkInitContainers,
 	(*Network).checkProxyDNS,
@@ -53,6 +54,7 @@ var startupChecks = []func(*Network, *Pod) *StartupProblem{
 	(*Network).checkZtunnel,
 	(*Network).checkAmbientProbes,
 	(*Network).checkMemory,
+	(*Network).checkRootCertificate,
 }
 
 // startupState is shared by the Networks of all clusters.
@@ -64,11 +66,13 @@ type startupState struct {
 	checking   bool                        // all pods are assumed to run, as they are while a check traces a request
 	// ignored is not nil during a comparison. See CompareStartup.
 	ignored map[StartupKey]bool
+
+	rootCertificates map[objectName]bool // by cluster and namespace; see HasRootCertificate
 }
 
 func newStartupState() *startupState {
 	return &startupState{
-		cni:      map[*snapshot.Snapshot]bool{},
+		cni: map[*snapshot.Snapshot]bool{}, rootCertificates: map[objectName]bool{},
 		problems: map[*snapshot.Pod][]*StartupProblem{}, rejections: map[injectionKey]*injector.Rejection{},
 	}
 }

@@ -22,6 +22,17 @@ func (n *Network) checkLimitRanges(pod *Pod) *StartupProblem {
 	return nil
 }
 
+func (*Network) checkQuotas(pod *Pod) *StartupProblem {
+	if !pod.hasSidecar() {
+		return nil
+	}
+	rejection := injector.MissingForQuota(pod.Pod, pod.home.Snapshot.Ranges)
+	if rejection == nil {
+		return nil
+	}
+	return pod.rejected(rejection, "Also set "+rejection.Annotation+", or add a LimitRange with a default")
+}
+
 // installsCNI reports whether the pod's cluster has Istio's CNI plugin in the input.
 func (n *Network) installsCNI(pod *Pod) bool {
 	snap := pod.home.Snapshot

@@ -159,6 +159,8 @@ func (n *Network) checkZtunnel(pod *Pod) *StartupProblem {
 	var problem *StartupProblem
 	for _, w := range n.ztunnelDaemonSets() {
 		account := w.Namespace + "/" + cmp.Or(w.Template.ServiceAccount, "default")
+		undiscovered := n.undiscoveredNamespace(pod.view, w.Namespace)
+		isInInput := w.Annotations[snapshot.AssumedAnnotation] == "" || w.Source.File != ""
 		switch cluster := ZtunnelSetting(w, "ISTIO_META_CLUSTER_ID"); {
 		case !strings.HasPrefix(cmp.Or(ZtunnelSetting(w, "CA_ADDRESS"), istiod.Name+"."), istiod.Name+"."): // it uses another CA
 			return nil
@@ -173,6 +175,12 @@ func (n *Network) checkZtunnel(pod *Pod) *StartupProblem {
 				Object: w.Ref(), Field: "env[ISTIO_META_CLUSTER_ID]",
 				Cause: "ztunnel claims to be in cluster " + cluster + ", but istiod authenticates only clients in cluster " + pod.view.Cluster,
 				Fix:   "Set the ztunnel chart's multiCluster.clusterName to " + pod.view.Cluster,
+			}
+		case undiscovered != nil && isInInput:
+			problem = &StartupProblem{
+				Object: undiscovered.Ref(), Field: "metadata.labels",
+				Cause: "discoverySelectors exclude the namespace of ztunnel, so istiod cannot find the ztunnel pods to authorize them",
+				Fix:   "Label the namespace to match discoverySelectors",
 			}
 		default:
 			return nil

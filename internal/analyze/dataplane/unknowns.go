@@ -97,6 +97,9 @@ func (n *Network) hostDoubt(p *Path) Doubt {
 	case public && (len(namespace) == len("io") || slices.Contains(originalDomains, namespace) || r.Port == 443):
 	case n.Inventory().Object(snapshot.Key{Kind: "Service", Namespace: namespace, Name: name}).Presence == inventory.Unknown:
 		return Doubt{Unknown: ServiceNotInInput, Text: "nothing shows whether the cluster has Service " + namespace + "/" + name}
+	case p.Outcome.Fate == LeftMesh && !isPublicDomain(namespace):
+		return Doubt{Unknown: ServiceNotInInput, Text: "Service " + namespace + "/" + name +
+			" does not exist, and nothing shows whether a private DNS server resolves " + r.Host}
 	}
 	return Doubt{}
 }

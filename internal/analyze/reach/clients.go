@@ -143,7 +143,7 @@ func (c *Comparison) pairPods() (pairs [][2]*dataplane.Pod) {
 			pairs = append(pairs, [2]*dataplane.Pod{predecessor, pod})
 		}
 	}
-	return pairs
+	return append(pairs, c.pairPrimaries(unmatched)...)
 }
 
 // traitsOf returns what a workload can keep when it is renamed, the most reliable trait first.

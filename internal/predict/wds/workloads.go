@@ -124,7 +124,7 @@ func (b *builder) podTemplate(pod *snapshot.Pod, listed []*Service) *Template {
 	})
 	named := map[string]uint32{}
 	for _, port := range slices.Backward(pod.Ports) {
-		if port.Name != "" && port.Protocol == "TCP" {
+		if port.Name != "" && port.Protocol == "TCP" && (!port.NativeSidecar || b.view.Behaviours.NativeSidecarPorts) {
 			named[port.Name] = uint32(port.Port)
 		}
 	}
