@@ -84,7 +84,8 @@ func largestResources(a *result.Audit) htmlreport.Section {
 	if !costtext.Reducible(a) {
 		return table.Section(costtext.ByKind(a.Costs) + " " + costtext.AmbientAdvice)
 	}
-	return table.Section(costtext.ByKind(a.Costs) + " To reduce this, run: kubectl mesh-audit suggest")
+	summary := strings.TrimSpace(costtext.OutsideMesh(a.Costs, a.Mesh.Totals.Bytes) + " " + costtext.ByKind(a.Costs))
+	return table.Section(summary + " To reduce this, run: kubectl mesh-audit suggest")
 }
 
 func unusedSubsets(c *result.Costs) htmlreport.Section {
