@@ -84,10 +84,10 @@ func (r *Request) useMergeBase(ctx context.Context) {
 type Plan struct {
 	Checked
 
-	request  Request
-	files    *comparison // no environment is selected
-	stdin    []byte      // nil unless several environments read standard input
-	cleanups []func()
+	request      Request
+	files        *comparison // no environment is selected
+	stdin        []byte      // nil unless several environments read standard input
+	releasePipes func()
 }
 
 // Open reads the settings of both sides once. The caller must call Close.
@@ -98,10 +98,7 @@ func Open(ctx context.Context, r Request) (*Plan, error) {
 		r.useMergeBase(ctx)
 	}
 	p := &Plan{request: r, files: &comparison{fromBase: r.FromBase, hasGenerator: r.hasGenerator()}}
-	p.cleanups = append(p.cleanups, userfile.RetainPipes())
-	if r.hasGenerator() {
-		p.cleanups = append(p.cleanups, r.Sides.Rendering.Generator.Runner.ShareCheckouts())
-	}
+	p.releasePipes = userfile.RetainPipes()
 	err := p.files.read(ctx, &r)
 	if err == nil {
 		p.Checked, err = p.list()
@@ -116,11 +113,9 @@ func Open(ctx context.Context, r Request) (*Plan, error) {
 	return p, nil
 }
 
-// Close stops the Git processes, and removes the temporary checkouts.
+// Close stops the Git processes.
 func (p *Plan) Close() {
-	for _, cleanup := range p.cleanups {
-		cleanup()
-	}
+	p.releasePipes()
 	for _, tree := range p.files.opened {
 		_ = tree.Close() // only read
 	}

@@ -17,7 +17,7 @@ const (
 	// Variable has the name of the environment while the command runs.
 	Variable = "MESH_AUDIT_ENVIRONMENT"
 	// OutputName is the file name of the command's output in reports.
-	OutputName = "(rendered)"
+	OutputName = "<rendered>"
 )
 
 // Run is one execution of a command. If Command is empty, there is nothing to run.
@@ -34,8 +34,7 @@ type Runner struct {
 	Timeout  time.Duration
 	MaxBytes userfile.Limit
 
-	recent    []outcome
-	checkouts map[string]checkout // by revision; nil if each run has its own
+	recent []outcome
 }
 
 type outcome struct {
@@ -50,17 +49,6 @@ type checkout struct{ root, dir string }
 // NewRunner returns a runner with the documented limits. A timeout of zero selects the default.
 func NewRunner(timeout time.Duration) *Runner {
 	return &Runner{Timeout: cmp.Or(timeout, 5*time.Minute), MaxBytes: 256 << 20}
-}
-
-// ShareCheckouts makes all runs in a revision use one checkout, until remove is called.
-func (r *Runner) ShareCheckouts() (remove func()) {
-	r.checkouts = map[string]checkout{}
-	return func() {
-		for _, c := range r.checkouts {
-			c.remove()
-		}
-		r.checkouts = nil
-	}
 }
 
 // Error reports a run without usable output.
@@ -103,17 +91,10 @@ func (r *Runner) start(ctx context.Context, run Run) ([]byte, error) {
 	if run.Revision == "" {
 		return r.execute(ctx, run, run.Dir)
 	}
-	if c, found := r.checkouts[run.Revision]; found {
-		return r.execute(ctx, run, c.dir)
-	}
 	c, err := checkOut(ctx, run.Revision)
 	if err != nil {
 		return nil, &Error{run: run, problem: fmt.Errorf("cannot start, because the checkout failed: %w", err)}
 	}
-	if r.checkouts == nil {
-		defer c.remove()
-	} else {
-		r.checkouts[run.Revision] = c
-	}
+	defer c.remove() // before anything is printed, because a closed pipe ends the process without cleanup
 	return r.execute(ctx, run, c.dir)
 }
