@@ -243,7 +243,7 @@ func (c *comparison) changed(ctx context.Context) (base, head *Mesh, err error) 
 func (c *comparison) changeLabel() string {
 	var parts []string
 	if !c.Rendering.Preview {
-		parts = slices.Concat(c.Filenames, c.AllKustomizations())
+		parts = c.inputNames()
 	}
 	for _, d := range c.Delete {
 		parts = append(parts, "--delete "+d)
