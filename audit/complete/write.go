@@ -128,7 +128,9 @@ func encode(obj runtime.Object) ([]byte, error) {
 	if status, ok := fields["status"].(map[string]any); ok && len(status) == 0 {
 		delete(fields, "status")
 	}
-	if meta, ok := fields["metadata"].(map[string]any); ok && meta["creationTimestamp"] == nil {
+	meta, _ := fields["metadata"].(map[string]any)
+	delete(meta, "managedFields")
+	if meta["creationTimestamp"] == nil {
 		delete(meta, "creationTimestamp")
 	}
 	return yaml.Marshal(fields)

@@ -254,13 +254,15 @@ func jsonType(n *yaml.Node) string {
 }
 
 // settleMeta gives the object the type and namespace that it was read with, and
-// drops what only the API server's bookkeeping needs.
+// drops the managedFields of a controller's resource, which no overlay needs.
 func settleMeta(obj runtime.Object, h head) {
 	obj.GetObjectKind().SetGroupVersionKind(schema.FromAPIVersionAndKind(h.apiVersion, h.kind))
 	if m, ok := obj.(metav1.Object); ok {
 		m.SetName(h.name)
 		m.SetNamespace(h.namespace)
-		m.SetManagedFields(nil)
+		if metav1.GetControllerOfNoCopy(m) != nil {
+			m.SetManagedFields(nil)
+		}
 	}
 }
 

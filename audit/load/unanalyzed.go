@@ -59,13 +59,16 @@ func (t *parsedText) findUnanalyzed(text []byte) {
 	}
 }
 
-// findEmbedded records the routes and policies inside a document of another tool.
+// findEmbedded records the routes and policies that a document of another tool contains or creates.
 func (t *parsedText) findEmbedded(d document) {
-	if len(t.ignored) == 0 && !slices.ContainsFunc(t.passed, func(p Passed) bool { return p.Why == NoObject }) ||
-		!render.DeclaresTraffic(d.text) {
+	isForeign := len(t.ignored) > 0 || slices.ContainsFunc(t.passed, func(p Passed) bool { return p.Why == NoObject })
+	if !isForeign || !render.DeclaresTraffic(d.text) && !slices.ContainsFunc(t.ignored, isRouteOwner) {
 		return
 	}
 	for _, doc := range (source.Document{Text: d.text, Source: t.source(d.line)}).Identify() {
+		if isRouteOwner(doc.Ref().Kind) {
+			t.noteRouteOwner(doc)
+		}
 		if !isReadKind(doc.Kind) {
 			t.unanalyzed = append(t.unanalyzed, render.Embedded(&doc)...)
 		}

@@ -134,10 +134,10 @@ func mergeService(owned applied.Fields, spec, live *corev1.ServiceSpec) {
 		Type: live.Type, ExternalIPs: live.ExternalIPs, TrafficDistribution: live.TrafficDistribution,
 		LoadBalancerIP: live.LoadBalancerIP, LoadBalancerClass: live.LoadBalancerClass, LoadBalancerSourceRanges: live.LoadBalancerSourceRanges,
 	})
-	for _, port := range live.Ports {
+	for i, port := range live.Ports {
 		isListed := slices.ContainsFunc(spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port.Port || p.Name == port.Name })
 		if !isListed && !owned.Has(fmt.Sprint(applied.Ports, ".", port.Port)) {
-			spec.Ports = append(spec.Ports, port)
+			spec.Ports = slices.Insert(spec.Ports, min(i, len(spec.Ports)), port)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package overlay
 import (
 	"slices"
 
+	batchv1 "k8s.io/api/batch/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -16,7 +17,7 @@ import (
 type Revisions struct {
 	head   *load.Result
 	fields map[snapshot.Key]applied.Fields // set by either revision
-	edited map[snapshot.Key]bool           // generated resources that differ; a Rollout stands for its ReplicaSet
+	edited map[snapshot.Key]bool           // Jobs that run again, and generated resources that differ; see delivery.identity
 
 	// The resources that only the base has. Custom resources are separate, because their kinds can have the names of others.
 	removed, removedCustom []snapshot.Key
@@ -32,6 +33,7 @@ func CompareRevisions(base, head *load.Result, overrides snapshot.Overrides) *Re
 	r.removed = missingFrom(KeysOf(head), KeysOf(base))
 	r.removedCustom = missingFrom(head.CustomResources, base.CustomResources)
 	r.baseSecretSources = base.SecretSources
+	r.markRepeatedJobs(Written(base))
 	after := generatedBy(head, overrides)
 	for key, old := range generatedBy(base, overrides) {
 		switch {
@@ -42,6 +44,16 @@ func CompareRevisions(base, head *load.Result, overrides snapshot.Overrides) *Re
 		}
 	}
 	return r
+}
+
+// markRepeatedJobs finds the Jobs that a deployment creates again: hooks, and those with another template.
+func (r *Revisions) markRepeatedJobs(before map[snapshot.Key]int64) {
+	for _, o := range r.head.Objects {
+		if job, ok := o.Obj.(*batchv1.Job); ok {
+			isHook := job.Annotations["helm.sh/hook"]+job.Annotations["argocd.argoproj.io/hook"] != ""
+			r.edited[keyOf(o)] = isHook || before[keyOf(o)] != snapshot.WrittenIn(&job.Spec.Template)
+		}
+	}
 }
 
 // generatedBy returns the resources that controllers create for the manifests.

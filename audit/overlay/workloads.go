@@ -109,7 +109,8 @@ func (l *laying) keepsPodCount(k snapshot.Key, pods []*snapshot.Pod) bool {
 	if k.Kind == "DaemonSet" {
 		return len(pods) == l.workload(k).Replicas && len(l.base.Nodes) > 0 && !l.changesKind("Node")
 	}
-	return l.running() && (len(pods) > 0 || l.revisions.head == nil)
+	staysFinished := k.Kind == "Job" && !l.revisions.edited[k]
+	return l.running() && (len(pods) > 0 || l.revisions.head == nil || staysFinished)
 }
 
 // evicts reports whether a new template excludes a node on which one of the pods runs, or might run.
