@@ -19,6 +19,7 @@ func oneLargeService() (mesh []*unstructured.Unstructured) {
 	add(object{"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata("istio-system", "istio", nil), "data": object{"mesh": "{}"}})
 	add(object{"apiVersion": "v1", "kind": "Service", "metadata": metadata("load", "all", nil),
 		"spec": object{"selector": object{"app": "all"}, "ports": []any{object{"name": "http", "port": int64(80)}}}})
+	add(istiodDeployment())
 	var env, endpoints []any
 	for n := range 80 {
 		env = append(env, object{"name": fmt.Sprint("SETTING_", n), "value": fmt.Sprintf("%0100d", n)})

@@ -21,11 +21,21 @@ const (
 	sizedProxies    = sizedPods / 9
 )
 
+// istiodDeployment represents the istiod process that a test starts. Without it, capacity reports an external control plane.
+func istiodDeployment() object {
+	labels := object{"app": "istiod"}
+	container := object{"name": "discovery", "image": "docker.io/istio/pilot:1.31.0", "args": []any{"discovery"}}
+	template := object{"metadata": object{"labels": labels}, "spec": object{"containers": []any{container}}}
+	return object{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata("istio-system", "istiod", labels),
+		"spec": object{"selector": object{"matchLabels": labels}, "template": template}}
+}
+
 func sizedMesh() (mesh, sidecars []*unstructured.Unstructured) {
 	one := func(o object) *unstructured.Unstructured { return &unstructured.Unstructured{Object: o} }
 	namespace := func(service int) string { return fmt.Sprintf("team-%02d", service%sizedNamespaces) }
 	mesh = append(mesh, one(object{"apiVersion": "v1", "kind": "Namespace", "metadata": metadata("", "istio-system", nil)}),
 		one(object{"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata("istio-system", "istio", nil), "data": object{"mesh": "rootNamespace: istio-system\n"}}))
+	mesh = append(mesh, one(istiodDeployment()))
 	for i := range sizedNamespaces {
 		mesh = append(mesh, one(object{"apiVersion": "v1", "kind": "Namespace", "metadata": metadata("", namespace(i), nil)}))
 		sidecars = append(sidecars, one(object{"apiVersion": "networking.istio.io/v1", "kind": "Sidecar", "metadata": metadata(namespace(i), "default", nil),

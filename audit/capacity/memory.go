@@ -73,8 +73,9 @@ func (l *podLoad) peak() float64 {
 // endpointPush is the extra memory in bytes for a change of the largest Service. gRPC queues one message
 // of any size for each connection, so the push throttle limits only the building of those messages.
 func (l *podLoad) endpointPush() float64 {
-	const buildFactor = 15 // in addition to the 2.9 of peak
-	return l.transient(l.largestAssignment * (l.connections + buildFactor*l.concurrentPushes(l.extraInFlight)))
+	const buildFactor = 15   // in addition to the 2.9 of peak
+	const queueFactor = 1.25 // repeated changes leave garbage beside the queued messages
+	return l.transient(l.largestAssignment * (queueFactor*l.connections + buildFactor*l.concurrentPushes(l.extraInFlight)))
 }
 
 // transient scales a short allocation. A calibration is fitted to averages, which do not show it.
