@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
@@ -29,6 +30,10 @@ func (f *trafficFlags) add(cmd *cobra.Command, usage string) {
 
 func (f *trafficFlags) specified() bool { return len(f.files) > 0 || f.server.target != "" }
 
+// readingGrowthPercent is GOGC while traffic is read. Nearly all of each decoded response is garbage,
+// and the default would double the peak memory (BenchmarkPrometheus in e2e).
+const readingGrowthPercent = 20
+
 // read combines the files and the server's data. It returns nil if there is no source.
 func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 	seen, err := traffic.ReadFiles(f.files)
@@ -36,6 +41,7 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 		return nil, usageError("--traffic %w", err)
 	}
 	err = f.server.use(g, prometheus.TrafficMetrics, func(ctx context.Context, client *prometheus.Client) error {
+		defer debug.SetGCPercent(debug.SetGCPercent(readingGrowthPercent))
 		bar := g.newProgress()
 		data, err := client.Traffic(ctx, prometheus.TrafficOptions{AllowIncomplete: f.allowIncomplete, Progress: func(days, pairs int) {
 			bar.printf("reading traffic: %d of %d days, %d series", days, prometheus.TrafficDays, pairs)

@@ -53,6 +53,9 @@ func (k *cluster) discover(ctx context.Context, wanted Metrics) (*Client, error)
 			empty = append(empty, fmt.Errorf("%s has no such series", e))
 		}
 	}
+	if len(found)+len(empty) == 0 {
+		return nil, errors.Join(failed...)
+	}
 	if len(found) == 0 {
 		return nil, fmt.Errorf("found no Service with %s. %s.\n%w",
 			wanted.describe(k.Selector), wanted.advice, errors.Join(append(empty, failed...)...))

@@ -100,7 +100,7 @@ func (e *exchange) describe(err error) error {
 	return errNotPrometheus
 }
 
-var publicHeaders = []string{"Accept-Encoding", "Content-Type", "User-Agent", tenantHeader}
+var publicHeaders = []string{"Accept-Encoding", "Content-Type", "User-Agent", "Impersonate-User", "Impersonate-Group", tenantHeader}
 
 // quote shortens a server's message, and removes any credentials that it repeats.
 func (e *exchange) quote(message string) string {

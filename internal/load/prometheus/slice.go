@@ -27,8 +27,11 @@ const (
 	maxTimeouts = 5
 )
 
-// splitLabels divide the series of a slice. The last ones separate the pods of one workload.
-var splitLabels = []string{"source_workload_namespace", "source_workload", "destination_service", "reporter", "pod", "instance"}
+// splitLabels divide the series of a slice. The last ones separate the series of one client-host pair.
+var splitLabels = []string{
+	"source_workload_namespace", "source_workload", "destination_service", "destination_service_name", "destination_service_namespace",
+	"reporter", "pod", "instance", "destination_workload", "response_code",
+}
 
 func (c *Client) end(age int, s slice) time.Time {
 	return c.now.Add(-time.Duration(age)*day - s.offset)
