@@ -77,7 +77,8 @@ var evidenceStyles = []func(m *generatedMesh, a *generatedApp, server, namespace
 	func(m *generatedMesh, a *generatedApp, server, namespace string) string {
 		spec := "selector: {app: " + server + "}, ports: [{name: tcp, port: 9092}]"
 		m.manifests += meshtest.Workload{Name: namespace + "/" + server, Stateful: true}.String() +
-			meshtest.Object("Service", namespace+"/"+server, "clusterIP: None", spec) + meshtest.Object("Service", namespace+"/"+server+"-seed", spec)
+			meshtest.Object("Service", namespace+"/"+server, "clusterIP: None", spec) +
+			meshtest.Object("Service", namespace+"/"+server+"-seed", spec)
 		a.env += fmt.Sprintf("{name: %s, value: '%[1]s-seed.%s:9092'}, ", server, namespace)
 		return fmt.Sprintf("tcp://%s-0.%[1]s.%s.svc.cluster.local:9092", server, namespace)
 	},

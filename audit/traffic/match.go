@@ -73,3 +73,31 @@ func shortName(host string) string {
 	short, _, _ := strings.Cut(host, ".svc.")
 	return strings.TrimSuffix(short, ".svc")
 }
+
+// PossibleClients returns a function that lists the clients for which Called can be true for a host, by the names that Calls uses.
+// It can list more, but spares callers a test of every client for every host. The host must not be a wildcard.
+func (s *Seen) PossibleClients() func(host string) []string {
+	// Two names match only if the first label of one is the first or second label of the other.
+	byFirst, bySecond := map[string][]string{}, map[string][]string{}
+	for client, destinations := range s.byClient {
+		for to := range destinations {
+			for _, name := range append([]string{to.host}, s.base.aliases[shortName(to.host)]...) {
+				first, second := leadingLabels(name)
+				byFirst[first], bySecond[second] = append(byFirst[first], client), append(bySecond[second], client)
+			}
+		}
+	}
+	return func(host string) []string {
+		first, second := leadingLabels(strings.ToLower(host))
+		return slices.Concat(byFirst[first], byFirst[second], bySecond[first], byFirst["*"])
+	}
+}
+
+func leadingLabels(name string) (first, second string) {
+	if strings.HasPrefix(name, "*") {
+		return "*", ""
+	}
+	first, rest, _ := strings.Cut(name, ".")
+	second, _, _ = strings.Cut(rest, ".")
+	return first, second
+}

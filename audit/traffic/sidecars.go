@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -57,15 +58,18 @@ func sameIngress(base, head *snapshot.Snapshot, namespace string) bool {
 
 // importProbe predicts what the Sidecars of one mesh import for a client whose requests cannot be simulated.
 type importProbe struct {
-	example  *mesh.Proxy // any sidecar; nil if there is none
-	scoper   *scope.Scoper
+	examples map[string]*mesh.Proxy // a sidecar by namespace, which shows the revision; "" has any sidecar
+	scopers  map[*mesh.View]*scope.Scoper
 	labels   map[string]map[string]string // of pods, by "namespace/workload"
 	gateways map[string]bool
 	scopes   map[string][]*scope.Scope // by client
 }
 
 func newImportProbe(m *mesh.Mesh) *importProbe {
-	p := &importProbe{labels: map[string]map[string]string{}, gateways: map[string]bool{}, scopes: map[string][]*scope.Scope{}}
+	p := &importProbe{
+		examples: map[string]*mesh.Proxy{}, scopers: map[*mesh.View]*scope.Scoper{},
+		labels: map[string]map[string]string{}, gateways: map[string]bool{}, scopes: map[string][]*scope.Scope{},
+	}
 	for i := range m.Snapshot.Pods {
 		pod := &m.Snapshot.Pods[i]
 		_, name := mesh.OwnerOf(pod)
@@ -76,11 +80,12 @@ func newImportProbe(m *mesh.Mesh) *importProbe {
 		p.labels[w.Namespace+"/"+w.Name] = w.PodLabels
 	}
 	for _, view := range m.Views {
+		p.scopers[view] = scope.NewScoper(view, scope.NewRecorder())
 		for _, proxy := range view.Proxies {
 			if proxy.Kind != mesh.SidecarProxy {
 				p.gateways[workloadOf(proxy)] = true
-			} else if p.example == nil {
-				p.example, p.scoper = proxy, scope.NewScoper(view, scope.NewRecorder())
+			} else {
+				p.examples[proxy.Namespace], p.examples[""] = proxy, cmp.Or(p.examples[""], proxy)
 			}
 		}
 	}
@@ -99,17 +104,17 @@ func (p *importProbe) scopesOf(r *Record) []*scope.Scope {
 		candidates = append(candidates, p.labels[client[:end]], map[string]string{"app": client[len(r.Namespace)+1 : end]})
 	}
 	for _, labels := range candidates {
-		proxy := *p.example
+		proxy := *cmp.Or(p.examples[r.Namespace], p.examples[""])
 		proxy.Namespace, proxy.Domain = r.Namespace, r.Namespace+".svc."+proxy.View.Domain
 		proxy.Labels, proxy.Targets = mesh.LabelsOf(labels), nil
-		p.scopes[client] = append(p.scopes[client], p.scoper.For(&proxy))
+		p.scopes[client] = append(p.scopes[client], p.scopers[proxy.View].For(&proxy))
 	}
 	return p.scopes[client]
 }
 
 // mayLose reports whether the Sidecars of the head import less of a host for a record's client than those of the base do.
 func mayLose(base, head *importProbe, r *Record, host string) bool {
-	if base.example == nil || head.example == nil || r.Namespace == "" || r.Workloads[0] == "" {
+	if len(base.examples) == 0 || len(head.examples) == 0 || r.Namespace == "" || r.Workloads[0] == "" {
 		return true
 	}
 	if clientSet(head.gateways).sent(r) {

@@ -97,7 +97,8 @@ type classifier struct {
 	selectedClients, systemPods, renamed reach.Set
 	byWorkload                           map[string][]int // by namespace/name in either mesh
 
-	outsiders []string // clients in the traffic data that are in neither mesh
+	outsiders []string     // clients in the traffic data that are in neither mesh
+	senders   *senderIndex // built on first use
 	absent    *absentClients
 	egress    map[*dataplane.Service]bool
 	replayed  map[replayKey]bool // whether the replay was conclusive

@@ -5,10 +5,13 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // applyTraffic separates the clients that were observed sending a broken or newly passed-through request from the others.
@@ -19,7 +22,11 @@ func (c *classifier) applyTraffic(v *verdict) []*verdict {
 	var observed reach.Set
 	hosts, relayed := c.reportedHosts(v)
 	var replays []*verdict
-	for id := range v.Clients.All {
+	candidates := v.Clients
+	if !relayed && len(v.outsiders) == 0 {
+		candidates = c.possibleSenders(v.Clients, hosts)
+	}
+	for id := range candidates.All {
 		if relayed || len(v.outsiders) > 0 || c.wasObserved(c.Clients[id], hosts) {
 			observed.Add(id)
 		}
@@ -37,6 +44,48 @@ func (c *classifier) applyTraffic(v *verdict) []*verdict {
 	v.Clients = observed
 	c.checkClientMetrics(&others)
 	return slices.DeleteFunc(append(replays, v, &others), func(v *verdict) bool { return v.Clients.Empty() })
+}
+
+// senderIndex finds the workloads with a proxy that might have reported a host.
+type senderIndex struct {
+	reporting reach.Set
+	byName    map[string][]int // as in the traffic data
+	namesFor  func(host string) []string
+}
+
+// possibleSenders removes most of the clients for which wasObserved is false. New Sidecars hide most hosts from most clients.
+func (c *classifier) possibleSenders(clients reach.Set, hosts []string) reach.Set {
+	if edits.NoShortcuts || slices.ContainsFunc(hosts, hostname.IsWildcard) {
+		return clients
+	}
+	if c.senders == nil {
+		c.senders = c.indexSenders()
+	}
+	var possible reach.Set
+	possible.AddAll(clients.Without(c.senders.reporting))
+	for _, host := range hosts {
+		for _, name := range c.senders.namesFor(host) {
+			for _, id := range c.senders.byName[name] {
+				possible.Add(id)
+			}
+		}
+	}
+	return possible.Intersect(clients)
+}
+
+func (c *classifier) indexSenders() *senderIndex {
+	x := &senderIndex{byName: map[string][]int{}, namesFor: c.traffic.PossibleClients()}
+	for workload, ids := range c.byWorkload {
+		for _, name := range traffic.ClientNames(workload) {
+			x.byName[name] = append(x.byName[name], ids...)
+		}
+		for _, id := range ids {
+			if c.Clients[id].Pods[reach.Base].HasProxy() {
+				x.reporting.Add(id)
+			}
+		}
+	}
+	return x
 }
 
 // checkClientMetrics adds a gap if a Telemetry keeps the clients of an unobserved request out of the traffic data.

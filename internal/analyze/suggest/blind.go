@@ -108,9 +108,10 @@ func (p *planner) uncoveredTCP() (services []*mesh.Service) {
 	if p.Traffic == nil || !p.Traffic.MightOmitTCP(p.current.Mesh()) {
 		return nil
 	}
+	isObserved := func(r dependency.Record) bool { return r.Kind == dependency.Observed }
 	for _, view := range p.views {
 		for _, svc := range view.Services {
-			usesHTTP := slices.ContainsFunc(p.dependencies.Clients(svc.Host), func(r dependency.Record) bool { return r.Kind == dependency.Observed })
+			usesHTTP := slices.ContainsFunc(p.dependencies.Clients(svc.Host), isObserved)
 			mightBeTCP := func(port mesh.Port) bool { return port.Protocol.IsTCP() || port.Protocol.IsAuto() && !usesHTTP }
 			if slices.ContainsFunc(svc.Ports, mightBeTCP) && !view.LeadsToIstiod(svc) {
 				services = append(services, svc)

@@ -28,7 +28,7 @@ func TestUnobservedDependencies(t *testing.T) {
 			mesh:    object("Service", "ops/fn-00001, labels: {serving.knative.dev/revision: fn-00001}", httpPort),
 			traffic: "shop,web,fn-00001.ops", want: "default: ./* ops/*",
 		},
-		"forwarder": {mesh: deployment("shop/traefik", 1, ""), want: "traefik: */*; default: ./* api/a.api@"},
+		"forwarder": {mesh: deployment("shop/traefik", 1, ""), want: "traefik: */*; default: ./* api/a.api@", skipped: "an ingress"},
 		"forwarder with a Sidecar": {
 			mesh: deployment("shop/prometheus", 1, "") +
 				object("Sidecar", "shop/own", "workloadSelector: {labels: {app: prometheus}}, egress: [{hosts: [api/*]}]"),

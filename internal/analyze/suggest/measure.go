@@ -115,6 +115,9 @@ func (p *planner) measure(drafts []*draft, applied *result.Audit) []Proposal {
 			}
 			continue
 		}
+		if d.addOnly && d.isSplit() {
+			p.skip("Narrowing "+refText(d.sidecar.Ref()), forwarding(d.clients))
+		}
 		proposal := Proposal{Object: d.sidecar.Ref(), Update: p.exists(&d.sidecar.Meta), Hosts: d.hosts, Risks: d.risks, sidecar: d.sidecar}
 		for _, c := range d.clients {
 			proposal.Proxies += len(c.proxies)

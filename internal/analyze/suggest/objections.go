@@ -28,7 +28,7 @@ func (p *planner) objections(changed *audit.Computation, causes ...result.Ref) (
 	}
 	seen := *p.Traffic
 	seen.Attribute(p.current.Mesh(), changed.Mesh())
-	d, err := change.Preview(context.Background(), p.network, networkOf(changed), &seen)
+	d, err := change.Preview(context.Background(), p.network, p.networkAfter(changed), &seen)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,15 @@ func networkOf(c *audit.Computation) *dataplane.Network {
 	return n
 }
 
+// networkAfter returns the network of a changed mesh. The checks of one change share it.
+func (p *planner) networkAfter(changed *audit.Computation) *dataplane.Network {
+	if p.changedNetwork == nil || p.changedNetwork.Mesh != changed.Mesh() {
+		p.changedNetwork = networkOf(changed)
+		p.changedNetwork.Analyzer = p.network.Analyzer // the audits share their messages
+	}
+	return p.changedNetwork
+}
+
 // compareRequests runs diff's comparison on the requests that a change must keep: the gateways' routes, and the requests to
 // the hosts that the drafts' clients and ambient pods need. Requests to an added host are meant to change.
 // It calls reject with the draft of the client, if there is one.
@@ -31,9 +40,8 @@ func (p *planner) compareRequests(changed *audit.Computation, drafts []*draft, r
 			}
 		}
 	}
-	head := networkOf(changed)
-	head.Analyzer = p.network.Analyzer // the audits share their messages
-	return reach.Compare(p.network, head, reach.Options{}).DifferencesFor(context.Background(), func(c *reach.Client) []string {
+	comparison := reach.Compare(p.network, p.networkAfter(changed), reach.Options{})
+	return comparison.DifferencesFor(context.Background(), func(c *reach.Client) []string {
 		pod := c.Pods[reach.Base]
 		if pod.Ambient {
 			return p.unproxied[pod.Namespace+"/"+pod.Workload()]

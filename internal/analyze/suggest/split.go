@@ -2,6 +2,7 @@ package suggest
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 
 	networking "istio.io/api/networking/v1alpha3"
@@ -39,12 +40,19 @@ func applicationSelector(c *client) map[string]string {
 	return nil
 }
 
+var versionSuffix = regexp.MustCompile(`-(v\d+|blue|green)$`)
+
+// isVersioned reports a selector such as app=web-v1. The next release gets the namespace's Sidecar, which must then have its hosts.
+func isVersioned(selector map[string]string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(selector)), versionSuffix.MatchString)
+}
+
 // applications groups a target's clients by selector. It omits a group whose selector also matches another workload,
 // because Istio does not define which of two Sidecars applies to a pod.
 func (p *planner) applications(t *target) (out []*application) {
 	bySelector := map[string]*application{}
 	for _, c := range t.clients {
-		if selector := c.selector; selector != nil && !c.inseparable {
+		if selector := c.selector; selector != nil && !c.inseparable && !isVersioned(selector) {
 			key := labels.Set(selector).String()
 			if bySelector[key] == nil {
 				bySelector[key] = &application{name: c.name, selector: selector}

@@ -26,8 +26,10 @@ func TestSplitNamespace(t *testing.T) {
 		mesh, traffic, want string
 		sidecars            int
 	}{
-		"all observed":     {"", "", s0, 20},
-		"silent workload":  {deployment("shop/x", 1, "") + service("ops/a", httpPort), "", "default: ./*", 21},
+		"all observed":    {"", "", s0, 20},
+		"silent workload": {deployment("shop/x", 1, "") + service("ops/a", httpPort), "", "default: ./*", 21},
+		"versioned label": {deployment("shop/x-v1", 1, "") + service("ops/a", httpPort) + service("ops/b", httpPort),
+			"shop,x-v1,a.ops", "default: ./* ops/a.ops@", 21},
 		"second version":   {workload("x", "app: s0, version: v2", ""), xToS5, s0 + " ./s5.shop@", 20},
 		"silent version":   {workload("x", "app: s0, version: v2", ""), "", "s1: ./s1.shop@ ./s2.shop@", 19},
 		"nested selectors": {workload("x", "app: s0, component: worker", ""), xToS5, "x: ./s0.shop@ ./s5.shop@", 20},

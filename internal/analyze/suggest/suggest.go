@@ -58,6 +58,8 @@ type planner struct {
 	targets  []*target
 	gateways []*client
 
+	changedNetwork *dataplane.Network // see networkAfter
+
 	dependencies *dependency.Index
 	clients      map[dependency.Client][]*client
 	strict       map[*mesh.Service]bool // cache of requiresMTLS

@@ -129,7 +129,8 @@ func TestRequestsAreCompared(t *testing.T) {
 		if err := errors.Join(errBefore, errAfter, p.plan()); err != nil {
 			t.Fatal(err)
 		}
-		if reason, err := p.checkNote(&Note{Kind: ExportTo}, after); err != nil || strings.HasPrefix(reason, "Requests from shop/web to a.api") != unsafe {
+		reason, err := p.checkNote(&Note{Kind: ExportTo}, after)
+		if err != nil || strings.HasPrefix(reason, "Requests from shop/web to a.api") != unsafe {
 			t.Errorf("policy on %s: %q, %v", app, reason, err)
 		}
 	}
