@@ -56,6 +56,12 @@ var runningPod = fieldsOf[corev1.Pod](map[string]*fields{
 	"spec": fieldsOf[corev1.PodSpec](map[string]*fields{
 		"nodeName": nil, "serviceAccountName": nil, "serviceAccount": nil, "hostNetwork": nil, "hostname": nil, "subdomain": nil,
 		"containers": container, "initContainers": container, "securityContext": nil, "dnsPolicy": nil, "dnsConfig": nil,
+		"volumes": fieldsOf[corev1.Volume](map[string]*fields{
+			"configMap": nil,
+			"projected": fieldsOf[corev1.ProjectedVolumeSource](map[string]*fields{
+				"sources": fieldsOf[corev1.VolumeProjection](map[string]*fields{"configMap": nil}),
+			}),
+		}),
 	}),
 	"status": fieldsOf[corev1.PodStatus](map[string]*fields{
 		"phase": nil, "podIP": nil, "podIPs": nil, "conditions": fieldsOf[corev1.PodCondition](map[string]*fields{"type": nil, "status": nil}),
@@ -63,7 +69,7 @@ var runningPod = fieldsOf[corev1.Pod](map[string]*fields{
 })
 
 var container = fieldsOf[corev1.Container](map[string]*fields{
-	"name": nil, "image": nil, "ports": nil, "restartPolicy": nil, "command": nil, "args": nil, "env": nil,
+	"name": nil, "image": nil, "ports": nil, "restartPolicy": nil, "command": nil, "args": nil, "env": nil, "envFrom": nil,
 	"resources":    fieldsOf[corev1.ResourceRequirements](map[string]*fields{"limits": nil}),
 	"startupProbe": nil, "readinessProbe": nil, "livenessProbe": nil,
 	"securityContext": fieldsOf[corev1.SecurityContext](map[string]*fields{"runAsUser": nil, "runAsGroup": nil}),
