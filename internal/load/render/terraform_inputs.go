@@ -53,6 +53,25 @@ func (r *run) collectTerraform(ctx context.Context, covered []Installer) {
 		}
 		r.recordTerraformRelease(from, module, found.Suppliers, literals)
 	}
+	r.recordVariableFileFlags()
+}
+
+var variableFileFlag = regexp.MustCompile(`-var-file[ =]+["']?([^\s"']+)`)
+
+// recordVariableFileFlags detects that no script passes a variable file any longer, although the file feeds mesh resources.
+func (r *run) recordVariableFileFlags() {
+	summary := &r.out.Summary
+	for _, script := range r.tooling {
+		text, _ := script.Read() // an unreadable file counts as empty
+		for _, match := range variableFileFlag.FindAllStringSubmatch(withoutComments(string(text)), -1) {
+			name := unknownDirectory.ReplaceAllString(match[1], "")
+			part := Unanalyzed{Object: fileRef(script.String()), Subject: "The variable file " + name, Digest: name, OnlyExisting: true}
+			if slices.ContainsFunc(summary.Unanalyzed, func(p Unanalyzed) bool { return strings.HasSuffix("/"+p.Object.Name, "/"+name) }) {
+				part.Reason = useRender
+			}
+			summary.Unanalyzed = append(summary.Unanalyzed, part)
+		}
+	}
 }
 
 // terraformFiles returns the modules, and the files and scripts that assign variables.
@@ -111,18 +130,24 @@ func (r *run) recordSupplied(c consumer, suppliers []string, values map[string][
 
 // recordTerraformResource records a block other than a release, if it defines a mesh resource or applies a file with one.
 func (r *run) recordTerraformResource(from *terraform.Resource, module source.Path, suppliers []string) {
-	values := map[string][]value{}
 	definesTraffic, affectsMesh := false, meshResourceType.MatchString(from.Type)
 	for i := range from.Inputs {
 		in := &from.Inputs[i]
-		if v := valueOf(in); !v.isInert(false) {
-			values[in.Supplier] = append(values[in.Supplier], v)
-		}
 		definesTraffic = definesTraffic || mentionsTrafficAPI.MatchString(in.Text)
 		affectsMesh = affectsMesh || meshLabel.MatchString(strings.Join(in.Names, " ")) ||
 			slices.ContainsFunc(mentionedPaths(module, in.Text), hasMeshResources)
 	}
+	inputs := from.Inputs
 	if !definesTraffic && !affectsMesh {
+		inputs = istioArguments(from)
+	}
+	values := map[string][]value{}
+	for _, in := range inputs {
+		if v := valueOf(&in); !v.isInert(false) {
+			values[in.Supplier] = append(values[in.Supplier], v)
+		}
+	}
+	if len(values) == 0 {
 		return
 	}
 	part := Unanalyzed{Object: fileRef(from.Source.File), Digest: source.Digest(values[""]), Reason: generatesTraffic}
@@ -133,6 +158,20 @@ func (r *run) recordTerraformResource(from *terraform.Resource, module source.Pa
 	c.owner = module.Base() + "/" + c.name
 	r.recordSupplied(c, suppliers, values)
 	r.recordCallers(c, from)
+}
+
+// istioArguments returns the inputs with which a module from another repository appears to install Istio.
+func istioArguments(call *terraform.Resource) []terraform.Input {
+	at := slices.IndexFunc(call.Inputs, func(in terraform.Input) bool { return slices.Equal(in.Names, []string{"module", "source"}) })
+	switch {
+	case at < 0 || strings.HasPrefix(call.Inputs[at].Text, "."):
+		return nil
+	case strings.Contains(call.Inputs[at].Text, "istio"):
+		return call.Inputs
+	}
+	return slices.DeleteFunc(slices.Clone(call.Inputs), func(in terraform.Input) bool {
+		return !strings.Contains(strings.Join(in.Names, " "), "istio")
+	})
 }
 
 // recordCallers detects the removal of a module call, which destroys the module's resources.

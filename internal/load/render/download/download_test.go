@@ -19,6 +19,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
 func archiveOf(t testing.TB, version string) []byte {
@@ -357,5 +359,22 @@ func TestRegistryToken(t *testing.T) {
 	expect(t, n.client(), Reference{Name: "app", Version: "2.x", Repository: "oci://charts.test", PlainHTTP: true}, "no published version")
 	if !slices.Contains(n.requests, "charts.test/token me") {
 		t.Errorf("got requests %q", n.requests)
+	}
+}
+
+func TestArchiveURL(t *testing.T) {
+	n := newFakeNetwork(t)
+	for _, name := range []string{"app-1.2.0.tgz", "latest.tgz"} {
+		n.file("charts.test/files/"+name, archiveOf(t, "1.2.0"))
+		expect(t, n.client(), Reference{Name: name, Repository: "http://charts.test/files"}.Normalized(), "1.2.0")
+	}
+}
+
+func TestSelectLayer(t *testing.T) {
+	layers := []ocispec.Descriptor{{MediaType: "first"}, {MediaType: "second"}}
+	for selector, want := range map[string]int{"": -1, FirstLayer: 0, "second": 1, "third": -1} {
+		if got := (&registry{layer: selector}).selectLayer(layers); got != want {
+			t.Errorf("%q: got layer %d, want %d", selector, got, want)
+		}
 	}
 }

@@ -88,4 +88,9 @@ func TestRemoteBaseCannotNameUnknownHost(t *testing.T) {
 			t.Errorf("known hosts %v: contacted the other host: %t, got %+v, %v", hosts.Known, contacted.Load(), out, err)
 		}
 	}
+	withUser := strings.Replace(known.URL, "//", "//team@", 1)
+	dir := source.Open(fstest.MapFS{"kustomization.yaml": {Data: []byte("resources: [" + withUser + "/a/inner.git]")}}, ".")
+	if out, err := (&Build{Network: true, Hosts: hosts, Dir: dir}).Run(t.Context(), pool); err != nil || len(out.Documents) != 1 {
+		t.Errorf("a URL with a user name: got %+v, %v", out, err)
+	}
 }

@@ -57,7 +57,7 @@ func FindDependencies(ctx context.Context, pool *sandbox.Pool, files map[string]
 func IsSource(name string) bool { return path.Ext(name) == ".tf" || path.Ext(name) == ".tofu" }
 
 // MayDeploy matches the source of a block that can create mesh resources.
-var MayDeploy = regexp.MustCompile(`\b(helm_release|kubernetes_\w+|kubectl_manifest)"? +"|istio\.io/|networking\.k8s\.io/`)
+var MayDeploy = regexp.MustCompile(`\b(helm_release|kubernetes_\w+|kubectl_manifest)"? +"|istio|networking\.k8s\.io/`)
 
 // configuration is all modules of a repository.
 type configuration struct {
