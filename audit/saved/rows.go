@@ -192,12 +192,16 @@ func (c *coder) row(fields ...any) {
 }
 
 func providerAnnotations(c *coder, m *snapshot.Meta) {
-	if c.format < 12 || m.Kind != "Service" && m.Kind != "Ingress" {
+	if c.format < 12 {
 		return
 	}
 	isKnown := m.ProviderAnnotations != nil
-	c.row(&isKnown, &m.ProviderAnnotations)
-	if isKnown && m.ProviderAnnotations == nil {
+	c.row(&isKnown)
+	if !isKnown {
+		return
+	}
+	c.row(&m.ProviderAnnotations)
+	if m.ProviderAnnotations == nil {
 		m.ProviderAnnotations = map[string]string{}
 	}
 }
