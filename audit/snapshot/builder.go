@@ -81,7 +81,7 @@ func (b *Builder) metaOf(kind string, m *metav1.ObjectMeta, src result.Source) M
 		Labels:      b.intern.labels(m.Labels),
 		Annotations: b.intern.annotations(m.Annotations, annotationFilter(kind)),
 		Source:      src,
-		Ownership:   b.ownershipOf(kind, m),
+		Ownership:   b.ownershipOf(kind, m, src),
 	}
 	if kind == "Service" || kind == "Ingress" {
 		meta.ProviderAnnotations = edge.Digests(m.Annotations)

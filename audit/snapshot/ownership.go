@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/applied"
 )
 
@@ -19,12 +20,15 @@ type Ownership struct {
 	Recorded bool
 }
 
-func (b *Builder) ownershipOf(kind string, m *metav1.ObjectMeta) *Ownership {
+func (b *Builder) ownershipOf(kind string, m *metav1.ObjectMeta, src result.Source) *Ownership {
 	isNumerous := kind == "Pod" || kind == "ReplicaSet" || kind == "EndpointSlice"
 	if isNumerous && metav1.GetControllerOfNoCopy(m) != nil { // their rows already name the controller
 		return nil
 	}
 	fields, recorded := applied.Recorded(m)
+	// A server-side apply that sets only a name leaves managedFields empty, and the API server then tracks no later update.
+	isFromServer := m.UID != "" && src.File == ""
+	recorded = recorded || kind == "Namespace" && isFromServer
 	if !recorded && len(m.OwnerReferences) == 0 {
 		return nil
 	}
