@@ -151,17 +151,18 @@ KUBE_FLAGS := -X k8s.io/component-base/version.gitVersion=$(KUBE) -X k8s.io/comp
 # Unlike go build, go run keeps what it has linked in the build cache.
 LINK := $(GO) run -exec 'cp -f'
 
-# To test another Kubernetes version, or to avoid compiling this one, set KUBE_BIN to a directory with kube-apiserver and kubectl.
-KUBE_BIN ?=
+# To test another Kubernetes version, or to avoid compiling this one, set KUBE_BIN to a directory with these programs.
+KUBE_PROGRAMS := kube-apiserver kube-controller-manager kubectl
+KUBE_BIN      ?=
 
 .PHONY: e2e-kubernetes
 e2e-kubernetes:
-	mkdir -p e2e/bin && rm -f e2e/bin/kube-apiserver e2e/bin/kubectl
+	mkdir -p e2e/bin && rm -f $(addprefix e2e/bin/,$(KUBE_PROGRAMS))
 ifeq ($(KUBE_BIN),)
-	cd e2e && for name in kube-apiserver kubectl; do \
+	cd e2e && for name in $(KUBE_PROGRAMS); do \
 	  $(LINK) -ldflags '-s -w $(KUBE_FLAGS)' k8s.io/kubernetes/cmd/$$name bin/$$name || exit 1; done
 else
-	ln -s $(abspath $(KUBE_BIN))/kube-apiserver $(abspath $(KUBE_BIN))/kubectl e2e/bin/
+	ln -s $(addprefix $(abspath $(KUBE_BIN))/,$(KUBE_PROGRAMS)) e2e/bin/
 endif
 
 e2e-krew:
@@ -169,7 +170,7 @@ e2e-krew:
 	cd e2e && for name in krew validate-krew-manifest; do \
 	  $(LINK) -ldflags '-s -w' sigs.k8s.io/krew/cmd/$$name bin/$$name || exit 1; done
 
-e2e-build: e2e-kubernetes e2e-krew ## Build the API server, kubectl, krew and istiod that make e2e runs, to e2e/bin
+e2e-build: e2e-kubernetes e2e-krew ## Build the API server, controller manager, kubectl, krew and istiod that make e2e runs, to e2e/bin
 	cd e2e && $(LINK) -ldflags '-s -w' go.etcd.io/etcd/server/v3 bin/etcd
 	cd conformance && for main in istio.io/istio/pilot/cmd/pilot-discovery istio.io/istio/istioctl/cmd/istioctl; do \
 	  $(LINK) -ldflags '-s -w' $$main ../e2e/bin/$$(basename $$main) || exit 1; done

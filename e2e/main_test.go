@@ -21,7 +21,9 @@ import (
 )
 
 // binaries are what the tests run; make e2e builds them into e2e/bin.
-var binaries = []string{"etcd", "kube-apiserver", "kubectl", "krew", "validate-krew-manifest", "pilot-discovery", "istioctl"}
+var binaries = []string{
+	"etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "krew", "validate-krew-manifest", "pilot-discovery", "istioctl",
+}
 
 // root is the folder of the sources; the tests run in its folder e2e.
 var root = func() string {
@@ -126,6 +128,7 @@ func startCluster(dir string, a accounts) (*cluster, error) {
 		ControlPlaneStopTimeout:  time.Minute,
 	}}
 	flags := c.env.ControlPlane.GetAPIServer().Configure().Set("service-cluster-ip-range", "10.96.0.0/12")
+	flags.Set("advertise-address", "192.0.2.10") // never contacted; without it, the server needs a default route
 	if a == theirAccount {
 		flags.Disable("disable-admission-plugins") // envtest's own way is anyAccount
 	}

@@ -19,6 +19,7 @@ import (
 type istiod struct {
 	xds     string // HOST:PORT of its plaintext ADS
 	http    string // of its HTTP interface
+	https   string // of its webhooks
 	metrics string // of what Prometheus scrapes
 	pid     int
 }
@@ -45,9 +46,9 @@ func freePort(t testing.TB) int {
 func startIstiod(t testing.TB, c *cluster, env ...string) *istiod {
 	t.Helper()
 	address := func() string { return fmt.Sprintf("127.0.0.1:%d", freePort(t)) }
-	i := &istiod{xds: address(), http: address(), metrics: address()}
+	i := &istiod{xds: address(), http: address(), https: address(), metrics: address()}
 	cmd := exec.Command(bin("pilot-discovery"), "discovery", "--kubeconfig", c.kubeconfig,
-		"--httpAddr", i.http, "--grpcAddr", i.xds, "--secureGRPCAddr", address(), "--httpsAddr", address(),
+		"--httpAddr", i.http, "--grpcAddr", i.xds, "--secureGRPCAddr", address(), "--httpsAddr", i.https,
 		"--monitoringAddr", i.metrics, "--ctrlz_port", "0", "--log_output_level", "default:warn")
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(os.Environ(), "POD_NAMESPACE=istio-system", "POD_NAME=istiod-0", "PILOT_CERT_PROVIDER=istiod", "ENABLE_CA_SERVER=true",
