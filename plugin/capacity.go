@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/capacity"
@@ -152,15 +151,13 @@ func (f *capacityFlags) run(ctx context.Context, g *global, whatIf capacity.What
 	if err != nil {
 		return err
 	}
-	var manifests []runtime.Object
-	f.input.keepManifests(&manifests)
 	in, proposal, err := f.meshes(ctx, g)
 	if err != nil {
 		return err
 	}
 	bar := g.newProgress()
 	question := capacity.Question{WhatIf: whatIf, Scrapes: scrapes, Monitored: monitored, Calibration: calibration}
-	answer, err := estimate(in, proposal, manifests, question, func(done, total int) {
+	answer, err := estimate(in, proposal, question, func(done, total int) {
 		bar.printf("computing configuration: %d of %d proxies", done, total)
 	})
 	bar.done()
@@ -298,9 +295,7 @@ func (f *capacityFlags) meshes(ctx context.Context, g *global) (in, proposal *in
 }
 
 // estimate audits the mesh as it is, with the proposal, and with each change that suggest proposes.
-func estimate(
-	in, proposal *input.Mesh, manifests []runtime.Object, q capacity.Question, progress func(done, total int),
-) (*result.Capacity, error) {
+func estimate(in, proposal *input.Mesh, q capacity.Question, progress func(done, total int)) (*result.Capacity, error) {
 	options := audit.Options{Brief: true, Sizes: true, Costs: true, Parts: true, Digests: true, Messages: true, Progress: progress}
 	computed, err := audit.Compute(in.Snapshot, options)
 	if err != nil {
@@ -316,7 +311,7 @@ func estimate(
 		}
 		q.Others = append(q.Others, capacity.Other{Audit: then, Text: proposal.Label, Asked: true})
 	}
-	recommended, err := suggest.Recommendations(computed, manifests)
+	recommended, err := suggest.Recommendations(computed)
 	if err != nil {
 		return nil, err
 	}

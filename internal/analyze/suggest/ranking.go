@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/runtime"
-
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/capacity"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -51,13 +49,13 @@ func (r *Report) SidecarCount() string {
 
 // Recommendations returns the ranked changes for each primary cluster, without traffic data, for a capacity estimate.
 // The audit needs Costs, Parts and Digests.
-func Recommendations(current *audit.Computation, manifests []runtime.Object) ([]capacity.Other, error) {
+func Recommendations(current *audit.Computation) ([]capacity.Other, error) {
 	var out []capacity.Other
 	for _, cluster := range current.Mesh().Clusters {
 		if !cluster.Primary || cluster.IgnoresConfig() {
 			continue
 		}
-		p := newPlanner(current, cluster, Options{Manifests: manifests, All: true, forCapacity: true})
+		p := newPlanner(current, cluster, Options{All: true, forCapacity: true})
 		if err := p.plan(); err != nil {
 			return nil, err
 		}
