@@ -19,8 +19,14 @@ help: ## List the targets
 # The jobs that init writes pin this commit.
 COMMIT = $(shell test -e .git && git rev-parse -q --verify HEAD)
 
+# The GitHub repository that generated jobs, manifests and images refer to.
+ORIGIN      = $(shell test -e .git && git config remote.origin.url | sed -nE 's,(\.git)?/?$$,,; s,^(.*[@/])?github\.com[:/],,p')
+REPOSITORY ?= $(or $(GITHUB_REPOSITORY),$(ORIGIN),mesh-audit/mesh-audit)
+INTERNAL   := github.com/mesh-audit/mesh-audit/internal
+
 build: ## Build the plugin to bin/
-	$(GO) build -ldflags '-s -w -X github.com/mesh-audit/mesh-audit/internal/command/setup.buildCommit=$(COMMIT)' -o $(BIN) ./cmd/kubectl-mesh_audit
+	$(GO) build -ldflags '-s -w -X $(INTERNAL)/command/setup.buildCommit=$(COMMIT) -X $(INTERNAL)/shared/project.Repository=$(REPOSITORY)' \
+	  -o $(BIN) ./cmd/kubectl-mesh_audit
 
 demo: build ## Run the plugin on the built-in demo mesh
 	$(BIN) scope --demo
@@ -128,7 +134,7 @@ conformance-build: build ## Build istiod's generator and the conformance tools (
 
 VERSION   ?= v0.1.0
 PLATFORMS ?=
-IMAGE     ?= ghcr.io/mesh-audit/mesh-audit:$(VERSION)
+IMAGE     ?= ghcr.io/$(shell echo '$(REPOSITORY)' | tr A-Z a-z):$(VERSION)
 # The first container builder that works.
 BUILDER   ?= $(shell for name in docker podman buildah; do $$name info > /dev/null 2>&1 && echo $$name && break; done)
 
@@ -140,10 +146,10 @@ dist: archives ## Build a release: the archives and, if Docker, Podman or Builda
 	else $(MAKE) image BUILDER="$$builder"; fi
 
 archives: ## Build the archives, checksums, krew manifest and Homebrew formula to dist/ (limit with PLATFORMS=linux/amd64,...)
-	$(GO) run ./internal/dev/dist -version $(VERSION) -only '$(PLATFORMS)'
+	$(GO) run ./internal/dev/dist -version $(VERSION) -repository $(REPOSITORY) -only '$(PLATFORMS)'
 
 image: ## Build the container image from the archives in dist/
-	$(or $(BUILDER),docker) build $(IMAGE_FLAGS) -t $(IMAGE) -f Dockerfile dist
+	$(or $(BUILDER),docker) build $(IMAGE_FLAGS) --build-arg REPOSITORY=$(REPOSITORY) -t $(IMAGE) -f Dockerfile dist
 
 KUBE := v1.37.2
 KUBE_FLAGS := -X k8s.io/component-base/version.gitVersion=$(KUBE) -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37
@@ -189,7 +195,7 @@ gateway-conformance: build e2e-build ## Check predictions against the Gateway AP
 
 dist-check: ## Build the release, and test each installation method and the generated CI jobs (needs the tools of .ci/install)
 	$(MAKE) -j 2 archives e2e-krew
-	cd e2e && MESH_AUDIT_PLATFORMS='$(PLATFORMS)' $(GO) test -vet=off -count=1 -timeout 30m ./release
+	cd e2e && MESH_AUDIT_REPOSITORY=$(REPOSITORY) MESH_AUDIT_PLATFORMS='$(PLATFORMS)' $(GO) test -vet=off -count=1 -timeout 30m ./release
 
 vuln: ## Check dependencies for known vulnerabilities (needs the network)
 	$(TOOL) govulncheck ./...
