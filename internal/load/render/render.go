@@ -259,6 +259,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	if r.MayBeMissing && r.withDefaults() == nil { // only the first comparison needs the unevaluated inputs
 		r.collectPrograms()
 		r.collectAnnotatedYAML()
+		r.collectScriptInputs(ctx)
 		r.collectTerraform(ctx, r.collectInstallers())
 	}
 	return &r.out, nil
