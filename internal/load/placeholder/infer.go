@@ -16,8 +16,11 @@ func inferredIndexes(revisions ...Input) []*index {
 		indexes = indexAll(revisions)
 	}
 	values, changed := hostValues{}, false
-	for _, x := range indexes {
+	for i, x := range indexes {
 		values.infer(x)
+		if i > 0 {
+			x.files.Gaps = append(x.files.Gaps, values.replacedHostGaps(indexes[i-1].files, x.files)...)
+		}
 	}
 	for _, in := range revisions {
 		changed = values.apply(in.Files)

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // hostVariable matches the placeholder value of a Flux variable that contains a host or domain name.
@@ -84,6 +85,22 @@ func (v hostValues) infer(x *index) {
 			v[name] = cmp.Or(v[name], name)
 		}
 	}
+}
+
+// replacedHostGaps reports the edited hosts that equal an earlier host only because of the value inferred for an unset variable.
+func (v hostValues) replacedHostGaps(base, head *load.Result) (gaps []result.Gap) {
+	before, after := declaredHosts(base), declaredHosts(head)
+	for _, o := range head.Objects {
+		key := keyOf(o.Obj)
+		for _, host := range after[key] {
+			replaces := func(old string) bool { return v.expand(old) == v.expand(host) && !slices.Contains(after[key], old) }
+			if strings.Contains(host, "var-unset-") && slices.ContainsFunc(before[key], replaces) {
+				gaps = append(gaps, effect.Unknown(refOf(o), "The change replaces a host with %s, which contains an unset variable. "+
+					"Use --var KEY=VALUE to set it.", host))
+			}
+		}
+	}
+	return gaps
 }
 
 // match chooses a value that makes a route's host equal to one of the Gateway's hosts, or part of it if that is a wildcard.
