@@ -86,6 +86,8 @@ func (c *checker) check(r *route) *Failure {
 	switch {
 	case r.hiddenBy != nil, r.rejects(), c.ctx.Err() != nil:
 		return nil
+	case r.hasRelativePath():
+		return c.notApplied(r, result.Cause{Object: r.object, Field: r.field, Text: "the path does not start with /, so no request matches"})
 	case r.gateway == meshGateway:
 		return c.checkInMesh(r)
 	}

@@ -177,6 +177,12 @@ func (r *route) rejects() bool {
 	return rule.GetDirectResponse().GetStatus() >= http.StatusBadRequest || rule.GetFault().GetAbort().GetPercentage().GetValue() == 100
 }
 
+// hasRelativePath reports a literal path without a leading slash. The value of a variable might supply the slash.
+func (r *route) hasRelativePath() bool {
+	path := r.Conditions.GetUri().GetPrefix() + r.Conditions.GetUri().GetExact()
+	return path != "" && 'a' <= path[0] && path[0] <= 'z' && !snapshot.HasVariable(path)
+}
+
 func (r *route) appliesToPort(port int) bool {
 	return r.Conditions.GetPort() == 0 || int(r.Conditions.GetPort()) == port
 }

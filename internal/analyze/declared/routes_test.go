@@ -46,6 +46,8 @@ func TestNewGatewayRoutes(t *testing.T) {
 		{"DENY rule", old, added + policy("cart", "DENY", "{from: [{source: {namespaces: [edge]}}]}"), ""},
 		{"NetworkPolicy", old, added + object("NetworkPolicy", "shop/cart", "podSelector: {matchLabels: {app: cart}}"),
 			dataplane.BlockedByNetworkPolicy},
+		{"no leading slash", old, site(web, prefix("cart", "cart")), declared.RouteNotApplied},
+		{"variable as a path", old, site(web, prefix("var-path", "cart")), ""},
 		{"wrong port", old, to("cart, port: {number: 8080}"), dataplane.NoCluster},
 		{"mistyped backend", old, to("cartt"), dataplane.NoCluster},
 		{"backend elsewhere", old, to("blog.cms.svc.cluster.local"), ""},
