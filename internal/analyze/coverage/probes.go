@@ -1,6 +1,7 @@
 package coverage
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -9,7 +10,7 @@ import (
 )
 
 // checkProbedPorts reports a targetPort that leaves the only kind of port that a pod is known to listen on: that of a probe.
-// Traces cover the pods that declare their ports.
+// Without such a probe, it only warns. Traces cover the pods that declare their ports.
 func (c *Comparison) checkProbedPorts() {
 	for _, ref := range c.editedServices() {
 		head := c.Head.In(ref.Cluster)
@@ -32,8 +33,13 @@ func (c *Comparison) checkProbedPort(service result.Ref, pod *dataplane.Pod, old
 		return pod.Checks != nil && slices.ContainsFunc(pod.Checks.Probes, func(p snapshot.Probe) bool { return p.Port == port })
 	}
 	isDeclared, declaresOthers := dataplane.DeclaresPort(pod.Pod, now)
-	if now != 0 && !isDeclared && !declaresOthers && isProbed(old) && !isProbed(now) {
+	switch {
+	case now == 0, old == 0, now == old, isDeclared, declaresOthers, isProbed(now):
+	case isProbed(old):
 		c.gaps.Block(service, "targetPort changed from %d to %d, but the probes of %s still use port %[1]d. "+
 			"If the application listens on port %[2]d, add it to the container's ports.", old, now, workloadName(pod))
+	case !pod.IsGateway() && !pod.IsWaypoint():
+		c.warn(service, fmt.Sprintf("targetPort changed from %d to %d, which the pods do not declare. "+
+			"Requests fail unless the application listens on port %[2]d.", old, now))
 	}
 }

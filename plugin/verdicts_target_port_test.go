@@ -1,0 +1,14 @@
+package plugin_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTargetPortOfPodWithoutPorts(t *testing.T) {
+	base := storefront.edited(t, "cart.yaml", "{containerPort: 8080}", "")
+	status, output := checkLastCommit(t, base, base.edited(t, "cart.yaml", "targetPort: 8080", "targetPort: 9090"))
+	if status != passes || !strings.Contains(strings.Join(strings.Fields(output), " "), "which the pods do not declare") {
+		t.Errorf("exit code %d, want a pass with a warning:\n%s", status, output)
+	}
+}
