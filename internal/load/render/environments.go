@@ -47,6 +47,10 @@ func (g *group) add(p *part) {
 
 func (g *group) has(p *part) bool { return slices.Contains(g.parts, p) }
 
+func (g *group) hasSameParts(other *group) bool {
+	return len(g.parts) == len(other.parts) && !slices.ContainsFunc(g.parts, func(p *part) bool { return !other.has(p) })
+}
+
 // accepts reports whether a part adds something to the group without a conflict.
 func (g *group) accepts(p *part) bool { return !g.covers(p) && !slices.ContainsFunc(p.rivals, g.has) }
 

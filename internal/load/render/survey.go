@@ -47,7 +47,12 @@ func FindEnvironments(ctx context.Context, o Options) (*Survey, error) {
 
 func (r *run) fillSurvey(roots []*entry, steps []*step) {
 	inv, out := r.newInventory(roots, steps), r.survey
-	groups := slices.DeleteFunc(inv.groups(), func(g *group) bool { return g.isMinor })
+	var groups []*group
+	for _, g := range inv.groups() {
+		if !g.isMinor && !slices.ContainsFunc(groups, g.hasSameParts) {
+			groups = append(groups, g)
+		}
+	}
 	assigned := map[string]bool{}
 	for _, g := range groups {
 		name := cmp.Or(g.name, "default")
