@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -224,6 +225,9 @@ func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
 	bar := g.newProgress()
 	o.Progress = func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) }
 	result.RenameCluster(audit.LocalCluster(in.Snapshot), "", o.Known)
+	if (f.output == "" || f.output == "text") && !f.all {
+		o.FixesPerRule = textui.FindingsPerRule
+	}
 	answer, err := lint.Run(in.Snapshot, o)
 	bar.done()
 	if err != nil {

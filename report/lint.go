@@ -32,16 +32,13 @@ func Lint(out io.Writer, l *result.Lint, o ScopeOptions) error {
 	return p.Err()
 }
 
-// findingsPerRule is how many findings of one rule the text shows in full.
-const findingsPerRule = 3
-
 // printFindings writes the first findings of each rule, and then names the resources of the others.
 func printFindings(p *textui.Printer, findings []result.Finding, all bool) {
 	byRule := map[string][]result.Ref{}
 	for i := range findings {
 		byRule[findings[i].Rule] = append(byRule[findings[i].Rule], findings[i].Object)
 	}
-	shown, most := map[string]int{}, limit(all, findingsPerRule)
+	shown, most := map[string]int{}, limit(all, textui.FindingsPerRule)
 	for i := range findings {
 		f := &findings[i]
 		if shown[f.Rule] == most {
@@ -52,7 +49,7 @@ func printFindings(p *textui.Printer, findings []result.Finding, all bool) {
 		if rest := byRule[f.Rule][shown[f.Rule]:]; shown[f.Rule] == most && len(rest) > 0 {
 			p.Blank()
 			p.Text("... and " + count(len(rest), "more finding", "more findings") + " of " + f.Rule + " (use --all to list): " +
-				listText(slices.Compact(mapped(rest, refName)), findingsPerRule))
+				listText(slices.Compact(mapped(rest, refName)), textui.FindingsPerRule))
 		}
 	}
 }

@@ -28,6 +28,8 @@ type Options struct {
 	SmallCosts bool          // tell of costs (MA4) below 1 MB of a connection, too
 	Traffic    *traffic.Seen // the calls that are known to happen; nil: none is
 	Filter     Filter        // used by Run only
+	// FixesPerRule makes Run look for the fixes of only the first findings of each rule. 0 means all findings.
+	FixesPerRule int
 	// Validator checks the generated configuration with a real Envoy. It can be nil.
 	Validator calls.Validator
 	// Progress is called as proxies are finished; nil: not at all.
@@ -64,7 +66,7 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Lint, error) {
 	}
 	findings = o.Filter.apply(p, findings, out)
 	p.nameExamples(findings)
-	out.Untried = p.fix(o.again(), findings)
+	out.Untried = p.fix(o.again(), firstOfEachRule(findings, o.FixesPerRule))
 	out.Findings = plain(findings)
 	for _, gap := range p.gaps {
 		if gap.Kind == result.Unread || gap.Blocks == result.BlocksAll || effect.IsFailedDownload(gap) {
@@ -73,6 +75,17 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Lint, error) {
 	}
 	out.Gaps = append(out.Gaps, nothingAnalyzed(p.Mesh.Snapshot)...)
 	return out, nil
+}
+
+func firstOfEachRule(findings []*finding, limit int) (first []*finding) {
+	counts := map[string]int{}
+	for _, f := range findings {
+		counts[f.Rule]++
+		if limit == 0 || counts[f.Rule] <= limit {
+			first = append(first, f)
+		}
+	}
+	return first
 }
 
 // again are the options of further runs on edited meshes.

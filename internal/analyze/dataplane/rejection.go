@@ -306,8 +306,9 @@ func (n *Network) findRejections(proxy *mesh.Proxy, m calls.Messages) []*Rejecti
 	for _, routes := range m.Routes {
 		add(risk.Routes, calls.Routes, routes.GetName(), routes)
 	}
+	isAtRisk := n.clustersAtRisk(proxy)
 	for _, c := range m.Clusters {
-		add(risk.Clusters, calls.Cluster, c.GetName(), c)
+		add(risk.Clusters && isAtRisk(c.GetName()), calls.Cluster, c.GetName(), c)
 	}
 	for _, f := range n.rejections.checker.DiscoveredFilters(m.Listeners, m.Extensions) {
 		r := &Rejection{Problem: f.Problem, Stage: calls.HTTPFilter, Name: f.Name, Message: f.Message, hasDefault: f.HasDefault}

@@ -67,3 +67,6 @@ func Sentence(clause string) string {
 	}
 	return clause + "."
 }
+
+// FindingsPerRule is how many findings of one lint rule a text report shows in full.
+const FindingsPerRule = 3
