@@ -71,7 +71,7 @@ var runningPod = fieldsOf[corev1.Pod](map[string]*fields{
 var container = fieldsOf[corev1.Container](map[string]*fields{
 	"name": nil, "image": nil, "ports": nil, "restartPolicy": nil, "command": nil, "args": nil, "env": nil, "envFrom": nil,
 	"resources":    fieldsOf[corev1.ResourceRequirements](map[string]*fields{"limits": nil}),
-	"startupProbe": nil, "readinessProbe": nil, "livenessProbe": nil,
+	"startupProbe": nil, "readinessProbe": nil, "livenessProbe": nil, "lifecycle": nil,
 	"securityContext": fieldsOf[corev1.SecurityContext](map[string]*fields{"runAsUser": nil, "runAsGroup": nil}),
 })
 

@@ -36,8 +36,9 @@ func unrendered(command string, ref result.Ref) result.Gap {
 var idle = []string{
 	".admissionregistration.k8s.io", ".apiextensions.k8s.io", ".apiregistration.k8s.io", ".authorization.k8s.io", ".autoscaling.k8s.io", ".config.k8s.io", ".networking.k8s.io",
 	".node.k8s.io", ".resource.k8s.io", ".scheduling.k8s.io", ".storage.k8s.io",
-	".istio.io", ".cert-manager.io", ".external-secrets.io", ".keda.sh", ".kyverno.io", ".gatekeeper.sh", ".projectcalico.org", ".cilium.io",
+	".istio.io", ".cert-manager.io", ".external-secrets.io", ".kyverno.io", ".gatekeeper.sh", ".projectcalico.org", ".cilium.io",
 	".metallb.io", ".velero.io", ".traefik.io", ".traefik.containo.us", ".projectcontour.io", ".source.toolkit.fluxcd.io", ".notification.toolkit.fluxcd.io",
+	".ScaledObject.keda.sh", ".TriggerAuthentication.keda.sh", ".ClusterTriggerAuthentication.keda.sh", ".eventing.keda.sh", ".http.keda.sh",
 	".bitnami.com", ".AppProject.argoproj.io", ".AnalysisTemplate.argoproj.io",
 	".ServiceMonitor.monitoring.coreos.com", ".PodMonitor.monitoring.coreos.com", ".PrometheusRule.monitoring.coreos.com", ".Probe.monitoring.coreos.com",
 	".ScrapeConfig.monitoring.coreos.com", ".AlertmanagerConfig.monitoring.coreos.com",

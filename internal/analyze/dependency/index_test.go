@@ -112,6 +112,10 @@ func TestEvidence(t *testing.T) {
 			object("flagger.app/v1beta1", "Canary", "shop/pay", "spec: {analysis: {webhooks: [{url: 'http://ledger.billing/'}]}}"),
 			"flagger", Webhook,
 		},
+		"ScaledJob": {
+			object("keda.sh/v1alpha1", "ScaledJob", "shop/job", "spec: {jobTargetRef: {template: {spec: {containers: [{"+url+"}]}}}}"),
+			"shop/job?", CustomResource,
+		},
 		"ServiceMonitor": {
 			object("monitoring.coreos.com/v1", "ServiceMonitor", "billing/all", "spec: {endpoints: [{port: http}]}"), "prometheus", Scrape,
 		},

@@ -38,11 +38,20 @@ func InPod(spec *corev1.PodSpec, namespace string) []Address {
 		}
 		command := commandOf(c, values)
 		s.scan(Args, "", command, nil)
+		s.addAttachedValues(command)
+		for _, action := range execActions(c) {
+			text := expand(strings.Join(action.Command, " "), values)
+			s.addWords(Args, text)
+			s.addAttachedValues(text)
+		}
 		if isInit {
 			for _, a := range requiredIn(command) {
 				s.add(a)
 			}
 		}
+	}
+	if spec.DNSConfig != nil {
+		s.addSearchDomains(spec.DNSConfig.Searches)
 	}
 	return s.addresses()
 }
@@ -120,6 +129,22 @@ func variablesOf(c *corev1.Container, namespace string) map[string]string {
 
 func commandOf(c *corev1.Container, values map[string]string) string {
 	return expand(strings.Join(slices.Concat(c.Command, c.Args), " "), values)
+}
+
+// execActions returns the probes and lifecycle hooks that run inside a container. Their connections pass through its proxy.
+func execActions(c *corev1.Container) (actions []*corev1.ExecAction) {
+	for _, probe := range []*corev1.Probe{c.StartupProbe, c.ReadinessProbe, c.LivenessProbe} {
+		if probe != nil && probe.Exec != nil {
+			actions = append(actions, probe.Exec)
+		}
+	}
+	hooks := cmp.Or(c.Lifecycle, &corev1.Lifecycle{})
+	for _, hook := range []*corev1.LifecycleHandler{hooks.PostStart, hooks.PreStop} {
+		if hook != nil && hook.Exec != nil {
+			actions = append(actions, hook.Exec)
+		}
+	}
+	return actions
 }
 
 var variableUse = regexp.MustCompile(`\$[({]?[A-Za-z_]\w*[)}]?`)

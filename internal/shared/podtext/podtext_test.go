@@ -46,6 +46,13 @@ func TestArguments(t *testing.T) {
 	}
 }
 
+func TestAttachedOptionValue(t *testing.T) {
+	found := inContainer(corev1.Container{Args: []string{"mysqldump -hdb.data"}})
+	if !slices.Contains(found, Address{Host: "db.data", Place: Args, Weak: true}) {
+		t.Errorf("got %v", found)
+	}
+}
+
 func TestVariables(t *testing.T) {
 	env := []corev1.EnvVar{
 		{Name: "NS", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.namespace"}}},
@@ -56,6 +63,18 @@ func TestVariables(t *testing.T) {
 	found := inContainer(corev1.Container{Env: env})
 	if strong(found) != "http cart.shop 8080, db 5432" || !slices.Contains(found, Address{Host: "cache", Place: Env, Weak: true}) {
 		t.Errorf("got %v", found)
+	}
+}
+
+func TestProbesAndHooks(t *testing.T) {
+	curl := &corev1.ExecAction{Command: []string{"curl", "http://cart.shop"}}
+	for _, c := range []corev1.Container{
+		{ReadinessProbe: &corev1.Probe{ProbeHandler: corev1.ProbeHandler{Exec: curl}}},
+		{Lifecycle: &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Exec: curl}}},
+	} {
+		if found := inContainer(c); !slices.Contains(found, Address{Host: "cart.shop", Place: Args, Weak: true}) {
+			t.Errorf("got %v", found)
+		}
 	}
 }
 
@@ -70,6 +89,16 @@ func TestFiles(t *testing.T) {
 		if got := strong(InConfigMap(map[string]string{"app.conf": text})); got != want {
 			t.Errorf("%s: got %q, want %q", text, got, want)
 		}
+	}
+}
+
+func TestSearchDomains(t *testing.T) {
+	found := InPod(&corev1.PodSpec{
+		Containers: []corev1.Container{{Args: []string{"db:5432"}}},
+		DNSConfig:  &corev1.PodDNSConfig{Searches: []string{"data.svc.cluster.local", "svc.cluster.local"}},
+	}, "shop")
+	if len(found) != 2 || found[1] != (Address{Host: "db.data", Place: Args, Weak: true}) {
+		t.Errorf("got %v", found)
 	}
 }
 

@@ -3,6 +3,7 @@ package podtext
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -227,11 +228,32 @@ func (s *scanner) addWords(place, text string) {
 	}
 }
 
+// addAttachedValues adds the words that directly follow a one-letter option, as in "mysql -hdb".
+func (s *scanner) addAttachedValues(command string) {
+	for field := range strings.FieldsSeq(command) {
+		if len(field) > 2 && field[0] == '-' && field[1] != '-' && !strings.Contains(field, "=") {
+			s.addWords(Args, field[2:])
+		}
+	}
+}
+
 func (s *scanner) add(a Address) {
 	if s.found == nil {
 		s.found = map[Address]bool{}
 	}
 	s.found[a] = true
+}
+
+// addSearchDomains adds each word again in each DNS search domain. It shortens a cluster domain to its namespace,
+// because callers keep a name with ".svc" even if it matches no service.
+func (s *scanner) addSearchDomains(domains []string) {
+	for _, word := range slices.Sorted(maps.Keys(s.words)) {
+		for _, domain := range domains {
+			if suffix, _, _ := strings.Cut("."+domain, ".svc"); !strings.Contains(word, ".svc") {
+				s.addWords(s.words[word], word+suffix)
+			}
+		}
+	}
 }
 
 // addresses returns the sorted result. It copies the hosts, so that the texts can be freed.
