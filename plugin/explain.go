@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/explain"
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
@@ -239,6 +240,13 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 		from = meshMembers
 	}
 	p, err := o.selection.one(g, m, from, in.Diagnostics)
+	if jobs := o.selection.cronJobs(m.Snapshot); err != nil && len(jobs) > 0 {
+		m = audit.Open(overlay.RunCronJobs(m.Snapshot, jobs, overlay.Options{Overrides: m.Snapshot.Overrides}))
+		p, err = o.selection.one(g, m, from, in.Diagnostics)
+		if err == nil {
+			g.notef("note: simulating the next run of %s.", o.selection.asked)
+		}
+	}
 	if err != nil && o.selection.isSystemClient() && args == 2 && o.resource == "" && o.configDump == "" {
 		p, err = result.Proxy{Name: o.selection.asked}, nil
 	}

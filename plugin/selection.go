@@ -209,6 +209,21 @@ func withServices(names []string, snap *snapshot.Snapshot) []string {
 	return names
 }
 
+// cronJobs returns the CronJobs that the name can refer to, if their pod templates are known.
+func (s *selection) cronJobs(snap *snapshot.Snapshot) map[snapshot.Key]bool {
+	jobs := map[snapshot.Key]bool{}
+	for i := range snap.Workloads {
+		w := &snap.Workloads[i]
+		matches := func(c candidate) bool {
+			return c.Canonical == "" && c.service == "" && c.Has(w.Namespace, "", "cronjob/"+w.Name)
+		}
+		if w.Kind == "CronJob" && w.Template != nil && slices.ContainsFunc(s.candidates, matches) {
+			jobs[w.Key()] = true
+		}
+	}
+	return jobs
+}
+
 // withoutProxy explains why a workload or pod has no proxy. It returns nil if there is no such workload or pod.
 func (s *selection) withoutProxy(snap *snapshot.Snapshot, c candidate) error {
 	workload, pods := c.lookUp(snap)
