@@ -101,7 +101,7 @@ func (e *egressLines) meant(namespace, host string) (line string, surely bool) {
 			return s.Namespace + "/" + s.Host, true
 		case host == "*" && snapshot.Nearly(s.Namespace, namespace):
 			return s.Namespace + "/*", true
-		case name == first && line == "":
+		case name == first && first != "*" && line == "":
 			line = s.Namespace + "/" + s.Host
 		}
 	}

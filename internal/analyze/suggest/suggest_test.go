@@ -66,6 +66,14 @@ func TestSilentWorkloadsRankLast(t *testing.T) {
 	}
 }
 
+func TestObservedRolloutIsNotSilent(t *testing.T) {
+	rollout := strings.NewReplacer("apps/v1", "argoproj.io/v1alpha1", "Deployment", "Rollout").Replace(deployment("shop/pay", 1, ""))
+	r := run(t, baseMesh()+rollout, webToA+"shop,pay,a.api", Options{Namespace: "shop"})
+	if len(r.Proposals) == 0 || slices.ContainsFunc(r.Proposals, func(p Proposal) bool { return len(p.Silent) > 0 }) {
+		t.Errorf("got %+v", r.Proposals)
+	}
+}
+
 func TestReportCoversSelectedNamespace(t *testing.T) {
 	r := run(t, baseMesh()+cronJob("data/job"), webToA+"data,job,a.api", Options{Namespace: "data"})
 	if r.Traffic.Pairs != 1 || !strings.Contains(fmt.Sprint(r.Warnings), "Sidecar data/default is not proposed") {

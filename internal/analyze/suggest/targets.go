@@ -126,6 +126,12 @@ func (p *planner) idleProxies() []*mesh.Proxy {
 		if fallback == nil || controlled || inject == "false" || running[[2]string{w.Namespace, workload}] {
 			continue
 		}
+		kind, name := mesh.OwnerOf(&snapshot.Pod{
+			Meta: snapshot.Meta{Labels: w.PodLabels}, Owner: snapshot.OwnerRef{Kind: w.Kind, Name: w.Name},
+		})
+		if running[[2]string{w.Namespace, strings.ToLower(kind) + "/" + name}] { // the pods of a ReplicaSet are listed under its Rollout
+			continue
+		}
 		if examples[w.Namespace] == nil && inject != "true" && !injected(fallback.View.Namespaces[w.Namespace]) {
 			continue
 		}
