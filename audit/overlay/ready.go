@@ -1,6 +1,7 @@
 package overlay
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -99,12 +100,14 @@ func withReadyPods(s *snapshot.Snapshot, addresses map[snapshot.Key][]string, cl
 		if pod == nil || pod.Assumed {
 			continue
 		}
+		assumed := cmp.Or(pod.Annotations[snapshot.AssumedAnnotation], snapshot.AssumedReadiness)
 		if len(pod.IPs) == 0 {
+			assumed = "status"
 			pod.IPs = ips
 			l.movePod(pod)
 		}
 		pod.Ready, pod.Terminating, pod.Phase = true, false, string(corev1.PodRunning)
-		pod.Annotations = labels.Merge(pod.Annotations, labels.Set{snapshot.AssumedAnnotation: "status"})
+		pod.Annotations = labels.Merge(pod.Annotations, labels.Set{snapshot.AssumedAnnotation: assumed})
 	}
 	isAffected := func(e snapshot.SliceEndpoint) bool {
 		return addresses[snapshot.Key{Kind: e.TargetKind, Namespace: e.TargetNamespace, Name: e.TargetName}] != nil

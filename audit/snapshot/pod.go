@@ -203,8 +203,14 @@ func valueFrom(s *corev1.EnvVarSource) string {
 // Running reports that the objects are of a running cluster: there is a Pod that has its
 // address from it. The files of a repository need not hold what others deploy.
 func (s *Snapshot) Running() bool {
-	return slices.ContainsFunc(s.Pods, func(p Pod) bool { return !p.Assumed && p.Annotations[AssumedAnnotation] == "" && len(p.IPs) > 0 })
+	return slices.ContainsFunc(s.Pods, func(p Pod) bool {
+		assumed := p.Annotations[AssumedAnnotation]
+		return !p.Assumed && (assumed == "" || assumed == AssumedReadiness) && len(p.IPs) > 0
+	})
 }
+
+// AssumedReadiness is the value of AssumedAnnotation for a running pod that is assumed to become ready.
+const AssumedReadiness = "readiness"
 
 // Whole reports that the objects are all that a running cluster has: not those of one namespace, which
 // is what its team may read.
