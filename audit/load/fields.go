@@ -51,7 +51,7 @@ var runningPod = fieldsOf[corev1.Pod](map[string]*fields{
 	"apiVersion": nil, "kind": nil,
 	"metadata": fieldsOf[metav1.ObjectMeta](map[string]*fields{
 		"name": nil, "namespace": nil, "generateName": nil, "uid": nil, "resourceVersion": nil, "labels": nil, "annotations": nil,
-		"ownerReferences": nil, "creationTimestamp": nil, "deletionTimestamp": nil, "deletionGracePeriodSeconds": nil,
+		"ownerReferences": nil, "creationTimestamp": nil, "deletionTimestamp": nil, "deletionGracePeriodSeconds": nil, "managedFields": nil,
 	}),
 	"spec": fieldsOf[corev1.PodSpec](map[string]*fields{
 		"nodeName": nil, "serviceAccountName": nil, "serviceAccount": nil, "hostNetwork": nil, "hostname": nil, "subdomain": nil,

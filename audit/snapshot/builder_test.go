@@ -86,7 +86,9 @@ func TestPod(t *testing.T) {
 		},
 		Owner: snapshot.OwnerRef{Kind: "ReplicaSet", Name: "web-1"}, Generated: true,
 		IPs: []string{"10.0.0.1", "fd00::1"}, Ready: true,
-		Ports: []snapshot.ContainerPort{{Name: "http", Port: 8080, Protocol: "TCP", Container: "web"}, {Port: 9, Protocol: "UDP", Container: "side"}},
+		Ports: []snapshot.ContainerPort{
+			{Name: "http", Port: 8080, Protocol: "TCP", Container: "web"}, {Port: 9, Protocol: "UDP", Container: "side", NativeSidecar: true},
+		},
 		Proxy: &snapshot.ProxyContainer{Env: []snapshot.EnvVar{{Name: "ISTIO_META_A", Value: "1"}, {Name: "ISTIO_META_B", From: "fieldRef metadata.name"}}},
 
 		ProxyLimits: &snapshot.ProxyLimits{},
