@@ -99,7 +99,8 @@ func (r *Runner) capture(cmd *exec.Cmd) ([]byte, error) {
 	if err := cmp.Or(readErr, err); err != nil {
 		return nil, err
 	}
-	return userfile.Decode(output)
+	text, err := userfile.Decode(output)
+	return splitArrays(text), err
 }
 
 // tail keeps the end of a stream.
