@@ -100,6 +100,9 @@ func (p *Places) rewrite(r *load.Result) {
 	for i := range r.Rendering.Unanalyzed {
 		root(&r.Rendering.Unanalyzed[i].Object.Source)
 	}
+	for i := range r.Rendering.Legacy {
+		root(&r.Rendering.Legacy[i].Object.Source)
+	}
 	for i := range r.Rendering.Removed {
 		root(&r.Rendering.Removed[i].Source)
 	}

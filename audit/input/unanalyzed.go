@@ -53,6 +53,7 @@ func (c *comparison) reportUnanalyzed(ctx context.Context, base, head *Mesh) {
 		}
 	}
 	c.Rendering.Outside = addHiddenChanges(change, base.Snapshot, head.Snapshot)
+	c.Rendering.Replacements = change.Replacements(head.Snapshot.Gaps)
 }
 
 // addHiddenChanges compares two versions of the manifests of one cluster, and adds the changes that the analysis omits to head.

@@ -185,8 +185,9 @@ func (u *unanalyzed) matches(entry Name) bool {
 	isReviewedVersion := u.gap.Digest != "" && entry.Digest == u.gap.Digest
 	// An entry with a message can predate the gap's digest, and has that of the resource.
 	hasOtherVersion := u.gap.Digest != "" && entry.Digest != "" && entry.Message == ""
-	return slices.Contains(u.names, entry.Text) && allows(entry.Field, u.gap.Field) &&
-		(isReviewedVersion || !hasOtherVersion && allows(entry.Message, messageOf(&u.gap)) && allows(entry.Digest, u.digest))
+	hasMessage := entry.Message == "" || isSameMessage(entry.Message, messageOf(&u.gap))
+	return u.hasName(entry.Text) && allows(entry.Field, u.gap.Field) &&
+		(isReviewedVersion || !hasOtherVersion && hasMessage && allows(entry.Digest, u.digest))
 }
 
 func namesOf(object result.Ref) []string {

@@ -83,6 +83,7 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 		return nil, err
 	}
 	c.outside = sides.Rendering.Outside
+	o.Accepted = accept.Upgrade(o.Accepted, sides.Rendering.Replacements, o.Paths)
 	o.Select, err = r.selectProxies(base, head)
 	if err != nil {
 		return nil, err

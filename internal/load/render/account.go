@@ -97,12 +97,13 @@ func hasMeshResources(file source.Path) bool {
 // UnanalyzedGaps compares the unanalyzed parts of two revisions. A changed part blocks a check if mayAffect accepts it.
 func UnanalyzedGaps(before, after []Unanalyzed, seesRemovals bool, mayAffect func(*Unanalyzed) bool) (gaps []result.Gap) {
 	position := map[any]int{}
-	report := func(part Unanalyzed, verb string) {
+	// report returns the object whose digest includes the part.
+	report := func(part Unanalyzed, verb string) result.Ref {
 		id := [4]string{part.Object.Kind, part.Object.Namespace, part.Object.Name}
-		gap := result.Gap{Kind: result.Unmodelled, Object: part.Object, Text: part.Reason}
+		gap := result.Gap{Kind: result.Unmodelled, Object: part.Object, Text: part.Reason, Code: part.code}
 		switch {
 		case part.Scope == affectsOtherEnvironment:
-			return
+			return part.Object
 		case part.Release != "":
 			id = [4]string{part.Release}
 		case part.Owner != "":
@@ -119,25 +120,30 @@ func UnanalyzedGaps(before, after []Unanalyzed, seesRemovals bool, mayAffect fun
 		switch at, listed := position[id]; {
 		case listed && part.Release != "" && gap.Blocking():
 			gaps[at].Blocks, gaps[at].Text = gap.Blocks, gap.Text
+		case listed && part.code == unevaluatedCode: // another line of the same file
+			return gaps[at].Object
 		case listed:
 		case part.Scope == AffectsNothing:
 			gaps = append(gaps, result.Gap{Kind: result.Assumed, Object: part.Object, Counted: true, Text: part.Reason})
 		case part.Scope == NoticeOnly || mayAffect(&part):
 			position[id], gaps = len(gaps), append(gaps, gap)
 		}
+		return part.Object
 	}
 	added, removed := changedParts(before, after)
-	versions := map[result.Ref][]string{}
+	versions, removals := map[result.Ref][]string{}, map[result.Ref][]string{}
 	for _, part := range added {
-		report(part, "added or changed")
-		versions[part.Object] = append(versions[part.Object], part.Digest)
+		object := report(part, "added or changed")
+		versions[object] = append(versions[object], part.Digest)
 	}
 	for _, part := range removed {
 		if seesRemovals && (part.Scope != AffectsNothing || part.Owner != "") {
-			report(part, "removed or replaced")
+			object := report(part, "removed or replaced")
+			removals[object] = append(removals[object], "-"+part.Digest)
 		}
 	}
-	effect.SetDigests(gaps, versions)
+	effect.SetDigests(gaps, removals)
+	effect.SetDigests(gaps, versions) // a new version takes precedence
 	return gaps
 }
 

@@ -157,6 +157,7 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 	if from.Plugin != nil {
 		s.omitGenerated("mesh-audit does not run Argo CD config management plugins, "+
 			"so the plugin's output for "+dir.String()+" was not analyzed.", filesBelow(dir), s.spec)
+		s.setLegacyDigest(dir)
 		return nil, nil
 	}
 	if included, err := s.enter(dir, withheldExceptApps); !included {
@@ -209,6 +210,7 @@ func (s *step) argoDirectory(dir source.Path, options argoDirectory) (docs []sou
 			s.claims.add(file.Key(), withheld)
 		case path.Ext(file.Base()) == ".jsonnet":
 			s.omitGenerated("Jsonnet is not evaluated, so "+file.String()+" was not analyzed.", filesBelow(dir), s.spec)
+			s.setLegacyDigest()
 		case isManifestName(file.Base()) && !strings.HasPrefix(file.Base(), ".argocd-source"):
 			s.use(file)
 			if text, err := file.Read(); err != nil {

@@ -25,6 +25,7 @@ func (r *run) recordInstallers(ctx context.Context) {
 		r.survey.Installers = slices.Clone(all)
 	}
 	r.out.Summary.scripted = map[string]bool{}
+	r.out.Summary.legacyFlags = map[string][]string{}
 	for _, installer := range all {
 		for chart := range installer.namespaces {
 			r.out.Summary.scripted[chart] = true
@@ -42,6 +43,7 @@ func (r *run) compareWithSettings(ctx context.Context, installer *Installer) (is
 	if installer.known == nil {
 		return false
 	}
+	r.out.Summary.recordLegacyCommands(installer)
 	installed := installedChart{first: *installer}
 	for _, name := range slices.Sorted(maps.Keys(installer.Variants)) {
 		variant := installer.Variants[name]
@@ -74,6 +76,7 @@ func (r *run) compareWithSettings(ctx context.Context, installer *Installer) (is
 			r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, Unanalyzed{Owner: part.Owner, Digest: part.Digest})
 			part.Digest = "the same resources"
 		}
+		r.recordLegacyFlags(installer, part.Owner, part.Object)
 	}
 	if !isDeclared {
 		part.Reason, part.warning = "", part.Subject+" was added or changed, but its values are not checked, because it is not in "+advice

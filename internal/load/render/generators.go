@@ -38,7 +38,8 @@ func (r *run) recordUnevaluatedFiles(files []source.Path, reason string) {
 	for _, file := range files {
 		summary.referenced.add(file.Key(), compared)
 		if digest := significantFile(file); digest != "" {
-			summary.Unanalyzed = append(summary.Unanalyzed, Unanalyzed{Object: fileRef(file.String()), Digest: digest, Reason: reason})
+			part := Unanalyzed{Object: fileRef(file.String()), Digest: digest, Reason: reason, code: unevaluatedCode}
+			summary.Unanalyzed = append(summary.Unanalyzed, part)
 		}
 	}
 }

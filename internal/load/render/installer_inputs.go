@@ -55,7 +55,7 @@ func (r *run) recordValues(c consumer, values []value) {
 		digest := source.Digest(v)
 		occurrences[digest]++
 		part := Unanalyzed{
-			Object: fileRef(v.at.File), Owner: c.owner, Digest: fmt.Sprint(digest, occurrences[digest]),
+			Object: fileRef(v.at.File), Owner: c.owner, Digest: fmt.Sprint(digest, occurrences[digest]), code: unevaluatedCode,
 			Reason: "The change affects an input of " + c.name + " that the analysis does not use. " + useRender,
 		}
 		if len(v.Path) > 0 { // deeper keys can be data

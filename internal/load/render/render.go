@@ -142,6 +142,7 @@ type Summary struct {
 
 	// A comparison uses the following fields. Loading adds the facts that need decoded resources.
 	Unanalyzed []Unanalyzed
+	Legacy     []Unanalyzed // see legacy.go
 	// NewerFields are the unknown fields of Istio resources. They are unanalyzed if Istio is newer than the supported versions.
 	NewerFields []Unanalyzed
 	Adopted     []Adopted
@@ -152,7 +153,8 @@ type Summary struct {
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
 
 	store          *helm.Store
-	specDigests    *sync.Map // by a controller's text
+	legacyFlags    map[string][]string // digests by release
+	specDigests    *sync.Map           // by a controller's text
 	served         map[string]bool
 	sync           *syncState
 	output         []byte // of Settings.Generator

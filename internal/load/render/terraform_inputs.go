@@ -150,7 +150,7 @@ func (r *run) recordTerraformResource(from *terraform.Resource, module source.Pa
 	if len(values) == 0 {
 		return
 	}
-	part := Unanalyzed{Object: fileRef(from.Source.File), Digest: source.Digest(values[""]), Reason: generatesTraffic}
+	part := Unanalyzed{Object: fileRef(from.Source.File), Digest: source.Digest(values[""]), Reason: generatesTraffic, code: unevaluatedCode}
 	part.OnlyExisting = !definesTraffic
 	part.Object.Source = from.Source
 	r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, part)

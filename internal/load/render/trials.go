@@ -25,6 +25,8 @@ type Comparison struct {
 	Trials []Trial
 	// Outside is set by loading two Git revisions. It lists the changed files with mesh resources that the input omits. See Account.
 	Outside []string
+	// Replacements is set by loading two revisions. See Change.Replacements.
+	Replacements []effect.Replacement
 }
 
 // Assumption is another guess about what is deployed.

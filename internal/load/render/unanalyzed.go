@@ -40,6 +40,11 @@ type Unanalyzed struct {
 	awaitsTrials bool   // a trial WithValues can show the effect of an edit
 	// An edit of a disabled template counts only if no other release shows its effect.
 	template, templateDigest string
+
+	code result.GapCode
+	// legacyDigest is the Digest of earlier releases, and covers has the files that a part of Summary.Legacy includes.
+	legacyDigest string
+	covers       []string
 }
 
 // Scope specifies what an unanalyzed part could affect.
@@ -93,6 +98,9 @@ func (r *run) noteIgnored(at, top source.Path, isLink bool) {
 			"Symbolic links to directories are not followed. To include the file, pass the link's target with -f. "+orExclude)
 	case slices.Contains(programExtensions, path.Ext(at.Base())):
 		r.programs = append(r.programs, at)
+		r.out.Summary.recordLegacyProgram(at)
+	case slices.Contains(terraformExtensions, path.Ext(at.Base())):
+		r.out.Summary.recordLegacyProgram(at)
 	}
 }
 
@@ -217,6 +225,7 @@ func (s *step) omitGenerated(text string, inputs []source.Path, settings ...any)
 	s.omitManifests(release.Release{Digest: source.Digest(settings...)}, text+" "+useRender)
 	part := &s.unanalyzed[len(s.unanalyzed)-1]
 	part.Reason += " " + useRender
+	part.code = unevaluatedCode
 	if definesMesh { // the output can also contain what puts its namespace in the mesh
 		part.Namespace = ""
 		s.generatesMesh = true

@@ -22,6 +22,12 @@ func SetDigests(gaps []result.Gap, versions map[result.Ref][]string) {
 	}
 }
 
+// Replacement pairs a gap of an earlier release with the current gaps for the same input.
+type Replacement struct {
+	Old result.Gap
+	New []result.Gap
+}
+
 // Gaps collects gaps without duplicates.
 type Gaps struct {
 	List []result.Gap
