@@ -80,7 +80,11 @@ func TestDiffSuccessors(t *testing.T) {
 			pair + strict, renamed(bare(pair, "web")) + strict, `GET http://srv\S+/ from a/front-\S+ .* → connection closed \(no matching filter chain\) because Deployment a/front`,
 		},
 		"another name, of its Service, too": {
-			plainService("web"), renamed(plainService("web"), "kind: Service\nmetadata: {name: web,", "kind: Service\nmetadata: {name: front,"), "",
+			plainService("web"), renamed(plainService("web"), "kind: Service\nmetadata: {name: web,", "kind: Service\nmetadata: {name: front,"),
+			`GET http://web\S+/ .* → unreachable`,
+		},
+		"a prefix for every name": {
+			plainService("web"), strings.ReplaceAll(plainService("web"), "ame: web", "ame: dev-web"), `GET http://web\S+/ .* → unreachable`,
 		},
 		"another name alone":                  {pair + onlyWeb, renamed(pair) + onlyWeb, ""},
 		"another name, account and no policy": {pair, renamed(pair, account...), ""},

@@ -46,6 +46,7 @@ func (v *verdict) staysInMesh() bool {
 
 // skipSelfRequests removes the workloads behind the destination's own Service. A workload that keeps
 // its name and its sidecar remains, because it stands for similar clients that the input may lack.
+// So does a renamed workload if it is the only client of a removed Service.
 func (c *classifier) skipSelfRequests(v *verdict) {
 	typical := v.staysInMesh() && !v.Before.Worst.StaysInPod() && !v.After.Worst.StaysInPod()
 	if v.Client.Kind != reach.Workload || typical && !v.Clients.Overlaps(c.renamed) {
@@ -61,7 +62,11 @@ func (c *classifier) skipSelfRequests(v *verdict) {
 			if typical {
 				own = own.Intersect(c.renamed)
 			}
-			v.Clients = v.Clients.Without(own)
+			others := v.Clients.Without(own)
+			if typical && others.Empty() && v.After.Worst.Outcome.Reason == dataplane.NoSuchHost {
+				return
+			}
+			v.Clients = others
 		}
 	}
 }

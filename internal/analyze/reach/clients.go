@@ -154,7 +154,11 @@ func traitsOf(pod *dataplane.Pod) (traits []string) {
 	if pod.ServiceAccount != "" && pod.ServiceAccount != "default" {
 		traits = append(traits, "account "+pod.Namespace+"/"+pod.ServiceAccount)
 	}
-	return append(traits, "stem "+pod.Namespace+"/"+strings.TrimRight(pod.Workload(), "-.v0123456789"), "name "+pod.Workload())
+	traits = append(traits, "stem "+pod.Namespace+"/"+strings.TrimRight(pod.Workload(), "-.v0123456789"), "name "+pod.Workload())
+	if app := cmp.Or(pod.Labels["app.kubernetes.io/name"], pod.Labels["app"]); app != "" && len(pod.Proxy().Targets) > 0 {
+		traits = append(traits, "app "+pod.Namespace+"/"+app)
+	}
+	return traits
 }
 
 // findPredecessors matches an added workload with a removed one if only those two share a trait.
