@@ -114,7 +114,7 @@ func TestDiffAroundProxies(t *testing.T) {
 			pair + out("{hosts: ['*/*']}") + placed, pair + out("{hosts: ['*/*']}") + strings.Replace(placed, "addresses: [198.51.100.9], ", "", 1), "",
 		},
 		"a denied namespace that is not here": {pair, pair + guarding("new", "DENY", "from: [{source: {namespaces: [staging]}}]"), ""},
-		"another Service's targetPort":        {portOf("{name: tcp, port: 5432, targetPort: 5432}", ""), portOf("{name: tcp, port: 5432, targetPort: 15432}", ""), ""},
+		"another Service's targetPort":        {portOf("{name: tcp, port: 5432, targetPort: 5432}", ""), listening("15432", portOf("{name: tcp, port: 5432, targetPort: 15432}", "")), ""},
 		"a targetPort that no container declares": {
 			listening("80", portOf("{name: http, port: 80}", "")), listening("80", portOf("{name: http, port: 80, targetPort: 8080}", "")),
 			`GET http://srv\S+/ from a/web-\S+ .* → connection refused, unless the application listens on port 8080 \(no container declares this port\) because Service a/srv`,

@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // checkProbedPorts reports a targetPort that leaves the only kind of port that a pod is known to listen on: that of a probe.
-// Without such a probe, it only warns. Traces cover the pods that declare their ports.
+// Without such a probe, it only warns if the application might have moved too. Traces cover the pods that declare their ports.
 func (c *Comparison) checkProbedPorts() {
 	for _, ref := range c.editedServices() {
 		head := c.Head.In(ref.Cluster)
@@ -38,8 +39,28 @@ func (c *Comparison) checkProbedPort(service result.Ref, pod *dataplane.Pod, old
 	case isProbed(old):
 		c.gaps.Block(service, "targetPort changed from %d to %d, but the probes of %s still use port %[1]d. "+
 			"If the application listens on port %[2]d, add it to the container's ports.", old, now, workloadName(pod))
-	case !pod.IsGateway() && !pod.IsWaypoint():
+	case pod.IsGateway(), pod.IsWaypoint():
+	case c.keepsItsPorts(pod):
+		c.gaps.Block(service, "targetPort changed from %d to %d, but %s declares no ports. "+
+			"If the application listens on port %[2]d, add it to the container's ports.", old, now, workloadName(pod))
+	default:
 		c.warn(service, fmt.Sprintf("targetPort changed from %d to %d, which the pods do not declare. "+
 			"Requests fail unless the application listens on port %[2]d.", old, now))
 	}
+}
+
+// keepsItsPorts reports whether a pod's template is unchanged, and reads no ConfigMap that could set another port.
+func (c *Comparison) keepsItsPorts(pod *dataplane.Pod) bool {
+	if pod.Owner.Kind == "" { // without a template, only the modeled fields can be compared
+		isEdited := slices.ContainsFunc(c.Diff.Inputs, func(in result.Input) bool { return keyOf(in.Head) == keyOf(pod.Ref()) })
+		return !isEdited && !pod.Placeholder()
+	}
+	kind, name := mesh.OwnerOf(pod.Pod)
+	owner := snapshot.Key{Kind: kind, Namespace: pod.Namespace, Name: name}
+	before := snapshot.Find(c.Base.Mesh.Snapshot.In(pod.Cluster).Workloads, owner)
+	after := snapshot.Find(c.Head.Mesh.Snapshot.In(pod.Cluster).Workloads, owner)
+	if before == nil || after == nil || after.Placeholder() {
+		return false
+	}
+	return before.Written == after.Written && (after.Mentions == nil || len(after.Mentions.ConfigMaps) == 0)
 }
