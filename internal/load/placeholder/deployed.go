@@ -15,10 +15,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
-const (
-	gapAmbiguousNamespace result.GapCode = "ambiguous-namespace"
-	namespaceAdvice                      = "specify -n, or set namespace in .mesh-audit.yaml."
-)
+const gapAmbiguousNamespace result.GapCode = "ambiguous-namespace"
+
+const namespaceAdvice = "specify -n, or set namespace in .mesh-audit.yaml."
 
 // PlaceAsDeployed moves manifests without a namespace to the namespace in which a mesh has the same resources.
 // In the default namespace, they would be a second copy, and the deployed copy would hide the effect of every edit.

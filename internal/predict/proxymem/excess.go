@@ -23,7 +23,9 @@ type Excess struct {
 const runtimeBytes = 40 << 20
 
 // MayExceed reports whether Check can find an excess for a proxy with this estimate.
-func MayExceed(m result.ProxyMemory) bool { return m.LimitBytes > 0 && m.PeakBytes+runtimeBytes > m.LimitBytes }
+func MayExceed(m result.ProxyMemory) bool {
+	return m.LimitBytes > 0 && m.PeakBytes+runtimeBytes > m.LimitBytes
+}
 
 // Check returns nil if the proxy's peak, its agent and moderate traffic fit its limit. An assumed number of workers counts as one.
 func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
