@@ -17,9 +17,36 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
-// compare collects the facts about the selected proxies of two meshes, and marks those that are accepted.
+// compare keeps a temporary outage from deciding the verdict. Unless that matters, it returns the comparison of the meshes
+// as they are, whose sizes equal istiod's.
 func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.Diff, error) {
-	before, after, err := o.predict(withReadyPods(base, head))
+	current, err := o.compareAsIs(ctx, base, head)
+	if err != nil || base.Snapshot == nil || head.Snapshot == nil {
+		return current, err
+	}
+	readyBase, readyHead := *base, *head
+	readyBase.Snapshot, readyHead.Snapshot = overlay.AssumeReady(base.Snapshot, head.Snapshot)
+	if readyBase.Snapshot == base.Snapshot {
+		return current, nil
+	}
+	recovered, err := o.compareAsIs(ctx, &readyBase, &readyHead)
+	if err != nil {
+		return nil, err
+	}
+	if o.resultOf(*recovered) != o.resultOf(*current) || gate.FailingRequests(recovered) != gate.FailingRequests(current) {
+		return recovered, nil
+	}
+	return current, nil
+}
+
+func (o Options) resultOf(d result.Diff) result.GateResult {
+	gate.Diff(&d, o.Conditions)
+	return d.Result
+}
+
+// compareAsIs collects the facts about the selected proxies of two meshes, and marks those that are accepted.
+func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (*result.Diff, error) {
+	before, after, err := o.predict(base, head)
 	if err != nil {
 		return nil, err
 	}
@@ -52,14 +79,6 @@ func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.D
 	return d, nil
 }
 
-// withReadyPods keeps a temporary outage from deciding the verdict.
-func withReadyPods(base, head *input.Mesh) (readyBase, readyHead *input.Mesh) {
-	readyBase, readyHead = new(*base), new(*head)
-	if base.Snapshot != nil && head.Snapshot != nil {
-		readyBase.Snapshot, readyHead.Snapshot = overlay.AssumeReady(base.Snapshot, head.Snapshot)
-	}
-	return readyBase, readyHead
-}
 
 func (o Options) showStage(stage string, done, total int) {
 	if total == 0 {
