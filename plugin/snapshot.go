@@ -24,6 +24,7 @@ the same as for the original cluster or manifests.
 A snapshot contains only the data that the analysis needs:
 - The full specs of Istio resources, including the contents of EnvoyFilters and WasmPlugins.
 - Istio's annotations, and the environment variables that affect proxy configuration.
+- The hosts and ports of the services that workloads name, without the surrounding values.
 - The mesh configuration, with access tokens, certificates and header values masked.
 
 It never contains Secrets.`

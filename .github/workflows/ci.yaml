@@ -56,7 +56,7 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - run: sudo apt-get update -q && sudo apt-get install -qy --no-install-recommends prometheus
+      - run: sudo apt-get update -q && sudo apt-get install -qy --no-install-recommends prometheus victoria-metrics
       - run: make e2e
   vulnerabilities:
     runs-on: ubuntu-latest
