@@ -24,7 +24,11 @@ var sidecarCutsUsedHost = &Rule{
 			return
 		}
 		observed := map[dependency.Client][]string{}
-		for _, o := range p.dependencies.Observations() {
+		isAudited := map[dependency.Client]bool{} // a fix is tried on only a few proxies
+		for _, proxy := range p.sidecars() {
+			isAudited[dependency.ClientOf(proxy.Pod)] = true
+		}
+		for _, o := range p.dependencies.ObservationsOf(func(c dependency.Client) bool { return isAudited[c] }) {
 			for _, r := range o.Records {
 				if !r.Weak && !slices.Contains(observed[r.Client], r.Host) {
 					observed[r.Client] = append(observed[r.Client], r.Host)

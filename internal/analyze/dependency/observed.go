@@ -30,7 +30,10 @@ type Observation struct {
 // Observations returns the traffic records, except those of the clients without a proxy that only servers report.
 func (x *Index) Observations() []Observation { return x.observations() }
 
-func (x *Index) observe() (list []Observation) {
+func (x *Index) observe() []Observation { return x.ObservationsOf(func(Client) bool { return true }) }
+
+// ObservationsOf is like Observations, for the traffic records of the selected clients.
+func (x *Index) ObservationsOf(selects func(Client) bool) (list []Observation) {
 	if x.traffic == nil || len(x.mesh.Views) == 0 {
 		return nil
 	}
@@ -45,7 +48,11 @@ func (x *Index) observe() (list []Observation) {
 				o.Clients = byName[o.Namespace+"/"+name]
 			}
 		}
-		for _, c := range x.sendersOf(&o) {
+		senders := x.sendersOf(&o)
+		if len(senders) > 0 && !slices.ContainsFunc(senders, selects) {
+			continue
+		}
+		for _, c := range senders {
 			x.addDestination(&o, c)
 		}
 		list = append(list, o)
