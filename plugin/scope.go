@@ -170,7 +170,8 @@ func (f *scopeFlags) toOptions(g *global, args []string) (*scopeOptions, error) 
 	if o.xdsType, err = xdsTypeOf(f.xdsType); err != nil {
 		return nil, err
 	}
-	if o.selection, err = selectionOf(g, args, f.selector, false); err != nil {
+	o.selection, err = selectionOf(g, args, f.selector, false)
+	if err != nil {
 		return nil, err
 	}
 	data := f.output == "json" || f.output == "yaml" || f.output == "envoy"

@@ -140,7 +140,8 @@ func deliveryText(r *dataplane.Request, o *dataplane.Outcome, backends []result.
 	}
 	names := make([]string, len(backends))
 	for i, b := range backends {
-		if names[i] = b.Service + ":" + strconv.Itoa(b.Port); b.Subset != "" {
+		names[i] = b.Service + ":" + strconv.Itoa(b.Port)
+		if b.Subset != "" {
 			names[i] += " subset " + b.Subset
 		}
 		if b.Weight < 1-reach.Epsilon {

@@ -73,7 +73,8 @@ func NewFault(base *Network, before []Path, head *Network, after []Path) *Path {
 	}
 	fault := newFault(base, before, head, after)
 	if old := Worst(before); fault == nil && (old.Outcome.Reason == FaultInjected || old.DeniedByGateway() || old.blockedBehindGateway()) {
-		if fault = newFault(base, base.pastFilters(before), head, head.pastFilters(after)); fault != nil && old.IsDenied() && fault.IsDenied() {
+		fault = newFault(base, base.pastFilters(before), head, head.pastFilters(after))
+		if fault != nil && old.IsDenied() && fault.IsDenied() {
 			return nil
 		}
 	}

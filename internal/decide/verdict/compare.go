@@ -79,7 +79,6 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (*resu
 	return d, nil
 }
 
-
 func (o Options) showStage(stage string, done, total int) {
 	if total == 0 {
 		o.Progressf("%s: step %d", stage, done)

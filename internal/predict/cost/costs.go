@@ -51,7 +51,7 @@ func (l *Ledger) Costs(a *result.Audit, m *mesh.Mesh) *result.Costs {
 	for _, group := range groups[:min(len(groups), largestRows)] {
 		out.Largest = append(out.Largest, describe(len(a.Proxies) > 1, group...))
 	}
-	// Nobody can act on the remainder of ordinary resources, however large it is.
+	// The remainder of ordinary resources comes last, because it suggests no action.
 	slices.SortStableFunc(out.Largest, func(x, y result.ResourceCost) int { return min(x.Namespaces, 1) - min(y.Namespaces, 1) })
 	l.addNamespaces(out, a)
 	markOutsideMesh(out, m)
