@@ -46,10 +46,10 @@ func Required(c *corev1.Container) []Address {
 }
 
 func requiredIn(script string) (calls []Address) {
-	required := slices.DeleteFunc(commandEnd.Split(script, -1), func(command string) bool {
+	required := slices.DeleteFunc(commandEnd.Split(withoutUserInfo(script), -1), func(command string) bool {
 		return textCommand.MatchString(command) || ignoredFailure.MatchString(command)
 	})
-	command := bareURL.ReplaceAllString(strings.Join(required, ";"), "${1}http://$2")
+	command := bareURL.ReplaceAllString(withoutQueryCredentials(strings.Join(required, ";")), "${1}http://$2")
 	for _, pattern := range addressPatterns {
 		for _, match := range pattern.FindAllStringSubmatch(command, maxRequired) {
 			call := Address{Place: Args, Scheme: "tcp", Host: strings.Clone(match[pattern.SubexpIndex("host")])}

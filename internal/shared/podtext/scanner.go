@@ -62,7 +62,7 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 	value = strings.ToLower(value)
 	s.addWords(place, value)
 	isFile := s.files && strings.Contains(value, "\n")
-	for v := range valuesIn(strings.ToLower(setting), value) {
+	for v := range valuesIn(strings.ToLower(setting), withoutUserInfo(value)) {
 		a, ok := parseAddress(v.word)
 		qualified := strings.Contains(a.Host, ".svc") || !isFile && strings.Contains(a.Host, ".")
 		looksLikeAddress := a.Scheme != "" || a.Port != 0 || qualified
@@ -160,6 +160,7 @@ func parseAddress(word string) (a Address, ok bool) {
 		}
 		a.Scheme, word = cmp.Or(protocol, "tcp"), strings.TrimPrefix(rest, "/")
 	}
+	word = withoutQueryCredentials(word)
 	// A password can contain any character, so the host follows the last @, unless that is clearly in the path.
 	if at := strings.LastIndexByte(word, '@'); at >= 0 && strings.ContainsAny(authorityOf(word), ":@") {
 		word = word[at+1:]
