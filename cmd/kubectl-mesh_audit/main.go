@@ -26,10 +26,19 @@ func newBallast() (blocks [16][]byte) {
 	return blocks
 }
 
+// stopSignals includes SIGHUP, because the command of --render has its own session and would outlive a closed terminal.
+func stopSignals() []os.Signal {
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+		signals = append(signals, syscall.SIGHUP)
+	}
+	return signals
+}
+
 func main() {
 	ballast := newBallast()
 	klog.SetLogger(logr.Discard()) // the client's own log is not for users: what went wrong is reported
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
 	go func() { // the second signal ends the process at once
 		<-ctx.Done()
 		stop()
