@@ -28,7 +28,8 @@ const (
 )
 
 var (
-	hostSuffixes  = []string{"host", "hostname", "addr", "addres", "addresse", "server", "endpoint", "broker", "url"} //nolint:misspell // no final s
+	//nolint:misspell // the names are compared without a final s
+	hostSuffixes  = []string{"host", "hostname", "addr", "addres", "addresse", "server", "endpoint", "broker", "url"}
 	labelSuffixes = []string{"image", "topic", "queue", "user", "username", "password", "secret", "token", "key", "service_name"}
 	listedWords   = []string{
 		"no_proxy", "noproxy", "nonproxy", "allow", "origin", "cors", "audience", "issuer", "advertise", "redirect", "callback", "public",
