@@ -42,7 +42,10 @@ func largeMesh() []*unstructured.Unstructured {
 	namespace := func(i int) string { return fmt.Sprintf("team-%02d", i%*largeNamespaces) }
 	add(object{"apiVersion": "v1", "kind": "Namespace", "metadata": metadata("", "istio-system", nil)})
 	add(object{"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata("istio-system", "istio", nil), "data": object{"mesh": "rootNamespace: istio-system\n"}})
-	add(istiodDeployment())
+	istiod := istiodDeployment()
+	// No controller creates its pod, which would then be synthesized only for an export.
+	_ = unstructured.SetNestedField(istiod, int64(0), "spec", "replicas")
+	add(istiod)
 	for i := range *largeNamespaces {
 		add(object{"apiVersion": "v1", "kind": "Namespace", "metadata": metadata("", namespace(i), object{"istio-injection": "enabled"})})
 		add(object{"apiVersion": "networking.istio.io/v1", "kind": "Sidecar", "metadata": metadata(namespace(i), "default", nil),
