@@ -79,12 +79,20 @@ func shortName(host string) string {
 func (s *Seen) PossibleClients() func(host string) []string {
 	// Two names match only if the first label of one is the first or second label of the other.
 	byFirst, bySecond := map[string][]string{}, map[string][]string{}
-	for client, destinations := range s.byClient {
+	add := func(client string, destinations map[destination]bool) {
 		for to := range destinations {
 			for _, name := range append([]string{to.host}, s.base.aliases[shortName(to.host)]...) {
 				first, second := leadingLabels(name)
 				byFirst[first], bySecond[second] = append(byFirst[first], client), append(bySecond[second], client)
 			}
+		}
+	}
+	for client, destinations := range s.byClient {
+		add(client, destinations)
+	}
+	for workload, names := range s.otherNames {
+		for _, name := range names {
+			add(workload, s.byClient[name])
 		}
 	}
 	return func(host string) []string {

@@ -26,6 +26,25 @@ type registry struct {
 func (s *Seen) Attribute(base, head *mesh.Mesh) {
 	s.base, s.head = registryOf(base), registryOf(head)
 	s.findUnreported(base)
+	s.findOtherNames(base)
+}
+
+// findOtherNames attributes the records that name a pod or its owner, instead of the workload that metrics report.
+func (s *Seen) findOtherNames(m *mesh.Mesh) {
+	s.otherNames = map[string][]string{}
+	isWorkload := clientsOf(s.base.workloads)
+	for _, view := range m.Views {
+		for _, p := range view.Proxies {
+			workload := workloadOf(p)
+			_, owner, _ := strings.Cut(p.Workload, "/")
+			for _, name := range []string{p.Namespace + "/" + p.Name, p.Namespace + "/" + owner} {
+				if s.byClient[name] != nil && !isWorkload[name] && !slices.Contains(s.otherNames[workload], name) {
+					s.otherNames[workload] = append(s.otherNames[workload], name)
+					s.base.workloads = append(s.base.workloads, name)
+				}
+			}
+		}
+	}
 }
 
 func workloadOf(p *mesh.Proxy) string {
@@ -120,6 +139,11 @@ func (c clientSet) sent(r *Record) bool {
 // and the total number of observed clients. The clients of an access log are pods.
 func (s *Seen) Strangers(workloads []string) (strangers []string, all int) {
 	known, counted := clientsOf(slices.Concat(workloads, s.head.idle)), map[string]bool{}
+	for _, workload := range workloads {
+		for _, name := range s.otherNames[workload] {
+			known[name] = true
+		}
+	}
 	for i := range s.records {
 		r := &s.records[i]
 		if !counted[r.client()] && r.Workloads[0] != unknown && r.Workloads[0] != "" && !known.sent(r) {

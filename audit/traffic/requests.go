@@ -67,7 +67,7 @@ func (s *Seen) eachDestination(host string, workloads []string, visit func(clien
 	host = strings.TrimSuffix(strings.ToLower(host), ".")
 	for _, workload := range workloads {
 		namespace, _, _ := strings.Cut(workload, "/")
-		for _, client := range ClientNames(workload) {
+		for _, client := range append(ClientNames(workload), s.otherNames[workload]...) {
 			for to := range s.byClient[client] {
 				if s.matches(to, namespace, host) {
 					visit(client, to)

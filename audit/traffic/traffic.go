@@ -57,6 +57,7 @@ type Seen struct {
 	tcpMetrics    bool            // a Prometheus response is known to include TCP connections
 	file          string          // being read
 	base, head    registry
+	otherNames    map[string][]string // by workload, the keys of byClient that name its pods or its owner
 	unreported    map[string]DisabledMetrics
 }
 
