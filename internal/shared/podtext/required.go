@@ -15,7 +15,7 @@ const hostPattern = `(?P<host>[a-z][-a-z0-9]*(?:\.[a-z0-9][-a-z0-9]*)*)`
 var (
 	// addressPatterns match a URL, and the arguments of common tools that wait for a server.
 	addressPatterns = []*regexp.Regexp{
-		regexp.MustCompile(`\b(?P<scheme>[a-z][a-z0-9+]*)://(?:\S*@)?` + hostPattern + `(?::(?P<port>\d+))?(?:[/?\s"';)]|$)`),
+		regexp.MustCompile(`\b(?P<scheme>[a-z][a-z0-9+]*)://(?:[^\s;]*@)?` + hostPattern + `(?::(?P<port>\d+))?(?:[/?\s"';)]|$)`),
 		regexp.MustCompile(`\b(?:nc|ncat|netcat)(?: +-[a-z]*w *\d+| +-[a-z]+)* +` + hostPattern + ` +(?P<port>\d+)\b`),
 		regexp.MustCompile(`\bwait-for[-a-z.]* +` + hostPattern + `:(?P<port>\d+)(?:[/\s"';)]|$)`),
 		regexp.MustCompile(`\b(?:pg_isready|psql|redis-cli|mysqladmin ping) +-h *` + hostPattern + ` +-[pP] *(?P<port>\d+)\b`),
