@@ -25,7 +25,7 @@ func TestTargetPort(t *testing.T) {
 	const declared, old, moved = "ports: [{containerPort: 8080}]", "targetPort: 8080", "targetPort: 9090"
 	withContainer := func(field string) string { return strings.Replace(shop, declared, field, 1) }
 	checkEdits(t, shop, []edit{{"declared ports are traced", old, moved, passes}})
-	checkEdits(t, withContainer("ports: []"), []edit{{"no probe", old, moved, warns("from 8080 to 9090")}})
+	checkEdits(t, withContainer("ports: []"), []edit{{"no probe", old, moved, blocks("from 8080 to 9090")}})
 	checkEdits(t, withContainer("readinessProbe: {httpGet: {port: 8080}}"), []edit{{"leaves a probe", old, moved, blocks("shop/cart")}})
 	checkEdits(t, withContainer("readinessProbe: {httpGet: {port: 9090}}"), []edit{{"joins a probe", old, moved, passes}})
 }
