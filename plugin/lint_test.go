@@ -177,7 +177,7 @@ func TestLintManyErrors(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "mesh.yaml")
 	write(t, file, mesh.String())
-	status, out, errs := run(t, "lint", "-f", file)
+	status, out, errs := run(t, "lint", "-f", file, "--all")
 	if want := "\nFound 1,000 errors. 981 findings may have fixes"; status != plugin.ExitYes || !strings.Contains(out, want) {
 		t.Errorf("exit status %d, …%s\n%s", status, out[max(0, len(out)-200):], errs)
 	}
