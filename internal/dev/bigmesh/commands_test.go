@@ -274,10 +274,11 @@ func BenchmarkVaried(b *testing.B) {
 	}
 }
 
-// BenchmarkSince measures scope --since for a mesh that has gained services and proxies.
+// BenchmarkSince measures scope --since for a mesh that has gained policies. It predicts both meshes,
+// so the ratio is meaningful only if scope takes about as long on each.
 func BenchmarkSince(b *testing.B) {
 	w := newWorkspace(b)
-	w.run(b, w.generator, "-shape open -services 950 -proxies 2900 -format snap -o earlier.snap")
-	w.run(b, w.generator, "-shape open -format snap -o current.snap")
+	w.run(b, w.generator, "-shape open -format snap -o earlier.snap")
+	w.run(b, w.generator, "-shape open -policies 10 -format snap -o current.snap")
 	w.compare(b, "scope -f current.snap --since earlier.snap", "scope -f current.snap", "times-scope")
 }
