@@ -57,7 +57,8 @@ func requiredIn(script string) (calls []Address) {
 				call.Scheme = strings.Clone(match[i])
 			}
 			port, err := strconv.ParseUint(cmp.Or(match[pattern.SubexpIndex("port")], urlPorts[call.Scheme]), 10, 16)
-			if call.Port = int(port); err == nil && port > 0 && call.Host != "localhost" && !slices.Contains(calls, call) {
+			call.Port = int(port)
+			if err == nil && port > 0 && call.Host != "localhost" && !slices.Contains(calls, call) {
 				calls = append(calls, call)
 			}
 		}
