@@ -50,7 +50,7 @@ func (c *comparison) addIdleClients(base, head *Mesh) {
 }
 
 func (m *Mesh) addUncheckedClient(w *snapshot.Workload, blocks bool, reason string) {
-	gap := result.Gap{Kind: result.Unmodelled, Object: w.Ref(), Beside: true,
+	gap := result.Gap{Kind: result.Unmodelled, Code: "unchecked-client", Object: w.Ref(), Beside: true,
 		Text: "requests from " + w.Kind + " " + w.Namespace + "/" + w.Name + " are not checked: " + reason}
 	if blocks {
 		gap.Blocks = result.BlocksRequests

@@ -37,9 +37,9 @@ func identityGaps(parts []render.Unanalyzed, base, head *snapshot.Snapshot) (gap
 		}
 		for _, part := range parts {
 			if slices.ContainsFunc(part.Identities, mayDiffer) {
-				gaps = append(gaps, effect.Unknown(part.Object,
+				gaps = append(gaps, effect.Bind(effect.Unknown("policy-identity", part.Object,
 					"The service account of %s/%s changes, and this policy might refer to the old or the new service account. %s",
-					workload.Namespace, workload.Name, part.Reason))
+					workload.Namespace, workload.Name, effect.Wording(part.Reason)), is))
 			}
 		}
 	}

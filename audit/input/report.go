@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -74,6 +75,7 @@ func readReport(text []byte, isYAML bool) (*result.Audit, error) {
 	if err := json.Unmarshal(text, report); err != nil {
 		return nil, err
 	}
+	effect.MarkStoredDownloads(report.Gaps)
 	result.RenameCluster(report.Mesh.LocalCluster(), "", report)
 	if err := report.Check(); err != nil {
 		return nil, fmt.Errorf("invalid scope report: %w", err)

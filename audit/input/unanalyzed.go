@@ -12,10 +12,12 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // summary is nil unless the reading consists of manifests.
@@ -52,8 +54,34 @@ func (c *comparison) reportUnanalyzed(ctx context.Context, base, head *Mesh) {
 			change.Remotes = append(change.Remotes, remote.Rendering)
 		}
 	}
+	if read := cmp.Or(c.headRead, c.overlaid); read.summary() != nil {
+		bindUnread(head.Snapshot, read.files.Releases, read.tree)
+	}
 	c.Rendering.Outside = addHiddenChanges(change, base.Snapshot, head.Snapshot)
 	c.Rendering.Replacements = change.Replacements(head.Snapshot.Gaps)
+}
+
+// bindUnread identifies the version of each input that could not be read, so that accepting it covers no later edit.
+// tree is nil for files on disk.
+func bindUnread(head *snapshot.Snapshot, releases []release.Release, tree fs.FS) {
+	versions := map[result.Ref][]any{}
+	for i := range releases {
+		if r := &releases[i]; r.Gap.Kind == result.Unread {
+			versions[r.Object] = append(versions[r.Object], r.Digest)
+		}
+	}
+	head.Gaps = slices.Clone(head.Gaps) // the base can share them
+	for i, gap := range head.Gaps {
+		switch {
+		case gap.Kind != result.Unread:
+		case versions[gap.Object] != nil:
+			head.Gaps[i] = effect.Bind(gap, versions[gap.Object]...)
+		case gap.Object.Kind == "File":
+			if data, err := source.Open(tree, gap.Object.Name).ReadRaw(userfile.Config); err == nil {
+				head.Gaps[i] = effect.Bind(gap, string(data))
+			}
+		}
+	}
 }
 
 // addHiddenChanges compares two versions of the manifests of one cluster, and adds the changes that the analysis omits to head.
@@ -92,17 +120,19 @@ func unknownInBase(base, head []release.Release) (gaps []result.Gap) {
 func (c *comparison) emptyBaseGaps(ctx context.Context) (gaps []result.Gap) {
 	const advice = " If the manifests are generated, specify the command with --render."
 	for _, name := range c.untracked {
-		gaps = append(gaps, effect.Unknown(result.Ref{}, "Git ignores %s, so it has no earlier version to compare with."+advice, name))
+		gaps = append(gaps, effect.Unknown("ignored-by-git", result.Ref{},
+			"Git ignores %s, so it has no earlier version to compare with."+advice, name))
 	}
 	if len(gaps) == 0 && c.baseRead.tree != nil && c.Head == "" {
 		for _, name := range gitignore.Filter(ctx, c.repo.top, c.headRead.summary().FilesAddedTo(c.baseRead.summary())) {
-			gaps = append(gaps, effect.Unknown(result.Ref{Kind: "File", Name: name}, "Git ignores %s, so it has no earlier version to "+
-				"compare with. If it is generated, specify the command with --render. If it is not deployed, skip it with --exclude.", name))
+			gaps = append(gaps, effect.Unknown("ignored-by-git", result.Ref{Kind: "File", Name: name},
+				"Git ignores %s, so it has no earlier version to "+
+					"compare with. If it is generated, specify the command with --render. If it is not deployed, skip it with --exclude.", name))
 		}
 	}
 	if len(gaps) == 0 && c.On == "" && len(c.baseRead.missing) > 0 && len(c.baseRead.summary().Definitions) == 0 {
 		const text = "The input has no workloads or routes in %s, so there are no requests to check against the change."
-		gaps = append(gaps, effect.Unknown(result.Ref{}, text+advice, c.baseRead.label))
+		gaps = append(gaps, effect.Unknown("empty-base", result.Ref{}, text+advice, effect.Wording(c.baseRead.label)))
 	}
 	return gaps
 }

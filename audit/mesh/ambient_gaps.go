@@ -14,22 +14,23 @@ func (v *View) ambientGaps(g *gaps) {
 	if v.Ambient == nil {
 		return
 	}
-	blocking := func(object result.Ref, text string) {
-		g.add(result.Gap{Kind: result.Unmodelled, Object: object, All: true, Blocks: result.BlocksRequests, Text: text})
+	blocking := func(code result.GapCode, object result.Ref, text string) {
+		g.add(result.Gap{Kind: result.Unmodelled, Code: code, Object: object, All: true, Blocks: result.BlocksRequests, Text: text})
 	}
 	if v.Flags.AmbientMultiNetwork {
-		blocking(v.istiodRef(), "AMBIENT_ENABLE_MULTI_NETWORK is true, but ambient mode across networks is not modeled")
+		blocking("ambient-multi-network", v.istiodRef(), "AMBIENT_ENABLE_MULTI_NETWORK is true, but ambient mode across networks is not modeled")
 	}
 	if !v.Flags.AmbientWaypoints {
-		blocking(v.istiodRef(), "PILOT_ENABLE_AMBIENT_WAYPOINTS is false, but ambient mode with waypoints turned off is not modeled")
+		blocking("ambient-waypoints-off", v.istiodRef(),
+			"PILOT_ENABLE_AMBIENT_WAYPOINTS is false, but ambient mode with waypoints turned off is not modeled")
 	}
 	for _, w := range v.Ambient.gateways {
 		hbone := slices.ContainsFunc(w.spec.Listeners, func(l gatewayv1.Listener) bool { return l.Protocol == "HBONE" })
 		switch class := string(w.spec.GatewayClassName); {
 		case class == "istio-remote" && hbone && w.Labels[networkLabel] != "":
-			blocking(w.Ref(), "the Gateway is an HBONE network gateway, but ambient mode across networks is not modeled")
+			blocking("hbone-network-gateway", w.Ref(), "the Gateway is an HBONE network gateway, but ambient mode across networks is not modeled")
 		case class != snapshot.WaypointClass && !w.ready() && !v.Whole && v.Ambient.requested[podKey{w.Namespace, w.Name}]:
-			blocking(w.Ref(), "the Gateway is used as a waypoint, but waypoints of class "+class+" are not modeled")
+			blocking("waypoint-class", w.Ref(), "the Gateway is used as a waypoint, but waypoints of class "+class+" are not modeled")
 		}
 	}
 	for _, used := range v.Ambient.Services {

@@ -141,8 +141,8 @@ type configText struct {
 // refused notes why istiod takes nothing of the text.
 func (t configText) refused(g *gaps, problems []validation.Problem) {
 	for _, p := range problems {
-		g.add(result.Gap{Kind: result.Unread, Object: t.ref(p.Field), All: true, Text: t.what + ": " + p.String() +
-			". istiod rejects the entire configuration and " + t.instead})
+		g.add(result.Gap{Kind: result.Unread, Code: "invalid-mesh-config", Object: t.ref(p.Field), All: true,
+			Text: t.what + ": " + p.String() + ". istiod rejects the entire configuration and " + t.instead})
 	}
 }
 

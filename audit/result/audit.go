@@ -244,6 +244,8 @@ type Gap struct {
 	Code GapCode `json:"code,omitempty"`
 	// The field of the object that the limitation is about, such as "spec.http[0].timeout".
 	Field string `json:"field,omitempty"`
+	// Facts are the names and values that Text reports. With Code, they identify a blocking gap for acceptance files.
+	Facts []string `json:"-"`
 }
 
 // GapCode identifies the cause of a Gap. Stored files contain codes, so a code never changes.

@@ -27,7 +27,7 @@ func migrateAmbient(s *snapshot.Snapshot) {
 	}
 	if slices.ContainsFunc(s.Pods, func(p snapshot.Pod) bool { return p.Assumed }) {
 		gap = result.Gap{
-			Kind: result.Unmodelled, All: true, Blocks: result.BlocksAll,
+			Kind: result.Unmodelled, All: true, Blocks: result.BlocksAll, Code: "snapshot-without-ambient",
 			Text: "this snapshot was created from manifests by an earlier mesh-audit release, so it lacks waypoint, " +
 				"ztunnel and ambient mode pods. Take a new snapshot",
 		}

@@ -16,6 +16,7 @@ const (
 
 // migrateGapCodes adds the codes and fields that earlier formats did not store.
 func migrateGapCodes(s *snapshot.Snapshot) {
+	effect.MarkStoredDownloads(s.Gaps)
 	for i := range s.Gaps {
 		gap := &s.Gaps[i]
 		if field, found := strings.CutSuffix(gap.Text, secretNumberSuffix); found {

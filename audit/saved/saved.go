@@ -141,7 +141,7 @@ func missingRoutes(s *snapshot.Snapshot) (gaps []result.Gap) {
 	for i := range s.Unmodelled {
 		if o := &s.Unmodelled[i]; strings.HasSuffix(o.Kind, "networking.k8s.io") && !strings.Contains(o.Kind, "Class.") {
 			gaps = append(gaps, result.Gap{
-				Kind: result.Unmodelled, Blocks: result.BlocksAll, Object: o.Ref(),
+				Kind: result.Unmodelled, Blocks: result.BlocksAll, Code: "snapshot-without-spec", Object: o.Ref(),
 				Text: "this snapshot is from an earlier mesh-audit release, which did not save the resource's spec. Take a new snapshot",
 			})
 		}

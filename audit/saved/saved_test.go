@@ -2,6 +2,7 @@ package saved_test
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/binary"
@@ -82,7 +83,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if slices.Contains([]string{"mesh.Diagnostics.Unrelated", "mesh.Diagnostics.Document", "mesh.Diagnostics.Template"}, path) {
 		return // deliberately not saved
 	}
-	if strings.HasSuffix(path, ".Gaps.Digest") { // only a comparison sets it
+	if strings.HasSuffix(path, ".Gaps.Digest") || strings.HasSuffix(path, ".Gaps.Facts") { // only a comparison uses them
 		return
 	}
 	switch at := v.Addr().Interface().(type) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // excused is a new failure that did not count, because no record matched it.
@@ -42,37 +43,35 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 	if len(failures) == 0 || len(s.records) == 0 {
 		return nil
 	}
-	block := func(at result.Source, format string, args ...any) {
-		gaps = append(gaps, result.Gap{
-			Kind: result.Unmodelled, Blocks: result.BlocksRequests,
-			Object: result.Ref{Kind: "File", Name: at.File, Source: at}, Text: fmt.Sprintf(format, args...),
-		})
+	block := func(code result.GapCode, at result.Source, format string, args ...any) {
+		gaps = append(gaps, effect.Unknown(code, fileAt(at), format, args...))
 	}
 	known := clientsOf(slices.Concat(s.base.workloads, s.head.workloads, s.base.defined))
 	if !slices.ContainsFunc(s.records, func(r Record) bool { return known.sent(&r) }) {
-		block(s.records[0].Source, "no client in the traffic data belongs to this mesh. "+
+		block("traffic-other-mesh", s.records[0].Source, "no client in the traffic data belongs to this mesh. "+
 			"Check that the columns are in the right order and that the data comes from this cluster")
 		return gaps
 	}
 	if s.mightOmitTCP(&s.base) {
 		if i := slices.IndexFunc(d.Calls, func(c result.CallChange) bool { return c.Fate == result.CallUncalled && s.mightBeTCP(&c) }); i >= 0 {
-			host := d.Calls[i].Call.Host
+			var host any = d.Calls[i].Call.Host
 			if host == Unregistered {
-				host = "hosts outside the mesh"
+				host = effect.Wording("hosts outside the mesh")
 			}
-			block(*s.metrics, "the change affects TCP connections to %s, but the traffic data seems to have only HTTP requests. "+
-				"To get a Prometheus query that includes TCP traffic, run: kubectl mesh-audit suggest --print-query", host)
+			block("traffic-without-tcp", *s.metrics,
+				"the change affects TCP connections to %s, but the traffic data seems to have only HTTP requests. "+
+					"To get a Prometheus query that includes TCP traffic, run: kubectl mesh-audit suggest --print-query", host)
 		}
 	}
 	for _, p := range s.partial {
-		block(p.Source, "the traffic data might be incomplete (%s). Export the data again", p.Text)
+		block("traffic-partial", p.Source, "the traffic data might be incomplete (%s). Export the data again", effect.Wording(p.Text))
 	}
-	for r, reason := range s.Unattributed(d) {
-		block(r.Source, "%s", reason)
+	for _, gap := range s.unattributed(d) {
+		gaps = append(gaps, gap)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.inbound)) {
 		if host := s.onlyLoggedByServer(name, failures); host != "" {
-			block(s.inbound[name], "the change breaks requests to %s. "+
+			block("traffic-server-only", s.inbound[name], "the change breaks requests to %s. "+
 				"That service's access log shows incoming traffic, but the traffic data does not identify the clients. "+
 				"Add the clients' access logs to check whether they are affected", host)
 		}
@@ -82,9 +81,17 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 
 // Unattributed yields the records that Gaps reports individually, each with the explanation.
 func (s *Seen) Unattributed(d *result.Diff) iter.Seq2[Record, string] {
+	return func(yield func(Record, string) bool) {
+		s.unattributed(d)(func(r Record, gap result.Gap) bool { return yield(r, gap.Text) })
+	}
+}
+
+func fileAt(at result.Source) result.Ref { return result.Ref{Kind: "File", Name: at.File, Source: at} }
+
+func (s *Seen) unattributed(d *result.Diff) iter.Seq2[Record, result.Gap] {
 	failures, known := s.excusedFailures(d), clientsOf(slices.Concat(s.base.workloads, s.head.workloads))
 	probes := sync.OnceValues(func() (base, head *importProbe) { return newImportProbe(s.base.mesh), newImportProbe(s.head.mesh) })
-	return func(yield func(Record, string) bool) {
+	return func(yield func(Record, result.Gap) bool) {
 		for _, r := range s.records {
 			affects := func(f *excused) bool {
 				if !f.egress {
@@ -93,18 +100,19 @@ func (s *Seen) Unattributed(d *result.Diff) iter.Seq2[Record, string] {
 				base, head := probes()
 				return mayLose(base, head, &r, f.hosts[0])
 			}
-			if reason := s.doubt(&r, known.sent(&r), failures, affects); reason != "" && !yield(r, reason) {
+			if gap := s.doubt(&r, known.sent(&r), failures, affects); gap.Blocking() && !yield(r, gap) {
 				return
 			}
 		}
 	}
 }
 
-// doubt explains why a record might be one of the failures. It returns nothing if it cannot be.
-func (s *Seen) doubt(r *Record, knownClient bool, failures []excused, affects func(*excused) bool) string {
-	to, client := r.destination(), strings.TrimPrefix(r.client(), "/")
+// doubt explains why a record might be one of the failures. It returns the zero value if it cannot be.
+func (s *Seen) doubt(r *Record, knownClient bool, failures []excused, affects func(*excused) bool) result.Gap {
+	to, file := r.destination(), fileAt(r.Source)
+	var client any = strings.TrimPrefix(r.client(), "/")
 	if r.Workloads[0] == "" || r.Workloads[0] == unknown {
-		client = "an unidentified client"
+		client = effect.Wording("an unidentified client")
 	}
 	candidates := s.candidates(to, r.Namespace)
 	for i := range failures {
@@ -124,23 +132,26 @@ func (s *Seen) doubt(r *Record, knownClient bool, failures []excused, affects fu
 			switch {
 			case !unknownSender && (host == Unregistered || !mightBe(host)), !affects(f):
 			case unknownSender && clientsOf(s.head.idle).sent(r):
-				return fmt.Sprintf("the change breaks some requests to %s, and the --traffic data shows that %s uses that host. This client has 0 "+
-					"replicas, so its requests cannot be simulated. To check them, "+
-					"set the client's replicas to at least 1 in the manifests that you compare", r.Host, client)
+				return effect.Unknown("traffic-idle-client", file,
+					"the change breaks some requests to %s, and the --traffic data shows that %s uses that host. This client has 0 "+
+						"replicas, so its requests cannot be simulated. To check them, "+
+						"set the client's replicas to at least 1 in the manifests that you compare", r.Host, client)
 			case unknownSender:
-				return fmt.Sprintf("the change breaks requests to %s. The --traffic data shows that %s uses that host, but this client was not found "+
-					"in the mesh. Add the client's manifests, or remove the traffic record if it is obsolete", r.Host, client)
+				return effect.Unknown("traffic-unknown-client", file,
+					"the change breaks requests to %s. The --traffic data shows that %s uses that host, but this client was not found "+
+						"in the mesh. Add the client's manifests, or remove the traffic record if it is obsolete", r.Host, client)
 			case r.logged && r.Host == unknown:
-				return fmt.Sprintf("the change breaks requests to %s. "+
+				return effect.Unknown("traffic-no-destination", file, "the change breaks requests to %s. "+
 					"An access log line from %s does not show its destination, so mesh-audit cannot check whether that request is affected. "+
 					"Add %%UPSTREAM_CLUSTER%% to the log format, or remove the line", host, client)
 			default:
-				return fmt.Sprintf("the change breaks requests to %[1]s. The traffic data shows that %[3]s sends requests to %[2]q, which might be "+
-					"the same host. Specify the full hostname in that traffic record, or remove the record", host, r.Host, client)
+				return effect.Unknown("traffic-ambiguous-host", file,
+					"the change breaks requests to %[1]s. The traffic data shows that %[3]s sends requests to %[2]q, which might be "+
+						"the same host. Specify the full hostname in that traffic record, or remove the record", host, r.Host, client)
 			}
 		}
 	}
-	return ""
+	return result.Gap{}
 }
 
 // candidates returns a test for the hosts that an unresolved destination might be.

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // absentClients decides whether a service account that a policy names, and that no pod uses, can belong to a workload
@@ -76,9 +77,9 @@ func (c *classifier) weighUnconfirmedClient(v *verdict) {
 	case c.traffic == nil:
 		v.category = unused
 		namespace, account := reach.ParsePrincipal(v.Client.Sources[reach.Base].Principal)
-		c.gaps.Block(result.Ref{},
+		c.gaps.Block("absent-client", result.Ref{},
 			"The change breaks requests from service account %s/%s, which is listed in an AuthorizationPolicy. "+
 				"No pod in the input uses this service account, but %s. To show that the client sends no requests, use --traffic.",
-			namespace, account, c.absent.reasons[[2]string{namespace, account}])
+			namespace, account, effect.Wording(c.absent.reasons[[2]string{namespace, account}]))
 	}
 }

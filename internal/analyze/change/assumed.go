@@ -35,11 +35,11 @@ func (a *Analysis) newAssumedFailures(head *dataplane.Network) *assumedFailures 
 	return f
 }
 
-func (f *assumedFailures) report(object result.Ref, subject, reason string) {
-	f.gaps.Block(object,
-		"The change removes or alters the route for %s, and mesh-audit cannot check the effect. mesh-audit predicts that the route already "+
+func (f *assumedFailures) report(object result.Ref, prefix effect.Wording, subject, reason string) {
+	f.gaps.Block("route-already-fails", object,
+		"The change removes or alters the route for %s%s, and mesh-audit cannot check the effect. mesh-audit predicts that the route already "+
 			"fails without the change, but the route might work in your cluster. Reason for the predicted failure: %s.",
-		subject, reason)
+		prefix, subject, effect.Wording(reason))
 }
 
 // checkRequest examines a gateway request that fails in both meshes.
@@ -54,7 +54,7 @@ func (f *assumedFailures) checkRequest(d *reach.Difference) {
 	}
 	for i := range d.Before.Paths {
 		if reason := f.base.Doubt(&d.Before.Paths[i]).Text; reason != "" {
-			f.report(result.Ref{}, "requests to "+d.Destination.Name(), reason)
+			f.report(result.Ref{}, "requests to ", d.Destination.Name(), reason)
 			return
 		}
 	}

@@ -288,8 +288,8 @@ func (c *classifier) checkUnmodeled(v *verdict) {
 		return p.Outcome.Reason == dataplane.NotModeled && (v.category != ignored || !slices.ContainsFunc(v.Before.Paths, isUntouched))
 	})
 	if i >= 0 && v.category != broken && v.category != uncertain {
-		c.gaps.Block(result.Ref{},
+		c.gaps.Block("unpredictable-outcome", result.Ref{},
 			"the change affects requests to %s, but their outcome cannot be predicted because it depends on %s, which is not modeled",
-			v.Destination.Name(), v.After.Paths[i].Outcome.Details)
+			v.Destination.Name(), effect.Wording(v.After.Paths[i].Outcome.Details))
 	}
 }

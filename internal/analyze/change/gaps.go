@@ -1,13 +1,13 @@
 package change
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 var limitMessages = map[reach.Limit]string{
@@ -23,9 +23,9 @@ var limitMessages = map[reach.Limit]string{
 // searchGaps describes the limits that the search reached. A truncated search must not pass a gate.
 func searchGaps(limits []reach.Gap) (gaps []result.Gap) {
 	for _, limit := range limits {
-		gap := result.Gap{Kind: result.Unmodelled, Text: fmt.Sprintf(limitMessages[limit.Limit], limit.Host+":"+strconv.Itoa(limit.Port))}
-		if limit.Limit != reach.UnobtainableToken {
-			gap.Blocks = result.BlocksRequests
+		gap := effect.Unknown("search-limit", result.Ref{}, limitMessages[limit.Limit], limit.Host+":"+strconv.Itoa(limit.Port))
+		if limit.Limit == reach.UnobtainableToken {
+			gap = result.Gap{Kind: result.Unmodelled, Text: gap.Text}
 		}
 		gaps = append(gaps, gap)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // skipIncompletePolicies handles NetworkPolicies that cut a proxy off from istiod or DNS in both meshes. A working mesh has no
@@ -56,13 +57,20 @@ func (a *Analysis) markIncomplete(block *dataplane.Block) {
 	if slices.Contains(a.incompletePolicies, namespace) {
 		return
 	}
-	gap := result.Gap{Kind: result.Unmodelled, Object: block.Policies[0], Beside: true, Text: fmt.Sprintf(
+	gap := result.Gap{Kind: result.Unmodelled, Code: "network-policies-missing", Object: block.Policies[0], Beside: true, Text: fmt.Sprintf(
 		"some NetworkPolicies of namespace %s are probably missing from the input. Even without the change, the policies in the input block %s "+
 			"from reaching %s. mesh-audit assumes that the missing policies allow the traffic that already appears to be blocked",
 		namespace, block.From, block.To)}
 	isPolicy := func(in result.Input) bool { return in.Ref().Kind == "NetworkPolicy" && in.Ref().Namespace == namespace }
 	if slices.ContainsFunc(a.diff().Inputs, isPolicy) {
 		gap.Blocks = result.BlocksRequests
+		var versions []string
+		for _, in := range a.diff().Inputs {
+			if isPolicy(in) {
+				versions = append(versions, in.Ref().Name, in.Digest)
+			}
+		}
+		gap = effect.Bind(gap, versions)
 	}
 	a.incompletePolicies, a.diff().Gaps = append(a.incompletePolicies, namespace), append(a.diff().Gaps, gap)
 }
@@ -94,10 +102,10 @@ func (a *Analysis) checkSkippedPolicies(ctx context.Context, sides [2]Side, egre
 	}
 	for _, f := range findings {
 		if (f.Fate == broken || f.Fate == uncertain) && slices.Contains(reasons, f.After.Reason) {
-			a.diff().Gaps = append(a.diff().Gaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Text: fmt.Sprintf(
+			a.diff().Gaps = append(a.diff().Gaps, effect.Unknown("network-policy-denies", result.Ref{},
 				"the NetworkPolicies in the input no longer allow requests from pod %s/%s to %s:%d. "+
 					"The requests will fail unless a NetworkPolicy outside the input allows them",
-				f.From.Namespace, f.From.Name, f.Call.Host, f.Call.Port)})
+				f.From.Namespace, effect.Wording(f.From.Name), f.Call.Host, f.Call.Port))
 			break
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // maxRolloutStates limits VerifyOrder. It covers every order of 8 resources, or one order of 257.
@@ -68,7 +69,8 @@ func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options
 	}
 	unverified := func(reason string) {
 		text := strings.TrimSpace("cannot confirm a safe order for applying the changed resources: " + reason + ". " + check.example)
-		d.Gaps, d.Order.Steps = append(d.Gaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Text: text}), nil
+		d.Gaps = append(d.Gaps, effect.Unknown("unverified-order", result.Ref{}, "%s", effect.Wording(text)))
+		d.Order.Steps = nil
 	}
 	switch order := search.extend(nil); {
 	case check.err != nil:

@@ -7,11 +7,11 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // applyTraffic separates the clients that were observed sending a broken or newly passed-through request from the others.
@@ -110,9 +110,9 @@ func (c *classifier) checkClientMetrics(v *verdict) {
 			problem, remedy = "filters or disables access logs", "metrics"
 		}
 		if !by.IsZero() {
-			c.gaps.Add(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksRequests, Object: by, Text: "This Telemetry " + problem +
-				" in namespace " + pod.Namespace + ", so the traffic data cannot show whether the change affects requests from that namespace. " +
-				"Add the clients' " + remedy + " with --traffic."})
+			c.gaps.Block("traffic-not-recorded", by,
+				"This Telemetry %s in namespace %s, so the traffic data cannot show whether the change affects requests from that namespace. "+
+					"Add the clients' %s with --traffic.", effect.Wording(problem), pod.Namespace, effect.Wording(remedy))
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (f *assumedFailures) checkUnattached() {
 				return
 			}
 			if reason := f.attachmentDoubt(f.base.Mesh.Snapshot.In(in.Base.Cluster), route, gateway); reason != "" {
-				f.report(in.Base, subject, reason)
+				f.report(in.Base, "", subject, reason)
 			}
 		}
 		for _, view := range f.base.Mesh.Views {

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // checkAmbient reports each change whose effect on ambient traffic no trace can show.
@@ -28,7 +29,8 @@ func (c *Comparison) checkAmbient() {
 	workloads := newAmbientCoverage([2]*dataplane.Network{c.Base, c.Head})
 	for i := range c.Diff.Inputs {
 		if text := workloads.missingFor(&c.Diff.Inputs[i]); text != "" {
-			c.gaps.Block(c.Diff.Inputs[i].Ref(), "%s. Add the workloads to the input, or use --on with a cluster snapshot", text)
+			c.gaps.Block("ambient-workloads-missing", c.Diff.Inputs[i].Ref(),
+				"%s. Add the workloads to the input, or use --on with a cluster snapshot", effect.Wording(text))
 		}
 	}
 }
@@ -44,8 +46,9 @@ func (c *Comparison) checkCNIPolicies() {
 	}
 	for _, gap := range c.Head.Mesh.Snapshot.Gaps {
 		if isPolicy, _ := snapshot.CNIPolicyKind(gap.Object.Kind); isPolicy && moved[gap.Object.Namespace] != "" {
-			c.gaps.Block(gap.Object, "mesh-audit does not evaluate this kind of network policy. The policy may block %s after the workload's "+
-				"data plane mode changes. Ambient mode uses TCP port 15008 instead of the application's ports", moved[gap.Object.Namespace])
+			c.gaps.Block("ambient-cni-policy", gap.Object,
+				"mesh-audit does not evaluate this kind of network policy. The policy may block %s after the workload's "+
+					"data plane mode changes. Ambient mode uses TCP port 15008 instead of the application's ports", moved[gap.Object.Namespace])
 		}
 	}
 }
@@ -212,7 +215,7 @@ func (c *Comparison) checkUnknownWaypoints() {
 	for i := range c.Diff.Inputs {
 		ref := c.Diff.Inputs[i].Ref()
 		if waypoint := after[ref.Namespace]; waypoint != "" && before[ref.Namespace] != "" && slices.Contains(waypointKinds, ref.Kind) {
-			c.gaps.Block(ref, "this change can affect requests through waypoint %s, which cannot be analyzed. "+
+			c.gaps.Block("unknown-waypoint", ref, "this change can affect requests through waypoint %s, which cannot be analyzed. "+
 				"The input must contain the waypoint's Gateway, and its class must be istio-waypoint", waypoint)
 		}
 	}

@@ -19,17 +19,19 @@ func (c *Comparison) checkNodeAgents() {
 	isCNI := func(w *snapshot.Workload) bool { return w.Name == snapshot.CNIDaemonSet }
 	if removed := findDaemonSet(base, isCNI); removed != nil && findDaemonSet(head, isCNI) == nil &&
 		slices.ContainsFunc(c.Head.Pods(), func(p *dataplane.Pod) bool { return p.Ambient }) {
-		c.gaps.Block(removed.Ref(), "istio-cni is removed. Unless it is installed elsewhere, new pods are not added to ambient mode")
+		c.gaps.Block("cni-removed", removed.Ref(),
+			"istio-cni is removed. Unless it is installed elsewhere, new pods are not added to ambient mode")
 	}
 	switch before, after := findDaemonSet(base, dataplane.IsZtunnel), findDaemonSet(head, dataplane.IsZtunnel); {
 	case before == nil:
 	case after == nil:
-		c.gaps.Block(before.Ref(), "ztunnel is removed. Unless it is installed elsewhere, all traffic of the pods in ambient mode fails")
+		c.gaps.Block("ztunnel-removed", before.Ref(),
+			"ztunnel is removed. Unless it is installed elsewhere, all traffic of the pods in ambient mode fails")
 	default:
 		for _, name := range []string{"XDS_ADDRESS", "CA_ADDRESS"} {
 			was, is := dataplane.ZtunnelSetting(before, name), dataplane.ZtunnelSetting(after, name)
 			if was != "" && is != "" && !matchesIstiod(head, is) && (was != is || matchesIstiod(base, was)) {
-				c.gaps.Block(after.Ref(), "ztunnel has %s=%s, which matches no istiod in the input. "+
+				c.gaps.Block("ztunnel-address", after.Ref(), "ztunnel has %s=%s, which matches no istiod in the input. "+
 					"If ztunnel cannot connect, all traffic of the pods in ambient mode fails", name, is)
 				break
 			}

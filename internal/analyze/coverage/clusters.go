@@ -14,7 +14,7 @@ func (c *Comparison) checkAmbientClusters() {
 		return n.Mesh.Multicluster() && slices.ContainsFunc(n.Pods(), func(pod *dataplane.Pod) bool { return pod.Ambient })
 	}
 	if len(c.Diff.Inputs) > 0 && (usesAmbient(c.Base) || usesAmbient(c.Head)) {
-		c.gaps.Block(result.Ref{},
+		c.gaps.Block("ambient-multicluster", result.Ref{},
 			"the mesh has ambient pods and several clusters. Ambient traffic between clusters is not modeled, and this change may affect it")
 	}
 }
@@ -27,8 +27,9 @@ func (c *Comparison) checkUnknownPrimary() {
 		ref := c.Diff.Inputs[i].Ref()
 		isConfig := snapshot.IsConfigKind(ref.Kind) || snapshot.NewRoutingSpec(ref.Kind) != nil
 		if ref.Cluster != "" && isConfig && len(head.Istiods)+len(head.In(ref.Cluster).Istiods) == 0 {
-			c.gaps.Block(ref, "this change applies only if cluster %s runs its own istiod, and the input does not show whether it does. "+
-				"Add each cluster's Istio installation to the input", ref.Cluster)
+			c.gaps.Block("unknown-primary", ref,
+				"this change applies only if cluster %s runs its own istiod, and the input does not show whether it does. "+
+					"Add each cluster's Istio installation to the input", ref.Cluster)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 const (
@@ -52,7 +53,7 @@ func (c *Comparison) checkEastWestGateways(before *mesh.View, head *mesh.Mesh) {
 		}
 		keeps := func(v *mesh.View) bool { return slices.ContainsFunc(v.Gateways, same) }
 		if mesh.IsEastWest(old.Spec) && !slices.ContainsFunc(head.Views, keeps) {
-			c.gaps.Block(old.Ref(), "the change modifies this east-west Gateway resource"+clientsElsewhere)
+			c.gaps.Block("east-west-listeners", old.Ref(), "the change modifies this east-west Gateway resource"+clientsElsewhere)
 		}
 	}
 }
@@ -74,7 +75,7 @@ func (c *Comparison) checkEastWestServices(before, after *mesh.View) {
 			})
 		}
 		if !kept {
-			c.gaps.Block(old.Ref, "the change modifies or removes this east-west gateway"+clientsElsewhere)
+			c.gaps.Block("east-west-service", old.Ref, "the change modifies or removes this east-west gateway"+clientsElsewhere)
 		}
 	}
 }
@@ -88,17 +89,19 @@ func (c *Comparison) checkRemotePods(before, after *mesh.View) {
 		}
 		for _, port := range old.Ports {
 			if renamed := now.Port(port.Number); renamed != nil && renamed.Name != port.Name { // MC-6
-				c.gaps.Block(now.Ref, "port %d of this Service is renamed. "+
+				c.gaps.Block("remote-port-name", now.Ref, "port %d of this Service is renamed. "+
 					"The new name must match the port name in the other clusters"+podsElsewhere, port.Number)
 			}
 		}
 		was, is := clientSettings(before, old.Host), clientSettings(after, old.Host)
 		if !maps.Equal(was.tls, is.tls) {
-			c.gaps.Block(now.Ref, "a DestinationRule changes the TLS mode for this Service"+podsElsewhere)
+			c.gaps.Add(effect.Bind(effect.Unknown("remote-tls-mode", now.Ref,
+				"a DestinationRule changes the TLS mode for this Service"+podsElsewhere), is.tls))
 		}
 		for _, name := range slices.Sorted(maps.Keys(was.subsets)) {
 			if labels, kept := is.subsets[name]; kept && !maps.Equal(labels, was.subsets[name]) {
-				c.gaps.Block(now.Ref, "a DestinationRule changes the labels of this Service's subset %s"+podsElsewhere, name)
+				c.gaps.Add(effect.Bind(effect.Unknown("remote-subset", now.Ref,
+					"a DestinationRule changes the labels of this Service's subset %s"+podsElsewhere, name), labels))
 			}
 		}
 	}

@@ -13,14 +13,18 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
-var accessLosses = map[dataplane.Access]string{
-	dataplane.AccessNotExposed: "the east-west gateway stops exposing a port or subset of %s",
-	dataplane.AccessNoEndpoints: "the east-west gateway no longer has endpoints for %s, " +
-		"because either the mutual TLS settings or the gateway's ISTIO_META_REQUESTED_NETWORK_VIEW setting excludes them",
-	dataplane.AccessDenied:    "a NetworkPolicy blocks requests through the east-west gateway to %s",
-	dataplane.AccessUncertain: "a NetworkPolicy may block requests through the east-west gateway to %s",
+var accessLosses = map[dataplane.Access]struct {
+	code   result.GapCode
+	format string
+}{
+	dataplane.AccessNotExposed: {"east-west-not-exposed", "the east-west gateway stops exposing a port or subset of %s"},
+	dataplane.AccessNoEndpoints: {"east-west-no-endpoints", "the east-west gateway no longer has endpoints for %s, " +
+		"because either the mutual TLS settings or the gateway's ISTIO_META_REQUESTED_NETWORK_VIEW setting excludes them"},
+	dataplane.AccessDenied:    {"east-west-denied", "a NetworkPolicy blocks requests through the east-west gateway to %s"},
+	dataplane.AccessUncertain: {"east-west-uncertain", "a NetworkPolicy may block requests through the east-west gateway to %s"},
 }
 
 // checkGatewayAccess reports the local pods that clusters outside the input can no longer reach through an east-west gateway
@@ -43,11 +47,12 @@ func (c *Comparison) checkGatewayAccess(before, after *mesh.View) {
 		}
 	}
 	for _, level := range slices.Sorted(maps.Keys(lost)) {
-		hosts, services := slices.Sorted(maps.Keys(lost[level])), "this Service"
-		if len(hosts) > 1 {
-			services = fmt.Sprintf("%d Services, including this one", len(hosts))
+		hosts, loss := slices.Sorted(maps.Keys(lost[level])), accessLosses[level]
+		if first := lost[level][hosts[0]]; len(hosts) > 1 {
+			c.gaps.Block(loss.code, first, fmt.Sprintf(loss.format, "%d Services, including this one")+clientsElsewhere, len(hosts))
+		} else {
+			c.gaps.Block(loss.code, first, loss.format+clientsElsewhere, effect.Wording("this Service"))
 		}
-		c.gaps.Block(lost[level][hosts[0]], accessLosses[level]+clientsElsewhere, services)
 	}
 }
 
@@ -66,19 +71,20 @@ func (c *Comparison) checkNetworkAccess(before, after *mesh.View) {
 	networks := before.Networks.GetNetworks()
 	for _, name := range slices.Sorted(maps.Keys(networks)) {
 		if !proto.Equal(networks[name], after.Networks.GetNetworks()[name]) {
-			c.gaps.Block(result.Ref{}, "network %s changes in meshNetworks"+elsewhere, name)
+			c.gaps.Block("mesh-networks", result.Ref{}, "network %s changes in meshNetworks"+elsewhere, name)
 		}
 	}
 	if before.Config.GetEnableAutoMtls().GetValue() && !after.Config.GetEnableAutoMtls().GetValue() {
-		c.gaps.Block(after.SettingSource(after.Home.Snapshot, "enableAutoMtls"), "enableAutoMtls is turned off"+elsewhere)
+		c.gaps.Block("auto-mtls-off", after.SettingSource(after.Home.Snapshot, "enableAutoMtls"), "enableAutoMtls is turned off"+elsewhere)
 	}
 	was, is := networkViews(before), networkViews(after)
 	for _, name := range slices.Sorted(maps.Keys(is)) {
 		old, existed := was[name]
 		hidden := func(network string) bool { return !slices.Contains(is[name], network) }
 		if existed && len(is[name]) > 0 && (len(old) == 0 || slices.ContainsFunc(old, hidden)) {
-			c.gaps.Block(result.Ref{}, "ISTIO_META_REQUESTED_NETWORK_VIEW now limits %s to endpoints in network %s"+elsewhere,
-				name, strings.Join(is[name], ", "))
+			c.gaps.Add(effect.Bind(effect.Unknown("network-view", result.Ref{},
+				"ISTIO_META_REQUESTED_NETWORK_VIEW now limits %s to endpoints in network %s"+elsewhere,
+				name, strings.Join(is[name], ", "))))
 		}
 	}
 }
@@ -104,12 +110,13 @@ func (c *Comparison) checkFixedAddresses() {
 		old, now := serviceWithAddress(base, address), serviceWithAddress(head, address)
 		switch use := is[address]; {
 		case old != nil && (now == nil || !declaresAddress(now.Spec, address)) && changesAddresses(old, head.Snapshot):
-			c.gaps.Block(old.Ref(), "this Service no longer has the address %s, but %s still refers to that address. "+
-				"Connections to it fail unless another load balancer takes it over", address, use.setting)
+			c.gaps.Block("address-removed", old.Ref(), "this Service no longer has the address %s, but %s still refers to that address. "+
+				"Connections to it fail unless another load balancer takes it over", address, effect.Wording(use.setting))
 		case now == nil && was[address] == fixedAddress{} && use.network != "" && head.Multicluster() &&
 			slices.Contains(slices.Collect(maps.Values(was)), use):
-			c.gaps.Block(result.Ref{}, "meshNetworks now lists %s as a gateway address of network %s, "+
-				"but no Service in the input has that address. Check that the address belongs to the east-west gateway", address, use.network)
+			c.gaps.Add(effect.Bind(effect.Unknown("unknown-gateway-address", result.Ref{},
+				"meshNetworks now lists %s as a gateway address of network %s, "+
+					"but no Service in the input has that address. Check that the address belongs to the east-west gateway", address, use.network)))
 		}
 	}
 }

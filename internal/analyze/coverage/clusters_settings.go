@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 const controlPlaneClusters = "topology.istio.io/controlPlaneClusters"
@@ -23,41 +24,52 @@ func (c *Comparison) checkMembership() {
 		}
 		before := base.Clusters[i]
 		was, is := before.Snapshot.Membership(), after.Snapshot.Membership()
-		report := func(format string, args ...any) { c.gaps.Block(cmp.Or(is.Object, was.Object), format, args...) }
+		report := func(code result.GapCode, format string, args ...any) {
+			gap := effect.Unknown(code, cmp.Or(is.Object, was.Object), format, args...)
+			c.gaps.Add(effect.Bind(gap, is.ClusterID, is.Role, is.PrimaryAddress, is.CAAddress, is.Networks))
+		}
 		hasPeers := head.Multicluster() || base.Views[0].MissingClusters != nil
 		renamed := was.ClusterID != "" && was.ClusterID != is.ClusterID && (is.ClusterID != "" || is.Role == snapshot.RoleRemote)
 		if hasPeers && renamed && (after.RemoteName() == "" || is.ClusterID != after.Name) {
-			report("the cluster ID changes from %s to %s. istiod rejects proxies with an unknown cluster ID. Check that Istio's remote secrets "+
-				"use the new ID, because mesh-audit does not read them", was.ClusterID, cmp.Or(is.ClusterID, "that of the primary"))
+			var id any = is.ClusterID
+			if is.ClusterID == "" {
+				id = effect.Wording("that of the primary")
+			}
+			report("cluster-id",
+				"the cluster ID changes from %s to %s. istiod rejects proxies with an unknown cluster ID. Check that Istio's remote secrets "+
+					"use the new ID, because mesh-audit does not read them", was.ClusterID, id)
 		}
 		if is.Role == snapshot.RoleRemote && was.PrimaryAddress != "" && was.PrimaryAddress != is.PrimaryAddress {
-			report("the address of the primary cluster's istiod (remotePilotAddress or injectionURL) changes. " +
+			report("primary-address", "the address of the primary cluster's istiod (remotePilotAddress or injectionURL) changes. "+
 				"Check that the cluster can still reach istiod")
 		}
 		if was.Role == snapshot.RoleRemote && is.Role == "" && len(after.Snapshot.Istiods) == 0 &&
 			!after.Snapshot.Has(snapshot.Key{Kind: was.Object.Kind, Name: was.Object.Name}) {
-			report("the cluster's Istio installation (remote profile) is removed. Unless it is installed in another way, " +
+			report("remote-profile-removed", "the cluster's Istio installation (remote profile) is removed. Unless it is installed in another way, "+
 				"new pods get no sidecar and proxies cannot reach istiod")
 		}
 		if was.Role != "" && is.Role != "" && was.CAAddress != is.CAAddress {
-			report("the certificate authority (global.caAddress) changes. Requests between clusters fail unless all clusters " +
+			report("ca-address", "the certificate authority (global.caAddress) changes. Requests between clusters fail unless all clusters "+
 				"share a root certificate, which mesh-audit cannot check")
 		}
 		c.checkRemoteSecrets(before.Snapshot, after.Snapshot)
 		servesRemotes := !head.Multicluster() || slices.ContainsFunc(head.Clusters, func(other *mesh.Cluster) bool { return !other.Primary })
 		if was.Role == snapshot.RoleExternal && is.Role != snapshot.RoleExternal && after.Primary && servesRemotes {
-			report("externalIstiod is turned off, so istiod stops managing the webhooks and root certificates of remote clusters")
+			report("external-istiod-off",
+				"externalIstiod is turned off, so istiod stops managing the webhooks and root certificates of remote clusters")
 		}
 		if ns := managedNamespace(base, before); ns != nil && !after.Primary && managedNamespace(head, after) == nil {
-			c.gaps.Block(ns.Ref(), "annotation %s no longer names the primary cluster, "+
+			c.gaps.Block("control-plane-clusters", ns.Ref(), "annotation %s no longer names the primary cluster, "+
 				"so the primary cluster's istiod stops managing this cluster's webhooks and root certificates", controlPlaneClusters)
 		}
 		if p := proxyInOldNetwork(head, after, was.Networks, is.Networks); p != nil {
-			report("the change moves pods to a different network when they restart. The effect is unknown, because mesh-audit does not simulate "+
-				"the restart. For example, pod %s/%s is still analyzed as part of network %q", p.Namespace, p.Name, p.Network)
+			report("network-after-restart",
+				"the change moves pods to a different network when they restart. The effect is unknown, because mesh-audit does not simulate "+
+					"the restart. For example, pod %s is still analyzed as part of network %q", effect.Wording(p.Namespace+"/"+p.Name), p.Network)
 		} else if !head.Multicluster() && hasPeers && networkChanges(was.Networks, is.Networks) {
-			report("the change modifies this cluster's Istio network settings. This affects other clusters that are not in the input. " +
-				"Add those clusters with --remote")
+			report("cluster-network",
+				"the change modifies this cluster's Istio network settings. This affects other clusters that are not in the input. "+
+					"Add those clusters with --remote")
 		}
 	}
 }
@@ -68,8 +80,9 @@ func (c *Comparison) checkRemoteSecrets(before, after *snapshot.Snapshot) {
 	for _, old := range before.RemoteSecrets() {
 		same := func(r result.Ref) bool { return r.Namespace == old.Namespace && r.Name == old.Name }
 		if !slices.ContainsFunc(kept, same) && !after.Running() { // Secrets are not read from a running cluster
-			c.gaps.Block(old, "this remote secret is removed or loses its istio/multiCluster label. "+
-				"Unless another Secret replaces it, istiod stops discovering the Services and endpoints of that cluster")
+			c.gaps.Add(effect.Bind(effect.Unknown("remote-secret-removed", old,
+				"this remote secret is removed or loses its istio/multiCluster label. "+
+					"Unless another Secret replaces it, istiod stops discovering the Services and endpoints of that cluster")))
 		}
 	}
 }
@@ -83,7 +96,7 @@ func (c *Comparison) checkMergedNetworks() {
 			isA, hasA := after[a.RemoteName()]
 			isB, hasB := after[b.RemoteName()]
 			if wasA != "" && wasB != "" && wasA != wasB && hasA && hasB && (isA == isB || isA == "" || isB == "") {
-				c.gaps.Block(result.Ref{}, "clusters %s and %s are no longer in different networks, so requests between "+
+				c.gaps.Block("networks-merged", result.Ref{}, "clusters %s and %s are no longer in different networks, so requests between "+
 					"them fail unless their pods can connect directly", a.Name, b.Name)
 			}
 		}

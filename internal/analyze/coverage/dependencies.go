@@ -2,6 +2,7 @@ package coverage
 
 import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // checkDNSProxy reports the ServiceEntry hosts that may stop resolving because a client no longer uses Istio's DNS proxy.
@@ -18,8 +19,9 @@ func (c *Comparison) checkDNSProxy() {
 		}
 		for _, svc := range after.Proxy().View.Services {
 			if svc.Entry != nil && (len(svc.Entry.Spec.GetEndpoints()) > 0 || svc.Entry.Spec.GetWorkloadSelector() != nil) {
-				c.gaps.Block(svc.Ref, "DNS proxying is turned off for %s, so %s is reachable by name only if the cluster's DNS can resolve it",
-					workloadName(pod), svc.Host)
+				c.gaps.Add(effect.Bind(effect.Unknown("dns-proxy-off", svc.Ref,
+					"DNS proxying is turned off for %s, so %s is reachable by name only if the cluster's DNS can resolve it",
+					workloadName(pod), svc.Host)))
 			}
 		}
 		break

@@ -17,7 +17,8 @@ func (c *Comparison) checkExtensions() {
 		if slices.ContainsFunc(in.Fields, configures) && slices.ContainsFunc(c.Diff.Changes, func(change result.Change) bool {
 			return change.Type == "ecds" && change.Kind == result.Changed && slices.Contains(change.Inputs, in.ID)
 		}) {
-			c.gaps.Block(in.Ref(), "The change reconfigures a filter that can deny or reroute requests, and that mesh-audit does not simulate.")
+			c.gaps.Block("filter-configuration", in.Ref(),
+				"The change reconfigures a filter that can deny or reroute requests, and that mesh-audit does not simulate.")
 		}
 	}
 }

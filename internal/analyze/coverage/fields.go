@@ -76,8 +76,8 @@ func (c *Comparison) isBehindService(w *snapshot.Workload) bool {
 func (c *Comparison) checkField(object result.Ref, path, displayed, value string) {
 	switch row := effect.Of(path); row.Status {
 	case effect.NotAnalyzed:
-		gap := effect.Unknown(object, "%s changed, and mesh-audit does not analyze this field. %s", displayed,
-			strings.TrimSpace(row.Advice+" Check the change, and then accept it with --accept REASON."))
+		gap := effect.Unknown("unanalyzed-field", object, "%s changed, and mesh-audit does not analyze this field. %s", displayed,
+			effect.Wording(strings.TrimSpace(row.Advice+" Check the change, and then accept it with --accept REASON.")))
 		gap.Field = displayed
 		gap.Digest = effect.Digest(value)
 		c.gaps.Add(gap)
@@ -118,8 +118,9 @@ func (c *Comparison) checkServicesWithoutPods() {
 			continue
 		}
 		if pods := head.Inventory().Workloads(ref.Namespace); pods.Presence == inventory.Unknown {
-			c.gaps.Block(in.Ref(), "The change removes this Service or edits its selector or ports, so requests might no longer reach its pods. "+
-				"The workload of those pods is not in the input, and %s.", pods.Reason)
+			c.gaps.Block("service-pods-missing", in.Ref(),
+				"The change removes this Service or edits its selector or ports, so requests might no longer reach its pods. "+
+					"The workload of those pods is not in the input, and %s.", effect.Wording(pods.Reason))
 		}
 	}
 }

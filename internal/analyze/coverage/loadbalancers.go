@@ -40,25 +40,26 @@ func (c *Comparison) checkBalancerAnnotations(before, after *dataplane.Service) 
 		return
 	}
 	isGateway := slices.ContainsFunc(c.Head.In(after.Cluster).Backends(after), (*dataplane.Pod).IsGateway)
-	report := func(text string) {
+	report := func(code result.GapCode, format string, args ...any) {
 		if isGateway {
-			c.gaps.Block(after.Ref(), "%s", text)
+			c.gaps.Block(code, after.Ref(), format, args...)
 		} else {
-			c.warn(after.Ref(), text)
+			c.warn(after.Ref(), fmt.Sprintf(format, args...))
 		}
 	}
 	if port := edge.UnservedHealthPort(after.Annotations, after.Spec); port != "" &&
 		port != edge.UnservedHealthPort(before.Annotations, before.Spec) {
-		report("The load balancer's health check uses port " + port + ", which its targets might not serve. " +
-			"If the targets are nodes, use one of the Service's node ports.")
+		report("health-check-port", "The load balancer's health check uses port %s, which its targets might not serve. "+
+			"If the targets are nodes, use one of the Service's node ports.", port)
 	}
 	for i := 0; !isGateway && i < len(after.Spec.Ports); i++ {
 		switch old, now := before.Listener(&after.Spec.Ports[i]), after.Listener(&after.Spec.Ports[i]); {
 		case old.Scheme == edge.InternetFacing && now.Scheme == edge.Internal:
-			c.gaps.Block(after.Ref(), "The load balancer becomes internal. Check that no client connects from the internet.")
+			c.gaps.Block("balancer-internal", after.Ref(), "The load balancer becomes internal. Check that no client connects from the internet.")
 			return
 		case old.ProxyProtocol != now.ProxyProtocol || old.TerminatesTLS != now.TerminatesTLS:
-			report("The load balancer's TLS or PROXY protocol setting changed. Check that the application accepts the new protocol.")
+			report("balancer-protocol",
+				"The load balancer's TLS or PROXY protocol setting changed. Check that the application accepts the new protocol.")
 			return
 		}
 	}
@@ -91,10 +92,13 @@ func (c *Comparison) checkProviderAnnotations(before, after *snapshot.Meta, isTr
 	}
 	unmodeled, unverifiable := edge.UntracedEdits(old, now, isTraced)
 	for _, name := range unmodeled {
-		gap := effect.Unknown(after.Ref(), "Annotation %s changed, but mesh-audit does not model it. "+
+		gap := effect.Unknown("provider-annotation", after.Ref(), "Annotation %s changed, but mesh-audit does not model it. "+
 			"Check that clients can still reach the gateway, and then accept the change with --accept REASON.", name)
 		gap.Field = fmt.Sprintf("metadata.annotations[%q]", name)
 		gap.Digest = fmt.Sprintf("%.4x", sha256.Sum256([]byte(now[name])))
+		if first := edge.FirstListenerEdit(old, now); first != "" && edge.Reads(name) {
+			gap.Facts = []string{first}
+		}
 		c.gaps.Add(gap)
 	}
 	for _, name := range unverifiable {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // checkNodeLocalServices warns if requests to a Service start to depend on which nodes the scheduler selects.
@@ -28,7 +29,8 @@ func (c *Comparison) checkZtunnelNodes() {
 	known, _ := c.Base.NodesWithoutZtunnel()
 	nodes, daemonSet := c.Head.NodesWithoutZtunnel()
 	if i := slices.IndexFunc(nodes, func(node string) bool { return !slices.Contains(known, node) }); i >= 0 {
-		c.gaps.Block(daemonSet.Ref(), "ztunnel does not run on Node %s, so ambient pods there cannot start or connect. "+
-			"Let the DaemonSet select that node, or keep ambient pods away from it.", nodes[i])
+		c.gaps.Add(effect.Bind(effect.Unknown("ztunnel-placement", daemonSet.Ref(),
+			"ztunnel does not run on Node %s, so ambient pods there cannot start or connect. "+
+				"Let the DaemonSet select that node, or keep ambient pods away from it.", nodes[i])))
 	}
 }

@@ -11,7 +11,7 @@ func (c *Comparison) checkPodSecurity() {
 	}
 	for _, pod := range c.Head.Pods() {
 		if namespace, certain := c.Head.ForbidsIstioInit(pod); namespace != nil && !certain && c.Selects(pod) && c.Base.Pod(pod.Source()) != nil {
-			c.gaps.Block(namespace.Ref(), "Pod Security level %s rejects pods with a sidecar, unless they use Istio's CNI plugin. "+
+			c.gaps.Block("pod-security", namespace.Ref(), "Pod Security level %s rejects pods with a sidecar, unless they use Istio's CNI plugin. "+
 				"Add Istio's installation with -f, or check the istiod chart's cni.enabled value and use --accept REASON.",
 				namespace.Labels[dataplane.PodSecurityLabel])
 		}

@@ -37,11 +37,11 @@ func (c *Comparison) checkProbedPort(service result.Ref, pod *dataplane.Pod, old
 	switch {
 	case now == 0, old == 0, now == old, isDeclared, declaresOthers, isProbed(now):
 	case isProbed(old):
-		c.gaps.Block(service, "targetPort changed from %d to %d, but the probes of %s still use port %[1]d. "+
+		c.gaps.Block("probed-port", service, "targetPort changed from %d to %d, but the probes of %s still use port %[1]d. "+
 			"If the application listens on port %[2]d, add it to the container's ports.", old, now, workloadName(pod))
 	case pod.IsGateway(), pod.IsWaypoint():
 	case c.keepsItsPorts(pod):
-		c.gaps.Block(service, "targetPort changed from %d to %d, but %s declares no ports. "+
+		c.gaps.Block("undeclared-port", service, "targetPort changed from %d to %d, but %s declares no ports. "+
 			"If the application listens on port %[2]d, add it to the container's ports.", old, now, workloadName(pod))
 	default:
 		c.warn(service, fmt.Sprintf("targetPort changed from %d to %d, which the pods do not declare. "+

@@ -40,7 +40,7 @@ func (c *Comparison) checkHiddenProviders() {
 		}
 		if s := scopeOf(pod.Proxy()); s.Sidecar != nil && stopsImporting(scopeOf(previous), s) {
 			by := uses[0].By
-			c.gaps.Block(s.Sidecar.Ref(),
+			c.gaps.Block("provider-not-imported", s.Sidecar.Ref(),
 				"This Sidecar no longer imports some services, and extension provider %s (used by %s %s/%s) might need one of them. To check this, "+
 					"supply the mesh configuration with --mesh-config.", uses[0].Name, by.Kind, by.Namespace, by.Name)
 		}

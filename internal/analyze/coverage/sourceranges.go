@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // checkSourceRanges reports the load balancers that accept different client addresses after the change. The addresses of
@@ -31,7 +32,9 @@ func (c *Comparison) checkSourceRanges() {
 		case narrowed:
 			text += "The load balancer drops connections from other addresses. Check that the ranges include every client."
 			if slices.ContainsFunc(head.In(ref.Cluster).Backends(after), (*dataplane.Pod).IsGateway) {
-				c.gaps.Block(ref, "%s", text)
+				gap := effect.Unknown("source-ranges", ref, "%s", effect.Wording(text))
+				gap.Facts = []string{strings.Join(is, ", ")}
+				c.gaps.Add(gap)
 				continue
 			}
 		case !coversRanges(was, is):

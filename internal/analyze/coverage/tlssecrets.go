@@ -8,11 +8,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
-const (
-	gapTLSSecretRemoved       result.GapCode = "tls-secret-removed"
-	gapCertificateHostRemoved result.GapCode = "certificate-host-removed"
-)
-
 // checkTLSSecrets reports the certificates that the manifests stop providing. This is no definite failure: something else
 // might create the Secret, and cert-manager by default keeps the Secret of a deleted Certificate.
 func (c *Comparison) checkTLSSecrets() {
@@ -24,16 +19,16 @@ func (c *Comparison) checkTLSSecrets() {
 		if lost.Gateway != nil && !c.Selects(c.Head.PodOf(lost.Gateway)) {
 			continue
 		}
-		gap := effect.Unknown(lost.Object, "No manifest provides TLS Secret %s after this change. Previously, %s provided the certificate. "+
-			"TLS handshakes fail once the Secret is missing or expired. Provide the Secret or, if something else does, use --accept REASON.",
+		gap := effect.Unknown("tls-secret-removed", lost.Object,
+			"No manifest provides TLS Secret %s after this change. Previously, %s provided the certificate. "+
+				"TLS handshakes fail once the Secret is missing or expired. Provide the Secret or, if something else does, use --accept REASON.",
 			lost.Secret(), describe(lost.Source.Object))
-		gap.Code = gapTLSSecretRemoved
 		if lost.Host != "" {
-			gap = effect.Unknown(lost.Object, "%s no longer covers %s, so clients that verify the certificate will reject it. "+
-				"Add the host to spec.dnsNames, or remove its routes.", describe(lost.Source.Object), lost.Host)
-			gap.Code = gapCertificateHostRemoved
+			gap = effect.Unknown("certificate-host-removed", lost.Object,
+				"%s no longer covers %s, so clients that verify the certificate will reject it. "+
+					"Add the host to spec.dnsNames, or remove its routes.", describe(lost.Source.Object), lost.Host)
 		}
 		gap.Field = lost.Field
-		c.gaps.Add(gap)
+		c.gaps.Add(effect.Bind(gap))
 	}
 }

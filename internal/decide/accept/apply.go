@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Paths converts the file names in a report to paths from the repository's root, so that an entry does not depend on the
@@ -162,77 +161,4 @@ func matchesClient(pattern, client string) bool {
 		return strings.HasPrefix(client, prefix)
 	}
 	return client == pattern || strings.HasPrefix(client, pattern+"@")
-}
-
-// unanalyzed is a reason why a comparison has no verdict.
-type unanalyzed struct {
-	names    []string // that an entry can use, the narrowest first
-	accepted **result.Acceptance
-	gap      result.Gap // zero for an invalid document or a resource with an unknown effect
-	digest   string     // of the changed resource
-}
-
-// entry returns the narrowest entry. Without a digest of its own, only its message distinguishes a gap from others of the same name.
-func (u *unanalyzed) entry() Name {
-	if u.gap.Digest != "" {
-		return Name{Text: u.names[0], Field: u.gap.Field, Digest: u.gap.Digest}
-	}
-	return Name{Text: u.names[0], Message: messageOf(&u.gap), Digest: u.digest}
-}
-
-func (u *unanalyzed) matches(entry Name) bool {
-	allows := func(wanted, actual string) bool { return wanted == "" || wanted == actual }
-	isReviewedVersion := u.gap.Digest != "" && entry.Digest == u.gap.Digest
-	// An entry with a message can predate the gap's digest, and has that of the resource.
-	hasOtherVersion := u.gap.Digest != "" && entry.Digest != "" && entry.Message == ""
-	hasMessage := entry.Message == "" || isSameMessage(entry.Message, messageOf(&u.gap))
-	return u.hasName(entry.Text) && allows(entry.Field, u.gap.Field) &&
-		(isReviewedVersion || !hasOtherVersion && hasMessage && allows(entry.Digest, u.digest))
-}
-
-func namesOf(object result.Ref) []string {
-	kind, _, _ := strings.Cut(object.Kind, ".")
-	name := strings.TrimPrefix(object.Namespace+"/"+object.Name, "/")
-	return []string{kind + "/" + name, object.Kind + "/" + name}
-}
-
-func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
-	digests := map[string]string{}
-	for i := range d.Inputs {
-		if in := &d.Inputs[i]; in.Digest != "" {
-			digests[namesOf(in.Head)[0]] = in.Digest
-		}
-	}
-	add := func(object result.Ref, file, text string, accepted **result.Acceptance) {
-		var names []string
-		if object.Kind == "File" {
-			file = cmp.Or(file, object.Name)
-		} else if object.Name != "" {
-			names = namesOf(object)
-		}
-		if file != "" {
-			names = append(names, paths(file))
-		}
-		if len(names) == 0 { // such as a limit of the search, which only its message identifies
-			names = []string{strings.TrimSpace(text)}
-		}
-		list = append(list, unanalyzed{names: names, accepted: accepted, digest: digests[names[0]]})
-	}
-	for i := range d.Diagnostics {
-		if x := &d.Diagnostics[i]; x.Blocking() {
-			add(x.Object, x.Source.File, x.Text, &x.Accepted)
-		}
-	}
-	for i := range d.Gaps {
-		if g := &d.Gaps[i]; g.Blocking() && !effect.IsFailedDownload(*g) { // an outage needs a retry
-			add(g.Object, g.Object.Source.File, g.Text, &g.Accepted)
-			list[len(list)-1].gap = *g
-		}
-	}
-	for i := range d.Inputs {
-		if in := &d.Inputs[i]; in.Unknown {
-			add(in.Ref(), in.Ref().Source.File, in.Text, &in.Accepted)
-		}
-	}
-	return list
 }

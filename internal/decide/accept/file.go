@@ -62,7 +62,7 @@ type Name struct {
 	Text string `yaml:"name"`
 	// Field limits an unanalyzed entry to one field of a resource.
 	Field string `yaml:"field,omitempty"`
-	// Message limits an unanalyzed entry to one reason for the missing verdict.
+	// Message is how earlier releases limited an unanalyzed entry to one cause; see matchesLegacy.
 	Message string `yaml:"message,omitempty"`
 	// Digest limits an unanalyzed entry to the reviewed version of the input.
 	Digest string `yaml:"digest,omitempty"`

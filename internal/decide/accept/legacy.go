@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -39,24 +40,69 @@ func upgradeEntry(stored Name, replacements []effect.Replacement, paths Paths) (
 	return entries
 }
 
-// retiredAdvice starts the final sentences of the messages that earlier releases stored, and that have since been reworded.
-var retiredAdvice = []string{
-	" The file appears to generate routes or policies.",
-	" Render the file, and pass the output with -f.",
-	" To check it, render the release with its real values",
-	" Check that clients can reach the load balancer,",
-	" If the manifests are generated, generate them",
-}
-
-// isSameMessage ignores retired advice, and sentences that a later release appended.
-func isSameMessage(stored, current string) bool {
-	for _, advice := range retiredAdvice {
-		stored, _, _ = strings.Cut(stored, advice)
+// matchesLegacy matches an entry of an earlier release, which identified a gap by its message and the digest of its resource.
+// If the gap had no resource or file, the message was the name.
+func (u *unanalyzed) matchesLegacy(entry Name) bool {
+	switch object := u.gap.Object; {
+	case !allows(entry.Digest, u.resourceDigest):
+		return false
+	case object.Name == "" && object.Source.File == "":
+		return describes(entry.Text, &u.gap)
+	case !slices.Contains(u.names, entry.Text):
+		return false
+	case entry.Message == "": // the digest of the resource does not include a part that has its own
+		return u.gap.Digest == "" || u.gap.Kind == result.Unread
 	}
-	return stored == current || strings.HasSuffix(stored, ".") && strings.HasPrefix(current, stored+" ")
+	return describes(entry.Message, &u.gap)
 }
 
-// hasName accounts for a gap without an object, whose name is its message.
-func (u *unanalyzed) hasName(stored string) bool {
-	return slices.Contains(u.names, stored) || u.gap.Object.IsZero() && isSameMessage(stored, u.names[0])
+var (
+	storedInputEdit  = regexp.MustCompile(`was added or changed, but| changed, but (its|some templates|mesh-audit cannot predict)`)
+	storedUnreadKind = regexp.MustCompile(`^cannot (?:list|get) ([a-z]+)\S*: `)
+)
+
+// describes reports whether a stored message has the cause and the facts of a gap. It never reads the gap's current text.
+func describes(message string, gap *result.Gap) bool {
+	switch code := storedCode(message); {
+	case slices.Contains(gap.Facts, effect.InputEdited):
+		return code == "" && storedInputEdit.MatchString(message)
+	case slices.Contains(gap.Facts, effect.InputRemoved):
+		return code == ""
+	case code != "":
+		return code == gap.Code && !slices.ContainsFunc(gap.Facts, func(fact string) bool { return !mentions(message, fact) })
+	}
+	resource := storedUnreadKind.FindStringSubmatch(message)
+	kind, _, _ := strings.Cut(strings.ToLower(gap.Object.Kind), ".")
+	plurals := []string{kind, kind + "s", kind + "es", strings.TrimSuffix(kind, "y") + "ies"}
+	return gap.Kind == result.Unread && resource != nil && slices.Contains(plurals, resource[1])
+}
+
+// storedCode returns the code for a stored message, or "". The first phrase decides, because a message can quote another.
+func storedCode(message string) (found result.GapCode) {
+	first := len(message)
+	for code, phrase := range storedPhrases {
+		if at := strings.Index(message, phrase); at >= 0 && at < first {
+			first, found = at, code
+		}
+	}
+	return found
+}
+
+// withStoredCode completes a gap from a snapshot or report of an earlier release. Only those lack both a code and facts.
+func withStoredCode(gap result.Gap) result.Gap {
+	if gap.Code == "" && gap.Facts == nil && gap.Kind != result.Unread {
+		gap.Code = storedCode(gap.Text)
+	}
+	return gap
+}
+
+// storedWord matches a name, host or number.
+var storedWord = regexp.MustCompile(`[\w*-]+(\.[\w*-]+)*`)
+
+// mentions reports whether a message contains a fact, and not only as part of a longer word.
+func mentions(message, fact string) bool {
+	words := func(text string) string {
+		return " " + strings.Join(append(storedWord.FindAllString(text, -1), ""), " ")
+	}
+	return strings.Contains(words(message), words(fact))
 }

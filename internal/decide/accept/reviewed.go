@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Acceptance files store the strings in this file, so their format must not change.
@@ -97,9 +96,7 @@ func editDigest(d *result.Diff, c *result.CallChange) string {
 		in := &d.Inputs[i]
 		isBackend := func(a result.Answer) bool { return strings.Contains(a.Service, "."+in.Head.Namespace+".svc.") }
 		isPolicy := strings.HasSuffix(in.Head.Kind, "Policy") || strings.HasSuffix(in.Head.Kind, "Authentication")
-		onlyTiming := len(in.Fields) > 0 && !slices.ContainsFunc(in.Fields, func(f result.FieldChange) bool {
-			return !slices.Contains([]string{"timeout", "retries"}, effect.RouteDetail(f.Path))
-		})
+		onlyTiming := len(in.Fields) > 0 && !slices.ContainsFunc(in.Fields, func(f result.FieldChange) bool { return !isTiming(f) })
 		if slices.Contains(c.Causes, in.ID) && (!onlyTiming || len(c.Causes) == 1) ||
 			isPolicy && slices.ContainsFunc(c.Before.AnsweredBy, isBackend) {
 			digests = append(digests, in.Digest)
@@ -158,15 +155,4 @@ func newRoutes(d *result.Diff) map[string][]string {
 		added[host] = slices.Compact(slices.Sorted(slices.Values(matches)))
 	}
 	return added
-}
-
-var lineNumber = regexp.MustCompile(`(\.(?:ya?ml|json|tpl)):\d+`)
-
-// messageOf returns the text of a gap without the line numbers, which unrelated edits change.
-// The reason why input is unreadable can differ between machines, so such a gap has no message.
-func messageOf(g *result.Gap) string {
-	if g.Kind == result.Unread || g.Object.IsZero() {
-		return ""
-	}
-	return strings.Join(strings.Fields(lineNumber.ReplaceAllString(g.Text, "$1")), " ")
 }

@@ -145,16 +145,31 @@ func fails(c *result.CallChange) bool {
 
 // requestsTo counts hosts, as the headline does, because the requests are only samples. It returns "" if no change matches.
 func requestsTo(d *result.Diff, matches func(*result.CallChange) bool, effect string) string {
+	if n := countHosts(d, matches); n > 0 {
+		return "requests to " + count(n, "host ", "hosts ") + effect
+	}
+	return ""
+}
+
+func countHosts(d *result.Diff, matches func(*result.CallChange) bool) int {
 	hosts := map[string]bool{}
 	for i := range d.Calls {
 		if c := &d.Calls[i]; matches(c) {
 			hosts[cmp.Or(c.Host, c.Call.Host)] = true
 		}
 	}
-	if len(hosts) == 0 {
-		return ""
+	return len(hosts)
+}
+
+// ReportedHosts counts the hosts whose requests match the first condition that fails.
+func ReportedHosts(d *result.Diff, conditions []Condition) int {
+	d = d.Unaccepted().Proven()
+	first := slices.IndexFunc(conditions, func(c Condition) bool { return c.match(d) != "" })
+	if first < 0 || conditions[first].text == "any" {
+		return 0
 	}
-	return "requests to " + count(len(hosts), "host ", "hosts ") + effect
+	blocks := Blocks(conditions[first : first+1])
+	return countHosts(d, func(c *result.CallChange) bool { return c.Fate != result.CallUnjudged && blocks(c) })
 }
 
 func differs(d *result.Diff) bool { return differences(d) != "" }

@@ -6,13 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // messages are formats for the subject of a trial and the reason that it does not pass.
@@ -27,6 +30,15 @@ var messages = map[render.Assumption]string{
 		"If it is already deployed, accept the change with --accept REASON. For Flux and Argo CD, you can instead add that path with -f.",
 	render.WithGatewayPods: "A Gateway in %s selects none of the installed gateways. If another repository installs its gateway, %s. " +
 		"Correct the Gateway's selector, or add its gateway with -f.",
+}
+
+var gapCodes = map[render.Assumption]result.GapCode{
+	render.SameInput:          "other-namespaces",
+	render.WithValues:         "with-values",
+	render.WithoutOverlays:    "without-paths",
+	render.WithoutUnconfirmed: "without-paths",
+	render.WithoutAdopted:     "without-adopted",
+	render.WithGatewayPods:    "with-gateway-pods",
 }
 
 const (
@@ -98,7 +110,12 @@ func (o Options) runTrial(ctx context.Context, t, values render.Trial, base, hea
 	if outcome == result.GatePassed {
 		return outcome, nil, nil
 	}
-	return outcome, []result.Gap{o.gapFor(t, reason)}, nil
+	gap := o.gapFor(t, reason)
+	gap.Digest = effect.Digest(gap.Code, accept.Version(d))
+	if hosts := gate.ReportedHosts(d, o.Conditions); hosts > 0 && outcome == result.GateFailed {
+		gap.Facts = append(gap.Facts, strconv.Itoa(hosts))
+	}
+	return outcome, []result.Gap{gap}, nil
 }
 
 func find(trials []render.Trial, a render.Assumption) (render.Trial, bool) {
@@ -116,6 +133,8 @@ func (o Options) gapFor(t render.Trial, reason string) result.Gap {
 		subject = strings.Join(t.Files, " or ")
 	}
 	gap := result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf(messages[t.Assumes], subject, reason)}
+	gap.Code = gapCodes[t.Assumes]
+	gap.Facts = slices.Clone(t.Files)
 	if file != "" {
 		gap.Object = result.Ref{Kind: "File", Name: file, Source: result.Source{File: file}}
 	}

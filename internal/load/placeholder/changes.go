@@ -110,7 +110,7 @@ func (x *index) providerGaps(before *index) (gaps []result.Gap) {
 	for _, p := range x.providers {
 		assumedBefore := !before.control.configKnown && slices.ContainsFunc(before.providers, func(q provider) bool { return q.name == p.name })
 		if !x.control.configKnown && !assumedBefore {
-			gaps = append(gaps, effect.Unknown(p.from, "Authorization provider %s cannot be checked, "+
+			gaps = append(gaps, effect.Unknown("unknown-provider", p.from, "Authorization provider %s cannot be checked, "+
 				"because the mesh configuration is not in the input. If the provider is undefined, "+
 				"istiod denies the requests that this policy matches.", p.name))
 		}
@@ -129,14 +129,15 @@ func (x *index) policyGaps(before *index, backends []*backend) (gaps []result.Ga
 			scope = ""
 		}
 		if x.listensOnUnknownPort(scope) && portField.MatchString(p.content()) {
-			gaps = append(gaps, effect.Unknown(p.ref, "This policy changed and refers to ports, "+
+			gaps = append(gaps, effect.Unknown("policy-ports", p.ref, "This policy changed and refers to ports, "+
 				"but the ports of some pods depend on a secret or missing value. Use --on with a cluster snapshot."))
 		}
 		if len(p.selector) > 0 && (before.hasWorkload(scope, p.selector) || x.hasWorkload(scope, p.selector)) {
 			continue
 		}
 		if owner := x.unknownPods(before, backends, scope, isNetworkPolicy); owner != "" {
-			gaps = append(gaps, effect.Unknown(p.ref, "This policy changed and may apply to the pods of %s.", owner))
+			gaps = append(gaps, effect.Unknown("policy-pods-missing", p.ref,
+				"This policy changed and may apply to the pods of %s.", effect.Wording(owner)))
 		}
 	}
 	return gaps
@@ -215,7 +216,7 @@ func InjectorGaps(base, head *snapshot.Snapshot) []result.Gap {
 		ns := &head.Namespaces[i]
 		previous, revision := snapshot.Find(base.Namespaces, ns.Key()), requestedRevision(ns.Labels)
 		if previous != nil && before[requestedRevision(previous.Labels)] && revision != "" && !after[revision] {
-			gaps = append(gaps, effect.Unknown(ns.Ref(),
+			gaps = append(gaps, effect.Unknown("namespace-revision", ns.Ref(),
 				"No istiod in the input serves revision %s. "+
 					"Unless that revision is installed separately, new pods in this namespace get no sidecar.", revision))
 		}
@@ -236,7 +237,8 @@ func workloadRevisionGaps(base, head *snapshot.Snapshot, before, after map[strin
 		key, revision := inventory.WorkloadOf(pod), podRevision(pod)
 		if pod.Assumed && served[key] && revision != "" && !after[revision] && namespaceRevision(head, pod) == "" {
 			served[key] = false // one gap for all replicas
-			gaps = append(gaps, effect.Unknown(result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Source: pod.Source},
+			gaps = append(gaps, effect.Unknown("workload-revision",
+				result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Source: pod.Source},
 				"No istiod in the input serves revision %s. "+
 					"Unless that revision is installed separately, this workload's new pods get no working proxy.",
 				revision))

@@ -59,15 +59,14 @@ func PlaceAsDeployed(mesh *snapshot.Snapshot, revisions ...*load.Result) {
 }
 
 func placementGap(u unit, namespaces []string) result.Gap {
-	problem := "The input does not specify a namespace for " + u.path
+	const problem = "The input does not specify a namespace for %s"
 	if len(namespaces) == 1 {
 		return result.Gap{Kind: result.Assumed, Counted: true, Text: fmt.Sprintf(
-			"%s. mesh-audit assumes namespace %s, which has the same resources. To override, %s", problem, namespaces[0], namespaceAdvice)}
+			problem+". mesh-audit assumes namespace %s, which has the same resources. To override, %s", u.path, namespaces[0], namespaceAdvice)}
 	}
-	gap := effect.Unknown(result.Ref{}, "%s, and several namespaces have the same resources: %s. To select one, %s",
-		problem, strings.Join(namespaces, ", "), namespaceAdvice)
-	gap.Code = gapAmbiguousNamespace
-	return gap
+	return effect.Unknown(gapAmbiguousNamespace, result.Ref{},
+		problem+", and several namespaces have the same resources: %s. To select one, %s",
+		u.path, strings.Join(namespaces, ", "), effect.Wording(namespaceAdvice))
 }
 
 // moveCustomResources assumes that other tools' resources, whose files are not recorded, are deployed with the rest.

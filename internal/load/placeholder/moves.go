@@ -1,7 +1,6 @@
 package placeholder
 
 import (
-	"fmt"
 	"path"
 	"slices"
 
@@ -29,12 +28,19 @@ func Moves(base, head *load.Result) (objects []load.Object, gaps []result.Gap) {
 			return
 		}
 		first := refOf(moved[0])
-		names := first.Kind + " " + path.Join(first.Namespace, first.Name)
+		name := first.Kind + " " + path.Join(first.Namespace, first.Name)
+		const problem = "Requests fail without resources that are no longer in the input "
+		gap := effect.Unknown("resources-moved", cause, problem+"(%s). %s", name, effect.Wording(explanation))
 		if len(moved) > 1 {
-			names += fmt.Sprintf(" and %d more", len(moved)-1)
+			gap = effect.Unknown(gap.Code, cause, problem+"(%s and %d more). %s", name, len(moved)-1, effect.Wording(explanation))
+		}
+		var keys []any
+		for _, o := range moved {
+			ref := refOf(o)
+			keys = append(keys, ref.Kind, ref.Namespace, ref.Name)
 		}
 		objects, removed = append(objects, moved...), slices.DeleteFunc(removed, mayHave)
-		gaps = append(gaps, effect.Unknown(cause, "Requests fail without resources that are no longer in the input (%s). %s", names, explanation))
+		gaps = append(gaps, effect.Bind(gap, keys...))
 	}
 	for _, r := range sources {
 		claim(r.Object, "They might have moved to this "+noun(&r)+", which was not rendered."+remedy(&r), func(o load.Object) bool {

@@ -22,7 +22,7 @@ func ForUnreadNamespaces(base, head *snapshot.Snapshot) (*load.Result, []result.
 	for _, r := range x.references[len(known):] {
 		if !slices.ContainsFunc(known, func(k reference) bool { return k.service == r.service && k.port == r.port }) {
 			known = append(known, r)
-			gaps = append(gaps, effect.Unknown(r.from,
+			gaps = append(gaps, effect.Unknown("unread-namespace", r.from,
 				"The new route destination %s/%s cannot be checked, because only namespace %s was read.",
 				r.service.Namespace, r.service.Name, head.Partial))
 		}

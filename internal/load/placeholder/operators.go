@@ -20,9 +20,9 @@ func (x *index) operatorGaps(before *index, kept []*backend) (gaps []result.Gap)
 		removed := slices.IndexFunc(before.files.CustomResources, mayCreate)
 		if used >= 0 && removed >= 0 && !slices.ContainsFunc(x.files.CustomResources, mayCreate) {
 			resource := before.files.CustomResources[removed]
-			gaps = append(gaps, effect.Unknown(x.references[used].from,
+			gaps = append(gaps, effect.Bind(effect.Unknown("operator-service", x.references[used].from,
 				"The change removes or renames %s %s/%s, whose operator might create Service %s. This resource still refers to that Service.",
-				resource.Kind, resource.Namespace, resource.Name, b.key.Name))
+				resource.Kind, resource.Namespace, resource.Name, b.key.Name)))
 		}
 	}
 	return gaps

@@ -87,7 +87,7 @@ func (x *index) droppedPortGaps(before *index, backends []*backend) (gaps []resu
 			sameRoute := func(old reference) bool { return old.service == b.key && compareRefs(old.from, r.from) == 0 }
 			if b.service == nil && omitsPort(r) && slices.ContainsFunc(before.references, sameRoute) &&
 				!slices.ContainsFunc(before.references, omitsPort) {
-				gaps = append(gaps, effect.Unknown(r.from,
+				gaps = append(gaps, effect.Unknown("route-port-removed", r.from,
 					"The route no longer specifies a port, so requests can fail if Service %s/%s has several ports. "+
 						"That Service is not in the input. Specify the port in the route, or add the Service with -f.", b.key.Namespace, b.key.Name))
 			}

@@ -95,8 +95,9 @@ func (v hostValues) replacedHostGaps(base, head *load.Result) (gaps []result.Gap
 		for _, host := range after[key] {
 			replaces := func(old string) bool { return v.expand(old) == v.expand(host) && !slices.Contains(after[key], old) }
 			if strings.Contains(host, "var-unset-") && slices.ContainsFunc(before[key], replaces) {
-				gaps = append(gaps, effect.Unknown(refOf(o), "The change replaces a host with %s, which contains an unset variable. "+
-					"Use --var KEY=VALUE to set it.", host))
+				gaps = append(gaps, effect.Unknown("variable-in-host", refOf(o),
+					"The change replaces a host with %s, which contains an unset variable. "+
+						"Use --var KEY=VALUE to set it.", host))
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func WaypointGaps(base, head *snapshot.Snapshot) (gaps []result.Gap) {
 	}
 	for i := range head.Routing {
 		if gateway := &head.Routing[i]; gateway.IsWaypoint() && !known[gateway.Labels[revisionLabel]] {
-			gaps = append(gaps, effect.Unknown(gateway.Ref(), "No istiod in the input serves revision %s. "+
+			gaps = append(gaps, effect.Unknown("waypoint-revision", gateway.Ref(), "No istiod in the input serves revision %s. "+
 				"Unless that revision is installed separately, this waypoint will not be deployed.", gateway.Labels[revisionLabel]))
 		}
 	}

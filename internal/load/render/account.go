@@ -98,9 +98,9 @@ func hasMeshResources(file source.Path) bool {
 func UnanalyzedGaps(before, after []Unanalyzed, seesRemovals bool, mayAffect func(*Unanalyzed) bool) (gaps []result.Gap) {
 	position := map[any]int{}
 	// report returns the object whose digest includes the part.
-	report := func(part Unanalyzed, verb string) result.Ref {
+	report := func(part Unanalyzed, fact, verb string) result.Ref {
 		id := [4]string{part.Object.Kind, part.Object.Namespace, part.Object.Name}
-		gap := result.Gap{Kind: result.Unmodelled, Object: part.Object, Text: part.Reason, Code: part.code}
+		gap := result.Gap{Kind: result.Unmodelled, Object: part.Object, Text: part.Reason, Code: part.code, Facts: []string{fact}}
 		switch {
 		case part.Scope == affectsOtherEnvironment:
 			return part.Object
@@ -133,12 +133,12 @@ func UnanalyzedGaps(before, after []Unanalyzed, seesRemovals bool, mayAffect fun
 	added, removed := changedParts(before, after)
 	versions, removals := map[result.Ref][]string{}, map[result.Ref][]string{}
 	for _, part := range added {
-		object := report(part, "added or changed")
+		object := report(part, effect.InputEdited, "added or changed")
 		versions[object] = append(versions[object], part.Digest)
 	}
 	for _, part := range removed {
 		if seesRemovals && (part.Scope != AffectsNothing || part.Owner != "") {
-			object := report(part, "removed or replaced")
+			object := report(part, effect.InputRemoved, "removed or replaced")
 			removals[object] = append(removals[object], "-"+part.Digest)
 		}
 	}

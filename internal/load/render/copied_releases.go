@@ -25,7 +25,7 @@ func (r *run) recordInstallers(ctx context.Context) {
 		r.survey.Installers = slices.Clone(all)
 	}
 	r.out.Summary.scripted = map[string]bool{}
-	r.out.Summary.legacyFlags = map[string][]string{}
+	r.out.Summary.legacyFlags = map[string][]helm.Parameter{}
 	for _, installer := range all {
 		for chart := range installer.namespaces {
 			r.out.Summary.scripted[chart] = true
@@ -76,7 +76,7 @@ func (r *run) compareWithSettings(ctx context.Context, installer *Installer) (is
 			r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, Unanalyzed{Owner: part.Owner, Digest: part.Digest})
 			part.Digest = "the same resources"
 		}
-		r.recordLegacyFlags(installer, part.Owner, part.Object)
+		r.recordLegacyFlags(ctx, e, installer.computed, part.Object)
 	}
 	if !isDeclared {
 		part.Reason, part.warning = "", part.Subject+" was added or changed, but its values are not checked, because it is not in "+advice

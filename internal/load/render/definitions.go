@@ -2,7 +2,6 @@ package render
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -46,8 +45,10 @@ func CompareDefinitions(base, head *Summary) (gaps []result.Gap) {
 			hiddenRemovals = append(hiddenRemovals, ref)
 		} else if i := slices.IndexFunc(after, func(d Definition) bool { return isHiddenChange(d, used, before) }); i >= 0 {
 			ref.Source = after[i].Source
-			gaps = append(gaps, effect.Unknown(ref, "This resource was added or changed, but it was not analyzed, because a resource "+
-				"with the same name at %s overrides it. Rename one of the resources, or skip the unused copy with --exclude.", used.Source))
+			gaps = append(gaps, effect.Bind(effect.Unknown("definition-overridden", ref,
+				"This resource was added or changed, but it was not analyzed, because a resource "+
+					"with the same name at %s overrides it. Rename one of the resources, or skip the unused copy with --exclude.",
+				effect.Wording(used.Source.String())), after[i].Digest))
 		}
 	}
 	if len(hiddenRemovals) > 0 {
@@ -79,8 +80,14 @@ func isHiddenChange(d, used Definition, before []Definition) bool {
 func hiddenRemovalGap(resources []result.Ref) result.Gap {
 	text := "The change removes one definition of this resource, but the input contains another definition. " +
 		"The resource therefore still appears to exist, and the effect of the removal was not analyzed."
+	var total, names []any
 	if len(resources) > 1 {
-		text += fmt.Sprintf(" In total, %d resources have this problem.", len(resources))
+		text += " In total, %d resources have this problem."
+		total = append(total, len(resources))
 	}
-	return effect.Unknown(resources[0], "%s Select one environment with -f or -k, or skip copies that are not deployed with --exclude.", text)
+	for _, r := range resources {
+		names = append(names, r.Kind, r.Namespace, r.Name)
+	}
+	text += " Select one environment with -f or -k, or skip copies that are not deployed with --exclude."
+	return effect.Bind(effect.Unknown("definition-removed", resources[0], text, total...), names...)
 }

@@ -1,12 +1,14 @@
 package render
 
 import (
+	"context"
 	"maps"
 	"path"
 	"regexp"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
@@ -30,7 +32,7 @@ func (c *Change) Replacements(current []result.Gap) (list []effect.Replacement) 
 	for _, old := range UnanalyzedGaps(before, after, c.SeesRemovals, c.MayAffect) {
 		successors := slices.DeleteFunc(slices.Clone(current), func(g result.Gap) bool {
 			isCovered := g.Code == unevaluatedCode && slices.Contains(covered[old.Object], g.Object.Name)
-			isSame := g.Object == old.Object && (g.Code == unevaluatedCode || g.Text == old.Text)
+			isSame := g.Object == old.Object && (g.Code == unevaluatedCode || slices.Equal(g.Facts, old.Facts))
 			return g.Code != old.Code || !isSame && !isCovered
 		})
 		list = append(list, effect.Replacement{Old: old, New: successors})
@@ -109,21 +111,25 @@ func (s *Summary) recordLegacyCommands(first *Installer) {
 	}
 }
 
-// recordLegacyFlags records both versions of each edited flag whose value is known only when the script runs.
-func (r *run) recordLegacyFlags(installer *Installer, owner string, script result.Ref) {
-	summary := &r.out.Summary
-	var now []string
-	for _, flag := range installer.computed {
-		now = append(now, source.Digest(flag))
-	}
-	summary.legacyFlags[owner] = now
+// recordLegacyFlags records both versions of each edited flag whose value is known only when the script runs,
+// unless neither a text nor false would affect the release.
+func (r *run) recordLegacyFlags(ctx context.Context, e *entry, flags []helm.Parameter, script result.Ref) {
+	owner := e.release.digest()
+	r.out.Summary.legacyFlags[owner] = flags
 	if r.Base == nil {
 		return
 	}
-	before := r.Base.legacyFlags[owner]
-	for _, digest := range slices.Concat(now, before) {
-		if slices.Contains(now, digest) != slices.Contains(before, digest) {
-			summary.addLegacy(Unanalyzed{Object: script, Owner: owner, Digest: digest, Reason: "A flag changed."})
+	before, existed := r.Base.legacyFlags[owner]
+	identity := func(p helm.Parameter) string { return p.Name + "=" + shellVariable.ReplaceAllString(p.Value, "$1$2$3") }
+	for _, p := range append(effect.Unmatched(flags, before, identity), effect.Unmatched(before, flags, identity)...) {
+		hasEffect := func(value string) bool {
+			inline, err := (&helm.Values{Parameters: []helm.Parameter{{Name: p.Name, Value: value}}}).Resolve()
+			trial := *e.release
+			trial.Values = append(slices.Clone(trial.Values), DeclaredValues{Inline: inline})
+			return err != nil || !r.hasSameResources(ctx, e, e.path, &trial)
+		}
+		if existed && !credentialName.MatchString(p.Name) && (hasEffect(source.Placeholder(p.Name)) || hasEffect("false")) {
+			r.out.Summary.addLegacy(Unanalyzed{Object: script, Owner: owner, Digest: source.Digest(p), Reason: "A flag changed."})
 		}
 	}
 }

@@ -150,8 +150,10 @@ func (s *step) reportVersions(in *installation) {
 			s.reportDownload(s.object, chart.Name, chart.Repository,
 				fmt.Errorf("%w. The local copy %s was used instead", err, chart.Path), download.IsTemporary(err) && !isPinned)
 			if !isPinned && s.store.IsNew(chart.Reference) {
-				s.gaps = append(s.gaps, effect.Unknown(s.object, "The release now uses chart %s %s, which might differ from the local copy %s. "+
-					"Publish the chart first, or supply that exact version with --chart-dir.", chart.Name, chart.Selector(), chart.Path))
+				s.gaps = append(s.gaps, effect.Bind(effect.Unknown("local-chart-version", s.object,
+					"The release now uses chart %s %s, which might differ from the local copy %s. "+
+						"Publish the chart first, or supply that exact version with --chart-dir.", chart.Name, chart.Selector(),
+					effect.Wording(chart.Path.String()))))
 			}
 		}
 		if chart.IsExact() || chart.Resolved == "" {

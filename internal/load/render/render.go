@@ -153,8 +153,8 @@ type Summary struct {
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
 
 	store          *helm.Store
-	legacyFlags    map[string][]string // digests by release
-	specDigests    *sync.Map           // by a controller's text
+	legacyFlags    map[string][]helm.Parameter // by release
+	specDigests    *sync.Map                   // by a controller's text
 	served         map[string]bool
 	sync           *syncState
 	output         []byte // of Settings.Generator

@@ -188,6 +188,9 @@ func (s *step) keepBaseOnFailure() {
 	}
 }
 
+// acceptanceFile matches the files that store digests, and so cannot be part of one.
+var acceptanceFile = regexp.MustCompile(`(?m)^kind: AcceptedChange\s`)
+
 // inputDigest covers the controller, the paths that it refers to, and the directories.
 func (s *step) inputDigest(dirs ...source.Path) string {
 	contents := []any{s.spec}
@@ -197,7 +200,9 @@ func (s *step) inputDigest(dirs ...source.Path) string {
 			if err != nil {
 				data, _ = file.ReadRaw(userfile.Config) // an unreadable file counts as empty
 			}
-			contents = append(contents, source.Digest(data))
+			if !acceptanceFile.Match(data) {
+				contents = append(contents, source.Digest(data))
+			}
 		}
 		return true
 	}

@@ -90,6 +90,7 @@ func (r *run) checkSync(roots []*entry, steps []*step) {
 		gap := result.Gap{Kind: result.Assumed, Object: change.object, Counted: true, Text: change.text}
 		if (hasOthers || removesOthers && change.addsOrEdits) && !change.harmless {
 			gap.Kind, gap.Counted, gap.Blocks = result.Unmodelled, false, result.BlocksRequests
+			gap.Code = "unapplied-change"
 			gap.Text += " The rest of the change is deployed without it, and that state was not analyzed. Make it a separate change."
 		}
 		change.step.gaps = append(change.step.gaps, gap)

@@ -151,15 +151,16 @@ func RenamedVariables(base, head *Summary) (assignments []string, gaps []result.
 	removed, added := effect.Unmatched(base.Unset, head.Unset, strings.Clone), effect.Unmatched(head.Unset, base.Unset, strings.Clone)
 	for i := range min(len(removed), len(added)) {
 		assignments = append(assignments, added[i]+"="+source.Placeholder(removed[i]))
-		gaps = append(gaps, effect.Unknown(result.Ref{Kind: "Variable", Name: added[i]},
-			"This variable replaces %s, and requests might fail if their values differ. Set both with --var KEY=VALUE.", removed[i]))
+		gaps = append(gaps, effect.Bind(effect.Unknown("variable-renamed", result.Ref{Kind: "Variable", Name: added[i]},
+			"This variable replaces %s, and requests might fail if their values differ. Set both with --var KEY=VALUE.", removed[i])))
 	}
 	paired := len(assignments)
 	for _, name := range slices.Concat(added[paired:], removed[paired:]) {
 		if value := cmp.Or(head.literalIn(base, name), base.literalIn(head, name)); value != "" {
 			assignments = append(assignments, name+"="+value)
-			gaps = append(gaps, effect.Unknown(result.Ref{Kind: "Variable", Name: name}, "One revision has this variable where the other "+
-				"has a literal value, and requests might fail if they differ. Set it with --var %s=VALUE.", name))
+			gaps = append(gaps, effect.Unknown("variable-or-literal", result.Ref{Kind: "Variable", Name: name},
+				"One revision has this variable where the other "+
+					"has a literal value, and requests might fail if they differ. Set it with --var %s=VALUE.", name))
 		}
 	}
 	return assignments, gaps
@@ -240,9 +241,9 @@ func (r *run) checkUndefinedVariables(roots []*entry, steps []*step) {
 	for _, s := range affected {
 		names := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.substitution.undefined))), ", ")
 		if r.Base != nil && !r.Base.hasUndefined {
-			s.gaps = append(s.gaps, effect.Unknown(s.object, "The change uses undefined Flux variables: %s. "+
+			s.gaps = append(s.gaps, effect.Bind(effect.Unknown("undefined-variables", s.object, "The change uses undefined Flux variables: %s. "+
 				"Since kustomize-controller 1.9, that fails the whole Kustomization. "+
-				"Define each variable, give it a default as in ${NAME:=value}, or escape it as $${NAME}.", names))
+				"Define each variable, give it a default as in ${NAME:=value}, or escape it as $${NAME}.", names)))
 		} else {
 			s.assume("undefined Flux variables are assumed to be empty, as before kustomize-controller 1.9: %s", names)
 		}

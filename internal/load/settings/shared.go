@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -38,9 +39,11 @@ func (c *comparison) guardInputs(ctx context.Context, sides *input.Sides, traffi
 		}
 		warn("--traffic", name, unchecked)
 		if c.fromBase && c.removesLines(name) && modified(":(exclude)"+name) {
-			sides.SettingsGaps = append(sides.SettingsGaps, c.blockingGap(name,
+			gap := effect.Unknown("traffic-records-removed", c.fileRef(name),
 				"The change removes records from this traffic file, which could hide failures that the rest of the change causes. "+
-					"Update the traffic file in a separate change."))
+					"Update the traffic file in a separate change.")
+			records, _ := userfile.Read(name, userfile.Data) // reading the traffic reports the error
+			sides.SettingsGaps = append(sides.SettingsGaps, effect.Bind(gap, strings.ReplaceAll(string(records), "\r", "")))
 		}
 	}
 	if c.fromBase && sides.BaseInput != nil {
@@ -67,10 +70,9 @@ func (c *comparison) removesLines(name string) bool {
 	return false
 }
 
-func (c *comparison) blockingGap(name, text string) result.Gap {
+func (c *comparison) fileRef(name string) result.Ref {
 	at := c.places.At(result.Source{File: name})
-	file := result.Ref{Kind: "File", Name: at.File, Source: at}
-	return result.Gap{Kind: result.Unmodelled, Object: file, Blocks: result.BlocksRequests, Text: text}
+	return result.Ref{Kind: "File", Name: at.File, Source: at}
 }
 
 // has reports whether the side's revision contains a path that is relative to the current directory.
@@ -98,8 +100,9 @@ func (c *comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
 			dropped = name != ""
 		}
 		if dropped {
-			gaps = append(gaps, c.blockingGap(c.Head.Name, "The environment no longer includes "+name+
-				", but that path still exists and was not analyzed. If its manifests are no longer deployed, delete them in the same change."))
+			gap := effect.Unknown("path-not-included", c.fileRef(c.Head.Name), "The environment no longer includes %s, "+
+				"but that path still exists and was not analyzed. If its manifests are no longer deployed, delete them in the same change.", name)
+			gaps = append(gaps, effect.Bind(gap))
 		}
 	}
 	return gaps

@@ -80,6 +80,19 @@ func UntracedEdits(before, after map[string]string, isTraced bool) (unmodeled, u
 	return unmodeled, unverifiable
 }
 
+// FirstListenerEdit returns the annotation that earlier releases named for all edits of the annotations that Reads accepts,
+// or "" if they reported none. Their acceptance files contain only that name.
+func FirstListenerEdit(before, after map[string]string) string {
+	for _, name := range slices.Concat(slices.Sorted(maps.Keys(after)), slices.Sorted(maps.Keys(before))) {
+		old, now := before[name], after[name]
+		isEdited := isOff(old) != isOff(now) || !isOff(now) && old != now && !strings.Contains(name, "cert")
+		if isEdited && Reads(name) && !hasRow(name) && !healthCheckPort.MatchString(name) {
+			return name
+		}
+	}
+	return ""
+}
+
 func isOff(value string) bool { return slices.Contains([]string{"", "false", "off", "none"}, value) }
 
 func isModeled(name string, annotations map[string]string) bool {

@@ -8,10 +8,34 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
+// Wording is an argument of Unknown that does not identify the gap, such as advice or a line number.
+type Wording string
+
 // Unknown returns the gap for a part of a change whose effect is unknown. It keeps a check of requests from passing.
-func Unknown(object result.Ref, format string, args ...any) result.Gap {
-	return result.Gap{Kind: result.Unmodelled, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(format, args...)}
+//
+// Acceptance files depend on the code and on the arguments, except those of type Wording. The format can change freely.
+func Unknown(code result.GapCode, object result.Ref, format string, args ...any) result.Gap {
+	gap := result.Gap{Kind: result.Unmodelled, Code: code, Object: object, Blocks: result.BlocksRequests, Text: fmt.Sprintf(format, args...)}
+	for _, arg := range args {
+		if _, isWording := arg.(Wording); !isWording {
+			gap.Facts = append(gap.Facts, fmt.Sprint(arg))
+		}
+	}
+	return gap
 }
+
+// Bind states that a gap's facts and the values identify the edit, so that accepting the gap covers only that edit.
+// Without it, an acceptance depends on the gap's object if the change edits that, and otherwise on all edited resources.
+func Bind(gap result.Gap, values ...any) result.Gap {
+	gap.Digest = Digest(gap.Code, gap.Facts, values)
+	return gap
+}
+
+// The gap for a change of input that no reader evaluates has one of these as its only fact.
+const (
+	InputEdited  = "input edited"
+	InputRemoved = "input removed"
+)
 
 // SetDigests binds each gap to the versions of its object's unanalyzed parts, so that accepting the gap covers no later edit.
 func SetDigests(gaps []result.Gap, versions map[result.Ref][]string) {
@@ -45,8 +69,8 @@ func (g *Gaps) Add(gap result.Gap) {
 }
 
 // Block records the result of Unknown.
-func (g *Gaps) Block(object result.Ref, format string, args ...any) {
-	g.Add(Unknown(object, format, args...))
+func (g *Gaps) Block(code result.GapCode, object result.Ref, format string, args ...any) {
+	g.Add(Unknown(code, object, format, args...))
 }
 
 // Unmatched returns the items of one revision whose key is not that of any item in the other revision.

@@ -8,13 +8,11 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
-const downloadKind = "Download"
-
 // FailedDownload describes a chart or remote resource that could not be downloaded. Every report lists these gaps.
 // A temporary failure blocks all checks, so that an outage cannot turn a failure into a pass.
 func FailedDownload(name string, declared result.Source, text string, isTemporary bool) result.Gap {
-	object := result.Ref{Kind: downloadKind, Name: name, Source: declared}
-	gap := result.Gap{Kind: result.Unmodelled, Object: object, All: true, Counted: true, Text: text}
+	object := result.Ref{Kind: "Download", Name: name, Source: declared}
+	gap := result.Gap{Kind: result.Unmodelled, Code: failedDownloadCode, Object: object, All: true, Counted: true, Text: text}
 	if isTemporary {
 		gap.Blocks, gap.Text = result.BlocksAll, text+" The failure might be temporary, so retry the command."
 	}
@@ -22,12 +20,22 @@ func FailedDownload(name string, declared result.Source, text string, isTemporar
 }
 
 // IsFailedDownload recognizes the result of FailedDownload.
-func IsFailedDownload(gap result.Gap) bool { return gap.Object.Kind == downloadKind }
+func IsFailedDownload(gap result.Gap) bool { return gap.Code == failedDownloadCode }
+
+// MarkStoredDownloads adds the code to the failed downloads in a snapshot or report of an earlier release.
+func MarkStoredDownloads(gaps []result.Gap) {
+	for i := range gaps {
+		if gaps[i].Code == "" && gaps[i].Object.Kind == "Download" {
+			gaps[i].Code = failedDownloadCode
+		}
+	}
+}
 
 // The codes of the gaps in this file.
 const (
-	SecretNumberCode result.GapCode = "secret-number"
-	droppedPathsCode result.GapCode = "dropped-paths"
+	failedDownloadCode result.GapCode = "failed-download"
+	SecretNumberCode   result.GapCode = "secret-number"
+	droppedPathsCode   result.GapCode = "dropped-paths"
 )
 
 // SecretNumber describes a field of a route or policy, such as spec.http[0].timeout, that was rendered from a placeholder number.
@@ -59,9 +67,9 @@ func RouteDetail(field string) string {
 
 // DroppedPaths describes paths of a gateway's host that lose their route to a Service, so that the default backend receives them.
 func DroppedPaths(service result.Ref, host string, paths []string, backend string) result.Gap {
-	gap := Unknown(service, "requests for %s on %s now reach %s instead of %s.%s. The default route's backend might not serve them.",
-		strings.Join(paths, ", "), host, strings.TrimSuffix(backend, ".svc.cluster.local"), service.Name, service.Namespace)
-	gap.Code = droppedPathsCode
+	gap := Unknown(droppedPathsCode, service,
+		"requests for %s on %s now reach %s instead of %s. The default route's backend might not serve them.",
+		strings.Join(paths, ", "), host, strings.TrimSuffix(backend, ".svc.cluster.local"), service.Name+"."+service.Namespace)
 	gap.Digest = Digest(host, paths, backend)
 	return gap
 }
