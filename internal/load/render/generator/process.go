@@ -40,14 +40,13 @@ func hasResource(text []byte) bool {
 func (r *Runner) execute(ctx context.Context, run Run, dir string) ([]byte, error) {
 	ctx, stop := context.WithTimeoutCause(ctx, r.Timeout, fmt.Errorf("did not finish within %s (see --timeout)", r.Timeout))
 	defer stop()
-	cmd := shellCommand(ctx, run.Command)
+	cmd := shellCommand(run.Command)
 	cmd.Dir = dir
 	cmd.Env = append(withoutRepository(cmd.Environ()), Variable+"="+run.Environment)
-	cmd.Cancel = func() error { return killAll(cmd.Process) }
 	cmd.WaitDelay = stderrDelay
 	stderr := &tail{}
 	cmd.Stderr = stderr
-	output, err := r.capture(cmd)
+	output, err := r.capture(ctx, cmd)
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return nil, ctx.Err()
@@ -65,17 +64,33 @@ func (r *Runner) execute(ctx context.Context, run Run, dir string) ([]byte, erro
 	return nil, &Error{run, err, lastLines(stderr.data)}
 }
 
+// processTree is a running command and the processes that it starts.
+type processTree struct {
+	wait func() error // for the command itself
+	stop func()       // ends all of them; safe to call repeatedly and concurrently
+}
+
+// startGroup starts a command whose processes killAll can find.
+func startGroup(cmd *exec.Cmd) (processTree, error) {
+	stop := func() { _ = killAll(cmd.Process) } // usually, no process is left
+	return processTree{wait: cmd.Wait, stop: stop}, cmd.Start()
+}
+
 // capture returns the standard output of a command that succeeds.
-func (r *Runner) capture(cmd *exec.Cmd) ([]byte, error) {
+func (r *Runner) capture(ctx context.Context, cmd *exec.Cmd) ([]byte, error) {
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer reader.Close() //nolint:errcheck // only read
 	cmd.Stdout = writer
-	if err := errors.Join(cmd.Start(), writer.Close()); err != nil {
+	tree, err := startTree(cmd)
+	_ = writer.Close() // the command has its own copy
+	if err != nil {
 		return nil, err
 	}
+	defer tree.stop()
+	defer context.AfterFunc(ctx, tree.stop)()
 	var output []byte
 	var readErr error
 	read := make(chan struct{})
@@ -83,11 +98,10 @@ func (r *Runner) capture(cmd *exec.Cmd) ([]byte, error) {
 		defer close(read)
 		output, readErr = userfile.ReadRawStream(reader, r.MaxBytes)
 		if readErr != nil {
-			_ = killAll(cmd.Process) // it might have ended
+			tree.stop()
 		}
 	}()
-	defer killAll(cmd.Process) //nolint:errcheck // usually, no process is left
-	err = cmd.Wait()
+	err = tree.wait()
 	if errors.Is(err, exec.ErrWaitDelay) { // a background process has only standard error, or is noticed below
 		err = nil
 	}

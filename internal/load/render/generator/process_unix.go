@@ -3,7 +3,6 @@
 package generator
 
 import (
-	"context"
 	"os"
 	"os/exec"
 	"syscall"
@@ -11,10 +10,10 @@ import (
 
 // shellCommand fails if any step fails, because partial output looks like deleted resources. Not every sh has pipefail.
 // The command gets its own session, so that it cannot wait for a terminal and its processes can be stopped together.
-func shellCommand(ctx context.Context, text string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", text)
+func shellCommand(text string) *exec.Cmd {
+	cmd := exec.Command("bash", "-e", "-o", "pipefail", "-c", text)
 	if cmd.Err != nil {
-		cmd = exec.CommandContext(ctx, "/bin/sh", "-e", "-c", text)
+		cmd = exec.Command("/bin/sh", "-e", "-c", text)
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	return cmd

@@ -1,7 +1,6 @@
 package generator
 
 import (
-	"context"
 	"os"
 	"os/exec"
 	"strconv"
@@ -9,8 +8,8 @@ import (
 )
 
 // shellCommand passes the text unchanged, because cmd.exe does not follow the usual quoting rules.
-func shellCommand(ctx context.Context, text string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "cmd.exe")
+func shellCommand(text string) *exec.Cmd {
+	cmd := exec.Command("cmd.exe")
 	cmd.SysProcAttr = &syscall.SysProcAttr{CmdLine: `cmd.exe /d /s /c "` + text + `"`}
 	return cmd
 }
