@@ -44,6 +44,9 @@ func newRun(m *mesh.Mesh, o Options, base *Computation) *run {
 	if o.Costs && base == nil {
 		r.costs = cost.NewLedger(restOf)
 	}
+	if o.Details {
+		out.ObjectsFormat = objectsFormat
+	}
 	r.listObjects = sync.OnceValue(func() (err error) {
 		switch {
 		case o.Brief && !o.Details:
@@ -107,3 +110,6 @@ func (r *run) all() (*Computation, error) {
 	c.excluded = r.excluded
 	return c, r.listObjects()
 }
+
+// objectsFormat is the last snapshot format that changed what is read from a manifest.
+const objectsFormat = 12

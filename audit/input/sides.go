@@ -140,7 +140,6 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	defer stopRemotes()
 	defer func() {
 		if err == nil {
-			alignNativeSidecarPorts(base, head)
 			c.addIdleClients(base, head)
 			base.dropUnmatchedCronJobPods(head)
 			head.dropUnmatchedCronJobPods(base)
@@ -150,6 +149,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 			err = c.join(ctx, base, head)
 		}
 		if err == nil {
+			c.alignWithEarlierRelease(base, head)
 			err = c.deleteInRemotes(head)
 		}
 	}()

@@ -25,6 +25,8 @@ type Audit struct {
 	Idle        []Idle       `json:"idle,omitempty"`        // resources that affect no proxy; the list may be incomplete
 	Diagnostics []Diagnostic `json:"diagnostics,omitempty"` // input that could not be used
 	Objects     []Object     `json:"objects,omitempty"`     // every input resource, so that the diff command can compare saved reports
+	// The snapshot format that the details of "objects" correspond to. Reports from before format 12 omit it.
+	ObjectsFormat int `json:"objectsFormat,omitempty"`
 	// Skipped template files; diff reports those that the other side contains as resources.
 	Templates []Diagnostic `json:"-"`
 	// The kubeconfig context, if a live cluster was read.

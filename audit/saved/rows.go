@@ -113,7 +113,12 @@ func (c *coder) mesh(m *Mesh) {
 		s.NetworkPoliciesUnread = true
 		return
 	}
-	list(c, &s.InvalidCABundles, func(c *coder, v *snapshot.InvalidCABundle) { c.row(&v.Meta) })
+	list(c, &s.InvalidCABundles, func(c *coder, v *snapshot.InvalidCABundle) {
+		c.row(&v.Meta)
+		if c.format >= 12 {
+			c.row(&v.Empty)
+		}
+	})
 	list(c, &s.UnusedCABundles, func(c *coder, v *snapshot.UnusedCABundle) { c.row(&v.Meta, &v.Missing) })
 	c.row(&s.NetworkPoliciesUnread)
 	list(c, &s.NetworkPolicies, func(c *coder, v *snapshot.NetworkPolicy) {

@@ -13,7 +13,11 @@ import (
 
 // InvalidCABundle is a ConfigMap that a BackendTLSPolicy names as its CA, and that lacks the key ca.crt.
 // Only manifests show this, because these ConfigMaps are never read from a cluster.
-type InvalidCABundle struct{ Meta }
+type InvalidCABundle struct {
+	Meta
+	// Empty is true if the ConfigMap has no data. A snapshot of format 11 or less omits such a ConfigMap.
+	Empty bool `json:"-"`
+}
 
 // UnusedCABundle is a ConfigMap with the key ca.crt that no BackendTLSPolicy names, while a policy in its namespace names a
 // ConfigMap with a similar name that the input lacks.
@@ -27,7 +31,7 @@ func (b *Builder) addCABundle(o *corev1.ConfigMap, src result.Source) {
 	b.hasCA[Key{"ConfigMap", o.Namespace, o.Name}] = o.Data["ca.crt"] != ""
 	if o.Data["ca.crt"]+o.Data["cacert"] == "" && !mayBeFilled(o) {
 		b.snap.InvalidCABundles = append(b.snap.InvalidCABundles,
-			InvalidCABundle{Meta{Kind: "ConfigMap", Namespace: o.Namespace, Name: o.Name, Source: src}})
+			InvalidCABundle{Meta{Kind: "ConfigMap", Namespace: o.Namespace, Name: o.Name, Source: src}, len(o.Data) == 0})
 	}
 }
 
