@@ -26,7 +26,7 @@ func (c *comparison) readCheckout(ctx context.Context, dir string, isBase bool) 
 	rendering.WorkTree = dir
 	rendering.Generator = own.Rendering.Generator
 	rendering.Generator.Dir = dir
-	rendering.GeneratorMayFail = isBase
+	rendering.MayBeBroken = isBase
 	rendering.Values = fromCheckout(dir, own.Rendering.Values...)
 	rendering.Variables = own.Rendering.Variables
 	rendering.Releases = slices.Clone(own.Rendering.Releases)

@@ -257,7 +257,7 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 		return nil, err
 	}
 	from.Rendering.Generator.Revision = r.revision
-	from.Rendering.GeneratorMayFail = isBase
+	from.Rendering.MayBeBroken = isBase
 	from.Rendering.Submodules = r.submodules
 	from.Rendering.Downloads, from.Rendering.CacheDir = c.Rendering.Downloads, c.Rendering.CacheDir
 	c.shareHosts(&from.Rendering, isBase)

@@ -18,13 +18,16 @@ const maxEarlierVersions = 8
 // versions in the Git history. The cluster still runs those, because it rejected the later ones.
 func (c *comparison) useLastValidVersions(ctx context.Context) error {
 	base, head := c.baseRead, c.headRead
-	if base.revision == "" || !base.manifests() || !head.manifests() || head.tree == nil || len(failures(base.files)) == 0 {
+	if base.revision == "" || !base.manifests() || !head.manifests() || head.tree == nil || len(failures(base.files, true)) == 0 {
 		return nil
 	}
 	changed := c.repo.Changed(ctx, base.revision, head.revision)
-	repaired := invalidAmong(base.files, changed)
+	repaired := within(failures(base.files, false), changed)
 	builds := repairedBuilds(base.files, head.files)
-	if len(repaired)+len(builds) == 0 || len(invalidAmong(head.files, repaired)) > 0 {
+	if len(repaired)+len(builds) == 0 { // for example, a template that fails only with the values of one release
+		repaired = within(failures(base.files, true), changed)
+	}
+	if len(repaired)+len(builds) == 0 || len(within(failures(head.files, true), repaired)) > 0 {
 		return nil
 	}
 	outdated, names := slices.Clone(repaired), slices.Clone(repaired)
@@ -35,7 +38,7 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 		}
 	}
 	stillFails := func(earlier *load.Result) bool {
-		return len(invalidAmong(earlier, repaired)) > 0 || len(repairedBuilds(earlier, head.files)) > 0
+		return len(within(failures(earlier, true), repaired)) > 0 || len(repairedBuilds(earlier, head.files)) > 0
 	}
 	for commit, tree := range c.repo.EarlierVersions(ctx, base.revision, outdated, maxEarlierVersions) {
 		c.repo.opened, c.baseRead = append(c.repo.opened, tree), nil
@@ -63,29 +66,36 @@ func repairedBuilds(base, head *load.Result) []release.Release {
 	})
 }
 
-// failures returns the location and the message of everything that is invalid. An unreadable file, such as a Git LFS pointer,
-// might be valid.
-func failures(files *load.Result) (out []result.Diagnostic) {
-	out = slices.DeleteFunc(slices.Clone(files.Diagnostics), func(d result.Diagnostic) bool { return !d.Blocking() })
+// failures returns the files and directories that contain something invalid. An unreadable file, such as a Git LFS pointer,
+// might be valid. withShared adds the inputs of a failure that something else renders without an error.
+func failures(files *load.Result, withShared bool) (paths []string) {
+	for i := range files.Diagnostics {
+		if d := &files.Diagnostics[i]; d.Blocking() {
+			paths = append(paths, d.Source.File)
+		}
+	}
 	for _, gap := range files.Gaps {
 		if gap.Kind == result.Unread && gap.Object.Kind != "File" {
-			out = append(out, result.Diagnostic{Source: gap.Object.Source, Text: gap.Text})
+			paths = append(paths, gap.Object.Source.File)
 		}
 	}
 	for i := range files.Releases {
-		for _, file := range files.Releases[i].InvalidTemplates {
-			out = append(out, result.Diagnostic{Source: result.Source{File: file}})
+		r := &files.Releases[i]
+		paths = append(paths, r.InvalidTemplates...)
+		if r.Gap.Kind != result.Unread {
+			continue
+		}
+		paths = append(paths, r.OwnInputs...)
+		if withShared {
+			paths = append(paths, r.SharedInputs...)
 		}
 	}
-	return out
+	return paths
 }
 
-// invalidAmong returns the files that a failure is located in or names, or that are in a directory that failed to build.
-func invalidAmong(files *load.Result, names []string) []string {
-	all := failures(files)
+// within returns the names that are among the paths, or below one of them.
+func within(paths, names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return !slices.ContainsFunc(all, func(d result.Diagnostic) bool {
-			return d.Source.File == name || strings.HasPrefix(name, d.Source.File+"/") || d.Document == "" && strings.Contains(d.Text, name)
-		})
+		return !slices.ContainsFunc(paths, func(path string) bool { return path == name || path == "." || strings.HasPrefix(name, path+"/") })
 	})
 }

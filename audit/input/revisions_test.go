@@ -59,6 +59,9 @@ func TestRepairIsComparedWithLastValidVersion(t *testing.T) {
 	}{
 		"app/pay.yaml": {"-f=app/mesh.yaml -f=app/pay.yaml",
 			files{"app/pay.yaml": strings.Replace(service("pay"), "80", "-1", 1)}, files{"app/pay.yaml": service("tax")}},
+		"app/kustomization": {"-k=app",
+			files{"app/kustomization.yaml": "resources: [{"}, files{"app/kustomization.yaml": "resources: [mesh.yaml, tax.yaml]"}},
+		"app/pay": {"-k=app", files{"app/pay.yaml": "kind: [{"}, files{"app/pay.yaml": service("tax")}},
 		"app/kustomization.yaml": {"-f=app -R",
 			files{"app/kustomization.yaml": "resources: [typo.yaml]"}, files{"app/kustomization.yaml": "resources: [mesh.yaml, tax.yaml]"}},
 	} {

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/saved"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -157,7 +158,9 @@ func (r *run) renderEntry(ctx context.Context, e *entry) error {
 		s.object = result.Ref{Kind: "Kustomization", Name: e.name, Source: result.Source{File: e.name}}
 		build := &kustomize.Build{Dir: e.path.ConfinedOnlyInGit(), Network: e.named && r.Network == NetworkDefault}
 		var err error
-		if s.docs, err = s.build(ctx, build); err != nil && e.named {
+		s.docs, err = s.build(ctx, build)
+		mayBeRepaired := r.MayBeBroken && ctx.Err() == nil && !slices.ContainsFunc(s.gaps, effect.IsFailedDownload)
+		if err != nil && e.named && !mayBeRepaired {
 			return err
 		} else if err != nil {
 			s.fail(err, e.path)

@@ -19,7 +19,7 @@ func (r *run) addGenerated(ctx context.Context) error {
 		return nil
 	}
 	output, err := r.Generator.Output(ctx)
-	if err != nil && !r.GeneratorMayFail {
+	if err != nil && !r.MayBeBroken {
 		return err
 	}
 	at := source.Open(r.Tree, generator.OutputName)

@@ -47,8 +47,9 @@ type Settings struct {
 	HelmfileEnvironment string
 
 	// Generator prints manifests, in addition to those of the named paths.
-	Generator        generator.Run
-	GeneratorMayFail bool
+	Generator generator.Run
+	// MayBeBroken turns a failure of the generator or of a named kustomization into a gap, because the change might repair it.
+	MayBeBroken bool
 
 	Network    Network
 	KnownHosts []string

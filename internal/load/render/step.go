@@ -145,21 +145,45 @@ func (s *step) directories() (dirs []string) {
 	return slices.Compact(slices.Sorted(slices.Values(dirs)))
 }
 
-// recordBuildInputs sets Release.BuildInputs. It leaves out a shared base, whose edits another build has deployed.
+// inputs returns the files that the step reads, from the repository's root. A chart's directory stands for its files.
+func (s *step) inputs() (names []string) {
+	for key, use := range s.claims {
+		at := s.entry.path.At(key)
+		if at.Base() == "Chart.yaml" {
+			at = at.Dir()
+		}
+		if use&read != 0 {
+			names = append(names, at.From(at.Root()))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// recordBuildInputs sets the inputs of each failure. BuildInputs leaves out a shared base, whose edits another build has deployed.
 func recordBuildInputs(steps []*step) {
 	if !slices.ContainsFunc(steps, (*step).failed) {
 		return
 	}
-	deployed := map[string]bool{}
+	deployed, shared := map[string]bool{}, map[string]bool{}
 	for _, s := range slices.DeleteFunc(slices.Clone(steps), (*step).failed) {
 		for _, dir := range s.directories() {
 			deployed[dir] = true
 		}
+		for _, name := range s.inputs() {
+			shared[name] = true
+		}
 	}
 	for _, s := range steps {
 		for i := range s.releases {
-			switch r := &s.releases[i]; {
-			case r.Gap.Kind != result.Unread || r.Chart != "":
+			r := &s.releases[i]
+			if r.Gap.Kind != result.Unread {
+				continue
+			}
+			r.OwnInputs = slices.DeleteFunc(s.inputs(), func(name string) bool { return shared[name] })
+			r.SharedInputs = slices.DeleteFunc(s.inputs(), func(name string) bool { return !shared[name] })
+			switch {
+			case r.Chart != "":
 			case len(s.claims) == 0: // its path does not exist
 				r.BuildInputs = []string{s.object.Source.File}
 			default:

@@ -45,6 +45,9 @@ type Release struct {
 	InvalidTemplates []string
 	// BuildInputs are the directories that only this failed build reads, or else the file that declares it, from the repository's root.
 	BuildInputs []string
+	// OwnInputs and SharedInputs are the files and chart directories that a failed build or release reads, from the repository's root.
+	// The shared ones are also read by a build or release that works.
+	OwnInputs, SharedInputs []string
 	// MayDeployMore reports that a rendered release has no Service, but might have one with the values that the input lacks.
 	MayDeployMore bool
 	// ControlPlane marks Istio installation settings that could not be translated. They can affect every proxy.
