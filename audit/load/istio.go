@@ -299,8 +299,16 @@ func freeObject(e *encoder, n *yaml.Node, path string) *problem {
 	return e.value(n)
 }
 
+func isString(n *yaml.Node) bool {
+	if dealias(n).Kind != yaml.ScalarNode {
+		return false
+	}
+	s, p := resolve(dealias(n))
+	return p == nil && s.kind != number && s.kind != boolean && s.kind != null
+}
+
 func freeText(e *encoder, n *yaml.Node, path string) *problem {
-	if nodeName(n) != "a string" {
+	if !isString(n) {
 		return problemf(n.Line, "%s: expected a string, found %s", path, nodeName(n))
 	}
 	return e.value(n)

@@ -213,7 +213,7 @@ func (s *step) emitReleases(environment *helmfile.Result) error {
 		s.docs = append(s.docs, source.Document{ID: id, Text: text, Source: r.Source})
 	}
 	for _, u := range environment.Unknowns {
-		if !printed[u] && !u.IsVariable() && !credentialName.MatchString(u.Name) { // it might steer the templates
+		if !printed[u] && !u.IsVariable && !credentialName.MatchString(u.Name) { // it might steer the templates
 			printed[u] = true
 			s.dependsOnValues(u.Description, u.Digest)
 		}

@@ -144,7 +144,7 @@ func (s *step) helmfileInstallation(r *helmfile.Release, alias string) *installa
 		s.skipValues(in, name, "are not in the input", name)
 	}
 	for _, u := range r.Unknowns {
-		if in.guessed = true; u.IsVariable() {
+		if in.guessed = true; u.IsVariable {
 			s.substitution.placeholders = append(s.substitution.placeholders, u.Name)
 			continue
 		}
@@ -168,7 +168,7 @@ func blameUnknowns(unknowns []helmfile.Unknown) string {
 		return ""
 	}
 	text := ". Placeholders were used for " + strings.Join(causes[:min(len(causes), 5)], ", ")
-	if slices.ContainsFunc(unknowns, helmfile.Unknown.IsVariable) {
+	if slices.ContainsFunc(unknowns, func(u helmfile.Unknown) bool { return u.IsVariable }) {
 		text += ". Set variables with --var KEY=VALUE"
 	}
 	return text

@@ -125,7 +125,9 @@ func (e *engine) requiredEnv(name string) string {
 	if value, isSet := e.Variables[name]; isSet {
 		return value
 	}
-	return e.unknown(variablePrefix+name, name)
+	placeholder := e.unknown("the environment variable "+name, name)
+	e.out.Unknowns[len(e.out.Unknowns)-1].IsVariable = true
+	return placeholder
 }
 
 // exec runs nothing. The unknown output depends on the command and on the files and directories that it names.

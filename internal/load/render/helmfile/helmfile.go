@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 
 	"k8s.io/apimachinery/pkg/labels"
@@ -27,7 +26,6 @@ const (
 	maxReads  = 20_000
 	maxRounds = 500 // of one template; each round supplies the files that the last one asked for
 
-	variablePrefix = "the environment variable "
 )
 
 var errTooLarge = fmt.Errorf("the helmfile refers to itself, or exceeds the limit of %d levels or %d files", maxDepth, maxReads)
@@ -56,10 +54,8 @@ type Unknown struct {
 	Name, Placeholder string
 	Digest            string // changes if the real value might change
 	IsOutput          bool   // of a command
+	IsVariable        bool   // Options.Variables can supply the value
 }
-
-// IsVariable reports whether Options.Variables can supply the value.
-func (u Unknown) IsVariable() bool { return strings.HasPrefix(u.Description, variablePrefix) }
 
 // Result is a helmfile in one environment. After an error, it has everything else that could be read.
 type Result struct {

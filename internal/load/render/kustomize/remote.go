@@ -14,13 +14,14 @@ import (
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 )
 
 // Kustomize reports the errors of Git and of its HTTP client only as text.
 var (
 	downloadError  = regexp.MustCompile(`git(\.exe)? (fetch|submodule)|status code \d+|Get "http`)
-	temporaryError = regexp.MustCompile(`(?i)(returned error:|status code|HTTP) (408|429|5\d\d)\b|timed out|timeout[^=]|time limit|` +
-		`connection (refused|reset)|failed to connect|(could not|cannot) resolve|temporary failure|unreachable|` +
+	temporaryError = regexp.MustCompile(`(?i)(returned error:|status code|HTTP) (408|429|5\d\d)\b|timed out|timeout[^=]|` +
+		`connection (refused|reset)|failed to connect|could not resolve|temporary failure|unreachable|` +
 		`early EOF|unexpected EOF|empty reply`)
 	refusedRedirect = regexp.MustCompile(`unable to access '(https?://[^']+?)/?': The requested URL returned error: 30\d`)
 )
@@ -31,7 +32,10 @@ func IsDownloadError(err error) bool {
 }
 
 // IsTemporary reports whether a download that failed with the error might succeed later.
-func IsTemporary(err error) bool { return temporaryError.MatchString(err.Error()) }
+func IsTemporary(err error) bool {
+	return errors.Is(err, sandbox.ErrTime) || temporaryError.MatchString(err.Error()) ||
+		strings.Contains(err.Error(), download.LookupFailure)
+}
 
 // inheritedGitSettings is the number of settings that the user passes to Git in the environment.
 var inheritedGitSettings, _ = strconv.Atoi(os.Getenv("GIT_CONFIG_COUNT")) // zero if unset
