@@ -114,6 +114,7 @@ func (g *global) announce(contextName string, snap *snapshot.Snapshot) {
 		livereport.Context(p, contextName, snap)
 	}
 	livereport.Omissions(p, snap, g.withConnection("kubectl mesh-audit rbac"))
+	g.incomplete = g.incomplete || p.IsIncomplete() && printsText(cmd)
 	if !g.told[text.String()] { // diff can read its input several times
 		g.told[text.String()] = true
 		fmt.Fprint(out, text.String())

@@ -255,5 +255,5 @@ func (f *diffFlags) print(g *global, out io.Writer, format string, c *diffDocume
 	case "github":
 		return report.DiffGitHub(out, d, c.places)
 	}
-	return report.Diff(out, d, report.DiffOptions{All: f.all || f.show == "all", Color: g.colored(), Width: g.width()})
+	return report.Diff(out, d, report.DiffOptions{All: f.all || f.show == "all", Color: g.colored(), Width: g.width(), Announced: g.incomplete})
 }

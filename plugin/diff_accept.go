@@ -30,12 +30,15 @@ func (f *acceptFlags) add(cmd *cobra.Command) {
 	_ = cmd.MarkFlagDirname("accepted")
 }
 
+// publicGlobalFlags decide what is read, and contain no credential, address or path of a credential.
+var publicGlobalFlags = []string{"namespace", "settings", "context", "cluster", "user", "as", "as-group", "as-uid"}
+
 // publicCommand returns the command with the arguments that select the meshes and the checks.
 // Reports are posted in public, so the command has no credentials or variable values.
 func publicCommand(cmd *cobra.Command) string {
 	words := []string{cmd.CommandPath(), shell.Join(cmd.Flags().Args()...)}
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		global := cmd.InheritedFlags().Lookup(flag.Name) != nil && !slices.Contains([]string{"namespace", "context", "settings"}, flag.Name)
+		global := cmd.InheritedFlags().Lookup(flag.Name) != nil && !slices.Contains(publicGlobalFlags, flag.Name)
 		if global || slices.Contains([]string{"output", "report-dir", "all", "show", "type", "settings-from", "accept"}, flag.Name) {
 			return
 		}

@@ -285,7 +285,9 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 	e.Gaps = append(gate.Limits(in.Diagnostics, in.Templates), e.Gaps...)
 	result.RenameCluster("", m.LocalName(), e)
 	err = o.print(g, e, func() error {
-		return report.Explain(g.streams.Out, e, report.ExplainOptions{Verbose: o.output == "wide", All: o.all, Color: g.colored(), Width: g.width()})
+		return report.Explain(g.streams.Out, e, report.ExplainOptions{
+			Verbose: o.output == "wide", All: o.all, Color: g.colored(), Width: g.width(), Announced: g.incomplete,
+		})
 	})
 	if err != nil {
 		return err

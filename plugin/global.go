@@ -24,6 +24,8 @@ import (
 
 // global is what all commands share.
 type global struct {
+	incomplete bool // announce has printed INCOMPLETE to standard output
+
 	config  *genericclioptions.ConfigFlags
 	streams genericiooptions.IOStreams
 	quiet   bool
@@ -96,7 +98,7 @@ func (g *global) width() int { return columns(g.streams.Out) }
 
 // textOptions returns the layout options of a text report.
 func (g *global) textOptions(all bool) report.ScopeOptions {
-	return report.ScopeOptions{All: all, Color: g.colored(), Width: g.width(), FullTables: !terminal(g.streams.Out)}
+	return report.ScopeOptions{All: all, Color: g.colored(), Width: g.width(), FullTables: !terminal(g.streams.Out), Announced: g.incomplete}
 }
 
 const (

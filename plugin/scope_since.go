@@ -79,7 +79,7 @@ func (o *scopeOptions) reportGrowth(ctx context.Context, g *global) error {
 	case "html":
 		err = sizereport.GrowthHTML(out, r, o.since, o.input.describe(g, o.input.flags.Args()...))
 	default:
-		err = sizereport.GrowthText(textui.New(out, g.width(), g.colored()), r, o.since, o.all)
+		err = sizereport.GrowthText(textui.New(out, g.width(), g.colored()).After(g.incomplete), r, o.since, o.all)
 	}
 	if err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))

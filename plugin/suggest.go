@@ -268,7 +268,7 @@ func (f *suggestFlags) print(g *global, r *suggest.Report, command sizereport.Co
 	case "html":
 		return sizereport.SuggestHTML(g.streams.Out, r, command, f.input.describe(g))
 	}
-	printer := textui.New(g.streams.Out, g.width(), g.colored())
+	printer := textui.New(g.streams.Out, g.width(), g.colored()).After(g.incomplete)
 	if f.CheckOnly {
 		return sizereport.CheckText(printer, r, command, f.All)
 	}

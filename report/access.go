@@ -81,9 +81,9 @@ const unreachableLabel = "Not reachable:"
 
 // Access writes who can reach each destination as a table.
 func Access(out io.Writer, r *result.AccessReport, o ScopeOptions) error {
-	p := textui.New(out, o.Width, o.Color)
+	p := textui.New(out, o.Width, o.Color).After(o.Announced)
 	if len(unreadOf(r.Diagnostics, r.Gaps)) > 0 {
-		p.Headline(textui.Warning, "INCOMPLETE:", incompleteText+".")
+		p.Headline(textui.Warning, textui.Incomplete, incompleteText+".")
 	}
 	p.Headline(textui.Plain, "", accessHeadline(r))
 	printIncomplete(p, r.Diagnostics, r.Gaps, o.All)

@@ -16,7 +16,7 @@ import (
 func Capacity(out io.Writer, c *result.Capacity, o ScopeOptions) error {
 	var parts []part
 	if slices.ContainsFunc(c.Gaps, func(g result.Gap) bool { return g.Kind == result.Unread && g.Object.Kind == "Cluster" }) {
-		parts = append(parts, part{style: textui.Warning, label: "INCOMPLETE:",
+		parts = append(parts, part{style: textui.Warning, label: textui.Incomplete,
 			texts: []string{"a remote cluster could not be read, so the estimates are too low."}})
 	}
 	for i := range c.Istiods {
@@ -33,7 +33,7 @@ func withoutApproval(parts []part, gaps []result.Gap) []part {
 	unread := slices.ContainsFunc(gaps, func(g result.Gap) bool { return g.Kind == result.Unread })
 	for i := range parts {
 		if p := &parts[i]; unread && p.style == textui.Success {
-			p.style, p.label = textui.Warning, "INCOMPLETE:"
+			p.style, p.label = textui.Warning, textui.Incomplete
 			p.texts[0] = "for the resources that could be read, " + p.texts[0]
 		}
 	}

@@ -28,7 +28,7 @@ func (p *part) assume(assumptions []string) {
 }
 
 func printParts(out io.Writer, parts []part, limitations []result.Gap, o ScopeOptions) error {
-	w := textui.New(out, o.Width, o.Color)
+	w := textui.New(out, o.Width, o.Color).After(o.Announced)
 	for i := range parts {
 		parts[i].print(w, o.Width)
 	}

@@ -21,7 +21,7 @@ const (
 // printHeadline writes the totals and any warnings about them.
 func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	if result.LeftOut(a.Diagnostics) || len(unreadOf(nil, a.Gaps)) > 0 && !o.Announced {
-		w.Headline(textui.Warning, "INCOMPLETE:", incompleteText+".")
+		w.Headline(textui.Warning, textui.Incomplete, incompleteText+".")
 	}
 	if len(a.Proxies) > 0 {
 		text := costtext.Headline(a.Mesh.Totals)

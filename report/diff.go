@@ -26,11 +26,13 @@ type DiffOptions struct {
 	Type  string // only this xDS type; empty: all
 	Color bool
 	Width int // columns; at least 80
+	// Announced is true if the caller has already stated that the analysis is incomplete.
+	Announced bool
 }
 
 // Diff writes the differences between two meshes, most severe first.
 func Diff(out io.Writer, d *result.Diff, o DiffOptions) error {
-	p := textui.New(out, max(o.Width, 80), o.Color)
+	p := textui.New(out, max(o.Width, 80), o.Color).After(o.Announced)
 	for _, e := range environmentsOf(d) {
 		p.Headline(e.headline())
 	}

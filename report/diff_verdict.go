@@ -99,7 +99,7 @@ func labelOf(d *result.Diff, e effects) diffVerdict {
 	case foundNoProxies(d) && !fails:
 		return diffVerdict{textui.Warning, "NOTHING COMPARED:", nil}
 	case d.Result == result.GateIncomplete, d.Result == "" && unknown && !fails:
-		return diffVerdict{textui.Warning, "INCOMPLETE:", nil}
+		return diffVerdict{textui.Warning, textui.Incomplete, nil}
 	case d.Result == result.GatePassed && (fails || unknown):
 		return diffVerdict{textui.Warning, "PASSED:", statements{"no --fail-on condition matches"}}
 	case fails:

@@ -17,13 +17,15 @@ type ExplainOptions struct {
 	All     bool // every gap
 	Color   bool
 	Width   int // columns to wrap text at; 0: no limit
+	// Announced is true if the caller has already stated that the analysis is incomplete.
+	Announced bool
 }
 
 // Explain writes the outcome of a request, its causes and fixes, and the request path.
 func Explain(out io.Writer, e *result.Explanation, o ExplainOptions) error {
-	p := textui.New(out, o.Width, o.Color)
+	p := textui.New(out, o.Width, o.Color).After(o.Announced)
 	if len(unreadOf(nil, e.Gaps)) > 0 {
-		p.Headline(textui.Warning, "INCOMPLETE:", incompleteText+", so the result below may be wrong.")
+		p.Headline(textui.Warning, textui.Incomplete, incompleteText+", so the result below may be wrong.")
 	}
 	if e.Call.Host == "" { // the subject is a proxy or an xDS resource
 		p.Text(e.Outcome.Text + ".")

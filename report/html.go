@@ -14,7 +14,7 @@ import (
 // LintHTML writes the findings as a self-contained page. input describes the source and filters.
 func LintHTML(out io.Writer, l *result.Lint, input string) error {
 	page := &htmlreport.Page{Command: "lint", Subject: count(len(l.Rules), "rule", "rules") + " checked", Input: input}
-	page.Verdict.Text = lintCounts(l)
+	page.Verdict.Text = lintCounts(l, false)
 	rules := htmlreport.NewTable("Findings by rule", "Rule", "Severity", "Description", "Findings")
 	position := map[string]int{}
 	for i := range slices.Backward(l.Findings) {

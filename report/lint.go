@@ -28,7 +28,7 @@ func Lint(out io.Writer, l *result.Lint, o ScopeOptions) error {
 	printIncomplete(p, l.Diagnostics, l.Gaps, o.All)
 	printGaps(p, nonBlocking(l.Gaps), o.All)
 	p.Blank()
-	p.Paragraph(lintSummary(l))
+	p.Paragraph(lintSummaryAfter(l, o.Announced))
 	return p.Err()
 }
 
@@ -58,14 +58,17 @@ func printFindings(p *textui.Printer, findings []result.Finding, all bool) {
 const mostUnjudged = 5
 
 // lintSummary adds the findings up.
-func lintSummary(l *result.Lint) string {
+func lintSummary(l *result.Lint) string { return lintSummaryAfter(l, false) }
+
+// lintSummaryAfter omits the label INCOMPLETE if it was announced earlier.
+func lintSummaryAfter(l *result.Lint, announced bool) string {
 	if len(l.Findings) == 0 {
-		return lintCounts(l)
+		return lintCounts(l, announced)
 	}
-	return lintCounts(l) + " For details, run: kubectl mesh-audit lint " + l.Findings[0].Rule
+	return lintCounts(l, announced) + " For details, run: kubectl mesh-audit lint " + l.Findings[0].Rule
 }
 
-func lintCounts(l *result.Lint) string {
+func lintCounts(l *result.Lint, announced bool) string {
 	var parts []string
 	for _, severity := range result.Severities {
 		n := 0
@@ -84,7 +87,9 @@ func lintCounts(l *result.Lint) string {
 	}
 	var sentences []string
 	incomplete := len(unreadOf(l.Diagnostics, l.Gaps)) > 0
-	if incomplete {
+	if incomplete && announced {
+		sentences = append(sentences, upperFirst(incompleteText)+".")
+	} else if incomplete {
 		sentences = append(sentences, "INCOMPLETE: "+incompleteText+".")
 	}
 	switch {

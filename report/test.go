@@ -19,7 +19,7 @@ func Test(out io.Writer, t *result.TestReport, width int) error {
 // TestText writes the tests that failed or need attention, and a closing count. With o.All it
 // also lists the tests that passed.
 func TestText(out io.Writer, t *result.TestReport, o ScopeOptions) error {
-	p := textui.New(out, o.Width, o.Color)
+	p := textui.New(out, o.Width, o.Color).After(o.Announced)
 	for i := range t.Tests {
 		printTest(p, &t.Tests[i], o.All)
 	}
@@ -35,7 +35,7 @@ func TestText(out io.Writer, t *result.TestReport, o ScopeOptions) error {
 	p.Blank()
 	p.Headline(style, summary, "")
 	if len(unreadOf(t.Diagnostics, t.Gaps)) > 0 {
-		p.Headline(textui.Warning, "INCOMPLETE:", incompleteText+".")
+		p.Headline(textui.Warning, textui.Incomplete, incompleteText+".")
 	}
 	return p.Err()
 }

@@ -35,14 +35,14 @@ func Omissions(p *textui.Printer, s *snapshot.Snapshot, rbacCommand string) {
 	}
 	const consequence = ". The results can be wrong."
 	if len(forbidden) > 0 {
-		p.Headline(textui.Warning, "INCOMPLETE:", "you cannot read "+livecluster.DescribeKinds(forbidden)+consequence)
+		p.Headline(textui.Warning, textui.Incomplete, "you cannot read "+livecluster.DescribeKinds(forbidden)+consequence)
 		p.Code("To print the roles that you need, run: " + rbacCommand)
 	}
 	if s.Partial == "" && slices.ContainsFunc(forbidden, func(g result.Gap) bool { return g.Object.Kind == "Pod" }) {
 		p.Text("If you have access to only one namespace, use --only-namespace.")
 	}
 	if len(failed) > 0 {
-		p.Headline(textui.Warning, "INCOMPLETE:", livecluster.DescribeKinds(failed)+" could not be read completely"+consequence)
+		p.Headline(textui.Warning, textui.Incomplete, livecluster.DescribeKinds(failed)+" could not be read completely"+consequence)
 	}
 	if s.Partial != "" {
 		p.Headline(textui.Warning, "PARTIAL:", "only namespace "+s.Partial+" was read. Resources in other namespaces are missing.")

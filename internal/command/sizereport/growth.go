@@ -52,7 +52,7 @@ func growthVerdict(r *growth.Report, file string) htmlreport.Message {
 	}
 	if blocking, _ := htmlreport.Limitations(r.Diagnostics, r.Gaps); blocking.Tables[0].Len() > 0 {
 		m.Style = textui.Warning
-		m.Label = "INCOMPLETE:"
+		m.Label = textui.Incomplete
 		m.Text = "Part of the input was not analyzed, so these figures can be wrong. " + m.Text
 	}
 	return m

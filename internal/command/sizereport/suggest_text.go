@@ -148,7 +148,7 @@ func printLines(p *textui.Printer, heading string, lines []string, n int) {
 func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool) error {
 	switch {
 	case incomplete(r):
-		p.Headline(textui.Warning, "INCOMPLETE:", incompleteText)
+		p.Headline(textui.Warning, textui.Incomplete, incompleteText)
 	case len(r.Missing) > 0:
 		p.Headline(textui.Error, "MISSING HOSTS:", missingText(r))
 	case r.Traffic == nil:

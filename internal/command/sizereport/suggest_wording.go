@@ -56,7 +56,7 @@ func verdict(r *suggest.Report) htmlreport.Message {
 		m.Style, m.Label, m.Text = textui.Error, "MISSING HOSTS:", missingText(r)+" "+m.Text
 	}
 	if incomplete(r) {
-		m.Style, m.Label, m.Text = textui.Warning, "INCOMPLETE:", incompleteText+" "+m.Text
+		m.Style, m.Label, m.Text = textui.Warning, textui.Incomplete, incompleteText+" "+m.Text
 	}
 	return m
 }

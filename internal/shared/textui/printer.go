@@ -40,12 +40,13 @@ type Printer struct {
 
 // output is the state that a Printer shares with its indented copies.
 type output struct {
-	w         io.Writer
-	width     int
-	color     bool
-	err       error
-	started   bool
-	wantBlank bool
+	w          io.Writer
+	width      int
+	color      bool
+	err        error
+	started    bool
+	wantBlank  bool
+	incomplete bool
 }
 
 // New returns a Printer that wraps text at width columns, or not at all if width is 0.
@@ -78,7 +79,26 @@ func (p *Printer) Item(style Style, marker, text string) {
 }
 
 // Headline writes a styled label, such as "BREAKING:", followed by text.
-func (p *Printer) Headline(style Style, label, text string) { p.wrap(style, label, text, 4) }
+func (p *Printer) Headline(style Style, label, text string) {
+	if label == Incomplete && p.incomplete && text != "" {
+		p.wrap(style, "", strings.ToUpper(text[:1])+text[1:], 4)
+		return
+	}
+	p.incomplete = p.incomplete || label == Incomplete
+	p.wrap(style, label, text, 4)
+}
+
+// Incomplete is the label for an incomplete analysis. Headline prints it only once.
+const Incomplete = "INCOMPLETE:"
+
+// IsIncomplete reports whether the output has the label Incomplete.
+func (p *Printer) IsIncomplete() bool { return p.incomplete }
+
+// After returns p, for output that follows the label Incomplete if incomplete is true.
+func (p *Printer) After(incomplete bool) *Printer {
+	p.incomplete = incomplete
+	return p
+}
 
 // Section writes a blank line and a heading, and returns the Printer for the section's content.
 func (p *Printer) Section(heading string) *Printer {
