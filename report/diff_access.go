@@ -132,7 +132,11 @@ func (t *targetChanges) title(most int, short bool) string {
 	if len(t.targets) == 1 {
 		return targetText(t.targets[0], short)
 	}
-	return withCommas(len(t.targets)) + " destinations: " + listText(t.names(true), most)
+	names := t.names(true)
+	if len(distinct(names)) < len(names) { // the pods of a headless Service share its short name
+		names = t.names(false)
+	}
+	return withCommas(len(t.targets)) + " destinations: " + listText(names, most)
 }
 
 func (t *targetChanges) names(short bool) []string {

@@ -37,8 +37,8 @@ func (w *diffWriter) alerts() {
 }
 
 func (m *markdown) alerts() {
-	for _, a := range alertsOf(withUnchangedInputsCounted(m.view.Diff)) {
-		m.add("\n**" + a.label + "** " + plain(m.once(a.text)) + "\n")
+	for _, a := range alertsOf(withoutUnchangedInputs(m.view.Diff)) {
+		m.add("\n**" + a.label + "** " + m.message(a.text) + "\n")
 	}
 }
 

@@ -55,6 +55,9 @@ func shortHost(calls []*result.CallChange) string {
 	if t := targetOf(calls[0]); t.Host != "*" {
 		return targetText(t, true)
 	}
+	if calls[0].From.Kind == result.Router {
+		return "the catch-all host"
+	}
 	return "unlisted hosts"
 }
 

@@ -39,7 +39,7 @@ func (w *diffWriter) findingList(heading string, list []result.Finding) {
 func (m *markdown) findings() {
 	entries := func(list []result.Finding) (out []string) {
 		for i := range list {
-			out = append(out, findingEntry(&list[i]))
+			out = append(out, findingEntry(&list[i], m.newNotes(findingNotes(&list[i]))))
 		}
 		return out
 	}

@@ -233,12 +233,16 @@ func (m *markdown) gaps(gaps, others []result.Gap) {
 	var entries []string
 	for _, g := range gaps {
 		if g.Kind == result.Unmodelled && !g.Blocking() {
-			entries = append(entries, "- "+plain(m.once(GapText(g)))+"\n")
+			entries = append(entries, "- "+m.message(GapText(g))+"\n")
 		}
 	}
 	m.unfold(gapsHeading, entries)
-	if len(others) > 0 {
-		m.add("\n<sub>Not shown: " + omittedGapsText(others) + ". To list them, run `diff --all`.</sub>\n")
+	var warnings []result.Warning
+	if m.view != nil {
+		warnings = m.view.Warnings
+	}
+	if text := omittedText(others, warnings); text != "" {
+		m.add("\n<sub>Not shown: " + text + ". To list them, run `diff --all`.</sub>\n")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // foldedEntries limits a collapsed section of a diff comment. The HTML report and --all have the rest.
@@ -28,31 +29,51 @@ func (m *markdown) isFirst(text string) bool {
 	return isNew
 }
 
-// withUnchangedInputsCounted returns a report with at most one warning about the unread input that the change does not edit.
-func withUnchangedInputsCounted(d *result.Diff) *result.Diff {
-	isUnchanged := func(w result.Warning) bool { return w.Unchanged }
-	counted := *d
-	counted.Warnings = slices.DeleteFunc(slices.Clone(d.Warnings), isUnchanged)
-	n := len(d.Warnings) - len(counted.Warnings)
-	if n < 2 {
-		return d
-	}
-	first := d.Warnings[slices.IndexFunc(d.Warnings, isUnchanged)]
-	example := strings.TrimPrefix(first.Source.String()+": "+first.Text, ": ")
-	text := withCommas(n) + " unchanged inputs could not be read. For example, " + example
-	counted.Warnings = append(counted.Warnings, result.Warning{Text: text})
-	return &counted
+// message formats a problem and its new advice. It shortens each sentence separately, so that a long location does not hide the advice.
+func (m *markdown) message(text string) string {
+	const maxSentences = 6
+	return strings.Join(mapped(strings.SplitAfterN(m.once(text), ". ", maxSentences), plain), "")
 }
 
-// omittedGapsText counts the limitations that do not concern the change.
-func omittedGapsText(gaps []result.Gap) string {
-	inputs := map[result.Ref]bool{}
+// newNotes omits the fixes and explanations that the comment already contains.
+func (m *markdown) newNotes(notes []textui.Note) (kept []textui.Note) {
+	for _, n := range notes {
+		switch {
+		case n == noKnownClient && !m.isFirst(n.Text):
+			n.Text = "none is known"
+		case !slices.Contains([]string{"fix", "or", "detail"}, n.Label):
+			n.Text = m.once(n.Text)
+		case !m.isFirst(n.Label + n.Text + n.Code):
+			continue
+		}
+		kept = append(kept, n)
+	}
+	return kept
+}
+
+// withoutUnchangedInputs returns a report without the warnings that omittedText counts.
+func withoutUnchangedInputs(d *result.Diff) *result.Diff {
+	quiet := *d
+	quiet.Warnings = slices.DeleteFunc(slices.Clone(d.Warnings), func(w result.Warning) bool { return w.Unchanged })
+	return &quiet
+}
+
+// omittedText counts the unread inputs and the limitations that do not concern the change.
+func omittedText(gaps []result.Gap, warnings []result.Warning) string {
+	inputs, sources := map[any]bool{}, map[result.Source]bool{}
 	var general []result.Gap
 	for _, g := range gaps {
-		if g.Kind == result.Unmodelled && !g.Object.IsZero() {
+		isRead := len(g.Proxies) > 0 // its proxies are known
+		if g.Kind == result.Unmodelled && !g.Object.IsZero() && !isRead {
 			inputs[g.Object] = true
+			sources[g.Object.Source] = g.Object.Source.File != ""
 		} else {
 			general = append(general, g)
+		}
+	}
+	for _, w := range warnings {
+		if w.Unchanged && !sources[w.Source] {
+			inputs[w.Source.String()+w.Text] = true
 		}
 	}
 	var counts []string
@@ -65,20 +86,24 @@ func omittedGapsText(gaps []result.Gap) string {
 	return strings.Join(counts, ", and ")
 }
 
-// podAddress matches an address or subnet in 10.244.0.0/14, from which package complete gives synthesized pods their addresses.
-var podAddress = regexp.MustCompile(`\b10\.24[4-7]\.\d+\.\d+(/\d+)?`)
+// inventedAddress matches an address or subnet in the ranges of synthesized pods (10.244.0.0/14), synthesized cluster IPs (10.97.0.0/16)
+// and placeholder backends (241.0.0.0/8).
+var inventedAddress = regexp.MustCompile(`\b(10\.(24[4-7]|97)|241\.\d+)\.\d+\.\d+(/\d+)?`)
 
-// withoutInventedAddresses hides the addresses of synthesized pods, which mean nothing in the reader's cluster.
+// withoutInventedAddresses hides the addresses of synthesized pods and Services, which mean nothing in the reader's cluster.
 // It keeps subnets, and the addresses that the change itself writes.
 func (v *diffView) withoutInventedAddresses(text string) string {
 	if v.Base.Mesh.Assumed+v.Head.Mesh.Assumed == 0 {
 		return text
 	}
-	return podAddress.ReplaceAllStringFunc(text, func(address string) string {
+	return inventedAddress.ReplaceAllStringFunc(text, func(address string) string {
 		isSubnet := strings.Contains(address, "/") && !strings.HasSuffix(address, "/32")
 		writes := func(f result.FieldChange) bool { return strings.Contains(f.Before+" "+f.After, address) }
 		if isSubnet || slices.ContainsFunc(v.Inputs, func(in result.Input) bool { return slices.ContainsFunc(in.Fields, writes) }) {
 			return address
+		}
+		if strings.HasPrefix(address, "10.97.") {
+			return "SERVICE-IP"
 		}
 		return "POD-IP"
 	})

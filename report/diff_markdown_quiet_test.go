@@ -12,8 +12,10 @@ import (
 func TestCommentOmitsNoise(t *testing.T) {
 	d := &result.Diff{Result: result.GateIncomplete, Summary: result.DiffSummary{Proxies: 1}}
 	d.Head.Mesh.Assumed = 1
-	d.Warnings = []result.Warning{{Text: "10.244.0.7 is not in 10.244.1.0/24"}}
+	d.Warnings = []result.Warning{{Text: "10.244.0.7 is not in 10.244.1.0/24"}, {Text: "10.97.0.4_80 and 241.1.2.3"}}
+	d.Warnings = append(d.Warnings, result.Warning{Text: strings.Repeat("a", 300) + ". " + strings.Repeat("b", 300)})
 	for i := range 3 {
+		d.Findings.New = append(d.Findings.New, result.Finding{Commands: []string{"Add the label"}})
 		d.Warnings = append(d.Warnings, result.Warning{Text: fmt.Sprint("Skipped ", i), Unchanged: true})
 		d.Gaps = append(d.Gaps,
 			result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf("Chart %d is missing. Download it.", i)},
@@ -24,8 +26,8 @@ func TestCommentOmitsNoise(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]int{
-		"is missing": 3, "Download it": 1, "addon": 0, "3 unchanged inputs that": 1,
-		"3 unchanged inputs could": 1, "Skipped": 1, "10.244.0.7": 0, "10.244.1.0/24": 1,
+		"is missing": 3, "Download it": 1, "addon": 0, "6 unchanged inputs that": 1, "unchanged": 1,
+		"Skipped": 0, "Add the label": 1, "10.97.0.4": 0, "241.1.2.3": 0, "…": 0, "10.244.0.7": 0, "10.244.1.0/24": 1,
 	} {
 		if got := strings.Count(out.String(), text); got != want {
 			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)

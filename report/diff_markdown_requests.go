@@ -1,8 +1,11 @@
 package report
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -38,6 +41,7 @@ func (m *markdown) requests() {
 			continue
 		}
 		m.add("\n#### " + plain(s.title) + "\n")
+		s.groups = usedFirst(s.groups)
 		open := min(len(s.groups), diffCauses)
 		for _, g := range s.groups[:open] {
 			m.add(m.group(g))
@@ -77,13 +81,13 @@ const markdownRows = 30
 func (m *markdown) group(g *causeGroup) string {
 	var s strings.Builder
 	s.WriteString("\n**Cause:** " + plain(g.cause) + "\n\n")
-	for _, it := range g.items[:min(len(g.items), diffCalls)] {
-		example, suffix := it.request()
-		notes := m.view.notes(it, namedClients)
-		for i := range notes {
-			notes[i].Text = m.once(notes[i].Text)
+	for _, alike := range groupBy(g.items[:min(len(g.items), diffCalls)], requestAndOutcome) {
+		example, suffix := alike[0].request()
+		notes := m.view.notes(alike[0], namedClients)
+		for _, other := range alike[1:] {
+			notes = withClientsOf(m.view.notes(other, namedClients), notes)
 		}
-		s.WriteString("- " + code(example) + suffix + "\n" + noteList(notes))
+		s.WriteString("- " + code(example) + suffix + "\n" + noteList(m.newNotes(notes)))
 	}
 	if len(g.targets) > 0 {
 		s.WriteString(tableHead("Destination", "Clients", "Access"))
@@ -100,9 +104,49 @@ func (m *markdown) group(g *causeGroup) string {
 	}
 	for _, it := range g.examples {
 		s.WriteString("\n")
-		for _, n := range m.view.exampleNotes(it) {
+		for _, n := range m.newNotes(m.view.exampleNotes(it)) {
 			s.WriteString("- " + n.Label + ": " + plain(n.Text) + "\n")
 		}
 	}
 	return s.String()
+}
+
+// usedFirst sorts the causes whose requests no client is known to send after the others.
+func usedFirst(groups []*causeGroup) (used []*causeGroup) {
+	var others []*causeGroup
+	lacksClient := func(it *item) bool { return slices.Contains(knownClientNotes(it.calls, namedClients), noKnownClient) }
+	for _, g := range groups {
+		if len(g.items) > 0 && !slices.Contains(mapped(g.items, lacksClient), false) {
+			others = append(others, g)
+		} else {
+			used = append(used, g)
+		}
+	}
+	return append(used, others...)
+}
+
+// requestAndOutcome is equal for the failures that differ only in their client pods.
+func requestAndOutcome(it *item) any {
+	first := it.calls[0]
+	if first.Fate != result.CallFails || first.From.Kind == result.Router || first.Seen {
+		return it
+	}
+	example, suffix := it.request()
+	return fmt.Sprint(example, suffix, it.hosts(), first.After.Text, explanationNotes(first))
+}
+
+// withClientsOf adds the clients of another item to notes.
+func withClientsOf(other, notes []textui.Note) []textui.Note {
+	for _, n := range other {
+		if n.Label != "from" && n.Label != "client" || n == noKnownClient || slices.Contains(notes, n) {
+			continue
+		}
+		at := slices.IndexFunc(notes, func(own textui.Note) bool { return own.Label == n.Label })
+		if at >= 0 && notes[at] == noKnownClient {
+			notes[at] = n
+		} else {
+			notes = slices.Insert(notes, at+1, n)
+		}
+	}
+	return notes
 }

@@ -54,7 +54,7 @@ func (v *diffView) nextStep() nextStep {
 		if v.hostsOf(func(c *result.CallChange) bool { return v.isNarrowed(c) && c.From.Kind == result.Pod }) > 0 {
 			text += " For clients without a proxy, use \"unknown\" as the namespace and workload."
 		}
-		return orAccept(text, "To accept the change instead")
+		return orAccept(text+" Otherwise, correct or revert the policy.", "To accept the change instead")
 	case failed(unreachableCondition) && v.hostsOf(hasFate(result.CallFails)) == 0:
 		return orAccept(v.unreachableFix(), "If the change is intended")
 	case failed("lost", unreachableCondition, "rerouted", "admitted"):

@@ -115,7 +115,7 @@ func (m *markdown) unread(diagnostics []result.Diagnostic, gaps []result.Gap) {
 	}
 	var entries []string
 	for _, alike := range groupBy(list, func(u unreadThing) string { return u.problem }) {
-		entry := "- " + plain(m.once(alike[0].line())) + "\n"
+		entry := "- " + m.message(alike[0].line()) + "\n"
 		subjects := mapped(alike[1:], func(u unreadThing) string { return strings.TrimRight(strings.TrimSuffix(u.line(), u.problem), ": ") })
 		if others := listText(subjects, namedClients); others != "" {
 			entry += "  - also: " + plain(others) + "\n"

@@ -23,6 +23,8 @@ func knownClientsOf(calls []*result.CallChange) (known []result.KnownClient) {
 	return known
 }
 
+var noKnownClient = textui.Note{Label: "client", Text: "none is known, but an address can also come from a Secret or from code"}
+
 // knownClientNotes give the evidence that workloads send some failing requests, or state that there is none.
 func knownClientNotes(calls []*result.CallChange, most int) []textui.Note {
 	isUnconfirmed := func(c *result.CallChange) bool {
@@ -33,7 +35,7 @@ func knownClientNotes(calls []*result.CallChange, most int) []textui.Note {
 	case isUnreachable(calls[0]): // its cause is the evidence
 		return nil
 	case len(texts) == 0 && slices.ContainsFunc(calls, isUnconfirmed):
-		texts = []string{"none is known, but an address can also come from a Secret or from code"}
+		return []textui.Note{noKnownClient}
 	case len(texts) > most:
 		texts = append(texts[:most], "and "+withCommas(len(texts)-most)+" more")
 	}
@@ -50,7 +52,8 @@ func (v *diffView) forgotten() []string {
 		})
 	}
 	for _, c := range slices.Concat(v.byHost(hasFate(result.CallFails))...) {
-		if blocker := cmp.Or(c.Why...).Object; isForgotten(blocker) {
+		reachesPod := c.After.Reason == "UndeclaredPort" // so its route is correct
+		if blocker := cmp.Or(c.Why...).Object; isForgotten(blocker) && !reachesPod {
 			objects = append(objects, blocker)
 		}
 		if c.After.Reason == "NoSuchHost" || c.After.Reason == "NoServicePort" { // the clients use the old address

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/project"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // lintLevels are the severities in SARIF, and in GitHub's annotations.
@@ -155,7 +156,7 @@ func LintMarkdown(out io.Writer, l *result.Lint) error {
 	}
 	dropped := 0
 	for i := range l.Findings {
-		entry := findingEntry(&l.Findings[i])
+		entry := findingEntry(&l.Findings[i], findingNotes(&l.Findings[i]))
 		if text.Len()+len(entry) > markdownLimit-markdownTail {
 			dropped++
 			continue
@@ -170,7 +171,7 @@ func LintMarkdown(out io.Writer, l *result.Lint) error {
 }
 
 // findingEntry renders a finding as a Markdown list item.
-func findingEntry(f *result.Finding) string {
+func findingEntry(f *result.Finding, notes []textui.Note) string {
 	where := code(strings.TrimSpace(refText(f.Object) + " " + f.Field))
-	return fmt.Sprintf("- **%s %s** %s\n  - in: %s\n%s", f.Severity, f.Rule, plain(f.Message), where, noteList(findingNotes(f)))
+	return fmt.Sprintf("- **%s %s** %s\n  - in: %s\n%s", f.Severity, f.Rule, plain(f.Message), where, noteList(notes))
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
@@ -104,6 +105,9 @@ func changedPlaces(inputs []result.Input) map[result.Ref]bool {
 
 // placeOf is an object's file, or the object if it stands in none.
 func placeOf(r result.Ref) result.Ref {
+	if r.Source.File == generator.OutputName { // it contains every resource
+		r.Source = result.Source{}
+	}
 	if r.Source.File != "" {
 		return result.Ref{Source: result.Source{File: r.Source.File}}
 	}
