@@ -1,6 +1,7 @@
 package dependency
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -163,13 +164,18 @@ func (x *Hosts) undefinedHost(a snapshot.Address, r Record) []string {
 	switch {
 	case service != "" && (strings.Contains(a.Host, ".svc") || a.Scheme != "" || a.Port != 0):
 		return []string{service}
-	case a.Scheme == "", r.Kind == ConfigMap: // files also contain links, schemas and the names of nginx upstreams
+	case a.Scheme == "":
+		return nil
+	case r.Kind == ConfigMap && !addressKey.MatchString(a.Place): // files also contain links, schemas and the names of nginx upstreams
 		return nil
 	case !strings.Contains(a.Host, "."):
 		return []string{x.View.KubernetesHost(a.Host, r.Client.Namespace)}
 	}
 	return []string{a.Host}
 }
+
+// addressKey matches the ConfigMap keys whose value is one address instead of a file.
+var addressKey = regexp.MustCompile(`(?i)(ur[il]|endpoint|addr(ess)?|host|server|service|api)$`)
 
 // ProxiedService returns the service of a named host, or nil unless requests to it pass through this proxy of the client.
 func (r Record) ProxiedService(proxy *mesh.Proxy) *mesh.Service {
