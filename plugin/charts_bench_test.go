@@ -137,4 +137,5 @@ func BenchmarkValuesTrials(b *testing.B) {
 	}
 	b.ReportMetric(image/ordinary, "image/ordinary")
 	b.ReportMetric(port/ordinary, "port/ordinary")
+	b.ReportMetric(port/ordinary/8, "rendering/ordinary") // each values file renders another Service
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
-const toRender = "the file is an unrendered template: render it first, and pass the output with -f"
+const toRender = "the file is an unrendered template: render it first, with --render COMMAND"
 
 // Templates returns the skipped documents that would define resources if they were rendered.
 func (r *Result) Templates() (out []result.Diagnostic) {

@@ -24,7 +24,7 @@ var (
 func renderAdvice(document string) string {
 	if m := shellVariable.FindStringSubmatch(document); m != nil && !strings.Contains(document, "{{") {
 		return "the file is an unrendered template: it contains " + m[0] + ". Set the variable with --var " + m[1] +
-			"=VALUE, or render the file and pass the output with -f"
+			"=VALUE, or use --render COMMAND"
 	}
 	return toRender
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -15,10 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
-var (
-	valuesFileName  = regexp.MustCompile(`^(values.*|.*[-_.]values|istiod.*|istio-?(ingress|egress|gateway).*)\.ya?ml$`)
-	istiodValuesKey = regexp.MustCompile(`(?m)^(meshConfig|pilot):`)
-)
+var istiodValuesKey = regexp.MustCompile(`(?m)^(meshConfig|pilot):`)
 
 // AddValuesReleases records an unrendered release for each unclaimed Helm values file. Another tool, such as Terraform,
 // installs it. It is istiod or a gateway, or is assumed to deploy the missing backends of the routes in its directory.
@@ -51,7 +49,7 @@ func AddValuesReleases(r *load.Result, tree fs.FS) {
 			add(release.Release{Name: "gateway", ControlPlane: true}, comparedValues(content, true))
 		default:
 			namespaces := map[string]bool{}
-			for _, ref := range x.references {
+			for _, ref := range x.referencesByLikeness(file) {
 				namespace := ref.service.Namespace
 				if !x.defined[ref.service] && !namespaces[namespace] && filepath.Dir(ref.from.Source.File) == filepath.Dir(file) {
 					namespaces[namespace], r.Elsewhere = true, append(r.Elsewhere, snapshot.Key{Namespace: namespace})
@@ -60,6 +58,15 @@ func AddValuesReleases(r *load.Result, tree fs.FS) {
 			}
 		}
 	}
+}
+
+// referencesByLikeness returns the references, first those whose Service has the most words of a file's name.
+func (x *index) referencesByLikeness(file string) []reference {
+	words := strings.FieldsFunc(filepath.Base(file), func(c rune) bool { return strings.ContainsRune("-_.", c) })
+	shared := func(ref reference) int {
+		return len(slices.DeleteFunc(strings.Split(ref.service.Name, "-"), func(word string) bool { return !slices.Contains(words, word) }))
+	}
+	return slices.SortedStableFunc(slices.Values(x.references), func(a, b reference) int { return shared(b) - shared(a) })
 }
 
 // lacksGatewayWorkload reports whether routes or Gateways depend on a gateway workload that is not in the input.
@@ -72,7 +79,7 @@ func valuesFiles(r *load.Result) []string {
 	var files []string
 	seen := map[string]bool{}
 	for _, p := range r.Passed {
-		if file := p.Source.File; p.Why != load.Excluded && !seen[file] && valuesFileName.MatchString(filepath.Base(file)) {
+		if file := p.Source.File; p.Why != load.Excluded && !seen[file] && release.IsValuesFileName(filepath.Base(file)) {
 			seen[file], files = true, append(files, file)
 		}
 	}

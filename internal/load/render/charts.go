@@ -147,6 +147,7 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 		if isTemplateError {
 			describeSkipped(&r, failure, in.otherInputs)
 			s.usedTemplates = append(s.usedTemplates, failure.Invalid...)
+			s.warnOfInvalidTemplates(failure.Invalid)
 			if r.Partial = len(docs) > 0 && len(missing) == 0; r.Partial {
 				s.recordChart(&r, in, docs, append([]string{}, failure.Skipped...))
 			}

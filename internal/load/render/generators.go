@@ -45,7 +45,7 @@ func (r *run) recordUnevaluatedFiles(files []source.Path, reason string) {
 }
 
 // collectPrograms records the programs that define routes or policies, the programs that import them, and all their inputs.
-func (r *run) collectPrograms() {
+func (r *run) collectPrograms(inputs *templateInputs) {
 	var defining []source.Path
 	imports, importers := map[source.Path][]source.Path{}, map[source.Path][]source.Path{}
 	// A vendored library defines every API, whether or not the repository uses it.
@@ -62,7 +62,13 @@ func (r *run) collectPrograms() {
 			importers[imported] = append(importers[imported], file)
 		}
 	}
-	r.recordUnevaluatedFiles(withMentionedFiles(reachable(reachable(defining, importers), imports)), generatesTraffic)
+	used := reachable(reachable(defining, importers), imports)
+	r.recordUnevaluatedFiles(withMentionedFiles(used), generatesTraffic)
+	for _, file := range used {
+		text, _ := file.Read() // it was read before
+		inputs.files = append(inputs.files, file)
+		inputs.addVariables(source.Significant(string(text)))
+	}
 }
 
 var usesTrafficLibrary = regexp.MustCompile(`(?i)\bimport\b.*(istio|gateway-?api)`)
@@ -101,7 +107,7 @@ func reachable(files []source.Path, edges map[source.Path][]source.Path) (all []
 var dataValue = regexp.MustCompile(`\bdata\.values((?:\.\w+)*)`)
 
 // collectAnnotatedYAML records the files that parse as YAML, but have code in their comments. Their literal parts are still analyzed.
-func (r *run) collectAnnotatedYAML() {
+func (r *run) collectAnnotatedYAML(inputs *templateInputs) {
 	var templates, valuesFiles []source.Path
 	definesMesh := false
 	for _, e := range r.entries {
@@ -127,7 +133,11 @@ func (r *run) collectAnnotatedYAML() {
 			used.addReferences(dataValue, codeComment.ReplaceAllString(string(text), "$1{%$2"))
 		}
 	}
+	for _, keys := range used {
+		inputs.variables = append(inputs.variables, strings.Join(keys, "."))
+	}
 	for _, file := range valuesFiles {
+		r.out.Summary.referenced.add(file.Key(), compared)
 		values := slices.DeleteFunc(valuesInFile(file), func(v value) bool { return !used.overlap(v.Path) || v.isInert(false) })
 		if len(values) > 0 {
 			part := Unanalyzed{Object: fileRef(file.String()), Digest: source.Digest(values), Reason: reason}

@@ -260,10 +260,14 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	r.collectIgnored()
 	r.collectTemplates()
 	if r.MayBeMissing && r.withDefaults() == nil { // only the first comparison needs the unevaluated inputs
-		r.collectPrograms()
-		r.collectAnnotatedYAML()
+		templates := &templateInputs{}
+		r.collectPrograms(templates)
+		r.collectAnnotatedYAML(templates)
+		r.collectTemplateInputs(ctx, templates)
 		r.collectScriptInputs(ctx)
-		r.collectTerraform(ctx, r.collectInstallers())
+		covered := r.collectInstallers()
+		r.collectIstioCommands(covered)
+		r.collectTerraform(ctx, covered)
 	}
 	return &r.out, nil
 }

@@ -17,7 +17,7 @@ var (
 	declaresNamespace = regexp.MustCompile(`\bnamespace"?:`)
 )
 
-// collectScriptInputs records the namespaces and variables with which scripts apply the environment's plain manifests.
+// collectScriptInputs records the namespaces in which scripts apply the environment's plain manifests.
 func (r *run) collectScriptInputs(ctx context.Context) {
 	for _, script := range r.tooling {
 		if !scriptPath.MatchString(script.From(script.Root())) || isTestPath(script) {
@@ -39,37 +39,21 @@ func (r *run) collectScriptInputs(ctx context.Context) {
 }
 
 func (r *run) recordAppliedFile(script, file source.Path, command string) {
-	record := func(subject, expression, reason string) {
-		contents := []any{shellVariable.ReplaceAllString(expression, "$1$2$3")}
-		for _, v := range assignmentsOf(helm.Parameter{Name: "value", Value: expression}, script) {
-			contents = append(contents, unquote(fmt.Sprint(v.Content)))
-		}
-		r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, Unanalyzed{
-			Object: fileRef(script.String()), Owner: source.Digest(script.From(script.Root()), subject),
-			Digest: source.Digest(contents...), Reason: reason,
-		})
-	}
 	text, _ := file.Read() // its entry reports errors
-	if isMeshManifest.Match(text) && !declaresNamespace.Match(text) {
-		name, namespace := file.From(file.Root()), "default"
-		if match := namespaceFlag.FindStringSubmatch(command); match != nil {
-			namespace = unquote(match[1])
-		}
-		record(name, namespace, "The change affects the namespace in which this script applies "+name+". "+
-			"Set metadata.namespace in the manifest, or use --render COMMAND.")
-	}
-	if !strings.Contains(command, "envsubst") {
+	if !isMeshManifest.Match(text) || declaresNamespace.Match(text) {
 		return
 	}
-	for document := range strings.SplitSeq(withoutComments(string(text)), "\n---") {
-		if !declaresServiceOrTraffic.MatchString(document) {
-			continue
-		}
-		for _, match := range variableReference.FindAllStringSubmatch(document, -1) {
-			// The subject includes the value of --var, because a change that also updates that value is analyzed.
-			subject := match[0] + string(r.replaceVariables([]byte(match[0])))
-			record(subject, match[0], "The change affects the variable "+match[1]+", but the analysis does not read it from this script. "+
-				`Set the new value under "var" in .mesh-audit.yaml, or use --render COMMAND.`)
-		}
+	name, namespace := file.From(file.Root()), "default"
+	if match := namespaceFlag.FindStringSubmatch(command); match != nil {
+		namespace = unquote(match[1])
 	}
+	contents := []any{shellVariable.ReplaceAllString(namespace, "$1$2$3")}
+	for _, v := range assignmentsOf(helm.Parameter{Name: "value", Value: namespace}, script) {
+		contents = append(contents, unquote(fmt.Sprint(v.Content)))
+	}
+	r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, Unanalyzed{
+		Object: fileRef(script.String()), Owner: source.Digest(script.From(script.Root()), name), Digest: source.Digest(contents...),
+		Reason: "The change affects the namespace in which this script applies " + name + ". " +
+			"Set metadata.namespace in the manifest, or use --render COMMAND.",
+	})
 }

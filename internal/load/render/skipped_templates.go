@@ -26,6 +26,17 @@ func describeSkipped(r *release.Release, failure *helm.TemplateError, otherInput
 	}
 }
 
+// warnOfInvalidTemplates reports an edit that leaves a template invalid. It loses no request, because Helm deploys nothing.
+func (s *step) warnOfInvalidTemplates(names []string) {
+	for _, name := range names {
+		text, _ := source.Open(s.Tree, name).Read() // a template in an archive counts as empty
+		s.unanalyzed = append(s.unanalyzed, Unanalyzed{
+			Object: fileRef(name), Digest: source.Digest(text),
+			warning: "This template is invalid, so Helm cannot install the chart, and the edit was not analyzed.",
+		})
+	}
+}
+
 // unreferencedChart describes a chart that is not rendered because no release refers to it. A script might still install it.
 func (s *step) unreferencedChart() release.Release {
 	chart := s.entry.path
