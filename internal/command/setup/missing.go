@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
@@ -44,6 +45,13 @@ func (e *Environment) missingMesh(files *load.Result, hints []render.VersionHint
 			what += fmt.Sprintf(" %s mentions %s.", hint.Source, hint.Version)
 		}
 		out = append(out, Missing{what, `Set "istio-version" in ` + settings.FileName + "."})
+	}
+	for _, plane := range e.ControlPlanes {
+		version, _ := mesh.ParseVersion(plane.Version) // the analysis has parsed it
+		if problem := (&mesh.View{Version: version}).UnknownVersion(); problem != "" {
+			out = append(out, Missing{problem + ".", `If the cluster runs another version, set "istio-version" in ` + settings.FileName + "."})
+			break
+		}
 	}
 	if len(e.Gateways) == 0 {
 		out = append(out, Missing{"The manifests have no Istio gateway. If routes refer to one, a placeholder stands in for it.", useSnapshot})
@@ -87,7 +95,7 @@ func missingSources(files *load.Result) (out []Missing) {
 			invalid = append(invalid, r.Object.Source.String())
 		case r.Chart == "" && r.Repository == r.Name && r.Object.Kind == "Kustomization":
 			remotes = append(remotes, r.Object.Name)
-		case r.Chart == "" && r.Repository != "":
+		case (r.Chart == "" || r.InGitRepository) && r.Repository != "":
 			repositories = append(repositories, r.Repository)
 		case r.Repository != "":
 			charts = append(charts, name)

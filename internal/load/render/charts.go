@@ -112,6 +112,7 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 		s.omit(r, kind, fmt.Sprintf("cannot render Helm release %s: %v", r.Name, in.err))
 		return nil, false
 	case in.gitPath != "":
+		r.InGitRepository = true
 		s.omit(r, result.Unmodelled, inOtherRepository(r.Repository, in.gitPath))
 		return nil, false
 	case in.location.IsZero():

@@ -32,6 +32,8 @@ type Release struct {
 	Patches string
 	// Rendered reports whether the release's resources are in the input.
 	Rendered bool
+	// InGitRepository reports that the chart is a path in another Git repository, which is never downloaded.
+	InGitRepository bool
 	// DownloadFailed reports that downloads were allowed, but that the chart or remote resource could not be downloaded.
 	DownloadFailed bool
 	// Invalid reports that the release's chart or values could not be read. Values are then those of the base revision, if it has any.
