@@ -331,6 +331,9 @@ func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 		err = misuse("nothing to compare with %s. Specify --head with the mesh after the change", c.Base)
 	}
 	if err == nil {
+		err = c.useLastValidVersions(ctx)
+	}
+	if err == nil {
 		err = c.checkNames()
 	}
 	if err == nil && c.Head != "" {
