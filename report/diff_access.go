@@ -180,7 +180,8 @@ func (v *diffView) accessSummary(a *result.AccessChange, most int) string {
 func accessChangeText(a *result.AccessChange, most int) string {
 	before, after := permissionText(&a.Before, most), permissionText(&a.After, most)
 	was := ""
-	if before != "all requests" && before != "nothing" && before != after {
+	wasUnrestricted := a.Before.Access == result.AccessAll && len(a.Before.Perhaps) == 0
+	if !wasUnrestricted && a.Before.Access != result.AccessNone && before != after {
 		was = " (before: " + before + ")"
 	}
 	switch a.Change {
