@@ -57,6 +57,9 @@ func (o DataOptions) members(a *result.Audit) []member {
 	if objects := o.objects(a); len(objects) > 0 {
 		out = append(out, list("objects", objects, keep))
 	}
+	if a.ObjectsFormat != 0 {
+		out = append(out, member{name: "objectsFormat", value: a.ObjectsFormat})
+	}
 	if a.Context != "" {
 		out = append(out, member{name: "context", value: a.Context})
 	}
