@@ -25,7 +25,6 @@ func (t *Task[In, Out]) ServeIfChild() {
 	if os.Getenv(taskVariable) != t.Name {
 		return
 	}
-	debug.SetGCPercent(400)
 	debug.SetMemoryLimit(maxMemory * 3 / 4) // collects garbage before it counts against the limit
 	debug.SetMaxStack(maxMemory / 4)
 	go watchMemory()

@@ -179,7 +179,8 @@ func (p *Pool) acquire(task string) (*child, error) {
 		return nil, err
 	}
 	c := &child{cmd: exec.Command(self)} // stderr is discarded: Helm logs values there
-	c.cmd.Env = append(os.Environ(), taskVariable+"="+task)
+	// Unlike a call in the child, GOGC also applies while packages are initialized.
+	c.cmd.Env = append(os.Environ(), taskVariable+"="+task, "GOGC=400")
 	if c.stdin, err = c.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
