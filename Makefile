@@ -31,9 +31,9 @@ build: ## Build the plugin to bin/
 demo: build ## Run the plugin on the built-in demo mesh
 	$(BIN) scope --demo
 
-# make lint vets what is tested here.
-test: ## Run the tests
-	$(GO) test -vet=off -timeout 30m $(PKGS)
+# make lint vets what is tested here. Collecting garbage less often saves CPU time, and the soft limit bounds the memory that this takes.
+test: ## Run the tests (MESH_AUDIT_TEST_THOROUGH=1 runs more random cases, as CI does)
+	GOGC=400 GOMEMLIMIT=1500MiB $(GO) test -vet=off -timeout 30m $(PKGS)
 
 # The race detector slows tests down about tenfold, so it skips the long property tests and most command tests.
 RACE       := CGO_ENABLED=1 $(GO) test -race -vet=off -short -timeout 30m

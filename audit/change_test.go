@@ -137,7 +137,10 @@ func TestChangeIsRun(t *testing.T) {
 	}
 	// gocmp cannot compare ztunnel's resources, which point back into the mesh.
 	files = slices.DeleteFunc(files, func(file string) bool { return strings.HasPrefix(filepath.Base(file), "waypoints-") })
-	alone, least, step := 0, 8, 4
+	alone, least, step := 0, 8, 12
+	if meshtest.Thorough() {
+		step = 4
+	}
 	if testing.Short() {
 		least, step = 2, 20
 	}
@@ -163,7 +166,7 @@ func TestChangeIsRun(t *testing.T) {
 }
 
 func TestChangeOfRoutesIsRun(t *testing.T) {
-	seeds := uint64(40)
+	seeds := meshtest.Seeds(12, 40)
 	if testing.Short() {
 		seeds = 6
 	}
@@ -248,11 +251,17 @@ func checkChange(t *testing.T, name string, base, head *snapshot.Snapshot) (few 
 		_, isListener := x.(*listenerv3.Listener)
 		return isListener || proto.Equal(x, y)
 	})
-	if diff := gocmp.Diff(want, got, gocmp.AllowUnexported(result.Ref{}), sameMessage); diff != "" {
+	if diff := gocmp.Diff(want, got, gocmp.AllowUnexported(result.Ref{}), sameMessage, skipEqual); diff != "" {
 		t.Errorf("%s (-computed +changed):\n%.3000s", name, diff)
 	}
 	return few
 }
+
+// skipEqual keeps gocmp out of the values that reflect.DeepEqual, which is much faster, finds equal.
+var skipEqual = gocmp.FilterPath(func(path gocmp.Path) bool {
+	x, y := path.Last().Values()
+	return x.IsValid() && y.IsValid() && x.CanInterface() && reflect.DeepEqual(x.Interface(), y.Interface())
+}, gocmp.Ignore())
 
 // orderReasons numbers the reasons that resources name by their text.
 func orderReasons(a *result.Audit) {
@@ -275,10 +284,13 @@ func orderReasons(a *result.Audit) {
 		collect(&a.Groups[i].Resources)
 	}
 	texts := map[string]result.Reason{}
-	text := func(id result.ReasonID) string { return fmt.Sprintf("%+v", a.Reasons[id]) }
+	text := make([]string, len(a.Reasons))
+	for id, reason := range a.Reasons {
+		text[id] = fmt.Sprintf("%+v", reason)
+	}
 	for _, r := range all {
 		for _, id := range r.Because {
-			texts[text(id)] = a.Reasons[id]
+			texts[text[id]] = a.Reasons[id]
 		}
 	}
 	var order []string
@@ -294,7 +306,7 @@ func orderReasons(a *result.Audit) {
 	for _, r := range all {
 		because := make([]result.ReasonID, len(r.Because))
 		for i, id := range r.Because {
-			because[i] = ids[text(id)]
+			because[i] = ids[text[id]]
 		}
 		r.Because = because
 	}

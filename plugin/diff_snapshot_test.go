@@ -68,8 +68,8 @@ func diffManifests(t *testing.T, before, after string, args ...string) (status i
 }
 
 func TestSnapshotNeverHidesAFailure(t *testing.T) {
-	breaking := 0
-	for seed := range uint64(18) {
+	breaking, seeds := 0, meshtest.Seeds(4, 18)
+	for seed := range seeds {
 		mesh, random := meshtest.NewRandom(seed), rand.New(rand.NewPCG(seed, 2))
 		if seed%4 == 3 {
 			mesh = meshtest.NewRandomAmbient(seed)
@@ -89,7 +89,7 @@ func TestSnapshotNeverHidesAFailure(t *testing.T) {
 		}
 	}
 	t.Logf("%d breaking edits", breaking)
-	if breaking < 20 {
+	if breaking < int(seeds)*10/9 {
 		t.Error("too few edits break a request")
 	}
 }

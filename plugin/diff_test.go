@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 
@@ -94,7 +95,7 @@ func writeMesh(t *testing.T, docs []string) string {
 	return file
 }
 
-// recorded are recorded meshes, some of them each time the tests run short.
+// recorded returns a sample of the recorded random meshes, with at least one for each of editKinds.
 func recorded(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob("../testdata/oracle/1.31/seed-*.yaml.gz")
@@ -107,7 +108,7 @@ func recorded(t *testing.T) []string {
 			out = append(out, strings.TrimSuffix(filepath.Base(f), ".yaml.gz"))
 		}
 	}
-	return out
+	return out[:meshtest.Seeds(uint64(len(editKinds)), uint64(len(out)))]
 }
 
 // TestDiffOfItself: a mesh in another order of documents is no difference, in
@@ -150,8 +151,11 @@ func TestDiffProperties(t *testing.T) {
 				t.Skip("nothing to drop")
 			}
 			base, head := writeMesh(t, docs), writeMesh(t, slices.Delete(slices.Clone(docs), drop, drop+1))
-			status, _, _ := run(t, "diff", "--base", base, "--head", head, "-o", "json")
-			there := diffJSON(t, status, "--base", base, "--head", head)
+			status, stdout, stderr := run(t, "diff", "--base", base, "--head", head, "-o", "json")
+			there := &result.Diff{}
+			if err := json.Unmarshal([]byte(stdout), there); err != nil {
+				t.Fatal(err, stderr)
+			}
 			back := diffJSON(t, status, "--base", head, "--head", base)
 			if diff := cmp.Diff(outline(there, false), outline(back, true)); diff != "" {
 				t.Errorf("-there +back:\n%s", diff)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // reportsByEnvironment runs diff, and splits its report.
@@ -39,7 +40,7 @@ func TestJointRunEqualsSingleRuns(t *testing.T) {
 	}
 	keys := []string{"", "fail-on: rerouted", "inject: all", "istio-version: 1.30.0", "lint-skip: MA1", "namespace: shop", "var: A=b"}
 	names := []string{"a", "b", "c"}
-	for seed := range uint64(8) {
+	for seed := range meshtest.Seeds(3, 8) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		base, head := repository{"traffic.csv": "shop,web,cart.shop.svc.cluster.local\nedge,ingress,cart.shop.svc.cluster.local\n"}, repository{}
 		base[".mesh-audit.yaml"] = "fail-on: lost\ndefault-environment: " + names[random.IntN(len(names))] + "\nenvironments:\n"

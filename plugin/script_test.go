@@ -35,8 +35,13 @@ func (m unwrappedTests) Run() int {
 }
 
 func TestMain(m *testing.M) {
+	// The runtime has already read these variables. If they stayed set, the plugin would not tune the collector as it does for users.
+	if err := errors.Join(os.Unsetenv("GOGC"), os.Unsetenv("GOMEMLIMIT")); err != nil {
+		panic(err)
+	}
 	testscript.Main(unwrappedTests{m}, map[string]func(){
-		"mesh-audit": func() { os.Exit(plugin.Main(context.Background(), os.Args[1:], plugin.OS())) },
+		"mesh-audit":  func() { os.Exit(plugin.Main(context.Background(), os.Args[1:], plugin.OS())) },
+		workerCommand: serveCommands,
 	})
 }
 
@@ -56,9 +61,17 @@ func TestScripts(t *testing.T) {
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("KUBECONFIG", "/nonexistent")
 			env.Setenv("COLUMNS", noWrapping)
+			env.Setenv("GOGC", "800") // about the heap size that the ballast of the real binary allows
 			env.Setenv("HOME", env.WorkDir)
 			env.Setenv("TESTDATA", recorded)
 			env.Setenv("ENVOY", *realEnvoy)
+			w := &worker{}
+			env.Values[workerCommand] = w
+			env.Defer(func() {
+				if err := w.stop(); err != nil {
+					t.Errorf("%s: %v", filepath.Base(env.WorkDir), err)
+				}
+			})
 			return nil
 		},
 		Condition: func(name string) (bool, error) {
@@ -93,16 +106,20 @@ func status(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: status N COMMAND [ARG…]")
 	}
-	err := ts.Exec(args[1], args[2:]...)
-	have := "0"
-	if err != nil {
-		have = err.Error()
-		var exit *exec.ExitError
-		if errors.As(err, &exit) {
-			have = strconv.Itoa(exit.ExitCode())
-		}
+	if have := exitStatus(ts, args[1], args[2:]); strconv.Itoa(have) != args[0] {
+		ts.Fatalf("exit status %d, want %s", have, args[0])
 	}
-	if have != args[0] {
-		ts.Fatalf("exit status %s, want %s", have, args[0])
+}
+
+func exitStatus(ts *testscript.TestScript, command string, args []string) int {
+	if !needsOwnProcess(ts, command) {
+		return ts.Value(workerCommand).(*worker).run(ts, args)
 	}
+	err := ts.Exec(command, args...)
+	var exit *exec.ExitError
+	if errors.As(err, &exit) {
+		return exit.ExitCode()
+	}
+	ts.Check(err)
+	return 0
 }

@@ -20,7 +20,7 @@ jobs:
         run: grep -F "inputs.version || '$GITHUB_REF_NAME'" action.yaml
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/install "$RUNNER_TEMP/tools" && echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
-      - run: make test
+      - run: make test MESH_AUDIT_TEST_THOROUGH=1
       - run: make vuln
       - name: Build twice, compare, and test the installation methods
         run: |

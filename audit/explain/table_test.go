@@ -131,7 +131,7 @@ func TestEveryFailureHasACause(t *testing.T) {
 		requests = append(requests, "edge/ingress http://"+host)
 	}
 	failures := map[dataplane.Reason]int{}
-	for seed := range uint64(200) {
+	for seed := range meshtest.Seeds(60, 200) {
 		random := meshtest.NewRandom
 		if seed%2 == 1 {
 			random = meshtest.NewRandomAmbient

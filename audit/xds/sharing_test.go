@@ -20,6 +20,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // What proxies get by sharing (scopes, groups, memos, added sizes) is what each
@@ -31,7 +32,7 @@ import (
 func TestSharing(t *testing.T) {
 	changes, seed, step := number(t, "MESH_AUDIT_CHANGES", 0), number(t, "MESH_AUDIT_SEED", 1), 1
 	if changes == 0 {
-		changes, step = 6, 6
+		changes, step = int(meshtest.Seeds(1, 6)), 6
 	}
 	files, err := filepath.Glob("../../testdata/oracle/1.31/*.yaml.gz")
 	if err != nil || len(files) < 20 {
@@ -144,8 +145,8 @@ func compareSharing(t *testing.T, snap *snapshot.Snapshot, what string, of ...sn
 			}
 			id := p.Namespace + "/" + p.Name
 			alone := project(view, []*mesh.Proxy{p})
-			if diff := gocmp.Diff(alone[id], together[id]); diff != "" {
-				t.Errorf("%s: %s: alone (-), together (+):\n%s", what, id, diff)
+			if !maps.Equal(alone[id], together[id]) {
+				t.Errorf("%s: %s: alone (-), together (+):\n%s", what, id, gocmp.Diff(alone[id], together[id]))
 				break
 			}
 		}

@@ -55,7 +55,7 @@ func twoClusters(t *testing.T, east, west *snapshot.Snapshot) revision {
 // TestPruningAcrossClusters compares the pruned search with the exhaustive one, for an edit in either cluster of each topology.
 func TestPruningAcrossClusters(t *testing.T) {
 	remoteEffects := 0
-	for i := range uint64(max(*edits/20, 4)) {
+	for i := range uint64(max(editCount()/20, 4)) {
 		seed := *firstSeed + 100 + i
 		addresses := [][2]string{{"", ""}, {"198.51.100.1", "198.51.100.2"}}[seed%2]
 		load := func(seed uint64, installed string) []*snapshot.Snapshot {

@@ -1,6 +1,7 @@
 package change_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -24,12 +25,14 @@ import (
 )
 
 var (
-	edits     = flag.Int("edits", 160, "number of random changes for TestReference and TestPruning; the other invariants use a fraction")
+	edits     = flag.Int("edits", 0, "number of random changes for TestReference and TestPruning; the other invariants use a fraction")
 	ambient   = flag.Bool("ambient", false, "use ambient mode in every random mesh")
 	firstSeed = flag.Uint64("seed", 1, "seed of the first random mesh")
 )
 
 const editsPerMesh = 5
+
+func editCount() int { return cmp.Or(*edits, int(meshtest.Seeds(40, 160))) }
 
 // revision is a mesh, audited as the diff command does it.
 type revision struct {
@@ -203,7 +206,7 @@ func TestReference(t *testing.T) {
 	requests, breaking, replayed := referenceRequests(t), 0, 0
 	var before []float64
 	var current *mesh.Mesh
-	eachChange(t, *edits, func(t *testing.T, base, head revision) {
+	eachChange(t, editCount(), func(t *testing.T, base, head revision) {
 		if base.Mesh != current {
 			current, before = base.Mesh, failureRates(t, base.Mesh, requests)
 		}
@@ -220,7 +223,8 @@ func TestReference(t *testing.T) {
 			wantLosses(t, base, head, lost, searchDifferences(t, base, head, reach.Options{}).losses, reported)
 		}
 	})
-	if t.Logf("%d of %d changes break a request; %d findings were replayed", breaking, *edits, replayed); breaking < *edits/5 {
+	t.Logf("%d of %d changes break a request; %d findings were replayed", breaking, editCount(), replayed)
+	if breaking < editCount()/5 {
 		t.Error("the generator makes too few breaking changes")
 	}
 }
@@ -286,7 +290,7 @@ func replay(t *testing.T, base, head revision, reported []result.CallChange) (co
 
 // TestPruning checks that grouping clients and skipping equal fingerprints never changes the result.
 func TestPruning(t *testing.T) {
-	eachChange(t, *edits, func(t *testing.T, base, head revision) {
+	eachChange(t, editCount(), func(t *testing.T, base, head revision) {
 		pruned, exhaustive := searchDifferences(t, base, head, reach.Options{}), searchDifferences(t, base, head, reach.Options{Exhaustive: true})
 		wantSubset(t, "only the exhaustive search found", exhaustive.requests, pruned.requests)
 		wantSubset(t, "only the pruned search found", pruned.requests, exhaustive.requests)
@@ -295,7 +299,7 @@ func TestPruning(t *testing.T) {
 
 // TestSymmetry checks that swapping the meshes swaps losses and gains, and that equal meshes have neither.
 func TestSymmetry(t *testing.T) {
-	eachChange(t, *edits/4, func(t *testing.T, base, head revision) {
+	eachChange(t, editCount()/4, func(t *testing.T, base, head revision) {
 		forward, backward := searchDifferences(t, base, head, reach.Options{}), searchDifferences(t, head, base, reach.Options{})
 		if !maps.Equal(forward.losses, backward.gains) || !maps.Equal(forward.gains, backward.losses) {
 			t.Errorf("forward: %v %v\nbackward: %v %v", forward.losses, forward.gains, backward.losses, backward.gains)
@@ -318,7 +322,7 @@ func failures(reported []result.CallChange) map[loss]bool {
 func TestIndependence(t *testing.T) {
 	harmless := meshtest.Object("DestinationRule", "shop/pay", "host: pay", "trafficPolicy: {loadBalancer: {simple: RANDOM}}") +
 		meshtest.Object("AuthorizationPolicy", "shop/audit", "action: AUDIT", "rules: [{}]")
-	eachChange(t, *edits/4, func(t *testing.T, base, head revision) {
+	eachChange(t, editCount()/4, func(t *testing.T, base, head revision) {
 		edited := audited(t, audit.Selection{}, base.text, strings.ReplaceAll(head.text, "route: [", "timeout: 9s, route: [")+harmless)
 		alone, together := findings(t, base, head, change.Options{}), findings(t, edited[0], edited[1], change.Options{})
 		wantSubset(t, "a harmless edit hides", failures(alone), failures(together))
@@ -328,7 +332,7 @@ func TestIndependence(t *testing.T) {
 // TestFiltering checks that selecting a namespace keeps every loss of its clients.
 func TestFiltering(t *testing.T) {
 	front := audit.Selection{Namespace: "front"}
-	eachChange(t, *edits/4, func(t *testing.T, base, head revision) {
+	eachChange(t, editCount()/4, func(t *testing.T, base, head revision) {
 		all, want := failures(findings(t, base, head, change.Options{})), map[loss]bool{}
 		for l := range searchDifferences(t, base, head, reach.Options{}).losses {
 			if strings.HasPrefix(l.client, "front/") && all[loss{host: l.host}] {
@@ -343,7 +347,7 @@ func TestFiltering(t *testing.T) {
 // TestDeterminism checks that the order of the input and the number of CPUs do not change the report.
 func TestDeterminism(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
-	for seed := range uint64(*edits / 8) {
+	for seed := range uint64(editCount() / 8) {
 		base := randomMesh(*firstSeed + seed)
 		head := base.Edit()
 		var reports [2][]result.CallChange

@@ -37,7 +37,7 @@ func completeDiff(t *testing.T, base, head *snapshot.Snapshot, noShortcuts bool)
 }
 
 func TestShortcutsChangeNoReport(t *testing.T) {
-	for i := range uint64(*edits / 16) {
+	for i := range uint64(max(editCount()/16, 3)) {
 		m := randomMesh(*firstSeed + i)
 		sides := meshtest.Load(t, m.String(), m.Edit().String(), m.EditKinds("VirtualService").String(),
 			m.EditKinds("AuthorizationPolicy").String(), m.String())
