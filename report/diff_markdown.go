@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -231,10 +232,14 @@ func (m *markdown) push() {
 // gaps lists limitations, and counts the others that do not concern the change.
 func (m *markdown) gaps(gaps, others []result.Gap) {
 	var entries []string
-	for _, g := range gaps {
-		if g.Kind == result.Unmodelled && !g.Blocking() {
-			entries = append(entries, "- "+m.message(GapText(g))+"\n")
+	listed := slices.DeleteFunc(nonBlocking(gaps), func(g result.Gap) bool { return g.Kind != result.Unmodelled })
+	for _, alike := range groupBy(listed, func(g result.Gap) string { return g.Text }) {
+		entry := "- " + m.message(GapText(alike[0])) + "\n"
+		objects := distinct(mapped(alike, func(g result.Gap) string { return refName(g.Object) }))
+		if len(objects) > 1 {
+			entry += "  - also: " + plain(listText(objects[1:], namedClients)) + "\n"
 		}
+		entries = append(entries, entry)
 	}
 	m.unfold(gapsHeading, entries)
 	var warnings []result.Warning

@@ -18,6 +18,7 @@ func TestCommentOmitsNoise(t *testing.T) {
 		d.Findings.New = append(d.Findings.New, result.Finding{Commands: []string{"Add the label"}})
 		d.Warnings = append(d.Warnings, result.Warning{Text: fmt.Sprint("Skipped ", i), Unchanged: true})
 		d.Gaps = append(d.Gaps,
+			result.Gap{Kind: result.Unmodelled, Side: "head", Object: result.Ref{Kind: "Release", Name: fmt.Sprint("web", i)}, Text: "bad chart"},
 			result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf("Chart %d is missing. Download it.", i)},
 			result.Gap{Kind: result.Unmodelled, Object: result.Ref{Kind: "Application", Name: fmt.Sprint("addon", i)}, Text: "not rendered"})
 	}
@@ -26,7 +27,7 @@ func TestCommentOmitsNoise(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]int{
-		"is missing": 3, "Download it": 1, "addon": 0, "6 unchanged inputs that": 1, "unchanged": 1,
+		"bad chart": 1, "web2": 1, "is missing": 3, "Download it": 1, "addon": 0, "6 unchanged inputs that": 1, "unchanged": 1,
 		"Skipped": 0, "Add the label": 1, "10.97.0.4": 0, "241.1.2.3": 0, "…": 0, "10.244.0.7": 0, "10.244.1.0/24": 1,
 	} {
 		if got := strings.Count(out.String(), text); got != want {

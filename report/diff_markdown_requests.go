@@ -100,7 +100,8 @@ func (m *markdown) group(g *causeGroup) string {
 		}
 	}
 	if rest := max(len(g.items)-diffCalls, len(g.targets)-markdownRows); rest > 0 {
-		s.WriteString("\n... and " + withCommas(rest) + " more. Run `kubectl mesh-audit diff --all` to see them.\n")
+		s.WriteString("\n... and " + withCommas(rest) + " more.\n")
+		m.dropped += rest
 	}
 	for _, it := range g.examples {
 		s.WriteString("\n")
