@@ -255,5 +255,6 @@ func (f *diffFlags) print(g *global, out io.Writer, format string, c *diffDocume
 	case "github":
 		return report.DiffGitHub(out, d, c.places)
 	}
-	return report.Diff(out, d, report.DiffOptions{All: f.all || f.show == "all", Color: g.colored(), Width: g.width(), Announced: g.incomplete})
+	options := report.DiffOptions{All: f.all || f.show == "all", Color: g.colored(), Width: g.width(), Announced: g.incomplete}
+	return report.Diff(out, d, options)
 }
