@@ -68,16 +68,21 @@ func TestSharingOfPods(t *testing.T) {
 	for i := 0; i < len(list); i += 10 {
 		compareChanged(t, snap, list[i:i+1])
 	}
-	owners := map[snapshot.OwnerRef]bool{}
+	var owners []snapshot.OwnerRef
+	var replicas [][]site // the same changes, for one pod of each owner
 	for i := range snap.Pods {
-		p := &snap.Pods[i]
-		if p.Proxy == nil || owners[p.Owner] {
-			continue
+		if p := &snap.Pods[i]; p.Proxy != nil && !slices.Contains(owners, p.Owner) {
+			owners = append(owners, p.Owner)
+			replicas = append(replicas, podSites(t, snap, i))
 		}
-		owners[p.Owner] = true
-		for _, change := range podSites(t, snap, i) {
-			undo := change.apply()
-			compareSharing(t, snap, change.path, p.Owner)
+	}
+	for i, first := range replicas[0] {
+		var undos []func()
+		for _, changes := range replicas {
+			undos = append(undos, changes[i].apply())
+		}
+		compareSharing(t, snap, first.path+", and the same in each other workload")
+		for _, undo := range undos {
 			undo()
 		}
 	}
@@ -134,15 +139,12 @@ func recorded(t *testing.T, file string) *snapshot.Snapshot {
 }
 
 // compareSharing compares what the proxies of a mesh get together with what
-// each gets alone: all, or those of the given owners.
-func compareSharing(t *testing.T, snap *snapshot.Snapshot, what string, of ...snapshot.OwnerRef) {
+// each gets alone.
+func compareSharing(t *testing.T, snap *snapshot.Snapshot, what string) {
 	t.Helper()
 	for _, view := range mesh.New(snap).Views {
 		together := project(view, view.Proxies)
 		for _, p := range view.Proxies {
-			if len(of) > 0 && !slices.Contains(of, p.Pod.Owner) {
-				continue
-			}
 			id := p.Namespace + "/" + p.Name
 			alone := project(view, []*mesh.Proxy{p})
 			if !maps.Equal(alone[id], together[id]) {
