@@ -84,7 +84,7 @@ func newAccessCommand(g *global) *cobra.Command {
 	flags.StringSliceVar(&f.only, "only", nil, "Show only services that meet these `conditions`: "+strings.Join(access.Conditions, ", "))
 	fixedCompletion(cmd, "only", access.Conditions...)
 	flags.BoolVar(&f.all, "all", false, "List every destination, client and request instead of a summary")
-	_ = cmd.RegisterFlagCompletionFunc("from", completeProxies(g, &f.input))
+	g.completeFlag(cmd, "from", completeProxies(g, &f.input))
 	return cmd
 }
 

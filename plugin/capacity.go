@@ -107,7 +107,7 @@ func newCapacityCommand(g *global) *cobra.Command {
 		"or \"live\" for the cluster")
 	flags.StringSliceVar(&f.metrics, "metrics", nil, "Files with metrics scraped from istiod's port 15014, one file per istiod pod")
 	f.server.add(cmd, "istiod's connections and memory")
-	f.series.add(cmd, history.Names, "Exported time series of a past incident, as FILE or NAME=FILE (see above)")
+	f.series.add(g, cmd, history.Names, "Exported time series of a past incident, as FILE or NAME=FILE (see above)")
 	f.calibration.add(cmd)
 	flags.StringVar(&f.failOn, "fail-on", "never",
 		"When to exit with code 1: tight (istiod uses over 85% of its memory), will-not-fit (istiod runs out of memory) or never")

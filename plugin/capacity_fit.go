@@ -63,7 +63,7 @@ func newFitCommand(g *global) *cobra.Command {
 	}
 	f.input.add(cmd, true)
 	f.input.addOn(cmd)
-	f.series.add(cmd, append(slices.Clone(history.Names), history.Endpoints),
+	f.series.add(g, cmd, append(slices.Clone(history.Names), history.Endpoints),
 		"Exported time series, as NAME=FILE (connections and memory are required)")
 	flags := cmd.Flags()
 	flags.StringVar(&f.save, "save", "", "File to write the calibration to, for capacity --calibration")

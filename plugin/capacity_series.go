@@ -45,11 +45,11 @@ type seriesFlags struct {
 }
 
 // add defines the flags; names are what files may be of.
-func (f *seriesFlags) add(cmd *cobra.Command, names []string, usage string) {
+func (f *seriesFlags) add(g *global, cmd *cobra.Command, names []string, usage string) {
 	cmd.Flags().StringSliceVar(&f.files, "series", nil, usage)
 	cmd.Flags().StringVar(&f.zone, "time-zone", "UTC",
 		"Time zone for --series timestamps that have none, such as Europe/Berlin, +02:00 or Local")
-	_ = cmd.RegisterFlagCompletionFunc("series", func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+	g.completeFlag(cmd, "series", func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 		var out []string
 		for _, name := range names {
 			if strings.HasPrefix(name+"=", typed) {

@@ -149,10 +149,10 @@ func registerCompletions(root *cobra.Command, g *global) {
 	namespaces := func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		return completeFrom(cmd, prefix, func(ctx context.Context) []string { return g.objectNames(ctx, "", "namespace", "", "") })
 	}
-	_ = root.RegisterFlagCompletionFunc("namespace", namespaces)
+	g.completeFlag(root, "namespace", namespaces)
 	for _, cmd := range root.Commands() {
 		if cmd.Flags().Lookup("only-namespace") != nil {
-			_ = cmd.RegisterFlagCompletionFunc("only-namespace", namespaces)
+			g.completeFlag(cmd, "only-namespace", namespaces)
 		}
 	}
 	for flag, names := range map[string]func(clientcmdapi.Config) []string{
@@ -160,7 +160,7 @@ func registerCompletions(root *cobra.Command, g *global) {
 		"cluster": func(c clientcmdapi.Config) []string { return slices.Sorted(maps.Keys(c.Clusters)) },
 		"user":    func(c clientcmdapi.Config) []string { return slices.Sorted(maps.Keys(c.AuthInfos)) },
 	} {
-		_ = root.RegisterFlagCompletionFunc(flag, func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		g.completeFlag(root, flag, func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			config, err := g.config.ToRawKubeConfigLoader().RawConfig()
 			if err != nil {
 				return nil, cobra.ShellCompDirectiveNoFileComp
@@ -252,8 +252,4 @@ func (f *inputFlags) workloads(ctx context.Context, namespace, prefix string) []
 		names = alone
 	}
 	return slices.Sorted(maps.Keys(names))
-}
-
-func fixedCompletion(cmd *cobra.Command, flag string, values ...string) {
-	_ = cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 }

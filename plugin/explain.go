@@ -121,7 +121,7 @@ func newExplainCommand(g *global) *cobra.Command {
 	addOutputFlag(cmd, &o.output, "wide", "json", "yaml")
 	flags.BoolVar(&o.all, "all", false, "Show the complete lists of workloads and analysis limitations instead of a summary")
 	_ = cmd.MarkFlagFilename("config-dump", "json")
-	_ = cmd.RegisterFlagCompletionFunc("host", completeHosts(g, &o.input))
+	g.completeFlag(cmd, "host", completeHosts(g, &o.input))
 	fixedCompletion(cmd, "saw", explain.Codes()...)
 	fixedCompletion(cmd, "code", explain.Codes()...)
 	return cmd

@@ -43,6 +43,8 @@ type global struct {
 	withoutCluster string
 	told           map[string]bool // diagnostics that are on the error output
 
+	completions []flagCompletion // for enableFlagCompletion
+
 	allNamespaces bool           // -A
 	context       string         // of the live cluster; empty until it has been read
 	command       *cobra.Command // that is running

@@ -27,8 +27,8 @@ func (f *ruleFlags) add(cmd *cobra.Command, prefix string) {
 	flags.StringSliceVar(&f.skip, prefix+"skip", nil, "Skip these lint rules")
 	flags.StringSliceVar(&f.severities, prefix+"severity", nil, "Override the severity of lint rules, such as MA1006=info")
 	flags.StringVar(&f.budget, prefix+"budget", "", "Report proxies whose configuration exceeds this size, such as 2MB (MA4005)")
-	_ = cmd.RegisterFlagCompletionFunc(prefix+"rule", completeRules)
-	_ = cmd.RegisterFlagCompletionFunc(prefix+"skip", completeRules)
+	fixedCompletion(cmd, prefix+"rule", ruleCompletions()...)
+	fixedCompletion(cmd, prefix+"skip", ruleCompletions()...)
 }
 
 func (f *ruleFlags) toOptions() (lint.Options, error) {
@@ -39,11 +39,15 @@ func (f *ruleFlags) toOptions() (lint.Options, error) {
 func unknownRule(name string) string { return verdict.UnknownRule(name) }
 
 func completeRules(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return ruleCompletions(), cobra.ShellCompDirectiveNoFileComp
+}
+
+func ruleCompletions() []string {
 	var out []string
 	for _, r := range lint.Rules {
 		out = append(out, r.ID+"\t"+r.Name)
 	}
-	return out, cobra.ShellCompDirectiveNoFileComp
+	return out
 }
 
 func listRules(g *global, format string) error {

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,7 +49,10 @@ const rootExample = `  # Show what the proxies of the current cluster receive (o
 
 // Main runs the command line and returns the exit status.
 func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams) int {
-	root := NewCommand(streams)
+	root, g := newRoot(streams)
+	if slices.ContainsFunc(args, isCompletionRequest) {
+		g.enableFlagCompletion(root)
+	}
 	root.SetArgs(args)
 	err := execute(ctx, root)
 	var exit *exitError
@@ -97,6 +101,12 @@ func execute(ctx context.Context, root *cobra.Command) error {
 
 // NewCommand builds the command tree.
 func NewCommand(streams genericiooptions.IOStreams) *cobra.Command {
+	root, g := newRoot(streams)
+	g.enableFlagCompletion(root)
+	return root
+}
+
+func newRoot(streams genericiooptions.IOStreams) (*cobra.Command, *global) {
 	config := genericclioptions.NewConfigFlags(true).WithDeprecatedPasswordFlag()
 	g := &global{config: config, streams: streams, told: map[string]bool{}}
 	root := &cobra.Command{
@@ -140,8 +150,8 @@ func NewCommand(streams genericiooptions.IOStreams) *cobra.Command {
 		onlyOnce(cmd.Flags())
 	}
 	registerCompletions(root, g)
-	_ = root.RegisterFlagCompletionFunc("color", cobra.FixedCompletions(colors, cobra.ShellCompDirectiveNoFileComp))
-	return root
+	g.completeFlag(root, "color", cobra.FixedCompletions(colors, cobra.ShellCompDirectiveNoFileComp))
+	return root, g
 }
 
 // knownCommand refuses what is no command, with those that may be meant.

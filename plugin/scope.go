@@ -122,7 +122,7 @@ func newScopeCommand(g *global) *cobra.Command {
 	flags.BoolVar(&f.resources, "resources", false, "Include the name and size of every xDS resource in JSON or YAML")
 	flags.BoolVar(&f.details, "details", false,
 		"Include every xDS resource in JSON or YAML, with its filter chains, its virtual hosts and the reason that it is sent")
-	_ = cmd.RegisterFlagCompletionFunc("host", completeHosts(g, &f.input))
+	g.completeFlag(cmd, "host", completeHosts(g, &f.input))
 	f.server.add(cmd, "the proxies' measured memory")
 	fixedCompletion(cmd, "by", scopeGroupings...)
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")

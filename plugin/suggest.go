@@ -102,7 +102,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags.StringVar(&f.Canary, "canary", "", "Generate a trial Sidecar for one workload, such as deploy/web")
 	flags.BoolVar(&f.Force, "force", false,
 		"Generate Sidecars even if the input or traffic data is incomplete, or the traffic data covers less than 7 days")
-	_ = cmd.RegisterFlagCompletionFunc("canary", completeProxies(g, &f.input))
+	g.completeFlag(cmd, "canary", completeProxies(g, &f.input))
 	return cmd
 }
 
