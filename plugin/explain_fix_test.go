@@ -16,9 +16,10 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
-// TestFixesFlip asks for 200 calls between random proxies and hosts of random meshes:
+// TestFixesFlip asks for up to 200 calls between random proxies and hosts of random meshes:
 // each FIX that is printed, written into the file as a user would, lets the call through.
 func TestFixesFlip(t *testing.T) {
 	recorded, err := filepath.Glob("../testdata/oracle/1.31/*.yaml.gz")
@@ -37,7 +38,7 @@ func TestFixesFlip(t *testing.T) {
 				random := rand.New(rand.NewPCG(18, uint64(i)))
 				a := scopeJSON(t, file)
 				targets := servicePorts(a)
-				for range 8 {
+				for range meshtest.Seeds(4, 8) {
 					p, target := a.Proxies[random.IntN(len(a.Proxies))], targets[random.IntN(len(targets))]
 					from, to := p.Namespace+"/"+p.Name, "http://"+strings.Replace(target, "*", "any", 1)+"/"
 					fixes.Add(int64(checkFixes(t, file, from, to)))

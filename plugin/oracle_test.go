@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // recording is what Istio's own generators sent to the proxies of a mesh
@@ -44,6 +45,9 @@ func TestOracle(t *testing.T) {
 	for _, file := range files {
 		name := strings.TrimSuffix(file, ".json.gz")
 		id := strings.TrimPrefix(filepath.ToSlash(name), "../testdata/oracle/")
+		if !meshtest.Thorough() && isLaterSeedOfOlderIstio(id) {
+			continue
+		}
 		t.Run(id, func(t *testing.T) {
 			t.Parallel()
 			mesh := filepath.Join(t.TempDir(), "mesh.yaml")
@@ -57,6 +61,11 @@ func TestOracle(t *testing.T) {
 			}
 		})
 	}
+}
+
+func isLaterSeedOfOlderIstio(id string) bool {
+	version, seed, _ := strings.Cut(id, "/seed-")
+	return version < "1.31" && seed > "0020"
 }
 
 // TestRegressions does so for small meshes that were once predicted wrongly, and

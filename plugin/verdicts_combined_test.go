@@ -51,7 +51,7 @@ func TestCombinedFeaturesKeepTheVerdict(t *testing.T) {
 		{false, route("timeout: 5s, route: [{destination: {host: vault}}]")},
 		{false, vault + appWithService("bank/audit")},
 	}
-	for seed := range meshtest.Seeds(2, 5) * uint64(len(edits)) {
+	for seed := range meshtest.Seeds(1, 5) * uint64(len(edits)) {
 		random, edit := rand.New(rand.NewPCG(seed, 59)), edits[seed%uint64(len(edits))]
 		var features []string
 		uses := func(feature string) bool {
