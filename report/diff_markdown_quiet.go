@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -52,9 +53,15 @@ func (m *markdown) newNotes(notes []textui.Note) (kept []textui.Note) {
 }
 
 // withoutUnchangedInputs returns a report without the warnings that omittedText counts.
+// The user asked for the downloads, so each cause of their failure keeps one warning.
 func withoutUnchangedInputs(d *result.Diff) *result.Diff {
 	quiet := *d
 	quiet.Warnings = slices.DeleteFunc(slices.Clone(d.Warnings), func(w result.Warning) bool { return w.Unchanged })
+	downloads := slices.DeleteFunc(failedDownloads(nonBlocking(d.Gaps)), func(g result.Gap) bool { return g.Side != "" })
+	for _, alike := range groupBy(downloads, func(g result.Gap) string { return g.Text }) {
+		names := distinct(mapped(alike, func(g result.Gap) string { return g.Object.Name }))
+		quiet.Warnings = append(quiet.Warnings, result.Warning{Text: listText(names, namedClients) + ": " + alike[0].Text})
+	}
 	return &quiet
 }
 
@@ -64,10 +71,13 @@ func omittedText(gaps []result.Gap, warnings []result.Warning) string {
 	var general []result.Gap
 	for _, g := range gaps {
 		isRead := len(g.Proxies) > 0 // its proxies are known
-		if g.Kind == result.Unmodelled && !g.Object.IsZero() && !isRead {
+		switch {
+		case effect.IsFailedDownload(g): // shown as a warning
+			sources[g.Object.Source] = true
+		case g.Kind == result.Unmodelled && !g.Object.IsZero() && !isRead:
 			inputs[g.Object] = true
 			sources[g.Object.Source] = g.Object.Source.File != ""
-		} else {
+		default:
 			general = append(general, g)
 		}
 	}

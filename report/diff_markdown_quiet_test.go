@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -18,6 +19,7 @@ func TestCommentOmitsNoise(t *testing.T) {
 		d.Findings.New = append(d.Findings.New, result.Finding{Commands: []string{"Add the label"}})
 		d.Warnings = append(d.Warnings, result.Warning{Text: fmt.Sprint("Skipped ", i), Unchanged: true})
 		d.Gaps = append(d.Gaps,
+			effect.FailedDownload(fmt.Sprint("wiki", i), result.Source{File: "wiki.yaml"}, "404 Not Found", false),
 			result.Gap{Kind: result.Unmodelled, Side: "head", Object: result.Ref{Kind: "Release", Name: fmt.Sprint("web", i)}, Text: "bad chart"},
 			result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf("Chart %d is missing. Download it.", i)},
 			result.Gap{Kind: result.Unmodelled, Object: result.Ref{Kind: "Application", Name: fmt.Sprint("addon", i)}, Text: "not rendered"})
@@ -29,6 +31,7 @@ func TestCommentOmitsNoise(t *testing.T) {
 	for text, want := range map[string]int{
 		"bad chart": 1, "web2": 1, "is missing": 3, "Download it": 1, "addon": 0, "6 unchanged inputs that": 1, "unchanged": 1,
 		"Skipped": 0, "Add the label": 1, "10.97.0.4": 0, "241.1.2.3": 0, "…": 0, "10.244.0.7": 0, "10.244.1.0/24": 1,
+		"404 Not Found": 1, "wiki0": 1, "wiki2": 1,
 	} {
 		if got := strings.Count(out.String(), text); got != want {
 			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)
