@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
 // DisabledMetrics has the Telemetry resources that disable the client metrics of a workload. A zero Ref means enabled.
@@ -23,13 +24,17 @@ func (s *Seen) Unreported(p *mesh.Proxy) DisabledMetrics {
 	if !limited.IsZero() && !slices.ContainsFunc(s.records, func(r Record) bool { return !r.logged }) {
 		return DisabledMetrics{HTTP: limited, TCP: limited, Logs: true}
 	}
-	if limited.IsZero() && slices.ContainsFunc(ClientNames(workloadOf(p)), func(name string) bool { return s.logged[name] }) {
+	if limited.IsZero() && slices.ContainsFunc(ClientNames(workloadOf(p)), s.hasAccessLog) {
 		return DisabledMetrics{}
 	}
 	return DisabledMetrics{
 		HTTP: filter.ClientMetricDisabledBy(p, telemetry.MetricSelector_REQUEST_COUNT),
 		TCP:  filter.ClientMetricDisabledBy(p, telemetry.MetricSelector_TCP_OPENED_CONNECTIONS),
 	}
+}
+
+func (s *Seen) hasAccessLog(client string) bool {
+	return slices.ContainsFunc(s.byClient[client], func(i int) bool { return s.records[i].logged && s.records[i].Host != unknown })
 }
 
 // UnreportedWorkloads returns the result of Unreported for the base mesh, by "namespace/name".
@@ -63,7 +68,7 @@ func (s *Seen) MightOmitTCP(m *mesh.Mesh) bool {
 
 func (s *Seen) mightOmitTCP(r *registry) bool {
 	return s.metrics != nil && !s.tcpMetrics && !slices.ContainsFunc(s.records, func(record Record) bool {
-		services := r.services[shortName(record.Host)]
+		services := r.services[naming.ShortName(record.Host)]
 		return !record.Passthrough && len(services) > 0 && !slices.ContainsFunc(services, func(svc *mesh.Service) bool {
 			return len(svc.Ports) == 0 || slices.ContainsFunc(svc.Ports, func(p mesh.Port) bool { return !p.Protocol.IsTCP() })
 		})
@@ -81,7 +86,7 @@ func (s *Seen) mightBeTCP(c *result.CallChange) bool {
 		return true
 	}
 	// A port without a declared protocol can carry anything, unless the service has HTTP clients.
-	return slices.ContainsFunc(s.base.services[shortName(c.Call.Host)], func(svc *mesh.Service) bool {
+	return slices.ContainsFunc(s.base.services[naming.ShortName(c.Call.Host)], func(svc *mesh.Service) bool {
 		port := svc.Port(c.Call.Port)
 		return port != nil && port.Protocol.IsAuto() && !s.hasClient(svc.Host)
 	})

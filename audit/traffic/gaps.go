@@ -11,6 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
@@ -47,7 +48,7 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 		gaps = append(gaps, effect.Unknown(code, fileAt(at), format, args...))
 	}
 	known := clientsOf(slices.Concat(s.base.workloads, s.head.workloads, s.base.defined))
-	if !slices.ContainsFunc(s.records, func(r Record) bool { return known.sent(&r) }) {
+	if !slices.ContainsFunc(s.records, func(r Record) bool { return s.sentBy(known, &r) }) {
 		block("traffic-other-mesh", s.records[0].Source, "no client in the traffic data belongs to this mesh. "+
 			"Check that the columns are in the right order and that the data comes from this cluster")
 		return gaps
@@ -98,9 +99,9 @@ func (s *Seen) unattributed(d *result.Diff) iter.Seq2[Record, result.Gap] {
 					return true
 				}
 				base, head := probes()
-				return mayLose(base, head, &r, f.hosts[0])
+				return s.mayLose(base, head, &r, f.hosts[0])
 			}
-			if gap := s.doubt(&r, known.sent(&r), failures, affects); gap.Blocking() && !yield(r, gap) {
+			if gap := s.doubt(&r, s.sentBy(known, &r), failures, affects); gap.Blocking() && !yield(r, gap) {
 				return
 			}
 		}
@@ -131,7 +132,7 @@ func (s *Seen) doubt(r *Record, knownClient bool, failures []excused, affects fu
 			unknownSender := !knownClient && s.matches(to, r.Namespace, host)
 			switch {
 			case !unknownSender && (host == Unregistered || !mightBe(host)), !affects(f):
-			case unknownSender && clientsOf(s.head.idle).sent(r):
+			case unknownSender && s.sentBy(clientsOf(s.head.idle), r):
 				return effect.Unknown("traffic-idle-client", file,
 					"the change breaks some requests to %s, and the --traffic data shows that %s uses that host. This client has 0 "+
 						"replicas, so its requests cannot be simulated. To check them, "+
@@ -157,7 +158,7 @@ func (s *Seen) doubt(r *Record, knownClient bool, failures []excused, affects fu
 // candidates returns a test for the hosts that an unresolved destination might be.
 func (s *Seen) candidates(to destination, namespace string) func(host string) bool {
 	address, err := netip.ParseAddr(to.host)
-	_, parent, _ := strings.Cut(shortName(to.host), ".")
+	_, parent, _ := strings.Cut(naming.ShortName(to.host), ".")
 	switch {
 	case to.passthrough:
 	case to.host == unknown:
@@ -165,7 +166,7 @@ func (s *Seen) candidates(to destination, namespace string) func(host string) bo
 	case err == nil:
 		// Manifests have no real cluster IPs, so an address that matches one service does not rule out the others.
 		inCluster := address.IsPrivate() || slices.ContainsFunc(serviceRanges, func(p netip.Prefix) bool { return p.Contains(address) })
-		return func(host string) bool { return inCluster || shortName(host) == host }
+		return func(host string) bool { return inCluster || naming.ShortName(host) == host }
 	case s.base.serves(destination{host: to.host}, namespace):
 	case slices.ContainsFunc(s.base.services[parent], func(svc *mesh.Service) bool { return svc.Kubernetes }): // one of its pods
 	case !strings.Contains(to.host, "."):
@@ -177,7 +178,7 @@ func (s *Seen) candidates(to destination, namespace string) func(host string) bo
 	default:
 		// A truncated hostname, or an unusual domain.
 		return func(host string) bool {
-			return host != to.host && strings.HasPrefix(host, to.host) || strings.HasPrefix(to.host, shortName(host)+".")
+			return host != to.host && strings.HasPrefix(host, to.host) || strings.HasPrefix(to.host, naming.ShortName(host)+".")
 		}
 	}
 	return func(string) bool { return false }
@@ -190,7 +191,7 @@ var serviceRanges = []netip.Prefix{netip.MustParsePrefix("100.64.0.0/10"), netip
 func (s *Seen) onlyLoggedByServer(name string, failures []excused) string {
 	for _, f := range failures {
 		for _, host := range f.hosts {
-			if strings.HasPrefix(host+".", shortName(name)+".") && !s.hasClient(host) {
+			if strings.HasPrefix(host+".", naming.ShortName(name)+".") && !s.hasClient(host) {
 				return host
 			}
 		}
@@ -221,7 +222,7 @@ func (s *Seen) excusedFailures(d *result.Diff) (failures []excused) {
 			cause := inputs[id]
 			kind, _, _ := strings.Cut(cause.Kind, ".")
 			// A Sidecar in the server's namespace might also have changed its ingress listeners.
-			ingress := kind == "Sidecar" && !onlyEgress[id] && strings.HasSuffix(shortName(c.Call.Host), "."+cause.Namespace)
+			ingress := kind == "Sidecar" && !onlyEgress[id] && strings.HasSuffix(naming.ShortName(c.Call.Host), "."+cause.Namespace)
 			if slices.Contains(securityKinds, kind) && len(c.Before.AnsweredBy) > 0 && c.From.Kind != result.Router {
 				f.deniedPort = c.Call.Port
 			}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
 // logEntry has the fields of Istio's default access log formats (pilot/pkg/model/telemetry_logging.go).
@@ -205,10 +206,7 @@ func (e *logEntry) findCluster(text string) {
 
 // Kubernetes truncates the prefix of a generated name to make room for five random characters
 // (k8s.io/apiserver/pkg/storage/names).
-const (
-	maxGeneratedName = 63
-	maxNamePrefix    = 58
-)
+const maxGeneratedName = 63
 
 // workloadsOf returns the names that a pod's workload might have. Controllers add one suffix
 // (StatefulSet, DaemonSet, Job) or two (Deployment, CronJob).
@@ -221,7 +219,7 @@ func workloadsOf(pod string) []string {
 		}
 	}
 	if len(pod) == maxGeneratedName {
-		names = append(names, pod[:maxNamePrefix])
+		names = append(names, pod[:naming.MaxPodPrefix])
 	}
 	return names
 }

@@ -1,12 +1,12 @@
 package traffic
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
 // registry indexes the names of one mesh.
@@ -16,44 +16,35 @@ type registry struct {
 	idle      []string                   // likewise, the workloads that are scaled to zero
 	defined   []string                   // likewise, all workloads with a template, whether or not they have pods
 	hosts     []string                   // full hostnames, except those of placeholders
-	services  map[string][]*mesh.Service // by shortName
+	services  map[string][]*mesh.Service // by naming.ShortName
 	gateways  map[string]bool            // the hosts of their Services
-	wildcards []*mesh.Service
-	aliases   map[string][]string // full hostnames, by IP address or by the shortName of an ExternalName Service
+	names     *naming.Resolver           // nil before Attribute
 }
 
 // Attribute sets the meshes that records are matched against. Call it before Called and Gaps.
 func (s *Seen) Attribute(base, head *mesh.Mesh) {
 	s.base, s.head = registryOf(base), registryOf(head)
+	s.byClient = map[string][]int{}
+	for i := range s.records {
+		s.index(i)
+	}
 	s.findUnreported(base)
-	s.findOtherNames(base)
 }
 
-// findOtherNames attributes the records that name a pod or its owner, instead of the workload that metrics report.
-func (s *Seen) findOtherNames(m *mesh.Mesh) {
-	s.otherNames = map[string][]string{}
-	isWorkload := clientsOf(s.base.workloads)
-	for _, view := range m.Views {
-		for _, p := range view.Proxies {
-			workload := workloadOf(p)
-			_, owner, _ := strings.Cut(p.Workload, "/")
-			for _, name := range []string{p.Namespace + "/" + p.Name, p.Namespace + "/" + owner} {
-				if s.byClient[name] != nil && !isWorkload[name] && !slices.Contains(s.otherNames[workload], name) {
-					s.otherNames[workload] = append(s.otherNames[workload], name)
-					s.base.workloads = append(s.base.workloads, name)
-				}
-			}
-		}
+// index files a record under the workloads that can have sent it.
+func (s *Seen) index(position int) {
+	r := &s.records[position]
+	for _, client := range s.sendersOf(r) {
+		s.byClient[client] = append(s.byClient[client], position)
 	}
 }
 
-func workloadOf(p *mesh.Proxy) string {
-	_, name, _ := strings.Cut(p.Workload, "/")
-	return p.Namespace + "/" + cmp.Or(p.WorkloadName, name, p.Name)
-}
+func (s *Seen) sendersOf(r *Record) []string { return s.base.names.Senders(r.Namespace, r.Workloads) }
+
+func workloadOf(p *mesh.Proxy) string { return p.Namespace + "/" + naming.ReportedName(p) }
 
 func registryOf(m *mesh.Mesh) registry {
-	r := registry{mesh: m, services: map[string][]*mesh.Service{}, aliases: map[string][]string{}, gateways: map[string]bool{}}
+	r := registry{mesh: m, services: map[string][]*mesh.Service{}, names: naming.New(m), gateways: map[string]bool{}}
 	for name := range mesh.PlainPods(m.Snapshot) {
 		r.workloads = append(r.workloads, name)
 	}
@@ -74,49 +65,23 @@ func registryOf(m *mesh.Mesh) registry {
 			}
 		}
 		for _, svc := range view.Services {
-			short := shortName(svc.Host)
+			short := naming.ShortName(svc.Host)
 			r.services[short] = append(r.services[short], svc)
 			if svc.Labels[snapshot.PlaceholderLabel] == "" {
 				r.hosts = append(r.hosts, svc.Host)
-			}
-			if strings.HasPrefix(svc.Host, "*") {
-				r.wildcards = append(r.wildcards, svc)
-			}
-			if svc.ExternalName != "" {
-				r.aliases[short] = append(r.aliases[short], svc.ExternalName)
-			}
-			for _, address := range append([]string{strings.TrimSuffix(svc.Address, "/32")}, svc.VIPs...) {
-				if address != "0.0.0.0" {
-					r.aliases[address] = append(r.aliases[address], svc.Host)
-				}
 			}
 		}
 	}
 	return r
 }
 
-// serves reports whether the mesh has a service for a destination, as named by a client in the namespace.
-func (r *registry) serves(to destination, namespace string) bool {
-	candidates := slices.Concat(r.services[shortName(to.host)], r.services[to.host+"."+namespace])
-	for _, host := range r.aliases[to.host] {
-		candidates = append(candidates, r.services[shortName(host)]...)
-	}
-	for _, svc := range r.wildcards {
-		if strings.HasSuffix(to.host, svc.Host[1:]) {
-			candidates = append(candidates, svc)
-		}
-	}
-	return slices.ContainsFunc(candidates, to.servedFor(namespace))
+func (r *registry) resolve(to destination, namespace string) *naming.Destination {
+	return r.names.Destination(to.host, to.port, namespace)
 }
 
-// servedFor tests whether a service has the destination's port and is exported to the namespace.
-func (to destination) servedFor(namespace string) func(*mesh.Service) bool {
-	return func(svc *mesh.Service) bool {
-		exported := len(svc.ExportTo) == 0 || slices.ContainsFunc(svc.ExportTo, func(target string) bool {
-			return target == "*" || target == namespace || target == "." && svc.Namespace == namespace
-		})
-		return exported && (to.port == 0 || svc.Port(to.port) != nil)
-	}
+// serves reports whether the mesh has a service for a destination, as named by a client in the namespace.
+func (r *registry) serves(to destination, namespace string) bool {
+	return r.resolve(to, namespace).Served
 }
 
 type clientSet map[string]bool
@@ -131,22 +96,17 @@ func clientsOf(workloads []string) clientSet {
 	return known
 }
 
-func (c clientSet) sent(r *Record) bool {
-	return slices.ContainsFunc(r.Workloads, func(name string) bool { return c[r.Namespace+"/"+name] })
+func (s *Seen) sentBy(c clientSet, r *Record) bool {
+	return slices.ContainsFunc(s.sendersOf(r), func(name string) bool { return c[name] })
 }
 
 // Strangers returns the observed clients that are neither among the workloads ("namespace/name") nor scaled to zero,
 // and the total number of observed clients. The clients of an access log are pods.
 func (s *Seen) Strangers(workloads []string) (strangers []string, all int) {
 	known, counted := clientsOf(slices.Concat(workloads, s.head.idle)), map[string]bool{}
-	for _, workload := range workloads {
-		for _, name := range s.otherNames[workload] {
-			known[name] = true
-		}
-	}
 	for i := range s.records {
 		r := &s.records[i]
-		if !counted[r.client()] && r.Workloads[0] != unknown && r.Workloads[0] != "" && !known.sent(r) {
+		if !counted[r.client()] && r.Workloads[0] != unknown && r.Workloads[0] != "" && !s.sentBy(known, r) {
 			strangers = append(strangers, strings.TrimPrefix(r.client(), "/"))
 		}
 		counted[r.client()] = true
@@ -159,7 +119,7 @@ func (s *Seen) Strangers(workloads []string) (strangers []string, all int) {
 func (s *Seen) Nowhere(services []string) (hosts []string) {
 	known, namespaces := map[string]bool{unknown: true}, map[string]bool{}
 	for _, host := range services {
-		short := shortName(host)
+		short := naming.ShortName(host)
 		known[short] = true
 		if name, namespace, _ := strings.Cut(short, "."); short != host {
 			namespaces[namespace], known[name+"."] = true, true // the latter for clients of an unknown namespace
@@ -167,7 +127,7 @@ func (s *Seen) Nowhere(services []string) (hosts []string) {
 	}
 	for i := range s.records {
 		r := &s.records[i]
-		short := shortName(r.Host)
+		short := naming.ShortName(r.Host)
 		_, parent, dotted := strings.Cut(short, ".")
 		isService := !dotted && !isIP(short) || namespaces[parent] || short != r.Host
 		if isService && !known[short] && !known[parent] && !known[short+"."+r.Namespace] {

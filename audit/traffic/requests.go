@@ -67,10 +67,10 @@ func (s *Seen) eachDestination(host string, workloads []string, visit func(clien
 	host = strings.TrimSuffix(strings.ToLower(host), ".")
 	for _, workload := range workloads {
 		namespace, _, _ := strings.Cut(workload, "/")
-		for _, client := range append(ClientNames(workload), s.otherNames[workload]...) {
-			for to := range s.byClient[client] {
-				if s.matches(to, namespace, host) {
-					visit(client, to)
+		for _, client := range ClientNames(workload) {
+			for _, i := range s.byClient[client] {
+				if r := &s.records[i]; s.matches(r.destination(), namespace, host) {
+					visit(r.client(), r.destination())
 				}
 			}
 		}
@@ -78,7 +78,7 @@ func (s *Seen) eachDestination(host string, workloads []string, visit func(clien
 }
 
 type clientDestination struct {
-	client string // as in Seen.byClient
+	client string // as written
 	to     destination
 }
 
@@ -87,13 +87,11 @@ func (s *Seen) addRequest(r *Record) {
 	if s.requests == nil {
 		s.requests = map[clientDestination]map[Request]bool{}
 	}
-	for _, name := range r.Workloads {
-		key := clientDestination{r.Namespace + "/" + name, r.destination()}
-		if s.requests[key] == nil {
-			s.requests[key] = map[Request]bool{}
-		}
-		s.requests[key][r.request] = true
+	key := clientDestination{r.client(), r.destination()}
+	if s.requests[key] == nil {
+		s.requests[key] = map[Request]bool{}
 	}
+	s.requests[key][r.request] = true
 }
 
 // hasPaths reports whether every record of a client and a destination has a path.

@@ -113,11 +113,11 @@ func (p *importProbe) scopesOf(r *Record) []*scope.Scope {
 }
 
 // mayLose reports whether the Sidecars of the head import less of a host for a record's client than those of the base do.
-func mayLose(base, head *importProbe, r *Record, host string) bool {
+func (s *Seen) mayLose(base, head *importProbe, r *Record, host string) bool {
 	if len(base.examples) == 0 || len(head.examples) == 0 || r.Namespace == "" || r.Workloads[0] == "" {
 		return true
 	}
-	if clientSet(head.gateways).sent(r) {
+	if s.sentBy(head.gateways, r) {
 		return false
 	}
 	return !slices.EqualFunc(base.scopesOf(r), head.scopesOf(r), func(before, after *scope.Scope) bool {

@@ -43,7 +43,7 @@ type Record struct {
 type Seen struct {
 	records  []Record
 	distinct map[recordKey]bool
-	byClient map[string]map[destination]bool // by "namespace/workload", or "/workload"
+	byClient map[string][]int // positions in records, by "namespace/workload" or "/workload"
 	requests map[clientDestination]map[Request]bool
 	// inbound are the hosts whose own proxies logged requests. Such log lines do not name the client.
 	inbound map[string]result.Source
@@ -52,12 +52,10 @@ type Seen struct {
 	serverReports bool
 	windows       []FileWindow
 	dated         []datedRecord
-	logged        map[string]bool // the clients that have access logs, as in byClient
-	metrics       *result.Source  // the first Prometheus response
-	tcpMetrics    bool            // a Prometheus response is known to include TCP connections
-	file          string          // being read
+	metrics       *result.Source // the first Prometheus response
+	tcpMetrics    bool           // a Prometheus response is known to include TCP connections
+	file          string         // being read
 	base, head    registry
-	otherNames    map[string][]string // by workload, the keys of byClient that name its pods or its owner
 	unreported    map[string]DisabledMetrics
 }
 
@@ -90,9 +88,9 @@ func (s *Seen) Window() (longest time.Duration) {
 // Calls yields each host and client, sorted. A client is "namespace/name", or "/name" if its namespace is unknown.
 func (s *Seen) Calls() iter.Seq2[string, string] {
 	pairs := map[[2]string]bool{}
-	for client, destinations := range s.byClient {
-		for to := range destinations {
-			pairs[[2]string{to.host, client}] = true
+	for client, positions := range s.byClient {
+		for _, i := range positions {
+			pairs[[2]string{s.records[i].Host, client}] = true
 		}
 	}
 	sorted := slices.SortedFunc(maps.Keys(pairs), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) })
@@ -120,22 +118,12 @@ func (s *Seen) add(r Record) Record {
 		return r
 	}
 	if s.distinct == nil {
-		s.distinct, s.byClient, s.logged = map[recordKey]bool{}, map[string]map[destination]bool{}, map[string]bool{}
+		s.distinct, s.byClient = map[recordKey]bool{}, map[string][]int{}
 	}
 	s.distinct[key] = true
 	s.records = append(s.records, r)
 	s.serverReports = s.serverReports || r.DestinationOnly
-	for _, name := range r.Workloads {
-		if name == "" {
-			continue
-		}
-		client := r.Namespace + "/" + name
-		s.logged[client] = s.logged[client] || r.logged && r.Host != unknown
-		if s.byClient[client] == nil {
-			s.byClient[client] = map[destination]bool{}
-		}
-		s.byClient[client][key.to] = true
-	}
+	s.index(len(s.records) - 1)
 	return r
 }
 

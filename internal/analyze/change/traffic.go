@@ -2,14 +2,15 @@ package change
 
 import (
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
@@ -49,8 +50,7 @@ func (c *classifier) applyTraffic(v *verdict) []*verdict {
 // senderIndex finds the workloads with a proxy that might have reported a host.
 type senderIndex struct {
 	reporting reach.Set
-	byName    map[string][]int // as in the traffic data
-	namesFor  func(host string) []string
+	byHost    naming.ClientsByHost
 }
 
 // possibleSenders removes most of the clients for which wasObserved is false. New Sidecars hide most hosts from most clients.
@@ -64,24 +64,30 @@ func (c *classifier) possibleSenders(clients reach.Set, hosts []string) reach.Se
 	var possible reach.Set
 	possible.AddAll(clients.Without(c.senders.reporting))
 	for _, host := range hosts {
-		for _, name := range c.senders.namesFor(host) {
-			for _, id := range c.senders.byName[name] {
-				possible.Add(id)
-			}
+		for _, id := range c.senders.byHost.Candidates(host) {
+			possible.Add(id)
 		}
 	}
 	return possible.Intersect(clients)
 }
 
 func (c *classifier) indexSenders() *senderIndex {
-	x := &senderIndex{byName: map[string][]int{}, namesFor: c.traffic.PossibleClients()}
+	names := naming.New(c.Networks[reach.Base].Mesh)
+	sent := map[string][]string{} // hosts by client
+	for host, client := range c.traffic.Calls() {
+		sent[client] = append(sent[client], host)
+	}
+	x := &senderIndex{byHost: naming.ClientsByHost{}}
 	for workload, ids := range c.byWorkload {
-		for _, name := range traffic.ClientNames(workload) {
-			x.byName[name] = append(x.byName[name], ids...)
-		}
+		namespace, _, _ := strings.Cut(workload, "/")
 		for _, id := range ids {
 			if c.Clients[id].Pods[reach.Base].HasProxy() {
 				x.reporting.Add(id)
+			}
+			for _, client := range naming.Spellings(workload) {
+				for _, host := range sent[client] {
+					x.byHost.Add(names.Destination(host, 0, namespace), id)
+				}
 			}
 		}
 	}

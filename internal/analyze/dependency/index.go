@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
 // Index has the dependencies of one mesh. It builds each part on first use, and is safe for concurrent use.
@@ -16,9 +17,9 @@ import (
 type Index struct {
 	mesh    *mesh.Mesh
 	traffic *traffic.Seen
+	names   *naming.Resolver
 
 	hosts        map[*mesh.View]func() *Hosts
-	views        func() map[string][]*mesh.View // that have proxies in a namespace
 	workloads    func() *workloads
 	addresses    func() []Record // the named hosts that have the form of an address
 	observations func() []Observation
@@ -34,11 +35,10 @@ type records struct {
 
 // New returns the index of a mesh. The traffic data can be nil.
 func New(m *mesh.Mesh, seen *traffic.Seen) *Index {
-	x := &Index{mesh: m, traffic: seen, hosts: map[*mesh.View]func() *Hosts{}}
+	x := &Index{mesh: m, traffic: seen, names: naming.New(m), hosts: map[*mesh.View]func() *Hosts{}}
 	for _, view := range m.Views {
-		x.hosts[view] = sync.OnceValue(func() *Hosts { return NewHosts(view) })
+		x.hosts[view] = sync.OnceValue(func() *Hosts { return withRoutes(x.names.Hosts(view)) })
 	}
-	x.views = sync.OnceValue(x.findViews)
 	x.workloads = sync.OnceValue(func() *workloads { return findWorkloads(m) })
 	x.addresses = sync.OnceValue(func() []Record { return x.findNamed(false) })
 	x.observations = sync.OnceValue(x.observe)
@@ -98,35 +98,6 @@ func (x *Index) collect() *records {
 		out.all = append(out.all, r)
 	}
 	return out
-}
-
-func (x *Index) findViews() map[string][]*mesh.View {
-	views := map[string][]*mesh.View{}
-	for _, view := range x.mesh.Views {
-		for i, proxy := range view.Proxies {
-			if i == 0 || proxy.Namespace != view.Proxies[i-1].Namespace {
-				views[proxy.Namespace] = append(views[proxy.Namespace], view)
-			}
-		}
-	}
-	return views
-}
-
-// viewsFor returns the control planes in whose registries the clients of a namespace look up hosts.
-func (x *Index) viewsFor(namespace string) []*mesh.View {
-	if len(x.mesh.Views) > 1 && x.views()[namespace] != nil {
-		return x.views()[namespace]
-	}
-	return x.mesh.Views
-}
-
-// resolve returns the hosts that a client in a namespace can mean by a name, sorted.
-func (x *Index) resolve(name, namespace string) (hosts []string) {
-	for _, view := range x.viewsFor(namespace) {
-		hosts = append(hosts, x.Hosts(view).resolve(name, namespace)...)
-	}
-	slices.Sort(hosts)
-	return slices.Compact(hosts)
 }
 
 // forHosts returns a copy of a record for each host.

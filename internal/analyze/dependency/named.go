@@ -53,7 +53,7 @@ func (x *Index) MayOmit(r Record) bool {
 	case r.Kind == ConfigMap && findConfigMap(snap, r.Source.Namespace, r.Source.Name) == nil:
 		return snap.Running()
 	}
-	return snap.MentionsFiltered && !strings.Contains(r.Host, ".svc.") && len(x.resolve(r.Name, r.Client.Namespace)) == 0
+	return snap.MentionsFiltered && !strings.Contains(r.Host, ".svc.") && len(x.names.Resolve(r.Name, r.Client.Namespace)) == 0
 }
 
 func findConfigMap(snap *snapshot.Snapshot, namespace, name string) *snapshot.AppConfig {
@@ -136,11 +136,11 @@ func visitConfig(config *snapshot.AppConfig, cluster string, readers []reader, v
 // recordsFor completes a record for each host that an address matches.
 func (x *Index) recordsFor(r Record, a snapshot.Address) []Record {
 	namespace := r.Client.Namespace
-	h := x.Hosts(x.viewsFor(namespace)[0])
+	h := x.Hosts(x.names.ViewsFor(namespace)[0])
 	if hostname.IsWildcard(a.Host) && h.View.ServicesByHost(a.Host) == nil {
 		return nil
 	}
-	hosts := slices.DeleteFunc(x.resolve(a.Host, namespace), func(host string) bool { return host == "*" })
+	hosts := slices.DeleteFunc(x.names.Resolve(a.Host, namespace), func(host string) bool { return host == "*" })
 	if len(hosts) == 0 {
 		r.Undefined, hosts = true, h.undefinedHost(a, r)
 	}
@@ -160,7 +160,7 @@ func (x *Index) recordsFor(r Record, a snapshot.Address) []Record {
 
 // undefinedHost returns the host of an address that matches no service, if its form leaves no doubt that it is one.
 func (x *Hosts) undefinedHost(a snapshot.Address, r Record) []string {
-	service := x.serviceName(a.Host)
+	service := x.ServiceName(a.Host)
 	switch {
 	case service != "" && (strings.Contains(a.Host, ".svc") || a.Scheme != "" || a.Port != 0):
 		return []string{service}

@@ -8,14 +8,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation"
 
-	"github.com/mesh-audit/mesh-audit/audit/hostname"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 )
-
-// workloadNameLabel overrides the source_workload label of Istio's metrics.
-const workloadNameLabel = "service.istio.io/workload-name"
 
 // Observation is a traffic record, matched to the mesh.
 type Observation struct {
@@ -37,15 +32,15 @@ func (x *Index) ObservationsOf(selects func(Client) bool) (list []Observation) {
 	if x.traffic == nil || len(x.mesh.Views) == 0 {
 		return nil
 	}
-	byName, records := x.clientsByName(), x.traffic.Records()
+	records := x.traffic.Records()
 	for i := range records {
 		o := Observation{Record: &records[i]}
 		if o.Namespace == "unknown" {
 			continue
 		}
-		for _, name := range o.Workloads {
-			if o.Clients == nil && name != "" {
-				o.Clients = byName[o.Namespace+"/"+name]
+		for _, found := range x.names.Clients(o.Namespace, o.Workloads) {
+			if c := (Client{found.Namespace, found.Name}); !slices.Contains(o.Clients, c) {
+				o.Clients = append(o.Clients, c)
 			}
 		}
 		senders := x.sendersOf(&o)
@@ -76,56 +71,32 @@ func (x *Index) sendersOf(o *Observation) (clients []Client) {
 	return clients
 }
 
-// clientsByName finds workloads by the names that metrics and access logs use, as in traffic.ClientNames.
-func (x *Index) clientsByName() map[string][]Client {
-	byName := map[string][]Client{}
-	add := func(c Client, names ...string) {
-		for _, name := range slices.Compact(names) {
-			for _, key := range traffic.ClientNames(c.Namespace + "/" + name) {
-				if name != "" && !slices.Contains(byName[key], c) {
-					byName[key] = append(byName[key], c)
-				}
-			}
-		}
-	}
-	for _, w := range x.workloads().all {
-		add(w.Client, w.Name, w.labels[workloadNameLabel])
-	}
-	for _, view := range x.mesh.Views {
-		for _, proxy := range view.Proxies {
-			_, owner, _ := strings.Cut(proxy.Workload, "/")
-			add(ClientOf(proxy.Pod), proxy.Name, proxy.WorkloadName, owner)
-		}
-	}
-	return byName
-}
-
 func (x *Index) addDestination(o *Observation, c Client) {
 	r := Record{
 		Client: c, Name: o.Host, Port: o.Port, Kind: Observed, Passthrough: o.Passthrough,
 		Source: result.Ref{Kind: "File", Name: o.Source.File, Source: o.Source}, relation: "observed",
 	}
-	h, hosts := x.Hosts(x.viewsFor(c.Namespace)[0]), x.resolve(o.Host, c.Namespace)
-	addCandidates := func(relation string, matches func(*mesh.Service) bool) {
-		for _, svc := range h.View.Services {
-			if matches(svc) {
-				o.Records = append(o.Records, Record{Client: c, Host: svc.Host, Kind: Observed, Weak: true, Source: r.Source, relation: relation})
-			}
-		}
+	to := x.names.Destination(o.Host, o.Port, c.Namespace)
+	h, hosts := x.Hosts(x.names.ViewsFor(c.Namespace)[0]), to.Hosts
+	addCandidate := func(host, relation string) {
+		o.Records = append(o.Records, Record{Client: c, Host: host, Kind: Observed, Weak: true, Source: r.Source, relation: relation})
+	}
+	for _, host := range to.Related {
+		addCandidate(host, "matches the observed destination "+o.Host)
 	}
 	// A Service or ServiceEntry can be deployed from another repository or cluster.
-	switch service := h.serviceName(o.Host); {
-	case len(hosts) > 0 && hostname.IsWildcard(o.Host):
-		addCandidates("matches the observed destination "+o.Host, func(svc *mesh.Service) bool { return Overlap(svc.Host, o.Host) })
+	switch service := h.ServiceName(o.Host); {
 	case len(hosts) > 0:
 	case service != "":
 		hosts, r.Undefined = []string{service}, true
 	case o.Passthrough:
 	case !isQualifiedName(o.Host):
 		o.Unidentified = true
-		addCandidates("might be the service that the traffic data lists as "+o.Host, func(svc *mesh.Service) bool {
-			return svc.Name == o.Host || svc.ObjectName == o.Host
-		})
+		for _, svc := range h.View.Services {
+			if svc.Name == o.Host || svc.ObjectName == o.Host {
+				addCandidate(svc.Host, "might be the service that the traffic data lists as "+o.Host)
+			}
+		}
 	case !h.View.Whole:
 		hosts, r.Undefined = []string{o.Host}, true
 	}

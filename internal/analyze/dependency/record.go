@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
 // Client is a workload. An empty Name means any workload of the namespace. An empty Namespace means that the namespace is unknown,
@@ -14,13 +14,7 @@ import (
 type Client struct{ Namespace, Name string }
 
 // ClientOf returns the workload of a pod.
-func ClientOf(pod *snapshot.Pod) Client {
-	if pod.Owner.Kind == "Node" { // a static pod
-		return Client{pod.Namespace, pod.Name}
-	}
-	_, name := mesh.OwnerOf(pod)
-	return Client{pod.Namespace, name}
-}
+func ClientOf(pod *snapshot.Pod) Client { return Client{pod.Namespace, naming.OwnerName(pod)} }
 
 func (c Client) String() string {
 	switch {
