@@ -43,7 +43,7 @@ type grouper struct {
 	index       *configIndex
 	classes     []*class
 	resolvers   []*class                  // one for each combination of settings
-	byNamespace map[string]*Set           // sided classes
+	byNamespace map[string]*Set           // classes
 	fallbacks   map[target]*portFallbacks // filled on first use
 
 	workloads  Set
@@ -89,7 +89,8 @@ func newGrouper(c *Comparison) *grouper {
 func (g *grouper) addClass(first *Client, profiles [2]dataplane.Profile) *class {
 	added := &class{first: first.ID, settings: [2]dataplane.Settings{profiles[Base].Settings, profiles[Head].Settings}}
 	for side, pod := range first.Pods {
-		if setAt(g.byNamespace, pod.Namespace).Add(sided(len(g.classes), side)); pod.HasProxy() {
+		setAt(g.byNamespace, pod.Namespace).Add(len(g.classes))
+		if pod.HasProxy() {
 			g.index.add(sided(len(g.classes), side), side, g.Networks[side], pod)
 		}
 		added.family[side] = mix(g.Networks[side].Skeleton(pod), profiles[side].Settings)
@@ -190,6 +191,12 @@ func (g *grouper) candidates(d *Destination) (candidates []*candidate, err error
 
 func (c *Client) sidecars() [2]bool { return [2]bool{c.Pods[Base].HasProxy(), c.Pods[Head].HasProxy()} }
 
+// partKey is equal for the classes that need only one fingerprint for a destination.
+type partKey struct {
+	treatment [2]uint64 // in each mesh, a family key or the key of a fallback
+	local     bool      // they also send requests to the Service's short name
+}
+
 // partition divides the workloads into new sets whose members are known to have equal fingerprints.
 func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 	if g.options.Exhaustive {
@@ -204,15 +211,19 @@ func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 	}
 	var specific Set
 	owners := g.index.ownersOf(d.Request.Host, d.Request.Header.Get("Host"))
-	knowing, positions := g.classesThatKnow(d, owners), map[[2]uint64]int{}
+	knowing, positions := g.classesThatKnow(d, owners), map[partKey]int{}
 	for id := range knowing.All {
 		specific.Add(id / 2)
 	}
+	if local := g.byNamespace[d.Namespace]; local != nil {
+		specific.AddAll(*local)
+	}
 	for id := range specific.All {
-		var key [2]uint64
-		for side := range key {
-			if key[side] = fallbacks.keys[sided(id, side)]; knowing.Has(sided(id, side)) {
-				key[side] = g.familyKey(id, side, d, owners)
+		key := partKey{local: allIn(d.Namespace, g.Clients[g.classes[id].first].Sources[:])}
+		for side := range key.treatment {
+			key.treatment[side] = fallbacks.keys[sided(id, side)]
+			if knowing.Has(sided(id, side)) {
+				key.treatment[side] = g.familyKey(id, side, d, owners)
 			}
 		}
 		if _, known := positions[key]; !known {
@@ -238,7 +249,7 @@ func (g *grouper) familyKey(id, side int, d *Destination, owners []*Set) uint64 
 	if usesSearchPath(d.Request.Host) {
 		return uint64(id)
 	}
-	key := mix(g.classes[id].family[side], allIn(d.Namespace, g.Clients[g.classes[id].first].Sources[:]))
+	key := g.classes[id].family[side]
 	for i, classes := range owners {
 		if classes.Has(sided(id, side)) {
 			key = mix(key, i)
@@ -261,9 +272,6 @@ func (g *grouper) classesThatKnow(d *Destination, owners []*Set) (classes Set) {
 			classes.Add(id)
 		}
 		return classes
-	}
-	if local := g.byNamespace[d.Namespace]; local != nil {
-		classes.AddAll(*local)
 	}
 	g.index.addClassesForAddress(&classes, dataplane.ExternalAddress) // their fallback depends on that address
 	for _, resolver := range g.resolvers {
