@@ -17,6 +17,7 @@ func (c *Comparison) checkIngresses() {
 		return
 	}
 	c.checkIngressPaths()
+	c.checkRivalIngresses()
 	for _, old := range c.Base.IngressRules() {
 		if !old.FrontsGateway {
 			continue

@@ -89,7 +89,11 @@ func (n *Network) IngressRules() []*IngressRule {
 				}
 				n.setBackend(rule, ingress)
 				rule.setPath(route.Path, ptr.Deref(path.PathType, ""))
-				x.ingressRules = append(x.ingressRules, rule)
+				if route.Canary {
+					x.canaryRules = append(x.canaryRules, rule)
+				} else {
+					x.ingressRules = append(x.ingressRules, rule)
+				}
 			}
 		}
 		for _, rule := range spec.Rules {
@@ -102,6 +106,12 @@ func (n *Network) IngressRules() []*IngressRule {
 		}
 	}
 	return x.ingressRules
+}
+
+// IngressRulesWithCanaries adds the rules of canary Ingresses, which traces do not follow.
+func (n *Network) IngressRulesWithCanaries() []*IngressRule {
+	traced := n.IngressRules() // also collects the canaries
+	return slices.Concat(traced, n.services().canaryRules)
 }
 
 func (n *Network) setBackend(rule *IngressRule, port edge.Port) {

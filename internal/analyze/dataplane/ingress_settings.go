@@ -6,6 +6,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
 )
 
@@ -38,6 +39,20 @@ func (rule *IngressRule) Target() string {
 		return fmt.Sprint(rule.Backend, " ", rule.Status)
 	}
 	return fmt.Sprint(rule.Object.Namespace, "/", rule.Backend, ":", rule.port.Port)
+}
+
+// ClaimsHostOf reports whether the rule is in another Ingress of the same class, and covers the host of other.
+// A rule without a host counts only if the same controller or load balancer receives the requests of both.
+func (rule *IngressRule) ClaimsHostOf(other *IngressRule) bool {
+	if rule.Ingress.Key() == other.Ingress.Key() || rule.ClassName != other.ClassName || !hostname.Within(other.Host, rule.Host) {
+		return false
+	}
+	if rule.Host != "*" || !rule.IsBalancer() {
+		return true
+	}
+	group, _, _ := edge.RuleOrder(rule.settings())
+	otherGroup, _, _ := edge.RuleOrder(other.settings())
+	return group != "" && group == otherGroup
 }
 
 // FirstMatch returns the rule that serves a request whose most specific rule is matched, which can be nil.

@@ -87,7 +87,8 @@ type serviceIndex struct {
 	placements   placementCache
 	untranslated map[netip.AddrPort]bool // see Network.untranslatedPorts
 	ingressRules []*IngressRule          // see Network.IngressRules
-	entryPoints  map[*Pod][]EntryPoint   // see Network.EntryPoints
+	canaryRules  []*IngressRule
+	entryPoints  map[*Pod][]EntryPoint // see Network.EntryPoints
 }
 
 func indexServices(snap *snapshot.Snapshot) *serviceIndex {

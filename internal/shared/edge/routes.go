@@ -17,6 +17,7 @@ type Route struct {
 	Backend, Port string // a Service; empty for a target outside the cluster
 	Status        int    // set if the load balancer or controller responds itself
 	Conditional   bool   // it also tests something else, such as a header
+	Canary        bool   // it only takes a share of the requests of another Ingress
 }
 
 // Routes applies an Ingress's annotations to one of its paths.
@@ -29,8 +30,9 @@ func Routes(p Port, declared Route) []Route {
 }
 
 func nginxRoutes(p *Port) (routes []Route) {
-	if p.lists("canary", "true") { // it only shares the requests of another Ingress
-		return nil
+	if p.lists("canary", "true") {
+		p.route.Canary = true
+		return []Route{p.route}
 	}
 	r := p.route
 	if p.has("temporal-redirect") {
