@@ -58,7 +58,7 @@ func (n *network) resolve(ctx context.Context, host string) ([]netip.Addr, error
 		}
 		addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		if lookup, ok := errors.AsType[*net.DNSError](err); ok { // its details differ between attempts
-			err = &net.DNSError{Err: LookupFailure, Name: host, IsNotFound: lookup.IsNotFound}
+			err = &net.DNSError{Err: "cannot resolve the host name", Name: host, IsNotFound: lookup.IsNotFound}
 		}
 		return addresses, err
 	})
@@ -162,6 +162,3 @@ func isPrivate(ip netip.Addr) bool {
 	}
 	return !ip.IsGlobalUnicast() || ip.IsPrivate() || slices.ContainsFunc(specialRanges, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
-
-// LookupFailure identifies a failed DNS lookup in an error that Kustomize has reduced to text.
-const LookupFailure = "cannot resolve the host name"

@@ -130,7 +130,7 @@ func (p *plan) run(ctx context.Context, pool *sandbox.Pool) (*Output, error) {
 			p.out.Documents = p.locate(built.Resources)
 			return &p.out, nil
 		case !p.supply(built.Wanted) && !p.restoreSchemas(""):
-			return &p.out, p.explain(built.Failure)
+			return &p.out, p.explain(built)
 		}
 	}
 }
@@ -153,13 +153,17 @@ var (
 	quotedResource = regexp.MustCompile(`(\{\\*"apiVersion|map\[|\[patch: |\[?apiVersion: ).*`)
 )
 
-func (p *plan) explain(failure string) error {
+func (p *plan) explain(built response) error {
 	if p.err != nil {
 		return p.err
 	}
-	failure = nesting.ReplaceAllString(strings.Join(strings.Fields(failure), " "), "$1")
+	failure := nesting.ReplaceAllString(strings.Join(strings.Fields(built.Failure), " "), "$1")
 	failure = quotedResource.ReplaceAllString(failure, "(content omitted)")
-	return errors.New(strings.ReplaceAll(failure, p.build.Dir.Root().Key()+"/", ""))
+	err := errors.New(strings.ReplaceAll(failure, p.build.Dir.Root().Key()+"/", ""))
+	if built.LookupFailed {
+		return lookupError{err}
+	}
+	return err
 }
 
 // locate attributes each resource to the document that it was built from.

@@ -46,6 +46,8 @@ type response struct {
 	Resources []builtResource
 	Failure   string
 	Wanted    []string // files that the build looked for and that the request lacks
+
+	LookupFailed bool // a host name did not resolve
 }
 
 type builtResource struct {

@@ -33,8 +33,7 @@ func IsDownloadError(err error) bool {
 
 // IsTemporary reports whether a download that failed with the error might succeed later.
 func IsTemporary(err error) bool {
-	return errors.Is(err, sandbox.ErrTime) || temporaryError.MatchString(err.Error()) ||
-		strings.Contains(err.Error(), download.LookupFailure)
+	return errors.Is(err, sandbox.ErrTime) || errors.As(err, new(lookupError)) || temporaryError.MatchString(err.Error())
 }
 
 // inheritedGitSettings is the number of settings that the user passes to Git in the environment.
@@ -64,7 +63,8 @@ func rewrite(prefix, replacement string) [2]string {
 // runRestricted limits the hosts in the child, because a remote base can name further remote resources.
 // Git rewrites every URL to a protocol that is not allowed, unless a longer prefix keeps the URL as it is.
 func runRestricted(r *request) (response, error) {
-	http.DefaultTransport = download.OnlyHosts(r.Hosts)
+	lookups := &lookupRecorder{next: download.OnlyHosts(r.Hosts)}
+	http.DefaultTransport = lookups
 	settings := [][2]string{{"http.followRedirects", "false"}, {"url.unknown-host://.insteadOf", ""}}
 	forms := []string{"https://%s/", "http://%s/", "ssh://git@%s/", "git@%s:"}
 	for _, user := range r.Users {
@@ -81,6 +81,7 @@ func runRestricted(r *request) (response, error) {
 			return response{}, err
 		}
 		out, err := runOnline(r)
+		out.LookupFailed = lookups.failed.Load()
 		// Git cannot limit redirects to some hosts. GitLab redirects REPOSITORY to REPOSITORY.git, so that URL is tried directly.
 		match := refusedRedirect.FindStringSubmatch(out.Failure)
 		if match == nil || retried[match[1]] || strings.HasSuffix(match[1], ".git") || !slices.Contains(r.Hosts, download.Host(match[1])) {
