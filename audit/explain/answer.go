@@ -95,7 +95,7 @@ func (x *explainer) ending(alike, all []follow.End) result.Outcome {
 	for i := range alike {
 		out.Share += alike[i].Share
 	}
-	if o.Details == follow.OtherHost { // it is answered, and does not work
+	if out.Reason == dataplane.CapturedByOtherHost { // the request gets a response, but from the wrong host
 		out.Fate, out.AnsweredBy = calls.Answered.String(), []result.Answer{x.answerOf(&worst)}
 		return out
 	}

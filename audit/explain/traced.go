@@ -148,7 +148,10 @@ func afterBypass(causes func(*traced) []result.Cause) func(*traced) []result.Cau
 // bypassCauses explains why the client's sidecar does not capture a request, or has no configuration for it.
 func bypassCauses(t *traced) []result.Cause {
 	first := &t.end.Rounds[0]
-	if first.Branch.Outcome.Details == follow.NotRedirected {
+	skipsSidecar := func(step *dataplane.Step) bool {
+		return step.Bypassed && step.Hop == dataplane.OutboundCapture && step.Flow.At.Proxy() == first.Proxy
+	}
+	if slices.ContainsFunc(t.end.Path.Steps, skipsSidecar) {
 		return t.redirection(first)
 	}
 	return t.unknown(first.Proxy)

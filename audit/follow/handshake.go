@@ -2,11 +2,11 @@ package follow
 
 import (
 	"slices"
-	"strings"
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // ReadsPlaintext tells whether the last proxy has ended no TLS: what it finds in a connection
@@ -24,12 +24,12 @@ func (e *End) ReadsPlaintext() bool {
 // the TLS or the plaintext that the proxy before it sends.
 func (e *End) FailsHandshake() bool {
 	last := &e.Last().Branch
-	switch {
-	case e.Outcome.Details == NoProxy || e.Outcome.Details == NoMember:
+	switch reason := e.Path.Outcome.Reason; {
+	case reason == dataplane.MTLSWithoutSidecar, reason == dataplane.MTLSToExternalHost:
 		return true
 	case len(e.Rounds) < 2 || last.Outcome.Fate != calls.Refused:
 		return false
-	case strings.HasSuffix(last.Outcome.Details, NotRedirected), last.Outcome.Details == OtherIdentity:
+	case reason == dataplane.MTLSToExcludedPort, reason == dataplane.WrongServerIdentity:
 		return true
 	case len(last.Steps) > 0 && last.Steps[len(last.Steps)-1].Stage > calls.Chain:
 		return false

@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
@@ -202,12 +203,12 @@ func (m *mismatch) object(p *Pass) result.Ref {
 // gateways, whose callers are outside, nor for what Kubernetes itself runs (kube-system, kubernetes.default).
 // past: pastProxy has its cluster.
 func (p *Pass) meant(view *mesh.View, host string, end *follow.End, past bool) bool {
-	switch end.Outcome.Details {
-	case follow.NoMember:
+	switch end.Path.Outcome.Reason {
+	case dataplane.MTLSToExternalHost:
 		return true
-	case follow.NoProxy:
+	case dataplane.MTLSWithoutSidecar:
 	default:
-		return end.Last().Proxy.Kind == mesh.SidecarProxy && (past || !strings.HasSuffix(end.Last().Branch.Outcome.Details, follow.NotRedirected))
+		return end.Last().Proxy.Kind == mesh.SidecarProxy && (past || end.Path.Outcome.Reason != dataplane.MTLSToExcludedPort)
 	}
 	return slices.ContainsFunc(view.ServicesByHost(host), func(s *mesh.Service) bool {
 		return !strings.HasPrefix(s.Namespace, "kube-") && s.Namespace != view.RootNamespace && len(s.Selector) > 0
@@ -242,29 +243,30 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 		server = "gateway " + shortName(last.Proxy)
 	}
 	right := "{mode: ISTIO_MUTUAL}"
-	switch details := last.Branch.Outcome.Details; {
-	case m.end.Outcome.Details == follow.NoProxy && m.end.Path.Last().Flow.At != nil && m.end.Path.Last().Flow.At.Ambient:
+	reason := m.end.Path.Outcome.Reason
+	switch {
+	case reason == dataplane.MTLSWithoutSidecar && m.end.Path.Last().Flow.At != nil && m.end.Path.Last().Flow.At.Ambient:
 		right = "null"
 		f.Message = fmt.Sprintf("mTLS to %s fails for pods in ambient mode", to)
 		f.Cause = "The client's TLS settings force mTLS to a sidecar, but the destination pods have no sidecar. " +
 			"In ambient mode, ztunnel accepts mTLS only through an HBONE tunnel."
-	case m.end.Outcome.Details == follow.NoProxy:
+	case reason == dataplane.MTLSWithoutSidecar:
 		right = "{mode: DISABLE}"
 		if m.end.Share < 1 { // proxies find out which pods have one
 			right = "null"
 		}
 		f.Message = fmt.Sprintf("mTLS to %s fails for pods without a sidecar", to)
 		f.Cause = "The TLS settings force Istio mTLS, which requires a sidecar on the server."
-	case m.end.Outcome.Details == follow.NoMember:
+	case reason == dataplane.MTLSToExternalHost:
 		right = "{mode: DISABLE}"
 		f.Message = fmt.Sprintf("Istio mTLS is used for external host %s", to)
 		f.Cause = "Servers outside the mesh do not accept Istio's certificates."
-	case details == follow.OtherIdentity:
+	case reason == dataplane.WrongServerIdentity:
 		right = ""
 		f.Message = fmt.Sprintf("clients reject the certificate of %s", to)
 		f.Cause = fmt.Sprintf("The client's TLS settings do not accept the identity in the server's certificate. %s",
 			sentence(server+" presents "+last.Proxy.Identity()))
-	case strings.HasSuffix(details, follow.NotRedirected):
+	case reason == dataplane.MTLSToExcludedPort:
 		right = "{mode: DISABLE}"
 		f.Message = fmt.Sprintf("TLS connections (%s) to %s bypass the server's sidecar", mode, to)
 		f.Cause = fmt.Sprintf("Pod annotations exclude port %d from the sidecar, so the application receives encrypted traffic.", last.Port())
@@ -285,7 +287,7 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 	if !hostname.IsWildcard(m.rule.Spec.GetHost()) {
 		return f
 	}
-	if d := m.end.Outcome.Details; d == follow.NoProxy || d == follow.NoMember { // nothing says that somebody calls these hosts
+	if reason == dataplane.MTLSWithoutSidecar || reason == dataplane.MTLSToExternalHost { // these hosts might have no clients
 		f.Severity, f.Fix = result.SeverityWarning, m.exception(right)
 		return f
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 var failsAtGateway = &Rule{
@@ -78,7 +79,7 @@ func (p *Pass) beyond(at *mesh.Proxy, routes string, part *result.Part, cluster 
 			return
 		}
 		why := answer.Why[0]
-		if worst.Outcome.Details == follow.Circle {
+		if worst.Path.Outcome.Reason == dataplane.RoutingLoop {
 			why = result.Cause{Object: part.By, Text: "the gateway routes the requests back to itself"}
 		}
 		if why.Object.IsZero() { // no Gateway is for it
