@@ -17,7 +17,16 @@ func without(list []*finding, known []result.Finding) []*finding {
 
 // withoutBaseline removes the findings of a stored report, which another release may have worded differently.
 func withoutBaseline(list []*finding, baseline []result.Finding) []*finding {
-	return withoutMatches(list, baseline, sameDescription, sameSubjects, (*result.Finding).Same)
+	return withoutMatches(list, baseline, identical, sameFingerprint, sameSubjects, (*result.Finding).Same)
+}
+
+// identical chooses among several findings with one fingerprint. It also matches a stored finding without a fingerprint.
+func identical(current, known *result.Finding) bool {
+	return sameDescription(current, known) && (known.Fingerprint == "" || sameFingerprint(current, known))
+}
+
+func sameFingerprint(current, known *result.Finding) bool {
+	return known.Fingerprint != "" && current.Fingerprint == known.Fingerprint && current.SameObject(known)
 }
 
 // withoutMatches applies the matchers in order. Each known finding removes at most one finding.
@@ -47,9 +56,12 @@ var (
 	subjectName = regexp.MustCompile(`subset [\w-]+ of|[\w*-]*(?:[./=][\w*-]+)+|[\w-]*\d[\w-]*`)
 )
 
-// sameSubjects recognizes a finding that both moved and was reworded. Stored reports identify the
+// sameSubjects recognizes a finding that both moved and was reworded. Findings without a fingerprint identify the
 // subject only in their text, so every name in that text must appear in the current finding.
 func sameSubjects(current, known *result.Finding) bool {
+	if known.Fingerprint != "" {
+		return false
+	}
 	if !current.SameObject(known) || listIndex.ReplaceAllString(current.Field, "") != listIndex.ReplaceAllString(known.Field, "") {
 		return false
 	}

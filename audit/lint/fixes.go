@@ -95,8 +95,10 @@ func inTurns(list []*finding) []*finding {
 
 // reportDeadEnd is Report of a finding whose fixes are, after its own, those of a dead end's
 // causes. They are looked for when they are tried.
-func (p *Pass) reportDeadEnd(f result.Finding, d *deadEnd, touched ...*result.Group) {
-	p.Report(f, touched...).dead = d
+func (p *Pass) reportDeadEnd(f result.Finding, d *deadEnd, touched ...*result.Group) *finding {
+	reported := p.Report(f, touched...)
+	reported.dead = d
+	return reported
 }
 
 // editsFor are the edits that may take away the causes of a dead end, those of its route first.

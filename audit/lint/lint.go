@@ -59,6 +59,7 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Lint, error) {
 	}
 	findings, accepted := p.told()
 	out.Silenced = len(accepted)
+	addFingerprints(snap, findings)
 	if o.Known != nil {
 		all := len(findings)
 		findings = withoutBaseline(findings, o.Known.Findings)

@@ -45,11 +45,12 @@ var subsetUndefined = &Rule{
 		}
 		for _, l := range order {
 			to, view := p.destinationOf(first[l]), p.Proxy(first[l].groups[0]).View
-			p.reportDeadEnd(result.Finding{
+			reported := p.reportDeadEnd(result.Finding{
 				Object: to.object, Field: to.field, Symptom: symptom(first[l].outcome), Fix: append(to.subsets(view, l.host, first[l].Subset), p.newRule(first[l], subsets[l])...),
 				Message: fmt.Sprintf("no DestinationRule defines subset %s of %s", strings.Join(subsets[l], ", "), l.host),
 				Cause:   definedSubsets(subsetsOf(view, l.host)),
 			}, first[l], groups[l]...)
+			reported.subjects = slices.Sorted(slices.Values(subsets[l]))
 		}
 		for a := range p.aims() {
 			defined := subsetsOf(a.view, a.GetHost())

@@ -206,6 +206,7 @@ type finding struct {
 	dead     *deadEnd     // see reportDeadEnd; nil: of none
 	general  int          // 0: it knows which part of the object is wrong; else the more, the less it knows
 	fallback bool         // omitted if another rule reports failures for the same object
+	subjects []string     // sorted names that the finding combines from several fields; part of its fingerprint
 }
 
 // nameExamples names the first workloads that each finding affects.

@@ -68,6 +68,8 @@ type Finding struct {
 	Fix      []Fix    `json:"fix,omitempty"`      // alternative fixes, each verified on a copy of the mesh
 	// Commands that resolve the finding, if no manifest needs to change.
 	Commands []string `json:"commands,omitempty"`
+	// In a lint report, identifies the content of a field inside a list, so that --baseline recognizes the finding at another index.
+	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
 // Same reports a finding of the same rule on the same field, wherever the object stands.
