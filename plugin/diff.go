@@ -147,7 +147,7 @@ func (f *diffFlags) command(g *global) *cobra.Command {
 
 func (f *diffFlags) run(cmd *cobra.Command, g *global, args []string) error {
 	ctx := gitcache.With(cmd.Context())
-	if err := f.clearReportDir(); err != nil {
+	if err := clearReportDir(f.reportDir); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	args, err := f.sides.take(args)

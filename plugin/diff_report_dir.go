@@ -7,18 +7,44 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
+// reportDirIn returns the value of --report-dir, even if Cobra will reject the command line. It is empty if the user asks for help.
+func reportDirIn(root *cobra.Command, args []string) (dir string) {
+	cmd, rest, err := root.Find(args)
+	if err != nil || cmd.Flags().Lookup("report-dir") == nil {
+		return ""
+	}
+	flags := pflag.NewFlagSet(cmd.Name(), pflag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.ParseErrorsAllowlist.UnknownFlags = true
+	flags.AddFlagSet(cmd.Flags())
+	flags.AddFlagSet(root.PersistentFlags())
+	err = flags.ParseAll(rest, func(flag *pflag.Flag, value string) error {
+		if flag.Name == "report-dir" {
+			dir = value
+		}
+		return nil
+	})
+	if errors.Is(err, pflag.ErrHelp) {
+		return ""
+	}
+	return dir
+}
+
 // clearReportDir removes the files of an earlier run, so that they cannot be mistaken for the result of a run that fails.
-func (f *diffFlags) clearReportDir() error {
-	if f.reportDir == "" {
+func clearReportDir(dir string) error {
+	if dir == "" {
 		return nil
 	}
 	for _, name := range []string{"result.env", "report.md", "report.sarif", "report.html"} {
-		name = filepath.Join(f.reportDir, name)
+		name = filepath.Join(dir, name)
 		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
 			if err := os.Remove(name); err != nil {
 				return err

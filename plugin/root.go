@@ -53,6 +53,7 @@ func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams
 	if slices.ContainsFunc(args, isCompletionRequest) {
 		g.enableFlagCompletion(root)
 	}
+	_ = clearReportDir(reportDirIn(root, args)) // if diff starts, it tries again and reports the error
 	root.SetArgs(args)
 	err := execute(ctx, root)
 	var exit *exitError
