@@ -42,6 +42,8 @@ type Question struct {
 	NoFix bool
 	// Refused asks Variants for calls, too, that policies refuse beside those that they admit.
 	Refused bool
+	// AssumeSecrets assumes that every TLS Secret exists, even if its manifest is misplaced.
+	AssumeSecrets bool
 }
 
 // Answer is an explanation with the meshes that its fixes make.
@@ -57,7 +59,7 @@ func Call(m *mesh.Mesh, namespace, pod string, q Question) (*Answer, error) {
 	return NewCalls(m).Explain(namespace, pod, q)
 }
 
-func (x *explainer) call(q Question) (*Answer, error) {
+func (x *explainer) call(q Question, secrets *missingSecrets) (*Answer, error) {
 	x.target = q.Target
 	if svc := x.serviceCalled(); svc != nil && x.caller.Kind == mesh.RouterProxy && q.Scheme == "" && len(svc.Ports) > 0 {
 		// No client calls a gateway by the name of a service of the mesh: the
@@ -89,17 +91,19 @@ func (x *explainer) call(q Question) (*Answer, error) {
 	if predicted != nil && (predicted.Outcome.Status != out.Outcome.Status || predicted.Outcome.Flag != out.Outcome.Flag || predicted.Outcome.Works != out.Outcome.Works) {
 		out.Predicted = &predicted.Outcome
 	}
+	secrets.qualify(out.Explanation, ends)
 	return out, nil
 }
 
 // Calls explains many calls on one mesh: what a proxy is sent is predicted once.
 type Calls struct {
-	mesh *mesh.Mesh
-	ways *follow.Follower
+	mesh    *mesh.Mesh
+	ways    *follow.Follower
+	secrets *missingSecrets // set on first use
 }
 
 // NewCalls makes a Calls.
-func NewCalls(m *mesh.Mesh) *Calls { return &Calls{m, follow.New(m)} }
+func NewCalls(m *mesh.Mesh) *Calls { return &Calls{mesh: m, ways: follow.New(m)} }
 
 // Explain is the function Call.
 func (c *Calls) Explain(namespace, pod string, q Question) (*Answer, error) {
@@ -107,7 +111,13 @@ func (c *Calls) Explain(namespace, pod string, q Question) (*Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return x.call(q)
+	if q.AssumeSecrets {
+		return x.call(q, &missingSecrets{})
+	}
+	if c.secrets == nil {
+		c.secrets = findMissingSecrets(c.mesh)
+	}
+	return x.call(q, c.secrets)
 }
 
 func newExplainer(m *mesh.Mesh, namespace, pod string) (*explainer, error) {

@@ -119,5 +119,6 @@ func (p *Pass) explained(at *mesh.Proxy, q explain.Question) (*explain.Answer, e
 	if p.calls == nil {
 		p.calls = explain.NewCalls(p.Ways.Network().Mesh)
 	}
+	q.AssumeSecrets = true // MA1042 reports them
 	return p.calls.Explain(at.Namespace, at.QualifiedName(), q)
 }

@@ -1,6 +1,7 @@
 package tlssecret
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -16,6 +17,20 @@ type Mismatch struct {
 	Use
 	Source snapshot.SecretSource
 	Host   string // set if the Secret exists, but its certificate no longer covers this host
+}
+
+// Cause explains a result of Misplaced, and how to fix it. source is the name of m.Source.Object in the report.
+func (m *Mismatch) Cause(source string) string {
+	if m.Source.Secret != m.Name {
+		return fmt.Sprintf("%s provides the similarly named Secret %s. Use the same name in both resources", source, m.Source.Secret)
+	}
+	return fmt.Sprintf("%s provides the Secret in namespace %s, but the proxy reads it from namespace %s. Create the Secret there",
+		source, m.Source.Object.Namespace, m.Namespace)
+}
+
+// MayBeManaged reports whether an operator or an unrendered release might provide a misplaced Secret in the right namespace.
+func (m *Mismatch) MayBeManaged(inv *inventory.Inventory) bool {
+	return m.Source.Secret == m.Name && inv.Managed(m.Namespace)
 }
 
 type index struct {
@@ -78,6 +93,15 @@ func Misplaced(m *mesh.Mesh) (found []Mismatch) {
 		}
 	}
 	return found
+}
+
+// Unprovided returns the uses of a certificate that no manifest provides, if the manifests provide any TLS Secret at all.
+func Unprovided(m *mesh.Mesh) []Use {
+	x := newIndex(m)
+	if len(x.sources) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(x.uses, func(use Use) bool { return use.isCA || len(x.sourcesFor(&use)) > 0 })
 }
 
 func (x *index) isUsed(s *snapshot.SecretSource) bool {

@@ -41,6 +41,18 @@ func (u *Use) Secret() string {
 	return u.Namespace + "/" + u.Name
 }
 
+// IsRequested reports whether a proxy requests this Secret with an SDS resource name.
+func (u *Use) IsRequested(proxy *mesh.Proxy, resource string) bool {
+	if !strings.Contains(resource, "://") || u.Gateway != nil && u.cluster != proxy.Pod.Cluster {
+		return false
+	}
+	return slices.ContainsFunc(appendUse(nil, Use{Namespace: proxy.Namespace}, resource), func(requested Use) bool {
+		inAnyNamespace := u.guessed && u.Gateway == nil
+		sameName := requested.Name == u.Name || requested.Name == u.Name+caSuffix
+		return sameName && (inAnyNamespace || requested.Namespace == u.Namespace)
+	})
+}
+
 func usesIn(m *mesh.Mesh) (uses []Use) {
 	for _, view := range m.Views {
 		seen := map[[3]string]bool{}
