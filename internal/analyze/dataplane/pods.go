@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
 // Pod is a pod with its place in the data plane.
@@ -82,8 +83,7 @@ func (p *Pod) Identity() string {
 func (p *Pod) Workload() string {
 	if p.workload == "" {
 		if p.HasProxy() {
-			_, owner, _ := strings.Cut(p.proxy.Workload, "/")
-			p.workload = cmp.Or(p.proxy.WorkloadName, owner, p.Name)
+			p.workload = naming.ReportedName(p.proxy)
 		} else {
 			_, p.workload = mesh.OwnerOf(p.Pod)
 		}

@@ -3,6 +3,7 @@ package accept
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -160,5 +161,10 @@ func matchesClient(pattern, client string) bool {
 	if prefix, isWildcard := strings.CutSuffix(pattern, "*"); isWildcard || pattern == "" {
 		return strings.HasPrefix(client, prefix)
 	}
-	return client == pattern || strings.HasPrefix(client, pattern+"@")
+	return slices.ContainsFunc([]string{pattern, templateHash.ReplaceAllString(pattern, "$1")}, func(name string) bool {
+		return client == name || strings.HasPrefix(client, name+"@")
+	})
 }
+
+// templateHash matches the suffix that a Rollout's name has in the entries of release 6b97970a.
+var templateHash = regexp.MustCompile(`-[4-9bcdf]{7,10}(@|$)`)

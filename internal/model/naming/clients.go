@@ -31,9 +31,13 @@ func OwnerName(pod *snapshot.Pod) string {
 	return name
 }
 
-// ReportedName returns the workload name in a proxy's metadata.
+// ReportedName returns the name of a proxy's workload in Istio's metrics.
 func ReportedName(p *mesh.Proxy) string {
-	_, owner, _ := strings.Cut(p.Workload, "/")
+	kind, owner, _ := strings.Cut(p.Workload, "/")
+	// A pod that was synthesized for a Rollout, as in stored snapshots, has its ReplicaSet's name. That changes with each edit.
+	if kind == "rollout" && p.Pod.Assumed {
+		return owner
+	}
 	return cmp.Or(p.WorkloadName, owner, p.Name)
 }
 
