@@ -74,6 +74,10 @@ func (v *diffView) unreachableStep(c *result.CallChange) string {
 		return "In " + refText(own.Object) + ", move " + own.Field + " above " + blocker.Field + ", or remove it."
 	case own.Kind == result.HiddenRoute:
 		return "Narrow or remove " + blocker.Field + " of " + refText(blocker.Object) + ", or remove the hidden route."
+	case own.Kind == result.NewDependency && c.After.Reason == "NoSuchHost" && kind != "Service":
+		return "Correct the host in " + refText(own.Object) + ", or add the Service that it names."
+	case c.After.Reason == "NotInCertificate":
+		return "Add " + hostOfCall(c) + " to the dnsNames of " + refText(blocker.Object) + "."
 	case kind == "AuthorizationPolicy", kind == "NetworkPolicy":
 		return "Allow the requests of " + v.clientNote(c).Text + " in " + refText(blocker.Object) + ", or in a new policy."
 	case kind == "Sidecar" && strings.HasPrefix(blocker.Field, "spec.egress"):

@@ -6,6 +6,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // endpointObjects are what the endpoints of the change's services are made
@@ -17,7 +18,7 @@ func (c *comparer) endpointObjects(_ *pairView, f *found) []object {
 		assumed := c.inputs.completed[s]
 		out = append(out, c.makers().slices[s]...)
 		for _, o := range c.makers().others[s.namespace] {
-			isWorkload := workloadKinds[o.kind]
+			isWorkload := effect.IsWorkload(o.kind)
 			if o.kind == "WorkloadEntry" || assumed == isWorkload && (!isWorkload || c.selects(s, o)) {
 				out = append(out, o)
 			}
@@ -43,7 +44,7 @@ func (c *comparer) makers() *endpointMakers {
 		case o.kind == "EndpointSlice" || o.kind == "Endpoints":
 			service := c.sliceOf(&c.out.Inputs[i])
 			m.slices[service] = append(m.slices[service], o)
-		case o.kind == "WorkloadEntry" || o.kind == "Pod" || workloadKinds[o.kind]:
+		case o.kind == "WorkloadEntry" || o.kind == "Pod" || effect.IsWorkload(o.kind):
 			m.others[o.namespace] = append(m.others[o.namespace], o)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // event is what istiod hears of a changed input: one configuration kind with,
@@ -48,9 +49,6 @@ const (
 
 var namespaced = []string{"EnvoyFilter", "AuthorizationPolicy", "RequestAuthentication", "WasmPlugin", "Telemetry"}
 
-// workloadKinds are those of snapshot.Workloads. An operator's workload, such as a Rollout, is a ReplicaSet by then.
-var workloadKinds = map[string]bool{"Deployment": true, "StatefulSet": true, "DaemonSet": true, "ReplicaSet": true, "Job": true, "CronJob": true}
-
 // translated are the kinds that istiod makes Istio's own of, and what it hears of then
 // (Istio pilot/pkg/config/kube/gateway controller.go, ingress controller.go).
 var translated = map[string]string{
@@ -92,7 +90,7 @@ func (c *comparer) eventOf(i int) *event {
 	case e.kind == "Pod" && in.Change == "changed":
 		c.endpointsEvent(e, in)
 		e.own, words = true, pushPod
-	case e.kind == "EndpointSlice", e.kind == "WorkloadEntry", e.kind == "Pod", workloadKinds[e.kind],
+	case e.kind == "EndpointSlice", e.kind == "WorkloadEntry", e.kind == "Pod", effect.IsWorkload(e.kind),
 		e.kind == "Node" && in.Change != "changed" && (c.causesAny(in.ID) || len(c.headlessHosts(e.object)) > 0): // through its DaemonSet pods
 		words = c.endpointsEvent(e, in)
 	case e.kind == "VirtualService", e.kind == "DestinationRule":
@@ -199,7 +197,7 @@ func (c *comparer) headlessHosts(o object) (hosts []string) {
 	for i := range c.head.Services {
 		s := &c.head.Services[i]
 		if service := objectOf(s.Ref); s.Headless && c.inputs.completed[service] &&
-			(o.kind == "Node" || workloadKinds[o.kind] && o.namespace == s.Namespace && c.selects(service, o)) {
+			(o.kind == "Node" || effect.IsWorkload(o.kind) && o.namespace == s.Namespace && c.selects(service, o)) {
 			hosts = append(hosts, s.Host)
 		}
 	}

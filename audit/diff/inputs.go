@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -117,7 +118,7 @@ func (c *comparer) withoutOwned(changed []result.Input) []result.Input {
 		o := objectOf(changed[i].Ref())
 		has[o] = true
 		migrated[o.name] = migrated[o.name] || changesDataplaneMode(&changed[i])
-		workloads[o.namespace] = workloads[o.namespace] || workloadKinds[o.kind]
+		workloads[o.namespace] = workloads[o.namespace] || effect.IsWorkload(o.kind)
 	}
 	return slices.DeleteFunc(changed, func(in result.Input) bool {
 		o := objectOf(in.Ref())

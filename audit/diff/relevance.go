@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 var (
@@ -31,7 +32,7 @@ func isInert(d *result.Diagnostic) bool {
 // can select. A new image is the usual example.
 func (c *comparer) onlyRollsOut(in *result.Input) bool {
 	o := objectOf(in.Ref())
-	if in.Change != "changed" || in.Unknown || !workloadKinds[o.kind] || c.setsControlPlane(in) {
+	if in.Change != "changed" || in.Unknown || !effect.IsWorkload(o.kind) || c.setsControlPlane(in) {
 		return false
 	}
 	for _, s := range []*side{c.base, c.head} {

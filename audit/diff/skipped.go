@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // skippedDocuments returns the texts of a side's invalid documents and templates.
@@ -95,7 +96,7 @@ func (c *comparer) footprint() *footprint {
 			continue
 		}
 		o := scoped(objectOf(in.Ref()))
-		if altersEndpoints = true; workloadKinds[o.kind] && in.Change != "changed" && !c.setsControlPlane(in) {
+		if altersEndpoints = true; effect.IsWorkload(o.kind) && in.Change != "changed" && !c.setsControlPlane(in) {
 			continue // its own requests are new or gone, so only its Services matter
 		}
 		changed[objectOf(in.Ref())] = true

@@ -141,6 +141,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	defer func() {
 		if err == nil {
 			c.addIdleClients(base, head)
+			c.addCustomClients(base, head)
 			base.dropUnmatchedCronJobPods(head)
 			head.dropUnmatchedCronJobPods(base)
 			c.reportUnanalyzed(ctx, base, head)

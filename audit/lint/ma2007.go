@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 var egressHostWithoutMatch = &Rule{
@@ -52,11 +53,12 @@ func (e *egressLines) check(s *sidecarConfig, field, line string, hosts []string
 		matches = e.matches(namespace, host, port)
 		e.known[key] = matches
 	}
-	if matches {
+	if matches || namespace == "default" && host == dependency.APIServer(e.view) {
 		return
 	}
 	meant, surely := e.meant(namespace, host)
-	if !e.pass.whole() && !surely && !e.holds(namespace) || meant == "" && e.pass.madeElsewhere(namespace) {
+	if !e.pass.whole() && !surely && !e.holds(namespace) || meant == "" && e.pass.madeElsewhere(namespace) ||
+		e.isUsedElsewhere(namespace, host, surely) {
 		e.pass.NotJudged(s.Ref(), "egress host %s matches no service in the input", line)
 		return
 	}
@@ -83,6 +85,20 @@ func (e *egressLines) matches(namespace, host string, port int) bool {
 	}) || slices.ContainsFunc(e.view.VirtualServices, func(vs *mesh.VirtualService) bool {
 		return (namespace == "*" || vs.Namespace == namespace) && slices.ContainsFunc(vs.Spec.GetHosts(), covers)
 	})
+}
+
+// isUsedElsewhere reports a Service that the input lacks, although a workload names it or an ExternalName Service points to it.
+func (e *egressLines) isUsedElsewhere(namespace, host string, mistyped bool) bool {
+	hosts := e.pass.dependencies.Hosts(e.view)
+	if e.pass.whole() {
+		return false
+	}
+	pointsThere := func(alias *mesh.Service) bool { return hosts.NamespaceOf(hosts.UndefinedTarget(alias)) == namespace }
+	if services := e.view.ServicesByHost(host); services != nil {
+		return slices.ContainsFunc(services, pointsThere)
+	}
+	isTarget := slices.ContainsFunc(e.view.Services, func(alias *mesh.Service) bool { return hosts.UndefinedTarget(alias) == host })
+	return !mistyped && hosts.NamespaceOf(host) == namespace && (isTarget || len(e.pass.dependencies.Clients(host)) > 0)
 }
 
 // holds reports that the input has services of a namespace.

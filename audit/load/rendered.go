@@ -106,6 +106,9 @@ func (out *parsed) tell(gk groupKind, root *yaml.Node) {
 		out.addAppConfig(gk, k.Namespace, o.Metadata.Name, root)
 	}
 	out.elsewhere = append(out.elsewhere, k)
+	if renderers[gk] != "" {
+		out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: inventory.UnrenderedSource})
+	}
 	if kindName(gk) == knativeService {
 		out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: knativeService, Namespace: k.Namespace, Name: o.Metadata.Name})
 	}
@@ -117,8 +120,11 @@ func keysElsewhere(r *release.Release) (keys []snapshot.Key) {
 	if r.Rendered && !r.MayDeployMore {
 		return nil
 	}
+	if !r.MayBeIstio() {
+		keys = append(keys, snapshot.Key{Kind: inventory.UnrenderedSource})
+	}
 	if r.Rendered || r.MayBeIstio() {
-		return []snapshot.Key{{Namespace: r.Namespace}}
+		return append(keys, snapshot.Key{Namespace: r.Namespace})
 	}
 	for _, namespace := range r.Namespaces() {
 		keys = append(keys, snapshot.Key{Namespace: namespace})

@@ -17,7 +17,9 @@ func mentions(c *coder, m *snapshot.Mentions) {
 	list(c, &m.ConfigMaps, func(c *coder, use *snapshot.ConfigMapUse) { c.row(&use.Name, &use.Key) })
 }
 
-func address(c *coder, a *snapshot.Address) { c.row(&a.Host, &a.Scheme, &a.Port, &a.Place, &a.Weak) }
+func address(c *coder, a *snapshot.Address) {
+	c.row(&a.Host, &a.Scheme, &a.Port, &a.Place, &a.Weak, &a.HostSetting)
+}
 
 func appConfigs(c *coder, s *snapshot.Snapshot) {
 	if c.format < 12 {
@@ -28,6 +30,7 @@ func appConfigs(c *coder, s *snapshot.Snapshot) {
 	list(c, &s.AppConfigs, func(c *coder, config *snapshot.AppConfig) {
 		c.row(&config.Object, &config.SetsNginxHTTPVersion)
 		list(c, &config.Addresses, address)
+		list(c, &config.PodTemplates, pod)
 		list(c, &config.NginxUpstreams, address)
 	})
 	list(c, &s.SecretSources, secretSource)
@@ -52,6 +55,11 @@ func withMatchedMentions(s *snapshot.Snapshot) *snapshot.Snapshot {
 		for i := range cluster.AppConfigs {
 			config := &cluster.AppConfigs[i]
 			config.Addresses = known.filter(config.Addresses, config.Object.Namespace)
+			config.PodTemplates = slices.Clone(config.PodTemplates)
+			for j := range config.PodTemplates {
+				template := &config.PodTemplates[j]
+				template.Mentions = known.filterMentions(template.Mentions, config.Object.Namespace)
+			}
 			config.NginxUpstreams = known.filter(config.NginxUpstreams, config.Object.Namespace)
 		}
 		out = out.WithCluster(name, &cluster)
@@ -119,7 +127,7 @@ func (k *knownNames) filter(addresses []snapshot.Address, namespace string) (kep
 // match returns the host to store, or "". A weak address is reduced to the wildcard or headless Service that it matches.
 func (k *knownNames) match(a snapshot.Address, namespace string) string {
 	_, parent, _ := strings.Cut(a.Host, ".")
-	isService := strings.Contains(a.Host+".", ".svc.") || k.namespaces[parent] && (a.Scheme != "" || a.Port != 0) ||
+	isService := strings.Contains(a.Host+".", ".svc.") || k.namespaces[parent] && (a.Scheme != "" || a.Port != 0 || a.HostSetting) ||
 		parent == "" && a.Scheme != ""
 	if isService || k.exact[a.Host] || k.exact[a.Host+"."+namespace] {
 		return a.Host

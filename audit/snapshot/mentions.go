@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,6 +30,8 @@ type Address struct {
 	Port   int    // 0 if unknown
 	Place  string // "env", "args", or the key of a ConfigMap
 	Weak   bool   // the text contains the name, but does not use it as an address
+	// HostSetting is true if the name of the variable or option, such as DB_HOST, shows that its value is a host.
+	HostSetting bool
 }
 
 // ConfigMapUse is a key that a pod mounts or reads a variable from. An empty key means all keys.
@@ -39,6 +42,8 @@ type ConfigMapUse struct{ Name, Key string }
 type AppConfig struct {
 	Object    result.Ref
 	Addresses []Address
+	// PodTemplates are those of a custom resource. Their addresses are in their Mentions.
+	PodTemplates []Pod
 	// NginxUpstreams are the destinations of proxy_pass directives that use the default HTTP version,
 	// unless another ConfigMap of the pod has SetsNginxHTTPVersion.
 	NginxUpstreams       []Address
@@ -47,6 +52,32 @@ type AppConfig struct {
 
 // Key returns the name of the object.
 func (c *AppConfig) Key() Key { return Key{c.Object.Kind, c.Object.Namespace, c.Object.Name} }
+
+// AddPodTemplate records a pod template of a custom resource.
+func (c *AppConfig) AddPodTemplate(t *corev1.PodTemplateSpec) {
+	pod := TemplateOf(t)
+	pod.Mentions = mentionsOf(&t.Spec, t.Annotations, c.Object.Namespace)
+	c.PodTemplates = append(c.PodTemplates, *pod)
+}
+
+// CustomWorkloads returns a workload without replicas for each pod template in a custom resource, such as a Knative Service.
+// The second template of a resource is called NAME-2. Workloads that a comparison has added to the table are omitted.
+func (s *Snapshot) CustomWorkloads() (list []Workload) {
+	for i := range s.AppConfigs {
+		config := &s.AppConfigs[i]
+		for j := range config.PodTemplates {
+			template, ref := &config.PodTemplates[j], config.Object
+			if j > 0 {
+				ref.Name += "-" + strconv.Itoa(j+1)
+			}
+			list = append(list, Workload{
+				Meta:      Meta{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name, Source: ref.Source},
+				PodLabels: template.Labels, Template: template, Mentions: template.Mentions,
+			})
+		}
+	}
+	return slices.DeleteFunc(list, func(w Workload) bool { return Find(s.Workloads, w.Key()) != nil })
+}
 
 // AddAppConfig records the addresses in an object.
 func (b *Builder) AddAppConfig(c AppConfig) {
@@ -59,6 +90,11 @@ func (b *Builder) addAppConfigMap(o *corev1.ConfigMap, src result.Source) {
 	ref := result.Ref{Kind: "ConfigMap", Namespace: o.Namespace, Name: o.Name, Source: src}
 	proxied := nginx.Scan(o.Data)
 	config := AppConfig{Object: ref, Addresses: addressesOf(podtext.InConfigMap(o.Data)), SetsNginxHTTPVersion: proxied.SetsVersion}
+	for i, a := range config.Addresses {
+		if slices.Contains(proxied.Groups, a.Host) && a.Scheme != "" {
+			config.Addresses[i] = Address{Host: a.Host, Weak: true}
+		}
+	}
 	for _, to := range proxied.Upstreams {
 		config.NginxUpstreams = append(config.NginxUpstreams, Address{Host: to.Host, Scheme: "http", Port: to.Port, Place: to.File})
 	}
@@ -81,8 +117,8 @@ func addressesOf(found []podtext.Address) (list []Address) {
 }
 
 // mentionsOf returns nil if the pod refers to nothing.
-func mentionsOf(spec *corev1.PodSpec, namespace string) *Mentions {
-	m := Mentions{Addresses: addressesOf(podtext.InPod(spec, namespace))}
+func mentionsOf(spec *corev1.PodSpec, annotations map[string]string, namespace string) *Mentions {
+	m := Mentions{Addresses: addressesOf(podtext.InPod(spec, annotations, namespace))}
 	for _, use := range podtext.ConfigMaps(spec) {
 		m.ConfigMaps = append(m.ConfigMaps, ConfigMapUse{use[0], use[1]})
 	}
@@ -96,16 +132,16 @@ func mentionsOf(spec *corev1.PodSpec, namespace string) *Mentions {
 }
 
 // podMentions scans one pod for all replicas. A synthesized pod adds nothing to its workload's template.
-func (b *Builder) podMentions(p *Pod, spec *corev1.PodSpec) *Mentions {
+func (b *Builder) podMentions(p *Pod, o *corev1.Pod) *Mentions {
 	if p.Assumed {
 		return nil
 	}
 	if !slices.Contains([]string{"ReplicaSet", "StatefulSet", "DaemonSet", "Job"}, p.Owner.Kind) {
-		return mentionsOf(spec, p.Namespace)
+		return mentionsOf(&o.Spec, o.Annotations, p.Namespace)
 	}
 	template := Key{p.Owner.Kind, p.Namespace, p.Owner.Name + p.Labels["controller-revision-hash"]}
 	if template != b.intern.lastTemplate {
-		b.intern.lastTemplate, b.intern.lastMentions = template, mentionsOf(spec, p.Namespace)
+		b.intern.lastTemplate, b.intern.lastMentions = template, mentionsOf(&o.Spec, o.Annotations, p.Namespace)
 	}
 	return b.intern.lastMentions
 }

@@ -34,7 +34,7 @@ func (b *Builder) addPod(o *corev1.Pod, src result.Source) {
 	p.Ready = podReady(&o.Status)
 	p.Terminating = o.DeletionTimestamp != nil
 	p.Assumed = o.Annotations[AssumedAnnotation] == "true"
-	p.Mentions = b.podMentions(&p, &o.Spec)
+	p.Mentions = b.podMentions(&p, o)
 	b.snap.Pods = appendDoubling(b.snap.Pods, p)
 }
 

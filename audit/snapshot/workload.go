@@ -25,7 +25,7 @@ func (b *Builder) addWorkload(kind string, m *metav1.ObjectMeta, replicas int, t
 		PodLabels: b.intern.labels(template.Labels),
 	}
 	if w.Owner.Kind != "Deployment" && w.Owner.Kind != "CronJob" {
-		w.Mentions = mentionsOf(&template.Spec, m.Namespace)
+		w.Mentions = mentionsOf(&template.Spec, template.Annotations, m.Namespace)
 	}
 	if w.Owner == (OwnerRef{}) || kind == "CronJob" {
 		pod := b.podOf(&template.ObjectMeta, &template.Spec, result.Source{})

@@ -81,8 +81,10 @@ func isLostAs(c, known *result.CallChange) bool {
 }
 
 var untracedOutcomes = map[result.OutcomeReason]string{
-	declared.RouteHidden:     "another route receives all of this route's requests",
-	declared.RouteNotApplied: "the route has no effect",
+	declared.RouteHidden:      "another route receives all of this route's requests",
+	declared.RouteNotApplied:  "the route has no effect",
+	declared.NotImported:      "blocked by outboundTrafficPolicy REGISTRY_ONLY",
+	declared.NotInCertificate: "clients reject the gateway's certificate",
 }
 
 func (a *Analysis) describeUnreachable(f *declared.Failure) result.CallChange {

@@ -83,18 +83,24 @@ var privateDomains = strings.Fields("example test invalid local internal intrane
 // originalDomains are the generic top-level domains of RFC 1591. Like country codes, they rarely name a namespace.
 var originalDomains = strings.Fields("com edu gov int mil net org")
 
-// hostDoubt covers a request for an unknown host that might reach a Service outside the input.
+// MayNameService reports whether a host can be the short name of a Service in a namespace that the input lacks.
 // The DNS search path tries NAME.NAMESPACE as a Service before it tries an external domain.
 // Words such as "shop" are both namespaces and top-level domains, and count as domains only for HTTPS.
+func MayNameService(host string, port int) bool {
+	_, namespace, _ := strings.Cut(host, ".")
+	_, public := publicsuffix.PublicSuffix(host)
+	isDomain := public && (len(namespace) == len("io") || slices.Contains(originalDomains, namespace) || port == 443)
+	return namespace != "" && !strings.ContainsAny(namespace, ".:") && !slices.Contains(privateDomains, namespace) && !isDomain
+}
+
+// hostDoubt covers a request for an unknown host that might reach a Service outside the input.
 func (n *Network) hostDoubt(p *Path) Doubt {
 	r := p.Steps[0].Flow.Request
 	name, namespace, _ := strings.Cut(strings.ToLower(r.Host), ".")
-	_, public := publicsuffix.PublicSuffix(name + "." + namespace)
 	switch {
 	case r.Source.External, !p.Steps[0].Object.IsZero(), p.Backend().Host != "":
 	case p.Outcome.Fate != LeftMesh && p.Outcome.Reason != RegistryOnly:
-	case namespace == "", strings.ContainsAny(namespace, ".:"), slices.Contains(privateDomains, namespace):
-	case public && (len(namespace) == len("io") || slices.Contains(originalDomains, namespace) || r.Port == 443):
+	case !MayNameService(strings.ToLower(r.Host), r.Port):
 	case n.Inventory().Object(snapshot.Key{Kind: "Service", Namespace: namespace, Name: name}).Presence == inventory.Unknown:
 		return Doubt{Unknown: ServiceNotInInput, Text: "nothing shows whether the cluster has Service " + namespace + "/" + name}
 	case p.Outcome.Fate == LeftMesh && !isPublicDomain(namespace):

@@ -12,13 +12,16 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // Reasons for the failures that the configuration shows without a trace. Acceptance files store them.
 const (
-	RouteHidden     result.OutcomeReason = "RouteHidden"
-	RouteNotApplied result.OutcomeReason = "RouteNotApplied"
+	RouteHidden      result.OutcomeReason = "RouteHidden"
+	RouteNotApplied  result.OutcomeReason = "RouteNotApplied"
+	NotImported      result.OutcomeReason = "NotImported"
+	NotInCertificate result.OutcomeReason = "NotInCertificate"
 )
 
 // Failure is a declared request that does not work in the head mesh.
@@ -43,7 +46,7 @@ func Routes(ctx context.Context, base, head *dataplane.Network) ([]*Failure, err
 	hosts := editedHosts(base.Mesh, head.Mesh)
 	before, after := newChecker(ctx, base, hosts), newChecker(ctx, head, hosts)
 	failures := slices.Concat(after.newlyHidden(before), after.newRoutes(before), after.newlyIgnored(before),
-		after.newDelegates(before), after.newIngressRules(before))
+		after.newDelegates(before), after.newIngressRules(before), after.newUncertifiedHosts(before))
 	return failures, ctx.Err()
 }
 
@@ -53,12 +56,14 @@ type checker struct {
 	ctx      context.Context //nolint:containedctx // lives for one check
 	routes   []*route        // of the edited hosts
 	servers  func() map[string][]server
+	clients  func() map[string]map[dependency.Client]*dataplane.Pod
 	searches map[searchKey]*search
 }
 
 func newChecker(ctx context.Context, n *dataplane.Network, hosts map[string]bool) *checker {
 	c := &checker{Network: n, ctx: ctx, routes: listRoutes(n.Mesh, hosts), searches: map[searchKey]*search{}}
 	c.servers = sync.OnceValue(c.listServers)
+	c.clients = sync.OnceValue(c.listClients)
 	markHidden(c.routes)
 	return c
 }

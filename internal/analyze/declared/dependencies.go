@@ -1,11 +1,13 @@
 package declared
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
@@ -21,10 +23,10 @@ func Dependencies(ctx context.Context, head *dataplane.Network, before, after *d
 	moved := namedByRemovedWorkloads(before, after)
 	var failures []*Failure
 	for _, r := range added {
-		if ctx.Err() != nil || moved[addressOf(r)] || r.Undefined && c.mayBeDefined(r.Host) {
+		if ctx.Err() != nil || moved[addressOf(r)] {
 			continue
 		}
-		if f := c.allFail(c.dependencyRequests(r), target{}); f != nil {
+		if f := c.checkDependency(r, after); f != nil {
 			f.Declaration = result.Declaration{Kind: result.NewDependency, Object: r.Source}
 			f.Host = r.Host
 			f.Evidence = []result.KnownClient{r.KnownClient()}
@@ -32,6 +34,43 @@ func Dependencies(ctx context.Context, head *dataplane.Network, before, after *d
 		}
 	}
 	return failures, ctx.Err()
+}
+
+func (c *checker) checkDependency(r dependency.Record, index *dependency.Index) *Failure {
+	examples := c.dependencyRequests(r)
+	switch {
+	case len(examples) == 0:
+		return nil
+	case r.Undefined && c.mayBeDefined(r.Host, index):
+		return c.notImported(r, examples[0], index)
+	}
+	return c.allFail(examples, target{})
+}
+
+// notImported returns a failure if the client's Sidecar blocks a Service that is not in the input, wherever it is deployed from.
+func (c *checker) notImported(r dependency.Record, example dataplane.Request, index *dependency.Index) *Failure {
+	client := c.Pod(example.Source)
+	if !client.HasProxy() {
+		return nil
+	}
+	view := client.Proxy().View
+	namespace, s := index.Hosts(view).NamespaceOf(r.Host), scope.NewScoper(view, scope.NewRecorder()).For(client.Proxy())
+	if namespace == "" || s.Sidecar == nil || dependency.Imports(s.Sidecar.Spec, client.Namespace, namespace, r.Host) {
+		return nil
+	}
+	if c.MeshInventory().HasUnrenderedSource() && c.MeshInventory().Managed(client.Namespace) { // it can add a workload Sidecar
+		return nil
+	}
+	// The proxy treats the Service like any unknown host. Its address is unknown, so it might be in an excluded range.
+	unknown := example
+	unknown.Host = "unknown.example.invalid"
+	paths, err := c.Trace(unknown)
+	passes := func(p dataplane.Path) bool { return p.Outcome.Reason != dataplane.RegistryOnly }
+	if err != nil || slices.ContainsFunc(paths, passes) || client.Annotations["traffic.sidecar.istio.io/excludeOutboundIPRanges"] != "" {
+		return nil
+	}
+	cause := result.Cause{Object: s.Sidecar.Ref(), Field: "spec.egress", Text: "the Sidecar does not import " + r.Host}
+	return &Failure{Request: example, Client: client, Reason: NotImported, Cause: cause}
 }
 
 // address is a destination of the clients in a namespace.
@@ -54,7 +93,7 @@ func namedByRemovedWorkloads(before, after *dependency.Index) map[address]bool {
 }
 
 // mayBeDefined reports whether a host that no service in the input has can be harmless.
-func (c *checker) mayBeDefined(host string) bool {
+func (c *checker) mayBeDefined(host string, index *dependency.Index) bool {
 	view, answer := c.Mesh.Views[0], c.MeshInventory().Host(host)
 	if view.OfCluster(host) {
 		return answer.Presence != inventory.Absent
@@ -63,17 +102,13 @@ func (c *checker) mayBeDefined(host string) bool {
 	isPublished := slices.ContainsFunc(view.VirtualServices, func(vs *mesh.VirtualService) bool {
 		return slices.Contains(vs.Spec.GetHosts(), host)
 	})
-	return isPublished || !answer.Missing()
+	mayBeCreated := c.MeshInventory().HasUnrenderedSource() || index.OperatorMayDefine(host) || c.Mesh.Snapshot.Partial != ""
+	return isPublished || answer.Presence == inventory.Present || answer.Presence == inventory.Unknown && mayBeCreated
 }
 
 // dependencyRequests returns each request that an address can mean. It is empty if the client has no pod, or might use UDP.
 func (c *checker) dependencyRequests(r dependency.Record) (examples []dataplane.Request) {
-	source := dataplane.Source{Cluster: r.Source.Cluster, Namespace: r.Client.Namespace, Workload: r.Client.Name}
-	client := c.Pod(source)
-	if client == nil { // Flagger runs the template under another name
-		source.Workload += "-primary"
-		client = c.Pod(source)
-	}
+	client := c.podOf(r)
 	if client == nil || client.IsGateway() || client.IsWaypoint() || c.mayBeInjected(client) {
 		return nil
 	}
@@ -89,6 +124,7 @@ func (c *checker) dependencyRequests(r dependency.Record) (examples []dataplane.
 			case r.Port != 0 && r.Port != port.Number:
 			case port.Protocol == mesh.UDP, client.Proxy().View.LeadsToIstiod(svc):
 				return nil
+			case r.Scheme == "https" && r.Port != 0: // the application starts TLS, whatever the port declares
 			case port.Protocol.IsAuto() && r.Scheme == "":
 				add(dataplane.HTTP, port.Number)
 				add(dataplane.TCP, port.Number)
@@ -102,4 +138,22 @@ func (c *checker) dependencyRequests(r dependency.Record) (examples []dataplane.
 		add(dataplane.TCP, r.Port)
 	}
 	return examples
+}
+
+// podOf returns a pod of a record's client, or nil. Telemetry can use another name for the workload, and Flagger runs a copy of it.
+func (c *checker) podOf(r dependency.Record) *dataplane.Pod {
+	pods := c.clients()[r.Source.Cluster]
+	return cmp.Or(pods[r.Client], pods[dependency.Client{Namespace: r.Client.Namespace, Name: r.Client.Name + "-primary"}])
+}
+
+// listClients returns the first pod of each workload, by cluster.
+func (c *checker) listClients() map[string]map[dependency.Client]*dataplane.Pod {
+	clients := map[string]map[dependency.Client]*dataplane.Pod{}
+	for _, pod := range slices.Backward(c.Pods()) {
+		if clients[pod.Cluster] == nil {
+			clients[pod.Cluster] = map[dependency.Client]*dataplane.Pod{}
+		}
+		clients[pod.Cluster][dependency.ClientOf(pod.Pod)] = pod
+	}
+	return clients
 }

@@ -18,6 +18,11 @@ func TestDependencies(t *testing.T) {
 	added, closed := names("http://cart.shop"), meshtest.MeshConfig("outboundTrafficPolicy: {mode: REGISTRY_ONLY}")
 	sidecar := object("Sidecar", "shop/default", "egress: [{hosts: [edge/*]}]")
 	entry := object("ServiceEntry", "shop/pay", "hosts: [api.pay.io], resolution: DNS, ports: [{number: 443, name: tls, protocol: TLS}]")
+	operator := func(spec string) string {
+		return edited(object("Kafka", "edge/main", spec), "networking.istio.io", "kafka.strimzi.io")
+	}
+	splitPort := edited(names("db.pay.io"), "{name: API_ADDR", "{name: PGPORT, value: '5432'}, {name: PGHOST")
+	blog := names("http://blog.cms.svc.cluster.local")
 	inAnyMode := []edit{
 		{"works", old, added, ""},
 		{"policy", old, added + onlyWeb, dataplane.DeniedByPolicy},
@@ -29,6 +34,8 @@ func TestDependencies(t *testing.T) {
 		{"DENY rule", old, added + policy("cart", "DENY", edited(fromWeb, "web", "orders")), ""},
 		{"wrong port", old, names("cart:8080"), dataplane.NoServicePort},
 		{"mistyped", old, names("http://cartt.shop.svc.cluster.local"), dataplane.NoSuchHost},
+		{"mistyped without a scheme", old, names("cartt:80"), dataplane.NoSuchHost},
+		{"image", old, edited(names("node:22"), "API_ADDR", "RUNTIME"), ""},
 		{"elsewhere", old, names("http://blog.cms.svc.cluster.local") + closed, ""},
 		{"external", old, names("https://api.pay.io"), ""},
 		{"UDP", old, names("stats:8125") + object("Service", "shop/stats", "selector: {app: web}, ports: [{port: 8125, protocol: UDP}]"), ""},
@@ -38,6 +45,14 @@ func TestDependencies(t *testing.T) {
 		{"not imported", old, added + sidecar + closed, dataplane.RegistryOnly},
 		{"no ServiceEntry", old, names("https://api.pay.io") + closed, dataplane.RegistryOnly},
 		{"ServiceEntry", old, names("https://api.pay.io") + closed + entry, ""},
+		{"no scheme", old, names("db.pay.io:5432") + closed, dataplane.RegistryOnly},
+		{"separate port", old, splitPort + closed, dataplane.RegistryOnly},
+		{"external UDP", old, names("statsd.pay.io:8125") + closed, ""},
+		{"unrelated operator", old, names("https://api.pay.io") + closed + operator(""), dataplane.RegistryOnly},
+		{"operator that names the host", old, names("https://api.pay.io") + closed + operator("egress: ['*.pay.io']"), ""},
+		{"elsewhere, not imported", old, blog + closed + sidecar, declared.NotImported},
+		{"elsewhere, imported", old, blog + closed + edited(sidecar, "edge/", "cms/"), ""},
+		{"elsewhere, passthrough", old, blog + sidecar, ""},
 		{"link", old, edited(names("https://docs.pay.io"), "API_ADDR", "DOCS_URL") + closed, ""},
 		{"own public URL", old, names("https://shop.example.com") + closed + gateway + site(web), ""},
 		{"one operation", old, added + policy("cart", "ALLOW", "{to: [{operation: {methods: [POST], paths: [/items]}}]}"), ""},

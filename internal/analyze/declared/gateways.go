@@ -185,7 +185,11 @@ func (c *checker) whyNotServed(r *route, gateway snapshot.Key) (cause result.Cau
 	}
 	for _, s := range c.servers()[name] {
 		switch {
-		case s.Gateway.Placeholder(), s.hostFor(r) != "" && (s.imports(r) || s.pod.Placeholder()):
+		case s.Gateway.Placeholder():
+			return result.Cause{}
+		case s.hostFor(r) != "" && !r.appliesToPort(int(s.Spec.GetPort().GetNumber())) && !r.appliesToPort(s.Port):
+			cause = result.Cause{Object: own, Field: r.field, Text: "no server for host " + r.host + " has the port that the route matches"}
+		case s.hostFor(r) != "" && (s.imports(r) || s.pod.Placeholder()):
 			return result.Cause{}
 		case s.hostFor(r) != "":
 			cause = result.Cause{Object: own, Field: "spec.exportTo", Text: "the route is not exported to namespace " + s.pod.Namespace}

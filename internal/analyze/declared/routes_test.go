@@ -60,6 +60,7 @@ func TestNewGatewayRoutes(t *testing.T) {
 		{"Service name as a host", old, edited(old, "[shop.example.com]", "[shop.example.com, web, web.shop]"), ""},
 		{"Gateway without its namespace", "", edited(old, "edge/public", "public"), declared.RouteNotApplied},
 		{"Gateway elsewhere", "", edited(old, "edge/public", "platform/shared"), ""},
+		{"port of no server", old, site(edited(prefix("/cart", "cart"), "{uri:", "{port: 9999, uri:"), web), declared.RouteNotApplied},
 		{"no gateways", "", edited(old, "gateways: [edge/public],", ""), declared.RouteNotApplied},
 		{"not exported", "", edited(old, "hosts:", "exportTo: [.], hosts:"), declared.RouteNotApplied},
 		{"missing delegate", old, site(web, "{delegate: {name: cart, namespace: shop}}"), declared.RouteNotApplied},
@@ -185,5 +186,22 @@ func TestIngresses(t *testing.T) {
 		{"load balancer", "", ingress("alb", "cart", "80"), ""},
 		{"load balancer, backend", "", ingress("alb", "cartt", "80"), dataplane.NoSuchHost},
 		{"unknown controller", onlyWeb, onlyWeb + ingress("other", "cart", "80"), ""},
+	})
+}
+
+func TestNewHostNeedsACertificate(t *testing.T) {
+	secure := meshtest.GatewayWorkload("edge/in") + object("Service", "edge/in", "selector: {app: in}, ports: [{name: https, port: 443}]") +
+		object("Gateway", "edge/public", "selector: {app: in}",
+			"servers: [{hosts: ['*'], port: {name: https, number: 443, protocol: HTTPS}, tls: {mode: SIMPLE, credentialName: site}}]")
+	certificate := func(names string) string {
+		return edited(object("Certificate", "edge/site", "secretName: site, dnsNames: ["+names+"]"), "networking.istio.io", "cert-manager.io")
+	}
+	one, own := site(web), certificate("shop.example.com")
+	two := edited(one, "[shop.example.com]", "[shop.example.com, www.example.com]")
+	checkRoutes(t, apps+secure, []edit{
+		{"forgotten", one + own, two + own, declared.NotInCertificate},
+		{"wildcard", one + own, two + certificate("'*.example.com'"), ""},
+		{"unverified origin certificate", one + certificate("origin.internal"), two + certificate("origin.internal"), ""},
+		{"Secret from elsewhere", one, two, ""},
 	})
 }

@@ -27,7 +27,8 @@ var forwarders = []struct {
 		`pomerium|tyk-gateway|envoy-gateway|nginx-gateway(-fabric)?|kourier-gateway`)},
 	{Activator, productNames(`activator|knative-serving|knative-eventing|(imc|broker|channel|source)-dispatcher|broker-filter|` +
 		`keda-.*interceptor|http-add-on|openfaas|fission`)},
-	{Scraper, productNames(`prometheus|vmagent|victoria-metrics-agent|grafana-agent|alloy|blackbox-exporter|datadog|metricbeat|telegraf`)},
+	{Scraper, productNames(`prometheus|vmagent(-.*)?|victoria-metrics-agent|grafana-agent|alloy|blackbox-exporter|` +
+		`datadog|metricbeat|telegraf`)},
 	{RolloutController, productNames(`flagger|loadtester|argo-rollouts`)},
 }
 

@@ -95,8 +95,16 @@ func TestEvidence(t *testing.T) {
 		"finished pod": {
 			object("v1", "Pod", "shop/step", "status: {phase: Succeeded}\nspec: {containers: [{name: a, image: a, "+url+"}]}"), "shop/step", Env,
 		},
-		"Knative":          {object("serving.knative.dev/v1", "Service", "shop/fn", template("fn", url)), "shop/fn?", CustomResource},
-		"ConfigMap":        {urls + deployment("shop/web", readsAll), "shop/web", ConfigMap},
+		"Knative": {object("serving.knative.dev/v1", "Service", "shop/fn", template("fn", url)), "shop/fn", Env},
+		"custom resource": {
+			object("argoproj.io/v1alpha1", "CronWorkflow", "shop/fn", "spec: {url: 'http://ledger.billing'}"), "shop/fn?", CustomResource,
+		},
+		"ConfigMap": {urls + deployment("shop/web", readsAll), "shop/web", ConfigMap},
+		"nginx upstream": {
+			object("v1", "ConfigMap", "shop/urls",
+				`data: {a.conf: "upstream ledger.billing { server localhost; }\nproxy_pass http://ledger.billing;"}`) +
+				deployment("shop/web", readsAll), "shop/web?", ConfigMap,
+		},
 		"unread ConfigMap": {urls + web, "namespace shop?", ConfigMap},
 		"shared ConfigMap": {
 			urls + deployment("shop/a", readsAll) +

@@ -1,7 +1,6 @@
 package dependency
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -48,12 +47,13 @@ func (x *Index) MayOmit(r Record) bool {
 	switch {
 	case x.workloads().byClient[r.Client] == nil:
 		return false
-	case snap.MentionsUnread:
+	case snap.MentionsUnread, len(x.mesh.Views) == 0:
 		return true
 	case r.Kind == ConfigMap && findConfigMap(snap, r.Source.Namespace, r.Source.Name) == nil:
 		return snap.Running()
 	}
-	return snap.MentionsFiltered && !strings.Contains(r.Host, ".svc.") && len(x.names.Resolve(r.Name, r.Client.Namespace)) == 0
+	isService := x.Hosts(x.mesh.Views[0]).ServiceName(r.Name) != "" || r.Scheme != "" && !strings.Contains(r.Name, ".")
+	return snap.MentionsFiltered && !isService && len(x.names.Resolve(r.Name, r.Client.Namespace)) == 0
 }
 
 func findConfigMap(snap *snapshot.Snapshot, namespace, name string) *snapshot.AppConfig {
@@ -142,7 +142,11 @@ func (x *Index) recordsFor(r Record, a snapshot.Address) []Record {
 	}
 	hosts := slices.DeleteFunc(x.names.Resolve(a.Host, namespace), func(host string) bool { return host == "*" })
 	if len(hosts) == 0 {
-		r.Undefined, hosts = true, h.undefinedHost(a, r)
+		host, certain := h.undefinedHost(a, r)
+		if host == "" || !certain && h.View.Whole {
+			return nil
+		}
+		r.Undefined, r.Weak, hosts = true, r.Weak || !certain, []string{host}
 	}
 	r.Scheme, r.Port, r.Weak = a.Scheme, a.Port, r.Weak || a.Weak
 	if !a.Weak {
@@ -157,25 +161,6 @@ func (x *Index) recordsFor(r Record, a snapshot.Address) []Record {
 	}
 	return list
 }
-
-// undefinedHost returns the host of an address that matches no service, if its form leaves no doubt that it is one.
-func (x *Hosts) undefinedHost(a snapshot.Address, r Record) []string {
-	service := x.ServiceName(a.Host)
-	switch {
-	case service != "" && (strings.Contains(a.Host, ".svc") || a.Scheme != "" || a.Port != 0):
-		return []string{service}
-	case a.Scheme == "":
-		return nil
-	case r.Kind == ConfigMap && !addressKey.MatchString(a.Place): // files also contain links, schemas and the names of nginx upstreams
-		return nil
-	case !strings.Contains(a.Host, "."):
-		return []string{x.View.KubernetesHost(a.Host, r.Client.Namespace)}
-	}
-	return []string{a.Host}
-}
-
-// addressKey matches the ConfigMap keys whose value is one address instead of a file.
-var addressKey = regexp.MustCompile(`(?i)(ur[il]|endpoint|addr(ess)?|host|server|service|api)$`)
 
 // ProxiedService returns the service of a named host, or nil unless requests to it pass through this proxy of the client.
 func (r Record) ProxiedService(proxy *mesh.Proxy) *mesh.Service {

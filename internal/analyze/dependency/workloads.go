@@ -51,6 +51,9 @@ func findWorkloads(m *mesh.Mesh) *workloads {
 		for i := range cluster.Workloads {
 			w.addTemplate(&cluster.Workloads[i])
 		}
+		for _, custom := range cluster.CustomWorkloads() {
+			w.addTemplate(&custom)
+		}
 		last := &snapshot.Pod{}
 		for i := range cluster.Pods {
 			pod := &cluster.Pods[i]

@@ -53,6 +53,9 @@ func (p *planner) servedWorkloads() (workloads []*snapshot.Workload, pods []*sna
 		for j := range c.Snapshot.Workloads {
 			workloads = append(workloads, &c.Snapshot.Workloads[j])
 		}
+		for _, custom := range c.Snapshot.CustomWorkloads() {
+			workloads = append(workloads, &custom)
+		}
 		for j := range c.Snapshot.Pods {
 			pods = append(pods, &c.Snapshot.Pods[j])
 		}

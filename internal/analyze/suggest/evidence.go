@@ -2,10 +2,14 @@ package suggest
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strings"
 
+	networking "istio.io/api/networking/v1alpha3"
+
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
@@ -16,17 +20,21 @@ type evidence struct {
 	ports    map[string][]int // by host, if the data shows them
 	related  needs            // observed from other workloads, such as another revision
 	declared needs
+	external needs // declared, but without a ServiceEntry in the input
 	missing  needs // hosts in use that the Sidecar omits, with their dependencies
 }
 
 func newEvidence() evidence {
-	return evidence{observed: map[string]bool{}, ports: map[string][]int{}, related: needs{}, declared: needs{}, missing: needs{}}
+	return evidence{
+		observed: map[string]bool{}, ports: map[string][]int{}, related: needs{}, declared: needs{}, external: needs{}, missing: needs{},
+	}
 }
 
 // add stores a record of the evidence's own client, or of a related one.
 func (e *evidence) add(r *dependency.Record, own bool) {
 	switch {
-	case r.Kind != dependency.Observed && r.Undefined && !strings.Contains(r.Host, ".svc."): // no service to import
+	case r.Kind != dependency.Observed && r.Undefined && !strings.Contains(r.Host, ".svc."):
+		e.external.add(r.Host, r.Reason())
 	case r.Kind != dependency.Observed, r.Weak:
 		e.declared.add(r.Host, r.Reason())
 	case !own:
@@ -49,6 +57,7 @@ func (p *planner) assignEvidence() {
 		}
 		for _, s := range t.scopes {
 			t.declared.add(s.OutboundPolicy.GetEgressProxy().GetHost(), "egress proxy")
+			declareUnnamed(t, s)
 		}
 	}
 	for _, c := range p.allClients() {
@@ -69,6 +78,35 @@ func (p *planner) assignEvidence() {
 			p.assignAbsent(t, &r)
 		}
 	}
+}
+
+// declareUnnamed adds the services that applications reach without using their names.
+func declareUnnamed(t *target, s *scope.Scope) {
+	if host := dependency.APIServer(s.View); blocksUnknownHosts(s) && (s.Service(host) != nil || !s.View.Whole) {
+		t.declared.add(host, "the Kubernetes API, whose address every pod has in its env")
+	}
+	for _, svc := range s.Services {
+		if matchesAnyName(svc.Service) {
+			t.declared.add(svc.Host, refText(svc.Ref)+" matches TCP connections by port or address range, whatever name the client uses")
+		}
+	}
+}
+
+func matchesAnyName(svc *mesh.Service) bool {
+	if svc.Entry == nil || svc.Entry.Spec.GetResolution() != networking.ServiceEntry_NONE {
+		return false
+	}
+	isRange := func(address string) bool {
+		prefix, err := netip.ParsePrefix(address)
+		return err == nil && !prefix.IsSingleIP()
+	}
+	isOpaque := func(port mesh.Port) bool { return port.Protocol.IsTCP() && !port.Protocol.IsTLS() }
+	addresses := svc.Entry.Spec.GetAddresses()
+	return slices.ContainsFunc(svc.Ports, isOpaque) && (len(addresses) == 0 || slices.ContainsFunc(addresses, isRange))
+}
+
+func blocksUnknownHosts(s *scope.Scope) bool {
+	return s.OutboundPolicy != nil && s.OutboundPolicy.GetMode() == networking.OutboundTrafficPolicy_REGISTRY_ONLY
 }
 
 func (p *planner) assignOwn(c *client) {

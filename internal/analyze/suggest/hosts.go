@@ -92,9 +92,7 @@ func (l *hostList) addHosts(x *dependency.Hosts, from *scope.EgressListener, hos
 		}
 		l.add(entry{svc.Namespace, svc.Host}, hosts[svc.Host])
 		for _, alias := range svc.Aliases {
-			// istiod matches an alias against the entries for the namespace of its target (SC-13).
-			l.add(entry{svc.Namespace, alias.Host},
-				"ExternalName alias of "+svc.Host+"; Istio requires the alias to be listed under the target Service's namespace")
+			l.addAlias(alias.Host, entry{svc.Namespace, svc.Host})
 		}
 	}
 	for _, host := range sortedKeys(routed) {
@@ -104,6 +102,12 @@ func (l *hostList) addHosts(x *dependency.Hosts, from *scope.EgressListener, hos
 			}
 		}
 	}
+}
+
+// addAlias adds an ExternalName Service. istiod matches it against the entries for the namespace of its target (SC-13).
+func (l *hostList) addAlias(alias string, target entry) {
+	l.add(entry{target.namespace, alias},
+		"ExternalName alias of "+target.host+"; Istio requires the alias to be listed under the target Service's namespace")
 }
 
 // addRoutes imports a VirtualService, which requires an entry for its own namespace (SC-11).
@@ -124,13 +128,22 @@ func (l *hostList) addRoutes(vs *mesh.VirtualService, host string) {
 // addUndefined adds the needed hosts that the input has no service for, in case the cluster does.
 func (l *hostList) addUndefined(x *dependency.Hosts, hosts needs) {
 	for _, host := range sortedKeys(hosts) {
+		for _, alias := range x.View.ServicesByHost(host) {
+			if target := x.UndefinedTarget(alias); target != "" {
+				l.addAlias(host, entry{x.NamespaceOf(target), target})
+			}
+		}
 		namespace := x.NamespaceOf(host)
 		if x.View.ServicesByHost(host) != nil || host == "*" || !validEntry("*/"+host) ||
 			namespace == "" && (x.View.Whole || x.RoutesFor[host] != nil && x.RoutesTo[host] == nil) {
 			continue
 		}
+		reason := hosts[host]
+		if host != dependency.APIServer(x.View) {
+			reason += "; not defined in the input"
+		}
 		for _, limit := range l.limits {
-			l.add(entry{cmp.Or(namespace, limit.namespace), host}, hosts[host]+"; not defined in the input")
+			l.add(entry{cmp.Or(namespace, limit.namespace), host}, reason)
 		}
 	}
 }
@@ -235,10 +248,23 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 				l.addNamespace(namespace, "the entire namespace is imported, because the workloads use at least half of its services")
 			}
 		}
+		p.addManagedNamespaces(l, s.View, d.needs)
 		l.addHosts(p.index(s.View), s.Egress[index], hosts, true)
 		l.addUndefined(p.index(s.View), d.needs)
 	}
 	return l
+}
+
+// addManagedNamespaces imports the namespace of a needed Service that an operator or unrendered chart creates.
+// Its headless peers, such as Kafka's brokers, are not in the input either.
+func (p *planner) addManagedNamespaces(l *hostList, view *mesh.View, hosts needs) {
+	for _, host := range sortedKeys(hosts) {
+		namespace := p.index(view).NamespaceOf(host)
+		isUndefined := namespace != "" && view.ServicesByHost(host) == nil && host != dependency.APIServer(view)
+		if isUndefined && p.network.MeshInventory().Managed(namespace) {
+			l.addNamespace(namespace, "an operator or chart creates "+host+", and can create further Services for its pods")
+		}
+	}
 }
 
 // replaceable reports a wildcard for the whole mesh, for another namespace or, with listsOwn, for its own. Everything else

@@ -115,11 +115,12 @@ func TestExistingSidecars(t *testing.T) {
 		"keeps other fields": {
 			mesh: object("Sidecar", `shop/mine, labels: {team: "yes"}, annotations: {owner: shop}`, `outboundTrafficPolicy: {mode: REGISTRY_ONLY},
   ingress: [{port: {number: 8080, name: http, protocol: HTTP}, defaultEndpoint: "127.0.0.1:81"}], egress: [{hosts: ["*/*", ops/j.ops@]}]`),
-			want: "mine: ./* api/a.api@ ops/j.ops@", yaml: []string{`team: "yes"`, "owner: shop", "127.0.0.1:81", "mode: REGISTRY_ONLY"},
+			want: "mine: ./* api/a.api@ default/kubernetes.default@ ops/j.ops@",
+			yaml: []string{`team: "yes"`, "owner: shop", "127.0.0.1:81", "mode: REGISTRY_ONLY"},
 		},
 		"inherits from the root": {
 			mesh: root(`outboundTrafficPolicy: {mode: REGISTRY_ONLY}, egress: [{hosts: ["*/*", ops/*]}]`),
-			want: "default: ./* api/a.api@ ops/*", yaml: []string{"mode: REGISTRY_ONLY"},
+			want: "default: ./* api/a.api@ default/kubernetes.default@ ops/*", yaml: []string{"mode: REGISTRY_ONLY"},
 		},
 		"egress proxy": {
 			mesh: root("outboundTrafficPolicy: {mode: ALLOW_ANY, egressProxy: {host: b.ops@, port: {number: 8080}}}"),

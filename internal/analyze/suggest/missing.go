@@ -4,11 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	networking "istio.io/api/networking/v1alpha3"
-
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 // findMissing reports the observed hosts that a client would receive if no Sidecar applied to it.
@@ -121,10 +120,7 @@ func (p *planner) omits(m *model, proxy *mesh.Proxy, host string, e *evidence) b
 
 // lists reports whether an egress host of a Sidecar matches a service, for the proxies of a namespace.
 func lists(s *sidecar, namespace string, service entry) bool {
-	l := &hostList{namespace: namespace}
-	return len(s.Spec.GetEgress()) == 0 || slices.ContainsFunc(s.Spec.GetEgress(), func(listener *networking.IstioEgressListener) bool {
-		return slices.ContainsFunc(listener.GetHosts(), func(text string) bool { return l.parse(text).covers(service) })
-	})
+	return dependency.Imports(s.Spec, namespace, service.namespace, service.host)
 }
 
 // workloadSidecarFor returns a Sidecar with a selector in the proxy's namespace that imports a host, or nil.

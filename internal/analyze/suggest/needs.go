@@ -48,6 +48,9 @@ func (p *planner) needsOf(t *target, clients []*client, others ...*evidence) nee
 	observed := sortedKeys(out)
 	for _, e := range sources {
 		out.merge(e.declared)
+		if slices.ContainsFunc(t.scopes, blocksUnknownHosts) { // so another repository has their ServiceEntries
+			out.merge(e.external)
+		}
 	}
 	for _, s := range t.scopes {
 		graph := p.routeGraph(s)

@@ -78,7 +78,7 @@ func (p *planner) checkNote(note *Note, changed *audit.Computation) (reason stri
 	if reason = p.compareGateways(p.gateways, after); reason == "" {
 		err = p.compareRequests(changed, kept, func(_ *draft, d *reach.Difference) { reason = cmp.Or(reason, differenceText(d)) })
 	}
-	if reason != "" || err != nil || note.Kind != ExportTo && note.Kind != HeadlessListeners {
+	if reason != "" || err != nil {
 		return reason, err
 	}
 	list, err := p.objections(changed, note.edited)
@@ -171,12 +171,28 @@ func (p *planner) usersByHost() map[string]map[string]bool {
 			ambient[dependency.ClientOf(pod)] = true
 		}
 	}
+	hasTargets := p.targetsByNamespace()
 	for _, r := range p.dependencies.All() {
-		if r.Kind == dependency.Observed && r.Client.Name != "" || ambient[r.Client] {
-			add(r.Client.Namespace, []string{r.Host})
+		namespace := p.views[0].Namespaces[r.Client.Namespace]
+		joinsMesh := injected(namespace) || namespace != nil && snapshot.RequestsAmbient(namespace.Labels, nil)
+		startsLater := joinsMesh && hasTargets[r.Client.Namespace] == nil
+		if r.Kind == dependency.Observed && r.Client.Name != "" || ambient[r.Client] || startsLater {
+			add(r.Client.Namespace, p.withHeadlessPeers(r.Host))
 		}
 	}
 	return out
+}
+
+func (p *planner) withHeadlessPeers(host string) []string {
+	hosts := []string{host}
+	for _, view := range p.views {
+		for _, svc := range view.ServicesByHost(host) {
+			for _, peer := range p.index(view).HeadlessPeers(svc) {
+				hosts = append(hosts, peer.Host)
+			}
+		}
+	}
+	return hosts
 }
 
 // headlessExports restricts costly public headless Services that at most half of the namespaces use.

@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	networking "istio.io/api/networking/v1alpha3"
-
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
@@ -42,7 +40,7 @@ func (p *planner) outcome(proxy *mesh.Proxy, s *scope.Scope, captured []int, svc
 	switch {
 	case slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return slices.Contains(captured, port.Number) }):
 		return Misrouted
-	case s.OutboundPolicy != nil && s.OutboundPolicy.GetMode() == networking.OutboundTrafficPolicy_REGISTRY_ONLY:
+	case blocksUnknownHosts(s):
 		return Blocked
 	case !svc.Kubernetes && proxy.AnswersDNS() && len(svc.Entry.Spec.GetEndpoints())+len(svc.Selector) > 0:
 		return Unresolved

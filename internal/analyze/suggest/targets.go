@@ -114,6 +114,9 @@ func (p *planner) idleProxies() []*mesh.Proxy {
 	}
 	workloads, pods := p.servedWorkloads()
 	for _, pod := range pods {
+		if name := pod.Labels[dependency.KnativeServiceLabel]; name != "" { // a revision runs the template
+			running[[2]string{pod.Namespace, "service.serving.knative.dev/" + name}] = true
+		}
 		if mesh.RunsPlain(pod) {
 			kind, name := mesh.OwnerOf(pod)
 			running[[2]string{pod.Namespace, strings.ToLower(kind) + "/" + name}] = true

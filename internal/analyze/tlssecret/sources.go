@@ -3,7 +3,6 @@ package tlssecret
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
 
@@ -175,17 +174,13 @@ func (x *index) predecessors(use *Use) (uses []Use) {
 // droppedHost returns a routed host that only the previous certificates cover, or "".
 func droppedHost(use *Use, previous, current []snapshot.SecretSource) string {
 	mayCoverAll := func(s snapshot.SecretSource) bool {
-		return len(s.DNSNames) == 0 || slices.ContainsFunc(s.DNSNames, hasVariable) || slices.Equal(s.DNSNames, previous[0].DNSNames)
+		return hasUnknownNames(s) || slices.Equal(s.DNSNames, previous[0].DNSNames)
 	}
 	if slices.ContainsFunc(current, mayCoverAll) {
 		return ""
 	}
 	for _, host := range use.routedHosts() {
-		_, domain, _ := strings.Cut(host, ".") // a certificate's wildcard matches one label (RFC 9525, section 6.3)
-		covers := func(s snapshot.SecretSource) bool {
-			return slices.Contains(s.DNSNames, host) || slices.Contains(s.DNSNames, "*."+domain)
-		}
-		if slices.ContainsFunc(previous, covers) && !slices.ContainsFunc(current, covers) {
+		if covers(previous, host) && !covers(current, host) {
 			return host
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // NeedsReview reports whether the report of one environment is worth a pull request comment.
@@ -13,14 +14,12 @@ func NeedsReview(d *result.Diff) bool {
 	return d.Result != result.GatePassed || warns || results > 0 || d.Order.Unsafe != "" || changesMoreThanPods(d)
 }
 
-var workloadKinds = []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", "Pod"}
-
 // changesMoreThanPods ignores the configuration that follows from replacing or scaling pods, as every new image does.
 func changesMoreThanPods(d *result.Diff) bool {
 	isWorkload := map[string]bool{}
 	for i := range d.Inputs {
 		in := &d.Inputs[i]
-		isWorkload[in.ID] = slices.Contains(workloadKinds, in.Ref().Kind) && in.Text == "" // a text describes istiod's settings
+		isWorkload[in.ID] = (effect.IsWorkload(in.Ref().Kind) || in.Ref().Kind == "Pod") && in.Text == "" // a text describes istiod's settings
 	}
 	return slices.ContainsFunc(d.Changes, func(c result.Change) bool {
 		listsPods := c.Type == "eds" || c.Type == "wds"

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	networking "istio.io/api/networking/v1alpha3"
+
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -135,7 +137,11 @@ func (x *index) policyGaps(before *index, backends []*backend) (gaps []result.Ga
 		if len(p.selector) > 0 && (before.hasWorkload(scope, p.selector) || x.hasWorkload(scope, p.selector)) {
 			continue
 		}
-		if owner := x.unknownPods(before, backends, scope, isNetworkPolicy); owner != "" {
+		owner := x.unknownPods(before, backends, scope, isNetworkPolicy)
+		if owner == "" && (x.affectsServers(p) || before.affectsServers(p)) {
+			owner = x.knativeServers(before, scope)
+		}
+		if owner != "" {
 			gaps = append(gaps, effect.Unknown("policy-pods-missing", p.ref,
 				"This policy changed and may apply to the pods of %s.", effect.Wording(owner)))
 		}
@@ -153,7 +159,7 @@ func (x *index) onlyAdmitsMore(before *index, changed policy) bool {
 		!before.defined[inventory.KeyOf(changed.ref)] && slices.ContainsFunc(before.policies, isolates)
 }
 
-// unknownPods describes a backend, unrendered release or Knative Service that both revisions have in a namespace, or in any namespace
+// unknownPods describes a backend or unrendered release that both revisions have in a namespace, or in any namespace
 // if scope is empty. It returns "" if there is none. withoutProxy includes the backends outside the mesh.
 func (x *index) unknownPods(before *index, backends []*backend, scope string, withoutProxy bool) string {
 	inScope := func(namespace string) bool { return scope == "" || scope == namespace }
@@ -175,8 +181,22 @@ func (x *index) unknownPods(before *index, backends []*backend, scope string, wi
 			return "Helm release " + scope + "/" + r.Name + ", whose chart was not rendered"
 		}
 	}
+	return ""
+}
+
+// affectsServers reports whether this revision of a policy applies to inbound requests.
+func (x *index) affectsServers(changed policy) bool {
+	return slices.ContainsFunc(x.policies, func(p policy) bool {
+		sidecar, isSidecar := p.spec.(*networking.Sidecar)
+		return inventory.KeyOf(p.ref) == inventory.KeyOf(changed.ref) && (!isSidecar || len(sidecar.GetIngress()) > 0)
+	})
+}
+
+// knativeServers is like unknownPods, for a Knative Service. Only the requests that its pods send are analyzed.
+func (x *index) knativeServers(before *index, scope string) string {
 	for _, key := range x.files.Elsewhere {
-		if key.Kind == "Service.serving.knative.dev" && inScope(key.Namespace) && x.mayBeInMesh(key.Namespace) &&
+		inScope := scope == "" || scope == key.Namespace
+		if key.Kind == "Service.serving.knative.dev" && inScope && x.mayBeInMesh(key.Namespace) &&
 			slices.Contains(before.files.Elsewhere, key) {
 			return "Knative Service " + key.Namespace + "/" + key.Name + ", which are not analyzed"
 		}

@@ -72,6 +72,11 @@ func placementGap(u unit, namespaces []string) result.Gap {
 // moveCustomResources assumes that other tools' resources, whose files are not recorded, are deployed with the rest.
 func moveCustomResources(revisions []*load.Result, namespace string) {
 	for _, files := range revisions {
+		for i := range files.AppConfigs {
+			if ref := &files.AppConfigs[i].Object; ref.Namespace == metav1.NamespaceDefault {
+				ref.Namespace = namespace
+			}
+		}
 		for i := range files.CustomResources {
 			if key := &files.CustomResources[i]; key.Namespace == metav1.NamespaceDefault {
 				key.Namespace = namespace

@@ -168,6 +168,11 @@ func (r relocation) apply(files *load.Result) {
 			m.SetNamespace(r.to)
 		}
 	}
+	for i := range files.AppConfigs {
+		if ref := &files.AppConfigs[i].Object; ref.Namespace == r.namespace && r.contains(ref.Source.File) {
+			ref.Namespace = r.to
+		}
+	}
 	for i := range files.Releases {
 		if u, ok := chartUnit(&files.Releases[i]); ok && u == r.unit {
 			if files.Releases[i].Namespace = r.to; !files.Releases[i].Rendered {

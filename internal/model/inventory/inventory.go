@@ -32,6 +32,8 @@ const (
 	// ForeignRoute is like ChartRoute, for a route that a controller other than Istio serves.
 	// A key with a namespace names the backend Service of a route without hosts.
 	ForeignRoute = "ForeignRoute"
+	// UnrenderedSource is the kind of a key without a name. It shows that a chart or source can add resources of any kind.
+	UnrenderedSource = "UnrenderedSource"
 )
 
 // Answer is the result of a lookup.
@@ -149,6 +151,11 @@ func (inv *Inventory) Complete() bool { return inv.facts.Complete }
 // Managed reports whether an operator or an unrendered release can add resources to a namespace.
 func (inv *Inventory) Managed(namespace string) bool {
 	return !inv.facts.Complete && inv.elsewhere[snapshot.Key{Namespace: namespace}]
+}
+
+// HasUnrenderedSource reports whether a chart or source that was not rendered can add resources of any kind.
+func (inv *Inventory) HasUnrenderedSource() bool {
+	return !inv.facts.Complete && inv.elsewhere[snapshot.Key{Kind: UnrenderedSource}]
 }
 
 // Declares reports whether the input has the manifest of a namespace, and therefore its labels.

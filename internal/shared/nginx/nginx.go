@@ -28,6 +28,7 @@ type Config struct {
 	Upstreams []Upstream // to which no proxy_http_version directive applies
 	// SetsVersion reports a proxy_http_version directive that other files can inherit.
 	SetsVersion bool
+	Groups      []string // the names of the upstream blocks, which look like hosts in a URL
 }
 
 // token matches a comment, a quoted string, a word or punctuation.
@@ -52,7 +53,7 @@ func Scan(files map[string]string) Config {
 			p.parse(name, text)
 		}
 	}
-	config, seen := Config{SetsVersion: p.SetsVersion}, map[Upstream]bool{}
+	config, seen := Config{SetsVersion: p.SetsVersion, Groups: slices.Sorted(maps.Keys(p.groups))}, map[Upstream]bool{}
 	for _, pass := range p.Upstreams {
 		if seen[pass] {
 			continue

@@ -20,6 +20,8 @@ type Address struct {
 	Port   int    // 0 if the text does not show it
 	Place  string // Env, Args, or the key of a ConfigMap
 	Weak   bool   // the text contains the name, but does not use it as an address
+	// HostSetting is true if the name of the variable or option, such as DB_HOST, shows that its value is a host.
+	HostSetting bool
 }
 
 // The places of an address in a container.
@@ -28,8 +30,9 @@ const (
 	Args = "args"
 )
 
-// InPod returns the addresses in the env, command and args of a pod's applications.
-func InPod(spec *corev1.PodSpec, namespace string) []Address {
+// InPod returns the addresses in the env, command and args of a pod's applications. Those in its annotations are weak:
+// a webhook can pass them to a container that it injects, such as a Vault agent.
+func InPod(spec *corev1.PodSpec, annotations map[string]string, namespace string) []Address {
 	var s scanner
 	for c, isInit := range applications(spec) {
 		values := variablesOf(c, namespace)
@@ -48,6 +51,12 @@ func InPod(spec *corev1.PodSpec, namespace string) []Address {
 			for _, a := range requiredIn(command) {
 				s.add(a)
 			}
+		}
+	}
+	for key, value := range annotations {
+		hasAddress := strings.Contains(value, "://") || strings.Contains(value, ".svc")
+		if hasAddress && !strings.Contains(key, "istio.io/") && !strings.Contains(key, "kubernetes.io/") {
+			s.addWords(Env, value)
 		}
 	}
 	if spec.DNSConfig != nil {

@@ -21,7 +21,7 @@ func strong(addresses []Address) string {
 }
 
 func inContainer(c corev1.Container) []Address {
-	return InPod(&corev1.PodSpec{Containers: []corev1.Container{c}}, "shop")
+	return InPod(&corev1.PodSpec{Containers: []corev1.Container{c}}, nil, "shop")
 }
 
 func TestArguments(t *testing.T) {
@@ -96,7 +96,7 @@ func TestSearchDomains(t *testing.T) {
 	found := InPod(&corev1.PodSpec{
 		Containers: []corev1.Container{{Args: []string{"db:5432"}}},
 		DNSConfig:  &corev1.PodDNSConfig{Searches: []string{"data.svc.cluster.local", "svc.cluster.local"}},
-	}, "shop")
+	}, nil, "shop")
 	if len(found) != 2 || found[1] != (Address{Host: "db.data", Place: Args, Weak: true}) {
 		t.Errorf("got %v", found)
 	}
@@ -112,4 +112,13 @@ func FuzzInPod(f *testing.F) {
 			t.Errorf("got %v", found)
 		}
 	})
+}
+
+func TestAnnotationsAreWeak(t *testing.T) {
+	annotations := map[string]string{"vault.hashicorp.com/service": "https://vault.secrets:8200", "owner": "billing"}
+	found := InPod(&corev1.PodSpec{}, annotations, "shop")
+	isOwner := func(a Address) bool { return a.Host == "billing" }
+	if !slices.Contains(found, Address{Host: "vault.secrets", Place: Env, Weak: true}) || slices.ContainsFunc(found, isOwner) {
+		t.Errorf("got %+v", found)
+	}
 }

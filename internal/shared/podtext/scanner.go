@@ -11,8 +11,8 @@ import (
 
 // scanner collects the distinct addresses of several texts. It runs for every workload and ConfigMap, so it avoids regular expressions.
 type scanner struct {
-	files bool // the texts can be configuration files, where many words contain a dot
-	found map[Address]bool
+	files bool              // the texts can be configuration files, where many words contain a dot
+	found map[Address]bool  // the value is HostSetting
 	words map[string]string // the place of each possible name
 }
 
@@ -74,7 +74,7 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 		case r == listedValue, r == labelValue && v.adjacent && a.Scheme == "":
 		case r == linkValue && a.Port == 0 && strings.Contains(a.Host, ".") && !strings.Contains(a.Host, ".svc"):
 		case looksLikeAddress, r == hostValue, r == linkValue && strings.HasSuffix(v.setting, "host"):
-			a.Place = place
+			a.Place, a.HostSetting = place, r == hostValue && v.adjacent && !isFile && a.Scheme == ""
 			if a.Port == 0 {
 				a.Port = defaultPort(setting, a.Scheme, siblings)
 			}
@@ -86,6 +86,9 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 // defaultPort returns the port of an address that has none, or 0. DB_PORT supplies that of DB_HOST, and might supply that of DB_URL.
 func defaultPort(setting, scheme string, siblings map[string]string) int {
 	prefix := setting[:strings.LastIndexByte(setting, '_')+1]
+	if name, isHost := strings.CutSuffix(setting, "HOST"); isHost { // as in PGHOST
+		prefix = name
+	}
 	port, found := siblings[prefix+"PORT"]
 	switch {
 	case !found, prefix == "": // PORT alone is the application's own
@@ -235,6 +238,10 @@ func (s *scanner) addAttachedValues(command string) {
 	for field := range strings.FieldsSeq(command) {
 		if len(field) > 2 && field[0] == '-' && field[1] != '-' && !strings.Contains(field, "=") {
 			s.addWords(Args, field[2:])
+			withLetter, _, _ := strings.Cut(strings.ToLower(field[1:]), ":")
+			if strings.Contains(withLetter, ".") {
+				delete(s.words, withLetter)
+			}
 		}
 	}
 }
@@ -243,7 +250,9 @@ func (s *scanner) add(a Address) {
 	if s.found == nil {
 		s.found = map[Address]bool{}
 	}
-	s.found[a] = true
+	hostSetting := a.HostSetting
+	a.HostSetting = false
+	s.found[a] = s.found[a] || hostSetting
 }
 
 // addSearchDomains adds each word again in each DNS search domain. It shortens a cluster domain to its namespace,
@@ -261,9 +270,9 @@ func (s *scanner) addSearchDomains(domains []string) {
 // addresses returns the sorted result. It copies the hosts, so that the texts can be freed.
 func (s *scanner) addresses() (list []Address) {
 	list = slices.Grow(list, len(s.words))
-	for a := range s.found {
+	for a, hostSetting := range s.found {
 		delete(s.words, a.Host)
-		a.Host = strings.Clone(a.Host)
+		a.Host, a.HostSetting = strings.Clone(a.Host), hostSetting
 		list = append(list, a)
 	}
 	for name, place := range s.words {
