@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/growth"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -71,6 +72,11 @@ func (o *scopeOptions) reportGrowth(ctx context.Context, g *global) error {
 		g.notef("note: no proxies are selected, either in the snapshot or now")
 	}
 	r.Context = g.context
+	readsManifests := !livecluster.IsSourceOf(current.Snapshot) || o.input.flags.Changed("on")
+	r.FromManifests = readsManifests && livecluster.IsSourceOf(earlier.Snapshot)
+	if r.FromManifests && (o.output == "json" || o.output == "yaml") {
+		g.notef("warning: %s", sizereport.ManifestsWarning(o.since))
+	}
 	switch out := g.streams.Out; o.output {
 	case "json":
 		err = report.DocumentJSON(out, r)

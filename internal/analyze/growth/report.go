@@ -8,6 +8,8 @@ type Report struct {
 	APIVersion string `json:"apiVersion"`
 	Kind       string `json:"kind"`
 	Context    string `json:"context,omitempty"` // the kubeconfig context, if a cluster was read
+	// True if a cluster's snapshot is compared with manifests, which might not be applied to the cluster.
+	FromManifests bool `json:"fromManifests,omitempty"`
 	Received
 	BytesPerProxy  Change `json:"bytesPerProxy"`    // mean size, rounded down
 	ProxyMemory    Change `json:"proxyMemoryBytes"` // estimated start-up memory, summed over all proxies

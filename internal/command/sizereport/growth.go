@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/growth"
 	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -50,12 +51,28 @@ func growthVerdict(r *growth.Report, file string) htmlreport.Message {
 	} else if delta < 0 {
 		m.Text = "Proxy configuration shrank by " + amount + " since " + file + "."
 	}
+	if r.FromManifests {
+		m.Style = textui.Warning
+		m.Label = "MANIFESTS, NOT THE CLUSTER:"
+	}
 	if blocking, _ := htmlreport.Limitations(r.Diagnostics, r.Gaps); blocking.Tables[0].Len() > 0 {
 		m.Style = textui.Warning
 		m.Label = textui.Incomplete
 		m.Text = "Part of the input was not analyzed, so these figures can be wrong. " + m.Text
 	}
 	return m
+}
+
+// ManifestsWarning explains a report that compares a cluster's snapshot file with manifests.
+func ManifestsWarning(file string) string { return manifestsText(file) + " " + clusterCommand(file) }
+
+func manifestsText(file string) string {
+	return file + " is a snapshot of a cluster, but the current figures come from manifests, which might not be applied. " +
+		"To read the cluster instead, run:"
+}
+
+func clusterCommand(file string) string {
+	return "kubectl mesh-audit scope --since " + shell.Quote(file) + " --settings none"
 }
 
 // growthReasons splits the change into the number and the size of the proxies.
@@ -72,7 +89,7 @@ func growthReasons(r *growth.Report) (reasons []htmlreport.Stat) {
 	} else {
 		add(r.FromProxyCount, "Added and removed proxies", "Added and removed proxies")
 	}
-	add(r.FromProxySize, "Each proxy receives more", "Each proxy receives less")
+	add(r.FromProxySize, "Larger configurations", "Smaller configurations")
 	return reasons
 }
 
@@ -128,7 +145,11 @@ func GrowthText(p *textui.Printer, r *growth.Report, file string, all bool) erro
 	headline := growthVerdict(r, file)
 	p.Headline(headline.Style, headline.Label, headline.Text)
 	for _, reason := range growthReasons(r) {
-		p.Indent().Text(reason.Label + ": " + reason.Value)
+		p.Indent().Text(reason.Label + ": " + reason.Value + " in total")
+	}
+	if r.FromManifests {
+		p.Headline(textui.Warning, "Warning:", manifestsText(file))
+		p.Indent().Code(clusterCommand(file))
 	}
 	p.Blank()
 	p.Table(append([][]string{{"TOTAL", "BEFORE", "NOW", "CHANGE"}}, growthTotals(r)...))
@@ -165,6 +186,9 @@ func GrowthText(p *textui.Printer, r *growth.Report, file string, all bool) erro
 func GrowthHTML(w io.Writer, r *growth.Report, file, input string) error {
 	page := &htmlreport.Page{
 		Command: "scope", Subject: "Growth since " + file, Input: input, Verdict: growthVerdict(r, file), Stats: growthReasons(r),
+	}
+	if r.FromManifests {
+		page.Alerts = []htmlreport.Message{{Style: textui.Warning, Label: "Warning:", Text: ManifestsWarning(file)}}
 	}
 	text := htmlreport.Text
 	change := func(bytes int64) htmlreport.Cell { return htmlreport.Number(bytes, signedBytes(bytes)) }
