@@ -69,7 +69,7 @@ func (r *suggestPage) brief(text string) string {
 	return text
 }
 
-// printChanges prints the steps of the changes other than Sidecars. Consecutive changes with the same risk show it once.
+// printChanges prints the steps of the changes other than Sidecars. A report that is short of space does not repeat a risk.
 func (r *suggestPage) printChanges(p *textui.Printer) {
 	if len(r.Notes) == 0 {
 		return
@@ -78,14 +78,11 @@ func (r *suggestPage) printChanges(p *textui.Printer) {
 	for i, f := range noteFindings(r.Report)[:shown] {
 		risk := len(f.Notes) - 1
 		f.Notes[risk].Text = r.brief(r.Notes[i].Risk)
-		if r.remarks > 0 {
-			section.Text(f.Headline)
-			section.Indent().Notes(f.Notes...)
-		} else if i+1 < shown && r.Notes[i+1].Risk == r.Notes[i].Risk {
-			section.Notes(f.Notes[:risk]...)
-		} else {
-			section.Notes(f.Notes...)
+		if r.remarks == 0 && i > 0 && r.Notes[i-1].Risk == r.Notes[i].Risk {
+			f.Notes[risk].Text = "Same as above."
 		}
+		section.Text(f.Headline)
+		section.Indent().Notes(f.Notes...)
 	}
 	printOmitted(section, len(r.Notes)-shown)
 }

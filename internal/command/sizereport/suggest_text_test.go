@@ -28,4 +28,12 @@ func TestNotesAreShortenedBeforeResults(t *testing.T) {
 	if strings.Count(text, "/default") != 9 || strings.Count(text, "Annotate") != 6 || strings.Count(text, "\n") > suggestLines {
 		t.Errorf("want every Sidecar and instruction on one screen:\n%s", text)
 	}
+	if strings.Count(text, "Export less") != 6 {
+		t.Errorf("want a heading for each instruction:\n%s", text)
+	}
+	for _, command := range []string{"diff -f", "scope --since"} {
+		if !strings.Contains(text, command) {
+			t.Errorf("the next steps omit %s:\n%s", command, text)
+		}
+	}
 }

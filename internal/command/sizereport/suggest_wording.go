@@ -219,9 +219,9 @@ func nextSteps(r *suggest.Report, command Commands) []textui.Note {
 		}
 	}
 	return []textui.Note{
-		{Label: "1.", Text: "Write the Sidecars to a file, review them and apply them:", Code: command.Update(r)},
-		{Label: "2.", Text: "Watch this Prometheus query afterward. " +
-			"A new or faster-growing series means that a Sidecar omits a host that is in use:",
+		{Label: "1.", Text: "Write the Sidecars to a file, review it, and check it with diff -f FILE:", Code: command.Update(r)},
+		{Label: "2.", Text: "Save a snapshot, apply the file, and confirm the saving with scope --since. " +
+			"Then watch this Prometheus query. A new or faster-growing series means that a Sidecar omits a host that is in use:",
 			Code: r.WatchQuery},
 	}
 }
