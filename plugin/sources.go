@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -85,6 +86,9 @@ var skipReasons = map[load.Reason]string{
 
 // printSkipped counts the paths and documents that were found but not read. With -v, it lists them.
 func (g *global) printSkipped(skipped []load.Passed) {
+	skipped = slices.DeleteFunc(slices.Clone(skipped), func(s load.Passed) bool {
+		return s.Why == load.NoObject && filepath.Base(s.Source.File) == settingsName
+	})
 	counts := map[string]int{}
 	for _, s := range skipped {
 		if counts[skipReasons[s.Why]]++; g.verbose {

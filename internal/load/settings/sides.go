@@ -161,15 +161,18 @@ func (c *comparison) warn(name, text string) {
 
 func (c *comparison) describeChanges() {
 	c.markNewReleases()
-	format := func(values []string) string { return "[" + strings.Join(values, ", ") + "]" }
+	if c.Base.Name == "" && c.Head.Name != "" {
+		c.describeNewFile()
+		return
+	}
 	for _, key := range slices.Concat(PathKeys, Keys) {
 		before, after := c.Base.values[key], c.Head.values[key]
 		if slices.Equal(before, after) {
 			continue
 		}
-		text := fmt.Sprintf("The setting %s changes from %s to %s.", key, format(before), format(after))
+		text := fmt.Sprintf("The setting %s changes from %s to %s.", key, formatValues(before), formatValues(after))
 		switch used := c.Check.values[key]; {
-		case slices.Contains(slices.Concat(sideKeys, PathKeys, renderingKeys), key):
+		case describesInput(key):
 		case slices.Equal(used, before):
 			text += " This comparison uses the setting's old value."
 		case slices.Equal(used, after):
@@ -178,6 +181,35 @@ func (c *comparison) describeChanges() {
 		c.warn(cmp.Or(c.Head.Name, c.Base.Name), text)
 	}
 }
+
+// describeNewFile warns once about a settings file that the base lacks. It lists the values, because they can weaken the check.
+func (c *comparison) describeNewFile() {
+	var added, unused []string
+	for _, key := range slices.Concat(PathKeys, Keys) {
+		values := c.Head.values[key]
+		if len(values) == 0 {
+			continue
+		}
+		added = append(added, key+" "+formatValues(values))
+		if !describesInput(key) && !slices.Equal(c.Check.values[key], values) {
+			unused = append(unused, key)
+		}
+	}
+	if len(added) == 0 {
+		return
+	}
+	text := "The settings file is new. It sets " + strings.Join(added, ", ") + "."
+	if len(unused) > 0 {
+		text += " This comparison does not use the new value of " + strings.Join(unused, ", ") + "."
+	}
+	c.warn(c.Head.Name, text)
+}
+
+func describesInput(key string) bool {
+	return slices.Contains(slices.Concat(sideKeys, PathKeys, renderingKeys), key)
+}
+
+func formatValues(values []string) string { return "[" + strings.Join(values, ", ") + "]" }
 
 // setControlPlanes gives each side the control plane that its own settings describe.
 func (c *comparison) setControlPlanes(sides *input.Sides) (err error) {
