@@ -115,7 +115,8 @@ func (c *changes) add(g *reach.Group) {
 		row.Change = result.AccessNarrowed
 		row.LosesBackend = losesBackend(g)
 	case !gains:
-		if row.Change = result.AccessKept; row.After.Access != result.AccessNone && g.Client.Kind != reach.AnonymousPod {
+		row.Change = result.AccessKept
+		if row.After.Access != result.AccessNone && g.Client.Kind != reach.AnonymousPod && reachesAnotherPod(g) {
 			c.merge(g, row, "", g.Clients)
 		}
 		return
@@ -132,6 +133,12 @@ func (c *changes) add(g *reach.Group) {
 			}
 		}
 	}
+}
+
+// reachesAnotherPod reports whether a request of a group can succeed outside the client's own pod, where policies apply.
+func reachesAnotherPod(g *reach.Group) bool {
+	leavesPod := func(p *dataplane.Path) bool { return !p.StaysInPod() }
+	return permissionOf(g, reach.Head, leavesPod).Access != result.AccessNone
 }
 
 // losesBackend reports whether a service that answered some requests of a group now denies all of them itself.
