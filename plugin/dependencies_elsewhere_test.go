@@ -108,6 +108,40 @@ func TestStoredAcceptanceCoversARollout(t *testing.T) {
 	}
 }
 
+func TestHostsThatControllersCreate(t *testing.T) {
+	client := func(address string) string {
+		return registryOnlyMesh + workerKinds["Deployment"](withEnv("DB_ADDR", address))
+	}
+	database := customResource("postgresql.cnpg.io/v1", "Cluster", "data/orders", "instances: 2")
+	store := func(replicas int) string {
+		return meshtest.Workload{Name: "data/db", Stateful: true, Replicas: replicas}.String() +
+			meshtest.Object("Service", "data/db", "clusterIP: None, selector: {app: db}, ports: [{name: tcp, port: 5432}]")
+	}
+	orders, second, both := client("orders-rw.data:5432"), client("db-1.db.data:5432"), client("db-0.db.data:5432,db-1.db.data:5432")
+	for name, c := range map[string]struct {
+		before, after string
+		status        int
+	}{
+		"database added":                    {client(""), orders + database, 0},
+		"database removed":                  {orders + database, orders, 3},
+		"database removed with its address": {orders + database, client(""), 0},
+		"named pod removed":                 {second + store(2), second + store(1), 3},
+		"other pod removed":                 {second + store(3), second + store(2), 0},
+		"one of two seeds removed":          {both + store(2), both + store(1), 0},
+		"TLS to a plaintext port":           {client("http://cart:80"), client("https://cart:80"), 1},
+	} {
+		if status, output := diffManifests(t, c.before, c.after, "--fail-on", "unreachable"); status != c.status {
+			t.Errorf("%s: exit status %d, want %d\n%s", name, status, c.status, output)
+		}
+	}
+	cluster := snapshotOfRunning(t, client(""), podStates[0])
+	for after, want := range map[string]int{orders + database: 0, orders: 1} {
+		if status, output := diffManifests(t, client(""), after, "--fail-on", "unreachable", "--on", cluster); status != want {
+			t.Errorf("on a cluster: exit status %d, want %d\n%s", status, want, output)
+		}
+	}
+}
+
 func TestSnapshotsWithCustomWorkloadsEqualTheirManifests(t *testing.T) {
 	manifests := registryOnlyMesh + workerKinds["ScaledJob"](withEnv("URL", "https://api.pay.io"))
 	file, saved := manifestFile(t, manifests), filepath.Join(t.TempDir(), "mesh.snap")
@@ -146,6 +180,19 @@ func TestSuggestKeepsDependenciesFromElsewhere(t *testing.T) {
 			repository: customResource("kafka.strimzi.io/v1beta2", "Kafka", "data/main", ""),
 			elsewhere:  pods + tcp("data/bootstrap", "") + tcp("data/db", "clusterIP: None"), url: "tcp://db-0.db.data:5432",
 		},
+		"another repository's brokers": {
+			container: withEnv("BROKERS", "bootstrap.queue:5432"), url: "tcp://db-0.db.queue:5432",
+			elsewhere: meshtest.Workload{Name: "queue/db", Stateful: true}.String() +
+				tcp("queue/bootstrap", "") + tcp("queue/db", "clusterIP: None"),
+		},
+		"injected exporter": {
+			repository: customResource("opentelemetry.io/v1alpha1", "Instrumentation", "ops/java", "exporter: {endpoint: 'http://stock.data'}"),
+			url:        "http://stock.data",
+		},
+		"issuer": {
+			container: withEnv("OIDC_ISSUER", "https://id.pay.io"), url: "https://id.pay.io",
+			elsewhere: entry("hosts: [id.pay.io], resolution: DNS, ports: [{name: tls, number: 443, protocol: TLS}]"),
+		},
 		"ServiceEntry": {
 			container: withEnv("URL", "https://api.pay.io"), url: "https://api.pay.io",
 			elsewhere: entry("hosts: [api.pay.io], resolution: DNS, ports: [{name: tls, number: 443, protocol: TLS}]"),
@@ -175,7 +222,7 @@ func TestSuggestKeepsDependenciesFromElsewhere(t *testing.T) {
 			}
 			after := manifestFile(t, repository+sidecars)
 			succeed("diff", before, after, "--traffic", traffic, "--fail-on", "lost,unreachable,finding")
-			cluster := registryOnlyMesh + c.repository + c.elsewhere + workerKinds["Deployment"]("") + sidecars
+			cluster := repository + c.elsewhere + sidecars
 			if trace := succeed("explain", "-f", manifestFile(t, cluster), "shop/worker", c.url); strings.Contains(trace, "REGISTRY_ONLY") {
 				t.Errorf("%s\n%s", trace, sidecars)
 			}

@@ -209,15 +209,15 @@ func withServices(names []string, snap *snapshot.Snapshot) []string {
 	return names
 }
 
-// cronJobs returns the CronJobs that the name can refer to, if their pod templates are known.
+// cronJobs returns the CronJobs and custom workloads that the name can refer to, if their pod templates are known.
 func (s *selection) cronJobs(snap *snapshot.Snapshot) map[snapshot.Key]bool {
 	jobs := map[snapshot.Key]bool{}
-	for i := range snap.Workloads {
-		w := &snap.Workloads[i]
+	cronJobs := slices.DeleteFunc(slices.Clone(snap.Workloads), func(w snapshot.Workload) bool { return w.Kind != "CronJob" })
+	for _, w := range slices.Concat(cronJobs, snap.CustomWorkloads()) {
 		matches := func(c candidate) bool {
-			return c.Canonical == "" && c.service == "" && c.Has(w.Namespace, "", "cronjob/"+w.Name)
+			return c.Canonical == "" && c.service == "" && c.Has(w.Namespace, "", strings.ToLower(w.Kind)+"/"+w.Name)
 		}
-		if w.Kind == "CronJob" && w.Template != nil && slices.ContainsFunc(s.candidates, matches) {
+		if w.Template != nil && slices.ContainsFunc(s.candidates, matches) {
 			jobs[w.Key()] = true
 		}
 	}

@@ -34,26 +34,18 @@ func assumedIn(s *snapshot.Snapshot, others []snapshot.Workload) []snapshot.Work
 	return others
 }
 
-// runClients adds the first workload with each name. Its pod is synthesized like that of a CronJob, which never becomes an endpoint.
+// runClients adds the first workload with each key to a copy of a mesh, with a pod that never becomes an endpoint.
 func (c *comparison) runClients(s *snapshot.Snapshot, workloads []snapshot.Workload) *snapshot.Snapshot {
-	withJobs, all := *s, slices.Clone(s.Workloads)
-	withJobs.Workloads = slices.Clone(s.Workloads)
-	jobs, kinds := map[snapshot.Key]bool{}, map[snapshot.Key]string{}
+	extended, added := *s, map[snapshot.Key]bool{}
+	extended.Workloads = slices.Clone(s.Workloads)
 	for _, w := range workloads {
-		job := w
-		job.Kind = "CronJob"
-		if !jobs[job.Key()] && snapshot.Find(s.Workloads, job.Key()) == nil {
-			jobs[job.Key()], kinds[job.Key()] = true, w.Kind
-			withJobs.Workloads, all = append(withJobs.Workloads, job), append(all, w)
+		if !added[w.Key()] {
+			added[w.Key()] = true
+			extended.Workloads = append(extended.Workloads, w)
 		}
 	}
-	out := overlay.RunCronJobs(&withJobs, jobs, overlay.Options{Overrides: s.Overrides, Inject: c.inject, Assigned: c.assigned})
-	slices.SortFunc(all, func(a, b snapshot.Workload) int { return a.Key().Compare(b.Key()) })
-	out.Workloads, out.Gaps = all, s.Gaps
-	for job, pod := range cronJobPods(out) {
-		if jobs[job] {
-			pod.Owner = snapshot.OwnerRef{Kind: kinds[job], Name: job.Name}
-		}
-	}
+	slices.SortFunc(extended.Workloads, func(a, b snapshot.Workload) int { return a.Key().Compare(b.Key()) })
+	out := overlay.RunCronJobs(&extended, added, overlay.Options{Overrides: s.Overrides, Inject: c.inject, Assigned: c.assigned})
+	out.Gaps = s.Gaps
 	return out
 }

@@ -8,16 +8,22 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // RunCronJobs returns a copy of a mesh in which one synthesized pod replaces the pods of each given CronJob.
-// The mesh must have these CronJobs, with their templates.
+// The mesh must have these CronJobs, with their templates. A workload of a custom resource runs in the same way.
 func RunCronJobs(base *snapshot.Snapshot, jobs map[snapshot.Key]bool, o Options) *snapshot.Snapshot {
-	files := &load.Result{}
-	for i := range base.Workloads {
-		w := &base.Workloads[i]
+	files, custom := &load.Result{}, map[snapshot.Key]string{}
+	for _, w := range slices.Concat(base.Workloads, base.CustomWorkloads()) {
 		if !jobs[w.Key()] {
 			continue
+		}
+		if key := (snapshot.Key{Kind: "CronJob", Namespace: w.Namespace, Name: w.Name}); key != w.Key() {
+			if custom[key] != "" || snapshot.Find(base.Workloads, key) != nil { // clients are identified by name
+				continue
+			}
+			custom[key] = w.Kind
 		}
 		pod := restorePod(w.Template).DeepCopy()
 		if proxy := w.Template.Proxy; proxy != nil {
@@ -32,6 +38,12 @@ func RunCronJobs(base *snapshot.Snapshot, jobs map[snapshot.Key]bool, o Options)
 	without.Workloads = slices.DeleteFunc(slices.Clone(base.Workloads), func(w snapshot.Workload) bool { return jobs[w.Key()] })
 	out := Apply(&without, files, o)
 	out.Workloads = base.Workloads
+	for i := range out.Pods {
+		key := inventory.WorkloadOf(&out.Pods[i])
+		if custom[key] != "" && out.Pods[i].Assumed {
+			out.Pods[i].Owner = snapshot.OwnerRef{Kind: custom[key], Name: key.Name}
+		}
+	}
 	return out
 }
 

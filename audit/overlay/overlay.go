@@ -22,6 +22,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
@@ -167,6 +168,11 @@ func (l *laying) replaced(m *snapshot.Meta) bool { return l.given[m.Key()] || l.
 // they are completed.
 func (l *laying) input() *load.Result {
 	in := &load.Result{Objects: slices.Clone(l.files.Objects), Unmodelled: l.files.Unmodelled}
+	for _, key := range l.files.Elsewhere {
+		if key.Kind == "" || key.Kind == inventory.UnrenderedSource { // applying the files can create resources that they do not show
+			in.Elsewhere = append(in.Elsewhere, key)
+		}
+	}
 	l.context = map[any]bool{}
 	add := func(k snapshot.Key, obj load.Object) {
 		if !l.given[k] && !l.gone[k] && !l.goneNamespaces[k.Namespace] {

@@ -39,6 +39,8 @@ var rules = []func(*Comparison){
 	(*Comparison).checkHiddenProviders,
 	(*Comparison).checkUnverifiable,
 	(*Comparison).checkTLSSecrets,
+	(*Comparison).checkOperatorHosts,
+	(*Comparison).checkNamedPods,
 	(*Comparison).checkExtensions,
 	(*Comparison).checkSourceRanges,
 	(*Comparison).checkGatewayServices,

@@ -41,10 +41,23 @@ func (c *checker) checkDependency(r dependency.Record, index *dependency.Index) 
 	switch {
 	case len(examples) == 0:
 		return nil
-	case r.Undefined && c.mayBeDefined(r.Host, index):
+	case r.Undefined && c.mayBeDefined(r, index):
 		return c.notImported(r, examples[0], index)
 	}
-	return c.allFail(examples, target{})
+	f := c.allFail(examples, target{})
+	if f != nil && r.Kind == dependency.ConfigMap && c.worksOnAnotherPort(r, index) {
+		return nil
+	}
+	return f
+}
+
+// worksOnAnotherPort reports whether the client has a working address for the same host. Configuration files often have
+// defaults and profiles that a variable overrides.
+func (c *checker) worksOnAnotherPort(r dependency.Record, index *dependency.Index) bool {
+	return slices.ContainsFunc(index.Named(), func(other dependency.Record) bool {
+		isAlternative := other.Client == r.Client && other.Host == r.Host && other.Port != r.Port && other.Port != 0 && other.Scheme == r.Scheme
+		return isAlternative && c.allFail(c.dependencyRequests(other), target{}) == nil
+	})
 }
 
 // notImported returns a failure if the client's Sidecar blocks a Service that is not in the input, wherever it is deployed from.
@@ -93,10 +106,14 @@ func namedByRemovedWorkloads(before, after *dependency.Index) map[address]bool {
 }
 
 // mayBeDefined reports whether a host that no service in the input has can be harmless.
-func (c *checker) mayBeDefined(host string, index *dependency.Index) bool {
+func (c *checker) mayBeDefined(r dependency.Record, index *dependency.Index) bool {
+	host := r.Host
 	view, answer := c.Mesh.Views[0], c.MeshInventory().Host(host)
 	if view.OfCluster(host) {
-		return answer.Presence != inventory.Absent
+		if answer.Presence == inventory.Absent {
+			return c.MeshInventory().MayBeCreated(r.Service())
+		}
+		return len(view.ServicesByHost(host)) == 0 || answer.Presence != inventory.Present // otherwise, only the pod's name is undefined
 	}
 	// An application usually has the mesh's own public URL in order to build links.
 	isPublished := slices.ContainsFunc(view.VirtualServices, func(vs *mesh.VirtualService) bool {

@@ -23,6 +23,13 @@ func TestDependencies(t *testing.T) {
 	}
 	splitPort := edited(names("db.pay.io"), "{name: API_ADDR", "{name: PGPORT, value: '5432'}, {name: PGHOST")
 	blog := names("http://blog.cms.svc.cluster.local")
+	withVariable := func(text, variable string) string { return edited(text, "env: [", "env: [{"+variable+"}, ") }
+	withDefaults := func(data string) string {
+		return edited(added, "env: [", "envFrom: [{configMapRef: {name: orders}}], env: [") +
+			"---\n{apiVersion: v1, kind: ConfigMap, metadata: {namespace: shop, name: orders}, data: {" + data + "}}\n"
+	}
+	store := meshtest.Workload{Name: "shop/db", Stateful: true, Replicas: 2}.String() +
+		object("Service", "shop/db", "clusterIP: None, selector: {app: db}, ports: [{name: tcp, port: 5432}]")
 	inAnyMode := []edit{
 		{"works", old, added, ""},
 		{"policy", old, added + onlyWeb, dataplane.DeniedByPolicy},
@@ -36,6 +43,12 @@ func TestDependencies(t *testing.T) {
 		{"mistyped", old, names("http://cartt.shop.svc.cluster.local"), dataplane.NoSuchHost},
 		{"mistyped without a scheme", old, names("cartt:80"), dataplane.NoSuchHost},
 		{"image", old, edited(names("node:22"), "API_ADDR", "RUNTIME"), ""},
+		{"metric prefix", old, edited(names("cart.shop"), "API_ADDR", "METRIC_PREFIX") + onlyWeb, ""},
+		{"disabled", old, withVariable(added, "name: API_ENABLED, value: 'false'") + onlyWeb, ""},
+		{"overridden default", added, withDefaults("API_ADDR: 'http://cart:8081'"), ""},
+		{"another pod", names("db-0.db:5432") + store, names("db-1.db:5432") + store, ""},
+		{"missing pod", names("db-0.db:5432") + store, names("db-2.db:5432") + store, dataplane.NoSuchHost},
+		{"pod of an ordinary Service", old, names("cart-0.cart.shop.svc.cluster.local:80"), dataplane.NoSuchHost},
 		{"elsewhere", old, names("http://blog.cms.svc.cluster.local") + closed, ""},
 		{"external", old, names("https://api.pay.io"), ""},
 		{"UDP", old, names("stats:8125") + object("Service", "shop/stats", "selector: {app: web}, ports: [{port: 8125, protocol: UDP}]"), ""},
@@ -53,6 +66,8 @@ func TestDependencies(t *testing.T) {
 		{"elsewhere, not imported", old, blog + closed + sidecar, declared.NotImported},
 		{"elsewhere, imported", old, blog + closed + edited(sidecar, "edge/", "cms/"), ""},
 		{"elsewhere, passthrough", old, blog + sidecar, ""},
+		{"forward proxy", old, withVariable(names("https://api.pay.io"), "name: HTTPS_PROXY, value: 'http://cart'") + closed, ""},
+		{"variable in a ConfigMap", added, withDefaults("SENTRY_DSN: 'https://key@ingest.pay.io/1'") + closed, dataplane.RegistryOnly},
 		{"link", old, edited(names("https://docs.pay.io"), "API_ADDR", "DOCS_URL") + closed, ""},
 		{"own public URL", old, names("https://shop.example.com") + closed + gateway + site(web), ""},
 		{"one operation", old, added + policy("cart", "ALLOW", "{to: [{operation: {methods: [POST], paths: [/items]}}]}"), ""},

@@ -28,7 +28,7 @@ var forwarders = []struct {
 	{Activator, productNames(`activator|knative-serving|knative-eventing|(imc|broker|channel|source)-dispatcher|broker-filter|` +
 		`keda-.*interceptor|http-add-on|openfaas|fission`)},
 	{Scraper, productNames(`prometheus|vmagent(-.*)?|victoria-metrics-agent|grafana-agent|alloy|blackbox-exporter|` +
-		`datadog|metricbeat|telegraf`)},
+		`keda-operator|datadog|metricbeat|telegraf`)},
 	{RolloutController, productNames(`flagger|loadtester|argo-rollouts`)},
 }
 

@@ -17,12 +17,16 @@ func (x *Index) Named() []Record {
 	return slices.DeleteFunc(slices.Clone(x.addresses()), func(r Record) bool { return r.Weak })
 }
 
-// NewlyNamed returns the records of head.Named whose application did not name the same host and port in the base.
+// NewlyNamed returns the records of head.Named whose application did not name the same address in the base.
 func NewlyNamed(base, head *Index) []Record {
 	type address struct {
 		application Client
-		host        string
+		host, pod   string
 		port        int
+		tls         bool
+	}
+	addressOf := func(x *Index, r Record, host, pod string) address {
+		return address{x.workloads().applicationOf(r.Client), host, pod, r.Port, r.Scheme == "https"}
 	}
 	named := head.Named()
 	if len(named) == 0 {
@@ -30,13 +34,11 @@ func NewlyNamed(base, head *Index) []Record {
 	}
 	known := map[address]bool{}
 	for _, r := range base.addresses() {
-		application := base.workloads().applicationOf(r.Client)
-		known[address{application, r.Host, r.Port}], known[address{application, r.Name, r.Port}] = true, true
+		known[addressOf(base, r, r.Host, r.Pod())], known[addressOf(base, r, r.Name, "")] = true, true
 	}
 	return slices.DeleteFunc(named, func(r Record) bool {
-		application := head.workloads().applicationOf(r.Client)
-		sameHost := known[address{application, r.Host, r.Port}] && !hostname.IsWildcard(r.Host)
-		return sameHost || known[address{application, r.Name, r.Port}] || base.MayOmit(r)
+		sameHost := known[addressOf(head, r, r.Host, r.Pod())] && !hostname.IsWildcard(r.Host)
+		return sameHost || known[addressOf(head, r, r.Name, "")] || base.MayOmit(r)
 	})
 }
 
@@ -98,11 +100,19 @@ func (x *Index) findNamed(words bool) (list []Record) {
 	for cluster, snap := range x.mesh.Snapshot.Clusters() {
 		for i := range snap.AppConfigs {
 			config := &snap.AppConfigs[i]
+			if config.Object.Kind == instrumentationKind {
+				for _, w := range x.workloads().all {
+					readers[config] = append(readers[config], reader{workload: w, secondary: true})
+				}
+			}
 			visitConfig(config, cluster, readers[config], add)
 		}
 	}
 	return list
 }
+
+// instrumentationKind has addresses that a webhook adds to the env of pods in any namespace.
+const instrumentationKind = "Instrumentation.opentelemetry.io"
 
 // reader is a workload that uses one key of a ConfigMap, or all of them.
 type reader struct {

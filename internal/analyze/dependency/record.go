@@ -70,6 +70,25 @@ type Record struct {
 	relation string // what the host is to Source, such as "JWKS host of"
 }
 
+// Service returns the key of the record's Kubernetes Service, or zero for another host.
+func (r Record) Service() snapshot.Key {
+	short, _, isService := strings.Cut(r.Host, ".svc.")
+	if !isService {
+		return snapshot.Key{}
+	}
+	name, namespace, _ := strings.Cut(short, ".")
+	return snapshot.Key{Kind: "Service", Namespace: namespace, Name: name}
+}
+
+// Pod returns the first label of a name such as kafka-0.brokers, or "" if the client does not address one pod of a Service.
+func (r Record) Pod() string {
+	first, _, _ := strings.Cut(r.Name, ".")
+	if service := r.Service().Name; service == "" || service == first {
+		return ""
+	}
+	return first
+}
+
 // Reason describes the evidence without the client and the host, such as "allowed by AuthorizationPolicy shop/cart".
 func (r Record) Reason() string {
 	if r.Kind == Observed || r.Source.IsZero() {

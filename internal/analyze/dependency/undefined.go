@@ -12,7 +12,7 @@ import (
 )
 
 // addressKey matches the ConfigMap keys whose value is one address instead of a file.
-var addressKey = regexp.MustCompile(`(?i)(ur[il]|endpoint|addr(ess)?|host|server|service|api)$`)
+var addressKey = regexp.MustCompile(`^[A-Z\d_]+$|(?i)(ur[il]|endpoint|addr(ess)?|host|server|service|api)$`)
 
 // udpPorts are those of DNS, NTP, SNMP, syslog, RADIUS, X-Ray, STUN, the Jaeger agent, StatsD and GELF. A proxy does not capture UDP.
 var udpPorts = []int{53, 123, 161, 162, 514, 1812, 1813, 2000, 3478, 5775, 6831, 6832, 8125, 9125, 12201}
@@ -28,7 +28,7 @@ func (x *Hosts) undefinedHost(a snapshot.Address, r Record) (host string, certai
 		return "", false
 	}
 	inFile := r.Kind == ConfigMap && !addressKey.MatchString(a.Place) // files also contain links and schemas
-	certain = !inFile && (a.Scheme != "" || a.HostSetting && a.Port != 0 && !slices.Contains(udpPorts, a.Port))
+	certain = !inFile && !a.Weak && (a.Scheme != "" || a.HostSetting && a.Port != 0 && !slices.Contains(udpPorts, a.Port))
 	switch name, namespace, qualified := strings.Cut(a.Host, "."); {
 	case !qualified:
 		return x.View.KubernetesHost(name, r.Client.Namespace), certain

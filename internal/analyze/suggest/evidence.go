@@ -109,6 +109,10 @@ func blocksUnknownHosts(s *scope.Scope) bool {
 	return s.OutboundPolicy != nil && s.OutboundPolicy.GetMode() == networking.OutboundTrafficPolicy_REGISTRY_ONLY
 }
 
+func mayBlockUnknownHosts(s *scope.Scope) bool {
+	return blocksUnknownHosts(s) || !scope.MeshConfigKnown(s.View)
+}
+
 func (p *planner) assignOwn(c *client) {
 	isSidecar := c.samples[0].Kind == mesh.SidecarProxy
 	for _, id := range c.ids {

@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/validation"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // importNothing stands for an empty list of hosts, which Istio rejects.
@@ -248,21 +249,21 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 				l.addNamespace(namespace, "the entire namespace is imported, because the workloads use at least half of its services")
 			}
 		}
-		p.addManagedNamespaces(l, s.View, d.needs)
+		p.addUnknownNamespaces(l, s.View, d.needs)
 		l.addHosts(p.index(s.View), s.Egress[index], hosts, true)
 		l.addUndefined(p.index(s.View), d.needs)
 	}
 	return l
 }
 
-// addManagedNamespaces imports the namespace of a needed Service that an operator or unrendered chart creates.
-// Its headless peers, such as Kafka's brokers, are not in the input either.
-func (p *planner) addManagedNamespaces(l *hostList, view *mesh.View, hosts needs) {
+// addUnknownNamespaces imports the namespace of a needed Service that an operator or another repository creates. The input
+// shows neither the hosts that route to that Service, such as a Canary's, nor its headless peers, such as Kafka's brokers.
+func (p *planner) addUnknownNamespaces(l *hostList, view *mesh.View, hosts needs) {
 	for _, host := range sortedKeys(hosts) {
 		namespace := p.index(view).NamespaceOf(host)
 		isUndefined := namespace != "" && view.ServicesByHost(host) == nil && host != dependency.APIServer(view)
-		if isUndefined && p.network.MeshInventory().Managed(namespace) {
-			l.addNamespace(namespace, "an operator or chart creates "+host+", and can create further Services for its pods")
+		if isUndefined && validEntry(namespace+"/*") && p.network.MeshInventory().Host(host).Presence == inventory.Unknown {
+			l.addNamespace(namespace, "for "+host+" ("+hosts[host]+"), whose routes and headless Services are not in the input")
 		}
 	}
 }

@@ -90,7 +90,7 @@ func TestHosts(t *testing.T) {
 		"CronJob":          {mesh: cronJob("shop/job"), traffic: "shop,job,b.ops", want: "ops/b.ops@"},
 		"renamed workload": {traffic: webToA + "shop,old-web,b.ops", want: "api/a.api@ ops/b.ops@"},
 		"hosts outside the input": {
-			traffic: webToA + "shop,web,x.remote@\nshop,web,pay.example", want: "*/pay.example api/a.api@ remote/x.remote@",
+			traffic: webToA + "shop,web,x.remote@\nshop,web,pay.example", want: "*/pay.example api/a.api@ remote/*",
 		},
 		"half of a namespace": {traffic: webToA + "shop,web,b.api\nshop,web,c.api\nshop,web,d.api\nshop,web,e.api", want: "api/*"},
 	} {

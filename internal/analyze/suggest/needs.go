@@ -48,7 +48,7 @@ func (p *planner) needsOf(t *target, clients []*client, others ...*evidence) nee
 	observed := sortedKeys(out)
 	for _, e := range sources {
 		out.merge(e.declared)
-		if slices.ContainsFunc(t.scopes, blocksUnknownHosts) { // so another repository has their ServiceEntries
+		if slices.ContainsFunc(t.scopes, mayBlockUnknownHosts) { // another repository then has their ServiceEntries
 			out.merge(e.external)
 		}
 	}

@@ -2,10 +2,10 @@ package placeholder
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
@@ -13,9 +13,7 @@ import (
 // Operators usually name their Services that way, so the assumption that the Service exists no longer holds.
 func (x *index) operatorGaps(before *index, kept []*backend) (gaps []result.Gap) {
 	for _, b := range kept {
-		mayCreate := func(resource snapshot.Key) bool {
-			return resource.Namespace == b.key.Namespace && strings.Contains("-"+b.key.Name+"-", "-"+resource.Name+"-")
-		}
+		mayCreate := func(resource snapshot.Key) bool { return inventory.NamedAfter(b.key, resource) }
 		used := slices.IndexFunc(x.references, func(r reference) bool { return r.service == b.key })
 		removed := slices.IndexFunc(before.files.CustomResources, mayCreate)
 		if used >= 0 && removed >= 0 && !slices.ContainsFunc(x.files.CustomResources, mayCreate) {

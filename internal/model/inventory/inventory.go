@@ -155,7 +155,17 @@ func (inv *Inventory) Managed(namespace string) bool {
 
 // HasUnrenderedSource reports whether a chart or source that was not rendered can add resources of any kind.
 func (inv *Inventory) HasUnrenderedSource() bool {
-	return !inv.facts.Complete && inv.elsewhere[snapshot.Key{Kind: UnrenderedSource}]
+	return inv.elsewhere[snapshot.Key{Kind: UnrenderedSource}]
+}
+
+// MayBeCreated reports whether an operator or unrendered release in the manifests can create a resource, even if a cluster lacks it today.
+func (inv *Inventory) MayBeCreated(key snapshot.Key) bool {
+	return inv.elsewhere[snapshot.Key{Namespace: key.Namespace}] && !inv.mistyped(key) && !inv.addedOrDeleted(key)
+}
+
+// NamedAfter reports whether a Service has the name of a custom resource in its own, as those of the resource's operator usually do.
+func NamedAfter(service, resource snapshot.Key) bool {
+	return resource.Namespace == service.Namespace && strings.Contains("-"+service.Name+"-", "-"+resource.Name+"-")
 }
 
 // Declares reports whether the input has the manifest of a namespace, and therefore its labels.

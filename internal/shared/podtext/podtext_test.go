@@ -80,11 +80,12 @@ func TestProbesAndHooks(t *testing.T) {
 
 func TestFiles(t *testing.T) {
 	for text, want := range map[string]string{
-		"db:\n  host: db\n  name: cart\n":                "db 0",
-		`{"host":"db","url":"http://cart"}`:              "http cart 80, db 0",
-		"location / {\n proxy_pass http://cart:81;\n}\n": "http cart 81",
-		"# url: http://old\nlogger: cart.shop\n":         "",
-		"allowedOrigins:\n- http://web\n- http://app\n":  "",
+		"db:\n  host: db\n  name: cart\n":                                                "db 0",
+		`{"host":"db","url":"http://cart"}`:                                              "http cart 80, db 0",
+		"location / {\n proxy_pass http://cart:81;\n}\n":                                 "http cart 81",
+		"# url: http://old\nlogger: cart.shop\n":                                         "",
+		"a:\n  url: http://old\n  enabled: false\n  host: old\nb:\n  url: http://cart\n": "http cart 80",
+		"allowedOrigins:\n- http://web\n- http://app\n":                                  "",
 	} {
 		if got := strong(InConfigMap(map[string]string{"app.conf": text})); got != want {
 			t.Errorf("%s: got %q, want %q", text, got, want)

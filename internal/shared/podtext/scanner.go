@@ -20,40 +20,51 @@ type scanner struct {
 type role int
 
 const (
-	unknownValue role = iota
-	hostValue         // a host, even if it is a single word
-	labelValue        // not a host, unless it is a URL
-	linkValue         // probably for a browser, unless it has the form of a cluster address
-	listedValue       // hosts that the application does not connect to
+	unknownValue  role = iota
+	hostValue          // a host, even if it is a single word
+	labelValue         // not a host, unless it is a URL
+	linkValue          // probably for a browser, unless it has the form of a cluster address
+	optionalValue      // identifies a server, to which only some applications connect
+	listedValue        // hosts that the application does not connect to
 )
 
 var (
 	//nolint:misspell // the names are compared without a final s
 	hostSuffixes  = []string{"host", "hostname", "addr", "addres", "addresse", "server", "endpoint", "broker", "url"}
-	labelSuffixes = []string{"image", "topic", "queue", "user", "username", "password", "secret", "token", "key", "service_name"}
-	listedWords   = []string{
-		"no_proxy", "noproxy", "nonproxy", "allow", "origin", "cors", "audience", "issuer", "advertise", "redirect", "callback", "public",
-		"xmlns",
+	labelSuffixes = []string{
+		"image", "topic", "queue", "user", "username", "password", "secret", "token", "key", "service_name",
+		"prefix", "suffix", "limit", "weight", "label", "tag", "_id", "subject", "channel", "group", "version",
+	}
+	listedWords = []string{
+		"no_proxy", "noproxy", "nonproxy", "allow", "origin", "cors", "audience", "advertise", "redirect", "callback", "public",
+		"xmlns", "_scope", "entity_id",
 	}
 	linkWords = []string{
 		"_link", "link_", "docs", "documentation", "help", "support", "homepage", "website", "logo", "terms", "privacy", "react_app_", "vite_",
-		"frontend_url", "external_url", "external-url", "root_url", "site_url", "app_url",
+		"frontend_url", "external_url", "external-url", "root_url", "site_url", "app_url", "cdn", "asset_host", "assets_url", "static_url",
+		"success_url", "cancel_url", "return_url", "reset_url", "login_url", "signup_url", "unsubscribe", "dashboard_url", "portal_url",
+		"repository_url", "runbook", "avatar", "icon_url", "image_url", "canonical",
 	}
 )
 
-func roleOf(setting string) role {
+func hasSuffix(setting string, suffixes []string) bool {
 	singular := strings.TrimSuffix(setting, "s")
-	endsWith := func(suffix string) bool { return strings.HasSuffix(singular, suffix) }
+	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(singular, suffix) })
+}
+
+func roleOf(setting string) role {
 	contains := func(word string) bool { return strings.Contains(setting, word) }
 	switch {
 	case slices.ContainsFunc(listedWords, contains):
 		return listedValue
+	case contains("issuer"):
+		return optionalValue
+	case hasSuffix(setting, labelSuffixes):
+		return labelValue
 	case slices.ContainsFunc(linkWords, contains):
 		return linkValue
-	case slices.ContainsFunc(hostSuffixes, endsWith):
+	case hasSuffix(setting, hostSuffixes):
 		return hostValue
-	case slices.ContainsFunc(labelSuffixes, endsWith):
-		return labelValue
 	}
 	return unknownValue
 }
@@ -63,6 +74,9 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 	value = strings.ToLower(value)
 	s.addWords(place, value)
 	isFile := s.files && strings.Contains(value, "\n")
+	if isFile {
+		value = withoutDisabledBlocks(value)
+	}
 	for v := range valuesIn(strings.ToLower(setting), withoutUserInfo(value)) {
 		a, ok := parseAddress(v.word)
 		qualified := strings.Contains(a.Host, ".svc") || !isFile && strings.Contains(a.Host, ".")
@@ -70,11 +84,17 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 		if !ok || !looksLikeAddress && !v.adjacent {
 			continue
 		}
-		switch r := roleOf(v.setting); {
+		r := roleOf(v.setting)
+		a.HostSetting = v.adjacent && hasSuffix(v.setting, hostSuffixes)
+		mayBePublic := a.Port == 0 && strings.Contains(a.Host, ".") && !strings.Contains(a.Host, ".svc")
+		switch {
 		case r == listedValue, r == labelValue && v.adjacent && a.Scheme == "":
-		case r == linkValue && a.Port == 0 && strings.Contains(a.Host, ".") && !strings.Contains(a.Host, ".svc"):
+		case r == optionalValue, r == linkValue && mayBePublic, mayBeUnused(setting, a, siblings):
+			if a.Scheme != "" && mayBePublic {
+				s.add(Address{Host: a.Host, Place: s.words[a.Host], Weak: true, HostSetting: a.HostSetting || r == optionalValue})
+			}
 		case looksLikeAddress, r == hostValue, r == linkValue && strings.HasSuffix(v.setting, "host"):
-			a.Place, a.HostSetting = place, r == hostValue && v.adjacent && !isFile && a.Scheme == ""
+			a.Place = place
 			if a.Port == 0 {
 				a.Port = defaultPort(setting, a.Scheme, siblings)
 			}
