@@ -57,15 +57,39 @@ func (c *comparer) readInputs() {
 		}
 		changed = append(changed, in)
 	})
+	rollouts, restarted := c.changedRollouts(made)
 	c.addObjects(c.withoutOwned(changed))
 	c.readControlPlanes()
 	c.addIndirectInputs(edited)
 	if len(c.out.Inputs) == 0 {
 		c.addObjects(c.owners(made))
 	}
-	if len(c.out.Inputs) == 0 { // completed input that was edited
-		c.addObjects(edited)
+	if len(c.out.Inputs) > 0 {
+		c.addObjects(rollouts)
+		return
 	}
+	// Only synthesized objects differ. Name their workloads where possible, and keep the rest, such as completed input that was edited.
+	if workloads := slices.Concat(rollouts, restarted, c.changedStatefulSets(made)); len(workloads) > 0 {
+		edited = c.withoutOwned(append(edited, workloads...))
+	}
+	c.addObjects(edited)
+}
+
+// changedStatefulSets returns the StatefulSets whose synthesized Pods differ. Fields such as serviceName show only in those Pods.
+func (c *comparer) changedStatefulSets(synthesized []*result.Object) (out []result.Input) {
+	listed := map[object]bool{}
+	for _, pod := range synthesized {
+		owner := objectOf(pod.Owner)
+		if owner.kind != "StatefulSet" || listed[owner] {
+			continue
+		}
+		was, is := c.base.object(owner), c.head.object(owner)
+		if was != nil && is != nil && !is.Assumed && is.Source == pod.Source { // in completed input, a Pod has its own location
+			listed[owner] = true
+			out = append(out, result.Input{Kind: result.InputObject, Change: "changed", Base: was.Ref, Head: is.Ref})
+		}
+	}
+	return out
 }
 
 // eachChanged tells of the objects that are not the same on both sides. One that
@@ -150,6 +174,9 @@ func (c *comparer) controllers(o object) []object {
 		for _, s := range []*side{c.head, c.base} {
 			if one := s.object(o); one != nil && owner == (object{}) {
 				owner = objectOf(one.Owner)
+				if representsRollout(one) {
+					owner = objectOf(rolloutOf(one.Ref))
+				}
 			}
 		}
 		if dash := strings.LastIndexByte(o.name, '-'); owner == (object{}) && o.kind == "ReplicaSet" && dash > 0 {
@@ -176,7 +203,7 @@ func (c *comparer) owners(made []*result.Object) []result.Input {
 		}
 		for _, owner := range c.controllers(o) {
 			was, is := c.base.object(owner), c.head.object(owner)
-			if was != nil && is != nil && !told[owner] {
+			if was != nil && is != nil && !told[owner] && !representsRollout(is) {
 				told[owner] = true
 				out = append(out, result.Input{Kind: result.InputObject, Change: "changed", Base: was.Ref, Head: is.Ref})
 			}
@@ -187,11 +214,18 @@ func (c *comparer) owners(made []*result.Object) []result.Input {
 
 // object finds an input object; nil: it is not there.
 func (s *side) object(o object) *result.Object {
-	i, ok := slices.BinarySearchFunc(s.Objects, o, func(x result.Object, o object) int { return compareObjects(objectOf(x.Ref), o) })
+	if o.kind == rolloutKind {
+		return s.rollout(o)
+	}
+	i, ok := s.search(o)
 	if !ok {
 		return nil
 	}
 	return &s.Objects[i]
+}
+
+func (s *side) search(o object) (index int, found bool) {
+	return slices.BinarySearchFunc(s.Objects, o, func(x result.Object, o object) int { return compareObjects(objectOf(x.Ref), o) })
 }
 
 func (c *comparer) addInput(in result.Input) {

@@ -3,6 +3,7 @@ package overlay
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -33,12 +34,14 @@ func Partly(base, head *snapshot.Snapshot, changed map[snapshot.Key]bool) *snaps
 		}
 		for i := range s.Workloads {
 			w := &s.Workloads[i]
-			made(w.Key(), gatewayOf(&w.Meta), snapshot.Key{Kind: w.Owner.Kind, Namespace: w.Namespace, Name: w.Owner.Name})
+			owner := snapshot.Key{Kind: w.Owner.Kind, Namespace: w.Namespace, Name: w.Owner.Name}
+			made(w.Key(), gatewayOf(&w.Meta), owner, rolloutOf(w.Key(), w.PodLabels))
 		}
 		l := &laying{base: s}
 		for i := range s.Pods {
 			p := &s.Pods[i]
-			if workload, _ := l.workloadOf(p); made(p.Key(), workload, gatewayOf(&p.Meta), relabelled(base, head, p.Namespace)) {
+			workload, _ := l.workloadOf(p)
+			if made(p.Key(), workload, rolloutOf(workload, p.Labels), gatewayOf(&p.Meta), relabelled(base, head, p.Namespace)) {
 				moved = append(moved, podLabels{p.Namespace, p.Labels})
 			}
 		}
@@ -55,6 +58,15 @@ func Partly(base, head *snapshot.Snapshot, changed map[snapshot.Key]bool) *snaps
 		}
 	}
 	return l.withRemadeSlices()
+}
+
+// rolloutOf returns the Argo Rollout of a ReplicaSet, or the zero key.
+func rolloutOf(workload snapshot.Key, podLabels map[string]string) snapshot.Key {
+	name, found := strings.CutSuffix(workload.Name, "-"+podLabels[rolloutHash])
+	if !found || workload.Kind != "ReplicaSet" {
+		return snapshot.Key{}
+	}
+	return snapshot.Key{Kind: "Rollout", Namespace: workload.Namespace, Name: name}
 }
 
 func gatewayOf(m *snapshot.Meta) snapshot.Key {

@@ -9,5 +9,5 @@ import (
 // Other custom resources have their API group in their kind, and are compared only if they have a template.
 func IsWorkload(kind string) bool {
 	isCustom := strings.Contains(kind, ".") && !strings.HasSuffix(kind, "k8s.io") && !strings.HasSuffix(kind, ".istio.io")
-	return isCustom || slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob"}, kind)
+	return isCustom || slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Rollout", "Job", "CronJob"}, kind)
 }
