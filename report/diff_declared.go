@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,29 +56,41 @@ func declarationText(c *result.CallChange) string {
 // unreachableFix names the resources that keep the declared requests from working.
 func (v *diffView) unreachableFix() string {
 	var steps []string
-	for _, c := range slices.Concat(v.byHost(isUnreachable)...) {
-		steps = append(steps, v.unreachableStep(c))
+	stepForAnyClient := func(c *result.CallChange) string { return unreachableStep(c, "") }
+	for _, calls := range groupBy(slices.Concat(v.byHost(isUnreachable)...), stepForAnyClient) {
+		clients := distinct(mapped(calls, func(c *result.CallChange) string { return v.clientNote(c).Text }))
+		steps = append(steps, unreachableStep(calls[0], listText(clients, namedClients)))
 	}
-	steps = distinct(steps)
 	if len(steps) > namedHosts {
 		return strings.Join(steps[:namedHosts], " ") + " Then correct the other routes and dependencies in this report."
 	}
 	return strings.Join(steps, " ")
 }
 
-func (v *diffView) unreachableStep(c *result.CallChange) string {
-	own, blocker := c.Declaration, cmp.Or(c.Why...)
+func unreachableStep(c *result.CallChange, clients string) string {
+	own, blocker := c.Declaration, blockerOf(c)
+	similar := causeWith(c, result.CauseSimilarName).Object
 	switch kind := blocker.Object.Kind; {
 	case own.Kind == result.HiddenRoute && blocker.Object == own.Object && kind == "VirtualService":
 		return "In " + refText(own.Object) + ", move " + own.Field + " above " + blocker.Field + ", or remove it."
 	case own.Kind == result.HiddenRoute:
 		return "Narrow or remove " + blocker.Field + " of " + refText(blocker.Object) + ", or remove the hidden route."
-	case own.Kind == result.NewDependency && c.After.Reason == "NoSuchHost" && kind != "Service":
+	case own.Kind == result.NewDependency && !similar.IsZero():
+		return "Correct the host in " + refText(own.Object) + ". Did you mean " + similar.Name + "." + similar.Namespace + "?"
+	case own.Kind == result.NewDependency && c.After.Reason == "NoSuchHost" && (kind != "Service" || blocker.Word == result.CauseUnknownHost):
 		return "Correct the host in " + refText(own.Object) + ", or add the Service that it names."
 	case c.After.Reason == "NotInCertificate":
 		return "Add " + hostOfCall(c) + " to the dnsNames of " + refText(blocker.Object) + "."
+	case blocker.Word == result.CauseNotInjected && kind == "Namespace":
+		return "Label " + refText(blocker.Object) + " with istio-injection=enabled, or with your mesh's revision or ambient label."
+	case blocker.Word == result.CauseNotInjected:
+		return "Remove the label or annotation that excludes the pods of " + refText(blocker.Object) + " from the mesh."
+	case blocker.Word == result.CauseNoRules:
+		return "Allow the requests of " + clients + " in " + ownAllowPolicy + "."
+	case remedy(blocker) != "":
+		return "Correct " + refText(own.Object) + ", or " + remedy(blocker) + "."
 	case kind == "AuthorizationPolicy", kind == "NetworkPolicy":
-		return "Allow the requests of " + v.clientNote(c).Text + " in " + refText(blocker.Object) + ", or in a new policy."
+		return "Allow the requests of " + clients + " in " + refText(blocker.Object) + ", or in a new policy."
 	case kind == "Sidecar" && strings.HasPrefix(blocker.Field, "spec.egress"):
 		return "Import " + hostOfCall(c) + " in " + refText(blocker.Object) + "."
 	case c.After.Reason == "RegistryOnly" && targetOf(c).Service == "" && kind != "ServiceEntry":

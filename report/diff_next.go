@@ -81,8 +81,8 @@ func (v *diffView) lacksInput() bool {
 // fix says how to undo the new failures, and how to complete the change instead.
 func (v *diffView) fix() string {
 	text := v.causeFix()
-	if others := v.forgotten(); len(others) > 0 {
-		text += " To keep the change, also update " + listText(others, namedClients) + "."
+	if steps := v.remedies(); len(steps) > 0 {
+		text += " To keep the change, also " + strings.Join(steps, ", and ") + "."
 	}
 	return strings.TrimSpace(text + " " + v.unreachableFix())
 }
@@ -99,6 +99,8 @@ func (v *diffView) causeFix() string {
 		return "Correct or revert each cause."
 	case in.Head.IsZero():
 		return "Keep " + refName(in.Ref()) + " until no client needs it."
+	case in.Base.IsZero() && refName(causeWith(calls[0], result.CauseNoRules).Object) == refName(in.Ref()):
+		return "Add ALLOW policies for the blocked clients, or remove " + refText(in.Ref()) + "."
 	case in.Ref().Kind == "AuthorizationPolicy", in.Ref().Kind == "NetworkPolicy":
 		return "Edit " + refText(in.Ref()) + " so that it allows the blocked clients."
 	case in.Ref().Kind == "Sidecar":

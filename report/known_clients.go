@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -45,6 +44,7 @@ func knownClientNotes(calls []*result.CallChange, most int) []textui.Note {
 // forgotten names the unchanged resources that still depend on what the change removes or renames.
 func (v *diffView) forgotten() []string {
 	var objects []result.Ref
+	deniesByDefault := map[string]bool{}
 	// If one policy loses a rule, another one denies the request, as it is meant to.
 	isForgotten := func(object result.Ref) bool {
 		return slices.Contains(referringKinds, object.Kind) && !slices.ContainsFunc(v.Inputs, func(in result.Input) bool {
@@ -53,8 +53,11 @@ func (v *diffView) forgotten() []string {
 	}
 	for _, c := range slices.Concat(v.byHost(hasFate(result.CallFails))...) {
 		reachesPod := c.After.Reason == "UndeclaredPort" // so its route is correct
-		if blocker := cmp.Or(c.Why...).Object; isForgotten(blocker) && !reachesPod {
-			objects = append(objects, blocker)
+		deniesByDefault[refName(causeWith(c, result.CauseNoRules).Object)] = true
+		blocker := blockerOf(c)
+		isEditable := remedy(blocker) == "" && blocker.Word != result.CauseUnknownHost
+		if isEditable && isForgotten(blocker.Object) && !reachesPod {
+			objects = append(objects, blocker.Object)
 		}
 		if c.After.Reason == "NoSuchHost" || c.After.Reason == "NoServicePort" { // the clients use the old address
 			for _, known := range c.KnownClients {
@@ -66,7 +69,7 @@ func (v *diffView) forgotten() []string {
 	}
 	for i := range v.Findings.New {
 		f := &v.Findings.New[i]
-		if f.Severity == result.SeverityError && isForgotten(f.Object) {
+		if f.Severity == result.SeverityError && isForgotten(f.Object) && !deniesByDefault[refName(f.Object)] {
 			objects = append(objects, f.Object)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 // Words of causes that no gate of istiod names; the others are those of result.Reason.
 const (
-	UnknownHost     = "unknown-host"
+	UnknownHost     = result.CauseUnknownHost
 	UnknownPort     = "unknown-port"
 	UnknownSubset   = "unknown-subset"
 	NamespaceUnread = "discovery-selectors"

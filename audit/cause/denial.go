@@ -86,6 +86,7 @@ func (f *Finder) Denied(p *mesh.Proxy, b *calls.Branch) (out []result.Cause, dec
 		}
 		c := result.Cause{Object: policy.Ref(), Field: "spec.rules", Text: "no rule of this ALLOW policy matches"}
 		if len(policy.Spec.GetRules()) == 0 {
+			c.Word = result.CauseNoRules
 			c.Text = "this policy has no rules, so it denies all traffic that no other policy allows"
 		} else if b.Outcome.Status == 0 {
 			c.Text += ", because rules with HTTP conditions are skipped on TCP ports"

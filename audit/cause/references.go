@@ -104,7 +104,8 @@ func (f *Finder) endpointSources(p *mesh.Proxy, svc *mesh.Service, cluster strin
 		for i, subset := range rule.Spec.GetSubsets() {
 			if subset.GetName() == c.Subset {
 				text := "these labels select the endpoints of subset " + c.Subset
-				return []result.Cause{{Object: rule.Ref(), Field: fmt.Sprintf("spec.subsets[%d].labels", i), Text: text}}
+				field := fmt.Sprintf("spec.subsets[%d].labels", i)
+				return []result.Cause{{Object: rule.Ref(), Field: field, Word: result.CauseSubsetLabels, Text: text}}
 			}
 		}
 	}

@@ -84,16 +84,18 @@ func (f *Finder) RegistryOnly(p *mesh.Proxy) result.Cause {
 func (f *Finder) NotInjected(view *mesh.View, pod *snapshot.Pod) []result.Cause {
 	const inject = "sidecar.istio.io/inject"
 	if cmp.Or(pod.Labels[inject], pod.Annotations[inject]) == "false" {
-		return []result.Cause{{Object: f.Owner(pod), Text: inject + ` is "false" for these pods`}}
+		return []result.Cause{{Object: f.Owner(pod), Word: result.CauseNotInjected, Text: inject + ` is "false" for these pods`}}
 	}
 	if pod.Labels["istio.io/dataplane-mode"] == "none" {
-		return []result.Cause{{Object: f.Owner(pod), Text: "the label istio.io/dataplane-mode=none excludes these pods from ambient mode"}}
+		text := "the label istio.io/dataplane-mode=none excludes these pods from ambient mode"
+		return []result.Cause{{Object: f.Owner(pod), Word: result.CauseNotInjected, Text: text}}
 	}
 	ns := view.Namespaces[pod.Namespace]
 	if ns == nil || ns.Labels["istio-injection"] == "enabled" {
 		return nil
 	}
-	c := result.Cause{Object: ns.Ref(), Field: "metadata.labels", Text: "sidecar injection is not enabled for this namespace"}
+	c := result.Cause{Object: ns.Ref(), Field: "metadata.labels", Word: result.CauseNotInjected}
+	c.Text = "sidecar injection is not enabled for this namespace"
 	if revision := ns.Labels["istio.io/rev"]; revision != "" && ns.Labels["istio-injection"] == "" {
 		c.Text = "the namespace selects revision " + revision + ", which did not inject a sidecar"
 	}

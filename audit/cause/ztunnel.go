@@ -35,7 +35,7 @@ func (f *Finder) DeniedByZtunnel(a *dataplane.Authorization) (out []result.Cause
 			})
 		case len(policy.Groups)+len(policy.HTTPFields) == 0:
 			empty = append(empty, result.Cause{
-				Object: policy.Source.Ref(), Field: "spec.rules",
+				Object: policy.Source.Ref(), Field: "spec.rules", Word: result.CauseNoRules,
 				Text: "this policy has no rules, so it denies all traffic that no other policy allows",
 			})
 		default:

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
@@ -63,10 +65,30 @@ func Failures(head *mesh.Mesh, audit *result.Audit, changes []result.CallChange)
 			c.Why = x.why(&worst)
 		}
 	}
+	setRequirements(head, changes)
 	if skipped == 0 {
 		return nil
 	}
 	return []result.Gap{{Kind: result.Unmodelled, Beside: true, Text: fmt.Sprintf(
 		"only the first %d of %d new failures include details, to limit the run time. "+
 			"For the details of another request, run kubectl mesh-audit explain on the changed manifests", explained, explained+skipped)}}
+}
+
+// setRequirements links each cause that is a rejected part of a route to the resource that must allow it.
+func setRequirements(head *mesh.Mesh, changes []result.CallChange) {
+	required := map[result.Cause]result.Ref{}
+	for _, idle := range head.Idle {
+		part := result.Cause{Object: idle.Object, Field: idle.Field}
+		if idle.Missing.Kind == "ReferenceGrant" {
+			required[part] = result.Ref{Kind: idle.Missing.Kind, Namespace: idle.Missing.Namespace}
+		} else if idle.By.Kind == snapshot.GatewayKind && strings.HasPrefix(idle.Field, "spec.parentRefs") {
+			required[part] = idle.By
+		}
+	}
+	for i := range changes {
+		for j := range changes[i].Why {
+			c := &changes[i].Why[j]
+			c.Requires = required[result.Cause{Object: c.Object, Field: c.Field}]
+		}
+	}
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // This file has the rows for requests that succeed, and for those that Kubernetes ends.
@@ -85,10 +87,39 @@ func noSuchHostCauses(t *traced) []result.Cause {
 		return decidingObject(t)
 	}
 	if meant := t.ways.Network().MistypedService(t.pod(), t.target.Host); meant != nil {
-		return []result.Cause{{Object: meant.Ref(), Text: "this Service has a similar name. Did you mean " + t.ways.Network().Host(meant) + "?"}}
+		return []result.Cause{t.didYouMean(meant)}
 	}
 	missing := t.ways.Network().ServiceNamed(t.pod(), t.target.Host)
-	return []result.Cause{{Object: missing, Word: cause.UnknownHost, Text: "this Service does not exist"}}
+	causes := []result.Cause{{Object: missing, Word: cause.UnknownHost, Text: "this Service does not exist"}}
+	if meant := t.similarService(missing); meant != nil {
+		causes = append(causes, t.didYouMean(meant))
+	}
+	return causes
+}
+
+func (t *traced) didYouMean(svc *dataplane.Service) result.Cause {
+	text := "this Service has a similar name. Did you mean " + t.ways.Network().Host(svc) + "?"
+	return result.Cause{Object: svc.Ref(), Word: result.CauseSimilarName, Text: text}
+}
+
+// similarService returns a Service whose name or namespace differs by a typing error, or else the only one with the same name.
+func (t *traced) similarService(missing result.Ref) *dataplane.Service {
+	var namesakes []*dataplane.Service
+	network := t.ways.Network().In(missing.Cluster)
+	services := t.mesh.Snapshot.In(missing.Cluster).Services
+	for i := range services {
+		svc := &services[i]
+		if snapshot.Nearly(svc.Name+"."+svc.Namespace, missing.Name+"."+missing.Namespace) {
+			return network.Service(svc.Namespace, svc.Name)
+		}
+		if svc.Name == missing.Name {
+			namesakes = append(namesakes, network.Service(svc.Namespace, svc.Name))
+		}
+	}
+	if len(namesakes) != 1 {
+		return nil
+	}
+	return namesakes[0]
 }
 
 func serviceNotInInputCauses(t *traced) []result.Cause {

@@ -165,4 +165,15 @@ type Cause struct {
 	Field  string `json:"field,omitempty"`
 	Word   string `json:"word,omitempty"` // stable keyword for the kind of cause, such as "exportTo"; may be empty
 	Text   string `json:"text"`
+	// In a diff, the Gateway that rejects the route, or the ReferenceGrant that it lacks. A missing ReferenceGrant has no name.
+	Requires Ref `json:"requires,omitzero"`
 }
+
+// Values of Cause.Word that decide the advice in a report.
+const (
+	CauseNoRules      = "no-rules"      // an ALLOW policy without rules, which denies by default
+	CauseNotInjected  = "not-injected"  // the resource that leaves a pod without a proxy
+	CauseSimilarName  = "similar-name"  // a Service that an unknown host was probably meant to name
+	CauseSubsetLabels = "subset-labels" // the DestinationRule of a subset that has no endpoints
+	CauseUnknownHost  = "unknown-host"  // a service that does not exist
+)

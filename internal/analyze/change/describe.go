@@ -40,7 +40,7 @@ func describeRequest(d *reach.Difference) result.Call {
 	if r.Scheme.IsTLS() {
 		call.SNI, call.ClientCert = call.Host, r.Certificate
 	}
-	if r.Source.External && r.Source.Address != calls.Caller {
+	if r.Source.External && r.Source.Address.IsValid() && r.Source.Address != calls.Caller {
 		call.Client = r.Source.Address.String()
 	}
 	if !r.Scheme.IsHTTP() {
