@@ -229,3 +229,26 @@ func TestSuggestKeepsDependenciesFromElsewhere(t *testing.T) {
 		})
 	}
 }
+
+func TestSuggestSkipsANamespaceWithUnknownPods(t *testing.T) {
+	database := customResource("postgresql.cnpg.io/v1", "Cluster", "data/orders", "instances: 2")
+	for name, c := range map[string]struct{ repository, traffic string }{
+		"chart": {repository: customResource("helm.toolkit.fluxcd.io/v2", "HelmRelease", "data/blog",
+			"chart: {spec: {chart: blog, sourceRef: {kind: HelmRepository, name: charts}}}")},
+		"observed": {database, "shop,web,orders-rw.data.svc.cluster.local\n"},
+		"routed": {repository: database + meshtest.Object("VirtualService", "data/orders",
+			"hosts: [orders-rw], http: [{route: [{destination: {host: orders-rw}}]}]")},
+	} {
+		repository, traffic := registryOnlyMesh+c.repository, filepath.Join(t.TempDir(), "traffic.csv")
+		if err := os.WriteFile(traffic, []byte("shop,web,cart.shop\n"+c.traffic), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, sidecars, notes := run(t, "suggest", "-f", manifestFile(t, repository), "--traffic", traffic, "--all", "-o", "yaml")
+		if !strings.Contains(sidecars, "namespace: shop") || strings.Contains(sidecars, "namespace: data") {
+			t.Errorf("%s: want a Sidecar for shop, but none for data:\n%s%s", name, sidecars, notes)
+		}
+		if status, output := diffManifests(t, repository, repository+"---\n"+sidecars, "--traffic", traffic); status != 0 {
+			t.Errorf("%s: diff exits with %d:\n%s", name, status, output)
+		}
+	}
+}

@@ -122,6 +122,9 @@ func keysElsewhere(r *release.Release) (keys []snapshot.Key) {
 	}
 	if !r.MayBeIstio() {
 		keys = append(keys, snapshot.Key{Kind: inventory.UnrenderedSource})
+		if r.HidesPods() {
+			keys = append(keys, snapshot.Key{Kind: inventory.UnrenderedSource, Namespace: r.Namespace, Name: r.Name})
+		}
 	}
 	if r.Rendered || r.MayBeIstio() {
 		return append(keys, snapshot.Key{Namespace: r.Namespace})

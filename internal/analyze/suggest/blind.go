@@ -3,6 +3,7 @@ package suggest
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -10,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 const revisionLabel = "istio.io/rev"
@@ -24,6 +26,41 @@ func (p *planner) blindSpot(clients []*client) string {
 		}
 	}
 	return ""
+}
+
+// missingPods names, by namespace, the owner of pods that are not in the input. The namespace's Sidecar would also apply to them,
+// so diff would be incomplete.
+func (p *planner) missingPods() needs {
+	owners := needs{}
+	if p.Traffic == nil || p.Force || p.snap.Running() {
+		return owners
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(p.snap.Elsewhere), snapshot.Key.Compare) {
+		if key.Kind == inventory.UnrenderedSource {
+			owners.add(key.Namespace, "Helm release "+key.Name)
+		}
+	}
+	for _, view := range p.views {
+		used := needs{}
+		for _, vs := range view.VirtualServices {
+			for _, host := range dependency.DestinationsOf(vs.Spec) {
+				used.add(host, "routed")
+			}
+		}
+		for _, r := range p.dependencies.All() {
+			if r.Kind == dependency.Observed && r.Undefined && p.clients[r.Client] != nil {
+				used.add(r.Host, r.Reason())
+			}
+		}
+		for _, host := range sortedKeys(used) {
+			service, assumed := inventory.AssumedBackend(p.snap, host)
+			isUnknown := view.ServicesByHost(host) == nil && p.network.MeshInventory().Host(host).Presence == inventory.Unknown
+			if (assumed || isUnknown) && host != dependency.APIServer(view) {
+				owners.add(p.index(view).NamespaceOf(host), "Service "+service.Name)
+			}
+		}
+	}
+	return owners
 }
 
 func unknownProvider(proxy *mesh.Proxy) string {

@@ -69,7 +69,7 @@ func (p *planner) drafts() ([]*draft, error) {
 		return p.canary()
 	}
 	var out []*draft
-	unmodeled := p.unmodeledSidecars()
+	unmodeled, missingPods := p.unmodeledSidecars(), p.missingPods()
 	for _, t := range p.targets {
 		d := p.newDraft(t, t.clients, t.needs)
 		d.addOnly = p.AddOnly
@@ -84,7 +84,12 @@ func (p *planner) drafts() ([]*draft, error) {
 			p.skip(refText(d.sidecar.Ref()), reason)
 			continue
 		}
-		if reason := p.blindSpot(t.clients); reason != "" {
+		reason := p.blindSpot(t.clients)
+		if reason == "" && missingPods.has(t.namespace) && !t.hasSelector() {
+			reason = "The Sidecar would also apply to the pods of " + missingPods[t.namespace] + ", which are not in the input. " +
+				"Use --on with a cluster snapshot, or specify --force."
+		}
+		if reason != "" {
 			changed, workloads = p.keepWildcards(d, reason), nil
 		}
 		out = append(out, p.withWorkloads(d, changed, workloads)...)

@@ -176,7 +176,7 @@ func (x *index) unknownPods(before *index, backends []*backend, scope string, wi
 	}
 	for _, r := range x.unrendered {
 		isSame := func(old release.Release) bool { return old.Namespace == scope && old.Name == r.Name }
-		if r.Namespace == scope && x.namespaces[scope] != nil && x.mayBeInMesh(scope) && r.Chart != "" && (!r.Partial || r.OmitsBackends) &&
+		if r.Namespace == scope && x.namespaces[scope] != nil && x.mayBeInMesh(scope) && r.HidesPods() &&
 			slices.ContainsFunc(before.unrendered, isSame) {
 			return "Helm release " + scope + "/" + r.Name + ", whose chart was not rendered"
 		}

@@ -33,6 +33,7 @@ const (
 	// A key with a namespace names the backend Service of a route without hosts.
 	ForeignRoute = "ForeignRoute"
 	// UnrenderedSource is the kind of a key without a name. It shows that a chart or source can add resources of any kind.
+	// A key with a name is a Helm release whose pods are missing.
 	UnrenderedSource = "UnrenderedSource"
 )
 

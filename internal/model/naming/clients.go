@@ -129,8 +129,7 @@ func findClients(m *mesh.Mesh) *clients {
 		for i := range cluster.Pods {
 			addWithoutProxy(&cluster.Pods[i])
 		}
-		for i := range cluster.Workloads {
-			w := &cluster.Workloads[i]
+		for _, w := range slices.Concat(cluster.Workloads, cluster.CustomWorkloads()) {
 			pod := snapshot.Pod{Owner: snapshot.OwnerRef{Kind: w.Kind, Name: w.Name}}
 			pod.Namespace, pod.Labels = w.Namespace, w.PodLabels
 			addWithoutProxy(&pod)

@@ -123,3 +123,13 @@ func TestAnnotationsAreWeak(t *testing.T) {
 		t.Errorf("got %+v", found)
 	}
 }
+
+func FuzzDisabledBlocks(f *testing.F) {
+	f.Add("a:\n  enabled: false\n  url: http://old")
+	f.Fuzz(func(t *testing.T, text string) {
+		const other = "b:\n  url: http://cart\n"
+		if got := withoutDisabledBlocks(text + "\n" + other); !strings.HasSuffix(got, other) {
+			t.Errorf("an enabled block was removed: %q", got)
+		}
+	})
+}

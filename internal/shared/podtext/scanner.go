@@ -37,7 +37,7 @@ var (
 	}
 	listedWords = []string{
 		"no_proxy", "noproxy", "nonproxy", "allow", "origin", "cors", "audience", "advertise", "redirect", "callback", "public",
-		"xmlns", "_scope", "entity_id",
+		"xmlns", "_scope", "_claim", "entity_id",
 	}
 	linkWords = []string{
 		"_link", "link_", "docs", "documentation", "help", "support", "homepage", "website", "logo", "terms", "privacy", "react_app_", "vite_",

@@ -75,3 +75,8 @@ func texts(value any) (out []string) {
 func (r *Release) MayBeIstio() bool {
 	return strings.Contains(r.Repository+r.Chart+r.Name, "istio") || slices.Contains([]string{"gateway", "ztunnel", "cni"}, r.Chart)
 }
+
+// HidesPods reports whether a chart probably runs pods that are not in the input.
+func (r *Release) HidesPods() bool {
+	return !r.Rendered && r.Chart != "" && (!r.Partial || r.OmitsBackends)
+}
