@@ -242,6 +242,9 @@ func (v *diffView) accepted() (changes []*acceptedChange) {
 	for i := range v.Gone {
 		add(v.Gone[i].Accepted, v.Gone[i].WorkloadName()+" runs without a proxy")
 	}
+	for _, w := range v.Unenrolled {
+		add(w.Accepted, w.Name+" leaves ambient mode")
+	}
 	for _, c := range changes {
 		c.results = distinct(c.results)
 	}

@@ -262,7 +262,7 @@ func proxyCounts(d *result.Diff) (counts statements) {
 		counts.state(fmt.Sprintf("%s of %s %s", withCommas(s.Changed), proxies, verb(s.Changed, "changes", "change")))
 	case s.Unknown > 0:
 		counts.state("no known difference for " + proxies)
-	case len(d.Calls) > 0 || changesSourceRanges(d) || memoryChangeText(s.Memory) != "":
+	case len(d.Calls) > 0 || s.WithoutProxy > 0 || changesSourceRanges(d) || memoryChangeText(s.Memory) != "":
 		counts.state("the configuration of " + proxies + " is unchanged")
 	default:
 		counts.state("no difference for " + proxies)

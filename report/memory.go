@@ -65,8 +65,9 @@ func memoryChangeText(m result.MemoryChange) string {
 	}
 	a := cmp.Or(m.Ambient, &result.AmbientChange{})
 	text := "Proxy memory: " + netChange(m.Total, a.Ztunnels.MemoryBytes, a, signedMemory)
-	if most.Bytes.Percent() >= 1 {
-		text += fmt.Sprintf("; %s grows most, from %s to %s", most.Workload, textui.Memory(most.Bytes.Base), textui.Memory(most.Bytes.Head))
+	before, after := textui.Memory(most.Bytes.Base), textui.Memory(most.Bytes.Head)
+	if most.Bytes.Percent() >= 1 && before != after {
+		text += fmt.Sprintf("; %s grows most, from %s to %s", most.Workload, before, after)
 	}
 	return text
 }

@@ -28,6 +28,11 @@ func (d *Diff) Unaccepted() *Diff {
 			workloads[gone.WorkloadName()] = true
 		}
 	}
+	for _, w := range d.Unenrolled {
+		if w.Accepted != nil {
+			open.Summary.WithoutProxy--
+		}
+	}
 	open.Summary.WithoutProxy -= len(workloads)
 	return &open
 }

@@ -23,6 +23,8 @@ type Diff struct {
 	Access []AccessChange `json:"access,omitempty"`
 	// The reason that requests were not traced, if they were not.
 	NotJudged string `json:"notJudged,omitempty"`
+	// Workloads that leave ambient mode and get no sidecar.
+	Unenrolled []UnenrolledWorkload `json:"unenrolled,omitempty"`
 	// New and fixed lint findings.
 	Findings  FindingChanges `json:"findings,omitzero"`
 	Groups    []DiffGroup    `json:"groups"`         // changed proxies that exist in both meshes
@@ -57,6 +59,12 @@ type Diff struct {
 type DiffSide struct {
 	Label string   `json:"label"` // the path or Git revision, as specified on the command line
 	Mesh  MeshInfo `json:"mesh"`
+}
+
+// UnenrolledWorkload is a workload that leaves ambient mode and gets no sidecar.
+type UnenrolledWorkload struct {
+	Name     string      `json:"name"`               // NAMESPACE/NAME
+	Accepted *Acceptance `json:"accepted,omitempty"` // set if the change is accepted as intended
 }
 
 // DiffSummary counts the changes. Added and removed proxies are included only in their own counts and in the totals.

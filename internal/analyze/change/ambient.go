@@ -84,6 +84,9 @@ func countUnenrolled(d *result.Diff, base, head *dataplane.Network, selected sel
 	if names = slices.Compact(names); len(names) == 0 {
 		return
 	}
+	for _, name := range names {
+		d.Unenrolled = append(d.Unenrolled, result.UnenrolledWorkload{Name: name})
+	}
 	const maxNames = 5
 	list := strings.Join(names[:min(len(names), maxNames)], ", ")
 	if len(names) > maxNames {

@@ -62,6 +62,9 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 			gone.Accepted = cover(withoutProxy, func(e *entry) bool { return matchesClient(e.name.Text, gone.WorkloadName()) })
 		}
 	}
+	for i, w := range d.Unenrolled {
+		d.Unenrolled[i].Accepted = cover(withoutProxy, func(e *entry) bool { return matchesClient(e.name.Text, w.Name) })
+	}
 	for _, e := range all {
 		if !e.used {
 			unused = append(unused, result.Warning{Source: e.acceptance.Source, Text: fmt.Sprintf(

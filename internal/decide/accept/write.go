@@ -45,6 +45,11 @@ func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths 
 			added.WithoutProxy = append(added.WithoutProxy, Name{Text: gone.WorkloadName()})
 		}
 	}
+	for _, w := range d.Unenrolled {
+		if w.Accepted == nil {
+			added.WithoutProxy = append(added.WithoutProxy, Name{Text: w.Name})
+		}
+	}
 	added.subtract(f)
 	f.Requests, f.Unanalyzed = append(f.Requests, added.Requests...), append(f.Unanalyzed, added.Unanalyzed...)
 	f.WithoutProxy = append(f.WithoutProxy, added.WithoutProxy...)
