@@ -34,6 +34,7 @@ type Assigned struct {
 	services map[target]string
 	pods     map[podSlot]string
 	entries  map[entryHost][2]string // IPv4, IPv6
+	reserved []string
 
 	routeLabels map[string]map[string]string // by namespace
 }
@@ -66,3 +67,6 @@ func (a *Assigned) Pod(kind, namespace, name string, number int, address string)
 func (a *Assigned) Service(namespace, name, address string) {
 	a.services[target{"Service", namespace, name}] = address
 }
+
+// Reserve keeps new pods from getting these addresses.
+func (a *Assigned) Reserve(addresses ...string) { a.reserved = append(a.reserved, addresses...) }

@@ -96,6 +96,9 @@ func (c *completer) pods() {
 	for _, ip := range c.assigned.pods {
 		ips.use(ip)
 	}
+	for _, ip := range c.assigned.reserved {
+		ips.use(ip)
+	}
 	names := make(map[target]bool, len(c.podItems))
 	for _, p := range c.podItems {
 		names[target{"Pod", p.obj.Namespace, p.obj.Name}] = true

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/overlay"
@@ -43,10 +44,22 @@ func (c *comparison) addIdleClients(base, head *Mesh) {
 	if len(jobs) == 0 {
 		return
 	}
+	addresses := unusedAddresses(base, head)
 	for _, m := range []*Mesh{base, head} {
 		m.Snapshot = overlay.RunCronJobs(m.Snapshot, jobs,
-			overlay.Options{Overrides: m.Snapshot.Overrides, Inject: c.inject, Assigned: c.assigned})
+			overlay.Options{Overrides: m.Snapshot.Overrides, Inject: c.inject, Assigned: addresses})
 	}
+}
+
+// unusedAddresses gives a pod that is added to several meshes the same address in each, which none of them uses yet.
+func unusedAddresses(meshes ...*Mesh) *complete.Assigned {
+	addresses := complete.NewAssigned()
+	for _, m := range meshes {
+		for i := range m.Snapshot.Pods {
+			addresses.Reserve(m.Snapshot.Pods[i].IPs...)
+		}
+	}
+	return addresses
 }
 
 func (m *Mesh) addUncheckedClient(w *snapshot.Workload, blocks bool, reason string) {

@@ -3,8 +3,10 @@ package input
 import (
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // addCustomClients gives the pod templates of custom resources a pod in both meshes, so that their requests are compared.
@@ -16,8 +18,18 @@ func (c *comparison) addCustomClients(base, head *Mesh) {
 	if len(before)+len(after) == 0 {
 		return
 	}
-	base.Snapshot = c.runClients(base.Snapshot, slices.Concat(before, assumedIn(base.Snapshot, after)))
-	head.Snapshot = c.runClients(head.Snapshot, slices.Concat(after, assumedIn(head.Snapshot, before)))
+	selectors, unchecked := slices.Concat(unmatchedSelectors(base.Snapshot), unmatchedSelectors(head.Snapshot)), map[snapshot.Key]bool{}
+	for _, w := range slices.Concat(after, before) {
+		if !unchecked[w.Key()] && dependsOnOperatorLabels(&w, selectors) {
+			unchecked[w.Key()] = true
+			head.addUncheckedClient(&w, false, "a NetworkPolicy or Sidecar might select labels that the operator adds to its pods")
+		}
+	}
+	isUnchecked := func(w snapshot.Workload) bool { return unchecked[w.Key()] }
+	before, after = slices.DeleteFunc(before, isUnchecked), slices.DeleteFunc(after, isUnchecked)
+	addresses := unusedAddresses(base, head)
+	base.Snapshot = c.runClients(base.Snapshot, slices.Concat(before, assumedIn(base.Snapshot, after)), addresses)
+	head.Snapshot = c.runClients(head.Snapshot, slices.Concat(after, assumedIn(head.Snapshot, before)), addresses)
 }
 
 // assumedIn returns the workloads of the other mesh for a mesh whose custom resources were not read.
@@ -27,7 +39,7 @@ func assumedIn(s *snapshot.Snapshot, others []snapshot.Workload) []snapshot.Work
 	}
 	others = slices.Clone(others)
 	for i := range others {
-		if others[i].Kind == "Service.serving.knative.dev" { // the Deployments of its revisions show which hosts it names today
+		if others[i].Kind == inventory.KnativeService { // the Deployments of its revisions show which hosts it names today
 			others[i].Mentions = nil
 		}
 	}
@@ -35,7 +47,7 @@ func assumedIn(s *snapshot.Snapshot, others []snapshot.Workload) []snapshot.Work
 }
 
 // runClients adds the first workload with each key to a copy of a mesh, with a pod that never becomes an endpoint.
-func (c *comparison) runClients(s *snapshot.Snapshot, workloads []snapshot.Workload) *snapshot.Snapshot {
+func (c *comparison) runClients(s *snapshot.Snapshot, workloads []snapshot.Workload, addresses *complete.Assigned) *snapshot.Snapshot {
 	extended, added := *s, map[snapshot.Key]bool{}
 	extended.Workloads = slices.Clone(s.Workloads)
 	for _, w := range workloads {
@@ -45,7 +57,7 @@ func (c *comparison) runClients(s *snapshot.Snapshot, workloads []snapshot.Workl
 		}
 	}
 	slices.SortFunc(extended.Workloads, func(a, b snapshot.Workload) int { return a.Key().Compare(b.Key()) })
-	out := overlay.RunCronJobs(&extended, added, overlay.Options{Overrides: s.Overrides, Inject: c.inject, Assigned: c.assigned})
+	out := overlay.RunCronJobs(&extended, added, overlay.Options{Overrides: s.Overrides, Inject: c.inject, Assigned: addresses})
 	out.Gaps = s.Gaps
 	return out
 }

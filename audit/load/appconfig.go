@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -9,26 +10,26 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
-
-// ownerLabels are the pod labels that controllers set to the name of their resource.
-var ownerLabels = map[string]string{knativeService: "serving.knative.dev/service", "ScaledJob.keda.sh": "scaledjob.keda.sh/name"}
 
 // addAppConfig records the pod templates in the spec of a custom resource, and the qualified names in its other fields.
 // The schema of those fields is unknown, so their names are weak.
 func (out *parsed) addAppConfig(gk groupKind, namespace, name string, root *yaml.Node) {
 	config := snapshot.AppConfig{Object: result.Ref{Kind: kindName(gk), Namespace: namespace, Name: name, Source: out.source(root.Line)}}
 	hosts := map[string]bool{}
-	var visit func(*yaml.Node)
-	visit = func(node *yaml.Node) {
+	var visit func(*yaml.Node, string)
+	visit = func(node *yaml.Node, role string) {
 		if template := podTemplateIn(node); template != nil && renderers[gk] == "" {
-			if label := ownerLabels[config.Object.Kind]; label != "" {
+			if label := inventory.OwnerLabels[config.Object.Kind]; label != "" {
 				metav1.SetMetaDataLabel(&template.ObjectMeta, label, name)
 			}
+			template.Name = role
 			config.AddPodTemplate(template)
 			return
 		}
@@ -37,17 +38,34 @@ func (out *parsed) addAppConfig(gk groupKind, namespace, name string, root *yaml
 				hosts[host] = true
 			}
 		}
-		for _, child := range node.Content {
-			visit(child)
+		for i, child := range node.Content {
+			visit(child, cmp.Or(roleOf(node, i), role))
 		}
 	}
 	if spec := valueOf(root, "spec"); spec != nil {
-		visit(spec)
+		visit(spec, "")
 	}
 	for _, host := range slices.Sorted(maps.Keys(hosts)) {
 		config.Addresses = append(config.Addresses, snapshot.Address{Host: strings.Clone(host), Weak: true})
 	}
 	out.appConfigs = append(out.appConfigs, config)
+}
+
+// roleOf returns the key or name of a node's child, which tells a resource's pod templates apart in any order. It can be empty.
+func roleOf(parent *yaml.Node, child int) string {
+	node := parent.Content[child]
+	if node.Kind != yaml.MappingNode {
+		return ""
+	}
+	name := cmp.Or(valueOf(node, "name"), valueOf(node, "groupName"), &yaml.Node{})
+	if parent.Kind == yaml.MappingNode && child%2 == 1 {
+		name = parent.Content[child-1]
+	}
+	role := strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(name.Value), "spec"), "template")
+	if role == "pod" || len(validation.IsDNS1123Label(role)) > 0 {
+		return ""
+	}
+	return strings.Clone(role)
 }
 
 // podTemplateIn returns nil unless a node is a complete pod template. A container without an image only patches an operator's

@@ -42,7 +42,7 @@ type ConfigMapUse struct{ Name, Key string }
 type AppConfig struct {
 	Object    result.Ref
 	Addresses []Address
-	// PodTemplates are those of a custom resource. Their addresses are in their Mentions.
+	// PodTemplates are those of a custom resource. Their addresses are in their Mentions, and their names are roles, such as "worker".
 	PodTemplates []Pod
 	// NginxUpstreams are the destinations of proxy_pass directives that use the default HTTP version,
 	// unless another ConfigMap of the pod has SetsNginxHTTPVersion.
@@ -61,15 +61,20 @@ func (c *AppConfig) AddPodTemplate(t *corev1.PodTemplateSpec) {
 }
 
 // CustomWorkloads returns a workload without replicas for each pod template in a custom resource, such as a Knative Service.
-// The second template of a resource is called NAME-2. Workloads that a comparison has added to the table are omitted.
+// Several templates of one resource are called NAME-ROLE. Workloads that a comparison has added to the table are omitted.
 func (s *Snapshot) CustomWorkloads() (list []Workload) {
 	for i := range s.AppConfigs {
-		config := &s.AppConfigs[i]
+		config, roles := &s.AppConfigs[i], map[string]int{}
 		for j := range config.PodTemplates {
-			template, ref := &config.PodTemplates[j], config.Object
-			if j > 0 {
-				ref.Name += "-" + strconv.Itoa(j+1)
+			template, ref := new(config.PodTemplates[j]), config.Object
+			if len(config.PodTemplates) > 1 && template.Name != "" {
+				ref.Name += "-" + template.Name
 			}
+			roles[template.Name]++
+			if number := roles[template.Name]; number > 1 {
+				ref.Name += "-" + strconv.Itoa(number)
+			}
+			template.Name = ""
 			list = append(list, Workload{
 				Meta:      Meta{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name, Source: ref.Source},
 				PodLabels: template.Labels, Template: template, Mentions: template.Mentions,

@@ -179,8 +179,8 @@ func TestRevisionsAreOneApplication(t *testing.T) {
 func TestNewlyNamed(t *testing.T) {
 	web := func(value string) *snapshot.Snapshot { return read(t, deployment("shop/web", env(value))) }
 	const url = "http://ledger.billing"
-	old := web("")
-	old.MentionsUnread = true
+	old, overlaid := web(""), web(url)
+	old.MentionsUnread, overlaid.MentionsUnread = true, true
 	for name, c := range map[string]struct {
 		base, head *snapshot.Snapshot
 		want       int
@@ -192,6 +192,7 @@ func TestNewlyNamed(t *testing.T) {
 		"next revision":    {web(url), read(t, deployment("shop/web-v2", env(url))), 0},
 		"not stored":       {stored(t, web("https://a.example http://b")), web("https://a.example http://b"), 0},
 		"earlier snapshot": {old, web(url), 0},
+		"manifests on it":  {overlaid, web(url + ":81"), 1},
 	} {
 		if got := NewlyNamed(indexOf(c.base), indexOf(c.head)); len(got) != c.want {
 			t.Errorf("%s: got %q", name, got)

@@ -45,14 +45,14 @@ func NewlyNamed(base, head *Index) []Record {
 // MayOmit reports whether this mesh's workload might name a host of another revision without the index showing it.
 // Snapshot files store only the names that match a service, or none, and ConfigMaps are not read from a cluster.
 func (x *Index) MayOmit(r Record) bool {
-	snap := x.mesh.Snapshot.In(r.Source.Cluster)
+	snap, client := x.mesh.Snapshot.In(r.Source.Cluster), x.workloads().byClient[r.Client]
 	switch {
-	case x.workloads().byClient[r.Client] == nil:
+	case client == nil:
 		return false
-	case snap.MentionsUnread, len(x.mesh.Views) == 0:
+	case snap.MentionsUnread && len(client.specs) == 0, len(x.mesh.Views) == 0: // manifests can add specs to an older snapshot
 		return true
 	case r.Kind == ConfigMap && findConfigMap(snap, r.Source.Namespace, r.Source.Name) == nil:
-		return snap.Running()
+		return snap.Running() || snap.MentionsUnread
 	}
 	isService := x.Hosts(x.mesh.Views[0]).ServiceName(r.Name) != "" || r.Scheme != "" && !strings.Contains(r.Name, ".")
 	return snap.MentionsFiltered && !isService && len(x.names.Resolve(r.Name, r.Client.Namespace)) == 0

@@ -37,6 +37,12 @@ const (
 	UnrenderedSource = "UnrenderedSource"
 )
 
+// KnativeService is the kind of a resource for which Knative creates pods, and a Service with the same name.
+const KnativeService = "Service.serving.knative.dev"
+
+// OwnerLabels are the pod labels that controllers set to the name of their custom resource, by kind.
+var OwnerLabels = map[string]string{KnativeService: "serving.knative.dev/service", "ScaledJob.keda.sh": "scaledjob.keda.sh/name"}
+
 // Answer is the result of a lookup.
 type Answer struct {
 	Presence Presence
@@ -161,6 +167,9 @@ func (inv *Inventory) HasUnrenderedSource() bool {
 
 // MayBeCreated reports whether an operator or unrendered release in the manifests can create a resource, even if a cluster lacks it today.
 func (inv *Inventory) MayBeCreated(key snapshot.Key) bool {
+	if key.Kind == "Service" && inv.elsewhere[snapshot.Key{Kind: KnativeService, Namespace: key.Namespace, Name: key.Name}] {
+		return true
+	}
 	return inv.elsewhere[snapshot.Key{Namespace: key.Namespace}] && !inv.mistyped(key) && !inv.addedOrDeleted(key)
 }
 
