@@ -1,6 +1,8 @@
 package plugin_test
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -63,6 +65,29 @@ func TestAcceptLeavingAmbientMode(t *testing.T) {
 	}{{nil, 1, "without a proxy"}, {[]string{"--accept", "Intended"}, 0, ""}, {nil, 0, "shop/worker leaves ambient mode"}} {
 		if status, stdout, stderr := run(t, append(check, step.args...)...); status != step.status || !strings.Contains(stdout, step.want) {
 			t.Fatalf("exit status %d, want %d and %q\n%s%s", status, step.status, step.want, stdout, stderr)
+		}
+	}
+}
+
+// The messages are those of release 6b97970a.
+func TestStoredAcceptanceCoversTheCustomClientsThatItNames(t *testing.T) {
+	const account = "'The change breaks requests from service account shop/NAME, which is listed in an AuthorizationPolicy. " +
+		"No pod in the input uses this service account, but an operator or an unrendered release might create it.'"
+	const service = "{name: Sidecar/shop/default, message: 'This policy changed and may apply to the pods of Knative Service shop/NAME, " +
+		"which are not analyzed.'}"
+	before, accepted := registryOnlyMesh+workerKinds["Knative"](""), t.TempDir()
+	after := before + meshtest.Object("Sidecar", "shop/default", "egress: [{hosts: [./*, ops/*]}]")
+	for _, entry := range []string{account, service} {
+		for name, want := range map[string]int{"worker": 0, "worker-b": 1} {
+			text := "apiVersion: mesh-audit/v1alpha1\nkind: AcceptedChange\nreason: Closed.\n" +
+				"requests: [{host: stock.data.svc.cluster.local, from: [shop/cart, shop/web]}]\n" +
+				"unanalyzed: [" + strings.Replace(entry, "NAME", name, 1) + "]\n"
+			if err := os.WriteFile(filepath.Join(accepted, "a.yaml"), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if status, output := diffManifests(t, before, after, "--accepted", accepted); status != want {
+				t.Errorf("%s\nexit status %d, want %d\n%s", text, status, want, output)
+			}
 		}
 	}
 }

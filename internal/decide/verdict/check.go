@@ -84,6 +84,9 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	}
 	c.outside = sides.Rendering.Outside
 	o.Accepted = accept.Upgrade(o.Accepted, sides.Rendering.Replacements, o.Paths)
+	if head.Snapshot != nil {
+		o.Accepted = accept.UpgradeClients(o.Accepted, head.Snapshot.Workloads)
+	}
 	o.Select, err = r.selectProxies(base, head)
 	if err != nil {
 		return nil, err
