@@ -15,10 +15,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/migrate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -124,29 +124,8 @@ func Read(r io.Reader) (*Mesh, error) {
 	if _, err := in.ReadByte(); !errors.Is(err, io.EOF) {
 		return nil, damaged(errors.New("unexpected data at the end of the file"))
 	}
-	if c.format < 12 {
-		migrateGapCodes(m.Snapshot)
-	}
-	if c.format < 9 {
-		migrateAmbient(m.Snapshot)
-	}
-	if c.format < 3 {
-		m.Snapshot.Gaps = append(m.Snapshot.Gaps, missingRoutes(m.Snapshot)...)
-	}
+	migrate.Snapshot(m.Snapshot, c.format)
 	return m, nil
-}
-
-// missingRoutes reports the Gateway API and Ingress resources of which formats 1 and 2 stored only the name.
-func missingRoutes(s *snapshot.Snapshot) (gaps []result.Gap) {
-	for i := range s.Unmodelled {
-		if o := &s.Unmodelled[i]; strings.HasSuffix(o.Kind, "networking.k8s.io") && !strings.Contains(o.Kind, "Class.") {
-			gaps = append(gaps, result.Gap{
-				Kind: result.Unmodelled, Blocks: result.BlocksAll, Code: "snapshot-without-spec", Object: o.Ref(),
-				Text: "this snapshot is from an earlier mesh-audit release, which did not save the resource's spec. Take a new snapshot",
-			})
-		}
-	}
-	return gaps
 }
 
 // counter counts the bytes that are read, and fails where there are too many.
