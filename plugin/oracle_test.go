@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -64,8 +65,8 @@ func TestOracle(t *testing.T) {
 }
 
 func isLaterSeedOfOlderIstio(id string) bool {
-	version, seed, _ := strings.Cut(id, "/seed-")
-	return version < "1.31" && seed > "0020"
+	seed, err := strconv.Atoi(id[strings.LastIndex(id, "-")+1:])
+	return err == nil && id < "1.31" && seed > 6
 }
 
 // TestRegressions does so for small meshes that were once predicted wrongly, and

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 const bigPod = `%[2]sapiVersion: v1
@@ -29,10 +30,14 @@ const bigPod = `%[2]sapiVersion: v1
 %[1]s    - containerPort: 8080
 `
 
-// A file of 100 MB is read, whether it is a stream of documents or one list.
-func TestFileOf100MB(t *testing.T) {
+// A large file is read, whether it is a stream of documents or one list.
+func TestLargeFile(t *testing.T) {
 	if testing.Short() {
-		t.Skip("reads 200 MB")
+		t.Skip("reads up to 200 MB")
+	}
+	size := 10 << 20
+	if meshtest.Thorough() {
+		size = 100 << 20
 	}
 	filler := bytes.Repeat([]byte("x"), 2000)
 	for name, form := range map[string]struct{ head, indent, first string }{
@@ -43,7 +48,7 @@ func TestFileOf100MB(t *testing.T) {
 			var text bytes.Buffer
 			text.WriteString(form.head)
 			n := 0
-			for ; text.Len() < 100<<20; n++ {
+			for ; text.Len() < size; n++ {
 				fmt.Fprintf(&text, bigPod, form.indent, form.first, n, filler)
 			}
 			file := filepath.Join(t.TempDir(), "big.yaml")

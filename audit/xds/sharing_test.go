@@ -50,7 +50,7 @@ func TestSharing(t *testing.T) {
 }
 
 // TestSharingOfPods changes each field of a small mesh, and gives one replica of
-// each workload whatever the model reads of pods.
+// each workload whatever the model reads of pods. Only a thorough run tries all of these changes.
 func TestSharingOfPods(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("testdata/sharing.yaml")
@@ -65,7 +65,11 @@ func TestSharingOfPods(t *testing.T) {
 	snap := read.Snapshot()
 	compareSharing(t, snap, "as it is")
 	list := sites(snap)
-	for i := 0; i < len(list); i += 10 {
+	stride := 7 // odd, because podSites lists its changes in groups of two and four
+	if meshtest.Thorough() {
+		stride = 1
+	}
+	for i := 0; i < len(list); i += 10 * stride {
 		compareChanged(t, snap, list[i:i+1])
 	}
 	var owners []snapshot.OwnerRef
@@ -76,7 +80,8 @@ func TestSharingOfPods(t *testing.T) {
 			replicas = append(replicas, podSites(t, snap, i))
 		}
 	}
-	for i, first := range replicas[0] {
+	for i := 0; i < len(replicas[0]); i += stride {
+		first := replicas[0][i]
 		var undos []func()
 		for _, changes := range replicas {
 			undos = append(undos, changes[i].apply())

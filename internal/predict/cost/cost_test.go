@@ -72,7 +72,7 @@ func extras(n int) []string {
 
 func TestRemovingLargestResourceSavesItsCharge(t *testing.T) {
 	kinds := map[string]bool{}
-	for seed := range 120 {
+	for seed := range int(meshtest.Seeds(40, 120)) {
 		random := meshtest.NewRandom(uint64(seed))
 		if seed%3 == 2 {
 			random = meshtest.NewRandomAmbient(uint64(seed))
