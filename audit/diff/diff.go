@@ -280,7 +280,14 @@ func (c *comparer) audience(known map[string]int, ids map[int]string, pairs []in
 func compareChanges(x, y *result.Change) int {
 	kind := func(c *result.Change) int { return slices.Index(result.ChangeKinds, c.Kind) }
 	xdsType := func(c *result.Change) int { return slices.Index(result.Types, c.Type) }
-	return cmp.Or(cmp.Compare(kind(x), kind(y)), cmp.Compare(x.Service, y.Service), cmp.Compare(xdsType(x), xdsType(y)),
-		cmp.Compare(x.Resource, y.Resource), cmp.Compare(text(x.Part), text(y.Part)), cmp.Compare(x.To, y.To),
-		slices.Compare(x.Inputs, y.Inputs), compareParts(x.Before, y.Before), compareParts(x.After, y.After))
+	// cmp.Or evaluates every argument, so the cheap keys are compared first.
+	if order := cmp.Or(cmp.Compare(kind(x), kind(y)), cmp.Compare(x.Service, y.Service)); order != 0 {
+		return order
+	}
+	order := cmp.Or(cmp.Compare(xdsType(x), xdsType(y)), cmp.Compare(x.Resource, y.Resource),
+		cmp.Compare(text(x.Part), text(y.Part)), cmp.Compare(x.To, y.To), slices.Compare(x.Inputs, y.Inputs))
+	if order != 0 {
+		return order
+	}
+	return cmp.Or(compareParts(x.Before, y.Before), compareParts(x.After, y.After))
 }
