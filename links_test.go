@@ -37,7 +37,12 @@ func anchors(markdown string) (ids []string) {
 // links returns the local targets that a file refers to, as paths from the repository root.
 func links(file, text string) (targets []string) {
 	if path.Ext(file) != ".md" {
-		return docsPath.FindAllString(text, -1)
+		for line := range strings.Lines(text) {
+			if strings.Contains(line, "docs/") { // much faster than the expression
+				targets = append(targets, docsPath.FindAllString(line, -1)...)
+			}
+		}
+		return targets
 	}
 	prose := inlineCode.ReplaceAllString(fencedCode.ReplaceAllString(text, ""), "")
 	for _, m := range linkTarget.FindAllStringSubmatch(prose, -1) {

@@ -1,6 +1,7 @@
 package plugin_test
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -319,7 +320,7 @@ func TestDiffMeaning(t *testing.T) {
 				}
 			}
 			oneOnly(t, out)
-			there, back := diffJSON(t, statusOf(t, base, head), "--base", base, "--head", head), diffJSON(t, statusOf(t, head, base), "--base", head, "--head", base)
+			there, back := diffBetween(t, base, head), diffBetween(t, head, base)
 			if x, y := outline(there, false), outline(back, true); !slices.Equal(x, y) {
 				t.Errorf("there\n%s\nback\n%s", strings.Join(x, "\n"), strings.Join(y, "\n"))
 			}
@@ -330,10 +331,15 @@ func TestDiffMeaning(t *testing.T) {
 	}
 }
 
-func statusOf(t *testing.T, base, head string) int {
+// diffBetween returns the report of a comparison, whether or not it finds a difference.
+func diffBetween(t *testing.T, base, head string) *result.Diff {
 	t.Helper()
-	status, _, _ := run(t, "diff", "--base", base, "--head", head, "-o", "json")
-	return status
+	status, out, errs := run(t, "diff", "--base", base, "--head", head, "-o", "json")
+	d := &result.Diff{}
+	if err := json.Unmarshal([]byte(out), d); err != nil {
+		t.Fatalf("exit code %d: %v\n%s", status, err, errs)
+	}
+	return d
 }
 
 // oneOnly checks that nothing that tells of a change stands twice in a section.

@@ -46,7 +46,7 @@ func TestOracle(t *testing.T) {
 	for _, file := range files {
 		name := strings.TrimSuffix(file, ".json.gz")
 		id := strings.TrimPrefix(filepath.ToSlash(name), "../testdata/oracle/")
-		if !meshtest.Thorough() && isLaterSeedOfOlderIstio(id) {
+		if !meshtest.Thorough() && isLaterSeed(id) {
 			continue
 		}
 		t.Run(id, func(t *testing.T) {
@@ -64,9 +64,17 @@ func TestOracle(t *testing.T) {
 	}
 }
 
-func isLaterSeedOfOlderIstio(id string) bool {
+// isLaterSeed reports whether a recording is one of the random meshes that only thorough runs compare.
+func isLaterSeed(id string) bool {
 	seed, err := strconv.Atoi(id[strings.LastIndex(id, "-")+1:])
-	return err == nil && id < "1.31" && seed > 6
+	if err != nil {
+		return false
+	}
+	if id < "1.31" {
+		return seed > 6
+	}
+	// Each series of seeds starts at a multiple of 1,000. The few waypoint meshes are always compared.
+	return seed%1000 > 12 && !strings.Contains(id, "waypoints")
 }
 
 // TestRegressions does so for small meshes that were once predicted wrongly, and

@@ -14,6 +14,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 
@@ -90,10 +91,16 @@ func checkUnscopedMesh(t *testing.T, namespaces, services, wantSidecars int, wan
 	saved := 100 * float64(r.Selected.Saving.Bytes) / float64(r.Bytes)
 	t.Logf("%d Sidecars save %.1f%% with %d client-host pairs", len(r.Proposals), saved, r.Traffic.Pairs)
 	if saved < wantPercent || len(r.Proposals) != wantSidecars || r.Selected.Saving.IstiodMemory <= 0 {
-		t.Errorf("want %d Sidecars that save %v%% and some memory, got %+v", wantSidecars, wantPercent, r.Selected)
+		t.Fatalf("want %d Sidecars that save %v%% and some memory, got %+v", wantSidecars, wantPercent, r.Selected)
 	}
-	sidecars := savedAs(t, "sidecars.yaml", stdoutOf(t, "suggest", "-f", mesh, "--traffic", traffic, "--all", "-o", "yaml"))
-	stdoutOf(t, "diff", "--on", mesh, "-f", sidecars, "--traffic", traffic, "--fail-on", "lost")
+	manifests := stdoutOf(t, "suggest", "-f", mesh, "--traffic", traffic, "--all", "-o", "yaml")
+	sidecars := savedAs(t, "sidecars.yaml", manifests)
+	checked := sidecars
+	if !meshtest.Thorough() { // The time that diff takes grows with the number of Sidecars.
+		sample := bytes.SplitAfter(manifests, []byte("\n---\n"))[:wantSidecars/10]
+		checked = savedAs(t, "sample.yaml", bytes.Join(sample, nil))
+	}
+	stdoutOf(t, "diff", "--on", mesh, "-f", checked, "--traffic", traffic, "--fail-on", "lost")
 	again := suggestJSON(t, "-f", mesh, "-f", sidecars, "--traffic", traffic, "--all")
 	if len(again.Proposals)+len(again.Notes) > 0 || again.Bytes != r.Bytes-r.Selected.Saving.Bytes {
 		t.Errorf("after applying: %d bytes, %+v, %+v", again.Bytes, again.Proposals, again.Notes)

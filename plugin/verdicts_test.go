@@ -57,8 +57,10 @@ func commitAll(t testing.TB, revisions ...repository) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	git := func(args ...string) {
-		identity := []string{"-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"}
-		if out, err := exec.Command("git", append(identity, args...)...).CombinedOutput(); err != nil {
+		config := []string{
+			"-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "-c", "maintenance.auto=false",
+		}
+		if out, err := exec.Command("git", append(config, args...)...).CombinedOutput(); err != nil {
 			t.Fatalf("git %v: %v\n%s", args, err, out)
 		}
 	}
