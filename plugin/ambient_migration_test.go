@@ -222,10 +222,11 @@ func (c *ambientChange) checkDiff(t *testing.T, flags ...string) {
 	}
 }
 
-func reportOf[R any](t *testing.T, command string) *R {
+// reportOf returns the JSON report of a command, whatever its exit code. Only args may contain spaces within an argument.
+func reportOf[R any](t *testing.T, command string, args ...string) *R {
 	t.Helper()
 	report := new(R)
-	_, out, errs := run(t, strings.Fields(command+" -o json")...)
+	_, out, errs := run(t, append(strings.Fields(command+" -o json"), args...)...)
 	if err := json.Unmarshal([]byte(out), report); err != nil {
 		t.Fatal(err, errs)
 	}

@@ -1,7 +1,6 @@
 package plugin_test
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -320,7 +319,8 @@ func TestDiffMeaning(t *testing.T) {
 				}
 			}
 			oneOnly(t, out)
-			there, back := diffBetween(t, base, head), diffBetween(t, head, base)
+			there := reportOf[result.Diff](t, "diff", "--base", base, "--head", head)
+			back := reportOf[result.Diff](t, "diff", "--base", head, "--head", base)
 			if x, y := outline(there, false), outline(back, true); !slices.Equal(x, y) {
 				t.Errorf("there\n%s\nback\n%s", strings.Join(x, "\n"), strings.Join(y, "\n"))
 			}
@@ -329,17 +329,6 @@ func TestDiffMeaning(t *testing.T) {
 			}
 		})
 	}
-}
-
-// diffBetween returns the report of a comparison, whether or not it finds a difference.
-func diffBetween(t *testing.T, base, head string) *result.Diff {
-	t.Helper()
-	status, out, errs := run(t, "diff", "--base", base, "--head", head, "-o", "json")
-	d := &result.Diff{}
-	if err := json.Unmarshal([]byte(out), d); err != nil {
-		t.Fatalf("exit code %d: %v\n%s", status, err, errs)
-	}
-	return d
 }
 
 // oneOnly checks that nothing that tells of a change stands twice in a section.
