@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -159,6 +158,12 @@ func (f *suggestFlags) resolveCanary(in *input.Mesh) error {
 }
 
 func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
+	if f.update != "" {
+		f.File, err = suggest.ReadFile(f.update)
+		if err != nil {
+			return usageError("--update: %w", err)
+		}
+	}
 	f.Traffic, err = f.readTraffic(g)
 	if err != nil {
 		return err
@@ -234,19 +239,15 @@ func generatedFile(in *input.Mesh) string {
 }
 
 func (f *suggestFlags) updateFile(g *global, r *suggest.Report) error {
-	old, err := userfile.Read(f.update, userfile.Data)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return usageError("--update: %w", err)
-	}
-	text, err := r.Update(f.update, string(old))
+	text, err := f.File.Update(r)
 	if err != nil {
 		return usageError("--update: %w", err)
 	}
-	if len(r.Proposals) == 0 || text == string(old) {
+	if len(r.Proposals) == 0 {
 		g.notef("%s needs no change.", f.update)
 		return nil
 	}
-	if err := userfile.WriteBytes(f.update, []byte(text), 0o644); err != nil {
+	if err := userfile.WriteBytes(f.update, text, 0o644); err != nil {
 		return unreadError(fmt.Errorf("--update: %w", err))
 	}
 	for i := range r.Proposals {

@@ -27,6 +27,8 @@ type Options struct {
 	Traffic *traffic.Seen // nil: use declared dependencies only
 	// Manifests supply the annotations of existing Sidecars, which a snapshot omits.
 	Manifests []runtime.Object
+	// File has the Sidecars to update. They replace those of the input.
+	File *File
 
 	Namespace    string // propose for this namespace only
 	Canary       string // propose for this workload only, as "name" or "kind/name"
@@ -81,6 +83,10 @@ func (o *Options) auditOptions() audit.Options {
 // Run computes and verifies the proposals. It fails if the traffic data is unfit as evidence,
 // or if the options select no sidecar proxy.
 func Run(snap *snapshot.Snapshot, o Options) (*Report, error) {
+	snap, warnings, err := o.File.overlay(snap)
+	if err != nil {
+		return nil, err
+	}
 	options := o.auditOptions()
 	options.Costs = true
 	current, err := audit.Compute(snap, options)
@@ -88,6 +94,7 @@ func Run(snap *snapshot.Snapshot, o Options) (*Report, error) {
 		return nil, err
 	}
 	p := newPlanner(current, current.Mesh().Clusters[0], o)
+	p.report.Warnings = append(p.report.Warnings, warnings...)
 	if err := p.checkClusters(); err != nil {
 		return nil, err
 	}

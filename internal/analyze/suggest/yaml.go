@@ -11,6 +11,7 @@ import (
 	kyaml "sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/yamledit"
 )
 
 const (
@@ -85,14 +86,14 @@ func (p *Proposal) YAML() (string, error) {
 		return "", err
 	}
 	root, hosts := document.Content[0], p.Hosts
-	for _, listener := range field(field(root, "spec"), "egress").Content {
-		for _, host := range field(listener, "hosts").Content {
+	for _, listener := range yamledit.Field(yamledit.Field(root, "spec"), "egress").Content {
+		for _, host := range yamledit.Field(listener, "hosts").Content {
 			host.LineComment, hosts = textui.Clean(hosts[0].Evidence), hosts[1:]
 		}
 	}
 	// REGISTRY_ONLY is the enum's zero value, which protobuf omits. Reviewers need to see it.
 	if policy := s.Spec.GetOutboundTrafficPolicy(); policy != nil && policy.GetMode() == 0 {
-		node := field(field(root, "spec"), "outboundTrafficPolicy")
+		node := yamledit.Field(yamledit.Field(root, "spec"), "outboundTrafficPolicy")
 		node.Style = 0
 		for _, text := range []string{"mode", policy.GetMode().String()} {
 			node.Content = append(node.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: text})
@@ -111,13 +112,4 @@ func (p *Proposal) YAML() (string, error) {
 	}
 	err = encoder.Close()
 	return out.String(), err
-}
-
-func field(mapping *yaml.Node, key string) *yaml.Node {
-	for i := 0; i+1 < len(mapping.Content); i += 2 {
-		if mapping.Content[i].Value == key {
-			return mapping.Content[i+1]
-		}
-	}
-	return &yaml.Node{}
 }

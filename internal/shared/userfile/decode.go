@@ -53,6 +53,28 @@ func Decode(data []byte) ([]byte, error) {
 	return data, nil
 }
 
+// EncodeLike converts decoded text to the encoding, byte order mark and most frequent line ending of the original file.
+func EncodeLike(original, text []byte) ([]byte, error) {
+	target := encoding.Nop
+	for _, wide := range wideEncodings {
+		if shapeOf(original) == wide.shape || bytes.HasPrefix(original, []byte(wide.mark)) {
+			target = wide.encoding
+			break
+		}
+	}
+	original, err := target.NewDecoder().Bytes(original)
+	if err != nil {
+		return nil, err
+	}
+	if 2*bytes.Count(original, []byte("\r\n")) > bytes.Count(original, []byte("\n")) {
+		text = bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))
+	}
+	if bytes.HasPrefix(original, []byte(byteOrderMark)) {
+		text = append([]byte(byteOrderMark), text...)
+	}
+	return target.NewEncoder().Bytes(text)
+}
+
 func shapeOf(data []byte) string {
 	shape := []byte("????")
 	for i, c := range data[:min(len(data), len(shape))] {
