@@ -21,10 +21,15 @@ type prometheusFlags struct {
 }
 
 func (f *prometheusFlags) add(cmd *cobra.Command, data string) {
+	f.addServer(cmd, "Read "+data+" from Prometheus: auto, NAMESPACE/SERVICE[:PORT] or a URL")
+	cmd.Flags().StringVar(&f.selector, "prometheus-selector", "", "Labels that select this cluster in a shared store, such as cluster=east")
+}
+
+// addServer adds the flags that determine how the server is reached.
+func (f *prometheusFlags) addServer(cmd *cobra.Command, usage string) {
 	f.cmd = cmd
 	flags := cmd.Flags()
-	flags.StringVar(&f.target, "prometheus", "", "Read "+data+" from Prometheus: auto, NAMESPACE/SERVICE[:PORT] or a URL")
-	flags.StringVar(&f.selector, "prometheus-selector", "", "Labels that select this cluster in a shared store, such as cluster=east")
+	flags.StringVar(&f.target, "prometheus", "", usage)
 	flags.StringVar(&f.configFile, "prometheus-config", "", "File with credentials, headers and TLS settings, in promtool's format")
 	fixedCompletion(cmd, "prometheus", "auto")
 	_ = cmd.MarkFlagFilename("prometheus-config", "yaml", "yml")

@@ -23,7 +23,7 @@ func TestDefaultRolesEqualTheManifest(t *testing.T) {
 		t.Fatal(err)
 	}
 	var printed strings.Builder
-	if err := livereport.Roles(&printed, permissions); err != nil {
+	if err := livereport.Roles(&printed, permissions, nil); err != nil {
 		t.Fatal(err)
 	}
 	manifest, err := os.ReadFile("../../../deploy/rbac.yaml")

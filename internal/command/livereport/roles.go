@@ -18,8 +18,8 @@ import (
 
 const roleName = "mesh-audit"
 
-// Roles writes a ClusterRole, and a Role for each control plane namespace, after a comment on how to bind them.
-func Roles(w io.Writer, p *load.Permissions) error {
+// Roles writes a ClusterRole, and a Role for each namespace of istiod and of Prometheus, after a comment on how to bind them.
+func Roles(w io.Writer, p *load.Permissions, prometheus map[string][]rbacv1.PolicyRule) error {
 	var text strings.Builder
 	text.WriteString("# Read-only permissions for mesh-audit. Apply this file, and then bind the roles:\n")
 	fmt.Fprintf(&text, "#   kubectl create clusterrolebinding %[1]s --clusterrole=%[1]s --user=USER\n", roleName)
@@ -27,11 +27,18 @@ func Roles(w io.Writer, p *load.Permissions) error {
 		return metav1.TypeMeta{APIVersion: rbacv1.SchemeGroupVersion.String(), Kind: kind}
 	}
 	roles := []any{rbacv1.ClusterRole{TypeMeta: typeOf("ClusterRole"), ObjectMeta: metav1.ObjectMeta{Name: roleName}, Rules: p.Cluster}}
-	for _, namespace := range slices.Sorted(maps.Keys(p.Namespaces)) {
-		fmt.Fprintf(&text, "#   kubectl -n %s create rolebinding %s --role=%[2]s --user=USER\n", textui.Clean(shell.Quote(namespace)), roleName)
-		roles = append(roles, rbacv1.Role{
-			TypeMeta: typeOf("Role"), ObjectMeta: metav1.ObjectMeta{Name: roleName, Namespace: namespace}, Rules: p.Namespaces[namespace],
-		})
+	addRoles := func(name string, rules map[string][]rbacv1.PolicyRule) {
+		for _, namespace := range slices.Sorted(maps.Keys(rules)) {
+			fmt.Fprintf(&text, "#   kubectl -n %s create rolebinding %s --role=%[2]s --user=USER\n", textui.Clean(shell.Quote(namespace)), name)
+			roles = append(roles, rbacv1.Role{
+				TypeMeta: typeOf("Role"), ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: namespace}, Rules: rules[namespace],
+			})
+		}
+	}
+	addRoles(roleName, p.Namespaces)
+	addRoles(roleName+"-prometheus", prometheus)
+	if prometheus == nil {
+		text.WriteString("# To include access to Prometheus, run: kubectl mesh-audit rbac --prometheus auto\n")
 	}
 	for i, role := range roles {
 		document, err := yaml.Marshal(role)

@@ -27,7 +27,7 @@ type Options struct {
 	Cluster func() (*rest.Config, error)
 	// Timeout limits each request.
 	Timeout time.Duration
-	// Notef reports the Services that discovery could not check.
+	// Notef reports the choice of discovery, and the Services that it could not check.
 	Notef func(format string, args ...any)
 }
 
@@ -58,14 +58,14 @@ func Connect(ctx context.Context, o Options, wanted Metrics) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Target.service == "" {
-		return kube.discover(ctx, wanted)
-	}
-	named, err := kube.namedService(ctx)
+	endpoints, err := kube.targets(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return kube.connect(ctx, named)
+	if o.Target.service == "" {
+		return kube.discover(ctx, endpoints, wanted)
+	}
+	return kube.connect(ctx, endpoints[0])
 }
 
 // connectTimeout limits the first query, which reads no data. A firewall can drop it without a response.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/common/config"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -48,9 +49,20 @@ func (k *cluster) get(namespace, resource string) *rest.Request {
 	return k.core.Get().Namespace(namespace).Resource(resource).Timeout(k.Timeout)
 }
 
+// namedService needs either get or list on Services. The roles for reading a mesh have only list.
 func (k *cluster) namedService(ctx context.Context) (*endpoint, error) {
 	service := &corev1.Service{}
-	if err := k.get(k.Target.namespace, "services").Name(k.Target.service).Do(ctx).Into(service); err != nil {
+	err := k.get(k.Target.namespace, "services").Name(k.Target.service).Do(ctx).Into(service)
+	if apierrors.IsForbidden(err) {
+		var list corev1.ServiceList
+		err = k.get(k.Target.namespace, "services").Param("fieldSelector", "metadata.name="+k.Target.service).Do(ctx).Into(&list)
+		if len(list.Items) == 1 {
+			service = &list.Items[0]
+		} else if err == nil {
+			err = errors.New("it does not exist")
+		}
+	}
+	if err != nil {
 		return nil, fmt.Errorf("cannot read Service %s/%s: %w", k.Target.namespace, k.Target.service, err)
 	}
 	return k.endpointWithPods(ctx, service)
@@ -85,7 +97,7 @@ func (k *cluster) connect(ctx context.Context, e *endpoint) (*Client, error) {
 	}
 	c, err := k.throughPortForward(ctx, e)
 	if err != nil {
-		return nil, fmt.Errorf("cannot query %s\n  Service proxy: %w\n  port forwarding: %w", e, proxyErr, err)
+		return nil, fmt.Errorf("cannot query %s\n  Service proxy: %w\n  port forwarding: %w\n%s", e, proxyErr, err, k.advice(e, proxyErr, err))
 	}
 	return c, nil
 }
@@ -95,8 +107,7 @@ func (k *cluster) throughProxy(ctx context.Context, e *endpoint) (*Client, error
 	if err != nil {
 		return nil, err
 	}
-	name := fmt.Sprintf("%s:%s:%d", e.scheme(), e.service.Name, e.port.Port)
-	address := k.core.Get().Namespace(e.service.Namespace).Resource("services").Name(name).SubResource("proxy").URL()
+	address := k.core.Get().Namespace(e.service.Namespace).Resource("services").Name(e.proxyName()).SubResource("proxy").URL()
 	return k.open(ctx, e.String(), address.JoinPath(e.prefix()), getOnly{config.NewHeadersRoundTripper(k.HTTP.headers(), transport)})
 }
 

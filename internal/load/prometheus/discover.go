@@ -6,35 +6,41 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 // ChoiceError lists the servers among which the user must choose.
-type ChoiceError struct {
-	reason string
-	names  []string
-}
+type ChoiceError struct{ names []string }
 
 func (e *ChoiceError) Error() string {
-	return e.reason + ". Specify one of these:\n  --prometheus " + strings.Join(e.names, "\n  --prometheus ")
+	return "auto does not send the credentials of --prometheus-config to a Service that you did not name. " +
+		"Specify one of these:\n  --prometheus " + strings.Join(e.names, "\n  --prometheus ")
 }
 
-// discover returns a client of the only Service that has the wanted metrics.
-func (k *cluster) discover(ctx context.Context, wanted Metrics) (*Client, error) {
+// targets returns the named Service, or the candidates for discovery.
+func (k *cluster) targets(ctx context.Context) ([]*endpoint, error) {
+	if k.Target.service != "" {
+		named, err := k.namedService(ctx)
+		return []*endpoint{named}, err
+	}
 	candidates, err := k.candidates(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if k.HTTP.mightHaveCredentials() { // anyone who can create a Service can name it prometheus
-		choice := &ChoiceError{reason: "auto does not send the credentials of --prometheus-config to a Service that you did not name"}
+		choice := &ChoiceError{}
 		for _, e := range candidates {
 			choice.names = append(choice.names, e.String())
 		}
 		return nil, choice
 	}
+	return candidates, nil
+}
+
+// discover returns a client of the best candidate that has the wanted metrics.
+func (k *cluster) discover(ctx context.Context, candidates []*endpoint, wanted Metrics) (*Client, error) {
 	var found []*Client
 	var failed, empty []error
 	for _, e := range candidates {
@@ -63,43 +69,7 @@ func (k *cluster) discover(ctx context.Context, wanted Metrics) (*Client, error)
 	for _, err := range failed {
 		k.Notef("warning: %v", err)
 	}
-	return choose(ctx, found)
-}
-
-// choose prefers the server that scrapes the proxies, because a cluster's general Prometheus also has container metrics.
-func choose(ctx context.Context, found []*Client) (*Client, error) {
-	if len(found) == 1 {
-		return found[0], nil
-	}
-	choice := &ChoiceError{reason: "several Services have the metrics"}
-	var withTraffic []*Client
-	for _, c := range found {
-		choice.names = append(choice.names, c.Name)
-		if has, err := c.has(ctx, TrafficMetrics); has || err != nil {
-			withTraffic = append(withTraffic, c)
-		}
-	}
-	if len(withTraffic) == 1 {
-		return withTraffic[0], nil
-	}
-	return nil, choice
-}
-
-// has reports whether the server has the metrics. The long period is cheap if it has none.
-func (c *Client) has(ctx context.Context, wanted Metrics) (bool, error) {
-	for _, period := range []time.Duration{5 * time.Minute, 30 * day} {
-		series, partial, err := c.query(ctx, "count("+wanted.present(c.selector, period)+")", c.now)
-		if len(series) > 0 || failureOf(err) == tooLarge {
-			return true, nil
-		}
-		if partial != "" {
-			err = partialError(partial)
-		}
-		if err != nil {
-			return false, fmt.Errorf("cannot query %s: %w", c.Name, err)
-		}
-	}
-	return false, nil
+	return k.choose(ctx, found, wanted), nil
 }
 
 // candidates returns one endpoint for each metrics store. It omits a Service whose pods belong to an earlier one.

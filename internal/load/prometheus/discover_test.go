@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"k8s.io/client-go/rest"
 
@@ -31,15 +32,31 @@ func TestDiscovery(t *testing.T) {
 	for name, c := range map[string]struct {
 		objects, withMetrics []string
 		target, config, want string
+		ages                 map[string][]time.Duration // of more samples, by backend
+		status               int                        // of every proxied request
 	}{
 		"operator": {
 			objects:     []string{service("prometheus-operated", "clusterIP: None, "+web), service("stack-prometheus", web), shard(0, "")},
 			withMetrics: []string{"stack-prometheus:9090/proxy", "prometheus-operated:9090/proxy"}, want: "chose obs/stack-prometheus:9090",
 		},
 		"one of two": {objects: []string{plain, thanos}, withMetrics: []string{"thanos-query:10902/proxy"}, want: "chose obs/thanos-query"},
-		"two": {
+		"longest history, with a gap": {
+			objects: []string{plain, thanos}, want: "chose obs/thanos-query:10902",
+			ages: map[string][]time.Duration{"prometheus:9090/proxy": {0, 8 * day, 9 * day}, "thanos-query:10902/proxy": {0, 20 * day}},
+		},
+		"abandoned store": {
+			objects: []string{plain, thanos}, want: "chose obs/thanos-query:10902",
+			ages: map[string][]time.Duration{"prometheus:9090/proxy": {5 * day, 30 * day}, "thanos-query:10902/proxy": {0}},
+		},
+		"forbidden": {objects: []string{plain}, status: http.StatusForbidden, want: "run: kubectl mesh-audit rbac --prometheus auto"},
+		"TLS":       {objects: []string{plain}, status: http.StatusBadRequest, want: "requires TLS or a token"},
+		"OpenShift": {
+			objects: []string{strings.Replace(service("thanos-querier", "ports: [{name: web, port: 9091}]"), "obs", "openshift-monitoring", 1)},
+			status:  http.StatusUnauthorized, want: "the URL of the route thanos-querier",
+		},
+		"equal histories": {
 			objects: []string{plain, thanos}, withMetrics: []string{"prometheus:9090/proxy", "thanos-query:10902/proxy"},
-			want: "--prometheus obs/prometheus:9090\n  --prometheus obs/thanos-query:10902",
+			want: "chose obs/prometheus:9090",
 		},
 		"VictoriaMetrics cluster": {
 			objects:     []string{service("vmselect-main", "ports: [{port: 8481}]")},
@@ -70,7 +87,14 @@ func TestDiscovery(t *testing.T) {
 				}
 				path, proxied := strings.CutPrefix(r.URL.Path, "/api/v1/namespaces/obs/services/http:")
 				backend := strings.TrimSpace(strings.TrimSuffix(path, "/api/v1/query") + " " + r.Header.Get("X-Scope-OrgID"))
-				s := &store{}
+				if c.status != 0 && strings.Contains(path, "/proxy/") {
+					http.Error(w, `{"message":"refused"}`, c.status)
+					return true
+				}
+				s := &store{samples: map[string][]time.Time{}}
+				for _, age := range c.ages[backend] {
+					s.samples["web"] = append(s.samples["web"], time.Now().Add(-age-time.Minute))
+				}
 				if slices.Contains(c.withMetrics, backend) {
 					s.samples = oneSample()
 				}
@@ -90,5 +114,38 @@ func TestDiscovery(t *testing.T) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+func TestRequiredRules(t *testing.T) {
+	const proxy, forward = "[get] [services/proxy] [http:prometheus:9090]\n", "[create] [pods/portforward] [p0]\n"
+	for _, c := range []struct {
+		status               int // of the Service proxy
+		target, config, want string
+	}{
+		{http.StatusForbidden, "auto", "", proxy},
+		{http.StatusServiceUnavailable, "auto", "", proxy + forward},
+		{http.StatusForbidden, "obs/prometheus", "bearer_token: " + secret, forward},
+		{http.StatusForbidden, "http://127.0.0.1:1", "", ""},
+	} {
+		server, config := apistub.New(t, service("prometheus", "selector: {a: b}, ports: [{port: 9090}]")+"\n---\n"+shard(0, ""))
+		server.Fail = func(w http.ResponseWriter, r *http.Request, _ int) bool {
+			proxied := strings.Contains(r.URL.Path, "/proxy/")
+			if proxied {
+				http.Error(w, `{"message":"refused"}`, c.status)
+			}
+			return proxied
+		}
+		o := optionsFor(t, c.target)
+		o.HTTP = mustConfig(t, c.config)
+		o.Cluster = func() (*rest.Config, error) { return config, nil }
+		rules, err := prometheus.RequiredRules(t.Context(), o)
+		got := ""
+		for _, rule := range rules["obs"] {
+			got += fmt.Sprintln(rule.Verbs, rule.Resources, rule.ResourceNames)
+		}
+		if err != nil || got != c.want {
+			t.Errorf("%+v: got %q, %v", c, got, err)
+		}
 	}
 }

@@ -24,6 +24,7 @@ const (
 	unavailable         // likewise, if the server has responded before
 	tooLarge            // request less data
 	timedOut            // likewise, but each attempt is slow
+	forbidden           // grant a Kubernetes role
 )
 
 type requestError struct {
@@ -65,6 +66,8 @@ func (e *exchange) statusError(status int, body []byte) error {
 	switch {
 	case status == http.StatusUnauthorized, status == http.StatusForbidden && envelope.Message == "":
 		text += ". Specify a valid token or tenant header with --prometheus-config"
+	case status == http.StatusForbidden:
+		kind = forbidden
 	case status == http.StatusNotFound:
 		text += ". Specify the address that precedes /api/v1/query, such as https://mimir.example/prometheus"
 	case status == http.StatusTooManyRequests:
@@ -83,6 +86,9 @@ func connectionError(err error) error {
 	var denied *oauth2.RetrieveError
 	if errors.As(err, &denied) { // its message includes the response, which can repeat the client secret
 		return &requestError{permanent, fmt.Sprintf("the OAuth 2.0 token request failed with status %d", denied.Response.StatusCode)}
+	}
+	if strings.Contains(err.Error(), " is forbidden: ") { // a refused port forward keeps only the API server's message
+		return &requestError{forbidden, err.Error()}
 	}
 	return &requestError{unavailable, err.Error()}
 }

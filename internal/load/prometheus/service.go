@@ -97,9 +97,19 @@ func endpointOf(s *corev1.Service, wanted string) (*endpoint, error) {
 		s.Namespace, s.Name, cmp.Or(strings.Join(ports, ", "), "none"))
 }
 
+// proxyName is the name under which the API server proxies the port, and authorizes that.
+func (e *endpoint) proxyName() string {
+	return fmt.Sprintf("%s:%s:%d", e.scheme(), e.service.Name, e.port.Port)
+}
+
+// hasOpenShiftCertificate recognizes OpenShift's monitoring Services, which use TLS on a port named web.
+func (e *endpoint) hasOpenShiftCertificate() bool {
+	return e.service.Namespace == "openshift-monitoring" || e.service.Namespace == "openshift-user-workload-monitoring"
+}
+
 func (e *endpoint) scheme() string {
 	declared := e.port.AppProtocol != nil && *e.port.AppProtocol == "https"
-	if declared || e.port.Port == 443 || strings.HasPrefix(e.port.Name, "https") {
+	if declared || e.port.Port == 443 || strings.HasPrefix(e.port.Name, "https") || e.hasOpenShiftCertificate() {
 		return "https"
 	}
 	return "http"
