@@ -256,17 +256,24 @@ func knobSavings(k result.Knob) string {
 	return "Saves " + saved[0] + "."
 }
 
+func measuredText(bytes int64) string {
+	if bytes == 0 {
+		return "unknown"
+	}
+	return memoryText(bytes)
+}
+
 func scraped(s *result.Scraped) part {
 	p := part{title: "Current pod metrics", rows: [][]string{{"POD", "CONNECTIONS", "MEMORY", "PREDICTED", "PREDICTED PEAK"}}}
 	for _, pod := range s.Pods {
 		p.rows = append(p.rows, []string{
-			pod.Name, fmt.Sprint(pod.Connections), memoryText(pod.Resident), memoryText(pod.Quiet), memoryText(max(pod.Peak, pod.Resident)),
+			pod.Name, fmt.Sprint(pod.Connections), measuredText(pod.Resident), memoryText(pod.Quiet), memoryText(max(pod.Peak, pod.Resident)),
 		})
 	}
 	if slices.ContainsFunc(s.Pods, func(pod result.ScrapedPod) bool { return pod.Highest > 0 }) {
 		p.rows[0] = slices.Insert(p.rows[0], 3, "7-DAY HIGH")
 		for i, pod := range s.Pods {
-			p.rows[i+1] = slices.Insert(p.rows[i+1], 3, memoryText(pod.Highest))
+			p.rows[i+1] = slices.Insert(p.rows[i+1], 3, measuredText(pod.Highest))
 		}
 	}
 	balance := "balanced"
@@ -277,7 +284,9 @@ func scraped(s *result.Scraped) part {
 		"Proxy connections are %s. The number of connections per istiod pod varies by %s. "+
 			"For comparison, the expected variation is %s if each proxy picks a pod at random.",
 		balance, percentText(s.Variation), percentText(s.Floor))}
-	if !slices.ContainsFunc(s.Pods, func(pod result.ScrapedPod) bool { return 3*pod.Resident > 2*pod.Quiet }) {
+	if slices.ContainsFunc(s.Pods, func(pod result.ScrapedPod) bool { return pod.Resident == 0 }) {
+		p.notes = append(p.notes, "Memory is unknown where the metrics lack process_resident_memory_bytes. Use the server that scrapes istiod.")
+	} else if !slices.ContainsFunc(s.Pods, func(pod result.ScrapedPod) bool { return 3*pod.Resident > 2*pod.Quiet }) {
 		p.notes = append(p.notes, "All istiod pods use less than two thirds of the predicted memory. Run capacity fit to calibrate the model.")
 	}
 	return p

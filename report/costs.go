@@ -36,10 +36,17 @@ func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	if text := costtext.MeasuredMemory(a.Proxies); text != "" {
 		w.Paragraph(text)
 	}
+	printUnexplainedMemory(w, a.Proxies...)
 	if a.Mesh.Partial != "" && !o.Announced {
 		w.Headline(textui.Warning, "PARTIAL:", "only namespace "+a.Mesh.Partial+" was read. Resources in other namespaces are missing.")
 	}
 	printLargeMessages(w, a.Costs)
+}
+
+func printUnexplainedMemory(w *textui.Printer, proxies ...result.Proxy) {
+	if text := costtext.UnexplainedMemory(proxies); text != "" {
+		w.Headline(textui.Warning, "WARNING:", text)
+	}
 }
 
 func printLargeMessages(w *textui.Printer, c *result.Costs) {
@@ -81,7 +88,7 @@ func largest(list []result.ResourceCost, n int) []result.ResourceCost {
 }
 
 func printOutsideMesh(w *textui.Printer, a *result.Audit) {
-	if text := costtext.OutsideMesh(a.Costs, a.Mesh.Totals.Bytes); text != "" {
+	if text := costtext.OutsideMesh(a.Costs, a.Mesh.Totals.Bytes); text != "" && costtext.ScopingHelps(a.Proxies) {
 		w.Paragraph(text)
 	}
 }
@@ -189,6 +196,9 @@ func ScopeOfHost(out io.Writer, a *result.Audit, h *result.HostReport, o ScopeOp
 }
 
 func printAdvice(w *textui.Printer, a *result.Audit, o ScopeOptions) {
+	if !costtext.ScopingHelps(a.Proxies) {
+		return
+	}
 	if costtext.Reducible(a) {
 		printCommand(w, "To reduce this, run:", "suggest", o)
 	} else {

@@ -34,6 +34,9 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
 	if a.Mesh.Partial != "" {
 		page.Alerts = []htmlreport.Message{{Style: textui.Warning, Label: "PARTIAL:", Text: "Only namespace " + a.Mesh.Partial + " was read."}}
 	}
+	if text := costtext.UnexplainedMemory(a.Proxies); text != "" {
+		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "WARNING:", Text: text})
+	}
 	for _, m := range a.Costs.LargeMessages {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "WARNING:", Text: costtext.Warning(&m)})
 	}
@@ -80,6 +83,9 @@ func largestResources(a *result.Audit) htmlreport.Section {
 		r := &a.Costs.Largest[i]
 		table.Add(htmlreport.Text(costtext.Name(r)), htmlreport.Bytes(r.Total),
 			htmlreport.Number(r.Total, costtext.Share(r.Total, a.Mesh.Totals.Bytes)), htmlreport.Text(r.Why))
+	}
+	if !costtext.ScopingHelps(a.Proxies) {
+		return table.Section(costtext.ByKind(a.Costs))
 	}
 	if !costtext.Reducible(a) {
 		return table.Section(costtext.ByKind(a.Costs) + " " + costtext.AmbientAdvice)
