@@ -1,4 +1,4 @@
-# A tag v1.2.3 becomes a release with the archives, their checksums, the krew manifest, the Homebrew formula and the image.
+# A tag v1.2.3 becomes a release with the archives, their checksums, the krew manifest, the Homebrew formula, the Kubernetes manifests and the image.
 name: release
 on:
   push:
@@ -41,4 +41,4 @@ jobs:
           make image VERSION="$GITHUB_REF_NAME" BUILDER='docker buildx' IMAGE_FLAGS='--push --platform linux/amd64,linux/arm64'
           prerelease=false
           if [[ "$GITHUB_REF_NAME" == *-* ]]; then prerelease=true; fi
-          gh release create "$GITHUB_REF_NAME" --prerelease="$prerelease" --verify-tag --generate-notes dist/*.tar.gz dist/*.zip dist/checksums.txt dist/mesh-audit.{yaml,rb}
+          gh release create "$GITHUB_REF_NAME" --prerelease="$prerelease" --verify-tag --generate-notes dist/*.tar.gz dist/*.zip dist/checksums.txt dist/mesh-audit.{yaml,rb} dist/mesh-audit-{check,alerts}.yaml

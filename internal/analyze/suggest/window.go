@@ -16,13 +16,6 @@ const (
 	recommendedWindow = 31 * day // includes monthly jobs
 )
 
-// watchQuery is the PromQL for traffic that matches no imported host.
-// It repeats the matcher, because Google's managed Prometheus rejects a regular expression for the metric name.
-const watchQuery = `sum by (source_workload_namespace, source_workload, destination_service) (
-  istio_requests_total{destination_service_name=~"(Passthrough|BlackHole)Cluster"} or
-  istio_tcp_connections_opened_total{destination_service_name=~"(Passthrough|BlackHole)Cluster"}
-)`
-
 // checkWindow reports the observed period, and rejects one that is too short.
 // inMesh selects the records whose client and host are both in the input.
 func (p *planner) checkWindow(inMesh func(traffic.Record) bool) error {

@@ -75,7 +75,7 @@ func (r *release) choose(only string) error {
 	return nil
 }
 
-// build writes the archives, checksums.txt, the manifest and the formula.
+// build writes the archives, checksums.txt, the krew manifest, the formula and the Kubernetes manifests.
 func (r *release) build() error {
 	license, err := os.ReadFile(filepath.Join(r.root, "LICENSE"))
 	if err != nil {
@@ -104,7 +104,7 @@ func (r *release) build() error {
 		fmt.Printf("%s  %s  %d bytes\n", a.sha256, a.name, len(a.content))
 		built = append(built, a)
 	}
-	return errors.Join(r.writeChecksums(built), r.writeManifest(built), r.writeFormula(built))
+	return errors.Join(r.writeChecksums(built), r.writeManifest(built), r.writeFormula(built), r.writeClusterManifests())
 }
 
 func (r *release) homepage() string { return "https://github.com/" + r.repository }

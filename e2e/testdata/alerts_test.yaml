@@ -1,0 +1,123 @@
+# promtool's tests of deploy/alerts.yaml. A test without exp_alerts expects none.
+rule_files: [rules.yaml]
+evaluation_interval: 1m
+tests:
+  - name: one new connection
+    interval: 1m
+    input_series:
+      - {series: up, values: 1x220}
+      - series: 'istio_tcp_connections_opened_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_name="PassthroughCluster"}'
+        values: _x120 1x100
+    alert_rule_test:
+      - {eval_time: 119m, alertname: IstioNewPassthroughTraffic}
+      - eval_time: 123m
+        alertname: IstioNewPassthroughTraffic
+        exp_alerts: &web
+          - exp_labels: {source_workload_namespace: shop, source_workload: web, severity: warning}
+            exp_annotations:
+              summary: shop/web started to send passthrough or black hole traffic.
+              description: &advice "A Sidecar might omit the host. To find it, run: kubectl mesh-audit suggest --check --prometheus auto"
+      - {eval_time: 175m, alertname: IstioNewPassthroughTraffic, exp_alerts: *web}
+      - {eval_time: 185m, alertname: IstioNewPassthroughTraffic}
+  - name: a black hole, from a pod that is scraped once
+    interval: 1m
+    input_series:
+      - series: 'istio_requests_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_name="BlackHoleCluster"}'
+        values: _x120 1 stale
+    alert_rule_test:
+      - {eval_time: 123m, alertname: IstioNewPassthroughTraffic, exp_alerts: *web}
+  - name: always passthrough, with a new Prometheus, a counter reset, a new pod and a pause of three hours
+    interval: 1m
+    input_series:
+      - {series: up, values: 1x220}
+      - series: 'istio_tcp_connections_opened_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_name="PassthroughCluster", pod="a"}'
+        values: 1+1x89 1+1x29 stale
+      - series: 'istio_tcp_connections_opened_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_name="PassthroughCluster", pod="b"}'
+        values: _x125 1+1x30 stale
+      - series: 'istio_tcp_connections_opened_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_name="PassthroughCluster", pod="c"}'
+        values: _x340 1+1x30
+    alert_rule_test:
+      - {eval_time: 5m, alertname: IstioNewPassthroughTraffic}
+      - {eval_time: 73m, alertname: IstioNewPassthroughTraffic}
+      - {eval_time: 95m, alertname: IstioNewPassthroughTraffic}
+      - {eval_time: 130m, alertname: IstioNewPassthroughTraffic}
+      - {eval_time: 185m, alertname: IstioNewPassthroughTraffic}
+      - {eval_time: 345m, alertname: IstioNewPassthroughTraffic}
+  - name: always passthrough, then a new external host and a new Service
+    interval: 1m
+    input_series:
+      - series: 'istio_tcp_connections_opened_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_name="PassthroughCluster"}'
+        values: 1+1x200
+      - series: 'istio_requests_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_name="PassthroughCluster", destination_service="example.com"}'
+        values: _x120 1x100
+      - series: 'istio_requests_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_name="PassthroughCluster", destination_service="db.data.svc.cluster.local:80"}'
+        values: _x120 1x100
+    alert_rule_test:
+      - eval_time: 123m
+        alertname: IstioNewPassthroughTraffic
+        exp_alerts:
+          - exp_labels: {source_workload_namespace: shop, source_workload: web, severity: warning, host: db.data.svc}
+            exp_annotations:
+              summary: shop/web started to send passthrough or black hole traffic to db.data.svc.
+              description: *advice
+  - name: Telemetry removes destination_service_name
+    interval: 1m
+    input_series:
+      - series: 'istio_tcp_connections_opened_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_namespace="unknown", destination_service="unknown"}'
+        values: _x120 1x100
+    alert_rule_test:
+      - {eval_time: 123m, alertname: IstioNewPassthroughTraffic, exp_alerts: *web}
+  - name: ALLOW_ANY_DYNAMIC_DNS
+    interval: 1m
+    input_series:
+      - series: 'istio_requests_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_namespace="unknown", destination_service="db.data", destination_service_name="db.data"}'
+        values: _x120 1x100
+    alert_rule_test:
+      - {eval_time: 123m, alertname: IstioNewPassthroughTraffic, exp_alerts: *web}
+  - name: an imported host, a gateway's 404, a redirect and ztunnel's internet traffic
+    interval: 1m
+    input_series:
+      - series: 'istio_requests_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_namespace="data", destination_service="db.data.svc.cluster.local"}'
+        values: _x120 1x100
+      - series: 'istio_requests_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_namespace="unknown", destination_service="unknown", response_flags="NR"}'
+        values: _x120 1x100
+      - series: 'istio_requests_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_namespace="unknown", destination_service="db.data", response_code="301"}'
+        values: _x120 1x100
+      - series: 'istio_tcp_connections_opened_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_namespace="unknown", destination_service_name="unknown"}'
+        values: _x120 1x100
+    alert_rule_test:
+      - {eval_time: 123m, alertname: IstioNewPassthroughTraffic}
+  - name: plaintext at a server
+    interval: 1m
+    input_series:
+      - series: 'istio_tcp_connections_opened_total{reporter="destination", source_workload_namespace="shop", source_workload="web",
+          connection_security_policy="none", destination_service="db"}'
+        values: _x120 1x100
+      - series: 'istio_tcp_connections_opened_total{reporter="destination", source_workload_namespace="shop", source_workload="web",
+          connection_security_policy="mutual_tls", destination_service="cache"}'
+        values: _x120 1x100
+      - series: 'istio_tcp_connections_opened_total{reporter="destination", source_workload_namespace="shop", source_workload="web",
+          connection_security_policy="none", destination_service="legacy"}'
+        values: 1x200
+    alert_rule_test:
+      - eval_time: 123m
+        alertname: IstioNewPlaintextTraffic
+        exp_alerts:
+          - exp_labels: {source_workload_namespace: shop, source_workload: web, severity: info, destination_service: db}
+            exp_annotations:
+              summary: db started to receive plaintext traffic from web.
+              description: *advice
