@@ -274,7 +274,9 @@ runs:
           fi
         else
           if [ "$status" -le 1 ]; then status=3; fi
-          { echo '### mesh-audit could not analyze this change'; echo; tail -c 30000 "$to/errors.txt" | sed 's/^/    /'; } >> "$to/comment.md"
+          printf '### mesh-audit could not analyze this change\n\n' >> "$to/comment.md"
+          # The render command's output can contain secrets, which GitHub masks only in the log.
+          sed '/^--render | /d' "$to/errors.txt" | tail -c 30000 | sed 's/^/    /' >> "$to/comment.md"
         fi
 
         # Without conditions, exit code 1 only means that something differs.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"slices"
 	"strings"
@@ -84,7 +85,7 @@ func (f *initFlags) run(ctx context.Context, g *global) error {
 		out = g.streams.ErrOut
 	}
 	p := textui.New(out, columns(out), g.colored() && !f.dryRun)
-	repo, files, err := f.generate(ctx, p)
+	repo, files, err := f.generate(ctx, p, g.streams.ErrOut)
 	if err != nil {
 		return err
 	}
@@ -110,7 +111,8 @@ func (f *initFlags) run(ctx context.Context, g *global) error {
 }
 
 // generate returns the files to write, and prints what discovery found.
-func (f *initFlags) generate(ctx context.Context, p *textui.Printer) (repo *setup.Repository, files []setup.File, err error) {
+func (f *initFlags) generate(ctx context.Context, p *textui.Printer, log io.Writer,
+) (repo *setup.Repository, files []setup.File, err error) {
 	root := setup.Root()
 	switch existing := setup.ExistingSettings(root); {
 	case existing != "" && f.ci != "":
@@ -122,7 +124,7 @@ func (f *initFlags) generate(ctx context.Context, p *textui.Printer) (repo *setu
 			return nil, nil, usageError("%s already exists, but defines no environments with manifests. "+
 				`Add those that "init --dry-run" prints, or specify --render`, existing)
 		}
-		repo, err = setup.FromSettings(ctx, file, f.render)
+		repo, err = setup.FromSettings(ctx, file, f.render, log)
 		if err != nil {
 			return nil, nil, unreadError(err)
 		}
@@ -133,7 +135,7 @@ func (f *initFlags) generate(ctx context.Context, p *textui.Printer) (repo *setu
 		if f.render == "" {
 			repo, err = setup.Discover(ctx, root, f.exclude)
 		} else {
-			repo, err = setup.FromGenerator(ctx, f.render)
+			repo, err = setup.FromGenerator(ctx, f.render, log)
 		}
 		if err != nil {
 			return nil, nil, unreadError(err)

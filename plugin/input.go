@@ -176,7 +176,7 @@ func (f *inputFlags) bind(g *global) {
 	f.Command, f.Environments, f.Rendering.Releases = commandWithoutPaths(f.cmd), g.environments, g.releases
 	if run := &f.Rendering.Generator; run.Command != "" {
 		run.Environment = f.environment
-		run.Runner = generator.NewRunner(f.timeout)
+		run.Runner = generator.NewRunner(f.timeout, g.streams.ErrOut)
 	}
 	f.AssumeGateways = slices.Contains([]string{"explain", "test", "access"}, f.cmd.Name())
 	f.Loaded = func(read *load.Result) {

@@ -15,7 +15,8 @@ const nothingCompared = "the mesh has no proxies before or after the change (no 
 
 // foundNoProxies is false for an environment that is unchanged or could not be loaded, because nothing looked for its proxies.
 func foundNoProxies(d *result.Diff) bool {
-	return compared(d.Summary) == 0 && !d.Unchanged && (d.Environment == "" || d.Head.Label != "")
+	isUnread := func(g result.Gap) bool { return g.Kind == result.Unread && g.Accepted == nil }
+	return compared(d.Summary) == 0 && !d.Unchanged && !slices.ContainsFunc(d.Gaps, isUnread)
 }
 
 // Verdict summarizes a diff in one line.

@@ -41,9 +41,10 @@ func knownClientNotes(calls []*result.CallChange, most int) []textui.Note {
 	return mapped(texts, func(text string) textui.Note { return textui.Note{Label: "client", Text: text} })
 }
 
-// forgotten names the unchanged resources that still depend on what the change removes or renames.
+// forgotten names the unchanged resources and observed clients that still depend on what the change removes or renames.
 func (v *diffView) forgotten() []string {
 	var objects []result.Ref
+	var observed []string
 	deniesByDefault := map[string]bool{}
 	// If one policy loses a rule, another one denies the request, as it is meant to.
 	isForgotten := func(object result.Ref) bool {
@@ -61,7 +62,11 @@ func (v *diffView) forgotten() []string {
 		}
 		if c.After.Reason == "NoSuchHost" || c.After.Reason == "NoServicePort" { // the clients use the old address
 			for _, known := range c.KnownClients {
-				if known.Object.Kind != "AuthorizationPolicy" {
+				switch known.Object.Kind {
+				case "AuthorizationPolicy":
+				case "File", "": // traffic data only records the request
+					observed = append(observed, "client "+known.Client)
+				default:
 					objects = append(objects, known.Object)
 				}
 			}
@@ -73,7 +78,7 @@ func (v *diffView) forgotten() []string {
 			objects = append(objects, f.Object)
 		}
 	}
-	return distinct(mapped(slices.DeleteFunc(objects, result.Ref.IsZero), refText))
+	return distinct(append(mapped(slices.DeleteFunc(objects, result.Ref.IsZero), refText), observed...))
 }
 
 // referringKinds are the kinds that refer to other resources by name, port or label.

@@ -3,6 +3,7 @@ package setup
 import (
 	"context"
 	"fmt"
+	"io"
 	"path/filepath"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
@@ -13,13 +14,14 @@ import (
 )
 
 // newDiscovery prepares the inspection of environments that the user has specified. command is that of --render, or "".
-func newDiscovery(command string) *discovery {
-	return &discovery{pool: &sandbox.Pool{}, generator: generator.Run{Command: command, Runner: generator.NewRunner(0)}}
+// If the command fails, log receives its error output.
+func newDiscovery(command string, log io.Writer) *discovery {
+	return &discovery{pool: &sandbox.Pool{}, generator: generator.Run{Command: command, Runner: generator.NewRunner(0, log)}}
 }
 
 // FromGenerator describes the output of a command as one environment. The current directory must be the repository's root.
-func FromGenerator(ctx context.Context, command string) (*Repository, error) {
-	d := newDiscovery(command)
+func FromGenerator(ctx context.Context, command string, log io.Writer) (*Repository, error) {
+	d := newDiscovery(command, log)
 	defer d.pool.Close()
 	e := &Environment{Environment: render.Environment{Name: "default"}}
 	d.generator.Environment = e.Name
@@ -32,8 +34,8 @@ func FromGenerator(ctx context.Context, command string) (*Repository, error) {
 }
 
 // FromSettings tries the check of each environment in an existing settings file. It finds only their obstacles.
-func FromSettings(ctx context.Context, file settings.File, command string) (*Repository, error) {
-	d := newDiscovery(command)
+func FromSettings(ctx context.Context, file settings.File, command string, log io.Writer) (*Repository, error) {
+	d := newDiscovery(command, log)
 	defer d.pool.Close()
 	repo := &Repository{Root: filepath.Dir(file.Name), Generator: command}
 	for _, name := range file.WithInput(command != "") {

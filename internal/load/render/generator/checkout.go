@@ -100,7 +100,7 @@ func git(ctx context.Context, dir string, args ...string) (string, error) {
 	cmd.Env = append(withoutRepository(cmd.Environ()), "GIT_LFS_SKIP_SMUDGE=1", "GIT_NO_LAZY_FETCH=1")
 	out, err := cmd.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		err = fmt.Errorf("git %s: %s", args[0], strings.Join(lastLines(exit.Stderr), " "))
+		err = fmt.Errorf("git %s: %s", args[0], strings.Join((&tail{exit.Stderr}).lastLines(), " "))
 	}
 	return strings.TrimSpace(string(out)), err
 }

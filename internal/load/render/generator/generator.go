@@ -7,7 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"io"
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
@@ -18,6 +18,8 @@ const (
 	Variable = "MESH_AUDIT_ENVIRONMENT"
 	// OutputName is the file name of the command's output in reports.
 	OutputName = "<rendered>"
+	// logPrefix starts each line in Runner.Log. The GitHub Action omits these lines from its comment.
+	logPrefix = "--render | "
 )
 
 // Run is one execution of a command. If Command is empty, there is nothing to run.
@@ -33,6 +35,9 @@ type Run struct {
 type Runner struct {
 	Timeout  time.Duration
 	MaxBytes userfile.Limit
+	// Log receives the end of a failed command's standard error. It can be nil.
+	// That text is never part of an Error: CI services mask secrets in a job's log, but not in its reports.
+	Log io.Writer
 
 	recent []outcome
 }
@@ -47,15 +52,14 @@ type outcome struct {
 type checkout struct{ root, dir string }
 
 // NewRunner returns a runner with the documented limits. A timeout of zero selects the default.
-func NewRunner(timeout time.Duration) *Runner {
-	return &Runner{Timeout: cmp.Or(timeout, 5*time.Minute), MaxBytes: 256 << 20}
+func NewRunner(timeout time.Duration, log io.Writer) *Runner {
+	return &Runner{Timeout: cmp.Or(timeout, 5*time.Minute), MaxBytes: 256 << 20, Log: log}
 }
 
 // Error reports a run without usable output.
 type Error struct {
 	run     Run
 	problem error
-	stderr  []string // the last lines
 }
 
 func (e *Error) Error() string {
@@ -63,11 +67,7 @@ func (e *Error) Error() string {
 	if where := cmp.Or(e.run.Revision, e.run.Dir); where != "" {
 		text += " in " + where
 	}
-	text += " " + e.problem.Error()
-	if len(e.stderr) > 0 {
-		text += ". Its standard error ends with: " + strings.Join(e.stderr, " | ")
-	}
-	return text
+	return text + " " + e.problem.Error() + ". Correct the command or its input. Any error output is in the log of this run."
 }
 
 // Output returns the command's standard output as UTF-8. Callers must not modify it.

@@ -15,7 +15,7 @@ import (
 
 func TestUnusableOutput(t *testing.T) {
 	for command, want := range map[string]string{
-		"echo kind: A; seq 50 >&2; exit 7": "failed (exit status 7). Its standard error ends with: 41 | 42",
+		"echo kind: A; seq 50 >&2; exit 7": "failed (exit status 7)",
 		"false | cat; echo kind: A":        "failed",
 		"echo ---":                         "printed no manifests",
 		"yes kind: A":                      "more than the limit of 1 KiB",
@@ -24,6 +24,19 @@ func TestUnusableOutput(t *testing.T) {
 		_, err := Run{Command: command, Runner: &Runner{Timeout: 2 * time.Second, MaxBytes: 1 << 10}}.Output(t.Context())
 		if !errors.As(err, new(*Error)) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", command, err, want)
+		}
+	}
+}
+
+func TestErrorOutputIsOnlyLogged(t *testing.T) {
+	for command, want := range map[string]string{
+		"echo secret >&2; false":                     "--render | secret\n",
+		`printf '%20000s\nlast\n' secret >&2; false`: "--render | ...\n--render | last\n",
+	} {
+		var log strings.Builder
+		_, err := Run{Command: command, Runner: NewRunner(0, &log)}.Output(t.Context())
+		if err == nil || strings.Contains(err.Error(), "secret") || log.String() != want {
+			t.Errorf("%s: got error %v and log %q", command, err, log.String())
 		}
 	}
 }
@@ -38,7 +51,7 @@ func TestNoProcessRemains(t *testing.T) {
 		_, err := os.ReadFile("alive") // until the last writer ends
 		ended <- err
 	}()
-	if _, err := (Run{Command: "exec 3>alive; sleep 90 >&2 & echo kind: A", Runner: NewRunner(0)}).Output(t.Context()); err != nil {
+	if _, err := (Run{Command: "exec 3>alive; sleep 90 >&2 & echo kind: A", Runner: NewRunner(0, nil)}).Output(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	select {
@@ -64,7 +77,7 @@ func TestRevisionRunsInItsOwnCheckout(t *testing.T) {
 	t.Setenv("GIT_INDEX_FILE", work+"/repo/.git/index") // as in a pre-commit hook
 	index, _ := os.ReadFile("../.git/index")
 	for rev, want := range map[string]string{"HEAD^...HEAD": "kind: Old\nprod\n", "HEAD": "kind: New\nprod\n"} {
-		run := Run{Command: "./run; mkdir -p cache/a; chmod a-w cache", Environment: "prod", Revision: rev, Runner: NewRunner(0)}
+		run := Run{Command: "./run; mkdir -p cache/a; chmod a-w cache", Environment: "prod", Revision: rev, Runner: NewRunner(0, nil)}
 		if out, err := run.Output(t.Context()); string(out) != want {
 			t.Errorf("%s: got %q, %v", rev, out, err)
 		}

@@ -12,12 +12,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 const (
-	stderrBytes = 2000
-	stderrLines = 10
+	stderrBytes = 16 << 10
+	stderrLines = 40
 	// A background process can keep the streams open for this long after the command has ended.
 	stderrDelay = 200 * time.Millisecond
 	stdoutDelay = 3 * time.Second
@@ -61,7 +62,12 @@ func (r *Runner) execute(ctx context.Context, run Run, dir string) ([]byte, erro
 	default:
 		return output, nil
 	}
-	return nil, &Error{run, err, lastLines(stderr.data)}
+	if r.Log != nil {
+		for _, line := range stderr.lastLines() {
+			_, _ = fmt.Fprintln(r.Log, logPrefix+textui.Clean(line)) // a failure to write the log cannot be reported
+		}
+	}
+	return nil, &Error{run, err}
 }
 
 // processTree is a running command and the processes that it starts.
@@ -126,11 +132,15 @@ func (t *tail) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-func lastLines(text []byte) (lines []string) {
-	for line := range strings.Lines(strings.ToValidUTF8(string(text), "")) {
-		if words := strings.Fields(line); len(words) > 0 {
-			lines = append(lines, strings.Join(words, " "))
-		}
+// lastLines omits a line whose start was dropped, because a CI service cannot mask half of a secret.
+func (t *tail) lastLines() (lines []string) {
+	text := string(t.data)
+	if len(text) == stderrBytes {
+		_, rest, _ := strings.Cut(text, "\n")
+		text = "...\n" + rest
+	}
+	for line := range strings.Lines(text) {
+		lines = append(lines, strings.ReplaceAll(strings.TrimRight(line, "\r\n"), "\t", "    "))
 	}
 	return lines[max(0, len(lines)-stderrLines):]
 }
