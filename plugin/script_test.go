@@ -81,7 +81,7 @@ func TestScripts(t *testing.T) {
 			return *realEnvoy != "", nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"status": status, "link": link, "serve": serve, "cluster": clusterCommand(t),
+			"status": status, "link": link, "serve": serve, "metrics": metricsCommand, "cluster": clusterCommand(t),
 		},
 	})
 }

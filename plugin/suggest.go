@@ -28,10 +28,15 @@ import (
 
 const suggestLong = `Rank the Sidecar resources and settings that would reduce proxy configuration and istiod memory.
 
-Each Sidecar lists the hosts that a namespace or workload was observed to use, plus the hosts that
-its routes, policies and telemetry providers require. A change is proposed only if the routes,
-clusters and endpoints of those hosts stay the same. The report also shows what would happen to a
-request that was not observed.
+Each Sidecar lists the hosts that its workloads were observed to use, those that they name in env,
+arguments or ConfigMaps, and those that routes, policies and telemetry providers require. A change
+is proposed only if the routes, clusters and endpoints of those hosts stay the same. A workload
+with less than 7 days of traffic data keeps its imports.
+
+--per namespace keeps every call within a namespace. --per workload saves more, but can cut off
+more new calls. With 14 days of data, the report shows the calls that each level would have cut
+off, had you applied it a week ago. Without --per, workloads get their own host lists only in a
+namespace that has more than three quarters of the mesh's services.
 
 -o yaml prints only the new and changed Sidecars. To keep a file of Sidecars current, use --update.
 
@@ -39,7 +44,8 @@ Exit codes:
   0  Success.
   1  --check found a host in use that the client's Sidecar does not import.
   2  Invalid usage, or unusable traffic data.
-  3  The input is incomplete, or Prometheus could not be read.`
+  3  The input is incomplete, Prometheus could not be read, or --check found new traffic to a
+     host that it cannot name.`
 
 const suggestExample = `  # Try it on the demo mesh, which includes traffic data
   kubectl mesh-audit suggest --demo
@@ -89,13 +95,15 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "yaml", "json", "html")
 	f.traffic.add(cmd, "Observed traffic: a Prometheus result, Kiali graph, access log or CSV file (repeatable)")
-	flags.StringVar(&f.saveTraffic, "save-traffic", "", "Save the traffic from --prometheus to this file, for use with --traffic")
+	flags.StringVar(&f.saveTraffic, "save-traffic", "", "Add the traffic from --prometheus to this file, and use its earlier days too")
 	flags.BoolVar(&f.printQuery, "print-query", false, "Print the Prometheus query for --traffic and exit")
 	flags.BoolVar(&f.DeclaredOnly, "declared-only", false,
 		"Generate Sidecars without traffic data, using only the hosts that the manifests refer to")
 	flags.BoolVar(&f.CheckOnly, "check", false, "Exit with code 1 if a workload uses a host that its Sidecar does not import")
-	flags.IntVar(&f.Top, "top", 0, "Propose at most this many Sidecars (default: those of each namespace that saves at least 1%)")
-	flags.BoolVar(&f.All, "all", false, "Also propose Sidecars that save less than 1%, and print every row and limitation")
+	flags.IntVar(&f.Top, "top", 0, "Propose at most this many Sidecars")
+	flags.BoolVar(&f.All, "all", false, "Print every row and limitation")
+	flags.StringVar((*string)(&f.Per), "per", "", "Write a Sidecar for each namespace (safer, and the default) or for each workload")
+	fixedCompletion(cmd, "per", string(suggest.PerNamespace), string(suggest.PerWorkload))
 	flags.StringVar(&f.update, "update", "", "Write the proposals to this file of Sidecars, and keep the other Sidecars in it")
 	flags.BoolVar(&f.Exact, "exact", false, "List every egress host in the generated Sidecars instead of using NAMESPACE/* or ./*")
 	flags.StringVar(&f.Canary, "canary", "", "Generate a trial Sidecar for one workload, such as deploy/web")
@@ -113,6 +121,8 @@ func (f *suggestFlags) validate(g *global, flags *pflag.FlagSet) error {
 	switch {
 	case flags.Changed("top") && f.Top < 1:
 		return usageError("--top must be at least 1")
+	case flags.Changed("per") && f.Per != suggest.PerNamespace && f.Per != suggest.PerWorkload:
+		return usageError("--per must be namespace or workload")
 	case f.Top > 0 && f.All:
 		return usageError("--top cannot be combined with --all")
 	case f.DeclaredOnly && observed:
@@ -180,6 +190,9 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		f.AddOnly = true // the file's wildcards can be based on traffic data
 	}
 	r, err := suggest.Run(in.Snapshot, f.Options)
+	if errors.Is(err, suggest.ErrShortPeriod) { // the saved days add up
+		return cmp.Or(f.writeTraffic(g), usageError("%w", err))
+	}
 	if err != nil {
 		return usageError("%w", err)
 	}
@@ -197,6 +210,9 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		}
 		if outcome == result.GateIncomplete && !f.Force {
 			return unreadError(errors.New("the input is incomplete, so the Sidecars could omit required hosts. Fix the input, or specify --force"))
+		}
+		if !g.quiet {
+			sizereport.ManifestSummary(textui.New(g.streams.ErrOut, g.width(), false), r)
 		}
 	}
 	commands := sizereport.Commands{Suggest: repeatCommand(cmd), File: generatedFile(in), Canary: f.Canary != ""}
@@ -288,7 +304,9 @@ func repeatCommand(cmd *cobra.Command) string {
 		}
 		list, isList := flag.Value.(pflag.SliceValue)
 		switch {
-		case slices.Contains([]string{"output", "check", "declared-only", "save-traffic"}, flag.Name):
+		case slices.Contains([]string{"output", "check", "declared-only"}, flag.Name):
+		case flag.Name == "save-traffic": // the proposals depend on its earlier days
+			args = append(args, "--traffic", flag.Value.String())
 		case local.Lookup(flag.Name) == nil && flag.Name != "namespace" && flag.Name != "settings" && !isConnectionFlag(flag):
 		case isList:
 			for _, value := range list.GetSlice() {

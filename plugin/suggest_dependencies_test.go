@@ -149,7 +149,7 @@ func TestSuggestKeepsGeneratedDependencies(t *testing.T) {
 				input = filepath.Join(t.TempDir(), "mesh.snap")
 				stdoutOf(t, "snapshot", "-f", mesh, "-o", input)
 			}
-			text := stdoutOf(t, "suggest", "-f", input, "--traffic", traffic, "--all", "-o", "yaml")
+			text := stdoutOf(t, "suggest", "-f", input, "--traffic", traffic, "--per", "workload", "-o", "yaml")
 			if !bytes.Contains(text, []byte("workloadSelector")) || bytes.Contains(text, []byte("secret")) {
 				t.Errorf("want workload Sidecars, and no credentials:\n%s", text)
 			}

@@ -3,16 +3,21 @@ package plugin
 import (
 	"bytes"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/demo"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
 )
 
 func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {
 	f.traffic.allowIncomplete = f.Force
 	seen, err := f.traffic.read(g)
+	if err == nil && savedtraffic.Exists(f.saveTraffic) && len(seen.Partial()) == 0 {
+		err = f.readSaved(seen)
+	}
 	if err != nil || seen != nil || f.input.Demo == "" || f.DeclaredOnly {
 		return seen, err
 	}
@@ -25,6 +30,18 @@ func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {
 	return seen, seen.Read(bytes.NewReader(text))
 }
 
+// readSaved adds the earlier days of the --save-traffic file, so that the Sidecars agree with the extended file.
+func (f *suggestFlags) readSaved(seen *traffic.Seen) error {
+	earlier, err := savedtraffic.Open(f.saveTraffic)
+	if err == nil && !slices.Contains(f.traffic.files, f.saveTraffic) {
+		err = seen.ReadNamed(f.saveTraffic, bytes.NewReader(earlier.Bytes()))
+	}
+	if err != nil {
+		return usageError("--save-traffic: %w", err)
+	}
+	return nil
+}
+
 func (f *suggestFlags) writeTraffic(g *global) error {
 	if f.saveTraffic == "" {
 		return nil
@@ -32,10 +49,14 @@ func (f *suggestFlags) writeTraffic(g *global) error {
 	if partial := f.Traffic.Partial(); len(partial) > 0 {
 		return unreadError(fmt.Errorf("--save-traffic: incomplete traffic data is not saved (%s)", partial[0].Text))
 	}
-	if err := userfile.WriteBytes(f.saveTraffic, f.traffic.export, 0o644); err != nil {
+	omitted, err := f.traffic.export.Save(f.saveTraffic, f.traffic.files)
+	if err != nil {
 		return unreadError(fmt.Errorf("--save-traffic: %w", err))
 	}
 	g.notef("Saved the traffic data to %s.", f.saveTraffic)
+	if len(omitted) > 0 {
+		g.notef("note: %s does not include %s. Continue to specify both with --traffic.", f.saveTraffic, strings.Join(omitted, ", "))
+	}
 	return nil
 }
 

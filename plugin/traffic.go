@@ -10,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
+	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -19,7 +20,7 @@ type trafficFlags struct {
 	server          prometheusFlags
 	allowIncomplete bool
 
-	export []byte // the server's data as a traffic file; set by read
+	export *savedtraffic.File // the server's data as a traffic file; set by read
 }
 
 func (f *trafficFlags) add(cmd *cobra.Command, usage string) {
@@ -56,7 +57,7 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 		}
 		f.export = data.File
 		seen = cmp.Or(seen, &traffic.Seen{})
-		return seen.ReadNamed(client.Name, bytes.NewReader(data.File))
+		return seen.ReadNamed(client.Name, bytes.NewReader(data.File.Bytes()))
 	})
 	return seen, err
 }

@@ -1,7 +1,7 @@
 package lint
 
 import (
-	"fmt"
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -20,24 +20,12 @@ var sidecarCutsUsedHost = &Rule{
 	Needs: []string{"Sidecar", "Service", "ServiceEntry"},
 	Run: func(p *Pass) {
 		p.forgotten()
-		if p.traffic == nil {
-			return
-		}
-		observed := map[dependency.Client][]string{}
-		isAudited := map[dependency.Client]bool{} // a fix is tried on only a few proxies
-		for _, proxy := range p.sidecars() {
-			isAudited[dependency.ClientOf(proxy.Pod)] = true
-		}
-		for _, o := range p.dependencies.ObservationsOf(func(c dependency.Client) bool { return isAudited[c] }) {
-			for _, r := range o.Records {
-				if !r.Weak && !slices.Contains(observed[r.Client], r.Host) {
-					observed[r.Client] = append(observed[r.Client], r.Host)
-				}
-			}
-		}
-		for g, proxy := range p.sidecars() {
-			for _, host := range observed[dependency.ClientOf(proxy.Pod)] {
-				p.cutOff(g, host, "The traffic data shows requests from "+p.nameOf(g)+" to this host.", result.SeverityError)
+		for _, o := range p.omittedHosts() {
+			if o.Kind == dependency.Observed {
+				f := p.omission(o.group, o.Host)
+				f.Object = cmp.Or(f.Object, o.sidecar)
+				f.Cause = "The traffic data shows requests from " + o.client + " to this host."
+				p.Report(f, o.group)
 			}
 		}
 	},
@@ -57,39 +45,15 @@ func (p *Pass) forgotten() {
 				continue
 			}
 			for _, g := range groups {
-				p.cutOff(g, host, refText(vs.Ref())+" defines routes to this host for clients in this namespace.", result.SeverityWarning)
+				f := p.omission(g, host)
+				if f.Severity == result.SeverityError && !f.Object.IsZero() {
+					f.Severity = result.SeverityWarning
+					f.Cause = refText(vs.Ref()) + " defines routes to this host for clients in this namespace."
+					p.Report(f, g)
+				}
 			}
 		}
 	}
-}
-
-// cutOff reports a service that a group seems to call and does not reach, as it is not
-// in its scope.
-func (p *Pass) cutOff(g *result.Group, host, why string, severity result.Severity) {
-	at := p.Proxy(g)
-	found := follow.Named(at, host)
-	if len(found) == 0 || p.leadsToHost(p.Audit.ScopeByID(g.Scope), found[0].Host) || len(found[0].Ports) == 0 || !p.ask(at.View) {
-		return
-	}
-	svc := found[0]
-	end, err := p.Ways.Call(at, callTo(at, svc))
-	if err != nil {
-		return
-	}
-	outcome := follow.Worst(end).Outcome
-	if outcome.Fate < calls.Refused {
-		return
-	}
-	causes := p.Causes.TurnedAway(at, svc.Host)
-	if len(causes) == 0 || causes[0].Object.Kind != "Sidecar" {
-		return
-	}
-	p.Report(result.Finding{
-		Severity: severity, Object: causes[0].Object, Field: causes[0].Field, Symptom: symptom(outcome),
-		Fix:     p.Causes.Edits(&causes[0], siteOf(at, svc)),
-		Message: fmt.Sprintf("Sidecar does not import %s", svc.Host),
-		Cause:   why,
-	}, g)
 }
 
 // siteOf describes a request to the first port of a service.

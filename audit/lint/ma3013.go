@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/calls"
-	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -16,41 +14,19 @@ var sidecarOmitsNamedHost = &Rule{
 	ID: "MA3013", Name: "sidecar-omits-named-host", Severity: result.SeverityWarning, Since: "0.1.0",
 	Needs: []string{"Sidecar", "Service", "ServiceEntry"},
 	Run: func(p *Pass) {
-		if len(p.Mesh.Snapshot.Sidecars) == 0 {
-			return
-		}
-		named := map[dependency.Client][]dependency.Record{}
-		for _, r := range p.dependencies.Named() {
-			named[r.Client] = append(named[r.Client], r)
-		}
-		for g, proxy := range p.sidecars() {
-			for _, r := range named[dependency.ClientOf(proxy.Pod)] {
-				svc := r.ProxiedService(proxy)
-				if svc == nil {
-					continue
-				}
-				s, call := p.Audit.ScopeByID(g.Scope), callTo(proxy, svc)
-				if s.By.Kind != "Sidecar" || p.leadsToHost(s, svc.Host) || follow.PassesBy(proxy, call.Destination) || !p.ask(proxy.View) {
-					continue
-				}
-				causes := p.Causes.TurnedAway(proxy, svc.Host)
-				if len(causes) == 0 || causes[0].Object.Kind != "Sidecar" {
-					continue
-				}
-				impact := "requests pass through without mTLS or routing rules"
-				if end, err := p.Ways.Call(proxy, call); err == nil && follow.Worst(end).Outcome.Fate >= calls.Refused {
-					impact = symptom(follow.Worst(end).Outcome)
-				}
-				cause := "The host appears in a container's env, command or args."
-				if r.Kind == dependency.ConfigMap {
-					cause = "The host appears in this ConfigMap, which the workload reads."
-				}
-				p.Report(result.Finding{
-					Object: r.Source, Symptom: impact, Fix: p.Causes.Edits(&causes[0], siteOf(proxy, svc)),
-					Message: fmt.Sprintf("%s names %s, which %s does not import", p.nameOf(g), svc.Host, refText(causes[0].Object)),
-					Cause:   cause,
-				}, g)
+		for _, o := range p.omittedHosts() {
+			if o.Kind == dependency.Observed {
+				continue
 			}
+			cause := "The host appears in a container's env, command or args."
+			if o.Kind == dependency.ConfigMap {
+				cause = "The host appears in this ConfigMap, which the workload reads."
+			}
+			omission := p.omission(o.group, o.Host)
+			p.Report(result.Finding{
+				Object: o.Source, Symptom: omission.Symptom, Fix: omission.Fix, Cause: cause,
+				Message: fmt.Sprintf("%s names %s, which %s does not import", o.client, o.Host, refText(o.sidecar)),
+			}, o.group)
 		}
 	},
 }

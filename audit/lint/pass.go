@@ -15,7 +15,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
 )
@@ -31,6 +30,7 @@ type Pass struct {
 	Conflicts []scope.Exclusion
 
 	dependencies *dependency.Index
+	omitted      func() []omittedHost // see omittedHosts
 
 	find       func(string) *Rule // Find, which rules cannot call: it knows them all
 	computed   *audit.Computation
@@ -44,7 +44,6 @@ type Pass struct {
 	budget     int64                        // bytes that a connection may have; 0: any
 	severities map[string]result.Severity   // instead of the rules' own, by id
 	smallCosts bool                         // whether to report small costs
-	traffic    *traffic.Seen                // nil: it is not known who calls whom
 	whole      func() bool                  // see allClustersWhole
 	rules      map[ruleKey]*destinationRule // see ruleNamed
 	unused     []unusedRule
@@ -90,7 +89,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 		lost: map[lostKey][]lostHost{}, ledHosts: map[*result.Scope]map[string]bool{}, ports: map[portKey][2]bool{},
 		configured: map[*result.Part][]*result.Part{},
 	}
-	p.budget, p.severities, p.smallCosts, p.traffic = o.Budget, o.Severities, o.SmallCosts, o.Traffic
+	p.budget, p.severities, p.smallCosts = o.Budget, o.Severities, o.SmallCosts
 	p.dependencies, p.witnesses = dependency.New(p.Mesh, o.Traffic), o.witnesses
 	p.whole = sync.OnceValue(p.allClustersWhole)
 	p.Ways = follow.FromAudit(p.Mesh, p.Audit)

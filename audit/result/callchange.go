@@ -58,9 +58,11 @@ type CallChange struct {
 	Call    Call   `json:"call"`
 	Alike   int    `json:"alike"` // number of similar requests to the same host
 	// True if the request appears in the --traffic data.
-	Seen   bool    `json:"seen,omitempty"`
-	Before Outcome `json:"before"`
-	After  Outcome `json:"after"`
+	Seen bool `json:"seen,omitempty"`
+	// True if a client counts as a sender although the --traffic data lacks its request: it names the host, or the data does not cover it.
+	Presumed bool    `json:"presumed,omitempty"`
+	Before   Outcome `json:"before"`
+	After    Outcome `json:"after"`
 	// IDs of the changed resources or settings (see "inputs") that cause the new outcome.
 	Causes []string `json:"causes,omitempty"`
 	// The causes of a new failure, as the explain command reports them. A gap reports any failures that were skipped.

@@ -72,7 +72,7 @@ func (s *Seen) readCSV(text []byte) error {
 		switch {
 		case err == nil:
 			found = true
-			s.add(record)
+			s.add(record, sighting{})
 		case i < firstHeader && len(row.cells) < defaultLayout.width, i == 0 && strings.HasPrefix(row.cells[0], "sep="):
 			// a title, or Excel's separator hint
 		case i < firstHeader:

@@ -137,6 +137,8 @@ func FuzzRead(f *testing.F) {
 		f.Add(text)
 	}
 	f.Add(`{"elements":{"nodes":[{"data":{"id":"a","workload":"w","service":"s"}}],"edges":[{"data":{"source":"a","target":"a"}}]}}`)
+	f.Add(`2026-03-01T09:00:00Z info access connection complete src.addr=10.0.0.1:5 src.workload="w-0" dst.service="s" direction="outbound"`)
+	f.Add(`{"src.addr":"10.0.0.1:5","src.workload":"w-0","src.namespace":"n","dst.addr":"10.0.0.2:80","direction":"outbound"}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		var seen traffic.Seen
 		if seen.Read(strings.NewReader(text)) == nil && len(seen.Records()) == 0 {

@@ -53,7 +53,7 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 			"Check that the columns are in the right order and that the data comes from this cluster")
 		return gaps
 	}
-	if s.mightOmitTCP(&s.base) {
+	if s.coverage != nil && s.coverage.mightOmitTCP() {
 		if i := slices.IndexFunc(d.Calls, func(c result.CallChange) bool { return c.Fate == result.CallUncalled && s.mightBeTCP(&c) }); i >= 0 {
 			var host any = d.Calls[i].Call.Host
 			if host == Unregistered {
@@ -61,7 +61,7 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 			}
 			block("traffic-without-tcp", *s.metrics,
 				"the change affects TCP connections to %s, but the traffic data seems to have only HTTP requests. "+
-					"To get a Prometheus query that includes TCP traffic, run: kubectl mesh-audit suggest --print-query", host)
+					"Check that Prometheus keeps istio_tcp_connections_opened_total, and use --prometheus or the query from suggest --print-query", host)
 		}
 	}
 	for _, p := range s.partial {
@@ -93,7 +93,7 @@ func (s *Seen) unattributed(d *result.Diff) iter.Seq2[Record, result.Gap] {
 	failures, known := s.excusedFailures(d), clientsOf(slices.Concat(s.base.workloads, s.head.workloads))
 	probes := sync.OnceValues(func() (base, head *importProbe) { return newImportProbe(s.base.mesh), newImportProbe(s.head.mesh) })
 	return func(yield func(Record, result.Gap) bool) {
-		for _, r := range s.records {
+		for i, r := range s.records {
 			affects := func(f *excused) bool {
 				if !f.egress {
 					return true
@@ -101,7 +101,7 @@ func (s *Seen) unattributed(d *result.Diff) iter.Seq2[Record, result.Gap] {
 				base, head := probes()
 				return s.mayLose(base, head, &r, f.hosts[0])
 			}
-			if gap := s.doubt(&r, s.sentBy(known, &r), failures, affects); gap.Blocking() && !yield(r, gap) {
+			if gap := s.doubt(i, s.sentBy(known, &r), failures, affects); gap.Blocking() && !yield(r, gap) {
 				return
 			}
 		}
@@ -109,7 +109,11 @@ func (s *Seen) unattributed(d *result.Diff) iter.Seq2[Record, result.Gap] {
 }
 
 // doubt explains why a record might be one of the failures. It returns the zero value if it cannot be.
-func (s *Seen) doubt(r *Record, knownClient bool, failures []excused, affects func(*excused) bool) result.Gap {
+func (s *Seen) doubt(position int, knownClient bool, failures []excused, affects func(*excused) bool) result.Gap {
+	r := &s.records[position]
+	if len(s.hosts[position]) == 0 {
+		return result.Gap{}
+	}
 	to, file := r.destination(), fileAt(r.Source)
 	var client any = strings.TrimPrefix(r.client(), "/")
 	if r.Workloads[0] == "" || r.Workloads[0] == unknown {
@@ -128,8 +132,14 @@ func (s *Seen) doubt(r *Record, knownClient bool, failures []excused, affects fu
 		if to.passthrough && to.port != 0 && to.port == f.deniedPort && isIP(to.host) { // it might be the address of a pod
 			mightBe = s.candidates(destination{host: to.host}, r.Namespace)
 		}
+		if r.unrouted && f.deniedPort != 0 && s.coverage != nil { // ztunnel names the pod
+			services := s.coverage.servicesOfServer(r)
+			mightBe = func(host string) bool {
+				return slices.ContainsFunc(services, func(svc *mesh.Service) bool { return svc.Host == host })
+			}
+		}
 		for _, host := range f.hosts {
-			unknownSender := !knownClient && s.matches(to, r.Namespace, host)
+			unknownSender := !knownClient && s.reaches(position, r.Namespace, host)
 			switch {
 			case !unknownSender && (host == Unregistered || !mightBe(host)), !affects(f):
 			case unknownSender && s.sentBy(clientsOf(s.head.idle), r):
@@ -140,15 +150,15 @@ func (s *Seen) doubt(r *Record, knownClient bool, failures []excused, affects fu
 			case unknownSender:
 				return effect.Unknown("traffic-unknown-client", file,
 					"the change breaks requests to %s. The --traffic data shows that %s uses that host, but this client was not found "+
-						"in the mesh. Add the client's manifests, or remove the traffic record if it is obsolete", r.Host, client)
+						"in the mesh. Add the client's manifests, or accept the change if the client is retired", r.Host, client)
 			case r.logged && r.Host == unknown:
 				return effect.Unknown("traffic-no-destination", file, "the change breaks requests to %s. "+
 					"An access log line from %s does not show its destination, so mesh-audit cannot check whether that request is affected. "+
-					"Add %%UPSTREAM_CLUSTER%% to the log format, or remove the line", host, client)
+					"Add %%UPSTREAM_CLUSTER%% to the log format, and collect the logs again", host, client)
 			default:
 				return effect.Unknown("traffic-ambiguous-host", file,
 					"the change breaks requests to %[1]s. The traffic data shows that %[3]s sends requests to %[2]q, which might be "+
-						"the same host. Specify the full hostname in that traffic record, or remove the record", host, r.Host, client)
+						"the same host. Check which service this client uses, and accept the change if it is another one", host, r.Host, client)
 			}
 		}
 	}
@@ -165,7 +175,7 @@ func (s *Seen) candidates(to destination, namespace string) func(host string) bo
 		return func(string) bool { return true }
 	case err == nil:
 		// Manifests have no real cluster IPs, so an address that matches one service does not rule out the others.
-		inCluster := address.IsPrivate() || slices.ContainsFunc(serviceRanges, func(p netip.Prefix) bool { return p.Contains(address) })
+		inCluster := naming.MightBeInCluster(address)
 		return func(host string) bool { return inCluster || naming.ShortName(host) == host }
 	case s.base.serves(destination{host: to.host}, namespace):
 	case slices.ContainsFunc(s.base.services[parent], func(svc *mesh.Service) bool { return svc.Kubernetes }): // one of its pods
@@ -183,9 +193,6 @@ func (s *Seen) candidates(to destination, namespace string) func(host string) bo
 	}
 	return func(string) bool { return false }
 }
-
-// serviceRanges are used inside clusters although they are not private: the shared address space, and GKE's Service range.
-var serviceRanges = []netip.Prefix{netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("34.118.224.0/20")}
 
 // onlyLoggedByServer returns the failing host of that name, if no record names a client of it.
 func (s *Seen) onlyLoggedByServer(name string, failures []excused) string {

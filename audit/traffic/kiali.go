@@ -13,6 +13,8 @@ type kialiNode struct {
 	ID, NodeType, Namespace, Workload, Service string
 	DestServices                               []struct{ Namespace, Name string }
 	IsServiceEntry                             json.RawMessage
+	// IsOutside marks a node outside the selected namespaces. The graph has only some of its traffic.
+	IsOutside bool
 }
 
 // readKiali returns the number of edges whose source is a workload.
@@ -23,7 +25,10 @@ func (s *Seen) readKiali(text []byte) (complete int, err error) {
 		Elements  struct {
 			Nodes []struct{ Data kialiNode }
 			Edges []struct {
-				Data struct{ Source, Target string }
+				Data struct {
+					Source, Target string
+					Traffic        struct{ Protocol string }
+				}
 			}
 		}
 	}
@@ -36,6 +41,9 @@ func (s *Seen) readKiali(text []byte) (complete int, err error) {
 	nodes := map[string]kialiNode{}
 	for _, n := range graph.Elements.Nodes {
 		nodes[n.Data.ID] = n.Data
+		if n.Data.Workload != "" && !n.Data.IsOutside {
+			s.current().proxies = append(s.current().proxies, reporter{namespace: n.Data.Namespace, workloads: []string{n.Data.Workload}})
+		}
 	}
 	for _, edge := range graph.Elements.Edges {
 		from, to := nodes[edge.Data.Source], nodes[edge.Data.Target]
@@ -46,13 +54,18 @@ func (s *Seen) readKiali(text []byte) (complete int, err error) {
 			complete++
 		}
 		for _, host := range to.hosts() {
-			s.add(Record{Namespace: from.Namespace, Workloads: []string{from.Workload}, Host: host, Passthrough: isPassthrough(to.Service)})
+			r := Record{Namespace: from.Namespace, Workloads: []string{from.Workload}, Host: host, Passthrough: isPassthrough(to.Service)}
+			seen := sighting{origin: origin{byOther: from.IsOutside, protocol: protocolOf(edge.Data.Traffic.Protocol)}}
+			if to.Service == unknown {
+				r.markUnrouted(seen.protocol)
+			}
+			s.add(r, seen)
 		}
 	}
 	if complete == 0 {
 		return 0, errors.New("the Kiali graph has no traffic from a workload: export it with graphType=workload")
 	}
-	s.cover(time.Duration(graph.Duration) * time.Second)
+	s.current().cover(period{undated: time.Duration(graph.Duration) * time.Second})
 	return complete, nil
 }
 

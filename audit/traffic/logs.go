@@ -1,16 +1,13 @@
 package traffic
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
@@ -25,6 +22,8 @@ type logEntry struct {
 	Path       string  `json:"path"`
 	ServerName string  `json:"requested_server_name"`
 	Address    string  `json:"downstream_local_address"` // the address that the client connected to
+	Route      string  `json:"route_name"`
+	Flags      string  `json:"response_flags"`
 	// Log collectors add the pod, and might keep the original line as a string.
 	Kubernetes struct {
 		Namespace       string `json:"namespace_name"`
@@ -39,48 +38,15 @@ type logEntry struct {
 	isUnreadable bool
 }
 
-func (s *Seen) readLogs(text []byte) error {
-	var covered period
-	found, number := false, 0
-	for line := range bytes.Lines(text) {
-		number++
-		e := parseLogLine(strings.TrimSpace(string(line)))
-		pod, source := e.Kubernetes, result.Source{File: s.file, Line: number}
-		record := Record{Namespace: cmp.Or(pod.Namespace, pod.VectorNamespace), Workloads: workloadsOf(pod.Pod), Source: source, logged: true}
-		if kubectlError.Match(line) {
-			s.partial = append(s.partial, result.Warning{Source: source, Text: fmt.Sprintf("kubectl reported: %.200s", bytes.TrimSpace(line))})
-			continue
-		}
-		if !e.isRequest {
-			if e.isUnreadable && cmp.Or(pod.Container, proxyContainer) == proxyContainer {
-				s.add(record)
-			}
-			continue
-		}
-		if start, err := time.Parse(time.RFC3339, e.Start); err == nil {
-			covered.include(start)
-		}
-		cluster := e.cluster()
-		if strings.HasPrefix(strings.ToLower(cluster), "inbound") {
-			s.addInbound(&e, source)
-			continue
-		}
-		host := cluster
-		if !strings.HasPrefix(cluster, "outbound|") {
-			host = e.requestedHost()
-		}
-		if pod.Pod == "" && (host != "" || !found) {
-			return fmt.Errorf("line %d has no pod name: collect the logs with kubectl logs --prefix, one entry per line", number)
-		}
-		found, record.Host, record.Passthrough = true, host, isPassthrough(cluster)
-		record.request = requestOf(e.Method, e.Path)
-		s.add(record)
+// protocol is unknown if the log format lacks the method.
+func (e *logEntry) protocol() protocol {
+	switch e.Method {
+	case "":
+		return unknownProtocol
+	case "-":
+		return tcpProtocol
 	}
-	if !found {
-		return errors.New("the log has no outbound requests: collect the access logs of the clients' istio-proxy containers")
-	}
-	s.cover(covered.length())
-	return nil
+	return httpProtocol
 }
 
 // cluster omits the semicolon that %UPSTREAM_CLUSTER% ends with since Istio 1.23.
@@ -130,6 +96,7 @@ var (
 	anyCluster = regexp.MustCompile(`(?:outbound|inbound)\|\d*\|[\w.-]*\|[\w.*-]*|(?:Inbound)?PassthroughCluster|BlackHoleCluster`)
 	// diagnosticLine matches the messages of Envoy and the Istio agent, which also mention clusters.
 	diagnosticLine = regexp.MustCompile(`^\S+\t(trace|debug|info|warn|warning|error|critical)\t`)
+	nullMethod     = regexp.MustCompile(`"method":\s*null`)
 	httpMethod     = regexp.MustCompile(`\b(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|CONNECT)\b`)
 	anyEndpoint    = regexp.MustCompile(`://\w|\.svc\b|\w\.[\w-]+:\d+`)
 	// otherOutput matches what else mentions endpoints: the YAML that the agent prints at startup, and messages
@@ -159,6 +126,9 @@ func (e *logEntry) parse(text string) {
 		e.isRequest = true // a truncated entry, whose destination is unknown
 		return
 	}
+	if e.Method == "" && nullMethod.MatchString(text) {
+		e.Method = "-"
+	}
 	e.isRequest = e.Cluster != nil || e.Authority != "" || e.Start != ""
 	if e.Cluster == nil && (e.isRequest || e.Log+e.Message == "") {
 		e.findCluster(text)
@@ -182,6 +152,10 @@ func (e *logEntry) parseText(text string) {
 	switch {
 	case len(parts) > defaultQuotes && len(tail) >= 6 && strings.Contains(tail[2], ":"):
 		e.Authority, e.Cluster, e.Address, e.ServerName = parts[len(parts)-4], &tail[0], tail[2], tail[4]
+		e.Route = tail[5]
+		if response := strings.Fields(parts[2]); len(response) > 1 { // CODE FLAGS DETAILS
+			e.Flags = response[1]
+		}
 		if request := strings.Fields(parts[1]); len(request) == 3 { // "METHOD PATH PROTOCOL"
 			e.Method, e.Path = request[0], request[1]
 		}

@@ -1,6 +1,8 @@
 package traffic
 
 import (
+	"slices"
+
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
@@ -12,18 +14,26 @@ const Unregistered = "*"
 // The host is a full hostname, a wildcard such as *.example.com, or Unregistered.
 func (s *Seen) Called(host string, workloads []string) bool {
 	called := false
-	s.eachDestination(host, workloads, func(string, destination) { called = true })
+	s.eachDestination(host, workloads, func(*Record) { called = true })
 	return called
 }
 
 // Unseen reports whether a client without a proxy might have sent traffic to a host.
 // Only servers report such traffic, with an unknown source.
 func (s *Seen) Unseen(host string) bool {
-	return !s.serverReports || s.Called(host, []string{UnknownClient})
+	return !s.serverReports || s.coverage != nil && s.coverage.OmitsServer(host) || s.Called(host, []string{UnknownClient})
 }
 
 // ClientNames returns the names under which Calls can list a workload ("namespace/name").
 func ClientNames(workload string) []string { return naming.Spellings(workload) }
+
+// reaches reports whether the record at a position might be traffic to a host, from a client in the namespace.
+func (s *Seen) reaches(position int, namespace, host string) bool {
+	r := &s.records[position]
+	return slices.ContainsFunc(s.hosts[position], func(name string) bool {
+		return s.matches(destination{name, r.Port, r.Passthrough}, namespace, host)
+	})
+}
 
 // matches reports whether a destination, as named by a client in the namespace, is the host.
 func (s *Seen) matches(to destination, namespace, host string) bool {

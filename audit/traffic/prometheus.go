@@ -2,91 +2,128 @@ package traffic
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 // readPrometheus reads a response of the Prometheus query API, or the bare list of series that promtool
 // prints. It returns the number of series that name both a client and a host, and of all series. Sample values
 // are ignored: increase() is 0 for a series whose only request created it.
 func (s *Seen) readPrometheus(text []byte) (complete, all int, err error) {
-	var response struct {
-		Status, Error string
-		Warnings      []string
-		IsPartial     bool // VictoriaMetrics
-		Data          struct {
-			Result []struct {
-				Metric map[string]string
-				Value  []any        // of an instant query: the timestamp and the value
-				Values [][1]float64 // only the timestamp of each sample
-			}
-		}
+	response, err := savedtraffic.Parse(text)
+	if err != nil {
+		return 0, 0, err
 	}
-	var target any = &response
-	if text[0] == '[' {
-		target, response.Status = &response.Data.Result, "success"
-	}
-	switch err := json.Unmarshal(text, target); {
-	case err != nil:
-		return 0, 0, fmt.Errorf("not a Prometheus query result: %w", err)
-	case response.Status == "":
-		return 0, 0, errors.New("unrecognized JSON: expected a Prometheus query result, a Kiali graph or access logs")
-	case response.Status != "success":
-		return 0, 0, fmt.Errorf("the Prometheus query has status %q: %s", response.Status, response.Error)
-	}
+	file := s.current()
 	if response.IsPartial || len(response.Warnings) > 0 {
 		reason := cmp.Or(strings.Join(response.Warnings, "; "), "partial response")
-		s.partial = append(s.partial, result.Warning{Source: result.Source{File: s.file}, Text: reason})
+		s.partial = append(s.partial, result.Warning{Source: result.Source{File: file.File}, Text: reason})
 	}
-	s.metrics = cmp.Or(s.metrics, &result.Source{File: s.file})
-	var covered period
-	for _, series := range response.Data.Result {
-		if series.Metric[labelExport] != "" {
-			s.tcpMetrics = true
-			s.cover(daysOf(series.Value))
-			continue
+	s.metrics = cmp.Or(s.metrics, &result.Source{File: file.File})
+	file.someClients = file.someClients || response.SomeClients
+	for _, series := range slices.Concat(response.Data.Result, response.Proxies) {
+		labels, err := series.Labels()
+		if err != nil {
+			return 0, 0, err
 		}
-		s.tcpMetrics = s.tcpMetrics || series.Metric[labelProtocol] == "tcp" || strings.HasPrefix(series.Metric["__name__"], "istio_tcp_")
-		r := recordOf(series.Metric)
-		if r.Workloads[0] != "" && r.Host != "" {
+		if s.addSeries(&series, labels) {
 			complete++
 		}
-		r = s.add(r)
-		if series.Metric[labelValue] == "days" {
-			length := daysOf(series.Value)
-			s.tcpMetrics = true
-			s.cover(length)
-			s.dated = append(s.dated, datedRecord{r, len(s.windows) - 1, clusterOf(series.Metric), length})
-		}
-		for _, sample := range series.Values {
-			covered.include(time.Unix(int64(sample[0]), 0))
-		}
 	}
-	s.cover(covered.length())
 	return complete, len(response.Data.Result), nil
 }
 
-// labelValue is "days" on each series that mesh-audit exports. Such an export includes TCP connections,
-// and each value is the number of days on which the series has samples.
-const labelValue = "mesh_audit_value"
-
-// labelExport marks a series that the queries of earlier releases add to their result. It shows that the query included
-// TCP connections, and its value is the age of the oldest data in days.
-const labelExport = "mesh_audit_export"
-
-func daysOf(sample []any) time.Duration {
-	if len(sample) != 2 {
-		return 0
+// addSeries reports whether the series names both a client and a host.
+func (s *Seen) addSeries(series *savedtraffic.Series, labels map[string]string) bool {
+	file := s.current()
+	observed := periodOf(series, labels)
+	file.Length = max(file.Length, observed.undated, observed.dates.Length())
+	r := recordOf(labels)
+	namespace, pod := savedtraffic.PodOf(labels)
+	isScrapedProxy := pod != "" && r.client() == "/" && r.Host == "" && labels[labelReporter] == ""
+	switch {
+	case labels[labelExport] != "":
+		file.cover(observed)
+		return false
+	case isScrapedProxy:
+		file.proxies = append(file.proxies, reporter{namespace, workloadsOf(pod), clusterOf(labels), observed})
+		return false
+	case labels["component"] == "proxy" && r.Host == "": // istio_build, in a store without pod labels
+		return false
 	}
-	days, _ := strconv.ParseUint(fmt.Sprint(sample[1]), 10, 16) // 0, or unknown, if it is not a number
-	return time.Duration(days) * 24 * time.Hour
+	seen := sighting{originOf(labels), observed}
+	r.blackHole = labels[labelService] == "BlackHoleCluster"
+	if r.Host == unknown && !r.Passthrough {
+		r.markUnrouted(seen.protocol)
+		// Without this label, a sidecar's passthrough traffic looks the same.
+		r.unrouted = labels[labelService] != "" || !r.Passthrough
+	}
+	s.add(r, seen)
+	return r.Workloads[0] != "" && r.Host != ""
 }
+
+// markUnrouted handles the destination "unknown". Envoy reports it if it selects no cluster (github.com/istio/proxy, istio_stats.cc),
+// and ztunnel for all passthrough (github.com/istio/ztunnel, src/proxy/outbound.rs).
+func (r *Record) markUnrouted(p protocol) {
+	r.unrouted = true
+	r.Passthrough = p != httpProtocol && !r.DestinationOnly
+}
+
+func periodOf(series *savedtraffic.Series, labels map[string]string) period {
+	switch samples := series.Values; {
+	case !series.Days.IsZero():
+		return period{dates: series.Days}
+	case len(samples) > 0:
+		return period{dates: timeline.Between(time.Unix(int64(samples[0][0]), 0), time.Unix(int64(samples[len(samples)-1][0]), 0))}
+	case labels[savedtraffic.DaysLabel] == savedtraffic.DaysValue, labels[labelExport] != "":
+		return period{undated: time.Duration(series.DayCount()) * timeline.Day}
+	}
+	return period{}
+}
+
+func originOf(labels map[string]string) origin {
+	o := origin{cluster: clusterOf(labels), protocol: protocolOf(labels[labelProtocol]), byOther: labels[labelReporter] == "waypoint"}
+	o.server = serverName(cmp.Or(labels["destination_workload_namespace"], labels[labelServiceNamespace]), labels["destination_workload"])
+	switch metric := labels["__name__"]; {
+	case strings.HasPrefix(metric, "istio_tcp_"):
+		o.protocol = tcpProtocol
+	case strings.HasPrefix(metric, "istio_request"):
+		o.protocol = httpProtocol
+	}
+	switch labels["connection_security_policy"] {
+	case "none":
+		o.security = plaintext
+	case "mutual_tls":
+		o.security = mutualTLS
+	}
+	return o
+}
+
+func protocolOf(name string) protocol {
+	switch name {
+	case "tcp":
+		return tcpProtocol
+	case "http", "grpc":
+		return httpProtocol
+	}
+	return unknownProtocol
+}
+
+// serverName returns "namespace/name", or "" if a part is unknown.
+func serverName(namespace, name string) string {
+	if cmp.Or(namespace, unknown) == unknown || cmp.Or(name, unknown) == unknown {
+		return ""
+	}
+	return namespace + "/" + name
+}
+
+// labelExport marks a series that the queries of earlier releases add to their result. Its value is the age of the oldest data in days.
+const labelExport = "mesh_audit_export"
 
 // The labels of Istio's standard metrics (istio.io/latest/docs/reference/config/metrics).
 const (

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"time"
 
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -34,6 +33,7 @@ func ReadFiles(names []string) (*Seen, error) {
 //   - Prometheus query results for istio_requests_total or istio_tcp_connections_opened_total, as JSON
 //   - a Kiali workload graph, as JSON
 //   - Istio access logs, as text or JSON, with the pod name from kubectl logs --prefix or a log collector
+//   - ztunnel's access logs, as text or JSON
 //   - CSV with a namespace, a workload and a host in each row, and optionally a method and a path
 //
 // A file without records is an error.
@@ -50,11 +50,13 @@ func (s *Seen) ReadNamed(name string, text io.Reader) error {
 
 var (
 	jsonStart = regexp.MustCompile(`^\s*(\[\s*)?\{`)
-	logSign   = regexp.MustCompile(`(?m)^\[pod/|upstream_cluster\\?"\s*:|" (outbound\||inbound\||PassthroughCluster)`)
+	logSign   = regexp.MustCompile(
+		`(?m)^\[pod/|upstream_cluster\\?"\s*:|" (outbound\||inbound\||PassthroughCluster|BlackHoleCluster)|src\.addr[=\\"]`)
 )
 
 func (s *Seen) parse(file string, text []byte) error {
-	s.file, s.windows = file, append(s.windows, FileWindow{File: file})
+	s.sources = append(s.sources, &source{FileWindow: FileWindow{File: file}})
+	s.coverage = nil
 	if jsonStart.Match(text) {
 		var first struct{ Elements, Status, Data json.RawMessage }
 		err := json.NewDecoder(bytes.NewReader(text)).Decode(&first)
@@ -70,6 +72,7 @@ func (s *Seen) parse(file string, text []byte) error {
 
 // readJSON reads one or more API responses: users append the TCP query to the HTTP query.
 func (s *Seen) readJSON(text []byte) error {
+	s.current().format = metricsFormat
 	decoder, total, empty := json.NewDecoder(bytes.NewReader(text)), 0, true
 	for {
 		var value json.RawMessage
@@ -98,17 +101,3 @@ func (s *Seen) readJSON(text []byte) error {
 		total, empty = total+complete, empty && series == 0
 	}
 }
-
-// period is the time between the earliest and the latest timestamp of a file.
-type period struct{ first, last time.Time }
-
-func (p *period) include(t time.Time) {
-	if p.first.IsZero() || t.Before(p.first) {
-		p.first = t
-	}
-	if t.After(p.last) {
-		p.last = t
-	}
-}
-
-func (p *period) length() time.Duration { return p.last.Sub(p.first) }

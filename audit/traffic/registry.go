@@ -18,22 +18,26 @@ type registry struct {
 	hosts     []string                   // full hostnames, except those of placeholders
 	services  map[string][]*mesh.Service // by naming.ShortName
 	gateways  map[string]bool            // the hosts of their Services
+	proxies   map[string]*mesh.Proxy     // one for each workload
+	ambient   map[string]bool            // by workload
 	names     *naming.Resolver           // nil before Attribute
 }
 
 // Attribute sets the meshes that records are matched against. Call it before Called and Gaps.
 func (s *Seen) Attribute(base, head *mesh.Mesh) {
-	s.base, s.head = registryOf(base), registryOf(head)
+	s.coverage = s.Coverage(base)
+	s.base, s.head = s.coverage.registry, registryOf(head)
+	s.hosts = nil
 	s.byClient = map[string][]int{}
 	for i := range s.records {
 		s.index(i)
 	}
-	s.findUnreported(base)
 }
 
 // index files a record under the workloads that can have sent it.
 func (s *Seen) index(position int) {
 	r := &s.records[position]
+	s.hosts = append(s.hosts, s.coverage.hostsOf(r))
 	for _, client := range s.sendersOf(r) {
 		s.byClient[client] = append(s.byClient[client], position)
 	}
@@ -45,7 +49,10 @@ func workloadOf(p *mesh.Proxy) string { return p.Namespace + "/" + naming.Report
 
 func registryOf(m *mesh.Mesh) registry {
 	r := registry{mesh: m, services: map[string][]*mesh.Service{}, names: naming.New(m), gateways: map[string]bool{}}
-	for name := range mesh.PlainPods(m.Snapshot) {
+	r.proxies = map[string]*mesh.Proxy{}
+	r.ambient = map[string]bool{}
+	for name, pods := range mesh.PlainPods(m.Snapshot) {
+		r.ambient[name] = slices.ContainsFunc(pods, mesh.IsAmbient)
 		r.workloads = append(r.workloads, name)
 	}
 	for i := range m.Snapshot.Workloads {
@@ -57,7 +64,9 @@ func registryOf(m *mesh.Mesh) registry {
 	}
 	for _, view := range m.Views {
 		for _, p := range view.Proxies {
-			r.workloads = append(r.workloads, workloadOf(p))
+			name := workloadOf(p)
+			r.workloads = append(r.workloads, name)
+			r.proxies[name] = p
 			for _, target := range p.Targets {
 				if p.Kind == mesh.RouterProxy {
 					r.gateways[target.Service.Host] = true
@@ -130,7 +139,7 @@ func (s *Seen) Nowhere(services []string) (hosts []string) {
 		short := naming.ShortName(r.Host)
 		_, parent, dotted := strings.Cut(short, ".")
 		isService := !dotted && !isIP(short) || namespaces[parent] || short != r.Host
-		if isService && !known[short] && !known[parent] && !known[short+"."+r.Namespace] {
+		if isService && !r.unrouted && !known[short] && !known[parent] && !known[short+"."+r.Namespace] {
 			hosts = append(hosts, r.Host)
 		}
 	}

@@ -31,8 +31,8 @@ func requestOf(method, path string) Request {
 // complete is false if one of their records for that host has no path, so that they might send any request.
 func (s *Seen) Requests(host string, workloads []string) (requests []Request, complete bool) {
 	found := map[Request]bool{}
-	s.eachDestination(host, workloads, func(client string, to destination) {
-		maps.Copy(found, s.requests[clientDestination{client, to}])
+	s.eachDestination(host, workloads, func(r *Record) {
+		maps.Copy(found, s.requests[clientDestination{r.client(), r.destination()}])
 	})
 	if found[Request{}] {
 		return nil, false
@@ -52,8 +52,8 @@ type Endpoint struct {
 // The host is Unregistered for the records that do not name such a host.
 func (s *Seen) UnregisteredEndpoints(workloads []string) []Endpoint {
 	found := map[Endpoint]bool{}
-	s.eachDestination(Unregistered, workloads, func(client string, to destination) {
-		if namespace, _, _ := strings.Cut(client, "/"); to.host == unknown || s.base.serves(to, namespace) {
+	s.eachDestination(Unregistered, workloads, func(r *Record) {
+		if to := r.destination(); to.host == unknown || s.base.serves(to, r.Namespace) {
 			found[Endpoint{Host: Unregistered}] = true
 		} else {
 			found[Endpoint{to.host, to.port}] = true
@@ -63,14 +63,14 @@ func (s *Seen) UnregisteredEndpoints(workloads []string) []Endpoint {
 }
 
 // eachDestination visits the records for which Called is true.
-func (s *Seen) eachDestination(host string, workloads []string, visit func(client string, to destination)) {
+func (s *Seen) eachDestination(host string, workloads []string, visit func(*Record)) {
 	host = strings.TrimSuffix(strings.ToLower(host), ".")
 	for _, workload := range workloads {
 		namespace, _, _ := strings.Cut(workload, "/")
 		for _, client := range ClientNames(workload) {
 			for _, i := range s.byClient[client] {
-				if r := &s.records[i]; s.matches(r.destination(), namespace, host) {
-					visit(r.client(), r.destination())
+				if s.reaches(i, namespace, host) {
+					visit(&s.records[i])
 				}
 			}
 		}

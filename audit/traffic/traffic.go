@@ -35,28 +35,31 @@ type Record struct {
 	Passthrough     bool   // sent to PassthroughCluster or BlackHoleCluster
 	Source          result.Source
 
-	logged  bool    // read from an access log
-	request Request // see Seen.Requests
+	logged    bool // read from an access log
+	blackHole bool
+	// unrouted is true if the proxy selected no service, as for a gateway's 404 response. See Coverage.hostsOf.
+	unrouted  bool
+	request   Request // see Seen.Requests
+	sightings []sighting
 }
 
 // Seen is the observed traffic. The zero value is empty. Methods that only query it are safe for concurrent use.
 type Seen struct {
 	records  []Record
-	distinct map[recordKey]bool
-	byClient map[string][]int // positions in records, by "namespace/workload" or "/workload"
+	distinct map[recordKey]int // positions in records
+	byClient map[string][]int  // positions in records, by "namespace/workload" or "/workload"
 	requests map[clientDestination]map[Request]bool
 	// inbound are the hosts whose own proxies logged requests. Such log lines do not name the client.
 	inbound map[string]result.Source
 	// partial are the problems that the data source reported with its own response.
 	partial       []result.Warning
 	serverReports bool
-	windows       []FileWindow
-	dated         []datedRecord
+	sources       []*source
 	metrics       *result.Source // the first Prometheus response
-	tcpMetrics    bool           // a Prometheus response is known to include TCP connections
-	file          string         // being read
 	base, head    registry
-	unreported    map[string]DisabledMetrics
+	coverage      *Coverage // of the base mesh
+	// hosts has Use.Hosts for each record, in the base mesh.
+	hosts [][]string
 }
 
 type destination struct {
@@ -66,9 +69,9 @@ type destination struct {
 }
 
 type recordKey struct {
-	client          string
-	to              destination
-	destinationOnly bool
+	client                               string
+	to                                   destination
+	destinationOnly, unrouted, blackHole bool
 }
 
 func (r *Record) client() string           { return r.Namespace + "/" + r.Workloads[0] }
@@ -79,7 +82,7 @@ func (s *Seen) Records() []Record { return s.records }
 
 // Window returns the longest period that one of the files covers, or 0 if no file shows it.
 func (s *Seen) Window() (longest time.Duration) {
-	for _, w := range s.windows {
+	for _, w := range s.sources {
 		longest = max(longest, w.Length)
 	}
 	return longest
@@ -90,7 +93,9 @@ func (s *Seen) Calls() iter.Seq2[string, string] {
 	pairs := map[[2]string]bool{}
 	for client, positions := range s.byClient {
 		for _, i := range positions {
-			pairs[[2]string{s.records[i].Host, client}] = true
+			for _, host := range s.hosts[i] {
+				pairs[[2]string{host, client}] = true
+			}
 		}
 	}
 	sorted := slices.SortedFunc(maps.Keys(pairs), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) })
@@ -103,34 +108,38 @@ func (s *Seen) Calls() iter.Seq2[string, string] {
 	}
 }
 
-// add normalizes, stores and returns a record. A host that cannot be parsed becomes unknown.
-func (s *Seen) add(r Record) Record {
+// add normalizes and stores a record. A host that cannot be parsed becomes unknown.
+func (s *Seen) add(r Record, seen sighting) {
 	r.Passthrough = r.Passthrough || isPassthrough(r.Host)
 	var err error
 	if r.Host, r.Port, err = parseHost(r.Host); err != nil {
 		r.Host = unknown
 	}
-	r.Source.File = s.file
+	seen.source = s.current()
+	r.Source.File = seen.source.File
 	s.addRequest(&r)
 	r.request = Request{}
-	key := recordKey{r.client(), r.destination(), r.DestinationOnly}
-	if s.distinct[key] {
-		return r
+	key := recordKey{r.client(), r.destination(), r.DestinationOnly, r.unrouted, r.blackHole}
+	if i, found := s.distinct[key]; found {
+		s.records[i].addSighting(seen)
+		return
 	}
 	if s.distinct == nil {
-		s.distinct, s.byClient = map[recordKey]bool{}, map[string][]int{}
+		s.distinct = map[recordKey]int{}
+		s.byClient = map[string][]int{}
 	}
-	s.distinct[key] = true
+	r.addSighting(seen)
+	s.distinct[key] = len(s.records)
 	s.records = append(s.records, r)
 	s.serverReports = s.serverReports || r.DestinationOnly
 	s.index(len(s.records) - 1)
-	return r
 }
 
 // isPassthrough recognizes the clusters for destinations that the proxy has no configuration for.
 func isPassthrough(cluster string) bool {
 	cluster = strings.ToLower(cluster)
-	return cluster == "passthroughcluster" || cluster == "blackholecluster" || strings.HasPrefix(cluster, "inboundpassthroughcluster")
+	return cluster == "passthroughcluster" || cluster == "blackholecluster" || cluster == "allowanydynamicdnscluster" ||
+		strings.HasPrefix(cluster, "inboundpassthroughcluster")
 }
 
 var hostPattern = regexp.MustCompile(`^(\*|\*?[\w-]+)(\.[\w-]+)*$`)

@@ -223,7 +223,7 @@ func (a *Analysis) compare(
 		return nil, nil, err
 	}
 	if comparison == a.comparison {
-		a.diff().Warnings = append(a.diff().Warnings, c.warnings...)
+		a.diff().Warnings = slices.Concat(a.diff().Warnings, c.warnings, c.trafficWarnings())
 	}
 	return found.findings(), slices.Concat(c.gaps.List, assumed.gaps.List, searchGaps(comparison.Gaps)), nil
 }

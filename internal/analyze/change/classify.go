@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -38,7 +39,8 @@ type verdict struct {
 	lostProtection  string
 	secondFault     result.OutcomeReason
 	observed        bool          // the traffic data has the request
-	observedRequest bool          // and also its path; see replayObserved
+	presumed        bool          // see presumedSenders
+	observedRequest bool          // the traffic data also has its path; see replayObserved
 	observedMethod  string        // of that record
 	outsiders       []string      // clients in the traffic data that are in neither mesh, as namespace/name
 	replacement     *reach.Client // the gateway that takes over from a removed one; can be nil
@@ -97,6 +99,9 @@ type classifier struct {
 	selectedClients, systemPods, renamed reach.Set
 	byWorkload                           map[string][]int // by namespace/name in either mesh
 
+	presumptions func() *presumptions
+	unobserved   reach.Set // the clients of a lost request that the traffic data does not have
+
 	outsiders []string     // clients in the traffic data that are in neither mesh
 	senders   *senderIndex // built on first use
 	absent    *absentClients
@@ -126,6 +131,7 @@ func newClassifier(ctx context.Context, comparison *reach.Comparison, selected s
 			c.systemPods.Add(client.ID)
 		}
 	}
+	c.presumptions = sync.OnceValue(c.newPresumptions)
 	c.outsiders = unknownClients(c.Networks, seen)
 	return c
 }

@@ -113,6 +113,7 @@ func (c *collector) add(v *verdict) {
 	}
 	f.clients = c.sets.Union(f.clients, v.Clients)
 	f.Seen, f.outsiders = f.Seen || v.observed, max(f.outsiders, len(v.outsiders))
+	f.Presumed = f.Presumed || v.presumed
 	request := requestKey{host: call.Host, port: call.Port, method: call.Method, path: call.Path, client: call.Client}
 	if len(call.Headers) > 0 {
 		request.headers = fmt.Sprint(call.Headers)
@@ -252,6 +253,7 @@ func setCalls(d *result.Diff, findings []*finding) {
 		key.causes = strings.Join(f.Causes, ",") + strconv.FormatBool(f.Together)
 		if i, duplicate := positions[key]; duplicate {
 			list[i].Alike, list[i].Callers, list[i].Seen = max(list[i].Alike, f.Alike), max(list[i].Callers, f.Callers), list[i].Seen || f.Seen
+			list[i].Presumed = list[i].Presumed || f.Presumed
 			list[i].Requests, clients[i] = mergeRequests(list[i].Requests, f.Requests), clients[i].Union(f.names)
 		} else {
 			positions[key], list, clients = len(list), append(list, f.CallChange), append(clients, f.names)

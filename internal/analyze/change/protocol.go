@@ -19,6 +19,9 @@ func (c *classifier) checkProtocol(v *verdict) {
 		return
 	}
 	before, after := v.Destination.Ports[reach.Base], v.Destination.Ports[reach.Head]
+	if c.checkObservedProtocol(v) {
+		return
+	}
 	if v.Client.Kind == reach.GatewayClient {
 		if before, after = reach.RedeclaredBackend(&v.Before, &v.After); before == nil {
 			return
@@ -50,6 +53,49 @@ func (c *classifier) checkProtocol(v *verdict) {
 			"the application on port %d is assumed to support %s, the newly declared protocol. If it does not, "+
 				"all requests to this port will fail", before.Number, required)})
 	}
+}
+
+// checkObservedProtocol keeps the failure of the clients whose traffic protocol detection did not recognize as HTTP,
+// and reports whether there are any. A port that is declared as TCP counts all traffic as TCP, which proves nothing.
+func (c *classifier) checkObservedProtocol(v *verdict) bool {
+	if c.traffic == nil || v.Client.Kind != reach.Workload || v.category != broken || v.Request.Scheme != dataplane.TCP {
+		return false
+	}
+	before, after := v.Destination.Ports[reach.Base], v.Destination.Ports[reach.Head]
+	svc := v.Before.Worst.BackendService()
+	if svc == nil || !before.Protocol.IsAuto() || !after.Protocol.IsHTTP() {
+		return false
+	}
+	// Metrics have no port, so another port of the Service can explain them.
+	hasOther := func(is func(mesh.Protocol) bool) bool {
+		return slices.ContainsFunc(svc.Ports, func(p mesh.Port) bool { return p.Number != before.Number && is(p.Protocol) })
+	}
+	var certain, possible reach.Set
+	for id := range v.Clients.All {
+		switch ports := c.traffic.TCPPorts(svc.Host, workloadNames(c.Clients[id])); {
+		case slices.Contains(ports, before.Number):
+			certain.Add(id)
+		case !slices.Contains(ports, 0), hasOther(mesh.Protocol.IsTCP):
+		case hasOther(mesh.Protocol.IsAuto):
+			possible.Add(id)
+		default:
+			certain.Add(id)
+		}
+	}
+	switch {
+	case !certain.Empty():
+		v.Clients = certain
+	case !possible.Empty():
+		v.Clients = possible
+		v.category = uncertain
+		v.after = &result.Outcome{
+			Fate: dataplane.Unknown.String(), Share: 1, Reason: dataplane.ProtocolMismatch,
+			Text: "fails if the observed TCP connections use this port, which now accepts only HTTP (the metrics do not show the port)",
+		}
+	default:
+		return false
+	}
+	return true
 }
 
 // requirement is a protocol that an application must support.

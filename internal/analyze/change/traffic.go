@@ -12,7 +12,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // applyTraffic separates the clients that were observed sending a broken or newly passed-through request from the others.
@@ -32,6 +31,7 @@ func (c *classifier) applyTraffic(v *verdict) []*verdict {
 			observed.Add(id)
 		}
 	}
+	unobserved := v.Clients.Without(observed)
 	if v.category == broken && !relayed && len(v.outsiders) == 0 {
 		observed, replays = c.narrowToRequests(v, observed, hosts)
 	} else if v.Client.Kind == reach.AnonymousPod && v.category == unused && v.After.Worst.Outcome.Reason == dataplane.DeniedByPolicy {
@@ -40,14 +40,17 @@ func (c *classifier) applyTraffic(v *verdict) []*verdict {
 	if v.observed = !observed.Empty(); v.category != broken && v.category != passthrough {
 		return append(replays, v)
 	}
+	c.unobserved.AddAll(unobserved)
+	senders := c.presumedSenders(v, unobserved)
 	others := *v
-	others.category, others.observed, others.Clients = unused, false, v.Clients.Without(observed)
-	v.Clients = observed
-	c.checkClientMetrics(&others)
+	v.presumed = !senders.Empty()
+	senders.AddAll(observed)
+	others.category, others.observed, others.Clients = unused, false, v.Clients.Without(senders)
+	v.Clients = senders
 	return slices.DeleteFunc(append(replays, v, &others), func(v *verdict) bool { return v.Clients.Empty() })
 }
 
-// senderIndex finds the workloads with a proxy that might have reported a host.
+// senderIndex finds the workloads in the mesh that might have reported a host.
 type senderIndex struct {
 	reporting reach.Set
 	byHost    naming.ClientsByHost
@@ -81,7 +84,7 @@ func (c *classifier) indexSenders() *senderIndex {
 	for workload, ids := range c.byWorkload {
 		namespace, _, _ := strings.Cut(workload, "/")
 		for _, id := range ids {
-			if c.Clients[id].Pods[reach.Base].HasProxy() {
+			if c.Clients[id].Pods[reach.Base].InMesh() {
 				x.reporting.Add(id)
 			}
 			for _, client := range naming.Spellings(workload) {
@@ -92,35 +95,6 @@ func (c *classifier) indexSenders() *senderIndex {
 		}
 	}
 	return x
-}
-
-// checkClientMetrics adds a gap if a Telemetry keeps the clients of an unobserved request out of the traffic data.
-func (c *classifier) checkClientMetrics(v *verdict) {
-	unreported := c.traffic.UnreportedWorkloads()
-	if len(unreported) == 0 || v.Clients.Empty() {
-		return
-	}
-	server, protocol := v.Before.Worst.Last().Flow.At, describeRequest(&v.Difference).Protocol
-	for id := range v.Clients.All {
-		pod := c.Clients[id].Pods[reach.Base]
-		if !pod.HasProxy() || server.HasProxy() && server != pod && c.traffic.HasServerReports() {
-			continue
-		}
-		disabled := unreported[workloadName(pod)]
-		by := disabled.HTTP
-		if protocol == "tcp" || protocol == "tls" || !pod.IsGateway() && (protocol == "https" || protocol == "grpcs") {
-			by = disabled.TCP
-		}
-		problem, remedy := "disables client metrics", "access logs"
-		if disabled.Logs {
-			problem, remedy = "filters or disables access logs", "metrics"
-		}
-		if !by.IsZero() {
-			c.gaps.Block("traffic-not-recorded", by,
-				"This Telemetry %s in namespace %s, so the traffic data cannot show whether the change affects requests from that namespace. "+
-					"Add the clients' %s with --traffic.", effect.Wording(problem), pod.Namespace, effect.Wording(remedy))
-		}
-	}
 }
 
 // reportedHosts returns the hosts under which telemetry can report a request: each proxy reports the
@@ -170,8 +144,8 @@ func (c *classifier) wasObserved(client *reach.Client, hosts []string) bool {
 	if client.Kind == reach.System { // its resource shows that it sends the request
 		return true
 	}
-	// A client without a sidecar reports nothing, so only the server can rule it out.
-	silent := client.Kind == reach.ExternalClient || client.Kind == reach.Workload && !client.Pods[reach.Base].HasProxy()
+	// A client outside the mesh reports nothing, so only the server can rule it out.
+	silent := client.Kind == reach.ExternalClient || client.Kind == reach.Workload && !client.Pods[reach.Base].InMesh()
 	names := workloadNames(client)
 	if client.Unconfirmed && c.byWorkload[names[0]] != nil { // the records are from a workload that uses another service account
 		return false

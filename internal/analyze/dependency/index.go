@@ -22,6 +22,7 @@ type Index struct {
 	hosts        map[*mesh.View]func() *Hosts
 	workloads    func() *workloads
 	addresses    func() []Record // the named hosts that have the form of an address
+	coverage     func() *traffic.Coverage
 	observations func() []Observation
 	classes      func() map[string]bool // of Ingresses
 	records      func() *records
@@ -41,6 +42,7 @@ func New(m *mesh.Mesh, seen *traffic.Seen) *Index {
 	}
 	x.workloads = sync.OnceValue(func() *workloads { return findWorkloads(m) })
 	x.addresses = sync.OnceValue(func() []Record { return x.findNamed(false) })
+	x.coverage = sync.OnceValue(func() *traffic.Coverage { return seen.Coverage(m) })
 	x.observations = sync.OnceValue(x.observe)
 	x.records = sync.OnceValue(x.collect)
 	x.classes = sync.OnceValue(func() map[string]bool { return ingressClasses(m.Snapshot) })

@@ -15,12 +15,16 @@ import (
 // Observation is a traffic record, matched to the mesh.
 type Observation struct {
 	*traffic.Record
+	traffic.Use
 	// Clients are the workloads in the input that have the record's name. If there is none, Records use the name as written.
 	Clients []Client
 	Records []Record
 	// Unidentified is true if the destination could be any service: an address, "unknown", or a name without its namespace.
 	Unidentified bool
 }
+
+// Coverage describes which proxies the traffic data includes. It requires traffic data.
+func (x *Index) Coverage() *traffic.Coverage { return x.coverage() }
 
 // Observations returns the traffic records, except those of the clients without a proxy that only servers report.
 func (x *Index) Observations() []Observation { return x.observations() }
@@ -45,6 +49,10 @@ func (x *Index) ObservationsOf(selects func(Client) bool) (list []Observation) {
 		}
 		senders := x.sendersOf(&o)
 		if len(senders) > 0 && !slices.ContainsFunc(senders, selects) {
+			continue
+		}
+		o.Use = x.coverage().Use(o.Record)
+		if len(o.Hosts) == 0 {
 			continue
 		}
 		for _, c := range senders {
@@ -73,13 +81,21 @@ func (x *Index) sendersOf(o *Observation) (clients []Client) {
 
 func (x *Index) addDestination(o *Observation, c Client) {
 	r := Record{
-		Client: c, Name: o.Host, Port: o.Port, Kind: Observed, Passthrough: o.Passthrough,
+		Client: c, Name: o.Host, Port: o.Port, Kind: Observed, Passthrough: o.Passthrough, Age: o.Age, Undated: o.Undated,
 		Source: result.Ref{Kind: "File", Name: o.Source.File, Source: o.Source}, relation: "observed",
 	}
-	to := x.names.Destination(o.Host, o.Port, c.Namespace)
+	if o.DestinationOnly {
+		r.sharingPort = new(o.Hosts[1:])
+	}
+	to := x.names.Destination(o.Hosts[0], o.Port, c.Namespace)
 	h, hosts := x.Hosts(x.names.ViewsFor(c.Namespace)[0]), to.Hosts
 	addCandidate := func(host, relation string) {
-		o.Records = append(o.Records, Record{Client: c, Host: host, Kind: Observed, Weak: true, Source: r.Source, relation: relation})
+		o.Records = append(o.Records, Record{
+			Client: c, Host: host, Kind: Observed, Weak: true, Age: r.Age, Undated: r.Undated, Source: r.Source, relation: relation,
+		})
+	}
+	for _, host := range o.Hosts[1:] {
+		addCandidate(host, "has the same pods as the observed destination "+o.Host)
 	}
 	for _, host := range to.Related {
 		addCandidate(host, "matches the observed destination "+o.Host)

@@ -3,6 +3,7 @@ package dependency
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -67,7 +68,13 @@ type Record struct {
 	Passthrough bool
 	Source      result.Ref // zero for the mesh configuration
 
-	relation string // what the host is to Source, such as "JWKS host of"
+	// Age and Undated are those of traffic.Use, for an observed host.
+	Age     time.Duration
+	Undated bool
+
+	// sharingPort is set if a server reported the host. It lists the other Services that the client might have used.
+	sharingPort *[]string
+	relation    string // what the host is to Source, such as "JWKS host of"
 }
 
 // Service returns the key of the record's Kubernetes Service, or zero for another host.
@@ -129,4 +136,15 @@ func strongestFirst(a, b Record) int {
 		return 1
 	}
 	return -1
+}
+
+// FromServer reports whether an observed host was reported by the server's proxy instead of the client's.
+func (r Record) FromServer() bool { return r.sharingPort != nil }
+
+// SharingPort returns the other Services that the client might have used, if a server reported the host.
+func (r Record) SharingPort() []string {
+	if !r.FromServer() {
+		return nil
+	}
+	return *r.sharingPort
 }

@@ -20,7 +20,7 @@ const revisionLabel = "istio.io/rev"
 func (p *planner) blindSpot(clients []*client) string {
 	for _, c := range clients {
 		for _, proxy := range c.samples {
-			if reason := cmp.Or(unknownProvider(proxy), p.unknownRevision(c, proxy), p.disabledMetrics(c, proxy)); reason != "" {
+			if reason := cmp.Or(unknownProvider(proxy), p.unknownRevision(c, proxy)); reason != "" {
 				return reason
 			}
 		}
@@ -96,28 +96,6 @@ func (p *planner) unknownRevision(c *client, proxy *mesh.Proxy) string {
 		c.workload(), refText(example), revision)
 }
 
-// disabledMetrics reports a client that the exported metrics or logs cannot include.
-func (p *planner) disabledMetrics(c *client, proxy *mesh.Proxy) string {
-	if p.Traffic == nil {
-		return ""
-	}
-	disabled := p.Traffic.Unreported(proxy)
-	by := cmp.Or(disabled.HTTP, disabled.TCP)
-	if by.IsZero() {
-		return ""
-	}
-	verb, data, remedy := "disables", "client metrics", "access logs"
-	if disabled.Logs {
-		verb, data, remedy = "filters or disables", "access logs", "metrics"
-	}
-	if p.Force {
-		p.warnf("%s %s %s, so the traffic data might omit hosts that are in use.", refText(by), verb, data)
-		return ""
-	}
-	return fmt.Sprintf("%s %s the %s of %s, so the traffic data might omit hosts that this workload uses. "+
-		"Add the workload's %s with --traffic, or specify --force.", refText(by), verb, data, c.workload(), remedy)
-}
-
 // warnOfUnknownHosts reports what the proposals might omit although nothing in the input shows that they do.
 func (p *planner) warnOfUnknownHosts() {
 	if len(p.report.Proposals) == 0 {
@@ -127,6 +105,11 @@ func (p *planner) warnOfUnknownHosts() {
 		p.warnf("This snapshot lacks the hosts that workloads name in their env and args. Take a new snapshot.")
 	}
 	views := p.views
+	for _, view := range views {
+		if text := view.UnknownVersion(); text != "" {
+			p.warnf("%s.", text)
+		}
+	}
 	if slices.ContainsFunc(views, func(view *mesh.View) bool { return !scope.MeshConfigKnown(view) }) {
 		p.warnf("The mesh configuration is not in the input. If it defines tracing, access log or authorization providers, " +
 			"specify --mesh-config so that the Sidecars import their services.")
@@ -136,7 +119,8 @@ func (p *planner) warnOfUnknownHosts() {
 		effect = "might omit TCP services"
 	}
 	if len(p.uncoveredTCP()) > 0 {
-		p.warnf("The traffic data shows no TCP connections, so the Sidecars %s. Export it with the query from --print-query.", effect)
+		p.warnf("The traffic data shows no TCP connections, so the Sidecars %s. "+
+			"Check that Prometheus keeps istio_tcp_connections_opened_total.", effect)
 	}
 }
 

@@ -39,7 +39,7 @@ func (p *planner) newDraft(t *target, clients []*client, required needs) *draft 
 	for _, c := range clients {
 		d.missing.merge(c.missing)
 	}
-	d.listsOwn = p.destinationsKnown(clients) && (p.Exact || t.hasSelector() && worthListing(p.unneededNeighbors(t, required), t.scopes[0]))
+	d.listsOwn = p.Exact && p.destinationsKnown(clients) || t.hasSelector() && p.getsHostList(t, clients)
 	d.sidecar = sidecar{Meta: p.newMeta(t.namespace, "default"), Spec: &networking.Sidecar{}}
 	if t.applied != nil {
 		d.sidecar.Spec = proto.CloneOf(t.applied.Spec)
@@ -101,7 +101,7 @@ func (p *planner) drafts() ([]*draft, error) {
 func (p *planner) withWorkloads(d *draft, changed bool, workloads []*draft) []*draft {
 	t := d.target
 	rest := without(t.clients, clientsOf(workloads))
-	if len(rest) == 0 || slices.ContainsFunc(rest, isForwarder) { // exemptions would save nothing
+	if len(rest) == 0 || importsKept(rest) != "" { // exemptions would save nothing
 		workloads = slices.DeleteFunc(workloads, func(w *draft) bool { return w.addOnly })
 		rest = without(t.clients, clientsOf(workloads))
 	}
@@ -109,7 +109,7 @@ func (p *planner) withWorkloads(d *draft, changed bool, workloads []*draft) []*d
 		d = p.newDraft(t, rest, p.needsOf(t, rest, &t.absent))
 		d.requires, changed = workloads, len(rest) > 0 && p.writeHosts(d)
 	}
-	if reason := forwarding(rest); changed && reason != "" {
+	if reason := importsKept(rest); changed && reason != "" {
 		changed = p.keepWildcards(d, reason)
 	}
 	if !changed {
@@ -201,7 +201,7 @@ func (p *planner) canary() ([]*draft, error) {
 	case t.hasSelector():
 		return nil, fmt.Errorf("--canary %s: %s already selects this workload. Choose another workload", p.Canary, refText(t.applied.Ref()))
 	}
-	if reason := cmp.Or(p.blindSpot([]*client{c}), forwarding([]*client{c})); reason != "" {
+	if reason := cmp.Or(p.blindSpot([]*client{c}), importsKept([]*client{c})); reason != "" {
 		p.skip("Canary Sidecar for "+c.workload(), reason)
 		return nil, nil
 	}

@@ -2,9 +2,12 @@ package suggest
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	networking "istio.io/api/networking/v1alpha3"
 
@@ -16,17 +19,19 @@ import (
 
 // evidence is what is known about the destinations of a client or a namespace.
 type evidence struct {
-	observed map[string]bool  // by host; true if seen as passthrough or blackhole traffic
-	ports    map[string][]int // by host, if the data shows them
-	related  needs            // observed from other workloads, such as another revision
+	observed map[string]bool          // by host; true if seen as passthrough or blackhole traffic
+	ages     map[string]time.Duration // the time since each observed host was first used
+	related  needs                    // observed from other workloads, such as another revision
 	declared needs
-	external needs // declared, but without a ServiceEntry in the input
-	missing  needs // hosts in use that the Sidecar omits, with their dependencies
+	external needs               // declared, but without a ServiceEntry in the input
+	missing  needs               // hosts in use that the Sidecar omits, with their dependencies
+	omitted  []dependency.Record // the uses of those hosts
 }
 
 func newEvidence() evidence {
 	return evidence{
-		observed: map[string]bool{}, ports: map[string][]int{}, related: needs{}, declared: needs{}, external: needs{}, missing: needs{},
+		observed: map[string]bool{}, ages: map[string]time.Duration{},
+		related: needs{}, declared: needs{}, external: needs{}, missing: needs{},
 	}
 }
 
@@ -41,10 +46,27 @@ func (e *evidence) add(r *dependency.Record, own bool) {
 		e.related.add(r.Host, "observed from "+r.Client.Name)
 	default:
 		e.observed[r.Host] = e.observed[r.Host] || r.Passthrough
-		if r.Port != 0 && !slices.Contains(e.ports[r.Host], r.Port) {
-			e.ports[r.Host] = append(e.ports[r.Host], r.Port)
+		e.ages[r.Host] = max(e.ages[r.Host], r.Age)
+		if r.Undated {
+			e.ages[r.Host] = math.MaxInt64 // not known to be new
 		}
 	}
+}
+
+// known returns the records as they were before the ignored days. An undated record then counts as declared.
+func (p *planner) known(records []dependency.Record) []dependency.Record {
+	if p.ignored == 0 {
+		return records
+	}
+	var earlier []dependency.Record
+	for _, r := range records {
+		r.Weak = r.Weak || r.Undated && r.Age <= p.ignored
+		if r.Undated || !p.isNew(&r) {
+			r.Age = max(r.Age-p.ignored, 0)
+			earlier = append(earlier, r)
+		}
+	}
+	return earlier
 }
 
 // assignEvidence distributes the records of the dependency index to the clients and targets.
@@ -52,7 +74,7 @@ func (p *planner) assignEvidence() {
 	uncovered := p.uncoveredTCP()
 	for _, t := range p.targets {
 		p.declareNeighbors(t, uncovered)
-		for _, r := range p.dependencies.OfApplication(dependency.Client{Namespace: t.namespace}) {
+		for _, r := range p.known(p.dependencies.OfApplication(dependency.Client{Namespace: t.namespace})) {
 			t.add(&r, true)
 		}
 		for _, s := range t.scopes {
@@ -63,21 +85,38 @@ func (p *planner) assignEvidence() {
 	for _, c := range p.allClients() {
 		p.assignOwn(c)
 	}
-	for _, r := range p.dependencies.Named() {
-		for _, c := range p.clients[r.Client] {
-			c.named = append(c.named, r)
-		}
-	}
+	reporting := p.markReporting()
 	byNamespace, elsewhere := p.targetsByNamespace(), p.workloadsOfOtherPrimaries()
-	for _, r := range p.dependencies.All() {
+	for _, r := range p.known(p.dependencies.All()) {
 		configured := r.Kind == dependency.Ingress || r.Kind == dependency.Scrape || r.Kind == dependency.Webhook
 		if r.Client.Name == "" || p.clients[r.Client] != nil || configured || elsewhere[r.Client.String()] {
 			continue
 		}
 		for _, t := range byNamespace[r.Client.Namespace] {
 			p.assignAbsent(t, &r)
+			if _, exists := p.dependencies.PodLabels(r.Client); !exists && r.FromServer() && !reporting[r.Client] {
+				t.finishedClient = cmp.Or(t.finishedClient, r.Client.Name)
+			}
 		}
 	}
+	p.weighEvidence()
+}
+
+// markReporting finds the clients whose own proxies reported outbound traffic, including those outside the input.
+func (p *planner) markReporting() map[dependency.Client]bool {
+	reporting := map[dependency.Client]bool{}
+	for _, o := range p.dependencies.Observations() {
+		if o.DestinationOnly || !o.Undated && o.Age <= p.ignored {
+			continue
+		}
+		reporting[dependency.Client{Namespace: o.Namespace, Name: o.Workloads[0]}] = true
+		for _, id := range o.Clients {
+			for _, c := range p.clients[id] {
+				c.reported = true
+			}
+		}
+	}
+	return reporting
 }
 
 // declareUnnamed adds the services that applications reach without using their names.
@@ -116,7 +155,7 @@ func mayBlockUnknownHosts(s *scope.Scope) bool {
 func (p *planner) assignOwn(c *client) {
 	isSidecar := c.samples[0].Kind == mesh.SidecarProxy
 	for _, id := range c.ids {
-		for _, r := range p.dependencies.OfApplication(id) {
+		for _, r := range p.known(p.dependencies.OfApplication(id)) {
 			own := slices.Contains(c.ids, r.Client)
 			// The routes of a gateway are taken from its configuration.
 			if isSidecar || own && (r.Kind == dependency.Observed || r.Kind == dependency.Proxy) {
@@ -124,6 +163,9 @@ func (p *planner) assignOwn(c *client) {
 			}
 		}
 		c.forwarder = cmp.Or(c.forwarder, p.dependencies.Forwarder(id))
+	}
+	if c.forwarder != "" {
+		c.keepsImports = fmt.Sprintf("%s is %s. A list of hosts would soon be out of date.", c.workload(), c.forwarder)
 	}
 	c.selector = applicationSelector(c)
 }
@@ -135,19 +177,15 @@ func (p *planner) assignAbsent(t *target, r *dependency.Record) {
 	t.absent.add(r, false)
 	labels, known := p.dependencies.PodLabels(r.Client)
 	for _, c := range t.clients {
-		similar := strings.HasPrefix(r.Client.Name, c.name+"-") || strings.HasPrefix(r.Client.Name+"-", c.selector["app"]+"-")
-		if snapshot.Selects(c.selector, labels) || !known && (similar || c.isTransient()) {
+		if snapshot.Selects(c.selector, labels) || !known && (c.resembles(r.Client) || c.isTransient()) {
 			c.add(r, false)
 		}
 	}
-	if known || r.Kind != dependency.Observed {
-		return
-	}
-	name := r.Client.String()
-	if t.strangers[name] == nil {
-		t.strangers[name] = new(newEvidence())
-	}
-	t.strangers[name].add(r, true)
+}
+
+// resembles reports whether an absent client might be another version of this one.
+func (c *client) resembles(absent dependency.Client) bool {
+	return strings.HasPrefix(absent.Name, c.name+"-") || strings.HasPrefix(absent.Name+"-", c.selector["app"]+"-")
 }
 
 // isTransient reports whether the next run of a client probably has another name.

@@ -172,7 +172,7 @@ func (p *planner) writeHosts(d *draft) (changed bool) {
 		if len(d.missing) > 0 {
 			l.limits = []entry{{"*", "*"}}
 			for _, proxy := range samplesOf(d.clients) {
-				from := p.unscoped.scopeOf(proxy).Egress[0]
+				from := p.imports.Unscoped(proxy).Egress[0]
 				l.addHosts(p.index(proxy.View), from, missingOn(listener, from, d.missing), false)
 				if listener.GetPort() == nil {
 					l.addUndefined(p.index(proxy.View), d.missing)
@@ -230,7 +230,7 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 		} else if text == "./*" {
 			l.keep(text, "own namespace")
 		} else if t.applied == nil {
-			l.keep(text, cmp.Or(forwarding(d.clients), "imported today"))
+			l.keep(text, cmp.Or(importsKept(d.clients), "imported today"))
 		} else {
 			l.keep(text, cmp.Or(d.needs[e.host], "kept from "+refText(t.applied.Ref())))
 		}
@@ -246,7 +246,9 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 	for _, s := range t.scopes {
 		if !p.Exact {
 			for _, namespace := range p.mostlyNeeded(s, s.Egress[index], d.needs) {
-				l.addNamespace(namespace, "the entire namespace is imported, because the workloads use at least half of its services")
+				if namespace != t.namespace {
+					l.addNamespace(namespace, "the entire namespace is imported, because the workloads use at least half of its services")
+				}
 			}
 		}
 		p.addUnknownNamespaces(l, s.View, d.needs)

@@ -116,7 +116,7 @@ func (p *planner) measure(drafts []*draft, applied *result.Audit) []Proposal {
 			continue
 		}
 		if d.addOnly && d.isSplit() {
-			p.skip("Narrowing "+refText(d.sidecar.Ref()), forwarding(d.clients))
+			p.skip("Narrowing "+refText(d.sidecar.Ref()), importsKept(d.clients))
 		}
 		proposal := Proposal{Object: d.sidecar.Ref(), Update: p.exists(&d.sidecar.Meta), Hosts: d.hosts, Risks: d.risks, sidecar: d.sidecar}
 		for _, c := range d.clients {
@@ -173,28 +173,6 @@ func (p *planner) silentWorkloads(d *draft) ([]string, rank) {
 // significant reports a saving of at least 1% of all configuration.
 func (p *planner) significant(bytes int64) bool { return bytes > 0 && 100*bytes >= p.report.Bytes }
 
-// defaultTop is the number of namespaces to propose for, in a mesh with so many that none is significant.
-const defaultTop = 10
-
-// worthwhileNamespaces selects the namespaces whose proposals together are significant.
-func (p *planner) worthwhileNamespaces(all []Proposal) map[string]bool {
-	saved, out := map[string]int64{}, map[string]bool{}
-	for i := range all {
-		saved[all[i].Object.Namespace] += all[i].Saving.Bytes
-	}
-	for namespace, bytes := range saved {
-		if p.significant(bytes) {
-			out[namespace] = true
-		}
-	}
-	if len(out) == 0 && p.significant(p.report.Available.Saving.Bytes) {
-		for i := 0; i < len(all) && len(out) < defaultTop; i++ {
-			out[all[i].Object.Namespace] = true
-		}
-	}
-	return out
-}
-
 // choose orders the proposals and adds the selected ones to the report.
 func (p *planner) choose(all []Proposal) {
 	slices.SortStableFunc(all, func(a, b Proposal) int {
@@ -202,7 +180,7 @@ func (p *planner) choose(all []Proposal) {
 	})
 	r := p.report
 	r.Available = p.total(all)
-	namespaces, position := p.worthwhileNamespaces(all), map[[2]string]int{}
+	position := map[[2]string]int{}
 	for i := range all {
 		position[[2]string{all[i].Object.Namespace, all[i].Object.Name}] = i
 	}
@@ -212,14 +190,11 @@ func (p *planner) choose(all []Proposal) {
 			chosen[i], r.Proposals = true, append(r.Proposals, all[i])
 		}
 	}
-	unfiltered := p.Top > 0 || p.All || p.Namespace != "" || p.Canary != ""
 	for i, proposal := range all {
-		if unfiltered || proposal.rank == addsMissingHost || namespaces[proposal.Object.Namespace] {
-			for _, name := range proposal.RequiresAll {
-				add(position[[2]string{proposal.Object.Namespace, name}])
-			}
-			add(i)
+		for _, name := range proposal.RequiresAll {
+			add(position[[2]string{proposal.Object.Namespace, name}])
 		}
+		add(i)
 	}
 	r.Selected = p.total(r.Proposals)
 	if len(r.Proposals) > 0 {

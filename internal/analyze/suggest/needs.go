@@ -46,6 +46,9 @@ func (p *planner) needsOf(t *target, clients []*client, others ...*evidence) nee
 		out.merge(e.related)
 	}
 	observed := sortedKeys(out)
+	if p.observedOnly {
+		sources = nil
+	}
 	for _, e := range sources {
 		out.merge(e.declared)
 		if slices.ContainsFunc(t.scopes, mayBlockUnknownHosts) { // another repository then has their ServiceEntries
@@ -70,12 +73,16 @@ type routeGraph struct {
 }
 
 func (p *planner) routeGraph(s *scope.Scope) *routeGraph {
+	if p.graphs[s] != nil {
+		return p.graphs[s]
+	}
 	g := &routeGraph{Hosts: p.index(s.View), scope: s, imported: map[*mesh.VirtualService]bool{}}
 	for _, l := range s.Egress {
 		for _, vs := range l.VirtualServices {
 			g.imported[vs] = true
 		}
 	}
+	p.graphs[s] = g
 	return g
 }
 

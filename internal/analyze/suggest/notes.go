@@ -206,7 +206,7 @@ func (p *planner) headlessExports(users map[string]map[string]bool) []candidate 
 		if !cost.Headless || cost.Ref.Kind != "Service" || !p.significant(cost.Total) || len(out) == maxExportNotes {
 			continue
 		}
-		others := slices.Concat(sortedKeys(users[cost.Host]), p.forwarderNamespaces())
+		others := slices.Concat(sortedKeys(users[cost.Host]), p.unboundedNamespaces())
 		slices.Sort(others)
 		others = slices.DeleteFunc(slices.Compact(others), func(namespace string) bool { return namespace == cost.Namespace })
 		i := slices.IndexFunc(p.snap.Services, func(s snapshot.Config[*corev1.ServiceSpec]) bool { return s.Ref() == cost.Ref })

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // objection is a reason why diff --fail-on lost would not pass a change with the same traffic data.
@@ -41,7 +42,8 @@ func (p *planner) objections(changed *audit.Computation, causes ...result.Ref) (
 	for i := range d.Calls {
 		c := &d.Calls[i]
 		c.Causes = ids
-		if c.Fate == result.CallFails || c.Fate == result.CallUnjudged || c.Fate == result.CallPassedOn && c.Seen {
+		isForced := p.Force && c.Presumed && !c.Seen
+		if effect.IsLost(c) && !isForced || c.Fate == result.CallUnjudged {
 			text := fmt.Sprintf("diff would report requests from %s/%s to %s: %s.", c.From.Namespace, c.From.Workload, c.Call.Host, c.After.Text)
 			list = append(list, objection{groups[c.ClientGroup].Clients, cmp.Or(c.Host, c.Call.Host), text})
 		}

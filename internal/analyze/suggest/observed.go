@@ -10,17 +10,19 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // coverage records how well the traffic data matches the mesh.
 type coverage struct {
-	pairs        map[[2]string]bool // by client and host; true if both are in the input
-	selected     map[[2]string]bool // the pairs of the selected namespace
-	noSidecar    map[[2]string]bool // those of them whose client has no Envoy proxy
-	clients      map[string]bool    // true if in the input
-	departed     map[string]bool    // clients that are not in the input, although their namespace and a destination are
-	unknownHosts map[string]bool
-	unidentified map[string]bool // destinations that could be any service
+	pairs          map[[2]string]bool // by client and host; true if both are in the input
+	selected       map[[2]string]bool // the pairs of the selected namespace
+	noSidecar      map[[2]string]bool // those of them whose client has no Envoy proxy
+	clients        map[string]bool    // true if in the input
+	departed       map[string]bool    // clients that are not in the input, although their namespace and a destination are
+	hasPassthrough bool               // from a client in the input
+	unknownHosts   map[string]bool
+	unidentified   map[string]bool // destinations that could be any service
 }
 
 // observe summarizes the traffic data, and rejects data that is unfit as evidence.
@@ -56,10 +58,7 @@ func (p *planner) observe() error {
 			p.count(seen, &o, clients, len(byNamespace[o.Namespace]) > 0)
 		}
 	}
-	if err := p.checkCoverage(seen); err != nil {
-		return err
-	}
-	return p.checkWindow(func(r traffic.Record) bool { return seen.pairs[[2]string{clientName(r), r.Host}] })
+	return p.checkCoverage(seen)
 }
 
 // count adds a traffic record to the coverage. Its clients are those that have a proxy.
@@ -79,13 +78,13 @@ func (p *planner) count(seen *coverage, o *dependency.Observation, clients []*cl
 		seen.unidentified[fmt.Sprintf("%q from %s (%s)", o.Host, name, cmp.Or(o.Source.String(), "traffic data"))] = true
 	}
 	seen.clients[name] = known
+	seen.hasPassthrough = seen.hasPassthrough || known && o.Passthrough
 	if !known && hasSidecars && defined {
 		seen.departed[name] = true
 	}
 	pair, selected := [2]string{name, o.Host}, p.Namespace == "" || o.Namespace == p.Namespace
 	seen.pairs[pair] = seen.pairs[pair] || defined && len(clients) > 0
 	for _, c := range clients {
-		c.reported = c.reported || !o.DestinationOnly
 		selected = selected || c.namespace == p.Namespace
 	}
 	if selected {
@@ -97,8 +96,9 @@ func clientName(r traffic.Record) string {
 	return strings.TrimPrefix(r.Namespace+"/"+cmp.Or(r.Workloads[0], "(unnamed)"), "/")
 }
 
-func (p *planner) allClients() []*client {
-	out := slices.Clone(p.gateways)
+func (p *planner) allClients() []*client { return slices.Concat(p.gateways, p.sidecarClients()) }
+
+func (p *planner) sidecarClients() (out []*client) {
 	for _, t := range p.targets {
 		out = append(out, t.clients...)
 	}
@@ -118,7 +118,7 @@ func (p *planner) checkCoverage(c *coverage) error {
 	unknown := slices.DeleteFunc(sortedKeys(c.clients), func(name string) bool { return c.clients[name] })
 	known := len(c.clients) - len(unknown)
 	switch {
-	case !slices.Contains(slices.Collect(maps.Values(c.pairs)), true):
+	case !slices.Contains(slices.Collect(maps.Values(c.pairs)), true) && !(p.CheckOnly && c.hasPassthrough):
 		return errors.New("the traffic data does not match this mesh: it shows no traffic between the workloads and the hosts in the input")
 	// Cluster-wide data is fine for a repository that holds a part of the cluster, if it covers that part.
 	case len(unknown)-len(c.departed) > known && 2*known < len(p.allClients()) && !p.Force:
@@ -133,7 +133,7 @@ func (p *planner) checkCoverage(c *coverage) error {
 	}
 	if len(c.unidentified) > 0 {
 		p.warnf(
-			"Some destinations in the traffic data could not be identified: %s. If they are mesh services, add their hosts to the traffic data.",
+			"Some destinations in the traffic data could not be identified: %s. If they are mesh services, add their hosts to the Sidecars.",
 			examples(sortedKeys(c.unidentified)))
 	}
 	if len(c.unknownHosts) > 0 {
@@ -153,8 +153,5 @@ func (p *planner) warnf(format string, args ...any) {
 // examples joins the first few names and counts the rest.
 func examples(names []string) string {
 	const shown = 3
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	return textui.Examples(names, shown)
 }

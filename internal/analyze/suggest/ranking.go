@@ -16,21 +16,20 @@ import (
 func (p *planner) rankChanges() {
 	r := p.report
 	slices.SortStableFunc(r.Notes, func(a, b Note) int { return cmp.Compare(b.Saving.Bytes, a.Saving.Bytes) })
-	// As in diff, only server-side reports can rule out a client in ambient mode.
-	unreported := p.Traffic != nil && !p.Traffic.HasServerReports() &&
-		slices.ContainsFunc(p.views, func(view *mesh.View) bool { return len(view.Ztunnels) > 0 })
+	hasAmbient := slices.ContainsFunc(p.views, func(view *mesh.View) bool { return len(view.Ztunnels) > 0 })
+	lacksEvidence := slices.ContainsFunc(p.sidecarClients(), func(c *client) bool { return c.lacksEvidence })
+	unreported := lacksEvidence || p.Traffic != nil && hasAmbient && !p.dependencies.Coverage().IncludesAmbient()
 	add := func(kind NoteKind, name string, saving Saving) {
 		evidence := ClientsUnknown
-		if p.Traffic != nil && (kind != DiscoverySelectors || !unreported) {
+		affectsUnreported := kind == DiscoverySelectors && unreported || p.Force && lacksEvidence
+		if p.Traffic != nil && !affectsUnreported {
 			evidence = ObservedTraffic
 		} else if kind == GatewayClusterFilter || kind == HeadlessListeners || kind == PeerMetadataDiscovery {
 			evidence = ConfiguredRoutes
 		}
 		r.Ranking = append(r.Ranking, Change{Kind: kind, Name: name, Saving: saving, Evidence: evidence})
 	}
-	if r.Available.Sidecars > r.Selected.Sidecars && p.Top == 0 && p.significant(r.Available.Saving.Bytes) {
-		add(Sidecars, textui.Number(r.Available.Sidecars)+" Sidecars, with --all", r.Available.Saving)
-	} else if r.Selected.Saving.Bytes > 0 {
+	if r.Selected.Saving.Bytes > 0 {
 		add(Sidecars, r.SidecarCount(), r.Selected.Saving)
 	}
 	for i := range r.Notes {

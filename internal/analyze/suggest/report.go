@@ -19,7 +19,7 @@ type Report struct {
 	Traffic *TrafficSummary `json:"traffic,omitempty"`
 	// Bytes is the current configuration size, summed over all proxies.
 	Bytes int64 `json:"bytes"`
-	// Combined savings of the listed proposals. The "available" field also includes the proposals that --all would add.
+	// Combined savings of the listed proposals. The "available" field also includes the proposals that --top omits.
 	Selected  Total `json:"selected"`
 	Available Total `json:"available"`
 
@@ -30,6 +30,13 @@ type Report struct {
 	Ranking []Change `json:"ranking,omitempty"`
 	// Hosts that existing Sidecars list, but that no workload is known to need.
 	Unused []UnusedHosts `json:"unused,omitempty"`
+
+	// The saving and the measured risk of --per namespace and --per workload.
+	Levels []LevelSummary `json:"levels,omitempty"`
+	// Other signs that an existing Sidecar omits a host; omitted without traffic data.
+	Signs *Signs `json:"signs,omitempty"`
+	// Settings that log requests to omitted hosts; omitted unless access logs are known to be off.
+	AccessLogs []LogSetting `json:"accessLogs,omitempty"`
 
 	Missing   []MissingHost `json:"missing"`
 	Proposals []Proposal    `json:"proposals"` // proposed Sidecars, in the recommended rollout order
@@ -78,7 +85,9 @@ type TrafficSummary struct {
 	Matched int `json:"matchedPairs"`
 	// Pairs whose client has no sidecar, for example in ambient mode. Sidecar resources do not affect them.
 	WithoutSidecar int   `json:"pairsWithoutSidecar,omitempty"`
-	WindowSeconds  int64 `json:"windowSeconds,omitempty"` // length of the period that the traffic data covers; omitted if unknown
+	WindowSeconds  int64 `json:"windowSeconds,omitempty"` // longest observed period of a selected client; omitted if unknown
+	// Clients that keep their imports, unless --force is specified.
+	Uncovered []ClientReason `json:"uncovered,omitempty"`
 }
 
 // Saving is the proxy configuration and the memory that a proposed change saves.

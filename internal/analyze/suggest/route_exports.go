@@ -28,7 +28,7 @@ func (p *planner) routeExports(users map[string]map[string]bool) (out []candidat
 		if vs == nil || len(namespaces) == 0 {
 			continue
 		}
-		for _, namespace := range p.forwarderNamespaces() {
+		for _, namespace := range p.unboundedNamespaces() {
 			namespaces[namespace] = true
 		}
 		delete(namespaces, vs.Namespace)

@@ -90,7 +90,7 @@ func (p *planner) selectsOnly(selector map[string]string, clients []*client) boo
 	})
 }
 
-// destinationsKnown reports whether the evidence can show which services of their own namespace some clients use.
+// destinationsKnown reports whether --exact can replace "./*" for some clients.
 func (p *planner) destinationsKnown(clients []*client) bool {
 	if p.Traffic == nil {
 		return !p.DeclaredOnly // the proposals only estimate the largest possible saving
@@ -98,66 +98,44 @@ func (p *planner) destinationsKnown(clients []*client) bool {
 	return !slices.ContainsFunc(clients, func(c *client) bool { return !c.reported })
 }
 
-// worthListing reports whether omitting some services justifies a Sidecar that must change with each new dependency.
-// They must be a fifth of the mesh's services, but no fewer than 12. In any mesh, 100 are enough.
-func worthListing(omitted int, s *scope.Scope) bool {
-	return omitted >= min(max(len(s.View.Services)/5, 12), 100)
-}
-
-// countImported counts the hosts that a scope imports from its own namespace, and from other namespaces.
-func countImported(s *scope.Scope, hosts needs) (own, foreign int) {
+// countForeign counts the hosts that a scope imports from other namespaces.
+func countForeign(s *scope.Scope, hosts needs) (foreign int) {
 	for host := range hosts {
-		if svc := s.Service(host); svc != nil && svc.Namespace == s.Namespace {
-			own++
-		} else if svc != nil {
+		if svc := s.Service(host); svc != nil && svc.Namespace != s.Namespace {
 			foreign++
 		}
 	}
-	return own, foreign
-}
-
-// unneededNeighbors counts the services that a target would no longer import if a list of hosts replaced "./*".
-func (p *planner) unneededNeighbors(t *target, hosts needs) int {
-	s := t.scopes[0]
-	all := len(p.index(s.View).ByNamespace[t.namespace])
-	needed, _ := countImported(s, hosts)
-	if 2*needed >= all || t.applied != nil && !lists(t.applied, t.namespace, entry{t.namespace, "*"}) {
-		return 0
-	}
-	return all - needed
+	return foreign
 }
 
 // minimumExclusive is the number of hosts that only one application needs, and that justify a Sidecar for that application.
 const minimumExclusive = 8
 
-// split returns the workload Sidecars that save much more than the namespace's Sidecar does alone. An application gets one
-// if it needs few of the namespace's imports, or if it alone needs most of them.
-func (p *planner) split(t *target) (out []*draft) {
+// split returns the workload Sidecars of a namespace. An application gets one to keep its imports, to list its hosts,
+// or because it alone needs most of the namespace's imports.
+func (p *planner) split(t *target) []*draft {
 	if t.hasSelector() {
 		return nil
 	}
 	s := t.scopes[0]
-	_, all := countImported(s, t.needs)
+	all := countForeign(s, t.needs)
 	narrowsAll := t.applied == nil || lists(t.applied, t.namespace, entry{"*", "*"})
-	for _, a := range p.applications(t) {
-		if slices.ContainsFunc(a.clients, isForwarder) {
-			out = append(out, p.exemption(t, a))
+	applications := p.applications(t)
+	out := p.exemptions(t, applications)
+	for _, a := range applications {
+		if importsKept(a.clients) != "" {
 			continue
 		}
 		required := p.needsOf(t, a.clients)
-		_, foreign := countImported(s, required)
-		omitted := p.unneededNeighbors(t, required)
-		if narrowsAll {
-			omitted += all - foreign
-		}
-		light := p.destinationsKnown(a.clients) && worthListing(omitted, s)
-		heavy := !light && narrowsAll && 2*foreign > all && foreign >= minimumExclusive && len(a.clients) < len(t.clients)
+		foreign := countForeign(s, required)
+		listed := t.importsOwnNamespace() && p.getsHostList(t, a.clients)
+		heavy := !listed && narrowsAll && 2*foreign > all && foreign >= minimumExclusive && len(a.clients) < len(t.clients)
 		if heavy {
-			_, shared := countImported(s, p.needsOf(t, without(t.clients, a.clients), &t.absent))
+			shared := countForeign(s, p.needsOf(t, without(t.clients, a.clients), &t.absent))
 			heavy = all-shared >= minimumExclusive && 2*shared < all
 		}
-		if light || heavy {
-			out = append(out, p.workloadDraft(t, a, required, light))
+		if listed || heavy {
+			out = append(out, p.workloadDraft(t, a, required, listed))
 		}
 	}
 	return out

@@ -27,11 +27,11 @@ func TestSplitNamespace(t *testing.T) {
 		sidecars            int
 	}{
 		"all observed":    {"", "", s0, 20},
-		"silent workload": {deployment("shop/x", 1, "") + service("ops/a", httpPort), "", "default: ./*", 21},
+		"silent workload": {deployment("shop/x", 1, "") + service("ops/a", httpPort), "", "x: ~/*", 21},
 		"versioned label": {deployment("shop/x-v1", 1, "") + service("ops/a", httpPort) + service("ops/b", httpPort),
 			"shop,x-v1,a.ops", "default: ./* ops/a.ops@", 21},
 		"second version":   {workload("x", "app: s0, version: v2", ""), xToS5, s0 + " ./s5.shop@", 20},
-		"silent version":   {workload("x", "app: s0, version: v2", ""), "", "s1: ./s1.shop@ ./s2.shop@", 19},
+		"silent version":   {workload("x", "app: s0, version: v2", ""), "", s0, 20},
 		"nested selectors": {workload("x", "app: s0, component: worker", ""), xToS5, "x: ./s0.shop@ ./s5.shop@", 20},
 		"departed client":  {"", xToS5, s0, 20},
 		"departed version": {"", "shop,s0-v1,s5.shop", s0 + " ./s5.shop@", 20},
@@ -64,23 +64,4 @@ func TestSplitNamespace(t *testing.T) {
 	if got := summary(run(t, mesh, observed, Options{Canary: "s0"})); got != "s0-canary: ./s0.shop@ ./s1.shop@" {
 		t.Errorf("canary: %s", got)
 	}
-}
-
-// FuzzUpdate checks that a file that Update accepts is stable afterward.
-func FuzzUpdate(f *testing.F) {
-	kept := object("Sidecar", "api/kept", "egress: [{hosts: [./*]}]")
-	r, err := Run(prepare(f, baseMesh()+kept, webToA, Options{}))
-	if err != nil {
-		f.Fatal(err)
-	}
-	for _, seed := range []string{"", kept, observedHeader + "# note\n" + kept + "...\n--- # end\n", kept + kept, "[", "---"} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		if first, err := r.Update("file", text); err == nil {
-			if second, err := r.Update("file", first); err != nil || second != first {
-				t.Errorf("%v\nfirst:\n%s\nsecond:\n%s", err, first, second)
-			}
-		}
-	})
 }

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -30,16 +31,17 @@ type Options struct {
 	// File has the Sidecars to update. They replace those of the input.
 	File *File
 
+	Per          Level
 	Namespace    string // propose for this namespace only
 	Canary       string // propose for this workload only, as "name" or "kind/name"
-	Top          int    // maximum number of proposals; 0 selects by saving
-	All          bool
-	Exact        bool // never shorten a list of hosts to "namespace/*"
-	CheckOnly    bool // only report missing hosts, for which any time window is useful
-	DeclaredOnly bool // without traffic data, propose Sidecars to apply, instead of estimating the largest saving
-	AddOnly      bool // only add missing hosts to existing Sidecars
-	Force        bool // accept traffic data that is short, partial or mostly from unknown clients
-	Demo         bool // the traffic data is an example, which has no time window
+	Top          int    // maximum number of proposals; 0 for all
+	All          bool   // only affects the text report
+	Exact        bool   // never shorten a list of hosts to "namespace/*"
+	CheckOnly    bool   // only report missing hosts, for which any time window is useful
+	DeclaredOnly bool   // without traffic data, propose Sidecars to apply, instead of estimating the largest saving
+	AddOnly      bool   // only add missing hosts to existing Sidecars
+	Force        bool   // accept traffic data that is short, partial or mostly from unknown clients
+	Demo         bool   // the traffic data is an example, which has no time window
 
 	forCapacity bool // the Sidecars are only measured, so their requests are not compared
 }
@@ -55,10 +57,15 @@ type planner struct {
 	current  *audit.Computation
 	capacity *result.Capacity
 	base     *model
-	unscoped *model // the mesh without any Sidecar
+	imports  *dependency.SidecarCheck
 	indexes  map[string]*dependency.Hosts
 	targets  []*target
 	gateways []*client
+	verified []*draft
+
+	// For the backtest: ignored is the most recent part of the traffic data, and observedOnly ignores declared dependencies.
+	ignored      time.Duration
+	observedOnly bool
 
 	changedNetwork *dataplane.Network // see networkAfter
 
@@ -68,6 +75,7 @@ type planner struct {
 
 	unproxied  map[string][]string // the observed hosts of clients without an Envoy, by "namespace/workload"
 	outbound   outboundIndex
+	graphs     map[*scope.Scope]*routeGraph
 	sorted     map[*scope.Scope][]*scope.Service // the services that a Sidecar can hide, by host
 	drafted    map[snapshot.Key]bool             // new workload Sidecars
 	labeled    map[[3]string][]*client           // by namespace, label and value; built on first use
@@ -114,10 +122,9 @@ func newPlanner(current *audit.Computation, home *mesh.Cluster, o Options) *plan
 			Missing: []MissingHost{}, Proposals: []Proposal{}, Notes: []Note{}, Skipped: []Skipped{}, Warnings: []string{}, current: current,
 		},
 	}
-	withoutSidecars := *p.config()
-	withoutSidecars.Sidecars = nil
 	p.base = p.newAuditedModel(current)
-	p.unscoped = p.newModel(current.Mesh().WithSidecars(snap.WithCluster(home.RemoteName(), &withoutSidecars)))
+	p.imports = p.dependencies.NewSidecarCheck(p.dependencies.Observations())
+	p.graphs = map[*scope.Scope]*routeGraph{}
 	for _, view := range p.views {
 		p.indexes[view.Revision] = p.dependencies.Hosts(view)
 	}
@@ -140,14 +147,25 @@ func (p *planner) plan() error {
 	}
 	for _, t := range p.targets {
 		p.findMissing(t)
-		t.needs = p.needsOf(t, t.clients, &t.absent)
 	}
+	if err := p.checkPeriods(); err != nil {
+		return err
+	}
+	p.findSigns()
 	if p.CheckOnly {
+		p.offerAccessLogs()
 		return nil
+	}
+	for _, t := range p.targets {
+		t.needs = p.needsOf(t, t.clients, &t.absent)
 	}
 	if err := p.proposeSidecars(); err != nil {
 		return err
 	}
+	if err := p.compareLevels(); err != nil {
+		return err
+	}
+	p.offerAccessLogs()
 	p.findUnused()
 	p.warnOfUnknownHosts()
 	if p.Namespace == "" && p.Canary == "" {
@@ -185,7 +203,8 @@ func (p *planner) proposeSidecars() error {
 	if p.Canary == "" && undoRejectedSplits(all) {
 		return p.proposeSidecars()
 	}
-	p.choose(p.measure(slices.DeleteFunc(all, isRejected), applied.Audit))
+	p.verified = slices.DeleteFunc(all, isRejected)
+	p.choose(p.measure(p.verified, applied.Audit))
 	p.report.applied = func() (*audit.Computation, error) {
 		if len(p.report.Proposals) == len(drafts) {
 			return applied, nil

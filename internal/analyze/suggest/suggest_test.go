@@ -36,7 +36,8 @@ func TestUnfitTraffic(t *testing.T) {
 	}
 	run(t, baseMesh(), series(toA, `[1000,"1"],[1060,"1"]`), Options{CheckOnly: true}) // fails on an error
 	for days, warnings := range map[int]int{7: 1, 30: 1, 31: 0} {
-		r := run(t, baseMesh()+meshConfig("{}"), series(toA, fmt.Sprintf(`[1000,"1"],[%d,"1"]`, 1000+days*86400)), Options{})
+		observed := series(toA, fmt.Sprintf(`[1000,"1"],[%d,"1"]`, 1000+days*86400))
+		r := run(t, baseMesh()+meshConfig("{}"), observed, Options{Namespace: "shop"})
 		if len(r.Warnings) != warnings {
 			t.Errorf("%d days: %q", days, r.Warnings)
 		}
@@ -47,7 +48,7 @@ func TestWindowOfThePrintedQuery(t *testing.T) {
 	for days, want := range map[int]string{35: "", 15: "covers only 15 days"} {
 		marker := fmt.Sprintf(`[{"metric":{"mesh_audit_export":"http,tcp"},"value":[1000,"%d"]}]`, days)
 		mesh := baseMesh() + meshConfig("{}") + service("ops/db", "ports: [{name: tcp, port: 5432}]")
-		r := run(t, mesh, series(`"destination_service":"a.api@"`, "")+marker, Options{})
+		r := run(t, mesh, series(`"destination_service":"db.ops@"`, "")+marker, Options{Namespace: "shop"})
 		if got := strings.Join(r.Warnings, ""); !strings.Contains(got, want) || want == "" && got != "" || r.Traffic.Pairs != 1 {
 			t.Errorf("%d days: %q, %+v", days, got, r.Traffic)
 		}

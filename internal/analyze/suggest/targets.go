@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
@@ -20,13 +21,19 @@ type client struct {
 	samples []*mesh.Proxy
 	// ids are its names in the dependency index. An operator's resource or a CronJob can own several workloads.
 	ids       []dependency.Client
-	named     []dependency.Record
 	forwarder dependency.Forwarder
 	selector  map[string]string // of its application; can be nil
 	evidence
 	reported    bool // its own proxy reported outbound traffic
 	inseparable bool // a Sidecar of its own failed verification
+
+	coverage         traffic.Evidence
+	lacksEvidence    bool   // the traffic data is insufficient, even if --force accepts it
+	judgedByTemplate bool   // a job whose own requests the traffic data might omit
+	keepsImports     string // the reason why its imports must not be narrowed, if any
 }
+
+func (c *client) id() string { return c.namespace + "/" + c.name }
 
 func (c *client) workload() string { return c.kind + "/" + c.name }
 
@@ -39,8 +46,8 @@ type target struct {
 	evidence                 // applies to all clients
 	absent    evidence       // of the clients without a proxy; new workload Sidecars omit these hosts
 	needs     needs
-	// strangers has the traffic of the namespace's clients that are not in the input, by name.
-	strangers map[string]*evidence
+	// finishedClient is a client outside the input that only servers reported, such as a finished Job.
+	finishedClient string
 }
 
 // ownsSidecar reports whether a proposal updates a Sidecar instead of creating one.
@@ -48,6 +55,10 @@ func (t *target) ownsSidecar() bool { return t.applied != nil && t.applied.Names
 
 func (t *target) hasSelector() bool {
 	return t.applied != nil && t.applied.Spec.GetWorkloadSelector() != nil
+}
+
+func (t *target) importsOwnNamespace() bool {
+	return t.applied == nil || lists(t.applied, t.namespace, entry{t.namespace, "*"})
 }
 
 // findTargets groups all proxies, and the workloads that have no pods now, into clients and targets.
@@ -60,7 +71,6 @@ func (p *planner) findTargets() {
 		t := targets[key]
 		if t == nil {
 			t = &target{namespace: proxy.Namespace, applied: s.Sidecar, evidence: newEvidence(), absent: newEvidence()}
-			t.strangers = map[string]*evidence{}
 			targets[key] = t
 		}
 		if !slices.ContainsFunc(t.scopes, func(known *scope.Scope) bool { return known.View == s.View }) {

@@ -14,7 +14,7 @@ func (p *planner) findUnused() {
 		if p.Traffic == nil || !t.ownsSidecar() || t.namespace == t.scopes[0].View.RootNamespace || p.blindSpot(t.clients) != "" {
 			continue
 		}
-		if slices.ContainsFunc(t.clients, isForwarder) {
+		if importsKept(t.clients) != "" {
 			continue
 		}
 		d := p.newDraft(t, t.clients, t.needs)

@@ -84,12 +84,10 @@ func (p *planner) check(d *draft, after *model) (string, []difference) {
 			if s := after.scopeOf(proxy).Sidecar; s == nil || s.Namespace != d.sidecar.Namespace || s.Name != d.sidecar.Name {
 				return "istiod would not apply the proposed Sidecar to " + c.workload() + ". Check discoverySelectors.", nil
 			}
-			for _, e := range slices.AppendSeq([]*evidence{&c.evidence}, maps.Values(d.target.strangers)) {
-				for _, host := range sortedKeys(e.observed) {
-					if d.missing.has(host) && p.omits(after, proxy, host, e) {
-						return "The Sidecar would still not import " + host + " even with this host in its egress list. " +
-							"Check whether an egress entry that starts with ~ excludes the host.", nil
-					}
+			for _, r := range slices.Concat(c.omitted, d.target.omitted) {
+				if p.imports.Omits(after.scopeOf(proxy), proxy, r) {
+					return "The Sidecar would still not import " + r.Host + " even with this host in its egress list. " +
+						"Check whether an egress entry that starts with ~ excludes the host.", nil
 				}
 			}
 		}

@@ -2,56 +2,224 @@ package suggest
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 const (
-	day               = 24 * time.Hour
-	minimumWindow     = 7 * day  // includes weekly jobs
-	recommendedWindow = 31 * day // includes monthly jobs
+	minimumWindow = timeline.Week
+	monthlyWindow = 31 * timeline.Day // includes monthly jobs
 )
 
-// checkWindow reports the observed period, and rejects one that is too short.
-// inMesh selects the records whose client and host are both in the input.
-func (p *planner) checkWindow(inMesh func(traffic.Record) bool) error {
-	const advice = "Collect 31 days of data to include traffic from monthly jobs."
-	windows := p.Traffic.WindowsOf(inMesh)
-	longest := slices.MaxFunc(windows, func(a, b traffic.FileWindow) int { return cmp.Compare(a.Length, b.Length) })
-	p.report.Traffic.WindowSeconds = int64(longest.Length.Seconds())
-	covered := cmp.Or(longest.File, "the traffic data") + " covers only " + durationText(longest.Length)
-	if longest.Cluster != "" {
-		covered += " of the cluster " + longest.Cluster + " (to choose another cluster, use --prometheus-selector)"
-	}
-	unknown := slices.IndexFunc(windows, func(w traffic.FileWindow) bool { return w.Length == 0 })
-	switch {
-	case p.Demo, p.CheckOnly, longest.Length >= recommendedWindow:
-	case longest.Length == 0:
-		p.warnf("The traffic data does not show how many days it covers. Make sure that it covers 31 days, so that it includes traffic from " +
-			"monthly jobs.")
-	case unknown >= 0:
-		p.warnf("%s does not show how many days of traffic it covers, and %s. %s", windows[unknown].File, covered, advice)
-	case longest.Length < minimumWindow && !p.Force:
-		return fmt.Errorf("%s, so it can miss traffic from weekly jobs. Collect at least 7 days, or specify --force", covered)
-	default:
-		p.warnf("The traffic data might miss infrequent requests, because %s. %s", covered, advice)
-	}
-	return nil
+// ErrShortPeriod means that the traffic data matches the mesh, but has too few days for every selected client.
+var ErrShortPeriod = errors.New("suggest needs 7 days, so that the data includes weekly jobs")
+
+// hasPeriod reports whether a client was observed for long enough. A file without a period only causes a warning.
+func (c *client) hasPeriod() bool {
+	return c.coverage.Status <= traffic.Observed && (c.coverage.UnknownPeriod || c.coverage.Period >= minimumWindow)
 }
 
-// durationText rounds down to the largest unit.
+// isBatch reports a client whose pods can end before they are scraped.
+func (c *client) isBatch() bool { return strings.HasSuffix(strings.Split(c.kind, ".")[0], "job") }
+
+// weighEvidence decides which clients keep their imports, because the traffic data cannot show what they need.
+func (p *planner) weighEvidence() {
+	if p.Traffic == nil {
+		return
+	}
+	observedIn := map[string]bool{}
+	for _, c := range p.sidecarClients() {
+		c.coverage = p.dependencies.Coverage().Earlier(c.samples[0], p.ignored)
+		observedIn[c.namespace] = observedIn[c.namespace] || c.hasPeriod()
+	}
+	for _, t := range p.targets {
+		for _, c := range t.clients {
+			status := c.coverage.Status
+			mightBeMissed := c.isBatch() && (status == traffic.Observed || status == traffic.Silent) && !(c.hasPeriod() && c.reported)
+			if mightBeMissed {
+				c.judgedByTemplate = true
+				p.keepUnreported(t, &c.evidence, c.workload())
+			}
+			if !c.hasPeriod() && !(mightBeMissed && observedIn[c.namespace]) {
+				c.lacksEvidence = true
+			}
+			if c.lacksEvidence && !p.Force {
+				c.keepsImports = cmp.Or(c.keepsImports, p.shortfall(c))
+			}
+		}
+		if t.finishedClient != "" {
+			p.keepUnreported(t, &t.absent, t.finishedClient)
+		}
+	}
+}
+
+// keepUnreported keeps the hosts whose servers would not report a client that has no series of its own.
+func (p *planner) keepUnreported(t *target, e *evidence, client string) {
+	reason := "the traffic data cannot show whether " + client + " uses this host"
+	for _, s := range t.scopes {
+		for _, svc := range s.Services {
+			isExternal := !svc.Kubernetes && !dependency.IsPlaceholder(svc.Service)
+			if isExternal || p.dependencies.Coverage().OmitsServer(svc.Host) {
+				e.declared.add(svc.Host, reason)
+			}
+		}
+	}
+}
+
+// shortfall explains why the data is insufficient for a client. It has no figure that changes daily, because manifests quote it.
+func (p *planner) shortfall(c *client) string {
+	switch e := c.coverage; e.Status {
+	case traffic.Disabled:
+		verb, data, remedy := "disables", "client metrics", "access logs"
+		if e.DisabledBy.Logs {
+			verb, data, remedy = "filters or disables", "access logs", "metrics"
+		}
+		return fmt.Sprintf("%s %s the %s of %s. Add the workload's %s with --traffic, or specify --force.",
+			refText(cmp.Or(e.DisabledBy.HTTP, e.DisabledBy.TCP)), verb, data, c.workload(), remedy)
+	case traffic.NamespaceMissing, traffic.ServersOnly:
+		return "The traffic data does not cover namespace " + c.namespace + "."
+	default:
+		return c.workload() + " has less than 7 days of traffic data."
+	}
+}
+
+// checkPeriods reports the observed periods of the selected clients. It fails if all are too short, and no host has to be added.
+func (p *planner) checkPeriods() error {
+	clients := p.sidecarClients()
+	if p.Traffic == nil || len(clients) == 0 {
+		return nil
+	}
+	best := slices.MaxFunc(clients, func(a, b *client) int {
+		return cmp.Or(cmp.Compare(a.coverage.Period, b.coverage.Period), cmp.Compare(b.coverage.Status, a.coverage.Status))
+	})
+	p.report.Traffic.WindowSeconds = int64(best.coverage.Period.Seconds())
+	if p.Demo || p.CheckOnly {
+		return nil
+	}
+	isUsable := p.Force || len(p.report.Missing) > 0 || slices.ContainsFunc(clients, (*client).hasPeriod)
+	switch status := best.coverage.Status; {
+	case isUsable, status == traffic.Disabled:
+		p.warnOfUncovered(clients)
+		p.warnOfPeriods(clients)
+		return nil
+	case status == traffic.Observed:
+		return fmt.Errorf("the traffic data covers only %s. %w. Collect more data with --save-traffic, or specify --force",
+			periodText(best), ErrShortPeriod)
+	default:
+		return fmt.Errorf("the traffic data does not cover any selected sidecar, such as %s. %s",
+			best.id(), strings.TrimSuffix(p.dependencies.Coverage().Advice(status), "."))
+	}
+}
+
+// warnOfUncovered lists the clients without sufficient evidence.
+func (p *planner) warnOfUncovered(clients []*client) {
+	effect := "Sidecars keep the current imports of these workloads."
+	if p.Force {
+		effect = "Because of --force, their Sidecars might omit hosts that are in use."
+	}
+	var young, disabled []string
+	namespaces := needs{}
+	for _, c := range clients {
+		if !c.lacksEvidence {
+			continue
+		}
+		p.report.Traffic.Uncovered = append(p.report.Traffic.Uncovered, ClientReason{c.id(), reasonOf(c.coverage.Status)})
+		switch c.coverage.Status {
+		case traffic.NamespaceMissing, traffic.ServersOnly:
+			namespaces.add(c.namespace, p.dependencies.Coverage().Advice(c.coverage.Status))
+		case traffic.Disabled:
+			disabled = append(disabled, c.id())
+		default:
+			young = append(young, c.id())
+		}
+	}
+	if names := sortedKeys(namespaces); len(names) > 0 {
+		p.warnf("The traffic data does not cover the proxies in %s. %s %s", examples(names), effect, namespaces[names[0]])
+	}
+	if len(disabled) > 0 {
+		p.warnf("Telemetry resources keep the requests of %s out of the traffic data. %s", examples(disabled), effect)
+	}
+	if len(young) > 0 {
+		p.warnf("The traffic data has less than 7 days for %s. %s", examples(young), effect)
+	}
+}
+
+func reasonOf(status traffic.Status) Reason {
+	switch status {
+	case traffic.Disabled:
+		return TelemetryDisabled
+	case traffic.Observed:
+		return ShortPeriod
+	default:
+		return NotReported
+	}
+}
+
+// warnOfPeriods describes what the data can miss for the clients whose imports can be narrowed.
+func (p *planner) warnOfPeriods(clients []*client) {
+	var shortest *client
+	var stale []string
+	for _, c := range clients {
+		e := c.coverage
+		if e.Status > traffic.Observed || c.keepsImports != "" || c.judgedByTemplate {
+			continue
+		}
+		if c.isStale() {
+			stale = append(stale, c.id())
+		}
+		if e.UnknownPeriod && e.Period < minimumWindow {
+			p.warnf("The traffic data does not show how many days it covers. Make sure that it includes weekly and monthly jobs.")
+		}
+		if e.Period > 0 && (shortest == nil || e.Period < shortest.coverage.Period) {
+			shortest = c
+		}
+	}
+	if shortest != nil && shortest.coverage.Period < monthlyWindow {
+		p.warnf("The traffic data covers only %s, so it can miss monthly jobs. "+
+			"To keep more days than Prometheus does, run suggest regularly with --save-traffic.", periodText(shortest))
+	}
+	if len(stale) > 0 {
+		p.warnf("The proxies of %s have stopped reporting, so the traffic data omits their newer dependencies.", examples(stale))
+	}
+}
+
+// isStale reports a running client that is missing from the last days of the data.
+func (c *client) isStale() bool {
+	return c.coverage.Idle >= 2*timeline.Day && len(c.proxies) > 0 && !c.isBatch()
+}
+
+func periodText(c *client) string {
+	text := durationText(c.coverage.Period)
+	if c.coverage.Cluster != "" {
+		text += " of the cluster " + c.coverage.Cluster + " (to choose another cluster, use --prometheus-selector)"
+	}
+	return text + " for " + c.id()
+}
+
+// durationText rounds down to the largest unit. Daily data has the length 0 on its first day.
 func durationText(d time.Duration) string {
 	switch {
-	case d >= day:
-		return textui.Count(int(d/day), "day", "days")
+	case d >= timeline.Day:
+		return textui.Count(int(d/timeline.Day), "day", "days")
 	case d >= time.Hour:
 		return textui.Count(int(d/time.Hour), "hour", "hours")
 	case d >= time.Minute:
 		return textui.Count(int(d/time.Minute), "minute", "minutes")
+	case d == 0:
+		return "part of a day"
 	}
 	return "a few seconds"
+}
+
+// beganRecently reports whether traffic of this age began in the last week, and at least a day after the client was first observed.
+func (c *client) beganRecently(age time.Duration) bool {
+	return age > 0 && age <= timeline.Week && c.coverage.Age-age >= timeline.Day
 }

@@ -43,6 +43,9 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 	for _, step := range nextSteps(r, command) {
 		next.Listings = append(next.Listings, htmlreport.Listing{Title: step.Label + " " + step.Text, Code: step.Code, Open: true})
 	}
+	for _, s := range r.AccessLogs {
+		next.Listings = append(next.Listings, htmlreport.Listing{Title: logSettingText(s), Code: s.YAML})
+	}
 	blocking, limitations := htmlreport.Limitations(r.Diagnostics, r.Gaps)
 	ranking := htmlreport.NewTable("Changes by saving", "Change", "Configuration", "Proxy memory", "Memory per istiod pod", "Evidence")
 	for _, c := range r.Ranking {
@@ -54,7 +57,8 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 		unused.Add(htmlreport.Text(u.Sidecar.Namespace+"/"+u.Sidecar.Name), htmlreport.Text(strings.Join(u.Hosts, ", ")))
 	}
 	page.Add(blocking, htmlreport.Section{Title: "Missing hosts", Findings: missingFindings(r)}, ranking.Section(rankingNote),
-		proposals, risks, htmlreport.Section{Title: notesHeading, Findings: noteFindings(r)}, unused.Section(""), skipped.Section(""),
+		levelSection(r), proposals, risks,
+		htmlreport.Section{Title: notesHeading, Findings: noteFindings(r)}, unused.Section(""), skipped.Section(""),
 		visibility(titles, meshes...), htmlreport.SizeChanges(sizeChanges(before.Audit, after.Audit)), next, limitations)
 	return page.Write(w)
 }
@@ -97,7 +101,7 @@ func proposalSections(r *suggest.Report) (proposals, risks htmlreport.Section, e
 	for _, outcome := range suggest.Outcomes { // most severe first, in case the table is truncated
 		hosts, omittedBy := omittedHosts(r, outcome)
 		for _, host := range hosts {
-			omitted.Add(htmlreport.Text(firstNames(omittedBy[host], 3)), htmlreport.Text(host), htmlreport.Text(outcomeTexts[outcome]))
+			omitted.Add(htmlreport.Text(textui.Examples(omittedBy[host], 3)), htmlreport.Text(host), htmlreport.Text(outcomeTexts[outcome]))
 		}
 	}
 	risks = outcomes.Section("This section shows what happens if a workload sends a request to a host that its new Sidecar does not import.")

@@ -16,6 +16,7 @@ import (
 const (
 	suggestLines, suggestColumns = 60, 80
 	suggestRows                  = 10 // the most entries in a list
+	fewNames                     = 3  // in a sentence
 )
 
 // SuggestText writes the ranked changes, their risks and the next steps. It lists at least top Sidecars.
@@ -99,12 +100,13 @@ func (r *suggestPage) print(p *textui.Printer) {
 	p.Blank()
 	printSome(p, missingFindings(r.Report), max(r.rows/3, 1), p.Finding)
 	r.printRanking(p)
+	printLevels(p, r.Report, max(r.remarks/3, 1))
 	r.printProposals(p)
 	printLines(p, riskHeading, r.risks, len(r.risks))
 	r.printChanges(p)
 	var unused, skipped []string
 	for _, u := range r.Unused {
-		unused = append(unused, unusedText(u)+": "+firstNames(u.Hosts, max(r.remarks/3, 1)))
+		unused = append(unused, unusedText(u)+": "+textui.Examples(u.Hosts, max(r.remarks/3, 1)))
 	}
 	for _, s := range r.Skipped {
 		skipped = append(skipped, s.Subject+": "+r.brief(s.Reason))
@@ -116,6 +118,9 @@ func (r *suggestPage) print(p *textui.Printer) {
 		for _, step := range steps {
 			section.Item(textui.Plain, step.Label, step.Text)
 			section.Indent().Code(step.Code)
+		}
+		if r.remarks == math.MaxInt {
+			printLogSettings(section, r.AccessLogs, r.remarks)
 		}
 	}
 	printLimitations(p, r.Diagnostics, r.Gaps, r.remarks)
@@ -141,35 +146,6 @@ func printLines(p *textui.Printer, heading string, lines []string, n int) {
 	}
 }
 
-// CheckText writes only the hosts in use that existing Sidecars omit.
-func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool) error {
-	switch {
-	case incomplete(r):
-		p.Headline(textui.Warning, textui.Incomplete, incompleteText)
-	case len(r.Missing) > 0:
-		p.Headline(textui.Error, "MISSING HOSTS:", missingText(r))
-	case r.Traffic == nil:
-		p.Headline(textui.Success, "OK:", "existing Sidecars include all hosts that the workloads' env and args name.")
-	default:
-		p.Headline(textui.Success, "OK:", "existing Sidecars include all hosts in the traffic data.")
-	}
-	for _, text := range r.Warnings {
-		p.Headline(textui.Warning, "Warning:", text)
-	}
-	p.Blank()
-	printSome(p, missingFindings(r), len(r.Missing), p.Finding)
-	if len(r.Missing) > 0 {
-		p.Text("To generate the updated Sidecars, run:")
-		p.Indent().Code(command.Update(r))
-	}
-	rows := suggestRows
-	if all {
-		rows = math.MaxInt
-	}
-	printLimitations(p, r.Diagnostics, r.Gaps, rows)
-	return p.Err()
-}
-
 func (r *suggestPage) printRanking(p *textui.Printer) {
 	if len(r.Ranking) == 0 {
 		return
@@ -191,10 +167,11 @@ func (r *suggestPage) printProposals(p *textui.Printer) {
 	if len(r.Proposals) == 0 {
 		return
 	}
-	shown := min(max(r.rows, r.top, 1), len(r.Proposals))
+	listed := r.worthListing()
+	shown := min(max(r.rows, r.top, 1), len(listed))
 	rows := [][]string{{"SIDECAR", "ACTION", "CONFIG", "PROXY MEMORY", "PROXIES", "PER PROXY", "HOSTS"}}
 	for i := range shown {
-		s := &r.Proposals[i]
+		s := &listed[i]
 		rows = append(rows, []string{
 			proposalName(s), action(s), textui.Bytes(s.Saving.Bytes), textui.Memory(s.Saving.ProxyMemory),
 			textui.Number(s.Proxies), textui.Bytes(s.PerProxy.Base) + " -> " + textui.Bytes(s.PerProxy.Head), textui.Number(len(s.Hosts)),
@@ -203,6 +180,21 @@ func (r *suggestPage) printProposals(p *textui.Printer) {
 	p.Blank()
 	p.Table(rows, "PER PROXY")
 	printOmitted(p, len(r.Proposals)-shown)
+}
+
+// worthListing omits the new Sidecars of the namespaces that save less than 1%, unless no others remain.
+func (r *suggestPage) worthListing() []suggest.Proposal {
+	saved := map[string]int64{}
+	for i := range r.Proposals {
+		saved[r.Proposals[i].Object.Namespace] += r.Proposals[i].Saving.Bytes
+	}
+	listed := slices.DeleteFunc(slices.Clone(r.Proposals), func(p suggest.Proposal) bool {
+		return !p.Update && 100*saved[p.Object.Namespace] < r.Bytes
+	})
+	if len(listed) == 0 || r.top > 0 || r.rows == math.MaxInt {
+		return r.Proposals
+	}
+	return listed
 }
 
 // riskLines merges the risks of all proposals by outcome.
@@ -219,11 +211,11 @@ func riskLines(r *suggest.Report) (lines []string) {
 	}
 	for _, outcome := range suggest.Outcomes {
 		if hosts, _ := omittedHosts(r, outcome); len(hosts) > 0 {
-			lines = append(lines, "To "+firstNames(hosts, 1)+": "+outcomeTexts[outcome])
+			lines = append(lines, "To "+textui.Examples(hosts, 1)+": "+outcomeTexts[outcome])
 		}
 	}
 	if silent := slices.Concat(cronJobs, others); len(silent) > 0 {
-		lines = append(lines, "No traffic seen from "+firstNames(silent, 3))
+		lines = append(lines, "No traffic seen from "+textui.Examples(silent, 3))
 	}
 	if len(lines) > 0 {
 		lines = append(lines, "To list all hosts and workloads, use -o html or -o json.")
@@ -267,7 +259,7 @@ func ManifestNotes(r *suggest.Report) []string {
 		out = append(out, "warning: "+text)
 	}
 	for _, u := range r.Unused {
-		out = append(out, "note: "+unusedText(u)+": "+firstNames(u.Hosts, 3))
+		out = append(out, "note: "+unusedText(u)+": "+textui.Examples(u.Hosts, 3))
 	}
 	for _, s := range r.Skipped {
 		out = append(out, "skipped: "+s.Subject+": "+s.Reason)

@@ -34,8 +34,6 @@ func verdict(r *suggest.Report) htmlreport.Message {
 		m.Text = "No safe Sidecar changes to propose."
 	case available.Sidecars == 0:
 		m.Text = "No Sidecar changes to propose."
-	case selected.Sidecars == 0:
-		m.Text = "No Sidecar change would reduce proxy configuration by 1% or more. Use --all to list smaller savings."
 	case selected.Saving.Bytes <= 0:
 		m.Text = fmt.Sprintf("%s would add %s of proxy configuration.", subject, textui.Bytes(-selected.Saving.Bytes))
 	case r.Traffic == nil:
@@ -46,7 +44,7 @@ func verdict(r *suggest.Report) htmlreport.Message {
 			subject, textui.Memory(selected.Saving.ProxyMemory), percent(selected.Saving.Bytes, r.Bytes), sizes)
 	}
 	if selected.Sidecars > 0 && available.Sidecars > selected.Sidecars && available.Saving.Bytes > 0 {
-		m.Text += fmt.Sprintf(" Applying all %d available Sidecars (use --all to list) would cut proxy configuration by %s.",
+		m.Text += fmt.Sprintf(" Applying all %d available Sidecars (omit --top to list) would cut proxy configuration by %s.",
 			available.Sidecars, percent(available.Saving.Bytes, r.Bytes))
 	}
 	if len(r.Missing) == 0 && len(r.Ranking) > 0 && r.Ranking[0].Kind != suggest.Sidecars {
@@ -160,14 +158,6 @@ func omittedHosts(r *suggest.Report, outcome suggest.Outcome) (hosts []string, o
 	return slices.Sorted(maps.Keys(omittedBy)), omittedBy
 }
 
-// firstNames joins at most n names, and counts the rest.
-func firstNames(names []string, n int) string {
-	if len(names) <= n {
-		return strings.Join(names, ", ")
-	}
-	return strings.Join(names[:n], ", ") + " and " + textui.Number(len(names)-n) + " more"
-}
-
 var outcomeTexts = map[suggest.Outcome]string{
 	suggest.Misrouted:   "requests are sent to a different service on the same port",
 	suggest.Unresolved:  "Istio's DNS proxy no longer resolves the host name",
@@ -205,8 +195,10 @@ func (c Commands) Update(r *suggest.Report) string {
 	if c.Canary {
 		return c.Suggest + " -o yaml > canary.yaml"
 	}
-	return c.Suggest + " --update " + shell.Join(cmp.Or(c.File, "sidecars.yaml"))
+	return c.Suggest + " --update " + shell.Join(c.file())
 }
+
+func (c Commands) file() string { return cmp.Or(c.File, "sidecars.yaml") }
 
 func nextSteps(r *suggest.Report, command Commands) []textui.Note {
 	switch {
@@ -221,7 +213,6 @@ func nextSteps(r *suggest.Report, command Commands) []textui.Note {
 	return []textui.Note{
 		{Label: "1.", Text: "Write the Sidecars to a file, review it, and check it with diff -f FILE:", Code: command.Update(r)},
 		{Label: "2.", Text: "Save a snapshot, apply the file, and confirm the saving with scope --since. " +
-			"Then watch this Prometheus query. A new or faster-growing series means that a Sidecar omits a host that is in use:",
-			Code: r.WatchQuery},
+			"Then run suggest --check daily, and add the alert (see docs/after-rollout.md)."},
 	}
 }

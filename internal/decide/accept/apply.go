@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Paths converts the file names in a report to paths from the repository's root, so that an entry does not depend on the
@@ -90,7 +91,7 @@ func Rejections(d *result.Diff, files []*File) {
 
 // isAcceptable reports whether a changed request can match a --fail-on condition or prevent a verdict.
 func isAcceptable(c *result.CallChange) bool {
-	return c.Fate == result.CallFails || c.Fate == result.CallUnjudged || c.Fate == result.CallPassedOn && c.Seen ||
+	return effect.IsLost(c) || c.Fate == result.CallUnjudged ||
 		c.Rerouted() || c.Admitted() || c.Declaration != nil
 }
 

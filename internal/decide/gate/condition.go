@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -30,7 +31,7 @@ type Condition struct {
 
 var namedConditions = []Condition{
 	{"lost", requests, func(d *result.Diff) string {
-		return join(requestsTo(d, fails, "will fail"),
+		return join(requestsTo(d, effect.IsLost, "will fail"),
 			count(d.Summary.WithoutProxy, "workload will run without a proxy", "workloads will run without a proxy"),
 			count(d.Summary.Rejected, "setting makes Envoy reject its configuration", "settings make Envoy reject its configuration"))
 	}},
@@ -132,15 +133,11 @@ func NeedsVerifiedOrder(conditions []Condition) bool {
 // FailingRequests counts the requests that start to fail, and the observed requests that become passthrough traffic.
 func FailingRequests(d *result.Diff) (n int) {
 	for i := range d.Calls {
-		if fails(&d.Calls[i]) {
+		if effect.IsLost(&d.Calls[i]) {
 			n += 1 + d.Calls[i].Alike
 		}
 	}
 	return n
-}
-
-func fails(c *result.CallChange) bool {
-	return c.Fate == result.CallFails || c.Fate == result.CallPassedOn && c.Seen
 }
 
 // requestsTo counts hosts, as the headline does, because the requests are only samples. It returns "" if no change matches.

@@ -55,20 +55,3 @@ func (m Metrics) present(s Selector, period time.Duration) string {
 	}
 	return strings.Join(terms, "\n    or ")
 }
-
-// pairsQuery lists the clients and hosts of a period. It includes server-side series, which are the only record of clients without a proxy.
-func pairsQuery(s Selector, period time.Duration) string {
-	return `group by (cluster, source_cluster, reporter, source_workload_namespace, source_workload,
-    destination_service, destination_service_name, destination_service_namespace) (
-    ` + TrafficMetrics.present(s, period) + ")"
-}
-
-// Package traffic reads the value of a series with this label as the number of days on which the series has samples.
-const daysLabel, daysValue = "mesh_audit_value", "days"
-
-// ExportQuery returns one query whose result is a traffic file. It reads 32 days, the most that Grafana Cloud and Azure allow.
-// The subquery's steps end at midnight UTC, so the second term adds the pairs that are new today.
-func ExportQuery(s Selector) string {
-	return fmt.Sprintf("label_replace(\n  count_over_time((%[1]s)[31d:1d])\n  or %[1]s,\n  %q, %q, \"\", \"\")",
-		pairsQuery(s, day), daysLabel, daysValue)
-}

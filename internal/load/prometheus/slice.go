@@ -12,6 +12,7 @@ import (
 
 // slice is the part of a day's data that one query reads.
 type slice struct {
+	*subject
 	offset, length time.Duration // the slice ends offset before the end of the day
 	selector       Selector
 
@@ -26,12 +27,6 @@ const (
 	maxSplits   = 20
 	maxTimeouts = 5
 )
-
-// splitLabels divide the series of a slice. The last ones separate the series of one client-host pair.
-var splitLabels = []string{
-	"source_workload_namespace", "source_workload", "destination_service", "destination_service_name", "destination_service_namespace",
-	"reporter", "pod", "instance", "destination_workload", "response_code",
-}
 
 func (c *Client) end(age int, s slice) time.Time {
 	return c.now.Add(-time.Duration(age)*day - s.offset)
@@ -68,7 +63,7 @@ func (c *Client) acceptsShorter(ctx context.Context, age int, s slice) bool {
 	if s.length <= probeLength {
 		return false
 	}
-	series, _, err := c.query(ctx, pairsQuery(s.selector, probeLength), c.end(age, s))
+	series, _, err := c.query(ctx, s.query(s.selector, probeLength), c.end(age, s))
 	return err == nil && len(series) > 0
 }
 
@@ -76,8 +71,8 @@ func (c *Client) acceptsShorter(ctx context.Context, age int, s slice) bool {
 // of the first, so no series is lost if the server lists too few values, or if another day has other values.
 func (c *Client) splitSeries(ctx context.Context, age int, s slice) []slice {
 	call, end := c.exchange, c.end(age, s)
-	for _, label := range splitLabels {
-		values, _, err := promv1.NewAPI(&call).LabelValues(ctx, label, TrafficMetrics.selectors(s.selector), end.Add(-s.length), end)
+	for _, label := range s.splitLabels {
+		values, _, err := promv1.NewAPI(&call).LabelValues(ctx, label, s.metrics.selectors(s.selector), end.Add(-s.length), end)
 		if err != nil {
 			return nil // some managed services do not list values for a selector
 		}

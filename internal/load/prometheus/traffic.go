@@ -1,7 +1,6 @@
 package prometheus
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -13,6 +12,9 @@ import (
 
 	"github.com/prometheus/common/model"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 // TrafficDays is the period that Client.Traffic reads. It includes monthly jobs.
@@ -27,8 +29,8 @@ const (
 
 // Traffic is the result of Client.Traffic.
 type Traffic struct {
-	// File is a Prometheus query result for package traffic. Its warnings describe missing data.
-	File []byte
+	// File has warnings if data is missing.
+	File *savedtraffic.File
 	// Days counts the days that have any series.
 	Days int
 	// StaleDays counts the most recent days that have no series.
@@ -51,17 +53,21 @@ type trafficReader struct {
 	TrafficOptions
 
 	mu       sync.Mutex
-	pairs    map[string]daySet // by the series' labels, as JSON
-	problems map[int]error     // by age in days
+	series   map[*subject]map[string]daySet // by labels, as JSON
+	problems map[int]error                  // by age in days
 	finished int
 }
 
 // Traffic reads the clients and hosts of the last TrafficDays, one day at a time.
 func (c *Client) Traffic(ctx context.Context, o TrafficOptions) (*Traffic, error) {
-	r := &trafficReader{Client: c, TrafficOptions: o, pairs: map[string]daySet{}, problems: map[int]error{}}
+	r := &trafficReader{Client: c, TrafficOptions: o, problems: map[int]error{}}
+	r.series = map[*subject]map[string]daySet{calls: {}, scrapedProxies: {}}
 	r.Progress(0, 0)
 	// The other days start with the slices that the last day needed, so that the server does not have to reject each of them.
-	plan, err := r.readDay(ctx, 0, []slice{{length: day, selector: c.selector}})
+	plan, err := r.readDay(ctx, 0, []slice{
+		{subject: calls, length: day, selector: c.selector},
+		{subject: scrapedProxies, length: day, selector: c.selector},
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -76,10 +82,10 @@ func (c *Client) Traffic(ctx context.Context, o TrafficOptions) (*Traffic, error
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	if len(r.pairs) == 0 && len(r.problems) == 0 {
+	if len(r.series[calls]) == 0 && len(r.problems) == 0 {
 		return nil, c.missing(TrafficMetrics)
 	}
-	return r.result()
+	return r.result(), nil
 }
 
 // readDay returns the slices that the server accepted. Together, they cover the same data as the plan.
@@ -106,12 +112,12 @@ func (r *trafficReader) readDay(ctx context.Context, age int, plan []slice) (acc
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.finished++
-	r.Progress(r.finished, len(r.pairs))
+	r.Progress(r.finished, len(r.series[calls]))
 	return accepted, nil
 }
 
 func (r *trafficReader) readSlice(ctx context.Context, age int, s slice) error {
-	series, partial, err := r.query(ctx, pairsQuery(s.selector, s.length), r.end(age, s))
+	series, partial, err := r.query(ctx, s.query(s.selector, s.length), r.end(age, s))
 	switch {
 	case err != nil:
 		return err
@@ -120,27 +126,30 @@ func (r *trafficReader) readSlice(ctx context.Context, age int, s slice) error {
 	case partial != "":
 		r.recordProblem(age, partialError(partial))
 	}
-	return r.add(age, series)
+	return r.add(s.subject, age, series)
 }
 
-func (r *trafficReader) add(age int, series model.Vector) error {
+func (r *trafficReader) add(of *subject, age int, series model.Vector) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, sample := range series {
-		if len(r.pairs) > maxPairs {
-			return fmt.Errorf("there are more than %d client-host pairs. Select fewer series with --prometheus-selector", maxPairs)
+		if len(r.series[of]) > maxPairs {
+			return fmt.Errorf("there are more than %d client-host pairs or pods. Select fewer series with --prometheus-selector", maxPairs)
 		}
 		if sample.Metric == nil {
 			return errNotPrometheus
 		}
-		sample.Metric[daysLabel] = daysValue
-		labels, err := json.Marshal(sample.Metric)
+		reduced := of.reduce(sample.Metric)
+		if reduced == nil {
+			continue
+		}
+		labels, err := json.Marshal(reduced)
 		if err != nil {
 			return err
 		}
-		r.pairs[string(labels)] |= 1 << age
+		r.series[of][string(labels)] |= 1 << age
 	}
-	r.Progress(r.finished, len(r.pairs))
+	r.Progress(r.finished, len(r.series[calls]))
 	return nil
 }
 
@@ -152,28 +161,33 @@ func (r *trafficReader) recordProblem(age int, err error) {
 
 func (r *trafficReader) date(age int) string { return r.end(age, slice{}).UTC().Format(time.DateOnly) }
 
-// result writes one sorted line for each series, without a timestamp, so that the changes to a committed file are easy to review.
-func (r *trafficReader) result() (*Traffic, error) {
-	file := bytes.NewBufferString(`{"status":"success",`)
+func (r *trafficReader) result() *Traffic {
+	file := &savedtraffic.File{SomeClients: r.selector.selectsClients(), Proxies: r.dated(scrapedProxies)}
+	file.Data.Result = r.dated(calls)
 	if len(r.problems) > 0 {
 		age := slices.Min(slices.Collect(maps.Keys(r.problems)))
-		warning, err := json.Marshal(fmt.Sprintf("data is missing for %d of %d days. For %s, %v",
-			len(r.problems), TrafficDays, r.date(age), r.problems[age]))
-		if err != nil {
-			return nil, err
+		file.Warnings = []string{
+			fmt.Sprintf("data is missing for %d of %d days. For %s, %v", len(r.problems), TrafficDays, r.date(age), r.problems[age]),
 		}
-		fmt.Fprintf(file, `"warnings":[%s],`, warning)
 	}
-	file.WriteString(`"data":{"resultType":"vector","result":[`)
 	var all daySet
-	for i, labels := range slices.Sorted(maps.Keys(r.pairs)) {
-		if i > 0 {
-			file.WriteByte(',')
-		}
-		fmt.Fprintf(file, "\n"+`{"metric":%s,"value":[0,"%d"]}`, labels, bits.OnesCount64(uint64(r.pairs[labels])))
-		all |= r.pairs[labels]
+	for _, days := range r.series[calls] {
+		all |= days
 	}
-	file.WriteString("\n]}}\n")
-	stale := min(bits.TrailingZeros64(uint64(all)), TrafficDays)
-	return &Traffic{File: file.Bytes(), Days: bits.OnesCount64(uint64(all)), StaleDays: stale}, nil
+	return &Traffic{File: file, Days: bits.OnesCount64(uint64(all)), StaleDays: min(bits.TrailingZeros64(uint64(all)), TrafficDays)}
+}
+
+// dated gives each period of 24 hours the UTC date on which it ends.
+func (r *trafficReader) dated(of *subject) (list []savedtraffic.Series) {
+	for labels, days := range r.series[of] {
+		series := savedtraffic.Series{Metric: []byte(labels)}
+		for rest := uint64(days); rest != 0; {
+			newest := bits.TrailingZeros64(rest)
+			oldest := newest + bits.TrailingZeros64(^(rest >> newest)) - 1
+			series.Days = series.Days.Union(timeline.Days(r.end(oldest, slice{}), r.end(newest, slice{})))
+			rest &^= 1<<(oldest+1) - 1
+		}
+		list = append(list, series)
+	}
+	return list
 }

@@ -115,7 +115,7 @@ func readTraffic(ctx context.Context, o prometheus.Options, allowIncomplete bool
 		return nil, err
 	}
 	seen := &traffic.Seen{}
-	return seen, seen.Read(bytes.NewReader(read.File))
+	return seen, seen.Read(bytes.NewReader(read.File.Bytes()))
 }
 
 func TestSplittingLosesNoSample(t *testing.T) {

@@ -111,3 +111,11 @@ func (x *Hosts) NamespaceOf(host string) string {
 	}
 	return short[strings.LastIndexByte(short, '.')+1:]
 }
+
+// serviceRanges are used inside clusters although they are not private: the shared address space, and GKE's Service range.
+var serviceRanges = []netip.Prefix{netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("34.118.224.0/20")}
+
+// MightBeInCluster reports whether an address might belong to a Service or a pod.
+func MightBeInCluster(address netip.Addr) bool {
+	return address.IsPrivate() || slices.ContainsFunc(serviceRanges, func(p netip.Prefix) bool { return p.Contains(address) })
+}

@@ -1,0 +1,100 @@
+package lint
+
+import (
+	"sync"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/follow"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+)
+
+// omittedHost is a host in use that the Sidecar of a group does not import. MA3008 and MA3013 report it.
+type omittedHost struct {
+	dependency.Record
+	group   *result.Group
+	client  string
+	sidecar result.Ref
+}
+
+// findOmittedHosts runs the check of suggest --check on the audited proxies.
+func (p *Pass) findOmittedHosts() (list []omittedHost) {
+	var groups []*result.Group
+	namespaces := map[string]bool{} // a fix is tried on only a few proxies
+	for g := range p.sidecars() {
+		if p.Audit.ScopeByID(g.Scope).By.Kind == "Sidecar" {
+			groups = append(groups, g)
+			namespaces[g.Namespace] = true
+		}
+	}
+	if len(groups) == 0 {
+		return nil
+	}
+	check := p.dependencies.NewSidecarCheck(p.dependencies.ObservationsOf(func(c dependency.Client) bool { return namespaces[c.Namespace] }))
+	scopers := map[*mesh.View]*scope.Scoper{}
+	absentChecked := map[string]bool{} // by namespace
+	for _, g := range groups {
+		proxy := p.Proxy(g)
+		client := dependency.ClientOf(proxy.Pod)
+		absent := check.Absent(g.Namespace)
+		if !check.HasHosts(client) && len(absent) == 0 {
+			continue
+		}
+		if scopers[proxy.View] == nil {
+			scopers[proxy.View] = scope.NewScoper(proxy.View, scope.NewRecorder())
+		}
+		s := scopers[proxy.View].For(proxy)
+		for _, r := range check.Omitted(client, proxy, s) {
+			list = append(list, omittedHost{r, g, p.nameOf(g), s.Sidecar.Ref()})
+		}
+		if s.Sidecar == nil || s.Sidecar.Spec.GetWorkloadSelector() != nil || absentChecked[g.Namespace] {
+			continue
+		}
+		absentChecked[g.Namespace] = true
+		for _, other := range absent {
+			for _, r := range check.Omitted(other, proxy, s) {
+				if check.WorkloadSidecarFor(proxy, r.Host) == nil {
+					list = append(list, omittedHost{r, g, other.String(), s.Sidecar.Ref()})
+				}
+			}
+		}
+	}
+	return list
+}
+
+func (p *Pass) omittedHosts() []omittedHost {
+	if p.omitted == nil {
+		p.omitted = sync.OnceValue(p.findOmittedHosts)
+	}
+	return p.omitted()
+}
+
+// omission returns a finding with the effect of a missing import and, if a Sidecar's host list is the cause, its fix.
+// The severity is an error if requests fail.
+func (p *Pass) omission(g *result.Group, host string) result.Finding {
+	f := result.Finding{
+		Severity: result.SeverityWarning, Message: "Sidecar does not import " + host,
+		Symptom: "requests bypass mesh routing and mTLS, or are blocked",
+	}
+	proxy := p.Proxy(g)
+	found := follow.Named(proxy, host)
+	if len(found) == 0 || len(found[0].Ports) == 0 || !p.ask(proxy.View) {
+		return f
+	}
+	svc := found[0]
+	f.Message = "Sidecar does not import " + svc.Host
+	end, err := p.Ways.Call(proxy, callTo(proxy, svc))
+	if err == nil && follow.Worst(end).Outcome.Fate >= calls.Refused {
+		f.Severity = result.SeverityError
+		f.Symptom = symptom(follow.Worst(end).Outcome)
+	} else if !p.leadsToHost(p.Audit.ScopeByID(g.Scope), svc.Host) {
+		f.Symptom = "requests pass through without mTLS or routing rules"
+	}
+	if causes := p.Causes.TurnedAway(proxy, svc.Host); len(causes) > 0 && causes[0].Object.Kind == "Sidecar" {
+		f.Object, f.Field = causes[0].Object, causes[0].Field
+		f.Fix = p.Causes.Edits(&causes[0], siteOf(proxy, svc))
+	}
+	return f
+}

@@ -1,0 +1,108 @@
+package traffic
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+)
+
+// logReader reads the access logs of Envoy and ztunnel.
+type logReader struct {
+	*Seen
+	first, last time.Time
+	pods        map[[2]string]bool // whose proxies logged a request, by namespace and name
+	hasOutbound bool
+}
+
+func (s *Seen) readLogs(text []byte) error {
+	file := s.current()
+	file.format = logFormat
+	r := logReader{Seen: s, pods: map[[2]string]bool{}}
+	at := result.Source{File: file.File}
+	for line := range bytes.Lines(text) {
+		at.Line++
+		err := r.readLine(strings.TrimSpace(string(line)), at)
+		if err != nil {
+			return err
+		}
+	}
+	if !r.hasOutbound {
+		return errors.New("the log has no outbound requests: collect the access logs of the clients' istio-proxy containers")
+	}
+	for pod := range r.pods {
+		file.proxies = append(file.proxies, reporter{namespace: pod[0], workloads: workloadsOf(pod[1])})
+	}
+	if !r.first.IsZero() {
+		file.cover(period{dates: timeline.Between(r.first, r.last)})
+	}
+	return nil
+}
+
+// date parses the time of a line, and extends the log's period to it.
+func (r *logReader) date(text string) timeline.Set {
+	at, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return timeline.Set{}
+	}
+	if r.first.IsZero() || at.Before(r.first) {
+		r.first = at
+	}
+	if at.After(r.last) {
+		r.last = at
+	}
+	return timeline.Between(at, at)
+}
+
+func (r *logReader) readLine(line string, at result.Source) error {
+	if kubectlError.MatchString(line) {
+		r.partial = append(r.partial, result.Warning{Source: at, Text: fmt.Sprintf("kubectl reported: %.200s", line)})
+		return nil
+	}
+	if e := parseZtunnel(line); e != nil {
+		r.hasOutbound = r.hasOutbound || e["direction"] == "outbound"
+		r.addZtunnel(e, at, r.date(e["time"]))
+		return nil
+	}
+	e := parseLogLine(line)
+	pod := e.Kubernetes
+	record := Record{Namespace: cmp.Or(pod.Namespace, pod.VectorNamespace), Workloads: workloadsOf(pod.Pod), Source: at, logged: true}
+	if !e.isRequest {
+		if e.isUnreadable && cmp.Or(pod.Container, proxyContainer) == proxyContainer {
+			r.add(record, sighting{origin: origin{byOther: true}})
+		}
+		return nil
+	}
+	r.pods[[2]string{record.Namespace, pod.Pod}] = true
+	seen := sighting{origin{protocol: e.protocol()}, period{dates: r.date(e.Start)}}
+	cluster := e.cluster()
+	record.Passthrough = isPassthrough(cluster) || e.Route == "block_all" || strings.HasPrefix(e.Route, "allow_any")
+	r.current().hasRoutedRequests = r.current().hasRoutedRequests || !record.Passthrough
+	switch {
+	case strings.HasPrefix(strings.ToLower(cluster), "inbound"):
+		r.addInbound(&e, at)
+		return nil
+	case strings.HasPrefix(cluster, "outbound|"):
+		record.Host = cluster
+		record.Passthrough = false // the route allow_any can lead to an egress proxy
+	case record.Passthrough:
+		record.Host = e.requestedHost()
+		seen.address, _, _ = net.SplitHostPort(e.Address)
+	default:
+		record.Host = e.requestedHost()
+		record.unrouted = e.Flags == "NR" || e.Flags == "DPE" // no route, or a malformed request
+	}
+	if pod.Pod == "" && (record.Host != "" || !r.hasOutbound) {
+		return fmt.Errorf("line %d has no pod name: collect the logs with kubectl logs --prefix, one entry per line", at.Line)
+	}
+	r.hasOutbound = true
+	record.request = requestOf(e.Method, e.Path)
+	r.add(record, seen)
+	return nil
+}

@@ -1,0 +1,183 @@
+package dependency
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"strings"
+
+	networking "istio.io/api/networking/v1alpha3"
+
+	"github.com/mesh-audit/mesh-audit/audit/follow"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// SidecarCheck finds the hosts in use that a client would receive if no Sidecar applied to it.
+// lint and suggest --check share it. It is not safe for concurrent use.
+type SidecarCheck struct {
+	index    *Index
+	unscoped map[*mesh.View]*scope.Scoper
+	used     map[Client][]Record // observed hosts first
+	absent   map[string][]Client // the observed clients that are not in the input, by namespace
+}
+
+// NewSidecarCheck prepares the check for the clients of some observations, and for all hosts that workloads name.
+func (x *Index) NewSidecarCheck(observations []Observation) *SidecarCheck {
+	c := &SidecarCheck{index: x, unscoped: map[*mesh.View]*scope.Scoper{}, used: map[Client][]Record{}, absent: map[string][]Client{}}
+	for _, o := range observations {
+		for _, r := range o.Records {
+			if r.Weak || r.Client.Name == "" {
+				continue
+			}
+			if o.Clients == nil && c.used[r.Client] == nil {
+				c.absent[r.Client.Namespace] = append(c.absent[r.Client.Namespace], r.Client)
+			}
+			c.used[r.Client] = append(c.used[r.Client], r)
+		}
+	}
+	for _, r := range x.Named() {
+		c.used[r.Client] = append(c.used[r.Client], r)
+	}
+	return c
+}
+
+// HasHosts reports whether a client is known to use any host.
+func (c *SidecarCheck) HasHosts(client Client) bool { return len(c.used[client]) > 0 }
+
+// Unscoped returns the scope that a proxy would have without any Sidecar.
+func (c *SidecarCheck) Unscoped(proxy *mesh.Proxy) *scope.Scope {
+	if c.unscoped[proxy.View] == nil {
+		m := c.index.mesh
+		home := proxy.View.Home.RemoteName()
+		config := *m.Snapshot.In(home)
+		config.Sidecars = nil
+		view := m.WithSidecars(m.Snapshot.WithCluster(home, &config)).Views[slices.Index(m.Views, proxy.View)]
+		c.unscoped[proxy.View] = scope.NewScoper(view, scope.NewRecorder())
+	}
+	return c.unscoped[proxy.View].For(proxy)
+}
+
+// Omitted returns one record for each host that a client uses, but that the scope of its proxy omits. They are sorted by host.
+func (c *SidecarCheck) Omitted(client Client, proxy *mesh.Proxy, s *scope.Scope) (list []Record) {
+	for _, r := range c.used[client] {
+		isListed := slices.ContainsFunc(list, func(other Record) bool { return other.Host == r.Host })
+		if !isListed && c.Omits(s, proxy, r) {
+			list = append(list, r)
+		}
+	}
+	slices.SortFunc(list, func(a, b Record) int { return strings.Compare(a.Host, b.Host) })
+	return list
+}
+
+// Absent returns the observed clients of a namespace that are not in the input. They are assumed to get its default Sidecar.
+func (c *SidecarCheck) Absent(namespace string) []Client {
+	return slices.SortedFunc(slices.Values(c.absent[namespace]), Client.compare)
+}
+
+// WithoutLabels returns a proxy for an absent client in the namespace of another proxy. No workload Sidecar selects it.
+func WithoutLabels(neighbor *mesh.Proxy) *mesh.Proxy {
+	proxy := *neighbor
+	proxy.Labels = mesh.LabelsOf(nil)
+	proxy.Targets = nil
+	return &proxy
+}
+
+// WorkloadSidecarFor returns a Sidecar with a selector in the proxy's namespace that imports a host, or nil.
+// It might apply to a client whose labels are unknown.
+func (c *SidecarCheck) WorkloadSidecarFor(proxy *mesh.Proxy, host string) *snapshot.Config[*networking.Sidecar] {
+	namespace := c.index.Hosts(proxy.View).NamespaceOf(host)
+	if svc := c.Unscoped(proxy).Service(host); svc != nil {
+		namespace = svc.Namespace
+	}
+	for _, s := range proxy.View.Sidecars {
+		if s.Namespace == proxy.Namespace && s.Spec.GetWorkloadSelector() != nil && Imports(s.Spec, s.Namespace, namespace, host) {
+			return s
+		}
+	}
+	return nil
+}
+
+// Omits reports whether the Sidecar of a scope hides the host or port of a record.
+func (c *SidecarCheck) Omits(s *scope.Scope, proxy *mesh.Proxy, r Record) bool {
+	if s.Sidecar == nil || !c.hides(s, proxy, r) {
+		return false
+	}
+	if r.Kind != Observed {
+		svc := r.ProxiedService(proxy)
+		return svc != nil && isCaptured(proxy, svc, r.Port)
+	}
+	if !r.FromServer() {
+		return true
+	}
+	// A server's report shows neither which of its Services the client used, nor that the request passed the client's proxy.
+	isImported := func(host string) bool { return s.Service(host) != nil }
+	svc := dataplane.PreferredService(proxy.View.ServicesByHost(r.Host), r.Port)
+	return !slices.ContainsFunc(r.SharingPort(), isImported) && (svc == nil || isCaptured(proxy, svc, r.Port))
+}
+
+// isCaptured reports whether the iptables rules send connections to a service to the sidecar. Port 0 means any port.
+func isCaptured(proxy *mesh.Proxy, svc *mesh.Service, port int) bool {
+	return len(svc.Ports) == 0 || slices.ContainsFunc(svc.Ports, func(p mesh.Port) bool {
+		number := cmp.Or(port, p.Number)
+		return !follow.PassesBy(proxy, netip.AddrPortFrom(follow.Resolve(proxy, svc, number), uint16(number)))
+	})
+}
+
+func (c *SidecarCheck) hides(s *scope.Scope, proxy *mesh.Proxy, r Record) bool {
+	imported := s.Service(r.Host)
+	if imported != nil && !imported.Pulled && imported.Resolution != mesh.Alias && len(imported.Ports) == len(imported.Service.Ports) {
+		return false
+	}
+	all := c.Unscoped(proxy)
+	visible := all.Service(r.Host)
+	switch {
+	case visible == nil && hasRoutes(all, r.Host):
+		return !hasRoutes(s, r.Host)
+	case visible == nil:
+		return c.hidesUndefined(s, proxy, r)
+	case visible.Resolution == mesh.Alias:
+		return hasAlias(all, r.Host) && !hasAlias(s, r.Host)
+	case visible.Pulled:
+		return false
+	case r.Passthrough && r.Port != 0 && visible.Port(r.Port) == nil: // such as the scrape of a pod, which no import affects
+		return false
+	case imported == nil:
+		return r.Kind == Observed || !hasRoutes(s, r.Host)
+	case imported.Pulled: // a route destination has a cluster without being imported, but cannot be requested by name
+		return r.Passthrough
+	case imported.Service != visible.Service:
+		return false
+	case r.Port != 0:
+		return visible.Port(r.Port) != nil && imported.Port(r.Port) == nil
+	}
+	return r.Passthrough
+}
+
+// hidesUndefined handles a Service from another repository, whose name shows its namespace.
+func (c *SidecarCheck) hidesUndefined(s *scope.Scope, proxy *mesh.Proxy, r Record) bool {
+	hosts := c.index.Hosts(proxy.View)
+	namespace := hosts.NamespaceOf(r.Host)
+	if s.View.Whole || s.View.ServicesByHost(r.Host) != nil || namespace == "" || !isQualifiedName(r.Host) {
+		return false
+	}
+	routed := !r.Passthrough &&
+		importsRoute(s, func(vs *mesh.VirtualService) bool { return slices.Contains(DestinationsOf(vs.Spec), r.Host) })
+	return !routed && !Imports(s.Sidecar.Spec, proxy.Namespace, namespace, r.Host)
+}
+
+func hasAlias(s *scope.Scope, host string) bool {
+	return slices.ContainsFunc(s.Services, func(svc *scope.Service) bool {
+		return !svc.Pulled && slices.ContainsFunc(svc.Aliases, func(a mesh.AliasName) bool { return a.Host == host })
+	})
+}
+
+func hasRoutes(s *scope.Scope, host string) bool {
+	return importsRoute(s, func(vs *mesh.VirtualService) bool { return slices.Contains(vs.Spec.GetHosts(), host) })
+}
+
+func importsRoute(s *scope.Scope, matches func(*mesh.VirtualService) bool) bool {
+	return slices.ContainsFunc(s.Egress, func(l *scope.EgressListener) bool { return slices.ContainsFunc(l.VirtualServices, matches) })
+}

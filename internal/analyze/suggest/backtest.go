@@ -1,0 +1,182 @@
+package suggest
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+)
+
+// Backtest shows what Sidecars would have done to the last 7 days of traffic, had they been generated from the earlier days.
+type Backtest struct {
+	// Calls that those Sidecars omit.
+	CutOff []Call `json:"cutOff"`
+	// Calls that are kept only because of today's manifests or an undated traffic file. A week ago, those might have lacked the host.
+	DeclaredOnly []Call `json:"declaredOnly,omitempty"`
+	// Clients that have 7 days of data, but not the 14 dated days that the test needs.
+	Untested []string `json:"untestedClients,omitempty"`
+}
+
+// Call is a client, as "namespace/workload", and a host that it uses.
+type Call struct {
+	Client string `json:"client"`
+	Host   string `json:"host"`
+}
+
+// history has the evidence of a week ago, and the calls that began since. Older calls need no test, because every draft keeps them.
+type history struct {
+	past     *planner
+	calls    []newCall
+	untested []string
+}
+
+type newCall struct {
+	dependency.Record
+	client string
+	proxy  *mesh.Proxy
+	// declared is true if the client's own manifests or an undated file list the host.
+	declared bool
+}
+
+// isNew reports whether a record is from the days that the planner ignores.
+func (p *planner) isNew(r *dependency.Record) bool { return r.Age > 0 && r.Age <= p.ignored }
+
+// isTestable reports whether a client has a week of evidence before the last week, and reported in the last week.
+func (p *planner) isTestable(c *client) bool {
+	return c.coverage.Dated > timeline.Week && c.coverage.Idle < timeline.Week &&
+		p.dependencies.Coverage().Earlier(c.samples[0], timeline.Week).Dated >= minimumWindow
+}
+
+// newHistory returns nil if no selected client has enough dated traffic.
+func (p *planner) newHistory() *history {
+	if !slices.ContainsFunc(p.sidecarClients(), p.isTestable) {
+		return nil
+	}
+	h := &history{past: p.weekAgo()}
+	for _, c := range p.sidecarClients() {
+		if c.hasPeriod() && !p.isTestable(c) {
+			h.untested = append(h.untested, c.id())
+		}
+	}
+	past := h.past
+	past.targets = slices.DeleteFunc(past.targets, func(t *target) bool {
+		return p.Namespace != "" && t.namespace != p.Namespace
+	})
+	h.findCalls()
+	// Only the namespaces with a new call need drafts. A workload that did not exist yet could not have had a Sidecar of its own.
+	affected := map[string]bool{}
+	for _, call := range h.calls {
+		affected[call.proxy.Namespace] = true
+	}
+	for _, t := range past.targets {
+		t.clients = slices.DeleteFunc(t.clients, func(c *client) bool {
+			return c.coverage.Status == traffic.Observed && c.coverage.Age == 0 && !c.coverage.UnknownPeriod && !c.isBatch()
+		})
+	}
+	past.targets = slices.DeleteFunc(past.targets, func(t *target) bool { return !affected[t.namespace] || len(t.clients) == 0 })
+	for _, t := range past.targets {
+		t.needs = past.needsOf(t, t.clients, &t.absent)
+	}
+	return h
+}
+
+// weekAgo returns a planner for today's mesh that ignores the last week of traffic.
+func (p *planner) weekAgo() *planner {
+	past := p.at(p.Per)
+	past.ignored = timeline.Week
+	past.targets = nil
+	past.gateways = nil
+	past.labeled = nil
+	past.clients = map[dependency.Client][]*client{}
+	past.findTargets()
+	past.assignEvidence()
+	return past
+}
+
+func (h *history) findCalls() {
+	p := h.past
+	byNamespace := p.targetsByNamespace()
+	for _, r := range p.dependencies.All() {
+		if !p.isNew(&r) || r.Weak {
+			continue
+		}
+		for _, c := range p.clients[r.Client] {
+			if _, isOld := c.observed[r.Host]; !isOld {
+				h.calls = append(h.calls, newCall{r, c.id(), c.samples[0], c.declared.has(r.Host)})
+			}
+		}
+		// A client that no longer exists is assumed to have had its namespace's Sidecar.
+		_, exists := p.dependencies.PodLabels(r.Client)
+		if targets := byNamespace[r.Client.Namespace]; !exists && len(targets) > 0 {
+			h.calls = append(h.calls, newCall{r, r.Client.String(), standIn(r.Client, targets), false})
+		}
+	}
+}
+
+// standIn returns a proxy for a client that is not in the input: that of the application whose name it extends, or one without labels.
+func standIn(absent dependency.Client, targets []*target) *mesh.Proxy {
+	for _, t := range targets {
+		for _, c := range t.clients {
+			if c.resembles(absent) {
+				return c.samples[0]
+			}
+		}
+	}
+	return dependency.WithoutLabels(targets[0].clients[0].samples[0])
+}
+
+// backtest drafts the Sidecars of a level from the earlier days, and looks up each new call in their scopes.
+func (h *history) backtest(level Level) (*Backtest, error) {
+	p := h.past.at(level)
+	drafts, err := p.drafts()
+	if err != nil {
+		return nil, err
+	}
+	omitted := h.omittedBy(drafts)
+	p.observedOnly = true
+	for _, d := range drafts {
+		if d.isSplit() {
+			d.needs = p.needsOf(d.target, d.clients)
+		} else {
+			d.needs = p.needsOf(d.target, d.clients, &d.target.absent)
+		}
+		p.writeHosts(d)
+	}
+	b := &Backtest{CutOff: []Call{}, Untested: h.untested}
+	withoutManifests := h.omittedBy(drafts)
+	listed := map[Call]bool{}
+	for _, c := range h.calls {
+		call := Call{c.client, c.Host}
+		switch {
+		case listed[call]:
+		case omitted[call] && !c.declared:
+			b.CutOff = append(b.CutOff, call)
+		case withoutManifests[call]:
+			b.DeclaredOnly = append(b.DeclaredOnly, call)
+		}
+		listed[call] = true
+	}
+	for _, list := range [][]Call{b.CutOff, b.DeclaredOnly} {
+		slices.SortFunc(list, func(a, b Call) int { return cmp.Or(cmp.Compare(a.Client, b.Client), cmp.Compare(a.Host, b.Host)) })
+	}
+	return b, nil
+}
+
+// omittedBy returns the new calls that work today, but that the drafts would omit.
+func (h *history) omittedBy(drafts []*draft) map[Call]bool {
+	omitted := map[Call]bool{}
+	if len(drafts) == 0 {
+		return omitted
+	}
+	p := h.past
+	after := p.newModel(p.current.Mesh().WithSidecars(p.withDrafts(drafts)))
+	for _, c := range h.calls {
+		if p.imports.Omits(after.scopeOf(c.proxy), c.proxy, c.Record) && !p.imports.Omits(p.base.scopeOf(c.proxy), c.proxy, c.Record) {
+			omitted[Call{c.client, c.Host}] = true
+		}
+	}
+	return omitted
+}

@@ -1,0 +1,51 @@
+package suggest
+
+import (
+	"slices"
+)
+
+// importsKept explains why one of the clients must keep its current imports, or returns "".
+func importsKept(clients []*client) string {
+	for _, c := range clients {
+		if c.keepsImports != "" {
+			return c.keepsImports
+		}
+	}
+	return ""
+}
+
+// exemptions returns workload Sidecars that keep the current imports of some clients, so that their namespace's Sidecar can be narrowed.
+// A client that only lacks traffic data stays with an existing namespace Sidecar.
+func (p *planner) exemptions(t *target, applications []*application) (out []*draft) {
+	needsOne := func(c *client) bool { return c.keepsImports != "" && (c.forwarder != "" || !t.ownsSidecar()) }
+	add := func(a *application) {
+		d := p.workloadDraft(t, a, p.needsOf(t, a.clients), false)
+		d.addOnly = true
+		p.writeHosts(d)
+		out = append(out, d)
+	}
+	for _, a := range applications {
+		if slices.ContainsFunc(a.clients, needsOne) {
+			add(a)
+		}
+	}
+	for _, c := range without(t.clients, clientsOf(out)) {
+		if !needsOne(c) || c.inseparable {
+			continue
+		}
+		if selector := p.selectorFor(c); selector != nil {
+			add(&application{c.name, selector, []*client{c}})
+		}
+	}
+	return out
+}
+
+// unboundedNamespaces returns the namespaces with a sidecar that might need any service.
+func (p *planner) unboundedNamespaces() (namespaces []string) {
+	for _, t := range p.targets {
+		if importsKept(t.clients) != "" {
+			namespaces = append(namespaces, t.namespace)
+		}
+	}
+	return namespaces
+}

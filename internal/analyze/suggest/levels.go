@@ -1,0 +1,164 @@
+package suggest
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+)
+
+// Level is the unit for which Sidecars list hosts.
+type Level string
+
+// The levels. The zero value is PerNamespace, except in a namespace that has most of the mesh's services.
+const (
+	PerNamespace Level = "namespace" // each Sidecar keeps "./*"
+	PerWorkload  Level = "workload"  // each application with good evidence gets its own host list
+)
+
+// LevelSummary compares the saving of one level with its measured risk.
+type LevelSummary struct {
+	Level Level `json:"level"`
+	// If set, workloads get host lists only in this namespace, because it has more than three quarters of the mesh's services.
+	OnlyIn string `json:"onlyIn,omitempty"`
+	// True for the level of the proposals. The figures of the other level are estimated, and its Sidecars are not verified.
+	Proposed   bool  `json:"proposed"`
+	Sidecars   int   `json:"sidecars"`
+	SavedBytes int64 `json:"savedBytes"`
+	// Workloads that get no new host list, because they began to use a host in the last 7 days.
+	HeldBack []string `json:"heldBack,omitempty"`
+	// Omitted if the level was not tested, because the traffic data has fewer than 14 dated days.
+	Backtest *Backtest `json:"backtest,omitempty"`
+}
+
+// listsWorkloads reports whether the applications of a target can get host lists.
+func (p *planner) listsWorkloads(t *target) bool {
+	view := t.scopes[0].View
+	isDominant := 4*len(p.index(view).ByNamespace[t.namespace]) > 3*len(view.Services)
+	return p.Per == PerWorkload || p.Per == "" && isDominant
+}
+
+// getsHostList reports whether the evidence shows which services of their own namespace some clients use.
+func (p *planner) getsHostList(t *target, clients []*client) bool {
+	if p.Traffic == nil {
+		return p.listsWorkloads(t) && !p.DeclaredOnly // the proposals only estimate the largest possible saving
+	}
+	return p.listsWorkloads(t) && !slices.ContainsFunc(clients, func(c *client) bool { return !c.isWellObserved() || c.gainedHost() })
+}
+
+func (c *client) isWellObserved() bool {
+	return c.coverage.Status <= traffic.Observed && c.keepsImports == "" && !c.judgedByTemplate
+}
+
+// gainedHost reports whether a client's dependencies changed in the last week, and so might still be changing.
+func (c *client) gainedHost() bool {
+	for _, age := range c.ages {
+		if c.beganRecently(age) {
+			return true
+		}
+	}
+	return false
+}
+
+// at returns a planner that drafts the Sidecars of a level without changing the report.
+func (p *planner) at(level Level) *planner {
+	other := *p
+	other.Per = level
+	other.report = &Report{}
+	return &other
+}
+
+// compareLevels adds the saving and the backtest of both levels to the report.
+func (p *planner) compareLevels() error {
+	if p.Canary != "" || p.DeclaredOnly || p.forCapacity {
+		return nil
+	}
+	total := p.report.Available
+	proposed := LevelSummary{Level: cmp.Or(p.Per, PerNamespace), Proposed: true, Sidecars: total.Sidecars, SavedBytes: total.Saving.Bytes}
+	if i := slices.IndexFunc(p.targets, p.listsWorkloads); i >= 0 && p.Per == "" {
+		proposed.Level = PerWorkload
+		proposed.OnlyIn = p.targets[i].namespace
+	}
+	history := p.newHistory()
+	for _, level := range []Level{PerNamespace, PerWorkload} {
+		summary, own := proposed, p
+		var err error
+		if level != proposed.Level {
+			own = p.at(level)
+			summary, err = own.estimate(total.Saving.Bytes)
+		}
+		if err == nil && history != nil {
+			summary.Backtest, err = history.backtest(own.Per)
+		}
+		if err != nil {
+			return err
+		}
+		summary.HeldBack = own.heldBack()
+		p.report.Levels = append(p.report.Levels, summary)
+	}
+	return nil
+}
+
+func (p *planner) heldBack() (names []string) {
+	for _, t := range p.targets {
+		if !p.listsWorkloads(t) || !t.importsOwnNamespace() {
+			continue
+		}
+		for _, c := range t.clients {
+			if c.isWellObserved() && c.gainedHost() {
+				names = append(names, c.id())
+			}
+		}
+	}
+	return names
+}
+
+// estimate predicts no configuration. It adjusts the exact saving of the proposals by the services that this level also omits, or keeps.
+func (p *planner) estimate(proposedBytes int64) (LevelSummary, error) {
+	drafts, err := p.drafts()
+	summary := p.omittedServices(drafts)
+	if summary.SavedBytes > 0 {
+		summary.SavedBytes += max(proposedBytes-p.omittedServices(p.verified).SavedBytes, 0) // shared listeners, for example
+	}
+	return summary, err
+}
+
+// omittedServices adds up the mean sizes of the services that some drafts omit.
+func (p *planner) omittedServices(drafts []*draft) LevelSummary {
+	summary := LevelSummary{Level: p.Per}
+	costs := map[entry]int64{}
+	for _, cost := range p.current.Audit.Services {
+		costs[entry{cost.Namespace, cost.Host}] = cost.Bytes
+	}
+	var imported map[entry]int64
+	for i, d := range drafts {
+		if i == 0 || drafts[i-1].target != d.target {
+			imported = costsByEntry(d.target.scopes[0], costs)
+		}
+		saved := imported[entry{"*", "*"}]
+		list := hostList{namespace: d.target.namespace}
+		for _, h := range d.hosts {
+			saved -= imported[list.parse(h.Host)]
+		}
+		for _, c := range d.clients {
+			summary.SavedBytes += max(saved, 0) * int64(len(c.proxies))
+		}
+		if saved > 0 || d.addOnly || len(d.missing) > 0 {
+			summary.Sidecars++
+		}
+	}
+	return summary
+}
+
+// costsByEntry returns the bytes of a scope that each form of egress host would keep.
+func costsByEntry(s *scope.Scope, costs map[entry]int64) map[entry]int64 {
+	kept := map[entry]int64{}
+	for _, svc := range s.Services {
+		own := entry{svc.Namespace, svc.Host}
+		for _, e := range []entry{own, {"*", svc.Host}, {svc.Namespace, "*"}, {"*", "*"}} {
+			kept[e] += costs[own]
+		}
+	}
+	return kept
+}

@@ -1,0 +1,210 @@
+package suggest
+
+import (
+	"cmp"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+)
+
+// Signs are the traces of omitted hosts that do not identify both the client and the host, and the clients that can leave no trace.
+type Signs struct {
+	// Clients that send passthrough or black hole traffic to a host that the traffic data does not name.
+	Unnamed []UnnamedTraffic `json:"unnamed,omitempty"`
+	// Services that a Sidecar omits, and that began to receive plaintext from an unknown client in the last 7 days.
+	Plaintext []string `json:"plaintext,omitempty"`
+	// Number of clients to which a Sidecar applies.
+	Clients int `json:"clients"`
+	// Those clients for which the traffic data might not show a request to an omitted host.
+	Unwatched []ClientReason `json:"unwatched,omitempty"`
+}
+
+// UnnamedTraffic is new traffic that no imported host matches.
+type UnnamedTraffic struct {
+	Client  string     `json:"client"` // as "namespace/workload"
+	Sidecar result.Ref `json:"sidecar"`
+	// The logged address, if it cannot be resolved because the input lacks the cluster's addresses.
+	Address string `json:"address,omitempty"`
+	// Label selector for the client's pods; empty if they have no common labels.
+	Selector string `json:"selector,omitempty"`
+}
+
+// ClientReason is a client, as "namespace/workload", for which the traffic data is insufficient.
+type ClientReason struct {
+	Client string `json:"client"`
+	Reason Reason `json:"reason"`
+}
+
+// Reason is what the traffic data lacks.
+type Reason string
+
+// The reasons.
+const (
+	NotReported       Reason = "notReported"       // its proxy is not in the data
+	ShortPeriod       Reason = "shortPeriod"       // it has less than 7 days
+	TelemetryDisabled Reason = "telemetryDisabled" // a Telemetry resource disables its metrics or logs
+	UsualPassthrough  Reason = "usualPassthrough"  // a new host would join its existing passthrough series
+	NoTCPMetrics      Reason = "noTCPMetrics"      // the data has no TCP connections, as which most passthrough traffic is counted
+)
+
+// The codes of the gaps that Signs explain.
+const (
+	UnnamedHostGap result.GapCode = "traffic-unnamed-host"
+	UnwatchedGap   result.GapCode = "traffic-no-scoped-client"
+)
+
+// findSigns looks for omitted hosts that findMissing cannot name.
+func (p *planner) findSigns() {
+	if p.Traffic == nil {
+		return
+	}
+	signs := &Signs{}
+	p.report.Signs = signs
+	passthrough := map[*client][]dependency.Observation{}
+	for _, o := range p.dependencies.Observations() {
+		for i := 0; o.Passthrough && !o.DestinationOnly && i < len(o.Clients); i++ {
+			for _, c := range p.clients[o.Clients[i]] {
+				passthrough[c] = append(passthrough[c], o)
+			}
+		}
+	}
+	withoutTCP := p.Traffic.MightOmitTCP(p.current.Mesh())
+	scoped := slices.DeleteFunc(slices.Clone(p.targets), func(t *target) bool { return !t.isScoped() })
+	hasData := false
+	for _, t := range scoped {
+		for _, c := range t.clients {
+			signs.Clients++
+			reason := p.checkPassthrough(t, c, passthrough[c])
+			isLogged := slices.ContainsFunc(passthrough[c], namesDestination)
+			isReported := c.coverage.Status <= traffic.Observed && !c.isStale()
+			hasData = hasData || isLogged || isReported
+			switch {
+			case isLogged:
+			case c.coverage.Status == traffic.Disabled && !c.coverage.DisabledBy.Logs:
+				reason = TelemetryDisabled
+			case !isReported:
+				reason = NotReported
+			case withoutTCP:
+				reason = cmp.Or(reason, NoTCPMetrics)
+			}
+			if reason != "" {
+				signs.Unwatched = append(signs.Unwatched, ClientReason{c.id(), reason})
+			}
+		}
+	}
+	p.findPlaintext(scoped)
+	if signs.Clients > 0 && !hasData && p.CheckOnly {
+		p.block(UnwatchedGap, result.Ref{}, "The traffic data covers none of the clients that have a Sidecar. "+
+			p.dependencies.Coverage().Advice(scoped[0].clients[0].coverage.Status))
+	}
+}
+
+// isScoped reports whether a Sidecar can hide hosts from a target's clients.
+func (t *target) isScoped() bool {
+	if t.applied == nil {
+		return false
+	}
+	listeners := t.applied.Spec.GetEgress()
+	importsAll := len(listeners) == 1 && listeners[0].GetPort() == nil && slices.Equal(listeners[0].GetHosts(), []string{"*/*"})
+	return len(listeners) > 0 && !importsAll
+}
+
+const unknownHost = "unknown"
+
+func namesDestination(o dependency.Observation) bool { return o.Logged && o.Host != unknownHost }
+
+// checkPassthrough reports a client's new passthrough traffic without a host. It returns UsualPassthrough if that traffic is not new.
+func (p *planner) checkPassthrough(t *target, c *client, observed []dependency.Observation) (reason Reason) {
+	for _, o := range observed {
+		// A line from before the series began cannot explain it. Days and log times can differ by up to a day.
+		explains := func(line dependency.Observation) bool {
+			return namesDestination(line) && (o.Undated || line.Idle <= o.Age+timeline.Day)
+		}
+		switch {
+		case o.Host != unknownHost:
+			if p.mightBeOmittedService(c, &o) {
+				p.addUnnamed(t, c, net.JoinHostPort(o.Host, strconv.Itoa(o.Port)))
+			}
+		case slices.ContainsFunc(observed, explains):
+		case c.beganRecently(o.Age):
+			p.addUnnamed(t, c, "")
+		default:
+			reason = UsualPassthrough
+		}
+	}
+	return reason
+}
+
+// mightBeOmittedService reports a private address that manifests cannot resolve, on the port of a Service that the client does not import.
+func (p *planner) mightBeOmittedService(c *client, o *dependency.Observation) bool {
+	address, err := netip.ParseAddr(o.Host)
+	if err != nil || !naming.MightBeInCluster(address) || len(o.Records) > 0 || p.snap.Running() {
+		return false
+	}
+	s := p.base.scopeOf(c.samples[0])
+	return slices.ContainsFunc(p.imports.Unscoped(c.samples[0]).Services, func(svc *scope.Service) bool {
+		return svc.Kubernetes && svc.Port(o.Port) != nil && s.Service(svc.Host) == nil
+	})
+}
+
+func (p *planner) addUnnamed(t *target, c *client, address string) {
+	u := UnnamedTraffic{Client: c.id(), Sidecar: t.applied.Ref(), Address: address, Selector: labels.Set(c.selector).String()}
+	if u.Selector == "" {
+		u.Selector = labels.Set(commonLabels(c)).String()
+	}
+	if slices.Contains(p.report.Signs.Unnamed, u) {
+		return
+	}
+	p.report.Signs.Unnamed = append(p.report.Signs.Unnamed, u)
+	if p.CheckOnly {
+		p.block(UnnamedHostGap, u.Sidecar, u.String()+". Its Sidecar might omit a host that it needs.")
+	} else {
+		p.warnf("%s. To find the host, run suggest --check.", u)
+	}
+}
+
+func (u UnnamedTraffic) String() string {
+	if u.Address != "" {
+		return u.Client + " sends passthrough or black hole traffic to " + u.Address + ", which might be the address of a Service"
+	}
+	return u.Client + " began to send passthrough or black hole traffic to an unnamed host in the last 7 days"
+}
+
+func (p *planner) block(code result.GapCode, object result.Ref, text string) {
+	p.report.Gaps = append(p.report.Gaps,
+		result.Gap{Kind: result.Unmodelled, Code: code, Blocks: result.BlocksAll, Object: object, Text: text})
+}
+
+// findPlaintext reports new plaintext from an unknown client. Passthrough traffic looks like that to a server in PERMISSIVE mode.
+func (p *planner) findPlaintext(scoped []*target) {
+	hosts := needs{}
+	for _, r := range p.Traffic.Records() {
+		if !r.DestinationOnly || r.Namespace+"/"+r.Workloads[0] != traffic.UnknownClient {
+			continue
+		}
+		use := p.dependencies.Coverage().Use(&r)
+		mightBeSender := func(t *target) bool {
+			isImported := func(host string) bool { return t.scopes[0].Service(host) != nil }
+			return t.scopes[0].View.ServicesByHost(r.Host) != nil && !slices.ContainsFunc(use.Hosts, isImported) &&
+				slices.ContainsFunc(t.clients, func(c *client) bool { return c.beganRecently(use.Age) })
+		}
+		isExplained := slices.ContainsFunc(p.report.Missing, func(m MissingHost) bool { return slices.Contains(use.Hosts, m.Host) })
+		if use.Plaintext && !isExplained && slices.ContainsFunc(scoped, mightBeSender) {
+			hosts.add(r.Host, "plaintext")
+		}
+	}
+	p.report.Signs.Plaintext = sortedKeys(hosts)
+	for _, host := range p.report.Signs.Plaintext {
+		p.warnf("%s began to receive plaintext from an unknown client in the last 7 days. The client's Sidecar might omit this host.", host)
+	}
+}

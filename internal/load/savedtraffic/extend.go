@@ -1,0 +1,105 @@
+package savedtraffic
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+// Exists reports whether a file has content that saving must keep.
+func Exists(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && info.Mode().IsRegular() && info.Size() > 0
+}
+
+// Open reads a file that can be extended without losing any of its content.
+func Open(name string) (*File, error) {
+	text, err := userfile.Read(name, userfile.Data)
+	if err != nil {
+		return nil, err
+	}
+	f, err := parseSaved(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s cannot be extended: %w. Specify another file", name, err)
+	}
+	return f, nil
+}
+
+// parseSaved also normalizes the labels, so that a reformatted file has the same series.
+func parseSaved(text []byte) (*File, error) {
+	f, err := Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	for _, list := range [][]Series{f.Data.Result, f.Proxies} {
+		for i := range list {
+			s := &list[i]
+			labels, err := s.Labels()
+			if err != nil {
+				return nil, err
+			}
+			countsDays := labels[DaysLabel] == DaysValue || !s.Days.IsZero()
+			if !countsDays || len(s.Values) > 0 {
+				return nil, errors.New("it was not written by --save-traffic")
+			}
+			s.Metric, _ = json.Marshal(labels) // strings always have an encoding
+		}
+	}
+	return f, nil
+}
+
+// Extend adds the series and days of another file.
+func (f *File) Extend(other *File) {
+	f.Data.Result = merge(slices.Concat(f.Data.Result, other.Data.Result))
+	f.Proxies = merge(slices.Concat(f.Proxies, other.Proxies))
+	f.SomeClients = f.SomeClients || other.SomeClients
+}
+
+// merge keeps a series of format 1 apart from its successor, because their days might overlap.
+func merge(all []Series) (merged []Series) {
+	type key struct {
+		labels  string
+		undated bool
+	}
+	positions := map[key]int{}
+	for _, s := range all {
+		k := key{string(s.Metric), s.Days.IsZero()}
+		switch i, found := positions[k]; {
+		case !found:
+			positions[k] = len(merged)
+			merged = append(merged, s)
+		case !k.undated:
+			merged[i].Days = merged[i].Days.Union(s.Days)
+		case s.DayCount() > merged[i].DayCount():
+			merged[i] = s
+		}
+	}
+	return merged
+}
+
+// Save adds the series, and the saved traffic among the inputs, to a file. It returns the names of the other inputs.
+func (f *File) Save(name string, inputs []string) (omitted []string, err error) {
+	if Exists(name) {
+		inputs = append([]string{name}, inputs...)
+	}
+	for _, input := range inputs {
+		if !Exists(input) { // a pipe cannot be read again
+			omitted = append(omitted, input)
+			continue
+		}
+		earlier, err := Open(input)
+		switch {
+		case err == nil:
+			f.Extend(earlier)
+		case input == name:
+			return nil, err
+		default:
+			omitted = append(omitted, input)
+		}
+	}
+	return omitted, userfile.WriteBytes(name, f.Bytes(), 0o644)
+}

@@ -1,0 +1,50 @@
+package timeline_test
+
+import (
+	"math/bits"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+)
+
+var newYear = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func TestSetAgreesWithBits(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	for range 200 {
+		var set, decoded timeline.Set
+		var want uint64
+		for range 1 + random.IntN(6) {
+			first, length := random.IntN(50), 1+random.IntN(10)
+			noon := newYear.AddDate(0, 0, first).Add(12 * time.Hour)
+			set = set.Union(timeline.Days(noon, noon.AddDate(0, 0, length-1)))
+			want |= (1<<length - 1) << first
+		}
+		text, _ := set.MarshalText()
+		if err := decoded.UnmarshalText(text); err != nil {
+			t.Fatal(err)
+		}
+		for name, c := range map[string]struct {
+			got  time.Duration
+			days int
+		}{
+			"Length":   {decoded.Length(), bits.OnesCount64(want)},
+			"Observed": {decoded.Observed(), bits.OnesCount64(want) - 1},
+			"Before":   {decoded.Before(newYear.AddDate(0, 0, 30)).Length(), bits.OnesCount64(want & (1<<30 - 1))},
+			"Start":    {decoded.Start().Sub(newYear), bits.TrailingZeros64(want)},
+			"End":      {decoded.End().Sub(newYear), bits.Len64(want)},
+		} {
+			if c.got != time.Duration(c.days)*timeline.Day {
+				t.Errorf("%s of %s is %s, want %d days", name, text, c.got, c.days)
+			}
+		}
+	}
+}
+
+func TestExactTimesLoseNoDay(t *testing.T) {
+	if got := timeline.Between(newYear, newYear.Add(timeline.Week)).Observed(); got != timeline.Week {
+		t.Errorf("got %s", got)
+	}
+}
