@@ -93,7 +93,6 @@ func (f *accessFlags) run(ctx context.Context, g *global, service string) error 
 	if err != nil {
 		return err
 	}
-	defer tuneCollector(in.Snapshot)()
 	m, bar := audit.Open(in.Snapshot), g.newProgress()
 	options := access.Options{Progress: func(done, total int) { bar.printf("tracing requests: %d of %d destinations checked", done, total) }}
 	namespace := g.selectedNamespace()

@@ -63,7 +63,6 @@ func (f *diffFlags) planOptions(ctx context.Context, g *global, args []string) (
 			if err := g.requireIstio(head.Snapshot); err != nil {
 				return nil, err
 			}
-			defer tuneCollector(head.Snapshot)()
 			return f.analyze(ctx, g, o, analyze)
 		},
 		Warn: func(text string) {
