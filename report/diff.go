@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // How much the text of a diff shows of each kind unless all is asked for.
@@ -137,12 +138,7 @@ func OnlyType(d *result.Diff, xdsType string) *result.Diff {
 		return d
 	}
 	out := *d
-	out.Changes = []result.Change{}
-	for i := range d.Changes {
-		if d.Changes[i].Type == xdsType {
-			out.Changes = append(out.Changes, d.Changes[i])
-		}
-	}
+	out.Changes = xdslist.OfType(d.Changes, xdsType)
 	return &out
 }
 
@@ -217,10 +213,10 @@ func sizeHeading(s result.DiffSummary) string {
 }
 
 func (w *diffWriter) block(p *textui.Printer, b *block) {
-	if !w.o.All && len(b.changes) > diffLines {
+	if !w.o.All && b.exceeds(diffLines) {
 		printChange(p, b.kind, b.summary())
 	} else {
-		for _, c := range b.changes {
+		for c := range b.all {
 			printChange(p, b.kind, w.view.withoutInventedAddresses(describe(c)))
 		}
 	}

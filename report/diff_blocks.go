@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // block is the changes of one kind that have the same causes and touch the
@@ -18,6 +19,38 @@ type block struct {
 	reason   string // the inputs in words
 	audience *result.Audience
 	changes  []*result.Change
+	folded   *result.FoldedChanges // of one of the changes; can be nil
+}
+
+// all yields the changes in order. Folded ones come from the catalog, which is enough to describe them.
+func (b *block) all(yield func(*result.Change) bool) {
+	rest := slices.DeleteFunc(slices.Clone(b.changes), func(c *result.Change) bool { return c.Folded != nil })
+	for position := 0; b.folded != nil && position < len(b.folded.Catalog); position++ {
+		if !b.folded.Has(position) {
+			continue
+		}
+		c := &b.folded.Catalog[position]
+		for ; len(rest) > 0 && xdslist.CompareChanges(rest[0], c) < 0; rest = rest[1:] {
+			if !yield(rest[0]) {
+				return
+			}
+		}
+		if !yield(c) {
+			return
+		}
+	}
+	slices.Values(rest)(yield)
+}
+
+// exceeds reports whether the block has more than n changes.
+func (b *block) exceeds(n int) bool {
+	for range b.all {
+		n--
+		if n < 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // diffView looks things up in a Diff.
@@ -89,6 +122,7 @@ func (v *diffView) blocks() []*block {
 			out = append(out, b)
 		}
 		b.changes = append(b.changes, c)
+		b.folded = cmp.Or(b.folded, c.Folded)
 	}
 	slices.SortStableFunc(out, func(x, y *block) int {
 		return cmp.Or(cmp.Compare(slices.Index(result.ChangeKinds, x.kind), slices.Index(result.ChangeKinds, y.kind)),

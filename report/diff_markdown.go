@@ -179,11 +179,11 @@ func (m *markdown) list(entries []string) {
 func (m *markdown) block(b *block) string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "- %s on %s. Cause: %s\n", changeKinds[b.kind].heading, plain(m.view.who(b.audience, diffWorkloads)), plain(b.why()))
-	if len(b.changes) > diffLines {
+	if b.exceeds(diffLines) {
 		fmt.Fprintf(&s, "  - %s\n", plain(b.summary()))
 		return s.String()
 	}
-	for _, c := range b.changes {
+	for c := range b.all {
 		fmt.Fprintf(&s, "  - %s\n", code(describe(c)))
 	}
 	return s.String()

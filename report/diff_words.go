@@ -24,7 +24,8 @@ func (b *block) summary() string {
 // subjects names what the block's changes are of: services, else resources.
 func (b *block) subjects(most int) string {
 	var names []string
-	for _, c := range b.changes {
+	resources := 0 // changes are sorted by service, so the names of resources come first
+	for c := range b.all {
 		name := cmp.Or(c.Service, c.Resource)
 		if c.Type == "rds" && c.Service == "" && c.Part != nil {
 			name = *c.Part
@@ -32,8 +33,12 @@ func (b *block) subjects(most int) string {
 		if name == "" {
 			name = "name table"
 		}
-		if !slices.Contains(names, name) {
-			names = append(names, name)
+		if len(names) > 0 && names[len(names)-1] == name || slices.Contains(names[:resources], name) {
+			continue
+		}
+		names = append(names, name)
+		if c.Service == "" {
+			resources = len(names)
 		}
 	}
 	text := strings.Join(names[:min(most, len(names))], ", ")
@@ -47,7 +52,7 @@ func (b *block) subjects(most int) string {
 func (b *block) sums() string {
 	var order []string
 	numbers := map[string]int{}
-	for _, c := range b.changes {
+	for c := range b.all {
 		one := noun(c)
 		if numbers[one] == 0 {
 			order = append(order, one)

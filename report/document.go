@@ -12,6 +12,9 @@ import (
 // DocumentJSON writes an answer (a Diff, Verification, Explanation or Capacity) as one
 // indented JSON document.
 func DocumentJSON(w io.Writer, answer any) error {
+	if outline, changes := withoutChanges(answer); outline != nil {
+		return streamDiffJSON(w, outline, changes)
+	}
 	e := json.NewEncoder(jsonLogWriter{w})
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")
@@ -20,12 +23,20 @@ func DocumentJSON(w io.Writer, answer any) error {
 
 // DocumentYAML writes the same document as YAML.
 func DocumentYAML(w io.Writer, answer any) error {
-	out, err := yaml.Marshal(answer)
+	document := answer
+	outline, changes := withoutChanges(answer)
+	if outline != nil {
+		document = outline
+	}
+	out, err := yaml.Marshal(document)
 	if err != nil {
 		return err
 	}
 	if workflowCommand.Match(out) {
 		return DocumentJSON(w, answer) // which is also YAML, and can escape the text without changing it
+	}
+	if outline != nil {
+		return streamDiffYAML(w, out, changes)
 	}
 	_, err = w.Write(out)
 	return err

@@ -161,11 +161,18 @@ func (v *diffView) inputsSection() htmlreport.Section {
 	return table.Section("")
 }
 
+// maxSidecarRows is the number of changes above which those of one Sidecar are summarized in one row.
+const maxSidecarRows = 200
+
 func (v *diffView) changesSection() htmlreport.Section {
 	table := htmlreport.NewTable("Proxy configuration", "Change", "Envoy resource", "Proxies", "Cause")
 	for _, b := range v.blocks() {
 		kind, cause := htmlreport.Text(changeKinds[b.kind].heading), htmlreport.Text(b.why())
-		for _, c := range b.changes {
+		if b.folded != nil && b.exceeds(maxSidecarRows) {
+			table.Add(kind, htmlreport.Text(b.summary()), htmlreport.Int(b.audience.Proxies), cause)
+			continue
+		}
+		for c := range b.all {
 			table.Add(kind, htmlreport.Text(describe(c)), htmlreport.Int(b.audience.Proxies), cause)
 		}
 	}

@@ -13,13 +13,30 @@ import (
 // Sidecar, in this order. Where none of these changed, it is what may act
 // without being named: policies, the control plane, the proxy's own workload.
 func (c *comparer) explain(x *pairView, list []*found) {
+	c.setCauses(x, list)
+	c.hazards(list)
+}
+
+func (c *comparer) setCauses(x *pairView, list []*found) {
 	for _, f := range list {
 		f.Inputs = nil
 		for _, i := range c.causes(x, f) {
 			f.Inputs = append(f.Inputs, c.out.Inputs[i].ID)
 		}
 	}
-	c.hazards(list)
+}
+
+// evidence returns the objects that can explain a change.
+type evidence func(*pairView, *found) []object
+
+// chooseEvidence lists the kinds of evidence in order of precedence. contentEvidence depends only on what is added or removed.
+func (c *comparer) chooseEvidence() {
+	c.contentEvidence = []evidence{c.partEvidence}
+	if slices.ContainsFunc(c.out.Inputs, func(in result.Input) bool { return !isSidecar(in) }) {
+		c.contentEvidence = append(c.contentEvidence, c.serviceEvidence, c.deployerEvidence)
+	}
+	c.evidence = slices.Concat([]evidence{c.fieldEvidence, c.refusalEvidence}, c.contentEvidence,
+		[]evidence{c.reasonEvidence, scopeEvidence, c.routeEvidence, c.endpointEvidence, c.listenerEvidence})
 }
 
 // causes returns indexes of inputs, sorted.
@@ -33,10 +50,7 @@ func (c *comparer) causes(x *pairView, f *found) []int {
 	if out := c.ambientCauses(x, f); len(out) > 0 {
 		return out
 	}
-	for _, tier := range []func(*pairView, *found) []object{
-		c.fieldEvidence, c.refusalEvidence, c.partEvidence, c.serviceEvidence, c.deployerEvidence, c.reasonEvidence, scopeEvidence, c.routeEvidence, c.endpointEvidence,
-		c.listenerEvidence,
-	} {
+	for _, tier := range c.evidence {
 		if out := c.changed(tier(x, f)); len(out) > 0 {
 			return out
 		}
@@ -136,6 +150,11 @@ func routers(from []string, cluster string) (out []object) {
 // grants are the ReferenceGrants that changed of the namespaces to which a route leads
 // on one side alone, where on the other it leads nowhere.
 func (c *comparer) grants(f *found) []object {
+	const nowhere = "UnknownService"
+	leadsNowhere := func(p result.Part) bool { return slices.Contains(p.To, nowhere) }
+	if slices.ContainsFunc(f.Before, leadsNowhere) == slices.ContainsFunc(f.After, leadsNowhere) {
+		return nil
+	}
 	sides := [2]map[string]bool{{}, {}}
 	for i, parts := range [][]result.Part{f.Before, f.After} {
 		for _, part := range parts {
@@ -143,10 +162,6 @@ func (c *comparer) grants(f *found) []object {
 				sides[i][to] = true
 			}
 		}
-	}
-	const nowhere = "UnknownService"
-	if sides[0][nowhere] == sides[1][nowhere] {
-		return nil
 	}
 	var out []object
 	for i := range c.out.Inputs {

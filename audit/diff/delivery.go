@@ -74,7 +74,10 @@ func (c *comparer) clusterBytes(p *pair, x extent) int64 {
 	for _, r := range p.head.Resources.CDS {
 		total += r.Bytes
 	}
-	for _, host := range distinct(x.hosts) {
+	if x.newHosts {
+		total += c.gainsOf(p).newHosts.bytes
+	}
+	for host := range c.otherHosts(p, x) {
 		if h := facts.hosts[host]; h != nil {
 			total += h.clusters
 		}
@@ -87,19 +90,11 @@ func (c *comparer) clusterBytes(p *pair, x extent) int64 {
 // goes is still asked for at that moment: istiod sends an empty assignment, whose
 // bytes are not counted.
 func (c *comparer) assignments(p *pair, s sent) delivery {
-	var out delivery
-	send := func(list ...int64) {
-		for _, bytes := range list {
-			out = delivery{true, out.bytes + bytes}
-		}
-	}
+	var total volume
 	g := c.gainsOf(p)
 	switch {
 	case s.eds.all && p.base.Counts.EDS > 0:
-		send(p.head.Bytes.EDS)
-		for _, bytes := range g.allAssignments {
-			out.bytes -= bytes
-		}
+		total = volume{1, p.head.Bytes.EDS - g.assignments.bytes}
 	case s.eds.any:
 		before, after := c.factsOf(c.base, c.baseScope(p)), c.factsOf(c.head, c.headScope(p))
 		for _, host := range distinct(s.eds.hosts) {
@@ -107,19 +102,22 @@ func (c *comparer) assignments(p *pair, s sent) delivery {
 				continue
 			}
 			for _, r := range before.hosts[host].eds {
-				send(after.assignment(host, r.Name))
+				total.add(volume{1, after.assignment(host, r.Name)}, 1)
 			}
 		}
 	}
 	switch {
 	case s.cds.any && s.cds.all:
-		send(g.allAssignments...)
+		total.add(g.assignments, 1)
 	case s.cds.any:
-		for _, host := range distinct(s.cds.hosts) {
-			send(g.assignments[host]...)
+		if s.cds.newHosts {
+			total.add(g.newHostAssignments, 1)
+		}
+		for _, gained := range c.otherHosts(p, s.cds) {
+			total.add(gained.assignments, 1)
 		}
 	}
-	return out
+	return delivery{total.count > 0, total.bytes}
 }
 
 // assignment is the bytes of a load assignment; 0: the scope does not have it.

@@ -6,17 +6,19 @@
 package diff
 
 import (
-	"cmp"
 	"encoding/binary"
 	"maps"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // Options name the sides.
 type Options struct {
 	BaseLabel, HeadLabel string
+	// Fold records everything that a changed Sidecar removes or adds as one change. See result.FoldedChanges.
+	Fold bool
 }
 
 // Compare tells what is different in head. Both audits need their resources
@@ -28,6 +30,7 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 		references: map[*result.Scope]*references{}, facts: map[*result.Scope]*scopeFacts{}, gained: map[scopePair]*gains{},
 		found: map[hazard]string{}, ambient: map[ambientKey]*ambientChanges{},
 		listFacts: map[[2]listID]*scopeFacts{}, lists: map[[2]listID]*listChanges{},
+		resources: map[scopePair]map[typeName]bool{}, narrowed: map[scopePair]*narrowing{},
 		out: &result.Diff{
 			APIVersion: result.APIVersion, Kind: result.KindDiffReport,
 			Base: result.DiffSide{Label: o.BaseLabel, Mesh: base.Mesh}, Head: result.DiffSide{Label: o.HeadLabel, Mesh: head.Mesh},
@@ -38,12 +41,20 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 	c.out.Diagnostics = mergeDiagnostics(base.Diagnostics, head.Diagnostics)
 	c.readInputs()
 	c.markUnknown()
+	c.chooseEvidence()
+	if o.Fold {
+		c.catalog = &catalog{
+			byKey: map[changeKey]int{}, byName: map[itemName][]int{}, scopes: map[*result.Scope]*wideScope{},
+			resources: map[resourceSide]*wideResource{}, parts: map[partIdentity]item{}, causes: map[string]*cause{},
+		}
+	}
 	var gone, come []*result.Proxy
 	c.pairs, gone, come = match(base, head)
 	c.out.Gone, c.out.New = c.oneSided(gone, c.base, c.head), c.oneSided(come, c.head, c.base)
 	for i := range c.pairs {
 		c.compare(&c.pairs[i])
 	}
+	c.fold()
 	c.finish()
 	c.classifySkipped()
 	c.reportDownloads()
@@ -102,6 +113,11 @@ type comparer struct {
 	hosts      map[object][]string  // of Services and ServiceEntries, once asked for
 	touched    map[string][]string  // services by the inputs that change them, once asked for
 	causing    map[string]bool      // inputs that change anything, once asked for
+
+	catalog  *catalog // nil without Options.Fold
+	narrowed map[scopePair]*narrowing
+
+	evidence, contentEvidence []evidence // see chooseEvidence
 }
 
 // entry is a change with the pairs of groups that it is for.
@@ -109,6 +125,8 @@ type entry struct {
 	change result.Change
 	pairs  []int
 	blocks [][]int // further pairs, in lists that entries share
+	first  int     // the pair whose sizes the parts of the change have
+	count  int     // of the changes that it stands for
 }
 
 // appendPairs fills an empty buffer with all pairs of the entry, sorted.
@@ -143,23 +161,15 @@ func (c *comparer) compare(p *pair) {
 		configCluster: c.head.configCluster(p.head.Cluster),
 	}
 	key := scopePair{x.base.scope, x.head.scope}
-	shared, known := c.scopes[key]
-	if !known {
-		whole := &pairView{base: groupView{scope: key.base}, head: groupView{scope: key.head}, configCluster: x.configCluster}
-		for _, t := range result.Types {
-			if !isAmbientType(t) {
-				shared = append(shared, c.sharedList(whole, t)...)
-			}
-		}
-		shared = c.moves(whole, shared)
-		c.explain(whole, shared)
-		if c.resources == nil {
-			c.resources = map[scopePair]map[typeName]bool{}
-		}
-		c.scopes[key], c.resources[key] = shared, resourcesOf(shared)
+	if _, known := c.scopes[key]; !known {
+		c.compareScopes(key, x.configCluster)
 	}
+	shared := c.scopes[key]
 	own := c.own(x, shared, c.resources[key])
 	c.explain(x, own.extra)
+	if n := c.narrowed[key]; n != nil {
+		c.addItems(p, n, own.compared)
+	}
 	if len(shared) > 0 && len(own.kept) == len(shared) {
 		if c.complete[key] = append(c.complete[key], p.index); len(c.complete[key]) > 1 {
 			own.kept, p.changed = nil, true // finish adds these pairs all at once
@@ -176,8 +186,40 @@ func (c *comparer) compare(p *pair) {
 	}
 }
 
+// compareScopes finds the changes that all groups of a pair of scopes share.
+func (c *comparer) compareScopes(key scopePair, configCluster string) {
+	x := &pairView{base: groupView{scope: key.base}, head: groupView{scope: key.head}, configCluster: configCluster}
+	if n := c.narrow(x); n != nil {
+		c.setCauses(x, n.others)
+		c.hazards(append(c.orderedItems(n), n.others...))
+		c.narrowed[key] = n
+		c.scopes[key] = n.others
+		c.resources[key] = resourcesOf(n.others)
+		for _, name := range n.divided {
+			c.resources[key][name] = true
+		}
+		return
+	}
+	var shared []*found
+	for _, t := range result.Types {
+		if !isAmbientType(t) {
+			shared = append(shared, c.sharedList(x, t)...)
+		}
+	}
+	shared = c.moves(x, shared)
+	c.explain(x, shared)
+	c.scopes[key] = shared
+	c.resources[key] = resourcesOf(shared)
+}
+
 // add notes a change for a pair.
 func (c *comparer) add(p *pair, f *found) {
+	e := c.entryOf(f, p.index)
+	e.pairs = append(e.pairs, p.index)
+}
+
+// entryOf merges the change of a pair into the entry for all equal changes.
+func (c *comparer) entryOf(f *found, pair int) *entry {
 	if like := f.like; f.entry == nil && like != nil && f.Kind != result.Moved && like.Kind == f.Kind && slices.Equal(like.Inputs, f.Inputs) {
 		f.entry = like.entry
 	}
@@ -185,13 +227,22 @@ func (c *comparer) add(p *pair, f *found) {
 		key := keyOf(&f.Change)
 		if _, ok := c.index[key]; !ok {
 			c.index[key] = len(c.entries)
-			c.entries = append(c.entries, &entry{change: f.Change})
+			c.entries = append(c.entries, &entry{change: f.Change, first: pair, count: 1})
 		}
 		f.entry = c.entries[c.index[key]]
 	}
 	e := f.entry
-	e.change.LeastBytes, e.change.MostBytes = min(e.change.LeastBytes, f.LeastBytes), max(e.change.MostBytes, f.MostBytes)
-	e.pairs = append(e.pairs, p.index)
+	widenSizes(&e.change, &f.Change)
+	if pair < e.first {
+		e.first = pair
+		e.change.Before, e.change.After = f.Before, f.After
+	}
+	return e
+}
+
+func widenSizes(c, other *result.Change) {
+	c.LeastBytes = min(c.LeastBytes, other.LeastBytes)
+	c.MostBytes = max(c.MostBytes, other.MostBytes)
 }
 
 // finish turns pairs and entries into the report, sorted.
@@ -220,7 +271,7 @@ func (c *comparer) finish() {
 	}
 	out.Summary.Memory = compareMemory(c.base.Audit, c.head.Audit)
 	out.Summary.Istiod = result.Growth{Base: c.base.Mesh.Totals.Bytes, Head: c.head.Mesh.Totals.Bytes}
-	slices.SortFunc(c.entries, func(x, y *entry) int { return compareChanges(&x.change, &y.change) })
+	slices.SortFunc(c.entries, func(x, y *entry) int { return xdslist.CompareChanges(&x.change, &y.change) })
 	audiences, counted := map[string]int{}, map[[2]string]bool{}
 	out.Changes = slices.Grow(out.Changes, len(c.entries))
 	touched := make([]map[int]bool, len(out.Inputs))
@@ -233,7 +284,7 @@ func (c *comparer) finish() {
 		}
 		for _, input := range e.change.Inputs {
 			i := c.inputs.index[input]
-			out.Inputs[i].Changes++
+			out.Inputs[i].Changes += e.count
 			if touched[i] == nil {
 				touched[i] = map[int]bool{}
 			}
@@ -275,19 +326,4 @@ func (c *comparer) audience(known map[string]int, ids map[int]string, pairs []in
 		c.out.Audiences = append(c.out.Audiences, a)
 	}
 	return c.out.Audiences[i].ID
-}
-
-func compareChanges(x, y *result.Change) int {
-	kind := func(c *result.Change) int { return slices.Index(result.ChangeKinds, c.Kind) }
-	xdsType := func(c *result.Change) int { return slices.Index(result.Types, c.Type) }
-	// cmp.Or evaluates every argument, so the cheap keys are compared first.
-	if order := cmp.Or(cmp.Compare(kind(x), kind(y)), cmp.Compare(x.Service, y.Service)); order != 0 {
-		return order
-	}
-	order := cmp.Or(cmp.Compare(xdsType(x), xdsType(y)), cmp.Compare(x.Resource, y.Resource),
-		cmp.Compare(text(x.Part), text(y.Part)), cmp.Compare(x.To, y.To), slices.Compare(x.Inputs, y.Inputs))
-	if order != 0 {
-		return order
-	}
-	return cmp.Or(compareParts(x.Before, y.Before), compareParts(x.After, y.After))
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // interest is which hosts and objects the events are about: only of these is
@@ -30,8 +31,8 @@ func (c *comparer) setInterest(events []*event) {
 			}
 		}
 	}
-	for _, entry := range c.entries {
-		for _, name := range []string{entry.change.Resource, entry.change.To} {
+	for change := range xdslist.WithCatalog(c.out.Changes) {
+		for _, name := range []string{change.Resource, change.To} {
 			if cl, ok := parseCluster(name); ok {
 				in.hosts[cl.host] = true
 			}
@@ -46,13 +47,14 @@ type scopeFacts struct {
 	fixed int64                 // bytes of the clusters of no service
 	rules map[object][]string   // hosts that a DestinationRule of interest is applied to
 	uses  map[object]bool
+	total gains // compared with an empty scope
 }
 
 // hostFacts is one service in a scope.
 type hostFacts struct {
 	clusters int64 // bytes
 	whole    bool  // there are clusters other than subsets'
-	eds      []*result.Resource
+	cds, eds []*result.Resource
 }
 
 func (f *scopeFacts) host(name string) *hostFacts {
@@ -117,6 +119,7 @@ func (c *comparer) clusterFacts(scope *result.Scope) *scopeFacts {
 		if relevant {
 			h := f.host(cl.host)
 			h.clusters += r.Bytes
+			h.cds = append(h.cds, r)
 			h.whole = h.whole || cl.subset == ""
 		}
 	}
@@ -128,39 +131,8 @@ func (c *comparer) clusterFacts(scope *result.Scope) *scopeFacts {
 			f.hosts[cl.host].eds = append(f.hosts[cl.host].eds, r)
 		}
 	}
+	for _, h := range f.hosts {
+		f.total.add(gainsOfHost(nil, h), 1)
+	}
 	return f
-}
-
-// gains is what the head's scope of a pair has that the base's has not.
-type gains struct {
-	hosts []string // services without clusters before
-	// assignments are the bytes of the load assignments, by service and in all.
-	assignments    map[string][]int64
-	allAssignments []int64
-}
-
-func (c *comparer) gainsOf(p *pair) *gains {
-	key := scopePair{c.baseScope(p), c.headScope(p)}
-	if known := c.gained[key]; known != nil {
-		return known
-	}
-	g := &gains{assignments: map[string][]int64{}}
-	c.gained[key] = g
-	before := c.factsOf(c.base, key.base)
-	for _, f := range c.scopes[key] {
-		if f.head == nil || f.Part != nil || f.base != nil && f.To == "" {
-			continue // not a whole resource, or had before
-		}
-		cl, ok := parseCluster(f.head.Name)
-		switch {
-		case !ok:
-		case f.Type == "eds":
-			g.assignments[cl.host] = append(g.assignments[cl.host], f.head.Bytes)
-			g.allAssignments = append(g.allAssignments, f.head.Bytes)
-		case f.Type == "cds" && (before.hosts[cl.host] == nil || !before.hosts[cl.host].whole):
-			g.hosts = append(g.hosts, cl.host)
-		}
-	}
-	g.hosts = distinct(g.hosts)
-	return g
 }

@@ -20,11 +20,12 @@ type sent struct {
 type extent struct {
 	any, all bool
 	hosts    []string
+	newHosts bool // also the services that the scope did not have
 }
 
 // union adds y; the hosts of x must be its own.
 func (x extent) union(y extent) extent {
-	return extent{any: x.any || y.any, all: x.all || y.all, hosts: append(x.hosts, y.hosts...)}
+	return extent{any: x.any || y.any, all: x.all || y.all, hosts: append(x.hosts, y.hosts...), newHosts: x.newHosts || y.newHosts}
 }
 
 func (s sent) union(t sent) sent {
@@ -53,7 +54,7 @@ func (c *comparer) sentTo(p *pair, e *event) sent {
 		}
 	case "Sidecar":
 		if sidecar && (objectOf(c.baseScope(p).By) == e.object || objectOf(c.headScope(p).By) == e.object) {
-			return sent{lds: true, rds: true, nds: true, cds: extent{any: true, hosts: c.newHosts(p)}}
+			return sent{lds: true, rds: true, nds: true, cds: extent{any: true, newHosts: true}}
 		}
 	case "ServiceEntry":
 		if c.imports(p, e.hosts, e.object.namespace) || sidecar && serves(p, e.hosts) {
@@ -98,7 +99,7 @@ func (c *comparer) routing(p *pair, e *event) sent {
 		hosts := c.ruleHosts(p, e.object)
 		s.cds.hosts, s.eds = hosts, extent{any: true, hosts: hosts}
 	} else {
-		s.cds.hosts = c.newHosts(p)
+		s.cds.newHosts = true
 	}
 	return s
 }
@@ -175,9 +176,6 @@ func (c *comparer) imports(p *pair, hosts []string, namespace string) bool {
 	}
 	return false
 }
-
-// newHosts are the services that the pair's scope did not have clusters of.
-func (c *comparer) newHosts(p *pair) []string { return c.gainsOf(p).hosts }
 
 // serves reports whether the proxies themselves are endpoints of one of the hosts.
 func serves(p *pair, hosts []string) bool {

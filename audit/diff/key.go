@@ -1,9 +1,7 @@
 package diff
 
 import (
-	"cmp"
 	"crypto/sha256"
-	"slices"
 	"strconv"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -58,12 +56,4 @@ func keyOf(c *result.Change) changeKey {
 		b = append(b, 4)
 	}
 	return sha256.Sum256(b)
-}
-
-func compareParts(x, y []result.Part) int {
-	return slices.CompareFunc(x, y, func(p, q result.Part) int {
-		return cmp.Or(cmp.Compare(p.Name, q.Name), cmp.Compare(text(p.Match), text(q.Match)), slices.Compare(p.Domains, q.Domains),
-			slices.Compare(p.To, q.To), cmp.Compare(p.Type, q.Type), cmp.Compare(text(p.Rule), text(q.Rule)),
-			cmp.Compare(amount(p.Endpoints), amount(q.Endpoints)), cmp.Compare(amount(p.Hosts), amount(q.Hosts)), cmp.Compare(p.Digest, q.Digest))
-	})
 }

@@ -6,14 +6,15 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // later tells of which services a later change of endpoints goes to other
 // proxies than before.
 func (c *comparer) later() {
 	about := map[string]bool{}
-	for _, e := range c.entries {
-		if ch := &e.change; ch.Type == "cds" && (ch.Kind == result.Lost || ch.Kind == result.Gained) {
+	for ch := range xdslist.WithCatalog(c.out.Changes) {
+		if ch.Type == "cds" && (ch.Kind == result.Lost || ch.Kind == result.Gained) {
 			if cl, ok := parseCluster(ch.Resource); ok && cl.direction == "outbound" {
 				about[cl.host] = true
 			}

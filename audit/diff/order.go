@@ -26,11 +26,11 @@ func (c *comparer) hazards(list []*found) {
 		}
 		switch f.Kind {
 		case result.Gained:
-			come[f.Resource] = c.indexes(f)
+			come[f.Resource] = c.indexes(f.Inputs)
 		case result.Lost:
-			gone[f.Resource] = c.indexes(f)
+			gone[f.Resource] = c.indexes(f.Inputs)
 		case result.Moved:
-			gone[f.Resource], come[f.To] = c.indexes(f), c.indexes(f)
+			gone[f.Resource], come[f.To] = c.indexes(f.Inputs), c.indexes(f.Inputs)
 		}
 	}
 	if len(come)+len(gone) == 0 {
@@ -41,14 +41,15 @@ func (c *comparer) hazards(list []*found) {
 			continue
 		}
 		before, after := c.destinations(f, f.Before), c.destinations(f, f.After)
+		seesBefore, seesAfter := seesFor(f.Before), seesFor(f.After)
 		for name, users := range after {
 			if _, already := before[name]; !already {
-				c.hazard(come[name], users, "expect "+seesFor(f.After)+" of "+name+" until that cluster exists.")
+				c.hazard(come[name], users, seesAfter, name, "until that cluster exists.")
 			}
 		}
 		for name, users := range before {
 			if _, still := after[name]; !still {
-				c.hazard(users, gone[name], "expect "+seesFor(f.Before)+" of "+name+" while routes still point to the removed cluster.")
+				c.hazard(users, gone[name], seesBefore, name, "while routes still point to the removed cluster.")
 			}
 		}
 	}
@@ -66,9 +67,9 @@ func seesFor(parts []result.Part) string {
 	return noCluster(by) + " for clients"
 }
 
-func (c *comparer) indexes(f *found) []int {
+func (c *comparer) indexes(inputs []string) []int {
 	var out []int
-	for _, id := range f.Inputs {
+	for _, id := range inputs {
 		out = append(out, c.inputs.index[id])
 	}
 	return out
@@ -80,7 +81,7 @@ func (c *comparer) destinations(f *found, parts []result.Part) map[string][]int 
 	for i := range parts {
 		users := c.changed([]object{objectOf(parts[i].By)})
 		if len(users) == 0 {
-			users = c.indexes(f)
+			users = c.indexes(f.Inputs)
 		}
 		for _, to := range parts[i].To {
 			name := strings.TrimPrefix(strings.TrimPrefix(to, "cluster "), "mirror ")
@@ -90,7 +91,7 @@ func (c *comparer) destinations(f *found, parts []result.Part) map[string][]int 
 	return out
 }
 
-func (c *comparer) hazard(first, then []int, what string) {
+func (c *comparer) hazard(first, then []int, sees, cluster, when string) {
 	if len(first) == 0 || len(then) == 0 || len(first) > 1 && len(then) > 1 {
 		return
 	}
@@ -99,6 +100,7 @@ func (c *comparer) hazard(first, then []int, what string) {
 			if x == y || slices.Contains(first, y) || slices.Contains(then, x) {
 				continue
 			}
+			what := "expect " + sees + " of " + cluster + " " + when
 			if key := (hazard{x, y}); c.found[key] == "" || what < c.found[key] {
 				c.found[key] = what
 			}

@@ -77,8 +77,24 @@ func resource(xdsType string, base, head *result.Resource) []*found {
 	if base == head {
 		return nil
 	}
+	out := changedParts(xdsType, base, head, base.Parts, head.Parts)
+	if len(out) == 0 && base.Digest != 0 && head.Digest != 0 && base.Digest != head.Digest {
+		f := &found{base: base, head: head}
+		f.Kind, f.Type, f.Resource, f.Service, f.Fields = result.Changed, xdsType, head.Name, cmp.Or(head.Service, base.Service), []string{"content"}
+		f.LeastBytes = head.Bytes - base.Bytes
+		f.MostBytes = f.LeastBytes
+		if !divided(xdsType) {
+			f.Before, f.After = base.Parts, head.Parts
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+// changedParts compares some parts of two resources.
+func changedParts(xdsType string, base, head *result.Resource, before, after []result.Part) []*found {
 	var out []*found
-	gone, come, altered := unmatched(base.Parts, head.Parts)
+	gone, come, altered := unmatched(before, after)
 	for _, a := range altered {
 		if f := part(xdsType, base, head, a[0], a[1]); f != nil {
 			out = append(out, f)
@@ -89,16 +105,6 @@ func resource(xdsType string, base, head *result.Resource) []*found {
 	}
 	for _, p := range come {
 		out = append(out, part(xdsType, base, head, nil, p))
-	}
-	if len(out) == 0 && base.Digest != 0 && head.Digest != 0 && base.Digest != head.Digest {
-		f := &found{base: base, head: head}
-		f.Kind, f.Type, f.Resource, f.Service, f.Fields = result.Changed, xdsType, head.Name, cmp.Or(head.Service, base.Service), []string{"content"}
-		f.LeastBytes = head.Bytes - base.Bytes
-		f.MostBytes = f.LeastBytes
-		if !divided(xdsType) {
-			f.Before, f.After = base.Parts, head.Parts
-		}
-		out = append(out, f)
 	}
 	return out
 }

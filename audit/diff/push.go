@@ -24,8 +24,19 @@ func (c *comparer) push() {
 		events = append(events, e)
 	}
 	c.setInterest(events)
+	var general []*event
+	sidecars := map[object][]*event{} // a Sidecar reaches only its own proxies
+	for _, e := range events {
+		if e.kind == "Sidecar" {
+			sidecars[e.object] = []*event{e}
+		} else {
+			general = append(general, e)
+		}
+	}
 	for i := range c.pairs {
-		c.pushPair(&c.pairs[i], events)
+		pair := &c.pairs[i]
+		own := slices.Concat(sidecars[objectOf(c.baseScope(pair).By)], sidecars[objectOf(c.headScope(pair).By)])
+		c.pushPair(pair, append(slices.Clip(general), slices.Compact(own)...))
 	}
 	for _, e := range events {
 		if e.out.Proxies.WDS+e.out.Proxies.WADS > 0 && !e.forced {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // skippedDocuments returns the texts of a side's invalid documents and templates.
@@ -110,8 +111,8 @@ func (c *comparer) footprint() *footprint {
 		return f
 	}
 	hosts := map[string]bool{}
-	for i := range c.out.Changes {
-		hosts[c.out.Changes[i].Service] = true
+	for change := range xdslist.WithCatalog(c.out.Changes) {
+		hosts[change.Service] = true
 	}
 	for _, s := range []*side{c.base, c.head} {
 		for i := range s.Objects {

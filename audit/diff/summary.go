@@ -21,12 +21,12 @@ func (c *comparer) count(p *pair) {
 
 func (c *comparer) countChanges() {
 	s := &c.out.Summary
-	for i := range c.out.Changes {
-		switch c.out.Changes[i].Kind {
+	for _, e := range c.entries {
+		switch e.change.Kind {
 		case result.Lost:
-			s.Lost++
+			s.Lost += e.count
 		case result.Gained:
-			s.Gained++
+			s.Gained += e.count
 		case result.Moved:
 			s.Moved++
 		case result.Changed:

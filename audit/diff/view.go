@@ -62,6 +62,8 @@ type typeName struct{ xdsType, name string }
 type own struct {
 	extra []*found // of its own
 	kept  []*found // of the scopes'
+
+	compared map[typeName]bool // the resources that extra covers
 }
 
 // own takes from the scopes' changes those that hold for the groups too, and
@@ -78,7 +80,7 @@ func (c *comparer) own(x *pairView, shared []*found, changed map[typeName]bool) 
 			}
 		}
 	}
-	var out own
+	out := own{compared: special}
 	if !slices.ContainsFunc(sorted(special), func(name typeName) bool { _, named := changed[name]; return named }) {
 		out.kept, shared = shared, nil // the usual case: all of the scope's changes apply
 	}

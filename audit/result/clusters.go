@@ -53,6 +53,10 @@ func renameCluster(v reflect.Value, from, to string) {
 		if !v.CanSet() {
 			return
 		}
+		if folded, ok := v.Addr().Interface().(*FoldedChanges); ok {
+			folded.edit(func(c *Change) { RenameCluster(from, to, c) })
+			return
+		}
 		if r, ok := v.Addr().Interface().(*Ref); ok && r.Cluster == from && r.Name != "" && r.Kind != "Cluster" && r.Kind != "File" {
 			r.Cluster = to
 		}

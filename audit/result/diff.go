@@ -272,6 +272,8 @@ type Change struct {
 	Sees string `json:"sees,omitempty"`
 	// True if configuration is removed, but no analyzed request fails as a result.
 	Harmless bool `json:"harmless,omitempty"`
+	// Folded is set if this change stands for many. Reports list each of them.
+	Folded *FoldedChanges `json:"-"`
 }
 
 // Order is a sequence for applying the change without dropping traffic. It is omitted if every order is safe.

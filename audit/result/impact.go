@@ -10,16 +10,39 @@ import (
 // totals. If requests were not traced, no removal is considered harmless.
 func (d *Diff) SummarizeImpact(traced bool) {
 	relevant := indexCalls(d.Calls)
+	setImpact := func(c *Change) {
+		calls := slices.Clip(relevant[impactKey{"", c.Service}])
+		for _, input := range c.Inputs {
+			calls = append(calls, relevant[impactKey{input, c.Service}]...)
+		}
+		c.setImpact(calls, traced)
+	}
 	noticed := map[string]bool{} // by audience; an entry means that the audience loses something
+	record := func(c *Change) {
+		setImpact(c)
+		if c.Loses() {
+			noticed[c.Audience] = noticed[c.Audience] || c.Noticed()
+		}
+	}
 	for i := range d.Changes {
 		change := &d.Changes[i]
-		var calls []*CallChange
-		for _, input := range append([]string{""}, change.Inputs...) {
-			calls = append(calls, relevant[impactKey{input, change.Service}]...)
+		record(change)
+		folded := change.Folded
+		if folded == nil {
+			continue
 		}
-		change.setImpact(calls, traced)
-		if change.Loses() {
-			noticed[change.Audience] = noticed[change.Audience] || change.Noticed()
+		folded.edit(setImpact)
+		involves := func(service string) bool {
+			return relevant[impactKey{"", service}] != nil ||
+				slices.ContainsFunc(change.Inputs, func(input string) bool { return relevant[impactKey{input, service}] != nil })
+		}
+		if !involves("") {
+			continue
+		}
+		for position := 0; position < len(folded.Catalog) && !noticed[change.Audience]; position++ {
+			if service := folded.Catalog[position].Service; folded.Has(position) && involves(service) {
+				record(&Change{Kind: change.Kind, Service: service, Inputs: change.Inputs, Audience: change.Audience})
+			}
 		}
 	}
 	d.countLosses(noticed)
@@ -60,7 +83,7 @@ func indexCalls(calls []CallChange) map[impactKey][]*CallChange {
 	}
 	index, seen := map[impactKey][]*CallChange{}, map[impact]bool{}
 	for i := range calls {
-		call := &calls[i]
+		call := new(calls[i]) // folded changes use it after the list is sorted or edited
 		text, causes := call.After.Text, call.Causes
 		if call.Fate == CallWorks {
 			text = call.Before.Text

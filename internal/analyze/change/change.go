@@ -14,6 +14,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/diff"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -62,9 +63,16 @@ func (o *Options) progress(stage string, done, total int) {
 	}
 }
 
+func compareAudits(base, head Side) *result.Diff {
+	d := diff.Compare(base.Audit, head.Audit, diff.Options{BaseLabel: base.Label, HeadLabel: head.Label, Fold: !edits.NoShortcuts})
+	d.SummarizeImpact(false)
+	return d
+}
+
 // Diff compares the proxy configurations and the request outcomes of two revisions.
+// The changes of each Sidecar are folded into one, so read them with package xdslist.
 func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error) {
-	compared := background.Start(func() *result.Diff { return audit.Compare(base.Audit, head.Audit, base.Label, head.Label) })
+	compared := background.Start(func() *result.Diff { return compareAudits(base, head) })
 	if saved := slices.IndexFunc([]Side{base, head}, func(s Side) bool { return s.Mesh == nil }); saved >= 0 {
 		d := compared()
 		if d.Summary.Changed+d.Summary.Emptied+len(d.Inputs) > 0 {

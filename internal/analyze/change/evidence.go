@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // evidence finds the changed inputs that appear on the paths of a request.
@@ -25,6 +26,9 @@ type evidence struct {
 	byKind   map[kindIn][]string  // input IDs
 	cache    map[groupPart][]string
 	settings []string // the inputs that configure the whole mesh
+
+	folded    map[string][]*result.Change // by group ID
+	positions map[configPart][]int        // in the catalog of the folded changes
 }
 
 type (
@@ -70,9 +74,7 @@ func newEvidence(d *result.Diff) *evidence {
 			e.members[[2]string{audience.ID, group}] = true
 		}
 	}
-	for i := range d.Changes {
-		e.indexChange(&d.Changes[i])
-	}
+	e.indexChanges()
 	for _, proxies := range slices.Concat(d.Gone, d.New) {
 		for _, pod := range proxies.Proxies {
 			e.byPod[podName{proxies.Namespace, result.InCluster(pod, remoteName(d, proxies.Cluster))}] = proxies.Inputs
@@ -81,7 +83,35 @@ func newEvidence(d *result.Diff) *evidence {
 	return e
 }
 
-func (e *evidence) indexChange(c *result.Change) {
+func (e *evidence) indexChanges() {
+	byAudience := map[string][]*result.Change{}
+	for i := range e.diff.Changes {
+		c := &e.diff.Changes[i]
+		if c.Folded != nil {
+			byAudience[c.Audience] = append(byAudience[c.Audience], c)
+			continue
+		}
+		for _, part := range configPartsOf(c) {
+			e.byPart[part] = append(e.byPart[part], c)
+		}
+	}
+	e.folded = map[string][]*result.Change{}
+	for _, audience := range e.diff.Audiences {
+		for _, c := range byAudience[audience.ID] {
+			for _, group := range audience.Groups {
+				e.folded[group] = append(e.folded[group], c)
+			}
+		}
+	}
+	e.positions = map[configPart][]int{}
+	for position, c := range xdslist.Catalog(e.diff.Changes) {
+		for _, part := range configPartsOf(&c) {
+			e.positions[part] = append(e.positions[part], position)
+		}
+	}
+}
+
+func configPartsOf(c *result.Change) (parts []configPart) {
 	hosts := []string{""}
 	if c.Type == "rds" && len(c.Before)+len(c.After) > 0 {
 		hosts = nil
@@ -91,10 +121,10 @@ func (e *evidence) indexChange(c *result.Change) {
 	}
 	for _, resource := range slices.Compact([]string{c.Resource, cmp.Or(c.To, c.Resource)}) {
 		for _, host := range hosts {
-			part := configPart{c.Type, resource, host}
-			e.byPart[part] = append(e.byPart[part], c)
+			parts = append(parts, configPart{c.Type, resource, host})
 		}
 	}
+	return parts
 }
 
 var keyOf = inventory.KeyOf
@@ -205,6 +235,11 @@ func (e *evidence) configuration(step *dataplane.Step) (ids []string) {
 	}
 	for _, part := range parts {
 		ids = append(ids, e.inputsOf(groupPart{group, part})...)
+		for _, c := range e.folded[group] {
+			if slices.ContainsFunc(e.positions[part], c.Folded.Has) {
+				ids = append(ids, c.Inputs...)
+			}
+		}
 	}
 	return ids
 }

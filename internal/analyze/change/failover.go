@@ -29,7 +29,9 @@ func (a *Analysis) warnLostEndpoints(warned map[string]bool) {
 	base, head := a.networks[reach.Base], a.networks[reach.Head]
 	inputs := map[string][]string{} // that change each Envoy cluster
 	for i := range a.diff().Changes {
-		if c := &a.diff().Changes[i]; (c.Type == "eds" || c.Type == "cds") && isSpread(base.Mesh, c.Resource) {
+		c := &a.diff().Changes[i]
+		onBothSides := len(c.Fields) > 0 || c.Kind == result.Moved
+		if (c.Type == "eds" || c.Type == "cds") && onBothSides && isSpread(base.Mesh, c.Resource) {
 			inputs[c.Resource] = append(inputs[c.Resource], c.Inputs...)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -57,7 +56,7 @@ func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options
 	if len(d.Inputs) < 2 || d.Order.Unsafe != "" || base.Mesh == nil || head.Mesh == nil {
 		return nil
 	}
-	a, err := Analyze(ctx, base, head, audit.Compare(base.Audit, head.Audit, base.Label, head.Label), o)
+	a, err := Analyze(ctx, base, head, compareAudits(base, head), o)
 	if err != nil {
 		return err
 	}

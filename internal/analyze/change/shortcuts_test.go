@@ -1,7 +1,8 @@
 package change_test
 
 import (
-	"encoding/json"
+	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -12,9 +13,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	shortcuts "github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/report"
 )
 
-// completeDiff returns the lines of a JSON report with requests and lint findings.
+// completeDiff returns the lines of the text, Markdown and JSON reports, with requests and lint findings.
 func completeDiff(t *testing.T, base, head *snapshot.Snapshot, noShortcuts bool) []string {
 	t.Helper()
 	check := func(err error) {
@@ -31,16 +33,18 @@ func completeDiff(t *testing.T, base, head *snapshot.Snapshot, noShortcuts bool)
 	d, err := change.Diff(t.Context(), change.SideOf(before, "base"), change.SideOf(after, "head"), change.Options{})
 	check(err)
 	lint.Compare(before, after, d, lint.Options{})
-	text, err := json.MarshalIndent(d, "", " ")
-	check(err)
-	return strings.Split(string(text), "\n")
+	var text strings.Builder
+	check(report.Diff(&text, d, report.DiffOptions{All: true}))
+	check(report.DiffMarkdown(&text, d))
+	check(report.DocumentJSON(&text, d))
+	return strings.Split(text.String(), "\n")
 }
 
 func TestShortcutsChangeNoReport(t *testing.T) {
 	for i := range uint64(max(editCount()/16, 3)) {
 		m := randomMesh(*firstSeed + i)
 		sides := meshtest.Load(t, m.String(), m.Edit().String(), m.EditKinds("VirtualService").String(),
-			m.EditKinds("AuthorizationPolicy").String(), m.String())
+			m.EditKinds("AuthorizationPolicy").String(), m.String(), m.EditKinds("Sidecar").String())
 		sides[4].Overrides.IstioVersion = "1.30.3"
 		for _, snap := range sides { // lint has a focus only if the changed file contains little else
 			for _, table := range snap.Tables() {
@@ -50,13 +54,24 @@ func TestShortcutsChangeNoReport(t *testing.T) {
 			}
 		}
 		for edit, head := range sides[1:] {
-			got, want := completeDiff(t, sides[0], head, false), completeDiff(t, sides[0], head, true)
-			for line := range min(len(got), len(want)) { // the last line of a report is unique
-				if from := max(0, line-12); got[line] != want[line] {
-					t.Errorf("seed %d, edit %d: got %v, want it to end with %s", *firstSeed+i, edit, got[from:line+1], want[line])
-					break
-				}
-			}
+			checkShortcuts(t, fmt.Sprintf("seed %d, edit %d", *firstSeed+i, edit), sides[0], head)
+		}
+	}
+	for seed := range meshtest.Seeds(2, 6) {
+		rng := rand.New(rand.NewPCG(seed, 1))
+		sides := meshtest.Load(t, teams(rng, false), teams(rng, seed%2 == 1)+someSidecars(rng))
+		checkShortcuts(t, fmt.Sprint("added Sidecars, seed ", seed), sides[0], sides[1])
+		checkShortcuts(t, fmt.Sprint("removed Sidecars, seed ", seed), sides[1], sides[0])
+	}
+}
+
+func checkShortcuts(t *testing.T, name string, base, head *snapshot.Snapshot) {
+	t.Helper()
+	got, want := completeDiff(t, base, head, false), completeDiff(t, base, head, true)
+	for line := range min(len(got), len(want)) { // the last line of a report is unique
+		if from := max(0, line-12); got[line] != want[line] {
+			t.Errorf("%s: got %v, want it to end with %s", name, got[from:line+1], want[line])
+			return
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // Acceptance files store the strings in this file, so their format must not change.
@@ -138,8 +139,7 @@ func allowedByCall(d *result.Diff) map[int]map[string]string {
 // for everything except /app, but only as long as the change adds that route.
 func newRoutes(d *result.Diff) map[string][]string {
 	added := map[string][]string{}
-	for i := range d.Changes {
-		change := &d.Changes[i]
+	for change := range xdslist.WithCatalog(d.Changes) {
 		for _, part := range change.After {
 			for _, match := range part.Matches {
 				if match == "" || slices.ContainsFunc(change.Before, func(p result.Part) bool { return slices.Contains(p.Matches, match) }) {

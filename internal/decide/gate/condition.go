@@ -45,13 +45,7 @@ var namedConditions = []Condition{
 		return requestsTo(d, (*result.CallChange).Admitted, "were denied and are now allowed")
 	}},
 	{"gained", proxyConfig, func(d *result.Diff) string {
-		n := 0
-		for i := range d.Changes {
-			if d.Changes[i].Kind == result.Gained {
-				n++
-			}
-		}
-		return count(n, "proxy configuration item, such as a cluster or route, is added",
+		return count(d.Summary.Gained, "proxy configuration item, such as a cluster or route, is added",
 			"proxy configuration items, such as clusters or routes, are added")
 	}},
 	{"changed", proxyConfig, func(d *result.Diff) string {

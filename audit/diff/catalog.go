@@ -1,0 +1,249 @@
+package diff
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"math/big"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+)
+
+// catalog numbers the resources and parts that Sidecars can add or remove, its items. A Sidecar's effect is then a set of numbers.
+type catalog struct {
+	items  []result.Change // without inputs
+	byKey  map[changeKey]int
+	byName map[itemName][]int
+
+	scopes    map[*result.Scope]*wideScope
+	resources map[resourceSide]*wideResource
+	parts     map[partIdentity]item
+	causes    map[string]*cause
+}
+
+// itemName is equal for the changes that a text report describes in the same words.
+type itemName struct {
+	kind                    result.ChangeKind
+	xdsType, resource, part string
+}
+
+func nameOfChange(c *result.Change) itemName {
+	return itemName{c.Kind, c.Type, c.Resource, text(c.Part)}
+}
+
+type resourceSide struct {
+	*result.Resource
+	kind result.ChangeKind
+}
+
+type partIdentity struct {
+	itemName
+	service string
+	digest  result.Digest
+	by      result.Ref
+}
+
+// item is an entry of the catalog. Its cause is nil if it names no changed input itself.
+type item struct {
+	number int
+	cause  *cause
+}
+
+// itemSets are bit sets of item numbers.
+type itemSets map[*cause]*big.Int
+
+func (s itemSets) of(c *cause) *big.Int {
+	if s[c] == nil {
+		s[c] = new(big.Int)
+	}
+	return s[c]
+}
+
+func (s itemSets) set(it item, bit uint) {
+	numbers := s.of(it.cause)
+	numbers.SetBit(numbers, it.number, bit)
+}
+
+// addAll adds other sets. Items without a cause get the fallback.
+func (s itemSets) addAll(other itemSets, fallback *cause) {
+	for c, more := range other {
+		numbers := s.of(cmp.Or(c, fallback))
+		numbers.Or(numbers, more)
+	}
+}
+
+func (s itemSets) remove(it item, fallback *cause) {
+	s.set(item{it.number, cmp.Or(it.cause, fallback)}, 0)
+}
+
+func numbersIn(set *big.Int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i, word := range set.Bits() {
+			for ; word != 0; word &= word - 1 {
+				if !yield(i*bits.UintSize + bits.TrailingZeros(uint(word))) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func sizeOf(set *big.Int) (n int) {
+	for _, word := range set.Bits() {
+		n += bits.OnesCount(uint(word))
+	}
+	return n
+}
+
+// wideScope is the larger scope of a pair. Many Sidecars narrow the same one.
+type wideScope struct {
+	*result.Scope
+	kind  result.ChangeKind // Lost in the base, Gained in the head
+	view  *pairView         // with an empty scope on the other side
+	items itemSets          // its complete resources
+}
+
+// wideResource is a resource of a wideScope.
+type wideResource struct {
+	item
+	parts    []item // nil if they are not in the catalog yet, or cannot be found by key
+	partSets itemSets
+}
+
+// oriented returns the values of the wide and the narrow side as those of the base and the head, and the reverse.
+func oriented[T any](kind result.ChangeKind, wide, narrow T) (base, head T) {
+	if kind == result.Lost {
+		return wide, narrow
+	}
+	return narrow, wide
+}
+
+// oneSided returns the change for a resource that the narrow scope lacks, or for one of its parts.
+func (w *wideScope) oneSided(xdsType string, r *result.Resource, p *result.Part) *found {
+	if p == nil {
+		base, head := oriented(w.kind, r, nil)
+		return whole(xdsType, base, head)
+	}
+	before, after := oriented(w.kind, p, nil)
+	return part(xdsType, r, r, before, after)
+}
+
+// change returns an item of the catalog with the sizes that it has in this scope.
+func (w *wideScope) change(it *result.Change) *found {
+	r := xdslist.Find(*w.Resources.Of(it.Type), it.Resource)
+	if it.Part == nil {
+		return w.oneSided(it.Type, r, nil)
+	}
+	i, _ := findPart(r, *it.Part)
+	return w.oneSided(it.Type, r, &r.Parts[i])
+}
+
+func findPart(r *result.Resource, key string) (position int, found bool) {
+	return slices.BinarySearchFunc(r.Parts, key, func(p result.Part, key string) int { return strings.Compare(partKey(&p), key) })
+}
+
+// wideScopeOf adds the resources of the larger scope to the catalog. It returns nil if their names are not unique.
+func (c *comparer) wideScopeOf(x *pairView) *wideScope {
+	w := &wideScope{Scope: x.base.scope, kind: result.Lost, items: itemSets{}}
+	if len(x.head.scope.Resources.CDS) > len(w.Resources.CDS) {
+		w.Scope = x.head.scope
+		w.kind = result.Gained
+	}
+	if known, ok := c.catalog.scopes[w.Scope]; ok {
+		return known
+	}
+	c.catalog.scopes[w.Scope] = nil
+	w.view = &pairView{configCluster: x.configCluster}
+	w.view.base.scope, w.view.head.scope = oriented(w.kind, w.Scope, &result.Scope{})
+	for _, xdsType := range result.CommonTypes {
+		list := *w.Resources.Of(xdsType)
+		for i, r := range list {
+			if i > 0 && list[i-1].Name >= r.Name {
+				return nil
+			}
+			w.items.set(c.wideResourceOf(w, xdsType, r).item, 1)
+		}
+	}
+	c.catalog.scopes[w.Scope] = w
+	return w
+}
+
+func (c *comparer) wideResourceOf(w *wideScope, xdsType string, r *result.Resource) *wideResource {
+	known := c.catalog.resources[resourceSide{r, w.kind}]
+	if known == nil {
+		f := w.oneSided(xdsType, r, nil)
+		known = &wideResource{item: c.itemOf(w, f)}
+		known.cause = cmp.Or(known.cause, c.causeOf(w.kind, c.reasonEvidence(w.view, f)))
+		c.catalog.resources[resourceSide{r, w.kind}] = known
+	}
+	return known
+}
+
+// addParts adds the virtual hosts or filter chains of a resource to the catalog, if their keys are unique.
+func (c *comparer) addParts(w *wideScope, xdsType string, r *result.Resource, out *wideResource) {
+	if out.partSets != nil {
+		return
+	}
+	out.partSets = itemSets{}
+	for i := 1; i < len(r.Parts); i++ {
+		if partKey(&r.Parts[i-1]) >= partKey(&r.Parts[i]) {
+			return
+		}
+	}
+	out.parts = make([]item, len(r.Parts))
+	for i := range r.Parts {
+		p := &r.Parts[i]
+		identity := partIdentity{itemName{w.kind, xdsType, r.Name, partKey(p)}, cmp.Or(p.Service, r.Service), p.Digest, p.By}
+		it, known := c.catalog.parts[identity]
+		if !known || p.Digest == 0 {
+			it = c.itemOf(w, w.oneSided(xdsType, r, p))
+			c.catalog.parts[identity] = it
+		}
+		out.parts[i] = it
+		out.partSets.set(it, 1)
+	}
+}
+
+// itemOf adds a change to the catalog. It tries the evidence that precedes reasonEvidence in causes.
+func (c *comparer) itemOf(w *wideScope, f *found) item {
+	all := c.catalog
+	key := keyOf(&f.Change)
+	number, known := all.byKey[key]
+	if !known {
+		number = len(all.items)
+		name := nameOfChange(&f.Change)
+		all.items = append(all.items, f.Change)
+		all.byKey[key] = number
+		all.byName[name] = append(all.byName[name], number)
+	}
+	for _, evidence := range c.contentEvidence {
+		if named := c.causeOf(w.kind, evidence(w.view, f)); named != nil {
+			return item{number, named}
+		}
+	}
+	return item{number: number}
+}
+
+// causeOf returns nil if none of the objects changed.
+func (c *comparer) causeOf(kind result.ChangeKind, objects []object) *cause {
+	inputs := c.changed(objects)
+	if len(inputs) == 0 {
+		return nil
+	}
+	key := fmt.Sprint(kind, inputs)
+	if c.catalog.causes[key] == nil {
+		made := &cause{onlySidecars: true, bySet: map[*big.Int]*effectOnPairs{}}
+		for _, i := range inputs {
+			made.inputs = append(made.inputs, c.out.Inputs[i].ID)
+			made.onlySidecars = made.onlySidecars && isSidecar(c.out.Inputs[i])
+		}
+		c.catalog.causes[key] = made
+	}
+	return c.catalog.causes[key]
+}
+
+func isSidecar(in result.Input) bool { return in.Ref().Kind == "Sidecar" }

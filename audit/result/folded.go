@@ -1,0 +1,22 @@
+package result
+
+// FoldedChanges are the xDS resources, virtual hosts and filter chains that a Sidecar adds or removes. They have the same
+// Kind, Inputs and Audience, so the first one stands for all in Diff.Changes. A comparison folds changes only on request.
+type FoldedChanges struct {
+	// Catalog lists the folded changes of all Sidecars in a Diff, sorted, without inputs or audience. It is shared and read-only.
+	Catalog []Change
+	// Has reports whether a position in the catalog belongs to this Sidecar.
+	Has func(position int) bool
+	// Expand returns the complete change for such a position.
+	Expand func(position int) Change
+}
+
+// edit applies a function to each change that is expanded later.
+func (f *FoldedChanges) edit(apply func(*Change)) {
+	expand := f.Expand
+	f.Expand = func(position int) Change {
+		c := expand(position)
+		apply(&c)
+		return c
+	}
+}
