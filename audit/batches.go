@@ -17,10 +17,6 @@ var (
 	mostBatches = min(runtime.GOMAXPROCS(0), 8)
 )
 
-// A namespace with DestinationRules and no Sidecar has its own lists of all services. A batch needs at least
-// leastUnshared such namespaces, and leastUnsharedServices services in their lists, to be worth its start-up cost.
-var leastUnshared, leastUnsharedServices = 16, 10_000
-
 // usesWorker reports whether a single batch gains from a second goroutine.
 var usesWorker = func(proxies int) bool { return proxies >= 100 && runtime.GOMAXPROCS(0) > 1 }
 
@@ -36,24 +32,19 @@ type batch struct {
 // chosenBatches divides proxies, which are sorted by namespace, into batches of whole namespaces that can be computed concurrently.
 // The result does not depend on the batches. There is only one if most scopes share nearly everything, and that has to be built.
 func chosenBatches(view *mesh.View, proxies []*mesh.Proxy, copiesClusters bool) []*batch {
-	scoped, hasRules, unshared := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	scoped := map[string]bool{}
 	for _, cfg := range view.Sidecars {
 		scoped[cfg.Namespace] = true
-	}
-	for _, cfg := range view.DestinationRules {
-		hasRules[cfg.Namespace] = true
 	}
 	own := 0
 	for _, p := range proxies {
 		if scoped[p.Namespace] {
 			own++
-		} else if hasRules[p.Namespace] && !scoped[view.RootNamespace] {
-			unshared[p.Namespace] = true
 		}
 	}
-	n := min(len(unshared)/leastUnshared, len(unshared)*len(view.Services)/leastUnsharedServices)
+	n := 0
 	if 2*own >= len(proxies) {
-		n = max(n, own/leastBatch)
+		n = own / leastBatch
 	}
 	if copiesClusters && usesWorker(len(proxies)) { // a worker would have little to do
 		n = max(n, 2)

@@ -7,10 +7,10 @@ import (
 
 // SetBatches makes runs cut into batches of that many proxies, until undo is called.
 func SetBatches(proxies int) (undo func()) {
-	least, most, unshared, services := leastBatch, mostBatches, leastUnshared, leastUnsharedServices
-	leastBatch, mostBatches, leastUnshared, leastUnsharedServices = proxies, 1000, proxies, 1
+	least, most := leastBatch, mostBatches
+	leastBatch, mostBatches = proxies, 1000
 	return func() {
-		leastBatch, mostBatches, leastUnshared, leastUnsharedServices = least, most, unshared, services
+		leastBatch, mostBatches = least, most
 	}
 }
 

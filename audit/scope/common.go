@@ -19,33 +19,26 @@ type Common struct {
 
 // Common is not nil if other namespaces' scopes may be like this one.
 func (s *Scope) Common() *Common {
-	if s.imports == nil {
-		return nil
+	if own := s.Overrides(); len(own.Hosts) == 0 {
+		return own.Common
 	}
-	return s.imports.alike
+	return nil
 }
 
-// commonFor returns what is common to the namespaces that import the same and
-// have no DestinationRules of their own; nil if ns has any.
-func (s *Scoper) commonFor(in *imported, ns string) *Common {
-	if !s.rules.foundAlike(ns) {
-		return nil
-	}
+// anyNamespace is not a valid name, so it has no DestinationRules and no exportTo lists it.
+const anyNamespace = "?"
+
+// commonFor returns what is common to the namespaces that import the same and have no DestinationRules of their own.
+func (s *Scoper) commonFor(in *imported) *Common {
 	known := s.commons[in]
 	if known == nil {
-		known = &Common{rules: s.selectRules(ns, in.services)}
+		known = &Common{rules: s.selectRules(anyNamespace, in.services)}
 		for _, e := range in.egress {
 			known.NamespaceMatters = known.NamespaceMatters || slices.ContainsFunc(e.VirtualServices, looksAtNamespace)
 		}
 		s.commons[in] = known
 	}
 	return known
-}
-
-// foundAlike reports a client namespace for which the lookup finds what it
-// finds for others: it has no rules, is not the root, and no exportTo names it.
-func (x *ruleIndex) foundAlike(ns string) bool {
-	return ns != x.root && x.local[ns] == nil && !x.named[ns]
 }
 
 // looksAtNamespace reports routes that depend on the namespace of the proxy.

@@ -100,7 +100,7 @@ func (s *Scope) ruleFor(svc *mesh.Service, selects func(*rule) bool) *Destinatio
 	if svc == nil || s.imports == nil {
 		return nil
 	}
-	found := s.imports.rules[svc.Host]
+	found := s.imports.rulesOf(svc.Host)
 	var last *rule
 	for _, r := range found.rules {
 		if r.spec.GetWorkloadSelector() == nil {

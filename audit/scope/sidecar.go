@@ -106,8 +106,9 @@ func (s *sidecars) choose(p *mesh.Proxy) *sidecarConfig {
 type imports struct {
 	*imported
 	policy *networking.OutboundTrafficPolicy
-	rules  map[string]foundRules // DestinationRules by host name; hosts without one are absent
-	alike  *Common               // with the scopes of other namespaces; nil: with none
+	rules  map[string]foundRules // DestinationRules by host name, except those of overrides.Common
+
+	overrides Overrides
 }
 
 // imported is the part of imports that namespaces may share.
@@ -167,17 +168,13 @@ func (s *Scoper) importsOf(from source, cfg *sidecarConfig, ns string) *imports 
 			s.common[from] = s.importFor(from, cfg, ns)
 		}
 		in.imported = s.common[from]
-		in.alike = s.commonFor(in.imported, ns)
+		s.override(in, ns)
 	} else {
 		in.imported = s.importFor(from, cfg, ns)
+		in.rules = s.selectRules(ns, in.services)
 	}
 	if from == fromSidecar {
 		in.policy = s.outboundPolicy(cfg)
-	}
-	if in.alike != nil {
-		in.rules = in.alike.rules
-	} else {
-		in.rules = s.selectRules(ns, in.services)
 	}
 	s.imports[key] = in
 	return in

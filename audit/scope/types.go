@@ -75,8 +75,8 @@ func (s *Scope) DependsOn() []*snapshot.Meta {
 	if s.imports == nil {
 		return out
 	}
-	for _, found := range s.imports.rules {
-		for _, r := range found.rules {
+	for _, svc := range s.imports.services {
+		for _, r := range s.imports.rulesOf(svc.Host).rules {
 			for _, from := range r.from {
 				add(from)
 			}

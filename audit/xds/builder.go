@@ -33,6 +33,8 @@ type Builder struct {
 	replicas  replicaCache
 	commons   map[commonKey]*commonLists
 
+	lastClusters map[commonKey]*builtClusters
+
 	usesWorker bool   // see UseWorker
 	earlier    *reuse // see Reuse; can be nil
 }
@@ -40,7 +42,7 @@ type Builder struct {
 // New makes a Builder that tells rec of each decision.
 func New(view *mesh.View, scoper *scope.Scoper, rec *scope.Recorder) *Builder {
 	r := &run.Run{View: view, Scoper: scoper, Rec: rec}
-	b := &Builder{run: r, patcher: patch.New(r)}
+	b := &Builder{run: r, patcher: patch.New(r), commons: map[commonKey]*commonLists{}, lastClusters: map[commonKey]*builtClusters{}}
 	b.clusters = cluster.New(r, b.patcher)
 	b.filters = filter.New(r, b.patcher)
 	b.routes = route.New(r, b.patcher)

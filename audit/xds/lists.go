@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
 	"github.com/mesh-audit/mesh-audit/audit/xds/route"
 	"github.com/mesh-audit/mesh-audit/audit/xds/run"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // list is resources of one type, added up. It is not changed once made, since
@@ -99,16 +100,27 @@ func (b *Builder) common(s *scope.Scope, p *mesh.Proxy) *commonLists {
 	known := b.commons[key]
 	if known == nil {
 		known = &commonLists{listeners: map[listener.Key]*listeners{}, routes: &route.Alike{}}
-		if b.commons == nil {
-			b.commons = map[commonKey]*commonLists{}
-		}
 		b.commons[key] = known
 	}
-	return known
+	overrides := s.Overrides()
+	if len(overrides.Hosts) == 0 {
+		return known
+	}
+	own := &commonLists{listeners: known.listeners, routes: known.routes}
+	if overrides.Settings {
+		own.listeners = map[listener.Key]*listeners{}
+	}
+	if overrides.Hashing {
+		own.routes = nil
+	}
+	return own
 }
 
 func (b *Builder) commonKeyOf(s *scope.Scope, p *mesh.Proxy) (key commonKey, alike bool) {
-	common := s.Common()
+	common := s.Overrides().Common
+	if edits.NoShortcuts {
+		common = s.Common()
+	}
 	if common == nil || common.NamespaceMatters || s.Kind == mesh.WaypointProxy ||
 		s.Kind == mesh.RouterProxy && b.run.View.Flags.FilterGatewayClusterConfig {
 		return key, false

@@ -158,7 +158,7 @@ func (b *Builder) projectScope(members *scopeMembers) *ScopeResult {
 	out := &ScopeResult{Fans: sh.fans, scope: s, hasGaps: sh.hasGaps, editable: sh.editable}
 	out.Resources = sh.Resources
 	out.By, out.Text = describe(s)
-	if sh.common.routes != nil && sh.common.uses == nil {
+	if sh.common.routes != nil && s.Common() != nil && sh.common.uses == nil {
 		sh.common.uses = sync.OnceValue(out.listUses)
 	}
 	out.uses = sh.common.uses
@@ -207,13 +207,6 @@ func (b *Builder) buildOutbound(sh *shared, s *scope.Scope, p *mesh.Proxy) {
 	}
 	sh.useClusters()
 	b.addRouting(sh, s, p)
-}
-
-func (b *Builder) outboundClusters(s *scope.Scope, p *mesh.Proxy) (clusters, endpoints []*result.Resource) {
-	if clusters = b.clusters.Outbound(s, p); b.run.ExclusionsOnly {
-		return clusters, nil
-	}
-	return clusters, b.clusters.LoadAssignments(s, p, clusters)
 }
 
 func (sh *shared) useClusters() {

@@ -130,6 +130,9 @@ func (m *clusterMemo) withReasons(set *clusterSet, key resourceKey) []*result.Re
 // ShapeOf is a proxy's shape, given the patches that apply to it.
 func (b *Builder) ShapeOf(p *mesh.Proxy, patches *patch.Set) Shape {
 	cb := &clusterBuilder{Builder: b, proxy: p}
+	if len(patches.Of(networking.EnvoyFilter_CLUSTER)) == 0 {
+		patches = nil
+	}
 	limit := int64(-1)
 	if set := cb.bufferLimit(); set != nil {
 		limit = int64(set.GetValue())

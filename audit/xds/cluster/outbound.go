@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
@@ -33,6 +34,23 @@ func (b *Builder) Outbound(s *scope.Scope, p *mesh.Proxy) []*result.Resource {
 	out = append(out, cb.otherClusters(s, shape)...)
 	slices.SortStableFunc(out, func(x, y *result.Resource) int { return cmp.Compare(x.Name, y.Name) })
 	return out
+}
+
+// OfService returns the clusters among a sidecar's Outbound that belong to one service.
+func (b *Builder) OfService(s *scope.Scope, p *mesh.Proxy, svc *scope.Service) []*result.Resource {
+	cb := b.clusterBuilder(p)
+	return cb.serviceClusters(s, svc, b.ShapeOf(p, cb.patches), false)
+}
+
+// SeparateByHost reports whether the clusters and load assignments of each service can be replaced independently.
+// They cannot if an EnvoyFilter gives a cluster the name or the endpoints of another.
+func (b *Builder) SeparateByHost(clusters []*result.Resource) bool {
+	return !slices.ContainsFunc(clusters, func(r *result.Resource) bool {
+		if r.Service == "" {
+			return strings.Contains(r.Name, "|") || len(r.Parts) > 0 && r.Parts[0].Type == "EDS"
+		}
+		return envoy.ParseClusterName(r.Name).Host != r.Service || b.memo.edsNames[r] != ""
+	})
 }
 
 // Other are the clusters among Outbound that belong to no service.

@@ -16,9 +16,13 @@ type Builder struct {
 	routes        *route.Builder
 	listeners     listenerMemo
 	inboundShapes *inboundShapes
+	patchedShapes map[patchedShapeKey]*inboundShape
 }
 
 // New makes a Builder for a run.
 func New(r *run.Run, patcher *patch.Patcher, filters *filter.Builder, routes *route.Builder) *Builder {
-	return &Builder{Run: r, patcher: patcher, filters: filters, routes: routes, inboundShapes: &inboundShapes{}}
+	return &Builder{
+		Run: r, patcher: patcher, filters: filters, routes: routes,
+		inboundShapes: &inboundShapes{}, patchedShapes: map[patchedShapeKey]*inboundShape{},
+	}
 }

@@ -9,11 +9,15 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/proto"
+	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds/cluster"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
+	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
+	"github.com/mesh-audit/mesh-audit/internal/predict/contribution"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // inboundShape is virtualInbound as it was built for one workload. Those of
@@ -28,6 +32,15 @@ type inboundShape struct {
 	digest     result.Digest
 	message    any // see result.Resource.Message
 	policies   []result.Contribution
+
+	patched         []result.ReasonID
+	growth, weights []result.Contribution // by EnvoyFilters; growth is that of the workload that it was built for
+}
+
+// patchedShapeKey identifies a shape within one builder, because patching records reasons and gaps.
+type patchedShapeKey struct {
+	shape   string
+	patches *patch.Set
 }
 
 // inboundChain is a filter chain: a part of the listener.
@@ -45,14 +58,35 @@ type inboundSite struct {
 }
 
 // sharedVirtual is virtualInbound by the shape that workloads share; false if
-// it may depend on more than the key tells: EnvoyFilters, Sidecar ingress and
+// it may depend on more than the key tells: some EnvoyFilters, Sidecar ingress and
 // patterns for the names of statistics.
 func (in *inboundBuilder) sharedVirtual() (*result.Resource, bool) {
 	ingress := in.s.Sidecar != nil && len(in.s.Sidecar.Spec.GetIngress()) > 0
-	if in.patches != nil || ingress || in.p.Metadata.Interception == "NONE" || in.View.Config.GetInboundClusterStatName() != "" {
+	if ingress || in.p.Metadata.Interception == "NONE" || in.View.Config.GetInboundClusterStatName() != "" {
 		return nil, false
 	}
-	return in.ofShape(in.inboundShapes.get(in.shapeKey(), in.buildShape)), true
+	unpatched := func() *result.Resource {
+		return in.ofShape(in.inboundShapes.get(in.shapeKey(), func() *inboundShape { return in.buildShape(nil) }))
+	}
+	if in.patches == nil {
+		return unpatched(), true
+	}
+	if edits.NoShortcuts || in.patcher.Matched != nil || !in.patcher.KeepsWorkloadNames(in.patches) {
+		return nil, false
+	}
+	key := patchedShapeKey{in.shapeKey(), in.patches}
+	shape, reused := in.patchedShapes[key]
+	if !reused {
+		shape = in.buildShape(in.patches)
+		in.patchedShapes[key] = shape
+	}
+	r, growth := in.ofShape(shape), shape.growth
+	if reused && len(shape.weights) > 0 { // with other names, a length prefix can need another byte
+		growth = contribution.Scale(shape.weights, "", r.Bytes-unpatched().Bytes)
+	}
+	r.Because = append(r.Because, shape.patched...)
+	r.Contributions = slices.Concat(growth, r.Contributions)
+	return r, true
 }
 
 // shapeKey holds all that virtualInbound is made from but for the lengths of
@@ -82,11 +116,22 @@ func (in *inboundBuilder) shapeKey() string {
 }
 
 // buildShape builds and measures the proxy's virtualInbound.
-func (in *inboundBuilder) buildShape() *inboundShape {
-	l, origins, ports := in.virtual()
+func (in *inboundBuilder) buildShape(patches *patch.Set) *inboundShape {
+	original, origins, ports := in.virtual()
+	l, origins := in.patcher.Listener(original, origins, patches, networking.EnvoyFilter_SIDECAR_INBOUND)
+	for i, fc := range original.GetFilterChains() {
+		if port, ok := ports[fc]; ok {
+			ports[l.GetFilterChains()[i]] = port
+		}
+	}
 	shape := &inboundShape{
 		bytes: in.Size(l), tags: &tagged{own: SizesOf(in.p)}, operations: in.operations(), digest: in.Digests.Listener(l),
 		message: in.Retained(l), policies: in.filters.Contributions(in.p, l, nil),
+	}
+	if l != original {
+		shape.patched = in.patcher.AppliedReasons()
+		shape.weights = in.patcher.Weights()
+		shape.growth = in.patcher.Contributions(l.GetName(), shape.bytes)
 	}
 	shape.tags.conventional = in.filters.ConventionalNames(in.p, filter.Inbound)
 	if in.filters.MayDiscover() {

@@ -1,6 +1,8 @@
 package patch
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -28,3 +30,6 @@ func (b *Patcher) Contributions(name string, size int64) []result.Contribution {
 	}
 	return contribution.Scale(last.applied.List, "", size-last.before)
 }
+
+// Weights returns the shares by which Contributions would divide the growth of the resource that was just patched.
+func (b *Patcher) Weights() []result.Contribution { return slices.Clone(b.growth.applied.List) }
