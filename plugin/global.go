@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -130,43 +129,6 @@ func (g *global) colored() bool {
 		return false
 	}
 	return terminal(g.streams.Out) && os.Getenv("NO_COLOR") == ""
-}
-
-// progress shows how far long work has come: on a terminal only, one line that
-// is rewritten, at most five times a second.
-type progress struct {
-	out  io.Writer
-	last time.Time
-	drew bool
-}
-
-func (g *global) newProgress() *progress {
-	if g.quiet || !terminal(g.streams.ErrOut) {
-		return &progress{}
-	}
-	return &progress{out: g.streams.ErrOut}
-}
-
-func (p *progress) printf(format string, args ...any) {
-	if p.out == nil || time.Since(p.last) < 200*time.Millisecond {
-		return
-	}
-	p.last, p.drew = time.Now(), true
-	fmt.Fprintf(p.out, "\r\x1b[K"+format, args...)
-}
-
-// done removes the line.
-func (p *progress) done() {
-	if p.drew {
-		clearLine(p.out)
-	}
-}
-
-// clearLine removes what is on a terminal's last line.
-func clearLine(w io.Writer) {
-	if terminal(w) {
-		fmt.Fprint(w, "\r\x1b[K")
-	}
 }
 
 func terminal(w io.Writer) bool {

@@ -83,7 +83,8 @@ func (f *inputFlags) add(cmd *cobra.Command, live bool) {
 	flags.IntVar(&f.burst, "burst", 100, "Maximum burst of API requests above --qps")
 	flags.Int64Var(&f.chunkSize, "chunk-size", 500, "Maximum number of objects per page of a list request")
 	flags.BoolVar(&f.apiStats, "api-stats", false, "Print API request statistics on standard error")
-	flags.DurationVar(&f.timeout, "timeout", 5*time.Minute, "Time limit for reading the cluster, and for each run of --render")
+	flags.DurationVar(&f.timeout, "timeout", 5*time.Minute,
+		"Time limit for reading input only, not for the analysis: for the cluster, for Prometheus, for each run of --render")
 }
 
 // addOn defines the flags by which a command judges the mesh that diff has as its head.

@@ -1,0 +1,91 @@
+package plugin
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/mesh-audit/mesh-audit/report"
+)
+
+const (
+	progressInterval = 200 * time.Millisecond
+	eraseLine        = "\r\x1b[K"
+)
+
+// progress shows the current stage of long work on one line of a terminal. The line includes the elapsed time,
+// so it also changes during a stage that has nothing to count. It is safe for concurrent use.
+type progress struct {
+	out io.Writer       // nil if progress is hidden
+	ctx context.Context // ends the display
+
+	mu   sync.Mutex
+	text string
+	stop func() // nil while no stage is shown
+}
+
+func (g *global) newProgress() *progress {
+	if g.quiet || !terminal(g.streams.ErrOut) {
+		return &progress{}
+	}
+	return &progress{out: g.streams.ErrOut, ctx: g.command.Context()}
+}
+
+// printf sets the stage that is shown until done is called.
+func (p *progress) printf(format string, args ...any) {
+	if p.out == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.text = fmt.Sprintf(format, args...)
+	if p.stop != nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(p.ctx)
+	var drawing sync.WaitGroup
+	drawing.Go(func() { p.draw(ctx) })
+	p.stop = func() {
+		cancel()
+		drawing.Wait()
+	}
+}
+
+// draw rewrites the line until the context ends, and then removes it.
+func (p *progress) draw(ctx context.Context) {
+	start := time.Now()
+	erase := ""
+	for {
+		select {
+		case <-ctx.Done():
+			fmt.Fprint(p.out, erase)
+			return
+		case <-time.After(progressInterval):
+		}
+		p.mu.Lock()
+		line := fmt.Sprintf("[%.0fs] %s", time.Since(start).Seconds(), report.Clean(p.text))
+		p.mu.Unlock()
+		fmt.Fprintf(p.out, "%s%.*s", eraseLine, columns(p.out)-1, line) // a wrapped line could not be erased
+		erase = eraseLine
+	}
+}
+
+// done removes the line.
+func (p *progress) done() {
+	p.mu.Lock()
+	stop := p.stop
+	p.stop = nil
+	p.mu.Unlock()
+	if stop != nil {
+		stop()
+	}
+}
+
+// clearLine removes what is on a terminal's last line.
+func clearLine(w io.Writer) {
+	if terminal(w) {
+		fmt.Fprint(w, eraseLine)
+	}
+}
