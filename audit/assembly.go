@@ -34,12 +34,18 @@ type assembly struct {
 func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.ReasonID) result.ReasonID) {
 	a.out.Gaps = append(a.out.Gaps, p.Gaps...)
 	moved := map[*result.Resource]bool{}
+	movedLists := map[listKey]bool{}
 	renumber := func(r *result.Resources) {
 		if number == nil {
 			return
 		}
 		for _, t := range result.Types {
-			for _, res := range *r.Of(t) {
+			list := *r.Of(t)
+			if len(list) == 0 || movedLists[listKey{&list[0], len(list)}] {
+				continue
+			}
+			movedLists[listKey{&list[0], len(list)}] = true
+			for _, res := range list {
 				if moved[res] {
 					continue
 				}

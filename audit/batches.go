@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // leastBatch is how many proxies a batch has at least: each batch makes anew what
@@ -100,7 +101,11 @@ func project(batches []*batch, progress func(done int)) {
 func (p *batch) prepare(view *mesh.View, o *Options) {
 	p.rec = scope.NewRecorder()
 	p.rec.Watch(o.Watch...)
-	p.builder = xds.New(view, scope.NewScoper(view, p.rec), p.rec)
+	scoper := scope.NewScoper(view, p.rec)
+	if (o.Brief || o.Head != nil) && !edits.NoShortcuts { // no report prints the reasons of such a run
+		scoper.BriefReasons()
+	}
+	p.builder = xds.New(view, scoper, p.rec)
 	if p.usesWorker {
 		p.builder.UseWorker()
 	}

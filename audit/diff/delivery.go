@@ -69,7 +69,7 @@ func (c *comparer) clusterBytes(p *pair, x extent) int64 {
 	if x.all {
 		return p.head.Bytes.CDS
 	}
-	facts := c.factsOf(c.head, c.headScope(p))
+	facts := c.clusterFacts(c.headScope(p))
 	total := facts.fixed
 	for _, r := range p.head.Resources.CDS {
 		total += r.Bytes

@@ -93,9 +93,13 @@ func idOfList(list []*result.Resource) listID {
 	return listID{&list[0], len(list)}
 }
 
+func idOfClusters(s *result.Scope) [2]listID {
+	return [2]listID{idOfList(s.Resources.CDS), idOfList(s.Resources.EDS)}
+}
+
 // clusterFacts returns the facts that depend only on a scope's clusters and endpoints.
 func (c *comparer) clusterFacts(scope *result.Scope) *scopeFacts {
-	key := [2]listID{idOfList(scope.Resources.CDS), idOfList(scope.Resources.EDS)}
+	key := idOfClusters(scope)
 	if known := c.listFacts[key]; known != nil {
 		return known
 	}

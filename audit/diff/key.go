@@ -2,6 +2,7 @@ package diff
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"strconv"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -43,6 +44,10 @@ func keyOf(c *result.Change) changeKey {
 	for _, parts := range [][]result.Part{c.Before, c.After} {
 		for i := range parts {
 			p := &parts[i]
+			if c.Type == "rds" && p.Digest != 0 { // it covers the other fields, and there can be thousands of virtual hosts
+				b = binary.BigEndian.AppendUint64(b, uint64(p.Digest))
+				continue
+			}
 			add(p.Name)
 			optional(p.Match)
 			list(p.Domains)

@@ -50,13 +50,18 @@ type receiver struct {
 }
 
 func receivers(s *side, about map[string]bool) map[string]receiver {
-	proxies := map[string]int{}
+	proxies := map[[2]listID]int{} // scopes without a Sidecar share their lists
 	for i := range s.Groups {
-		proxies[s.Groups[i].Scope] += s.Groups[i].Proxies
+		proxies[idOfClusters(s.scopes[s.Groups[i].Scope])] += s.Groups[i].Proxies
 	}
 	out := map[string]receiver{}
 	for i := range s.Scopes {
-		n := proxies[s.Scopes[i].ID]
+		lists := idOfClusters(&s.Scopes[i])
+		n := proxies[lists]
+		if n == 0 {
+			continue
+		}
+		delete(proxies, lists)
 		seen := map[string]bool{}
 		for _, r := range s.Scopes[i].Resources.CDS {
 			if cl, ok := parseCluster(r.Name); ok && about[cl.host] && !seen[cl.host] {

@@ -83,6 +83,12 @@ func (p *Pass) winner(loser result.Ref, hosts ...string) result.Ref {
 
 // routersOfHosts are the objects whose routes sidecars have, by host.
 func (p *Pass) routersOfHosts() map[string][]result.Ref {
+	type virtualHost struct {
+		configuration string
+		domains       *string // namespaces share the list
+		by            result.Ref
+	}
+	seen := map[virtualHost]bool{}
 	out := map[string][]result.Ref{}
 	for s, at := range p.scopes() {
 		if at.Kind != mesh.SidecarProxy {
@@ -92,6 +98,13 @@ func (p *Pass) routersOfHosts() map[string][]result.Ref {
 			for _, part := range p.configuredParts(r) {
 				if part.By.IsZero() {
 					continue
+				}
+				if len(part.Domains) > 0 {
+					key := virtualHost{r.Name, &part.Domains[0], part.By}
+					if seen[key] {
+						continue
+					}
+					seen[key] = true
 				}
 				if known, has := p.onPort(part, r.Name); known && !has {
 					continue

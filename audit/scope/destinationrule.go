@@ -119,8 +119,12 @@ func (s *Scope) ruleFor(svc *mesh.Service, selects func(*rule) bool) *Destinatio
 func (s *Scoper) handOut(r *rule, step int) *DestinationRule {
 	given := &r.given[step]
 	if given.Load() == nil { // goroutines share scopes
+		text := stepTexts[step]
+		if s.briefReasons && step == serviceStep {
+			text = "the DestinationRule is in the service's namespace"
+		}
 		given.CompareAndSwap(nil, &DestinationRule{Spec: r.spec, From: r.from, Because: s.rec.Included(result.Reason{
-			Rule: "DR-4", Word: "destinationrule-lookup", Object: r.owner.Ref(), Field: r.owner.Field("spec.host"), Text: stepTexts[step]})})
+			Rule: "DR-4", Word: "destinationrule-lookup", Object: r.owner.Ref(), Field: r.owner.Field("spec.host"), Text: text})})
 	}
 	return given.Load()
 }

@@ -26,6 +26,10 @@ func (s *Scope) Overrides() Overrides {
 	return s.imports.overrides
 }
 
+// BriefReasons gives all clients the same reason for a DestinationRule in the service's namespace, so that this namespace
+// can share its clusters with the others. Call it before For.
+func (s *Scoper) BriefReasons() { s.briefReasons = true }
+
 // rulesOf returns the DestinationRules of a host.
 func (in *imports) rulesOf(host string) foundRules {
 	own, found := in.rules[host]
@@ -49,9 +53,14 @@ func (s *Scoper) override(in *imports, ns string) {
 		if slices.Equal(own.rules, usual.rules) && (own.step == usual.step || len(own.rules) == 0) {
 			continue
 		}
+		sameContent := slices.EqualFunc(own.rules, usual.rules, func(x, y *rule) bool { return proto.Equal(x.spec, y.spec) })
+		sameObjects := slices.EqualFunc(own.rules, usual.rules, func(x, y *rule) bool { return slices.Equal(x.from, y.from) })
+		if s.briefReasons && sameContent && sameObjects && usual.step == serviceStep {
+			continue
+		}
 		in.rules[host] = own
 		in.overrides.Hosts = append(in.overrides.Hosts, host)
-		if !slices.EqualFunc(own.rules, usual.rules, func(x, y *rule) bool { return proto.Equal(x.spec, y.spec) }) {
+		if !sameContent {
 			in.overrides.Settings = true
 			in.overrides.Hashing = in.overrides.Hashing || slices.ContainsFunc(slices.Concat(own.rules, usual.rules), (*rule).hashes)
 		}

@@ -31,6 +31,8 @@ type Scoper struct {
 	orderDependent map[string]bool // namespaces whose routers are (TRAP-3)
 
 	waypoints map[*mesh.Proxy]*Scope // the scopes returned so far
+
+	briefReasons bool
 }
 
 // NewScoper indexes a view for scoping; rec is told of each decision.

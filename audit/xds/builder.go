@@ -76,9 +76,12 @@ func (b *Builder) Keep(keep func(proto.Message)) { b.run.Keep = keep }
 // something in them. Cached resources are not patched again, so a later call can omit what an earlier one returned.
 func (b *Builder) MatchedPatches(p *mesh.Proxy, inbound bool) (out []*networking.EnvoyFilter_EnvoyConfigObjectPatch) {
 	b.patcher.Matched = map[*patch.Patch]bool{}
-	if inbound {
+	switch {
+	case inbound:
 		b.Inbound(p)
-	} else {
+	case len(b.patcher.For(p).Of(networking.EnvoyFilter_CLUSTER)) == 0:
+		b.RecordRouting(p)
+	default:
 		b.Outbound(p)
 	}
 	for matched := range b.patcher.Matched {

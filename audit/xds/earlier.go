@@ -46,6 +46,7 @@ func (b *Builder) Reuse(earlier *Earlier) {
 	b.earlier = &reuse{
 		Earlier: earlier, can: can, copier: newCopier(earlier.Relocate),
 		scopes: map[proxyName]earlierScope{}, sameLists: map[[2]sliceKey[*scope.Service]]bool{},
+		edits: map[[2]sliceKey[*scope.EgressListener]]*route.Edits{},
 	}
 	ids := make([]result.ReasonID, len(earlier.Reasons)) // the builder's ID plus 1; 0 if it has none yet
 	b.earlier.copier.renumber = func(id result.ReasonID) result.ReasonID {
@@ -71,6 +72,7 @@ type reuse struct {
 	scopes    map[proxyName]earlierScope // by the first proxy
 	sameLists map[[2]sliceKey[*scope.Service]]bool
 	copier    *copier
+	edits     map[[2]sliceKey[*scope.EgressListener]]*route.Edits
 }
 
 type proxyName struct{ namespace, name string }
@@ -103,7 +105,7 @@ func (b *Builder) copyEarlier(members *scopeMembers) {
 	if e.can.Has(edits.Clusters) && sh.common.clusters == nil {
 		sh.common.clusters, sh.common.endpoints = b.listOf(s, e.copier.list(old.Resources.CDS)), b.listOf(s, e.copier.list(old.Resources.EDS))
 	}
-	if edited := routeEdits(old.scope, s, e.Changed); e.can.Has(edits.Routes) && edited != nil {
+	if edited := e.editsOf(old.scope, s); edited != nil {
 		sh.earlier = &earlierRoutes{old.ScopeResult, edited}
 	}
 	// An extension configuration is inbound only if no outbound listener uses it.
@@ -138,6 +140,15 @@ func (b *Builder) sameServices(old earlierScope, before, after []*scope.Service)
 		b.earlier.sameLists[key] = same
 	}
 	return same
+}
+
+// editsOf calls routeEdits once for all scopes that share their egress listeners.
+func (e *reuse) editsOf(before, after *scope.Scope) *route.Edits {
+	key := [2]sliceKey[*scope.EgressListener]{keyOf(before.Egress), keyOf(after.Egress)}
+	if _, known := e.edits[key]; !known && e.can.Has(edits.Routes) {
+		e.edits[key] = routeEdits(before, after, e.Changed)
+	}
+	return e.edits[key]
 }
 
 // routeEdits compares the VirtualServices that two scopes import. It returns nil if any host can have other routes.

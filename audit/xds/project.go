@@ -285,7 +285,9 @@ func (b *Builder) routesOf(s *scope.Scope, p *mesh.Proxy, names []string, route 
 	}
 	sortByName(out)
 	l = b.listOf(s, out)
-	l.fan = b.listOf(s, whole).fan
+	if len(whole) < len(out) {
+		l.fan = b.listOf(s, whole).fan
+	}
 	return l, fans
 }
 

@@ -27,11 +27,12 @@ type listenerIndex struct {
 	// exact and wildcards are the first VirtualService of each host.
 	exact     map[string]*mesh.VirtualService
 	wildcards map[string]*mesh.VirtualService
+	ports     map[int]*portServices // filled on first use
 }
 
 func indexListener(e *scope.EgressListener) *listenerIndex {
 	x := &listenerIndex{
-		EgressListener: e, byPort: map[int][]*scope.Service{},
+		EgressListener: e, byPort: map[int][]*scope.Service{}, ports: map[int]*portServices{},
 		exact: map[string]*mesh.VirtualService{}, wildcards: map[string]*mesh.VirtualService{},
 	}
 	// By the names that their virtual hosts will have: istiod's order is random.
@@ -111,7 +112,11 @@ type portServices struct {
 }
 
 func (b *Builder) portServices(x *listenerIndex, port int) *portServices {
+	if known := x.ports[port]; known != nil {
+		return known
+	}
 	out := &portServices{list: x.all, port: port}
+	x.ports[port] = out
 	if port != 0 {
 		out.list = x.byPort[port]
 	}

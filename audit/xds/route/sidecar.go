@@ -185,8 +185,12 @@ func (b *Builder) enterScope(s *scope.Scope, p *mesh.Proxy, alike *Alike) {
 	if current.scope == s && current.proxy == p {
 		return
 	}
+	listeners := current.listeners
+	if current.scope == nil || !slices.Equal(current.scope.Egress, s.Egress) {
+		listeners = map[*scope.EgressListener]*listenerIndex{}
+	}
 	*current = scopeRoutes{
-		scope: s, proxy: p, alike: alike, listeners: map[*scope.EgressListener]*listenerIndex{},
+		scope: s, proxy: p, alike: alike, listeners: listeners,
 		byPort: map[int][]virtualHost{}, lost: map[int]bool{}, byDomain: map[int]map[string]int{},
 		attempts: filter.HeadersOf(p, filter.Outbound).AttemptCount,
 		reasons:  map[*scope.EgressListener]result.ReasonID{},

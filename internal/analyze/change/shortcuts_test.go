@@ -2,7 +2,6 @@ package change_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -26,7 +25,7 @@ func completeDiff(t *testing.T, base, head *snapshot.Snapshot, noShortcuts bool)
 	}
 	shortcuts.NoShortcuts = noShortcuts
 	defer func() { shortcuts.NoShortcuts = false }()
-	before, err := audit.Compute(base, audit.Options{Details: true, Messages: true, Watch: lint.Watched})
+	before, err := audit.Compute(base, audit.Options{Details: true, Messages: true, Watch: lint.Watched, Head: head})
 	check(err)
 	after, err := before.Change(head, nil)
 	check(err)
@@ -57,12 +56,20 @@ func TestShortcutsChangeNoReport(t *testing.T) {
 			checkShortcuts(t, fmt.Sprintf("seed %d, edit %d", *firstSeed+i, edit), sides[0], head)
 		}
 	}
-	for seed := range meshtest.Seeds(2, 6) {
-		rng := rand.New(rand.NewPCG(seed, 1))
-		sides := meshtest.Load(t, teams(rng, false), teams(rng, seed%2 == 1)+someSidecars(rng))
-		checkShortcuts(t, fmt.Sprint("added Sidecars, seed ", seed), sides[0], sides[1])
-		checkShortcuts(t, fmt.Sprint("removed Sidecars, seed ", seed), sides[1], sides[0])
-	}
+	// Namespaces override each other's DestinationRules, and an EnvoyFilter patches every inbound listener.
+	mesh := teams(nil, false) +
+		meshtest.Object("DestinationRule", "b/sticky", "host: app1.c.svc.cluster.local", "exportTo: [.]",
+			"trafficPolicy: {loadBalancer: {consistentHash: {useSourceIp: true}}}") +
+		meshtest.Object("DestinationRule", "c/idle", "host: app2.a.svc.cluster.local",
+			"trafficPolicy: {connectionPool: {tcp: {idleTimeout: 5s}}}") +
+		meshtest.Object("EnvoyFilter", "istio-system/headers", "configPatches: [{applyTo: NETWORK_FILTER, patch: {operation: MERGE, "+
+			"value: {typed_config: {max_request_headers_kb: 96, "+
+			"'@type': type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager}}}}]")
+	sidecars := meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [a/*]}]") +
+		meshtest.Object("Sidecar", "a/default", "egress: [{hosts: ['*/*']}]")
+	sides := meshtest.Load(t, mesh, mesh+sidecars)
+	checkShortcuts(t, "added Sidecars", sides[0], sides[1])
+	checkShortcuts(t, "removed Sidecars", sides[1], sides[0])
 }
 
 func checkShortcuts(t *testing.T, name string, base, head *snapshot.Snapshot) {

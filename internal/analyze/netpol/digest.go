@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"iter"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -49,15 +50,25 @@ func (e *Evaluator) DestinationDigest(to Peer) uint64 {
 	return digest(sum, to.Address, to.Pod.Namespace, to.Pod.Labels, to.Pod.Ports, to.Pod.Assumed, to.Pod.HostNetwork)
 }
 
-// SourceTests yields a test of the source for each ingress rule of a pod. Equal tests have equal keys.
-func (e *Evaluator) SourceTests(pod *snapshot.Pod) iter.Seq2[string, func(Peer) Verdict] {
-	return func(yield func(string, func(Peer) Verdict) bool) {
+// SourceTest is the test that an ingress rule applies to the source of a connection.
+type SourceTest struct {
+	Key     string // equal for equal tests
+	Verdict func(from Peer) Verdict
+	// ByNamespace reports that a pod's verdict depends only on its namespace and on whether it uses the host network.
+	ByNamespace bool
+}
+
+// SourceTests yields a test for each ingress rule of a pod.
+func (e *Evaluator) SourceTests(pod *snapshot.Pod) iter.Seq[SourceTest] {
+	readsPod := func(s peerSelector) bool { return s.pods == nil || !s.pods.Empty() }
+	return func(yield func(SourceTest) bool) {
 		if e == nil {
 			return
 		}
 		for _, p := range selecting(e.ingress, pod) {
 			for _, r := range p.rules {
-				if len(r.peers) > 0 && !yield(r.key, func(from Peer) Verdict { return e.matchPeers(r.peers, from).verdict }) {
+				verdict := func(from Peer) Verdict { return e.matchPeers(r.peers, from).verdict }
+				if len(r.peers) > 0 && !yield(SourceTest{r.key, verdict, !slices.ContainsFunc(r.peers, readsPod)}) {
 					return
 				}
 			}

@@ -18,10 +18,18 @@ type group struct {
 // class is a set of workloads that have the same profile in each mesh.
 type class struct {
 	first    int // the ID of a client
-	clients  Set
+	clients  []int
 	settings [2]dataplane.Settings
 	// family is equal, in one mesh, for classes that differ only in virtual hosts, as all namespaces without a Sidecar do.
 	family [2]uint64
+	// indexed is, in each mesh, the first sided class with the same profile. The index contains only those.
+	indexed [2]int
+}
+
+func (c *class) addClientsTo(s *Set) {
+	for _, id := range c.clients {
+		s.Add(id)
+	}
 }
 
 // sided numbers a class in one of the two meshes.
@@ -45,6 +53,8 @@ type grouper struct {
 	resolvers   []*class                  // one for each combination of settings
 	byNamespace map[string]*Set           // classes
 	fallbacks   map[target]*portFallbacks // filled on first use
+	byProfile   [2]map[dataplane.Profile]*class
+	sameProfile map[int]*Set // classes, by class.indexed
 
 	workloads  Set
 	modified   Set // workloads whose identity or labels differ between the meshes
@@ -58,6 +68,7 @@ func newGrouper(c *Comparison) *grouper {
 	g := &grouper{
 		Comparison: c, index: newConfigIndex(), byNamespace: map[string]*Set{}, fallbacks: map[target]*portFallbacks{},
 		byIdentity: [2]map[string][]int{{}, {}}, matching: [2]map[string]Set{{}, {}},
+		byProfile: [2]map[dataplane.Profile]*class{{}, {}}, sameProfile: map[int]*Set{},
 	}
 	byProfiles := map[[2]dataplane.Profile]*class{}
 	for _, client := range c.Clients {
@@ -72,7 +83,7 @@ func newGrouper(c *Comparison) *grouper {
 		if byProfiles[profiles] == nil {
 			byProfiles[profiles] = g.addClass(client, profiles)
 		}
-		byProfiles[profiles].clients.Add(client.ID)
+		byProfiles[profiles].clients = append(byProfiles[profiles].clients, client.ID)
 		g.workloads.Add(client.ID)
 		if before, after := client.Pods[Base], client.Pods[Head]; before.Attributes() != after.Attributes() {
 			g.modified.Add(client.ID)
@@ -90,10 +101,18 @@ func (g *grouper) addClass(first *Client, profiles [2]dataplane.Profile) *class 
 	added := &class{first: first.ID, settings: [2]dataplane.Settings{profiles[Base].Settings, profiles[Head].Settings}}
 	for side, pod := range first.Pods {
 		setAt(g.byNamespace, pod.Namespace).Add(len(g.classes))
-		if pod.HasProxy() {
-			g.index.add(sided(len(g.classes), side), side, g.Networks[side], pod)
+		if earlier := g.byProfile[side][profiles[side]]; earlier != nil {
+			added.indexed[side] = earlier.indexed[side]
+			added.family[side] = earlier.family[side]
+		} else {
+			g.byProfile[side][profiles[side]] = added
+			added.indexed[side] = sided(len(g.classes), side)
+			if pod.HasProxy() {
+				g.index.add(added.indexed[side], side, g.Networks[side], pod)
+			}
+			added.family[side] = mix(g.Networks[side].Skeleton(pod), profiles[side].Settings)
 		}
-		added.family[side] = mix(g.Networks[side].Skeleton(pod), profiles[side].Settings)
+		setAt(g.sameProfile, added.indexed[side]).Add(len(g.classes))
 	}
 	if !slices.ContainsFunc(g.resolvers, func(other *class) bool { return other.settings == added.settings }) {
 		g.resolvers = append(g.resolvers, added)
@@ -213,23 +232,42 @@ func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 	owners := g.index.ownersOf(d.Request.Host, d.Request.Header.Get("Host"))
 	knowing, positions := g.classesThatKnow(d, owners), map[partKey]int{}
 	for id := range knowing.All {
-		specific.Add(id / 2)
+		specific.AddAll(*g.sameProfile[id])
 	}
-	if local := g.byNamespace[d.Namespace]; local != nil {
+	local := g.byNamespace[d.Namespace]
+	if local != nil {
 		specific.AddAll(*local)
 	}
+	// Neighboring classes mostly have the same key. With a Sidecar for each workload, there are thousands of classes.
+	var last partKey
+	lastIndexed := [2]int{-1, -1}
+	position := -1
+	byName := usesSearchPath(d.Request.Host)
 	for id := range specific.All {
-		key := partKey{local: allIn(d.Namespace, g.Clients[g.classes[id].first].Sources[:])}
-		for side := range key.treatment {
-			key.treatment[side] = fallbacks.keys[sided(id, side)]
-			if knowing.Has(sided(id, side)) {
-				key.treatment[side] = g.familyKey(id, side, d, owners)
+		c := g.classes[id]
+		key := partKey{local: local != nil && local.Has(id) && allIn(d.Namespace, g.Clients[c.first].Sources[:])}
+		for side, indexed := range c.indexed {
+			switch {
+			case byName:
+				key.treatment[side] = uint64(id)
+			case !knowing.Has(indexed):
+				key.treatment[side] = fallbacks.keys[sided(id, side)]
+			case indexed == lastIndexed[side]:
+				key.treatment[side] = last.treatment[side]
+			default:
+				key.treatment[side] = c.familyKey(side, owners)
 			}
 		}
-		if _, known := positions[key]; !known {
-			positions[key], parts = len(parts), append(parts, nil)
+		if key != last || position < 0 {
+			if _, known := positions[key]; !known {
+				positions[key] = len(parts)
+				parts = append(parts, nil)
+			}
+			position = positions[key]
 		}
-		parts[positions[key]].AddAll(g.classes[id].clients)
+		c.addClientsTo(&parts[position])
+		last = key
+		lastIndexed = c.indexed
 	}
 	covered := parts
 	for _, f := range fallbacks.groups {
@@ -245,13 +283,10 @@ func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 }
 
 // familyKey is equal for the classes of one family that have the same virtual hosts for a destination.
-func (g *grouper) familyKey(id, side int, d *Destination, owners []*Set) uint64 {
-	if usesSearchPath(d.Request.Host) {
-		return uint64(id)
-	}
-	key := g.classes[id].family[side]
+func (c *class) familyKey(side int, owners []*Set) uint64 {
+	key := c.family[side]
 	for i, classes := range owners {
-		if classes.Has(sided(id, side)) {
+		if classes.Has(c.indexed[side]) {
 			key = mix(key, i)
 		}
 	}
@@ -268,7 +303,7 @@ func (g *grouper) classesThatKnow(d *Destination, owners []*Set) (classes Set) {
 	}
 	host := d.Request.Host
 	if usesSearchPath(host) {
-		for id := range 2 * len(g.classes) {
+		for id := range g.sameProfile {
 			classes.Add(id)
 		}
 		return classes
@@ -308,7 +343,7 @@ func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
 			fallbacks.groups = append(fallbacks.groups, merged[k])
 		}
 		merged[k].classes.Add(id)
-		merged[k].clients.AddAll(c.clients)
+		c.addClientsTo(&merged[k].clients)
 	}
 	g.fallbacks[port] = fallbacks
 	return fallbacks, nil
