@@ -22,6 +22,9 @@ type Options struct {
 	Brief bool
 	// Parts keeps those parts with Brief.
 	Parts bool
+	// BriefReasons does not distinguish the clients in a DestinationRule's own namespace from others that get the same rule.
+	// That is faster if many namespaces have DestinationRules.
+	BriefReasons bool
 	// Digests sets the digests of contents without Details.
 	Digests bool
 	// Messages retains the Envoy message of each resource, for tracing requests. With Brief, it requires Parts.

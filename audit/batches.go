@@ -102,7 +102,7 @@ func (p *batch) prepare(view *mesh.View, o *Options) {
 	p.rec = scope.NewRecorder()
 	p.rec.Watch(o.Watch...)
 	scoper := scope.NewScoper(view, p.rec)
-	if (o.Brief || o.Head != nil) && !edits.NoShortcuts { // no report prints the reasons of such a run
+	if (o.BriefReasons || o.Sizes) && !edits.NoShortcuts {
 		scoper.BriefReasons()
 	}
 	p.builder = xds.New(view, scoper, p.rec)

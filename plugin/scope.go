@@ -240,11 +240,12 @@ func (o *scopeOptions) predict(g *global, in *input.Mesh) (*audit.Computation, e
 	bar := g.newProgress()
 	defer bar.done()
 	return audit.Compute(in.Snapshot, audit.Options{
-		Select:   o.selection.Selection,
-		Details:  o.details,
-		Costs:    o.host == "",
-		Brief:    !o.selection.narrowed(),
-		Progress: func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) },
+		Select:       o.selection.Selection,
+		Details:      o.details,
+		Costs:        o.host == "",
+		Brief:        !o.selection.narrowed(),
+		BriefReasons: !o.selection.narrowed() && !o.details,
+		Progress:     func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) },
 	})
 }
 

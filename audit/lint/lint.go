@@ -99,7 +99,9 @@ func compute(snap *snapshot.Snapshot, o *Options) (*audit.Computation, error) {
 	if o.base != nil {
 		return o.base.Change(snap, nil)
 	}
-	return audit.Compute(snap, audit.Options{Brief: true, Parts: true, Messages: true, Watch: Watched, Progress: o.Progress})
+	return audit.Compute(snap, audit.Options{
+		Brief: true, BriefReasons: true, Parts: true, Messages: true, Watch: Watched, Progress: o.Progress,
+	})
 }
 
 // judged runs the rules on a mesh that is computed.

@@ -83,7 +83,7 @@ type tally struct {
 }
 
 func (t *tally) measure(s side, snap *snapshot.Snapshot, selected audit.Selection) error {
-	computed, err := audit.Compute(snap, audit.Options{Select: selected, Costs: true, Brief: true})
+	computed, err := audit.Compute(snap, audit.Options{Select: selected, Costs: true, Brief: true, BriefReasons: true})
 	if err != nil {
 		return err
 	}
