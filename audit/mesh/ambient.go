@@ -105,7 +105,9 @@ func (v *View) indexAmbientWorkloads(snap *snapshot.Snapshot) {
 		}
 		if pod.Phase != "Succeeded" && len(pod.IPs) > 0 {
 			a.Pods = append(a.Pods, pod)
-			v.attachWorkload(&pod.Meta, pod.IPs...)
+			if !pod.Idle {
+				v.attachWorkload(&pod.Meta, pod.IPs...)
+			}
 		}
 	}
 	for _, entry := range a.WorkloadEntries {

@@ -31,7 +31,7 @@ func (v *View) indexPods(snap *snapshot.Snapshot) {
 			continue
 		}
 		v.pods.byKey[podKey{pod.Namespace, pod.Name}] = pod
-		if pod.Phase == "Succeeded" || len(pod.IPs) == 0 || pod.Terminating || !pod.Ready && !v.countsUnhealthy() {
+		if pod.Idle || pod.Phase == "Succeeded" || len(pod.IPs) == 0 || pod.Terminating || !pod.Ready && !v.countsUnhealthy() {
 			continue
 		}
 		v.pods.byIP[pod.IPs[0]] = append(v.pods.byIP[pod.IPs[0]], pod)

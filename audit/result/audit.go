@@ -100,6 +100,8 @@ type Proxy struct {
 	Revision  string `json:"revision"`
 	Version   string `json:"version"`
 	Assumed   bool   `json:"assumed,omitempty"` // true if the pod was synthesized
+	// True if the pod only simulates the requests of a workload without running pods. Counts and totals omit it.
+	Idle bool `json:"idle,omitempty"`
 	// The cluster ID, if the mesh has several clusters.
 	Cluster string `json:"cluster,omitempty"`
 	// Older saved reports omit it.

@@ -90,6 +90,16 @@ type HostReceivers struct {
 	Reason    string `json:"reason"`
 }
 
+// RunningProxies returns the number of listed proxies that are not idle.
+func (a *Audit) RunningProxies() (n int) {
+	for i := range a.Proxies {
+		if !a.Proxies[i].Idle {
+			n++
+		}
+	}
+	return n
+}
+
 // MeanServices returns the number of services that the average proxy receives.
 func (a *Audit) MeanServices() int {
 	services, sum := make(map[string]int, len(a.Scopes)), 0
@@ -99,6 +109,6 @@ func (a *Audit) MeanServices() int {
 	for i := range a.Groups {
 		sum += a.Groups[i].Proxies * services[a.Groups[i].Scope]
 	}
-	proxies := max(len(a.Proxies), 1)
+	proxies := max(a.RunningProxies(), 1)
 	return (sum + proxies/2) / proxies
 }

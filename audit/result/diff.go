@@ -73,6 +73,8 @@ type DiffSummary struct {
 	Changed int `json:"changed"` // proxies whose configuration changes
 	Added   int `json:"added"`
 	Removed int `json:"removed"`
+	// Number of workloads without running pods whose configuration changes. "proxies" and "changed" omit them.
+	IdleChanged int `json:"idleChanged,omitempty"`
 	// Number of proxies with a configuration change that breaks requests. The report's "calls" field lists the requests.
 	Lose int `json:"lose"`
 	// LoseUnused counts proxies that lose configuration without breaking a request.
@@ -206,6 +208,8 @@ type DiffGroup struct {
 	HeadBytes Bytes  `json:"headBytes"`
 	// Lose is true if a change to the group's configuration breaks requests.
 	Lose bool `json:"lose,omitempty"`
+	// True if the workload has no running pods, so the group's pod is simulated.
+	Idle bool `json:"idle,omitempty"`
 	// Was is the name of a proxy of the base that is like these,.
 	Was string `json:"-"`
 

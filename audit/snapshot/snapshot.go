@@ -340,6 +340,10 @@ type Pod struct {
 	Proxy               *ProxyContainer // nil: the pod has no Istio proxy
 	Assumed             bool            // made by completion from a workload's template
 
+	// Idle marks the pod that simulates the requests of a workload without running pods. It is never an endpoint,
+	// adds nothing to a total, and is not saved.
+	Idle bool `json:"-"`
+
 	// ProxyLimits is nil without a proxy, and in a snapshot of format 9 or less.
 	ProxyLimits *ProxyLimits `json:"-"`
 	// Startup is nil for most pods, and in a snapshot of format 9 or less.
