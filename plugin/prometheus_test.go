@@ -20,6 +20,8 @@ const (
 	noSeries     = `{"status":"success","data":{"resultType":"vector","result":[]}}`
 	paymentCalls = `{"status":"success","data":{"resultType":"vector","result":[{"value":[0,"1"],"metric":{"reporter":"source",
 "source_workload_namespace":"shop","source_workload":"cart-v1","destination_service":"payment.billing.svc.cluster.local"}},
+{"value":[0,"1"],"metric":{"reporter":"source","request_protocol":"tcp",
+"source_workload_namespace":"shop","source_workload":"cart-v1","destination_service":"redis.data.svc.cluster.local"}},
 {"value":[0,"1"],"metric":{"component":"proxy","namespace":"billing","pod":"invoice-v1-5d8f7c6b9d-x2x4z"}},
 {"value":[0,"1"],"metric":{"component":"proxy","namespace":"data","pod":"kafka-0"}},
 {"value":[0,"1"],"metric":{"component":"proxy","namespace":"edge","pod":"ingress-5d8f7c6b9d-x2x4z"}}]}}`

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/demo"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
@@ -15,13 +14,14 @@ import (
 func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {
 	f.traffic.allowIncomplete = f.Force
 	seen, err := f.traffic.read(g)
+	f.StaleDays = f.traffic.staleDays
 	if err == nil && savedtraffic.Exists(f.saveTraffic) && len(seen.Partial()) == 0 {
 		err = f.readSaved(seen)
 	}
 	if err != nil || seen != nil || f.input.Demo == "" || f.DeclaredOnly {
 		return seen, err
 	}
-	text, err := demo.Traffic(f.input.Demo)
+	text, err := savedtraffic.OfDemo(f.input.Demo)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,8 @@ type trafficFlags struct {
 	server          prometheusFlags
 	allowIncomplete bool
 
-	export *savedtraffic.File // the server's data as a traffic file; set by read
+	export    *savedtraffic.File // the server's data as a traffic file; set by read
+	staleDays int                // see prometheus.Traffic
 }
 
 func (f *trafficFlags) add(cmd *cobra.Command, usage string) {
@@ -56,6 +57,7 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 			g.notef("warning: the newest traffic data is %s old, so it omits newer dependencies", textui.Count(data.StaleDays, "day", "days"))
 		}
 		f.export = data.File
+		f.staleDays = data.StaleDays
 		seen = cmp.Or(seen, &traffic.Seen{})
 		return seen.ReadNamed(client.Name, bytes.NewReader(data.File.Bytes()))
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
@@ -103,7 +104,12 @@ func (p *planner) findSigns() {
 		}
 	}
 	p.findPlaintext(scoped)
-	if signs.Clients > 0 && !hasData && p.CheckOnly {
+	switch {
+	case signs.Clients == 0 || !p.CheckOnly:
+	case p.StaleDays > 0:
+		p.block(UnwatchedGap, result.Ref{}, "Prometheus has no traffic for the last "+textui.Count(p.StaleDays, "day", "days")+
+			". Check that it still scrapes the proxies.")
+	case !hasData:
 		p.block(UnwatchedGap, result.Ref{}, "The traffic data covers none of the clients that have a Sidecar. "+
 			p.dependencies.Coverage().Advice(scoped[0].clients[0].coverage.Status))
 	}

@@ -26,6 +26,8 @@ import (
 // Options provide the evidence and select the proposals.
 type Options struct {
 	Traffic *traffic.Seen // nil: use declared dependencies only
+	// StaleDays counts the most recent days for which Prometheus has no traffic.
+	StaleDays int
 	// Manifests supply the annotations of existing Sidecars, which a snapshot omits.
 	Manifests []runtime.Object
 	// File has the Sidecars to update. They replace those of the input.

@@ -59,7 +59,7 @@ func checkVerdict(r *suggest.Report, signs *suggest.Signs) htmlreport.Message {
 	case len(signs.Unnamed) > 0:
 		m.Text = "the Sidecar of " + signs.Unnamed[0].Client + " might omit a host in use, but the traffic data does not name that host."
 	case slices.ContainsFunc(r.Gaps, func(g result.Gap) bool { return g.Code == suggest.UnwatchedGap }):
-		m.Text = "the traffic data covers none of the clients that have a Sidecar."
+		m.Text = "there is no current traffic data for any client that has a Sidecar."
 	case incomplete(r):
 		m.Text = incompleteText
 	case len(signs.Plaintext) > 0:
