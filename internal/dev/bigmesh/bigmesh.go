@@ -39,7 +39,6 @@ type Shape struct {
 	Faults          int // resources with a mistake that lint reports
 
 	DirectProbes bool // injection does not rewrite probes, so a policy can keep pods from becoming ready
-	EnvoyFilter  bool // a mesh-wide EnvoyFilter patches every HTTP filter chain
 
 	Ztunnels int // if not 0, the number of nodes; pods without a sidecar are then in ambient mode, with one waypoint per namespace
 }
@@ -49,11 +48,6 @@ var Shapes = map[string]Shape{
 	"open": {Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20},
 	"probed": {
 		Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20, DirectProbes: true,
-	},
-	// Every namespace has DestinationRules, so no two scopes share their lists of clusters.
-	"teams": {Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 333, VirtualServices: 100, External: 20},
-	"patched": {
-		Namespaces: 125, Services: 1000, Endpoints: 1500, Proxies: 1500, Rules: 333, VirtualServices: 100, External: 20, EnvoyFilter: true,
 	},
 	"scoped": {
 		Namespaces: 50, Services: 1000, Endpoints: 3000, Proxies: 3000, Rules: 100, VirtualServices: 100, External: 20, Sidecars: 50, Imports: 3,

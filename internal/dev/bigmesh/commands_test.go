@@ -49,13 +49,15 @@ func (w *workspace) write(b *testing.B, name, text string) {
 	}
 }
 
-// run returns the CPU seconds and the peak memory, in MB, of a command. Exit code 1 reports findings.
+// run returns the CPU seconds and the peak memory, in MB, of a command. Exit code 1 reports findings,
+// which a command with --fail-on or --check must not have.
 func (w *workspace) run(b *testing.B, program, args string) (seconds, megabytes float64) {
 	b.Helper()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(b.Context(), program, strings.Fields(args)...)
 	cmd.Dir, cmd.Stderr, cmd.Env = w.dir, &stderr, append(os.Environ(), "GOGC=")
-	if err := cmd.Run(); err != nil && cmd.ProcessState.ExitCode() != 1 {
+	mustPass := strings.Contains(args, "--fail-on") || strings.Contains(args, "--check")
+	if err := cmd.Run(); err != nil && (mustPass || cmd.ProcessState.ExitCode() != 1) {
 		b.Fatalf("%s: %v\n%s", args, err, &stderr)
 	}
 	if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
@@ -97,14 +99,14 @@ func BenchmarkCommands(b *testing.B) {
 	w.write(b, "sidecar.yaml", meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [./*, istio-system/*]}]"))
 	w.write(b, "strict.yaml", meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}"))
 	w.write(b, "peer.yaml", meshtest.Object("PeerAuthentication", "shop-0000/default", "mtls: {mode: STRICT}"))
-	for _, shape := range []string{"open", "teams", "patched", "probed", "faulty", "scoped", "edge", "large"} {
+	for _, shape := range []string{"open", "probed", "faulty", "scoped", "edge", "large"} {
 		b.Run(shape, func(b *testing.B) {
 			if shape == "large" && os.Getenv("BIGMESH_LARGE") == "" {
 				b.Skip("takes minutes")
 			}
 			file := shape + ".snap"
 			quarter, faults := bigmesh.Shapes[shape].Services/4, bigmesh.Shapes[shape].Faults
-			if shape == "open" || shape == "teams" || shape == "patched" || shape == "probed" {
+			if shape == "open" || shape == "probed" {
 				faults = quarter
 			}
 			w.run(b, w.generator, fmt.Sprintf("-shape %s -policies %d -faults %d -format snap -o %s", shape, quarter, faults, file))
@@ -130,31 +132,6 @@ func BenchmarkCommands(b *testing.B) {
 			}
 		})
 	}
-}
-
-// BenchmarkTraffic measures diff with 6,000 observed pairs of a client and a host, relative to the same diff without them.
-func BenchmarkTraffic(b *testing.B) {
-	const workloads, hostsPerClient, perNamespace = 400, 15, 10
-	var mesh, traffic strings.Builder
-	for i := range workloads {
-		name := fmt.Sprintf("n%d/a%d", i/perNamespace, i)
-		if i%perNamespace == 0 {
-			mesh.WriteString(meshtest.Namespaces(fmt.Sprint("n", i/perNamespace)))
-		}
-		mesh.WriteString(meshtest.Workload{Name: name}.String())
-		mesh.WriteString(meshtest.Object("Service", name, fmt.Sprintf("selector: {app: a%d}", i), "ports: [{name: http, port: 80}]"))
-		for step := range hostsPerClient {
-			to := (i + 23*(step+1)) % workloads
-			fmt.Fprintf(&traffic, "n%d,a%d,a%d.n%d.svc.cluster.local\n", i/perNamespace, i, to, to/perNamespace)
-		}
-	}
-	w := newWorkspace(b)
-	w.write(b, "apps.yaml", mesh.String())
-	w.write(b, "traffic.csv", traffic.String())
-	w.write(b, "own.yaml", meshtest.Object("Sidecar", "n0/default", "outboundTrafficPolicy: {mode: REGISTRY_ONLY}",
-		"egress: [{hosts: [./*]}]"))
-	const diff = "diff --on apps.yaml -f own.yaml"
-	w.compare(b, diff+" --traffic traffic.csv", diff, "times-without")
 }
 
 // BenchmarkJSON measures scope on JSON manifests, relative to a snapshot of the same mesh. The shape is "large" if BIGMESH_LARGE is

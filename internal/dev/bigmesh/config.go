@@ -74,9 +74,6 @@ func (m *mesh) config() {
 	for i := range m.VirtualServices {
 		m.virtualService(i)
 	}
-	if m.EnvoyFilter {
-		m.envoyFilter()
-	}
 	for i := range m.Faults {
 		m.fault(i)
 	}
