@@ -80,7 +80,8 @@ func resource(xdsType string, base, head *result.Resource) []*found {
 	out := changedParts(xdsType, base, head, base.Parts, head.Parts)
 	if len(out) == 0 && base.Digest != 0 && head.Digest != 0 && base.Digest != head.Digest {
 		f := &found{base: base, head: head}
-		f.Kind, f.Type, f.Resource, f.Service, f.Fields = result.Changed, xdsType, head.Name, cmp.Or(head.Service, base.Service), []string{"content"}
+		f.Kind, f.Type, f.Resource, f.Service = result.Changed, xdsType, head.Name, cmp.Or(head.Service, base.Service)
+		f.Fields = []string{"content"}
 		f.LeastBytes = head.Bytes - base.Bytes
 		f.MostBytes = f.LeastBytes
 		if !divided(xdsType) {

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
@@ -57,6 +58,13 @@ func (p *Pass) guarded(view *mesh.View, policy *authorizationPolicy, kinds ...st
 	if policy.Namespace == view.RootNamespace {
 		candidates = p.byNamespace[""]
 	}
+	if len(scope.TargetRefs(policy.Spec)) == 0 {
+		for label, value := range policy.Spec.GetSelector().GetMatchLabels() {
+			if labeled := p.groupsByLabel(label)[value]; len(labeled) < len(candidates) {
+				candidates = labeled
+			}
+		}
+	}
 	for _, g := range candidates {
 		if proxy := p.Proxy(g); slices.Contains(kinds, g.Kind) && proxy.View == view && cause.Selects(policy, proxy) {
 			out = append(out, g)
@@ -93,4 +101,20 @@ func ofHTTP(rule *security.Rule) string {
 		}
 	}
 	return ""
+}
+
+// groupsByLabel returns the groups of all namespaces, by the value of a label.
+func (p *Pass) groupsByLabel(label string) map[string][]*result.Group {
+	if p.byLabel[label] == nil {
+		byValue := map[string][]*result.Group{}
+		for i := range p.Audit.Groups {
+			g := &p.Audit.Groups[i]
+			if proxy := p.Proxy(g); proxy != nil {
+				value := proxy.Labels.Get(label)
+				byValue[value] = append(byValue[value], g)
+			}
+		}
+		p.byLabel[label] = byValue
+	}
+	return p.byLabel[label]
 }

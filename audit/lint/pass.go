@@ -79,6 +79,8 @@ type Pass struct {
 	scopesWithRule map[string][]*result.Scope      // by the host that the DestinationRule applies to; see plaintextTo
 	ambient        func() *ambientMesh
 	toTLSPorts     func() []*tlsPort
+
+	byLabel map[string]map[string][]*result.Group // see groupsByLabel
 }
 
 func newPass(c *audit.Computation, o *Options) *Pass {
@@ -87,7 +89,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 		find: Find, Audit: c.Audit, Mesh: c.Mesh(), groups: map[string][]*result.Group{}, Conflicts: c.TurnedAway(),
 		said: map[saying]*finding{}, unrouted: map[*mesh.VirtualService]*result.Reason{},
 		lost: map[lostKey][]lostHost{}, ledHosts: map[*result.Scope]map[string]bool{}, ports: map[portKey][2]bool{},
-		configured: map[*result.Part][]*result.Part{},
+		configured: map[*result.Part][]*result.Part{}, byLabel: map[string]map[string][]*result.Group{},
 	}
 	p.budget, p.severities, p.smallCosts = o.Budget, o.Severities, o.SmallCosts
 	p.dependencies, p.witnesses = dependency.New(p.Mesh, o.Traffic), o.witnesses

@@ -68,7 +68,7 @@ func (s *Scoper) sidecarTies() []result.Gap {
 // runnerUp is the next Sidecar that would apply to a proxy, if it is as old as
 // the one that does and of the same sort; else nil.
 func (s *sidecars) runnerUp(chosen *sidecarConfig, p *mesh.Proxy) *sidecarConfig {
-	if chosen == nil || len(s.byNamespace[chosen.Namespace]) == 1 {
+	if chosen == nil || len(s.byNamespace[chosen.Namespace].Items) == 1 {
 		return nil
 	}
 	list := s.matching(chosen.Namespace, p)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/labelindex"
 )
 
 type sidecarConfig = snapshot.Config[*networking.Sidecar]
@@ -17,25 +18,21 @@ type sidecarConfig = snapshot.Config[*networking.Sidecar]
 // sidecars is the index of Sidecars by namespace (SC-1, SC-2; Istio
 // pilot/pkg/model/push_context.go initSidecarScopes).
 type sidecars struct {
-	byNamespace map[string][]*sidecarConfig // those with a workloadSelector first, each part oldest first
-	root        *sidecarConfig              // of the root namespace, without a selector; nil if none
+	byNamespace map[string]labelindex.Index[*sidecarConfig] // those with a workloadSelector first, each part oldest first
+	root        *sidecarConfig                              // of the root namespace, without a selector; nil if none
 	// defaults name the first proxy of a namespace that no Sidecar applies to; none
 	// where its scope is not given to routers.
 	defaults func() map[string]string
-	// byLabel has positions in byNamespace, by namespace, then by the name and value of one label that a Sidecar requires.
-	// Both are empty for a Sidecar that requires none.
-	byLabel map[string]map[string]map[string][]int
 }
 
 func indexSidecars(view *mesh.View) *sidecars {
-	out := &sidecars{byNamespace: map[string][]*sidecarConfig{}}
-	out.byLabel = map[string]map[string]map[string][]int{}
+	out := &sidecars{byNamespace: map[string]labelindex.Index[*sidecarConfig]{}}
 	for _, selecting := range []bool{true, false} {
 		for _, cfg := range view.Sidecars {
 			if (cfg.Spec.GetWorkloadSelector() != nil) != selecting {
 				continue
 			}
-			out.add(cfg)
+			out.byNamespace[cfg.Namespace] = out.byNamespace[cfg.Namespace].With(cfg, cfg.Spec.GetWorkloadSelector().GetLabels())
 			if !selecting && out.root == nil && cfg.Namespace == view.RootNamespace {
 				out.root = cfg
 			}
@@ -58,37 +55,11 @@ func (s *sidecars) findDefaults(view *mesh.View) map[string]string {
 	return out
 }
 
-func (s *sidecars) add(cfg *sidecarConfig) {
-	name, value := "", ""
-	for n, v := range cfg.Spec.GetWorkloadSelector().GetLabels() {
-		if name == "" || n < name {
-			name, value = n, v
-		}
-	}
-	if s.byLabel[cfg.Namespace] == nil {
-		s.byLabel[cfg.Namespace] = map[string]map[string][]int{}
-	}
-	byName := s.byLabel[cfg.Namespace]
-	if byName[name] == nil {
-		byName[name] = map[string][]int{}
-	}
-	byName[name][value] = append(byName[name][value], len(s.byNamespace[cfg.Namespace]))
-	s.byNamespace[cfg.Namespace] = append(s.byNamespace[cfg.Namespace], cfg)
-}
-
 // matching returns the Sidecars of a namespace that match a proxy's labels, in order of precedence.
-func (s *sidecars) matching(namespace string, p *mesh.Proxy) (out []*sidecarConfig) {
-	positions := make([]int, 0, 4)
-	for name, byValue := range s.byLabel[namespace] {
-		positions = append(positions, byValue[p.Labels.Get(name)]...)
-	}
-	slices.Sort(positions)
-	for _, i := range positions {
-		if cfg := s.byNamespace[namespace][i]; p.Labels.Include(cfg.Spec.GetWorkloadSelector().GetLabels()) {
-			out = append(out, cfg)
-		}
-	}
-	return out
+func (s *sidecars) matching(namespace string, p *mesh.Proxy) []*sidecarConfig {
+	return slices.DeleteFunc(s.byNamespace[namespace].Candidates(p.Labels.Get), func(cfg *sidecarConfig) bool {
+		return !p.Labels.Include(cfg.Spec.GetWorkloadSelector().GetLabels())
+	})
 }
 
 // choose returns the Sidecar that applies to a sidecar proxy, or nil for

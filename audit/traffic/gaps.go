@@ -119,6 +119,10 @@ func (s *Seen) doubt(position int, knownClient bool, failures []excused, affects
 	if r.Workloads[0] == "" || r.Workloads[0] == unknown {
 		client = effect.Wording("an unidentified client")
 	}
+	isNamed := !to.passthrough && !r.unrouted && to.host != unknown && !isIP(to.host)
+	if knownClient && isNamed && s.base.serves(destination{host: to.host}, r.Namespace) {
+		return result.Gap{} // both ends are certain, as in nearly all records
+	}
 	candidates := s.candidates(to, r.Namespace)
 	for i := range failures {
 		f := &failures[i]
@@ -218,6 +222,9 @@ func (s *Seen) excusedFailures(d *result.Diff) (failures []excused) {
 		inputs[d.Inputs[i].ID] = d.Inputs[i].Ref()
 		onlyEgress[d.Inputs[i].ID] = s.changesOnlyEgress(d.Inputs[i].Ref())
 	}
+	// Calls can share a list of thousands of Sidecars. Those that change only egress all have the same effect here.
+	var causes, distinct []string
+	narrows := func(id string) bool { return onlyEgress[id] && inputs[id].Kind == "Sidecar" }
 	for i := range d.Calls {
 		c := &d.Calls[i]
 		if c.Fate != result.CallUncalled {
@@ -225,7 +232,11 @@ func (s *Seen) excusedFailures(d *result.Diff) (failures []excused) {
 		}
 		f := excused{hosts: []string{c.Call.Host}, replayed: c.After.Reason == result.DeniedByPolicy && c.Call.Path != ""}
 		routing, egress := len(c.Causes) > 0, len(c.Causes) > 0 && c.From.Kind == result.Sidecar && s.base.mesh != nil
-		for _, id := range c.Causes {
+		if !slices.Equal(causes, c.Causes) {
+			causes = c.Causes
+			distinct = slices.CompactFunc(slices.Clone(causes), func(x, y string) bool { return narrows(x) && narrows(y) })
+		}
+		for _, id := range distinct {
 			cause := inputs[id]
 			kind, _, _ := strings.Cut(cause.Kind, ".")
 			// A Sidecar in the server's namespace might also have changed its ingress listeners.

@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/labelindex"
 )
 
 // Where RBAC filters leave their verdicts (Istio
@@ -44,7 +45,7 @@ func (b *Builder) authorizationPolicies(p *mesh.Proxy, svc *mesh.Service) map[se
 		return out
 	}
 	for _, namespace := range lookedInto(b.View.RootNamespace, p.Namespace, namespaceOf(svc)) {
-		for _, policy := range b.authorizationsIn(namespace) {
+		for _, policy := range b.authorizationsIn(namespace).Candidates(p.Labels.Get) {
 			if scope.AttachesForService(policy.Spec, namespace, p, svc) {
 				action := policy.Spec.GetAction()
 				out[action] = append(out[action], policy)
@@ -54,11 +55,15 @@ func (b *Builder) authorizationPolicies(p *mesh.Proxy, svc *mesh.Service) map[se
 	return out
 }
 
-func (b *Builder) authorizationsIn(namespace string) []*authorizationPolicy {
+func (b *Builder) authorizationsIn(namespace string) labelindex.Index[*authorizationPolicy] {
 	if b.authorizations == nil {
-		b.authorizations = map[string][]*authorizationPolicy{}
+		b.authorizations = map[string]labelindex.Index[*authorizationPolicy]{}
 		for _, policy := range b.View.Policies.AuthorizationPolicies {
-			b.authorizations[policy.Namespace] = append(b.authorizations[policy.Namespace], policy)
+			var required map[string]string
+			if len(scope.TargetRefs(policy.Spec)) == 0 {
+				required = policy.Spec.GetSelector().GetMatchLabels()
+			}
+			b.authorizations[policy.Namespace] = b.authorizations[policy.Namespace].With(policy, required)
 		}
 	}
 	return b.authorizations[namespace]

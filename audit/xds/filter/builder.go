@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
 	"github.com/mesh-audit/mesh-audit/audit/xds/run"
+	"github.com/mesh-audit/mesh-audit/internal/shared/labelindex"
 )
 
 // Builder makes the filters of a run's proxies.
@@ -15,8 +16,8 @@ type Builder struct {
 	looked     lookupMemo
 	discovered map[*result.Resource][]string // extension configs that a listener refers to
 
-	authorizations map[string][]*authorizationPolicy // by namespace
-	ruleSizes      map[string][]result.Contribution  // by the encoded RBAC filter
+	authorizations map[string]labelindex.Index[*authorizationPolicy] // by namespace
+	ruleSizes      map[string][]result.Contribution                  // by the encoded RBAC filter
 }
 
 // New makes a Builder for a run.

@@ -103,7 +103,7 @@ func (b *Builder) policyOfRule(rule string) *authorizationPolicy {
 	_, rule, _ = strings.Cut(rule, "ns[")
 	namespace, rule, _ := strings.Cut(rule, "]-policy[")
 	name, _, _ := strings.Cut(rule, "]")
-	for _, policy := range b.authorizationsIn(namespace) {
+	for _, policy := range b.authorizationsIn(namespace).Items {
 		if policy.Name == name {
 			return policy
 		}

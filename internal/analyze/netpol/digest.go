@@ -15,7 +15,7 @@ func digest(previous uint64, values ...any) uint64 {
 	return maphash.String(seed, fmt.Sprintln(previous, values))
 }
 
-func (e *Evaluator) policyDigest(policies map[string][]policy, pod *snapshot.Pod) (sum uint64) {
+func (e *Evaluator) policyDigest(policies map[string]policyIndex, pod *snapshot.Pod) (sum uint64) {
 	for _, p := range selecting(policies, pod) {
 		sum = digest(sum, p.digest, e.namespaceDigest, e.cniPolicy(pod).Name)
 	}
@@ -42,8 +42,8 @@ func (e *Evaluator) DestinationDigest(to Peer) uint64 {
 	case to.Pod == nil:
 		return digest(sum, to.Address)
 	}
-	for _, p := range e.ingress[to.Pod.Namespace] {
-		if to.Partial { // any of them may select it
+	if to.Partial { // any of them may select it
+		for _, p := range e.ingress[to.Pod.Namespace].Items {
 			sum = digest(sum, p.digest)
 		}
 	}

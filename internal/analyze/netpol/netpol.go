@@ -16,6 +16,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/labelindex"
 )
 
 // Verdict is the result of evaluating a connection, or of matching one rule.
@@ -61,11 +62,13 @@ type Decision struct {
 
 // Evaluator holds the policies of one cluster. It is safe for concurrent use. A nil Evaluator allows everything.
 type Evaluator struct {
-	ingress, egress map[string][]policy // by namespace
+	ingress, egress map[string]policyIndex // by namespace
 	namespaces      map[string]namespace
 	cniPolicies     map[string]result.Ref // an unevaluated policy for each namespace; "" is the whole cluster
 	namespaceDigest uint64
 }
+
+type policyIndex = labelindex.Index[*policy]
 
 // policy is one direction of a NetworkPolicy.
 type policy struct {
@@ -87,7 +90,7 @@ func New(s *snapshot.Snapshot) *Evaluator {
 		return nil
 	}
 	e := &Evaluator{
-		ingress: map[string][]policy{}, egress: map[string][]policy{},
+		ingress: map[string]policyIndex{}, egress: map[string]policyIndex{},
 		namespaces: map[string]namespace{}, cniPolicies: map[string]result.Ref{},
 	}
 	for i := range s.Namespaces {
@@ -121,10 +124,10 @@ func (e *Evaluator) add(np *snapshot.NetworkPolicy) {
 		out.rules = append(out.rules, compileRule(np.Namespace, r.To, r.Ports))
 	}
 	if slices.Contains(np.Spec.PolicyTypes, networkingv1.PolicyTypeIngress) {
-		e.ingress[np.Namespace] = append(e.ingress[np.Namespace], in)
+		e.ingress[np.Namespace] = e.ingress[np.Namespace].With(&in, np.Spec.PodSelector.MatchLabels)
 	}
 	if slices.Contains(np.Spec.PolicyTypes, networkingv1.PolicyTypeEgress) {
-		e.egress[np.Namespace] = append(e.egress[np.Namespace], out)
+		e.egress[np.Namespace] = e.egress[np.Namespace].With(&out, np.Spec.PodSelector.MatchLabels)
 	}
 }
 
@@ -135,8 +138,8 @@ func (e *Evaluator) Filter(keep func(namespace string, egress bool) bool) *Evalu
 	}
 	out := *e
 	out.ingress, out.egress = maps.Clone(e.ingress), maps.Clone(e.egress)
-	maps.DeleteFunc(out.ingress, func(namespace string, _ []policy) bool { return !keep(namespace, false) })
-	maps.DeleteFunc(out.egress, func(namespace string, _ []policy) bool { return !keep(namespace, true) })
+	maps.DeleteFunc(out.ingress, func(namespace string, _ policyIndex) bool { return !keep(namespace, false) })
+	maps.DeleteFunc(out.egress, func(namespace string, _ policyIndex) bool { return !keep(namespace, true) })
 	return &out
 }
 
@@ -155,19 +158,19 @@ func (e *Evaluator) Evaluate(c Connection) Decision {
 }
 
 // selecting returns the policies that isolate a pod. Network plugins treat a hostNetwork pod as its node.
-func selecting(policies map[string][]policy, pod *snapshot.Pod) (out []*policy) {
+func selecting(policies map[string]policyIndex, pod *snapshot.Pod) (out []*policy) {
 	if pod == nil || pod.HostNetwork {
 		return nil
 	}
-	for i := range policies[pod.Namespace] {
-		if p := &policies[pod.Namespace][i]; p.selector.Matches(labels.Set(pod.Labels)) {
+	for _, p := range policies[pod.Namespace].Candidates(labels.Set(pod.Labels).Get) {
+		if p.selector.Matches(labels.Set(pod.Labels)) {
 			out = append(out, p)
 		}
 	}
 	return out
 }
 
-func (e *Evaluator) decide(policies map[string][]policy, local, remote Peer, c *Connection) Decision {
+func (e *Evaluator) decide(policies map[string]policyIndex, local, remote Peer, c *Connection) Decision {
 	var d Decision
 	for _, p := range selecting(policies, local.Pod) {
 		d.Policies = append(d.Policies, p.ref)
@@ -186,7 +189,7 @@ func (e *Evaluator) decide(policies map[string][]policy, local, remote Peer, c *
 	}
 	if other := e.cniPolicy(local.Pod); !other.IsZero() {
 		d.Verdict, d.DependsOn = Unknown, other.Kind+" "+other.Name+", which is not evaluated"
-	} else if local.Partial && slices.ContainsFunc(policies[local.Pod.Namespace], func(p policy) bool {
+	} else if local.Partial && slices.ContainsFunc(policies[local.Pod.Namespace].Items, func(p *policy) bool {
 		return matchLabels(p.selector, local.Pod.Labels, false) == Unknown // it may also select the pod
 	}) {
 		d.Verdict, d.DependsOn = Unknown, missingPod(local.Pod)
