@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"os"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
@@ -43,7 +44,9 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 		return nil, usageError("--traffic %w", err)
 	}
 	err = f.server.use(g, prometheus.TrafficMetrics, func(ctx context.Context, client *prometheus.Client) error {
-		defer debug.SetGCPercent(debug.SetGCPercent(readingGrowthPercent))
+		if os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT") == "" {
+			defer debug.SetGCPercent(debug.SetGCPercent(readingGrowthPercent))
+		}
 		bar := g.newProgress()
 		data, err := client.Traffic(ctx, prometheus.TrafficOptions{AllowIncomplete: f.allowIncomplete, Progress: func(days, pairs int) {
 			bar.printf("reading traffic: %d of %d days, %d series", days, prometheus.TrafficDays, pairs)

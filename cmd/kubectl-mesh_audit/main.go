@@ -18,7 +18,11 @@ import (
 
 // newBallast allocates 128 MiB that are never touched, and so use no physical memory. They delay garbage collection,
 // which a short command mostly does not need. The runtime clears a whole block if any part of it was used before, so the blocks are small.
+// They would count toward GOGC and GOMEMLIMIT, so a user who sets either gets no ballast.
 func newBallast() (blocks [16][]byte) {
+	if os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT") != "" {
+		return blocks
+	}
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	for i := range blocks {
 		blocks[i] = make([]byte, 8<<20)
