@@ -157,9 +157,7 @@ func (f *capacityFlags) run(ctx context.Context, g *global, whatIf capacity.What
 	}
 	bar := g.newProgress()
 	question := capacity.Question{WhatIf: whatIf, Scrapes: scrapes, Monitored: monitored, Calibration: calibration}
-	answer, err := estimate(in, proposal, question, func(done, total int) {
-		bar.printf("computing configuration: %d of %d proxies", done, total)
-	})
+	answer, err := estimate(ctx, in, proposal, question, bar.proxies("measuring possible savings"))
 	bar.done()
 	if err != nil {
 		return unreadError(err)
@@ -295,7 +293,9 @@ func (f *capacityFlags) meshes(ctx context.Context, g *global) (in, proposal *in
 }
 
 // estimate audits the mesh as it is, with the proposal, and with each change that suggest proposes.
-func estimate(in, proposal *input.Mesh, q capacity.Question, progress func(done, total int)) (*result.Capacity, error) {
+func estimate(
+	ctx context.Context, in, proposal *input.Mesh, q capacity.Question, progress func(done, total int),
+) (*result.Capacity, error) {
 	options := audit.Options{Brief: true, Sizes: true, Costs: true, Parts: true, Digests: true, Messages: true, Progress: progress}
 	computed, err := audit.Compute(in.Snapshot, options)
 	if err != nil {
@@ -311,7 +311,7 @@ func estimate(in, proposal *input.Mesh, q capacity.Question, progress func(done,
 		}
 		q.Others = append(q.Others, capacity.Other{Audit: then, Text: proposal.Label, Asked: true})
 	}
-	recommended, err := suggest.Recommendations(computed)
+	recommended, err := suggest.Recommendations(ctx, computed)
 	if err != nil {
 		return nil, err
 	}

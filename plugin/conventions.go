@@ -26,6 +26,8 @@ func (g *global) followKubectl(cmd *cobra.Command) {
 	if run := cmd.RunE; run != nil {
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			g.command = cmd
+			g.enableProgress(cmd.Context())
+			defer g.progress.done()
 			g.allNamespaces, _ = flags.GetBool("all-namespaces") // false for a command without the flag
 			return g.withTemplate(cmd, func() error { return run(cmd, joinTypeAndName(cmd, args)) })
 		}

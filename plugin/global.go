@@ -43,6 +43,7 @@ type global struct {
 	told           map[string]bool // diagnostics that are on the error output
 
 	completions []flagCompletion // for enableFlagCompletion
+	progress    progress
 
 	allNamespaces bool           // -A
 	context       string         // of the live cluster; empty until it has been read
@@ -64,6 +65,7 @@ func (g *global) namespace() string { return *g.config.Namespace }
 // notef tells the user something that is not the report.
 func (g *global) notef(format string, args ...any) {
 	if !g.quiet {
+		g.progress.done()
 		fmt.Fprintln(g.streams.ErrOut, cleanLines(fmt.Sprintf(format, args...)))
 	}
 }

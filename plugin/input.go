@@ -84,7 +84,7 @@ func (f *inputFlags) add(cmd *cobra.Command, live bool) {
 	flags.Int64Var(&f.chunkSize, "chunk-size", 500, "Maximum number of objects per page of a list request")
 	flags.BoolVar(&f.apiStats, "api-stats", false, "Print API request statistics on standard error")
 	flags.DurationVar(&f.timeout, "timeout", 5*time.Minute,
-		"Time limit for reading input only, not for the analysis: for the cluster, for Prometheus, for each run of --render")
+		"Limits only reading, not the analysis: the time for the cluster, for each Prometheus query and for each run of --render")
 }
 
 // addOn defines the flags by which a command judges the mesh that diff has as its head.
@@ -163,12 +163,21 @@ func (f *inputFlags) mesh(ctx context.Context, g *global) (*input.Mesh, error) {
 	if f.on != "" {
 		_, mesh, err = (&input.Sides{Options: *f.Options, On: f.on, Base: f.base}).Read(ctx)
 	} else {
+		f.showReading(g)
 		mesh, err = f.Read(ctx)
+		g.progress.done()
 	}
 	if err != nil {
 		return nil, inputError(err)
 	}
 	return mesh, g.requireIstio(mesh.Snapshot)
+}
+
+// showReading shows progress while files are read, unless the user or a credential plugin might be using the terminal.
+func (f *inputFlags) showReading(g *global) {
+	if f.Files() && len(f.Remotes) == 0 && !slices.Contains(f.Filenames, "-") {
+		g.progress.printf("reading files")
+	}
 }
 
 // bind connects the options with the process: its input, its messages, its cluster.
@@ -181,6 +190,7 @@ func (f *inputFlags) bind(g *global) {
 	}
 	f.AssumeGateways = slices.Contains([]string{"explain", "test", "access"}, f.cmd.Name())
 	f.Loaded = func(read *load.Result) {
+		g.progress.done()
 		g.tell(read)
 		if read.Saved != nil && f.live && livecluster.IsSourceOf(read.Saved.Snapshot) {
 			g.announce("", read.Saved.Snapshot)

@@ -223,7 +223,7 @@ func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
 		return err
 	}
 	bar := g.newProgress()
-	o.Progress = func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) }
+	o.Progress = bar.proxies("running lint rules")
 	result.RenameCluster(audit.LocalCluster(in.Snapshot), "", o.Known)
 	if (f.output == "" || f.output == "text") && !f.all {
 		o.FixesPerRule = textui.FindingsPerRule

@@ -26,11 +26,29 @@ type progress struct {
 	stop func() // nil while no stage is shown
 }
 
-func (g *global) newProgress() *progress {
-	if g.quiet || !terminal(g.streams.ErrOut) {
-		return &progress{}
+// enableProgress shows the progress of the running command, if a user is watching.
+func (g *global) enableProgress(ctx context.Context) {
+	if !g.quiet && terminal(g.streams.ErrOut) {
+		g.progress.out = g.streams.ErrOut
+		g.progress.ctx = ctx
 	}
-	return &progress{out: g.streams.ErrOut, ctx: g.command.Context()}
+}
+
+// newProgress ends any earlier stage, because all stages share one line.
+func (g *global) newProgress() *progress {
+	g.progress.done()
+	return &g.progress
+}
+
+// proxies returns a function that shows the progress of a prediction, and then the next stage.
+func (p *progress) proxies(next string) func(done, total int) {
+	return func(done, total int) {
+		if done < total {
+			p.printf("computing configuration: %d of %d proxies", done, total)
+		} else {
+			p.printf("%s", next)
+		}
+	}
 }
 
 // printf sets the stage that is shown until done is called.

@@ -64,7 +64,10 @@ func (o *scopeOptions) reportGrowth(ctx context.Context, g *global) error {
 	if err := o.selection.resolve(earlier, current); err != nil {
 		return err
 	}
+	bar := g.newProgress()
+	bar.printf("computing the configuration of both meshes")
 	r, err := growth.Since(earlier, current, o.selection.Selection)
+	bar.done()
 	if err != nil {
 		return unreadError(err)
 	}

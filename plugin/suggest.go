@@ -189,15 +189,19 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if _, err := os.Stat(f.update); err == nil && f.DeclaredOnly {
 		f.AddOnly = true // the file's wildcards can be based on traffic data
 	}
-	r, err := suggest.Run(in.Snapshot, f.Options)
+	bar := g.newProgress()
+	f.Progressf = bar.printf
+	f.NoHostNames = f.output != "json" && f.output != "html"
+	r, err := suggest.Run(cmd.Context(), in.Snapshot, f.Options)
+	bar.done()
+	if err := cmd.Context().Err(); err != nil {
+		return unreadError(fmt.Errorf("interrupted: %w", err))
+	}
 	if errors.Is(err, suggest.ErrShortPeriod) { // the saved days add up
 		return cmp.Or(f.writeTraffic(g), usageError("%w", err))
 	}
 	if err != nil {
 		return usageError("%w", err)
-	}
-	if err := cmd.Context().Err(); err != nil {
-		return unreadError(fmt.Errorf("interrupted: %w", err))
 	}
 	if err := f.writeTraffic(g); err != nil {
 		return err

@@ -52,6 +52,7 @@ func (g *global) tell(read *load.Result) {
 func (g *global) once(text string) {
 	if !g.told[text] {
 		g.told[text] = true
+		g.progress.done()
 		fmt.Fprintln(g.streams.ErrOut, text)
 	}
 }

@@ -23,6 +23,12 @@ func (c *Comparison) DifferencesFor(ctx context.Context, hostsOf func(*Client) [
 	}
 	c.destinations = append(c.destinations, c.meshDestinations(newConfigIndex())...)
 	for i := 0; i < len(c.destinations); i++ { // the list can grow
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if c.options.Progress != nil {
+			c.options.Progress(i, len(c.destinations))
+		}
 		d := c.destinations[i]
 		clients := byHost[d.Name()]
 		if d.client != nil {

@@ -59,7 +59,7 @@ func TestFlagsByVersion(t *testing.T) {
 	for version, want := range map[string][2]bool{"1.30.6": {true, false}, "1.31.1": {false, false}, "1.32.0": {true, true}} {
 		snap, o := prepare(t, manifests, "shop,web,db.data", Options{})
 		snap.Overrides.IstioVersion = version
-		r, err := Run(snap, o)
+		r, err := Run(t.Context(), snap, o)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -74,6 +74,9 @@ func (p *planner) compareLevels() error {
 	if p.Canary != "" || p.DeclaredOnly || p.forCapacity {
 		return nil
 	}
+	if err := p.begin("comparing namespace and workload Sidecars"); err != nil {
+		return err
+	}
 	total := p.report.Available
 	proposed := LevelSummary{Level: cmp.Or(p.Per, PerNamespace), Proposed: true, Sidecars: total.Sidecars, SavedBytes: total.Saving.Bytes}
 	if i := slices.IndexFunc(p.targets, p.listsWorkloads); i >= 0 && p.Per == "" {

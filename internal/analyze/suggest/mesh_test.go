@@ -111,7 +111,7 @@ func prepare(t testing.TB, manifests, observed string, o Options) (*snapshot.Sna
 func run(t *testing.T, manifests, observed string, o Options) *Report {
 	t.Helper()
 	snap, o := prepare(t, manifests, observed, o)
-	r, err := Run(snap, o)
+	r, err := Run(t.Context(), snap, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +119,7 @@ func run(t *testing.T, manifests, observed string, o Options) *Report {
 		return r
 	}
 	printed, _ := prepare(t, manifestsOf(t, r), "", Options{})
-	again, err := Run(withSidecars(snap, printed.Sidecars), o)
+	again, err := Run(t.Context(), withSidecars(snap, printed.Sidecars), o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,6 +41,9 @@ func (p *planner) addNotes() error {
 	}
 	before := sizesOf(p.current.Audit)
 	for _, c := range candidates {
+		if err := p.begin("measuring other savings"); err != nil {
+			return err
+		}
 		changed, err := p.current.Change(c.snap, nil)
 		if err != nil {
 			return err

@@ -2,7 +2,6 @@ package suggest
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -29,7 +28,7 @@ func (p *planner) objections(changed *audit.Computation, causes ...result.Ref) (
 	}
 	seen := *p.Traffic
 	seen.Attribute(p.current.Mesh(), changed.Mesh())
-	d, err := change.Preview(context.Background(), p.network, p.networkAfter(changed), &seen)
+	d, err := change.Preview(p.ctx, p.network, p.networkAfter(changed), &seen, p.counter("tracing other requests", "destinations"))
 	if err != nil {
 		return nil, err
 	}

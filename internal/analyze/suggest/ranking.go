@@ -2,6 +2,7 @@ package suggest
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 
@@ -48,13 +49,13 @@ func (r *Report) SidecarCount() string {
 
 // Recommendations returns the ranked changes for each primary cluster, without traffic data, for a capacity estimate.
 // The audit needs Costs, Parts and Digests.
-func Recommendations(current *audit.Computation) ([]capacity.Other, error) {
+func Recommendations(ctx context.Context, current *audit.Computation) ([]capacity.Other, error) {
 	var out []capacity.Other
 	for _, cluster := range current.Mesh().Clusters {
 		if !cluster.Primary || cluster.IgnoresConfig() {
 			continue
 		}
-		p := newPlanner(current, cluster, Options{All: true, forCapacity: true})
+		p := newPlanner(ctx, current, cluster, Options{All: true, NoHostNames: true, forCapacity: true})
 		if err := p.plan(); err != nil {
 			return nil, err
 		}

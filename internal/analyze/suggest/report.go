@@ -159,6 +159,9 @@ type Risk struct {
 	Example string  `json:"example"`
 	// All hosts with this outcome, sorted.
 	Names []string `json:"hostNames,omitempty"`
+
+	exposed []string // Names and kept, shared with other proposals
+	kept    map[string]bool
 }
 
 // MissingHost is a host in use that an existing Sidecar does not import.

@@ -1,7 +1,6 @@
 package suggest
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
@@ -40,8 +39,9 @@ func (p *planner) compareRequests(changed *audit.Computation, drafts []*draft, r
 			}
 		}
 	}
-	comparison := reach.Compare(p.network, p.networkAfter(changed), reach.Options{})
-	return comparison.DifferencesFor(context.Background(), func(c *reach.Client) []string {
+	options := reach.Options{Progress: p.counter("tracing known requests", "destinations")}
+	comparison := reach.Compare(p.network, p.networkAfter(changed), options)
+	return comparison.DifferencesFor(p.ctx, func(c *reach.Client) []string {
 		pod := c.Pods[reach.Base]
 		if pod.Ambient {
 			return p.unproxied[pod.Namespace+"/"+pod.Workload()]

@@ -1,6 +1,7 @@
 package suggest
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,29 +12,90 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
-// risks classifies the hosts that a proxy would no longer import by what happens to a request for them.
-func (p *planner) risks(proxy *mesh.Proxy, m *model, config *result.Resources) []Risk {
-	before, after := p.base.scopeOf(proxy), m.scopeOf(proxy)
-	if p.sorted[before] == nil {
-		p.sorted[before] = slices.DeleteFunc(slices.Clone(before.Services), func(svc *scope.Service) bool {
-			return svc.Pulled || dependency.IsPlaceholder(svc.Service) || svc.Resolution == mesh.Alias
-		})
-		slices.SortFunc(p.sorted[before], func(a, b *scope.Service) int { return strings.Compare(a.Host, b.Host) })
+// exposure lists the sorted hosts of a scope by what would happen to a request if a Sidecar omitted them. Most drafts share one.
+type exposure map[Outcome][]string
+
+// exposureKey has everything that outcome reads.
+type exposureKey struct {
+	services                       **scope.Service // the first; namespaces share the list
+	captured                       string
+	blocks, answersDNS, usesEgress bool
+}
+
+func (p *planner) exposureOf(proxy *mesh.Proxy, after *scope.Scope, captured []int) exposure {
+	services := p.base.scopeOf(proxy).Services
+	if len(services) == 0 {
+		return nil
 	}
-	hosts, captured := map[Outcome][]string{}, capturedPorts(proxy, config)
-	for _, svc := range p.sorted[before] {
-		if kept := after.Service(svc.Host); kept == nil || kept.Pulled {
+	key := exposureKey{
+		&services[0], fmt.Sprint(captured), blocksUnknownHosts(after), proxy.AnswersDNS(), after.OutboundPolicy.GetEgressProxy() != nil,
+	}
+	if known := p.exposures[key]; known != nil {
+		return known
+	}
+	hosts := exposure{}
+	for _, svc := range services {
+		if !svc.Pulled && !dependency.IsPlaceholder(svc.Service) && svc.Resolution != mesh.Alias {
 			outcome := p.outcome(proxy, after, captured, svc)
 			hosts[outcome] = append(hosts[outcome], svc.Host)
 		}
 	}
-	var out []Risk
+	for _, list := range hosts {
+		slices.Sort(list)
+	}
+	p.exposures[key] = hosts
+	return hosts
+}
+
+// risks classifies the hosts that a proxy would no longer import by what happens to a request for them.
+func (p *planner) risks(proxy *mesh.Proxy, m *model, config *result.Resources) (out []Risk) {
+	after := m.scopeOf(proxy)
+	hosts := p.exposureOf(proxy, after, capturedPorts(proxy, config))
 	for _, outcome := range Outcomes {
-		if list := hosts[outcome]; len(list) > 0 {
-			out = append(out, Risk{Outcome: outcome, Hosts: len(list), Example: list[0], Names: list})
+		risk := Risk{Outcome: outcome, exposed: hosts[outcome], kept: map[string]bool{}}
+		for _, svc := range after.Services {
+			if _, found := slices.BinarySearch(risk.exposed, svc.Host); found && !svc.Pulled {
+				risk.kept[svc.Host] = true
+			}
 		}
+		risk.Hosts = len(risk.exposed) - len(risk.kept)
+		if risk.Hosts == 0 {
+			continue
+		}
+		risk.Example = risk.exposed[slices.IndexFunc(risk.exposed, func(host string) bool { return !risk.kept[host] })]
+		if !p.NoHostNames {
+			risk.Names = slices.DeleteFunc(slices.Clone(risk.exposed), func(host string) bool { return risk.kept[host] })
+		}
+		out = append(out, risk)
 	}
 	return out
+}
+
+// OmittedHosts returns the sorted hosts that any proposal omits, and to which a request would then have an outcome.
+func (r *Report) OmittedHosts(outcome Outcome) []string {
+	omitted := map[string]bool{}
+	keptByAll := map[*string][]string{} // by the list of exposed hosts
+	for i := range r.Proposals {
+		for _, risk := range r.Proposals[i].Risks {
+			if risk.Outcome != outcome {
+				continue
+			}
+			open, seen := keptByAll[&risk.exposed[0]]
+			if !seen {
+				open = risk.exposed
+			}
+			var kept []string
+			for _, host := range open {
+				if risk.kept[host] {
+					kept = append(kept, host)
+				} else {
+					omitted[host] = true
+				}
+			}
+			keptByAll[&risk.exposed[0]] = kept
+		}
+	}
+	return sortedKeys(omitted)
 }
 
 func (p *planner) outcome(proxy *mesh.Proxy, s *scope.Scope, captured []int, svc *scope.Service) Outcome {

@@ -6,6 +6,7 @@ package suggest
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -45,12 +46,18 @@ type Options struct {
 	Force        bool   // accept traffic data that is short, partial or mostly from unknown clients
 	Demo         bool   // the traffic data is an example, which has no time window
 
+	// NoHostNames omits Risk.Names, which has most hosts of the mesh for each Sidecar.
+	NoHostNames bool
+	// Progressf is called with the current stage. It can be nil.
+	Progressf func(format string, args ...any)
+
 	forCapacity bool // the Sidecars are only measured, so their requests are not compared
 }
 
 // planner holds the state of one run.
 type planner struct {
 	Options
+	ctx      context.Context // of the run
 	report   *Report
 	snap     *snapshot.Snapshot
 	home     *mesh.Cluster // where the proposals are applied
@@ -78,10 +85,10 @@ type planner struct {
 	unproxied  map[string][]string // the observed hosts of clients without an Envoy, by "namespace/workload"
 	outbound   outboundIndex
 	graphs     map[*scope.Scope]*routeGraph
-	sorted     map[*scope.Scope][]*scope.Service // the services that a Sidecar can hide, by host
-	drafted    map[snapshot.Key]bool             // new workload Sidecars
-	labeled    map[[3]string][]*client           // by namespace, label and value; built on first use
-	revisioned map[string]result.Ref             // a resource for each value of the istio.io/rev label; built on first use
+	exposures  map[exposureKey]exposure
+	drafted    map[snapshot.Key]bool   // new workload Sidecars
+	labeled    map[[3]string][]*client // by namespace, label and value; built on first use
+	revisioned map[string]result.Ref   // a resource for each value of the istio.io/rev label; built on first use
 }
 
 // auditOptions request what the verification compares.
@@ -92,18 +99,19 @@ func (o *Options) auditOptions() audit.Options {
 
 // Run computes and verifies the proposals. It fails if the traffic data is unfit as evidence,
 // or if the options select no sidecar proxy.
-func Run(snap *snapshot.Snapshot, o Options) (*Report, error) {
+func Run(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, error) {
 	snap, warnings, err := o.File.overlay(snap)
 	if err != nil {
 		return nil, err
 	}
 	options := o.auditOptions()
 	options.Costs = true
+	options.Progress = o.counter("computing configuration", "proxies")
 	current, err := audit.Compute(snap, options)
 	if err != nil {
 		return nil, err
 	}
-	p := newPlanner(current, current.Mesh().Clusters[0], o)
+	p := newPlanner(ctx, current, current.Mesh().Clusters[0], o)
 	p.report.Warnings = append(p.report.Warnings, warnings...)
 	if err := p.checkClusters(); err != nil {
 		return nil, err
@@ -111,13 +119,13 @@ func Run(snap *snapshot.Snapshot, o Options) (*Report, error) {
 	return p.report, p.plan()
 }
 
-func newPlanner(current *audit.Computation, home *mesh.Cluster, o Options) *planner {
+func newPlanner(ctx context.Context, current *audit.Computation, home *mesh.Cluster, o Options) *planner {
 	snap := current.Mesh().Snapshot
 	p := &planner{
-		Options: o, snap: snap, current: current, home: home, views: current.Mesh().ViewsOf(home),
+		Options: o, ctx: ctx, snap: snap, current: current, home: home, views: current.Mesh().ViewsOf(home),
 		indexes: map[string]*dependency.Hosts{}, dependencies: dependency.New(current.Mesh(), o.Traffic),
 		clients: map[dependency.Client][]*client{}, strict: map[*mesh.Service]bool{},
-		sorted: map[*scope.Scope][]*scope.Service{}, network: networkOf(current), unproxied: map[string][]string{},
+		exposures: map[exposureKey]exposure{}, network: networkOf(current), unproxied: map[string][]string{},
 		capacity: capacity.Estimate(capacity.Question{Snapshot: snap, Audit: current.Audit}),
 		report: &Report{
 			APIVersion: result.APIVersion, Kind: KindReport, Bytes: current.Audit.Mesh.Totals.Bytes, Gaps: current.Audit.Gaps,
@@ -139,6 +147,9 @@ func newPlanner(current *audit.Computation, home *mesh.Cluster, o Options) *plan
 }
 
 func (p *planner) plan() error {
+	if err := p.begin("finding dependencies"); err != nil {
+		return err
+	}
 	p.findTargets()
 	if err := p.observe(); err != nil {
 		return err
@@ -181,6 +192,9 @@ func (p *planner) plan() error {
 
 // proposeSidecars drafts, verifies, measures and selects the Sidecars.
 func (p *planner) proposeSidecars() error {
+	if err := p.begin("drafting Sidecars"); err != nil {
+		return err
+	}
 	all, err := p.drafts()
 	if err != nil {
 		return err

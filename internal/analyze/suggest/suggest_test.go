@@ -26,11 +26,11 @@ func TestUnfitTraffic(t *testing.T) {
 		{`{"warnings":["store is down"],` + series(toA, "")[1:], "store is down", true},
 	} {
 		snap, o := prepare(t, baseMesh(), c.traffic, Options{})
-		if _, err := Run(snap, o); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := Run(t.Context(), snap, o); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.traffic, err, c.want)
 		}
 		o.Force = true
-		if _, err := Run(snap, o); (err == nil) != c.forceable {
+		if _, err := Run(t.Context(), snap, o); (err == nil) != c.forceable {
 			t.Errorf("%s with Force: %v", c.traffic, err)
 		}
 	}
@@ -134,7 +134,7 @@ func TestRequestsAreCompared(t *testing.T) {
 			"selector: {matchLabels: {app: "+app+"}}, action: DENY, rules: [{to: [{operation: {paths: [/admin]}}]}]"), "", o)
 		before, errBefore := audit.Compute(snap, o.auditOptions())
 		after, errAfter := audit.Compute(head, o.auditOptions())
-		p := newPlanner(before, before.Mesh().Clusters[0], o)
+		p := newPlanner(t.Context(), before, before.Mesh().Clusters[0], o)
 		if err := errors.Join(errBefore, errAfter, p.plan()); err != nil {
 			t.Fatal(err)
 		}

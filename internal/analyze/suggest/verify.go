@@ -19,12 +19,15 @@ func (p *planner) verify(drafts []*draft) (*audit.Computation, error) {
 	if len(drafts) == 0 {
 		return p.current, nil
 	}
-	applied, err := p.current.Change(p.withDrafts(drafts), nil)
+	applied, err := p.current.Change(p.withDrafts(drafts), p.counter("computing configuration with the Sidecars", "proxies"))
 	if err != nil {
 		return nil, err
 	}
 	pending, after, round := slices.Clone(drafts), p.newAuditedModel(applied), 0
 	for ; len(pending) > 0; round++ {
+		if err := p.begin("comparing configuration"); err != nil {
+			return nil, err
+		}
 		if round > 0 {
 			after = p.newModel(p.current.Mesh().WithSidecars(p.withDrafts(drafts)))
 		}

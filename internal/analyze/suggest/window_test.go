@@ -50,7 +50,7 @@ func TestCSVDoesNotCoverUnscrapedNamespaces(t *testing.T) {
 	if err := o.Traffic.Read(strings.NewReader("shop,web,b.ops")); err != nil {
 		t.Fatal(err)
 	}
-	r, err := Run(snap, o)
+	r, err := Run(t.Context(), snap, o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -210,7 +210,7 @@ func riskLines(r *suggest.Report) (lines []string) {
 		}
 	}
 	for _, outcome := range suggest.Outcomes {
-		if hosts, _ := omittedHosts(r, outcome); len(hosts) > 0 {
+		if hosts := r.OmittedHosts(outcome); len(hosts) > 0 {
 			lines = append(lines, "To "+textui.Examples(hosts, 1)+": "+outcomeTexts[outcome])
 		}
 	}

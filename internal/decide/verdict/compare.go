@@ -68,6 +68,7 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (*resu
 		return nil, err
 	}
 	linted := *d // lint supplies nothing but its findings
+	o.Progressf("running lint rules")
 	findings(&linted)
 	if accept.Rejections(d, o.Accepted); gate.Blocks(o.Conditions)(&result.CallChange{Fate: result.CallFails}) {
 		linted.Findings.New = rejected.Add(linted.Findings.New, d.Findings.New...) // they fail the check, whatever the lint options
