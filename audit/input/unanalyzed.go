@@ -57,7 +57,7 @@ func (c *comparison) reportUnanalyzed(ctx context.Context, base, head *Mesh) {
 	if read := cmp.Or(c.headRead, c.overlaid); read.summary() != nil {
 		bindUnread(head.Snapshot, read.files.Releases, read.tree)
 	}
-	c.Rendering.Outside = addHiddenChanges(change, base.Snapshot, head.Snapshot)
+	c.Rendering.Unused = addHiddenChanges(change, base.Snapshot, head.Snapshot)
 	c.Rendering.Replacements = change.Replacements(head.Snapshot.Gaps)
 }
 
@@ -86,18 +86,18 @@ func bindUnread(head *snapshot.Snapshot, releases []release.Release, tree fs.FS)
 
 // addHiddenChanges compares two versions of the manifests of one cluster, and adds the changes that the analysis omits to head.
 // A cluster or snapshot does not show which parts changed, and an overlay is not complete enough to show removals.
-// It returns the changed files that are outside the input.
-func addHiddenChanges(change *render.Change, base, head *snapshot.Snapshot) []string {
+// It returns the changed files that affected no output.
+func addHiddenChanges(change *render.Change, base, head *snapshot.Snapshot) []render.UnusedFile {
 	if change.Base == nil || change.Head == nil {
 		return nil
 	}
 	change.MayAffect = func(part *render.Unanalyzed) bool { return mayAffect(part, base) || mayAffect(part, head) }
-	gaps, outside := render.Account(change)
+	gaps, unused := render.Account(change)
 	if change.SeesRemovals {
 		gaps = slices.Concat(render.CompareDefinitions(change.Base, change.Head), gaps, identityGaps(change.Head.Unanalyzed, base, head))
 	}
 	head.Gaps = slices.Concat(head.Gaps, gaps)
-	return outside
+	return unused
 }
 
 // unknownInBase reports the releases that could be downloaded only for the head, for example from a repository that moved.

@@ -82,7 +82,7 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	} else if err != nil {
 		return nil, err
 	}
-	c.outside = sides.Rendering.Outside
+	c.unused = sides.Rendering.Unused
 	o.Accepted = accept.Upgrade(o.Accepted, sides.Rendering.Replacements, o.Paths)
 	if head.Snapshot != nil {
 		o.Accepted = accept.UpgradeClients(o.Accepted, head.Snapshot.Workloads)
@@ -99,6 +99,9 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	files.Snapshot = nil // the next environment needs the memory
 	c.Annotated = func(s result.Source, gone bool) result.Source { return places.Annotated(s, gone, &files) }
 	c.AcceptedDir = e.AcceptedDir
+	c.conditions = o.Conditions
+	c.acceptances = o.Accepted
+	c.paths = o.Paths
 	c.HasAccepted = len(o.Accepted) > 0
 
 	d, err := r.around(head, o, func(o Options) (d *result.Diff, err error) {

@@ -63,9 +63,7 @@ func RunAll(ctx context.Context, p *settings.Plan, o PlanOptions) (*Outcome, err
 	for _, name := range p.Dropped {
 		checks = append(checks, &Check{name: name, state: dropped, err: errDropped})
 	}
-	if p.CoversRepository() {
-		reportUnassigned(checks)
-	}
+	r.reportUnused(checks)
 	outcome, err := combine(checks, p.Skipped)
 	if err != nil || o.Reason == "" {
 		return outcome, err

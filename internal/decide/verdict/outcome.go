@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -44,8 +45,12 @@ type Check struct {
 	state state
 	err   error // why there is no analysis
 
+	conditions  []gate.Condition
+	acceptances []*accept.File
+	paths       accept.Paths
+
 	parts     settings.Parts
-	outside   []string // see render.Account
+	unused    []render.UnusedFile
 	isOverlay bool
 	injects   bool // the settings name the namespaces with sidecars
 }

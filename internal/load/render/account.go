@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"cmp"
 	"io/fs"
 	"path"
@@ -32,48 +33,108 @@ type Change struct {
 //
 //   - Input that feeds the environment's mesh resources, but was not fully evaluated, becomes a gap.
 //   - A file that a reader used is analyzed.
-//   - Any other file with mesh resources is outside the environment. Another environment might still analyze it.
-//   - Everything else is ignored.
-func Account(c *Change) (gaps []result.Gap, outside []string) {
+//   - Any other file is unused. Another environment might still analyze it.
+func Account(c *Change) (gaps []result.Gap, unused []UnusedFile) {
 	gaps = UnanalyzedGaps(c.Base.Unanalyzed, c.Head.Unanalyzed, c.SeesRemovals, c.MayAffect)
 	variants := map[string][]string{}
+	reported := map[string]bool{}
 	for _, part := range slices.Concat(changedParts(c.Base.Unanalyzed, c.Head.Unanalyzed)) {
+		reported[part.template] = true
 		if file := part.Object.Source.File; part.Scope == affectsOtherEnvironment {
 			variants[file] = append(variants[file], file+" ("+part.Subject+")")
 		}
 	}
-	for _, name := range c.Files {
-		before, after := source.Open(c.Trees[0], name), source.Open(c.Trees[1], name)
-		isIncomplete := slices.ContainsFunc(gaps, func(g result.Gap) bool { return g.Blocking() && g.Object.Source.File == name })
-		switch {
-		case isIncomplete:
-		case variants[name] != nil:
-			outside = append(outside, variants[name]...)
-		case c.Base.uses(before) || c.Head.uses(after) || c.feedsGenerator(name):
-		case slices.ContainsFunc(c.Remotes, func(s *Summary) bool { return s != nil && s.uses(after) }):
-		case (hasMeshResources(before) || hasMeshResources(after)) && significantFile(before) != significantFile(after):
-			outside = append(outside, name)
+	for _, gap := range gaps {
+		if gap.Blocking() {
+			reported[gap.Object.Source.File] = true
 		}
 	}
-	slices.Sort(outside)
-	return gaps, slices.Compact(outside)
+	for _, e := range c.edits() {
+		name := e.after.String()
+		isRemote := slices.ContainsFunc(c.Remotes, func(s *Summary) bool { return s != nil && s.analyzes(e.after) })
+		if reported[name] || reported[e.before.String()] || isRemote || c.feedsGenerator(name) {
+			continue
+		}
+		switch file := c.unrendered(e); {
+		case variants[name] != nil:
+			for _, variant := range variants[name] {
+				unused = append(unused, UnusedFile{Name: variant, Relevance: Unassigned})
+			}
+		case file.Relevance == deployed:
+			gaps = append(gaps, file.Gap)
+		case file.Relevance != Irrelevant:
+			unused = append(unused, file)
+		case c.Base.analyzes(e.before) || c.Head.analyzes(e.after):
+		case c.isUnassigned(e):
+			unused = append(unused, UnusedFile{Name: name, Relevance: Unassigned})
+		default:
+			unused = append(unused, UnusedFile{Name: name})
+		}
+	}
+	slices.SortFunc(unused, func(a, b UnusedFile) int { return strings.Compare(a.Name, b.Name) })
+	return gaps, slices.CompactFunc(unused, func(a, b UnusedFile) bool { return a.Name == b.Name })
 }
 
-// uses reports whether a reader rendered a file, or recorded it as an unevaluated input.
-func (s *Summary) uses(file source.Path) bool {
-	isUsed := func(at source.Path) bool { return s.entries[at.Key()] || s.referenced[at.Key()]&(read|compared) != 0 }
-	for dir := file.Dir(); file.Root().Contains(dir); dir = dir.Dir() {
-		isChartFile := loadedFromChart.MatchString(file.From(dir))
-		if isChartFile && isUsed(dir.Join("Chart.yaml")) {
+// edits returns the changed files. Without Git, it returns those of the charts that two directories have in the same place.
+func (c *Change) edits() (list []fileEdit) {
+	for _, name := range c.Files {
+		list = append(list, fileEdit{source.Open(c.Trees[0], name), source.Open(c.Trees[1], name)})
+	}
+	earlier := c.Base.chartsOnDisk()
+	for name, chart := range c.Head.chartsOnDisk() {
+		if earlier[name].IsZero() {
+			continue
+		}
+		for _, file := range filesBelow(chart) {
+			if e := (fileEdit{earlier[name].Join(file.From(chart)), file}); e.isSignificant() {
+				list = append(list, e)
+			}
+		}
+	}
+	return list
+}
+
+// chartsOnDisk returns the chart directories by their paths from the directory that the user named.
+func (s *Summary) chartsOnDisk() map[string]source.Path {
+	charts := map[string]source.Path{}
+	for _, done := range s.releaseSteps {
+		for _, in := range done.installations {
+			if in.isRendered && done.Tree == nil && in.location.IsDir() {
+				charts[in.location.From(done.entry.top)] = in.location
+			}
+		}
+	}
+	return charts
+}
+
+func (c *Change) isUnassigned(e fileEdit) bool {
+	isListed := c.Base.entries[e.before.Key()] || c.Head.entries[e.after.Key()]
+	return !isListed && (hasMeshResources(e.before) || hasMeshResources(e.after)) && e.isSignificant()
+}
+
+// isInput reports whether a reader rendered a file, or recorded it as an unevaluated input.
+func (s *Summary) isInput(file source.Path) bool {
+	return s.referenced[file.Key()]&(read|compared) != 0
+}
+
+// analyzes adds plain manifests and the files of charts to isInput.
+func (s *Summary) analyzes(file source.Path) bool {
+	for dir := file.Dir(); file.Root().Contains(dir) && dir != dir.Dir(); dir = dir.Dir() {
+		chart := dir.Join("Chart.yaml")
+		if loadedFromChart.MatchString(file.From(dir)) && (s.entries[chart.Key()] || s.isInput(chart)) {
 			return true
 		}
 	}
-	return isUsed(file)
+	if s.isInput(file) || !s.entries[file.Key()] {
+		return s.isInput(file)
+	}
+	text, err := file.Read()
+	return err != nil || bytes.Contains(text, []byte("apiVersion")) // loading reports the error
 }
 
 var loadedFromChart = regexp.MustCompile(`^(templates/|charts/|crds/|files/|values\.yaml$)`)
 
-// hasMeshResources also accepts the patches of a kustomization, and the values of a chart with routes or policies.
+// hasMeshResources also accepts the patches of a kustomization, and Helm values unless their chart has no mesh resources.
 func hasMeshResources(file source.Path) bool {
 	name := file.Base()
 	isGenerator := isTemplateName(name) || slices.Contains(programExtensions, path.Ext(name)) || terraform.IsSource(name)
@@ -90,6 +151,8 @@ func hasMeshResources(file source.Path) bool {
 		return false
 	case helm.IsChart(file.Dir()):
 		return strings.Contains(name, "values") && len(templatesMatching(file.Dir(), declaresServiceOrTraffic)) > 0
+	case strings.Contains(name, "values") || file.Dir().Base() == "values":
+		return true
 	}
 	return !kustomize.File(file.Dir()).IsZero() || slices.ContainsFunc(source.Split(name, text), isMeshDocument)
 }

@@ -31,6 +31,8 @@ type installation struct {
 	patches     string // see release.Release.Patches
 	err         error
 
+	isRendered      bool // without errors
+	valuesFiles     []source.Path
 	hasSecretValues bool
 	declared        result.Source
 	packaged        *packagedChart // set if Flux builds the chart from Git
@@ -49,6 +51,7 @@ func (in *installation) check(err error) {
 func (s *step) mergeValuesFile(in *installation, file source.Path, optional bool) {
 	if !optional || !file.IsMissing() {
 		s.use(file)
+		in.valuesFiles = append(in.valuesFiles, file)
 		var own helm.Values
 		in.check(own.MergeFile(file))
 		s.mergeValues(in, &own, false)
@@ -135,8 +138,12 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 	s.dependsOnHidden(in, docs)
 	s.reportSecretNumbers(ctx, in, &r, docs)
 	failure, isTemplateError := errors.AsType[*helm.TemplateError](err)
-	for i := range docs {
-		docs[i].Guessed, s.usedTemplates = in.guessed || isTemplateError, append(s.usedTemplates, docs[i].Source.File)
+	if s.templateOutput == nil {
+		s.templateOutput = map[string][][]byte{}
+	}
+	for i, doc := range docs {
+		docs[i].Guessed = in.guessed || isTemplateError
+		s.templateOutput[doc.Source.File] = append(s.templateOutput[doc.Source.File], doc.Text)
 	}
 	switch {
 	case isTemplateError && failure.Assumed && !s.renderedInBase(&r):
@@ -147,7 +154,6 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 	case err != nil && (in.guessed || len(missing) > 0) && !s.renderedInBase(&r):
 		if isTemplateError {
 			describeSkipped(&r, failure, in.otherInputs)
-			s.usedTemplates = append(s.usedTemplates, failure.Invalid...)
 			s.warnOfInvalidTemplates(failure.Invalid)
 			if r.Partial = len(docs) > 0 && len(missing) == 0; r.Partial {
 				s.recordChart(&r, in, docs, append([]string{}, failure.Skipped...))
@@ -162,8 +168,9 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 		s.omit(r, result.Unread, fmt.Sprintf("cannot render chart %s: %v", in.location, err))
 	default:
 		r.Rendered = true
+		in.isRendered = true
 		if in.guessed && !in.optional {
-			s.noteDisabledTemplates(in, &r, docs)
+			s.noteEmptyRelease(in, &r, docs)
 		}
 		s.releases = append(s.releases, r)
 		s.recordChart(&r, in, docs, nil)

@@ -170,6 +170,7 @@ func (s *step) helmfile(ctx context.Context, file source.Path, options helmfile.
 		s.omitGenerated(fmt.Sprintf("the helmfile cannot be evaluated without running its commands: %v%s.",
 			err, blameUnknowns(selected.Unknowns)), inputs, selected.Unknowns)
 	} else if err != nil {
+		s.recordUnreadFiles(file)
 		s.fail(fmt.Errorf("cannot evaluate the helmfile for environment %s: %w%s", choice.selected, err, blameUnknowns(selected.Unknowns)))
 	} else if s.Base != nil && !s.Base.helmfiles[choice.key].root.IsZero() {
 		s.attributeHelmfile(s.Base.helmfiles[choice.key].root, choice.root, selected.Files)

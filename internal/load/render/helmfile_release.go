@@ -128,6 +128,7 @@ func (s *step) helmfileInstallation(r *helmfile.Release, alias string) *installa
 	for _, layer := range r.Values {
 		file := helm.ValuesFile{Source: s.controller.Source, Digest: source.Digest(layer.Values)}
 		if layer.File != "" {
+			in.valuesFiles = append(in.valuesFiles, s.entry.path.Root().Join(layer.File))
 			file.Source, file.Text = result.Source{File: s.entry.path.Root().Join(layer.File).String()}, []byte(layer.Text)
 		}
 		s.mergeValues(in, &helm.Values{Merged: layer.Values, Files: []helm.ValuesFile{file}}, false)

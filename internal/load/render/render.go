@@ -174,6 +174,9 @@ type Summary struct {
 	values         map[string]map[string]any        // of each release, by step.chartKey
 	outputs        map[result.Ref][]source.Document // by step.key
 
+	releaseSteps   []*step             // those with a Helm release or an unreadable helmfile
+	templateOutput map[string][][]byte // of all steps
+
 	helmfiles       map[string]helmfileChoice // by source.Path.Key
 	chartNamespaces map[string]string         // of unreferenced charts, by entry.key
 	referrers       map[string]*referrer      // of plain files, by entry.key
@@ -294,6 +297,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 	summary.builds = map[string]*builtKustomization{}
 	r.useDeclaredHosts()
 	recordBuildInputs(steps)
+	summary.recordReleases(steps)
 	summary.deployed = r.deployedIDs(steps)
 	seen := map[string]bool{}
 	isNew := func(values ...any) bool {
@@ -308,6 +312,9 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		}
 		summary.downloaded[s.key()] = s.downloaded
 		s.dependsOnVariables()
+		for _, in := range s.installations {
+			s.dependsOnTemplates(in)
+		}
 		s.recordUnevaluated()
 		if s.valuesFiles != nil {
 			summary.unusedValues[s.entry.name] = s
@@ -346,11 +353,6 @@ func (r *run) collect(roots []*entry, steps []*step) {
 			}
 		}
 		summary.Deprecations = append(summary.Deprecations, s.deprecations...)
-	}
-	for i, part := range summary.Unanalyzed {
-		if part.template != "" && !slices.ContainsFunc(steps, func(s *step) bool { return slices.Contains(s.usedTemplates, part.template) }) {
-			summary.Unanalyzed[i].Digest = source.Digest(part.Digest, part.templateDigest)
-		}
 	}
 	if len(summary.Unset) > 0 {
 		out.Gaps = append(out.Gaps, placeholderGap(summary.Unset))

@@ -87,9 +87,6 @@ func (s *step) standaloneChart(ctx context.Context) {
 	for i := 0; isGuess && i < len(s.releases); i++ {
 		s.releases[i].Namespace = "" // what was not rendered could be in any namespace
 	}
-	if !isTrial {
-		s.dependsOnTemplates(docs)
-	}
 	if !isTrial && len(s.Values) == 0 {
 		s.dependsOnDisabledRoutes(e.path)
 	}

@@ -40,10 +40,11 @@ type step struct {
 	builds          []*builtKustomization
 	edits, removed  []Edit // see Summary
 	charts          []*renderedChart
-	unevaluated     []Unanalyzed      // see dependsOn
-	usedTemplates   []string          // the files that produced a resource, or an error with any values
-	valuesFiles     fileDigests       // that are not applied to the chart; nil if none were looked for
-	valuesTexts     map[string][]byte // by file name
+	unevaluated     []Unanalyzed        // see dependsOn
+	templateOutput  map[string][][]byte // the resources of each template, by file name
+	unreadFiles     map[string]bool     // by source.Path.Key; see recordUnreadFiles
+	valuesFiles     fileDigests         // that are not applied to the chart; nil if none were looked for
+	valuesTexts     map[string][]byte   // by file name
 	helmfiles       []helmfileChoice
 	helmfileEdits   []editedLine // of the helmfiles and their environment values
 	installations   []*installation

@@ -2,7 +2,6 @@ package render
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -60,25 +59,17 @@ func meshResources(docs []source.Document) (n int) {
 	return n
 }
 
-// noteDisabledTemplates records what a release might deploy with its missing values, although it renders nothing without them.
-func (s *step) noteDisabledTemplates(in *installation, r *release.Release, docs []source.Document) {
+// noteEmptyRelease records what a release might deploy with its missing values, although it renders nothing without them.
+func (s *step) noteEmptyRelease(in *installation, r *release.Release, docs []source.Document) {
 	name, isEmptyArchive := r.Name, in.location.IsFile() && len(docs) == 0
 	r.MayDeployMore = !slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.Kind == "Service" }) &&
 		(isEmptyArchive || len(templatesMatching(in.location, definesBackend)) > 0)
-	disabled := silentTemplates(in.location, docs)
-	part := Unanalyzed{
-		Object: s.object, Subject: "A template of release " + name, Digest: source.Digest(name, in.Namespace), OnlyExisting: true,
-		Reason: "It renders nothing without the values that are missing from the input. Add the ConfigMap or Secret with those values.",
-	}
-	for _, file := range slices.Sorted(maps.Keys(disabled)) {
-		own := part
-		own.template, own.templateDigest = file, disabled[file]
-		s.unanalyzed = append(s.unanalyzed, own)
-	}
-	if !slices.ContainsFunc(docs, func(doc source.Document) bool { return s.Analyzed(doc.Group, doc.Kind) }) &&
-		(len(disabled) > 0 || r.MayDeployMore) {
+	rendersNothing := !slices.ContainsFunc(docs, func(doc source.Document) bool { return s.Analyzed(doc.Group, doc.Kind) })
+	if rendersNothing && (r.MayDeployMore || len(templatesMatching(in.location, mentionsTrafficAPI)) > 0) {
 		values, _ := in.Values.Resolve() // the release was rendered with them
-		part.Subject, part.Digest = "Release "+name, source.Digest(name, in.Namespace, effect.SignificantValues(values, false))
-		s.unanalyzed = append(s.unanalyzed, part)
+		s.unanalyzed = append(s.unanalyzed, Unanalyzed{
+			Object: s.object, Subject: "Release " + name, OnlyExisting: true, Reason: needsMissingValues,
+			Digest: source.Digest(name, in.Namespace, effect.SignificantValues(values, false)),
+		})
 	}
 }

@@ -23,8 +23,8 @@ type Comparison struct {
 	// Trial is zero in the first comparison. Loading both sides sets Trials to those that apply to the input.
 	Trial  Trial
 	Trials []Trial
-	// Outside is set by loading two Git revisions. It lists the changed files with mesh resources that the input omits. See Account.
-	Outside []string
+	// Unused is set by loading two revisions. See Account.
+	Unused []UnusedFile
 	// Replacements is set by loading two revisions. See Change.Replacements.
 	Replacements []effect.Replacement
 }

@@ -38,8 +38,7 @@ type Unanalyzed struct {
 
 	warning      string // see warnIfNew
 	awaitsTrials bool   // a trial WithValues can show the effect of an edit
-	// An edit of a disabled template counts only if no other release shows its effect.
-	template, templateDigest string
+	template     string // the file that the part covers, if Object is its release
 
 	code result.GapCode
 	// legacyDigest is the Digest of earlier releases, and covers has the files that a part of Summary.Legacy includes.

@@ -259,5 +259,8 @@ func (p *Plan) Unlisted(found Parts) []Part {
 	return p.unselected(found)
 }
 
+// SelectsEnvironment reports whether the command line names the only environment to check.
+func (p *Plan) SelectsEnvironment() bool { return p.request.Environment != "" }
+
 // CoversRepository reports whether the settings, and not the command line, select what is checked.
 func (p *Plan) CoversRepository() bool { return !p.request.NoFile && !p.request.NamesInput }

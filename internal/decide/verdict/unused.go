@@ -1,0 +1,96 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+)
+
+// maxUnassigned is the number of files that the warning names.
+const maxUnassigned = 10
+
+// reportUnused reports each changed file that no environment analyzed, in the environment to which it is most relevant.
+// An unchanged environment reads no changed file, so only the analyzed ones count.
+func (r runner) reportUnused(checks []*Check) {
+	if slices.ContainsFunc(checks, func(c *Check) bool { return c.state == unread || c.state == invalid }) {
+		return // their files are unknown
+	}
+	checks = slices.DeleteFunc(slices.Clone(checks), func(c *Check) bool { return c.state != checked })
+	unusedBy := map[string]int{}
+	highest := map[string]render.Relevance{}
+	for _, c := range checks {
+		for _, file := range c.unused {
+			unusedBy[file.Name]++
+			highest[file.Name] = max(highest[file.Name], file.Relevance)
+		}
+	}
+	for _, c := range checks {
+		var unassigned []string
+		var gaps []result.Gap
+		for _, file := range c.unused {
+			if unusedBy[file.Name] < len(checks) || file.Relevance < highest[file.Name] {
+				continue
+			}
+			delete(unusedBy, file.Name)
+			switch {
+			case file.Relevance == render.MayBeDeployed && !r.plan.SelectsEnvironment(): // otherwise, another environment might render it
+				gaps = append(gaps, file.Gap)
+			case file.Relevance >= render.NotRendered:
+				c.Report.Warnings = append(c.Report.Warnings, result.Warning{Source: file.Gap.Object.Source, Text: file.Gap.Text})
+			case file.Relevance == render.Unassigned && r.plan.CoversRepository():
+				unassigned = append(unassigned, file.Name)
+			}
+		}
+		c.warnOfUnassigned(unassigned)
+		c.addGaps(gaps)
+	}
+}
+
+func (c *Check) warnOfUnassigned(files []string) {
+	if len(files) == 0 {
+		return
+	}
+	c.Report.Warnings = slices.Insert(c.Report.Warnings, 0, result.Warning{
+		Text: "Changed, but in no environment that was checked: " + someFiles(files) + ". Add deployed files to an environment in " +
+			settings.FileName + ".",
+	})
+}
+
+func someFiles(files []string) string {
+	names := strings.Join(files[:min(len(files), maxUnassigned)], ", ")
+	if len(files) > maxUnassigned {
+		names += fmt.Sprintf(" and %d more", len(files)-maxUnassigned)
+	}
+	return names
+}
+
+// addGaps adds blocking gaps to a finished check. They can be accepted like any other.
+func (c *Check) addGaps(gaps []result.Gap) {
+	if len(gaps) == 0 {
+		return
+	}
+	added := &result.Diff{Gaps: gaps}
+	accept.Apply(added, c.acceptances, c.paths)
+	if c.Accepted.Reason != "" {
+		c.Accepted.Cover(added, gate.Blocks(c.conditions), c.paths)
+		accept.Apply(added, append(slices.Clip(c.acceptances), c.Accepted), c.paths)
+	}
+	d := c.Report
+	for _, gap := range gaps {
+		// The entry was reported as unused.
+		d.Warnings = slices.DeleteFunc(d.Warnings, func(w result.Warning) bool {
+			return gap.Accepted != nil && w.Source.Line > 0 && w.Source == gap.Accepted.Source
+		})
+	}
+	d.Gaps = append(d.Gaps, gaps...)
+	if d.Result == result.GatePassed {
+		d.Gates = nil
+		gate.Diff(d, c.conditions)
+	}
+}

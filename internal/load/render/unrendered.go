@@ -1,0 +1,225 @@
+package render
+
+import (
+	"bytes"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// UnusedFile is a changed file whose edit affected none of an environment's output.
+type UnusedFile struct {
+	Name      string
+	Relevance Relevance
+	// Gap has the reason and the next step, from NotRendered on.
+	Gap result.Gap
+}
+
+// Relevance decides how an unused file is reported, unless another environment analyzes it.
+type Relevance int
+
+// The relevances, in increasing order.
+const (
+	Irrelevant    Relevance = iota
+	Unassigned              // it has mesh resources, but belongs to nothing in the input
+	NotRendered             // it belongs to a chart or release whose deployed values are known
+	MayBeDeployed           // the real deployment might use it
+	deployed                // to this environment, so other environments do not matter
+)
+
+// fileEdit is a file before and after a change. One of the two can be missing.
+type fileEdit struct{ before, after source.Path }
+
+func (e fileEdit) isSignificant() bool { return significantFile(e.before) != significantFile(e.after) }
+
+// unused describes the edit. The reason continues a sentence after "because", and the advice is complete sentences.
+func (e fileEdit) unused(relevance Relevance, reason, advice string) UnusedFile {
+	name := e.after.String()
+	gap := effect.Unknown("not-rendered", fileRef(name), "The edit was not analyzed, because %s. %s",
+		effect.Wording(reason), effect.Wording(advice))
+	return UnusedFile{name, relevance, effect.Bind(gap, significantFile(e.after))}
+}
+
+// unrendered checks whether an edit belongs to a chart, release or helmfile that did not use it. Otherwise, the result is Irrelevant.
+func (c *Change) unrendered(e fileEdit) (worst UnusedFile) {
+	if c.Base.isInput(e.before) || c.Head.isInput(e.after) {
+		return worst
+	}
+	keep := func(found UnusedFile) {
+		if found.Relevance > worst.Relevance {
+			worst = found
+		}
+	}
+	for _, s := range c.Head.releaseSteps {
+		if s.unreadFiles[e.after.Key()] && !c.Head.analyzes(e.after) && !s.excludes(e.after) {
+			keep(e.unused(deployed, "helmfile "+s.object.Name+" refers to this file, but cannot be evaluated",
+				"Correct the helmfile, or use --render COMMAND."))
+		}
+		for _, in := range s.installations {
+			switch {
+			case len(s.valuesFiles) > 0: // the trials show the effect
+			case in.hasTemplate(e.after) && c.missesOutput(e) && !s.excludes(e.after):
+				keep(s.unusedTemplate(in, e))
+			case in.mayHaveValues(e.after) && !s.excludes(e.after):
+				keep(s.unusedValuesFile(in, e))
+			}
+		}
+	}
+	if worst.Relevance == Irrelevant || !e.isSignificant() {
+		return UnusedFile{}
+	}
+	return worst
+}
+
+// excludes reports whether --exclude matches a file or one of its directories.
+func (s *step) excludes(at source.Path) bool {
+	for ; at != at.Root() && at != at.Dir(); at = at.Dir() {
+		if s.excluded(s.entry.top, at) {
+			return true
+		}
+	}
+	return false
+}
+
+func (in *installation) hasTemplate(file source.Path) bool {
+	contains := func(chart source.Path) bool { return chart.Join("templates").Contains(file) }
+	return in.isRendered && slices.ContainsFunc(slices.Collect(maps.Values(in.Chart.Dirs)), contains)
+}
+
+var declaresKind = regexp.MustCompile(`(?m)^\s*kind:`)
+
+// missesOutput reports whether an edit is in a template that no release renders, or in such a branch of a route or policy.
+func (c *Change) missesOutput(e fileEdit) bool {
+	before, _ := e.before.Read() // one revision can lack the file
+	after, _ := e.after.Read()
+	both := slices.Concat(before, after)
+	output := c.Head.templateOutput[e.after.String()]
+	isSame := slices.EqualFunc(c.Base.templateOutput[e.before.String()], output, bytes.Equal)
+	if !isSame || strings.HasPrefix(e.after.Base(), "_") || e.after.Dir().Base() == "tests" {
+		return false
+	}
+	if len(output) == 0 {
+		return mayDeployRoutes.Match(both) || definesBackend.Match(both) || !declaresKind.Match(both)
+	}
+	// A refactoring has the same output too, but that output contains the edited lines.
+	rendered := string(bytes.Join(output, nil))
+	return mentionsTrafficAPI.Match(both) && !slices.Equal(linesNotIn(rendered, before), linesNotIn(rendered, after))
+}
+
+// linesNotIn returns the literal lines of a template that its output lacks.
+func linesNotIn(output string, template []byte) (lines []string) {
+	for line := range strings.Lines(withoutComments(templateAction.ReplaceAllString(string(template), "{{}}"))) {
+		line = strings.TrimSpace(line)
+		if line != "---" && !strings.Contains(line, "{{") && !strings.Contains(output, line) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+var templateAction = regexp.MustCompile(`(?s)\{\{.*?\}\}`)
+
+func (s *step) unusedTemplate(in *installation, e fileEdit) UnusedFile {
+	relevance := NotRendered
+	before, _ := e.before.Read() // a new template is not deployed yet
+	if meshAPI.Match(before) && (s.lacksDeployedValues(in) || readsCluster.Match(before)) {
+		relevance = MayBeDeployed
+	}
+	return e.unused(relevance, "the values of release "+in.Name+" turn off this part of the chart",
+		"If it is deployed, add the values that enable it to "+s.valuesSetting()+", or use --render COMMAND.")
+}
+
+// sampleValues matches the paths of values for tests and examples.
+var sampleValues = regexp.MustCompile(`(^|/)(ci|tests|examples?|samples?)/[^/]*$|\b(example|sample|lint)\b[^/]*$`)
+
+// lacksDeployedValues is true if values are missing, or if the user supplied none but those for tests.
+func (s *step) lacksDeployedValues(in *installation) bool {
+	if s.controller.Kind != "" || s.entry.kind == kustomizationEntry {
+		return in.lacksValues
+	}
+	isReal := func(file source.Path) bool { return !sampleValues.MatchString(file.String()) }
+	return len(in.Values.Merged) == 0 || len(in.valuesFiles) > 0 && !slices.ContainsFunc(in.valuesFiles, isReal)
+}
+
+// valuesSetting names the place that specifies a release's values.
+func (s *step) valuesSetting() string {
+	switch {
+	case s.controller.Kind == "" && s.entry.kind == chartEntry:
+		return "--values"
+	case s.controller.Kind == "" && s.entry.kind == releaseEntry:
+		return `"releases" in .mesh-audit.yaml`
+	}
+	return "a release in the input"
+}
+
+// directories returns those of a local chart and of the values files in use.
+func (in *installation) directories() (dirs []source.Path) {
+	if in.Chart != nil {
+		dirs = slices.Collect(maps.Values(in.Chart.Dirs))
+	}
+	for _, file := range in.valuesFiles {
+		dirs = append(dirs, file.Dir())
+	}
+	return dirs
+}
+
+func (in *installation) mayHaveValues(file source.Path) bool {
+	name := file.Base()
+	isBeside := slices.ContainsFunc(in.directories(), func(dir source.Path) bool { return dir.Key() == file.Dir().Key() })
+	if !isBeside || !isManifestName(name) || name[0] == '.' || name == "values.schema.json" {
+		return false
+	}
+	return name != "values.yaml" || !helm.IsChart(file.Dir())
+}
+
+// unusedValuesFile recognizes a release's values by their keys, because a directory can have the values of many charts.
+func (s *step) unusedValuesFile(in *installation, e fileEdit) UnusedFile {
+	var edited, known helm.Values
+	existed := edited.MergeFile(e.before) == nil
+	exists := edited.MergeFile(e.after) == nil
+	if !in.location.IsZero() {
+		_ = known.MergeFile(in.location.Join("values.yaml")) // a chart does not need defaults
+	}
+	known.Merge(in.Values.Merged)
+	foreign := effect.Unmatched(slices.Collect(maps.Keys(edited.Merged)), slices.Collect(maps.Keys(known.Merged)), strings.Clone)
+	if edited.Merged["apiVersion"] != nil || len(foreign) == len(edited.Merged) {
+		return UnusedFile{}
+	}
+	// Flux, Argo CD and helmfile name every file that they deploy. A list in the settings can be incomplete.
+	isListed := s.controller.Kind == "" && s.entry.kind == releaseEntry
+	isAlternative := existed && exists && 2*len(foreign) < len(edited.Merged) && !sampleValues.MatchString(e.after.String())
+	relevance := NotRendered
+	if isListed && isAlternative {
+		relevance = MayBeDeployed
+	}
+	return e.unused(relevance, "no release in the input uses this values file",
+		"If it is deployed, add it to "+s.valuesSetting()+". Otherwise, skip it with --exclude.")
+}
+
+// recordUnreadFiles lists the configuration that a helmfile mentions, if the helmfile cannot be evaluated.
+func (s *step) recordUnreadFiles(helmfile source.Path) {
+	if s.unreadFiles == nil {
+		s.unreadFiles = map[string]bool{}
+	}
+	for _, file := range withMentionedFiles([]source.Path{helmfile}) {
+		s.unreadFiles[file.Key()] = (isManifestName(file.Base()) || isTemplateName(file.Base())) && !isTestPath(file)
+	}
+}
+
+func (s *Summary) recordReleases(steps []*step) {
+	s.templateOutput = map[string][][]byte{}
+	for _, done := range steps {
+		for name, docs := range done.templateOutput {
+			s.templateOutput[name] = append(s.templateOutput[name], docs...)
+		}
+		if len(done.installations)+len(done.unreadFiles) > 0 {
+			s.releaseSteps = append(s.releaseSteps, done)
+		}
+	}
+}
