@@ -186,7 +186,7 @@ runs:
 
     - id: restore
       if: inputs.cache == 'true' && inputs.allow-network
-      uses: actions/cache/restore@v5
+      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
         path: ${{ runner.temp }}/mesh-audit/cache/charts
         key: mesh-audit-charts-${{ github.job }}
@@ -297,7 +297,7 @@ runs:
 
     - id: save
       if: inputs.cache == 'true' && steps.diff.outputs.cache-key
-      uses: actions/cache/save@v5
+      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
         path: ${{ runner.temp }}/mesh-audit/cache/charts
         key: ${{ steps.diff.outputs.cache-key }}
@@ -305,7 +305,7 @@ runs:
     - id: upload
       if: inputs.artifact == 'true' && steps.diff.outputs.upload
       continue-on-error: true # a full storage quota must not block a merge
-      uses: actions/upload-artifact@v7
+      uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
       with:
         path: ${{ steps.diff.outputs.html }}
         archive: false

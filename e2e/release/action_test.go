@@ -65,7 +65,11 @@ func action(ts *testscript.TestScript, neg bool, args []string) {
 // use imitates GitHub's own actions. Cache entries are directories in $WORK/actions-cache.
 func (r *actionRunner) use(step actionStep) {
 	entries, path := filepath.Join(r.ts.Getenv("WORK"), "actions-cache"), r.expand(step.With["path"])
-	switch name, _, _ := strings.Cut(step.Uses, "@"); name {
+	name, ref, _ := strings.Cut(step.Uses, "@")
+	if len(ref) != 40 { // an organization's policy of pinned actions also applies inside a composite action
+		r.ts.Fatalf("step %s does not pin %s to a commit", step.ID, name)
+	}
+	switch name {
 	case "actions/upload-artifact":
 		r.ts.Check(r.ts.Exec("cp", path, r.ts.Getenv("WORK")+"/served/"))
 		r.values["steps."+step.ID+".outputs.artifact-url"] = r.ts.Getenv("FORGE") + "/" + filepath.Base(path)
