@@ -54,7 +54,7 @@ func publicCommand(cmd *cobra.Command) string {
 			case flag.Name == "var":
 				words = append(words, name, shell.Quote(key+"=VALUE"))
 			case flag.NoOptDefVal == "":
-				words = append(words, name, shell.Quote(value))
+				words = append(words, name, shell.QuoteInline(value))
 			case flag.NoOptDefVal == value:
 				words = append(words, name)
 			default:

@@ -75,6 +75,45 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 	return unused
 }
 
+// MissingClients explains the failures that a file would accept if it listed more clients, such as a workload that was added later.
+// Call it after Apply. fails selects the changed requests that fail the check.
+func MissingClients(d *result.Diff, files []*File, fails func(*result.CallChange) bool) (warnings []result.Warning) {
+	const maxNames = 5
+	for _, f := range files {
+		groups := d.ClientsByGroup()
+		allowed := allowedByCall(d)
+		listed := map[string][]string{}
+		widened := map[string][]*entry{}
+		for _, r := range f.Requests {
+			listed[r.Host] = append(listed[r.Host], orAny(r.From)...)
+			r.From = nil
+			widened[r.Host] = append(widened[r.Host], &entry{Request: r, acceptance: &result.Acceptance{}})
+		}
+		var missing []string
+		for i := range d.Calls {
+			c := &d.Calls[i]
+			clients := groups[c.ClientGroup].Clients
+			if c.Accepted != nil || !fails(c) || coverCall(d, c, clients, allowed[i], widened[hostOf(c)]) == nil {
+				continue
+			}
+			for _, client := range clients {
+				if !slices.ContainsFunc(listed[hostOf(c)], func(pattern string) bool { return matchesClient(pattern, client) }) {
+					missing = append(missing, client)
+				}
+			}
+		}
+		missing = slices.Compact(slices.Sorted(slices.Values(missing)))
+		if len(missing) > maxNames {
+			missing = append(missing[:maxNames], fmt.Sprintf("and %d more", len(missing)-maxNames))
+		}
+		if len(missing) > 0 {
+			warnings = append(warnings, result.Warning{Source: result.Source{File: f.Name}, Text: "This file accepts the change, " +
+				"but not for these clients: " + strings.Join(missing, ", ") + `. Review them, then add them to "from" or accept the change again.`})
+		}
+	}
+	return warnings
+}
+
 // Rejections turns the accepted Envoy rejections into warnings. Call it before lint adds its findings.
 func Rejections(d *result.Diff, files []*File) {
 	for _, f := range files {

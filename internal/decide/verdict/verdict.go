@@ -60,6 +60,7 @@ func Run(ctx context.Context, base, head *input.Mesh, o Options) (*result.Diff, 
 	if unused := accept.Apply(d, o.Accepted, o.Paths); o.Filter == "" { // otherwise, they may match for other proxies
 		d.Warnings = append(d.Warnings, unused...)
 	}
+	d.Warnings = append(d.Warnings, accept.MissingClients(d, o.Accepted, gate.Blocks(o.Conditions))...)
 	gate.Diff(d, o.Conditions)
 	o.locateEdits(ctx, d)
 	result.RenameCluster("", cmp.Or(d.Head.Mesh.LocalCluster(), d.Base.Mesh.LocalCluster()), d)

@@ -16,6 +16,14 @@ func Quote(arg string) string {
 	return "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
 }
 
+// QuoteInline is Quote for a command that a report indents and wraps. It writes line breaks and tabs in the $'...' form of POSIX.1-2024.
+func QuoteInline(arg string) string {
+	if !strings.ContainsAny(arg, "\n\r\t") {
+		return Quote(arg)
+	}
+	return "$'" + strings.NewReplacer(`\`, `\\`, "'", `\047`, "\n", `\n`, "\r", `\r`, "\t", `\t`).Replace(arg) + "'"
+}
+
 // Join quotes each argument and separates them with spaces.
 func Join(args ...string) string {
 	words := make([]string, len(args))

@@ -34,7 +34,7 @@ func (p *Printer) Prose(text string) {
 func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
 
 // shellWord matches an argument with its quoted parts, or a flag together with its value.
-var shellWord = regexp.MustCompile(`(?:-[\w-]+ \b)?(?:'[^']*'|"[^"]*"|\S)+`)
+var shellWord = regexp.MustCompile(`(?:-[\w-]+ \b)?(?:\\.|'[^']*'|"[^"]*"|\S)+`)
 
 // Shell writes commands and comments. Long commands continue after a backslash, so they can be pasted.
 func (p *Printer) Shell(script string) {
