@@ -294,7 +294,7 @@ func (c *comparison) whole(ctx context.Context) (base, head *Mesh, err error) {
 		if err := c.assumeInPair(ctx); err != nil {
 			return nil, nil, err
 		}
-		c.attributePatches()
+		c.attributePatches(ctx)
 		complete.Pair(a.files, b.files,
 			complete.Options{Overrides: c.forBase, Inject: c.inject, ControlPlane: c.primaryFor(a.files, 0)},
 			complete.Options{Overrides: c.forHead, Inject: c.inject, ControlPlane: c.primaryFor(b.files, 1)})
@@ -355,7 +355,7 @@ func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 	c.placeAsDeployed(on.Snapshot, c.baseRead.files, c.headRead.files)
 	checkOverlay(c.baseRead.files, c.baseRead.files, c.forBase.On(rest.overrides()), on.Snapshot)
 	checkOverlay(c.baseRead.files, c.headRead.files, c.forHead.On(rest.overrides()), on.Snapshot)
-	c.attributePatches()
+	c.attributePatches(ctx)
 	forHead := overlay.Options{Overrides: c.forHead.On(rest.overrides()), Before: overlay.Written(c.baseRead.files)}
 	forHead.Delete, err = c.deletions(on.Snapshot, c.headRead.files)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/revision"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
@@ -52,4 +53,13 @@ func editedLine(lines []string, kind, field string) int {
 		return 0
 	}
 	return yamltext.FieldLine(document, field)
+}
+
+// nameGeneratorEdits lists the changed files if a blocking report would otherwise name none of them.
+func nameGeneratorEdits(d *result.Diff, files []string) {
+	isLocated := func(in result.Input) bool { return slices.Contains(files, in.Ref().Source.File) }
+	if len(files) > 0 && len(d.Inputs) > 0 && gate.BlocksMerge(d) && !slices.ContainsFunc(d.Inputs, isLocated) {
+		text := "The resources below come from the --render command. Look for the cause in the changed files: " + someFiles(files) + "."
+		d.Warnings = append(d.Warnings, result.Warning{Text: text})
+	}
 }

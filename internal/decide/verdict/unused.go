@@ -12,8 +12,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
 
-// maxUnassigned is the number of files that the warning names.
-const maxUnassigned = 10
+// maxFiles is the number of files that a warning names.
+const maxFiles = 10
 
 // reportUnused reports each changed file that no environment analyzed, in the environment to which it is most relevant.
 // An unchanged environment reads no changed file, so only the analyzed ones count.
@@ -63,9 +63,9 @@ func (c *Check) warnOfUnassigned(files []string) {
 }
 
 func someFiles(files []string) string {
-	names := strings.Join(files[:min(len(files), maxUnassigned)], ", ")
-	if len(files) > maxUnassigned {
-		names += fmt.Sprintf(" and %d more", len(files)-maxUnassigned)
+	names := strings.Join(files[:min(len(files), maxFiles)], ", ")
+	if len(files) > maxFiles {
+		names += fmt.Sprintf(" and %d more", len(files)-maxFiles)
 	}
 	return names
 }

@@ -63,6 +63,7 @@ func Run(ctx context.Context, base, head *input.Mesh, o Options) (*result.Diff, 
 	d.Warnings = append(d.Warnings, accept.MissingClients(d, o.Accepted, gate.Blocks(o.Conditions))...)
 	gate.Diff(d, o.Conditions)
 	o.locateEdits(ctx, d)
+	nameGeneratorEdits(d, o.Sides.Rendering.GeneratorEdits)
 	result.RenameCluster("", cmp.Or(d.Head.Mesh.LocalCluster(), d.Base.Mesh.LocalCluster()), d)
 	return d, nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -34,6 +35,23 @@ func (r *run) addGenerated(ctx context.Context) error {
 // but a manifest that changes without any effect on the output is probably not one of them.
 func (c *Change) feedsGenerator(name string) bool {
 	return c.Head.output != nil && (!isManifestName(name) || !bytes.Equal(c.Base.output, c.Head.output))
+}
+
+var sourceComment = regexp.MustCompile(`^# Source: (\S.*)`)
+
+// GeneratedFrom returns the template of each line in the output of --render, starting with line 1. It reads the comments
+// that "helm template" writes at the start of a document. Without such a comment, the name is empty.
+func (s *Summary) GeneratedFrom() (templates []string) {
+	name := ""
+	for line := range bytes.Lines(s.output) {
+		if bytes.HasPrefix(line, []byte("---")) {
+			name = ""
+		} else if match := sourceComment.FindSubmatch(line); match != nil {
+			name = string(bytes.TrimSpace(match[1]))
+		}
+		templates = append(templates, name)
+	}
+	return templates
 }
 
 // FilesAddedTo returns the plain files with resources that another revision lacks.

@@ -25,6 +25,8 @@ type Comparison struct {
 	Trials []Trial
 	// Unused is set by loading two revisions. See Account.
 	Unused []UnusedFile
+	// GeneratorEdits is set by loading two Git revisions with --render. It lists the changed files.
+	GeneratorEdits []string
 	// Replacements is set by loading two revisions. See Change.Replacements.
 	Replacements []effect.Replacement
 }
