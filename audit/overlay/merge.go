@@ -29,13 +29,13 @@ func (l *laying) mergeForeign(o load.Object) {
 	gatewayapi.Default(o.Obj)
 	l.inheritGeneratedMetadata(m, before)
 	owned, known := l.ownedFields(before)
-	if !known {
-		return
+	if known {
+		m.SetLabels(owned.MergeMap(applied.Labels, m.GetLabels(), before.Labels))
+		m.SetAnnotations(owned.MergeMap(applied.Annotations, m.GetAnnotations(), before.Annotations))
 	}
-	m.SetLabels(owned.MergeMap(applied.Labels, m.GetLabels(), before.Labels))
-	m.SetAnnotations(owned.MergeMap(applied.Annotations, m.GetAnnotations(), before.Annotations))
+	l.inheritTrackingLabels(m, before)
 	// Without the cluster's record, an extra field of the spec more likely means that the snapshot is outdated.
-	if before.Ownership == nil || !applied.Fields(before.Ownership.Applied).HasBelow("spec") {
+	if !known || before.Ownership == nil || !applied.Fields(before.Ownership.Applied).HasBelow("spec") {
 		return
 	}
 	template, replicas := templateOf(o)
@@ -70,6 +70,28 @@ func isSynthesized(m *snapshot.Meta) bool { return m.Annotations[snapshot.Assume
 
 // jobLabels are added by the API server (Kubernetes pkg/registry/batch/job/strategy.go).
 var jobLabels = []string{batchv1.ControllerUidLabel, batchv1.JobNameLabel, "controller-uid", "job-name"}
+
+// trackingLabels are added by Helm, Flux, Argo CD and kapp on every apply, although the manifests lack them.
+var trackingLabels = []string{
+	"app.kubernetes.io/managed-by", "app.kubernetes.io/instance", "argocd.argoproj.io/instance",
+	"helm.toolkit.fluxcd.io/name", "helm.toolkit.fluxcd.io/namespace",
+	"kustomize.toolkit.fluxcd.io/name", "kustomize.toolkit.fluxcd.io/namespace",
+	"kapp.k14s.io/app", "kapp.k14s.io/association",
+}
+
+// inheritTrackingLabels keeps the deploying tool's labels, unless the manifest sets them or its earlier revision did.
+func (l *laying) inheritTrackingLabels(m metav1.Object, before *snapshot.Meta) {
+	isStored := before.Created != 0 || before.Source.File == ""
+	if !isStored || before.Kind == "Pod" || before.Kind == "WorkloadEntry" { // Services select those by the same keys
+		return
+	}
+	for _, key := range trackingLabels {
+		_, isSet := m.GetLabels()[key]
+		if !isSet && !l.revisions.fields[before.Key()].Has(applied.Labels+"."+key) {
+			m.SetLabels(withKeysOf(m.GetLabels(), before.Labels, key))
+		}
+	}
+}
 
 // inheritGeneratedMetadata keeps the labels and annotations that the API server or istiod sets on every resource of a kind.
 func (l *laying) inheritGeneratedMetadata(m metav1.Object, before *snapshot.Meta) {

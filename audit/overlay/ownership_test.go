@@ -29,6 +29,19 @@ func TestBaseRevisionDecidesWhichLabelsAreRemoved(t *testing.T) {
 	}
 }
 
+func TestTrackingLabelsSurviveAnApply(t *testing.T) {
+	const service = "{apiVersion: v1, kind: Service, metadata: {name: cart, %s}, spec: {ports: [{port: 80}]}}"
+	const label = "app.kubernetes.io/managed-by"
+	stored := fmt.Sprintf(service, "creationTimestamp: '2026-01-05T00:00:00Z', labels: {"+label+": Helm}, managedFields: "+
+		"[{manager: helm, operation: Apply, fieldsV1: {'f:metadata': {'f:labels': {'f:"+label+"': {}}}}}]")
+	for base, want := range map[string]string{"labels: {team: a}": "Helm", "labels: {" + label + ": Helm}": ""} {
+		head := applyHead(t, stored, fmt.Sprintf(service, base), fmt.Sprintf(service, "labels: {}"))
+		if got := head.Services[0].Labels[label]; got != want {
+			t.Errorf("after removing %s, the label is %q, want %q", base, got, want)
+		}
+	}
+}
+
 func TestDeletedOwnerTakesItsDependents(t *testing.T) {
 	service := func(name, metadata string) string {
 		return "---\n{apiVersion: v1, kind: Service, metadata: {name: " + name + ", " + metadata + "}, spec: {ports: [{port: 80}]}}\n"
