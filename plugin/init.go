@@ -27,7 +27,8 @@ If a generator produces your manifests, specify its command with --render. init 
 and writes it into the CI job.
 
 init downloads nothing and never replaces a file. If .mesh-audit.yaml exists, --ci writes a job for
-the environments that it defines.`
+the environments that it defines. After you fix a problem, repeat that command
+to try the check again.`
 
 type initFlags struct {
 	ci      string
@@ -97,13 +98,17 @@ func (f *initFlags) run(ctx context.Context, g *global) error {
 		}
 		return nil
 	}
+	verb := "Wrote "
+	if !slices.ContainsFunc(files, func(file setup.File) bool { return !file.IsCurrent() }) {
+		verb = "Kept "
+	}
 	if err := setup.Create(files); errors.Is(err, fs.ErrExist) {
 		return usageError("%w. Use --dry-run to print the new content", err)
 	} else if err != nil {
 		return unreadError(err)
 	}
 	for _, file := range files {
-		p.Paragraph("Wrote " + file.Name + ". " + repo.NextStep(file))
+		p.Paragraph(verb + file.Name + ". " + repo.NextStep(file))
 	}
 	p.Paragraph("To check your uncommitted changes, run:")
 	p.Indent().Code(repo.CheckCommand())
@@ -130,7 +135,7 @@ func (f *initFlags) generate(ctx context.Context, p *textui.Printer, log io.Writ
 		}
 		repo.PrintObstacles(p)
 	case existing != "" && !f.dryRun:
-		return nil, nil, usageError("%s already exists. Use --dry-run to print the new content", existing)
+		return nil, nil, usageError("%s already exists. Use --ci to try its check again, or --dry-run to print new content", existing)
 	default:
 		if f.render == "" {
 			repo, err = setup.Discover(ctx, root, f.exclude)

@@ -6,11 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // findObstacles records why the check would block every change, or would pass without seeing the routes.
@@ -22,17 +24,7 @@ func (e *Environment) findObstacles(ctx context.Context, check *trial, survey *r
 	} else {
 		e.Obstacles = check.run(ctx)
 	}
-	for _, r := range e.files.Releases {
-		if r.Gap.Kind == result.Unread && r.Repository == "" && strings.HasPrefix(r.Object.Kind, render.HelmfileKind) {
-			add(r.Object.Source.String()+" is not checked: "+r.Gap.Text+".", `Correct the helmfile, or add it to "exclude".`)
-		}
-	}
-	for _, g := range e.files.Gaps {
-		if inventory.IsNoGatewayPods(g) {
-			add("Gateway "+g.Object.Namespace+"/"+g.Object.Name+" selects none of the installed gateways, so its routes receive no traffic.",
-				"Correct its selector ("+g.Object.Source.String()+"), or add its gateway's manifests to the environment.")
-		}
-	}
+	e.Obstacles = withInputObstacles(e.Obstacles, e.files)
 	for _, problem := range survey.Unread {
 		add(strings.TrimSuffix(problem, ".")+".", "Correct the file, and run init again. If it is not deployed, run init with --exclude.")
 	}
@@ -48,6 +40,42 @@ func (e *Environment) findObstacles(ctx context.Context, check *trial, survey *r
 		add("The routes in these charts are not checked: "+some(unchecked, maxNames)+".",
 			listReleases+" If a chart is not deployed, run init with --exclude.")
 	}
+}
+
+func withInputObstacles(known []Missing, files *load.Result) []Missing {
+	return append(known, effect.Unmatched(inputObstacles(files), known, func(m Missing) string { return m.What })...)
+}
+
+// inputObstacles returns the input whose edits cannot be checked. diff tolerates it only while it is unchanged.
+func inputObstacles(files *load.Result) (out []Missing) {
+	invalid := func(at result.Source, problem string) {
+		what := at.String() + " is not checked: " + strings.TrimSuffix(problem, ".") + "."
+		out = append(out, Missing{what, `Correct the file. If it is not deployed, add it to "exclude".`})
+	}
+	for _, g := range files.Gaps {
+		if g.Kind == result.Unread {
+			invalid(g.Object.Source, g.Text)
+		} else if inventory.IsNoGatewayPods(g) {
+			out = append(out, Missing{
+				"Gateway " + g.Object.Namespace + "/" + g.Object.Name + " selects none of the installed gateways, so its routes receive no traffic.",
+				"Correct its selector (" + g.Object.Source.String() + "), or add its gateway's manifests to the environment.",
+			})
+		}
+	}
+	for _, r := range files.Releases {
+		if len(r.InvalidTemplates) > 0 {
+			invalid(r.Object.Source, r.Gap.Text)
+		}
+	}
+	for _, d := range files.Diagnostics {
+		if d.Blocking() {
+			invalid(d.Source, d.Text)
+		}
+	}
+	if len(out) > maxNames {
+		out = append(out[:maxNames], Missing{textui.Count(len(out)-maxNames, "more input is", "more inputs are") + " not checked.", showDetails})
+	}
+	return out
 }
 
 // NextStep returns the advice for a file. It recommends requiring the check only if the check is known to work.

@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/project"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // CISystems are the values of --ci.
@@ -26,6 +27,7 @@ var buildCommit string
 
 var (
 	releaseVersion = regexp.MustCompile(`^v\d+\.\d+\.\d+(-(alpha|beta|rc)[.\d]*)?$`)
+	gitLabJob      = regexp.MustCompile(`(?m)^mesh-audit:`)
 	pseudoVersion  = regexp.MustCompile(`\d{14}-([0-9a-f]{12})`)
 )
 
@@ -97,7 +99,9 @@ func (r *Repository) Jobs(system, version string) File {
 		name = ".gitlab-ci.yml"
 		requirement = "require pipelines to succeed"
 		next = "For merge request comments, set the CI/CD variable MESH_AUDIT_GITLAB_TOKEN. " + next
-		if job.Included = exists(filepath.Join(root, name)); job.Included {
+		pipeline, _ := userfile.Read(filepath.Join(root, name), userfile.Config) // a missing file has no job
+		job.Included = exists(filepath.Join(root, name)) && !gitLabJob.Match(pipeline)
+		if job.Included {
 			name = ".gitlab/mesh-audit.yml"
 			next = `Add "local: ` + name + `" to the "include" list in .gitlab-ci.yml. The job joins your merge request or branch ` +
 				"pipelines. If no other job runs before a merge, change its stage. " + next

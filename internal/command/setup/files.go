@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	yaml "go.yaml.in/yaml/v3"
@@ -15,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/project"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // File is a generated file.
@@ -43,8 +45,15 @@ func exists(name string) bool {
 	return err == nil
 }
 
-// Create writes the files. If one of them exists, it writes none and returns an error that matches fs.ErrExist.
+// IsCurrent reports whether the file already exists with the same text.
+func (f File) IsCurrent() bool {
+	text, err := userfile.Read(f.Name, userfile.Config)
+	return err == nil && strings.ReplaceAll(string(text), "\r\n", "\n") == f.Text
+}
+
+// Create writes the missing files. If one exists with other content, it writes none and returns an error that matches fs.ErrExist.
 func Create(files []File) error {
+	files = slices.DeleteFunc(slices.Clone(files), File.IsCurrent)
 	for _, f := range files {
 		if exists(f.Name) {
 			return fmt.Errorf("%s: %w", f.Name, fs.ErrExist)

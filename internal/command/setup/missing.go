@@ -87,12 +87,11 @@ func lacksInjectionLabels(files *load.Result) bool {
 
 // missingSources lists the charts and manifests that were not analyzed, grouped by their remedy.
 func missingSources(files *load.Result) (out []Missing) {
-	var charts, remotes, repositories, unreleased, others, invalid []string
+	var charts, remotes, repositories, unreleased, others []string
 	for _, r := range files.Releases {
 		switch name := cmp.Or(r.Chart, r.Name); {
 		case r.Rendered || r.ControlPlane:
-		case r.Gap.Kind == result.Unread:
-			invalid = append(invalid, r.Object.Source.String())
+		case r.Gap.Kind == result.Unread: // see inputObstacles
 		case r.Chart == "" && r.Repository == r.Name && r.Object.Kind == "Kustomization":
 			remotes = append(remotes, r.Object.Name)
 		case (r.Chart == "" || r.InGitRepository) && r.Repository != "":
@@ -110,11 +109,6 @@ func missingSources(files *load.Result) (out []Missing) {
 			unreleased = append(unreleased, g.Object.Name)
 		}
 	}
-	for _, d := range files.Diagnostics {
-		if !d.Kept {
-			invalid = append(invalid, d.Source.String())
-		}
-	}
 	add := func(names []string, one, many, remedy string) {
 		if count := len(slices.Compact(slices.Sorted(slices.Values(names)))); count > 0 {
 			out = append(out, Missing{textui.Count(count, one, many) + ": " + some(names, maxNames) + ".", remedy})
@@ -127,6 +121,5 @@ func missingSources(files *load.Result) (out []Missing) {
 	add(unreleased, "chart has no release with its namespace and values", "charts have no release with their namespace and values",
 		listReleases)
 	add(others, "release or GitOps resource is only partly analyzed", "releases or GitOps resources are only partly analyzed", showDetails)
-	add(invalid, "input is invalid", "inputs are invalid", showDetails)
 	return out
 }

@@ -32,10 +32,20 @@ type trial struct {
 	// Each check records the following fields.
 	breakable        []string // as values of --delete
 	files, generated []string
+	loaded           []*load.Result
 }
 
-// run returns why the check must not be required yet: it fails without a change, or it does not fail for a break.
+// run returns why the check must not be required yet.
 func (t *trial) run(ctx context.Context) []Missing {
+	obstacles := t.tryVerdicts(ctx)
+	for _, files := range t.loaded {
+		obstacles = withInputObstacles(obstacles, files)
+	}
+	return obstacles
+}
+
+// tryVerdicts returns an obstacle if the check fails without a change, or does not fail for a break.
+func (t *trial) tryVerdicts(ctx context.Context) []Missing {
 	d, err := t.check(ctx, input.Sides{Base: "git:HEAD", Head: "git:HEAD"})
 	if err != nil { // the files are not committed yet
 		d, err = t.check(ctx, input.Sides{})
@@ -92,7 +102,9 @@ func (t *trial) check(ctx context.Context, sides input.Sides) (*result.Diff, err
 	sides.Rendering.Preview = sides.Base == ""
 	sides.Istiod.KeySetBytes = settings.DefaultKeySetBytes
 	t.files, t.generated = nil, nil
+	t.loaded = nil
 	sides.Loaded = func(read *load.Result) {
+		t.loaded = append(t.loaded, read)
 		if summary := read.Rendering; summary != nil {
 			t.files = append(t.files, summary.FilesAddedTo(&render.Summary{})...)
 			t.generated = append(t.generated, summary.Generated...)
@@ -112,6 +124,7 @@ func (t *trial) check(ctx context.Context, sides input.Sides) (*result.Diff, err
 	outcome, err := verdict.RunAll(ctx, plan, verdict.PlanOptions{
 		Around: func(head *input.Mesh, o verdict.Options, analyze verdict.Analysis) (*result.Diff, error) {
 			t.breakable = breakable(head.Snapshot)
+			t.loaded = append(t.loaded, &load.Result{Gaps: head.Snapshot.Gaps}) // some gaps are found after loading
 			return analyze(o)
 		},
 	})

@@ -144,7 +144,7 @@ var (
 	testDirectories   = []string{"tests", "testdata", "e2e", "fixtures", "archive", "archived", "deprecated", "node_modules", "vendor"}
 	sampleDirectories = []string{"example", "examples", "sample", "samples", "docs", "patches"}
 	// optionalDirectories are deployed only if Flux or Argo CD resources say so.
-	optionalDirectories = []string{"experimental", "contrib"}
+	optionalDirectories = []string{"experimental", "experiments", "contrib"}
 )
 
 func isBelowAny(at source.Path, names []string) bool {

@@ -224,8 +224,44 @@ func groupAround(first *part, ranked []*part) *group {
 	}
 	extend(func(p *part) bool { return p.hasName(own...) && !g.passedOver(p) })
 	g.ownWeight = g.weight
-	extend(func(p *part) bool { return !p.isSample() && (!g.passedOver(p) || g.lacksFoundationOf(p)) })
+	// Flux deploys only what a cluster's Kustomizations refer to. Istio itself is often installed by hand.
+	isFluxCluster := first.hasFluxKustomization() && (len(first.rivals) > 0 || first.selfManaged)
+	extend(func(p *part) bool {
+		isShared := !g.passedOver(p) && (!isFluxCluster || p.hasFluxKustomization())
+		return !p.isSample() && (isShared || g.lacksFoundationOf(p))
+	})
 	return g
+}
+
+func (p *part) hasFluxKustomization() bool {
+	return slices.ContainsFunc(p.controllers, func(d source.Document) bool { return d.Kind == "Kustomization" })
+}
+
+// separateOverlays makes rivals of the overlays for different environments, even if they leave their shared base unchanged.
+func (inv *inventory) separateOverlays() {
+	overlays := slices.DeleteFunc(slices.Clone(inv.parts), func(p *part) bool { return p.kind != kustomizationEntry || p.isSample() })
+	for i, a := range overlays {
+		for _, b := range overlays[:i] {
+			if !slices.Contains(a.rivals, b) && areAlternatives(a, b) {
+				a.rivals = append(a.rivals, b)
+				b.rivals = append(b.rivals, a)
+			}
+		}
+	}
+}
+
+func areAlternatives(a, b *part) bool {
+	differ := slices.ContainsFunc(commonEnvironments, func(name string) bool { return a.hasName(name) != b.hasName(name) })
+	areAlike := a.path.Dir() == b.path.Dir() || a.hasName(commonEnvironments...) && b.hasName(commonEnvironments...)
+	if !differ || !areAlike {
+		return false
+	}
+	for id, weight := range a.weights {
+		if weight > 0 && id.Kind != "Namespace" && b.defines(id) {
+			return true
+		}
+	}
+	return false
 }
 
 // namesOf returns the words that distinguish a part's path from those of its rivals, such as "prod" and "staging".
@@ -285,7 +321,8 @@ func markMinor(groups []*group) {
 		return cmp.Or(falseFirst(b.parts[0].isSample(), a.parts[0].isSample()), a.ownWeight-b.ownWeight)
 	})
 	for _, g := range groups {
-		isPeer := isConventional(g.name) && isConventional(main.name) || 2*g.ownWeight >= main.ownWeight
+		isAlternative := isConventional(main.name) || g.parts[0].kind == kustomizationEntry && areAlternatives(g.parts[0], main.parts[0])
+		isPeer := isConventional(g.name) && isAlternative || 2*g.ownWeight >= main.ownWeight
 		g.isMinor = g != main && g.cluster.IsZero() && (!isPeer || g.parts[0].isSample() && !main.parts[0].isSample())
 	}
 }

@@ -47,6 +47,7 @@ func FindEnvironments(ctx context.Context, o Options) (*Survey, error) {
 
 func (r *run) fillSurvey(roots []*entry, steps []*step) {
 	inv, out := r.newInventory(roots, steps), r.survey
+	inv.separateOverlays()
 	var groups []*group
 	for _, g := range inv.groups() {
 		if !g.isMinor && !slices.ContainsFunc(groups, g.hasSameParts) {
@@ -78,7 +79,8 @@ func (r *run) fillSurvey(roots []*entry, steps []*step) {
 			out.RouteCharts = append(out.RouteCharts, p.name)
 		}
 		isCovered := func(g *group) bool {
-			return g.has(p) || !p.failed && g.covers(p) && !slices.ContainsFunc(p.rivals, g.has)
+			isCopy := !p.failed && g.covers(p) && !slices.ContainsFunc(p.rivals, g.has)
+			return g.has(p) || isCopy && p.kind != kustomizationEntry // a later patch of an overlay would not be checked
 		}
 		if (p.weight > 0 || p.failed) && !slices.ContainsFunc(groups, isCovered) {
 			unassigned = append(unassigned, p.entry)
