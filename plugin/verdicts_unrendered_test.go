@@ -1,7 +1,6 @@
 package plugin_test
 
 import (
-	"os"
 	"strings"
 	"testing"
 )

@@ -71,6 +71,8 @@ type Behaviours struct {
 	ClusterBufferLimit    bool // SIZE-15: connectionSettings.clusterPerConnectionBufferLimitBytes is obeyed
 	ConnectionSettings    bool // SIZE-15: ProxyConfig.connectionSettings is obeyed
 
+	AuthzMethodsIgnoreCase bool // SIZE-18: the part of AuthzIgnoresCase that concerns methods
+
 	WasmFailurePolicy    bool // SIZE-27: a WasmPlugin's failStrategy is a failure policy, for proxies of 1.25 on; before, the flag fail_open
 	WasmFailurePolicyAll bool // SIZE-27: … for all proxies
 
@@ -98,7 +100,7 @@ type behaviour struct {
 	set   func(*Behaviours)
 }
 
-// behaviours is the one table of version differences.
+// behaviours is the one table of version differences. Backports come from the announcements of Istio's patch releases.
 var behaviours = []behaviour{
 	{"VIS-1", []Version{{1, 30, 3, ""}, {1, 31, 0, ""}}, func(b *Behaviours) { b.DefaultExportToNames = true }},
 	{"VIS-2", []Version{{1, 30, 3, ""}, {1, 31, 0, ""}}, func(b *Behaviours) { b.CombinedPrivateOrder = true }},
@@ -113,8 +115,8 @@ var behaviours = []behaviour{
 	{"REG-9", []Version{{1, 25, 0, ""}}, func(b *Behaviours) { b.TrafficDistribution = true }},
 	{"REG-9", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.SameZoneTrafficDistribution = true }},
 	{"REG-9", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.NamespaceTrafficDistribution = true }},
-	{"REG-14", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.WorkloadHealth = true }},
-	{"REG-20", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.SelectorWithoutLabels = true }},
+	{"REG-14", []Version{{1, 31, 3, ""}}, func(b *Behaviours) { b.WorkloadHealth = true }},
+	{"REG-20", []Version{{1, 30, 5, ""}, {1, 31, 1, ""}}, func(b *Behaviours) { b.SelectorWithoutLabels = true }},
 	{"REG-21", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.DefaultAddressFamily = true }},
 	{"REG-18", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.DNSConnectStrategy, b.EntriesByAge = true, true }},
 	{"CDS-4", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.DynamicDNSClusters = true }},
@@ -124,14 +126,16 @@ var behaviours = []behaviour{
 	{"SIZE-8", []Version{{1, 26, 0, ""}}, func(b *Behaviours) { b.DNSResolverConfig = true }},
 	{"FLAG-89", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.MeshTrafficPolicy, b.ZoneAwareLB = true, true }},
 	{"SIZE-15", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.ConnectionSettings = true }},
-	{"SIZE-15", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.ClusterBufferLimit, b.DNSProxyFamily = true, true }},
+	{"SIZE-15", []Version{{1, 31, 2, ""}}, func(b *Behaviours) { b.ClusterBufferLimit = true }},
+	{"SIZE-15", []Version{{1, 31, 1, ""}}, func(b *Behaviours) { b.DNSProxyFamily = true }},
 	{"SIZE-2", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.OutlierErrorCodes = true }},
 	{"SIZE-26", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.NamesOfAllPorts = true }},
-	{"CDS-4", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.DynamicDNSBalancing = true }},
+	{"CDS-4", []Version{{1, 30, 8, ""}, {1, 31, 4, ""}}, func(b *Behaviours) { b.DynamicDNSBalancing = true }},
 	{"SIZE-15", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.ZipkinCollectorService = true }},
 	{"FLAG-95", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.RootProxyConfigs = true }},
 	{"SIZE-18", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.CustomAuthzByProvider = true }},
-	{"SIZE-18", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.AuthzIgnoresCase = true }},
+	{"SIZE-18", []Version{{1, 30, 8, ""}, {1, 31, 4, ""}}, func(b *Behaviours) { b.AuthzIgnoresCase = true }},
+	{"SIZE-18", []Version{{1, 29, 9, ""}, {1, 30, 6, ""}, {1, 31, 2, ""}}, func(b *Behaviours) { b.AuthzMethodsIgnoreCase = true }},
 	{"LDS-6", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.RangesKeepPortsFree = true }},
 	{"LDS-9", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.SniffedPortsMerge = true }},
 	{"LDS-14", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.PatchedInnerLists = true }},
@@ -223,7 +227,7 @@ var behaviours = []behaviour{
 	{"WP-13", []Version{{1, 27, 0, ""}}, func(b *Behaviours) { b.HBONE.EnvoyFilterTargetRefs = true }},
 	{"WP-13", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.HBONE.PeerTraceTags = true }},
 	{"WP-13", []Version{{1, 30, 3, ""}}, func(b *Behaviours) { b.HBONE.ServiceTelemetry = true }},
-	{"AMB-13", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.HBONE.SourceAddressState = true }},
+	{"AMB-13", []Version{{1, 30, 8, ""}, {1, 31, 4, ""}}, func(b *Behaviours) { b.HBONE.SourceAddressState = true }},
 	{"AMB-13", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.HBONE.CustomPolicyState = true }},
 	{"AMB-13", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.HBONE.SidecarIdentityHeader = true }},
 	{"WP-9", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.HBONE.ServiceJWKS = true }},

@@ -106,7 +106,7 @@ var rbacActions = []struct {
 func (b *Builder) rbacBuilder(tunneled bool) *rbacBuilder {
 	return &rbacBuilder{
 		trustDomains: append([]string{b.View.Config.GetTrustDomain()}, b.View.Config.GetTrustDomainAliases()...),
-		ignoreCase:   b.View.Behaviours.AuthzIgnoresCase,
+		ignoreCase:   caseInsensitive{methods: b.View.Behaviours.AuthzMethodsIgnoreCase, hosts: b.View.Behaviours.AuthzIgnoresCase},
 		tunneled:     tunneled,
 		addressState: tunneled && b.View.Behaviours.HBONE.SourceAddressState,
 	}

@@ -167,13 +167,17 @@ func inBrackets(s string) (string, bool) {
 
 // requestHeader tests a header, of those that are methods and hosts maybe without
 // regard to case.
-type requestHeader struct{ ignoreCase bool }
+type requestHeader struct{ ignoreCase caseInsensitive }
+
+// caseInsensitive lists the values whose case a policy ignores.
+type caseInsensitive struct{ methods, hosts bool }
 
 func (g requestHeader) principal(key, value string, forTCP bool) (*rbacv3.Principal, bool) {
 	name, ok := inBrackets(strings.TrimPrefix(key, attrRequestHeader))
 	if forTCP || !ok {
 		return nil, false
 	}
-	ignoreCase := g.ignoreCase && slices.Contains([]string{":method", ":authority", "host"}, strings.ToLower(name))
+	isHost := slices.Contains([]string{":authority", "host"}, strings.ToLower(name))
+	ignoreCase := g.ignoreCase.hosts && isHost || g.ignoreCase.methods && strings.EqualFold(name, ":method")
 	return &rbacv3.Principal{Identifier: &rbacv3.Principal_Header{Header: headerMatcher(name, value, ignoreCase)}}, true
 }

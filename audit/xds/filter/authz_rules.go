@@ -12,9 +12,9 @@ import (
 // pilot/pkg/security/authz/model).
 type rbacBuilder struct {
 	trustDomains []string // the mesh's own, then its aliases
-	ignoreCase   bool     // of methods and hosts, whatever they are tested with
-	tunneled     bool     // the filters are for connections inside an HBONE tunnel
-	addressState bool     // and read the source address from filter state
+	ignoreCase   caseInsensitive
+	tunneled     bool // the filters are for connections inside an HBONE tunnel
+	addressState bool // and read the source address from filter state
 }
 
 // condition is one attribute of a rule.
@@ -139,7 +139,7 @@ func (r *rbacBuilder) split(namespace string, rule *security.Rule) (permissions,
 		if o := to.GetOperation(); o != nil {
 			merged = merged.front(destinationPort{}, attrDestinationPort, o.GetPorts(), o.GetNotPorts()).
 				front(requestPath{}, "path-matcher", o.GetPaths(), o.GetNotPaths()).
-				front(requestMethod{r.ignoreCase}, ":method", o.GetMethods(), o.GetNotMethods()).
+				front(requestMethod{r.ignoreCase.methods}, ":method", o.GetMethods(), o.GetNotMethods()).
 				front(requestHost{}, ":authority", o.GetHosts(), o.GetNotHosts())
 		}
 		permissions = append(permissions, merged)
