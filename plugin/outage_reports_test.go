@@ -128,6 +128,10 @@ func TestOutageUncapturedPorts(t *testing.T) {
 	server := m.app("shop/prometheus", prefix+"includeInboundPorts: '', "+prefix+"includeOutboundIPRanges: ''")
 	m.lint(server, "warning[MA1009]")
 	m.lint(server+meshtest.Object("DestinationRule", "shop/plain", "host: prometheus", "trafficPolicy: {tls: {mode: DISABLE}}"), "")
+	omitted := m.app("shop/api", prefix+"includeInboundPorts: '9000'")
+	m.lint(omitted, "error[MA1009]")
+	m.lint(strings.Replace(omitted, "name: http", "name: http-admin", 1), "warning[MA1009]")
+	m.lint(strings.Replace(omitted, "9000", "8080", 1), "")
 	m.lint(m.app("shop/db", prefix+"excludeInboundPorts: '8080', "+prefix+"excludeOutboundPorts: '8080'"), "")
 }
 

@@ -60,11 +60,7 @@ func pastProxy(view *mesh.View) map[string]bool {
 			continue
 		}
 		for _, t := range proxy.Targets {
-			if seemsUnusedByMesh(proxy, t) && !capturesNoInboundPort(proxy) {
-				continue
-			}
-			ofWebhook := t.Port.Number == 443 || t.Port.Protocol.IsTLS() // what the API server calls
-			if !ofWebhook && t.Service.Type != string(corev1.ServiceTypeLoadBalancer) && !forOutsiders.MatchString(t.Port.Name) {
+			if listsInboundPorts(proxy) || !seemsUnusedByMesh(proxy, t) {
 				out[envoy.OutboundCluster(t.Port.Number, "", t.Service.Host)] = true
 			}
 		}
@@ -72,17 +68,22 @@ func pastProxy(view *mesh.View) map[string]bool {
 	return out
 }
 
-// seemsUnusedByMesh reports a Service that is named for monitoring, or a port that also bypasses the sidecar in the outbound direction,
-// as it does between the members of a database cluster.
+// seemsUnusedByMesh reports a port for monitoring, webhooks or external clients, or one that also bypasses the sidecar in the
+// outbound direction, as it does between the members of a database cluster.
 func seemsUnusedByMesh(proxy *mesh.Proxy, t mesh.ServiceTarget) bool {
+	ofWebhook := t.Port.Number == 443 || t.Port.Protocol.IsTLS() // what the API server calls
+	if ofWebhook || t.Service.Type == string(corev1.ServiceTypeLoadBalancer) || forOutsiders.MatchString(t.Port.Name) {
+		return true
+	}
 	address := netip.AddrPortFrom(follow.Resolve(proxy, t.Service, t.Port.Number), uint16(t.Port.Number))
 	return forOutsiders.MatchString(t.Service.ObjectName) || follow.PassesBy(proxy, address)
 }
 
-// capturesNoInboundPort reports a setting that does not single out a port, and so shows nothing about the port's clients.
-func capturesNoInboundPort(proxy *mesh.Proxy) bool {
+// listsInboundPorts reports whether only listed ports are captured. Unlike an exclusion, that does not single out
+// the other ports, and so shows nothing about their clients.
+func listsInboundPorts(proxy *mesh.Proxy) bool {
 	ports, isSet := proxy.Pod.Annotations["traffic.sidecar.istio.io/includeInboundPorts"]
-	return isSet && ports == ""
+	return isSet && ports != "*"
 }
 
 // mismatches follows calls to the clusters that have one of the rules, or are for pods whose
@@ -229,8 +230,10 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 		if f.Object.Kind != "Pod" {
 			f.Field = "spec.template.metadata.annotations"
 		}
-		isUsed := func(t mesh.ServiceTarget) bool { return !seemsUnusedByMesh(last.Proxy, t) }
-		if capturesNoInboundPort(last.Proxy) && !slices.ContainsFunc(last.Proxy.Targets, isUsed) {
+		isUsed := func(t mesh.ServiceTarget) bool {
+return !dataplane.CapturesInbound(last.Proxy.Pod.Annotations, uint16(t.TargetPort)) && !seemsUnusedByMesh(last.Proxy, t)
+}
+		if listsInboundPorts(last.Proxy) && !slices.ContainsFunc(last.Proxy.Targets, isUsed) {
 			f.Severity = result.SeverityWarning
 		}
 		f.Message = fmt.Sprintf("mTLS connections to %s bypass the server's sidecar", to)

@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"path"
 	"fmt"
 	"slices"
 
@@ -27,6 +28,9 @@ var tlsInTLS = &Rule{
 				continue
 			}
 			c := envoy.ParseClusterName(t.cluster)
+			if p.isProvider(c) {
+				continue // Envoy itself is the client, and needs the rule
+			}
 			if p.sendsRequests(c) {
 				continue // though no proxy has the route
 			}
@@ -66,4 +70,26 @@ func (p *Pass) sendsRequests(to envoy.ClusterName) bool {
 			return slices.ContainsFunc(vs.Spec.GetHttp(), func(route *networking.HTTPRoute) bool { return slices.ContainsFunc(route.GetRoute(), leads) })
 		})
 	})
+}
+
+// isProvider reports whether an extension provider, such as an external authorizer or a trace collector, uses a port.
+func (p *Pass) isProvider(to envoy.ClusterName) bool {
+	type backend interface {
+		GetService() string // [NAMESPACE/]HOST
+		GetPort() uint32
+	}
+	for _, view := range p.Mesh.Views {
+		for _, provider := range view.Config.GetExtensionProviders() {
+			message := provider.ProtoReflect()
+			field := message.WhichOneof(message.Descriptor().Oneofs().ByName("provider"))
+			if field == nil {
+				continue
+			}
+			b, ok := message.Get(field).Message().Interface().(backend)
+			if ok && path.Base(b.GetService()) == to.Host && int(b.GetPort()) == to.Port {
+				return true
+			}
+		}
+	}
+	return false
 }

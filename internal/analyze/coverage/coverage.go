@@ -26,6 +26,7 @@ type Comparison struct {
 var rules = []func(*Comparison){
 	(*Comparison).checkFields,
 	(*Comparison).checkServicesWithoutPods,
+	(*Comparison).checkAbsentClients,
 	(*Comparison).checkNodeLocalServices,
 	(*Comparison).checkZtunnelNodes,
 	(*Comparison).checkDNSProxy,

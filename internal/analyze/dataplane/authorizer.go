@@ -22,6 +22,7 @@ func (clusterHop) inspect(*Network, *Flow, *Fingerprint) {}
 func (n *Network) inspectAuthorizer(f *Flow, name string, fp *Fingerprint) {
 	cluster := n.Analyzer.Cluster(n.Envoy(f.At, calls.Outbound), name)
 	fp.add(cluster.Digest)
+	addValue(fp, expectationsOf(f.At.view, name))
 	for _, group := range n.groupReplicas(cluster.Endpoints(&f.Call)) {
 		fp.postpone(relay{cluster: n.cluster, address: group.endpoint.Address, tunnel: group.endpoint.Tunnel})
 	}
@@ -56,6 +57,9 @@ func (n *Network) authorize(f *Flow, step *Step) {
 				effects.Checks = append(effects.Checks, check)
 				continue
 			}
+			if !path.Outcome.Failed() && path.Last().Flow.At != nil { // unlike a public HTTPS port, a pod's port can be misnamed
+				failure = notModeled("whether the external authorizer accepts plaintext on its TLS port")
+			}
 			// Envoy treats an HTTP response below 500 as a denial, and returns it to the client (ext_authz_http_impl.cc).
 			status := path.Outcome.Status
 			if denied = !check.Request.GRPC() && status != 0 && status < http.StatusInternalServerError; denied {
@@ -75,7 +79,9 @@ func (n *Network) failedCheck(f *Flow, check *calls.AuthorizerCheck) *Path {
 	flow := &Flow{Call: check.Request, Request: &Request{}, From: f.At, At: f.At}
 	flow.Via, flow.authorizers = calls.Outbound, append(slices.Clip(f.authorizers), check.Cluster)
 	worst := Worst(n.trace(clusterHop{name: check.Cluster}, flow))
-	if mayBeStatic := worst.Outcome.Reason == NoCluster && backendOf(check.Cluster).Host == ""; mayBeStatic || !worst.Outcome.Failed() {
+	mayBeStatic := worst.Outcome.Reason == NoCluster && backendOf(check.Cluster).Host == ""
+	// Envoy sends the check as plaintext unless a DestinationRule originates TLS (istio/istio#48983).
+	if mayBeStatic || !worst.Outcome.Failed() && worst.Outcome.Reason != PlaintextToTLSPort {
 		return nil
 	}
 	return worst

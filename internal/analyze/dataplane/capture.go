@@ -96,7 +96,7 @@ func (inboundCaptureHop) route(n *Network, f *Flow) (Hop, *Flow) {
 	case !pod.HasProxy(), IsAgentPort(int(port)):
 		return Container, f
 	case pod.relays():
-	case !capturesInbound(pod.Annotations, port):
+	case !CapturesInbound(pod.Annotations, port):
 		return Container, f
 	case pod.proxy.Metadata.Interception != interceptionNone:
 		return Envoy, f
@@ -128,8 +128,8 @@ func capturesOutbound(p *mesh.Proxy, to netip.AddrPort) bool {
 	return !set || hasAddress(ranges, to.Addr()) || hasPort(annotations[includeOutboundPorts], to.Port())
 }
 
-// capturesInbound applies excludeInboundPorts only if all ports are included.
-func capturesInbound(annotations map[string]string, port uint16) bool {
+// CapturesInbound applies excludeInboundPorts only if all ports are included.
+func CapturesInbound(annotations map[string]string, port uint16) bool {
 	if ports, set := annotations[includeInboundPorts]; set && ports != "*" {
 		return hasPort(ports, port)
 	}

@@ -7,6 +7,9 @@ import (
 
 	"golang.org/x/net/publicsuffix"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
+	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
@@ -50,6 +53,8 @@ func (n *Network) weighUnknowns(f *Flow, step *Step) {
 		}
 	case NoCluster:
 		switch host := backendOf(cluster).Host; {
+		case cluster == envoy.UnknownService && n.hasUnmodeledBackend(view, step.Envoy.At(calls.Route)):
+			step.Outcome = notModeled("an InferencePool")
 		case host == "" || len(view.ServicesByHost(host)) > 0 || n.MeshInventory().Host(host).Presence != inventory.Unknown:
 		case view.MayBeDefinedElsewhere(host):
 			step.Outcome = outcomeFor(EndpointsNotInInput)
@@ -67,6 +72,26 @@ func (n *Network) weighUnknowns(f *Flow, step *Step) {
 		}
 	default:
 	}
+}
+
+// hasUnmodeledBackend reports whether each destination without a host in a route, which can be nil, is only missing from the model.
+func (n *Network) hasUnmodeledBackend(view *mesh.View, route *calls.Step) (found bool) {
+	for _, vs := range view.VirtualServices {
+		for i, rule := range vs.Spec.GetHttp() {
+			if route == nil || rule.GetName() != route.Name {
+				continue
+			}
+			for j, to := range rule.GetRoute() {
+				object, field := vs.Destination("http", i, j)
+				if slices.ContainsFunc(n.Mesh.Gaps, func(g result.Gap) bool { return g.Object == object && g.Field == field }) {
+					found = true
+				} else if to.GetDestination().GetHost() == "" {
+					return false
+				}
+			}
+		}
+	}
+	return found
 }
 
 // lacksNodeName reports whether a proxy receives no endpoints of a node-local Service because only one side has a node in the input.

@@ -235,3 +235,31 @@ func (e *Evaluator) AdmitsOtherPods(pod *snapshot.Pod, port int) bool {
 	}
 	return false
 }
+
+// AbsentClient returns a policy that opens a TCP port of a pod to selected pods, although it admits none of the other known pods.
+// It is zero if there is no such policy, or if any policy admits one of them.
+func (e *Evaluator) AbsentClient(pod *snapshot.Pod, port int, known []snapshot.Pod) result.Ref {
+	if e == nil {
+		return result.Ref{}
+	}
+	var opening result.Ref
+	c := &Connection{To: Peer{Pod: pod}, Port: port, Protocol: corev1.ProtocolTCP}
+	for _, p := range selecting(e.ingress, pod) {
+		for _, r := range p.rules {
+			if matchPorts(r.ports, c).verdict != Allowed {
+				continue
+			}
+			for i := range known {
+				isReplica := known[i].Namespace == pod.Namespace && known[i].Owner == pod.Owner
+				if !isReplica && e.matchPeers(r.peers, Peer{Pod: &known[i]}).verdict == Allowed {
+					return result.Ref{}
+				}
+			}
+			selectsOthers := func(s peerSelector) bool { return s.pods != nil && e.matchPeer(&s, c.To).verdict != Allowed }
+			if slices.ContainsFunc(r.peers, selectsOthers) {
+				opening = p.ref
+			}
+		}
+	}
+	return opening
+}
