@@ -22,6 +22,7 @@ type Injection struct {
 	// All: all that say nothing of it, but the root namespace and those that
 	// istiod never injects.
 	All        bool
+	Except []string // the namespaces to which All does not apply
 	Unlabelled []string // these, if they say nothing of it
 	Unknown    []string // none of these, though nobody says so
 	Namespaces []string // these, whatever they say
@@ -146,7 +147,8 @@ func (c *completer) assumeInjection(o *Options) {
 		key, value = labelRevision, rev
 	}
 	for name, ns := range c.namespace {
-		all := (o.Inject.All || slices.Contains(o.Inject.Unlabelled, name)) && !tells(ns.Labels) && name != c.mesh.root && !slices.Contains(injectIgnored, name)
+		isAssumed := o.Inject.All && !slices.Contains(o.Inject.Except, name) || slices.Contains(o.Inject.Unlabelled, name)
+		all := isAssumed && !tells(ns.Labels) && name != c.mesh.root && !slices.Contains(injectIgnored, name)
 		if !all && !slices.Contains(o.Inject.Namespaces, name) {
 			continue
 		}

@@ -55,7 +55,11 @@ func (o *Options) injection(versions ...[]*reading) (complete.Injection, error) 
 				return withWaypoints(complete.Injection{Unknown: complete.Unsaid(files...)}, files, versions), nil
 			}
 			out := withWaypoints(complete.Injection{All: true}, files, versions)
-			if len(out.Ambient) == 0 {
+			out.Except = outsideMesh(files, manifestsOf(slices.Concat(versions...)))
+			if len(out.Except) > 0 {
+				o.Notef("note: the input has no injection labels, so workloads are assumed to be in the mesh, except in these namespaces "+
+					"without Istio configuration: %s. Use --inject to override.", strings.Join(out.Except, ", "))
+			} else if len(out.Ambient) == 0 {
 				o.Notef("note: the input has no injection labels, so all workloads are assumed to have a sidecar. " +
 					"Use --inject to override.")
 			} else {

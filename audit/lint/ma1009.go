@@ -231,8 +231,8 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 			f.Field = "spec.template.metadata.annotations"
 		}
 		isUsed := func(t mesh.ServiceTarget) bool {
-return !dataplane.CapturesInbound(last.Proxy.Pod.Annotations, uint16(t.TargetPort)) && !seemsUnusedByMesh(last.Proxy, t)
-}
+			return !dataplane.CapturesInbound(last.Proxy.Pod.Annotations, uint16(t.TargetPort)) && !seemsUnusedByMesh(last.Proxy, t)
+		}
 		if listsInboundPorts(last.Proxy) && !slices.ContainsFunc(last.Proxy.Targets, isUsed) {
 			f.Severity = result.SeverityWarning
 		}

@@ -1,8 +1,8 @@
 package lint
 
 import (
-	"path"
 	"fmt"
+	"path"
 	"slices"
 
 	networking "istio.io/api/networking/v1alpha3"

@@ -74,7 +74,7 @@ func (e *Environment) missingMesh(files *load.Result, hints []render.VersionHint
 	}
 	if e.assumesSidecars {
 		out = append(out, Missing{
-			"The manifests have no injection labels, so all workloads are assumed to have a sidecar.",
+			"The manifests have no injection labels, so your workloads are assumed to have a sidecar.",
 			`Set "inject" in ` + settings.FileName + ` to a list of namespaces, or to "none".`,
 		})
 	}
