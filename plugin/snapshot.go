@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mesh-audit/mesh-audit/internal/command/livereport"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/saved"
@@ -79,6 +80,9 @@ func writeSnapshot(ctx context.Context, g *global, f *inputFlags, output string)
 	}
 	if err != nil {
 		return unreadError(err)
+	}
+	if output != load.Stdin {
+		g.notef("%s", livereport.Saved(in.Snapshot, output))
 	}
 	return exitFor(outcome)
 }

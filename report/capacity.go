@@ -8,17 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // Capacity writes each revision's verdict, recommendations and inputs.
 func Capacity(out io.Writer, c *result.Capacity, o ScopeOptions) error {
-	var parts []part
-	if slices.ContainsFunc(c.Gaps, func(g result.Gap) bool { return g.Kind == result.Unread && g.Object.Kind == "Cluster" }) {
-		parts = append(parts, part{style: textui.Warning, label: textui.Incomplete,
-			texts: []string{"a remote cluster could not be read, so the estimates are too low."}})
-	}
+	parts := unreadParts(c.Gaps, o.Announced)
 	for i := range c.Istiods {
 		parts = append(parts, capacityParts(&c.Istiods[i], o.All, !o.All && needsNoAction(&c.Istiods[i]))...)
 	}
@@ -26,6 +23,22 @@ func Capacity(out io.Writer, c *result.Capacity, o ScopeOptions) error {
 		parts = append(parts, omittedParts(c)...)
 	}
 	return printParts(out, withoutApproval(parts, c.Gaps), c.Gaps, o)
+}
+
+// unreadParts starts a report with the missing permissions, unless they are already announced, and with the missing clusters.
+func unreadParts(gaps []result.Gap, announced bool) (parts []part) {
+	add := func(texts ...string) { parts = append(parts, part{style: textui.Warning, label: textui.Incomplete, texts: texts}) }
+	forbidden := slices.DeleteFunc(slices.Clone(gaps), func(g result.Gap) bool {
+		return g.Kind != result.Unread || g.Code != livecluster.Forbidden
+	})
+	if len(forbidden) > 0 && !announced {
+		add("you cannot read "+livecluster.DescribeKinds(forbidden)+". The results can be wrong.",
+			"To print the roles that you need, run: kubectl mesh-audit rbac")
+	}
+	if slices.ContainsFunc(gaps, func(g result.Gap) bool { return g.Kind == result.Unread && g.Object.Kind == "Cluster" }) {
+		add("a remote cluster could not be read, so the estimates are too low.")
+	}
+	return parts
 }
 
 // withoutApproval qualifies each passing verdict if part of the mesh was not read.
@@ -43,6 +56,7 @@ func withoutApproval(parts []part, gaps []result.Gap) []part {
 // CapacityMarkdown writes the capacity report as Markdown.
 func CapacityMarkdown(out io.Writer, c *result.Capacity) error {
 	w := &errWriter{w: out}
+	w.markdown(unreadParts(c.Gaps, false))
 	for i := range c.Istiods {
 		w.markdown(withoutApproval(capacityParts(&c.Istiods[i], false, false), c.Gaps))
 	}

@@ -22,7 +22,7 @@ type Injection struct {
 	// All: all that say nothing of it, but the root namespace and those that
 	// istiod never injects.
 	All        bool
-	Except []string // the namespaces to which All does not apply
+	Except     []string // the namespaces to which All does not apply
 	Unlabelled []string // these, if they say nothing of it
 	Unknown    []string // none of these, though nobody says so
 	Namespaces []string // these, whatever they say
