@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -27,7 +27,9 @@ func Capacity(out io.Writer, c *result.Capacity, o ScopeOptions) error {
 
 // unreadParts starts a report with the missing permissions, unless they are already announced, and with the missing clusters.
 func unreadParts(gaps []result.Gap, announced bool) (parts []part) {
-	add := func(texts ...string) { parts = append(parts, part{style: textui.Warning, label: textui.Incomplete, texts: texts}) }
+	add := func(texts ...string) {
+		parts = append(parts, part{style: textui.Warning, label: textui.Incomplete, texts: texts})
+	}
 	forbidden := slices.DeleteFunc(slices.Clone(gaps), func(g result.Gap) bool {
 		return g.Kind != result.Unread || g.Code != livecluster.Forbidden
 	})

@@ -65,11 +65,7 @@ func TestSharingOfPods(t *testing.T) {
 	snap := read.Snapshot()
 	compareSharing(t, snap, "as it is")
 	list := sites(snap)
-	stride := 7 // odd, because podSites lists its changes in groups of two and four
-	if meshtest.Thorough() {
-		stride = 1
-	}
-	for i := 0; i < len(list); i += 10 * stride {
+	for i := 0; i < len(list); i += 10 {
 		compareChanged(t, snap, list[i:i+1])
 	}
 	var owners []snapshot.OwnerRef
@@ -80,8 +76,7 @@ func TestSharingOfPods(t *testing.T) {
 			replicas = append(replicas, podSites(t, snap, i))
 		}
 	}
-	for i := 0; i < len(replicas[0]); i += stride {
-		first := replicas[0][i]
+	for i, first := range replicas[0] {
 		var undos []func()
 		for _, changes := range replicas {
 			undos = append(undos, changes[i].apply())
