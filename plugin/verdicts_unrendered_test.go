@@ -12,7 +12,8 @@ func optionalPolicy(environments ...string) repository {
 		settings += "  " + []string{"default", "second"}[i] + ": {filename: [.], recursive: true, " +
 			"releases: [{name: api, chart: ./chart, namespace: shop, values: [" + values + "]}]}\n"
 	}
-	route := publicRoute("shop/api", "api.example.com", "api") + "{{- if .Values.policy }}\n  exportTo: [edge]\n{{- end }}\n"
+	route := strings.Replace(publicRoute("shop/api", "api.example.com", "api"),
+		"hosts:", "\n{{- if .Values.policy }}\n  exportTo: [edge],\n{{- end }}\n  hosts:", 1)
 	return storefront.with(chartWith("{policy: false, image: a}", appWithService("shop/api"))).with(repository{
 		".mesh-audit.yaml":            settings + "default-environment: default\n",
 		"chart/templates/route.yaml":  route,

@@ -29,7 +29,9 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	names := listText(mapped(environments, func(e environment) string { return e.Environment }), namedClients)
 	m.add(strings.TrimSuffix("### mesh-audit: "+plain(names), ": ") + "\n")
 	for _, same := range groupBy(environmentsOf(d), func(e environment) string { return Verdict(e.Diff) }) {
-		m.add("\n**" + plain(prefixOf(same)+Verdict(same[0].Diff)+notCheckedText(same[0].Diff)) + "**\n")
+		m.open(same[0].Diff)
+		m.add("\n**" + plainSentences(prefixOf(same)+Verdict(same[0].Diff)+notCheckedText(same[0].Diff)) + "**\n")
+		m.action()
 	}
 	groups := withSameResults(environments)
 	for i, same := range groups {
@@ -65,10 +67,14 @@ func (m *markdown) open(d *result.Diff) {
 // results writes what a reviewer must act on.
 func (m *markdown) results(d *result.Diff) {
 	m.open(d)
-	next := m.nextStep()
+	m.action()
+	next := m.acceptCommand()
 	m.left -= len(next) // the results must leave room for it
 	m.alerts()
-	m.unread(d.Diagnostics, d.Gaps)
+	isInHeadline := d.Result == result.GateIncomplete && len(m.view.reasons()) == 1 && len(unreadOf(d.Diagnostics, d.Gaps)) == 1
+	if !isInHeadline {
+		m.unread(d.Diagnostics, d.Gaps)
+	}
 	m.unknown()
 	m.requests()
 	m.findings()

@@ -30,10 +30,13 @@ func (m *markdown) isFirst(text string) bool {
 	return isNew
 }
 
-// message formats a problem and its new advice. It shortens each sentence separately, so that a long location does not hide the advice.
-func (m *markdown) message(text string) string {
+// message formats a problem and its new advice.
+func (m *markdown) message(text string) string { return plainSentences(m.once(text)) }
+
+// plainSentences shortens each sentence separately, so that a long location does not hide the advice.
+func plainSentences(text string) string {
 	const maxSentences = 6
-	return strings.Join(mapped(strings.SplitAfterN(m.once(text), ". ", maxSentences), plain), "")
+	return strings.Join(mapped(strings.SplitAfterN(text, ". ", maxSentences), plain), "")
 }
 
 // newNotes omits the fixes and explanations that the comment already contains.

@@ -9,15 +9,21 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-func (m *markdown) nextStep() string {
+// action writes the next step, unless the comment already has it.
+func (m *markdown) action() {
 	next := m.view.nextStep()
-	if next.text == "" || len(m.view.Gates) == 0 && next.command == "" { // a comment has no exit code to explain
-		return ""
+	isOnlyDifference := len(m.view.Gates) == 0 && m.view.Result != result.GateIncomplete // a comment has no exit code to explain
+	if next.text == "" || isOnlyDifference || !m.isFirst(next.text) {
+		return
 	}
-	text := ""
-	if m.isFirst(next.text) {
-		text = "\n**Next:** " + plain(next.text) + "\n"
+	m.add("\n**Next:** " + plainSentences(next.text) + "\n")
+	for sentence := range strings.SplitSeq(next.text, ". ") {
+		m.isFirst(strings.TrimSuffix(sentence, ".")) // so that the details do not repeat it
 	}
+}
+
+func (m *markdown) acceptCommand() (text string) {
+	next := m.view.nextStep()
 	if next.command != "" && m.isFirst(next.command) {
 		fence := "```"
 		for strings.Contains(next.command, fence) {

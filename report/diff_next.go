@@ -29,17 +29,10 @@ func (v *diffView) nextStep() nextStep {
 		return nextStep{fix, accept + ", run this command and commit the file that it writes:", v.AcceptCommand}
 	}
 	switch {
-	case v.Result == result.GateIncomplete && (compared(v.Summary) == 0 || v.NotJudged != "") && len(unreadOf(v.Diagnostics, v.Gaps)) == 0:
-		return nextStep{text: "Specify manifests, a snapshot or a cluster that contain the mesh's workloads."}
-	case v.Result == result.GateIncomplete && len(unreadOf(nil, failedDownloads(v.Gaps))) > 0:
-		return nextStep{text: "A download failed. Retry the check when the repository is available."}
-	case v.Result == result.GateIncomplete && len(v.droppedPaths()) == max(1, len(unreadOf(v.Diagnostics, v.Gaps))):
-		return orAccept("Restore the route, unless the new backend serves these requests.", "If the new backend serves them")
-	case v.Result == result.GateIncomplete && !v.lacksInput():
-		return orAccept("mesh-audit cannot predict the effect of this change. Follow any advice in this report, or test the change.",
-			"If the change is safe")
+	case v.Result == result.GateIncomplete && (foundNoProxies(v.Diff) || len(unreadOf(nil, failedDownloads(v.Gaps))) > 0):
+		return nextStep{text: v.incompleteAction()} // these cannot be accepted
 	case v.Result == result.GateIncomplete:
-		return orAccept("Supply or correct the input that this report names.", "To accept that the input is not analyzed")
+		return orAccept(v.incompleteAction(), "If you have checked that the change is safe")
 	case v.Result != result.GateFailed:
 		return nextStep{text: v.unreachableFix()}
 	case len(v.Gates) == 0 && v.hostsOf(hasFate(result.CallFails)) > 0:
@@ -72,12 +65,6 @@ func (v *diffView) nextStep() nextStep {
 	return nextStep{text: "Review the changes in this report."}
 }
 
-// lacksInput reports whether a source or document could not be read.
-func (v *diffView) lacksInput() bool {
-	return len(unreadOf(v.Diagnostics, nil)) > 0 ||
-		slices.ContainsFunc(v.Gaps, func(g result.Gap) bool { return g.Kind == result.Unread && g.Accepted == nil })
-}
-
 // fix says how to undo the new failures, and how to complete the change instead.
 func (v *diffView) fix() string {
 	text := v.causeFix()
@@ -96,7 +83,7 @@ func (v *diffView) causeFix() string {
 	}
 	switch {
 	case in == nil || in.Kind != result.InputObject:
-		return "Correct or revert each cause."
+		return "Correct or revert " + v.causesText(calls) + "."
 	case in.Head.IsZero():
 		return "Keep " + refName(in.Ref()) + " until no client needs it."
 	case in.Base.IsZero() && refName(causeWith(calls[0], result.CauseNoRules).Object) == refName(in.Ref()):
@@ -109,6 +96,22 @@ func (v *diffView) causeFix() string {
 		return "Correct or remove " + refText(in.Ref()) + "."
 	}
 	return "Correct or revert the edit to " + refText(cmp.Or(in.Parameters, in.Ref())) + "."
+}
+
+// causesText names the edited resources that cause some failures.
+func (v *diffView) causesText(calls []*result.CallChange) string {
+	var names []string
+	for _, c := range calls {
+		for _, id := range c.Causes {
+			if in := v.cited(v.inputs[id]); in != nil && !in.Ref().IsZero() {
+				names = append(names, refText(in.Ref()))
+			}
+		}
+	}
+	if len(names) == 0 {
+		return "each cause"
+	}
+	return "the change to " + listText(distinct(names), namedClients)
 }
 
 // isNarrowed reports whether a failure only means that a policy limits a client to some requests, which may be all that it sends.

@@ -20,6 +20,8 @@ type unreadThing struct {
 	text     string        // with the side, without the place
 	accepted *result.Acceptance
 	problem  string // the end of text, which several inputs can share
+	// summary is the problem with its location, for the headline. action is the next step, or "" if the message has none.
+	summary, action string
 }
 
 // unreadOf lists what an answer is incomplete for, documents first.
@@ -38,7 +40,8 @@ func allUnread(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing
 			if !object.IsZero() {
 				text = refText(object) + ": " + text
 			}
-			out = append(out, unreadThing{x.Source, onSide(x.Side) + text, x.Accepted, x.Text})
+			summary := summaryOf(x.Source, x.Side, object, x.Text)
+			out = append(out, unreadThing{x.Source, onSide(x.Side) + text, x.Accepted, x.Text, summary, documentAction(x)})
 		}
 	}
 	for _, g := range gaps {
@@ -52,15 +55,19 @@ func allUnread(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing
 			g.Object.Source = result.Source{}
 			text = refText(g.Object) + ": " + text
 		}
-		out = append(out, unreadThing{source, onSide(g.Side) + text, g.Accepted, g.Text})
+		problem, action := splitAdvice(g.Text)
+		if action == "" && g.Kind == result.Unread {
+			action = "Correct this error, and run the check again."
+		}
+		out = append(out, unreadThing{source, onSide(g.Side) + text, g.Accepted, g.Text, summaryOf(source, g.Side, g.Object, problem), action})
 	}
 	return out
 }
 
 // withoutUneditedService removes the Service from a gap about a removed route. Only acceptance files need it.
 func withoutUneditedService(g result.Gap) result.Gap {
-	if _, ok := effect.DroppedPathsEffect(g); ok {
-		g.Object, g.Text = result.Ref{}, upperFirst(g.Text)
+	if g.Code == effect.DroppedPathsCode {
+		g.Object = result.Ref{}
 	}
 	return g
 }

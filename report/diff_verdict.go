@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -38,7 +37,7 @@ type statements []string
 func (s *statements) state(statement string) { *s = append(*s, statement) }
 
 func (s statements) sentences() string {
-	return strings.Join(mapped(s, func(statement string) string { return upperFirst(statement) + "." }), " ")
+	return strings.Join(mapped(s, func(statement string) string { return endSentence(upperFirst(statement)) }), " ")
 }
 
 // text returns what follows the label.
@@ -46,7 +45,14 @@ func (v *diffVerdict) text() string {
 	if !strings.HasSuffix(v.label, ":") {
 		return v.sentences()
 	}
-	return strings.TrimSpace(v.statements[0] + ". " + v.statements[1:].sentences())
+	return strings.TrimSpace(endSentence(v.statements[0]) + " " + v.statements[1:].sentences())
+}
+
+func endSentence(text string) string {
+	if strings.HasSuffix(text, "?") || strings.HasSuffix(text, ".") {
+		return text
+	}
+	return text + "."
 }
 
 // upperFirst capitalizes a phrase that starts with an ASCII character.
@@ -130,17 +136,7 @@ func matchedConditions(d *result.Diff) (matched []string) {
 
 // endangersRequests reports whether the headline is about requests that may fail. It then omits the proxy counts.
 func (v *diffView) endangersRequests() bool {
-	return v.hostsOf(hasFate(result.CallFails))+v.hostsOf(isUnreachable)+len(v.droppedPaths()) > 0
-}
-
-// droppedPaths describes the removed routes whose requests reach a default route, unless they are accepted.
-func (v *diffView) droppedPaths() (s statements) {
-	for _, g := range v.Gaps {
-		if text, ok := effect.DroppedPathsEffect(g); ok && g.Accepted == nil {
-			s.state(text)
-		}
-	}
-	return s
+	return v.hostsOf(hasFate(result.CallFails))+v.hostsOf(isUnreachable) > 0 || v.Result == result.GateIncomplete
 }
 
 func (v *diffView) acceptedText() string {
@@ -192,13 +188,10 @@ func (v *diffView) unknowns(d *result.Diff) (s statements) {
 	if foundNoProxies(d) {
 		s.state(nothingCompared)
 	}
-	dropped := v.droppedPaths()
-	if len(dropped) > namedHosts {
-		s.state("requests for " + withCommas(len(dropped)) + " removed routes now reach a default route")
-	} else {
-		s = append(s, dropped...)
+	if reasons := v.reasons(); len(reasons) > 0 {
+		isFirst := len(s) == 0 && d.Result == result.GateIncomplete && v.hostsOf(hasFate(result.CallFails))+v.hostsOf(isUnreachable) == 0
+		s.state(v.reasonText(reasons, isFirst))
 	}
-	before := len(s)
 	if n := d.Summary.Unknown; n > 0 {
 		s.state("the effect of " + count(n, "changed resource", "changed resources") + " is unknown")
 	}
@@ -208,7 +201,7 @@ func (v *diffView) unknowns(d *result.Diff) (s statements) {
 	if requests := v.requestsTo(hasFate(result.CallUnjudged)); requests != "" {
 		s.state("the outcome of " + requests + " is unknown")
 	}
-	if len(s) == before && len(unreadOf(d.Diagnostics, d.Gaps)) > len(dropped) || len(s) == 0 && d.Result == result.GateIncomplete {
+	if len(s) == 0 && d.Result == result.GateIncomplete { // --type hides the reason
 		s.state(incompleteText)
 	}
 	return s

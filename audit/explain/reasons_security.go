@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // This file has the rows for authorization, authentication and TLS.
@@ -45,6 +46,8 @@ func invalidTokenCauses(t *traced) []result.Cause { return t.tokens(t.last.Proxy
 
 func authorizerText(t *traced) string {
 	switch check := t.end.FailedCheck(); {
+	case check != nil && check.Path.Outcome.Reason == dataplane.PlaintextToTLSPort:
+		return t.at() + " denies the request because it sends the external authorization check as plaintext to a TLS port"
 	case check != nil:
 		return t.at() + " denies the request because its external authorization check fails. In that check, " + t.forCheck(check).text(check)
 	case !t.has(t.last.Proxy, t.response().Cluster):

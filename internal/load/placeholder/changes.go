@@ -46,7 +46,7 @@ func dependents(backends []*backend, gatewayAssumed bool) dependency {
 			}
 		}
 		if name := r.Name + " " + r.Chart; gatewayAssumed && (strings.Contains(name, "istio") || r.Chart == "gateway") {
-			return "This " + noun(r) + " may deploy a gateway that your routes use."
+			return "this " + noun(r) + " may deploy a gateway that your routes use."
 		}
 		return ""
 	}
@@ -69,29 +69,27 @@ func releaseGaps(base, head *load.Result, dependsOn dependency) []result.Gap {
 }
 
 func describeChange(r *release.Release, base *load.Result, dependent string) (render.Scope, string) {
-	text := "Release " + r.Name + " changed, but its Helm chart was not rendered, so the effect of the change is unknown."
+	text := "Release " + r.Name + " changed, but its Helm chart was not rendered"
 	if noun(r) == "source" {
-		text = "The settings for the external manifest source " + r.Name + " changed, but its manifests were not rendered, " +
-			"so the effect of the change is unknown."
+		text = "The settings for the external manifest source " + r.Name + " changed, but its manifests were not rendered"
 	} else if r.Partial {
-		text = "Release " + r.Name + " changed, but some templates of its Helm chart were not rendered, " +
-			"so the effect on their resources is unknown."
+		text = "Release " + r.Name + " changed, but some templates of its Helm chart were not rendered"
 	}
 	switch {
 	case r.ControlPlane:
 		return render.AffectsProxies, "The Istio installation changed, but mesh-audit cannot predict the effect. " + r.Gap.Text
 	case dependent != "":
-		return render.AffectsProxies, text + " " + dependent + remedy(r)
+		return render.AffectsProxies, text + "; " + dependent + remedy(r)
 	case r.OmitsRoutes:
-		return render.AffectsProxies, text + " The templates that were not rendered define routes or policies." + remedy(r)
+		return render.AffectsProxies, text + "; the templates that were not rendered define routes or policies." + remedy(r)
 	case !r.Partial && mayAlterRoutes(r, base):
-		return render.AffectsProxies, text + " The change might affect routes that are defined in the release's Helm values." + remedy(r)
+		return render.AffectsProxies, text + "; the change might affect routes that are defined in the release's Helm values." + remedy(r)
 	case noun(r) == "source" || r.Gap.Kind == result.Unread: // another gap reports what it might contain
-		return render.NoticeOnly, text
+		return render.NoticeOnly, text + ", so the effect is unknown."
 	case r.Partial:
-		return render.NoticeOnly, text + " No route in the input depends on those templates."
+		return render.NoticeOnly, text + ", so the effect is unknown. No route in the input depends on those templates."
 	}
-	return render.NoticeOnly, text + " No route in the input depends on this Helm release."
+	return render.NoticeOnly, text + ", so the effect is unknown. No route in the input depends on this Helm release."
 }
 
 // OverlayGaps reports the unrendered releases that differ between two sets of manifests that are overlaid on a mesh.
@@ -100,7 +98,7 @@ func OverlayGaps(base, head *load.Result, on *snapshot.Snapshot) []result.Gap {
 		for i := range on.Services {
 			s := &on.Services[i]
 			if s.Namespace == r.Namespace && (s.Placeholder() || s.Labels["app.kubernetes.io/instance"] == r.Name || namedAfter(s.Name, r)) {
-				return "The change might affect requests to the release's Service " + s.Name + "."
+				return "the change might affect requests to the release's Service " + s.Name + "."
 			}
 		}
 		return ""

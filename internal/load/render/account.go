@@ -172,7 +172,7 @@ func UnanalyzedGaps(before, after []Unanalyzed, seesRemovals bool, mayAffect fun
 		case part.Owner != "":
 			id[3], part.Scope = part.Reason, AffectsProxies
 		default:
-			gap.Text = cmp.Or(part.Subject, "This input") + " was " + verb + ", but not analyzed. " + part.Reason
+			gap.Text = cmp.Or(part.Subject, "This input") + " was " + verb + ", but not analyzed: " + part.Reason
 		}
 		if part.awaitsTrials {
 			gap.Code = awaitsTrialsCode

@@ -51,7 +51,8 @@ func (s *step) dependsOnTemplates(in *installation) {
 	}
 }
 
-const needsMissingValues = "Add the ConfigMap or Secret with the release's missing values, because it renders nothing without them."
+const needsMissingValues = "It renders nothing without the values that are missing from the input. " +
+	"Add the ConfigMap or Secret with those values."
 
 var meshAPI = regexp.MustCompile(`(\.istio\.io|gateway\.networking\.k8s\.io)/v`)
 

@@ -35,7 +35,7 @@ func MarkStoredDownloads(gaps []result.Gap) {
 const (
 	failedDownloadCode result.GapCode = "failed-download"
 	SecretNumberCode   result.GapCode = "secret-number"
-	droppedPathsCode   result.GapCode = "dropped-paths"
+	DroppedPathsCode   result.GapCode = "dropped-paths"
 )
 
 // SecretNumber describes a field of a route or policy, such as spec.http[0].timeout, that was rendered from a placeholder number.
@@ -67,17 +67,11 @@ func RouteDetail(field string) string {
 
 // DroppedPaths describes paths of a gateway's host that lose their route to a Service, so that the default backend receives them.
 func DroppedPaths(service result.Ref, host string, paths []string, backend string) result.Gap {
-	gap := Unknown(droppedPathsCode, service,
-		"requests for %s on %s now reach %s instead of %s. The default route's backend might not serve them.",
+	gap := Unknown(DroppedPathsCode, service,
+		"requests for %s on %s now reach %s instead of %s. Restore the route, unless the default route's backend serves them.",
 		strings.Join(paths, ", "), host, strings.TrimSuffix(backend, ".svc.cluster.local"), service.Name+"."+service.Namespace)
 	gap.Digest = Digest(host, paths, backend)
 	return gap
-}
-
-// DroppedPathsEffect returns the first sentence of a gap from DroppedPaths.
-func DroppedPathsEffect(gap result.Gap) (text string, ok bool) {
-	text, _, _ = strings.Cut(gap.Text, ". ")
-	return text, gap.Code == droppedPathsCode
 }
 
 // Digest returns a value for Gap.Digest, so that accepting the gap covers only these facts.
