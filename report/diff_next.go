@@ -82,7 +82,7 @@ func (v *diffView) causeFix() string {
 		in = v.cited(v.inputs[calls[0].Causes[0]])
 	}
 	switch {
-	case in == nil || in.Kind != result.InputObject:
+	case in == nil || in.Kind != result.InputObject || waypointRemedy(calls[0]) != "":
 		return "Correct or revert " + v.causesText(calls) + "."
 	case in.Head.IsZero():
 		return "Keep " + refName(in.Ref()) + " until no client needs it."

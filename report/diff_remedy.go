@@ -46,6 +46,25 @@ func remedy(blocker result.Cause) string {
 	return ""
 }
 
+// waypointRemedy is like remedy, for a request that the pods behind a waypoint deny. Allowing the client there would not help,
+// or would let it skip the waypoint's rules.
+func waypointRemedy(c *result.CallChange) string {
+	waypoint := causeWith(c, result.CauseWaypointIdentity).Object
+	service := causeWith(c, result.CauseWaypointBypassed).Object
+	policy := causeWith(c, result.CausePolicyBypassed).Object
+	switch {
+	case c.After.Reason != result.DeniedByPolicy:
+		return ""
+	case !waypoint.IsZero():
+		return "allow the waypoint's service account (" + refText(waypoint) + ") at the destination's pods"
+	case !service.IsZero():
+		return "label " + refText(service) + " with istio.io/ingress-use-waypoint=true"
+	case !policy.IsZero() && !c.From.Ambient && c.From.Kind != result.Router:
+		return "move the clients to ambient mode first, because other clients bypass the waypoint"
+	}
+	return ""
+}
+
 // ownAllowPolicy replaces a default-deny policy in advice, because a rule there would open every workload that it selects.
 const ownAllowPolicy = "a new or existing ALLOW AuthorizationPolicy that selects the destination's pods"
 
@@ -55,6 +74,10 @@ func (v *diffView) remedies() (steps []string) {
 		steps = append(steps, "update "+listText(others, namedClients))
 	}
 	for _, c := range slices.Concat(v.byHost(hasFate(result.CallFails))...) {
+		if step := waypointRemedy(c); step != "" {
+			steps = append(steps, step)
+			continue
+		}
 		blocker := blockerOf(c)
 		editsRemedy := slices.ContainsFunc(c.Causes, func(id string) bool { // then causeFix already names it
 			return v.inputs[id] != nil && v.inputs[id].Ref().Kind == cmp.Or(blocker.Requires, blocker.Object).Kind

@@ -11,8 +11,8 @@ import (
 
 // Values of result.Cause.Word for ambient mode.
 const (
-	HBONEBlocked     = "hbone-blocked"     // a NetworkPolicy does not allow port 15008
-	WaypointBypassed = "waypoint-bypassed" // a gateway does not use the destination's waypoint
+	HBONEBlocked     = "hbone-blocked"              // a NetworkPolicy does not allow port 15008
+	WaypointBypassed = result.CauseWaypointBypassed // a gateway does not use the destination's waypoint
 )
 
 // SourceAddressInTunnel explains why an IP address condition does not match at a waypoint, or at a sidecar with ambient clients.

@@ -99,6 +99,7 @@ func (x *explainer) clientIdentity(e *follow.End) []result.Cause {
 	}
 	c := result.Cause{Text: "the destination pods see the waypoint's identity instead of the client's, " +
 		"so their policies must allow the waypoint. To authorize the original client, attach a policy to the Service with targetRefs"}
+	c.Word = result.CauseWaypointIdentity
 	if w := f.From.Proxy().View.WaypointRunBy(&f.From.Meta); w != nil {
 		c.Object = w.Ref()
 	}

@@ -36,7 +36,7 @@ func (x *explainer) withoutWaypoint(svc *mesh.Service, ambientClient bool) []res
 	for _, policy := range view.Policies.AuthorizationPolicies {
 		if cause.TargetsService(policy, svc) {
 			text := "this policy is not enforced, because the request does not pass through a waypoint"
-			out = append(out, result.Cause{Object: policy.Ref(), Field: "spec.targetRefs", Text: text})
+			out = append(out, result.Cause{Object: policy.Ref(), Field: "spec.targetRefs", Word: result.CausePolicyBypassed, Text: text})
 		}
 	}
 	for _, vs := range meshRoutes(view, svc.Host) {

@@ -27,6 +27,8 @@ func (e *End) FailsHandshake() bool {
 	switch reason := e.Path.Outcome.Reason; {
 	case reason == dataplane.MTLSWithoutSidecar, reason == dataplane.MTLSToExternalHost:
 		return true
+	case e.Path.Outcome.DeniedByZtunnel:
+		return e.Path.Last().Authorization.RequiresMTLS()
 	case len(e.Rounds) < 2 || last.Outcome.Fate != calls.Refused:
 		return false
 	case reason == dataplane.MTLSToExcludedPort, reason == dataplane.WrongServerIdentity:

@@ -54,6 +54,7 @@ func runPasses(base, head *audit.Computation, edited edits.List, o *Options) [2]
 		before, after = newPass(base, o), newPass(head, o)
 	}
 	o.analyzer = nil
+	after.baseMesh = base.Mesh() // a change that has a focus moves no workload
 	return [2]*Pass{before.runAndRelease(o), after.runAndRelease(o)}
 }
 

@@ -253,6 +253,10 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 		f.Message = fmt.Sprintf("mTLS to %s fails for pods in ambient mode", to)
 		f.Cause = "The client's TLS settings force mTLS to a sidecar, but the destination pods have no sidecar. " +
 			"In ambient mode, ztunnel accepts mTLS only through an HBONE tunnel."
+	case reason == dataplane.MTLSWithoutSidecar && m.end.Path.Last().Flow.At.AmbientLabelIgnored():
+		right = ""
+		f.Message = fmt.Sprintf("mTLS to %s fails for pods outside the mesh", to)
+		f.Cause = "The pods are labeled for ambient mode, but the Istio installation does not enable ambient mode for them."
 	case reason == dataplane.MTLSWithoutSidecar:
 		right = "{mode: DISABLE}"
 		if m.end.Share < 1 { // proxies find out which pods have one
@@ -305,7 +309,7 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 
 // exception is a rule for the one host that a rule for many is wrong for.
 func (m *mismatch) exception(tls string) []result.Fix {
-	if len(m.hosts) > 1 {
+	if len(m.hosts) > 1 || tls == "" {
 		return nil
 	}
 	name, rest, _ := strings.Cut(m.hosts[0], ".")

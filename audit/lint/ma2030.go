@@ -40,6 +40,7 @@ var needsWaypoint = &Rule{
 			}
 			p.policiesWithoutWaypoint(view)
 		}
+		p.reportSidecarLosses()
 	},
 }
 

@@ -31,6 +31,7 @@ type Pass struct {
 
 	dependencies *dependency.Index
 	omitted      func() []omittedHost // see omittedHosts
+	baseMesh     *mesh.Mesh           // set only for the head of a comparison
 
 	find       func(string) *Rule // Find, which rules cannot call: it knows them all
 	computed   *audit.Computation

@@ -10,11 +10,12 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/sidecaronly"
 )
 
 // trafficPolicyWithoutWaypoint is the part of MA2030 for DestinationRules.
 func (p *Pass) trafficPolicyWithoutWaypoint(view *mesh.View, rule *destinationRule) {
-	if rule.MadeOf != nil || !p.onlyAmbient(rule.Namespace) || !needsEnvoyClient(rule.Spec.GetTrafficPolicy()) {
+	if rule.MadeOf != nil || !p.onlyAmbient(rule.Namespace) || !sidecaronly.NeedsEnvoy(rule.Spec.GetTrafficPolicy()) {
 		return
 	}
 	host := view.ResolveHost(rule.Spec.GetHost(), rule.Namespace)
@@ -28,20 +29,6 @@ func (p *Pass) trafficPolicyWithoutWaypoint(view *mesh.View, rule *destinationRu
 			Message: "the traffic policy for " + host + " does not apply to clients in ambient mode",
 		})
 	}
-}
-
-// needsEnvoyClient reports whether a policy has settings that ztunnel lacks. ztunnel uses Istio's mutual TLS on its own.
-func needsEnvoyClient(policy *networking.TrafficPolicy) bool {
-	originates := func(tls *networking.ClientTLSSettings) bool {
-		return tls.GetMode() == networking.ClientTLSSettings_SIMPLE || tls.GetMode() == networking.ClientTLSSettings_MUTUAL
-	}
-	for _, port := range policy.GetPortLevelSettings() {
-		if port.GetLoadBalancer() != nil || port.GetConnectionPool() != nil || port.GetOutlierDetection() != nil || originates(port.GetTls()) {
-			return true
-		}
-	}
-	return policy.GetLoadBalancer() != nil || policy.GetConnectionPool() != nil || policy.GetOutlierDetection() != nil ||
-		originates(policy.GetTls())
 }
 
 // gatewaysTo returns the gateways that route to a service or one of its subsets.

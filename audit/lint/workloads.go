@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // workload is a pod, or what makes pods, also if it has none now, or a machine outside.
@@ -31,7 +32,8 @@ func (p *Pass) workloads(namespace string) []workload {
 	}
 	for i := range snap.Pods {
 		pod := &snap.Pods[i]
-		if i == 0 || !isReplica(pod, &snap.Pods[i-1]) {
+		isFirst := i == 0 || !isReplica(pod, &snap.Pods[i-1])
+		if isFirst && !inventory.IsAssumedZtunnel(pod) {
 			add(workload{pod.Namespace, pod.Name, pod.Labels, orDefault(pod.ServiceAccount)})
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/uninject"
 )
 
 // reenrolled returns new versions of the running pods that move into or out of ambient mode, because of changed Namespace
@@ -37,7 +38,7 @@ func (l *laying) reenrolled(input *load.Result, overrides snapshot.Overrides) (p
 		case !changed:
 		case runsProxy(old, result.Sidecar) && !complete.Injects(labels.after, old) &&
 			(enrollment.Captures(old) || complete.Injects(labels.before, old)):
-			removeSidecar(&pod)
+			l.removeSidecar(&pod)
 			restarts[pod.Namespace] = "removes their sidecars"
 		case old.Annotations[snapshot.RedirectionAnnotation] == "enabled" && l.addSidecar(&pod, enrollment):
 			restarts[pod.Namespace] = "gives them sidecars. Pods that leave ambient mode are outside the mesh until they restart"
@@ -99,13 +100,9 @@ func runsProxy(pod *snapshot.Pod, kind string) bool {
 	return pod.Proxy != nil && slices.Contains(pod.Proxy.Args, kind)
 }
 
-func removeSidecar(pod *snapshot.Pod) {
-	pod.Proxy = nil
-	pod.Labels = withoutKeys(pod.Labels, "security.istio.io/tlsMode", "networking.istio.io/tunnel")
-	pod.Annotations = withoutKeys(pod.Annotations, "sidecar.istio.io/status", "istio.io/rev")
-	pod.Ports = slices.DeleteFunc(slices.Clone(pod.Ports), func(p snapshot.ContainerPort) bool {
-		return p.Container == snapshot.ProxyContainerName
-	})
+func (l *laying) removeSidecar(pod *snapshot.Pod) {
+	key, _ := l.workloadOf(pod)
+	uninject.Pod(pod, cmp.Or(l.workload(key), &snapshot.Workload{}).Template)
 }
 
 // withoutKeys returns a copy that is never nil.

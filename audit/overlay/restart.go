@@ -41,7 +41,7 @@ func Restarted(base, head *snapshot.Snapshot) *snapshot.Snapshot {
 		case injected && pod.Proxy == nil:
 			pods = append(pods, restarted)
 		case !injected && runsProxy(&pod, result.Sidecar):
-			removeSidecar(&restarted)
+			l.removeSidecar(&restarted)
 			pods = append(pods, restarted)
 		}
 	}

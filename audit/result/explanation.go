@@ -176,4 +176,8 @@ const (
 	CauseSimilarName  = "similar-name"  // a Service that an unknown host was probably meant to name
 	CauseSubsetLabels = "subset-labels" // the DestinationRule of a subset that has no endpoints
 	CauseUnknownHost  = "unknown-host"  // a service that does not exist
+
+	CauseWaypointIdentity = "waypoint-identity" // a waypoint that the policies of the destination's pods do not allow
+	CauseWaypointBypassed = "waypoint-bypassed" // a Service whose waypoint a gateway does not use
+	CausePolicyBypassed   = "policy-bypassed"   // a waypoint's policy, for a request that does not pass the waypoint
 )

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
@@ -87,11 +88,7 @@ func countUnenrolled(d *result.Diff, base, head *dataplane.Network, selected sel
 	for _, name := range names {
 		d.Unenrolled = append(d.Unenrolled, result.UnenrolledWorkload{Name: name})
 	}
-	const maxNames = 5
-	list := strings.Join(names[:min(len(names), maxNames)], ", ")
-	if len(names) > maxNames {
-		list += fmt.Sprintf(" and %d more", len(names)-maxNames)
-	}
+	list := someNames(names)
 	d.Summary.WithoutProxy += len(names)
 	d.Warnings = append(d.Warnings, result.Warning{
 		Text: "These workloads leave ambient mode and get no sidecar, so they lose mutual TLS and policy enforcement: " + list + ".",
@@ -112,4 +109,47 @@ func countEnrolled(d *result.Diff, base, head *dataplane.Network, selected selec
 		d.Warnings = append(d.Warnings, result.Warning{Text: "ztunnel does not enforce REGISTRY_ONLY, so workloads in ambient mode can reach " +
 			"any external host. This newly allowed traffic does not trigger --fail-on admitted. To restrict egress, use a NetworkPolicy."})
 	}
+}
+
+// warnOfEnrollment names the workloads for which a new ambient label does not do what its author probably expects.
+func warnOfEnrollment(d *result.Diff, base, head *dataplane.Network, selected selection) {
+	const inject = "sidecar.istio.io/inject"
+	var texts []string
+	workloads := map[string][]string{} // by text
+	for _, pod := range head.Pods() {
+		isIgnored := pod.AmbientLabelIgnored()
+		optsOut := pod.Ambient && cmp.Or(pod.Labels[inject], pod.Annotations[inject]) == "false" && pod.Labels[snapshot.DataplaneModeLabel] == ""
+		if !isIgnored && !optsOut || selected != nil && !selected.has(pod) {
+			continue
+		}
+		var text string
+		switch before := base.Pod(pod.Source()); {
+		case before == nil, isIgnored && before.AmbientLabelIgnored(), optsOut && before.InMesh():
+			continue
+		case optsOut:
+			text = "Ambient mode ignores " + inject + ", so the mesh's policies now apply to %s. " +
+				"To keep pods outside the mesh, label them istio.io/dataplane-mode=none."
+		case pod.Proxy().View.Ambient == nil:
+			text = "istiod does not run the ambient profile (PILOT_ENABLE_AMBIENT), so the ambient label has no effect on %s. " +
+				"Install that profile first. For a migration plan, run kubectl mesh-audit suggest --ambient."
+		default:
+			text = "istio-cni does not add %s to ambient mode, despite the label. Check its profile, excludeNamespaces and enablementSelectors."
+		}
+		if workloads[text] == nil {
+			texts = append(texts, text)
+		}
+		workloads[text] = append(workloads[text], workloadName(pod))
+	}
+	for _, text := range texts {
+		d.Warnings = append(d.Warnings, result.Warning{Text: fmt.Sprintf(text, someNames(slices.Compact(workloads[text])))})
+	}
+}
+
+func someNames(names []string) string {
+	const maxNames = 5
+	list := strings.Join(names[:min(len(names), maxNames)], ", ")
+	if len(names) > maxNames {
+		list += fmt.Sprintf(" and %d more", len(names)-maxNames)
+	}
+	return list
 }

@@ -186,6 +186,7 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 	setCalls(d, a.findings)
 	countRemovedSidecars(d, a.networks[reach.Head])
 	countUnenrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
+	warnOfEnrollment(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
 	countEnrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
 	err = addContentChanges()
 	a.warnLostFailover()

@@ -51,7 +51,10 @@ func (a *Analysis) findOrder(ctx context.Context) error {
 	})
 	a.diff().Order = audit.Ordered(a.diff().Inputs, slices.Concat(hazards, s.movedRules(ctx, hazards), renamedPorts(a.diff().Inputs)))
 	a.diff().Order.Unsafe = cmp.Or(a.diff().Order.Unsafe, a.filteredClusterRace())
-	return s.err
+	if s.err != nil || len(a.diff().Order.Steps) == 0 {
+		return s.err
+	}
+	return a.checkRestartOrder(ctx, a.diff()) // the report would call these steps safe
 }
 
 func (f *finding) destination() subject { return subject{host: f.key.host, port: f.key.port} }

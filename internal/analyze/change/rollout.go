@@ -1,11 +1,13 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -53,16 +55,21 @@ func (s *rolloutSearch) extend(applied []string) []string {
 // VerifyOrder traces requests after every step of a rollout, and updates d. Diff only suggests an order from pairs
 // of objects, so it misses dependencies such as a path rewrite and the policy that allows the new path.
 func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options) error {
-	if len(d.Inputs) < 2 || d.Order.Unsafe != "" || base.Mesh == nil || head.Mesh == nil {
+	isOneStep := len(d.Inputs) < 2 && d.Summary.ToAmbient == 0
+	if isOneStep || d.Order.Unsafe != "" || base.Mesh == nil || head.Mesh == nil {
 		return nil
 	}
 	a, err := Analyze(ctx, base, head, compareAudits(base, head), o)
 	if err != nil {
 		return err
 	}
+	err = a.checkRestartOrder(ctx, d)
+	if err != nil || d.Order.Unsafe != "" || len(d.Inputs) < 2 {
+		return err
+	}
 	check := &stateCheck{Analysis: a}
 	search := &rolloutSearch{steps: preferredOrder(d), visited: map[string]bool{}}
-	search.safe = func(applied []string) bool { return check.safe(ctx, applied) }
+	search.safe = func(applied []string) bool { return check.isSafe(ctx, a.partialMesh(applied, nil)) }
 	if d.Summary.Proxies <= maxOrderProxies {
 		search.limit = maxRolloutStates
 	}
@@ -100,11 +107,11 @@ type stateCheck struct {
 	err     error
 }
 
-func (c *stateCheck) safe(ctx context.Context, applied []string) bool {
+func (c *stateCheck) isSafe(ctx context.Context, state *mesh.Mesh) bool {
 	if c.err != nil {
 		return false
 	}
-	partial := c.newNetwork(c.partialMesh(applied, nil), nil)
+	partial := c.newNetwork(state, nil)
 	findings, gaps, err := c.compare(ctx, partial, noEvidence, "verifying the apply order", reach.Options{})
 	if c.err = err; err != nil {
 		return false
@@ -114,6 +121,7 @@ func (c *stateCheck) safe(ctx context.Context, applied []string) bool {
 		alsoInHead := func(head *finding) bool {
 			return head.Fate == f.Fate && isRegression(&head.CallChange) && head.destination() == f.destination()
 		}
+		admittedInHead := func(head *finding) bool { return head.Admitted() && head.destination() == f.destination() }
 		switch {
 		case f.Fate == result.CallUnjudged:
 			unknown = true
@@ -122,6 +130,10 @@ func (c *stateCheck) safe(ctx context.Context, applied []string) bool {
 				c.example = fmt.Sprintf("While the change is only partly applied, "+
 					"requests to %s%s have this outcome: %s.", f.Call.Host, f.Call.Path, f.After.Text)
 			}
+			return false
+		case f.Admitted() && !slices.ContainsFunc(c.findings, admittedInHead):
+			c.example = cmp.Or(c.example, fmt.Sprintf("While the change is only partly applied, "+
+				"requests to %s%s that should be denied are allowed.", f.Call.Host, f.Call.Path))
 			return false
 		}
 	}

@@ -268,3 +268,12 @@ func (n *Network) groupReplicas(endpoints []calls.Endpoint) []replicaGroup {
 	}
 	return groups
 }
+
+// AmbientLabelIgnored reports whether a pod is outside the mesh although it or its namespace has the ambient label. The pod can be nil.
+func (p *Pod) AmbientLabelIgnored() bool {
+	if p == nil || p.InMesh() || p.HostNetwork {
+		return false
+	}
+	namespace := p.view.Namespaces[p.Namespace]
+	return namespace != nil && snapshot.RequestsAmbient(namespace.Labels, p.Labels)
+}

@@ -131,10 +131,8 @@ func (n *Network) checkSidecarProbes(pod *Pod) *StartupProblem {
 	return nil
 }
 
-// ambientProbeSource is the source address of the kubelet's probes in ambient mode (Istio cni/pkg/nodeagent, HOST_PROBE_SNAT_IP).
-var ambientProbeSource = netip.AddrFrom4([4]byte{169, 254, 7, 127})
-
 func (n *Network) checkAmbientProbes(pod *Pod) *StartupProblem {
+	ambientProbeSource := netpol.AmbientProbes.Addr()
 	for i := 0; pod.Ambient && pod.Checks != nil && i < len(pod.Checks.Probes); i++ {
 		port := pod.Checks.Probes[i].Port
 		d := n.policies().Evaluate(netpol.Connection{From: netpol.Peer{Address: ambientProbeSource}, To: pod.peer(), Port: port})

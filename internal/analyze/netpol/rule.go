@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
@@ -137,6 +138,12 @@ func matchLabels(s labels.Selector, have labels.Set, complete bool) Verdict {
 	return v
 }
 
+// The source addresses of the kubelet's probes in ambient mode (Istio cni/pkg/nodeagent, HOST_PROBE_SNAT_IP).
+var (
+	AmbientProbes   = netip.MustParsePrefix("169.254.7.127/32")
+	AmbientProbesV6 = netip.MustParsePrefix("fd16:9254:7127:1337:ffff:ffff:ffff:ffff/128")
+)
+
 // internalRanges are not routed on the internet (RFC 1918, 6598, 3927 and 4193).
 var internalRanges = []netip.Prefix{
 	netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16"),
@@ -148,6 +155,9 @@ var internalRanges = []netip.Prefix{
 func (s *peerSelector) matchAddress(peer Peer) match {
 	if a := peer.Address; a.IsValid() && (peer.Pod == nil || !peer.Pod.Assumed) {
 		return matchIf(s.block.Contains(a) && !slices.ContainsFunc(s.except, func(p netip.Prefix) bool { return p.Contains(a) }))
+	}
+	if s.block == AmbientProbes || s.block == AmbientProbesV6 { // no other host can use these addresses
+		return match{}
 	}
 	if peer.Pod == nil {
 		public := func(p netip.Prefix) bool {
@@ -188,4 +198,27 @@ func matchPorts(ports []networkingv1.NetworkPolicyPort, c *Connection) match {
 		}
 	}
 	return m
+}
+
+// PeerTest returns a test for the peers of a rule in a namespace. It is also true if the result is unknown.
+func (e *Evaluator) PeerTest(namespace string, peers []networkingv1.NetworkPolicyPeer) func(Peer) bool {
+	compiled := compileRule(namespace, peers, nil)
+	return func(peer Peer) bool { return e.matchPeers(compiled.peers, peer).verdict != Denied }
+}
+
+// IncludesPort reports whether the ports of a rule include a TCP port of a pod.
+func IncludesPort(ports []networkingv1.NetworkPolicyPort, pod *snapshot.Pod, port int) bool {
+	return matchPorts(ports, &Connection{To: Peer{Pod: pod}, Port: port, Protocol: corev1.ProtocolTCP}).verdict == Allowed
+}
+
+// Isolating returns the policies that isolate a pod in one direction.
+func (e *Evaluator) Isolating(pod *snapshot.Pod, direction networkingv1.PolicyType) (policies []result.Ref) {
+	all := e.ingress
+	if direction == networkingv1.PolicyTypeEgress {
+		all = e.egress
+	}
+	for _, p := range selecting(all, pod) {
+		policies = append(policies, p.ref)
+	}
+	return policies
 }

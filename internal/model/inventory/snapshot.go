@@ -97,12 +97,20 @@ func eachResource(snap *snapshot.Snapshot, visit func(*snapshot.Meta, snapshot.K
 	var last snapshot.Key // replicas are adjacent
 	for i := range snap.Pods {
 		pod := &snap.Pods[i]
+		if IsAssumedZtunnel(pod) {
+			continue
+		}
 		if key := (snapshot.Key{Kind: "ServiceAccount", Namespace: pod.Namespace, Name: cmp.Or(pod.ServiceAccount, "default")}); key != last {
 			last = key
 			visit(&pod.Meta, key)
 			visit(&pod.Meta, snapshot.Key{Kind: Workload, Namespace: pod.Namespace})
 		}
 	}
+}
+
+// IsAssumedZtunnel reports whether a pod stands for a ztunnel that the input lacks. It shows nothing about the rest of its namespace.
+func IsAssumedZtunnel(pod *snapshot.Pod) bool {
+	return pod.Assumed && pod.Source.File == "" && pod.Proxy != nil && slices.Contains(pod.Proxy.Args, result.Ztunnel)
 }
 
 // NoGatewayPodsCode is the code of the gap NoGatewayPods.
