@@ -71,7 +71,7 @@ var onlyHere = map[string][]string{
 		"internal/analyze/dataplane",
 		"internal/analyze/envoycheck",
 	},
-	module + "internal/analyze/change": {"audit/fates", "internal/analyze/suggest", "internal/decide/verdict"},
+	module + "internal/analyze/change": {"audit/fates", "internal/analyze/migration", "internal/analyze/suggest", "internal/decide/verdict"},
 	"google.golang.org/grpc":           {"audit/verify"},
 }
 

@@ -40,6 +40,9 @@ namespace that has more than three quarters of the mesh's services.
 
 -o yaml prints only the new and changed Sidecars. To keep a file of Sidecars current, use --update.
 
+--ambient compares Sidecars with ambient mode for each namespace, and plans the migration. -o yaml
+then prints the next step, and --force also plans the namespaces that need a decision.
+
 Exit codes:
   0  Success.
   1  --check found a host in use that the client's Sidecar does not import.
@@ -56,6 +59,9 @@ const suggestExample = `  # Try it on the demo mesh, which includes traffic data
   # Create or regenerate a file of Sidecars, and save the traffic data for CI
   kubectl mesh-audit suggest --prometheus auto --update sidecars.yaml --save-traffic traffic.json
 
+  # Find the namespaces that can move to ambient mode
+  kubectl mesh-audit suggest --ambient
+
   # Fail if a committed Sidecar omits an observed host
   kubectl mesh-audit suggest -f manifests/ -R --traffic traffic.json --check`
 
@@ -67,6 +73,7 @@ type suggestFlags struct {
 	traffic     trafficFlags
 	saveTraffic string
 	printQuery  bool
+	ambient     bool
 	update      string
 }
 
@@ -105,6 +112,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags.StringVar((*string)(&f.Per), "per", "", "Write a Sidecar for each namespace (safer, and the default) or for each workload")
 	fixedCompletion(cmd, "per", string(suggest.PerNamespace), string(suggest.PerWorkload))
 	flags.StringVar(&f.update, "update", "", "Write the proposals to this file of Sidecars, and keep the other Sidecars in it")
+	flags.BoolVar(&f.ambient, "ambient", false, "Plan a verified migration from sidecars to ambient mode")
 	flags.BoolVar(&f.Exact, "exact", false, "List every egress host in the generated Sidecars instead of using NAMESPACE/* or ./*")
 	flags.StringVar(&f.Canary, "canary", "", "Generate a trial Sidecar for one workload, such as deploy/web")
 	flags.BoolVar(&f.Force, "force", false,
@@ -114,7 +122,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 }
 
 func (f *suggestFlags) validate(g *global, flags *pflag.FlagSet) error {
-	if err := f.input.validate(); err != nil {
+	if err := cmp.Or(f.input.validate(), f.validateAmbient(flags)); err != nil {
 		return err
 	}
 	observed := f.traffic.specified() || f.input.Demo != "" && !f.DeclaredOnly
@@ -135,7 +143,7 @@ func (f *suggestFlags) validate(g *global, flags *pflag.FlagSet) error {
 		return usageError("--update cannot be combined with --check, --canary or -o")
 	case f.CheckOnly && f.output != "" && f.output != "json":
 		return usageError("--check supports only -o text or json")
-	case f.writesManifests() && !observed && !f.DeclaredOnly:
+	case f.writesManifests() && !observed && !f.DeclaredOnly && !f.ambient:
 		return usageError("-o yaml and --update require --traffic or --prometheus, because a Sidecar that omits a host can cause an outage. " +
 			"Add --prometheus auto, or accept the risk with --declared-only")
 	}
@@ -183,6 +191,9 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if err != nil {
 		return err
 	}
+	if f.ambient {
+		return f.runAmbient(cmd, g, in)
+	}
 	if err := f.resolveCanary(in); err != nil {
 		return err
 	}
@@ -203,6 +214,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if err != nil {
 		return usageError("%w", err)
 	}
+	f.estimateAmbient(cmd.Context(), r)
 	if err := f.writeTraffic(g); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/migration"
 )
 
 // KindReport is the kind of a Report.
@@ -28,6 +29,8 @@ type Report struct {
 
 	// All proposed changes, largest saving first. Each saving is relative to the current mesh, so the savings overlap.
 	Ranking []Change `json:"ranking,omitempty"`
+	// The alternative of moving to ambient mode.
+	Ambient *migration.Plan `json:"ambient,omitempty"`
 	// Hosts that existing Sidecars list, but that no workload is known to need.
 	Unused []UnusedHosts `json:"unused,omitempty"`
 

@@ -56,7 +56,7 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 	for _, u := range r.Unused {
 		unused.Add(htmlreport.Text(u.Sidecar.Namespace+"/"+u.Sidecar.Name), htmlreport.Text(strings.Join(u.Hosts, ", ")))
 	}
-	page.Add(blocking, htmlreport.Section{Title: "Missing hosts", Findings: missingFindings(r)}, ranking.Section(rankingNote),
+	page.Add(blocking, htmlreport.Section{Title: "Missing hosts", Findings: missingFindings(r)}, withAmbientRow(ranking, r.Ambient),
 		levelSection(r), proposals, risks,
 		htmlreport.Section{Title: notesHeading, Findings: noteFindings(r)}, unused.Section(""), skipped.Section(""),
 		visibility(titles, meshes...), htmlreport.SizeChanges(sizeChanges(before.Audit, after.Audit)), next, limitations)

@@ -147,7 +147,7 @@ func printLines(p *textui.Printer, heading string, lines []string, n int) {
 }
 
 func (r *suggestPage) printRanking(p *textui.Printer) {
-	if len(r.Ranking) == 0 {
+	if len(r.Ranking) == 0 && r.Ambient == nil {
 		return
 	}
 	rows := [][]string{{"CHANGE", "CONFIG", "PROXY MEMORY", "ISTIOD POD", "EVIDENCE"}}
@@ -156,10 +156,19 @@ func (r *suggestPage) printRanking(p *textui.Printer) {
 			c.Name, textui.Bytes(c.Saving.Bytes), textui.Memory(c.Saving.ProxyMemory), memory(c.Saving), evidenceTexts[c.Evidence],
 		})
 	}
+	var notes []string
+	if len(r.Ranking) > 1 {
+		notes = append(notes, rankingNote)
+	}
+	if r.Ambient != nil {
+		cells, note := ambientRow(r.Ambient)
+		rows = append(rows, cells)
+		notes = append(notes, note)
+	}
 	p.Blank()
 	p.Table(rows, "ISTIOD POD")
-	if len(r.Ranking) > 1 {
-		p.Text(rankingNote)
+	for _, note := range notes {
+		p.Text(note)
 	}
 }
 

@@ -199,3 +199,10 @@ func (b *builder) waypointPolicyNames(t *Template) (names []string) {
 	add(t.Waypoint)
 	return names
 }
+
+// CanEnforce reports whether ztunnel can evaluate every field of a rule.
+func CanEnforce(rule *security.Rule) bool {
+	var a Authorization
+	a.addRule(0, rule)
+	return len(a.HTTPFields) == 0
+}

@@ -1,0 +1,139 @@
+package migration
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/mesh-audit/mesh-audit/audit/complete"
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+// The first wave replaces a namespace's injection label with the ambient label, so most pods restart only once.
+// Workloads of later waves request their sidecar with a pod label until then, because any pod can restart at any time.
+const (
+	injectionLabel = "istio-injection"
+	revisionLabel  = "istio.io/rev"
+	podInjectLabel = "sidecar.istio.io/inject"
+)
+
+// In these maps of wanted labels, the empty value removes a label.
+var ambientNamespace = map[string]string{snapshot.DataplaneModeLabel: "ambient", injectionLabel: "", revisionLabel: ""}
+
+// enrollsNamespace is false for a namespace in which single pods opt in to the mesh. They then opt in to ambient mode too.
+func (s *survey) enrollsNamespace(name string) bool {
+	own := s.namespace(name).Labels
+	return own[injectionLabel] == "enabled" || own[revisionLabel] != "" || snapshot.RequestsAmbient(own, nil)
+}
+
+// revisionOf returns the revision or tag that serves a namespace, or "" for the default.
+func (s *survey) revisionOf(namespace string, view *mesh.View) string {
+	switch own := s.namespace(namespace).Labels; {
+	case own[injectionLabel] == "enabled":
+		return ""
+	case own[revisionLabel] != "" || view.Revision == mesh.DefaultRevision:
+		return own[revisionLabel]
+	}
+	return view.Revision
+}
+
+// holdingLabels returns the pod labels that keep a workload as it is when its namespace moves.
+func (s *survey) holdingLabels(w *workload) map[string]string {
+	namespace := s.namespace(w.Namespace).Labels
+	switch spec := w.spec(); {
+	case !s.enrollsNamespace(w.Namespace), w.role == ambient, spec.HostNetwork, w.pod.Placeholder():
+		return nil
+	case w.role != outsideMesh && complete.Injects(nil, spec), spec.Labels["gateway.istio.io/managed"] != "":
+		return nil
+	case w.role == outsideMesh, w.role == gateway && !complete.Injects(namespace, spec):
+		return map[string]string{snapshot.DataplaneModeLabel: "none"} // istio-cni ignores an opt-out from injection
+	}
+	if revision := s.revisionOf(w.Namespace, w.proxy.View); revision != "" {
+		return map[string]string{revisionLabel: revision}
+	}
+	return map[string]string{podInjectLabel: "true"}
+}
+
+// ambientLabels returns the pod labels that move a workload to ambient mode.
+func (s *survey) ambientLabels(w *workload) map[string]string {
+	wanted := map[string]string{podInjectLabel: "", revisionLabel: ""}
+	if !s.enrollsNamespace(w.Namespace) || w.spec().Labels[snapshot.DataplaneModeLabel] == "none" {
+		wanted[snapshot.DataplaneModeLabel] = "ambient"
+	}
+	return wanted
+}
+
+func withLabels(current, wanted map[string]string) map[string]string {
+	merged := labels.Merge(current, wanted)
+	for key, value := range wanted {
+		if value == "" {
+			delete(merged, key)
+		}
+	}
+	return merged
+}
+
+// finalEnrollment returns the decisions of the injector and istio-cni after all namespaces have moved.
+func (s *survey) finalEnrollment() *complete.Enrollment {
+	state := withAmbientSettings(s.snap)
+	installation := overlay.ControlPlane(state)
+	for _, name := range s.candidates {
+		meta := metav1.ObjectMeta{Name: name, Labels: s.namespace(name).Labels}
+		if s.enrollsNamespace(name) {
+			meta.Labels = withLabels(meta.Labels, ambientNamespace)
+		}
+		installation.Objects = append(installation.Objects, load.Object{Obj: &corev1.Namespace{ObjectMeta: meta}})
+	}
+	return complete.NewEnrollment(installation, state.Overrides)
+}
+
+// checkInjection reports a workload that the labels would not move.
+func (s *survey) checkInjection(w *workload, final *complete.Enrollment) {
+	pod := *w.spec()
+	pod.Labels = withLabels(pod.Labels, s.ambientLabels(w))
+	restarted := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Labels: maps.Clone(pod.Labels)}}
+	switch {
+	case w.template != nil && w.template.Proxy != nil:
+		s.addObstacle(w.Namespace, Blocked, w.ref, "The pod template has its own istio-proxy container, which no label removes.",
+			"Remove the container from the template. Annotations can set the resources of an injected sidecar.")
+	case final.Inject(restarted, w.Name):
+		s.addObstacle(w.Namespace, Blocked, s.namespace(w.Namespace).Ref(), "The injector adds sidecars even without an injection label.",
+			"Label the namespaces, and turn off sidecarInjectorWebhook.enableNamespacesByDefault.")
+	case !final.Captures(&pod):
+		s.addObstacle(w.Namespace, Blocked, s.namespace(w.Namespace).Ref(), "istio-cni would not add "+w.String()+" to ambient mode.",
+			"Change its excludeNamespaces or enablementSelectors.")
+	}
+	for _, svc := range w.services {
+		if svc.Selector[podInjectLabel] != "" || svc.Selector[revisionLabel] != "" {
+			s.addObstacle(w.Namespace, Blocked, svc.Ref, "The selector has an injection label, which the migration removes from the pods.",
+				"Remove that label from the selectors of the Service and its workloads.")
+		}
+	}
+}
+
+// checkPodLabels reports the workloads that need a pod label which kubectl cannot set.
+func (s *survey) checkPodLabels(namespace string) {
+	for _, w := range s.inNamespace[namespace] {
+		if apiVersions[w.Kind] != "" && w.manager == "" {
+			continue
+		}
+		edits := labelEdits(w.spec().Labels, s.holdingLabels(w))
+		if w.role == sidecar && (w.group == nil || len(w.group.possible) == 0 || len(edits) == 0) {
+			edits = labelEdits(w.spec().Labels, s.ambientLabels(w))
+		}
+		if len(edits) > 0 {
+			s.addObstacle(namespace, Blocked, w.ref,
+				fmt.Sprintf("The plan must change the pod labels (%s), but a controller creates these pods from a %s.",
+					strings.Join(labelArguments(edits), " "), cmp.Or(w.manager, w.Kind)),
+				"Change the labels in that resource, and check the change with kubectl mesh-audit diff.")
+		}
+	}
+}

@@ -1,0 +1,220 @@
+package migration
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// failure is a result of a comparison that keeps a namespace from moving.
+type failure struct {
+	Reason
+	namespace string
+	request   requestKey // zero for a finding or a limitation
+	// A changed request is first presumed to be its server's fault. If it also changes while the server stays, it is its client's.
+	isPresumed, ofClient bool
+}
+
+type requestKey struct {
+	host string
+	port int
+	fate result.CallFate
+}
+
+// failuresIn returns what would keep diff --fail-on lost,admitted,rerouted from passing, and the requests that change their subset.
+func (v *verifier) failuresIn(compared *result.Diff, d *draft, isFinal bool) (found []failure) {
+	groups := compared.ClientsByGroup()
+	for i := range compared.Calls {
+		c := &compared.Calls[i]
+		changesSubset := c.Fate == result.CallElsewhere && (v.Traffic == nil || c.Seen)
+		if c.Fate != result.CallFails && c.Fate != result.CallUnjudged && !c.Admitted() && !c.Rerouted() && !changesSubset {
+			continue
+		}
+		reason := d.reasonFor(c)
+		if !isFinal {
+			reason.Text = "During the migration: " + reason.Text
+		}
+		found = append(found, v.attribute(d, c, reason, groups[c.ClientGroup].Clients)...)
+	}
+	add := func(cause result.Ref, text, remedy string) {
+		reason := Reason{State: NeedsDecision, Object: cause, Text: textui.Sentence(text), Remedy: remedy}
+		if cause.Source.File == generatedFile {
+			reason.Object.Source = result.Source{}
+		}
+		for _, namespace := range d.movingOrAll(cmp.Or(cause.Namespace, cause.Name)) {
+			found = append(found, failure{Reason: reason, namespace: namespace})
+		}
+	}
+	for i := range compared.Findings.New {
+		if f := &compared.Findings.New[i]; f.Severity != result.SeverityInfo {
+			add(f.Object, textui.Sentence(f.Message)+" "+f.Cause, "For details, run kubectl mesh-audit lint "+f.Rule+".")
+		}
+	}
+	for _, gap := range compared.Gaps {
+		isSame := func(g result.Gap) bool { return g.Blocking() && g.Object == gap.Object && g.Text == gap.Text }
+		if gap.Blocking() && !slices.ContainsFunc(v.current.Audit.Gaps, isSame) { // those make the whole report incomplete
+			add(gap.Object, "The migration cannot be verified. "+textui.Sentence(gap.Text), "")
+		}
+	}
+	for i := range compared.Inputs {
+		if in := &compared.Inputs[i]; in.Unknown {
+			add(in.Ref(), "The migration cannot be verified, because this resource uses a feature that is not modeled.", "")
+		}
+	}
+	return found
+}
+
+// movingOrAll returns a namespace if it moves. Otherwise, any of the moving namespaces can be the cause.
+func (d *draft) movingOrAll(namespace string) []string {
+	switching := d.switching()
+	switch {
+	case slices.Contains(switching, namespace):
+		return []string{namespace}
+	case len(switching) > 0:
+		return switching
+	}
+	return sortedKeys(d.moving)
+}
+
+func (v *verifier) attribute(d *draft, c *result.CallChange, reason Reason, clients []string) (found []failure) {
+	f := failure{Reason: reason, request: requestKey{cmp.Or(c.Host, c.Call.Host), c.Call.Port, c.Fate}}
+	var namespaces []string
+	for _, client := range clients {
+		namespace, name, _ := strings.Cut(client, "/")
+		if w := d.byClient[dependency.Client{Namespace: namespace, Name: name}]; w != nil && d.moves(w) {
+			namespaces = append(namespaces, namespace)
+		}
+	}
+	server := d.serverNamespace(c)
+	serverMoves := slices.ContainsFunc(d.inNamespace[server], d.moves)
+	f.isPresumed = serverMoves && len(namespaces) > 0 && !v.clientFaults[f.request]
+	f.ofClient = !f.isPresumed && len(namespaces) > 0
+	if !f.ofClient {
+		namespaces = d.movingOrAll(server)
+	}
+	for _, f.namespace = range distinct(namespaces) {
+		found = append(found, f)
+	}
+	return found
+}
+
+// serviceOf returns the Service that a request is for or is routed to, or nil.
+func (s *survey) serviceOf(c *result.CallChange) *service {
+	_, withoutPod, _ := strings.Cut(c.Host, ".")
+	svc := cmp.Or(s.byHost[c.Host], s.byHost[c.Call.Host], s.byHost[withoutPod])
+	for _, answer := range slices.Concat(c.Before.AnsweredBy, c.After.AnsweredBy) {
+		if svc == nil || !slices.ContainsFunc(svc.backends, isMeshed) {
+			svc = cmp.Or(s.byHost[answer.Service], svc)
+		}
+	}
+	return svc
+}
+
+// serverNamespace returns "" for an external host.
+func (s *survey) serverNamespace(c *result.CallChange) string {
+	if svc := s.serviceOf(c); svc != nil {
+		return svc.Namespace
+	}
+	if scraped, isPod := strings.CutSuffix(c.Call.Host, ".pod"); isPod { // WORKLOAD.NAMESPACE.pod
+		return scraped[strings.LastIndexByte(scraped, '.')+1:]
+	}
+	return cmp.Or(c.Why...).Object.Namespace
+}
+
+const adaptPolicy = "A waypoint checks only the policies of the requested Service, before it rewrites or routes a request. " +
+	"Adapt the policy or the route."
+
+// reasonFor describes a changed request. A loss that an operator can reasonably accept needs a decision. A policy or route that
+// a waypoint applies differently blocks the namespace.
+func (d *draft) reasonFor(c *result.CallChange) Reason {
+	svc := d.serviceOf(c)
+	r := Reason{State: NeedsDecision, Object: d.causeOf(c, svc), Text: describeChange(c)}
+	hasWaypoint := svc != nil && d.needsWaypoint(svc)
+	client := d.byClient[dependency.Client{Namespace: c.From.Namespace, Name: c.From.Workload}]
+	isOutsideMesh := client == nil || client.role == outsideMesh
+	switch {
+	case c.Fate == result.CallUnjudged && svc != nil:
+		r.Remedy = "Add the missing information to the input, or test this request."
+	case c.Before.Reason == dataplane.BlockedByNetworkPolicy:
+		r.Remedy = "NetworkPolicies see only port 15008 and the waypoint. " +
+			"Give the clients their own service accounts, and restrict the port with an AuthorizationPolicy."
+	case c.Admitted() && c.Before.Reason == result.DeniedByPolicy && client != nil && d.hides(client, svc):
+		r.Remedy = "The policy allows this client, which only its Sidecar resource or exportTo keeps from using mutual TLS. Narrow the policy."
+	case c.Admitted():
+		r.State = Blocked
+		r.Remedy = adaptPolicy
+	case strings.HasSuffix(c.Call.Host, ".pod"):
+		r.Remedy = "Without a sidecar, the pod's policies apply to its metrics port. Open that port, or add Prometheus to the mesh."
+	case svc == nil && c.From.Ambient:
+		r.Remedy = addEgressWaypoint
+	case c.Fate == result.CallElsewhere && c.From.Kind == result.Router:
+		r.Remedy = "The gateway must use the waypoint, which then selects the pods. Give the gateway and the mesh the same routes."
+	case c.Fate == result.CallElsewhere:
+		r.Remedy = "A waypoint applies the routes of its Service's namespace to all clients. Give all clients the same routes."
+	case isOutsideMesh && c.From.Kind != result.Router:
+		r.Remedy = "Add the client to ambient mode, or allow it in a rule without HTTP conditions." + d.trafficAdvice()
+	case hasWaypoint && c.From.Kind == result.Sidecar && !c.From.Ambient:
+		r.Remedy = moveClientsFirst + d.trafficAdvice()
+	case hasWaypoint && c.After.Reason == result.DeniedByPolicy:
+		r.State = Blocked
+		r.Remedy = adaptPolicy
+	default:
+		r.Remedy = "Change this resource, or accept the loss." + d.trafficAdvice()
+	}
+	return r
+}
+
+// hides reports whether a client's sidecar has no configuration for a Service.
+func (s *survey) hides(client *workload, svc *service) bool {
+	return svc != nil && client.role == sidecar && s.finders[client.proxy.View].Scope(client.proxy).Service(svc.Host) == nil
+}
+
+func (s *survey) trafficAdvice() string {
+	if s.Traffic != nil {
+		return ""
+	}
+	return " If no client sends this request, show that with --prometheus or --traffic."
+}
+
+// causeOf returns the user's resource that is most likely to decide a request.
+func (d *draft) causeOf(c *result.CallChange, svc *service) result.Ref {
+	if svc != nil && d.network != nil && c.Before.Reason == dataplane.BlockedByNetworkPolicy {
+		if policies := d.isolating(ingress, svc.backends...); len(policies) > 0 {
+			return policies[0].Ref()
+		}
+	}
+	if svc != nil && d.enforcesAtWaypoint(svc) && c.After.Reason == result.DeniedByPolicy {
+		return d.needs[svc].Object
+	}
+	for _, why := range c.Why {
+		if meta := findMeta(d.snap, inventory.KeyOf(why.Object)); meta != nil && !isGenerated(meta) {
+			return why.Object
+		}
+	}
+	if svc == nil {
+		return result.Ref{}
+	}
+	return cmp.Or(d.needs[svc].Object, svc.Ref)
+}
+
+func describeChange(c *result.CallChange) string {
+	client := strings.Trim(c.From.Namespace+"/"+cmp.Or(c.From.Workload, c.From.Name), "/")
+	request := fmt.Sprintf("%s %s:%d%s from %s", cmp.Or(c.Call.Method, "Connections to"), c.Call.Host, c.Call.Port, c.Call.Path,
+		cmp.Or(client, "a client without a proxy"))
+	switch {
+	case c.LostProtection != "":
+		return request + " would be allowed: " + c.LostProtection + "."
+	case c.Admitted():
+		return request + " would no longer be denied."
+	case c.Fate == result.CallFails:
+		return request + " would fail: " + c.After.Text + "."
+	}
+	return request + " would change. Before: " + c.Before.Text + ". After: " + c.After.Text + "."
+}

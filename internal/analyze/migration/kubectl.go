@@ -1,0 +1,59 @@
+package migration
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+)
+
+// kubectl returns a command for one resource. It names the API group where another project can have the same kind.
+func kubectl(verb string, key snapshot.Key, arguments ...string) string {
+	target := targetOf(key)
+	resource := strings.ToLower(target.Kind)
+	if group, _, _ := strings.Cut(target.APIVersion, "/"); strings.Contains(group, ".") {
+		resource += "." + group
+	}
+	words := append(strings.Fields("kubectl "+verb), resource+"/"+key.Name)
+	if key.Namespace != "" {
+		words = append(words, "-n", key.Namespace)
+	}
+	return shell.Join(append(words, arguments...)...)
+}
+
+// labelArguments writes a merge patch of labels as kubectl label takes it.
+func labelArguments(edits object) (arguments []string) {
+	for _, key := range sortedKeys(edits) {
+		if edits[key] == nil {
+			arguments = append(arguments, key+"-")
+		} else {
+			arguments = append(arguments, fmt.Sprint(key, "=", edits[key]))
+		}
+	}
+	return arguments
+}
+
+// rollsOut reports whether kubectl rollout supports a workload.
+func rollsOut(w *workload) bool {
+	return w.Kind == "Deployment" || w.Kind == "StatefulSet" || w.Kind == "DaemonSet"
+}
+
+func restartCommands(w *workload) []string {
+	switch {
+	case len(w.pods) == 0:
+		return nil
+	case rollsOut(w):
+		return []string{kubectl("rollout restart", w.Key)}
+	case w.Kind == "Job" || w.Kind == "CronJob":
+		return []string{fmt.Sprintf("# Wait until the running pods of %s %s have finished.", w.Kind, w)}
+	}
+	return []string{fmt.Sprintf("# Re-create the pods of %s %s, and wait until they are ready.", w.Kind, w)}
+}
+
+func awaitCommands(w *workload) []string {
+	if len(w.pods) == 0 || !rollsOut(w) {
+		return nil
+	}
+	return []string{kubectl("rollout status", w.Key)}
+}

@@ -1,0 +1,147 @@
+// Package migration plans the move from sidecars to ambient mode.
+//
+// A survey lists the workloads with their Services and policies. A draft translates them for one set of namespaces, and
+// orders the changes into steps. The state after each step is compared with the current mesh, as diff would. The namespaces
+// that fail this comparison are removed, and the others are drafted again.
+//
+// The plan keeps no state of its own. Each step has only the changes that the mesh lacks, so planning again continues a migration.
+package migration
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	security "istio.io/api/security/v1beta1"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// Options provide the evidence and select the namespaces.
+type Options struct {
+	Traffic *traffic.Seen // nil: any client can send any request that the policies allow
+	// Dependencies is the index of the current mesh with the same traffic. It can be nil.
+	Dependencies *dependency.Index
+	Namespace    string // plan only this namespace
+	Force        bool   // also plan the namespaces that need a decision
+}
+
+// Estimate classifies the namespaces by their resources, without simulating a request.
+func Estimate(ctx context.Context, current *audit.Computation, o Options) (*Plan, error) {
+	d := newSurvey(current, o).draft(nil)
+	plan := d.summary()
+	if err := d.addMemory(ctx, plan); err != nil {
+		return nil, err
+	}
+	return plan, nil
+}
+
+// Run returns the verified steps for the namespaces that can move.
+func Run(ctx context.Context, current *audit.Computation, o Options) (*Plan, error) {
+	s := newSurvey(current, o)
+	d, err := newVerifier(s).passingDraft(ctx)
+	if err != nil {
+		return nil, err
+	}
+	plan := d.summary()
+	plan.Simulated = true
+	plan.Steps = append(plan.Steps, d.steps[:d.verifiedSteps()]...)
+	plan.OmittedSteps = len(d.steps) - len(plan.Steps)
+	plan.Risks = d.risks()
+	if err := d.addMemory(ctx, plan); err != nil {
+		return nil, err
+	}
+	return plan, s.addPossibleSavings(ctx, plan)
+}
+
+// draft is the migration of one set of namespaces.
+type draft struct {
+	*survey
+	moving    map[string]bool     // by namespace
+	obstacles map[string][]Reason // by namespace
+
+	needs     map[*service]Reason // why a Service gets a waypoint
+	stages    map[*workload]stage
+	denyRules map[*policy][]*security.Rule // of the DENY policies that the first step edits
+	names     map[snapshot.Key]bool        // of the generated resources
+	guards    map[*workload][]snapshot.Key // see addBypassGuard
+	isolated  []*service                   // see keepIsolationAtWaypoint
+	steps     []Step
+}
+
+// draft plans the namespaces that neither their resources nor the failures of earlier drafts rule out.
+func (s *survey) draft(failures map[string][]Reason) *draft {
+	obstacles := map[string][]Reason{}
+	moving := map[string]bool{}
+	for _, name := range s.candidates {
+		obstacles[name] = slices.Concat(s.resourceObstacles[name], failures[name])
+		if !slices.ContainsFunc(obstacles[name], s.refuses) {
+			moving[name] = true
+		}
+	}
+	s.holdBackServers(moving, obstacles)
+	d := s.translate(moving)
+	d.obstacles = obstacles
+	return d
+}
+
+func (s *survey) refuses(r Reason) bool { return r.State == Blocked || !s.Force }
+
+func (s *survey) translate(moving map[string]bool) *draft {
+	d := &draft{
+		survey: s, moving: moving, denyRules: map[*policy][]*security.Rule{}, names: map[snapshot.Key]bool{},
+		guards: map[*workload][]snapshot.Key{},
+	}
+	d.findWaypointNeeds()
+	d.assignStages()
+	d.addSteps()
+	return d
+}
+
+func (d *draft) moves(w *workload) bool { return w.role == sidecar && d.moving[w.Namespace] }
+
+func (d *draft) summary() *Plan {
+	plan := &Plan{Namespaces: []Namespace{}, Steps: []Step{}}
+	for _, name := range d.candidates {
+		ns := Namespace{Name: name, State: Ready, Reasons: slices.Clone(d.obstacles[name]), After: d.namespacesBefore(name)}
+		ns.Migrated = !slices.ContainsFunc(d.inNamespace[name], hasSidecar)
+		ns.Planned = d.moving[name] && !ns.Migrated
+		if len(ns.Reasons) == 0 && !ns.Migrated {
+			ns.Reasons = d.waypointReasons(name)
+		}
+		slices.SortStableFunc(ns.Reasons, func(a, b Reason) int { return slices.Index(States, b.State) - slices.Index(States, a.State) })
+		if len(ns.Reasons) > 0 {
+			ns.State = ns.Reasons[0].State
+		}
+		plan.Namespaces = append(plan.Namespaces, ns)
+	}
+	return plan
+}
+
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+func distinct(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
+
+func filter[T any](list []T, keep func(T) bool) (kept []T) {
+	for _, item := range list {
+		if keep(item) {
+			kept = append(kept, item)
+		}
+	}
+	return kept
+}
+
+// examples lists the first few of some names.
+func examples(names []string) string {
+	const shown = 3
+	names = distinct(names)
+	if len(names) <= shown {
+		return strings.Join(names, ", ")
+	}
+	return strings.Join(names[:shown], ", ") + " and " + textui.Number(len(names)-shown) + " more"
+}

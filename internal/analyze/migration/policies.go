@@ -1,0 +1,157 @@
+package migration
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+	security "istio.io/api/security/v1beta1"
+
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
+)
+
+const dryRunAnnotation = "istio.io/dry-run"
+
+// policy is an AuthorizationPolicy, RequestAuthentication or WasmPlugin that selects pods.
+type policy struct {
+	*snapshot.Meta
+	spec          proto.Message
+	authorization *security.AuthorizationPolicy // nil for the other kinds
+	selector      map[string]string
+	meshWide      bool
+	needsEnvoy    bool // ztunnel cannot enforce all of it
+	workloads     []*workload
+}
+
+func (p *policy) isDryRun() bool {
+	dryRun, _ := strconv.ParseBool(p.Annotations[dryRunAnnotation])
+	return dryRun
+}
+
+func (p *policy) enforces(action security.AuthorizationPolicy_Action) bool {
+	return p.authorization != nil && p.authorization.GetAction() == action && !p.isDryRun()
+}
+
+func (p *policy) allows() bool { return p.enforces(security.AuthorizationPolicy_ALLOW) }
+
+func (p *policy) denies() bool { return p.enforces(security.AuthorizationPolicy_DENY) }
+
+// failsOpen reports whether a request that skips the policy could succeed although the policy would reject it.
+func (p *policy) failsOpen() bool { return p.needsEnvoy && !p.allows() }
+
+// appliesToTCP reports whether the HTTP rules of a policy also affect other protocols. Envoy then ignores only their HTTP fields.
+func (p *policy) appliesToTCP() bool { return p.failsOpen() && p.authorization != nil }
+
+// envoyPolicy returns a policy that a waypoint must take over for a Service of the workload, or nil.
+func (w *workload) envoyPolicy(svc *service) *policy {
+	return cmp.Or(filter(w.policies, func(p *policy) bool { return p.appliesToTCP() || p.needsEnvoy && svc.servesHTTP() })...)
+}
+
+func (s *survey) findPolicies() {
+	for i := range s.snap.AuthorizationPolicies {
+		s.addPolicy(&s.snap.AuthorizationPolicies[i].Meta, s.snap.AuthorizationPolicies[i].Spec)
+	}
+	for i := range s.snap.RequestAuthentications {
+		s.addPolicy(&s.snap.RequestAuthentications[i].Meta, s.snap.RequestAuthentications[i].Spec)
+	}
+	for i := range s.snap.WasmPlugins {
+		s.addPolicy(&s.snap.WasmPlugins[i].Meta, s.snap.WasmPlugins[i].Spec)
+	}
+}
+
+type policySpec interface {
+	proto.Message
+	scope.Policy
+}
+
+func (s *survey) addPolicy(meta *snapshot.Meta, spec policySpec) {
+	if isGenerated(meta) || len(scope.TargetRefs(spec)) > 0 {
+		return
+	}
+	p := &policy{Meta: meta, spec: spec, selector: spec.GetSelector().GetMatchLabels()}
+	p.authorization, _ = spec.(*security.AuthorizationPolicy)
+	p.meshWide = meta.Namespace == s.current.Mesh().Views[0].RootNamespace
+	hasHTTPRules := slices.ContainsFunc(p.authorization.GetRules(), func(r *security.Rule) bool { return !wds.CanEnforce(r) })
+	p.needsEnvoy = p.authorization == nil || p.enforces(security.AuthorizationPolicy_CUSTOM) || hasHTTPRules && (p.allows() || p.denies())
+	inScope := s.inNamespace[meta.Namespace]
+	if p.meshWide {
+		inScope = s.workloads
+	}
+	for _, w := range inScope {
+		if w.role != outsideMesh && w.proxy.Labels.Include(p.selector) && w.proxy.View.Reads(meta) {
+			p.workloads = append(p.workloads, w)
+			w.policies = append(w.policies, p)
+		}
+	}
+	s.policies = append(s.policies, p)
+}
+
+// samePolicies reports whether two workloads are subject to the same rules, even if different resources select them.
+func samePolicies(a, b *workload) bool {
+	rulesOf := func(w *workload) (rules []string) {
+		for _, p := range w.policies {
+			spec := toObject(p.spec)
+			delete(spec, "selector")
+			rules = append(rules, fmt.Sprint(p.Kind, p.isDryRun(), toJSON(spec)))
+		}
+		return distinct(rules)
+	}
+	return slices.Equal(a.policies, b.policies) || slices.Equal(rulesOf(a), rulesOf(b))
+}
+
+// identity is the service account of a client.
+type identity struct{ trustDomain, namespace, account string }
+
+func (w *workload) identity() identity {
+	return identity{w.proxy.View.Config.GetTrustDomain(), w.Namespace, w.account()}
+}
+
+func (id identity) principal() string {
+	return id.trustDomain + "/ns/" + id.namespace + "/sa/" + id.account
+}
+
+// mayMatch is false only if the identities that a rule lists exclude a client.
+func (id identity) mayMatch(rule *security.Rule) bool {
+	return len(rule.GetFrom()) == 0 || slices.ContainsFunc(rule.GetFrom(), func(from *security.Rule_From) bool {
+		source := from.GetSource()
+		inDefaultDomain := identity{"cluster.local", id.namespace, id.account} // istiod treats this domain as an alias
+		return matchesAny(source.GetNamespaces(), id.namespace) &&
+			matchesAny(source.GetServiceAccounts(), id.account, id.namespace+"/"+id.account) &&
+			matchesAny(source.GetPrincipals(), id.principal(), inDefaultDomain.principal()) &&
+			!slices.Contains(source.GetNotNamespaces(), id.namespace) && !slices.Contains(source.GetNotPrincipals(), id.principal())
+	})
+}
+
+// matchesAny evaluates a field of a rule. An empty field matches everything.
+func matchesAny(patterns []string, values ...string) bool {
+	for _, pattern := range patterns {
+		prefix, suffix, isWildcard := strings.Cut(pattern, "*")
+		for _, value := range values {
+			if value == pattern || isWildcard && strings.HasPrefix(value, prefix) && strings.HasSuffix(value, suffix) {
+				return true
+			}
+		}
+	}
+	return len(patterns) == 0
+}
+
+// needsWaypointFrom reports whether a client may send requests that, in ambient mode, the workload accepts only through its waypoint.
+func (w *workload) needsWaypointFrom(client *workload) bool {
+	checksAllRequests := slices.ContainsFunc(w.policies, (*policy).failsOpen)
+	id := client.identity()
+	needs := !slices.ContainsFunc(w.policies, (*policy).allows)
+	for _, p := range w.policies {
+		for _, rule := range p.authorization.GetRules() {
+			if !p.allows() || !id.mayMatch(rule) {
+				continue
+			}
+			needs = needs || checksAllRequests || !wds.CanEnforce(rule)
+		}
+	}
+	return needs
+}

@@ -1,0 +1,135 @@
+package migration
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	security "istio.io/api/security/v1beta1"
+
+	"github.com/mesh-audit/mesh-audit/audit/complete"
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/uninject"
+)
+
+// states returns the mesh after each step.
+func (d *draft) states(ctx context.Context) ([]*snapshot.Snapshot, error) {
+	var states []*snapshot.Snapshot
+	state := d.withAmbientProfile()
+	for i := range d.steps {
+		next, err := d.after(ctx, state, &d.steps[i])
+		if err != nil {
+			return nil, fmt.Errorf("cannot simulate the step %q: %w", d.steps[i].Title, err)
+		}
+		state = next
+		states = append(states, state)
+	}
+	return states, nil
+}
+
+// after performs a step on a copy of a mesh. Restarted pods keep their names and addresses.
+func (s *survey) after(ctx context.Context, before *snapshot.Snapshot, step *Step) (*snapshot.Snapshot, error) {
+	state, err := applyAndDelete(ctx, before, step)
+	if err != nil {
+		return nil, err
+	}
+	state.Namespaces = slices.Clone(state.Namespaces)
+	state.Services = slices.Clone(state.Services)
+	state.Routing = slices.Clone(state.Routing)
+	state.Pods = slices.Clone(state.Pods)
+	state.AuthorizationPolicies = slices.Clone(state.AuthorizationPolicies)
+	for _, p := range step.Patch {
+		if err := s.applyPatch(state, p); err != nil {
+			return nil, fmt.Errorf("%s %s/%s: %w", p.Kind, p.Namespace, p.Name, err)
+		}
+	}
+	capturesDNS := complete.NewEnrollment(overlay.ControlPlane(state), state.Overrides).CapturesDNS()
+	for _, w := range step.moved {
+		for _, key := range w.pods {
+			pod := snapshot.Find(state.Pods, key)
+			uninject.Pod(pod, w.template)
+			pod.Annotations[snapshot.RedirectionAnnotation] = "enabled"
+			if !capturesDNS && pod.Annotations[snapshot.DNSCaptureAnnotation] == "" {
+				pod.Annotations[snapshot.DNSCaptureAnnotation] = "false"
+			}
+		}
+	}
+	return state, nil
+}
+
+// applyAndDelete reads the generated resources as a user's manifests, so that they are validated.
+func applyAndDelete(ctx context.Context, before *snapshot.Snapshot, step *Step) (*snapshot.Snapshot, error) {
+	if len(step.Apply)+len(step.Delete) == 0 {
+		return new(*before), nil
+	}
+	var text bytes.Buffer
+	for _, resource := range step.Apply {
+		text.WriteString("---\n" + toJSON(resource) + "\n")
+	}
+	files, err := load.Bytes(ctx, generatedFile, text.Bytes(), "")
+	if err != nil {
+		return nil, err
+	}
+	for _, problem := range files.Diagnostics {
+		if problem.Blocking() {
+			return nil, errors.New(problem.Text)
+		}
+	}
+	options := overlay.Options{Overrides: before.Overrides}
+	for _, target := range step.Delete {
+		options.Delete = append(options.Delete, target.key())
+	}
+	return overlay.Apply(before, files, options), nil
+}
+
+// generatedFile is the source of the generated resources.
+const generatedFile = "(generated)"
+
+// applyPatch supports the fields that a plan changes: labels, annotations and the rules of an AuthorizationPolicy.
+func (s *survey) applyPatch(state *snapshot.Snapshot, p Patch) error {
+	key := p.key()
+	at, isWorkload := slices.BinarySearchFunc(s.workloads, key, func(w *workload, k snapshot.Key) int { return w.Compare(k) })
+	if isWorkload {
+		for _, podKey := range s.workloads[at].pods {
+			pod := snapshot.Find(state.Pods, podKey)
+			pod.Labels = patchedMap(pod.Labels, p.MergePatch, podLabelsPath(key.Kind)...)
+		}
+		return nil
+	}
+	meta := findMeta(state, key)
+	if meta == nil {
+		return errors.New("not found")
+	}
+	meta.Labels = patchedMap(meta.Labels, p.MergePatch, "metadata", "labels")
+	meta.Annotations = patchedMap(meta.Annotations, p.MergePatch, "metadata", "annotations")
+	if p.MergePatch["spec"] == nil {
+		return nil
+	}
+	row := snapshot.Find(state.AuthorizationPolicies, key)
+	merged, err := jsonpatch.MergePatch([]byte(toJSON(row.Spec)), []byte(toJSON(p.MergePatch["spec"])))
+	if err != nil {
+		return err
+	}
+	row.Spec = &security.AuthorizationPolicy{}
+	return json.Unmarshal(merged, row.Spec)
+}
+
+func patchedMap(current map[string]string, mergePatch object, path ...string) map[string]string {
+	for _, field := range path {
+		mergePatch, _ = mergePatch[field].(object)
+	}
+	if len(mergePatch) == 0 {
+		return current
+	}
+	wanted := map[string]string{}
+	for key, value := range mergePatch {
+		wanted[key], _ = value.(string)
+	}
+	return withLabels(current, wanted)
+}

@@ -1,0 +1,260 @@
+package migration
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/complete"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/sidecaronly"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+)
+
+// survey has the facts about the current mesh that all drafts share.
+type survey struct {
+	Options
+	current *audit.Computation
+	snap    *snapshot.Snapshot
+	finders map[*mesh.View]*sidecaronly.Finder
+
+	workloads   []*workload // sorted
+	inNamespace map[string][]*workload
+	byClient    map[dependency.Client]*workload
+	services    []*service // sorted
+	byHost      map[string]*service
+	policies    []*policy
+	groups      []*serverGroup
+	network     *netpol.Evaluator // without the generated policies; nil if there are no others
+
+	candidates        []string // the selected namespaces that have sidecars or ambient pods
+	resourceObstacles map[string][]Reason
+	installed         *snapshot.Snapshot // see withAmbientProfile
+}
+
+type role int
+
+const (
+	outsideMesh role = iota
+	sidecar
+	ambient
+	gateway
+)
+
+// workload is a set of pods with one template. It need not have a running pod.
+type workload struct {
+	snapshot.Key
+	ref      result.Ref
+	role     role
+	pod      *snapshot.Pod // a running pod, preferably one with a sidecar, or else the template
+	template *snapshot.Pod // nil if the input does not have it
+	pods     []snapshot.Key
+	manager  string      // the kind of the custom resource that would revert a patch, or ""
+	proxy    *mesh.Proxy // also set for a workload without a proxy
+
+	services []*service
+	policies []*policy
+	rules    []sidecaronly.Rule
+	group    *serverGroup // nil if ztunnel can enforce all its policies
+}
+
+func (w *workload) String() string { return w.Namespace + "/" + w.Name }
+
+func (w *workload) client() dependency.Client {
+	return dependency.Client{Namespace: w.Namespace, Name: w.Name}
+}
+
+// spec returns what new pods of the workload are made from.
+func (w *workload) spec() *snapshot.Pod { return cmp.Or(w.template, w.pod) }
+
+// ownLabels returns the pod labels that neither the migration nor a rollout changes.
+func (w *workload) ownLabels() map[string]string {
+	own := maps.Clone(w.spec().Labels)
+	maps.DeleteFunc(own, func(key, _ string) bool { return strings.Contains(key, "istio.io/") || strings.HasSuffix(key, "-hash") })
+	return own
+}
+
+func (w *workload) account() string { return cmp.Or(w.pod.ServiceAccount, "default") }
+
+func hasSidecar(w *workload) bool { return w.role == sidecar }
+
+func isMeshed(w *workload) bool { return w.role == sidecar || w.role == ambient }
+
+// service is a Kubernetes Service.
+type service struct {
+	*mesh.Service
+	view     *mesh.View
+	backends []*workload
+	obstacle string // why a waypoint cannot serve it, as a predicate; empty if one can
+}
+
+func (s *service) String() string { return s.Namespace + "/" + s.Name }
+
+func (s *service) servesHTTP() bool {
+	return slices.ContainsFunc(s.Ports, func(p mesh.Port) bool { return p.Protocol.IsHTTP() || p.Protocol.IsAuto() })
+}
+
+// podLabels omits the label that Argo Rollouts changes with each release.
+func (s *service) podLabels() map[string]string {
+	selector := maps.Clone(s.Selector)
+	delete(selector, "rollouts-pod-template-hash")
+	return selector
+}
+
+type portMapping struct{ service, target int }
+
+func (s *service) tcpPorts(backend *workload) (ports []portMapping) {
+	for i := range s.Spec.Ports {
+		if port := &s.Spec.Ports[i]; cmp.Or(port.Protocol, corev1.ProtocolTCP) == corev1.ProtocolTCP {
+			ports = append(ports, portMapping{int(port.Port), dataplane.TargetPort(port, &dataplane.Pod{Pod: backend.pod})})
+		}
+	}
+	return ports
+}
+
+func newSurvey(current *audit.Computation, o Options) *survey {
+	m := current.Mesh()
+	if o.Dependencies == nil {
+		o.Dependencies = dependency.New(m, o.Traffic)
+	}
+	s := &survey{
+		Options: o, current: current, snap: m.Snapshot, finders: map[*mesh.View]*sidecaronly.Finder{},
+		inNamespace: map[string][]*workload{}, byClient: map[dependency.Client]*workload{}, byHost: map[string]*service{},
+	}
+	if len(m.Views) == 0 {
+		return s
+	}
+	for _, view := range m.Views {
+		s.finders[view] = sidecaronly.New(view)
+	}
+	s.network = originalNetworkPolicies(s.snap)
+	s.findWorkloads(m)
+	s.findPolicies()
+	s.findServices(m)
+	s.findServerGroups()
+	s.candidates = filter(sortedKeys(s.inNamespace), func(name string) bool {
+		return (o.Namespace == "" || o.Namespace == name) && slices.ContainsFunc(s.inNamespace[name], isMeshed)
+	})
+	s.findObstacles()
+	return s
+}
+
+func (s *survey) namespace(name string) *snapshot.Namespace {
+	missing := &snapshot.Namespace{Meta: snapshot.Meta{Kind: "Namespace", Name: name}, Implied: true}
+	return cmp.Or(snapshot.Find(s.snap.Namespaces, missing.Key()), missing)
+}
+
+func (s *survey) findWorkloads(m *mesh.Mesh) {
+	proxies := map[snapshot.Key]*mesh.Proxy{}
+	views := map[string]*mesh.View{} // by namespace
+	for _, view := range m.Views {
+		for _, proxy := range slices.Concat(view.Proxies, view.Ztunnels) {
+			if proxy.Pod.Cluster == "" {
+				proxies[proxy.Pod.Key()] = proxy
+				views[proxy.Namespace] = view
+			}
+		}
+	}
+	byKey := map[snapshot.Key]*workload{}
+	for i := range s.snap.Pods {
+		pod := &s.snap.Pods[i]
+		if pod.Terminating || pod.Phase == string(corev1.PodSucceeded) || pod.Phase == string(corev1.PodFailed) {
+			continue
+		}
+		key := inventory.WorkloadOf(pod)
+		w := cmp.Or(byKey[key], &workload{Key: key})
+		byKey[key] = w
+		w.pods = append(w.pods, pod.Key())
+		if w.proxy == nil {
+			w.pod = pod
+			w.proxy = proxies[pod.Key()]
+			w.ref = result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Source: pod.Source}
+		}
+	}
+	s.addTemplates(byKey)
+	for _, key := range slices.SortedFunc(maps.Keys(byKey), snapshot.Key.Compare) {
+		w := byKey[key]
+		isAmbientProxy := w.proxy != nil && w.proxy.Kind != mesh.SidecarProxy && w.proxy.Kind != mesh.RouterProxy
+		if isAmbientProxy || w.pod.Labels["gateway.istio.io/managed"] == waypointController {
+			continue
+		}
+		w.role = s.roleOf(w)
+		if w.proxy == nil {
+			w.proxy = mesh.Plain(cmp.Or(views[w.Namespace], m.Views[0]), w.pod)
+		}
+		if w.role == sidecar {
+			w.rules = s.finders[w.proxy.View].Rules(w.proxy)
+		}
+		s.workloads = append(s.workloads, w)
+		s.inNamespace[w.Namespace] = append(s.inNamespace[w.Namespace], w)
+		s.byClient[w.client()] = w
+	}
+}
+
+// addTemplates also adds the workloads that have no pod now but can start one, such as CronJobs.
+func (s *survey) addTemplates(byKey map[snapshot.Key]*workload) {
+	for _, row := range slices.Concat(s.snap.Workloads, s.snap.CustomWorkloads()) {
+		w := byKey[row.Key()]
+		if w == nil && row.Template != nil && row.Kind != "Job" && row.Kind != "ReplicaSet" {
+			w = &workload{Key: row.Key()}
+			byKey[w.Key] = w
+		}
+		if w == nil {
+			continue
+		}
+		w.ref = row.Ref()
+		w.manager = row.Owner.Kind
+		if row.Template != nil {
+			w.template = new(*row.Template)
+			w.template.Namespace = row.Namespace
+			w.template.Assumed = true
+			w.pod = cmp.Or(w.pod, w.template)
+		}
+	}
+}
+
+func (s *survey) roleOf(w *workload) role {
+	namespace := s.namespace(w.Namespace).Labels
+	isIdle := len(w.pods) == 0 && !w.pod.HostNetwork
+	isGateway := strings.Contains(w.pod.Annotations["inject.istio.io/templates"], "gateway") ||
+		w.pod.Proxy != nil && slices.Contains(w.pod.Proxy.Args, result.Router)
+	switch {
+	case isGateway:
+		return gateway
+	case w.pod.Proxy != nil, isIdle && complete.Injects(namespace, w.pod):
+		return sidecar
+	case mesh.IsAmbient(w.pod), isIdle && snapshot.RequestsAmbient(namespace, w.pod.Labels):
+		return ambient
+	}
+	return outsideMesh
+}
+
+func (s *survey) findServices(m *mesh.Mesh) {
+	for _, view := range m.Views {
+		for _, model := range view.Services {
+			if model.Kubernetes && s.byHost[model.Host] == nil {
+				s.byHost[model.Host] = &service{Service: model, view: view}
+			}
+		}
+	}
+	s.services = slices.SortedFunc(maps.Values(s.byHost), func(a, b *service) int {
+		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
+	})
+	for _, svc := range s.services {
+		svc.backends = filter(s.inNamespace[svc.Namespace], func(w *workload) bool { return snapshot.Selects(svc.Selector, w.pod.Labels) })
+		for _, w := range svc.backends {
+			w.services = append(w.services, svc)
+			svc.view = w.proxy.View
+		}
+		svc.obstacle = waypointObstacle(svc)
+	}
+}

@@ -1,0 +1,145 @@
+package migration
+
+import (
+	"context"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/explain"
+	"github.com/mesh-audit/mesh-audit/audit/lint"
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+)
+
+// verifier compares the states of drafts with the current mesh.
+type verifier struct {
+	*survey
+	base     *audit.Computation // nil until it is needed
+	failures []failure
+	// clientFaults are the requests that still failed after their server's namespace was removed from the plan.
+	clientFaults map[requestKey]bool
+}
+
+func newVerifier(s *survey) *verifier {
+	return &verifier{survey: s, clientFaults: map[requestKey]bool{}}
+}
+
+// passingDraft removes namespaces until all steps pass. Each round removes a namespace, or finds a new client fault.
+func (v *verifier) passingDraft(ctx context.Context) (*draft, error) {
+	for {
+		d := v.draft(reasonsByNamespace(v.failures))
+		found, err := v.check(ctx, d)
+		if err != nil {
+			return nil, err
+		}
+		refusals := filter(found, func(f failure) bool { return v.refuses(f.Reason) })
+		if len(refusals) == 0 {
+			for namespace, accepted := range reasonsByNamespace(found) {
+				d.obstacles[namespace] = append(d.obstacles[namespace], accepted...)
+			}
+			return d, nil
+		}
+		for _, f := range refusals {
+			v.clientFaults[f.request] = v.clientFaults[f.request] || f.ofClient
+		}
+		v.failures = slices.DeleteFunc(v.failures, func(f failure) bool { return f.isPresumed && v.clientFaults[f.request] })
+		v.failures = append(v.failures, refusals...)
+	}
+}
+
+func reasonsByNamespace(failures []failure) map[string][]Reason {
+	type subject struct {
+		namespace, remedy string
+		object            result.Ref
+		request           requestKey
+	}
+	seen := map[subject]bool{}
+	reasons := map[string][]Reason{}
+	for _, f := range failures {
+		if key := (subject{f.namespace, f.Remedy, f.Object, f.request}); !seen[key] {
+			seen[key] = true
+			reasons[f.namespace] = append(reasons[f.namespace], f.Reason)
+		}
+	}
+	return reasons
+}
+
+// maxComparedWorkloads limits the number of workloads, summed over the steps that one run verifies.
+const maxComparedWorkloads = 2000
+
+// verifiedSteps returns the number of steps to verify and report. The final state is always verified.
+func (d *draft) verifiedSteps() int {
+	affordable := max(maxComparedWorkloads/max(len(d.workloads), 1), 1)
+	if affordable+1 >= len(d.steps) {
+		return len(d.steps)
+	}
+	return affordable
+}
+
+// check starts with the final state, which shows most failures, and stops at the first state that rules out a namespace.
+func (v *verifier) check(ctx context.Context, d *draft) (found []failure, err error) {
+	if len(d.steps) == 0 {
+		return nil, nil
+	}
+	states, err := d.states(ctx)
+	if err != nil {
+		return nil, err
+	}
+	last := len(states) - 1
+	for i, state := range slices.Concat(states[last:], states[:min(last, d.verifiedSteps())]) {
+		isFinal := i == 0
+		compared, err := v.compare(ctx, state, isFinal)
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, v.failuresIn(compared, d, isFinal)...)
+		if slices.ContainsFunc(found, func(f failure) bool { return v.refuses(f.Reason) }) {
+			break
+		}
+	}
+	return found, nil
+}
+
+// finalRules find the faults of ambient mode that no simulated request needs to show.
+var finalRules = []string{"MA1034", "MA1052", "MA1054", "MA1080", "MA2031"}
+
+// compare runs the analysis of diff, without its search for causes and for an apply order.
+func (v *verifier) compare(ctx context.Context, state *snapshot.Snapshot, isFinal bool) (_ *result.Diff, err error) {
+	original := v.snap
+	if !v.knowsInstallation() {
+		original = v.withAmbientProfile()
+	}
+	original, state = overlay.AssumeReady(original, state)
+	if v.base == nil {
+		v.base, err = audit.Compute(original, audit.Options{Details: true, Messages: true, Watch: lint.Watched})
+		if err != nil {
+			return nil, err
+		}
+	}
+	head, err := v.base.Change(state, nil)
+	if err != nil {
+		return nil, err
+	}
+	var seen *traffic.Seen
+	if v.Traffic != nil {
+		seen = new(*v.Traffic)
+		seen.Attribute(v.base.Mesh(), head.Mesh())
+	}
+	compared := audit.Compare(v.base.Audit, head.Audit, "", "")
+	_, err = change.Analyze(ctx, change.SideOf(v.base, ""), change.SideOf(head, ""), compared, change.Options{Traffic: seen})
+	if err != nil {
+		return nil, err
+	}
+	explain.Failures(head.Mesh(), head.Audit, compared.Calls)
+	if seen != nil {
+		compared.Gaps = append(compared.Gaps, seen.Gaps(compared)...)
+	}
+	if isFinal {
+		rules := filter(lint.Rules, func(r *lint.Rule) bool { return slices.Contains(finalRules, r.ID) })
+		lint.Compare(v.base, head, compared, lint.Options{Rules: rules})
+	}
+	return compared, nil
+}

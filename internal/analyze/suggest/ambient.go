@@ -1,0 +1,71 @@
+package suggest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/migration"
+)
+
+func (o *Options) forMigration() migration.Options {
+	return migration.Options{Traffic: o.Traffic, Namespace: o.Namespace}
+}
+
+// EstimateAmbient adds what ambient mode would save, if the mesh has sidecars.
+func (r *Report) EstimateAmbient(ctx context.Context, o Options) (err error) {
+	if hasSidecars(r.current.Audit.Proxies) {
+		r.Ambient, err = migration.Estimate(ctx, r.current, o.forMigration())
+	}
+	return err
+}
+
+func hasSidecars(proxies []result.Proxy) bool {
+	return slices.ContainsFunc(proxies, func(p result.Proxy) bool { return p.Kind == result.Sidecar })
+}
+
+// RunAmbient is like Run, and adds a verified migration to ambient mode. It also accepts a mesh that has no sidecars left.
+func RunAmbient(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, error) {
+	r, err := allSidecars(snap, o)
+	if err != nil {
+		return nil, err
+	}
+	options := o.forMigration()
+	options.Force = o.Force
+	r.Ambient, err = migration.Run(ctx, r.current, options)
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case len(r.Ambient.Namespaces) > 0:
+	case o.Namespace != "":
+		return nil, fmt.Errorf("namespace %s has no workloads with a sidecar or in ambient mode", o.Namespace)
+	default:
+		return nil, errors.New("the input has no workloads with a sidecar or in ambient mode. Add their Namespaces, or specify --inject")
+	}
+	saved := map[string]int64{}
+	for i := range r.Proposals {
+		saved[r.Proposals[i].Object.Namespace] += r.Proposals[i].Saving.ProxyMemory
+	}
+	for i := range r.Ambient.Namespaces {
+		r.Ambient.Namespaces[i].SavedBySidecars = saved[r.Ambient.Namespaces[i].Name]
+	}
+	return r, nil
+}
+
+// allSidecars proposes every Sidecar, as the alternative to ambient mode.
+func allSidecars(snap *snapshot.Snapshot, o Options) (*Report, error) {
+	o.All = true
+	if hasSidecars(audit.Proxies(snap, audit.Selection{Namespace: o.Namespace})) {
+		return Run(snap, o)
+	}
+	current, err := audit.Compute(snap, o.auditOptions())
+	if err != nil {
+		return nil, err
+	}
+	return newPlanner(current, current.Mesh().Clusters[0], o).report, nil
+}
