@@ -8,13 +8,14 @@ import (
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
 // addPolicies makes a Service's waypoint enforce all the policies of its pods, and makes the pods accept the waypoint.
 // Without the copies of L4 and default-deny policies, any client could reach the pods with the waypoint's identity.
 func (d *draft) addPolicies(step *Step, svc *service) {
-	isBound := svc.view.ServiceWaypoint(svc.Service).Waypoint != nil
+	isBound := svc.waypoint() != nil
 	if !slices.ContainsFunc(svc.backends, isMeshed) || isBound && !slices.ContainsFunc(svc.backends, d.moves) {
 		return
 	}
@@ -49,6 +50,9 @@ func targetRefs(svc *service) []object {
 func (d *draft) copyPolicy(step *Step, p *policy, svc *service) {
 	message := proto.Clone(p.spec)
 	if authorization, ok := message.(*security.AuthorizationPolicy); ok {
+		for i := 0; p.denies() && i < len(authorization.Rules); i++ {
+			authorization.Rules[i].When = slices.DeleteFunc(authorization.Rules[i].When, d.exemptsWaypoint)
+		}
 		ports := svc.tcpPorts(svc.backends[0])
 		authorization.Rules = filter(authorization.Rules, func(r *security.Rule) bool { return useServicePorts(r, ports) })
 		if len(authorization.Rules) == 0 && authorization.GetAction() != security.AuthorizationPolicy_ALLOW {
@@ -68,7 +72,8 @@ func (d *draft) copyPolicy(step *Step, p *policy, svc *service) {
 		meta.Annotations[dryRunAnnotation] = "true"
 	}
 	// A later step removes the HTTP rules from the original. From then on, only the copy has them.
-	if p.needsEnvoy || !d.snap.Has(meta.Key()) {
+	existing, _ := d.snap.SpecOf(meta.Key()).(*security.AuthorizationPolicy)
+	if p.needsEnvoy || !hasHTTPRules(existing) {
 		d.create(step, meta, spec)
 	}
 }
@@ -136,6 +141,16 @@ func (d *draft) exemptWaypoint(p *policy, waypoint identity) {
 			d.denyRules[p] = rules
 		}
 	}
+}
+
+// exemptsWaypoint recognizes the conditions that exemptWaypoint added in an earlier run.
+func (s *survey) exemptsWaypoint(c *security.Condition) bool {
+	if c.Key != "source.principal" || len(c.Values) > 0 || len(c.NotValues) != 1 {
+		return false
+	}
+	namespace, account := reach.ParsePrincipal(c.NotValues[0])
+	found := snapshot.Find(s.snap.Routing, snapshot.Key{Kind: snapshot.GatewayKind, Namespace: namespace, Name: account})
+	return found != nil && found.IsWaypoint()
 }
 
 // addBypassGuard denies the connections that would avoid a policy by not passing the waypoint, unless no ALLOW rule admits them anyway.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
@@ -33,8 +35,7 @@ func (v *verifier) failuresIn(compared *result.Diff, d *draft, isFinal bool) (fo
 	groups := compared.ClientsByGroup()
 	for i := range compared.Calls {
 		c := &compared.Calls[i]
-		changesSubset := c.Fate == result.CallElsewhere && (v.Traffic == nil || c.Seen)
-		if c.Fate != result.CallFails && c.Fate != result.CallUnjudged && !c.Admitted() && !c.Rerouted() && !changesSubset {
+		if !v.isHarmful(c) {
 			continue
 		}
 		reason := d.reasonFor(c)
@@ -69,6 +70,18 @@ func (v *verifier) failuresIn(compared *result.Diff, d *draft, isFinal bool) (fo
 		}
 	}
 	return found
+}
+
+func (s *survey) isHarmful(c *result.CallChange) bool {
+	svc := s.serviceOf(c)
+	if c.Admitted() {
+		// A server that an earlier step closed denies all sidecars. A client that moves regains what the copied policies allow.
+		isRestored := svc != nil && svc.isClosed() && c.From.Ambient && c.LostProtection == ""
+		return !isRestored
+	}
+	hasOneWorkload := svc != nil && len(svc.backends) == 1
+	changesSubset := c.Fate == result.CallElsewhere && !hasOneWorkload && (s.Traffic == nil || c.Seen)
+	return c.Fate == result.CallFails || c.Fate == result.CallUnjudged || c.Rerouted() || changesSubset
 }
 
 // movingOrAll returns a namespace if it moves. Otherwise, any of the moving namespaces can be the cause.
@@ -122,10 +135,20 @@ func (s *survey) serverNamespace(c *result.CallChange) string {
 	if svc := s.serviceOf(c); svc != nil {
 		return svc.Namespace
 	}
-	if scraped, isPod := strings.CutSuffix(c.Call.Host, ".pod"); isPod { // WORKLOAD.NAMESPACE.pod
-		return scraped[strings.LastIndexByte(scraped, '.')+1:]
+	if w := s.scrapedBy(c); w != nil {
+		return w.Namespace
 	}
 	return cmp.Or(c.Why...).Object.Namespace
+}
+
+// scrapedBy returns the workload of a request to WORKLOAD.NAMESPACE.pod, or nil.
+func (s *survey) scrapedBy(c *result.CallChange) *workload {
+	name, isPod := strings.CutSuffix(c.Call.Host, ".pod")
+	dot := strings.LastIndexByte(name, '.')
+	if !isPod || dot < 0 {
+		return nil
+	}
+	return s.byClient[dependency.Client{Namespace: name[dot+1:], Name: name[:dot]}]
 }
 
 const adaptPolicy = "A waypoint checks only the policies of the requested Service, before it rewrites or routes a request. " +
@@ -137,6 +160,8 @@ func (d *draft) reasonFor(c *result.CallChange) Reason {
 	svc := d.serviceOf(c)
 	r := Reason{State: NeedsDecision, Object: d.causeOf(c, svc), Text: describeChange(c)}
 	hasWaypoint := svc != nil && d.needsWaypoint(svc)
+	hasMoved := svc != nil && svc.waypoint() != nil && !slices.ContainsFunc(svc.backends, hasSidecar)
+	isExposed := hasWaypoint && (svc.Spec.Type == corev1.ServiceTypeLoadBalancer || svc.Spec.Type == corev1.ServiceTypeNodePort)
 	client := d.byClient[dependency.Client{Namespace: c.From.Namespace, Name: c.From.Workload}]
 	isOutsideMesh := client == nil || client.role == outsideMesh
 	switch {
@@ -147,17 +172,22 @@ func (d *draft) reasonFor(c *result.CallChange) Reason {
 			"Give the clients their own service accounts, and restrict the port with an AuthorizationPolicy."
 	case c.Admitted() && c.Before.Reason == result.DeniedByPolicy && client != nil && d.hides(client, svc):
 		r.Remedy = "The policy allows this client, which only its Sidecar resource or exportTo keeps from using mutual TLS. Narrow the policy."
+	case c.Admitted() && hasMoved:
+		r.Remedy = "The client starts to use the Service's waypoint. Check that the waypoint's policies are meant to allow it."
 	case c.Admitted():
 		r.State = Blocked
 		r.Remedy = adaptPolicy
-	case strings.HasSuffix(c.Call.Host, ".pod"):
+	case d.scrapedBy(c) != nil:
 		r.Remedy = "Without a sidecar, the pod's policies apply to its metrics port. Open that port, or add Prometheus to the mesh."
 	case svc == nil && c.From.Ambient:
-		r.Remedy = addEgressWaypoint
+		r.Remedy = "ztunnel applies every ServiceEntry, regardless of exportTo, but no routes or TLS settings. " + addEgressWaypoint
 	case c.Fate == result.CallElsewhere && c.From.Kind == result.Router:
 		r.Remedy = "The gateway must use the waypoint, which then selects the pods. Give the gateway and the mesh the same routes."
 	case c.Fate == result.CallElsewhere:
 		r.Remedy = "A waypoint applies the routes of its Service's namespace to all clients. Give all clients the same routes."
+	case isExposed && c.From.Namespace == "":
+		r.Text += " The external clients of a " + svc.Type + " Service cannot use its waypoint."
+		r.Remedy = "Expose the Service through an ingress gateway, or allow its port in a rule without HTTP conditions."
 	case isOutsideMesh && c.From.Kind != result.Router:
 		r.Remedy = "Add the client to ambient mode, or allow it in a rule without HTTP conditions." + d.trafficAdvice()
 	case hasWaypoint && c.From.Kind == result.Sidecar && !c.From.Ambient:
@@ -198,8 +228,11 @@ func (d *draft) causeOf(c *result.CallChange, svc *service) result.Ref {
 			return why.Object
 		}
 	}
+	if entry := cmp.Or(d.current.Mesh().Views[0].ServicesByHost(c.Call.Host)...); svc == nil && entry != nil {
+		return entry.Ref
+	}
 	if svc == nil {
-		return result.Ref{}
+		return cmp.Or(d.scrapedBy(c), &workload{}).ref
 	}
 	return cmp.Or(d.needs[svc].Object, svc.Ref)
 }

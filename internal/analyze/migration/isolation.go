@@ -15,7 +15,7 @@ import (
 // because the client connects to a waypoint that serves other Services too, and the pods see only that waypoint.
 // Clients that share a service account cannot be separated in this way, which the verification then reports.
 func (d *draft) keepIsolationAtWaypoint(step *Step, svc *service, withEgressPolicy []*workload) {
-	bound := svc.view.ServiceWaypoint(svc.Service).Waypoint
+	bound := svc.waypoint()
 	if len(svc.backends) == 0 || bound != nil && !isGenerated(bound.Meta) {
 		return
 	}

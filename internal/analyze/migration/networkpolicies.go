@@ -97,7 +97,7 @@ func (d *draft) tunnels(client, server *workload) bool {
 
 // usesWaypoint includes the Services that earlier steps of the migration have bound.
 func (d *draft) usesWaypoint(svc *service) bool {
-	bound := svc.view.ServiceWaypoint(svc.Service).Waypoint
+	bound := svc.waypoint()
 	return d.needsWaypoint(svc) || bound != nil && isGenerated(bound.Meta)
 }
 

@@ -76,8 +76,8 @@ func (s *survey) addPolicy(meta *snapshot.Meta, spec policySpec) {
 	p := &policy{Meta: meta, spec: spec, selector: spec.GetSelector().GetMatchLabels()}
 	p.authorization, _ = spec.(*security.AuthorizationPolicy)
 	p.meshWide = meta.Namespace == s.current.Mesh().Views[0].RootNamespace
-	hasHTTPRules := slices.ContainsFunc(p.authorization.GetRules(), func(r *security.Rule) bool { return !wds.CanEnforce(r) })
-	p.needsEnvoy = p.authorization == nil || p.enforces(security.AuthorizationPolicy_CUSTOM) || hasHTTPRules && (p.allows() || p.denies())
+	isEnforced := p.allows() || p.denies()
+	p.needsEnvoy = p.authorization == nil || p.enforces(security.AuthorizationPolicy_CUSTOM) || isEnforced && hasHTTPRules(p.authorization)
 	inScope := s.inNamespace[meta.Namespace]
 	if p.meshWide {
 		inScope = s.workloads
@@ -89,6 +89,10 @@ func (s *survey) addPolicy(meta *snapshot.Meta, spec policySpec) {
 		}
 	}
 	s.policies = append(s.policies, p)
+}
+
+func hasHTTPRules(spec *security.AuthorizationPolicy) bool {
+	return slices.ContainsFunc(spec.GetRules(), func(r *security.Rule) bool { return !wds.CanEnforce(r) })
 }
 
 // samePolicies reports whether two workloads are subject to the same rules, even if different resources select them.
@@ -150,8 +154,16 @@ func (w *workload) needsWaypointFrom(client *workload) bool {
 			if !p.allows() || !id.mayMatch(rule) {
 				continue
 			}
-			needs = needs || checksAllRequests || !wds.CanEnforce(rule)
+			isDirect := !checksAllRequests && wds.CanEnforce(rule)
+			if isDirect && len(rule.GetTo())+len(rule.GetWhen()) == 0 && !testsAddress(rule) {
+				return false
+			}
+			needs = needs || !isDirect
 		}
 	}
 	return needs
+}
+
+func testsAddress(rule *security.Rule) bool {
+	return slices.ContainsFunc(rule.GetFrom(), func(from *security.Rule_From) bool { return len(from.GetSource().GetIpBlocks()) > 0 })
 }

@@ -103,6 +103,16 @@ func (s *service) servesHTTP() bool {
 	return slices.ContainsFunc(s.Ports, func(p mesh.Port) bool { return p.Protocol.IsHTTP() || p.Protocol.IsAuto() })
 }
 
+// waypoint returns the waypoint that the Service uses today, or nil.
+func (s *service) waypoint() *mesh.Waypoint { return s.view.ServiceWaypoint(s.Service).Waypoint }
+
+// isClosed reports whether an earlier step left the Service's HTTP policies to its waypoint.
+func (s *service) isClosed() bool {
+	binding := s.view.ServiceWaypoint(s.Service)
+	checksItself := func(w *workload) bool { return w.role == sidecar && w.envoyPolicy(s) != nil }
+	return binding.Waypoint != nil && isGenerated(binding.Waypoint.Meta) && binding.Ingress && !slices.ContainsFunc(s.backends, checksItself)
+}
+
 // podLabels omits the label that Argo Rollouts changes with each release.
 func (s *service) podLabels() map[string]string {
 	selector := maps.Clone(s.Selector)

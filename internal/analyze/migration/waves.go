@@ -8,7 +8,9 @@ import (
 	"gonum.org/v1/gonum/graph/simple"
 	"gonum.org/v1/gonum/graph/topo"
 
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // Sidecars bypass waypoints (https://github.com/istio/istio/issues/51445). A server with HTTP policies therefore keeps its
@@ -85,6 +87,9 @@ func anyEvidence(dependency.Record, *workload) bool { return true }
 
 func (s *survey) knownClients(svc *service, accepts func(dependency.Record, *workload) bool) (clients []*workload) {
 	for _, r := range s.Dependencies.Clients(svc.Host) {
+		if source := snapshot.Find(s.snap.AuthorizationPolicies, inventory.KeyOf(r.Source)); source != nil && isGenerated(&source.Meta) {
+			continue
+		}
 		if w := s.byClient[r.Client]; w != nil && !r.Weak && accepts(r, w) {
 			clients = append(clients, w)
 		}

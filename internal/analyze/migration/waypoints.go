@@ -146,7 +146,7 @@ func (s *survey) waypointName(namespace string) string {
 
 // waypointOf returns the Gateway that a Service uses or will use.
 func (s *survey) waypointOf(svc *service) snapshot.Key {
-	if bound := svc.view.ServiceWaypoint(svc.Service).Waypoint; bound != nil {
+	if bound := svc.waypoint(); bound != nil {
 		return bound.Key()
 	}
 	return snapshot.Key{Kind: snapshot.GatewayKind, Namespace: svc.Namespace, Name: s.waypointName(svc.Namespace)}
@@ -164,7 +164,7 @@ func (s *survey) waypointIdentity(svc *service) identity {
 // addWaypoint creates a Service's waypoint if necessary, and waits for it before any Service uses it.
 func (d *draft) addWaypoint(step *Step, svc *service) {
 	key := d.waypointOf(svc)
-	if d.names[key] || svc.view.ServiceWaypoint(svc.Service).Waypoint != nil {
+	if d.names[key] || svc.waypoint() != nil {
 		return
 	}
 	if !d.snap.Has(key) {

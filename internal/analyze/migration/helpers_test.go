@@ -1,0 +1,191 @@
+package migration
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+)
+
+// manifests are a user's files. Tests perform the JSON of each step on them, independently of the planner's own simulation.
+type manifests map[Target]string
+
+const istiod = `---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: istiod, namespace: istio-system}
+spec:
+  selector: {matchLabels: {app: istiod}}
+  template:
+    metadata: {labels: {app: istiod}}
+    spec:
+      containers: [{name: discovery, image: "istio/pilot:1.31.0", args: [discovery], env: [{name: PILOT_ENABLE_AMBIENT, value: "true"}]}]
+`
+
+var ambientProfile = meshtest.Namespace("istio-system") + istiod +
+	meshtest.MeshConfig(`defaultConfig: {proxyMetadata: {ISTIO_META_ENABLE_HBONE: "true"}}`)
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func parse(t testing.TB, text string) manifests {
+	t.Helper()
+	m := manifests{}
+	for _, document := range strings.Split(text, "---\n")[1:] {
+		var resource object
+		must(t, yaml.Unmarshal([]byte(document), &resource))
+		m.add(resource)
+	}
+	return m
+}
+
+func (m manifests) add(resource object) {
+	u := unstructured.Unstructured{Object: resource}
+	m[Target{u.GetAPIVersion(), u.GetKind(), u.GetNamespace(), u.GetName()}] = toJSON(resource)
+}
+
+func (m manifests) String() string {
+	return strings.Join(slices.Sorted(maps.Values(m)), "\n---\n") + "\n"
+}
+
+func (m manifests) after(t testing.TB, steps ...Step) manifests {
+	t.Helper()
+	next := maps.Clone(m)
+	for _, step := range steps {
+		for _, resource := range step.Apply {
+			next.add(resource)
+		}
+		for _, p := range step.Patch {
+			patched, err := jsonpatch.MergePatch([]byte(next[p.Target]), []byte(toJSON(p.MergePatch)))
+			must(t, err)
+			next.add(toObject(json.RawMessage(patched)))
+		}
+		for _, target := range step.Delete {
+			if next[target] == "" {
+				t.Fatalf("%s: cannot delete %v", step.Title, target)
+			}
+			delete(next, target)
+		}
+	}
+	return next
+}
+
+func (m manifests) compute(t testing.TB) *audit.Computation {
+	t.Helper()
+	current, err := audit.Compute(meshtest.Load(t, "---\n"+m.String())[0], audit.Options{Brief: true, Sizes: true})
+	must(t, err)
+	return current
+}
+
+func (m manifests) plan(t testing.TB, o Options) *Plan {
+	t.Helper()
+	plan, err := Run(t.Context(), m.compute(t), o)
+	must(t, err)
+	return plan
+}
+
+// request is a row of a table of expected outcomes.
+type request struct {
+	from, method, to, path string // the client and the Service as namespace/name
+	servers                string // the workloads that respond, sorted; empty if the request is denied
+}
+
+func (m manifests) check(t testing.TB, when string, table []request) {
+	t.Helper()
+	network := dataplane.New(m.compute(t).Mesh())
+	for _, r := range table {
+		var source dataplane.Source
+		source.Namespace, source.Workload, _ = strings.Cut(r.from, "/")
+		namespace, name, _ := strings.Cut(r.to, "/")
+		paths, err := network.Trace(dataplane.Request{
+			Source: source, Scheme: dataplane.HTTP, Method: r.method, Host: name + "." + namespace, Port: 80, Path: r.path,
+		})
+		must(t, err)
+		var servers []string
+		for i := range paths {
+			if paths[i].Outcome.Succeeded() {
+				servers = append(servers, paths[i].Last().Flow.At.Workload())
+			}
+		}
+		if got := strings.Join(distinct(servers), " "); got != r.servers {
+			t.Fatalf("%s: %+v is served by %q (%s)", when, r, got, dataplane.Worst(paths).Outcome.Reason)
+		}
+	}
+}
+
+// migrate performs a plan. It checks the table after each step, and that planning again from there has the same end.
+func (m manifests) migrate(t testing.TB, o Options, table []request) (*Plan, manifests) {
+	t.Helper()
+	m.check(t, "before the migration", table)
+	plan := m.plan(t, o)
+	end := m.after(t, plan.Steps...)
+	for i, step := range plan.Steps {
+		m = m.after(t, step)
+		m.check(t, step.Title, table)
+		again := m.plan(t, o)
+		if len(again.Steps) != len(plan.Steps)-i-1 || !maps.Equal(m.after(t, again.Steps...), end) {
+			t.Fatalf("after step %d of %d, planning again has another end:\n%s", i+1, len(plan.Steps), toJSON(again))
+		}
+	}
+	for _, proxy := range end.compute(t).Audit.Proxies {
+		isPlanned := slices.ContainsFunc(plan.Namespaces, func(ns Namespace) bool { return ns.Planned && ns.Name == proxy.Namespace })
+		if isPlanned && proxy.Kind == result.Sidecar {
+			t.Errorf("%s/%s still has a sidecar", proxy.Namespace, proxy.Name)
+		}
+	}
+	return plan, end
+}
+
+func appOf(name string) string { return name[strings.IndexByte(name, '/')+1:] }
+
+func deployment(name string) string {
+	return meshtest.Workload{Name: name, Ports: "{containerPort: 8080}"}.String()
+}
+
+func httpService(name string, fields ...string) string {
+	fields = append(fields, "selector: {app: "+appOf(name)+"}", "ports: [{name: http, port: 80, targetPort: 8080}]")
+	return meshtest.Object("Service", name, fields...)
+}
+
+func app(name string) string { return deployment(name) + httpService(name) }
+
+func authorize(name, action string, rules ...string) string {
+	return meshtest.Object("AuthorizationPolicy", name+"-"+strings.ToLower(action), "action: "+action,
+		"selector: {matchLabels: {app: "+appOf(name)+"}}", "rules: ["+strings.Join(rules, ", ")+"]")
+}
+
+func fromClient(name string) string {
+	return "from: [{source: {principals: [cluster.local/ns/" + strings.Replace(name, "/", "/sa/", 1) + "]}}]"
+}
+
+func getFrom(name string) string {
+	return "{" + fromClient(name) + `, to: [{operation: {methods: [GET], ports: ["8080"]}}]}`
+}
+
+// subsets adds a second version of an app, which serves only /v2.
+func subsets(name string) string {
+	host := "host: " + appOf(name)
+	return deployment(name+"-v2") +
+		meshtest.Object("DestinationRule", name, host, "subsets: [{name: v1, labels: {version: v1}}, {name: v2, labels: {version: v2}}]") +
+		meshtest.Object("VirtualService", name, "hosts: ["+appOf(name)+"]",
+			"http: [{match: [{uri: {prefix: /v2}}], route: [{destination: {"+host+", subset: v2}}]}, {route: [{destination: {"+host+", subset: v1}}]}]")
+}
+
+func peerOf(name string) string {
+	namespace, own, _ := strings.Cut(name, "/")
+	return toJSON(podsIn(namespace, map[string]string{"app": own}))
+}
