@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/sidecaronly"
@@ -44,6 +45,7 @@ func (p *Pass) reportSidecarLosses() {
 	for _, pod := range p.ambient().pods {
 		moved[dependency.ClientOf(pod.Pod)] = pod
 	}
+	coverage := sync.OnceValue(func() *traffic.Coverage { return p.traffic.Coverage(p.baseMesh) })
 	for _, view := range p.baseMesh.Views {
 		finder := sync.OnceValue(func() *sidecaronly.Finder { return sidecaronly.New(view) })
 		for _, sidecar := range view.Proxies {
@@ -58,7 +60,11 @@ func (p *Pass) reportSidecarLosses() {
 					"It applied to the sidecar of "+client.String()+", and ztunnel does not support it. "+
 						"Keep the sidecar, or attach a replacement to a waypoint with targetRefs.")
 			}
+			isCovered := p.traffic != nil && coverage().Of(sidecar).Status <= traffic.Silent
 			for _, rule := range finder().Rules(sidecar) {
+				if reported[objectKey(rule.Object)] || isCovered && !p.isNeededBy(client, &rule) {
+					continue
+				}
 				if why := p.whyRuleIsLost(&rule, pod); why != "" {
 					reportOnce(rule.Object, "rules for "+rule.Service.Host+" no longer apply to clients that move to ambient mode",
 						"The sidecar of "+client.String()+" applied them. "+why)
@@ -98,17 +104,17 @@ func (p *Pass) lostExtensions(finder *sidecaronly.Finder, sidecar *mesh.Proxy, p
 	return lost
 }
 
-// whyRuleIsLost returns "" if a waypoint applies a rule instead, or if the traffic data shows that the client does not need it.
+func (p *Pass) isNeededBy(client dependency.Client, rule *sidecaronly.Rule) bool {
+	_, isNeeded := p.dependencies.Needs(client, rule.Service.Host, 0)
+	return isNeeded
+}
+
+// whyRuleIsLost returns "" if a waypoint applies a rule instead.
 func (p *Pass) whyRuleIsLost(rule *sidecaronly.Rule, client *dataplane.Pod) string {
 	view := client.Proxy().View
 	svc := view.Service(rule.Service.Host, rule.Service.Namespace)
 	if svc == nil {
 		return ""
-	}
-	if p.traffic != nil {
-		if _, isNeeded := p.dependencies.Needs(dependency.ClientOf(client.Pod), svc.Host, 0); !isNeeded {
-			return ""
-		}
 	}
 	waypoint := view.ServiceWaypoint(svc).Waypoint
 	switch {

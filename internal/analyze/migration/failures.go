@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -81,7 +82,7 @@ func (s *survey) isHarmful(c *result.CallChange) bool {
 	}
 	hasOneWorkload := svc != nil && len(svc.backends) == 1
 	changesSubset := c.Fate == result.CallElsewhere && !hasOneWorkload && (s.Traffic == nil || c.Seen)
-	return c.Fate == result.CallFails || c.Fate == result.CallUnjudged || c.Rerouted() || changesSubset
+	return effect.IsLost(c) || c.Fate == result.CallUnjudged || c.Rerouted() || changesSubset
 }
 
 // movingOrAll returns a namespace if it moves. Otherwise, any of the moving namespaces can be the cause.

@@ -11,7 +11,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	security "istio.io/api/security/v1beta1"
 
@@ -29,11 +28,15 @@ type Options struct {
 	Dependencies *dependency.Index
 	Namespace    string // plan only this namespace
 	Force        bool   // also plan the namespaces that need a decision
+	// Progress is called before each comparison. It can be nil.
+	Progress func(done, total int)
 }
 
 // Estimate classifies the namespaces by their resources, without simulating a request.
 func Estimate(ctx context.Context, current *audit.Computation, o Options) (*Plan, error) {
-	d := newSurvey(current, o).draft(nil)
+	s := newSurvey(current, o)
+	s.network = nil // translating NetworkPolicies takes a quarter of the time, and changes no state
+	d := s.draft(nil)
 	plan := d.summary()
 	if err := d.addMemory(ctx, plan); err != nil {
 		return nil, err
@@ -139,9 +142,5 @@ func filter[T any](list []T, keep func(T) bool) (kept []T) {
 // examples lists the first few of some names.
 func examples(names []string) string {
 	const shown = 3
-	names = distinct(names)
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return strings.Join(names[:shown], ", ") + " and " + textui.Number(len(names)-shown) + " more"
+	return textui.Examples(distinct(names), shown)
 }

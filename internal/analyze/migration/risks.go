@@ -73,9 +73,9 @@ func (d *draft) serversWithLateClients() (names []string) {
 	for _, g := range d.groups {
 		server := g.members[0]
 		isLate := func(w *workload) bool {
-			return w.group != g && d.moves(w) && d.stages[w].compare(d.stages[server]) >= 0 && !slices.Contains(g.known, w)
+			return !w.isCovered && w.group != g && d.moves(w) && d.stages[w].compare(d.stages[server]) >= 0 && !slices.Contains(g.known, w)
 		}
-		if d.Traffic == nil && d.moves(server) && slices.ContainsFunc(g.possible, isLate) {
+		if d.moves(server) && slices.ContainsFunc(g.possible, isLate) {
 			names = append(names, server.String())
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
@@ -61,6 +62,8 @@ type workload struct {
 	manager  string      // the kind of the custom resource that would revert a patch, or ""
 	proxy    *mesh.Proxy // also set for a workload without a proxy
 
+	isCovered bool // the traffic data would show its requests
+
 	services []*service
 	policies []*policy
 	rules    []sidecaronly.Rule
@@ -86,6 +89,8 @@ func (w *workload) ownLabels() map[string]string {
 func (w *workload) account() string { return cmp.Or(w.pod.ServiceAccount, "default") }
 
 func hasSidecar(w *workload) bool { return w.role == sidecar }
+
+func isUncovered(w *workload) bool { return !w.isCovered }
 
 func isMeshed(w *workload) bool { return w.role == sidecar || w.role == ambient }
 
@@ -148,6 +153,12 @@ func newSurvey(current *audit.Computation, o Options) *survey {
 	}
 	s.network = originalNetworkPolicies(s.snap)
 	s.findWorkloads(m)
+	if o.Traffic != nil {
+		coverage := o.Traffic.Coverage(m)
+		for _, w := range filter(s.workloads, hasSidecar) {
+			w.isCovered = coverage.Of(w.proxy).Status <= traffic.Silent
+		}
+	}
 	s.findPolicies()
 	s.findServices(m)
 	s.findServerGroups()

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/diff"
 	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/overlay"
@@ -89,7 +90,11 @@ func (v *verifier) check(ctx context.Context, d *draft) (found []failure, err er
 		return nil, err
 	}
 	last := len(states) - 1
-	for i, state := range slices.Concat(states[last:], states[:min(last, d.verifiedSteps())]) {
+	states = slices.Concat(states[last:], states[:min(last, d.verifiedSteps())])
+	for i, state := range states {
+		if v.Progress != nil {
+			v.Progress(i, len(states))
+		}
 		isFinal := i == 0
 		compared, err := v.compare(ctx, state, isFinal)
 		if err != nil {
@@ -114,7 +119,7 @@ func (v *verifier) compare(ctx context.Context, state *snapshot.Snapshot, isFina
 	}
 	original, state = overlay.AssumeReady(original, state)
 	if v.base == nil {
-		v.base, err = audit.Compute(original, audit.Options{Details: true, Messages: true, Watch: lint.Watched})
+		v.base, err = audit.Compute(original, audit.Options{Details: true, BriefReasons: true, Messages: true, Watch: lint.Watched})
 		if err != nil {
 			return nil, err
 		}
@@ -128,7 +133,7 @@ func (v *verifier) compare(ctx context.Context, state *snapshot.Snapshot, isFina
 		seen = new(*v.Traffic)
 		seen.Attribute(v.base.Mesh(), head.Mesh())
 	}
-	compared := audit.Compare(v.base.Audit, head.Audit, "", "")
+	compared := diff.Compare(v.base.Audit, head.Audit, diff.Options{Fold: true})
 	_, err = change.Analyze(ctx, change.SideOf(v.base, ""), change.SideOf(head, ""), compared, change.Options{Traffic: seen})
 	if err != nil {
 		return nil, err

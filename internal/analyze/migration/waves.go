@@ -74,13 +74,11 @@ func (s *survey) addClients(server *workload, svc *service, sidecars []*workload
 	}
 	// Many applications have their own URL in their configuration, and many policies allow more clients than there are.
 	isStrong := func(r dependency.Record, client *workload) bool {
-		return r.Kind == dependency.Observed || client.group != g && (r.Kind != dependency.Policy || s.Traffic == nil)
+		return r.Kind == dependency.Observed || client.group != g && (r.Kind != dependency.Policy || !client.isCovered)
 	}
 	g.known = append(g.known, filter(s.knownClients(svc, isStrong), isAffected)...)
-	if s.Traffic != nil {
-		sidecars = s.knownClients(svc, anyEvidence)
-	}
-	g.possible = append(g.possible, filter(sidecars, isAffected)...)
+	candidates := append(filter(sidecars, isUncovered), s.knownClients(svc, anyEvidence)...)
+	g.possible = append(g.possible, filter(candidates, isAffected)...)
 }
 
 func anyEvidence(dependency.Record, *workload) bool { return true }

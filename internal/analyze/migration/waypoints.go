@@ -66,11 +66,11 @@ func (d *draft) findWaypointNeeds() {
 	for _, svc := range d.services {
 		isCalled[svc] = d.moving[svc.Namespace] || len(moving) > 0 && slices.ContainsFunc(d.knownClients(svc, anyEvidence), d.moves)
 	}
-	for _, w := range withDistinctRules(moving) {
+	for _, w := range append(withDistinctRules(filter(moving, isUncovered)), withDistinctRules(moving)...) {
 		for i := range w.rules {
 			rule := &w.rules[i]
 			svc := d.byHost[rule.Service.Host]
-			if svc != nil && d.canMove(w, rule) && (d.Traffic == nil || isCalled[svc] || leavesService(rule)) {
+			if svc != nil && d.canMove(w, rule) && (!w.isCovered || isCalled[svc] || leavesService(rule)) {
 				need(svc, rule.Object, "ztunnel cannot apply these rules to requests for Service %s.")
 			}
 		}

@@ -12,14 +12,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/migration"
 )
 
-func (o *Options) forMigration() migration.Options {
-	return migration.Options{Traffic: o.Traffic, Namespace: o.Namespace}
+func (r *Report) migrationOptions(o Options) migration.Options {
+	return migration.Options{Traffic: o.Traffic, Dependencies: r.dependencies, Namespace: o.Namespace}
 }
 
 // EstimateAmbient adds what ambient mode would save, if the mesh has sidecars.
 func (r *Report) EstimateAmbient(ctx context.Context, o Options) (err error) {
 	if hasSidecars(r.current.Audit.Proxies) {
-		r.Ambient, err = migration.Estimate(ctx, r.current, o.forMigration())
+		r.Ambient, err = migration.Estimate(ctx, r.current, r.migrationOptions(o))
 	}
 	return err
 }
@@ -29,13 +29,14 @@ func hasSidecars(proxies []result.Proxy) bool {
 }
 
 // RunAmbient is like Run, and adds a verified migration to ambient mode. It also accepts a mesh that has no sidecars left.
-func RunAmbient(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, error) {
+func RunAmbient(ctx context.Context, snap *snapshot.Snapshot, o Options, progress func(done, total int)) (*Report, error) {
 	r, err := allSidecars(snap, o)
 	if err != nil {
 		return nil, err
 	}
-	options := o.forMigration()
+	options := r.migrationOptions(o)
 	options.Force = o.Force
+	options.Progress = progress
 	r.Ambient, err = migration.Run(ctx, r.current, options)
 	if err != nil {
 		return nil, err
@@ -59,7 +60,6 @@ func RunAmbient(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Repor
 
 // allSidecars proposes every Sidecar, as the alternative to ambient mode.
 func allSidecars(snap *snapshot.Snapshot, o Options) (*Report, error) {
-	o.All = true
 	if hasSidecars(audit.Proxies(snap, audit.Selection{Namespace: o.Namespace})) {
 		return Run(snap, o)
 	}

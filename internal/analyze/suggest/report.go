@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/migration"
 )
 
@@ -50,6 +51,8 @@ type Report struct {
 	WatchQuery  string              `json:"watchQuery,omitempty"`
 	Gaps        []result.Gap        `json:"gaps"`
 	Diagnostics []result.Diagnostic `json:"diagnostics,omitempty"`
+
+	dependencies *dependency.Index
 
 	current *audit.Computation
 	applied func() (*audit.Computation, error) // the mesh with the listed proposals

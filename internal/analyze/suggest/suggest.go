@@ -138,6 +138,7 @@ func newPlanner(ctx context.Context, current *audit.Computation, home *mesh.Clus
 	for _, view := range p.views {
 		p.indexes[view.Revision] = p.dependencies.Hosts(view)
 	}
+	p.report.dependencies = p.dependencies
 	p.report.ConfigMapsUnread = snap.Running() && len(snap.AppConfigs) == 0
 	if snap.Partial != "" {
 		text := "only namespace " + snap.Partial + " was read, so the routes and policies of other namespaces are unknown"

@@ -30,7 +30,7 @@ func AmbientText(p *textui.Printer, r *suggest.Report, command string, all bool)
 		ns := &plan.Namespaces[i]
 		table = append(table, []string{
 			ns.Name, stateText(ns), savedText(ns.SidecarMemory), savedText(ns.SavedBySidecars), savedText(ns.SavedByAmbient),
-			cmp.Or(firstNames(ns.After, max(reasons, 2)), "-"),
+			cmp.Or(textui.Examples(ns.After, max(reasons, 2)), "-"),
 		})
 	}
 	p.Blank()
