@@ -55,6 +55,7 @@ func runPasses(base, head *audit.Computation, edited edits.List, o *Options) [2]
 	}
 	o.analyzer = nil
 	after.baseMesh = base.Mesh() // a change that has a focus moves no workload
+	after.baseTraffic = o.Traffic
 	return [2]*Pass{before.runAndRelease(o), after.runAndRelease(o)}
 }
 

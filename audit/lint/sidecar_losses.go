@@ -45,7 +45,7 @@ func (p *Pass) reportSidecarLosses() {
 	for _, pod := range p.ambient().pods {
 		moved[dependency.ClientOf(pod.Pod)] = pod
 	}
-	coverage := sync.OnceValue(func() *traffic.Coverage { return p.traffic.Coverage(p.baseMesh) })
+	coverage := sync.OnceValue(func() *traffic.Coverage { return p.baseTraffic.Coverage(p.baseMesh) })
 	for _, view := range p.baseMesh.Views {
 		finder := sync.OnceValue(func() *sidecaronly.Finder { return sidecaronly.New(view) })
 		for _, sidecar := range view.Proxies {
@@ -60,7 +60,7 @@ func (p *Pass) reportSidecarLosses() {
 					"It applied to the sidecar of "+client.String()+", and ztunnel does not support it. "+
 						"Keep the sidecar, or attach a replacement to a waypoint with targetRefs.")
 			}
-			isCovered := p.traffic != nil && coverage().Of(sidecar).Status <= traffic.Silent
+			isCovered := p.baseTraffic != nil && coverage().Of(sidecar).Status <= traffic.Silent
 			for _, rule := range finder().Rules(sidecar) {
 				if reported[objectKey(rule.Object)] || isCovered && !p.isNeededBy(client, &rule) {
 					continue

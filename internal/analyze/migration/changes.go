@@ -1,8 +1,8 @@
 package migration
 
 import (
+	"cmp"
 	"encoding/json"
-	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -188,14 +188,18 @@ func podLabelsPath(kind string) []string {
 func (s *Step) labelPods(w *workload, current, wanted map[string]string) bool {
 	edits := labelEdits(current, wanted)
 	path := podLabelsPath(w.Kind)
+	byHand := func(instruction string) {
+		s.run(instruction + strings.Join(labelArguments(edits), " "))
+		s.undoWith(instruction + strings.Join(labelArguments(reverseEdits(current, wanted)), " "))
+	}
 	switch {
 	case len(edits) == 0:
 		return false
+	case !w.isPatchable():
+		byHand("# In the " + cmp.Or(w.manager, w.Kind) + " of " + w.String() + ", change the pod labels: ")
 	case w.Kind == "Job":
-		const format = "# A Job cannot be patched. Let Job %s finish, and change the pod labels in its manifest: %s"
 		s.Patch = append(s.Patch, Patch{targetOf(w.Key), nested(edits, path...)})
-		s.run(fmt.Sprintf(format, w, strings.Join(labelArguments(edits), " ")))
-		s.undoWith(fmt.Sprintf(format, w, strings.Join(labelArguments(reverseEdits(current, wanted)), " ")))
+		byHand("# A running Job cannot be patched. Let " + w.String() + " finish, and change the pod labels in its manifest: ")
 	default:
 		s.patch(w.Key, nested(edits, path...), nested(reverseEdits(current, wanted), path...))
 	}

@@ -119,10 +119,12 @@ func (s *survey) checkInjection(w *workload, final *complete.Enrollment) {
 	}
 }
 
+func (w *workload) isPatchable() bool { return apiVersions[w.Kind] != "" && w.manager == "" }
+
 // checkPodLabels reports the workloads that need a pod label which kubectl cannot set.
 func (s *survey) checkPodLabels(namespace string) {
 	for _, w := range s.inNamespace[namespace] {
-		if apiVersions[w.Kind] != "" && w.manager == "" {
+		if w.isPatchable() {
 			continue
 		}
 		edits := labelEdits(w.spec().Labels, s.holdingLabels(w))
@@ -130,10 +132,10 @@ func (s *survey) checkPodLabels(namespace string) {
 			edits = labelEdits(w.spec().Labels, s.ambientLabels(w))
 		}
 		if len(edits) > 0 {
-			s.addObstacle(namespace, Blocked, w.ref,
+			s.addObstacle(namespace, NeedsDecision, w.ref,
 				fmt.Sprintf("The plan must change the pod labels (%s), but a controller creates these pods from a %s.",
 					strings.Join(labelArguments(edits), " "), cmp.Or(w.manager, w.Kind)),
-				"Change the labels in that resource, and check the change with kubectl mesh-audit diff.")
+				"With --force, the steps' commands show when to change the labels in that resource by hand.")
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -186,6 +187,9 @@ func (d *draft) reasonFor(c *result.CallChange) Reason {
 		r.Remedy = "The gateway must use the waypoint, which then selects the pods. Give the gateway and the mesh the same routes."
 	case c.Fate == result.CallElsewhere:
 		r.Remedy = "A waypoint applies the routes of its Service's namespace to all clients. Give all clients the same routes."
+	case svc != nil && excludesPort(svc, c.Call.Port):
+		r.Text += " The port bypasses the sidecar today, but ztunnel ignores " + excludedPortsAnnotation + "."
+		r.Remedy = "Open the port in an AuthorizationPolicy, and in the PeerAuthentication if it is STRICT."
 	case isExposed && c.From.Namespace == "":
 		r.Text += " The external clients of a " + svc.Type + " Service cannot use its waypoint."
 		r.Remedy = "Expose the Service through an ingress gateway, or allow its port in a rule without HTTP conditions."
@@ -200,6 +204,15 @@ func (d *draft) reasonFor(c *result.CallChange) Reason {
 		r.Remedy = "Change this resource, or accept the loss." + d.trafficAdvice()
 	}
 	return r
+}
+
+const excludedPortsAnnotation = "traffic.sidecar.istio.io/excludeInboundPorts"
+
+func excludesPort(svc *service, port int) bool {
+	return slices.ContainsFunc(svc.backends, func(w *workload) bool {
+		excluded := strings.Fields(strings.ReplaceAll(w.pod.Annotations[excludedPortsAnnotation], ",", " "))
+		return slices.Contains(servicePorts(excluded, svc.tcpPorts(w)), strconv.Itoa(port))
+	})
 }
 
 // hides reports whether a client's sidecar has no configuration for a Service.

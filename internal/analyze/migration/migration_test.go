@@ -56,6 +56,10 @@ func TestStates(t *testing.T) {
 		"REGISTRY_ONLY":          {resource("Sidecar", "shop/closed", "outboundTrafficPolicy: {mode: REGISTRY_ONLY}"), Ready, NeedsDecision, "closed"},
 		"client without a proxy": {authorize("shop/cart", "ALLOW", anyGET) + optedOut, Ready, NeedsDecision, "cart-allow"},
 		"cycle":                  {getOnly + authorize("front/web", "ALLOW", getFrom("shop/cart")), NeedsDecision, NeedsDecision, "cart-allow"},
+		"application on localhost": {
+			resource("Sidecar", "shop/local", `ingress: [{port: {number: 8080, name: http, protocol: HTTP}, defaultEndpoint: "127.0.0.1:8080"}]`),
+			Ready, NeedsDecision, "local",
+		},
 		"headless": {
 			deployment("shop/db") + httpService("shop/db", "clusterIP: None") + authorize("shop/db", "ALLOW", anyGET), Ready, Blocked, "db-allow",
 		},

@@ -21,7 +21,7 @@ import (
 )
 
 // NetworkPolicies add up, so the plan leaves the existing ones alone and adds policies for the new paths.
-// A new policy selects only pods that are already isolated in its direction.
+// A new policy selects only waypoints, or pods that are already isolated in its direction.
 
 const (
 	ingress = networkingv1.PolicyTypeIngress
@@ -36,6 +36,11 @@ type (
 )
 
 var hbonePorts = []networkPort{portOf(corev1.ProtocolTCP, mesh.HBONEPort)}
+
+// proxyStatusPorts serve a waypoint's metrics and readiness.
+var proxyStatusPorts = []networkPort{
+	portOf(corev1.ProtocolTCP, 15020), portOf(corev1.ProtocolTCP, 15021), portOf(corev1.ProtocolTCP, 15090),
+}
 
 func portOf(protocol corev1.Protocol, number int) networkPort {
 	return networkPort{Protocol: &protocol, Port: new(intstr.FromInt(number))}
@@ -218,7 +223,28 @@ func (d *draft) allowTunnelsFrom(step *Step, p *snapshot.NetworkPolicy, clients 
 	}
 }
 
-// connectWaypoint lets an isolated waypoint accept tunnels, and reach its namespace, istiod and DNS.
+// waypointClients returns the peers that can reach some Service of a waypoint. As in a rule, nil means all peers.
+func (d *draft) waypointClients(key snapshot.Key) (peers []networkPeer) {
+	for _, svc := range filter(d.services, func(s *service) bool { return s.Namespace == key.Namespace && d.usesWaypoint(s) }) {
+		isOpen := func(w *workload) bool { return len(d.isolating(ingress, w)) == 0 }
+		if len(svc.backends) == 0 || slices.ContainsFunc(svc.backends, isOpen) {
+			return nil
+		}
+		for _, p := range d.isolating(ingress, svc.backends...) {
+			for _, rule := range filter(p.Spec.Ingress, func(r ingressRule) bool { return includesService(r.Ports, svc, svc.backends[0]) }) {
+				if len(rule.From) == 0 {
+					return nil
+				}
+				for _, peer := range rule.From {
+					peers = appendNew(peers, peer)
+				}
+			}
+		}
+	}
+	return peers
+}
+
+// connectWaypoint lets a waypoint accept tunnels from the clients of its Services, and reach its namespace, istiod and DNS.
 func (d *draft) connectWaypoint(step *Step, key snapshot.Key, view *mesh.View) {
 	const xdsPort, dnsPort = 15012, 53
 	if existing := findMeta(d.snap, key); existing != nil && !isGenerated(existing) {
@@ -226,8 +252,12 @@ func (d *draft) connectWaypoint(step *Step, key snapshot.Key, view *mesh.View) {
 	}
 	spec := networkingv1.NetworkPolicySpec{PodSelector: *waypointPods(key).PodSelector}
 	pod := &snapshot.Pod{Meta: snapshot.Meta{Namespace: key.Namespace, Labels: spec.PodSelector.MatchLabels}}
-	if len(d.network.Isolating(pod, ingress)) > 0 {
-		spec.Ingress = []ingressRule{{From: []networkPeer{{NamespaceSelector: &metav1.LabelSelector{}}}, Ports: hbonePorts}}
+	clients := d.waypointClients(key)
+	switch {
+	case len(d.network.Isolating(pod, ingress)) > 0:
+		spec.Ingress = []ingressRule{{From: clients, Ports: hbonePorts}}
+	case clients != nil || d.snap.Has(snapshot.Key{Kind: "NetworkPolicy", Namespace: key.Namespace, Name: key.Name}):
+		spec.Ingress = []ingressRule{{From: clients, Ports: hbonePorts}, {Ports: proxyStatusPorts}}
 	}
 	if len(d.network.Isolating(pod, egress)) > 0 {
 		spec.Egress = []egressRule{

@@ -68,6 +68,10 @@ func (s *survey) checkNamespace(name string, view *mesh.View) {
 		}
 	}
 	for _, p := range s.policies {
+		if (p.Namespace == name || p.meshWide) && snapshot.HasVariable(toJSON(p.spec)) {
+			s.addObstacle(name, Blocked, p.Ref(), "This policy has a variable whose value is not in the input, so it cannot be copied or verified.",
+				"Plan from the cluster or a snapshot.")
+		}
 		if p.Namespace == name && p.needsEnvoy && !p.meshWide && !s.selectsPod(p) && !view.Whole {
 			s.addObstacle(name, NeedsDecision, p.Ref(), "This HTTP policy selects no workload in the input, so it gets no copy at a waypoint.",
 				"Add the workload to the input, or delete the policy.")
@@ -97,6 +101,11 @@ func (s *survey) checkSidecar(w *workload) {
 		s.addObstacle(w.Namespace, Blocked, p.Ref(), "Ambient mode cannot disable mutual TLS.", "Use the mode PERMISSIVE.")
 	}
 	own := finder.Scope(w.proxy)
+	if own.Sidecar != nil && slices.ContainsFunc(own.Sidecar.Spec.GetIngress(), changesDelivery) {
+		s.addObstacle(w.Namespace, NeedsDecision, own.Sidecar.Ref(),
+			"This Sidecar terminates TLS or forwards to another address. ztunnel delivers connections unchanged, to the pod's IP address.",
+			"Make the application listen on that address and port.")
+	}
 	if own.OutboundPolicy != nil && own.OutboundPolicy.GetMode() == networking.OutboundTrafficPolicy_REGISTRY_ONLY {
 		cause := view.SettingSource(s.snap, "outboundTrafficPolicy.mode")
 		if own.Sidecar != nil && own.Sidecar.Spec.GetOutboundTrafficPolicy() != nil {
@@ -105,6 +114,11 @@ func (s *survey) checkSidecar(w *workload) {
 		s.addObstacle(w.Namespace, NeedsDecision, cause, "ztunnel does not enforce REGISTRY_ONLY, so the workloads could reach any host.",
 			"Restrict egress with a NetworkPolicy, or accept open egress.")
 	}
+}
+
+func changesDelivery(listener *networking.IstioIngressListener) bool {
+	port := fmt.Sprint(":", listener.GetPort().GetNumber())
+	return listener.GetTls() != nil || !slices.Contains([]string{"", port, "0.0.0.0" + port, "[::]" + port}, listener.GetDefaultEndpoint())
 }
 
 // disablingMTLS returns the PeerAuthentication that disables mutual TLS for a workload or one of its ports, or nil.

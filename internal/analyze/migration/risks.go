@@ -53,7 +53,7 @@ func (d *draft) risks() (risks []string) {
 	add(policies(func(p *policy) bool { return p.enforces(security.AuthorizationPolicy_AUDIT) }),
 		"These AUDIT policies apply only to the Services that have a waypoint: %s.")
 	add(namesOf(d.isolated), "A waypoint hides its clients from NetworkPolicies, so the AuthorizationPolicies *-network-isolation "+
-		"repeat them by identity for %s. Keep both up to date.")
+		"repeat them by identity for %s. Such clients get 403 instead of a timeout. Keep both up to date.")
 	if d.network != nil {
 		risks = append(risks, "A client that NetworkPolicies allow on port 15008 can reach every port of the pod. "+
 			"Only the ports of Services were compared.")
