@@ -55,8 +55,10 @@ func TestOverlay(t *testing.T) {
 
 type manifest = unstructured.Unstructured
 
-// installIstio applies Istio's charts. istiod runs outside the cluster, so the injection webhook reaches it through a local proxy.
-func installIstio(t *testing.T, c *cluster) {
+// installIstiod starts istiod and the controllers, and returns a function that renders istiod's chart with more values.
+// istiod runs outside the cluster, so the injection webhook reaches it through a local proxy.
+func (d *deployment) installIstiod() (*istiod, func(values string) []*manifest) {
+	t := d.T
 	t.Helper()
 	injector := &url.URL{Scheme: "https"}
 	forward := httputil.NewSingleHostReverseProxy(injector)
@@ -68,13 +70,21 @@ func installIstio(t *testing.T, c *cluster) {
 		return renderChart(t, "istiod", "istio-control/istio-discovery", "global.configValidation=false,"+
 			"istiodRemote.injectionURL="+webhook.URL+"/inject,istiodRemote.injectionCABundle="+ca+values)
 	}
-	d := &deployment{T: t, cluster: c}
 	d.kubectl("create", "namespace", "istio-system")
 	d.applied = istiodChart("")
 	d.kubectl("apply", "-f", d.file(d.applied))
-	injector.Host = startIstiod(t, c, "PILOT_ENABLE_AMBIENT=true", "ENABLE_LEADER_ELECTION=false").https
-	startControllers(t, c)
+	control := startIstiod(t, d.cluster, "PILOT_ENABLE_AMBIENT=true", "ENABLE_LEADER_ELECTION=false")
+	injector.Host = control.https
+	startControllers(t, d.cluster)
 	d.awaitRollouts()
+	return control, istiodChart
+}
+
+// installIstio applies Istio's charts.
+func installIstio(t *testing.T, c *cluster) {
+	t.Helper()
+	d := &deployment{T: t, cluster: c}
+	_, istiodChart := d.installIstiod()
 	others := slices.Concat(renderChart(t, "istio-ingress", "gateway", "service.type=NodePort"),
 		renderChart(t, "ztunnel", "ztunnel", "tag=1.31.0"), renderChart(t, "istio-cni", "istio-cni", "tag=1.31.0"))
 	d.apply("install the other charts", slices.Concat(d.applied, others))
