@@ -182,7 +182,8 @@ func subsets(name string) string {
 	return deployment(name+"-v2") +
 		meshtest.Object("DestinationRule", name, host, "subsets: [{name: v1, labels: {version: v1}}, {name: v2, labels: {version: v2}}]") +
 		meshtest.Object("VirtualService", name, "hosts: ["+appOf(name)+"]",
-			"http: [{match: [{uri: {prefix: /v2}}], route: [{destination: {"+host+", subset: v2}}]}, {route: [{destination: {"+host+", subset: v1}}]}]")
+			"http: [{match: [{uri: {prefix: /v2}}], route: [{destination: {"+host+", subset: v2}}]}, "+
+				"{route: [{destination: {"+host+", subset: v1}}]}]")
 }
 
 func peerOf(name string) string {

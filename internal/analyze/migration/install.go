@@ -22,7 +22,9 @@ const (
 func (s *survey) knowsInstallation() bool { return len(s.snap.Istiods) > 0 || s.snap.Running() }
 
 func (s *survey) hasZtunnel() bool {
-	return slices.ContainsFunc(s.snap.Pods, func(p snapshot.Pod) bool { return p.Proxy != nil && slices.Contains(p.Proxy.Args, result.Ztunnel) })
+	return slices.ContainsFunc(s.snap.Pods, func(p snapshot.Pod) bool {
+		return p.Proxy != nil && slices.Contains(p.Proxy.Args, result.Ztunnel)
+	})
 }
 
 // lacksGatewayAPI is known only for a mesh that was read from an API server.

@@ -32,6 +32,8 @@ func TestStates(t *testing.T) {
 	getOnly := authorize("shop/cart", "ALLOW", getFrom("front/web"))
 	optedOut := meshtest.Workload{Name: "shop/legacy", Labels: meshtest.NoSidecar}.String()
 	strict := resource("PeerAuthentication", "shop/strict", "mtls: {mode: STRICT}")
+	mutualTLS := resource("DestinationRule", "shop/tls", "host: cart, trafficPolicy: {tls: {mode: ISTIO_MUTUAL}}")
+	registryOnly := resource("Sidecar", "shop/closed", "outboundTrafficPolicy: {mode: REGISTRY_ONLY}")
 	grpc := resource("Service", "shop/rpc", "selector: {app: rpc}", "ports: [{name: grpc, port: 9090}]")
 	for name, c := range map[string]struct {
 		added       string
@@ -41,7 +43,7 @@ func TestStates(t *testing.T) {
 		"nothing":                {"", Ready, Ready, ""},
 		"L4 policy":              {authorize("shop/cart", "ALLOW", "{"+fromClient("front/web")+"}"), Ready, Ready, ""},
 		"route without effect":   {routes("shop/plain", "name: all"), Ready, Ready, ""},
-		"ISTIO_MUTUAL":           {resource("DestinationRule", "shop/tls", "host: cart, trafficPolicy: {tls: {mode: ISTIO_MUTUAL}}"), Ready, Ready, ""},
+		"ISTIO_MUTUAL":           {mutualTLS, Ready, Ready, ""},
 		"gateway filter":         {envoyFilter("istio-system/limit", "GATEWAY"), Ready, Ready, ""},
 		"gRPC with one pod":      {grpc + meshtest.Workload{Name: "shop/rpc"}.String(), Ready, Ready, ""},
 		"gRPC with two pods":     {grpc + meshtest.Workload{Name: "shop/rpc", Replicas: 2}.String(), Ready, NeedsWaypoint, "rpc"},
@@ -53,7 +55,7 @@ func TestStates(t *testing.T) {
 		"route of the client":    {routes("front/slow", "timeout: 1s"), Blocked, Ready, "slow"},
 		"mTLS disabled":          {resource("PeerAuthentication", "shop/plain", "mtls: {mode: DISABLE}"), Ready, Blocked, "plain"},
 		"virtual machine":        {resource("WorkloadEntry", "shop/vm", "address: 192.0.2.1"), Ready, Blocked, "vm"},
-		"REGISTRY_ONLY":          {resource("Sidecar", "shop/closed", "outboundTrafficPolicy: {mode: REGISTRY_ONLY}"), Ready, NeedsDecision, "closed"},
+		"REGISTRY_ONLY":          {registryOnly, Ready, NeedsDecision, "closed"},
 		"client without a proxy": {authorize("shop/cart", "ALLOW", anyGET) + optedOut, Ready, NeedsDecision, "cart-allow"},
 		"cycle":                  {getOnly + authorize("front/web", "ALLOW", getFrom("shop/cart")), NeedsDecision, NeedsDecision, "cart-allow"},
 		"application on localhost": {
@@ -100,7 +102,8 @@ func TestStates(t *testing.T) {
 			}
 			for i, forced := range m.plan(t, Options{Force: true}).Namespaces {
 				ns := plan.Namespaces[i]
-				if ns.Planned != (ns.State == Ready || ns.State == NeedsWaypoint) || forced.Planned != (ns.State != Blocked) || forced.State != ns.State {
+				canMove := ns.State == Ready || ns.State == NeedsWaypoint
+				if ns.Planned != canMove || forced.Planned != (ns.State != Blocked) || forced.State != ns.State {
 					t.Errorf("without and with --force: %s, %s", toJSON(ns), toJSON(forced))
 				}
 			}
@@ -181,7 +184,8 @@ func TestTrafficOrdersServersThatAllowEveryone(t *testing.T) {
 		t.Errorf("without traffic: waves %q, risks %q", waves(blind), blind.Risks)
 	}
 	seen := &traffic.Seen{}
-	must(t, seen.Read(strings.NewReader("namespace,workload,host\nfront,web,pay.shop.svc.cluster.local\nshop,pay,cart.shop.svc.cluster.local\n")))
+	must(t, seen.Read(strings.NewReader("namespace,workload,host\n"+
+		"front,web,pay.shop.svc.cluster.local\nshop,pay,cart.shop.svc.cluster.local\n")))
 	observed, _ := m.migrate(t, Options{Traffic: seen}, []request{
 		{"front/web", "GET", "shop/pay", "/", "pay"}, {"shop/pay", "GET", "shop/cart", "/", "cart"}, {"shop/cart", "POST", "shop/pay", "/", ""},
 	})
@@ -206,10 +210,13 @@ func TestOneNamespaceAtATime(t *testing.T) {
 
 func TestInjectedGatewayKeepsItsProxy(t *testing.T) {
 	m := parse(t, twoNamespaces+meshtest.GatewayWorkload("front/edge")+httpService("front/edge", "type: LoadBalancer")+
-		meshtest.Object("Gateway", "front/edge", `selector: {app: edge}, servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ["*"]}]`)+
+		meshtest.Object("Gateway", "front/edge", "selector: {app: edge}",
+			`servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ["*"]}]`)+
 		meshtest.Object("VirtualService", "shop/public", `hosts: ["*"], gateways: [front/edge], http: [{route: [{destination: {host: cart}}]}]`)+
 		authorize("shop/cart", "ALLOW", getFrom("front/edge")))
-	plan, _ := m.migrate(t, Options{}, []request{{"front/web", "GET", "front/edge", "/", "cart"}, {"front/web", "POST", "front/edge", "/", ""}})
+	plan, _ := m.migrate(t, Options{}, []request{
+		{"front/web", "GET", "front/edge", "/", "cart"}, {"front/web", "POST", "front/edge", "/", ""},
+	})
 	if !slices.Equal(waves(plan), []string{"front/web shop/cart"}) {
 		t.Errorf("a gateway can use the waypoint immediately, so one wave is enough: %s", toJSON(plan))
 	}

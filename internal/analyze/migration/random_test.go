@@ -102,7 +102,8 @@ func randomMesh(seed uint64) (text string, table []request) {
 		if chance(20) {
 			a.egressTo = some(names, 60)
 		}
-		a.restricted = len(a.anyMethod)+len(a.onlyGET) > 0 || slices.Contains(defaultDeny, name[:1]) || slices.Contains(defaultDeny, "istio-system")
+		a.restricted = len(a.anyMethod)+len(a.onlyGET) > 0 ||
+			slices.Contains(defaultDeny, name[:1]) || slices.Contains(defaultDeny, "istio-system")
 		text += a.manifests()
 		apps = append(apps, a)
 	}

@@ -9,11 +9,13 @@ import (
 )
 
 func TestWhatOnlyASidecarApplies(t *testing.T) {
-	base := meshtest.Namespaces("front", "shop") + meshtest.Workload{Name: "front/web"}.String() + meshtest.Workload{Name: "shop/cart"}.String() +
+	base := meshtest.Namespaces("front", "shop") +
+		meshtest.Workload{Name: "front/web"}.String() + meshtest.Workload{Name: "shop/cart"}.String() +
 		meshtest.Object("Service", "shop/cart", "selector: {app: cart}, ports: [{name: http, port: 80}]") +
 		meshtest.Object("Service", "kube-system/dns", "ports: [{name: tcp, port: 53}]")
 	route := func(fields string, more ...string) string {
-		return meshtest.Object("VirtualService", "shop/r", append(more, "hosts: [cart], http: [{route: [{destination: {host: cart}}], "+fields+"}]")...)
+		return meshtest.Object("VirtualService", "shop/r",
+			append(more, "hosts: [cart], http: [{route: [{destination: {host: cart}}], "+fields+"}]")...)
 	}
 	filter := func(fields string) string {
 		return meshtest.Object("EnvoyFilter", "istio-system/f", "configPatches: [{applyTo: CLUSTER, "+fields+"}]")

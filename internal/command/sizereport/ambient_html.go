@@ -46,8 +46,9 @@ func AmbientHTML(w io.Writer, r *suggest.Report, command, inputText string) erro
 		next.Listings = append(next.Listings, htmlreport.Listing{Title: note.Text, Code: note.Code, Open: true})
 	}
 	blocking, limitations := htmlreport.Limitations(r.Diagnostics, r.Gaps)
-	page.Add(blocking, namespaces.Section(ambientMemoryNote(r)), reasons.Section(""), listSection(acceptedHeading, "Loss", acceptedLosses(plan)),
-		steps, listSection(ambientRisksHeading, "Risk", plan.Risks), next, limitations)
+	page.Add(blocking, namespaces.Section(ambientMemoryNote(r)), reasons.Section(""),
+		listSection(acceptedHeading, "Loss", acceptedLosses(plan)), steps,
+		listSection(ambientRisksHeading, "Risk", plan.Risks), next, limitations)
 	return page.Write(w)
 }
 

@@ -87,7 +87,8 @@ func ambientVerdict(r *suggest.Report) htmlreport.Message {
 	case planned == 0:
 		return htmlreport.Message{Style: textui.Warning, Label: "NO PLAN:", Text: "no namespace with sidecars can move to ambient mode as it is."}
 	}
-	return htmlreport.Message{Style: textui.Success, Label: "PLAN:", Text: fmt.Sprintf("%s of %s with sidecars can move to ambient mode, in %s.",
+	return htmlreport.Message{Style: textui.Success, Label: "PLAN:", Text: fmt.Sprintf(
+		"%s of %s with sidecars can move to ambient mode, in %s.",
 		textui.Number(planned), textui.Count(remaining, "namespace", "namespaces"), textui.Count(steps, "step", "steps"))}
 }
 
@@ -185,10 +186,10 @@ func stepsNote(plan *migration.Plan) string {
 
 func ambientNextSteps(plan *migration.Plan, command string) (notes []textui.Note) {
 	if len(plan.Steps) > 0 {
-		notes = append(notes, textui.Note{Text: "Print the next step, complete it, and repeat until no step remains:", Code: command + " -o yaml"})
+		notes = append(notes, textui.Note{Text: "Print the next step, complete it, and repeat:", Code: command + " -o yaml"})
 	}
 	if slices.ContainsFunc(plan.Namespaces, func(ns migration.Namespace) bool { return ns.State == migration.NeedsDecision && !ns.Planned }) {
-		notes = append(notes, textui.Note{Text: "To also plan the namespaces that need a decision, and list their losses:", Code: command + " --force"})
+		notes = append(notes, textui.Note{Text: "To also plan the namespaces that need a decision:", Code: command + " --force"})
 	}
 	return notes
 }
