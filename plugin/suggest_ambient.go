@@ -38,10 +38,9 @@ func (f *suggestFlags) estimateAmbient(ctx context.Context, r *suggest.Report) {
 
 func (f *suggestFlags) runAmbient(cmd *cobra.Command, g *global, in *input.Mesh) error {
 	bar := g.newProgress()
-	bar.printf("comparing Sidecars with ambient mode")
-	r, err := suggest.RunAmbient(cmd.Context(), in.Snapshot, f.Options, func(done, total int) {
-		bar.printf("verifying the migration: %d of %d steps", done, total)
-	})
+	f.Progressf = bar.printf
+	f.NoHostNames = true
+	r, err := suggest.RunAmbient(cmd.Context(), in.Snapshot, f.Options)
 	bar.done()
 	if interrupted := cmd.Context().Err(); interrupted != nil {
 		return unreadError(fmt.Errorf("interrupted: %w", interrupted))

@@ -29,14 +29,14 @@ func hasSidecars(proxies []result.Proxy) bool {
 }
 
 // RunAmbient is like Run, and adds a verified migration to ambient mode. It also accepts a mesh that has no sidecars left.
-func RunAmbient(ctx context.Context, snap *snapshot.Snapshot, o Options, progress func(done, total int)) (*Report, error) {
-	r, err := allSidecars(snap, o)
+func RunAmbient(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, error) {
+	r, err := allSidecars(ctx, snap, o)
 	if err != nil {
 		return nil, err
 	}
 	options := r.migrationOptions(o)
 	options.Force = o.Force
-	options.Progress = progress
+	options.Progress = o.counter("verifying the migration", "steps")
 	r.Ambient, err = migration.Run(ctx, r.current, options)
 	if err != nil {
 		return nil, err
@@ -59,13 +59,13 @@ func RunAmbient(ctx context.Context, snap *snapshot.Snapshot, o Options, progres
 }
 
 // allSidecars proposes every Sidecar, as the alternative to ambient mode.
-func allSidecars(snap *snapshot.Snapshot, o Options) (*Report, error) {
+func allSidecars(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, error) {
 	if hasSidecars(audit.Proxies(snap, audit.Selection{Namespace: o.Namespace})) {
-		return Run(snap, o)
+		return Run(ctx, snap, o)
 	}
 	current, err := audit.Compute(snap, o.auditOptions())
 	if err != nil {
 		return nil, err
 	}
-	return newPlanner(current, current.Mesh().Clusters[0], o).report, nil
+	return newPlanner(ctx, current, current.Mesh().Clusters[0], o).report, nil
 }
