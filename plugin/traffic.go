@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"runtime/debug"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 // trafficFlags select the sources of observed traffic.
@@ -56,13 +58,16 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 			return err
 		}
 		g.notef("note: read traffic from %s, which has data for %d of the last %d days", client.Name, data.Days, prometheus.TrafficDays)
-		if data.StaleDays > 0 {
-			g.notef("warning: the newest traffic data is %s old, so it omits newer dependencies", textui.Count(data.StaleDays, "day", "days"))
-		}
 		f.export = data.File
 		f.staleDays = data.StaleDays
 		seen = cmp.Or(seen, &traffic.Seen{})
 		return seen.ReadNamed(client.Name, bytes.NewReader(data.File.Bytes()))
 	})
+	if err == nil && seen != nil && !seen.End().IsZero() {
+		if age := time.Since(seen.End()); f.staleDays > 0 || age > timeline.Week {
+			days := max(f.staleDays, int(age/timeline.Day))
+			g.notef("warning: the newest traffic data is %s old, so it omits newer dependencies", textui.Count(days, "day", "days"))
+		}
+	}
 	return seen, err
 }

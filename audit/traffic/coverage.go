@@ -85,7 +85,7 @@ func (c *Coverage) addRecord(r *Record) {
 
 // add records that a proxy reported.
 func (c *Coverage) add(file *source, r reporter) {
-	isFilteredLog := file.format == logFormat && !file.hasRoutedRequests && len(c.seen.sources) > 1
+	isFilteredLog := file.format == logFormat && !file.hasRoutedRequests
 	clients := c.names.Clients(r.namespace, r.workloads)
 	isAmbiguous := slices.ContainsFunc(clients, func(other naming.Client) bool { return other.Namespace != clients[0].Namespace })
 	if isFilteredLog || isAmbiguous {

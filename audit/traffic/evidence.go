@@ -158,5 +158,6 @@ func (c *Coverage) Advice(status Status) string {
 	case c.seen.metrics != nil:
 		return "Check that Prometheus scrapes these proxies. A PodMonitor might be missing, or a NetworkPolicy might block the scrapes."
 	}
-	return "Logs and Kiali graphs cover only the namespaces that appear in them. Add the other namespaces with --traffic."
+	return "Logs and Kiali graphs cover only the namespaces that appear in them, and filtered logs cover none. " +
+		"Add metrics, or the full logs of these clients."
 }

@@ -34,7 +34,8 @@ func (s *Seen) readLogs(text []byte) error {
 		}
 	}
 	if !r.hasOutbound {
-		return errors.New("the log has no outbound requests: collect the access logs of the clients' istio-proxy containers")
+		return errors.New("the log has no outbound requests: collect the access logs of the clients' istio-proxy containers. " +
+			"If access logs are off, enable them first")
 	}
 	for pod := range r.pods {
 		file.proxies = append(file.proxies, reporter{namespace: pod[0], workloads: workloadsOf(pod[1])})

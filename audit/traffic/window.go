@@ -52,3 +52,15 @@ func (s *Seen) WindowsOf(inMesh func(Record) bool) []FileWindow {
 	}
 	return windows
 }
+
+// End returns the end of the newest metrics, or the zero time if they have no dates.
+func (s *Seen) End() (end time.Time) {
+	for i := range s.records {
+		for _, seen := range s.records[i].sightings {
+			if last := seen.period.dates.End(); seen.source.format == metricsFormat && last.After(end) {
+				end = last
+			}
+		}
+	}
+	return end
+}

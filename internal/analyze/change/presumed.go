@@ -138,16 +138,25 @@ func (c *classifier) trafficWarnings() (warnings []result.Warning) {
 			textui.Examples(slices.Sorted(maps.Keys(p.assumed[advice])), shown), advice)})
 	}
 	young := map[string]bool{}
+	stale := map[string]bool{}
 	for id := range c.unobserved.All {
 		if pod := c.Clients[id].Pods[reach.Base]; pod.HasProxy() {
-			if e := p.coverage.Of(pod.Proxy()); e.Status <= traffic.Silent && !e.UnknownPeriod && e.Period < timeline.Week {
+			switch e := p.coverage.Of(pod.Proxy()); {
+			case e.Status > traffic.Silent, e.UnknownPeriod:
+			case e.Period < timeline.Week:
 				young[workloadName(pod)] = true
+			case e.Idle >= timeline.Week:
+				stale[workloadName(pod)] = true
 			}
 		}
 	}
 	if len(young) > 0 {
 		warnings = append(warnings, result.Warning{Text: "The traffic data has less than 7 days for " +
 			textui.Examples(slices.Sorted(maps.Keys(young)), shown) + ", so it can miss infrequent requests that this change affects."})
+	}
+	if len(stale) > 0 {
+		warnings = append(warnings, result.Warning{Text: "The last week of the traffic data has nothing from " +
+			textui.Examples(slices.Sorted(maps.Keys(stale)), shown) + ", so it can miss new requests that this change affects."})
 	}
 	return warnings
 }

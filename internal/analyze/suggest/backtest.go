@@ -3,6 +3,9 @@ package suggest
 import (
 	"cmp"
 	"slices"
+	"strings"
+
+	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
@@ -154,7 +157,7 @@ func (h *history) backtest(level Level) (*Backtest, error) {
 		case listed[call]:
 		case omitted[call] && !c.declared:
 			b.CutOff = append(b.CutOff, call)
-		case withoutManifests[call]:
+		case withoutManifests[call], h.isOnlyListed(&c):
 			b.DeclaredOnly = append(b.DeclaredOnly, call)
 		}
 		listed[call] = true
@@ -165,18 +168,30 @@ func (h *history) backtest(level Level) (*Backtest, error) {
 	return b, nil
 }
 
-// omittedBy returns the new calls that work today, but that the drafts would omit.
+// omittedBy returns the new calls that the drafts, or the Sidecars that they leave unchanged, omit.
 func (h *history) omittedBy(drafts []*draft) map[Call]bool {
 	omitted := map[Call]bool{}
-	if len(drafts) == 0 {
+	if len(h.calls) == 0 {
 		return omitted
 	}
 	p := h.past
 	after := p.newModel(p.current.Mesh().WithSidecars(p.withDrafts(drafts)))
 	for _, c := range h.calls {
-		if p.imports.Omits(after.scopeOf(c.proxy), c.proxy, c.Record) && !p.imports.Omits(p.base.scopeOf(c.proxy), c.proxy, c.Record) {
+		if p.imports.Omits(after.scopeOf(c.proxy), c.proxy, c.Record) {
 			omitted[Call{c.client, c.Host}] = true
 		}
 	}
 	return omitted
+}
+
+// isOnlyListed reports whether an existing Sidecar lists the host of a call, although nothing required that a week ago.
+func (h *history) isOnlyListed(c *newCall) bool {
+	applied := h.past.base.scopeOf(c.proxy).Sidecar
+	wasNeeded := func(t *target) bool {
+		return t.applied == applied && t.namespace == c.proxy.Namespace && t.needs.has(c.Host)
+	}
+	listsHost := func(l *networking.IstioEgressListener) bool {
+		return slices.ContainsFunc(l.GetHosts(), func(text string) bool { return strings.HasSuffix(text, "/"+c.Host) })
+	}
+	return applied != nil && slices.ContainsFunc(applied.Spec.GetEgress(), listsHost) && !slices.ContainsFunc(h.past.targets, wasNeeded)
 }

@@ -146,6 +146,13 @@ func TestBacktestLimits(t *testing.T) {
 			t.Errorf("got %+v without 14 days", b)
 		}
 	}
+	for hosts, want := range map[string]string{"": "[{shop/web b.ops@}]", ", ops/b.ops@": "[]"} {
+		existing := object("Sidecar", "shop/default", "egress: [{hosts: [./*, api/a.api@"+hosts+"]}]")
+		b := run(t, mesh+existing, metrics(14), Options{}).Levels[0].Backtest
+		if fmt.Sprint(b.CutOff) != expand(want) || len(b.CutOff)+len(b.DeclaredOnly) != 2 {
+			t.Errorf("got %+v with%s", b, existing)
+		}
+	}
 	r := run(t, mesh, metrics(14), Options{Per: PerWorkload, Namespace: "shop"})
 	l := r.Levels[1]
 	got := fmt.Sprint(l.Backtest.CutOff, l.Backtest.DeclaredOnly, l.HeldBack)

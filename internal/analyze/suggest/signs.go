@@ -71,14 +71,7 @@ func (p *planner) findSigns() {
 	}
 	signs := &Signs{}
 	p.report.Signs = signs
-	passthrough := map[*client][]dependency.Observation{}
-	for _, o := range p.dependencies.Observations() {
-		for i := 0; o.Passthrough && !o.DestinationOnly && i < len(o.Clients); i++ {
-			for _, c := range p.clients[o.Clients[i]] {
-				passthrough[c] = append(passthrough[c], o)
-			}
-		}
-	}
+	passthrough := p.passthroughByClient()
 	withoutTCP := p.Traffic.MightOmitTCP(p.current.Mesh())
 	scoped := slices.DeleteFunc(slices.Clone(p.targets), func(t *target) bool { return !t.isScoped() })
 	hasData := false
@@ -115,6 +108,38 @@ func (p *planner) findSigns() {
 	}
 }
 
+// passthroughByClient includes the plaintext that servers received from a known client. A log line has no namespace, so its pod name
+// can match several clients. It then counts only for a client that alone has a passthrough series.
+func (p *planner) passthroughByClient() map[*client][]dependency.Observation {
+	hasSeries := map[dependency.Client]bool{}
+	for _, o := range p.dependencies.Observations() {
+		if o.Passthrough && !o.Logged && len(o.Clients) > 0 {
+			hasSeries[o.Clients[0]] = true
+		}
+	}
+	byClient := map[*client][]dependency.Observation{}
+	for _, o := range p.dependencies.Observations() {
+		if !o.Plaintext && (!o.Passthrough || o.DestinationOnly) {
+			continue
+		}
+		ids := o.Clients
+		if o.Namespace == "" && len(ids) > 1 {
+			p.warnf("The log of pod %s matches both %s and %s, so its hosts count for each. To identify the pod, read the cluster.",
+				o.Workloads[0], ids[0], ids[1])
+			ids = slices.DeleteFunc(slices.Clone(ids), func(id dependency.Client) bool { return !hasSeries[id] })
+			if len(ids) > 1 {
+				continue
+			}
+		}
+		for _, id := range ids {
+			for _, c := range p.clients[id] {
+				byClient[c] = append(byClient[c], o)
+			}
+		}
+	}
+	return byClient
+}
+
 // isScoped reports whether a Sidecar can hide hosts from a target's clients.
 func (t *target) isScoped() bool {
 	if t.applied == nil {
@@ -134,7 +159,8 @@ func (p *planner) checkPassthrough(t *target, c *client, observed []dependency.O
 	for _, o := range observed {
 		// A line from before the series began cannot explain it. Days and log times can differ by up to a day.
 		explains := func(line dependency.Observation) bool {
-			return namesDestination(line) && (o.Undated || line.Idle <= o.Age+timeline.Day)
+			beganTogether := line.Plaintext && !line.Undated && line.Age == o.Age && c.beganRecently(o.Age)
+			return beganTogether || namesDestination(line) && (o.Undated || line.Idle <= o.Age+timeline.Day)
 		}
 		switch {
 		case o.Host != unknownHost:

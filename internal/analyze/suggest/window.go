@@ -86,6 +86,8 @@ func (p *planner) shortfall(c *client) string {
 			refText(cmp.Or(e.DisabledBy.HTTP, e.DisabledBy.TCP)), verb, data, c.workload(), remedy)
 	case traffic.NamespaceMissing, traffic.ServersOnly:
 		return "The traffic data does not cover namespace " + c.namespace + "."
+	case traffic.Silent:
+		return "The proxy of " + c.workload() + " is not in the traffic data."
 	default:
 		return c.workload() + " has less than 7 days of traffic data."
 	}
@@ -125,7 +127,7 @@ func (p *planner) warnOfUncovered(clients []*client) {
 	if p.Force {
 		effect = "Because of --force, their Sidecars might omit hosts that are in use."
 	}
-	var young, disabled []string
+	var young, silent, disabled []string
 	namespaces := needs{}
 	for _, c := range clients {
 		if !c.lacksEvidence {
@@ -137,6 +139,8 @@ func (p *planner) warnOfUncovered(clients []*client) {
 			namespaces.add(c.namespace, p.dependencies.Coverage().Advice(c.coverage.Status))
 		case traffic.Disabled:
 			disabled = append(disabled, c.id())
+		case traffic.Silent:
+			silent = append(silent, c.id())
 		default:
 			young = append(young, c.id())
 		}
@@ -146,6 +150,9 @@ func (p *planner) warnOfUncovered(clients []*client) {
 	}
 	if len(disabled) > 0 {
 		p.warnf("Telemetry resources keep the requests of %s out of the traffic data. %s", examples(disabled), effect)
+	}
+	if len(silent) > 0 {
+		p.warnf("The traffic data has no days for %s, whose proxies might be new, stopped or not scraped. %s", examples(silent), effect)
 	}
 	if len(young) > 0 {
 		p.warnf("The traffic data has less than 7 days for %s. %s", examples(young), effect)
@@ -166,7 +173,7 @@ func reasonOf(status traffic.Status) Reason {
 // warnOfPeriods describes what the data can miss for the clients whose imports can be narrowed.
 func (p *planner) warnOfPeriods(clients []*client) {
 	var shortest *client
-	var stale []string
+	var stale, undated []string
 	for _, c := range clients {
 		e := c.coverage
 		if e.Status > traffic.Observed || c.keepsImports != "" || c.judgedByTemplate {
@@ -176,11 +183,17 @@ func (p *planner) warnOfPeriods(clients []*client) {
 			stale = append(stale, c.id())
 		}
 		if e.UnknownPeriod && e.Period < minimumWindow {
-			p.warnf("The traffic data does not show how many days it covers. Make sure that it includes weekly and monthly jobs.")
+			undated = append(undated, c.id())
 		}
 		if e.Period > 0 && (shortest == nil || e.Period < shortest.coverage.Period) {
 			shortest = c
 		}
+	}
+	if len(undated) > 0 && shortest == nil {
+		p.warnf("The traffic data does not show how many days it covers. Make sure that it includes weekly and monthly jobs.")
+	} else if len(undated) > 0 {
+		p.warnf("A file without dates is assumed to list every host of %s. The other traffic data has less than 7 days for them.",
+			examples(undated))
 	}
 	if shortest != nil && shortest.coverage.Period < monthlyWindow {
 		p.warnf("The traffic data covers only %s, so it can miss monthly jobs. "+

@@ -35,15 +35,21 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 		p.Indent().Code(command.Update(r))
 		p.Blank()
 	}
+	needsLogs := len(signs.Unnamed)+len(signs.Plaintext) > 0
+	if needsLogs && len(r.AccessLogs) > 0 {
+		printLogSettings(p, settingsFor(r.AccessLogs, signs.Unnamed), names)
+		p.Text("Then wait for the client's next request, and continue below.")
+		p.Blank()
+	}
 	printSome(p, signs.Unnamed, rows, func(u suggest.UnnamedTraffic) { p.Finding(unnamedFinding(r, u, command)) })
 	if len(signs.Plaintext) > 0 {
 		p.Text("To find the client that sends plaintext, check the access logs of the likely clients:")
 		p.Indent().Code(logsCommand("NAMESPACE", "") + "\n" + command.Suggest + " --traffic " + logFile + " --check")
 	}
 	printUnwatched(p, signs, names)
-	if len(signs.Unnamed)+len(signs.Plaintext)+len(signs.Unwatched) > 0 {
+	if !needsLogs && len(signs.Unwatched) > 0 {
 		p.Blank()
-		printLogSettings(p, settingsFor(r.AccessLogs, signs.Unnamed), names)
+		printLogSettings(p, r.AccessLogs, names)
 	}
 	gaps := slices.DeleteFunc(slices.Clone(r.Gaps), func(g result.Gap) bool { return g.Code == suggest.UnnamedHostGap })
 	printLimitations(p, r.Diagnostics, gaps, rows)
@@ -71,6 +77,8 @@ func checkVerdict(r *suggest.Report, signs *suggest.Signs) htmlreport.Message {
 	case r.Traffic == nil:
 		const text = "existing Sidecars include all hosts that the workloads' env and args name."
 		return htmlreport.Message{Style: textui.Success, Label: "OK:", Text: text}
+	case signs.Clients == 0:
+		return htmlreport.Message{Style: textui.Success, Label: "OK:", Text: "no Sidecar limits the hosts of the selected workloads."}
 	default:
 		const text = "existing Sidecars include all hosts in the traffic data, and all that the workloads name."
 		return htmlreport.Message{Style: textui.Success, Label: "OK:", Text: text}
@@ -109,9 +117,9 @@ func unnamedFinding(r *suggest.Report, u suggest.UnnamedTraffic, command Command
 }
 
 var unwatchedTexts = map[suggest.Reason]string{
-	suggest.NotReported:       "Missing from the traffic data, for example because Prometheus does not scrape them",
+	suggest.NotReported:       "Missing from the traffic data. Prometheus might not scrape them, or might drop their client-side series",
 	suggest.TelemetryDisabled: "A Telemetry resource disables their metrics",
-	suggest.UsualPassthrough:  "They already send passthrough traffic, such as HTTPS to the internet, so a new host might not show in metrics",
+	suggest.UsualPassthrough:  "Their passthrough or black hole traffic has no host, and is not known to be new. Check their access logs",
 	suggest.NoTCPMetrics:      "The metrics have no TCP connections. Check that Prometheus keeps istio_tcp_connections_opened_total",
 }
 

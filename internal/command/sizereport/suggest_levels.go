@@ -23,7 +23,7 @@ func levelRows(r *suggest.Report) (rows [][]string) {
 		if l.Proposed {
 			name += " (proposed)"
 		} else {
-			saving += " (estimate)"
+			saving += " (est.)"
 		}
 		cutOff := "not tested"
 		if l.Backtest != nil {
@@ -63,7 +63,7 @@ func levelNotes(r *suggest.Report, most int) (notes []string) {
 			notes = append(notes, "Applied a week ago, "+level+" would have cut off "+callNames(b.CutOff, most)+".")
 		}
 		if b := l.Backtest; b != nil && len(b.DeclaredOnly) > 0 {
-			notes = append(notes, level+" would have kept "+callNames(b.DeclaredOnly, most)+" only because of dependencies that are declared today.")
+			notes = append(notes, level+" would have kept "+callNames(b.DeclaredOnly, most)+" only because of today's manifests or other input.")
 		}
 		if len(l.HeldBack) > 0 {
 			subject := textui.Count(len(l.HeldBack), "workload gained a host this week, and is", "workloads gained a host this week, and are")
@@ -75,7 +75,7 @@ func levelNotes(r *suggest.Report, most int) (notes []string) {
 		return append(notes, "The backtest needs 14 days from --prometheus or --save-traffic.")
 	}
 	if len(b.Untested) > 0 {
-		notes = append(notes, "The backtest omits clients with fewer than 14 days: "+textui.Examples(b.Untested, most)+".")
+		notes = append(notes, "The backtest omits clients without 14 days of current data: "+textui.Examples(b.Untested, most)+".")
 	}
 	return append(notes, "The backtest checks the last 7 days against Sidecars from the earlier days. It cannot see unrecorded calls.")
 }
@@ -86,7 +86,7 @@ func printLevels(p *textui.Printer, r *suggest.Report, most int) {
 		return
 	}
 	p.Blank()
-	p.Table(append([][]string{{"LEVEL", "SIDECARS", "SAVING", "CUT OFF IN THE LAST WEEK"}}, rows...))
+	p.Table(append([][]string{{"LEVEL", "SIDECARS", "SAVING", "CUT OFF IF APPLIED A WEEK AGO"}}, rows...))
 	for _, note := range levelNotes(r, most) {
 		p.Text(note)
 	}
