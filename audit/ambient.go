@@ -49,7 +49,7 @@ func (s *Selection) ztunnels(view *mesh.View) []*mesh.Proxy {
 func lacksZtunnel(m *Mesh) bool {
 	return !slices.ContainsFunc(m.Views, func(view *mesh.View) bool { return len(view.Ztunnels) > 0 }) &&
 		slices.ContainsFunc(m.Views, func(view *mesh.View) bool {
-			return view.Ambient != nil && slices.ContainsFunc(view.Ambient.Pods, mesh.IsAmbient)
+			return view.Ambient != nil && slices.ContainsFunc(view.Ambient.Pods, func(p *snapshot.Pod) bool { return !p.Idle && mesh.IsAmbient(p) })
 		})
 }
 

@@ -99,7 +99,9 @@ func (a *assembly) finish(m *mesh.Mesh) {
 			proxy := proxyOf(p)
 			if proxy.Group = g.ID; memory != nil {
 				proxy.Memory = memory[j]
-				out.Mesh.Totals.MemoryBytes += memory[j].StartBytes
+			}
+			if !proxy.Idle {
+				out.Mesh.Totals.MemoryBytes += proxy.Memory.StartBytes
 			}
 			out.Proxies = append(out.Proxies, proxy)
 		}

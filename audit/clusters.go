@@ -16,7 +16,7 @@ func undiscoveredPods(m *mesh.Mesh, view *mesh.View) (n int) {
 	for _, c := range m.Clusters {
 		registry := view.In(c.Name)
 		for i := range c.Snapshot.Pods {
-			if !registry.Selected(c.Snapshot.Pods[i].Namespace) {
+			if pod := &c.Snapshot.Pods[i]; !pod.Idle && !registry.Selected(pod.Namespace) {
 				n++
 			}
 		}

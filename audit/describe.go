@@ -33,7 +33,7 @@ func describeMesh(info *result.MeshInfo, m *mesh.Mesh) {
 		for _, s := range view.Services {
 			hosts[s.Host] = true
 		}
-		proxies := slices.Concat(view.Proxies, view.Ztunnels)
+		proxies := slices.DeleteFunc(slices.Concat(view.Proxies, view.Ztunnels), func(p *mesh.Proxy) bool { return p.Pod.Idle })
 		info.Proxies += len(proxies)
 		for _, p := range proxies {
 			if p.Pod.Assumed {

@@ -72,7 +72,9 @@ func (l *memoryLedger) add(s *xds.ScopeResult, first int) memoryRates {
 		for j, p := range g.Members {
 			settings := l.resolver.Settings(p)
 			estimates[j] = proxymem.Estimate(&counts, settings)
-			proxies[settings]++
+			if !p.Pod.Idle {
+				proxies[settings]++
+			}
 		}
 		l.ofMembers[first+i] = estimates
 	}

@@ -11,6 +11,9 @@ func (s *Selection) Narrow(a *result.Audit) *result.Audit {
 	proxies := map[string]int{}
 	for i := range a.Proxies {
 		p := &a.Proxies[i]
+		if p.Idle {
+			continue
+		}
 		if s.hasIn(p.Cluster, p.Namespace, p.Name, p.Workload) && (s.Cluster == "" || p.Cluster == "" || p.Cluster == s.Cluster) {
 			out.Proxies = append(out.Proxies, *p)
 			proxies[p.Group]++

@@ -92,6 +92,7 @@ func Unproxied(m *Mesh, s Selection) (out []result.Proxy) {
 			if p := mesh.Plain(view, pod); s.selects(p) {
 				out = append(out, result.Proxy{
 					Namespace: p.Namespace, Name: p.Name, Kind: result.Pod, Workload: p.Workload, Assumed: pod.Assumed, Cluster: p.ClusterName(),
+					Idle: pod.Idle,
 				})
 			}
 		}
@@ -103,7 +104,7 @@ func Unproxied(m *Mesh, s Selection) (out []result.Proxy) {
 func proxyOf(p *mesh.Proxy) result.Proxy {
 	return result.Proxy{
 		Namespace: p.Namespace, Name: p.Name, Kind: p.Kind.String(), Workload: p.Workload,
-		Revision: p.View.Revision, Version: p.Version.String(), Assumed: p.Pod.Assumed, Cluster: p.ClusterName(),
+		Revision: p.View.Revision, Version: p.Version.String(), Assumed: p.Pod.Assumed, Idle: p.Pod.Idle, Cluster: p.ClusterName(),
 	}
 }
 

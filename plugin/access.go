@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/access"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
@@ -89,6 +90,7 @@ func newAccessCommand(g *global) *cobra.Command {
 }
 
 func (f *accessFlags) run(ctx context.Context, g *global, service string) error {
+	f.input.Idle = input.IdleWithTemplate
 	in, err := f.input.mesh(ctx, g)
 	if err != nil {
 		return err

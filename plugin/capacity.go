@@ -287,6 +287,7 @@ func (f *capacityFlags) meshes(ctx context.Context, g *global) (in, proposal *in
 		return in, nil, err
 	}
 	f.input.bind(g)
+	f.input.Idle = input.IdleNone
 	sides := &input.Sides{Options: *f.input.Options, On: f.on}
 	in, proposal, err = sides.Read(ctx)
 	return in, proposal, inputError(err)

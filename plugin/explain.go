@@ -12,7 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/explain"
-	"github.com/mesh-audit/mesh-audit/audit/overlay"
+	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
@@ -208,6 +208,7 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 	if err := o.readDump(g); err != nil {
 		return err
 	}
+	o.input.Idle = input.IdleWithTemplate
 	in, err := o.input.mesh(ctx, g)
 	if err != nil {
 		return err
@@ -240,12 +241,8 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 		from = meshMembers
 	}
 	p, err := o.selection.one(g, m, from, in.Diagnostics)
-	if jobs := o.selection.cronJobs(m.Snapshot); err != nil && len(jobs) > 0 {
-		m = audit.Open(overlay.RunCronJobs(m.Snapshot, jobs, overlay.Options{Overrides: m.Snapshot.Overrides}))
-		p, err = o.selection.one(g, m, from, in.Diagnostics)
-		if err == nil {
-			g.notef("note: simulating the next run of %s.", o.selection.asked)
-		}
+	if p.Idle {
+		g.notef("note: simulating the next run of %s.", o.selection.asked)
 	}
 	if err != nil && o.selection.isSystemClient() && args == 2 && o.resource == "" && o.configDump == "" {
 		p, err = result.Proxy{Name: o.selection.asked}, nil

@@ -154,6 +154,7 @@ func (f *inputFlags) mesh(ctx context.Context, g *global) (*input.Mesh, error) {
 		g.notef("note: --api-stats has no effect, because the mesh is read from files")
 	}
 	f.bind(g)
+	f.Idle = cmp.Or(f.Idle, input.IdleNone)
 	defer g.printRemoteStats(f.Remotes)
 	if f.on == "live" && f.base == "" {
 		f.Namespace = cmp.Or(f.Namespace, g.applyNamespace())

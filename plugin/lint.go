@@ -212,6 +212,7 @@ func (f *lintFlags) filter(g *global, snap *snapshot.Snapshot) (lint.Filter, err
 }
 
 func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
+	f.input.Idle = input.IdleAll
 	in, err := f.input.mesh(ctx, g)
 	if err != nil {
 		return err

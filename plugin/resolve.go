@@ -102,7 +102,7 @@ func (c *candidate) servicePods(snapshots ...*snapshot.Snapshot) (pods, namespac
 			}
 			namespaces[svc.Namespace] = true
 			for j := range snap.Pods {
-				if p := &snap.Pods[j]; p.Namespace == svc.Namespace && snapshot.Selects(svc.Spec.Selector, p.Labels) {
+				if p := &snap.Pods[j]; !p.Idle && p.Namespace == svc.Namespace && snapshot.Selects(svc.Spec.Selector, p.Labels) {
 					pods[p.Namespace+"/"+p.Name] = true
 				}
 			}
@@ -173,6 +173,9 @@ func (s *selection) find(list func(audit.Selection) []result.Proxy, snapshots ..
 			continue
 		}
 		if c.Canonical != "" { // Selection.Has and saved reports have no labels to match it against
+			if slices.ContainsFunc(found, func(p result.Proxy) bool { return !p.Idle }) { // a retired version does not represent its application
+				found = slices.DeleteFunc(found, func(p result.Proxy) bool { return p.Idle })
+			}
 			c.Canonical, c.Pods = "", map[string]bool{}
 			for i := range found {
 				c.Pods[found[i].Namespace+"/"+found[i].Name] = true

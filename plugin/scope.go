@@ -200,6 +200,9 @@ func (o *scopeOptions) run(ctx context.Context, g *global) error {
 	if o.input.flags.Changed("since") {
 		return o.reportGrowth(ctx, g)
 	}
+	if o.host != "" && !o.selection.narrowed() {
+		o.input.Idle = input.IdleAll
+	}
 	in, err := o.input.mesh(ctx, g)
 	if err != nil {
 		return err

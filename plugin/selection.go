@@ -209,21 +209,6 @@ func withServices(names []string, snap *snapshot.Snapshot) []string {
 	return names
 }
 
-// cronJobs returns the CronJobs and custom workloads that the name can refer to, if their pod templates are known.
-func (s *selection) cronJobs(snap *snapshot.Snapshot) map[snapshot.Key]bool {
-	jobs := map[snapshot.Key]bool{}
-	cronJobs := slices.DeleteFunc(slices.Clone(snap.Workloads), func(w snapshot.Workload) bool { return w.Kind != "CronJob" })
-	for _, w := range slices.Concat(cronJobs, snap.CustomWorkloads()) {
-		matches := func(c candidate) bool {
-			return c.Canonical == "" && c.service == "" && c.Has(w.Namespace, "", strings.ToLower(w.Kind)+"/"+w.Name)
-		}
-		if w.Template != nil && slices.ContainsFunc(s.candidates, matches) {
-			jobs[w.Key()] = true
-		}
-	}
-	return jobs
-}
-
 // withoutProxy explains why a workload or pod has no proxy. It returns nil if there is no such workload or pod.
 func (s *selection) withoutProxy(snap *snapshot.Snapshot, c candidate) error {
 	workload, pods := c.lookUp(snap)

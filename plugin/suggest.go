@@ -187,6 +187,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		return err
 	}
 	f.input.keepManifests(&f.Manifests)
+	f.input.Idle = input.IdleAll
 	in, err := f.input.mesh(cmd.Context(), g)
 	if err != nil {
 		return err

@@ -121,6 +121,7 @@ func (f *testFlags) run(ctx context.Context, g *global, files []string) error {
 	if err != nil {
 		return f.misread(ctx, g, err)
 	}
+	f.input.Idle = input.IdleWithTemplate
 	in, err := f.input.mesh(ctx, g)
 	if err != nil {
 		return err

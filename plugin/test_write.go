@@ -88,7 +88,7 @@ func byService(m *audit.Mesh, callers []result.Proxy, list []expect.Call) (out [
 func serviceOf(snap *snapshot.Snapshot, p *result.Proxy) string {
 	pod := snapshot.Find(snap.Pods, snapshot.Key{Kind: "Pod", Namespace: p.Namespace, Name: p.Name})
 	i := slices.IndexFunc(snap.Services, func(svc snapshot.Config[*corev1.ServiceSpec]) bool {
-		return pod != nil && svc.Namespace == p.Namespace && snapshot.Selects(svc.Spec.Selector, pod.Labels)
+		return pod != nil && !pod.Idle && svc.Namespace == p.Namespace && snapshot.Selects(svc.Spec.Selector, pod.Labels)
 	})
 	if i < 0 {
 		return ""

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -15,7 +16,7 @@ const nothingCompared = "the mesh has no proxies before or after the change (no 
 // foundNoProxies is false for an environment that is unchanged or could not be loaded, because nothing looked for its proxies.
 func foundNoProxies(d *result.Diff) bool {
 	isUnread := func(g result.Gap) bool { return g.Kind == result.Unread && g.Accepted == nil }
-	return compared(d.Summary) == 0 && !d.Unchanged && !slices.ContainsFunc(d.Gaps, isUnread)
+	return !gate.HasProxies(d) && !slices.ContainsFunc(d.Gaps, isUnread)
 }
 
 // Verdict summarizes a diff in one line.
@@ -74,7 +75,7 @@ func verdictOf(view *diffView) *diffVerdict {
 	case len(e.failures)+len(e.unreachable)+len(e.unknowns) > 0 || slices.Contains(matchedConditions(d), "lost"):
 	case len(e.accepted) > 0:
 		v.state("no other failures")
-	case d.Summary.Changed+d.Summary.ToAmbient+len(d.Calls) == 0:
+	case d.Summary.Changed+d.Summary.IdleChanged+d.Summary.ToAmbient+len(d.Calls) == 0:
 	case v.label == "":
 		v.style, v.label = textui.Success, "No new failures."
 	default:
@@ -246,6 +247,8 @@ func proxyCounts(d *result.Diff) (counts statements) {
 	switch proxies := count(s.Proxies, "proxy", "proxies"); {
 	case d.Unchanged:
 		counts.state("no difference")
+	case compared(s)+s.IdleChanged+len(d.Calls) == 0 && gate.HasProxies(d):
+		counts.state("no difference for idle workloads")
 	case compared(s) == 0, s.Proxies == 0 && s.ToAmbient > 0:
 	case s.Proxies == 0:
 		counts.state("every proxy is either added or removed by the change")
@@ -256,10 +259,13 @@ func proxyCounts(d *result.Diff) (counts statements) {
 		counts.state(fmt.Sprintf("%s of %s %s", withCommas(s.Changed), proxies, verb(s.Changed, "changes", "change")))
 	case s.Unknown > 0:
 		counts.state("no known difference for " + proxies)
-	case len(d.Calls) > 0 || s.WithoutProxy > 0 || changesSourceRanges(d) || memoryChangeText(s.Memory) != "":
+	case len(d.Calls) > 0 || s.IdleChanged > 0 || s.WithoutProxy > 0 || changesSourceRanges(d) || memoryChangeText(s.Memory) != "":
 		counts.state("the configuration of " + proxies + " is unchanged")
 	default:
 		counts.state("no difference for " + proxies)
+	}
+	if s.IdleChanged > 0 {
+		counts.state(count(s.IdleChanged, "idle workload changes", "idle workloads change"))
 	}
 	if s.Added > 0 {
 		counts.state(count(s.Added, "proxy", "proxies") + " added")

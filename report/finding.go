@@ -33,7 +33,7 @@ func findingNotes(f *result.Finding) []textui.Note {
 	if f.Cause != "" {
 		notes = append(notes, textui.Note{Label: "cause", Text: f.Cause})
 	}
-	if f.Proxies > 0 {
+	if f.Proxies+len(f.Examples) > 0 {
 		notes = append(notes, textui.Note{Label: "impact", Text: impactText(f)})
 	}
 	for i := range f.Fix {
@@ -55,6 +55,9 @@ func impactText(f *result.Finding) string {
 		workloads += ", ..."
 	}
 	text := count(f.Proxies, "proxy", "proxies") + " (" + workloads + ")"
+	if f.Proxies == 0 {
+		text = workloads + " (no running pods)"
+	}
 	if f.Symptom == "" {
 		return text
 	}

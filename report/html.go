@@ -119,6 +119,9 @@ func (e environment) page(input string) *htmlreport.Page {
 	var sizes []htmlreport.SizeChange
 	for i := range d.Groups {
 		g := &d.Groups[i]
+		if g.Idle {
+			continue
+		}
 		sizes = append(sizes, htmlreport.SizeChange{
 			Workload: g.Namespace + "/" + workloadName(g), Proxies: len(g.Proxies), Before: g.BaseBytes.Total, After: g.HeadBytes.Total,
 		})

@@ -91,10 +91,14 @@ var referringKinds = []string{
 func printNeed(p *textui.Printer, need *result.HostNeed, all bool) {
 	switch {
 	case need == nil:
-	case need.Proxies == 0:
+	case len(need.Clients) == 0:
 		p.Paragraph("None of these proxies is known to need the host, but an address can also come from a Secret or from code.")
 	default:
-		p.Text(count(need.Proxies, "of these proxies is", "of these proxies are") + " known to need the host:")
+		subject := count(need.Proxies, "of these proxies is", "of these proxies are")
+		if need.Proxies == 0 {
+			subject = "Only workloads without running pods are"
+		}
+		p.Text(subject + " known to need the host:")
 		printFirst(p.Indent(), mapped(need.Clients, knownClientText), all, diffLines, p.Indent().Text)
 		p.Blank()
 	}

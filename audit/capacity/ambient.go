@@ -14,7 +14,7 @@ func ambientAssumption(a *result.Audit, revision string) string {
 	}
 	kinds := map[string]int{}
 	for i := range a.Proxies {
-		if p := &a.Proxies[i]; p.Revision == revision && subscribed[p.Group] {
+		if p := &a.Proxies[i]; !p.Idle && p.Revision == revision && subscribed[p.Group] {
 			kinds[p.Kind]++
 		}
 	}

@@ -124,6 +124,9 @@ func loadsOf(a *result.Audit, many map[string]int) map[controlPlane]result.Load 
 	}
 	for i := range a.Proxies {
 		p := &a.Proxies[i]
+		if p.Idle {
+			continue
+		}
 		plane := controlPlane{primaryOf(a, p.Cluster), p.Revision}
 		l, g, n := loads[plane], groups[p.Group], 1
 		if many != nil {

@@ -89,6 +89,9 @@ func samples(a *result.Audit) map[string]int {
 	first, many := map[kind]string{}, map[string]int{}
 	for i := range a.Proxies {
 		p := &a.Proxies[i]
+		if p.Idle {
+			continue
+		}
 		k := kind{p.Group, p.Revision}
 		if first[k] == "" {
 			first[k] = sampleID(p)

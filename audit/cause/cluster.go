@@ -104,7 +104,7 @@ func (f *Finder) NoEndpoints(p *mesh.Proxy, name string) []result.Cause {
 
 func (f *Finder) selects(svc *mesh.Service) bool {
 	return slices.ContainsFunc(f.allClusters().Pods, func(p snapshot.Pod) bool {
-		return p.Namespace == svc.Namespace && snapshot.Selects(svc.Selector, p.Labels)
+		return !p.Idle && p.Namespace == svc.Namespace && snapshot.Selects(svc.Selector, p.Labels)
 	})
 }
 

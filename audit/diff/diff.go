@@ -266,7 +266,7 @@ func (c *comparer) finish() {
 		out.Groups = append(out.Groups, result.DiffGroup{
 			ID: ids[p.index], Kind: p.head.Kind, Namespace: p.head.Namespace, Workload: p.head.Workload, Proxies: p.names,
 			BaseScope: c.base.scopes[p.base.Scope].Text, HeadScope: c.head.scopes[p.head.Scope].Text,
-			BaseBytes: p.base.Bytes, HeadBytes: p.head.Bytes, Was: p.was, Cluster: p.head.Cluster,
+			BaseBytes: p.base.Bytes, HeadBytes: p.head.Bytes, Was: p.was, Cluster: p.head.Cluster, Idle: p.running() == 0,
 		})
 	}
 	out.Summary.Memory = compareMemory(c.base.Audit, c.head.Audit)

@@ -15,7 +15,10 @@ type pair struct {
 	names      []string // of head
 	was        string   // name of one of base
 	changed    bool
+	idle       int // number of names that are idle pods
 }
+
+func (p *pair) running() int { return len(p.names) - p.idle }
 
 type proxyName struct{ kind, namespace, name, cluster string }
 
@@ -85,6 +88,9 @@ func (m *matcher) add(base, head *result.Proxy) {
 		m.pairs = append(m.pairs, pair{base: key[0], head: key[1], was: base.Name})
 	}
 	m.pairs[i].names = append(m.pairs[i].names, head.Name)
+	if head.Idle {
+		m.pairs[i].idle++
+	}
 }
 
 func groupsByID(a *result.Audit) map[string]*result.Group {

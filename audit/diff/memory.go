@@ -58,7 +58,7 @@ func compareKinds(base, head *result.Audit) *result.AmbientChange {
 			}
 		}
 		for i := range a.Proxies {
-			if p := &a.Proxies[i]; kinds[p.Kind] != nil {
+			if p := &a.Proxies[i]; kinds[p.Kind] != nil && !p.Idle {
 				*side(&kinds[p.Kind].MemoryBytes) += p.Memory.StartBytes
 				out.PerNode = out.PerNode || p.Memory.PerNode
 			}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
 // oneSided tells of proxies that only one side has: by workload, those that are
@@ -18,6 +19,9 @@ func (c *comparer) oneSided(list []*result.Proxy, has, lacks *side) []result.One
 	index := map[string]int{}
 	var out []result.OneSided
 	for _, p := range list {
+		if kind, _, _ := strings.Cut(p.Workload, "/"); p.Idle && !naming.RunsOnDemand(kind) {
+			continue // a workload at 0 replicas neither starts nor stops a proxy
+		}
 		i, known := index[p.Group]
 		if !known {
 			i = len(out)

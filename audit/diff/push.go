@@ -54,6 +54,9 @@ func (c *comparer) push() {
 // pushPair counts what the proxies of a pair are sent. A proxy whose own pod
 // changed is sent everything, and then what the others are sent.
 func (c *comparer) pushPair(p *pair, events []*event) {
+	if p.running() == 0 {
+		return
+	}
 	own := map[string]bool{}
 	for _, e := range events {
 		if e.own && e.object.namespace == p.head.Namespace && slices.Contains(p.names, e.object.name) {

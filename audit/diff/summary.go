@@ -5,17 +5,18 @@ import "github.com/mesh-audit/mesh-audit/audit/result"
 // count adds a pair's proxies to the summary.
 func (c *comparer) count(p *pair) {
 	s := &c.out.Summary
-	n := len(p.names)
+	isFirst := p.index == 0
 	growth := result.Growth{Base: p.base.Bytes.Total, Head: p.head.Bytes.Total}
-	if s.Proxies == 0 || growth.Percent() < s.LeastGrowth.Percent() {
+	if isFirst || growth.Percent() < s.LeastGrowth.Percent() {
 		s.LeastGrowth = growth
 	}
-	if s.Proxies == 0 || growth.Percent() > s.MostGrowth.Percent() {
+	if isFirst || growth.Percent() > s.MostGrowth.Percent() {
 		s.MostGrowth = growth
 	}
-	s.Proxies += n
+	s.Proxies += p.running()
 	if p.changed {
-		s.Changed += n
+		s.Changed += p.running()
+		s.IdleChanged += p.idle
 	}
 }
 

@@ -30,6 +30,9 @@ func Host(m *mesh.Mesh, host string) *result.HostReport {
 			}
 		}
 		for _, p := range slices.Concat(view.Proxies, view.Ztunnels) {
+			if p.Pod.Idle {
+				continue
+			}
 			out.Proxies++
 			key, sidecar := a.of(p)
 			if key.knows {

@@ -31,6 +31,8 @@ type Options struct {
 	// AssumeGateways adds a placeholder for each Gateway that routes refer to and that another repository might define,
 	// so that requests can be traced through it. A comparison of manifests always does this.
 	AssumeGateways bool
+	// Idle selects the workloads without running pods that are simulated as clients.
+	Idle IdleClients
 	// Live reads the cluster.
 	Live func(context.Context) (*snapshot.Snapshot, error)
 	// Loaded is told what was read of files, before anything is made of it.
@@ -58,6 +60,7 @@ type Mesh struct {
 	Diagnostics []result.Diagnostic
 	Templates   []result.Diagnostic // passed over in directories
 	tree        fs.FS               // the files' revision or work tree; nil: the disk, or no files
+	inject      complete.Injection  // assumed for the manifests of a single mesh
 }
 
 // Misuse is an error of what was asked for, not of what was read.
@@ -82,9 +85,18 @@ func (o *Options) inputNames() []string {
 
 // Read reads one mesh.
 func (o *Options) Read(ctx context.Context) (*Mesh, error) {
+	read := o.readLocal
 	if len(o.Remotes) > 0 {
-		return o.readWithRemotes(ctx)
+		read = o.readWithRemotes
 	}
+	m, err := read(ctx)
+	if err == nil {
+		o.Idle.simulate(m, m.inject)
+	}
+	return m, err
+}
+
+func (o *Options) readLocal(ctx context.Context) (*Mesh, error) {
 	overrides, err := o.Istiod.Overrides()
 	if err != nil {
 		return nil, err
@@ -97,7 +109,7 @@ func (o *Options) Read(ctx context.Context) (*Mesh, error) {
 		snap.Overrides = overrides
 		return &Mesh{Snapshot: snap}, nil
 	}
-	read, err := o.completed(ctx, overrides)
+	read, inject, err := o.completed(ctx, overrides)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +120,7 @@ func (o *Options) Read(ctx context.Context) (*Mesh, error) {
 	}
 	snap := read.Snapshot()
 	snap.Overrides = overrides
-	return &Mesh{Snapshot: snap, Diagnostics: read.Diagnostics, Templates: read.Templates()}, nil
+	return &Mesh{Snapshot: snap, Diagnostics: read.Diagnostics, Templates: read.Templates(), inject: inject}, nil
 }
 
 // onSnapshot is a saved snapshot with the files that were read too laid on it.
@@ -121,7 +133,7 @@ func onSnapshot(read *load.Result, overrides snapshot.Overrides, inject complete
 		snap = overlay.Apply(snap, read, overlay.Options{Overrides: overrides, Inject: inject})
 	}
 	snap.Overrides = overrides
-	return &Mesh{Snapshot: snap, Diagnostics: read.Diagnostics, Templates: read.Templates()}
+	return &Mesh{Snapshot: snap, Diagnostics: read.Diagnostics, Templates: read.Templates(), inject: inject}
 }
 
 // Objects reads the files and completes them; what lies on a saved snapshot
@@ -131,25 +143,26 @@ func (o *Options) Objects(ctx context.Context) (*load.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return o.completed(ctx, overrides)
+	read, _, err := o.completed(ctx, overrides)
+	return read, err
 }
 
-func (o *Options) completed(ctx context.Context, overrides snapshot.Overrides) (*load.Result, error) {
+func (o *Options) completed(ctx context.Context, overrides snapshot.Overrides) (*load.Result, complete.Injection, error) {
 	read, err := o.manifests(ctx)
 	if err != nil || read.Saved != nil {
-		return read, err
+		return read, complete.Injection{}, err
 	}
 	inject, err := o.injection([]*reading{{files: read}})
 	if err != nil {
-		return nil, err
+		return nil, inject, err
 	}
 	whole, err := o.wholeMesh(ctx, read, overrides)
 	if err != nil {
-		return nil, err
+		return nil, inject, err
 	}
 	placeholder.Add(whole)
 	complete.Apply(read, complete.Options{Overrides: overrides, Inject: inject, ControlPlane: o.primaryFor(read, 0)})
-	return read, nil
+	return read, inject, nil
 }
 
 // manifests reads the files. That there is nothing in them for istiod is an error.

@@ -51,7 +51,7 @@ func TestUncheckedIdentities(t *testing.T) {
 	t.Chdir(t.TempDir())
 	policy := meshtest.Object("AuthorizationPolicy", "shop/a", "rules: [{from: [{source: {principals: ['cluster.local/ns/shop/sa/${SA}']}}]}]")
 	for message, manifests := range map[string]string{
-		"": shop, "it has 0 replicas": strings.Replace(shop, "replicas: 1", "replicas: 0", 1), "old or the new service account": shop + policy,
+		"": shop, "old or the new service account": shop + policy,
 	} {
 		files{"old/mesh.yaml": manifests, "new/mesh.yaml": strings.Replace(manifests, "AccountName: cart", "AccountName: other", 1)}.write(t)
 		checkSides(t, []row{{"--base=old --head=new", "cart -> cart", message}, {"--base=old --head=old", "cart -> cart", ""}})

@@ -171,7 +171,7 @@ func (o *Options) readWithRemotes(ctx context.Context) (*Mesh, error) {
 		set[remote.Name] = reader.start(ctx, remoteSource{Remote: remote}, nil, nil)
 	}
 	local.Remotes, local.remoteSets = nil, func() []remoteSet { return []remoteSet{set} }
-	m, err := local.Read(ctx)
+	m, err := local.readLocal(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 )
@@ -140,8 +141,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	defer stopRemotes()
 	defer func() {
 		if err == nil {
-			c.addIdleClients(base, head)
-			c.addCustomClients(base, head)
+			c.Idle.simulatePair(base, head, idle.Options{Inject: c.inject})
 			base.dropUnmatchedCronJobPods(head)
 			head.dropUnmatchedCronJobPods(base)
 			c.reportUnanalyzed(ctx, base, head)
@@ -152,6 +152,12 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 		if err == nil {
 			c.alignWithEarlierRelease(base, head)
 			err = c.deleteInRemotes(head)
+		}
+		if err == nil && head.Snapshot != nil {
+			for _, remote := range head.Snapshot.Remotes {
+				c.Idle.simulatePair(base, head, idle.Options{Cluster: remote.Name})
+			}
+			c.Idle.simulate(head, c.inject)
 		}
 	}()
 	if err := c.overrides(); err != nil {

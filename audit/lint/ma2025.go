@@ -21,7 +21,7 @@ var podsNeedRestart = &Rule{
 			webhooks, outdated := injector.NewWebhooks(snap), map[string][]*snapshot.Pod{}
 			for i := range snap.Pods {
 				// A Job's pod ends by itself.
-				if pod := &snap.Pods[i]; pod.Owner.Kind != "Job" && webhooks.AfterRestart(pod) != "" {
+				if pod := &snap.Pods[i]; !pod.Idle && pod.Owner.Kind != "Job" && webhooks.AfterRestart(pod) != "" {
 					outdated[pod.Namespace] = append(outdated[pod.Namespace], pod)
 				}
 			}

@@ -34,10 +34,12 @@ func RunCronJobs(base *snapshot.Snapshot, jobs map[snapshot.Key]bool, o Options)
 		job.Spec.JobTemplate.Spec.Template = corev1.PodTemplateSpec{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec}
 		files.Objects = append(files.Objects, load.Object{Obj: job, Source: w.Source})
 	}
+	files.Objects = append(files.Objects, ControlPlane(&snapshot.Snapshot{ProxyConfigs: base.ProxyConfigs}).Objects...)
 	without := *base // only a new CronJob gets a pod
 	without.Workloads = slices.DeleteFunc(slices.Clone(base.Workloads), func(w snapshot.Workload) bool { return jobs[w.Key()] })
 	out := Apply(&without, files, o)
 	out.Workloads = base.Workloads
+	out.ProxyConfigs = base.ProxyConfigs
 	for i := range out.Pods {
 		key := inventory.WorkloadOf(&out.Pods[i])
 		if custom[key] != "" && out.Pods[i].Assumed {

@@ -218,6 +218,9 @@ func (l *laying) input() *load.Result {
 	}
 	for i := range b.Pods {
 		p := &b.Pods[i]
+		if p.Idle {
+			continue
+		}
 		if len(p.IPs) > 0 && slices.ContainsFunc(selectors[p.Namespace], func(s map[string]string) bool { return snapshot.Selects(s, p.Labels) }) {
 			add(p.Key(), load.Object{Obj: restorePod(p), Source: p.Source})
 		}

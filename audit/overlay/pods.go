@@ -21,7 +21,7 @@ func (l *laying) podsOf(k snapshot.Key) []*snapshot.Pod {
 		l.pods = map[snapshot.Key][]*snapshot.Pod{}
 		for i := range l.base.Pods {
 			p := &l.base.Pods[i]
-			if w, ok := l.workloadOf(p); ok {
+			if w, ok := l.workloadOf(p); ok && !p.Idle {
 				l.pods[w] = append(l.pods[w], p)
 			}
 		}

@@ -85,6 +85,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Gaps.Digest") || strings.HasSuffix(path, ".Gaps.Facts") { // only a comparison uses them
 		return
 	}
+	if strings.HasSuffix(path, ".Idle") { // a saved mesh has no idle pods
+		return
+	}
 	switch at := v.Addr().Interface().(type) {
 	case *corev1.ServiceSpec:
 		*at = corev1.ServiceSpec{ClusterIP: fmt.Sprint("10.0.0.", f.n), Ports: []corev1.ServicePort{{Port: 80}}}

@@ -146,15 +146,10 @@ func (s *Seen) doubt(position int, knownClient bool, failures []excused, affects
 			unknownSender := !knownClient && s.reaches(position, r.Namespace, host)
 			switch {
 			case !unknownSender && (host == Unregistered || !mightBe(host)), !affects(f):
-			case unknownSender && s.sentBy(clientsOf(s.head.idle), r):
-				return effect.Unknown("traffic-idle-client", file,
-					"the change breaks some requests to %s, and the --traffic data shows that %s uses that host. This client has 0 "+
-						"replicas, so its requests cannot be simulated. To check them, "+
-						"set the client's replicas to at least 1 in the manifests that you compare", r.Host, client)
 			case unknownSender:
 				return effect.Unknown("traffic-unknown-client", file,
 					"the change breaks requests to %s. The --traffic data shows that %s uses that host, but this client was not found "+
-						"in the mesh. Add the client's manifests, or accept the change if the client is retired", r.Host, client)
+						"in the mesh, or its pod template is unknown. Add the client's manifests, or accept the change if the client is retired", r.Host, client)
 			case r.logged && r.Host == unknown:
 				return effect.Unknown("traffic-no-destination", file, "the change breaks requests to %s. "+
 					"An access log line from %s does not show its destination, so mesh-audit cannot check whether that request is affected. "+

@@ -13,7 +13,6 @@ import (
 type registry struct {
 	mesh      *mesh.Mesh
 	workloads []string                   // "namespace/name", as telemetry reports them
-	idle      []string                   // likewise, the workloads that are scaled to zero
 	defined   []string                   // likewise, all workloads with a template, whether or not they have pods
 	hosts     []string                   // full hostnames, except those of placeholders
 	services  map[string][]*mesh.Service // by naming.ShortName
@@ -58,9 +57,6 @@ func registryOf(m *mesh.Mesh) registry {
 	for i := range m.Snapshot.Workloads {
 		w := &m.Snapshot.Workloads[i]
 		r.defined = append(r.defined, w.Namespace+"/"+w.Name)
-		if w.Replicas == 0 && (w.Kind == "Deployment" || w.Kind == "StatefulSet") {
-			r.idle = append(r.idle, w.Namespace+"/"+w.Name)
-		}
 	}
 	for _, view := range m.Views {
 		for _, p := range view.Proxies {
@@ -109,10 +105,10 @@ func (s *Seen) sentBy(c clientSet, r *Record) bool {
 	return slices.ContainsFunc(s.sendersOf(r), func(name string) bool { return c[name] })
 }
 
-// Strangers returns the observed clients that are neither among the workloads ("namespace/name") nor scaled to zero,
+// Strangers returns the observed clients that are neither among the workloads ("namespace/name") nor defined in the head,
 // and the total number of observed clients. The clients of an access log are pods.
 func (s *Seen) Strangers(workloads []string) (strangers []string, all int) {
-	known, counted := clientsOf(slices.Concat(workloads, s.head.idle)), map[string]bool{}
+	known, counted := clientsOf(slices.Concat(workloads, s.head.defined)), map[string]bool{}
 	for i := range s.records {
 		r := &s.records[i]
 		if !counted[r.client()] && r.Workloads[0] != unknown && r.Workloads[0] != "" && !s.sentBy(known, r) {

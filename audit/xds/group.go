@@ -39,7 +39,9 @@ type groupKey struct{ workload, own, sizing, without string }
 
 func (g *GroupResult) add(p *mesh.Proxy) {
 	g.Members = append(g.Members, p)
-	g.Proxies++
+	if !p.Pod.Idle {
+		g.Proxies++
+	}
 }
 
 // ofOwnAddress are the listeners of p's own address, which it does not get.

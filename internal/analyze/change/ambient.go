@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 )
 
 // skipEquivalentAmbientRouting ignores a request that reaches the same servers as before. Envoy and ztunnel describe the
@@ -74,6 +75,9 @@ func serversOf(s *reach.Summary) map[server]float64 {
 func countUnenrolled(d *result.Diff, base, head *dataplane.Network, selected selection) {
 	var names []string
 	for _, pod := range base.Pods() {
+		if idle.MayBeRetired(pod.Pod) {
+			continue
+		}
 		if !pod.Ambient || selected != nil && !selected.has(pod) {
 			continue
 		}
@@ -99,6 +103,9 @@ func countUnenrolled(d *result.Diff, base, head *dataplane.Network, selected sel
 func countEnrolled(d *result.Diff, base, head *dataplane.Network, selected selection) {
 	workloads := map[string]bool{}
 	for _, pod := range head.Pods() {
+		if idle.MayBeRetired(pod.Pod) {
+			continue
+		}
 		if pod.Ambient && (selected == nil || selected.has(pod)) && base.Pod(pod.Source()).HasProxy() {
 			workloads[workloadName(pod)] = true
 		}

@@ -26,6 +26,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
@@ -192,7 +193,9 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 	a.warnLostFailover()
 	coverage.Account(&coverage.Comparison{
 		Diff: d, Base: a.networks[reach.Base], Head: a.networks[reach.Head],
-		Selects: func(pod *dataplane.Pod) bool { return a.selected == nil || a.selected.has(pod) },
+		Selects: func(pod *dataplane.Pod) bool {
+			return !idle.MayBeRetired(pod.Pod) && (a.selected == nil || a.selected.has(pod))
+		},
 	})
 	return err
 }
@@ -241,7 +244,7 @@ func (a *Analysis) compare(
 type selection map[[2]string]bool
 
 func selectionOf(base, head Side, s audit.Selection) selection {
-	partial := len(base.Audit.Proxies) < base.Audit.Mesh.Proxies || len(head.Audit.Proxies) < head.Audit.Mesh.Proxies
+	partial := omitsProxies(base) || omitsProxies(head)
 	if !partial && len(audit.AmbientPods(head.Mesh, s)) == len(audit.AmbientPods(head.Mesh, audit.Selection{})) {
 		return nil
 	}
@@ -252,6 +255,14 @@ func selectionOf(base, head Side, s audit.Selection) selection {
 		}
 	}
 	return selected
+}
+
+func omitsProxies(side Side) bool {
+	all := 0
+	for _, view := range side.Mesh.Views {
+		all += len(view.Proxies) + len(view.Ztunnels)
+	}
+	return len(side.Audit.Proxies) < all
 }
 
 // has reports whether a pod, or any replica of its workload, is selected.

@@ -99,6 +99,8 @@ type classifier struct {
 	selectedClients, systemPods, renamed reach.Set
 	byWorkload                           map[string][]int // by namespace/name in either mesh
 
+	retired      reach.Set // see mayBeRetired
+	namedPorts   func() map[string][]namedPort
 	presumptions func() *presumptions
 	unobserved   reach.Set // the clients of a lost request that the traffic data does not have
 
@@ -124,6 +126,9 @@ func newClassifier(ctx context.Context, comparison *reach.Comparison, selected s
 		for _, name := range workloadNames(client) {
 			c.byWorkload[name] = append(c.byWorkload[name], client.ID)
 		}
+		if mayBeRetired(client) {
+			c.retired.Add(client.ID)
+		}
 		if client.Renamed() {
 			c.renamed.Add(client.ID)
 		}
@@ -131,6 +136,7 @@ func newClassifier(ctx context.Context, comparison *reach.Comparison, selected s
 			c.systemPods.Add(client.ID)
 		}
 	}
+	c.namedPorts = sync.OnceValue(c.findNamedPorts)
 	c.presumptions = sync.OnceValue(c.newPresumptions)
 	c.outsiders = unknownClients(c.Networks, seen)
 	return c
@@ -148,7 +154,11 @@ func (c *classifier) classify(d *reach.Difference) []*verdict {
 	if v.category == ignored {
 		return nil
 	}
-	return c.applyTraffic(v)
+	potential := c.splitRetired(v)
+	if v.Clients.Empty() {
+		return potential
+	}
+	return append(c.applyTraffic(v), potential...)
 }
 
 func increased(before, after float64) bool { return reach.CompareShares(after, before) > 0 }

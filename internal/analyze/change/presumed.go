@@ -21,7 +21,6 @@ type presumptions struct {
 	// uncovered are the clients whose requests the data cannot include.
 	uncovered reach.Set
 	evidence  map[int]traffic.Evidence // of those clients
-	named     map[string][]namedPort   // by host
 	// assumed has the namespaces of the uncovered clients whose requests the change affects, by the advice for them.
 	assumed map[string]map[string]bool
 }
@@ -30,20 +29,14 @@ type presumptions struct {
 type namedPort struct{ client, port int }
 
 func (c *classifier) newPresumptions() *presumptions {
-	base, head := c.Networks[reach.Base].Mesh, c.Networks[reach.Head].Mesh
 	p := &presumptions{
-		coverage: c.traffic.Coverage(base), evidence: map[int]traffic.Evidence{},
-		named: map[string][]namedPort{}, assumed: map[string]map[string]bool{},
+		coverage: c.traffic.Coverage(c.Networks[reach.Base].Mesh), evidence: map[int]traffic.Evidence{},
+		assumed: map[string]map[string]bool{},
 	}
-	ids := map[dependency.Client][]int{}
 	for _, client := range c.Clients {
 		pod := client.Pods[reach.Base]
 		if pod == nil || client.Kind != reach.Workload && client.Kind != reach.GatewayClient {
 			continue
-		}
-		if client.Kind == reach.Workload {
-			name := dependency.ClientOf(client.Pods[reach.Head].Pod)
-			ids[name] = append(ids[name], client.ID)
 		}
 		var e traffic.Evidence
 		if pod.HasProxy() {
@@ -56,25 +49,45 @@ func (c *classifier) newPresumptions() *presumptions {
 			p.evidence[client.ID] = e
 		}
 	}
+	return p
+}
+
+// findNamedPorts returns the addresses in the clients' configuration, by host.
+func (c *classifier) findNamedPorts() map[string][]namedPort {
+	base, head := c.Networks[reach.Base].Mesh, c.Networks[reach.Head].Mesh
+	ids := map[dependency.Client][]int{}
+	for _, client := range c.Clients {
+		if client.Kind == reach.Workload {
+			name := dependency.ClientOf(client.Pods[reach.Head].Pod)
+			ids[name] = append(ids[name], client.ID)
+		}
+	}
+	named := map[string][]namedPort{}
 	// The name of a removed host resolves only in the base.
 	after := dependency.New(head, nil)
 	kept := slices.DeleteFunc(dependency.New(base, nil).Named(), func(r dependency.Record) bool { return !after.Keeps(r) })
 	for _, r := range slices.Concat(kept, after.Named()) {
 		for _, id := range ids[r.Client] {
-			p.named[r.Host] = append(p.named[r.Host], namedPort{id, r.Port})
+			named[r.Host] = append(named[r.Host], namedPort{id, r.Port})
 		}
 	}
-	return p
+	return named
+}
+
+// namingClients selects the clients whose configuration has the address of a request.
+func (c *classifier) namingClients(v *verdict, clients reach.Set) (selected reach.Set) {
+	for _, named := range c.namedPorts()[serviceHost(hostOf(&v.Difference))] {
+		if clients.Has(named.client) && (named.port == 0 || named.port == v.Request.Port) {
+			selected.Add(named.client)
+		}
+	}
+	return selected
 }
 
 // presumedSenders selects the unobserved clients that name the host of a request, or that the traffic data does not cover.
 func (c *classifier) presumedSenders(v *verdict, unobserved reach.Set) (senders reach.Set) {
 	p := c.presumptions()
-	for _, named := range p.named[serviceHost(hostOf(&v.Difference))] {
-		if unobserved.Has(named.client) && (named.port == 0 || named.port == v.Request.Port) {
-			senders.Add(named.client)
-		}
-	}
+	senders = c.namingClients(v, unobserved)
 	for id := range unobserved.Intersect(p.uncovered).Without(senders).All {
 		pod := c.Clients[id].Pods[reach.Base]
 		e := p.evidence[id]

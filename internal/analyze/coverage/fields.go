@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
@@ -60,7 +61,7 @@ func (c *Comparison) checkTemplate(before, after *snapshot.Workload) {
 
 func (c *Comparison) isInMesh(w *snapshot.Workload) bool {
 	return slices.ContainsFunc(c.Head.In(w.Cluster).Pods(), func(pod *dataplane.Pod) bool {
-		return pod.Namespace == w.Namespace && pod.InMesh() && snapshot.Selects(w.PodLabels, pod.Labels)
+		return pod.Namespace == w.Namespace && pod.InMesh() && !idle.MayBeRetired(pod.Pod) && snapshot.Selects(w.PodLabels, pod.Labels)
 	})
 }
 
@@ -107,7 +108,7 @@ func (c *Comparison) checkServicesWithoutPods() {
 		})
 		selectsWorkload := func(s *snapshot.Snapshot, selector map[string]string) bool {
 			return slices.ContainsFunc(s.Pods, func(p snapshot.Pod) bool {
-				return p.Namespace == ref.Namespace && snapshot.Selects(selector, p.Labels)
+				return !p.Idle && p.Namespace == ref.Namespace && snapshot.Selects(selector, p.Labels)
 			})
 		}
 		if !narrows || selectsWorkload(c.Base.Mesh.Snapshot.Combined(), svc.Spec.Selector) {

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
@@ -129,7 +130,7 @@ func (c *checker) clientsOf(r *route) []*dataplane.Pod {
 	for _, pod := range c.Pods() {
 		isNear, workload := pod.Namespace == vs.Namespace, [2]string{pod.Namespace, pod.Workload()}
 		isExported := slices.ContainsFunc(vs.ExportTo, func(to string) bool { return to == "*" || to == pod.Namespace || to == "." && isNear })
-		isClient := pod.InMesh() && !pod.IsGateway() && !pod.IsWaypoint()
+		isClient := pod.InMesh() && !pod.IsGateway() && !pod.IsWaypoint() && !idle.MayBeRetired(pod.Pod)
 		if seen[workload] || !isClient || !isExported || !routespec.SelectsSource(r.Conditions, pod.Namespace, pod.Labels) {
 			continue
 		}

@@ -42,7 +42,7 @@ func KnownClients(records []Record) (clients []result.KnownClient) {
 	return clients
 }
 
-// HostNeed counts the proxies that receive a host and are known to need it.
+// HostNeed counts the proxies that receive a host and are known to need it. It also lists the idle clients that need it.
 func (x *Index) HostNeed(h *result.HostReport) *result.HostNeed {
 	receivers := map[string]bool{}
 	for i := range h.Groups {
@@ -50,17 +50,23 @@ func (x *Index) HostNeed(h *result.HostReport) *result.HostNeed {
 			receivers[name] = h.Groups[i].Knows
 		}
 	}
-	var records []Record
+	var records, idle []Record
 	for _, view := range x.mesh.Views {
 		for _, proxy := range view.Proxies {
 			name := proxy.Namespace + "/" + proxy.Name
 			receives := receivers[name] || receivers[result.InCluster(name, proxy.ClusterName())]
 			if r, needs := x.Needs(ClientOf(proxy.Pod), h.Host, 0); needs && receives {
 				records = append(records, r)
+			} else if needs && proxy.Pod.Idle {
+				idle = append(idle, r)
 			}
 		}
 	}
-	return &result.HostNeed{Proxies: len(records), Clients: KnownClients(records)}
+	idleClients := KnownClients(idle)
+	for i := range idleClients {
+		idleClients[i].Evidence += " (no running pods)"
+	}
+	return &result.HostNeed{Proxies: len(records), Clients: append(KnownClients(records), idleClients...)}
 }
 
 // Keeps reports whether a record of an earlier revision still shows a need, although its host might no longer exist.

@@ -43,22 +43,3 @@ func (p *planner) workloadsOfOtherPrimaries() map[string]bool {
 	}
 	return names
 }
-
-// servedWorkloads returns the workloads of the clusters that use the planner's control planes.
-func (p *planner) servedWorkloads() (workloads []*snapshot.Workload, pods []*snapshot.Pod) {
-	for _, c := range p.current.Mesh().Clusters {
-		if !slices.Equal(p.current.Mesh().ViewsOf(c), p.views) {
-			continue
-		}
-		for j := range c.Snapshot.Workloads {
-			workloads = append(workloads, &c.Snapshot.Workloads[j])
-		}
-		for _, custom := range c.Snapshot.CustomWorkloads() {
-			workloads = append(workloads, &custom)
-		}
-		for j := range c.Snapshot.Pods {
-			pods = append(pods, &c.Snapshot.Pods[j])
-		}
-	}
-	return workloads, pods
-}

@@ -61,6 +61,7 @@ func (s sizes) inAll(views []*mesh.View) loads {
 	for _, view := range views {
 		all.proxies = slices.Concat(all.proxies, view.Proxies, view.Ztunnels)
 	}
+	all.proxies = slices.DeleteFunc(all.proxies, func(proxy *mesh.Proxy) bool { return proxy.Pod.Idle })
 	return s.of([]*client{&all})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 )
 
 // object returns a manifest. In all test inputs, "@" abbreviates ".svc.cluster.local".
@@ -104,7 +105,8 @@ func prepare(t testing.TB, manifests, observed string, o Options) (*snapshot.Sna
 			t.Fatal(err)
 		}
 	}
-	return read.Snapshot(), o
+	snap := read.Snapshot()
+	return idle.Run(snap, idle.FindAll(snap), idle.Options{}), o
 }
 
 // run also applies the printed YAML. It checks the stated saving, and that a second run proposes nothing.

@@ -30,7 +30,7 @@ func (p *planner) observe() error {
 	if p.Traffic == nil {
 		return nil
 	}
-	if len(p.current.Audit.Proxies) == 0 {
+	if p.current.Audit.RunningProxies() == 0 {
 		return errors.New("the input has no proxies. Include the workloads, and specify --inject if their namespaces are not labeled")
 	}
 	if !slices.ContainsFunc(p.Traffic.Records(), func(r traffic.Record) bool { return !r.DestinationOnly }) {

@@ -17,7 +17,7 @@ import (
 type client struct {
 	namespace, kind, name string
 	proxies               []*mesh.Proxy // running
-	// samples has one proxy for each distinct scope. It is synthesized if no pod is running.
+	// samples has one proxy for each distinct scope. Its pod is idle if none is running.
 	samples []*mesh.Proxy
 	// ids are its names in the dependency index. An operator's resource or a CronJob can own several workloads.
 	ids       []dependency.Client
@@ -91,13 +91,18 @@ func (p *planner) findTargets() {
 		}
 		return c
 	}
+	var idle []*mesh.Proxy
 	for _, view := range p.views {
 		for _, proxy := range view.Proxies {
+			if proxy.Pod.Idle {
+				idle = append(idle, proxy)
+				continue
+			}
 			c := add(proxy)
 			c.proxies = append(c.proxies, proxy)
 		}
 	}
-	for _, proxy := range p.idleProxies() {
+	for _, proxy := range idle { // last, so that a running proxy represents its target
 		add(proxy)
 	}
 	for _, key := range sortedKeys(targets) {
@@ -107,57 +112,6 @@ func (p *planner) findTargets() {
 			p.gateways = append(p.gateways, t.clients...)
 		}
 	}
-}
-
-// idleProxies synthesizes a proxy for each workload without pods, such as a CronJob between
-// runs. It copies a running sidecar, from the same namespace if possible.
-func (p *planner) idleProxies() []*mesh.Proxy {
-	examples, running := map[string]*mesh.Proxy{}, map[[2]string]bool{}
-	var fallback *mesh.Proxy
-	for _, view := range p.views {
-		for _, proxy := range view.Proxies {
-			running[[2]string{proxy.Namespace, proxy.Workload}] = true
-			if proxy.Kind == mesh.SidecarProxy && examples[proxy.Namespace] == nil {
-				examples[proxy.Namespace], fallback = proxy, cmp.Or(fallback, proxy)
-			}
-		}
-	}
-	workloads, pods := p.servedWorkloads()
-	for _, pod := range pods {
-		if name := pod.Labels[dependency.KnativeServiceLabel]; name != "" { // a revision runs the template
-			running[[2]string{pod.Namespace, "service.serving.knative.dev/" + name}] = true
-		}
-		if mesh.RunsPlain(pod) {
-			kind, name := mesh.OwnerOf(pod)
-			running[[2]string{pod.Namespace, strings.ToLower(kind) + "/" + name}] = true
-		}
-	}
-	var out []*mesh.Proxy
-	for _, w := range workloads {
-		workload, inject := strings.ToLower(w.Kind)+"/"+w.Name, w.PodLabels["sidecar.istio.io/inject"]
-		controlled := w.Owner != (snapshot.OwnerRef{}) && (w.Kind == "ReplicaSet" || w.Owner.Kind == "CronJob")
-		if fallback == nil || controlled || inject == "false" || running[[2]string{w.Namespace, workload}] {
-			continue
-		}
-		kind, name := mesh.OwnerOf(&snapshot.Pod{
-			Meta: snapshot.Meta{Labels: w.PodLabels}, Owner: snapshot.OwnerRef{Kind: w.Kind, Name: w.Name},
-		})
-		if running[[2]string{w.Namespace, strings.ToLower(kind) + "/" + name}] { // the pods of a ReplicaSet are listed under its Rollout
-			continue
-		}
-		if examples[w.Namespace] == nil && inject != "true" && !injected(fallback.View.Namespaces[w.Namespace]) {
-			continue
-		}
-		proxy := *cmp.Or(examples[w.Namespace], fallback)
-		proxy.Namespace, proxy.Name, proxy.Workload, proxy.WorkloadName = w.Namespace, w.Name, workload, w.Name
-		proxy.Domain, proxy.Labels, proxy.Targets = w.Namespace+".svc."+proxy.View.Domain, mesh.LabelsOf(w.PodLabels), nil
-		proxy.Pod = &snapshot.Pod{
-			Meta: snapshot.Meta{Kind: "Pod", Namespace: w.Namespace, Name: w.Name, Labels: w.PodLabels},
-			IPs:  proxy.IPs, Proxy: proxy.Pod.Proxy, Assumed: true,
-		}
-		out = append(out, &proxy)
-	}
-	return out
 }
 
 func injected(ns *snapshot.Namespace) bool {

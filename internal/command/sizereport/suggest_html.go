@@ -22,7 +22,7 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 	titles, meshes := []string{""}, []*audit.Computation{before}
 	if len(r.Proposals) > 0 {
 		titles, meshes = []string{"Before", "After"}, append(meshes, after)
-		n := int64(max(len(before.Audit.Proxies), 1))
+		n := int64(max(before.Audit.RunningProxies(), 1))
 		page.Stats = []htmlreport.Stat{
 			{Label: "Proxy memory saved", Value: textui.Memory(r.Selected.Saving.ProxyMemory)},
 			{Label: "Configuration saved", Value: textui.Bytes(r.Selected.Saving.Bytes)},
@@ -120,12 +120,15 @@ func proposalSections(r *suggest.Report) (proposals, risks htmlreport.Section, e
 // sizeChanges compares two audits of the same proxies.
 func sizeChanges(before, after *result.Audit) []htmlreport.SizeChange {
 	was, is := groupsByID(before), groupsByID(after)
-	out := make([]htmlreport.SizeChange, len(before.Proxies))
+	out := make([]htmlreport.SizeChange, 0, len(before.Proxies))
 	for i := range before.Proxies {
 		p := &before.Proxies[i]
-		out[i] = htmlreport.SizeChange{
-			Workload: workloadOf(p), Proxies: 1, Before: was[p.Group].Bytes.Total, After: is[after.Proxies[i].Group].Bytes.Total,
+		if p.Idle {
+			continue
 		}
+		out = append(out, htmlreport.SizeChange{
+			Workload: workloadOf(p), Proxies: 1, Before: was[p.Group].Bytes.Total, After: is[after.Proxies[i].Group].Bytes.Total,
+		})
 	}
 	return out
 }

@@ -9,11 +9,15 @@ import (
 )
 
 // UpgradeClients returns copies of the files in which the requests also cover the clients that were accepted as unanalyzed.
-// Earlier releases did not simulate the pods of custom resources, but could name their service account or Knative Service.
+// Earlier releases did not simulate custom resources and workloads at 0 replicas, but could name their service account
+// or Knative Service.
 func UpgradeClients(files []*File, workloads []snapshot.Workload) (upgraded []*File) {
 	for _, f := range files {
 		copied := *f
 		copied.Requests, copied.Unanalyzed = slices.Clone(f.Requests), nil
+		for i, r := range f.Requests {
+			copied.Requests[i].From = slices.Concat(r.From, idleClientsIn(r.From, workloads))
+		}
 		for _, stored := range f.Unanalyzed {
 			clients := customClientsIn(cmp.Or(stored.Message, stored.Text), workloads)
 			if len(clients) == 0 || stored.Message != "" { // a policy's entry also covers the requests to the pods
@@ -34,7 +38,7 @@ func customClientsIn(message string, workloads []snapshot.Workload) (clients []s
 	code := storedCode(message)
 	for i := range workloads {
 		w := &workloads[i]
-		if !strings.Contains(w.Kind, ".") || w.Template == nil { // only a custom kind has its API group
+		if !strings.Contains(w.Kind, ".") && !isScaledToZero(w) || w.Template == nil { // only a custom kind has its API group
 			continue
 		}
 		name, account := w.Namespace+"/"+w.Name, w.Namespace+"/"+cmp.Or(w.Template.ServiceAccount, "default")

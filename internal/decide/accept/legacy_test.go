@@ -61,6 +61,7 @@ func TestGapWithoutObjectDependsOnTheEdits(t *testing.T) {
 // Renaming a code would void the acceptance files that depend on it.
 func TestStoredCodesAreStillReported(t *testing.T) {
 	unused, root := maps.Clone(storedPhrases), os.DirFS("../../..")
+	delete(unused, "traffic-idle-client") // see UpgradeIdleClients
 	for _, pattern := range []string{"audit/*/*.go", "internal/*/*/*.go"} {
 		names, _ := fs.Glob(root, pattern) // the patterns are valid
 		for _, name := range names {

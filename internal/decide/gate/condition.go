@@ -174,6 +174,7 @@ func differences(d *result.Diff) string {
 	}
 	return join(
 		count(d.Summary.Changed, "proxy changes", "proxies change"),
+		count(d.Summary.IdleChanged, "idle workload changes", "idle workloads change"),
 		count(d.Summary.Added, "proxy is added", "proxies are added"),
 		count(d.Summary.Removed, "proxy is removed", "proxies are removed"),
 		count(changed, "request has a different outcome", "requests have a different outcome"),

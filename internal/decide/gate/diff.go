@@ -87,8 +87,11 @@ func Describe(g result.Gate) string {
 
 // HasProxies reports whether there was anything to compare.
 func HasProxies(d *result.Diff) bool {
-	return d.Unchanged || d.Summary.Proxies+d.Summary.Added+d.Summary.Removed > 0
+	return d.Unchanged || keepsProxy(&d.Summary) || d.Summary.Added+d.Summary.Removed > 0
 }
+
+// keepsProxy reports whether a proxy exists on both sides. An idle one is not counted, but it has a size.
+func keepsProxy(s *result.DiffSummary) bool { return s.Proxies > 0 || s.MostGrowth.Base > 0 }
 
 // whyUnknown returns a sentence with the limitation behind the first changed resource whose effect is unknown, if there is one.
 func whyUnknown(d *result.Diff) string {
@@ -117,7 +120,7 @@ func (c *Condition) obstacle(d *result.Diff) string {
 		return "a saved report has no memory estimates for some proxies. Save it again with this version of mesh-audit"
 	case c.subject != requests:
 		return ""
-	case d.Summary.Proxies+d.Summary.Added == 0:
+	case !keepsProxy(&d.Summary) && d.Summary.Added == 0:
 		return "the change removes every proxy, so there are no requests to compare. " +
 			"If the manifests moved, pass both the old and the new path with -f"
 	}

@@ -76,8 +76,12 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (*resu
 	if d.Filter, d.Findings = o.Filter, linted.Findings; seen != nil {
 		d.Gaps = append(d.Gaps, seen.Gaps(d)...)
 	}
-	accept.Apply(d, o.Accepted, o.Paths)
+	o.applyAccepted(d, head)
 	return d, nil
+}
+
+func (o Options) applyAccepted(d *result.Diff, head *input.Mesh) (unused []result.Warning) {
+	return accept.Apply(d, accept.UpgradeIdleClients(o.Accepted, d, head.Snapshot, o.Sides.Traffic, o.Paths), o.Paths)
 }
 
 func (o Options) showStage(stage string, done, total int) {

@@ -50,7 +50,7 @@ const (
 
 // trials returns the assumptions that could turn a passing comparison into a failure.
 func (o Options) trials(d *result.Diff) []render.Trial {
-	proxiesChange := d.Summary.Changed > 0 || len(d.Inputs) > 0 && o.Filter != "" // a policy can hide nothing else
+	proxiesChange := d.Summary.Changed+d.Summary.IdleChanged > 0 || len(d.Inputs) > 0 && o.Filter != "" // a policy can hide nothing else
 	matters := map[render.Assumption]bool{
 		render.SameInput: o.SelectsByInput, render.WithValues: true, render.WithoutAdopted: true, render.WithGatewayPods: len(d.Inputs) > 0,
 		render.WithoutOverlays: !proxiesChange, render.WithoutUnconfirmed: proxiesChange,
@@ -76,7 +76,7 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 	}
 	for _, t := range trials {
 		digests, previewed := t.Preview(ctx, d.Inputs)
-		if previewed && (passed[digests] || digests[0] == digests[1] && d.Summary.Changed == 0) {
+		if previewed && (passed[digests] || digests[0] == digests[1] && d.Summary.Changed+d.Summary.IdleChanged == 0) {
 			continue
 		}
 		outcome, blocking, err := o.runTrial(ctx, t, values, base, head)

@@ -57,7 +57,8 @@ func Run(ctx context.Context, base, head *input.Mesh, o Options) (*result.Diff, 
 	if err := o.runTrials(ctx, base, head, d); err != nil {
 		return nil, err
 	}
-	if unused := accept.Apply(d, o.Accepted, o.Paths); o.Filter == "" { // otherwise, they may match for other proxies
+	unused := o.applyAccepted(d, head)
+	if o.Filter == "" { // otherwise, they may match for other proxies
 		d.Warnings = append(d.Warnings, unused...)
 	}
 	d.Warnings = append(d.Warnings, accept.MissingClients(d, o.Accepted, gate.Blocks(o.Conditions))...)

@@ -31,6 +31,12 @@ func OwnerName(pod *snapshot.Pod) string {
 	return name
 }
 
+// RunsOnDemand reports whether workloads of a kind, in any letter case, start pods without being edited.
+// Only the kind of a custom resource includes its API group.
+func RunsOnDemand(kind string) bool {
+	return strings.EqualFold(kind, "CronJob") || strings.Contains(kind, ".")
+}
+
 // ReportedName returns the name of a proxy's workload in Istio's metrics.
 func ReportedName(p *mesh.Proxy) string {
 	kind, owner, _ := strings.Cut(p.Workload, "/")

@@ -19,6 +19,7 @@ type Config struct {
 	Services       []*Service
 	Authorizations []*Authorization
 
+	idle           []*Workload // of idle pods, which send requests but are in no proxy's configuration
 	cluster        string
 	servicesByHost map[string][]*Service
 	workloadsByIP  map[netip.Addr]*Workload
@@ -91,6 +92,9 @@ func (c *Config) WorkloadAt(ip netip.Addr) *Workload { return c.workloadsByIP[ip
 
 // WorkloadOf returns a pod's workload, or nil if istiod does not watch the pod.
 func (c *Config) WorkloadOf(pod *snapshot.Pod) *Workload {
+	if pod.Idle {
+		return findByName(c.idle, c.podUID(pod))
+	}
 	return findByName(c.Workloads, c.podUID(pod))
 }
 

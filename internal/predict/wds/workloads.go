@@ -40,6 +40,9 @@ func (b *builder) addWorkloads() {
 		for _, served := range w.Services {
 			served.Service.Endpoints = append(served.Service.Endpoints, w)
 		}
+	}
+	sortByName(b.idle)
+	for _, w := range slices.Concat(b.Workloads, b.idle) {
 		for _, ip := range w.Addresses {
 			if !w.HostNetwork && w.Network == b.view.Ambient.Network && b.workloadsByIP[ip] == nil {
 				b.workloadsByIP[ip] = w // pod UIDs sort first
@@ -96,7 +99,11 @@ func (b *builder) addPods(listedIn map[podName][]*Service) {
 			UID: b.podUID(pod), Name: pod.Name, Addresses: parseAddresses(pod.IPs...), Node: pod.Node, Locality: localities[pod.Node],
 			Unhealthy: !pod.Ready || pod.Terminating, Template: template, Source: &pod.Meta, Pod: pod,
 		}
-		b.Workloads = append(b.Workloads, &workloads[i])
+		if pod.Idle {
+			b.idle = append(b.idle, &workloads[i])
+		} else {
+			b.Workloads = append(b.Workloads, &workloads[i])
+		}
 	}
 }
 

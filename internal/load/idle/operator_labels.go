@@ -1,4 +1,4 @@
-package input
+package idle
 
 import (
 	"slices"

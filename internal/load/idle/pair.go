@@ -1,0 +1,94 @@
+package idle
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+)
+
+// RunPair is Run for both sides of a comparison. A client has the same address in both. The head gets a gap for each
+// CronJob or custom resource that cannot be simulated.
+func RunPair(base, head *snapshot.Snapshot, o Options) (newBase, newHead *snapshot.Snapshot) {
+	before, after := endCurrentRuns(base.In(o.Cluster), head.In(o.Cluster), o.Cluster)
+	gaps := slices.Concat(missingTemplateGaps(before, after), operatorLabelGaps(before, after))
+	if len(gaps) > 0 {
+		after = new(*after)
+		after.Gaps = slices.Concat(after.Gaps, gaps)
+	}
+	base, head = base.WithCluster(o.Cluster, before), head.WithCluster(o.Cluster, after)
+	inBase, inHead := comparableClients(before, after, gaps), comparableClients(after, before, gaps)
+	if len(inBase)+len(inHead) == 0 {
+		return base, head
+	}
+	addresses := unusedAddresses(base, head)
+	base = o.run(base, inBase, addresses)
+	head = o.run(head, inHead, addresses)
+	sharedPods := len(before.Pods) > 0 && len(after.Pods) == len(before.Pods) && &before.Pods[0] == &after.Pods[0]
+	if sharedPods && reflect.DeepEqual(base.In(o.Cluster).Pods, head.In(o.Cluster).Pods) {
+		head.In(o.Cluster).Pods = base.In(o.Cluster).Pods // a comparison skips the tables that both sides share
+	}
+	return base, head
+}
+
+// comparableClients omits the workloads that the change scales from or to zero, which add or remove proxies instead.
+func comparableClients(s, other *snapshot.Snapshot, unchecked []result.Gap) []snapshot.Workload {
+	clients := Find(s)
+	if s.MentionsUnread || s.Running() { // its custom resources were not read
+		for _, w := range other.CustomWorkloads() {
+			if w.Kind == inventory.KnativeService { // the Deployments of its revisions show which hosts it names today
+				w.Mentions = nil
+			}
+			if !slices.ContainsFunc(clients, func(known snapshot.Workload) bool { return known.Key() == w.Key() }) {
+				clients = append(clients, w)
+			}
+		}
+	}
+	if len(clients) == 0 {
+		return nil
+	}
+	running := runningPods(other)
+	return slices.DeleteFunc(clients, func(w snapshot.Workload) bool {
+		isUnchecked := slices.ContainsFunc(unchecked, func(g result.Gap) bool { return inventory.KeyOf(g.Object) == w.Key() })
+		return isUnchecked || len(running[clientKey(&w)]) > 0
+	})
+}
+
+// endCurrentRuns removes the pods of the CronJobs whose next run differs from them, or that have a pod on only one side.
+func endCurrentRuns(base, head *snapshot.Snapshot, cluster string) (before, after *snapshot.Snapshot) {
+	if !slices.ContainsFunc(head.Workloads, func(w snapshot.Workload) bool { return w.Kind == cronJob }) {
+		return base, head
+	}
+	basePods, headPods := runningPods(base), runningPods(head)
+	var inBase, inHead []*snapshot.Pod
+	for i := range head.Workloads {
+		w := &head.Workloads[i]
+		old := snapshot.Find(base.Workloads, w.Key())
+		if w.Kind != cronJob || old == nil || old.Template == nil || w.Template == nil {
+			continue
+		}
+		a, b := basePods[w.Key()], headPods[w.Key()]
+		podsShowChange := len(a) > 0 && len(b) > 0 && a[0].Assumed == b[0].Assumed && (a[0].Assumed || overlay.SameTemplate(old, w))
+		if !podsShowChange {
+			inBase, inHead = append(inBase, a...), append(inHead, b...)
+		}
+	}
+	return deletePods(base, inBase, cluster), deletePods(head, inHead, cluster)
+}
+
+func deletePods(s *snapshot.Snapshot, pods []*snapshot.Pod, cluster string) *snapshot.Snapshot {
+	if len(pods) == 0 {
+		return s
+	}
+	options := overlay.Options{Overrides: s.Overrides}
+	for _, pod := range pods {
+		options.Delete = append(options.Delete, pod.Key())
+	}
+	out := overlay.Apply(s, &load.Result{}, options)
+	out.MarkRemote(cluster)
+	return out
+}
