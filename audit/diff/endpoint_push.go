@@ -7,7 +7,7 @@ import "github.com/mesh-audit/mesh-audit/audit/result"
 func EndpointPush(a *result.Audit, s *result.Service) (bytes int64) {
 	both := newSide(a)
 	c := &comparer{
-		base: both, head: both,
+		base: both, head: both, out: &result.Diff{},
 		facts: map[*result.Scope]*scopeFacts{}, gained: map[scopePair]*gains{}, listFacts: map[[2]listID]*scopeFacts{},
 	}
 	e := &event{object: objectOf(s.Ref), hosts: []string{s.Host}}
