@@ -20,7 +20,8 @@ func idleWorkers() map[string]string {
 		"suspended CronJob":    strings.Replace(workerKinds["CronJob"](env), "schedule:", "suspend: true, schedule:", 1),
 		"Knative":              workerKinds["Knative"](env),
 		"ScaledJob":            workerKinds["ScaledJob"](env),
-		"0 replicas":           meshtest.Object("Deployment", "shop/worker", "replicas: 0", "selector: {matchLabels: {app: worker}}", podTemplate(env)),
+		"0 replicas": meshtest.Object("Deployment", "shop/worker", "replicas: 0",
+			"selector: {matchLabels: {app: worker}}", podTemplate(env)),
 	}
 }
 

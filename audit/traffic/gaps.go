@@ -149,7 +149,8 @@ func (s *Seen) doubt(position int, knownClient bool, failures []excused, affects
 			case unknownSender:
 				return effect.Unknown("traffic-unknown-client", file,
 					"the change breaks requests to %s. The --traffic data shows that %s uses that host, but this client was not found "+
-						"in the mesh, or its pod template is unknown. Add the client's manifests, or accept the change if the client is retired", r.Host, client)
+						"in the mesh, or its pod template is unknown. "+
+						"Add the client's manifests, or accept the change if the client is retired", r.Host, client)
 			case r.logged && r.Host == unknown:
 				return effect.Unknown("traffic-no-destination", file, "the change breaks requests to %s. "+
 					"An access log line from %s does not show its destination, so mesh-audit cannot check whether that request is affected. "+

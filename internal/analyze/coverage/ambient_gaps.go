@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
@@ -40,7 +41,7 @@ func (c *Comparison) checkAmbient() {
 func (c *Comparison) checkCNIPolicies() {
 	moved := map[string]string{} // an example workload by namespace; "" is for the whole cluster
 	for _, pod := range c.Head.Pods() {
-		if before := c.Base.Pod(pod.Source()); before != nil && before.Ambient != pod.Ambient {
+		if before := c.Base.Pod(pod.Source()); before != nil && before.Ambient != pod.Ambient && !idle.MayBeRetired(pod.Pod) {
 			moved[pod.Namespace], moved[""] = workloadName(pod), workloadName(pod)
 		}
 	}

@@ -2,6 +2,7 @@ package coverage
 
 import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
@@ -9,7 +10,7 @@ import (
 // A host with its own endpoints does not need a DNS record as long as that proxy answers for it.
 func (c *Comparison) checkDNSProxy() {
 	for _, pod := range c.Base.Pods() {
-		if !pod.HasProxy() || pod.IsGateway() || !pod.Proxy().AnswersDNS() {
+		if !pod.HasProxy() || pod.IsGateway() || !pod.Proxy().AnswersDNS() || idle.MayBeRetired(pod.Pod) {
 			continue
 		}
 		after := c.Head.Pod(pod.Source())

@@ -10,7 +10,7 @@ import (
 // checkNodeLocalServices warns if requests to a Service start to depend on which nodes the scheduler selects.
 func (c *Comparison) checkNodeLocalServices() {
 	// A pod without a node needs the assumption whenever any other pod does.
-	pods := c.Head.Pods()
+	pods := slices.DeleteFunc(c.Head.Pods(), func(p *dataplane.Pod) bool { return p.Idle })
 	if len(pods) == 0 {
 		return
 	}
