@@ -68,7 +68,7 @@ func TestIdleClientsAreInNoTotal(t *testing.T) {
 	}
 	for kind, worker := range idleWorkers() {
 		mesh := manifestFile(t, registryOnlyMesh+worker)
-		_, yaml, _ := run(t, "suggest", "-f", mesh, "--force", "--all", "-o", "yaml")
+		_, yaml, _ := run(t, "suggest", "-f", mesh, "--declared-only", "--all", "-o", "yaml")
 		sidecars := manifestFile(t, yaml)
 		var before, after result.Audit
 		var d result.Diff
@@ -78,7 +78,7 @@ func TestIdleClientsAreInNoTotal(t *testing.T) {
 		decode(&before, "scope", "-f", mesh)
 		decode(&after, "scope", "--on", mesh, "-f", sidecars)
 		decode(&d, "diff", "--on", mesh, "-f", sidecars)
-		decode(&suggested, "suggest", "-f", mesh, "--force", "--all")
+		decode(&suggested, "suggest", "-f", mesh, "--declared-only", "--all")
 		if before.Mesh.Proxies != 4 || after.Mesh.Proxies != 4 || d.Summary.Proxies != 4 || d.Summary.IdleChanged != 1 {
 			t.Errorf("%s: scope has %d and %d proxies, and diff %+v", kind, before.Mesh.Proxies, after.Mesh.Proxies, d.Summary)
 		}

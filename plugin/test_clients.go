@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/expect"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
 // allPods lists the selected pods, with or without a proxy.
@@ -41,7 +42,7 @@ func testClients(g *global, m *audit.Mesh, c *expect.Call) ([]result.Proxy, erro
 }
 
 // podsNamed resolves the name of a client, "*" or NAMESPACE/*. A pattern omits waypoints, which send no requests of their
-// own, and the pods of Kubernetes and istiod.
+// own, workloads at 0 replicas, and the pods of Kubernetes and istiod.
 func podsNamed(g *global, m *audit.Mesh, name string) ([]result.Proxy, error) {
 	if !expect.IsPattern(name) {
 		chosen, err := selectionOf(g, []string{name}, "", false)
@@ -57,7 +58,9 @@ func podsNamed(g *global, m *audit.Mesh, name string) ([]result.Proxy, error) {
 	namespace := strings.TrimSuffix(strings.TrimSuffix(name, "*"), "/")
 	pods := slices.DeleteFunc(allPods(m, audit.Selection{Namespace: namespace}), func(p result.Proxy) bool {
 		isSystem := namespace == "" && p.Kind == result.Pod && (p.Namespace == "kube-system" || p.Namespace == m.Views[0].RootNamespace)
-		return isSystem || p.Kind == result.Waypoint
+		kind, _, _ := strings.Cut(p.Workload, "/")
+		mayBeRetired := p.Idle && !naming.RunsOnDemand(kind)
+		return isSystem || mayBeRetired || p.Kind == result.Waypoint
 	})
 	if len(pods) == 0 {
 		return nil, errors.New("no workload matches " + name)
