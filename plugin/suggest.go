@@ -187,7 +187,9 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		return err
 	}
 	f.input.keepManifests(&f.Manifests)
-	f.input.Idle = input.IdleAll
+	if !f.ambient { // a migration reads the templates of idle workloads
+		f.input.Idle = input.IdleAll
+	}
 	in, err := f.input.mesh(cmd.Context(), g)
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ func (a *Analysis) checkRestartOrder(ctx context.Context, d *result.Diff) error 
 	numbers := map[string]uint{} // of the workloads that move
 	sidecars := map[*dataplane.Pod]*dataplane.Pod{}
 	for _, pod := range head.Pods() {
-		if !pod.Ambient || pod.Cluster != "" || !base.Pod(pod.Source()).HasProxy() {
+		if !pod.Ambient || pod.Idle || pod.Cluster != "" || !base.Pod(pod.Source()).HasProxy() {
 			continue
 		}
 		sidecars[pod] = base.Pod(pod.Source())

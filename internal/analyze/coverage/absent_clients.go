@@ -19,7 +19,7 @@ func (c *Comparison) checkAbsentClients() {
 		for _, target := range pod.Proxy().Targets {
 			now := c.Head.Service(target.Service.Namespace, target.Service.ObjectName)
 			isServed := now != nil && (now.IsAlias() || now.Port(target.Port.Number) != nil && len(c.Head.Backends(now)) > 0)
-			if isServed || !target.Service.Kubernetes {
+			if isServed || pod.Idle || !target.Service.Kubernetes {
 				continue
 			}
 			policy := policies.AbsentClient(pod.Pod, target.TargetPort, c.Base.Mesh.Snapshot.Pods)

@@ -20,7 +20,9 @@ func memoryOf(a *result.Audit) proxyMemory {
 	for i := range a.Proxies {
 		switch p := &a.Proxies[i]; p.Kind {
 		case result.Sidecar:
-			m.sidecars[p.Namespace] += p.Memory.StartBytes
+			if !p.Idle {
+				m.sidecars[p.Namespace] += p.Memory.StartBytes
+			}
 		case result.Waypoint:
 			m.waypoints[p.Namespace] += p.Memory.StartBytes
 		case result.Ztunnel:

@@ -188,7 +188,7 @@ func (s *survey) findWorkloads(m *mesh.Mesh) {
 	byKey := map[snapshot.Key]*workload{}
 	for i := range s.snap.Pods {
 		pod := &s.snap.Pods[i]
-		if pod.Terminating || pod.Phase == string(corev1.PodSucceeded) || pod.Phase == string(corev1.PodFailed) {
+		if pod.Idle || pod.Terminating || pod.Phase == string(corev1.PodSucceeded) || pod.Phase == string(corev1.PodFailed) {
 			continue
 		}
 		key := inventory.WorkloadOf(pod)
