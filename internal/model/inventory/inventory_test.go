@@ -20,7 +20,7 @@ var (
 
 func keys(list ...snapshot.Key) []snapshot.Key { return list }
 
-// The expected values are the rows of the table in docs/verdicts.md.
+// The expected values follow "Missing resources" in docs/verdicts.md.
 func TestObject(t *testing.T) {
 	anywhere := func(snapshot.Key) bool { return true }
 	for name, c := range map[string]struct {

@@ -16,7 +16,7 @@ type row struct {
 
 const addOrOverlay = "Add its manifest with -f, or use --on with a cluster snapshot"
 
-// table is searched in order. docs/verdicts.md shows it to users.
+// table is searched in order. docs/verdicts.md summarizes it for users.
 var table = []row{
 	{(*Inventory).addedOrDeleted, Absent, ""},
 	{(*Inventory).hasVariable, Unknown, "its name depends on a variable. Set the variable with --var KEY=VALUE"},
