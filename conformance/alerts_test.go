@@ -21,20 +21,33 @@ func TestQueriesAreQueries(t *testing.T) {
 	if _, err := os.Stat(plugin); err != nil {
 		t.Skip("no plugin is built: make build")
 	}
-	for many, args := range map[int][]string{8: {"capacity", "--help"}, 3: {"capacity", "fit", "--help"}} {
-		out, err := exec.Command(plugin, args...).Output()
-		if err != nil {
-			t.Fatal(err)
-		}
-		text, _, _ := strings.Cut(string(out), "Usage:")
-		list := query.FindAllStringSubmatch(text, -1)
-		if len(list) != many {
-			t.Errorf("%v has %d queries, want %d", args, len(list), many)
-		}
-		for _, q := range list {
-			if _, err := parser.NewParser(parser.Options{}).ParseExpr(q[1]); err != nil {
-				t.Errorf("%s: %v", q[1], err)
-			}
+	out, err := exec.Command(plugin, "capacity", "fit", "--help").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	help, _, _ := strings.Cut(string(out), "Usage:")
+	checkQueries(t, query.FindAllStringSubmatch(help, -1), 3)
+}
+
+// manualQuery is a query in the manual, below the comment that names it.
+var manualQuery = regexp.MustCompile(`(?m)^# [a-z].*\n(.+(?:\n  .*)*)$`)
+
+func TestManualQueriesParse(t *testing.T) {
+	page, err := os.ReadFile("../docs/capacity-analysis.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkQueries(t, manualQuery.FindAllStringSubmatch(string(page), -1), 9)
+}
+
+func checkQueries(t *testing.T, matches [][]string, want int) {
+	t.Helper()
+	if len(matches) != want {
+		t.Errorf("got %d queries, want %d", len(matches), want)
+	}
+	for _, q := range matches {
+		if _, err := parser.NewParser(parser.Options{}).ParseExpr(q[1]); err != nil {
+			t.Errorf("%s: %v", q[1], err)
 		}
 	}
 }

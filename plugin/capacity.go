@@ -37,9 +37,10 @@ Exit codes:
   2  The command line or settings are invalid, or the input contains several environments.
   3  The analysis is incomplete, for example because an input could not be read.
 
-To analyze a past incident, export any of these queries from Prometheus (JSON) or Grafana (CSV) and
-use --series NAME=FILE. With --series, the cluster and manifests are optional: they are read
-only if you specify them.` + queries + moreQueries
+To analyze a past incident, export the queries in docs/capacity-analysis.md from Prometheus (JSON)
+or Grafana (CSV), and use --series NAME=FILE. NAME is connections, memory, memory-limit, cpu,
+cpu-limit, throttled, throttled-percent, restarts or oom-killed. With --series, the cluster and
+manifests are read only if you specify them.`
 
 const capacityExample = `  # Check the current cluster
   kubectl mesh-audit capacity

@@ -24,16 +24,6 @@ const queries = `
   connections   sum by (pod) (max by (pod, version) (pilot_xds))
   memory        max by (pod) (container_memory_working_set_bytes {container="discovery"})`
 
-// moreQueries are those that only say what was short.
-const moreQueries = `
-  memory-limit  max by (pod) (kube_pod_container_resource_limits {container="discovery", resource="memory"})
-  throttled     max by (pod) (rate(container_cpu_cfs_throttled_periods_total {container="discovery"}[1m]))
-                / max by (pod) (rate(container_cpu_cfs_periods_total {container="discovery"}[1m]))
-  cpu           max by (pod) (rate(container_cpu_usage_seconds_total {container="discovery"}[1m]))
-  cpu-limit     max by (pod) (kube_pod_container_resource_limits {container="discovery", resource="cpu"})
-  restarts      max by (pod) (kube_pod_container_status_restarts_total {container="discovery"})
-  oom-killed    max by (pod) (kube_pod_container_status_last_terminated_reason {container="discovery", reason="OOMKilled"})`
-
 // endpointsQuery is of kube-state-metrics, from 2.14 on with a row for each port and address.
 const endpointsQuery = `
   endpoints     count(group by (namespace, endpoint, ip, port_name) (kube_endpoint_address))`

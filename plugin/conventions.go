@@ -18,7 +18,7 @@ func (g *global) followKubectl(cmd *cobra.Command) {
 	}
 	flags := cmd.Flags()
 	if readsCluster := flags.Lookup("only-namespace") != nil; readsCluster && flags.Lookup("all-namespaces") == nil {
-		flags.BoolP("all-namespaces", "A", false, "Include all namespaces (the default unless -n is given)")
+		flags.BoolP("all-namespaces", "A", false, allNamespacesUsage(cmd))
 	}
 	if validate := cmd.Args; validate != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error { return validate(cmd, joinTypeAndName(cmd, args)) }
@@ -32,6 +32,14 @@ func (g *global) followKubectl(cmd *cobra.Command) {
 			return g.withTemplate(cmd, func() error { return run(cmd, joinTypeAndName(cmd, args)) })
 		}
 	}
+}
+
+func allNamespacesUsage(cmd *cobra.Command) string {
+	path := strings.Fields(cmd.CommandPath())
+	if slices.Contains(path, "capacity") || slices.Contains(path, "snapshot") {
+		return "Accepted as in kubectl. This command covers all namespaces, even with -n"
+	}
+	return "Include all namespaces (the default unless -n is given)"
 }
 
 // joinTypeAndName rewrites the arguments "deploy web" as "deploy/web", where they have no other meaning.

@@ -111,7 +111,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags.BoolVar(&f.All, "all", false, "Print every row and limitation")
 	flags.StringVar((*string)(&f.Per), "per", "", "Write a Sidecar for each namespace (safer, and the default) or for each workload")
 	fixedCompletion(cmd, "per", string(suggest.PerNamespace), string(suggest.PerWorkload))
-	flags.StringVar(&f.update, "update", "", "Write the proposals to this file of Sidecars, and keep the other Sidecars in it")
+	flags.StringVar(&f.update, "update", "", "Create this file of Sidecars, or update its host lists in place")
 	flags.BoolVar(&f.ambient, "ambient", false, "Plan a verified migration from sidecars to ambient mode")
 	flags.BoolVar(&f.Exact, "exact", false, "List every egress host in the generated Sidecars instead of using NAMESPACE/* or ./*")
 	flags.StringVar(&f.Canary, "canary", "", "Generate a trial Sidecar for one workload, such as deploy/web")
