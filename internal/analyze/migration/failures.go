@@ -195,8 +195,9 @@ func (d *draft) reasonFor(c *result.CallChange) Reason {
 		r.Remedy = "Expose the Service through an ingress gateway, or allow its port in a rule without HTTP conditions."
 	case isOutsideMesh && c.From.Kind != result.Router:
 		r.Remedy = "Add the client to ambient mode, or allow it in a rule without HTTP conditions." + d.trafficAdvice()
-	case hasWaypoint && c.From.Kind == result.Sidecar && !c.From.Ambient:
-		r.Remedy = moveClientsFirst + d.trafficAdvice()
+	case svc != nil && c.From.Kind == result.Sidecar && !c.From.Ambient:
+		r.Remedy = "Move the client first. Sidecars bypass waypoints, and send plaintext to headless Services in ambient mode." +
+			d.trafficAdvice()
 	case hasWaypoint && c.After.Reason == result.DeniedByPolicy:
 		r.State = Blocked
 		r.Remedy = adaptPolicy

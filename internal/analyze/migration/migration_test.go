@@ -141,6 +141,12 @@ func TestPoliciesHoldAfterEveryStep(t *testing.T) {
 				authorize("shop/cart", "DENY", `{from: [{source: {notRequestPrincipals: ["*"]}}], to: [{operation: {paths: [/admin]}}]}`),
 			noAdmin,
 		},
+		"headless database behind an HTTP policy": {
+			authorize("shop/cart", "ALLOW", getFrom("front/web")) + authorize("shop/db", "ALLOW", "{"+fromClient("shop/cart")+"}") +
+				meshtest.Workload{Name: "shop/db", Stateful: true}.String() +
+				meshtest.Object("Service", "shop/db", "clusterIP: None, selector: {app: db}, ports: [{name: tcp, port: 80}]"),
+			[]request{{"shop/cart", "GET", "shop/db", "/", "db"}, {"front/web", "GET", "shop/db", "/", ""}},
+		},
 		"opted-out server": {
 			wide("shop/default-deny") + meshtest.Workload{Name: "shop/db", Labels: meshtest.NoSidecar}.String() + httpService("shop/db"),
 			[]request{web("GET", "/", ""), {"front/web", "GET", "shop/db", "/", "db"}},

@@ -158,6 +158,9 @@ func (s *survey) checkServer(w *workload) {
 		if len(plugin.GetMatch()) > 0 {
 			s.addObstacle(w.Namespace, Blocked, p.Ref(), "This plugin selects a sidecar's traffic by direction or port, which differ at a waypoint.",
 				"Keep the sidecars, or remove spec.match.")
+		} else if plugin != nil {
+			s.addObstacle(w.Namespace, NeedsDecision, p.Ref(), "Plugins are not simulated, so a copy at a waypoint cannot be verified.",
+				"Test the plugin at a waypoint, where it sees only inbound requests.")
 		}
 	}
 }

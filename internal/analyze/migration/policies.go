@@ -144,9 +144,9 @@ func matchesAny(patterns []string, values ...string) bool {
 	return len(patterns) == 0
 }
 
-// needsWaypointFrom reports whether a client may send requests that, in ambient mode, the workload accepts only through its waypoint.
-func (w *workload) needsWaypointFrom(client *workload) bool {
-	checksAllRequests := slices.ContainsFunc(w.policies, (*policy).failsOpen)
+// willDenySidecar reports whether a client may send requests that the workload, once it has moved, accepts only from ambient mode.
+func (w *workload) willDenySidecar(client *workload, svc *service) bool {
+	checksAllRequests := svc.Headless() || slices.ContainsFunc(w.policies, (*policy).failsOpen)
 	id := client.identity()
 	needs := !slices.ContainsFunc(w.policies, (*policy).allows)
 	for _, p := range w.policies {

@@ -41,6 +41,8 @@ func (d *draft) risks() (risks []string) {
 	if !d.snap.Whole() {
 		add(services(d.enforcesAtWaypoint), "Clients that are not in the input must move first if they depend on the HTTP policies of %s.")
 	}
+	add(services(d.hasPeers), "If the pods of these headless Services connect to each other, a restarted pod denies the others "+
+		"until they have restarted too: %s.")
 	lost, kept, repeated := d.clientRules()
 	add(lost, "No moving workload is known to use these rules, which stop applying to them: %s.")
 	add(repeated, "Requests from gateways will also pass the mesh routes of %s. A retry, rewrite or fault in both routes applies twice.")
@@ -66,6 +68,12 @@ func (d *draft) risks() (risks []string) {
 		"Without a waypoint, these Services lose HTTP metrics, traces, HTTP access logs and default retries: %s.")
 	add(kept, "Istio rates VirtualServices at waypoints as Alpha. The plan keeps %s.")
 	return risks
+}
+
+func (d *draft) hasPeers(svc *service) bool {
+	return slices.ContainsFunc(svc.backends, func(w *workload) bool {
+		return d.moves(w) && len(w.pods) > 1 && w.deniesPlaintextAtHeadless(svc)
+	})
 }
 
 // serversWithLateClients returns the servers that can move before a client which their policies allow.

@@ -67,7 +67,7 @@ type workload struct {
 	services []*service
 	policies []*policy
 	rules    []sidecaronly.Rule
-	group    *serverGroup // nil if ztunnel can enforce all its policies
+	group    *serverGroup // nil if it can move before its clients
 }
 
 func (w *workload) String() string { return w.Namespace + "/" + w.Name }

@@ -7,21 +7,25 @@ import (
 
 	"gonum.org/v1/gonum/graph/simple"
 	"gonum.org/v1/gonum/graph/topo"
+	security "istio.io/api/security/v1beta1"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // Sidecars bypass waypoints (https://github.com/istio/istio/issues/51445). A server with HTTP policies therefore keeps its
-// sidecar until its clients have lost theirs.
+// sidecar until its clients have lost theirs. So does a server that needs its clients' identities behind a headless Service,
+// to which sidecars connect without HBONE.
 
-// serverGroup is a set of workloads with HTTP policies that share Services, and so must move together.
+// serverGroup is a set of such servers that share Services, and so must move together.
 type serverGroup struct {
 	index   int // in survey.groups
 	members []*workload
-	policy  *policy // an example
-	// known are the clients with a sidecar that are known to call the group, and that will need its waypoint.
+	cause   result.Ref // an HTTP policy or a headless Service
+	// known are the clients with a sidecar that are known to call the group, and that it will deny once it has moved.
 	known []*workload
 	// possible also includes the clients for which there is less evidence. Without traffic data, a permission is enough.
 	possible []*workload
@@ -45,21 +49,38 @@ func (s *survey) findServerGroups() {
 		}
 		s.groups = append(s.groups, g)
 		for _, member := range g.members {
-			for _, svc := range member.services {
+			for _, svc := range filter(member.services, member.movesAfterClients) {
 				s.addClients(member, svc, sidecars)
 			}
 		}
 	}
 }
 
+func (w *workload) movesAfterClients(svc *service) bool {
+	return w.envoyPolicy(svc) != nil || w.deniesPlaintextAtHeadless(svc)
+}
+
+func (w *workload) deniesPlaintextAtHeadless(svc *service) bool {
+	isStrict := func(p portMapping) bool {
+		return w.proxy.View.MTLSMode(w.Namespace, w.proxy.Labels, p.target) == mesh.MTLSStrict
+	}
+	testsClient := func(p *policy) bool {
+		return slices.ContainsFunc(p.authorization.GetRules(), func(r *security.Rule) bool { return len(r.GetFrom())+len(r.GetWhen()) > 0 })
+	}
+	return svc.Headless() && (slices.ContainsFunc(w.policies, testsClient) || slices.ContainsFunc(svc.tcpPorts(w), isStrict))
+}
+
 func (g *serverGroup) add(w *workload) {
-	protected := filter(w.services, func(svc *service) bool { return w.envoyPolicy(svc) != nil })
+	protected := filter(w.services, w.movesAfterClients)
 	if w.group != nil || w.role != sidecar || len(protected) == 0 {
 		return
 	}
 	w.group = g
 	g.members = append(g.members, w)
-	g.policy = cmp.Or(g.policy, w.envoyPolicy(protected[0]))
+	if p := w.envoyPolicy(protected[0]); p != nil {
+		g.cause = cmp.Or(g.cause, p.Ref())
+	}
+	g.cause = cmp.Or(g.cause, protected[0].Ref)
 	for _, svc := range protected {
 		for _, other := range svc.backends {
 			g.add(other)
@@ -70,7 +91,7 @@ func (g *serverGroup) add(w *workload) {
 func (s *survey) addClients(server *workload, svc *service, sidecars []*workload) {
 	g := server.group
 	isAffected := func(client *workload) bool {
-		return client.role == sidecar && server.needsWaypointFrom(client) && s.mayConnect(client, server, svc)
+		return client.role == sidecar && server.willDenySidecar(client, svc) && s.mayConnect(client, server, svc)
 	}
 	// Many applications have their own URL in their configuration, and many policies allow more clients than there are.
 	isStrong := func(r dependency.Record, client *workload) bool {
@@ -156,9 +177,9 @@ func (s *survey) findCycles() {
 		for _, g := range set {
 			names = append(names, g.members[0].String())
 		}
-		text := examples(names) + " have HTTP policies and call each other."
+		text := examples(names) + " call each other, but each must move after its clients."
 		if len(set) == 1 {
-			text = names[0] + " has an HTTP policy and calls itself."
+			text = names[0] + " calls itself, but must move after its clients."
 		}
 		for _, g := range set {
 			if len(set) > 1 || slices.ContainsFunc(g.known, func(w *workload) bool { return w.group == g }) {
@@ -168,13 +189,25 @@ func (s *survey) findCycles() {
 	}
 	for _, g := range s.groups {
 		if cycles[g] != "" {
-			s.addObstacle(g.namespace(), NeedsDecision, g.policy.Ref(), cycles[g]+" These requests are denied until the pods have restarted.",
-				"Accept the short denial, or allow these clients without HTTP conditions during the migration.")
+			s.addObstacle(g.namespace(), NeedsDecision, g.cause, cycles[g]+" These requests are denied until the pods have restarted.",
+				"Accept the short denial, or "+g.workaround())
 		}
 	}
 }
 
-const moveClientsFirst = "Move the clients first, or allow them in a rule without HTTP conditions."
+func (g *serverGroup) sidecarLimit() string {
+	if g.cause.Kind == "Service" {
+		return "send plaintext to the ambient pods of a headless Service"
+	}
+	return "bypass its waypoint"
+}
+
+func (g *serverGroup) workaround() string {
+	if g.cause.Kind == "Service" {
+		return "make the clients use a Service that has a cluster IP."
+	}
+	return "allow the clients in a rule without HTTP conditions."
+}
 
 // holdBackServers removes the namespaces whose known clients keep their sidecars.
 func (s *survey) holdBackServers(moving map[string]bool, obstacles map[string][]Reason) {
@@ -186,9 +219,9 @@ func (s *survey) holdBackServers(moving map[string]bool, obstacles map[string][]
 				continue
 			}
 			obstacles[g.namespace()] = append(obstacles[g.namespace()], Reason{
-				State: NeedsDecision, Object: g.policy.Ref(), Remedy: moveClientsFirst,
-				Text: fmt.Sprintf("%s would deny the clients that keep their sidecars (%s), because sidecars bypass its waypoint.",
-					g.members[0], examples(namesOf(staying))),
+				State: NeedsDecision, Object: g.cause, Remedy: "Move the clients first, or " + g.workaround(),
+				Text: fmt.Sprintf("%s would deny the clients that keep their sidecars (%s), because sidecars %s.",
+					g.members[0], examples(namesOf(staying)), g.sidecarLimit()),
 			})
 			if !s.Force {
 				delete(moving, g.namespace())
