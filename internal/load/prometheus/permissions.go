@@ -58,7 +58,7 @@ func (k *cluster) needsPortForward(ctx context.Context, e *endpoint) bool {
 	if err == nil {
 		c.Close()
 	}
-	return failureOf(err) == unavailable || failureOf(err) == timedOut
+	return err != nil && failureOf(err) != forbidden
 }
 
 // advice returns the likely remedy when neither way reaches a Service.
