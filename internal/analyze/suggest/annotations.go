@@ -22,7 +22,7 @@ func (p *planner) restoreAnnotations() {
 		if annotations, ok := written[[2]string{s.Namespace, s.Name}]; ok {
 			s.Annotations = maps.Clone(annotations)
 			delete(s.Annotations, corev1.LastAppliedConfigAnnotation)
-		} else if p.report.Proposals[i].Update && (p.File == nil || p.File.sidecars[s.Key()] == nil) {
+		} else if p.report.Proposals[i].Update && !p.File.has(s) {
 			unknown = append(unknown, s.Namespace+"/"+s.Name)
 		}
 	}

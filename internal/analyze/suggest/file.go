@@ -192,7 +192,9 @@ func hostsOnlyIn(s, other *sidecar) []string {
 	return slices.DeleteFunc(egressHosts(s), func(host string) bool { return slices.Contains(ignored, host) })
 }
 
+func (f *File) has(s *sidecar) bool { return f != nil && s != nil && f.sidecars[s.Key()] != nil }
+
 // keeps reports whether the file imports another namespace by name. Someone might have added it for calls that no data shows.
 func (f *File) keeps(s *sidecar, e entry) bool {
-	return f != nil && s != nil && f.sidecars[s.Key()] != nil && e.namespace != "*" && e.namespace != s.Namespace
+	return f.has(s) && e.namespace != "*" && e.namespace != s.Namespace
 }

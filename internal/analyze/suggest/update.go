@@ -27,7 +27,7 @@ func (f *File) Update(r *Report) ([]byte, error) {
 	changed := map[snapshot.Key]*Proposal{}
 	added := map[string]*Proposal{}
 	for i := range r.Proposals {
-		if p := &r.Proposals[i]; f.sidecars[p.sidecar.Key()] != nil {
+		if p := &r.Proposals[i]; f.has(&p.sidecar) {
 			changed[p.sidecar.Key()] = p
 		} else {
 			added[orderOf(&p.sidecar)] = p
