@@ -51,7 +51,12 @@ spec:
             summary: >-
               {{ $labels.source_workload_namespace }}/{{ $labels.source_workload }} started to send passthrough or black hole
               traffic{{ with $labels.host }} to {{ . }}{{ end }}.
-            description: "A Sidecar might omit the host. To find it, run: kubectl mesh-audit suggest --check --prometheus auto"
+            description: |
+              A Sidecar might omit the host. To add it to your file of Sidecars, run:
+                kubectl logs -n {{ $labels.source_workload_namespace }} -l security.istio.io/tlsMode=istio -c istio-proxy --prefix --tail=-1 > access.log
+                kubectl mesh-audit suggest --prometheus auto --traffic access.log --update sidecars.yaml
+                kubectl apply -f sidecars.yaml
+              If access logs are off, start with: kubectl mesh-audit suggest --check --prometheus auto
         # Passthrough has no mutual TLS. A PERMISSIVE server therefore names the Service, even if the client cannot.
         - record: workload:mesh_audit_plaintext:offset1h
           expr: |

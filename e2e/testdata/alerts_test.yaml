@@ -17,7 +17,12 @@ tests:
           - exp_labels: {source_workload_namespace: shop, source_workload: web, severity: warning}
             exp_annotations:
               summary: shop/web started to send passthrough or black hole traffic.
-              description: &advice "A Sidecar might omit the host. To find it, run: kubectl mesh-audit suggest --check --prometheus auto"
+              description: &advice |
+                A Sidecar might omit the host. To add it to your file of Sidecars, run:
+                  kubectl logs -n shop -l security.istio.io/tlsMode=istio -c istio-proxy --prefix --tail=-1 > access.log
+                  kubectl mesh-audit suggest --prometheus auto --traffic access.log --update sidecars.yaml
+                  kubectl apply -f sidecars.yaml
+                If access logs are off, start with: kubectl mesh-audit suggest --check --prometheus auto
       - {eval_time: 175m, alertname: IstioNewPassthroughTraffic, exp_alerts: *web}
       - {eval_time: 185m, alertname: IstioNewPassthroughTraffic}
   - name: a black hole, from a pod that is scraped once
@@ -120,4 +125,4 @@ tests:
           - exp_labels: {source_workload_namespace: shop, source_workload: web, severity: info, destination_service: db}
             exp_annotations:
               summary: db started to receive plaintext traffic from web.
-              description: *advice
+              description: "A Sidecar might omit the host. To find it, run: kubectl mesh-audit suggest --check --prometheus auto"
