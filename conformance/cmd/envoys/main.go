@@ -4,6 +4,7 @@
 //
 // Each argument is a directory with mesh.yaml and observed.json, whose requests it sends again. With -n, it first generates
 // such directories. TestEnvoyRecordings in audit/explain compares them with the simulation.
+// If a mesh enables access logs, they are saved in access.log.
 package main
 
 import (
@@ -150,7 +151,11 @@ func record(ctx context.Context, dir string) error {
 		return err
 	}
 	fmt.Printf("%s: %d requests, %d rejected updates\n", dir, len(list), len(m.Rejections()))
-	return writeRequests(dir, list)
+	logs, err := m.ContainerLogs()
+	if len(logs) > 0 {
+		err = os.WriteFile(filepath.Join(dir, "access.log"), logs, fileMode)
+	}
+	return errors.Join(err, writeRequests(dir, list))
 }
 
 // generate returns the objects of a mesh, with Pods, and the configuration that istiod sends to its proxies.

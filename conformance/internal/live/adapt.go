@@ -83,7 +83,11 @@ func adapt(all *discovery.DeltaDiscoveryResponse, logFile string) error {
 			o["typedPerFilterConfig"] = configs
 		}
 		if logFile != "" && strings.HasSuffix(at(o, "@type"), ".HttpConnectionManager") {
-			o["accessLog"] = []any{accessLog(logFile)}
+			configured, _ := o["accessLog"].([]any)
+			o["accessLog"] = append(configured, accessLog(logFile))
+		}
+		if logFile != "" && at(o, "path") == "/dev/stdout" {
+			o["path"] = logFile + ".stdout"
 		}
 	})
 	if text, err = json.Marshal(document); err != nil {

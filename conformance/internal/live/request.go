@@ -84,6 +84,20 @@ func (m *Mesh) Send(ctx context.Context, requests []Request) error {
 	return errors.Join(append(errs, err)...)
 }
 
+// ContainerLogs returns the access logs that the mesh's own configuration enables, as kubectl logs --prefix prints them.
+func (m *Mesh) ContainerLogs() (logs []byte, err error) {
+	for _, p := range m.pods {
+		text, err := os.ReadFile(m.file(p, ".access.stdout"))
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return nil, err
+		}
+		for line := range bytes.Lines(text) {
+			logs = fmt.Appendf(logs, "[pod/%s/istio-proxy] %s", p.Name, line)
+		}
+	}
+	return logs, nil
+}
+
 func (m *Mesh) accessLogs() (map[string][]logEntry, error) {
 	byProbe := map[string][]logEntry{}
 	for _, p := range m.pods {
