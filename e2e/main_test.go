@@ -112,7 +112,7 @@ const (
 
 // startCluster starts etcd and an API server. Nothing runs in it: no
 // controllers, no kubelets. dir is for its files.
-func startCluster(dir string, a accounts) (*cluster, error) {
+func startCluster(dir string, a accounts, serverFlags ...string) (*cluster, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
@@ -129,6 +129,10 @@ func startCluster(dir string, a accounts) (*cluster, error) {
 	}}
 	flags := c.env.ControlPlane.GetAPIServer().Configure().Set("service-cluster-ip-range", "10.96.0.0/12")
 	flags.Set("advertise-address", "192.0.2.10") // never contacted; without it, the server needs a default route
+	for _, text := range serverFlags {
+		name, value, _ := strings.Cut(text, "=")
+		flags.Set(name, value)
+	}
 	if a == theirAccount {
 		flags.Disable("disable-admission-plugins") // envtest's own way is anyAccount
 	}

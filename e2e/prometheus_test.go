@@ -1,16 +1,20 @@
 package e2e
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
+)
+
+const (
+	httpRequests   = "istio_requests_total"
+	tcpConnections = "istio_tcp_connections_opened_total"
+	day            = 24 * time.Hour
 )
 
 // history builds OpenMetrics samples, and a CSV file of the same traffic.
@@ -32,7 +36,6 @@ func trafficSeries(metric, cluster, client, service string) string {
 }
 
 func demoHistory(cartPod string) *history {
-	const requests, day = "istio_requests_total", 24 * time.Hour
 	h := &history{}
 	call := func(metric, client, service string, oldest, newest time.Duration) {
 		h.add(trafficSeries(metric, "east", client, service), 1, oldest, newest)
@@ -40,11 +43,12 @@ func demoHistory(cartPod string) *history {
 	}
 	for _, client := range []string{"shop/checkout-v1", "billing/invoice-v1", "billing/payment-v1", "billing/ledger-v1"} {
 		for _, service := range []string{"payment.billing", "ledger.billing", "cart.shop"} {
-			call(requests, client, service, 36*day, 0)
+			call(httpRequests, client, service, 36*day, 0)
 		}
 	}
-	call("istio_tcp_connections_opened_total", "billing/ledger-v1", "kafka.data", 30*day, 30*day) // a monthly job
-	h.add(trafficSeries(requests, "west", "billing/ledger-v1", "orders-db.data"), 1, day, 0)
+	call(tcpConnections, "billing/ledger-v1", "kafka.data", 30*day, 30*day)                                // a monthly job
+	h.add(trafficSeries(tcpConnections, "east", "billing/ledger-v1", "orders-db.data"), 1, 40*day, 40*day) // too old
+	h.add(trafficSeries(httpRequests, "west", "billing/ledger-v1", "orders-db.data"), 1, day, 0)
 
 	h.add(fmt.Sprintf(`container_memory_working_set_bytes{container="istio-proxy",namespace="shop",pod=%q}`, cartPod), 72<<20, 0, 0)
 	h.add(fmt.Sprintf(`container_memory_working_set_bytes{container="cart",namespace="shop",pod=%q}`, cartPod), 900<<20, 0, 0)
@@ -60,32 +64,93 @@ func demoHistory(cartPod string) *history {
 	return h
 }
 
-// prometheusManifests have no EndpointSlice, which cannot have a loopback address. The plugin therefore falls back to port forwarding.
+// prometheusManifests have no endpoints, so the plugin falls back to port forwarding until prometheusEndpoints exist.
 const prometheusManifests = `---
 {apiVersion: v1, kind: Service, metadata: {name: prometheus, namespace: istio-system},
-  spec: {selector: {app: prometheus}, ports: [{name: http, port: 80, targetPort: web}]}}
+  spec: {selector: {app: prometheus}, ports: [{name: http, port: 9090, targetPort: web}]}}
 ---
 {apiVersion: v1, kind: Pod, metadata: {name: prometheus-0, namespace: istio-system, labels: {app: prometheus}},
-  spec: {nodeName: ` + standInNode + `, containers: [{name: server, image: prometheus, ports: [{name: web, containerPort: 9090}]}]},
-  status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}
+  spec: {nodeName: ` + standInNode + `, containers: [{name: server, image: prometheus, ports: [{name: web, containerPort: 9091}]}]},
+  status: {phase: Running, podIP: 192.0.2.90, conditions: [{type: Ready, status: "True"}]}}
 `
 
+const prometheusEndpoints = `---
+{apiVersion: v1, kind: Endpoints, metadata: {name: prometheus, namespace: istio-system}, subsets: [{ports: [{name: http, port: 9091}],
+  addresses: [{ip: 192.0.2.90, targetRef: {kind: Pod, name: prometheus-0, namespace: istio-system}}]}]}
+---
+{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, addressType: IPv4, ports: [{name: http, port: 9091}],
+  metadata: {name: prometheus, namespace: istio-system, labels: {kubernetes.io/service-name: prometheus}},
+  endpoints: [{addresses: [192.0.2.90], conditions: {ready: true}, targetRef: {kind: Pod, name: prometheus-0, namespace: istio-system}}]}
+`
+
+// monitoredCluster can run the pod of prometheusManifests.
+type monitoredCluster struct {
+	*cluster
+	node    *kubelet
+	network *podNetwork
+}
+
+func startMonitoredCluster(t *testing.T) *monitoredCluster {
+	m := &monitoredCluster{node: startKubelet(), network: startPodNetwork(t)}
+	t.Cleanup(m.node.server.Close)
+	var err error
+	m.cluster, err = startCluster(t.TempDir(), anyAccount, m.network.flag)
+	must(t, err)
+	t.Cleanup(m.stop)
+	must(t, m.node.join(t.Context(), m.cluster))
+	return m
+}
+
+// serve runs Prometheus as that pod until the test ends, and returns its URL on loopback.
+func (m *monitoredCluster) serve(t *testing.T, samples string) string {
+	prometheus := startPrometheus(t, samples)
+	address := strings.TrimPrefix(prometheus, "http://")
+	m.node.listeners.Store("istio-system/prometheus-0:9091", address)
+	m.network.servers.Store("192.0.2.90:9091", address)
+	return prometheus
+}
+
+// TestPrometheus shares one cluster between its parts. The daily check needs the Sidecars of the README's commands.
 func TestPrometheus(t *testing.T) {
-	c, err := startCluster(t.TempDir(), anyAccount)
-	if err != nil {
-		t.Fatal(err)
+	m := startMonitoredCluster(t)
+	must(t, m.loadDemo(t.Context()))
+	must(t, m.create(t.Context(), []byte(prometheusManifests)))
+	t.Run("stores", m.compareStores)
+
+	must(t, m.create(t.Context(), []byte(prometheusEndpoints)))
+	samples := demoRollout.samples(t, m.cluster)
+	dir := t.TempDir()
+	applied := t.Run("README", func(t *testing.T) {
+		m.serve(t, samples)
+		m.followREADME(t, &demoRollout, dir)
+	})
+	if applied {
+		t.Run("CronJob", func(t *testing.T) { m.checkDaily(t, samples, filepath.Join(dir, "sidecars.yaml")) })
 	}
-	t.Cleanup(c.stop)
-	k := startKubelet()
-	defer k.server.Close()
-	err = errors.Join(k.join(t.Context(), c), c.loadDemo(t.Context()), c.create(t.Context(), []byte(prometheusManifests)))
-	if err != nil {
-		t.Fatal(err)
+}
+
+// followRoleAdvice returns the kubeconfig of a user who started without any role, and followed each error's advice.
+func (m *monitoredCluster) followRoleAdvice(t *testing.T) string {
+	user, err := m.addUser("newcomer")
+	must(t, err)
+	m.grantPrintedRoles(t, user, "newcomer")
+	for _, missing := range []string{"need get on services/proxy", "need create on pods/portforward"} {
+		if o := audit(t, user, "suggest", "--prometheus=auto"); o.status != 3 || !strings.Contains(o.stderr, missing) {
+			t.Errorf("want %q: %+v", missing, o)
+		}
+		m.grantPrintedRoles(t, user, "newcomer")
 	}
+	return user
+}
+
+func (m *monitoredCluster) compareStores(t *testing.T) {
+	c := m.cluster
 	cartPod := kubectl(t, c.kubeconfig, "get", "pods", "-n", "shop", "-l", "app=cart", "-o", "jsonpath={.items[0].metadata.name}")
 	h := demoHistory(cartPod)
-	prometheus, victoria := startPrometheus(t, h.samples.String()), startVictoriaMetrics(t, h.samples.String())
-	k.listeners.Store("istio-system/prometheus-0:9090", strings.TrimPrefix(prometheus, "http://"))
+	h.addProxies(t, c, "", 36)
+	prometheus := m.serve(t, h.samples.String())
+	victoria := startVictoriaMetrics(t, h.samples.String())
+	user := m.followRoleAdvice(t)
 
 	for _, target := range []string{"auto", victoria} {
 		if o := mustAudit(t, c.kubeconfig, "scope", "shop/"+cartPod, "--prometheus", target); !strings.Contains(o.stdout, "memory: 72 MiB") {
@@ -98,7 +163,7 @@ func TestPrometheus(t *testing.T) {
 	}
 
 	sidecars := func(args ...string) outcome {
-		return audit(t, c.kubeconfig, append([]string{"suggest", "--all", "--exact", "-o", "yaml"}, args...)...)
+		return audit(t, user, append([]string{"suggest", "--all", "--exact", "-o", "yaml"}, args...)...)
 	}
 	want := sidecars("--traffic", write(t, h.csv.String())).stdout
 	if !strings.Contains(want, "kafka.data.svc.cluster.local # observed") {
@@ -122,40 +187,26 @@ func TestPrometheus(t *testing.T) {
 			t.Errorf("%v: %s\n%s", args, firstDifference(o.stdout, want), o.stderr)
 		}
 	}
-	if o := sidecars("--prometheus", "auto"); o.status != 2 || !strings.Contains(o.stderr, `cluster="west"`) {
-		t.Errorf("without a selector, this mesh might be the cluster with two days of data: %+v", o)
+	if o := sidecars("--prometheus", "auto"); o.status != 0 || !strings.Contains(o.stdout, "- '*/*' # deployment/ledger-v1") {
+		t.Errorf("without a selector, the ledger must keep its imports, because one cluster has only two days of it: %+v", o)
 	}
 	if status := post(t, limited+"/api/v1/query", "query="+url.QueryEscape(query)); status != http.StatusUnprocessableEntity {
 		t.Errorf("the limited server must reject a single query, but returned %d", status)
 	}
-}
 
-func post(t *testing.T, address, body string) (status int) {
-	t.Helper()
-	response, err := http.Post(address, "application/x-www-form-urlencoded", strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
+	// Like the second server of Istio's production guide, this store has more history for istiod, but not its memory.
+	federated := &history{}
+	federated.add(`pilot_xds{instance="192.0.2.1:15014"}`, 27, 10*day, 0)
+	federated.add(trafficSeries(httpRequests, "east", "shop/web-v1", "cart.shop"), 1, 10*day, 0)
+	second := strings.ReplaceAll(prometheusManifests, ": prometheus", ": global-prometheus")
+	must(t, c.create(t.Context(), []byte(second)))
+	defer kubectl(t, c.kubeconfig, "delete", "--force", "-f", write(t, second))
+	address := strings.TrimPrefix(startPrometheus(t, federated.samples.String()), "http://")
+	m.node.listeners.Store("istio-system/global-prometheus-0:9091", address)
+	for name, advantage := range map[string]string{"lint": "the longest history", "capacity": "istiod's memory"} {
+		o := audit(t, c.kubeconfig, name, "--prometheus=auto")
+		if !strings.Contains(o.stderr, "chose istio-system/prometheus:9090, which has "+advantage) || strings.Contains(o.stderr, "cannot") {
+			t.Errorf("%s: %s", name, o.stderr)
+		}
 	}
-	_ = response.Body.Close()
-	return response.StatusCode
-}
-
-// startVictoriaMetrics serves the OpenMetrics samples on loopback and returns the URL.
-func startVictoriaMetrics(t *testing.T, samples string) string {
-	t.Helper()
-	address := fmt.Sprint("127.0.0.1:", freePort(t))
-	server := startMetricsServer(t, address, "/health", exec.CommandContext(t.Context(), "victoria-metrics",
-		"-storageDataPath", t.TempDir(), "-retentionPeriod", "60d", "-httpListenAddr", address, "-loggerLevel", "ERROR", "-search.disableCache"))
-	inMilliseconds := strings.ReplaceAll(samples, "\n", "000\n")
-	response, err := http.Post(server+"/api/v1/import/prometheus", "text/plain", strings.NewReader(inMilliseconds))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = response.Body.Close()
-	eventually(t, "VictoriaMetrics to store the samples", func() bool {
-		post(t, server+"/internal/force_flush", "")
-		stored := queryPrometheus(t, server, `sum(count_over_time({__name__!=""}[50d]) keep_metric_names)`)
-		return strings.Contains(stored, fmt.Sprintf(`"%d"]`, strings.Count(samples, "\n")))
-	})
-	return server
 }

@@ -2,117 +2,134 @@ package e2e
 
 import (
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
-	"os/exec"
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
 )
 
-// TestSuggest follows the documented workflow: export traffic from Prometheus, generate Sidecars
-// for a live cluster, and apply them.
-func TestSuggest(t *testing.T) {
-	c, err := startCluster(t.TempDir(), anyAccount)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.stop)
-	if err := c.loadDemo(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	// Each counter has one sample with the value 1, which increase() would not report.
-	sample := func(metric, client, host, name string, age time.Duration) string {
-		namespace, workload, _ := strings.Cut(client, "/")
-		return fmt.Sprintf(`%s{reporter="source",source_workload_namespace=%q,source_workload=%q,`+
-			"destination_service=%q,destination_service_name=%q} 1 %d\n", metric, namespace, workload, host, name, time.Now().Add(-age).Unix())
-	}
-	const requests, connections, day = "istio_requests_total", "istio_tcp_connections_opened_total", 24 * time.Hour
-	week := "" // suggest requires data on seven days
-	for age := 7 * day; age > 0; age -= day {
-		week += sample(requests, "shop/checkout-v1", "cart.shop.svc.cluster.local", "cart", age)
-	}
-	prometheus := startPrometheus(t, week+sample(requests, "shop/checkout-v1", "payment.billing.svc.cluster.local", "payment", 31*day)+
-		sample(requests, "shop/cart-v1", "payment.billing:9000", "PassthroughCluster", time.Second)+
-		sample(connections, "billing/ledger-v1", "kafka.data.svc.cluster.local", "kafka", day)+
-		sample(connections, "billing/ledger-v1", "orders-db.data.svc.cluster.local", "orders-db", 40*day))
-	traffic := write(t, queryPrometheus(t, prometheus, mustAudit(t, c.kubeconfig, "suggest", "--print-query").stdout))
-	suggest := func(args ...string) outcome {
-		return audit(t, c.kubeconfig, append([]string{"suggest", "--all", "--traffic", traffic}, args...)...)
-	}
-
-	if o := suggest("--check"); o.status != 1 {
-		t.Errorf("Sidecar shop/cart omits payment, but --check gave %+v", o)
-	}
-	_, watch, _ := strings.Cut(suggest().stdout, "Sidecar omits a host that is in use:")
-	watch, _, _ = strings.Cut(watch, "\n\n")
-	if got := queryPrometheus(t, prometheus, watch); strings.Count(got, `"metric"`) != 1 || !strings.Contains(got, "cart-v1") {
-		t.Errorf("the watch query should return only the passthrough request: %s", got)
-	}
-	manifests := suggest("-o", "yaml").stdout
-	const payment = "billing/payment.billing.svc.cluster.local # "
-	for text, want := range map[string]int{
-		payment + "observed": 1, payment + "the host is in the traffic data": 1, "data/kafka": 1, "data/orders-db": 0,
-	} {
-		if got := strings.Count(manifests, text); got != want {
-			t.Errorf("%q appears %d times instead of %d in\n%s", text, got, want, manifests)
-		}
-	}
-	applied := kubectl(t, c.kubeconfig, "apply", "--validate=strict", "-f", write(t, manifests))
-	if strings.Count(applied, " created") != 3 || strings.Count(applied, " configured") != 1 {
-		t.Errorf("want a new Sidecar in shop, billing and data, and one update:\n%s", applied)
-	}
-	if o := suggest("-o", "yaml"); o.status != 0 || suggest("--check").status != 0 || strings.Contains(o.stdout, "kind:") {
-		t.Errorf("after applying: %+v", o)
-	}
+// rollout describes three weeks of metrics.
+type rollout struct {
+	calls     []call
+	late      call   // began three days ago
+	unscraped string // a namespace
 }
 
-// startPrometheus serves the OpenMetrics samples on loopback and returns the URL. It scrapes nothing.
-func startPrometheus(t *testing.T, samples string, flags ...string) string {
-	t.Helper()
-	data, address := t.TempDir(), fmt.Sprint("127.0.0.1:", freePort(t))
-	backfill := exec.Command("promtool", "tsdb", "create-blocks-from", "openmetrics", "--max-block-duration=2000h",
-		write(t, samples+"# EOF\n"), data)
-	if out, err := backfill.CombinedOutput(); err != nil {
-		t.Fatalf("this test needs prometheus and promtool on the PATH: %v\n%s", err, out)
-	}
-	cmd := exec.CommandContext(t.Context(), "prometheus", "--config.file", write(t, "global: {}\n"), "--storage.tsdb.path", data,
-		"--storage.tsdb.retention.time", "60d", "--web.listen-address", address, "--log.level", "error")
-	cmd.Args = append(cmd.Args, flags...)
-	return startMetricsServer(t, address, "/-/ready", cmd)
+// call has a client as NAMESPACE/WORKLOAD, and a Service as NAME.NAMESPACE.
+type call struct{ metric, client, service string }
+
+var demoRollout = rollout{
+	calls: []call{
+		{httpRequests, "shop/checkout-v1", "payment.billing"},
+		{httpRequests, "shop/cart-v1", "payment.billing"}, // its Sidecar omits this host
+		{httpRequests, "billing/invoice-v1", "ledger.billing"},
+		{tcpConnections, "billing/ledger-v1", "kafka.data"},
+	},
+	late:      call{httpRequests, "billing/payment-v1", "recommend.shop"},
+	unscraped: "data",
 }
 
-// startMetricsServer returns the server's URL when it is ready.
-func startMetricsServer(t *testing.T, address, readyPath string, cmd *exec.Cmd) string {
-	t.Helper()
-	cmd.Stderr = t.Output()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
+func (r *rollout) samples(t *testing.T, c *cluster) string {
+	h := &history{}
+	for _, call := range r.calls {
+		h.add(trafficSeries(call.metric, "east", call.client, call.service), 1, 21*day, 0)
 	}
-	t.Cleanup(func() { _ = cmd.Wait() }) // the context kills it
-	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		if r, err := http.Get("http://" + address + readyPath); err == nil {
-			_ = r.Body.Close()
-			if r.StatusCode == http.StatusOK {
-				return "http://" + address
+	h.add(trafficSeries(r.late.metric, "east", r.late.client, r.late.service), 1, 3*day, 0)
+	h.addProxies(t, c, r.unscraped, 21)
+	return h.samples.String()
+}
+
+// addProxies adds the series that every scraped proxy has.
+func (h *history) addProxies(t *testing.T, c *cluster, unscraped string, days int) {
+	pods, err := c.kube.CoreV1().Pods("").List(t.Context(), metav1.ListOptions{})
+	must(t, err)
+	for _, pod := range pods.Items {
+		if pod.Namespace != unscraped && pod.Namespace != "istio-system" {
+			series := fmt.Sprintf(`istio_build{cluster="east",component="proxy",namespace=%q,pod=%q}`, pod.Namespace, pod.Name)
+			for age := time.Duration(days) * day; age >= 0; age -= day {
+				h.add(series, 1, age, age)
 			}
 		}
 	}
-	t.Fatalf("%s did not become ready", cmd.Path)
-	return ""
 }
 
-func queryPrometheus(t *testing.T, prometheus, query string) string {
-	t.Helper()
-	r, err := http.PostForm(prometheus+"/api/v1/query", url.Values{"query": {query}})
-	if err != nil {
-		t.Fatal(err)
+// grantPrintedRoles applies the output of rbac, which the holder of the kubeconfig runs, and follows its comment to bind the user.
+func (c *cluster) grantPrintedRoles(t *testing.T, kubeconfig, user string) {
+	roles := audit(t, kubeconfig, "rbac", "--prometheus", "auto").stdout
+	for _, match := range regexp.MustCompile(`(?m)^#   kubectl (.*)USER$`).FindAllStringSubmatch(roles, -1) {
+		roles = kubectl(t, c.kubeconfig, strings.Fields(match[1]+user+" --dry-run=client -o yaml")...) + "---\n" + roles
 	}
-	defer func() { _ = r.Body.Close() }()
-	body, err := io.ReadAll(r.Body)
-	if err != nil || r.StatusCode != http.StatusOK {
-		t.Fatalf("%s: %v %s\n%s", query, err, r.Status, body)
+	kubectl(t, c.kubeconfig, "apply", "-f", write(t, roles))
+	var last rbacv1.Role
+	must(t, yaml.Unmarshal([]byte(roles[strings.LastIndex(roles, "\n---\n"):]), &last))
+	awaitAuthorizer(t, c, user, &last.Rules[len(last.Rules)-1], last.Namespace)
+}
+
+// followREADME runs the commands under "Reduce it" with only the printed roles, and compares the saving with what istiod sends.
+func (m *monitoredCluster) followREADME(t *testing.T, r *rollout, dir string) {
+	user, err := m.addUser("sre")
+	must(t, err)
+	m.grantPrintedRoles(t, m.kubeconfig, "sre")
+	i := startIstiod(t, m.cluster)
+	sentBytes := func() (total float64) {
+		var v *verified
+		eventually(t, "istiod to send the predicted configuration", func() bool {
+			v, _ = verify(t, m.cluster, i)
+			return v.Totals.Equal == v.Totals.Proxies
+		})
+		for _, p := range v.Proxies {
+			total += float64(p.Bytes.Actual)
+		}
+		return total
 	}
-	return string(body)
+	before := sentBytes()
+	promised, err := strconv.ParseFloat(mustAudit(t, user, "suggest", "--prometheus=auto", "-ojsonpath={.available.saving.bytes}").stdout, 64)
+	must(t, err)
+
+	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
+	must(t, err)
+	var summary string
+	for line := range strings.Lines(string(regexp.MustCompile("(?s)## Reduce it.*?```sh\n(.*?)```").FindSubmatch(readme)[1])) {
+		line, _, _ = strings.Cut(line, "#")
+		args := strings.Fields(line)[1:]
+		kubeconfig := user
+		if args[0] == "apply" {
+			kubeconfig = m.kubeconfig
+		}
+		cmd := command(t, kubeconfig, args...)
+		cmd.Dir = dir
+		o := finish(t, cmd)
+		t.Logf("$ %s\n%s%.1500s", line, o.stderr, o.stdout)
+		if o.status != 0 {
+			t.Fatalf("exit code %d", o.status)
+		}
+		if slices.Contains(args, "--update") {
+			summary = o.stderr + o.stdout
+		}
+	}
+	for _, want := range []string{r.late.client + " to " + r.late.service, "namespace " + r.unscraped} {
+		if !strings.Contains(summary, want) {
+			t.Errorf("the summary of --update lacks %q", want)
+		}
+	}
+	if got := kubectl(t, m.kubeconfig, "get", "sidecars", "-n", r.unscraped, "-o", "name"); got != "" {
+		t.Errorf("the namespace without metrics has %s", got)
+	}
+	saved := before - sentBytes()
+	t.Logf("istiod sent %.0f bytes, and now sends %.0f fewer; suggest promised %.0f", before, saved, promised)
+	if saved <= 0 || math.Abs(saved-promised) > promised/100 {
+		t.Error("the saving is not within 1% of the promise")
+	}
+	if o := mustAudit(t, user, "suggest", "--prometheus=auto", "-o", "yaml"); strings.Contains(o.stdout, "kind:") {
+		t.Errorf("a second run proposes:\n%s", o.stdout)
+	}
 }

@@ -1,0 +1,61 @@
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// podNetwork lets the API server's Service proxy reach servers on loopback, although endpoints cannot have a loopback address.
+// It is an egress proxy, as Konnectivity is in a managed cluster.
+type podNetwork struct {
+	servers sync.Map // loopback addresses by pod IP:PORT
+	flag    string   // for the API server
+}
+
+func startPodNetwork(t *testing.T) *podNetwork {
+	socket := filepath.Join(scratch, "egress.sock")
+	listener, err := net.Listen("unix", socket)
+	must(t, err)
+	n := &podNetwork{flag: "egress-selector-config-file=" + write(t, `apiVersion: apiserver.k8s.io/v1beta1
+kind: EgressSelectorConfiguration
+egressSelections: [{name: cluster, connection: {proxyProtocol: HTTPConnect, transport: {uds: {udsName: `+socket+`}}}}]`)}
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: n}}
+	server.Start()
+	t.Cleanup(server.Close)
+	return n
+}
+
+func (n *podNetwork) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	address := r.RequestURI
+	if server, ok := n.servers.Load(address); ok {
+		address = server.(string)
+	}
+	if !strings.HasPrefix(address, "127.0.0.1:") {
+		http.NotFound(w, r)
+		return
+	}
+	server, err := net.Dial("tcp", address)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadGateway)
+		return
+	}
+	defer func() { _ = server.Close() }()
+	client, _, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		return
+	}
+	defer func() { _ = client.Close() }()
+	fmt.Fprint(client, "HTTP/1.1 200 OK\r\n\r\n")
+	go func() {
+		_, _ = io.Copy(server, client)
+		_ = server.Close()
+	}()
+	_, _ = io.Copy(client, server)
+}
