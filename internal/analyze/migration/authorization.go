@@ -3,6 +3,7 @@ package migration
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 	security "istio.io/api/security/v1beta1"
@@ -130,10 +131,11 @@ func (d *draft) exemptWaypoint(p *policy, waypoint identity) {
 	isExemption := func(c *security.Condition) bool {
 		return c.Key == "source.principal" && slices.Contains(c.NotValues, waypoint.principal())
 	}
-	reachesZtunnel := p.meshWide || slices.ContainsFunc(p.workloads, func(w *workload) bool { return w.group != p.workloads[0].group })
+	isShared := p.meshWide || slices.ContainsFunc(p.workloads, func(w *workload) bool { return w.group != p.workloads[0].group })
+	reachesZtunnel := isShared && slices.ContainsFunc(p.workloads, d.moves)
 	rules := slices.Clone(d.rulesOf(p))
 	for i, rule := range rules {
-		testsClient := len(rule.From)+len(rule.When) > 0
+		testsClient := len(rule.From) > 0 || slices.ContainsFunc(rule.When, describesClient)
 		isWidened := reachesZtunnel && !wds.CanEnforce(rule)
 		if (testsClient || isWidened) && waypoint.mayMatch(rule) && !slices.ContainsFunc(rule.When, isExemption) {
 			rules[i] = proto.CloneOf(rule)
@@ -141,6 +143,12 @@ func (d *draft) exemptWaypoint(p *policy, waypoint identity) {
 			d.denyRules[p] = rules
 		}
 	}
+}
+
+// describesClient reports whether a condition tests something that a waypoint replaces or removes.
+func describesClient(c *security.Condition) bool {
+	return matchesAny([]string{"source.*", "remote.*", "connection.*", "request.auth.*"}, c.Key) ||
+		strings.EqualFold(c.Key, "request.headers[authorization]")
 }
 
 // exemptsWaypoint recognizes the conditions that exemptWaypoint added in an earlier run.

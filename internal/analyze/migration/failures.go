@@ -153,8 +153,8 @@ func (s *survey) scrapedBy(c *result.CallChange) *workload {
 	return s.byClient[dependency.Client{Namespace: name[dot+1:], Name: name[:dot]}]
 }
 
-const adaptPolicy = "A waypoint checks only the policies of the requested Service, before it rewrites or routes a request. " +
-	"Adapt the policy or the route."
+const adaptPolicy = "Make the policies of the requested Service also cover the request as the client sends it. " +
+	"A waypoint checks them before a route changes the path, headers or destination."
 
 // reasonFor describes a changed request. A loss that an operator can reasonably accept needs a decision. A policy or route that
 // a waypoint applies differently blocks the namespace.
@@ -193,6 +193,9 @@ func (d *draft) reasonFor(c *result.CallChange) Reason {
 	case isExposed && c.From.Namespace == "":
 		r.Text += " The external clients of a " + svc.Type + " Service cannot use its waypoint."
 		r.Remedy = "Expose the Service through an ingress gateway, or allow its port in a rule without HTTP conditions."
+	case isOutsideMesh && c.From.Kind != result.Router && hasWaypoint && slices.ContainsFunc(svc.backends, d.isGuarded):
+		r.Text += " The plan denies direct connections, because they would avoid this policy."
+		r.Remedy = "Add the client to ambient mode." + d.trafficAdvice()
 	case isOutsideMesh && c.From.Kind != result.Router:
 		r.Remedy = "Add the client to ambient mode, or allow it in a rule without HTTP conditions." + d.trafficAdvice()
 	case svc != nil && c.From.Kind == result.Sidecar && !c.From.Ambient:
@@ -206,6 +209,8 @@ func (d *draft) reasonFor(c *result.CallChange) Reason {
 	}
 	return r
 }
+
+func (d *draft) isGuarded(w *workload) bool { return len(d.guards[w]) > 0 }
 
 const excludedPortsAnnotation = "traffic.sidecar.istio.io/excludeInboundPorts"
 

@@ -47,7 +47,7 @@ func (d *draft) installStep() Step {
 		step.run("# Install the Gateway API CRDs, which waypoints require.")
 	}
 	sidecars := filter(d.workloads, hasSidecar)
-	outdated := filter(sidecars, func(w *workload) bool { return !w.proxy.IsPlain() && !w.proxy.Metadata.IsTrue("ENABLE_HBONE") })
+	outdated := filter(sidecars, func(w *workload) bool { return w.running > 0 && !w.proxy.Metadata.IsTrue("ENABLE_HBONE") })
 	lacksProfile := len(d.snap.Istiods) > 0 && slices.ContainsFunc(sidecars, func(w *workload) bool { return w.proxy.View.Ambient == nil })
 	if lacksProfile {
 		step.run("# Upgrade istiod with --set profile=ambient, which sets " + ambientVariable + "=true. Keep your other values.")

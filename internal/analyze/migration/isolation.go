@@ -1,6 +1,8 @@
 package migration
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -9,6 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
+	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
 // keepIsolationAtWaypoint denies the clients that NetworkPolicies keep from a Service. The policies themselves no longer can,
@@ -102,4 +105,50 @@ func principalsOf(workloads []*workload) (principals []string) {
 		}
 	}
 	return distinct(principals)
+}
+
+// checkContainerPorts records the declared ports that a tunnel opens to new clients. The comparison covers only the ports of Services.
+func (d *draft) checkContainerPorts(cause *snapshot.NetworkPolicy, server *workload, clients []*workload) {
+	for _, port := range server.pod.Ports {
+		isTarget := func(svc *service) bool {
+			return len(servicePorts([]string{strconv.Itoa(port.Port)}, svc.tcpPorts(server))) > 0
+		}
+		isApplicationTCP := port.Container != snapshot.ProxyContainerName && cmp.Or(port.Protocol, "TCP") == "TCP"
+		if !isApplicationTCP || slices.ContainsFunc(server.services, isTarget) {
+			continue
+		}
+		for _, client := range clients {
+			decision := d.network.Evaluate(netpol.Connection{From: client.peer(), To: server.peer(), Port: port.Port})
+			isOpened := decision.Verdict == netpol.Denied && d.tunnels(client, server) && server.mayAuthorize(client, port.Port)
+			mover := cmp.Or(filter([]*workload{server, client}, d.moves)...)
+			if isOpened && mover != nil {
+				d.openedPorts = append(d.openedPorts, failure{
+					namespace: mover.Namespace, request: requestKey{host: server.String(), port: port.Port},
+					Reason: Reason{
+						State: NeedsDecision, Object: cause.Ref(), Remedy: "Deny that port in an AuthorizationPolicy.",
+						Text: fmt.Sprintf("Allowing port 15008 also opens port %d of %s to clients such as %s.", port.Port, server, client),
+					},
+				})
+			}
+		}
+	}
+}
+
+// mayAuthorize is false if the workload's AuthorizationPolicies keep a client from a port.
+func (w *workload) mayAuthorize(client *workload, port int) bool {
+	number := strconv.Itoa(port)
+	includesPort := func(to *security.Rule_To) bool {
+		return matchesAny(to.GetOperation().GetPorts(), number) && !slices.Contains(to.GetOperation().GetNotPorts(), number)
+	}
+	isAllowed := !slices.ContainsFunc(w.policies, (*policy).allows)
+	for _, p := range w.policies {
+		for _, rule := range filter(p.authorization.GetRules(), client.identity().mayMatch) {
+			applies := len(rule.To) == 0 || slices.ContainsFunc(rule.To, includesPort)
+			if applies && p.denies() && wds.CanEnforce(rule) && len(rule.When) == 0 && !testsAddress(rule) {
+				return false
+			}
+			isAllowed = isAllowed || applies && p.allows()
+		}
+	}
+	return isAllowed
 }

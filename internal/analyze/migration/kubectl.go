@@ -41,7 +41,7 @@ func rollsOut(w *workload) bool {
 
 func restartCommands(w *workload) []string {
 	switch {
-	case len(w.pods) == 0:
+	case w.running == 0:
 		return nil
 	case rollsOut(w):
 		return []string{kubectl("rollout restart", w.Key)}
@@ -52,7 +52,7 @@ func restartCommands(w *workload) []string {
 }
 
 func awaitCommands(w *workload) []string {
-	if len(w.pods) == 0 || !rollsOut(w) {
+	if w.running == 0 || !rollsOut(w) {
 		return nil
 	}
 	return []string{kubectl("rollout status", w.Key)}

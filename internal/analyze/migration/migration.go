@@ -68,13 +68,14 @@ type draft struct {
 	moving    map[string]bool     // by namespace
 	obstacles map[string][]Reason // by namespace
 
-	needs     map[*service]Reason // why a Service gets a waypoint
-	stages    map[*workload]stage
-	denyRules map[*policy][]*security.Rule // of the DENY policies that the first step edits
-	names     map[snapshot.Key]bool        // of the generated resources
-	guards    map[*workload][]snapshot.Key // see addBypassGuard
-	isolated  []*service                   // see keepIsolationAtWaypoint
-	steps     []Step
+	needs       map[*service]Reason // why a Service gets a waypoint
+	stages      map[*workload]stage
+	denyRules   map[*policy][]*security.Rule // of the DENY policies that the first step edits
+	names       map[snapshot.Key]bool        // of the generated resources
+	guards      map[*workload][]snapshot.Key // see addBypassGuard
+	openedPorts []failure                    // see checkContainerPorts
+	isolated    []*service                   // see keepIsolationAtWaypoint
+	steps       []Step
 }
 
 // draft plans the namespaces that neither their resources nor the failures of earlier drafts rule out.

@@ -62,6 +62,16 @@ func TestStates(t *testing.T) {
 			resource("Sidecar", "shop/local", `ingress: [{port: {number: 8080, name: http, protocol: HTTP}, defaultEndpoint: "127.0.0.1:8080"}]`),
 			Ready, NeedsDecision, "local",
 		},
+		"tunnel opens a port without a Service": {
+			meshtest.Workload{Name: "shop/cart", Ports: "{containerPort: 8080}, {containerPort: 9000}"}.String() + deployment("shop/job") +
+				resource("NetworkPolicy", "shop/one-port", "podSelector: {}, ingress: [{from: [{podSelector: {}}], ports: [{port: 8080}]}]"),
+			Ready, NeedsDecision, "one-port",
+		},
+		"route sets a header that a policy checks": {
+			routes("shop/tier", "match: [{uri: {exact: /a}}], headers: {request: {set: {tier: gold}}}") +
+				authorize("shop/cart", "DENY", `{when: [{key: "request.headers[tier]", values: [gold]}]}`),
+			Ready, Blocked, "cart-deny",
+		},
 		"headless": {
 			deployment("shop/db") + httpService("shop/db", "clusterIP: None") + authorize("shop/db", "ALLOW", anyGET), Ready, Blocked, "db-allow",
 		},

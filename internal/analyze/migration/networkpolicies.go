@@ -180,6 +180,7 @@ func (d *draft) allowTunnelsToPods(step *Step, svc *service, server *workload, n
 			hasUnknownClients := len(clients) == 0 && d.endsAmbient(server) && !svc.view.Whole
 			if hasUnknownClients || slices.ContainsFunc(clients, func(w *workload) bool { return d.tunnels(w, server) }) {
 				spec.Ingress = appendNew(spec.Ingress, ingressRule{From: rule.From, Ports: hbonePorts})
+				d.checkContainerPorts(p, server, clients)
 			}
 		}
 	}

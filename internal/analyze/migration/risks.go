@@ -25,7 +25,7 @@ func (d *draft) risks() (risks []string) {
 	policies := func(keep func(*policy) bool) (names []string) {
 		for _, p := range d.policies {
 			if slices.ContainsFunc(p.workloads, d.moves) && keep(p) {
-				names = append(names, p.Namespace+"/"+p.Name)
+				names = append(names, p.Kind+" "+p.Namespace+"/"+p.Name)
 			}
 		}
 		return names
@@ -55,10 +55,10 @@ func (d *draft) risks() (risks []string) {
 	add(policies(func(p *policy) bool { return p.enforces(security.AuthorizationPolicy_AUDIT) }),
 		"These AUDIT policies apply only to the Services that have a waypoint: %s.")
 	add(namesOf(d.isolated), "A waypoint hides its clients from NetworkPolicies, so the AuthorizationPolicies *-network-isolation "+
-		"repeat them by identity for %s. Such clients get 403 instead of a timeout. Keep both up to date.")
+		"repeat them by identity for %s. Denied clients get 403 instead of a timeout. Keep both up to date.")
 	if d.network != nil {
 		risks = append(risks, "A client that NetworkPolicies allow on port 15008 can reach every port of the pod. "+
-			"Only the ports of Services were compared.")
+			"Only declared ports were checked.")
 	} else if d.snap.NetworkPoliciesUnread {
 		risks = append(risks, netpol.UnreadNote+" They must allow TCP port 15008.")
 	}
@@ -72,7 +72,7 @@ func (d *draft) risks() (risks []string) {
 
 func (d *draft) hasPeers(svc *service) bool {
 	return slices.ContainsFunc(svc.backends, func(w *workload) bool {
-		return d.moves(w) && len(w.pods) > 1 && w.deniesPlaintextAtHeadless(svc)
+		return d.moves(w) && w.running > 1 && w.deniesPlaintextAtHeadless(svc)
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -51,14 +50,15 @@ const (
 	gateway
 )
 
-// workload is a set of pods with one template. It need not have a running pod.
+// workload is a set of pods with one template.
 type workload struct {
 	snapshot.Key
 	ref      result.Ref
 	role     role
-	pod      *snapshot.Pod // a running pod, preferably one with a sidecar, or else the template
+	pod      *snapshot.Pod // preferably one with a sidecar
 	template *snapshot.Pod // nil if the input does not have it
 	pods     []snapshot.Key
+	running  int         // pods that are not idle
 	manager  string      // the kind of the custom resource that would revert a patch, or ""
 	proxy    *mesh.Proxy // also set for a workload without a proxy
 
@@ -142,7 +142,7 @@ func newSurvey(current *audit.Computation, o Options) *survey {
 		o.Dependencies = dependency.New(m, o.Traffic)
 	}
 	s := &survey{
-		Options: o, current: current, snap: m.Snapshot, finders: map[*mesh.View]*sidecaronly.Finder{},
+		Options: o, current: current, snap: withoutFinishedJobs(m.Snapshot), finders: map[*mesh.View]*sidecaronly.Finder{},
 		inNamespace: map[string][]*workload{}, byClient: map[dependency.Client]*workload{}, byHost: map[string]*service{},
 	}
 	if len(m.Views) == 0 {
@@ -169,6 +169,15 @@ func newSurvey(current *audit.Computation, o Options) *survey {
 	return s
 }
 
+// withoutFinishedJobs removes the idle pods of Jobs, which neither run again nor accept a patch.
+func withoutFinishedJobs(snap *snapshot.Snapshot) *snapshot.Snapshot {
+	out := *snap
+	out.Pods = slices.DeleteFunc(slices.Clone(snap.Pods), func(p snapshot.Pod) bool {
+		return p.Idle && inventory.WorkloadOf(&p).Kind == "Job"
+	})
+	return &out
+}
+
 func (s *survey) namespace(name string) *snapshot.Namespace {
 	missing := &snapshot.Namespace{Meta: snapshot.Meta{Kind: "Namespace", Name: name}, Implied: true}
 	return cmp.Or(snapshot.Find(s.snap.Namespaces, missing.Key()), missing)
@@ -188,13 +197,16 @@ func (s *survey) findWorkloads(m *mesh.Mesh) {
 	byKey := map[snapshot.Key]*workload{}
 	for i := range s.snap.Pods {
 		pod := &s.snap.Pods[i]
-		if pod.Idle || pod.Terminating || pod.Phase == string(corev1.PodSucceeded) || pod.Phase == string(corev1.PodFailed) {
+		if pod.Terminating || pod.Phase == string(corev1.PodSucceeded) || pod.Phase == string(corev1.PodFailed) {
 			continue
 		}
 		key := inventory.WorkloadOf(pod)
 		w := cmp.Or(byKey[key], &workload{Key: key})
 		byKey[key] = w
 		w.pods = append(w.pods, pod.Key())
+		if !pod.Idle {
+			w.running++
+		}
 		if w.proxy == nil {
 			w.pod = pod
 			w.proxy = proxies[pod.Key()]
@@ -208,7 +220,7 @@ func (s *survey) findWorkloads(m *mesh.Mesh) {
 		if isAmbientProxy || w.pod.Labels["gateway.istio.io/managed"] == waypointController {
 			continue
 		}
-		w.role = s.roleOf(w)
+		w.role = roleOf(w)
 		if w.proxy == nil {
 			w.proxy = mesh.Plain(cmp.Or(views[w.Namespace], m.Views[0]), w.pod)
 		}
@@ -221,14 +233,9 @@ func (s *survey) findWorkloads(m *mesh.Mesh) {
 	}
 }
 
-// addTemplates also adds the workloads that have no pod now but can start one, such as CronJobs.
 func (s *survey) addTemplates(byKey map[snapshot.Key]*workload) {
 	for _, row := range slices.Concat(s.snap.Workloads, s.snap.CustomWorkloads()) {
 		w := byKey[row.Key()]
-		if w == nil && row.Template != nil && row.Kind != "Job" && row.Kind != "ReplicaSet" {
-			w = &workload{Key: row.Key()}
-			byKey[w.Key] = w
-		}
 		if w == nil {
 			continue
 		}
@@ -237,23 +244,19 @@ func (s *survey) addTemplates(byKey map[snapshot.Key]*workload) {
 		if row.Template != nil {
 			w.template = new(*row.Template)
 			w.template.Namespace = row.Namespace
-			w.template.Assumed = true
-			w.pod = cmp.Or(w.pod, w.template)
 		}
 	}
 }
 
-func (s *survey) roleOf(w *workload) role {
-	namespace := s.namespace(w.Namespace).Labels
-	isIdle := len(w.pods) == 0 && !w.pod.HostNetwork
+func roleOf(w *workload) role {
 	isGateway := strings.Contains(w.pod.Annotations["inject.istio.io/templates"], "gateway") ||
 		w.pod.Proxy != nil && slices.Contains(w.pod.Proxy.Args, result.Router)
 	switch {
 	case isGateway:
 		return gateway
-	case w.pod.Proxy != nil, isIdle && complete.Injects(namespace, w.pod):
+	case w.pod.Proxy != nil:
 		return sidecar
-	case mesh.IsAmbient(w.pod), isIdle && snapshot.RequestsAmbient(namespace, w.pod.Labels):
+	case mesh.IsAmbient(w.pod):
 		return ambient
 	}
 	return outsideMesh

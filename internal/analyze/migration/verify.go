@@ -89,6 +89,7 @@ func (v *verifier) check(ctx context.Context, d *draft) (found []failure, err er
 	if err != nil {
 		return nil, err
 	}
+	found = slices.Clone(d.openedPorts)
 	last := len(states) - 1
 	states = slices.Concat(states[last:], states[:min(last, d.verifiedSteps())])
 	for i, state := range states {

@@ -206,6 +206,9 @@ func (g *serverGroup) workaround() string {
 	if g.cause.Kind == "Service" {
 		return "make the clients use a Service that has a cluster IP."
 	}
+	if slices.ContainsFunc(g.members[0].policies, (*policy).failsOpen) {
+		return "remove the HTTP checks that apply to all clients."
+	}
 	return "allow the clients in a rule without HTTP conditions."
 }
 

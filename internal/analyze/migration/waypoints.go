@@ -107,7 +107,7 @@ func leavesService(rule *sidecaronly.Rule) bool {
 func balancesRequests(svc *service) bool {
 	pods := 0
 	for _, w := range filter(svc.backends, isMeshed) {
-		pods += len(w.pods)
+		pods += w.running
 	}
 	return pods > 1 && slices.ContainsFunc(svc.Ports, func(p mesh.Port) bool { return p.Protocol.IsHTTP2() })
 }

@@ -105,6 +105,8 @@ func ambientSaving(r *suggest.Report) string {
 	switch {
 	case m.Nodes > 0:
 		text += ", including ztunnel on " + textui.Count(m.Nodes, "node", "nodes")
+	case m.BreakEvenNodes == 1:
+		text += ", but ztunnel needs " + textui.Memory(m.PerNode) + " per node, so there is no net saving"
 	case m.BreakEvenNodes > 0:
 		text += fmt.Sprintf(", less %s per node for ztunnel, so the saving ends at %s", textui.Memory(m.PerNode),
 			textui.Count(int(m.BreakEvenNodes), "node", "nodes"))
@@ -124,7 +126,8 @@ func ambientSaving(r *suggest.Report) string {
 }
 
 func ambientMemoryNote(r *suggest.Report) string {
-	text := "Memory is estimated for idle proxies, with one replica of each waypoint. The rows exclude ztunnel."
+	text := "Memory is estimated for idle proxies, with one replica of each waypoint. The rows exclude ztunnel, " +
+		"and waypoints in other namespaces."
 	if r.Traffic == nil {
 		text += " Without traffic data, the saving from Sidecars is an upper bound."
 	}
@@ -189,7 +192,7 @@ func ambientNextSteps(plan *migration.Plan, command string) (notes []textui.Note
 		notes = append(notes, textui.Note{Text: "Print the next step, complete it, and repeat:", Code: command + " -o yaml"})
 	}
 	if slices.ContainsFunc(plan.Namespaces, func(ns migration.Namespace) bool { return ns.State == migration.NeedsDecision && !ns.Planned }) {
-		notes = append(notes, textui.Note{Text: "To also plan the namespaces that need a decision:", Code: command + " --force"})
+		notes = append(notes, textui.Note{Text: "To plan the undecided namespaces too, and list all their losses:", Code: command + " --force"})
 	}
 	return notes
 }
