@@ -187,9 +187,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		return err
 	}
 	f.input.keepManifests(&f.Manifests)
-	if !f.ambient { // a migration reads the templates of idle workloads
-		f.input.Idle = input.IdleAll
-	}
+	f.input.Idle = input.IdleAll
 	in, err := f.input.mesh(cmd.Context(), g)
 	if err != nil {
 		return err
