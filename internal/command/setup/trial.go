@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
 )
 
@@ -28,6 +29,8 @@ type trial struct {
 	settings    *settings.File
 	environment string
 	rendering   render.Settings
+	// unserved has the Gateways without pods. Only the check of HEAD finds them, because a preview assumes their pods.
+	unserved []result.Gap
 
 	// Each check records the following fields.
 	breakable        []string // as values of --delete
@@ -41,7 +44,7 @@ func (t *trial) run(ctx context.Context) []Missing {
 	for _, files := range t.loaded {
 		obstacles = withInputObstacles(obstacles, files)
 	}
-	return obstacles
+	return withInputObstacles(obstacles, &load.Result{Gaps: t.unserved})
 }
 
 // tryVerdicts returns an obstacle if the check fails without a change, or does not fail for a break.
@@ -124,7 +127,11 @@ func (t *trial) check(ctx context.Context, sides input.Sides) (*result.Diff, err
 	outcome, err := verdict.RunAll(ctx, plan, verdict.PlanOptions{
 		Around: func(head *input.Mesh, o verdict.Options, analyze verdict.Analysis) (*result.Diff, error) {
 			t.breakable = breakable(head.Snapshot)
-			t.loaded = append(t.loaded, &load.Result{Gaps: head.Snapshot.Gaps}) // some gaps are found after loading
+			for _, gap := range head.Snapshot.Gaps {
+				if inventory.IsNoGatewayPods(gap) {
+					t.unserved = append(t.unserved, gap)
+				}
+			}
 			return analyze(o)
 		},
 	})
