@@ -37,7 +37,7 @@ func (f *trafficFlags) specified() bool { return len(f.files) > 0 || f.server.ta
 
 // readingGrowthPercent is GOGC while traffic is read. Nearly all of each decoded response is garbage,
 // and the default would double the peak memory (BenchmarkPrometheus in e2e).
-const readingGrowthPercent = 45
+const readingGrowthPercent = 25
 
 // read combines the files and the server's data. It returns nil if there is no source.
 func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {

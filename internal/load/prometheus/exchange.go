@@ -32,6 +32,8 @@ type exchange struct {
 	timeout    time.Duration
 	pause      *pause // shared by all calls to the server
 	connected  bool   // the server has responded before, so a failure to reach it is probably temporary
+	// beforeDecoding, if set, is called when a successful response has arrived.
+	beforeDecoding func()
 
 	partial bool          // the response has VictoriaMetrics' isPartial flag, which the library ignores
 	sent    *http.Request // with the credentials that the transport added
@@ -80,6 +82,9 @@ func (e *exchange) attempt(ctx context.Context, request *http.Request) (*http.Re
 		return nil, nil, &requestError{tooLarge, fmt.Sprintf("the response is larger than the limit of %d MiB", maxResponseBytes>>20)}
 	case response.StatusCode != http.StatusOK:
 		return response, nil, e.statusError(response.StatusCode, body) // after some statuses, the library repeats a POST as a GET
+	}
+	if e.beforeDecoding != nil {
+		e.beforeDecoding()
 	}
 	e.partial = partialFlag.Match(body)
 	return response, body, nil

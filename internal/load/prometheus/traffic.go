@@ -52,6 +52,9 @@ type trafficReader struct {
 	*Client
 	TrafficOptions
 
+	// decoding admits one response at a time, because its labels take several times the memory of its text.
+	decoding sync.Mutex
+
 	mu       sync.Mutex
 	series   map[*subject]map[string]daySet // by labels, as JSON
 	problems map[int]error                  // by age in days
@@ -117,7 +120,14 @@ func (r *trafficReader) readDay(ctx context.Context, age int, plan []slice) (acc
 }
 
 func (r *trafficReader) readSlice(ctx context.Context, age int, s slice) error {
-	series, partial, err := r.query(ctx, s.query(s.selector, s.length), r.end(age, s))
+	client := *r.Client
+	unlock := func() {}
+	defer func() { unlock() }()
+	client.exchange.beforeDecoding = sync.OnceFunc(func() {
+		r.decoding.Lock()
+		unlock = r.decoding.Unlock
+	})
+	series, partial, err := client.query(ctx, s.query(s.selector, s.length), r.end(age, s))
 	switch {
 	case err != nil:
 		return err
