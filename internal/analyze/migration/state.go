@@ -43,6 +43,7 @@ func (s *survey) after(ctx context.Context, before *snapshot.Snapshot, step *Ste
 	state.Services = slices.Clone(state.Services)
 	state.Routing = slices.Clone(state.Routing)
 	state.Pods = slices.Clone(state.Pods)
+	state.Workloads = slices.Clone(state.Workloads)
 	state.AuthorizationPolicies = slices.Clone(state.AuthorizationPolicies)
 	for _, p := range step.Patch {
 		if err := s.applyPatch(state, p); err != nil {
@@ -96,6 +97,12 @@ func (s *survey) applyPatch(state *snapshot.Snapshot, p Patch) error {
 	key := p.key()
 	at, isWorkload := slices.BinarySearchFunc(s.workloads, key, func(w *workload, k snapshot.Key) int { return w.Compare(k) })
 	if isWorkload {
+		// For a Service without endpoints, the comparison starts a pod from the template.
+		if row := snapshot.Find(state.Workloads, key); row != nil && row.Template != nil && s.workloads[at].running == 0 {
+			row.PodLabels = patchedMap(row.PodLabels, p.MergePatch, podLabelsPath(key.Kind)...)
+			row.Template = new(*row.Template)
+			row.Template.Labels = row.PodLabels
+		}
 		for _, podKey := range s.workloads[at].pods {
 			pod := snapshot.Find(state.Pods, podKey)
 			pod.Labels = patchedMap(pod.Labels, p.MergePatch, podLabelsPath(key.Kind)...)
