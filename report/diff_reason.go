@@ -6,14 +6,16 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
+
+// undecidedCode marks a gap that only repeats why a condition cannot be evaluated. Codes are part of the report format.
+const undecidedCode result.GapCode = "undecided-condition"
 
 // reasons lists why the analysis is incomplete. It omits the gaps that only repeat an unknown effect or outcome.
 func (v *diffView) reasons() []unreadThing {
 	isStated := len(v.unknown())+v.hostsOf(hasFate(result.CallUnjudged)) > 0 || v.NotJudged != "" || foundNoProxies(v.Diff)
-	gaps := slices.DeleteFunc(slices.Clone(v.Gaps), func(g result.Gap) bool { return isStated && g.Code == gate.UndecidedCode })
+	gaps := slices.DeleteFunc(slices.Clone(v.Gaps), func(g result.Gap) bool { return isStated && g.Code == undecidedCode })
 	reasons := unreadOf(v.Diagnostics, livecluster.MergeForbidden(gaps))
 	// A failed download comes first, because it causes other gaps.
 	downloads := unreadOf(nil, failedDownloads(gaps))
