@@ -45,7 +45,8 @@ const (
 // indexOf caches one index, because the drafts of a namespace are consecutive.
 func (p *planner) indexOf(config *result.Resources) *outboundIndex {
 	x := &p.outbound
-	if x.Resources == config {
+	if x.Resources == config || x.Resources != nil && sameLayout(x.Resources, config) {
+		x.Resources = config
 		return x
 	}
 	x.Resources, x.byHost = config, make(map[string][]position, len(config.CDS))
@@ -63,6 +64,13 @@ func (p *planner) indexOf(config *result.Resources) *outboundIndex {
 		}
 	}
 	return x
+}
+
+// sameLayout reports whether two configurations have each host at the same positions, as namespaces without a Sidecar do.
+func sameLayout(a, b *result.Resources) bool {
+	sameHosts := func(x, y result.Part) bool { return x.Name == y.Name && x.Service == y.Service && slices.Equal(x.To, y.To) }
+	return slices.Equal(a.CDS, b.CDS) && slices.Equal(a.EDS, b.EDS) &&
+		slices.EqualFunc(a.RDS, b.RDS, func(x, y *result.Resource) bool { return slices.EqualFunc(x.Parts, y.Parts, sameHosts) })
 }
 
 // compareOutbound compares the clusters, endpoints, virtual hosts and filter chains of the needed hosts by content digest.

@@ -79,9 +79,9 @@ func (l *hostList) addNamespace(namespace, evidence string) {
 
 // addHosts adds the services that the listener has for the hosts, then the routes of all
 // imported services. A service imported without its routes would silently be routed differently.
-func (l *hostList) addHosts(x *dependency.Hosts, from *scope.EgressListener, hosts needs, withRoutesOfOthers bool) {
+func (l *hostList) addHosts(x *dependency.Hosts, from *importedServices, hosts needs, withRoutesOfOthers bool) {
 	routed := maps.Clone(hosts)
-	for _, svc := range from.Services {
+	for _, svc := range from.relevantTo(l, hosts) {
 		if !hosts.has(svc.Host) {
 			if withRoutesOfOthers && (l.contains(entry{svc.Namespace, svc.Host}) || l.contains(entry{"*", svc.Host})) {
 				routed.add(svc.Host, "imported")
@@ -173,7 +173,7 @@ func (p *planner) writeHosts(d *draft) (changed bool) {
 			l.limits = []entry{{"*", "*"}}
 			for _, proxy := range samplesOf(d.clients) {
 				from := p.imports.Unscoped(proxy).Egress[0]
-				l.addHosts(p.index(proxy.View), from, missingOn(listener, from, d.missing), false)
+				l.addHosts(p.index(proxy.View), p.importedBy(from), missingOn(listener, from, d.missing), false)
 				if listener.GetPort() == nil {
 					l.addUndefined(p.index(proxy.View), d.missing)
 				}
@@ -252,7 +252,7 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 			}
 		}
 		p.addUnknownNamespaces(l, s.View, d.needs)
-		l.addHosts(p.index(s.View), s.Egress[index], hosts, true)
+		l.addHosts(p.index(s.View), p.importedBy(s.Egress[index]), hosts, true)
 		l.addUndefined(p.index(s.View), d.needs)
 	}
 	return l
@@ -296,10 +296,8 @@ func (d *draft) replaceable(e entry) bool {
 // mostlyNeeded lists the namespaces of which at least half of the visible services, and more than one, are needed.
 func (p *planner) mostlyNeeded(s *scope.Scope, from *scope.EgressListener, hosts needs) []string {
 	needed := map[string]int{}
-	for _, svc := range from.Services {
-		if hosts.has(svc.Host) {
-			needed[svc.Namespace]++
-		}
+	for _, i := range p.importedBy(from).positionsOf(hosts) {
+		needed[from.Services[i].Namespace]++
 	}
 	return slices.DeleteFunc(sortedKeys(needed), func(namespace string) bool {
 		visible := 0
@@ -307,7 +305,63 @@ func (p *planner) mostlyNeeded(s *scope.Scope, from *scope.EgressListener, hosts
 			if p.base.revisions[s.View.Revision].scoper.Visible(svc, s.Namespace) {
 				visible++
 			}
+			if visible > 2*needed[namespace] {
+				break
+			}
 		}
 		return needed[namespace] < 2 || 2*needed[namespace] < visible
 	})
+}
+
+// importedServices indexes an egress listener, so that drafting a Sidecar does not read every service of the mesh.
+type importedServices struct {
+	*scope.EgressListener
+	byHost, byNamespace map[string][]int // positions in Services
+}
+
+// importedBy caches one index, because consecutive drafts mostly narrow the same listener.
+func (p *planner) importedBy(listener *scope.EgressListener) *importedServices {
+	if p.imported == nil || p.imported.EgressListener != listener {
+		x := &importedServices{listener, map[string][]int{}, map[string][]int{}}
+		for i, svc := range listener.Services {
+			x.byHost[svc.Host] = append(x.byHost[svc.Host], i)
+			x.byNamespace[svc.Namespace] = append(x.byNamespace[svc.Namespace], i)
+		}
+		p.imported = x
+	}
+	return p.imported
+}
+
+func (x *importedServices) positionsOf(hosts needs) (positions []int) {
+	for host := range hosts {
+		if hosts.has(host) {
+			positions = append(positions, x.byHost[host]...)
+		}
+	}
+	return positions
+}
+
+// relevantTo returns, in order, the services that a list can import once it has some hosts.
+func (x *importedServices) relevantTo(l *hostList, hosts needs) (services []*scope.Service) {
+	if len(l.patterns["*"]) > 0 {
+		return x.Services
+	}
+	namespaces := sortedKeys(l.patterns)
+	positions := x.positionsOf(hosts)
+	for _, i := range positions {
+		svc := x.Services[i]
+		importsOthers := dependency.IsGenerated(svc.Service) || len(svc.Aliases) > 0 || hostname.IsWildcard(svc.Host) ||
+			!validEntry(svc.Namespace+"/"+svc.Host)
+		if importsOthers && !slices.Contains(namespaces, svc.Namespace) {
+			namespaces = append(namespaces, svc.Namespace)
+		}
+	}
+	for _, namespace := range namespaces {
+		positions = append(positions, x.byNamespace[namespace]...)
+	}
+	slices.Sort(positions)
+	for _, i := range slices.Compact(positions) {
+		services = append(services, x.Services[i])
+	}
+	return services
 }

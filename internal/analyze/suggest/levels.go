@@ -136,7 +136,7 @@ func (p *planner) omittedServices(drafts []*draft) LevelSummary {
 	}
 	var imported map[entry]int64
 	for i, d := range drafts {
-		if i == 0 || drafts[i-1].target != d.target {
+		if i == 0 || drafts[i-1].target != d.target && !slices.Equal(drafts[i-1].target.scopes[0].Services, d.target.scopes[0].Services) {
 			imported = costsByEntry(d.target.scopes[0], costs)
 		}
 		saved := imported[entry{"*", "*"}]

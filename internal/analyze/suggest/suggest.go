@@ -84,6 +84,7 @@ type planner struct {
 
 	unproxied  map[string][]string // the observed hosts of clients without an Envoy, by "namespace/workload"
 	outbound   outboundIndex
+	imported   *importedServices
 	graphs     map[*scope.Scope]*routeGraph
 	exposures  map[exposureKey]exposure
 	drafted    map[snapshot.Key]bool   // new workload Sidecars

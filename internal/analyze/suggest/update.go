@@ -91,12 +91,13 @@ func orderOf(s *sidecar) string { return applyOrder(s.Namespace, s.Name, s.Spec)
 // insertionIndex returns the index for a new Sidecar. Even in an unsorted file, a namespace's Sidecar follows its workload Sidecars.
 func insertionIndex(documents []document, s *sidecar) int {
 	index := len(documents)
+	order := orderOf(s)
 	for i, d := range slices.Backward(documents) {
 		for j := range d.sidecars {
 			switch other := &d.sidecars[j]; {
 			case other.Namespace == s.Namespace && s.Spec.GetWorkloadSelector() == nil:
 				return i + 1
-			case other.Namespace >= s.Namespace && orderOf(other) > orderOf(s):
+			case other.Namespace >= s.Namespace && orderOf(other) > order:
 				index = i
 			}
 		}
