@@ -40,12 +40,7 @@ func (p *Pass) weigh(view *mesh.View, kind string, of func(s *result.Scope, r *r
 
 // weighTypes is like weigh, for some xDS types only.
 func (p *Pass) weighTypes(view *mesh.View, kind string, types []string, of func(*result.Scope, *result.Resource) string) map[string]*cost {
-	out := map[string]*cost{}
-	for s, at := range p.scopes() {
-		groups := p.groups[s.ID]
-		if at.View != view || groups[0].Kind != kind || !slices.ContainsFunc(groups, func(g *result.Group) bool { return p.costs(g, g.Bytes.Total) }) {
-			continue
-		}
+	return p.weighScopes(view, kind, func(s *result.Scope) map[string]int64 {
 		sums := map[string]int64{}
 		for _, xdsType := range types {
 			for _, r := range *s.Resources.Of(xdsType) {
@@ -57,7 +52,19 @@ func (p *Pass) weighTypes(view *mesh.View, kind string, types []string, of func(
 				}
 			}
 		}
-		for key, sum := range sums {
+		return sums
+	})
+}
+
+// weighScopes returns the sums of each scope that are worth a finding.
+func (p *Pass) weighScopes(view *mesh.View, kind string, sumsOf func(*result.Scope) map[string]int64) map[string]*cost {
+	out := map[string]*cost{}
+	for s, at := range p.scopes() {
+		groups := p.groups[s.ID]
+		if at.View != view || groups[0].Kind != kind || !slices.ContainsFunc(groups, func(g *result.Group) bool { return p.costs(g, g.Bytes.Total) }) {
+			continue
+		}
+		for key, sum := range sumsOf(s) {
 			for _, g := range groups {
 				if !p.costs(g, sum) {
 					continue

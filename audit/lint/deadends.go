@@ -168,6 +168,9 @@ func (p *Pass) called(part *result.Part, routes string) bool {
 // onPort tells whether services have the hosts of a virtual host, and one of them the port
 // of its route configuration. Those of gateways have no port in their name, and all.
 func (p *Pass) onPort(part *result.Part, routes string) (known, has bool) {
+	if host, port, _ := strings.Cut(part.Name, ":"); port == routes && host == part.Service && host != "" {
+		return true, true // the virtual host was built for this port of the service
+	}
 	key := portKey{service: part.Service, routes: routes, domains: len(part.Domains)}
 	if len(part.Domains) > 0 {
 		key.first = &part.Domains[0]

@@ -28,7 +28,9 @@ var tlsMismatch = &Rule{
 		for _, view := range p.Mesh.Views {
 			setting := map[string]*destinationRule{}
 			for _, rule := range view.DestinationRules {
-				setting[rule.Namespace+"/"+rule.Name] = rule
+				if setsTLS(rule.Spec) {
+					setting[rule.Namespace+"/"+rule.Name] = rule
+				}
 			}
 			if past := pastProxy(view); len(setting)+len(past) > 0 {
 				p.mismatches(view, setting, past)
@@ -348,4 +350,14 @@ func (p *Pass) handshakes(at *mesh.Proxy, cluster string) (failing []follow.End,
 		}
 	}
 	return nil, false
+}
+
+// setsTLS reports whether a DestinationRule has TLS settings for any port or subset.
+func setsTLS(rule *networking.DestinationRule) bool {
+	onPort := func(p *networking.TrafficPolicy_PortTrafficPolicy) bool { return p.GetTls() != nil }
+	inPolicy := func(p *networking.TrafficPolicy) bool {
+		return p.GetTls() != nil || slices.ContainsFunc(p.GetPortLevelSettings(), onPort)
+	}
+	return inPolicy(rule.GetTrafficPolicy()) ||
+		slices.ContainsFunc(rule.GetSubsets(), func(s *networking.Subset) bool { return inPolicy(s.GetTrafficPolicy()) })
 }

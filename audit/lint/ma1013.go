@@ -18,8 +18,11 @@ var headlessTargetPort = &Rule{
 				}
 				for i, port := range svc.Ports {
 					rows := view.EndpointsByPort(svc, port.Number)
+					if len(rows) == 0 || rows[0].Port == port.Number {
+						continue
+					}
 					touched := p.calling(envoy.OutboundCluster(port.Number, "", svc.Host))
-					if len(rows) == 0 || rows[0].Port == port.Number || len(touched) == 0 {
+					if len(touched) == 0 {
 						continue
 					}
 					p.Report(result.Finding{

@@ -84,12 +84,12 @@ func (p *Pass) tellsCallers(server *mesh.Proxy) bool {
 // plaintextTo reports a cluster to which DestinationRules have all callers send plaintext.
 func (p *Pass) plaintextTo(view *mesh.View, cluster string) bool {
 	if p.scopesWithRule == nil {
-		p.scopesWithRule = map[string][]*result.Scope{}
-		for s := range p.scopes() {
-			for _, r := range s.Resources.CDS {
+		p.scopesWithRule = map[string][][]*result.Scope{}
+		for _, scopes := range p.scopesByClusters() {
+			for _, r := range scopes[0].Resources.CDS {
 				if len(r.Parts) > 0 && r.Parts[0].Rule != nil && *r.Parts[0].Rule != "" {
 					host := envoy.ParseClusterName(r.Name).Host
-					p.scopesWithRule[host] = append(p.scopesWithRule[host], s)
+					p.scopesWithRule[host] = append(p.scopesWithRule[host], scopes)
 				}
 			}
 		}
@@ -97,7 +97,9 @@ func (p *Pass) plaintextTo(view *mesh.View, cluster string) bool {
 	sends := func(s *result.Scope, plaintext bool) bool {
 		return p.Proxy(p.groups[s.ID][0]).View == view && p.disablesTLS(s, cluster) == plaintext && p.leadsTo(s, cluster)
 	}
-	if !slices.ContainsFunc(p.scopesWithRule[envoy.ParseClusterName(cluster).Host], func(s *result.Scope) bool { return sends(s, true) }) {
+	if !slices.ContainsFunc(p.scopesWithRule[envoy.ParseClusterName(cluster).Host], func(scopes []*result.Scope) bool {
+		return p.disablesTLS(scopes[0], cluster) && slices.ContainsFunc(scopes, func(s *result.Scope) bool { return sends(s, true) })
+	}) {
 		return false
 	}
 	for s := range p.scopes() {

@@ -45,7 +45,7 @@ func (p *Pass) serving(view *mesh.View, vs *mesh.VirtualService) (out []*result.
 		}
 	}
 	for g, proxy := range p.sidecars() {
-		if proxy.View == view && p.routed()[vs.Namespace+"/"+vs.Name][g.Namespace] && forSidecars(vs) {
+		if proxy.View == view && p.isRoutedIn(vs, g.Namespace) && forSidecars(vs) {
 			out = append(out, g)
 		}
 	}

@@ -14,7 +14,7 @@ var virtualServiceNotImported = &Rule{
 	Run: func(p *Pass) {
 		for view, vs := range p.written() {
 			names := vs.Spec.GetGateways()
-			if p.routed()[vs.Namespace+"/"+vs.Name][vs.Namespace] || len(names) > 0 && !slices.Contains(names, "mesh") || !p.forOthers(view, vs) {
+			if p.isRoutedIn(vs, vs.Namespace) || len(names) > 0 && !slices.Contains(names, "mesh") || !p.forOthers(view, vs) {
 				continue
 			}
 			at := sidecarNear(view, vs.Namespace)

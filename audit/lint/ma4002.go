@@ -3,6 +3,7 @@ package lint
 import (
 	"fmt"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
@@ -11,22 +12,20 @@ var namespaceUnscoped = &Rule{
 	Needs: []string{"Sidecar", "Service"},
 	Run: func(p *Pass) {
 		for _, view := range p.Mesh.Views {
-			owners := map[*result.Resource]string{} // scopes share resources, and this is faster than a lookup by host
-			var current *result.Scope
-			var namespace string
-			costs := p.weigh(view, result.Sidecar, func(s *result.Scope, r *result.Resource) string {
-				if s != current {
-					current, namespace = s, p.groups[s.ID][0].Namespace
+			byList := map[**result.Resource]map[string]int64{} // scopes share their lists
+			costs := p.weighScopes(view, result.Sidecar, func(s *result.Scope) map[string]int64 {
+				var others int64
+				for _, list := range [][]*result.Resource{s.Resources.CDS, s.Resources.EDS, s.Resources.LDS} {
+					if len(list) == 0 || !s.By.IsZero() {
+						continue
+					}
+					if byList[&list[0]] == nil {
+						byList[&list[0]] = bytesByNamespace(view, list)
+					}
+					bytes := byList[&list[0]]
+					others += bytes["*"] - bytes[p.groups[s.ID][0].Namespace]
 				}
-				owner, known := owners[r]
-				if !known && s.By.IsZero() && len(view.ServicesByHost(r.Service)) > 0 {
-					owner = view.ServicesByHost(r.Service)[0].Namespace
-					owners[r] = owner
-				}
-				if s.By.IsZero() && owner != "" && owner != namespace {
-					return "others"
-				}
-				return ""
+				return map[string]int64{"others": others}
 			})
 			if costs["others"] == nil {
 				continue
@@ -42,4 +41,16 @@ var namespaceUnscoped = &Rule{
 			}, costs["others"].groups...)
 		}
 	},
+}
+
+// bytesByNamespace adds up resources by the namespace of their service. "*" has the total.
+func bytesByNamespace(view *mesh.View, list []*result.Resource) map[string]int64 {
+	bytes := map[string]int64{}
+	for _, r := range list {
+		if services := view.ServicesByHost(r.Service); len(services) > 0 {
+			bytes[services[0].Namespace] += r.Bytes
+			bytes["*"] += r.Bytes
+		}
+	}
+	return bytes
 }

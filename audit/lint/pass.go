@@ -3,6 +3,7 @@ package lint
 import (
 	"cmp"
 	"fmt"
+	"math/big"
 	"slices"
 	"strings"
 	"sync"
@@ -71,7 +72,7 @@ type Pass struct {
 	bound     map[result.Ref]bool       // VirtualServices of gateways; nil: see forGateways
 	targets   targetIndex
 	ledHosts  map[*result.Scope]map[string]bool // see leadsToHost
-	routes    map[string]map[string]bool        // see routed
+	routes    map[[2]string]*big.Int            // see routed
 	routers   map[string][]result.Ref           // see routersOfHosts
 	parts     map[string][]placedPart           // see partsOf
 
@@ -79,11 +80,12 @@ type Pass struct {
 	gatewayGroups  []*result.Group                 // see gateways
 	configured     map[*result.Part][]*result.Part // see configuredParts
 	ports          map[portKey][2]bool             // see onPort
-	scopesWithRule map[string][]*result.Scope      // by the host that the DestinationRule applies to; see plaintextTo
+	scopesWithRule map[string][][]*result.Scope    // by the host that the DestinationRule applies to; see plaintextTo
 	ambient        func() *ambientMesh
 	toTLSPorts     func() []*tlsPort
 
-	byLabel map[string]map[string][]*result.Group // see groupsByLabel
+	byLabel       map[string]map[string][]*result.Group // see groupsByLabel
+	namespaceBits map[string]int                        // see routed
 }
 
 func newPass(c *audit.Computation, o *Options) *Pass {

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"iter"
+	"math/big"
 	"slices"
 	"strings"
 
@@ -11,26 +12,40 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/sent"
 )
 
-// routed has, by "namespace/name", the VirtualServices that proxies have routes of, with
-// the namespaces of these proxies.
-func (p *Pass) routed() map[string]map[string]bool {
+// isRoutedIn reports whether the proxies of a namespace have routes of a VirtualService.
+func (p *Pass) isRoutedIn(vs *mesh.VirtualService, namespace string) bool {
+	namespaces := p.routed()[[2]string{vs.Namespace, vs.Name}]
+	bit, hasProxies := p.namespaceBits[namespace]
+	return namespaces != nil && hasProxies && namespaces.Bit(bit) == 1
+}
+
+// routed has, by namespace and name, the VirtualServices that proxies have routes of, with a bit set of the proxies' namespaces.
+func (p *Pass) routed() map[[2]string]*big.Int {
 	if p.routes != nil {
 		return p.routes
 	}
-	p.routes = map[string]map[string]bool{}
+	p.routes = map[[2]string]*big.Int{}
+	p.namespaceBits = map[string]int{}
 	for i := range p.Audit.Scopes {
 		s := &p.Audit.Scopes[i]
 		namespace := p.groups[s.ID][0].Namespace
-		use := func(name string) {
-			if p.routes[name] == nil {
-				p.routes[name] = map[string]bool{}
+		bit, known := p.namespaceBits[namespace]
+		if !known {
+			bit = len(p.namespaceBits)
+			p.namespaceBits[namespace] = bit
+		}
+		use := func(owner, name string) {
+			set := p.routes[[2]string{owner, name}]
+			if set == nil {
+				set = new(big.Int)
+				p.routes[[2]string{owner, name}] = set
 			}
-			p.routes[name][namespace] = true
+			set.SetBit(set, bit, 1)
 		}
 		if g := p.groups[s.ID][0]; g.Kind == result.Waypoint {
 			for _, svc := range p.Proxy(g).WaypointServices() {
 				for _, vs := range p.waypointRoutes(p.Proxy(g), svc) {
-					use(vs.Namespace + "/" + vs.Name)
+					use(vs.Namespace, vs.Name)
 				}
 			}
 		}
@@ -44,10 +59,11 @@ func (p *Pass) routed() map[string]map[string]bool {
 						continue
 					}
 					if part.By.Kind == "VirtualService" {
-						use(part.By.Namespace + "/" + part.By.Name)
+						use(part.By.Namespace, part.By.Name)
 					}
 					for _, from := range part.From {
-						use(from)
+						owner, name, _ := strings.Cut(from, "/")
+						use(owner, name)
 					}
 				}
 			}
@@ -75,7 +91,7 @@ func (p *Pass) configuredParts(r *result.Resource) []*result.Part {
 
 // hasRoutes reports that some proxy has routes of a VirtualService.
 func (p *Pass) hasRoutes(vs *mesh.VirtualService) bool {
-	return len(p.routed()[vs.Namespace+"/"+vs.Name]) > 0
+	return p.routed()[[2]string{vs.Namespace, vs.Name}] != nil
 }
 
 // written are the VirtualServices that people wrote, without delegates, each with its view.

@@ -33,8 +33,8 @@ func (p *Pass) unusedRules() []unusedRule {
 func (p *Pass) findUnused() []unusedRule {
 	out := []unusedRule{}
 	applied := map[string]bool{}
-	for i := range p.Audit.Scopes {
-		for _, r := range p.Audit.Scopes[i].Resources.CDS {
+	for _, scopes := range p.scopesByClusters() {
+		for _, r := range scopes[0].Resources.CDS {
 			for j := range r.Parts {
 				if rule := r.Parts[j].Rule; rule != nil {
 					applied[*rule] = true

@@ -65,3 +65,20 @@ func (p *Pass) leads(s *result.Scope) iter.Seq[string] {
 		}
 	}
 }
+
+// scopesByClusters groups the scopes that share their list of clusters, as those without a Sidecar mostly do.
+func (p *Pass) scopesByClusters() (groups [][]*result.Scope) {
+	positions := map[**result.Resource]int{}
+	for s := range p.scopes() {
+		if len(s.Resources.CDS) == 0 {
+			continue
+		}
+		list := &s.Resources.CDS[0]
+		if _, known := positions[list]; !known {
+			positions[list] = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[positions[list]] = append(groups[positions[list]], s)
+	}
+	return groups
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/labelindex"
 )
 
 // repairedServices finds the Services whose selector or target port names match no pod, and sets their conditions.
@@ -20,14 +21,16 @@ import (
 func (a *Analysis) repairedServices(conditions map[string]string) (repaired [2][]load.Object) {
 	base, head := a.networks[reach.Base], a.networks[reach.Head]
 	oldPods, pods := localPodsByNamespace(base), localPodsByNamespace(head)
+	oldBackends, backends := podsByService(base, oldPods), podsByService(head, pods)
 	for _, old := range base.Services() {
 		current := head.Service(old.Namespace, old.Name)
 		if current == nil || old.Cluster != "" || old.IsAlias() || conditions[base.Host(old)] != "" ||
 			len(old.Spec.Selector) == 0 || len(current.Spec.Selector) == 0 {
 			continue
 		}
-		selected := selectedPods(old, oldPods[old.Namespace])
-		if hasEndpoints(old, selected) && hasEndpoints(current, selectedPods(current, pods[old.Namespace])) || !a.mayAffect(old.Namespace) {
+		name := [2]string{old.Namespace, old.Name}
+		selected := oldBackends[name]
+		if hasEndpoints(old, selected) && hasEndpoints(current, backends[name]) || !a.mayAffect(old.Namespace) {
 			continue
 		}
 		is := intendedPods(current, pods[old.Namespace], selected)
@@ -149,4 +152,25 @@ func unusedPorts(spec *corev1.ServiceSpec, pod *dataplane.Pod) (numbers []int) {
 		}
 	}
 	return numbers
+}
+
+// podsByService returns the pods that each local Service selects, by its namespace and name.
+func podsByService(n *dataplane.Network, byNamespace map[string][]*dataplane.Pod) map[[2]string][]*dataplane.Pod {
+	services := map[string]labelindex.Index[*dataplane.Service]{}
+	for _, svc := range n.Services() {
+		if svc.Cluster == "" && len(svc.Spec.Selector) > 0 {
+			services[svc.Namespace] = services[svc.Namespace].With(svc, svc.Spec.Selector)
+		}
+	}
+	selected := map[[2]string][]*dataplane.Pod{}
+	for namespace, pods := range byNamespace {
+		for _, pod := range pods {
+			for _, svc := range services[namespace].Candidates(func(label string) string { return pod.Labels[label] }) {
+				if name := [2]string{namespace, svc.Name}; snapshot.Selects(svc.Spec.Selector, pod.Labels) {
+					selected[name] = append(selected[name], pod)
+				}
+			}
+		}
+	}
+	return selected
 }

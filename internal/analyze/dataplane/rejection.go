@@ -296,8 +296,7 @@ func (n *Network) findRejections(proxy *mesh.Proxy, m calls.Messages) []*Rejecti
 	for _, l := range m.Listeners {
 		add(risk.Listeners || slices.ContainsFunc(l.GetFilterChains(), matchesSNI), calls.Listener, l.GetName(), l)
 	}
-	if risk.Listeners {
-		added := AddedBy(proxy, networking.EnvoyFilter_LISTENER)
+	if added := AddedBy(proxy, networking.EnvoyFilter_LISTENER); risk.Listeners && len(added) > 0 {
 		conflicts := envoycheck.AddressConflicts(m.Listeners, func(name string) bool { return added[name] != Patch{} })
 		for _, r := range candidates {
 			r.Problem = conflicts[r.Name]

@@ -18,12 +18,21 @@ type Ledger struct {
 	accounts    map[result.Ref]*account // an account of the remainder has only a name
 	lists       map[listKey][]transfer  // scopes share most of their lists
 	podBytes    map[string]int64        // result.OtherPods, by namespace
+	routes      map[routesKey][]transfer
+}
+
+// routesKey identifies the contributions to a route configuration, which namespaces without a Sidecar share.
+type routesKey struct {
+	name   string
+	first  *result.Contribution
+	length int
 }
 
 // NewLedger returns an empty Ledger. remainderOf names the remainder that has the shared bytes of an xDS type.
 func NewLedger(remainderOf func(xdsType, proxyKind string) string) *Ledger {
 	return &Ledger{
 		remainderOf: remainderOf, accounts: map[result.Ref]*account{}, lists: map[listKey][]transfer{}, podBytes: map[string]int64{},
+		routes: map[routesKey][]transfer{},
 	}
 }
 
@@ -88,25 +97,33 @@ func (l *Ledger) AddScope(view *mesh.View, s *xds.ScopeResult) {
 		proxies += g.Proxies
 	}
 	r := &reader{Ledger: l, view: view, scope: s}
+	apply := func(transfers []transfer) {
+		for _, t := range transfers {
+			t.apply(proxies)
+			if t.to.scope != s {
+				t.to.scope = s
+				t.to.addProxies(kind, proxies)
+			}
+		}
+	}
 	for _, xdsType := range result.CommonTypes {
 		list := *s.Resources.Of(xdsType)
 		if len(list) == 0 {
 			continue
 		}
+		rest := l.remainder(l.remainderOf(xdsType, kind))
+		if xdsType == "rds" { // each scope has its own list of routes
+			for _, routes := range list {
+				apply(r.readRoutes(routes, rest))
+			}
+			continue
+		}
 		key := listKey{&list[0], len(list)}
-		transfers, found := l.lists[key]
-		if !found {
-			transfers = r.read(xdsType, list, l.remainder(l.remainderOf(xdsType, kind)))
-			if r.transfers = nil; xdsType != "rds" { // each scope has its own list of routes
-				l.lists[key] = transfers
-			}
+		if _, found := l.lists[key]; !found {
+			l.lists[key] = r.read(xdsType, list, rest)
+			r.transfers = nil
 		}
-		for _, t := range transfers {
-			if t.apply(proxies); t.to.scope != s {
-				t.to.scope = s
-				t.to.addProxies(kind, proxies)
-			}
-		}
+		apply(l.lists[key])
 	}
 	r.inbound = true
 	for _, g := range s.Groups {
@@ -178,6 +195,23 @@ func (r *reader) read(xdsType string, list []*result.Resource, rest *account) []
 		}
 	}
 	return r.transfers
+}
+
+// readRoutes returns the transfers of a route configuration.
+func (r *reader) readRoutes(routes *result.Resource, rest *account) []transfer {
+	if len(routes.Contributions) == 0 {
+		return nil
+	}
+	key := routesKey{routes.Name, &routes.Contributions[0], len(routes.Contributions)}
+	transfers, found := r.routes[key]
+	if !found {
+		transfers = r.read("rds", []*result.Resource{routes}, rest)
+		r.transfers = nil
+		if r.scope.By.IsZero() && len(routes.Parts) == 0 { // no others share their contributions
+			r.routes[key] = transfers
+		}
+	}
+	return transfers
 }
 
 func (r *reader) host(host string) *account {
