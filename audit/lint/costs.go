@@ -61,7 +61,8 @@ func (p *Pass) weighScopes(view *mesh.View, kind string, sumsOf func(*result.Sco
 	out := map[string]*cost{}
 	for s, at := range p.scopes() {
 		groups := p.groups[s.ID]
-		if at.View != view || groups[0].Kind != kind || !slices.ContainsFunc(groups, func(g *result.Group) bool { return p.costs(g, g.Bytes.Total) }) {
+		isLarge := func(g *result.Group) bool { return p.costs(g, g.Bytes.Total) }
+		if at.View != view || groups[0].Kind != kind || !slices.ContainsFunc(groups, isLarge) {
 			continue
 		}
 		for key, sum := range sumsOf(s) {

@@ -68,7 +68,9 @@ func (p *planner) indexOf(config *result.Resources) *outboundIndex {
 
 // sameLayout reports whether two configurations have each host at the same positions, as namespaces without a Sidecar do.
 func sameLayout(a, b *result.Resources) bool {
-	sameHosts := func(x, y result.Part) bool { return x.Name == y.Name && x.Service == y.Service && slices.Equal(x.To, y.To) }
+	sameHosts := func(x, y result.Part) bool {
+		return x.Name == y.Name && x.Service == y.Service && slices.Equal(x.To, y.To)
+	}
 	return slices.Equal(a.CDS, b.CDS) && slices.Equal(a.EDS, b.EDS) &&
 		slices.EqualFunc(a.RDS, b.RDS, func(x, y *result.Resource) bool { return slices.EqualFunc(x.Parts, y.Parts, sameHosts) })
 }
