@@ -266,7 +266,7 @@ BENCH     ?= .
 BENCHTIME ?= 2x
 
 bench: ## Run the benchmarks of every stage on large meshes, and istiod's own generators on the same meshes
-	$(GO) test -run - -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) ./internal/dev/bigmesh
+	$(GO) test -run - -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) -timeout 2h ./internal/dev/bigmesh
 	$(GO) test -run - -bench 'SuggestAndHTML|ReleaseCache' -benchtime $(BENCHTIME) ./plugin
 	mkdir -p bin && $(GO) build -o bin/bigmesh ./internal/dev/bigmesh/cmd
 	cd conformance && $(GO) build -o bin/ ./cmd/generate
