@@ -79,6 +79,7 @@ var evidenceStyles = []func(m *generatedMesh, a *generatedApp, server, namespace
 		m.manifests += meshtest.Workload{Name: namespace + "/" + server, Stateful: true}.String() +
 			meshtest.Object("Service", namespace+"/"+server, "clusterIP: None", spec) +
 			meshtest.Object("Service", namespace+"/"+server+"-seed", spec)
+		m.traffic += fmt.Sprintf("%s,%s,common.data\n", namespace, server) // without a listener on port 80, it would get no 502
 		a.env += fmt.Sprintf("{name: %s, value: '%[1]s-seed.%s:9092'}, ", server, namespace)
 		return fmt.Sprintf("tcp://%s-0.%[1]s.%s.svc.cluster.local:9092", server, namespace)
 	},
@@ -105,7 +106,7 @@ func (m *generatedMesh) addApplication(name string, namespaces []string) {
 			m.want += fmt.Sprintf("- {from: %s/%s, call: %q, expect: {answeredBy: any}}\n", a.namespace, client, url)
 		}
 	}
-	if m.random.IntN(4) > 0 { // a client without observed traffic gets no Sidecar of its own
+	if m.random.IntN(4) > 0 { // some clients have no observed traffic
 		m.traffic += fmt.Sprintf("%s,%s,common.data\n", a.namespace, a.sender)
 	}
 	add := func(version, kind, spec string) {
