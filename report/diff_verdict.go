@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -16,7 +16,7 @@ const nothingCompared = "the mesh has no proxies before or after the change (no 
 // foundNoProxies is false for an environment that is unchanged or could not be loaded, because nothing looked for its proxies.
 func foundNoProxies(d *result.Diff) bool {
 	isUnread := func(g result.Gap) bool { return g.Kind == result.Unread && g.Accepted == nil }
-	return !gate.HasProxies(d) && !slices.ContainsFunc(d.Gaps, isUnread)
+	return !effect.HasProxies(d) && !slices.ContainsFunc(d.Gaps, isUnread)
 }
 
 // Verdict summarizes a diff in one line.
@@ -247,7 +247,7 @@ func proxyCounts(d *result.Diff) (counts statements) {
 	switch proxies := count(s.Proxies, "proxy", "proxies"); {
 	case d.Unchanged:
 		counts.state("no difference")
-	case compared(s)+s.IdleChanged+len(d.Calls) == 0 && gate.HasProxies(d):
+	case compared(s)+s.IdleChanged+len(d.Calls) == 0 && effect.HasProxies(d):
 		counts.state("no difference for idle workloads")
 	case compared(s) == 0, s.Proxies == 0 && s.ToAmbient > 0:
 	case s.Proxies == 0:

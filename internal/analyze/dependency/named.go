@@ -82,7 +82,7 @@ func (x *Index) findNamed(words bool) (list []Record) {
 		known := map[snapshot.Address]bool{}
 		for _, spec := range w.specs {
 			for _, a := range spec.Addresses {
-				r := Record{Client: w.Client, Kind: Env, Weak: spec.secondary, Source: spec.source, relation: "named in the env or args of"}
+				r := Record{Client: w.Client, Kind: Env, Weak: spec.secondary, Source: spec.source, relation: "named in the pod template of"}
 				if a.Place == podtext.Args {
 					r.Kind = Args
 				}

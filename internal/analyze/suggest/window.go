@@ -143,6 +143,9 @@ func (p *planner) warnOfUncovered(clients []*client) {
 			silent = append(silent, c.id())
 		default:
 			young = append(young, c.id())
+			if c.coverage.Cluster != "" {
+				p.warnf("The cluster %s has the shortest period. To choose another cluster, use --prometheus-selector.", c.coverage.Cluster)
+			}
 		}
 	}
 	if names := sortedKeys(namespaces); len(names) > 0 {

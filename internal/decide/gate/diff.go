@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // UndecidedCode marks a gap that only repeats why a condition cannot be evaluated.
@@ -35,7 +36,7 @@ func decideDiff(d *result.Diff, conditions []Condition) result.GateResult {
 		outcome := result.Gate{Condition: c.text, Result: result.GateIncomplete}
 		match, obstacle, gap := c.match(proven), c.obstacle(d), firstBlocking(d.Gaps, c.subject == requests)
 		switch {
-		case match != "" && HasProxies(d):
+		case match != "" && effect.HasProxies(d):
 			outcome.Result, outcome.Reason = result.GateFailed, match
 		case unread:
 			outcome.Reason = "part of the input could not be read"
@@ -85,14 +86,6 @@ func Describe(g result.Gate) string {
 	return "--fail-on " + g.Condition + ": " + g.Reason
 }
 
-// HasProxies reports whether there was anything to compare.
-func HasProxies(d *result.Diff) bool {
-	return d.Unchanged || keepsProxy(&d.Summary) || d.Summary.Added+d.Summary.Removed > 0
-}
-
-// keepsProxy reports whether a proxy exists on both sides. An idle one is not counted, but it has a size.
-func keepsProxy(s *result.DiffSummary) bool { return s.Proxies > 0 || s.MostGrowth.Base > 0 }
-
 // whyUnknown returns a sentence with the limitation behind the first changed resource whose effect is unknown, if there is one.
 func whyUnknown(d *result.Diff) string {
 	for i := range d.Inputs {
@@ -110,7 +103,7 @@ func (c *Condition) obstacle(d *result.Diff) string {
 	switch {
 	case d.Unchanged:
 		return ""
-	case !HasProxies(d):
+	case !effect.HasProxies(d):
 		return "the mesh has no proxies before or after the change"
 	case d.Summary.Unknown > 0:
 		return unknownEffects(d) + whyUnknown(d)
@@ -120,7 +113,7 @@ func (c *Condition) obstacle(d *result.Diff) string {
 		return "a saved report has no memory estimates for some proxies. Save it again with this version of mesh-audit"
 	case c.subject != requests:
 		return ""
-	case !keepsProxy(&d.Summary) && d.Summary.Added == 0:
+	case !effect.KeepsProxy(&d.Summary) && d.Summary.Added == 0:
 		return "the change removes every proxy, so there are no requests to compare. " +
 			"If the manifests moved, pass both the old and the new path with -f"
 	}

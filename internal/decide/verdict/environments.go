@@ -10,8 +10,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // PlanOptions describe the checks of all environments. Each function can be nil.
@@ -109,7 +109,7 @@ func (r runner) checkUnlisted(ctx context.Context, listed *Check) (checks []*Che
 		}
 		assumesProxies := listed.parts.ShowsMesh && !c.parts.ShowsMesh && !c.injects
 		switch {
-		case c.state == unselected, c.state == checked && (assumesProxies || !gate.HasProxies(c.Report)):
+		case c.state == unselected, c.state == checked && (assumesProxies || !effect.HasProxies(c.Report)):
 			c = &Check{name: part.Name, state: outsideMesh, err: errOutsideMesh}
 		case c.state == unread, c.state == invalid:
 			c.state = unread

@@ -102,7 +102,7 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 // runTrial returns the result of one trial, with a gap if it blocks the check. values is any of the trials WithValues.
 func (o Options) runTrial(ctx context.Context, t, values render.Trial, base, head *input.Mesh) (result.GateResult, []result.Gap, error) {
 	_, d, err := o.widened().repeat(ctx, t, base, head)
-	if err != nil || d == nil || !gate.HasProxies(d) {
+	if err != nil || d == nil || !effect.HasProxies(d) {
 		return result.GateIncomplete, nil, err
 	}
 	awaitsValues := func(g result.Gap) bool { return t.Assumes != render.WithValues && values.Resolves(g) }
