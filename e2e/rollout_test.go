@@ -22,7 +22,7 @@ func TestSidecarRollout(t *testing.T) {
 	sidecars := rollOutSidecars(t, c, startIstiod(t, c), write(t, "edge,ingress,cart.shop\nshop,checkout-v1,payment.billing\n"+
 		"billing,ledger-v1,kafka.data\nshop,debug,ledger.billing\nunknown,unknown,cart.shop\n"))
 	for text, want := range map[string]bool{
-		"shop/catalog.shop.svc.cluster.local # named in the env": true, "billing/*": true, "secret": false,
+		"shop/catalog.shop.svc.cluster.local # named in the pod template": true, "billing/*": true, "secret": false,
 	} {
 		if strings.Contains(sidecars, text) != want {
 			t.Errorf("%q should appear: %t\n%s", text, want, sidecars)
