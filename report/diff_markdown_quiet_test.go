@@ -29,9 +29,9 @@ func TestCommentOmitsNoise(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]int{
-		"bad chart": 1, "web2": 1, "is missing": 3, "Download it": 1, "addon": 0, "6 unchanged inputs that": 1, "unchanged": 1,
+		"bad chart": 1, "web2": 1, "is missing": 4, "Download it": 1, "addon": 0, "6 unchanged inputs that": 1, "unchanged": 1,
 		"Skipped": 0, "Add the label": 1, "10.97.0.4": 0, "241.1.2.3": 0, "…": 0, "10.244.0.7": 0, "10.244.1.0/24": 1,
-		"404 Not Found": 1, "wiki0": 1, "wiki2": 1,
+		"404 Not Found": 1, "wiki0": 1, "wiki2": 1, "INCOMPLETE: Chart 0 is missing": 1,
 	} {
 		if got := strings.Count(out.String(), text); got != want {
 			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)

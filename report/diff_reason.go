@@ -63,7 +63,7 @@ func documentAction(d *result.Diagnostic) string {
 
 // reasonText is the headline's statement about a list of reasons. Beside a failure, it names only their locations.
 func (v *diffView) reasonText(reasons []unreadThing, isFirst bool) string {
-	problem := reasons[0].summary
+	problem := cmp.Or(reasons[0].summary, incompleteText)
 	switch {
 	case v.Result == result.GateFailed && reasons[0].source.File != "":
 		problem = "the analysis of " + reasons[0].source.File + " is incomplete"

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -56,8 +57,10 @@ func endSentence(text string) string {
 	return text + "."
 }
 
-// upperFirst capitalizes a phrase that starts with an ASCII character.
-func upperFirst(phrase string) string { return strings.ToUpper(phrase[:1]) + phrase[1:] }
+func upperFirst(phrase string) string {
+	_, size := utf8.DecodeRuneInString(phrase)
+	return strings.ToUpper(phrase[:size]) + phrase[size:]
+}
 
 // effects are the statements about a change, by severity.
 type effects struct{ failures, unreachable, unknowns, accepted, warnings statements }

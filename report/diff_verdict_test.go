@@ -91,7 +91,7 @@ func TestCommentGivesEffectCauseFixAndAcceptance(t *testing.T) {
 		d.Findings.New = make([]result.Finding, 10000)
 		var out strings.Builder
 		err := report.DiffMarkdown(&out, d)
-		order := `(?s)^### mesh-audit: production\s+\*\*BREAKING.*Cause:.*routes.yaml:10\): ` + want + `.*revert the edit.*--accept.*did not fit`
+		order := `(?s)^### mesh-audit: production\s+\*\*BREAKING.*revert the edit.*Cause:.*routes.yaml:10\): ` + want + `.*--accept.*did not fit`
 		if err != nil || !regexp.MustCompile(order).MatchString(out.String()) {
 			t.Errorf("want %s, got %v:\n%.600s", want, err, out.String())
 		}
