@@ -74,7 +74,7 @@ func TestReproducible(t *testing.T) {
 		t.Skip("builds the plugin")
 	}
 	elsewhere, out := t.TempDir(), t.TempDir()
-	for _, part := range []string{"go.mod", "go.sum", "LICENSE", "krew.yaml", "cmd", "plugin", "report", "audit", "internal"} {
+	for _, part := range []string{"go.mod", "go.sum", "LICENSE", "krew.yaml", "deploy", "cmd", "plugin", "report", "audit", "internal"} {
 		copyTree(t, filepath.Join(root, part), filepath.Join(elsewhere, part))
 	}
 	text, err := os.ReadFile(dist("mesh-audit.yaml"))
