@@ -131,6 +131,7 @@ func TestOutageUncapturedPorts(t *testing.T) {
 	omitted := m.app("shop/api", prefix+"includeInboundPorts: '9000'")
 	m.lint(omitted, "error[MA1009]")
 	m.lint(strings.Replace(omitted, "name: http", "name: http-admin", 1), "warning[MA1009]")
+	m.lint(strings.Replace(omitted, "ports: [{name: http", "type: LoadBalancer, ports: [{name: http", 1), "")
 	m.lint(strings.Replace(omitted, "9000", "8080", 1), "")
 	m.lint(m.app("shop/db", prefix+"excludeInboundPorts: '8080', "+prefix+"excludeOutboundPorts: '8080'"), "")
 }

@@ -62,7 +62,9 @@ func pastProxy(view *mesh.View) map[string]bool {
 			continue
 		}
 		for _, t := range proxy.Targets {
-			if listsInboundPorts(proxy) || !seemsUnusedByMesh(proxy, t) {
+			// Ingress controllers deliberately keep their public ports from the sidecar.
+			isPublic := t.Service.Type == string(corev1.ServiceTypeLoadBalancer)
+			if listsInboundPorts(proxy) && !isPublic || !seemsUnusedByMesh(proxy, t) {
 				out[envoy.OutboundCluster(t.Port.Number, "", t.Service.Host)] = true
 			}
 		}
