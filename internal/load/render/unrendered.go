@@ -58,7 +58,7 @@ func (c *Change) unrendered(e fileEdit) (worst UnusedFile) {
 	}
 	for _, s := range c.Head.releaseSteps {
 		if s.unreadFiles[e.after.Key()] && !c.Head.analyzes(e.after) && !s.excludes(e.after) {
-			keep(e.unused(deployed, "helmfile "+s.object.Name+" refers to this file, but cannot be evaluated",
+			keep(e.unused(deployed, "helmfile "+s.object.Name+" might use this file, but cannot be evaluated",
 				"Correct the helmfile, or use --render COMMAND."))
 		}
 		for _, in := range s.installations {
@@ -202,12 +202,20 @@ func (s *step) unusedValuesFile(in *installation, e fileEdit) UnusedFile {
 		"If it is deployed, add it to "+s.valuesSetting()+". Otherwise, skip it with --exclude.")
 }
 
+var readsComputedName = regexp.MustCompile(`\breadFile\s+[($.]`)
+
 // recordUnreadFiles lists the configuration that a helmfile mentions, if the helmfile cannot be evaluated.
+// A file name that it computes might be that of any file beside it.
 func (s *step) recordUnreadFiles(helmfile source.Path) {
 	if s.unreadFiles == nil {
 		s.unreadFiles = map[string]bool{}
 	}
-	for _, file := range withMentionedFiles([]source.Path{helmfile}) {
+	files := withMentionedFiles([]source.Path{helmfile})
+	if text, _ := helmfile.Read(); readsComputedName.Match(text) { // its reader reports errors
+		isElsewhere := func(file source.Path) bool { return file.Dir().Key() != helmfile.Dir().Key() || file.Base()[0] == '.' }
+		files = append(files, slices.DeleteFunc(filesBelow(helmfile.Dir()), isElsewhere)...)
+	}
+	for _, file := range files {
 		s.unreadFiles[file.Key()] = (isManifestName(file.Base()) || isTemplateName(file.Base())) && !isTestPath(file)
 	}
 }
