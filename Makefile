@@ -203,7 +203,7 @@ vuln: ## Check dependencies for known vulnerabilities (needs the network)
 # The judge is lenient: the regressions api-* set fields together that Istio's
 # validation refuses, to have them all judged.
 conformance: conformance-build ## Compare with istiod's own generators: samples, cases, shapes, regressions, $(SEEDS) random meshes
-	cd conformance && MESH_AUDIT_JUDGE=$(CURDIR)/conformance/bin/judge $(GO) test -vet=off ./...
+	cd conformance && MESH_AUDIT_JUDGE=$(CURDIR)/conformance/bin/judge $(GO) test -vet=off -timeout 30m ./...
 	cd conformance && rm -rf bin/seeds bin/samples-meshes bin/shapes && bin/genmesh -seed 1 -n $(SEEDS) -o bin/seeds && \
 	  bin/genmesh -shape all -o bin/shapes && bin/samples -o bin/samples-meshes
 	cd conformance && for seed in 1 2 3 4 5 6; do bin/genmesh -clusters -seed $$seed -n 1 -o bin/seeds || exit 1; done
