@@ -24,7 +24,7 @@ func (c *comparison) attributePatches(ctx context.Context) {
 	}
 }
 
-// attributeGenerated points the resources of --render to their templates, because nobody can open a line of the output.
+// attributeGenerated points the resources of --render to their templates, because the output is not saved in a file.
 func (c *comparison) attributeGenerated(ctx context.Context) {
 	if c.Rendering.Generator.Command == "" || c.baseRead.summary() == nil || c.headRead.summary() == nil {
 		return
