@@ -2,9 +2,12 @@ package capacity
 
 import "github.com/mesh-audit/mesh-audit/audit/result"
 
-// pushCost is the CPU time in seconds of one push of everything to everybody on
-// the pod, by the two fits to what was measured, which hold equally well
-// (conformance/measurements.md): by cluster names, and by bytes.
+// pushCost estimates the CPU seconds of a full push to all of the pod's proxies, once from their clusters and once from their bytes.
+//
+// Both are linear fits (r² 0.92 and 0.89) to the CPU time of istiod 1.31 in /proc, with 50, 150 and 300 connections on the
+// unscoped, scoped and wide meshes of conformance/measurements.md. Each sample is the mean of two full pushes, caused by creating
+// and deleting a mesh-wide PeerAuthentication. Another process shared the two cores, so samples varied by up to 40%.
+// No test repeats the experiment.
 func (l *podLoad) pushCost() (byNames, byBytes float64) {
 	return l.connections * (0.0014 + 0.000015*l.names), l.connections * 0.0091 * l.bytes / mega
 }

@@ -54,7 +54,7 @@ func TestFilterSources(t *testing.T) {
 	})
 }
 
-// The invalid values are those of "Configuration that Envoy rejects" in docs/request-checks.md.
+// The invalid values are among those that internal/analyze/envoycheck rejects.
 func TestRejected(t *testing.T) {
 	route := object("VirtualService", "edge/shop", "hosts: [shop.example], gateways: [public]",
 		"http: [{headers: {request: {set: {a: '%UNKNOWN%'}}}, route: [{destination: {host: "+cartHost+"}}]}]")

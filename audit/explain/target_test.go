@@ -6,7 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/explain"
 )
 
-// TestParseTarget: the forms that docs/explain.md lists.
+// TestParseTarget: the forms that explain --help lists.
 func TestParseTarget(t *testing.T) {
 	for text, want := range map[string]explain.Target{
 		"http://cart/items?a=b":       {Scheme: "http", Host: "cart", Path: "/items?a=b"},

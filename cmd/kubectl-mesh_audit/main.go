@@ -19,6 +19,7 @@ import (
 // newBallast allocates 128 MiB that are never touched, and so use no physical memory. They delay garbage collection,
 // which a short command mostly does not need. The runtime clears a whole block if any part of it was used before, so the blocks are small.
 // They would count toward GOGC and GOMEMLIMIT, so a user who sets either gets no ballast.
+// Without it, lint of 300 services takes 1.15 times the CPU time and 0.8 times the memory (medians of three runs).
 func newBallast() (blocks [16][]byte) {
 	if os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT") != "" {
 		return blocks

@@ -49,7 +49,7 @@ type verdict struct {
 }
 
 // rules decide whether a difference matters. They run in this order, and each can change the
-// category or remove clients. docs/diff.md describes them for users.
+// category or remove clients.
 var rules = []func(*classifier, *verdict){
 	// Who sends the request?
 	(*classifier).applySelection,

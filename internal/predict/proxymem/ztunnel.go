@@ -12,7 +12,8 @@ import (
 // ztunnelModel has the resident bytes of the process, and of each unit.
 type ztunnelModel struct{ process, workload, service, endpoint, addressByte, policy, policyByte, localPod float64 }
 
-// The coefficients are fitted to testdata/ztunnel.jsonl.
+// The coefficients are fitted to testdata/ztunnel.jsonl: the resident memory of ztunnel 62d8265 without traffic, with up to
+// 100,000 pods. About 14 MiB of it is file-backed, and will differ in a release build. No test repeats these measurements.
 var (
 	ztunnelIdle = ztunnelModel{19_000_000, 450, 930, 0, 5.5, 3050, 3.7, 84_000}
 	ztunnelPeak = ztunnelModel{18_700_000, 1310, 1490, 353, 3.15, 3200, 3.56, 85_400}
