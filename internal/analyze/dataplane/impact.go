@@ -18,6 +18,7 @@ import (
 // Impact bounds the destinations that a change of Istio configuration can affect. It compares the two audits once, which costs much
 // less than a Fingerprint for each destination. Without it and lint's focus, which needs it, a diff of one policy takes 1.6 times
 // the CPU time on a fifth of bigmesh's large mesh.
+//
 // A pod is affected if its inbound configuration differs, or if it can open connections for a request, as a gateway does. An Envoy
 // cluster is affected if it differs, or if it has an endpoint other than an unaffected pod. A virtual host or a filter chain is affected
 // if it differs or leads to an affected cluster. A Service is spared if its requests can meet none of these.
