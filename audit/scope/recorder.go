@@ -1,6 +1,7 @@
 package scope
 
 import (
+	"hash/maphash"
 	"slices"
 	"sync"
 
@@ -23,8 +24,10 @@ type Recorder struct {
 type reasonTable struct {
 	mu      sync.Mutex
 	reasons []result.Reason
-	ids     map[result.Reason]result.ReasonID
+	ids     map[uint64]result.ReasonID // by hash, because reasons are large; a collision takes the next free key
 }
+
+var reasonSeed = maphash.MakeSeed()
 
 // Exclusion is one thing turned away, and why.
 type Exclusion struct {
@@ -34,7 +37,7 @@ type Exclusion struct {
 
 // NewRecorder makes a Recorder that only interns, as a run over a whole mesh needs it.
 func NewRecorder() *Recorder {
-	return &Recorder{table: &reasonTable{ids: map[result.Reason]result.ReasonID{}}}
+	return &Recorder{table: &reasonTable{ids: map[uint64]result.ReasonID{}}}
 }
 
 // Fork returns a recorder for another goroutine. It shares the reason IDs, and keeps its own exclusions.
@@ -74,12 +77,19 @@ func (r *Recorder) Included(reason result.Reason) result.ReasonID {
 	t := r.table
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if id, ok := t.ids[reason]; ok {
-		return id
+	key := maphash.Comparable(reasonSeed, reason)
+	for ; ; key++ {
+		id, taken := t.ids[key]
+		if !taken {
+			break
+		}
+		if t.reasons[id] == reason {
+			return id
+		}
 	}
 	id := result.ReasonID(len(t.reasons))
 	t.reasons = append(t.reasons, reason)
-	t.ids[reason] = id
+	t.ids[key] = id
 	return id
 }
 

@@ -29,6 +29,8 @@ type virtualServices struct {
 	public   map[string][]*mesh.VirtualService // by gateway name
 	all      map[string][]*mesh.VirtualService // by gateway name, visible or not (CDS-12)
 
+	publicMesh routeIndex
+
 	byHost map[string][]*mesh.VirtualService // see meshRoutesWithHost
 	// gatewayAPI are the namespaces with a public mesh VirtualService made from a Gateway API route.
 	gatewayAPI   map[string]bool
@@ -67,6 +69,7 @@ func indexVirtualServices(view *mesh.View) *virtualServices {
 			}
 		}
 	}
+	out.publicMesh = indexRoutes(out.public[meshGateway])
 	return out
 }
 
@@ -100,9 +103,9 @@ func (v *virtualServices) onlyPublic(ns string) bool {
 // namespace, in istiod's order (VIS-8): private, exported, public. Each part
 // begins with what the namespace's own Gateway API routes made; routers do so
 // only in the public part.
-func (v *virtualServices) ordered(ns, gateway string, allParts bool) []*mesh.VirtualService {
+func (v *virtualServices) ordered(ns, gateway string, public []*mesh.VirtualService, allParts bool) []*mesh.VirtualService {
 	key := boundTo{ns, gateway}
-	private, exported, public := v.private[key], v.exported[key], v.public[gateway]
+	private, exported := v.private[key], v.exported[key]
 	if len(private) == 0 && len(exported) == 0 && !v.gatewayAPI[ns] {
 		return slices.Clip(public)
 	}
@@ -132,14 +135,18 @@ func (s *Scoper) GatewayVirtualServices(namespace, gateway string) []*mesh.Virtu
 			s.tellHiddenRoute(vs, namespace)
 		}
 	}
-	return s.virtualServices.ordered(namespace, gateway, false)
+	return s.virtualServices.ordered(namespace, gateway, s.virtualServices.public[gateway], false)
 }
 
 // importVirtualServices selects the VirtualServices of one egress listener: one
 // host of a VirtualService that satisfies an entry for the VirtualService's own
 // namespace, or for all, imports all of it (SC-11; Istio SelectVirtualServices).
 func (b *importer) importVirtualServices(l *EgressListener, hosts *egressHosts) []*mesh.VirtualService {
-	candidates := b.virtualServices.ordered(b.ns, meshGateway, b.view.Flags.UnifiedSidecarScope)
+	public := b.virtualServices.public[meshGateway]
+	if !b.explains { // an explanation also names the VirtualServices that are not imported
+		public = b.virtualServices.publicMesh.candidates(hosts)
+	}
+	candidates := b.virtualServices.ordered(b.ns, meshGateway, public, b.view.Flags.UnifiedSidecarScope)
 	if b.explains {
 		for _, vs := range b.virtualServices.all[meshGateway] {
 			b.tellHiddenRoute(vs, b.ns)
