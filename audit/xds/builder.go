@@ -33,7 +33,8 @@ type Builder struct {
 	replicas  replicaCache
 	commons   map[commonKey]*commonLists
 
-	lastClusters map[commonKey]*builtClusters
+	lastClusters  map[commonKey]*builtClusters
+	dividedRoutes map[routeKey]dividedRoute
 
 	usesWorker bool   // see UseWorker
 	earlier    *reuse // see Reuse; can be nil
@@ -43,6 +44,7 @@ type Builder struct {
 func New(view *mesh.View, scoper *scope.Scoper, rec *scope.Recorder) *Builder {
 	r := &run.Run{View: view, Scoper: scoper, Rec: rec}
 	b := &Builder{run: r, patcher: patch.New(r), commons: map[commonKey]*commonLists{}, lastClusters: map[commonKey]*builtClusters{}}
+	b.dividedRoutes = map[routeKey]dividedRoute{}
 	b.clusters = cluster.New(r, b.patcher)
 	b.filters = filter.New(r, b.patcher)
 	b.routes = route.New(r, b.patcher)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // Relocated returns a copy of the projection that refers to the current file and line of each resource.
@@ -35,26 +36,14 @@ type copier struct {
 	renumber func(result.ReasonID) result.ReasonID // nil if the reasons keep their IDs
 	moves    bool
 	copies   map[*result.Resource]*result.Resource
-	lists    map[sliceKey[*result.Resource]][]*result.Resource
-	parts    map[sliceKey[result.Part]][]result.Part
-}
-
-type sliceKey[T any] struct {
-	first  *T
-	length int
-}
-
-func keyOf[T any](list []T) sliceKey[T] {
-	if len(list) == 0 {
-		return sliceKey[T]{}
-	}
-	return sliceKey[T]{&list[0], len(list)}
+	lists    map[xdslist.Key[*result.Resource]][]*result.Resource
+	parts    map[xdslist.Key[result.Part]][]result.Part
 }
 
 func newCopier(relocate func(result.Ref) result.Ref) *copier {
 	c := &copier{
 		relocate: relocate, moves: relocate != nil, copies: map[*result.Resource]*result.Resource{},
-		lists: map[sliceKey[*result.Resource]][]*result.Resource{}, parts: map[sliceKey[result.Part]][]result.Part{},
+		lists: map[xdslist.Key[*result.Resource]][]*result.Resource{}, parts: map[xdslist.Key[result.Part]][]result.Part{},
 	}
 	if !c.moves {
 		c.relocate = func(ref result.Ref) result.Ref { return ref }
@@ -73,7 +62,7 @@ func (c *copier) list(old []*result.Resource) []*result.Resource {
 	if len(old) == 0 {
 		return old
 	}
-	key := keyOf(old)
+	key := xdslist.KeyOf(old)
 	if c.lists[key] == nil {
 		list := make([]*result.Resource, len(old))
 		for i, r := range old {
@@ -89,8 +78,15 @@ func (c *copier) resource(old *result.Resource) *result.Resource {
 	if r != nil {
 		return r
 	}
-	r = new(*old)
-	c.copies[old], r.Parts = r, c.relocatedParts(r.Parts)
+	r = c.renumbered(old)
+	r.Parts = c.relocatedParts(r.Parts)
+	c.copies[old] = r
+	return r
+}
+
+// renumbered returns a new copy of a resource, which still has the earlier parts.
+func (c *copier) renumbered(old *result.Resource) *result.Resource {
+	r := new(*old)
 	if c.renumber != nil {
 		r.Because = slices.Clone(r.Because)
 		for i, id := range r.Because {
@@ -104,13 +100,16 @@ func (c *copier) relocatedParts(old []result.Part) []result.Part {
 	if !c.moves || len(old) == 0 {
 		return old
 	}
-	key := keyOf(old)
+	key := xdslist.KeyOf(old)
 	parts, known := c.parts[key]
 	if known {
 		return parts
 	}
 	parts = old
 	for i := range old {
+		if old[i].By.Kind == "" {
+			continue
+		}
 		if by := c.relocate(old[i].By); by != old[i].By {
 			if &parts[0] == &old[0] {
 				parts = slices.Clone(old)

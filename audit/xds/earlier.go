@@ -45,8 +45,8 @@ func (b *Builder) Reuse(earlier *Earlier) {
 	}
 	b.earlier = &reuse{
 		Earlier: earlier, can: can, copier: newCopier(earlier.Relocate),
-		scopes: map[proxyName]earlierScope{}, sameLists: map[[2]sliceKey[*scope.Service]]bool{},
-		edits: map[[2]sliceKey[*scope.EgressListener]]*route.Edits{},
+		scopes: map[proxyName]earlierScope{}, sameLists: map[[2]xdslist.Key[*scope.Service]]bool{},
+		edits: map[[2]xdslist.Key[*scope.EgressListener]]*route.Edits{},
 	}
 	ids := make([]result.ReasonID, len(earlier.Reasons)) // the builder's ID plus 1; 0 if it has none yet
 	b.earlier.copier.renumber = func(id result.ReasonID) result.ReasonID {
@@ -70,9 +70,9 @@ type reuse struct {
 	*Earlier
 	can       edits.Kept
 	scopes    map[proxyName]earlierScope // by the first proxy
-	sameLists map[[2]sliceKey[*scope.Service]]bool
+	sameLists map[[2]xdslist.Key[*scope.Service]]bool
 	copier    *copier
-	edits     map[[2]sliceKey[*scope.EgressListener]]*route.Edits
+	edits     map[[2]xdslist.Key[*scope.EgressListener]]*route.Edits
 }
 
 type proxyName struct{ namespace, name string }
@@ -128,7 +128,7 @@ func (e *reuse) copyInbound(members *scopeMembers, groups []*GroupResult) {
 
 // sameServices compares the services of two scopes. A route can make a scope import a service, or one of its ports.
 func (b *Builder) sameServices(old earlierScope, before, after []*scope.Service) bool {
-	key := [2]sliceKey[*scope.Service]{keyOf(before), keyOf(after)}
+	key := [2]xdslist.Key[*scope.Service]{xdslist.KeyOf(before), xdslist.KeyOf(after)}
 	same, known := b.earlier.sameLists[key]
 	if !known {
 		reasons := b.run.Rec.Reasons()
@@ -144,7 +144,7 @@ func (b *Builder) sameServices(old earlierScope, before, after []*scope.Service)
 
 // editsOf calls routeEdits once for all scopes that share their egress listeners.
 func (e *reuse) editsOf(before, after *scope.Scope) *route.Edits {
-	key := [2]sliceKey[*scope.EgressListener]{keyOf(before.Egress), keyOf(after.Egress)}
+	key := [2]xdslist.Key[*scope.EgressListener]{xdslist.KeyOf(before.Egress), xdslist.KeyOf(after.Egress)}
 	if _, known := e.edits[key]; !known && e.can.Has(edits.Routes) {
 		e.edits[key] = routeEdits(before, after, e.Changed)
 	}
@@ -198,12 +198,21 @@ func (b *Builder) earlierRoute(sh *shared, s *scope.Scope, p *mesh.Proxy, name s
 	if r == nil {
 		return nil
 	}
+	if len(old.edits.Hosts) == 0 {
+		return b.earlier.copier.resource(r)
+	}
 	if old.edits.ChangesOrigins { // the reasons are ordered by their first use
 		r = new(*r)
 		r.Because = nil
 	}
-	if r = b.earlier.copier.resource(r); len(old.edits.Hosts) > 0 {
-		return b.routes.Edit(s, p, r, old.edits, sh.common.routes)
+	// Usually only the edited virtual hosts have moved. Replacing them first saves a copy of all parts.
+	copied := b.earlier.copier.renumbered(r)
+	edited := b.routes.Edit(s, p, copied, old.edits, sh.common.routes)
+	if edited == copied {
+		return b.earlier.copier.resource(r)
 	}
-	return r
+	if edited != nil {
+		edited.Parts = b.earlier.copier.relocatedParts(edited.Parts)
+	}
+	return edited
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/audit/xds/run"
 )
 
 // Projection is what the proxies of one istiod revision get. Its ids are
@@ -238,7 +237,7 @@ func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy) {
 		sortByName(list)
 		sh.use("lds", b.listOf(s, list))
 		slices.Sort(names)
-		sh.useRoutes(b.routesOf(s, p, slices.Compact(names), b.routes.Gateway))
+		b.addRoutes(sh, s, p, slices.Compact(names), b.routes.Gateway)
 	case mesh.WaypointProxy:
 		sh.use("lds", b.listOf(s, b.listeners.Waypoint(s, p)))
 	case mesh.SidecarProxy:
@@ -251,51 +250,20 @@ func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy) {
 		}
 		sh.use("lds", sh.listeners.list)
 		sh.editable = map[string]bool{}
-		sh.useRoutes(b.routesOf(s, p, sh.listeners.names, func(s *scope.Scope, p *mesh.Proxy, name string) *result.Resource {
+		b.addRoutes(sh, s, p, sh.listeners.names, func(s *scope.Scope, p *mesh.Proxy, name string) *result.Resource {
 			r := b.earlierRoute(sh, s, p, name)
 			if r == nil {
 				r = b.routes.Sidecar(s, p, name, common.routes)
 				sh.editable[name] = b.routes.Editable(name)
 			}
 			return r
-		}))
+		})
 	default:
 		panic(s.Kind)
 	}
 	extensions := b.filters.ExtensionConfigs(p, sh.LDS)
 	sortByName(extensions)
 	sh.use("ecds", b.listOf(s, extensions))
-}
-
-// routesOf makes the route configurations of the names that there are any of;
-// fans are those of the ones without parts.
-func (b *Builder) routesOf(s *scope.Scope, p *mesh.Proxy, names []string, route func(*scope.Scope, *mesh.Proxy, string) *result.Resource) (l *list, fans []*run.Fan) {
-	var out, whole []*result.Resource
-	for _, name := range names {
-		r := route(s, p, name)
-		if r == nil {
-			continue
-		}
-		out = append(out, r)
-		if of := b.routes.FansOf(r); of != nil {
-			fans = append(fans, of...)
-		} else {
-			whole = append(whole, r)
-		}
-	}
-	sortByName(out)
-	l = b.listOf(s, out)
-	if len(whole) < len(out) {
-		l.fan = b.listOf(s, whole).fan
-	}
-	return l, fans
-}
-
-func (sh *shared) useRoutes(l *list, fans []*run.Fan) {
-	sh.use("rds", l)
-	for _, f := range fans {
-		sh.fans = append(sh.fans, TypeFan{"rds", f})
-	}
 }
 
 // use takes a list in as that of a type.

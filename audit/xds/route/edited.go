@@ -1,7 +1,9 @@
 package route
 
 import (
+	"maps"
 	"slices"
+	"sort"
 	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -55,12 +57,7 @@ func (b *Builder) Edit(s *scope.Scope, p *mesh.Proxy, earlier *result.Resource, 
 	for host := range edits.Hosts {
 		names[envoy.HostPort(host, r.port)] = true
 	}
-	var replaced []int
-	for i := range earlier.Parts {
-		if names.has(earlier.Parts[i].Name) {
-			replaced = append(replaced, i)
-		}
-	}
+	replaced := b.positionsOf(earlier.Parts, names)
 	listener := s.EgressFor(r.port, r.name)
 	var rebuilt []virtualHost
 	if !r.sniffed {
@@ -82,6 +79,47 @@ func (b *Builder) Edit(s *scope.Scope, p *mesh.Proxy, earlier *result.Resource, 
 		out.Because = append(b.originsOf(rebuilt), b.routeReason(listener))
 	}
 	return out
+}
+
+// positionsOf returns the sorted positions of the virtual hosts with some names.
+func (b *Builder) positionsOf(parts []result.Part, names hostSet) (positions []int) {
+	if !b.View.Behaviours.LowercaseHosts {
+		for i := range parts {
+			if names.has(parts[i].Name) {
+				positions = append(positions, i)
+			}
+		}
+		return positions
+	}
+	for name := range names {
+		if i, found := sort.Find(len(parts), func(i int) int { return strings.Compare(name, parts[i].Name) }); found {
+			positions = append(positions, i)
+		}
+	}
+	slices.Sort(positions)
+	return positions
+}
+
+// hostSelection has the VirtualServices and services that can contribute to the virtual hosts of some hosts.
+type hostSelection struct {
+	hosts           hostSet
+	virtualServices []*mesh.VirtualService
+	services        []*scope.Service
+}
+
+// selection keeps its last result, because the namespaces that share an egress listener edit the same hosts.
+func (ps *portServices) selection(x *listenerIndex, wanted hostSet) hostSelection {
+	if wanted == nil {
+		return hostSelection{virtualServices: x.VirtualServices, services: ps.list}
+	}
+	if !maps.Equal(ps.selected.hosts, wanted) {
+		ps.selected = hostSelection{
+			hosts:           wanted,
+			virtualServices: slices.DeleteFunc(slices.Clone(x.VirtualServices), func(vs *mesh.VirtualService) bool { return !wanted.routedBy(vs) }),
+			services:        slices.DeleteFunc(slices.Clone(ps.list), func(svc *scope.Service) bool { return !wanted.has(svc.Host) }),
+		}
+	}
+	return ps.selected
 }
 
 // withHosts returns a copy of a route configuration in which other virtual hosts replace the parts at some positions.

@@ -109,6 +109,7 @@ type portServices struct {
 	byHost    map[string]*scope.Service
 	wildcards []string // the hosts among them that are wildcards
 	port      int      // 0: all ports
+	selected  hostSelection
 }
 
 func (b *Builder) portServices(x *listenerIndex, port int) *portServices {

@@ -36,8 +36,9 @@ func (b *Builder) buildHosts(x *listenerIndex, port int, wanted hostSet) []virtu
 	ps := b.portServices(x, port)
 	b.tellHosts(x, ps)
 	groups := make([]hostGroup, 0, cmp.Or(len(wanted), len(ps.list)))
-	for _, vs := range x.VirtualServices {
-		if wanted.routedBy(vs) && !b.cannotExplain(vs) && (port == 80 || b.matches(ps, vs)) {
+	selected := ps.selection(x, wanted)
+	for _, vs := range selected.virtualServices {
+		if !b.cannotExplain(vs) && (port == 80 || b.matches(ps, vs)) {
 			groups = append(groups, b.hostGroups(current.scope, current.proxy, x, ps, vs)...)
 		}
 	}
@@ -47,15 +48,14 @@ func (b *Builder) buildHosts(x *listenerIndex, port int, wanted hostSet) []virtu
 			routed[svc] = true
 		}
 	}
-	for i, svc := range ps.list {
-		if svc.Resolution == mesh.Alias || routed[svc] || !wanted.has(svc.Host) ||
-			b.ExclusionsOnly && !b.Rec.ExplainsSubject(b.hostKey(svc.Host)) {
+	for i, svc := range selected.services {
+		if svc.Resolution == mesh.Alias || routed[svc] || b.ExclusionsOnly && !b.Rec.ExplainsSubject(b.hostKey(svc.Host)) {
 			continue
 		}
 		for _, sp := range ps.ports(svc) {
 			if sp.Protocol.IsHTTP() || sp.Protocol.IsAuto() {
 				groups = append(groups, hostGroup{
-					port: sp.Number, services: ps.list[i : i+1 : i+1],
+					port: sp.Number, services: selected.services[i : i+1 : i+1],
 					routes: b.defaultRouteSet(current.scope, current.proxy, svc, sp.Number),
 				})
 			}
