@@ -58,14 +58,37 @@ func (l *listener) choose(c connection) (found *chain, index int, problem string
 		}
 		return l.other, len(l.chains), ""
 	}
-	left := l.chains
-	for _, criterion := range criteria {
-		left = best(left, func(m *listenerv3.FilterChainMatch) int { return criterion(m, c) })
-	}
+	left := bestChains(l.chainsFor(c), criteria[destinationCriteria:], c)
 	if len(left) == 0 {
 		return l.other, len(l.chains), ""
 	}
 	return left[0], slices.Index(l.chains, left[0]), ""
+}
+
+// destinationCriteria is the number of leading criteria that read only the destination and the server name.
+const destinationCriteria = 3
+
+// destinationChains are the filter chains that those criteria leave.
+type destinationChains struct {
+	destination netip.AddrPort
+	serverName  string
+	chains      []*chain
+}
+
+// chainsFor keeps its last result. A listener has a chain for each external TLS host, and is asked for one client after another.
+func (l *listener) chainsFor(c connection) []*chain {
+	known := l.last.chains != nil && l.last.destination == c.destination && l.last.serverName == c.serverName
+	if !known {
+		l.last = destinationChains{c.destination, c.serverName, bestChains(l.chains, criteria[:destinationCriteria], c)}
+	}
+	return l.last.chains
+}
+
+func bestChains(chains []*chain, by []func(*listenerv3.FilterChainMatch, connection) int, c connection) []*chain {
+	for _, criterion := range by {
+		chains = best(chains, func(m *listenerv3.FilterChainMatch) int { return criterion(m, c) })
+	}
+	return chains
 }
 
 // best keeps the chains that fit best: rank is 0 for those without the criterion,

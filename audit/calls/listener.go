@@ -19,7 +19,8 @@ type listener struct {
 
 	proxying  []*listenerv3.ListenerFilter // the PROXY protocol filters
 	ranges    addressRanges
-	uncertain []string // fields that are not simulated
+	last      destinationChains // see chainsFor
+	uncertain []string          // fields that are not simulated
 }
 
 func (p *Proxy) addListener(m *listenerv3.Listener) {

@@ -49,7 +49,7 @@ func (t *table) index() {
 			own++
 		}
 	}
-	if 2*own > len(hosts) && t.similar != nil {
+	if 8*own > len(hosts) && t.similar != nil {
 		t.parent, t.similar[shape], own = nil, t, len(hosts)
 	}
 	t.indexed, t.exact, t.any, t.irregular = true, make(map[string]int, domainsPerService*own), -1, map[int]bool{}

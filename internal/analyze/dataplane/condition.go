@@ -14,6 +14,8 @@ type Condition struct {
 	// Principals are examples of identities that a policy names. If Exact is set, no other matches.
 	Principals []string
 	Exact      bool
+	// ByNamespace reports that Matches depends only on the namespace, and on whether the pod uses the host network.
+	ByNamespace bool
 }
 
 func (n *Network) peerCondition(peer *calls.PeerMatcher) *Condition {

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // configCache holds Envoy configurations. All proxies of a scope share one outbound configuration,
@@ -26,8 +27,9 @@ type configCache struct {
 	scopes map[string]*result.Scope // by ID
 
 	builders map[*mesh.View]*configBuilder
-	envoys   map[any]*calls.Proxy                 // by the key from source
-	fixed    map[*result.Scope][]*result.Resource // the clusters that belong to no service
+	envoys   map[any]*calls.Proxy                  // by the key from source
+	fixed    map[*result.Scope][]*result.Resource  // the clusters that belong to no service
+	lists    map[xdslist.Key[*result.Resource]]any // see sharedMessages
 }
 
 type configBuilder struct {
@@ -42,6 +44,7 @@ type workloadKey struct {
 
 func newConfigCache(audit *result.Audit) configCache {
 	c := configCache{builders: map[*mesh.View]*configBuilder{}, envoys: map[any]*calls.Proxy{}}
+	c.lists = map[xdslist.Key[*result.Resource]]any{}
 	if audit == nil || len(audit.Scopes) == 0 || len(messages[*clusterv3.Cluster](audit.Scopes[0].Resources.CDS)) == 0 {
 		return c
 	}
@@ -118,10 +121,10 @@ func (n *Network) Envoy(pod *Pod, via calls.Via) *calls.Proxy {
 	if n.configs.envoys[key] == nil {
 		resources := load()
 		n.configs.envoys[key] = n.NewEnvoy(pod.proxy, calls.Messages{
-			Listeners:   messages[*listenerv3.Listener](resources.LDS),
+			Listeners:   sharedMessages[*listenerv3.Listener](&n.configs, resources.LDS),
 			Routes:      messages[*routev3.RouteConfiguration](resources.RDS),
-			Clusters:    messages[*clusterv3.Cluster](resources.CDS),
-			Assignments: messages[*endpointv3.ClusterLoadAssignment](resources.EDS),
+			Clusters:    sharedMessages[*clusterv3.Cluster](&n.configs, resources.CDS),
+			Assignments: sharedMessages[*endpointv3.ClusterLoadAssignment](&n.configs, resources.EDS),
 			Extensions:  messages[*corev3.TypedExtensionConfig](resources.ECDS),
 		})
 		n.configs.envoys[key].ClusterDigest = clusterDigests(resources.CDS, resources.EDS)
@@ -183,6 +186,23 @@ func messages[M any](resources []*result.Resource) []M {
 		if m, ok := r.Message.(M); ok {
 			list = append(list, m)
 		}
+	}
+	return list
+}
+
+// minSharedList is the length from which a list of messages costs more than a cache entry.
+const minSharedList = 64
+
+// sharedMessages is like messages, but returns one read-only list for all scopes that share the resources.
+func sharedMessages[M any](c *configCache, resources []*result.Resource) []M {
+	if len(resources) < minSharedList {
+		return messages[M](resources)
+	}
+	key := xdslist.KeyOf(resources)
+	list, known := c.lists[key].([]M)
+	if !known {
+		list = slices.Clip(messages[M](resources))
+		c.lists[key] = list
 	}
 	return list
 }

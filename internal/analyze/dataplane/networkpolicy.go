@@ -61,25 +61,13 @@ func (networkPolicyHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 		for _, verdict := range []netpol.Verdict{netpol.Allowed, netpol.Denied} {
 			key := fmt.Sprint("NetworkPolicy ", verdict, test.Key, n.cluster)
 			if n.fingerprints.conditions[key] == nil {
-				n.fingerprints.conditions[key] = &Condition{Key: key, Matches: hasVerdict(test, verdict)}
+				matches := func(client *Pod) bool { return test.Verdict(client.peer()) == verdict }
+				n.fingerprints.conditions[key] = &Condition{Key: key, Matches: matches, ByNamespace: test.ByNamespace}
 			}
 			fp.addConditions(n.fingerprints.conditions[key])
 		}
 	}
 	InboundCapture.inspect(n, f, fp)
-}
-
-// hasVerdict returns a matcher that evaluates a test of the namespace once for consecutive pods of that namespace.
-func hasVerdict(test netpol.SourceTest, verdict netpol.Verdict) func(*Pod) bool {
-	var last *Pod
-	var matches bool
-	return func(client *Pod) bool {
-		if !test.ByNamespace || last == nil || last.Namespace != client.Namespace || last.HostNetwork != client.HostNetwork {
-			last = client
-			matches = test.Verdict(client.peer()) == verdict
-		}
-		return matches
-	}
 }
 
 // isInternalGateway reports whether a gateway may get its traffic from a pod, such as another ingress controller.

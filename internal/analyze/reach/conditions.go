@@ -63,15 +63,45 @@ func (g *grouper) clientsMatching(side int, condition *dataplane.Condition) Set 
 		return g.exact
 	}
 	matching, known := g.matching[side][condition.Key]
-	if !known {
+	switch {
+	case known:
+		return matching
+	case condition.ByNamespace:
+		for _, neighbors := range g.byNamespace[side] {
+			if condition.Matches(neighbors.pod) {
+				neighbors.clients.addTo(&matching)
+			}
+		}
+	default:
 		for id := range g.workloads.All {
 			if condition.Matches(g.Clients[id].Pods[side]) {
 				matching.Add(id)
 			}
 		}
-		g.matching[side][condition.Key] = matching
 	}
+	g.matching[side][condition.Key] = matching
 	return matching
+}
+
+// namespaceKey is equal for the workloads that a condition with ByNamespace cannot distinguish.
+type namespaceKey struct {
+	namespace   string
+	hostNetwork bool
+}
+
+type namespaceClients struct {
+	pod     *dataplane.Pod // of any client
+	clients offsetSet
+}
+
+// indexForConditions adds a workload to the indexes of one mesh. Call it in the order of IDs.
+func (g *grouper) indexForConditions(id, side int, pod *dataplane.Pod) {
+	g.byIdentity[side][pod.Identity()] = append(g.byIdentity[side][pod.Identity()], id)
+	key := namespaceKey{pod.Namespace, pod.HostNetwork}
+	if g.byNamespace[side][key] == nil {
+		g.byNamespace[side][key] = &namespaceClients{pod: pod}
+	}
+	g.byNamespace[side][key].clients.add(id)
 }
 
 // appendPrincipals adds the clients that exist only as names in the policies on a candidate's paths.

@@ -6,7 +6,7 @@ import (
 )
 
 // Set is a bit set of small integers, such as client IDs. The zero value is empty. Only Add,
-// AddAll and removeAll modify their receiver.
+// AddAll, remove and removeAll modify their receiver.
 type Set []uint64
 
 const wordSize = 64
@@ -73,6 +73,14 @@ func (s Set) Without(other Set) Set {
 	return rest
 }
 
+func (s Set) remove(members []int) {
+	for _, member := range members {
+		if s.Has(member) {
+			s[member/wordSize] &^= 1 << (member % wordSize)
+		}
+	}
+}
+
 func (s Set) removeAll(other Set) {
 	for i := range min(len(s), len(other)) {
 		s[i] &^= other[i]
@@ -120,6 +128,26 @@ func (s Set) CountIn(other Set) (count int) {
 		count += bits.OnesCount64(s[i] & other[i])
 	}
 	return count
+}
+
+// offsetSet is a Set without its empty leading words. For neighboring clients, it does not grow with the mesh.
+type offsetSet struct {
+	skipped int // in words
+	rest    Set
+}
+
+// add adds a member. The smallest must be added first.
+func (s *offsetSet) add(member int) {
+	if len(s.rest) == 0 {
+		s.skipped = member / wordSize
+	}
+	s.rest.Add(member - s.skipped*wordSize)
+}
+
+func (s *offsetSet) addTo(other *Set) {
+	other.grow(s.skipped + len(s.rest))
+	tail := (*other)[s.skipped:]
+	tail.AddAll(s.rest)
 }
 
 // setKey is equal for equal sets. Unlike the set, it does not grow with the mesh.

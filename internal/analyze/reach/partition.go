@@ -1,0 +1,212 @@
+package reach
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// portFallbacks describes how each class treats unknown hosts on one port.
+type portFallbacks struct {
+	groups []Set       // the clients that treat them in the same way
+	keys   [][2]uint64 // by class; equal, in one mesh, for the same treatment
+
+	byProfile   map[int][]*block // by class.indexed, in the mesh of grouper.coarseSide
+	byNamespace map[string][]*block
+}
+
+// block has the classes that only their profile in the finer mesh distinguishes. If a change gives each workload a Sidecar,
+// a block is a namespace. It stays together for a destination, except for the few workloads whose Sidecar imports it.
+type block struct {
+	class   int // any of its classes
+	clients offsetSet
+}
+
+type blockKey struct {
+	profile    int
+	fallbacks  [2]uint64
+	namespaces [2]string
+}
+
+// coarseSide returns the mesh that has fewer profiles.
+func (g *grouper) coarseSide() int {
+	if len(g.byProfile[Head]) < len(g.byProfile[Base]) {
+		return Head
+	}
+	return Base
+}
+
+// partKey is equal for the classes that need only one fingerprint for a destination.
+type partKey struct {
+	treatment [2]uint64 // in each mesh, a family key or the key of a fallback
+	local     bool      // they also send requests to the Service's short name
+}
+
+// partition divides the workloads into new sets whose members are known to have equal fingerprints.
+func (g *grouper) partition(d *Destination) (parts []Set, err error) {
+	switch {
+	case g.options.Exhaustive:
+		for id := range g.workloads.All {
+			parts = append(parts, SetOf(id))
+		}
+		return parts, nil
+	case usesSearchPath(d.Request.Host):
+		for _, c := range g.classes {
+			parts = append(parts, SetOf(c.clients...))
+		}
+		return parts, nil
+	}
+	fallbacks, err := g.fallbacksFor(d)
+	if err != nil {
+		return nil, err
+	}
+	parts = g.specificParts(d, fallbacks)
+	var covered Set
+	for _, part := range parts {
+		covered.AddAll(part)
+	}
+	for _, clients := range fallbacks.groups {
+		if !clients.SubsetOf(covered) {
+			rest := slices.Clone(clients)
+			rest.removeAll(covered)
+			parts = append(parts, rest)
+		}
+	}
+	return parts, nil
+}
+
+// specificParts divides the workloads that know a destination or are in its namespace. The parts are sorted by their first client.
+func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts []Set) {
+	owners := g.index.ownersOf(d.Request.Host, d.Request.Header.Get("Host"))
+	knowing := g.classesThatKnow(d, owners)
+	coarse := g.coarseSide()
+	blockKeyOf := func(id int) partKey {
+		c := g.classes[id]
+		key := partKey{fallbacks.keys[id], c.namespaces == [2]string{d.Namespace, d.Namespace}}
+		if knowing.Has(c.indexed[coarse]) {
+			key.treatment[coarse] = c.familyKey(coarse, owners)
+		}
+		return key
+	}
+	byKey := map[partKey]*Set{}
+	addBlocks := func(blocks []*block) {
+		for _, b := range blocks {
+			b.clients.addTo(setAt(byKey, blockKeyOf(b.class)))
+		}
+	}
+	addBlocks(fallbacks.byNamespace[d.Namespace])
+	var exceptions []int // the classes that know the destination in the finer mesh
+	for profile := range knowing.All {
+		if sideOf(profile) == coarse {
+			addBlocks(fallbacks.byProfile[profile])
+		} else {
+			exceptions = append(exceptions, g.sameProfile[profile]...)
+		}
+	}
+	for _, id := range exceptions {
+		c := g.classes[id]
+		key := blockKeyOf(id)
+		setAt(byKey, key).remove(c.clients)
+		key.treatment[1-coarse] = c.familyKey(1-coarse, owners)
+		c.addClientsTo(setAt(byKey, key))
+	}
+	byFirst := make(map[int]Set, len(byKey))
+	for _, part := range byKey {
+		if first := part.First(); first >= 0 {
+			byFirst[first] = *part
+		}
+	}
+	for _, first := range slices.Sorted(maps.Keys(byFirst)) {
+		parts = append(parts, byFirst[first])
+	}
+	return parts
+}
+
+// familyKey is equal for the classes of one family that have the same virtual hosts for a destination.
+func (c *class) familyKey(side int, owners []*Set) uint64 {
+	key := c.family[side]
+	for i, classes := range owners {
+		if classes.Has(c.indexed[side]) {
+			key = mix(key, i)
+		}
+	}
+	return key
+}
+
+// usesSearchPath reports whether a name can resolve differently in each namespace.
+func usesSearchPath(host string) bool { return strings.Count(host, ".") < 2 && host != calls.Unknown }
+
+// classesThatKnow returns the sided classes for which a destination can differ from an unknown host.
+func (g *grouper) classesThatKnow(d *Destination, owners []*Set) (classes Set) {
+	for _, owner := range owners {
+		classes.AddAll(*owner)
+	}
+	host := d.Request.Host
+	g.index.addClassesForAddress(&classes, dataplane.ExternalAddress) // their fallback depends on that address
+	for _, resolver := range g.resolvers {
+		for side, network := range g.Networks {
+			for _, record := range network.Resolve(g.Clients[resolver.first].Pods[side], host, d.Request.Port).Records {
+				g.index.addClassesForAddress(&classes, record.Address.Addr())
+			}
+		}
+	}
+	return classes
+}
+
+func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
+	port := target{hostPort: hostPort{port: d.Request.Port}, scheme: d.Request.Scheme}
+	if known := g.fallbacks[port]; known != nil {
+		return known, nil
+	}
+	fallbacks := &portFallbacks{byProfile: map[int][]*block{}, byNamespace: map[string][]*block{}}
+	unknown := newDestination(port.scheme, "*", port.port, nil)
+	positions := map[[2]uint64]int{}
+	for id, c := range g.classes {
+		f, err := g.fingerprint(g.Clients[c.first], unknown)
+		if err != nil {
+			return nil, err
+		}
+		k := f.digests()
+		for side, pod := range g.Clients[c.first].Pods {
+			if k[side] = mix(k[side], c.settings[side]); hasCaptureSettings(pod) {
+				k[side] = mix(k[side], id) // the unknown host may have bypassed its sidecar
+			}
+		}
+		fallbacks.keys = append(fallbacks.keys, k)
+		if _, known := positions[k]; !known {
+			positions[k] = len(fallbacks.groups)
+			fallbacks.groups = append(fallbacks.groups, nil)
+		}
+		c.addClientsTo(&fallbacks.groups[positions[k]])
+	}
+	g.indexBlocks(fallbacks)
+	g.fallbacks[port] = fallbacks
+	return fallbacks, nil
+}
+
+func (g *grouper) indexBlocks(fallbacks *portFallbacks) {
+	blocks := map[blockKey]*block{}
+	for id, c := range g.classes {
+		key := blockKey{c.indexed[g.coarseSide()], fallbacks.keys[id], c.namespaces}
+		b := blocks[key]
+		if b == nil {
+			b = &block{class: id}
+			blocks[key] = b
+			fallbacks.byProfile[key.profile] = append(fallbacks.byProfile[key.profile], b)
+			for _, namespace := range slices.Compact(key.namespaces[:]) {
+				fallbacks.byNamespace[namespace] = append(fallbacks.byNamespace[namespace], b)
+			}
+		}
+		for _, client := range c.clients {
+			b.clients.add(client)
+		}
+	}
+}
+
+func hasCaptureSettings(pod *dataplane.Pod) bool {
+	outbound, _ := dataplane.CaptureSettings(pod.Proxy())
+	return pod.HasProxy() && outbound != ""
+}
