@@ -118,6 +118,7 @@ func (p *Pass) suspects(s *result.Scope) (out []suspect) {
 	if g.Kind == result.Waypoint {
 		return p.waypointSuspects(s, p.Proxy(g))
 	}
+	usable := p.usableClusters(s)
 	seen := map[suspectKey]int{} // places in out
 	add := func(routes string, part *result.Part, name string, owner result.Ref) {
 		k := suspectKey{name, owner}
@@ -142,7 +143,7 @@ func (p *Pass) suspects(s *result.Scope) (out []suspect) {
 					continue
 				}
 				for _, to := range part.To {
-					if name := strings.TrimPrefix(to, "cluster "); strings.HasPrefix(name, "outbound") && !leadsSomewhere(s, name) {
+					if name := strings.TrimPrefix(to, "cluster "); strings.HasPrefix(name, "outbound") && !usable(name) {
 						for _, owner := range p.routeOwners(part, name) {
 							add(r.Name, part, name, owner)
 						}
@@ -226,6 +227,29 @@ func (p *Pass) forGateways(ref result.Ref) bool {
 type suspectKey struct {
 	cluster string
 	route   result.Ref
+}
+
+// clusterVerdicts are the results of leadsSomewhere for some lists of clusters and load assignments.
+type clusterVerdicts struct {
+	lists  [2]xdslist.Key[*result.Resource]
+	usable map[string]bool
+}
+
+// usableClusters returns leadsSomewhere for a scope. Consecutive scopes without a Sidecar share the results.
+func (p *Pass) usableClusters(s *result.Scope) func(cluster string) bool {
+	lists := [2]xdslist.Key[*result.Resource]{xdslist.KeyOf(s.Resources.CDS), xdslist.KeyOf(s.Resources.EDS)}
+	if p.lastClusters.usable == nil || p.lastClusters.lists != lists {
+		p.lastClusters = clusterVerdicts{lists, map[string]bool{}}
+	}
+	verdicts := p.lastClusters.usable
+	return func(cluster string) bool {
+		usable, known := verdicts[cluster]
+		if !known {
+			usable = leadsSomewhere(s, cluster)
+			verdicts[cluster] = usable
+		}
+		return usable
+	}
 }
 
 // leadsSomewhere reports a cluster that is there; one of a subset must have endpoints.

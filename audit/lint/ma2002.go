@@ -106,9 +106,6 @@ func (p *Pass) routersOfHosts() map[string][]result.Ref {
 					}
 					seen[key] = true
 				}
-				if known, has := p.onPort(part, r.Name); known && !has {
-					continue
-				}
 				for _, host := range append([]string{part.Service}, part.Domains...) {
 					if !slices.Contains(out[host], part.By) {
 						out[host] = append(out[host], part.By)

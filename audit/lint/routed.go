@@ -55,9 +55,6 @@ func (p *Pass) routed() map[[2]string]*big.Int {
 					if part.By.Kind != "VirtualService" && len(part.From) == 0 {
 						continue
 					}
-					if known, has := p.onPort(part, r.Name); known && !has {
-						continue
-					}
 					if part.By.Kind == "VirtualService" {
 						use(part.By.Namespace, part.By.Name)
 					}
@@ -73,20 +70,33 @@ func (p *Pass) routed() map[[2]string]*big.Int {
 }
 
 // configuredParts returns the virtual hosts or filter chains that some resource defines. Most others are the defaults of a service.
+// It omits those for a port that their host does not have.
 func (p *Pass) configuredParts(r *result.Resource) []*result.Part {
 	if len(r.Parts) == 0 {
 		return nil
 	}
-	parts, known := p.configured[&r.Parts[0]]
-	if !known {
-		for i := range r.Parts {
-			if part := &r.Parts[i]; part.By.Kind != "" || len(part.From) > 0 {
-				parts = append(parts, part)
-			}
-		}
-		p.configured[&r.Parts[0]] = parts
+	key := partsKey{r.Name, &r.Parts[0]}
+	parts, cached := p.configured[key]
+	if cached {
+		return parts
 	}
+	for i := range r.Parts {
+		part := &r.Parts[i]
+		if part.By.Kind == "" && len(part.From) == 0 {
+			continue
+		}
+		if known, has := p.onPort(part, r.Name); has || !known {
+			parts = append(parts, part)
+		}
+	}
+	p.configured[key] = parts
 	return parts
+}
+
+// partsKey identifies the parts of a resource, which scopes can share.
+type partsKey struct {
+	resource string
+	first    *result.Part
 }
 
 // hasRoutes reports that some proxy has routes of a VirtualService.
