@@ -20,6 +20,7 @@ type catalog struct {
 	byName map[itemName][]int
 
 	scopes    map[*result.Scope]*wideScope
+	lists     map[listSide]itemSets
 	resources map[resourceSide]*wideResource
 	parts     map[partIdentity]item
 	causes    map[string]*cause
@@ -33,6 +34,11 @@ type itemName struct {
 
 func nameOfChange(c *result.Change) itemName {
 	return itemName{c.Kind, c.Type, c.Resource, text(c.Part)}
+}
+
+type listSide struct {
+	list xdslist.Key[*result.Resource]
+	kind result.ChangeKind
 }
 
 type resourceSide struct {
@@ -160,16 +166,32 @@ func (c *comparer) wideScopeOf(x *pairView) *wideScope {
 	w.view = &pairView{configCluster: x.configCluster}
 	w.view.base.scope, w.view.head.scope = oriented(w.kind, w.Scope, &result.Scope{})
 	for _, xdsType := range result.CommonTypes {
-		list := *w.Resources.Of(xdsType)
-		for i, r := range list {
-			if i > 0 && list[i-1].Name >= r.Name {
-				return nil
-			}
-			w.items.set(c.wideResourceOf(w, xdsType, r).item, 1)
+		items := c.itemsOfList(w, xdsType)
+		if items == nil {
+			return nil
 		}
+		w.items.addAll(items, nil)
 	}
 	c.catalog.scopes[w.Scope] = w
 	return w
+}
+
+// itemsOfList returns nil if the names of the resources are not unique. Scopes without a Sidecar share most lists.
+func (c *comparer) itemsOfList(w *wideScope, xdsType string) itemSets {
+	list := *w.Resources.Of(xdsType)
+	key := listSide{xdslist.KeyOf(list), w.kind}
+	if known := c.catalog.lists[key]; known != nil {
+		return known
+	}
+	items := itemSets{}
+	for i, r := range list {
+		if i > 0 && list[i-1].Name >= r.Name {
+			return nil
+		}
+		items.set(c.wideResourceOf(w, xdsType, r).item, 1)
+	}
+	c.catalog.lists[key] = items
+	return items
 }
 
 func (c *comparer) wideResourceOf(w *wideScope, xdsType string, r *result.Resource) *wideResource {

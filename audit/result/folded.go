@@ -20,3 +20,21 @@ func (f *FoldedChanges) edit(apply func(*Change)) {
 		return c
 	}
 }
+
+// positionsByCause returns, for each cause of changed requests, the positions in the catalog of the services that they involve.
+// It omits the requests that no known client sends, which can involve every service.
+func positionsByCause(catalog []Change, relevant map[impactKey][]*CallChange) map[string][]int {
+	byService := map[string][]int{}
+	for i := range catalog {
+		byService[catalog[i].Service] = append(byService[catalog[i].Service], i)
+	}
+	byCause := map[string][]int{}
+	for key, calls := range relevant {
+		loss := Change{Kind: Lost}
+		loss.setImpact(calls, true)
+		if loss.Noticed() || len(loss.Fails) > 0 {
+			byCause[key.cause] = append(byCause[key.cause], byService[key.service]...)
+		}
+	}
+	return byCause
+}

@@ -24,6 +24,7 @@ func (d *Diff) SummarizeImpact(traced bool) {
 			noticed[c.Audience] = noticed[c.Audience] || c.Noticed()
 		}
 	}
+	var inCatalog map[string][]int
 	for i := range d.Changes {
 		change := &d.Changes[i]
 		record(change)
@@ -32,16 +33,14 @@ func (d *Diff) SummarizeImpact(traced bool) {
 			continue
 		}
 		folded.edit(setImpact)
-		involves := func(service string) bool {
-			return relevant[impactKey{"", service}] != nil ||
-				slices.ContainsFunc(change.Inputs, func(input string) bool { return relevant[impactKey{input, service}] != nil })
+		if inCatalog == nil {
+			inCatalog = positionsByCause(folded.Catalog, relevant)
 		}
-		if !involves("") {
-			continue
-		}
-		for position := 0; position < len(folded.Catalog) && !noticed[change.Audience]; position++ {
-			if service := folded.Catalog[position].Service; folded.Has(position) && involves(service) {
-				record(&Change{Kind: change.Kind, Service: service, Inputs: change.Inputs, Audience: change.Audience})
+		for _, cause := range append(slices.Clip(change.Inputs), "") {
+			for _, position := range inCatalog[cause] {
+				if !noticed[change.Audience] && folded.Has(position) {
+					record(&Change{Kind: change.Kind, Service: folded.Catalog[position].Service, Inputs: change.Inputs, Audience: change.Audience})
+				}
 			}
 		}
 	}
