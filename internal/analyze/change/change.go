@@ -116,6 +116,7 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 
 // Analysis holds the findings of one comparison, with the requests needed to reproduce them.
 type Analysis struct {
+	preview bool // see Preview
 	// diff waits for the comparison of the audits, which runs while the first requests are traced.
 	diff     func() *result.Diff
 	options  Options
@@ -227,6 +228,7 @@ func (a *Analysis) compare(
 	}
 	c, found := newClassifier(ctx, comparison, a.selected, a.options.Traffic), newCollector(comparison, e)
 	c.absent = absent
+	found.preview = a.preview
 	if err := comparison.Differences(ctx, func(d *reach.Difference) {
 		for _, v := range c.classify(d) {
 			found.add(v)

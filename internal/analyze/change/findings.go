@@ -62,6 +62,7 @@ type requestKey struct {
 // collector merges verdicts into findings as they arrive, so that their traces can be freed.
 type collector struct {
 	*reach.Comparison
+	preview     bool             // see Preview
 	evidence    func() *evidence // returns nil if causes are not needed
 	byKey       map[findingKey]*finding
 	list        []*finding
@@ -214,6 +215,9 @@ func (c *collector) findings() []*finding {
 		}
 		for bit, clients := range replicaBits {
 			f.Callers += f.clients.CountIn(clients) << bit
+		}
+		if c.preview && f.Fate == result.CallUncalled {
+			f.clients = nil
 		}
 		f.names = c.Names(f.clients, f.outsiderNames...)
 		f.clients, f.requests, f.rank = nil, nil, rankOf(&f.CallChange)

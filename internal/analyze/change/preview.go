@@ -11,9 +11,11 @@ import (
 
 // Preview returns only the requests and gaps that Diff would report for two meshes. It neither compares their configuration nor
 // searches for causes, so it is much cheaper. The traffic data must be attributed to the same meshes.
+// It does not name the clients of potential failures, which are most workloads for most hosts.
 func Preview(ctx context.Context, base, head *dataplane.Network, seen *traffic.Seen, progress func(done, total int)) (*result.Diff, error) {
 	d := &result.Diff{}
 	a := &Analysis{options: Options{Traffic: seen}, networks: [2]*dataplane.Network{base, head}, diff: func() *result.Diff { return d }}
+	a.preview = true
 	a.options.Progress = func(_ string, done, total int) { progress(done, total) }
 	findings, gaps, err := a.compare(ctx, head, noEvidence, "", reach.Options{})
 	if err != nil {

@@ -10,12 +10,13 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	shortcuts "github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-// completeDiff returns the lines of the text, Markdown and JSON reports, with requests and lint findings.
+// completeDiff returns the lines of the text, Markdown and JSON reports, with requests and lint findings, and the cost of each service.
 func completeDiff(t *testing.T, base, head *snapshot.Snapshot, noShortcuts bool) []string {
 	t.Helper()
 	check := func(err error) {
@@ -35,6 +36,11 @@ func completeDiff(t *testing.T, base, head *snapshot.Snapshot, noShortcuts bool)
 	var text strings.Builder
 	check(report.Diff(&text, d, report.DiffOptions{All: true}))
 	check(report.DiffMarkdown(&text, d))
+	for _, computed := range []*audit.Computation{before, after} {
+		for _, svc := range computed.Audit.Services {
+			fmt.Fprintln(&text, svc.Host, svc.Total, svc.Proxies, svc.MemoryBytes)
+		}
+	}
 	check(report.DocumentJSON(&text, d))
 	return strings.Split(text.String(), "\n")
 }
@@ -70,6 +76,16 @@ func TestShortcutsChangeNoReport(t *testing.T) {
 	sides := meshtest.Load(t, mesh, mesh+sidecars)
 	checkShortcuts(t, "added Sidecars", sides[0], sides[1])
 	checkShortcuts(t, "removed Sidecars", sides[1], sides[0])
+
+	// The clients fill more than one word of a set, and the first namespace is too large to be the base of the others.
+	company := bigmesh.NewCompany(70, 1)
+	narrow := meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [./*, core/*]}]")
+	rerouted := meshtest.Object("VirtualService", "core/moved", "hosts: [added]", "http: [{route: [{destination: {host: added}}]}]")
+	mesh = company.Manifests + meshtest.Workload{Name: "core/added"}.String() +
+		meshtest.Object("Service", "core/added", "selector: {app: added}", "ports: [{name: http, port: 80}]")
+	sides = meshtest.Load(t, mesh+rerouted, mesh+rerouted+narrow, mesh+"\n\n"+strings.Replace(rerouted, "host: added", "host: gone", 1))
+	checkShortcuts(t, "a company's Sidecar", sides[0], sides[1])
+	checkShortcuts(t, "a company's route", sides[0], sides[2])
 }
 
 func checkShortcuts(t *testing.T, name string, base, head *snapshot.Snapshot) {

@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 
 	networking "istio.io/api/networking/v1alpha3"
 
@@ -22,6 +23,7 @@ type Hosts struct {
 	RoutesTo     map[string][]*mesh.VirtualService // by destination
 	Destinations map[*mesh.VirtualService][]string
 	headless     map[string][]*mesh.Service // by namespace
+	peers        sync.Map                   // the results of HeadlessPeers
 }
 
 // NewHosts indexes the hosts of a revision.
@@ -108,7 +110,18 @@ func IsPlaceholder(svc *mesh.Service) bool { return svc.Entry != nil && svc.Entr
 
 // HeadlessPeers returns the headless Services that select pods of a Service. The clients of a clustered store,
 // such as Kafka, learn the addresses of these pods from their first connection.
-func (x *Hosts) HeadlessPeers(svc *mesh.Service) (peers []*mesh.Service) {
+// The list is read-only.
+func (x *Hosts) HeadlessPeers(svc *mesh.Service) []*mesh.Service {
+	cached, _ := x.peers.Load(svc)
+	peers, known := cached.([]*mesh.Service)
+	if !known {
+		peers = x.findHeadlessPeers(svc)
+		x.peers.Store(svc, peers)
+	}
+	return peers
+}
+
+func (x *Hosts) findHeadlessPeers(svc *mesh.Service) (peers []*mesh.Service) {
 	for _, other := range x.headless[svc.Namespace] {
 		if other == svc || len(other.Selector) == 0 || len(svc.Selector) == 0 {
 			continue

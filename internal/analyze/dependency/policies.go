@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/shared/labelindex"
 )
 
 // identity is a client that a policy names. Either part can be empty, which means any.
@@ -15,7 +16,8 @@ type identity struct{ namespace, account string }
 
 // policyRecords returns the services whose AuthorizationPolicies admit a client by name.
 func (x *Hosts) policyRecords(w *workloads) (list []Record) {
-	for _, cfg := range x.View.Policies.AuthorizationPolicies {
+	protected := x.protectedServices()
+	for i, cfg := range x.View.Policies.AuthorizationPolicies {
 		var clients []Client
 		for _, id := range admittedBy(cfg.Spec, cfg.Namespace) {
 			clients = append(clients, w.withIdentity(id)...)
@@ -23,15 +25,8 @@ func (x *Hosts) policyRecords(w *workloads) (list []Record) {
 		if len(clients) == 0 {
 			continue
 		}
-		services := x.ByNamespace[cfg.Namespace]
-		if cfg.Namespace == x.View.RootNamespace {
-			services = x.View.Services
-		}
 		targeted := cfg.Spec.GetSelector() != nil || len(scope.TargetRefs(cfg.Spec)) > 0
-		for _, svc := range services {
-			if !x.protects(cfg.Spec, svc) {
-				continue
-			}
+		for _, svc := range protected[i] {
 			for _, c := range clients {
 				if c != (Client{Namespace: svc.Namespace}) { // most namespaces admit their own workloads
 					weak := !targeted || w.byClient[c] == nil
@@ -130,4 +125,43 @@ func (x *Hosts) protects(policy *security.AuthorizationPolicy, svc *mesh.Service
 	labels := policy.GetSelector().GetMatchLabels()
 	return !svc.External && (mesh.LabelsSubset(labels, svc.Selector) ||
 		slices.ContainsFunc(x.View.Endpoints.Of(svc.Host, svc.Namespace), func(e mesh.Endpoint) bool { return e.Labels.Include(labels) }))
+}
+
+// protectedServices returns the services of each AuthorizationPolicy that names clients, by its position in the view.
+func (x *Hosts) protectedServices() [][]*mesh.Service {
+	policies := x.View.Policies.AuthorizationPolicies
+	byNamespace := map[string]labelindex.Index[int]{}
+	for i, cfg := range policies {
+		if len(admittedBy(cfg.Spec, cfg.Namespace)) == 0 {
+			continue
+		}
+		var required map[string]string
+		if len(scope.TargetRefs(cfg.Spec)) == 0 {
+			required = cfg.Spec.GetSelector().GetMatchLabels()
+		}
+		byNamespace[cfg.Namespace] = byNamespace[cfg.Namespace].With(i, required)
+	}
+	protected := make([][]*mesh.Service, len(policies))
+	for _, svc := range x.View.Services {
+		candidates := slices.Concat(x.policiesFor(svc, byNamespace[svc.Namespace]), x.policiesFor(svc, byNamespace[x.View.RootNamespace]))
+		slices.Sort(candidates)
+		for _, i := range slices.Compact(candidates) {
+			if x.protects(policies[i].Spec, svc) {
+				protected[i] = append(protected[i], svc)
+			}
+		}
+	}
+	return protected
+}
+
+// policiesFor returns the policies that can select the pods of a service. The list can have duplicates.
+func (x *Hosts) policiesFor(svc *mesh.Service, policies labelindex.Index[int]) []int {
+	if len(policies.Items) == 0 {
+		return nil
+	}
+	candidates := policies.Candidates(mesh.LabelsOf(svc.Selector).Get)
+	for _, e := range x.View.Endpoints.Of(svc.Host, svc.Namespace) {
+		candidates = append(candidates, policies.Candidates(e.Labels.Get)...)
+	}
+	return candidates
 }

@@ -48,13 +48,18 @@ func (f *File) Update(r *Report) ([]byte, error) {
 	if len(documents) == 1 && documents[0].text == "" {
 		documents = nil
 	}
+	hadSidecars := slices.ContainsFunc(documents, func(d document) bool { return len(d.sidecars) > 0 })
 	for _, key := range sortedKeys(added) {
 		p := added[key]
 		text, err := p.YAML()
 		if err != nil {
 			return nil, err
 		}
-		documents = slices.Insert(documents, insertionIndex(documents, &p.sidecar), document{text: text, sidecars: []sidecar{p.sidecar}})
+		index := len(documents)
+		if hadSidecars {
+			index = insertionIndex(documents, &p.sidecar)
+		}
+		documents = slices.Insert(documents, index, document{text: text, sidecars: []sidecar{p.sidecar}})
 	}
 	out := []byte(header)
 	for i, d := range documents {
