@@ -10,7 +10,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
-	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	shortcuts "github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/report"
@@ -77,15 +76,18 @@ func TestShortcutsChangeNoReport(t *testing.T) {
 	checkShortcuts(t, "added Sidecars", sides[0], sides[1])
 	checkShortcuts(t, "removed Sidecars", sides[1], sides[0])
 
-	// The clients fill more than one word of a set, and the first namespace is too large to be the base of the others.
-	company := bigmesh.NewCompany(70, 1)
-	narrow := meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [./*, core/*]}]")
-	rerouted := meshtest.Object("VirtualService", "core/moved", "hosts: [added]", "http: [{route: [{destination: {host: added}}]}]")
-	mesh = company.Manifests + meshtest.Workload{Name: "core/added"}.String() +
-		meshtest.Object("Service", "core/added", "selector: {app: added}", "ports: [{name: http, port: 80}]")
-	sides = meshtest.Load(t, mesh+rerouted, mesh+rerouted+narrow, mesh+"\n\n"+strings.Replace(rerouted, "host: added", "host: gone", 1))
-	checkShortcuts(t, "a company's Sidecar", sides[0], sides[1])
-	checkShortcuts(t, "a company's route", sides[0], sides[2])
+	// The first namespace is too large to be the base of the others, and the edited route moves to another line.
+	mesh = teams(nil, false)
+	for i := range 14 {
+		mesh += meshtest.Object("Service", fmt.Sprint("a/more", i), "selector: {app: app0}", "ports: [{name: http, port: 80}]")
+	}
+	route := func(to string) string {
+		return meshtest.Object("VirtualService", "a/more0", "hosts: [more0]", "http: [{route: [{destination: {host: "+to+"}}]}]")
+	}
+	sides = meshtest.Load(t, mesh+route("more1"), mesh+"\n\n"+route("missing"), route("missing")+mesh, mesh+route("more1")+sidecars)
+	for edit, head := range sides[1:] {
+		checkShortcuts(t, fmt.Sprint("a large namespace, edit ", edit), sides[0], head)
+	}
 }
 
 func checkShortcuts(t *testing.T, name string, base, head *snapshot.Snapshot) {
