@@ -23,6 +23,9 @@ func TestOutageAuthorizerWithoutTLS(t *testing.T) {
 
 func TestOutageInferencePool(t *testing.T) {
 	m := newOutageMesh(t)
+	const flag = "ENABLE_GATEWAY_API_INFERENCE_EXTENSION"
+	off := m
+	m.shared = strings.Replace(m.shared, "env: [", "env: [{name: "+flag+", value: 'true'}, ", 1)
 	const api = "gateway.networking.k8s.io/v1"
 	const request = "shop/llm-istio http://llm.example.org/"
 	pool := m.object(api, "Gateway", "shop/llm", "gatewayClassName: istio", "listeners: [{name: http, port: 80, protocol: HTTP}]") +
@@ -33,6 +36,18 @@ func TestOutageInferencePool(t *testing.T) {
 	m.diff(pool, strings.Replace(pool, "chat", "code", 1), noVerdict, "InferencePool")
 	m.explain(request, strings.Replace(pool, "InferencePool", "Bucket", 1), breaks, "Bucket")
 	m.explain(request, strings.Replace(pool, "chat", "chat, namespace: edge", 1), breaks, "ReferenceGrant")
+
+	// See buildDestination in Istio's pilot/pkg/config/kube/gateway/conversion.go, and gvk.InferencePool in 1.27.9 and 1.28.0.
+	alpha := strings.Replace(pool, "inference.networking.k8s.io", "inference.networking.x-k8s.io", 1)
+	off.explain(request, pool, breaks, flag+"=true")
+	off.explain(request+" --set-env "+flag+"=true", pool, noVerdict, "InferencePool")
+	m.explain(request+" --set-env "+flag+"=false", pool, breaks, "500")
+	m.explain(request+" --istio-version 1.27.9", pool, breaks, "API group")
+	m.explain(request+" --istio-version 1.27.9", alpha, noVerdict, "InferencePool")
+	m.explain(request+" --istio-version 1.28.0", alpha, breaks, "API group")
+	withoutIstiod := outageMesh{T: t}
+	withoutIstiod.explain(request, pool, noVerdict, "InferencePool")
+	withoutIstiod.diff(m.shared+pool, off.shared+pool, noVerdict, "llm")
 }
 
 func TestOutageClientOnlyInNetworkPolicy(t *testing.T) {

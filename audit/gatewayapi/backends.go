@@ -85,13 +85,17 @@ func (b *backends) unreached(m *snapshot.Meta, field string, ref *gw.BackendObje
 	switch {
 	case to.Host != "":
 		out.Text, out.Missing = "the input has no "+at.String(), at.ref()
+	case b.isInferencePool(ref, at) && !b.Flags.Inference:
+		out.Text = "istiod supports InferencePools only with ENABLE_GATEWAY_API_INFERENCE_EXTENSION=true"
 	case b.isInferencePool(ref, at):
 		b.out.Gaps = append(b.out.Gaps, result.Gap{Kind: result.Unmodelled, Object: m.Ref(), All: true, Code: "unmodeled-backend", Field: field,
 			Text: "requests to " + at.String() + " are not modeled. They fail unless istiod has ENABLE_GATEWAY_API_INFERENCE_EXTENSION=true"})
 		return
-	case at.namespace != b.namespace:
+	case !b.mayUse(ref, at):
 		out.Rule, out.Text = "GWA-38", "no ReferenceGrant in namespace "+at.namespace+" allows "+b.kind+"s in "+b.namespace+" to use "+at.String()
 		out.Missing = owner{"ReferenceGrant", at.namespace, at.name}.ref()
+	case at.kind == "InferencePool":
+		out.Text = fmt.Sprintf("this Istio version does not support InferencePools in API group %q", or(ref.Group, ""))
 	default:
 		out.Text = "istiod does not support backends of kind " + at.kind
 	}
@@ -102,8 +106,14 @@ func (b *backends) unreached(m *snapshot.Meta, field string, ref *gw.BackendObje
 // isInferencePool reports a permitted reference to a kind that istiod can route to (pilot/pkg/config/kube/gateway/conversion.go).
 func (b *backends) isInferencePool(ref *gw.BackendObjectReference, at owner) bool {
 	group := string(or(ref.Group, ""))
-	isPool := at.kind == "InferencePool" && (group == "inference.networking.k8s.io" || group == "inference.networking.x-k8s.io")
-	return isPool && (b.mesh || at.namespace == b.namespace || b.granted(b.kind, b.namespace, group, at.kind, at.namespace, at.name))
+	isKnownGroup := group == "inference.networking.k8s.io" && b.Behaviours.StableInference ||
+		group == "inference.networking.x-k8s.io" && b.Behaviours.AlphaInference
+	return at.kind == "InferencePool" && isKnownGroup && b.mayUse(ref, at)
+}
+
+// mayUse reports whether a reference needs no ReferenceGrant or has one.
+func (b *backends) mayUse(ref *gw.BackendObjectReference, at owner) bool {
+	return b.mesh || at.namespace == b.namespace || b.granted(b.kind, b.namespace, string(or(ref.Group, "")), at.kind, at.namespace, at.name)
 }
 
 // unreachedBackends notes those of a rule that have a weight.

@@ -37,6 +37,7 @@ type Flags struct {
 	Enabled      bool   // PILOT_ENABLE_GATEWAY_API
 	Alpha        bool   // PILOT_ENABLE_ALPHA_GATEWAY_API
 	Manual       bool   // ENABLE_GATEWAY_API_MANUAL_DEPLOYMENT
+	Inference    bool   // ENABLE_GATEWAY_API_INFERENCE_EXTENSION is or might be true
 	Controller   string // PILOT_GATEWAY_API_CONTROLLER_NAME
 	DefaultClass string // PILOT_GATEWAY_API_DEFAULT_GATEWAYCLASS_NAME
 }
@@ -64,6 +65,8 @@ type Behaviours struct {
 	AlphaListeners     bool // GWA-13: a listener is not opened if its kind of route needs the alpha flag
 	TerminateModeWins  bool // GWA-24: the option tls-terminate-mode overrides the mode that client validation sets
 	InsecureFallback   bool // GWA-24: the validation mode AllowInsecureFallback is read
+	AlphaInference     bool // FLAG-21: InferencePools are in inference.networking.x-k8s.io
+	StableInference    bool // FLAG-21: InferencePools are in inference.networking.k8s.io
 }
 
 // Output is what istiod has instead. All are in no particular order.

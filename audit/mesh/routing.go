@@ -3,6 +3,7 @@ package mesh
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	networking "istio.io/api/networking/v1alpha3"
 	corev1 "k8s.io/api/core/v1"
@@ -59,6 +60,10 @@ func (v *View) routingInput(snap *snapshot.Snapshot) *gatewayapi.Input {
 			Service: v.Config.GetIngressService(), Namespace: v.Flags.IngressNamespace,
 		},
 	}
+	in.Flags.Inference = v.mayEnableInference(snap)
+	if v.VersionAssumed { // the real version might read the older API group
+		in.Behaviours.AlphaInference = true
+	}
 	for i := range snap.Routing {
 		if o := &snap.Routing[i]; o.Namespace == "" || v.Selected(o.Namespace) {
 			in.Objects = append(in.Objects, o)
@@ -80,4 +85,15 @@ func finder[T any](list []T, v *View, meta func(*T) *snapshot.Meta) func(namespa
 		}
 		return &list[i]
 	}
+}
+
+// mayEnableInference is false if istiod is known to reject InferencePools, as it does by default (FLAG-21).
+// The flag has no row in the table, because its effects are not modeled, and a snapshot keeps only its name.
+func (v *View) mayEnableInference(snap *snapshot.Snapshot) bool {
+	const name = "ENABLE_GATEWAY_API_INFERENCE_EXTENSION"
+	if value, isSet := snap.Overrides.Env[name]; isSet {
+		enabled, _ := strconv.ParseBool(value) // istiod treats an invalid value as unset
+		return enabled
+	}
+	return v.Istiod == nil || slices.ContainsFunc(v.Istiod.Env, func(e snapshot.EnvVar) bool { return e.Name == name })
 }
