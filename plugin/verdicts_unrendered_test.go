@@ -3,6 +3,8 @@ package plugin_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // optionalPolicy has a chart whose policy is off by default.
@@ -35,6 +37,25 @@ func TestUnrenderedEditsAreNamed(t *testing.T) {
 		"config/default.yaml":  "service: {port: 80}",
 		"other.yaml":           "service: {port: 80}",
 	})
+	const helpers = "chart/templates/_helpers.tpl"
+	withHelpers := func(base repository) repository {
+		return base.edited(t, access, "sa/a", `{{ include "client" . }}`).
+			edited(t, access, "namespace: shop", `namespace: {{ include "ns" . }} `).
+			edited(t, route, "namespace: shop", `namespace: {{ include "ns" . }} `).with(repository{helpers: `{{/* Names. */}}
+{{- define "ns" }}{{ "shop" }}{{ end }}
+{{- define "client" }}sa/{{ include "account" . }}{{ end }}
+{{/* The client. */}}
+{{- define "account" }}web{{ end }}
+{{- define "unused" }}old{{ end }}`})
+	}
+	disabled := helmfile.with(repository{
+		"helmfile.yaml.gotmpl": "releases:\n- {name: api, chart: vendor/api, installed: false, values: [config/default.yaml, other.yaml]}\n" +
+			"- {name: db, chart: vendor/db, values: [other.yaml]}\n",
+		"config/default.yaml": "{service: {port: 80}, image: {tag: old}}",
+	})
+	conditional := disabled.edited(t, "helmfile.yaml.gotmpl", "installed: false", "condition: api.enabled").
+		edited(t, "helmfile.yaml.gotmpl", "releases:",
+			"environments: {default: {values: [{api: {enabled: false}}, 'git::https://git.example.com/a.git@a.yaml']}}\n---\nreleases:")
 	for name, c := range map[string]struct {
 		base                   repository
 		file, old, replacement string
@@ -46,6 +67,18 @@ func TestUnrenderedEditsAreNamed(t *testing.T) {
 		"only test values":                 {tested, access, "sa/a", "sa/b", noVerdict, true},
 		"refactoring":                      {tested, route, "10s", `{{ "10s" }}`, passes, false},
 		"template of another environment":  {both, route, "[edge]", "[edge, shop]", passes, false},
+		"no values":                        {optionalPolicy(""), access, "sa/a", "sa/b", noVerdict, true},
+		"comment without values":           {optionalPolicy(""), access, "{{- end", "{{/* Note */}}\n{{- end", passes, false},
+		"helper of a template that is off": {withHelpers(listed), helpers, "web", "cart", passes, true},
+		"helper with only test values":     {withHelpers(tested), helpers, "web", "cart", noVerdict, true},
+		"comment on a helper":              {withHelpers(tested), helpers, "The client", "A client", passes, false},
+		"unused helper":                    {withHelpers(tested), helpers, "old", "new", passes, false},
+		"refactoring of a shared helper":   {withHelpers(tested), helpers, `"shop"`, `lower "Shop"`, passes, false},
+		"helper of another environment":    {withHelpers(both), helpers, "web", "cart", breaks, false},
+		"values of a disabled release":     {disabled, "config/default.yaml", "80", "81", passes, true},
+		"image of a disabled release":      {disabled, "config/default.yaml", "old", "new", passes, false},
+		"values that two releases share":   {disabled, "other.yaml", "80", "81", passes, false},
+		"release with an unknown switch":   {conditional, "config/default.yaml", "80", "81", noVerdict, true},
 		"unlisted values":                  {listed, "deploy/on.yaml", "true", "false", noVerdict, true},
 		"image in unlisted values":         {listed, "deploy/on.yaml", "old", "new", passes, false},
 		"values of another environment":    {both, "deploy/on.yaml", "true", "false", passes, false},
@@ -55,10 +88,11 @@ func TestUnrenderedEditsAreNamed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			commitAll(t, c.base, c.base.edited(t, c.file, c.old, c.replacement))
 			status, stdout, stderr := run(t, "diff", "--base", "HEAD^", "-o", "markdown")
-			if status != c.status || strings.Contains(stdout, c.file+": The edit was not analyzed") != c.isNamed {
+			isNamed := strings.Contains(stdout, strings.ReplaceAll(c.file, "_", `\_`)+": The edit was not analyzed")
+			if status != c.status || isNamed != c.isNamed {
 				t.Fatalf("exit code %d, want %d (named: %t):\n%s%s", status, c.status, c.isNamed, stdout, stderr)
 			}
-			if c.status == passes {
+			if c.status != noVerdict {
 				return
 			}
 			accepting, _, _ := run(t, "diff", "--base", "HEAD^", "--accept", "Reviewed")
@@ -83,5 +117,80 @@ func TestUnrenderedEditWithoutGit(t *testing.T) {
 	status, stdout, stderr := run(t, "diff", "old", "new", "-R", "--values", "old/deploy/off.yaml", "--fail-on", "lost")
 	if status != passes || !strings.Contains(stdout, "access.yaml") {
 		t.Errorf("exit code %d:\n%s%s", status, stdout, stderr)
+	}
+}
+
+// Release de8dcf2e wrote the entries with --accept.
+func TestStoredEntriesForUnrenderedTemplates(t *testing.T) {
+	const access = "chart/templates/access.yaml"
+	const release = "HelmRelease/shop/api"
+	declared := optionalPolicy("").with(repository{"deploy/off.yaml": "", "deploy/on.yaml": ""})
+	alone := declared.with(repository{
+		".mesh-audit.yaml": "{fail-on: lost, accepted: accepted, environments: {default: {filename: [.], recursive: true}}}",
+	})
+	beside := alone.with(repository{"chart/values-prod.yaml": "policy: false"})
+	upgrade := alone.edited(t, access, ".Values.policy", ".Release.IsUpgrade")
+	client := beside.edited(t, access, "sa/a", "sa/{{ .Values.client }}").edited(t, "chart/values.yaml", "{", "{client: web, ")
+	flux := alone.with(repository{
+		"release.yaml": localRelease("shop/api", "{kind: ConfigMap, name: absent}"), "chart/templates/route.yaml": "",
+		"chart/templates/all.yaml": meshtest.Workload{Name: "shop/api"}.String(),
+	})
+	uninstalled := storefront.with(repository{".mesh-audit.yaml": alone[".mesh-audit.yaml"]})
+	edit := func(base repository) repository { return base.edited(t, access, "sa/a", "sa/b") }
+	removal := repository{access: ""}
+	for name, c := range map[string]struct {
+		base, head   repository
+		name, digest string
+	}{
+		"release without values": {declared, edit(declared), access, "69683bfd"},
+		"chart without values":   {alone, edit(alone), access, "69683bfd"},
+		"removal":                {alone, alone.with(removal), access, "9211b4d7"},
+		"beside values":          {beside, edit(beside), access, "77038af0"},
+		"removal beside values":  {beside, beside.with(removal), access, "53f12939"},
+		"default value":          {client, client.edited(t, "chart/values.yaml", "web", "cart"), access, "64450ccf"},
+		"cluster state":          {upgrade, edit(upgrade), access, "1b536ff7"},
+		"new with cluster state": {upgrade.with(removal), upgrade, access, "00203fbd"},
+		"missing values":         {flux, edit(flux), release, "fd6fa96c"},
+		"removed release":        {flux, uninstalled, release, "fd6fa96c"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			commitAll(t, c.base, c.head)
+			status, stdout, _ := run(t, "diff", "--base", "HEAD^", "-o", "markdown")
+			if status != noVerdict || !strings.Contains(stdout, access) || strings.Contains(stdout, "more reason") {
+				t.Errorf("exit code %d, want one reason:\n%s", status, stdout)
+			}
+			repository{"accepted/stored.yaml": "apiVersion: mesh-audit/v1alpha1\nkind: AcceptedChange\nreason: Reviewed\n" +
+				"unanalyzed: [{name: " + c.name + ", digest: " + c.digest + "}]"}.write(t, ".")
+			status, stdout, stderr := run(t, "diff", "--base", "HEAD^", "-o", "markdown")
+			if status != passes || strings.Contains(stdout, "matches no result") {
+				t.Errorf("exit code %d with the stored entry:\n%s%s", status, stdout, stderr)
+			}
+		})
+	}
+}
+
+// Helm installs neither version for the release that enables the template, so the other release's values are not the reason.
+func TestEditOfInvalidTemplateIsNotBlamedOnValues(t *testing.T) {
+	const template = "chart/templates/route.yaml"
+	const absent = "{kind: ConfigMap, name: absent}"
+	base := storefront.with(chartWith("{}", appWithService("shop/api"))).with(repository{
+		"releases.yaml": localRelease("shop/public", absent) + localRelease("shop/private", absent),
+		template: "{{ if eq .Release.Name \"public\" }}\n# {{ index (split \"/\" \"a/b\") 1 }}\n" +
+			publicRoute("shop/api", "api.example.com", "api") + "{{ end }}",
+	})
+	status, output := checkLastCommit(t, base, base.edited(t, template, "10s", "20s"))
+	if status != passes || !strings.Contains(output, template+": This template is invalid") || strings.Contains(output, "The edit was not") {
+		t.Errorf("exit code %d:\n%s", status, output)
+	}
+}
+
+func TestHeadlineCountsASharedReasonOnce(t *testing.T) {
+	const access, second = "chart/templates/access.yaml", "chart/templates/second.yaml"
+	base := optionalPolicy("")
+	base[second] = strings.Replace(base[access], "name: api", "name: second", 1)
+	commitAll(t, base, base.edited(t, access, "sa/a", "sa/b").edited(t, second, "sa/a", "sa/b"))
+	_, stdout, _ := run(t, "diff", "--base", "HEAD^", "-o", "markdown")
+	if !strings.Contains(stdout, "(also in 1 other place)") || !strings.Contains(stdout, second) {
+		t.Error(stdout)
 	}
 }

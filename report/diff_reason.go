@@ -70,8 +70,11 @@ func (v *diffView) reasonText(reasons []unreadThing, isFirst bool) string {
 	case !isFirst && reasons[0].source.File != "": // a file name cannot be capitalized
 		problem = "in " + problem
 	}
-	if len(reasons) > 1 {
+	switch {
+	case slices.ContainsFunc(reasons, func(u unreadThing) bool { return u.problem != reasons[0].problem }):
 		problem += " (" + count(len(reasons)-1, "more reason", "more reasons") + " below)"
+	case len(reasons) > 1:
+		problem += " (also in " + count(len(reasons)-1, "other place", "other places") + ")"
 	}
 	return problem
 }

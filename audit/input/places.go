@@ -97,6 +97,7 @@ func (p *Places) rewrite(r *load.Result) {
 	if r.Rendering == nil {
 		return
 	}
+	r.Rendering.Relocate = root
 	for i := range r.Rendering.Unanalyzed {
 		root(&r.Rendering.Unanalyzed[i].Object.Source)
 	}

@@ -35,35 +35,46 @@ type Change struct {
 //   - A file that a reader used is analyzed.
 //   - Any other file is unused. Another environment might still analyze it.
 func Account(c *Change) (gaps []result.Gap, unused []UnusedFile) {
-	gaps = UnanalyzedGaps(c.Base.Unanalyzed, c.Head.Unanalyzed, c.SeesRemovals, c.MayAffect)
+	added, removed := changedParts(c.Base.Unanalyzed, c.Head.Unanalyzed)
+	gaps, versions := gapsOfParts(added, removed, c.SeesRemovals, c.MayAffect)
 	variants := map[string][]string{}
-	reported := map[string]bool{}
-	for _, part := range slices.Concat(changedParts(c.Base.Unanalyzed, c.Head.Unanalyzed)) {
-		reported[part.template] = true
+	for _, part := range slices.Concat(added, removed) {
 		if file := part.Object.Source.File; part.Scope == affectsOtherEnvironment {
 			variants[file] = append(variants[file], file+" ("+part.Subject+")")
 		}
 	}
+	reported := map[string]bool{}
 	for _, gap := range gaps {
 		if gap.Blocking() {
 			reported[gap.Object.Source.File] = true
 		}
 	}
-	for _, e := range c.edits() {
+	edits := slices.DeleteFunc(c.edits(), func(e fileEdit) bool {
 		name := e.after.String()
 		isRemote := slices.ContainsFunc(c.Remotes, func(s *Summary) bool { return s != nil && s.analyzes(e.after) })
-		if reported[name] || reported[e.before.String()] || isRemote || c.feedsGenerator(name) {
-			continue
+		reported[name] = reported[name] || reported[e.before.String()] || isRemote || c.feedsGenerator(name)
+		return reported[name]
+	})
+	blocked := map[[2]any]bool{}
+	for _, file := range c.unrendered(edits, versions) {
+		switch key := [2]any{file.Name, file.Gap.Object}; {
+		case file.Relevance == deployed && !blocked[key]:
+			blocked[key] = true
+			reported[file.Name] = true
+			gaps = append(gaps, file.Gap)
+		case !reported[file.Name] && variants[file.Name] == nil:
+			reported[file.Name] = true
+			unused = append(unused, file)
 		}
-		switch file := c.unrendered(e); {
+	}
+	versions.bind(gaps)
+	for _, e := range edits {
+		switch name := e.after.String(); {
+		case reported[name]:
 		case variants[name] != nil:
 			for _, variant := range variants[name] {
 				unused = append(unused, UnusedFile{Name: variant, Relevance: Unassigned})
 			}
-		case file.Relevance == deployed:
-			gaps = append(gaps, file.Gap)
-		case file.Relevance != Irrelevant:
-			unused = append(unused, file)
 		case c.Base.analyzes(e.before) || c.Head.analyzes(e.after):
 		case c.isUnassigned(e):
 			unused = append(unused, UnusedFile{Name: name, Relevance: Unassigned})
@@ -71,7 +82,7 @@ func Account(c *Change) (gaps []result.Gap, unused []UnusedFile) {
 			unused = append(unused, UnusedFile{Name: name})
 		}
 	}
-	slices.SortFunc(unused, func(a, b UnusedFile) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(unused, compareNames)
 	return gaps, slices.CompactFunc(unused, func(a, b UnusedFile) bool { return a.Name == b.Name })
 }
 
@@ -158,7 +169,32 @@ func hasMeshResources(file source.Path) bool {
 }
 
 // UnanalyzedGaps compares the unanalyzed parts of two revisions. A changed part blocks a check if mayAffect accepts it.
-func UnanalyzedGaps(before, after []Unanalyzed, seesRemovals bool, mayAffect func(*Unanalyzed) bool) (gaps []result.Gap) {
+func UnanalyzedGaps(before, after []Unanalyzed, seesRemovals bool, mayAffect func(*Unanalyzed) bool) []result.Gap {
+	added, removed := changedParts(before, after)
+	gaps, versions := gapsOfParts(added, removed, seesRemovals, mayAffect)
+	versions.bind(gaps)
+	return gaps
+}
+
+// partVersions has the digests of what a change adds to and removes from each object, without being analyzed.
+type partVersions struct{ added, removed map[result.Ref][]string }
+
+func (v partVersions) add(object result.Ref, digests ...string) {
+	v.added[object] = append(v.added[object], digests...)
+}
+
+func (v partVersions) remove(object result.Ref, digests ...string) {
+	for _, digest := range digests {
+		v.removed[object] = append(v.removed[object], "-"+digest)
+	}
+}
+
+func (v partVersions) bind(gaps []result.Gap) {
+	effect.SetDigests(gaps, v.removed)
+	effect.SetDigests(gaps, v.added) // a new version takes precedence
+}
+
+func gapsOfParts(added, removed []Unanalyzed, seesRemovals bool, mayAffect func(*Unanalyzed) bool) (gaps []result.Gap, _ partVersions) {
 	position := map[any]int{}
 	// report returns the object whose digest includes the part.
 	report := func(part Unanalyzed, fact, verb string) result.Ref {
@@ -193,21 +229,16 @@ func UnanalyzedGaps(before, after []Unanalyzed, seesRemovals bool, mayAffect fun
 		}
 		return part.Object
 	}
-	added, removed := changedParts(before, after)
-	versions, removals := map[result.Ref][]string{}, map[result.Ref][]string{}
+	versions := partVersions{map[result.Ref][]string{}, map[result.Ref][]string{}}
 	for _, part := range added {
-		object := report(part, effect.InputEdited, "added or changed")
-		versions[object] = append(versions[object], part.Digest)
+		versions.add(report(part, effect.InputEdited, "added or changed"), part.Digest)
 	}
 	for _, part := range removed {
 		if seesRemovals && (part.Scope != AffectsNothing || part.Owner != "") {
-			object := report(part, effect.InputRemoved, "removed or replaced")
-			removals[object] = append(removals[object], "-"+part.Digest)
+			versions.remove(report(part, effect.InputRemoved, "removed or replaced"), part.Digest)
 		}
 	}
-	effect.SetDigests(gaps, removals)
-	effect.SetDigests(gaps, versions) // a new version takes precedence
-	return gaps
+	return gaps, versions
 }
 
 // changedParts returns the unanalyzed parts that only one of two revisions has, unless their addition or removal is harmless.

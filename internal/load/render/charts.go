@@ -31,7 +31,9 @@ type installation struct {
 	patches     string // see release.Release.Patches
 	err         error
 
-	isRendered      bool // without errors
+	isRendered      bool           // without errors
+	rendered        *renderedChart // even if only in part
+	usesDefaults    bool           // the user named the chart without any values
 	valuesFiles     []source.Path
 	hasSecretValues bool
 	declared        result.Source
@@ -204,7 +206,6 @@ type renderedChart struct {
 	remote         []helm.Found
 	resources      map[source.ID][]byte
 	declaration    []byte   // the text of the controller
-	hasDisabled    bool     // see dependsOnTemplates
 	skipped        []string // see helm.TemplateError; nil if the whole chart was rendered
 }
 
@@ -239,6 +240,7 @@ func (s *step) recordChart(r *release.Release, in *installation, docs []source.D
 	if p := chart.packaged; p != nil {
 		p.trigger, p.content = source.Digest(p.trigger, r.Version), source.Digest(p.content, in.Chart)
 	}
+	in.rendered = chart
 	s.compareCopies(chart)
 	s.attributeChanges(r, chart, docs)
 }

@@ -146,6 +146,7 @@ func (s *step) helmfile(ctx context.Context, file source.Path, options helmfile.
 	if s.helmfiles = append(s.helmfiles, choice); selected == nil {
 		return
 	}
+	s.recordDisabledReleases(file.Root(), all, choice.selected)
 	if wanted == "" && len(choice.alternatives) > 1 {
 		s.reportOtherEnvironments(choice, all)
 	}

@@ -49,9 +49,7 @@ func (s *step) declaredRelease(ctx context.Context) {
 		}
 	}
 	docs, _ := s.install(ctx, in)
-	if len(declared.Values) == 0 && !in.location.IsZero() {
-		s.dependsOnDisabledRoutes(in.location)
-	}
+	in.usesDefaults = len(declared.Values) == 0
 	s.emit(docs, declared.Namespace)
 }
 

@@ -174,8 +174,11 @@ type Summary struct {
 	values         map[string]map[string]any        // of each release, by step.chartKey
 	outputs        map[result.Ref][]source.Document // by step.key
 
-	releaseSteps   []*step             // those with a Helm release or an unreadable helmfile
-	templateOutput map[string][][]byte // of all steps
+	releaseSteps     []*step             // those with a Helm release or with unused files of a helmfile
+	templateOutput   map[string][][]byte // of all steps
+	invalidTemplates map[string]bool     // by file name
+	// Relocate, if not nil, was applied to the sources in the summary. It also applies to the gaps that a comparison derives from it.
+	Relocate func(*result.Source)
 
 	helmfiles       map[string]helmfileChoice // by source.Path.Key
 	chartNamespaces map[string]string         // of unreferenced charts, by entry.key
@@ -312,9 +315,6 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		}
 		summary.downloaded[s.key()] = s.downloaded
 		s.dependsOnVariables()
-		for _, in := range s.installations {
-			s.dependsOnTemplates(in)
-		}
 		s.recordUnevaluated()
 		if s.valuesFiles != nil {
 			summary.unusedValues[s.entry.name] = s

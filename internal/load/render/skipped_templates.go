@@ -29,7 +29,6 @@ func describeSkipped(r *release.Release, failure *helm.TemplateError, otherInput
 // warnOfInvalidTemplates reports an edit that leaves a template invalid. It loses no request, because Helm deploys nothing.
 func (s *step) warnOfInvalidTemplates(names []string) {
 	for _, name := range names {
-		s.templateOutput[name] = [][]byte{nil}      // it fails with any values, so it is not turned off
 		text, _ := source.Open(s.Tree, name).Read() // a template in an archive counts as empty
 		s.unanalyzed = append(s.unanalyzed, Unanalyzed{
 			Object: fileRef(name), Digest: source.Digest(text),

@@ -79,16 +79,14 @@ func (s *step) standaloneChart(ctx context.Context) {
 	for _, name := range s.Trial.byChart[e.name] { // one revision can lack the file
 		s.mergeValuesFile(in, source.Open(s.Tree, name).ConfinedOnlyInGit(), true)
 	}
-	if !isTrial && len(s.Values) == 0 && s.Tree != nil {
+	in.usesDefaults = !isTrial && len(s.Values) == 0
+	if in.usesDefaults && s.Tree != nil {
 		s.findValuesFiles()
 	}
 	isGuess := optional && in.Namespace != "istio-system" && s.installedNamespace(e) == ""
 	docs, _ := s.install(ctx, in)
 	for i := 0; isGuess && i < len(s.releases); i++ {
 		s.releases[i].Namespace = "" // what was not rendered could be in any namespace
-	}
-	if !isTrial && len(s.Values) == 0 {
-		s.dependsOnDisabledRoutes(e.path)
 	}
 	for i := range docs {
 		docs[i].Guessed = optional

@@ -31,6 +31,8 @@ type step struct {
 
 	keepsSecrets bool // see helm.Request
 
+	disabled map[string]disabledRelease // by the source.Path.Key of each input
+
 	destination     string // the cluster; empty for the one in which the controllers run
 	targetNamespace string
 	sourceURL       string // normalized

@@ -38,7 +38,6 @@ type Unanalyzed struct {
 
 	warning      string // see warnIfNew
 	awaitsTrials bool   // a trial WithValues can show the effect of an edit
-	template     string // the file that the part covers, if Object is its release
 
 	code result.GapCode
 	// legacyDigest is the Digest of earlier releases, and covers has the files that a part of Summary.Legacy includes.

@@ -72,6 +72,6 @@ func (s *step) recordUnevaluated() {
 // affectsMesh is false for an unrendered release other than Istio's, whose changes are detected by its digest.
 func (s *step) affectsMesh() bool {
 	return slices.ContainsFunc(s.docs, func(d source.Document) bool { return isController(d) || s.Analyzed(d.Group, d.Kind) }) ||
-		slices.ContainsFunc(s.charts, func(c *renderedChart) bool { return c.hasDisabled }) ||
+		s.valuesFiles != nil && len(s.charts) > 0 && len(templatesMatching(s.entry.path, mentionsTrafficAPI)) > 0 ||
 		slices.ContainsFunc(s.releases, func(r release.Release) bool { return r.OmitsRoutes || r.MayBeIstio() })
 }

@@ -1,7 +1,7 @@
 package render
 
 import (
-	"bytes"
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -38,43 +38,60 @@ type fileEdit struct{ before, after source.Path }
 
 func (e fileEdit) isSignificant() bool { return significantFile(e.before) != significantFile(e.after) }
 
-// unused describes the edit. The reason continues a sentence after "because", and the advice is complete sentences.
-func (e fileEdit) unused(relevance Relevance, reason, advice string) UnusedFile {
-	name := e.after.String()
+// notRendered describes the edit that gives a file some content.
+// The reason continues a sentence after "because", and the advice is complete sentences.
+func notRendered(name string, relevance Relevance, reason, advice, content string) UnusedFile {
 	gap := effect.Unknown("not-rendered", fileRef(name), "The edit was not analyzed, because %s. %s",
 		effect.Wording(reason), effect.Wording(advice))
-	return UnusedFile{name, relevance, effect.Bind(gap, significantFile(e.after))}
+	return UnusedFile{name, relevance, effect.Bind(gap, content)}
 }
 
-// unrendered checks whether an edit belongs to a chart, release or helmfile that did not use it. Otherwise, the result is Irrelevant.
-func (c *Change) unrendered(e fileEdit) (worst UnusedFile) {
-	if c.Base.isInput(e.before) || c.Head.isInput(e.after) {
-		return worst
+func (e fileEdit) unused(relevance Relevance, reason, advice string) UnusedFile {
+	return notRendered(e.after.String(), relevance, reason, advice, significantFile(e.after))
+}
+
+func compareNames(a, b UnusedFile) int { return strings.Compare(a.Name, b.Name) }
+
+// unrendered returns the changed files that belong to a chart, release or helmfile that did not use their edits.
+// A file has one entry for each such release, the most relevant first.
+func (c *Change) unrendered(edits []fileEdit, versions partVersions) (files []UnusedFile) {
+	for _, r := range c.releaseEdits() {
+		files = append(files, c.unrenderedTemplates(r, versions)...)
 	}
-	keep := func(found UnusedFile) {
-		if found.Relevance > worst.Relevance {
-			worst = found
+	for _, e := range edits {
+		found := slices.DeleteFunc(c.unrenderedValues(e), func(file UnusedFile) bool { return file.Relevance == Irrelevant })
+		if len(found) > 0 && e.isSignificant() {
+			files = append(files, found...)
 		}
 	}
+	slices.SortStableFunc(files, func(a, b UnusedFile) int { return cmp.Compare(b.Relevance, a.Relevance) })
+	return files
+}
+
+// unrenderedValues covers the files other than the templates of rendered charts.
+func (c *Change) unrenderedValues(e fileEdit) (found []UnusedFile) {
+	isInput := c.Base.isInput(e.before) || c.Head.isInput(e.after)
 	for _, s := range c.Head.releaseSteps {
-		if s.unreadFiles[e.after.Key()] && !c.Head.analyzes(e.after) && !s.excludes(e.after) {
-			keep(e.unused(deployed, "helmfile "+s.object.Name+" might use this file, but cannot be evaluated",
+		if s.excludes(e.after) {
+			continue
+		}
+		if disabled, ok := s.disabledReleaseOf(e.after); ok && !c.Base.installs(e.before) && !c.Head.installs(e.after) {
+			found = append(found, disabled.unused(e))
+		}
+		if isInput {
+			continue
+		}
+		if s.unreadFiles[e.after.Key()] && !c.Head.analyzes(e.after) {
+			found = append(found, e.unused(deployed, "helmfile "+s.object.Name+" might use this file, but cannot be evaluated",
 				"Correct the helmfile, or use --render COMMAND."))
 		}
 		for _, in := range s.installations {
-			switch {
-			case len(s.valuesFiles) > 0: // the trials show the effect
-			case in.hasTemplate(e.after) && c.missesOutput(e) && !s.excludes(e.after):
-				keep(s.unusedTemplate(in, e))
-			case in.mayHaveValues(e.after) && !s.excludes(e.after):
-				keep(s.unusedValuesFile(in, e))
+			if len(s.valuesFiles) == 0 && in.mayHaveValues(e.after) { // otherwise, the trials show the effect
+				found = append(found, s.unusedValuesFile(in, e))
 			}
 		}
 	}
-	if worst.Relevance == Irrelevant || !e.isSignificant() {
-		return UnusedFile{}
-	}
-	return worst
+	return found
 }
 
 // excludes reports whether --exclude matches a file or one of its directories.
@@ -85,54 +102,6 @@ func (s *step) excludes(at source.Path) bool {
 		}
 	}
 	return false
-}
-
-func (in *installation) hasTemplate(file source.Path) bool {
-	contains := func(chart source.Path) bool { return chart.Join("templates").Contains(file) }
-	return in.isRendered && slices.ContainsFunc(slices.Collect(maps.Values(in.Chart.Dirs)), contains)
-}
-
-var declaresKind = regexp.MustCompile(`(?m)^\s*kind:`)
-
-// missesOutput reports whether an edit is in a template that no release renders, or in such a branch of a route or policy.
-func (c *Change) missesOutput(e fileEdit) bool {
-	before, _ := e.before.Read() // one revision can lack the file
-	after, _ := e.after.Read()
-	both := slices.Concat(before, after)
-	output := c.Head.templateOutput[e.after.String()]
-	isSame := slices.EqualFunc(c.Base.templateOutput[e.before.String()], output, bytes.Equal)
-	if !isSame || strings.HasPrefix(e.after.Base(), "_") || e.after.Dir().Base() == "tests" {
-		return false
-	}
-	if len(output) == 0 {
-		return mayDeployRoutes.Match(both) || definesBackend.Match(both) || !declaresKind.Match(both)
-	}
-	// A refactoring has the same output too, but that output contains the edited lines.
-	rendered := string(bytes.Join(output, nil))
-	return mentionsTrafficAPI.Match(both) && !slices.Equal(linesNotIn(rendered, before), linesNotIn(rendered, after))
-}
-
-// linesNotIn returns the literal lines of a template that its output lacks.
-func linesNotIn(output string, template []byte) (lines []string) {
-	for line := range strings.Lines(withoutComments(templateAction.ReplaceAllString(string(template), "{{}}"))) {
-		line = strings.TrimSpace(line)
-		if line != "---" && !strings.Contains(line, "{{") && !strings.Contains(output, line) {
-			lines = append(lines, line)
-		}
-	}
-	return lines
-}
-
-var templateAction = regexp.MustCompile(`(?s)\{\{.*?\}\}`)
-
-func (s *step) unusedTemplate(in *installation, e fileEdit) UnusedFile {
-	relevance := NotRendered
-	before, _ := e.before.Read() // a new template is not deployed yet
-	if meshAPI.Match(before) && (s.lacksDeployedValues(in) || readsCluster.Match(before)) {
-		relevance = MayBeDeployed
-	}
-	return e.unused(relevance, "the values of release "+in.Name+" turn off this part of the chart",
-		"If it is deployed, add the values that enable it to "+s.valuesSetting()+", or use --render COMMAND.")
 }
 
 // sampleValues matches the paths of values for tests and examples.
@@ -151,7 +120,7 @@ func (s *step) lacksDeployedValues(in *installation) bool {
 func (s *step) valuesSetting() string {
 	switch {
 	case s.controller.Kind == "" && s.entry.kind == chartEntry:
-		return "--values"
+		return `--values or to "releases" in .mesh-audit.yaml`
 	case s.controller.Kind == "" && s.entry.kind == releaseEntry:
 		return `"releases" in .mesh-audit.yaml`
 	}
@@ -222,11 +191,17 @@ func (s *step) recordUnreadFiles(helmfile source.Path) {
 
 func (s *Summary) recordReleases(steps []*step) {
 	s.templateOutput = map[string][][]byte{}
+	s.invalidTemplates = map[string]bool{}
 	for _, done := range steps {
+		for i := range done.releases {
+			for _, name := range done.releases[i].InvalidTemplates {
+				s.invalidTemplates[name] = true
+			}
+		}
 		for name, docs := range done.templateOutput {
 			s.templateOutput[name] = append(s.templateOutput[name], docs...)
 		}
-		if len(done.installations)+len(done.unreadFiles) > 0 {
+		if len(done.installations)+len(done.unreadFiles)+len(done.disabled) > 0 {
 			s.releaseSteps = append(s.releaseSteps, done)
 		}
 	}

@@ -192,7 +192,7 @@ func layerings(base, head *step) (out [][]string) {
 	return out
 }
 
-// awaitsTrialsCode marks the gap of an Unanalyzed part with awaitsTrials.
+// awaitsTrialsCode marks the gap of an Unanalyzed part with awaitsTrials, or of a template that the trials can render.
 const awaitsTrialsCode result.GapCode = "unknown-values"
 
 // Resolves reports whether the trials WithValues, taken together, show the effect of the edit behind a gap.
@@ -201,6 +201,9 @@ func (t valuesTrial) Resolves(g result.Gap) bool {
 	isPart := func(part Unanalyzed) bool {
 		return part.awaitsTrials && isObject(part.Object) && g.Code == awaitsTrialsCode
 	}
-	return g.Object.Cluster == "" && g.Blocks == result.BlocksRequests &&
-		slices.ContainsFunc(t.changed, func(s *step) bool { return isObject(s.object) || slices.ContainsFunc(s.unevaluated, isPart) })
+	isOfChart := func(s *step) bool {
+		isTemplate := g.Code == awaitsTrialsCode && strings.HasPrefix(g.Object.Name, s.entry.path.Join("templates").String()+"/")
+		return isObject(s.object) || isTemplate || slices.ContainsFunc(s.unevaluated, isPart)
+	}
+	return g.Object.Cluster == "" && g.Blocks == result.BlocksRequests && slices.ContainsFunc(t.changed, isOfChart)
 }

@@ -195,6 +195,11 @@ func (s *scope) expand(st *state) (err error) {
 	return err
 }
 
+// HasCondition reports whether the environment's values decide if the release is installed.
+func (r *Release) HasCondition() bool {
+	return r.spec != nil && r.spec.Condition+r.spec.ConditionTemplate+r.spec.InstalledTemplate != ""
+}
+
 func (s *scope) isDisabled() (bool, error) {
 	r, installed := s.release, true
 	if yaml.Unmarshal([]byte(cmp.Or(r.InstalledTemplate, r.Installed)), &installed) != nil {
