@@ -78,8 +78,8 @@ func isHiddenChange(d, used Definition, before []Definition) bool {
 }
 
 func hiddenRemovalGap(resources []result.Ref) result.Gap {
-	text := "The change removes one definition of this resource, but the input contains another definition. " +
-		"The resource therefore still appears to exist, and the effect of the removal was not analyzed."
+	text := "The change removes one definition of this resource, but the input contains another definition, " +
+		"so the removal was not analyzed. Select one environment with -f or -k, or skip copies that are not deployed with --exclude."
 	var total, names []any
 	if len(resources) > 1 {
 		text += " In total, %d resources have this problem."
@@ -88,6 +88,5 @@ func hiddenRemovalGap(resources []result.Ref) result.Gap {
 	for _, r := range resources {
 		names = append(names, r.Kind, r.Namespace, r.Name)
 	}
-	text += " Select one environment with -f or -k, or skip copies that are not deployed with --exclude."
 	return effect.Bind(effect.Unknown("definition-removed", resources[0], text, total...), names...)
 }
