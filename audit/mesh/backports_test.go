@@ -3,12 +3,13 @@ package mesh
 import "testing"
 
 // The versions are from the announcements of Istio's patch releases.
+// Before 1.30, pilot/pkg/serviceregistry/serviceentry uses labels.Instance.Match, which is false for an empty selector.
 func TestBackports(t *testing.T) {
 	for name, c := range map[string]struct {
 		has   func(Behaviours) bool
 		first map[int]int // patch by minor version
 	}{
-		"empty selector":     {func(b Behaviours) bool { return b.SelectorWithoutLabels }, map[int]int{30: 5, 31: 1}},
+		"empty selector":     {func(b Behaviours) bool { return b.SelectorWithoutLabels }, map[int]int{28: 0, 29: 0, 30: 5, 31: 1}},
 		"IPv6 DNS proxy":     {func(b Behaviours) bool { return b.DNSProxyFamily }, map[int]int{31: 1}},
 		"buffer limit":       {func(b Behaviours) bool { return b.ClusterBufferLimit }, map[int]int{31: 2}},
 		"case of methods":    {func(b Behaviours) bool { return b.AuthzMethodsIgnoreCase }, map[int]int{29: 9, 30: 6, 31: 2}},
