@@ -194,3 +194,14 @@ func TestHeadlineCountsASharedReasonOnce(t *testing.T) {
 		t.Error(stdout)
 	}
 }
+
+func TestActionForAnErrorBeforeTheChange(t *testing.T) {
+	repaired := storefront.with(repository{"app/kustomization.yaml": "resources: [api.yaml]", "app/api.yaml": appWithService("shop/api")})
+	t.Chdir(t.TempDir()) // without Git, there is no earlier valid version to compare with
+	repaired.edited(t, "app/kustomization.yaml", "]", ", absent.yaml]").write(t, "old")
+	repaired.write(t, "new")
+	status, stdout, _ := run(t, "diff", "old", "new", "-R", "--fail-on", "lost", "-o", "markdown")
+	if status != noVerdict || !strings.Contains(stdout, "**Next:** Set --base to the last valid revision") {
+		t.Errorf("exit code %d:\n%s", status, stdout)
+	}
+}

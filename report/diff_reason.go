@@ -56,9 +56,17 @@ func documentAction(d *result.Diagnostic) string {
 	case d.Template:
 		return "Render the template with --render COMMAND. If it is not deployed, skip it with --exclude."
 	case d.Side == "base":
-		return "Set --base to the last valid revision or to a cluster snapshot, or review the change and accept it."
+		return unreadAction(d.Side)
 	}
 	return "Correct the manifest. If it is not deployed, skip it with --exclude."
+}
+
+// unreadAction is the next step for an error in the input. A pull request cannot correct its base.
+func unreadAction(side string) string {
+	if side == "base" {
+		return "Set --base to the last valid revision or to a cluster snapshot, or review the change and accept it."
+	}
+	return "Correct this error, and run the check again."
 }
 
 // reasonText is the headline's statement about a list of reasons. Beside a failure, it names only their locations.

@@ -57,7 +57,7 @@ func allUnread(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing
 		}
 		problem, action := splitAdvice(g.Text)
 		if action == "" && g.Kind == result.Unread {
-			action = "Correct this error, and run the check again."
+			action = unreadAction(g.Side)
 		}
 		out = append(out, unreadThing{source, onSide(g.Side) + text, g.Accepted, g.Text, summaryOf(source, g.Side, g.Object, problem), action})
 	}
