@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -120,6 +121,7 @@ func (a *assembly) finish(m *mesh.Mesh) {
 		notNil(&out.Groups[i].Resources)
 	}
 	out.Gaps = sortGaps(out.Gaps)
+	markIdleProxies(out)
 	describeMesh(&out.Mesh, m)
 	if a.costs != nil {
 		out.Costs = a.costs.Costs(out, m)
@@ -147,6 +149,19 @@ func weight(g result.Gap) int {
 		return 2
 	}
 	return 3
+}
+
+func markIdleProxies(a *result.Audit) {
+	for i := range a.Gaps {
+		gap := &a.Gaps[i]
+		gap.IdleProxies = nil
+		for _, id := range gap.Proxies {
+			namespace, name, _ := strings.Cut(id, "/")
+			if p := a.Find(namespace, name); p != nil && p.Idle {
+				gap.IdleProxies = append(gap.IdleProxies, id)
+			}
+		}
+	}
 }
 
 // sortGaps sorts by weight and object, and drops what is said twice.

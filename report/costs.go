@@ -177,7 +177,7 @@ func ScopeOfHost(out io.Writer, a *result.Audit, h *result.HostReport, o ScopeOp
 		}
 	}
 	w.Paragraph(fmt.Sprintf("%s is sent to %s of %s, %s in total. %s.", h.Host, withCommas(proxies),
-		count(len(a.Proxies), "proxy", "proxies"), bytesText(c.Total), strings.Join(kinds, "; ")))
+		count(a.RunningProxies(), "proxy", "proxies"), bytesText(c.Total), strings.Join(kinds, "; ")))
 	if c.DNSProxies > 0 {
 		w.Paragraph(count(c.DNSProxies, "proxy polls", "proxies poll") + " DNS for this host, even without traffic to it.")
 	} else if push := "When one of its endpoints changes, istiod pushes " + bytesText(c.PushBytes) + "."; c.Headless {

@@ -174,7 +174,7 @@ func (v *diffView) tellings() []*telling {
 func (v *diffView) audienceOf(groups []string) *result.Audience {
 	a := &result.Audience{Groups: groups}
 	for _, id := range groups {
-		a.Proxies += len(v.groups[id].Proxies)
+		a.Proxies += v.groups[id].RunningProxies()
 	}
 	return a
 }
@@ -186,25 +186,41 @@ func (v *diffView) who(a *result.Audience, most int) string {
 		proxies int
 	}
 	var list []workload
+	idleWorkloads := 0
 	for _, id := range a.Groups {
 		g := v.groups[id]
+		if g.Idle {
+			idleWorkloads++
+		}
 		name := g.Namespace + "/" + workloadName(g)
 		if i := slices.IndexFunc(list, func(w workload) bool { return w.name == name }); i >= 0 {
-			list[i].proxies += len(g.Proxies)
+			list[i].proxies += g.RunningProxies()
 			continue
 		}
-		list = append(list, workload{name, len(g.Proxies)})
+		list = append(list, workload{name, g.RunningProxies()})
 	}
 	slices.SortStableFunc(list, func(x, y workload) int { return cmp.Compare(y.proxies, x.proxies) })
 	var names []string
 	for _, w := range list[:min(most, len(list))] {
 		names = append(names, w.name)
 	}
-	text := count(a.Proxies, "proxy", "proxies") + " (" + strings.Join(names, ", ")
+	text := countWithIdle(a.Proxies, idleWorkloads, "proxy", "proxies") + " (" + strings.Join(names, ", ")
 	if rest := len(list) - len(names); rest > 0 {
 		text += fmt.Sprintf(" and %s", count(rest, "more workload", "more workloads"))
 	}
 	return text + ")"
+}
+
+// countWithIdle counts pods or proxies, and separately the workloads that are only simulated.
+func countWithIdle(running, idleWorkloads int, singular, plural string) string {
+	idleText := count(idleWorkloads, "workload", "workloads") + " without running pods"
+	switch {
+	case idleWorkloads == 0:
+		return count(running, singular, plural)
+	case running == 0:
+		return idleText
+	}
+	return count(running, singular, plural) + " and " + idleText
 }
 
 func workloadName(g *result.DiffGroup) string {
@@ -270,11 +286,12 @@ func (v *diffView) oneSidedTexts(list []result.OneSided, most int) []string {
 		inputs string
 		alone  int // where others of the workload are left
 		plain  bool
+		idle   bool
 	}
 	index := map[key]int{}
 	var alike [][]*result.OneSided
 	for i := range list {
-		k := key{inputs: strings.Join(list[i].Inputs, ","), plain: list[i].WithoutProxy > 0}
+		k := key{inputs: strings.Join(list[i].Inputs, ","), plain: list[i].WithoutProxy > 0, idle: list[i].Idle}
 		if list[i].Left > 0 {
 			k.alone = i + 1
 		}
@@ -310,7 +327,11 @@ func oneSidedMany(group []*result.OneSided, most int) string {
 		}
 		least, top = min(least, one.Bytes.Total), max(top, one.Bytes.Total)
 	}
-	text := count(proxies, "proxy", "proxies") + ": " + strings.Join(names[:min(most, len(names))], ", ")
+	text := count(proxies, "proxy", "proxies")
+	if group[0].Idle {
+		text = countWithIdle(0, len(group), "proxy", "proxies")
+	}
+	text += ": " + strings.Join(names[:min(most, len(names))], ", ")
 	if rest := len(names) - most; rest > 0 {
 		text += " and " + count(rest, "more workload", "more workloads")
 	}
@@ -333,6 +354,9 @@ func (v *diffView) inputsOf(one *result.OneSided) []*result.Input {
 }
 
 func oneSidedWho(one *result.OneSided) string {
+	if one.Idle {
+		return fmt.Sprintf("%s/%s (no running pods, %s per proxy)", one.Namespace, oneSidedName(one), bytesText(one.Bytes.Total)) + runningOn(one)
+	}
 	text := fmt.Sprintf("%s of %s/%s (%s", count(len(one.Proxies), "proxy", "proxies"), one.Namespace, oneSidedName(one), bytesText(one.Bytes.Total))
 	if len(one.Proxies) > 1 {
 		text += " each"
@@ -348,6 +372,9 @@ func oneSidedWho(one *result.OneSided) string {
 func runningOn(one *result.OneSided) string {
 	if one.WithoutProxy == 0 {
 		return ""
+	}
+	if one.Idle {
+		return ", whose pods will start without a proxy"
 	}
 	return ", whose pods keep running without a proxy"
 }

@@ -167,8 +167,10 @@ func (v *diffView) clientNote(c *result.CallChange) textui.Note {
 		name = "clients without a sidecar (plaintext)"
 	case c.From.Namespace == "": // the API server or Prometheus
 		name = c.From.Name
-	case c.Callers > 1:
-		name = fmt.Sprintf("%d pods, including %s", c.Callers, name)
+	case c.Callers+c.IdleCallers > 1:
+		name = countWithIdle(c.Callers, c.IdleCallers, "pod", "pods") + ", including " + name
+	case c.IdleCallers == 1:
+		name += " (no running pods)"
 	}
 	return textui.Note{Label: "from", Text: name}
 }

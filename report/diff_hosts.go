@@ -64,23 +64,24 @@ func shortHost(calls []*result.CallChange) string {
 // hostWithClients adds who sends the requests, as in "cart.shop (from 23 pods)".
 func hostWithClients(calls []*result.CallChange) string {
 	var gateways, groups, clients []string
-	pods := 0
+	var pods, idleWorkloads int
 	for _, c := range calls {
 		switch {
 		case c.From.Kind == result.Router:
 			gateways = []string{"via a gateway"}
 		case c.From.Name != "" && c.From.Namespace != "":
 			pods, groups = max(pods, c.Callers), append(groups, c.ClientGroup)
+			idleWorkloads = max(idleWorkloads, c.IdleCallers)
 		default: // hypothetical clients cannot be counted
 			groups = append(groups, c.ClientGroup)
 		}
 	}
 	if known := distinct(mapped(knownClientsOf(calls), func(k result.KnownClient) string { return k.Client })); len(known) > 0 {
 		clients = []string{"used by " + listText(known, namedHosts)}
-	} else if pods > 0 && len(distinct(groups)) > 1 { // groups can overlap
-		clients = []string{"from at least " + count(pods, "pod", "pods")}
-	} else if pods > 0 {
-		clients = []string{"from " + count(pods, "pod", "pods")}
+	} else if pods+idleWorkloads > 0 && len(distinct(groups)) > 1 { // groups can overlap
+		clients = []string{"from at least " + countWithIdle(pods, idleWorkloads, "pod", "pods")}
+	} else if pods+idleWorkloads > 0 {
+		clients = []string{"from " + countWithIdle(pods, idleWorkloads, "pod", "pods")}
 	}
 	return strings.TrimSuffix(shortHost(calls)+" ("+strings.Join(slices.Concat(clients, gateways), " and ")+")", " ()")
 }

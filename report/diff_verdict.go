@@ -244,13 +244,13 @@ func changesSourceRanges(d *result.Diff) bool {
 func proxyCounts(d *result.Diff) (counts statements) {
 	s := d.Summary
 	emptied := ""
-	if s.Emptied > s.ToAmbient {
+	if s.Emptied > 0 && s.Emptied+s.IdleRemoved > s.ToAmbient {
 		emptied = ". " + count(s.Emptied, "workload has", "workloads have") + " no proxies left"
 	}
 	switch proxies := count(s.Proxies, "proxy", "proxies"); {
 	case d.Unchanged:
 		counts.state("no difference")
-	case compared(s)+s.IdleChanged+len(d.Calls) == 0 && effect.HasProxies(d):
+	case compared(s)+s.IdleChanged+s.IdleAdded+s.IdleRemoved+len(d.Calls) == 0 && effect.HasProxies(d):
 		counts.state("no difference for idle workloads")
 	case compared(s) == 0, s.Proxies == 0 && s.ToAmbient > 0:
 	case s.Proxies == 0:
@@ -275,6 +275,12 @@ func proxyCounts(d *result.Diff) (counts statements) {
 	}
 	if s.Removed > 0 && s.Changed == 0 {
 		counts.state(count(s.Removed, "proxy", "proxies") + " removed" + emptied)
+	}
+	if s.IdleAdded > 0 {
+		counts.state(count(s.IdleAdded, "idle workload gains a proxy", "idle workloads gain a proxy"))
+	}
+	if s.IdleRemoved > 0 {
+		counts.state(count(s.IdleRemoved, "idle workload loses its proxy", "idle workloads lose their proxies"))
 	}
 	return counts
 }

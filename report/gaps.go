@@ -78,13 +78,15 @@ func joined(group []result.Gap) result.Gap {
 	if len(group) == 1 {
 		return g
 	}
-	g.Proxies = nil
+	g.Proxies, g.IdleProxies = nil, nil
 	for _, one := range group {
 		g.All = g.All || one.All
 		g.Proxies = append(g.Proxies, one.Proxies...)
+		g.IdleProxies = append(g.IdleProxies, one.IdleProxies...)
 	}
 	slices.Sort(g.Proxies)
 	g.Proxies = slices.Compact(g.Proxies)
+	g.IdleProxies = distinct(g.IdleProxies)
 	return g
 }
 
@@ -117,7 +119,7 @@ func gapText(g result.Gap, n int, namePods bool) string {
 	case g.All:
 		text += " (may affect every proxy)"
 	case len(g.Proxies) > 3, len(g.Proxies) > 0 && !namePods && !g.Object.IsZero():
-		text += " (may affect " + count(len(g.Proxies), "proxy", "proxies") + ")"
+		text += " (may affect " + countWithIdle(len(g.Proxies)-len(g.IdleProxies), len(g.IdleProxies), "proxy", "proxies") + ")"
 	case len(g.Proxies) > 0:
 		text += " (may affect " + strings.Join(g.Proxies, ", ") + ")"
 	}

@@ -300,7 +300,7 @@ func (c *comparer) finish() {
 	}
 	for i, pairs := range touched {
 		for p := range pairs {
-			out.Inputs[i].Proxies += len(c.pairs[p].names)
+			out.Inputs[i].Proxies += c.pairs[p].running()
 		}
 	}
 	c.countChanges()
@@ -319,7 +319,7 @@ func (c *comparer) audience(known map[string]int, ids map[int]string, pairs []in
 		a := result.Audience{}
 		for _, p := range pairs {
 			a.Groups = append(a.Groups, ids[p])
-			a.Proxies += len(c.pairs[p].names)
+			a.Proxies += c.pairs[p].running()
 		}
 		i = len(c.out.Audiences)
 		known[string(key)] = i

@@ -27,6 +27,7 @@ func (c *comparer) oneSided(list []*result.Proxy, has, lacks *side) []result.One
 			i = len(out)
 			index[p.Group] = i
 			one := result.OneSided{Kind: p.Kind, Namespace: p.Namespace, Workload: p.Workload, Bytes: has.groups[p.Group].Bytes, Cluster: p.Cluster}
+			one.Idle = p.Idle
 			if p.Workload != "" {
 				one.Left = left[workloadOf(has.Audit, p)]
 			}
@@ -84,6 +85,10 @@ func (c *comparer) countOneSided() {
 	emptied := map[proxyName]bool{}
 	for i := range c.out.Gone {
 		one := &c.out.Gone[i]
+		if one.Idle {
+			s.IdleRemoved++
+			continue
+		}
 		s.Removed += len(one.Proxies)
 		switch {
 		case one.Left > 0:
@@ -95,6 +100,10 @@ func (c *comparer) countOneSided() {
 		}
 	}
 	for i := range c.out.New {
-		s.Added += len(c.out.New[i].Proxies)
+		if one := &c.out.New[i]; one.Idle {
+			s.IdleAdded++
+		} else {
+			s.Added += len(one.Proxies)
+		}
 	}
 }

@@ -5,7 +5,15 @@ import "github.com/mesh-audit/mesh-audit/audit/result"
 // count adds a pair's proxies to the summary.
 func (c *comparer) count(p *pair) {
 	s := &c.out.Summary
-	isFirst := p.index == 0
+	s.Idle += p.idle
+	if p.changed {
+		s.Changed += p.running()
+		s.IdleChanged += p.idle
+	}
+	if p.running() == 0 {
+		return
+	}
+	isFirst := s.Proxies == 0
 	growth := result.Growth{Base: p.base.Bytes.Total, Head: p.head.Bytes.Total}
 	if isFirst || growth.Percent() < s.LeastGrowth.Percent() {
 		s.LeastGrowth = growth
@@ -14,10 +22,6 @@ func (c *comparer) count(p *pair) {
 		s.MostGrowth = growth
 	}
 	s.Proxies += p.running()
-	if p.changed {
-		s.Changed += p.running()
-		s.IdleChanged += p.idle
-	}
 }
 
 func (c *comparer) countChanges() {

@@ -250,6 +250,8 @@ type Gap struct {
 	Field string `json:"field,omitempty"`
 	// Facts are the names and values that Text reports. With Code, they identify a blocking gap for acceptance files.
 	Facts []string `json:"-"`
+	// IdleProxies are the entries of Proxies that simulate a workload without running pods.
+	IdleProxies []string `json:"-"`
 }
 
 // GapCode identifies the cause of a Gap. Stored files contain codes, so a code never changes.

@@ -57,6 +57,8 @@ type CallChange struct {
 	Callers int    `json:"callers"` // number of client or gateway pods with this outcome
 	Call    Call   `json:"call"`
 	Alike   int    `json:"alike"` // number of similar requests to the same host
+	// Number of workloads without running pods that have this outcome. "callers" omits them.
+	IdleCallers int `json:"idleCallers,omitempty"`
 	// True if the request appears in the --traffic data.
 	Seen bool `json:"seen,omitempty"`
 	// True if a client counts as a sender although the --traffic data lacks its request: it names the host, or the data does not cover it.

@@ -73,8 +73,14 @@ type DiffSummary struct {
 	Changed int `json:"changed"` // proxies whose configuration changes
 	Added   int `json:"added"`
 	Removed int `json:"removed"`
-	// Number of workloads without running pods whose configuration changes. "proxies" and "changed" omit them.
+	// Number of workloads without running pods that exist before and after the change. No count of proxies includes them.
+	Idle int `json:"idle,omitempty"`
+	// Number of workloads without running pods whose configuration changes.
 	IdleChanged int `json:"idleChanged,omitempty"`
+	// Number of workloads that start pods on demand, and that have a proxy only after the change.
+	IdleAdded int `json:"idleAdded,omitempty"`
+	// Number of workloads that start pods on demand, and that have a proxy only before the change.
+	IdleRemoved int `json:"idleRemoved,omitempty"`
 	// Number of proxies with a configuration change that breaks requests. The report's "calls" field lists the requests.
 	Lose int `json:"lose"`
 	// LoseUnused counts proxies that lose configuration without breaking a request.
@@ -187,6 +193,8 @@ type OneSided struct {
 	// Number of pods that keep running after the workload loses all its proxies; 0 when comparing with a saved report.
 	WithoutProxy int      `json:"withoutProxy,omitempty"`
 	Inputs       []string `json:"inputs,omitempty"`
+	// True if the workload has no running pods, so the listed pod is simulated.
+	Idle bool `json:"idle,omitempty"`
 	// Set if it is accepted that the pods run without a proxy.
 	Accepted *Acceptance `json:"accepted,omitempty"`
 
@@ -215,6 +223,14 @@ type DiffGroup struct {
 
 	// The cluster ID, if the mesh has several clusters.
 	Cluster string `json:"cluster,omitempty"`
+}
+
+// RunningProxies returns the number of the group's proxies that are not idle.
+func (g *DiffGroup) RunningProxies() int {
+	if g.Idle {
+		return 0
+	}
+	return len(g.Proxies)
 }
 
 // Growth is what one proxy's bytes per connection change by.

@@ -130,9 +130,9 @@ func (d *Diff) countLosses(noticedByAudience map[string]bool) {
 		noticed, loses := noticedByGroup[group.ID]
 		group.Lose = noticed
 		if noticed {
-			d.Summary.Lose += len(group.Proxies)
+			d.Summary.Lose += group.RunningProxies()
 		} else if loses {
-			d.Summary.LoseUnused += len(group.Proxies)
+			d.Summary.LoseUnused += group.RunningProxies()
 		}
 	}
 }

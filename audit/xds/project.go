@@ -116,7 +116,7 @@ type scopeMembers struct {
 
 func (b *Builder) membersByScope(proxies []*mesh.Proxy) (scopes []*scopeMembers) {
 	byScope := map[*scope.Scope]*scopeMembers{}
-	for _, p := range proxies {
+	for _, p := range runningFirst(proxies) {
 		s := b.run.Scoper.For(p)
 		if byScope[s] == nil {
 			byScope[s] = &scopeMembers{scope: s}
@@ -135,6 +135,20 @@ func (b *Builder) membersByScope(proxies []*mesh.Proxy) (scopes []*scopeMembers)
 		}
 	}
 	return scopes
+}
+
+// runningFirst keeps an idle proxy from representing a scope, because the size of shared listeners depends on the first proxy's name.
+func runningFirst(proxies []*mesh.Proxy) []*mesh.Proxy {
+	running := make([]*mesh.Proxy, 0, len(proxies))
+	var idle []*mesh.Proxy
+	for _, p := range proxies {
+		if p.Pod.Idle {
+			idle = append(idle, p)
+		} else {
+			running = append(running, p)
+		}
+	}
+	return append(running, idle...)
 }
 
 // shared is what a scope's proxies have in common, with what is needed to tell

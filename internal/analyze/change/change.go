@@ -76,7 +76,7 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 	compared := background.Start(func() *result.Diff { return compareAudits(base, head) })
 	if saved := slices.IndexFunc([]Side{base, head}, func(s Side) bool { return s.Mesh == nil }); saved >= 0 {
 		d := compared()
-		if d.Summary.Changed+d.Summary.Emptied+len(d.Inputs) > 0 {
+		if d.Summary.Changed+d.Summary.Emptied+d.Summary.IdleRemoved+len(d.Inputs) > 0 {
 			d.NotJudged = []Side{base, head}[saved].Label + " is a saved report; use a snapshot instead"
 		}
 		d.SummarizeImpact(d.NotJudged == "")

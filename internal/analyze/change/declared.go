@@ -95,9 +95,12 @@ func (a *Analysis) describeUnreachable(f *declared.Failure) result.CallChange {
 		From:   describeClient(&reach.Client{Pods: [2]*dataplane.Pod{reach.Head: f.Client}}),
 		Before: result.Outcome{Text: "not compared"},
 	}
-	if f.Client != nil {
+	switch {
+	case f.Client != nil && f.Client.Idle:
+		c.IdleCallers = 1
+	case f.Client != nil:
 		c.Callers = 1
-	} else if f.Request.Source.External {
+	case f.Request.Source.External:
 		c.From.Kind = result.Router
 	}
 	if f.Paths != nil {

@@ -24,6 +24,7 @@ type finding struct {
 
 	clients   reach.Set
 	outsiders int
+	counter   *clientCounter
 	requests  map[unique.Handle[requestKey]]bool // handles are small, and a map reserves room for eight keys
 	distance  int                                // of the example's client from the destination; see collector.nearest
 	clientID  int                                // of the example; breaks ties, so that the order of the search does not matter
@@ -196,31 +197,20 @@ func (c *collector) findings() []*finding {
 	list := slices.DeleteFunc(c.list, func(f *finding) bool {
 		return slices.ContainsFunc(bySubject[f.key.subject], func(other *finding) bool { return other.key.covers(&f.key) })
 	})
-	var removedGateways reach.Set
-	var replicaBits [32]reach.Set // the clients whose number of replicas has each bit, for summing 64 clients at a time
-	for id, client := range c.Clients {
-		for bit := range replicaBits {
-			if client.Replicas>>bit&1 == 1 {
-				replicaBits[bit].Add(id)
-			}
-		}
-		if client.Kind == reach.GatewayClient && client.Pods[reach.Head] == nil {
-			removedGateways.Add(id)
-		}
-	}
+	counter := newClientCounter(c.Clients)
 	for _, f := range list {
-		f.Alike, f.Callers = len(f.requests)-1, f.outsiders
-		if remaining := f.clients.Without(removedGateways); !remaining.Empty() { // their replacements have the same clients
+		f.Alike = len(f.requests) - 1
+		if remaining := f.clients.Without(counter.removedGateways); !remaining.Empty() { // their replacements have the same clients
 			f.clients = remaining
 		}
-		for bit, clients := range replicaBits {
-			f.Callers += f.clients.CountIn(clients) << bit
-		}
+		f.counter = counter
+		f.Callers, f.IdleCallers = counter.count(f.clients, f.outsiders)
 		if c.preview && f.Fate == result.CallUncalled {
 			f.clients = nil
 		}
 		f.names = c.Names(f.clients, f.outsiderNames...)
-		f.clients, f.requests, f.rank = nil, nil, rankOf(&f.CallChange)
+		f.requests = nil
+		f.rank = rankOf(&f.CallChange)
 	}
 	slices.SortStableFunc(list, func(a, b *finding) int {
 		return cmp.Or(slices.Compare(a.rank[:], b.rank[:]), cmp.Compare(a.Call.Host, b.Call.Host), a.Call.Port-b.Call.Port,
@@ -242,7 +232,7 @@ func rankOf(c *result.CallChange) [3]int {
 	case c.From.Kind == result.Router:
 		visibility = atGateway
 	}
-	return [3]int{slices.Index(result.CallFates, c.Fate), visibility, -c.Callers}
+	return [3]int{slices.Index(result.CallFates, c.Fate), visibility, -c.Callers - c.IdleCallers}
 }
 
 // isRegression reports whether a request fails or goes to another service.
@@ -251,21 +241,33 @@ func isRegression(c *result.CallChange) bool { return c.Fate == broken || c.Rero
 // setCalls sets the entries of the report. Findings whose causes turned out to be equal are merged.
 func setCalls(d *result.Diff, findings []*finding) {
 	list, positions := make([]result.CallChange, 0, len(findings)), make(map[findingKey]int, len(findings))
-	var clients []*reach.Names
+	type senders struct {
+		names     *reach.Names
+		set       reach.Set
+		outsiders int
+	}
+	var clients []senders
+	var sets reach.SetPool
 	for _, f := range findings {
 		key := f.key
 		key.causes = strings.Join(f.Causes, ",") + strconv.FormatBool(f.Together)
 		if i, duplicate := positions[key]; duplicate {
-			list[i].Alike, list[i].Callers, list[i].Seen = max(list[i].Alike, f.Alike), max(list[i].Callers, f.Callers), list[i].Seen || f.Seen
+			list[i].Alike = max(list[i].Alike, f.Alike)
+			list[i].Seen = list[i].Seen || f.Seen
 			list[i].Presumed = list[i].Presumed || f.Presumed
-			list[i].Requests, clients[i] = mergeRequests(list[i].Requests, f.Requests), clients[i].Union(f.names)
+			list[i].Requests = mergeRequests(list[i].Requests, f.Requests)
+			all := &clients[i]
+			*all = senders{all.names.Union(f.names), sets.Union(all.set, f.clients), max(all.outsiders, f.outsiders)}
+			list[i].Callers, list[i].IdleCallers = f.counter.count(all.set, all.outsiders)
 		} else {
-			positions[key], list, clients = len(list), append(list, f.CallChange), append(clients, f.names)
+			positions[key] = len(list)
+			list = append(list, f.CallChange)
+			clients = append(clients, senders{f.names, f.clients, f.outsiders})
 		}
 	}
 	d.Calls, d.ClientGroups = list, nil
 	groups := reach.NewClientGroups(d)
 	for i := range list {
-		list[i].ClientGroup = groups.ID(clients[i])
+		list[i].ClientGroup = groups.ID(clients[i].names)
 	}
 }

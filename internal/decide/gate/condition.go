@@ -177,6 +177,8 @@ func differences(d *result.Diff) string {
 		count(d.Summary.IdleChanged, "idle workload changes", "idle workloads change"),
 		count(d.Summary.Added, "proxy is added", "proxies are added"),
 		count(d.Summary.Removed, "proxy is removed", "proxies are removed"),
+		count(d.Summary.IdleAdded, "idle workload gains a proxy", "idle workloads gain a proxy"),
+		count(d.Summary.IdleRemoved, "idle workload loses its proxy", "idle workloads lose their proxies"),
 		count(changed, "request has a different outcome", "requests have a different outcome"),
 		unknownEffects(d))
 }

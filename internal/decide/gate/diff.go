@@ -113,7 +113,7 @@ func (c *Condition) obstacle(d *result.Diff) string {
 		return "a saved report has no memory estimates for some proxies. Save it again with this version of mesh-audit"
 	case c.subject != requests:
 		return ""
-	case !effect.KeepsProxy(&d.Summary) && d.Summary.Added == 0:
+	case !effect.KeepsProxy(&d.Summary) && d.Summary.Added+d.Summary.IdleAdded == 0:
 		return "the change removes every proxy, so there are no requests to compare. " +
 			"If the manifests moved, pass both the old and the new path with -f"
 	}

@@ -6,8 +6,9 @@ import (
 
 // HasProxies reports whether there was anything to compare.
 func HasProxies(d *result.Diff) bool {
-	return d.Unchanged || KeepsProxy(&d.Summary) || d.Summary.Added+d.Summary.Removed > 0
+	s := &d.Summary
+	return d.Unchanged || KeepsProxy(s) || s.Added+s.Removed+s.IdleAdded+s.IdleRemoved > 0
 }
 
-// KeepsProxy reports whether a proxy exists on both sides. An idle one is not counted, but it has a size.
-func KeepsProxy(s *result.DiffSummary) bool { return s.Proxies > 0 || s.MostGrowth.Base > 0 }
+// KeepsProxy reports whether a running or idle proxy exists on both sides.
+func KeepsProxy(s *result.DiffSummary) bool { return s.Proxies+s.Idle > 0 }
