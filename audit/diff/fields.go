@@ -33,15 +33,20 @@ func fieldChanges(base, head json.RawMessage) []result.FieldChange {
 	}
 	was, _ := before["Template"].(map[string]any)
 	is, _ := after["Template"].(map[string]any)
-	x, y := templatePaths(was), templatePaths(is)
-	for _, path := range fields.Keys(x, y) {
-		out = append(out, fields.Changes("spec.template."+path, x[path], y[path])...)
-	}
+	out = append(out, templateChanges("spec.template.", was, is)...)
 	redirects := slices.ContainsFunc(out, func(c result.FieldChange) bool { return strings.HasSuffix(c.Path, ".httpsRedirect") })
 	// A new tls block has these defaults without anyone writing them.
 	return slices.DeleteFunc(out, func(c result.FieldChange) bool {
 		return c.Before+c.After == "TLS_AUTO" || c.Before+c.After == "PASSTHROUGH" && redirects
 	})
+}
+
+func templateChanges(prefix string, was, is map[string]any) (out []result.FieldChange) {
+	x, y := templatePaths(was), templatePaths(is)
+	for _, path := range fields.Keys(x, y) {
+		out = append(out, fields.Changes(prefix+path, x[path], y[path])...)
+	}
+	return out
 }
 
 // podPaths are where a template has what snapshot.Pod keeps of it.

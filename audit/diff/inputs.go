@@ -66,13 +66,14 @@ func (c *comparer) readInputs() {
 	}
 	if len(c.out.Inputs) > 0 {
 		c.addObjects(rollouts)
-		return
+	} else {
+		// Only synthesized objects differ. Name their workloads where possible, and keep the rest, such as completed input that was edited.
+		if workloads := slices.Concat(rollouts, restarted, c.changedStatefulSets(made)); len(workloads) > 0 {
+			edited = c.withoutOwned(append(edited, workloads...))
+		}
+		c.addObjects(edited)
 	}
-	// Only synthesized objects differ. Name their workloads where possible, and keep the rest, such as completed input that was edited.
-	if workloads := slices.Concat(rollouts, restarted, c.changedStatefulSets(made)); len(workloads) > 0 {
-		edited = c.withoutOwned(append(edited, workloads...))
-	}
-	c.addObjects(edited)
+	c.addEditedCronJobs(made)
 }
 
 // changedStatefulSets returns the StatefulSets whose synthesized Pods differ. Fields such as serviceName show only in those Pods.

@@ -302,6 +302,8 @@ type Object struct {
 	Digest string `json:"digest"`
 	// The analyzed fields as JSON, for reporting field changes; set only with --details, and not for every kind.
 	Content json.RawMessage `json:"content,omitempty"`
+	// Template is the pod template of a CronJob, which Digest and Content omit. Saved reports do not have it.
+	Template json.RawMessage `json:"-"`
 	// The controller of a Pod or workload, or the Service of an EndpointSlice, if any.
 	Owner   Ref  `json:"owner,omitzero"`
 	Assumed bool `json:"assumed,omitempty"` // true if the resource was synthesized

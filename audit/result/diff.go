@@ -156,6 +156,8 @@ type Input struct {
 	Fields []FieldChange `json:"fields,omitempty"`
 	// Digest identifies the resource's content after the change.
 	Digest string `json:"-"`
+	// DigestOf is set if Digest is that of a synthesized Pod, which is how acceptance files identify an edit to a CronJob's template.
+	DigestOf Ref `json:"-"`
 	// The line of the first changed field in the head's file, if it is known.
 	EditedLine int `json:"editedLine,omitempty"`
 	// True if the resource uses a feature that is not modeled, so the reported changes may be incomplete.

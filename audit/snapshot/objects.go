@@ -116,13 +116,8 @@ func (d *digester) row(meta *Meta, row any) {
 			d.keep(meta, r)
 		}
 	case *Workload:
-		if meta.Kind == "CronJob" { // older snapshots and reports lack the template, and must equal their manifests
-			r = new(*r)
-			r.Template = nil
-		}
 		if !d.istiods[meta.Key()] {
-			d.keep(meta, r)
-			d.own(r.Owner.Kind, r.Owner.Name)
+			d.keepWorkload(r)
 		}
 	case *Pod:
 		d.add(meta, r)
@@ -155,6 +150,19 @@ func (d *digester) row(meta *Meta, row any) {
 		d.keepConfig(meta, r.spec(), r)
 	default: // of what istiod is and of nodes nobody asks for the content
 		d.add(meta, r)
+	}
+}
+
+// keepWorkload omits the templates that older snapshots and reports lack, because those must equal the mesh that they came from.
+func (d *digester) keepWorkload(w *Workload) {
+	digested := *w
+	if w.Kind == "CronJob" {
+		digested.Template = nil
+	}
+	d.keep(&w.Meta, &digested)
+	d.own(w.Owner.Kind, w.Owner.Name)
+	if d.contents && w.Kind == "CronJob" && w.Template != nil {
+		d.last().Template = d.encode(&w.Meta, w.Template)
 	}
 }
 

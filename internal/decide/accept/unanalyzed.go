@@ -61,7 +61,7 @@ func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 	versions := map[string][]string{} // one for each cluster that has the resource
 	for i := range d.Inputs {
 		if in := &d.Inputs[i]; in.Digest != "" || in.Head.IsZero() && !in.Base.IsZero() {
-			name := namesOf(in.Ref())[0]
+			name := namesOf(cmp.Or(in.DigestOf, in.Ref()))[0]
 			versions[name] = append(versions[name], in.Digest)
 		}
 	}
@@ -113,8 +113,9 @@ func editsOf(d *result.Diff) string {
 			for _, istiod := range d.Head.Mesh.ControlPlanes {
 				edits = append(edits, effect.Digest(istiod.Revision, istiod.Version, istiod.Flags, istiod.MeshConfig))
 			}
+		case in.Head.Kind == "CronJob" && in.Digest == "": // stored digests omit its template if other resources change too
 		case !isRoutine(in):
-			edits = append(edits, namesOf(in.Ref())[1]+" "+in.Digest)
+			edits = append(edits, namesOf(cmp.Or(in.DigestOf, in.Ref()))[1]+" "+in.Digest)
 		}
 	}
 	slices.Sort(edits)
