@@ -156,7 +156,7 @@ func (d *digester) row(meta *Meta, row any) {
 // keepWorkload omits the templates that older snapshots and reports lack, because those must equal the mesh that they came from.
 func (d *digester) keepWorkload(w *Workload) {
 	digested := *w
-	if w.Kind == "CronJob" {
+	if w.Kind == "CronJob" || w.isScaledToZeroByOwner() {
 		digested.Template = nil
 	}
 	d.keep(&w.Meta, &digested)

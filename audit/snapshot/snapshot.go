@@ -301,6 +301,7 @@ type Workload struct {
 	PodLabels map[string]string
 	// Template is what the model would read of a pod made from the template,
 	// before injection; nil for what another workload controls, and for a CronJob up to format 8.
+	// From format 13, a Deployment or StatefulSet that an operator has scaled to zero also has it.
 	Template *Pod `json:",omitempty"`
 	// Written is a digest of the whole template, which tells whether pods are made anew; 0: it
 	// is not known, in a snapshot of format 7 or less.

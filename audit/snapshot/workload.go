@@ -34,8 +34,17 @@ func (b *Builder) addWorkload(kind string, m *metav1.ObjectMeta, replicas int, t
 		if s := &template.Spec; kind == "DaemonSet" || len(s.NodeSelector) > 0 || s.Affinity != nil && s.Affinity.NodeAffinity != nil {
 			w.Placement = new(placement(s))
 		}
+	} else if w.isScaledToZeroByOwner() {
+		w.Template = new(b.podOf(&template.ObjectMeta, &template.Spec, result.Source{}))
 	}
 	b.snap.Workloads = append(b.snap.Workloads, w)
+}
+
+// isScaledToZeroByOwner reports an operator's workload, such as a Knative revision, that has no pod to show its identity.
+// It is false once a manifest has replaced the template.
+func (w *Workload) isScaledToZeroByOwner() bool {
+	hasOperator := w.Owner.Kind != "" && w.Owner.Kind != "Gateway"
+	return hasOperator && w.Replicas == 0 && w.Written == 0 && (w.Kind == "Deployment" || w.Kind == "StatefulSet")
 }
 
 // TemplateOf is the Template of a Workload that is made from t.

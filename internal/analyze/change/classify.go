@@ -100,6 +100,7 @@ type classifier struct {
 	byWorkload                           map[string][]int // by namespace/name in either mesh
 
 	retired      reach.Set // see mayBeRetired
+	superseded   reach.Set // see classifyKnativeRevisions
 	namedPorts   func() map[string][]namedPort
 	presumptions func() *presumptions
 	unobserved   reach.Set // the clients of a lost request that the traffic data does not have
@@ -139,6 +140,7 @@ func newClassifier(ctx context.Context, comparison *reach.Comparison, selected s
 	c.namedPorts = sync.OnceValue(c.findNamedPorts)
 	c.presumptions = sync.OnceValue(c.newPresumptions)
 	c.outsiders = unknownClients(c.Networks, seen)
+	c.classifyKnativeRevisions()
 	return c
 }
 

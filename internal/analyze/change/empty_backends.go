@@ -106,7 +106,7 @@ func (a *Analysis) idleBackends(conditions map[string]string) (idle []snapshot.K
 }
 
 func isIdle(w *snapshot.Workload) bool {
-	return w.Replicas == 0 && w.Template != nil && w.Template.Proxy == nil &&
+	return w.Replicas == 0 && w.Template != nil && w.Template.Proxy == nil && w.Owner.Kind == "" &&
 		(w.Kind == "Deployment" || w.Kind == "StatefulSet" || w.Kind == "ReplicaSet")
 }
 

@@ -2,7 +2,9 @@ package change
 
 import (
 	"slices"
+	"strconv"
 
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 )
@@ -13,6 +15,35 @@ func mayBeRetired(client *reach.Client) bool {
 	return idle.MayBeRetired(after.Pod) && before.ServiceAccount == after.ServiceAccount
 }
 
+// classifyKnativeRevisions handles the revisions that are scaled to zero. The newest starts on demand, so it is not retired.
+// Knative keeps the Deployments of earlier revisions, whose templates can name hosts that the application no longer uses.
+func (c *classifier) classifyKnativeRevisions() {
+	const label = "serving.knative.dev/configuration"
+	revisionOf := func(pod *dataplane.Pod) (configuration [3]string, generation int) {
+		generation, _ = strconv.Atoi(pod.Labels[label+"Generation"]) // 0 for other workloads
+		return [3]string{pod.Cluster, pod.Namespace, pod.Labels[label]}, generation
+	}
+	if c.retired.Empty() {
+		return
+	}
+	newest := map[[3]string]int{}
+	for _, pod := range c.Networks[reach.Head].Pods() {
+		configuration, generation := revisionOf(pod)
+		newest[configuration] = max(newest[configuration], generation)
+	}
+	var current reach.Set
+	for id := range c.retired.All {
+		switch configuration, generation := revisionOf(c.Clients[id].Pods[reach.Head]); {
+		case generation == 0:
+		case generation < newest[configuration]:
+			c.superseded.Add(id)
+		default:
+			current.Add(id)
+		}
+	}
+	c.retired = c.retired.Without(current)
+}
+
 // splitRetired moves the clients that may be retired to a potential failure, unless they name the host or were observed using it.
 // Missing traffic data is no reason to presume otherwise, because a workload without pods reports nothing.
 func (c *classifier) splitRetired(v *verdict) []*verdict {
@@ -21,7 +52,7 @@ func (c *classifier) splitRetired(v *verdict) []*verdict {
 		return nil
 	}
 	retired := v.Clients.Intersect(c.retired)
-	needing := c.namingClients(v, retired)
+	needing := c.namingClients(v, retired.Without(c.superseded))
 	if c.traffic != nil {
 		hosts, _ := c.reportedHosts(v)
 		for id := range c.possibleSenders(retired, hosts).All {

@@ -95,7 +95,8 @@ func (w *workloads) addTemplate(row *snapshot.Workload) {
 		one.account = row.Template.ServiceAccount
 	}
 	if row.Mentions != nil {
-		one.specs = append(one.specs, podSpec{row.Mentions, source, row.Kind == "ReplicaSet" && row.Replicas == 0})
+		isEarlierRevision := row.Kind == "ReplicaSet" && row.Replicas == 0 && row.Owner.Kind != ""
+		one.specs = append(one.specs, podSpec{row.Mentions, source, isEarlierRevision})
 	}
 }
 

@@ -54,7 +54,9 @@ func comparableClients(s, other *snapshot.Snapshot, unchecked []result.Gap) []sn
 	running := runningPods(other)
 	return slices.DeleteFunc(clients, func(w snapshot.Workload) bool {
 		isUnchecked := slices.ContainsFunc(unchecked, func(g result.Gap) bool { return inventory.KeyOf(g.Object) == w.Key() })
-		return isUnchecked || len(running[clientKey(&w)]) > 0
+		counterpart := snapshot.Find(other.Workloads, w.Key())
+		lacksTemplate := counterpart != nil && counterpart.Template == nil && w.Owner.Kind != "" // as in an older snapshot
+		return isUnchecked || lacksTemplate || len(running[clientKey(&w)]) > 0
 	})
 }
 
