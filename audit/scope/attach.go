@@ -37,6 +37,11 @@ func (e EnvoyFilterPolicy) GetSelector() *v1beta1.WorkloadSelector {
 	return &v1beta1.WorkloadSelector{MatchLabels: e.GetWorkloadSelector().GetLabels()}
 }
 
+// IsNamespaceWide reports whether a policy has neither a selector nor a target.
+func IsNamespaceWide(policy Policy) bool {
+	return len(policy.GetSelector().GetMatchLabels()) == 0 && len(TargetRefs(policy)) == 0
+}
+
 // TargetRefs are those of a policy, which may also have a single one.
 func TargetRefs(policy Policy) []*v1beta1.PolicyTargetReference {
 	if refs := policy.GetTargetRefs(); len(refs) > 0 {

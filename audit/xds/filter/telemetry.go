@@ -22,7 +22,7 @@ func (b *Builder) telemetries(p *mesh.Proxy, svc *mesh.Service) []*telemetry.Tel
 	var out []*telemetry.Telemetry
 	wide := func(namespace string) {
 		for _, t := range b.View.Policies.Telemetries {
-			if t.Namespace == namespace && namespaceWide(t.Spec) {
+			if t.Namespace == namespace && scope.IsNamespaceWide(t.Spec) {
 				out = append(out, t.Spec)
 				return
 			}
@@ -41,7 +41,7 @@ func (b *Builder) telemetries(p *mesh.Proxy, svc *mesh.Service) []*telemetry.Tel
 		wide(namespace)
 	}
 	for _, t := range b.View.Policies.Telemetries {
-		if t.Namespace != namespace || namespaceWide(t.Spec) {
+		if t.Namespace != namespace || scope.IsNamespaceWide(t.Spec) {
 			continue
 		}
 		if scope.AttachesForService(t.Spec, t.Namespace, p, svc) {
@@ -49,10 +49,6 @@ func (b *Builder) telemetries(p *mesh.Proxy, svc *mesh.Service) []*telemetry.Tel
 		}
 	}
 	return out
-}
-
-func namespaceWide(t *telemetry.Telemetry) bool {
-	return len(t.GetSelector().GetMatchLabels()) == 0 && len(scope.TargetRefs(t)) == 0
 }
 
 // lookUpTelemetry fills in logs, tracing and statistics.

@@ -37,7 +37,7 @@ func (b *Builder) cachedLogTelemetries(applied []*telemetry.Telemetry) []*teleme
 	configured := len(b.View.Config.GetDefaultProviders().GetAccessLogging()) > 0
 	for _, t := range applied {
 		configured = configured || len(t.GetAccessLogging()) > 0
-		if namespaceWide(t) {
+		if scope.IsNamespaceWide(t) {
 			key.namespace = t
 		} else {
 			key.workload = t

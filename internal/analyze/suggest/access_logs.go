@@ -53,7 +53,7 @@ func (p *planner) offerAccessLogs() {
 	for _, t := range p.config().Telemetries {
 		settings := t.Spec.GetAccessLogging()
 		enables := slices.ContainsFunc(settings, func(l *telemetry.AccessLogging) bool { return !l.GetDisabled().GetValue() })
-		if enables && t.Namespace == root && isNamespaceWide(t.Spec) {
+		if enables && t.Namespace == root && scope.IsNamespaceWide(t.Spec) {
 			return
 		}
 		if len(settings) > 0 {
@@ -70,14 +70,10 @@ func (p *planner) offerAccessLogs() {
 	}
 }
 
-func isNamespaceWide(t *telemetry.Telemetry) bool {
-	return len(t.GetSelector().GetMatchLabels()) == 0 && len(scope.TargetRefs(t)) == 0
-}
-
 func (p *planner) logSetting(namespace string) LogSetting {
 	if policies := p.views[0].Policies; policies != nil {
 		for _, t := range policies.Telemetries { // the oldest comes first, and applies
-			if t.Namespace == namespace && isNamespaceWide(t.Spec) {
+			if t.Namespace == namespace && scope.IsNamespaceWide(t.Spec) {
 				return LogSetting{Object: t.Ref(), Update: true, YAML: passthroughLogging}
 			}
 		}

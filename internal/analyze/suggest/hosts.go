@@ -247,7 +247,7 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 		if !p.Exact {
 			for _, namespace := range p.mostlyNeeded(s, s.Egress[index], d.needs) {
 				if namespace != t.namespace {
-					l.addNamespace(namespace, "the entire namespace is imported, because the workloads use at least half of its services")
+					l.addNamespace(namespace, "the entire namespace is imported, because the workloads may need at least half of its services")
 				}
 			}
 		}

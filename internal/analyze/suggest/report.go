@@ -53,6 +53,7 @@ type Report struct {
 	Diagnostics []result.Diagnostic `json:"diagnostics,omitempty"`
 
 	dependencies *dependency.Index
+	silent       map[string][]string // see recordSilence
 
 	current *audit.Computation
 	applied func() (*audit.Computation, error) // the mesh with the listed proposals

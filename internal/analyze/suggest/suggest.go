@@ -157,6 +157,7 @@ func (p *planner) plan() error {
 		return err
 	}
 	p.assignEvidence()
+	p.recordSilence()
 	if err := p.filterTargets(); err != nil {
 		return err
 	}

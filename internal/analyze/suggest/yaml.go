@@ -99,10 +99,7 @@ func (p *Proposal) YAML() (string, error) {
 			node.Content = append(node.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: text})
 		}
 	}
-	if len(p.Silent) > 0 {
-		text := textui.Clean("No traffic was observed from " + strings.Join(p.Silent, ", ") + ".")
-		root.HeadComment = strings.Join(textui.Wrap("# ", "# ", text, 100), "\n")
-	}
+	root.HeadComment = strings.TrimSuffix(silenceComment(p.Silent), "\n")
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)

@@ -1,0 +1,55 @@
+package suggest
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+const silencePrefix = "No traffic was observed from"
+
+// silenceComment returns the lines that name a Sidecar's workloads without observed traffic.
+func silenceComment(workloads []string) string {
+	if len(workloads) == 0 {
+		return ""
+	}
+	text := textui.Clean(silencePrefix + " " + strings.Join(workloads, ", ") + ".")
+	return strings.Join(textui.Wrap("# ", "# ", text, 100), "\n") + "\n"
+}
+
+// generatedSilence matches a silenceComment, unless the user has reworded it.
+var generatedSilence = regexp.MustCompile(`(?m)^# ` + silencePrefix + `((?:,?(?:\n#)? [\w.-]+/[\w.-]+)+)\.\n`)
+
+// recordSilence lists the workloads without observed traffic in each analyzed namespace.
+func (p *planner) recordSilence() {
+	if p.Traffic == nil {
+		return
+	}
+	p.report.silent = map[string][]string{}
+	for _, t := range p.targets {
+		if p.Namespace != "" && t.namespace != p.Namespace {
+			continue
+		}
+		silent := p.report.silent[t.namespace]
+		for _, c := range t.clients {
+			if !c.reported {
+				silent = append(silent, c.workload())
+			}
+		}
+		p.report.silent[t.namespace] = silent
+	}
+}
+
+// refreshSilence removes the workloads that now have traffic, or no longer exist, from the comment in a Sidecar's document.
+func (r *Report) refreshSilence(text, namespace string) string {
+	silent, analyzed := r.silent[namespace]
+	match := generatedSilence.FindStringSubmatch(text)
+	if !analyzed || match == nil {
+		return text
+	}
+	listed := strings.FieldsFunc(match[1], func(c rune) bool { return strings.ContainsRune(", #\n", c) })
+	listed = slices.DeleteFunc(listed, func(workload string) bool { return !slices.Contains(silent, workload) })
+	return strings.Replace(text, match[0], silenceComment(listed), 1)
+}
