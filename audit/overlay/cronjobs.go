@@ -25,7 +25,7 @@ func RunCronJobs(base *snapshot.Snapshot, jobs map[snapshot.Key]bool, o Options)
 			}
 			custom[key] = w.Kind
 		}
-		pod := restorePod(w.Template).DeepCopy()
+		pod := restorePod(w.Template) // completion copies the template before it edits a pod
 		if proxy := w.Template.Proxy; proxy != nil {
 			c := containerOf(pod, "istio-proxy")
 			c.Image, c.Args, c.Env = proxy.Image, proxy.Args, restoreEnv(proxy.Env)
@@ -37,10 +37,14 @@ func RunCronJobs(base *snapshot.Snapshot, jobs map[snapshot.Key]bool, o Options)
 	files.Objects = append(files.Objects, ControlPlane(&snapshot.Snapshot{ProxyConfigs: base.ProxyConfigs}).Objects...)
 	without := *base // only a new CronJob gets a pod
 	without.Workloads = slices.DeleteFunc(slices.Clone(base.Workloads), func(w snapshot.Workload) bool { return jobs[w.Key()] })
-	out := Apply(&without, files, o)
+	l := newLaying(&without, files, o.Assigned)
+	for _, obj := range files.Objects {
+		l.context[obj.Obj] = true // only the pods are new
+	}
+	out := l.apply(files, o)
 	out.Workloads = base.Workloads
 	out.ProxyConfigs = base.ProxyConfigs
-	for i := range out.Pods {
+	for i := 0; len(custom) > 0 && i < len(out.Pods); i++ {
 		key := inventory.WorkloadOf(&out.Pods[i])
 		if custom[key] != "" && out.Pods[i].Assumed {
 			out.Pods[i].Owner = snapshot.OwnerRef{Kind: custom[key], Name: key.Name}

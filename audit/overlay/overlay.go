@@ -42,7 +42,10 @@ type Options struct {
 // Apply lays the objects of files on base. It fills in the objects of files.
 // What was wrong with the files stays in files.Diagnostics.
 func Apply(base *snapshot.Snapshot, files *load.Result, o Options) *snapshot.Snapshot {
-	l := newLaying(base, files, o.Assigned)
+	return newLaying(base, files, o.Assigned).apply(files, o)
+}
+
+func (l *laying) apply(files *load.Result, o Options) *snapshot.Snapshot {
 	l.written, l.revisions = o.Before, cmp.Or(o.Revisions, l.revisions)
 	for _, obj := range files.Objects {
 		l.given[keyOf(obj)] = true
@@ -86,6 +89,7 @@ func newLaying(base *snapshot.Snapshot, files *load.Result, assigned *complete.A
 		given: map[snapshot.Key]bool{}, gone: map[snapshot.Key]bool{}, goneNamespaces: map[string]bool{},
 		stay: map[snapshot.Key]int{}, open: map[snapshot.Key]bool{}, left: map[snapshot.Key][]*snapshot.Pod{}, templates: map[snapshot.Key]*snapshot.Pod{},
 		remade: map[snapshot.Key]bool{}, assigned: assigned, onlyScaled: map[snapshot.Key]bool{}, keptPods: map[snapshot.Key]bool{},
+		context: map[any]bool{},
 	}
 	l.files.Objects = slices.Clone(files.Objects) // the caller's list must not gain generated objects
 	if l.assigned == nil {
@@ -127,7 +131,7 @@ type laying struct {
 	onlyScaled map[snapshot.Key]bool // generated workloads whose template stays, although base does not have it
 	keptPods   map[snapshot.Key]bool // see applyPod
 
-	context map[any]bool // objects of base that completion needs to see
+	context map[any]bool // objects that completion needs to see, and that base already has
 }
 
 type podLabels struct {
@@ -173,7 +177,6 @@ func (l *laying) input() *load.Result {
 			in.Elsewhere = append(in.Elsewhere, key)
 		}
 	}
-	l.context = map[any]bool{}
 	add := func(k snapshot.Key, obj load.Object) {
 		if !l.given[k] && !l.gone[k] && !l.goneNamespaces[k.Namespace] {
 			l.context[obj.Obj] = true

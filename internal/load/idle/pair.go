@@ -26,8 +26,13 @@ func RunPair(base, head *snapshot.Snapshot, o Options) (newBase, newHead *snapsh
 		return base, head
 	}
 	addresses := unusedAddresses(base, head)
-	base = o.run(base, inBase, addresses)
-	head = o.run(head, inHead, addresses)
+	baseInjection, headInjection := o.injectionOf(base), o.injectionOf(head)
+	synthesized := o.synthesize(baseInjection, inBase, addresses)
+	base = o.add(base, inBase, synthesized)
+	if !reflect.DeepEqual(inBase, inHead) || !reflect.DeepEqual(baseInjection, headInjection) {
+		synthesized = o.synthesize(headInjection, inHead, addresses)
+	}
+	head = o.add(head, inHead, synthesized)
 	sharedPods := len(before.Pods) > 0 && len(after.Pods) == len(before.Pods) && &before.Pods[0] == &after.Pods[0]
 	if sharedPods && reflect.DeepEqual(base.In(o.Cluster).Pods, head.In(o.Cluster).Pods) {
 		head.In(o.Cluster).Pods = base.In(o.Cluster).Pods // a comparison skips the tables that both sides share

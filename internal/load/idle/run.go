@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/overlay"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
@@ -23,11 +24,12 @@ func Run(m *snapshot.Snapshot, clients []snapshot.Workload, o Options) *snapshot
 	if len(clients) == 0 {
 		return m
 	}
-	return o.run(m, clients, unusedAddresses(m))
+	return o.add(m, clients, o.synthesize(o.injectionOf(m), clients, unusedAddresses(m)))
 }
 
-func (o Options) run(m *snapshot.Snapshot, clients []snapshot.Workload, addresses *complete.Assigned) *snapshot.Snapshot {
-	added := o.synthesize(m, clients, addresses)
+// add returns a copy of a mesh with the synthesized pods and namespaces of its clients.
+func (o Options) add(m *snapshot.Snapshot, clients []snapshot.Workload, synthesized *snapshot.Snapshot) *snapshot.Snapshot {
+	added := &snapshot.Snapshot{Pods: synthesized.Pods, Namespaces: slices.Clone(synthesized.Namespaces)}
 	out := *m.In(o.Cluster)
 	for _, w := range clients {
 		if snapshot.Find(out.Workloads, w.Key()) == nil { // of a custom resource
@@ -47,14 +49,18 @@ func (o Options) run(m *snapshot.Snapshot, clients []snapshot.Workload, addresse
 }
 
 // synthesize returns the pods of the clients, and their namespaces. It runs each client as a CronJob in an otherwise empty cluster.
-func (o Options) synthesize(m *snapshot.Snapshot, clients []snapshot.Workload, addresses *complete.Assigned) *snapshot.Snapshot {
-	empty := injectionInputs(m, o.Cluster)
-	jobs := map[snapshot.Key]bool{}
-	owners := map[snapshot.Key]snapshot.OwnerRef{}
+func (o Options) synthesize(in injection, clients []snapshot.Workload, addresses *complete.Assigned) *snapshot.Snapshot {
+	empty := new(*in.resources)
+	empty.Workloads = make([]snapshot.Workload, 0, len(clients))
+	jobs := make(map[snapshot.Key]bool, len(clients))
+	owners := make(map[snapshot.Key]snapshot.OwnerRef, len(clients))
 	for _, w := range clients {
 		job := snapshot.Workload{
 			Meta:     snapshot.Meta{Kind: cronJob, Namespace: w.Namespace, Name: clientKey(&w).Name, Source: w.Source},
-			Template: cmp.Or(w.Template, &snapshot.Pod{Meta: snapshot.Meta{Labels: w.PodLabels}}),
+			Template: w.Template,
+		}
+		if job.Template == nil {
+			job.Template = &snapshot.Pod{Meta: snapshot.Meta{Labels: w.PodLabels}}
 		}
 		for jobs[job.Key()] { // workloads of different kinds can share a name
 			job.Name += "-" + strings.ToLower(w.Kind)
@@ -64,9 +70,9 @@ func (o Options) synthesize(m *snapshot.Snapshot, clients []snapshot.Workload, a
 		empty.Workloads = append(empty.Workloads, job)
 	}
 	sortWorkloads(empty.Workloads)
-	o.Inject.Unlabelled = slices.Concat(o.Inject.Unlabelled, unreadInjectedNamespaces(m.In(o.Cluster)))
+	o.Inject.Unlabelled = slices.Concat(o.Inject.Unlabelled, in.unlabeled)
 	started := overlay.RunCronJobs(empty, jobs, overlay.Options{Overrides: empty.Overrides, Inject: o.Inject, Assigned: addresses})
-	var pods []snapshot.Pod
+	pods := make([]snapshot.Pod, 0, len(clients))
 	for _, pod := range started.Pods {
 		job := inventory.WorkloadOf(&pod)
 		if !jobs[job] {
@@ -80,7 +86,17 @@ func (o Options) synthesize(m *snapshot.Snapshot, clients []snapshot.Workload, a
 		pods = append(pods, pod)
 	}
 	started.Pods = pods
-	return &snapshot.Snapshot{Pods: clientPods(started), Namespaces: slices.Clone(started.Namespaces)}
+	return &snapshot.Snapshot{Pods: clientPods(started), Namespaces: started.Namespaces}
+}
+
+// injection has everything, apart from its template, that determines a simulated pod.
+type injection struct {
+	resources *snapshot.Snapshot
+	unlabeled []string
+}
+
+func (o Options) injectionOf(m *snapshot.Snapshot) injection {
+	return injection{injectionInputs(m, o.Cluster), unreadInjectedNamespaces(m.In(o.Cluster))}
 }
 
 // injectionInputs returns the resources that decide how the pods of a cluster are injected.
@@ -120,8 +136,12 @@ func unreadInjectedNamespaces(s *snapshot.Snapshot) (names []string) {
 	return slices.Compact(names)
 }
 
-// clientPods omits gateways, which would start to accept requests, and retired workloads whose istiod revision no longer exists.
+// clientPods omits gateways, which would start to accept requests, and retired workloads outside the selected istiod revision.
 func clientPods(s *snapshot.Snapshot) []snapshot.Pod {
+	isOtherProxy := func(pod snapshot.Pod) bool { return pod.Proxy != nil && !slices.Contains(pod.Proxy.Args, result.Sidecar) }
+	if s.Overrides.Revision == "" && !slices.ContainsFunc(s.Pods, isOtherProxy) {
+		return s.Pods
+	}
 	hasSidecar := map[snapshot.Key]bool{}
 	for _, view := range mesh.New(s).Views {
 		for _, proxy := range view.Proxies {
