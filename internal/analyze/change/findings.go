@@ -245,6 +245,7 @@ func setCalls(d *result.Diff, findings []*finding) {
 		names     *reach.Names
 		set       reach.Set
 		outsiders int
+		counter   *clientCounter
 	}
 	var clients []senders
 	var sets reach.SetPool
@@ -257,12 +258,19 @@ func setCalls(d *result.Diff, findings []*finding) {
 			list[i].Presumed = list[i].Presumed || f.Presumed
 			list[i].Requests = mergeRequests(list[i].Requests, f.Requests)
 			all := &clients[i]
-			*all = senders{all.names.Union(f.names), sets.Union(all.set, f.clients), max(all.outsiders, f.outsiders)}
-			list[i].Callers, list[i].IdleCallers = f.counter.count(all.set, all.outsiders)
+			all.names = all.names.Union(f.names)
+			pods, idleWorkloads := f.Callers, f.IdleCallers
+			if all.counter == f.counter { // each phase numbers its own clients
+				all.set = sets.Union(all.set, f.clients)
+				all.outsiders = max(all.outsiders, f.outsiders)
+				pods, idleWorkloads = f.counter.count(all.set, all.outsiders)
+			}
+			list[i].Callers = max(list[i].Callers, pods)
+			list[i].IdleCallers = max(list[i].IdleCallers, idleWorkloads)
 		} else {
 			positions[key] = len(list)
 			list = append(list, f.CallChange)
-			clients = append(clients, senders{f.names, f.clients, f.outsiders})
+			clients = append(clients, senders{f.names, f.clients, f.outsiders, f.counter})
 		}
 	}
 	d.Calls, d.ClientGroups = list, nil

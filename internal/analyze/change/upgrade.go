@@ -99,17 +99,18 @@ func (a *Analysis) addPhase(ctx context.Context, network *dataplane.Network, nam
 			d.Gaps = append(d.Gaps, g)
 		}
 	}
-	known := map[findingKey]bool{}
+	hasRunningClient := map[findingKey]bool{} // an idle client shows at once what running pods show only after a restart
 	identity := func(f *finding) findingKey {
 		key := f.key
 		key.causes = ""
 		return key
 	}
 	for _, f := range a.findings {
-		known[identity(f)] = true
+		key := identity(f)
+		hasRunningClient[key] = hasRunningClient[key] || f.Callers > 0 || f.IdleCallers == 0
 	}
 	for _, f := range findings {
-		if !known[identity(f)] {
+		if running, known := hasRunningClient[identity(f)]; !known || !running && f.Callers > 0 {
 			f.After.Text, f.replays = f.After.Text+", "+name, nil // the meshes for replays have the head's proxies
 			a.findings = append(a.findings, f)
 		}
