@@ -59,13 +59,15 @@ func TestIdleClientsEqualARunningDeployment(t *testing.T) {
 	}
 }
 
-func TestIdleClientsAreInNoTotal(t *testing.T) {
-	decode := func(report any, args ...string) {
-		_, stdout, stderr := run(t, append(args, "-o", "json")...)
-		if err := json.Unmarshal([]byte(stdout), report); err != nil {
-			t.Fatalf("%v: %v\n%s", args, err, stderr)
-		}
+func decodeReport(t *testing.T, report any, args ...string) {
+	t.Helper()
+	_, stdout, stderr := run(t, append(args, "-o", "json")...)
+	if err := json.Unmarshal([]byte(stdout), report); err != nil {
+		t.Fatalf("%v: %v\n%s", args, err, stderr)
 	}
+}
+
+func TestIdleClientsAreInNoTotal(t *testing.T) {
 	for kind, worker := range idleWorkers() {
 		mesh := manifestFile(t, registryOnlyMesh+worker)
 		_, yaml, _ := run(t, "suggest", "-f", mesh, "--declared-only", "--all", "-o", "yaml")
@@ -75,10 +77,10 @@ func TestIdleClientsAreInNoTotal(t *testing.T) {
 		var suggested struct {
 			Selected struct{ Saving struct{ Bytes int64 } }
 		}
-		decode(&before, "scope", "-f", mesh)
-		decode(&after, "scope", "--on", mesh, "-f", sidecars)
-		decode(&d, "diff", "--on", mesh, "-f", sidecars)
-		decode(&suggested, "suggest", "-f", mesh, "--declared-only", "--all")
+		decodeReport(t, &before, "scope", "-f", mesh)
+		decodeReport(t, &after, "scope", "--on", mesh, "-f", sidecars)
+		decodeReport(t, &d, "diff", "--on", mesh, "-f", sidecars)
+		decodeReport(t, &suggested, "suggest", "-f", mesh, "--declared-only", "--all")
 		if before.Mesh.Proxies != 4 || after.Mesh.Proxies != 4 || d.Summary.Proxies != 4 || d.Summary.IdleChanged != 1 {
 			t.Errorf("%s: scope has %d and %d proxies, and diff %+v", kind, before.Mesh.Proxies, after.Mesh.Proxies, d.Summary)
 		}

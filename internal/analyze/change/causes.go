@@ -102,6 +102,7 @@ func (a *Analysis) FindCauses(ctx context.Context, build MeshBuilder, limit int)
 	for ; len(s.open) > 0 && s.remaining >= 0; s.open = s.open[1:] {
 		s.solve(s.open[0], suspects, others)
 	}
+	a.addOtherSidecars()
 	setCalls(a.diff(), a.findings)
 	return ctx.Err()
 }

@@ -4,12 +4,13 @@ import "github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 
 // clientCounter counts the pods in sets of clients.
 type clientCounter struct {
+	clients               []*reach.Client
 	replicaBits           [32]reach.Set // the running clients whose number of replicas has each bit, for summing 64 clients at a time
 	idle, removedGateways reach.Set
 }
 
 func newClientCounter(clients []*reach.Client) *clientCounter {
-	c := &clientCounter{}
+	c := &clientCounter{clients: clients}
 	for id, client := range clients {
 		pod := client.Pods[reach.Head]
 		if pod != nil && pod.Idle {

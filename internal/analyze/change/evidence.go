@@ -25,7 +25,8 @@ type evidence struct {
 	byPod    map[podName][]string // the inputs that add or remove a proxy
 	byKind   map[kindIn][]string  // input IDs
 	cache    map[groupPart][]string
-	settings []string // the inputs that configure the whole mesh
+	sidecars map[string]bool // input IDs
+	settings []string        // the inputs that configure the whole mesh
 
 	folded    map[string][]*result.Change // by group ID
 	positions map[configPart][]int        // in the catalog of the folded changes
@@ -52,6 +53,7 @@ func newEvidence(d *result.Diff) *evidence {
 	e := &evidence{
 		diff: d, byObject: map[snapshot.Key][]string{}, groups: map[podName]string{}, members: map[[2]string]bool{},
 		byPart: map[configPart][]*result.Change{}, byPod: map[podName][]string{}, byKind: map[kindIn][]string{}, cache: map[groupPart][]string{},
+		sidecars: map[string]bool{},
 	}
 	if !e.isAmbiguous() {
 		return e
@@ -59,6 +61,9 @@ func newEvidence(d *result.Diff) *evidence {
 	for i := range d.Inputs {
 		in, ref := &d.Inputs[i], d.Inputs[i].Ref()
 		kind := kindIn{ref.Kind, ref.Namespace}
+		if ref.Kind == "Sidecar" {
+			e.sidecars[in.ID] = true
+		}
 		if e.byObject[keyOf(ref)], e.byKind[kind] = append(e.byObject[keyOf(ref)], in.ID), append(e.byKind[kind], in.ID); isSetting(in) {
 			e.settings = append(e.settings, in.ID)
 		}
@@ -216,11 +221,15 @@ func (e *evidence) rejectingPolicies(step *dataplane.Step) (ids []string) {
 }
 
 // configuration returns the inputs that change the xDS resources that a proxy used for the request.
-func (e *evidence) configuration(step *dataplane.Step) (ids []string) {
+func (e *evidence) configuration(step *dataplane.Step) []string {
 	if step.Envoy == nil {
 		return nil
 	}
-	group, routes := e.groups[nameOfPod(step.Flow.At)], ""
+	return e.inputsChanging(step.Flow.At, partsUsedBy(step))
+}
+
+func partsUsedBy(step *dataplane.Step) []configPart {
+	routes := ""
 	parts := []configPart{{"cds", step.Outcome.Cluster, ""}, {"eds", step.Outcome.Cluster, ""}}
 	for _, s := range step.Envoy.Steps {
 		switch s.Stage {
@@ -233,6 +242,11 @@ func (e *evidence) configuration(step *dataplane.Step) (ids []string) {
 		default: // part of one of those resources
 		}
 	}
+	return parts
+}
+
+func (e *evidence) inputsChanging(pod *dataplane.Pod, parts []configPart) (ids []string) {
+	group := e.groups[nameOfPod(pod)]
 	for _, part := range parts {
 		ids = append(ids, e.inputsOf(groupPart{group, part})...)
 		for _, c := range e.folded[group] {
