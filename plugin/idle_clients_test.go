@@ -2,7 +2,10 @@ package plugin_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,9 +23,19 @@ func idleWorkers() map[string]string {
 		"suspended CronJob":    strings.Replace(workerKinds["CronJob"](env), "schedule:", "suspend: true, schedule:", 1),
 		"Knative":              workerKinds["Knative"](env),
 		"ScaledJob":            workerKinds["ScaledJob"](env),
+		"Knative revision":     knativeRevision("worker", "1", env) + runningPod,
+		"Rollout":              strings.Replace(workerKinds["Rollout"](env), "selector:", "replicas: 0, selector:", 1),
 		"0 replicas": meshtest.Object("Deployment", "shop/worker", "replicas: 0",
 			"selector: {matchLabels: {app: worker}}", podTemplate(env)),
 	}
+}
+
+// knativeRevision returns the Deployment of a revision that is scaled to zero.
+func knativeRevision(name, generation, container string) string {
+	labels := "app: worker, serving.knative.dev/configuration: worker, serving.knative.dev/configurationGeneration: '" + generation + "'"
+	return "---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {namespace: shop, name: " + name +
+		", ownerReferences: [{apiVersion: serving.knative.dev/v1, kind: Revision, name: " + name + ", uid: a, controller: true}]}\n" +
+		"spec: {replicas: 0, selector: {matchLabels: {app: worker}}, " + strings.Replace(podTemplate(container), "app: worker", labels, 1) + "}\n"
 }
 
 func TestIdleClientsEqualARunningDeployment(t *testing.T) {
@@ -90,6 +103,97 @@ func TestIdleClientsAreInNoTotal(t *testing.T) {
 		}
 		if saved := -d.Summary.Istiod.Delta(); saved <= 0 || saved != suggested.Selected.Saving.Bytes {
 			t.Errorf("%s: diff saves %d bytes, but suggest %+v", kind, saved, suggested)
+		}
+		_, estimate, _ := run(t, "capacity", "--on", mesh, "-f", sidecars, "-o", "json")
+		for _, bytes := range []int64{before.Mesh.Totals.Bytes, -d.Summary.Istiod.Delta()} {
+			if !regexp.MustCompile(fmt.Sprintf(`"bytes": ?%d\b`, bytes)).MatchString(estimate) {
+				t.Errorf("%s: capacity lacks the total or saving of %d bytes:\n%s", kind, bytes, estimate)
+			}
+		}
+	}
+}
+
+// The oracle is the same mesh without the idle workloads.
+func TestIdleClientsChangeNoCount(t *testing.T) {
+	// These names sort first, so their proxies would represent the namespace.
+	idle := strings.ReplaceAll(idleWorkers()["suspended CronJob"], "worker", "a-nightly-job") +
+		strings.ReplaceAll(idleWorkers()["0 replicas"], "worker", "a-retired-app")
+	plain, withIdle := manifestFile(t, registryOnlyMesh), manifestFile(t, registryOnlyMesh+idle)
+	sidecar := manifestFile(t, meshtest.Object("Sidecar", "shop/default", "egress: [{hosts: [./*]}]"))
+	labeled := func(label string) string {
+		return manifestFile(t, "{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {"+label+"}}}")
+	}
+	count := regexp.MustCompile(`"(proxies|callers|added|removed|changed|lose|loseUnused|emptied|connections|memoryBytes|base|head)"` +
+		`: ?[1-9]\d*|\d+ (pods?|proxy|proxies)\b`)
+	for _, args := range [][]string{
+		{"diff", "-f", sidecar, "--on"},
+		{"diff", "-f", labeled("istio.io/dataplane-mode: ambient"), "--on"},
+		{"diff", "-f", labeled("istio-injection: disabled"), "--on"},
+		{"diff", plain},
+		{"scope", "--host", "stock.data", "-f"},
+		{"suggest", "--declared-only", "-n", "ops", "-f"},
+	} {
+		for _, format := range [][]string{nil, {"-o", "json"}} {
+			countsFor := func(mesh string) []string {
+				_, stdout, _ := run(t, slices.Concat(args, []string{mesh}, format)...)
+				found := count.FindAllString(strings.Join(strings.Fields(stdout), " "), -1)
+				slices.Sort(found)
+				return slices.Compact(found)
+			}
+			got, want := countsFor(withIdle), countsFor(plain)
+			if len(want) == 0 && format != nil || !slices.Equal(got, want) {
+				t.Errorf("%v %v:\ngot  %v\nwant %v", args, format, got, want)
+			}
+		}
+	}
+	_, stdout, _ := run(t, "diff", "--on", withIdle, "-f", sidecar)
+	if !strings.Contains(stdout, "2 pods and 2 workloads without running pods") {
+		t.Errorf("the idle clients are not counted separately:\n%s", stdout)
+	}
+}
+
+func TestIdleWorkloadIsTheCauseOfItsEdit(t *testing.T) {
+	base := registryOnlyMesh + meshtest.Object("AuthorizationPolicy", "data/stock",
+		"rules: [{from: [{source: {serviceAccounts: [shop/worker]}}]}]")
+	workers := idleWorkers()
+	workers["CronJob"] = workerKinds["CronJob"]("")
+	delete(workers, "Knative revision") // revisions are immutable
+	for kind, worker := range workers {
+		for _, unrelated := range []string{"", httpApplication("ops/other")} {
+			head := manifestFile(t, base+strings.Replace(worker, "Name: worker", "Name: other", 1)+unrelated)
+			var d result.Diff
+			decodeReport(t, &d, "diff", manifestFile(t, base+worker), head)
+			i := slices.IndexFunc(d.Inputs, func(in result.Input) bool {
+				return len(d.Calls) > 0 && slices.Equal(d.Calls[0].Causes, []string{in.ID})
+			})
+			line := strings.Count(base, "\n") + 2 // after the document marker
+			if i < 0 || d.Inputs[i].Head.Name != "worker" || d.Inputs[i].Head.Source.Line != line || len(d.Inputs[i].Fields) != 1 {
+				t.Errorf("%s: the cause is number %d of %+v, want shop/worker at line %d", kind, i, d.Inputs, line)
+			}
+		}
+	}
+}
+
+func TestIdleKnativeRevisions(t *testing.T) {
+	_, running, _ := run(t, "complete", "-f", manifestFile(t, registryOnlyMesh))
+	objects := running + knativeRevision("worker-00001-deployment", "1", withEnv("URL", "http://stock.data")) +
+		knativeRevision("worker-00002-deployment", "2", "")
+	saved := filepath.Join(t.TempDir(), "mesh.snap")
+	if status, _, stderr, _ := onClusterOf(t, objects, nil, "snapshot", "-o", saved); status != 0 {
+		t.Fatal(stderr)
+	}
+	observed := filepath.Join(t.TempDir(), "traffic.csv")
+	write(t, observed, "shop,worker-00001-deployment,stock.data.svc.cluster.local\n")
+	for _, c := range []struct {
+		generation string
+		flags      []string
+		status     int
+	}{{"2", nil, 1}, {"1", nil, 0}, {"1", []string{"--traffic", observed}, 1}} {
+		sidecar := manifestFile(t, meshtest.Object("Sidecar", "shop/worker", "egress: [{hosts: [./*]}]",
+			"workloadSelector: {labels: {serving.knative.dev/configurationGeneration: '"+c.generation+"'}}"))
+		status, stdout, stderr := run(t, append([]string{"diff", "--on", saved, "-f", sidecar, "--fail-on", "lost"}, c.flags...)...)
+		if status != c.status {
+			t.Errorf("%+v: exit status %d\n%s%s", c, status, stdout, stderr)
 		}
 	}
 }

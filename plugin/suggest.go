@@ -276,7 +276,7 @@ func (f *suggestFlags) updateFile(g *global, r *suggest.Report) error {
 	if err != nil {
 		return usageError("--update: %w", err)
 	}
-	if len(r.Proposals) == 0 {
+	if len(r.Proposals) == 0 && !f.File.HasStaleComments(r) {
 		g.notef("%s needs no change.", f.update)
 		return nil
 	}
@@ -287,6 +287,10 @@ func (f *suggestFlags) updateFile(g *global, r *suggest.Report) error {
 		if s := r.Proposals[i].Object; s.Source.File != "" && filepath.Base(s.Source.File) != filepath.Base(f.update) {
 			g.notef("warning: Sidecar %s/%s is now in %s. Remove its old version from %s.", s.Namespace, s.Name, f.update, s.Source)
 		}
+	}
+	if len(r.Proposals) == 0 {
+		g.notef("Updated only comments in %s.", f.update)
+		return nil
 	}
 	g.notef("Added or changed %s in %s.", r.SidecarCount(), f.update)
 	return nil

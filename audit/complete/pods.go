@@ -118,7 +118,7 @@ func (c *completer) pods() {
 		if c.around.Running != nil {
 			stay = c.around.Running(t.kind, t.meta.Namespace, t.meta.Name)
 		}
-		if stay == 0 && running.runs(&t) {
+		if t.replicas == 0 || stay == 0 && running.runs(&t) {
 			return
 		}
 		var nodes []string

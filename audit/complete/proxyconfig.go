@@ -19,7 +19,9 @@ import (
 // pilot/pkg/model/proxy_config.go).
 func (f *meshFacts) proxyConfig(pod *corev1.Pod, version string) map[string]any {
 	var annotation map[string]any
-	_ = yaml.Unmarshal([]byte(pod.Annotations[annotationConfig]), &annotation)
+	if text := pod.Annotations[annotationConfig]; text != "" {
+		_ = yaml.Unmarshal([]byte(text), &annotation)
+	}
 	away := pod.Namespace != f.root
 	out := mergeProxyConfig(f.defaults, f.written(f.root, nil))
 	if away {

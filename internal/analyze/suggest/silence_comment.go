@@ -53,3 +53,10 @@ func (r *Report) refreshSilence(text, namespace string) string {
 	listed = slices.DeleteFunc(listed, func(workload string) bool { return !slices.Contains(silent, workload) })
 	return strings.Replace(text, match[0], silenceComment(listed), 1)
 }
+
+// HasStaleComments reports whether Update changes a generated comment.
+func (f *File) HasStaleComments(r *Report) bool {
+	return slices.ContainsFunc(f.documents, func(d *document) bool {
+		return len(d.sidecars) == 1 && r.refreshSilence(d.text, d.sidecars[0].Namespace) != d.text
+	})
+}

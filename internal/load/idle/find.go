@@ -41,12 +41,17 @@ func withoutPods(s *snapshot.Snapshot) (clients []snapshot.Workload) {
 		return nil
 	}
 	running := runningPods(s)
+	var found []*snapshot.Workload // rows are large, so they are copied only once
 	for i := range s.Workloads {
 		w := &s.Workloads[i]
 		ownerHasTemplate := w.Owner.Kind == cronJob || w.Kind == "ReplicaSet" && w.Owner.Kind != ""
 		if !ownerHasTemplate && len(running[clientKey(w)]) == 0 && !w.Placeholder() && snapshot.Find(s.Istiods, w.Key()) == nil {
-			clients = append(clients, *w)
+			found = append(found, w)
 		}
+	}
+	clients = slices.Grow(clients, len(found))
+	for _, w := range found {
+		clients = append(clients, *w)
 	}
 	return append(clients, s.CustomWorkloads()...)
 }
