@@ -118,7 +118,8 @@ func (c *completer) pods() {
 		if c.around.Running != nil {
 			stay = c.around.Running(t.kind, t.meta.Namespace, t.meta.Name)
 		}
-		if t.replicas == 0 || stay == 0 && running.runs(&t) {
+		isScaledToZero := t.replicas == 0 && t.kind != "DaemonSet"
+		if isScaledToZero || stay == 0 && running.runs(&t) {
 			return
 		}
 		var nodes []string

@@ -85,7 +85,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Gaps.Digest") || strings.HasSuffix(path, ".Gaps.Facts") { // only a comparison uses them
 		return
 	}
-	if strings.HasSuffix(path, ".Idle") { // a saved mesh has no idle pods
+	if strings.HasSuffix(path, ".Idle") || strings.HasSuffix(path, ".IdleProxies") { // a saved mesh has no idle pods
 		return
 	}
 	switch at := v.Addr().Interface().(type) {

@@ -21,7 +21,12 @@ func RunPair(base, head *snapshot.Snapshot, o Options) (newBase, newHead *snapsh
 		after.Gaps = slices.Concat(after.Gaps, gaps)
 	}
 	base, head = base.WithCluster(o.Cluster, before), head.WithCluster(o.Cluster, after)
-	inBase, inHead := comparableClients(before, after, gaps), comparableClients(after, before, gaps)
+	sharedPods := isShared(before.Pods, after.Pods)
+	inBase := comparableClients(before, after, gaps)
+	inHead := inBase
+	if !sharedPods || !isShared(before.Workloads, after.Workloads) || len(before.CustomWorkloads())+len(after.CustomWorkloads()) > 0 {
+		inHead = comparableClients(after, before, gaps)
+	}
 	if len(inBase)+len(inHead) == 0 {
 		return base, head
 	}
@@ -29,16 +34,18 @@ func RunPair(base, head *snapshot.Snapshot, o Options) (newBase, newHead *snapsh
 	baseInjection, headInjection := o.injectionOf(base), o.injectionOf(head)
 	synthesized := o.synthesize(baseInjection, inBase, addresses)
 	base = o.add(base, inBase, synthesized)
-	if !reflect.DeepEqual(inBase, inHead) || !reflect.DeepEqual(baseInjection, headInjection) {
+	reusable := reflect.DeepEqual(inBase, inHead) && reflect.DeepEqual(baseInjection, headInjection)
+	if !reusable {
 		synthesized = o.synthesize(headInjection, inHead, addresses)
 	}
 	head = o.add(head, inHead, synthesized)
-	sharedPods := len(before.Pods) > 0 && len(after.Pods) == len(before.Pods) && &before.Pods[0] == &after.Pods[0]
-	if sharedPods && reflect.DeepEqual(base.In(o.Cluster).Pods, head.In(o.Cluster).Pods) {
+	if sharedPods && (reusable || reflect.DeepEqual(base.In(o.Cluster).Pods, head.In(o.Cluster).Pods)) {
 		head.In(o.Cluster).Pods = base.In(o.Cluster).Pods // a comparison skips the tables that both sides share
 	}
 	return base, head
 }
+
+func isShared[T any](a, b []T) bool { return len(a) > 0 && len(a) == len(b) && &a[0] == &b[0] }
 
 // comparableClients omits the workloads that the change scales from or to zero, which add or remove proxies instead.
 func comparableClients(s, other *snapshot.Snapshot, unchecked []result.Gap) []snapshot.Workload {

@@ -82,7 +82,7 @@ func (o Options) synthesize(in injection, clients []snapshot.Workload, addresses
 			pod.Owner = owner
 		}
 		pod.Idle = true
-		pod.Created = 0 // equal on both sides of a comparison
+		pod.Created = 1 // equal on both sides of a comparison, and part of the digests in acceptance files
 		pods = append(pods, pod)
 	}
 	started.Pods = pods
