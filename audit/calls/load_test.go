@@ -10,13 +10,22 @@ import (
 
 // A route table that extends the index of a similar one must select the same virtual hosts as one with its own index.
 func TestSharedDomainIndex(t *testing.T) {
+	t.Run("small tables keep their parent", func(t *testing.T) { checkSharedDomainIndex(t, 4) })
+	t.Run("large tables replace it", func(t *testing.T) { checkSharedDomainIndex(t, 12) })
+}
+
+func checkSharedDomainIndex(t *testing.T, size int) {
+	t.Helper()
 	rng := rand.New(rand.NewPCG(1, 1)) //nolint:gosec // tests must be repeatable
 	domains := []string{"a", "b", "C", "d", "e", "f", "g", "a.x", "b.x", "*.x", "a.*", "*"}
 	randomHost := func() *routev3.VirtualHost {
 		return &routev3.VirtualHost{Domains: []string{domains[rng.IntN(len(domains))], domains[rng.IntN(7)]}}
 	}
 	analyzer, inherited := NewAnalyzer(), 0
-	hosts := []*routev3.VirtualHost{randomHost(), randomHost(), randomHost(), randomHost()}
+	hosts := make([]*routev3.VirtualHost, size)
+	for i := range hosts {
+		hosts[i] = randomHost()
+	}
 	for range 2000 {
 		hosts = slices.Clone(hosts)
 		hosts[rng.IntN(len(hosts))] = randomHost()

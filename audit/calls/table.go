@@ -49,7 +49,9 @@ func (t *table) index() {
 			own++
 		}
 	}
-	if 8*own > len(hosts) && t.similar != nil {
+	// The table of a large namespace is a poor parent, because all other namespaces lack its short names.
+	isBetterParent := t.parent == nil || own > 8+len(hosts)/8
+	if isBetterParent && t.similar != nil {
 		t.parent, t.similar[shape], own = nil, t, len(hosts)
 	}
 	t.indexed, t.exact, t.any, t.irregular = true, make(map[string]int, domainsPerService*own), -1, map[int]bool{}

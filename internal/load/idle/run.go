@@ -138,7 +138,9 @@ func unreadInjectedNamespaces(s *snapshot.Snapshot) (names []string) {
 
 // clientPods omits gateways, which would start to accept requests, and retired workloads outside the selected istiod revision.
 func clientPods(s *snapshot.Snapshot) []snapshot.Pod {
-	isOtherProxy := func(pod snapshot.Pod) bool { return pod.Proxy != nil && !slices.Contains(pod.Proxy.Args, result.Sidecar) }
+	isOtherProxy := func(pod snapshot.Pod) bool {
+		return pod.Proxy != nil && !slices.Contains(pod.Proxy.Args, result.Sidecar)
+	}
 	if s.Overrides.Revision == "" && !slices.ContainsFunc(s.Pods, isOtherProxy) {
 		return s.Pods
 	}
