@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -50,7 +51,7 @@ func (t *table) index() {
 		}
 	}
 	// The table of a large namespace is a poor parent, because all other namespaces lack its short names.
-	isBetterParent := t.parent == nil || own > 8+len(hosts)/8
+	isBetterParent := t.parent == nil || own > 8+2*int(math.Sqrt(float64(len(hosts))))
 	if isBetterParent && t.similar != nil {
 		t.parent, t.similar[shape], own = nil, t, len(hosts)
 	}

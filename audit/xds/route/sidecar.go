@@ -93,8 +93,14 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 		out.Because = append(out.Because, because)
 		return out
 	}
-	hosts := b.derivedHosts(r)
-	out.Because, out.Contributions = append(b.originsOf(hosts), because), b.hostContributions(hosts)
+	hosts, base := b.derivedHosts(r)
+	if base != nil { // Namespaces differ only in domains, which change neither.
+		out.Because = append(slices.Clone(base.delegates), because)
+		out.Contributions = slices.Clip(base.routed)
+	} else {
+		out.Because = append(b.originsOf(hosts), because)
+		out.Contributions = b.hostContributions(hosts)
+	}
 	if patched {
 		rc := b.routeConfiguration(name, hosts)
 		added := b.patcher.Routes(rc, patches, networking.EnvoyFilter_SIDECAR_OUTBOUND, nil)
@@ -212,14 +218,14 @@ func (b *Builder) routeHosts(r routeName) []virtualHost {
 }
 
 // derivedHosts is like routeHosts, but starts from the virtual hosts of a similar scope if there is one.
-// The result is valid until the next call.
-func (b *Builder) derivedHosts(r routeName) []virtualHost {
+// It also returns that base, or nil. The hosts are valid until the next call.
+func (b *Builder) derivedHosts(r routeName) ([]virtualHost, *namespaceHosts) {
 	if r.sniffed || b.Keep != nil || b.Rec.Explains() {
-		return b.routeHosts(r)
+		return b.routeHosts(r), nil
 	}
 	base, changed, ok := b.hostsInCommon(r)
 	if !ok {
-		return b.routeHosts(r)
+		return b.routeHosts(r), nil
 	}
 	for i := range base.hosts {
 		base.hosts[i].built = b.sharedHost(&base.hosts[i])
@@ -229,7 +235,7 @@ func (b *Builder) derivedHosts(r routeName) []virtualHost {
 	for _, c := range changed {
 		hosts[c.position] = c.host
 	}
-	return hosts
+	return hosts, base
 }
 
 // sniffedHosts are those of "<host>:<port>": the one with the domain, for every

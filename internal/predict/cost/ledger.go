@@ -207,7 +207,7 @@ func (r *reader) readRoutes(routes *result.Resource, rest *account) []transfer {
 	if !found {
 		transfers = r.read("rds", []*result.Resource{routes}, rest)
 		r.transfers = nil
-		if r.scope.By.IsZero() && len(routes.Parts) == 0 { // no others share their contributions
+		if r.scope.By.IsZero() { // no others share their contributions
 			r.routes[key] = transfers
 		}
 	}
