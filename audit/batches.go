@@ -105,6 +105,9 @@ func (p *batch) prepare(view *mesh.View, o *Options) {
 	if (o.BriefReasons || o.Sizes) && !edits.NoShortcuts {
 		scoper.BriefReasons()
 	}
+	if o.Sizes && !edits.NoShortcuts {
+		scoper.OmitEgressReasons()
+	}
 	p.builder = xds.New(view, scoper, p.rec)
 	if p.usesWorker {
 		p.builder.UseWorker()

@@ -176,6 +176,10 @@ func (b *importer) hostReasons(l *EgressListener) func(*mesh.Service, int) resul
 			Text: "the Sidecar has no egress section, so every visible service is imported"})
 		return func(*mesh.Service, int) result.ReasonID { return why }
 	}
+	if b.omitsEgressReasons {
+		why := b.rec.Included(result.Reason{Rule: "SC-9", Word: "sidecar-hosts", Text: "an egress host imports the service"})
+		return func(*mesh.Service, int) result.ReasonID { return why }
+	}
 	ids := map[int]result.ReasonID{}
 	return func(_ *mesh.Service, entry int) result.ReasonID {
 		id, ok := ids[entry]

@@ -30,6 +30,10 @@ func (s *Scope) Overrides() Overrides {
 // can share its clusters with the others. Call it before For.
 func (s *Scoper) BriefReasons() { s.briefReasons = true }
 
+// OmitEgressReasons gives all services that Sidecars import the same reason, so that the Sidecars share their clusters.
+// Call it before For.
+func (s *Scoper) OmitEgressReasons() { s.omitsEgressReasons = true }
+
 // rulesOf returns the DestinationRules of a host.
 func (in *imports) rulesOf(host string) foundRules {
 	own, found := in.rules[host]

@@ -32,7 +32,8 @@ type Scoper struct {
 
 	waypoints map[*mesh.Proxy]*Scope // the scopes returned so far
 
-	briefReasons bool
+	briefReasons       bool
+	omitsEgressReasons bool
 }
 
 // NewScoper indexes a view for scoping; rec is told of each decision.

@@ -213,11 +213,11 @@ var routingKinds = []string{"Sidecar", "VirtualService", "DestinationRule", "Ser
 var securityKinds = []string{"AuthorizationPolicy", "RequestAuthentication", "PeerAuthentication", "NetworkPolicy"}
 
 func (s *Seen) excusedFailures(d *result.Diff) (failures []excused) {
-	inputs, onlyEgress := map[string]result.Ref{}, map[string]bool{}
+	inputs := map[string]result.Ref{}
 	for i := range d.Inputs {
 		inputs[d.Inputs[i].ID] = d.Inputs[i].Ref()
-		onlyEgress[d.Inputs[i].ID] = s.changesOnlyEgress(d.Inputs[i].Ref())
 	}
+	onlyEgress := s.egressOnlyInputs(d.Inputs)
 	// Calls can share a list of thousands of Sidecars. Those that change only egress all have the same effect here.
 	var causes, distinct []string
 	narrows := func(id string) bool { return onlyEgress[id] && inputs[id].Kind == "Sidecar" }

@@ -18,7 +18,23 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
-// changesOnlyEgress reports whether a changed resource only decides which hosts proxies import.
+// egressOnlyInputs reports, by ID, whether each changed resource only decides which hosts proxies import.
+func (s *Seen) egressOnlyInputs(inputs []result.Input) map[string]bool {
+	byID := map[string]bool{}
+	decided := map[result.Ref]bool{}
+	for i := range inputs {
+		ref := inputs[i].Ref()
+		if ref.Kind == "Sidecar" { // All Sidecars of a namespace have the same result.
+			ref = result.Ref{Kind: ref.Kind, Namespace: ref.Namespace, Cluster: ref.Cluster}
+		}
+		if _, known := decided[ref]; !known {
+			decided[ref] = s.changesOnlyEgress(ref)
+		}
+		byID[inputs[i].ID] = decided[ref]
+	}
+	return byID
+}
+
 func (s *Seen) changesOnlyEgress(ref result.Ref) bool {
 	if s.base.mesh == nil {
 		return false

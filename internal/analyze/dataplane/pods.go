@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -100,6 +99,7 @@ type objectName struct{ namespace, name string }
 
 type podIndex struct {
 	all        []Pod // in the order of the snapshot
+	byName     map[objectName]*Pod
 	byAddress  map[netip.Addr]*Pod
 	byWorkload map[objectName]*Pod // the first pod; built on first use
 	anonymous  *Pod
@@ -109,22 +109,11 @@ type podIndex struct {
 }
 
 // find returns a pod by name, or nil.
-func (x *podIndex) find(namespace, name string) *Pod {
-	i, found := sort.Find(len(x.all), func(i int) int {
-		if order := strings.Compare(namespace, x.all[i].Namespace); order != 0 {
-			return order
-		}
-		return strings.Compare(name, x.all[i].Name)
-	})
-	if !found {
-		return nil
-	}
-	return &x.all[i]
-}
+func (x *podIndex) find(namespace, name string) *Pod { return x.byName[objectName{namespace, name}] }
 
 func indexPods(m *mesh.Mesh, c *mesh.Cluster) *podIndex {
 	pods := c.Snapshot.Pods
-	x := &podIndex{byAddress: make(map[netip.Addr]*Pod, len(pods))}
+	x := &podIndex{byName: make(map[objectName]*Pod, len(pods)), byAddress: make(map[netip.Addr]*Pod, len(pods))}
 	if len(m.Views) == 0 {
 		return x
 	}
@@ -143,6 +132,9 @@ func indexPods(m *mesh.Mesh, c *mesh.Cluster) *podIndex {
 		x.all[i] = Pod{
 			Pod: pod, Address: FirstAddress(pod.IPs), view: view, home: c,
 			mayBeInjected: pod.Assumed && (!knowsLabels || !declared[pod.Namespace]) && pod.Labels["sidecar.istio.io/inject"] != "false",
+		}
+		if name := (objectName{pod.Namespace, pod.Name}); x.byName[name] == nil {
+			x.byName[name] = &x.all[i]
 		}
 		if pod.Proxy == nil && mesh.IsAmbient(pod) {
 			x.all[i].Ambient, x.all[i].view, x.all[i].mayBeInjected = true, ambient, false

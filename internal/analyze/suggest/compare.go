@@ -170,13 +170,22 @@ func (c *comparison) unshadowed() {
 		}
 		for i := range r.Parts {
 			part := &r.Parts[i]
-			if part.Service != "" && len(targetHosts(part)) > 0 &&
-				!slices.ContainsFunc(before.Parts, func(old result.Part) bool { return slices.Equal(old.To, part.To) }) {
+			if part.Service != "" && len(targetHosts(part)) > 0 && !hasDestinations(before, part.To) {
 				c.report("listener "+r.Name, c.contributors(before))
 				break
 			}
 		}
 	}
+}
+
+// hasDestinations reports whether a filter chain of a listener has exactly these destinations.
+func hasDestinations(listener *result.Resource, destinations []string) bool {
+	for i := range listener.Parts {
+		if slices.Equal(listener.Parts[i].To, destinations) {
+			return true
+		}
+	}
+	return false
 }
 
 // contributors returns the services behind the filter chains that a listener would lose.

@@ -98,7 +98,7 @@ func (l *hostList) addHosts(x *dependency.Hosts, from *importedServices, hosts n
 	}
 	for _, host := range sortedKeys(routed) {
 		for _, vs := range x.RoutesMatching(host) {
-			if slices.Contains(from.VirtualServices, vs) {
+			if from.routes.Has(vs) {
 				l.addRoutes(vs, host)
 			}
 		}
@@ -317,12 +317,13 @@ func (p *planner) mostlyNeeded(s *scope.Scope, from *scope.EgressListener, hosts
 type importedServices struct {
 	*scope.EgressListener
 	byHost, byNamespace map[string][]int // positions in Services
+	routes              routeSet
 }
 
 // importedBy caches one index, because consecutive drafts mostly narrow the same listener.
 func (p *planner) importedBy(listener *scope.EgressListener) *importedServices {
 	if p.imported == nil || p.imported.EgressListener != listener {
-		x := &importedServices{listener, map[string][]int{}, map[string][]int{}}
+		x := &importedServices{listener, map[string][]int{}, map[string][]int{}, p.importedRoutes(listener)}
 		for i, svc := range listener.Services {
 			x.byHost[svc.Host] = append(x.byHost[svc.Host], i)
 			x.byNamespace[svc.Namespace] = append(x.byNamespace[svc.Namespace], i)

@@ -4,10 +4,13 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // needs maps each required host to the first evidence found for it.
@@ -65,25 +68,38 @@ func (p *planner) needsOf(t *target, clients []*client, others ...*evidence) nee
 	return out
 }
 
+type routeSet = sets.Set[*mesh.VirtualService]
+
 // routeGraph connects hosts through the routes and aliases that a scope imports.
 type routeGraph struct {
 	*dependency.Hosts
 	scope    *scope.Scope
-	imported map[*mesh.VirtualService]bool
+	imported []routeSet // by egress listener
 }
 
 func (p *planner) routeGraph(s *scope.Scope) *routeGraph {
 	if p.graphs[s] != nil {
 		return p.graphs[s]
 	}
-	g := &routeGraph{Hosts: p.index(s.View), scope: s, imported: map[*mesh.VirtualService]bool{}}
+	g := &routeGraph{Hosts: p.index(s.View), scope: s}
 	for _, l := range s.Egress {
-		for _, vs := range l.VirtualServices {
-			g.imported[vs] = true
-		}
+		g.imported = append(g.imported, p.importedRoutes(l))
 	}
 	p.graphs[s] = g
 	return g
+}
+
+// importedRoutes returns the VirtualServices of a listener as a set. Namespaces without a Sidecar mostly share one list.
+func (p *planner) importedRoutes(l *scope.EgressListener) routeSet {
+	key := xdslist.KeyOf(l.VirtualServices)
+	if p.routeSets[key] == nil {
+		p.routeSets[key] = sets.New(l.VirtualServices...)
+	}
+	return p.routeSets[key]
+}
+
+func (g *routeGraph) imports(vs *mesh.VirtualService) bool {
+	return slices.ContainsFunc(g.imported, func(routes routeSet) bool { return routes.Has(vs) })
 }
 
 // addEntryPoints adds every host through which a client can reach the destination. Istio's
@@ -96,7 +112,7 @@ func (g *routeGraph) addEntryPoints(n needs, destination string) {
 		}
 	}
 	for _, vs := range routes {
-		if !g.imported[vs] {
+		if !g.imports(vs) {
 			continue
 		}
 		evidence := "routed to " + destination + " by " + refText(vs.Ref())
@@ -148,7 +164,7 @@ func (g *routeGraph) addDependencies(n needs) {
 			}
 		}
 		for _, vs := range g.RoutesMatching(host) {
-			if g.imported[vs] {
+			if g.imports(vs) {
 				for _, destination := range g.Destinations[vs] {
 					add(destination, "destination of "+refText(vs.Ref()))
 				}

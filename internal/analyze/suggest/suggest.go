@@ -22,6 +22,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // Options provide the evidence and select the proposals.
@@ -86,6 +87,7 @@ type planner struct {
 	outbound   outboundIndex
 	imported   *importedServices
 	graphs     map[*scope.Scope]*routeGraph
+	routeSets  map[xdslist.Key[*mesh.VirtualService]]routeSet
 	exposures  map[exposureKey]exposure
 	drafted    map[snapshot.Key]bool   // new workload Sidecars
 	labeled    map[[3]string][]*client // by namespace, label and value; built on first use
@@ -136,6 +138,7 @@ func newPlanner(ctx context.Context, current *audit.Computation, home *mesh.Clus
 	p.base = p.newAuditedModel(current)
 	p.imports = p.dependencies.NewSidecarCheck(p.dependencies.Observations())
 	p.graphs = map[*scope.Scope]*routeGraph{}
+	p.routeSets = map[xdslist.Key[*mesh.VirtualService]]routeSet{}
 	for _, view := range p.views {
 		p.indexes[view.Revision] = p.dependencies.Hosts(view)
 	}
