@@ -197,3 +197,35 @@ func TestIdleKnativeRevisions(t *testing.T) {
 		}
 	}
 }
+
+// Scaling a workload up must not hide what the same change does to its requests.
+func TestScalingFromZero(t *testing.T) {
+	observed := filepath.Join(t.TempDir(), "traffic.csv")
+	write(t, observed, "shop,worker,stock.data.svc.cluster.local\nshop,web,cart.shop.svc.cluster.local\n")
+	sidecar := meshtest.Object("Sidecar", "shop/worker", "workloadSelector: {labels: {app: worker}}", "egress: [{hosts: [./*]}]")
+	named := withEnv("URL", "http://stock.data")
+	for _, c := range []struct {
+		name, from, to, env, added string
+		flags                      []string
+		status                     int
+		want                       string
+	}{
+		{"only scaled up", "0", "2", named, "", nil, 0, "2 proxies added"},
+		{"observed host omitted", "0", "2", "", sidecar, []string{"--traffic", observed}, 1, "stock.data"},
+		{"named host omitted", "0", "2", named, sidecar, nil, 1, "stock.data"},
+		{"unused host omitted", "0", "2", "", sidecar, nil, 0, "2 proxies added"},
+		{"retired with its imports", "2", "0", named, sidecar, []string{"--traffic", observed}, 0, "2 proxies removed"},
+	} {
+		for _, kind := range []string{"Deployment", "StatefulSet"} {
+			mesh := func(replicas string) string {
+				return registryOnlyMesh +
+					meshtest.Object(kind, "shop/worker", "replicas: "+replicas, "selector: {matchLabels: {app: worker}}", podTemplate(c.env))
+			}
+			args := []string{"diff", manifestFile(t, mesh(c.from)), manifestFile(t, mesh(c.to)+c.added), "--fail-on", "lost,unreachable"}
+			status, stdout, stderr := run(t, append(args, c.flags...)...)
+			if status != c.status || !strings.Contains(strings.Join(strings.Fields(stdout), " "), c.want) {
+				t.Errorf("%s, %s: exit status %d, want %d and %q\n%s%s", c.name, kind, status, c.status, c.want, stdout, stderr)
+			}
+		}
+	}
+}

@@ -22,6 +22,12 @@ func (p *pair) running() int { return len(p.names) - p.idle }
 
 type proxyName struct{ kind, namespace, name, cluster string }
 
+// workloadKey keeps idle pods apart from running ones, because scaling from zero adds a proxy.
+type workloadKey struct {
+	proxyName
+	idle bool
+}
+
 // match pairs the proxies of both sides: by namespace and name, else by
 // workload, in order of name, since the pods of a changed template have other
 // names. It returns pairs of groups by where the head has them, and the proxies
@@ -35,14 +41,14 @@ func match(base, head *result.Audit) (pairs []pair, gone, come []*result.Proxy) 
 	var left []*result.Proxy
 	for i := range head.Proxies {
 		p := &head.Proxies[i]
-		if q := byName[nameOf(head, p)]; q != nil {
+		if q := byName[nameOf(head, p)]; q != nil && q.Idle == p.Idle {
 			m.add(q, p)
 			delete(byName, nameOf(head, p))
 			continue
 		}
 		left = append(left, p)
 	}
-	byWorkload := map[proxyName][]*result.Proxy{}
+	byWorkload := map[workloadKey][]*result.Proxy{}
 	for i := range base.Proxies {
 		if p := &base.Proxies[i]; byName[nameOf(base, p)] != nil {
 			byWorkload[workloadOf(base, p)] = append(byWorkload[workloadOf(base, p)], p)
@@ -105,8 +111,8 @@ func nameOf(a *result.Audit, p *result.Proxy) proxyName {
 	return proxyName{p.Kind, p.Namespace, p.Name, a.Mesh.RemoteName(p.Cluster)}
 }
 
-func workloadOf(a *result.Audit, p *result.Proxy) proxyName {
-	return proxyName{p.Kind, p.Namespace, p.Workload, a.Mesh.RemoteName(p.Cluster)}
+func workloadOf(a *result.Audit, p *result.Proxy) workloadKey {
+	return workloadKey{proxyName{p.Kind, p.Namespace, p.Workload, a.Mesh.RemoteName(p.Cluster)}, p.Idle}
 }
 
 func id(prefix string, index int) string { return prefix + strconv.Itoa(index+1) }

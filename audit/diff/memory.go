@@ -15,13 +15,13 @@ func compareMemory(base, head *result.Audit) (out result.MemoryChange) {
 	}
 	out.Total = result.Growth{Base: base.Mesh.Totals.MemoryBytes, Head: head.Mesh.Totals.MemoryBytes}
 	out.Ambient = compareKinds(base, head)
-	key := func(a *result.Audit, p *result.Proxy) proxyName {
+	key := func(a *result.Audit, p *result.Proxy) workloadKey {
 		if p.Workload == "" {
-			return nameOf(a, p)
+			return workloadKey{nameOf(a, p), p.Idle}
 		}
 		return workloadOf(a, p)
 	}
-	before := map[proxyName]int64{}
+	before := map[workloadKey]int64{}
 	for i := range base.Proxies {
 		k := key(base, &base.Proxies[i])
 		before[k] = max(before[k], base.Proxies[i].Memory.StartBytes)

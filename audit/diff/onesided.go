@@ -12,7 +12,7 @@ import (
 // oneSided tells of proxies that only one side has: by workload, those that are
 // alike together.
 func (c *comparer) oneSided(list []*result.Proxy, has, lacks *side) []result.OneSided {
-	left := map[proxyName]int{}
+	left := map[workloadKey]int{}
 	for i := range lacks.Proxies {
 		left[workloadOf(lacks.Audit, &lacks.Proxies[i])]++
 	}

@@ -9,10 +9,12 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 )
 
-// mayBeRetired reports a workload at 0 replicas. An edit of its service account shows that it is meant to run again.
+// mayBeRetired reports a workload at 0 replicas, before or after the change. An edit
+// of its service account shows that it is meant to run again.
 func mayBeRetired(client *reach.Client) bool {
 	before, after := client.Pods[reach.Base], client.Pods[reach.Head]
-	return idle.MayBeRetired(after.Pod) && before.ServiceAccount == after.ServiceAccount
+	isScaledToZero := idle.MayBeRetired(before.Pod) || idle.MayBeRetired(after.Pod)
+	return isScaledToZero && before.ServiceAccount == after.ServiceAccount
 }
 
 // classifyKnativeRevisions handles the revisions that are scaled to zero. The newest starts on demand, so it is not retired.

@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
 // RunPair is Run for both sides of a comparison. A client has the same address in both. The head gets a gap for each
@@ -22,11 +23,12 @@ func RunPair(base, head *snapshot.Snapshot, o Options) (newBase, newHead *snapsh
 	}
 	base, head = base.WithCluster(o.Cluster, before), head.WithCluster(o.Cluster, after)
 	sharedPods := isShared(before.Pods, after.Pods)
-	inBase := comparableClients(before, after, gaps)
+	inBase, scaledUp := comparableClients(before, after, gaps)
 	inHead := inBase
 	if !sharedPods || !isShared(before.Workloads, after.Workloads) || len(before.CustomWorkloads())+len(after.CustomWorkloads()) > 0 {
-		inHead = comparableClients(after, before, gaps)
+		inHead, _ = comparableClients(after, before, gaps) // scaling to zero removes a client
 	}
+	inBase = slices.Concat(inBase, scaledUp)
 	if len(inBase)+len(inHead) == 0 {
 		return base, head
 	}
@@ -47,8 +49,8 @@ func RunPair(base, head *snapshot.Snapshot, o Options) (newBase, newHead *snapsh
 
 func isShared[T any](a, b []T) bool { return len(a) > 0 && len(a) == len(b) && &a[0] == &b[0] }
 
-// comparableClients omits the workloads that the change scales from or to zero, which add or remove proxies instead.
-func comparableClients(s, other *snapshot.Snapshot, unchecked []result.Gap) []snapshot.Workload {
+// comparableClients returns the clients that have no running pod in either mesh, and the workloads at 0 replicas that run in the other.
+func comparableClients(s, other *snapshot.Snapshot, unchecked []result.Gap) (idle, scaled []snapshot.Workload) {
 	clients := Find(s)
 	if s.MentionsUnread || s.Running() { // its custom resources were not read
 		for _, w := range other.CustomWorkloads() {
@@ -61,15 +63,20 @@ func comparableClients(s, other *snapshot.Snapshot, unchecked []result.Gap) []sn
 		}
 	}
 	if len(clients) == 0 {
-		return nil
+		return nil, nil
 	}
 	running := runningPods(other)
-	return slices.DeleteFunc(clients, func(w snapshot.Workload) bool {
+	idle = slices.DeleteFunc(clients, func(w snapshot.Workload) bool {
 		isUnchecked := slices.ContainsFunc(unchecked, func(g result.Gap) bool { return inventory.KeyOf(g.Object) == w.Key() })
 		counterpart := snapshot.Find(other.Workloads, w.Key())
 		lacksTemplate := counterpart != nil && counterpart.Template == nil && w.Owner.Kind != "" // as in an older snapshot
-		return isUnchecked || lacksTemplate || len(running[clientKey(&w)]) > 0
+		runs := len(running[clientKey(&w)]) > 0
+		if runs && !naming.RunsOnDemand(w.Kind) {
+			scaled = append(scaled, w)
+		}
+		return isUnchecked || lacksTemplate || runs
 	})
+	return idle, scaled
 }
 
 // endCurrentRuns removes the pods of the CronJobs whose next run differs from them, or that have a pod on only one side.
