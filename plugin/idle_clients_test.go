@@ -211,8 +211,10 @@ func TestScalingFromZero(t *testing.T) {
 		want                       string
 	}{
 		{"only scaled up", "0", "2", named, "", nil, 0, "2 proxies added"},
-		{"observed host omitted", "0", "2", "", sidecar, []string{"--traffic", observed}, 1, "stock.data"},
-		{"named host omitted", "0", "2", named, sidecar, nil, 1, "stock.data"},
+		{"observed host omitted", "0", "2", "", sidecar, []string{"--traffic", observed}, 1, "Cause: Sidecar shop/worker added"},
+		{"named host omitted", "0", "2", named, sidecar, nil, 1, "or remove the clients' dependencies"},
+		{"named host denied", "0", "2", named, meshtest.Object("AuthorizationPolicy", "data/none", "action: DENY", "rules: [{}]"), nil, 1,
+			"used by shop/worker"},
 		{"unused host omitted", "0", "2", "", sidecar, nil, 0, "2 proxies added"},
 		{"retired with its imports", "2", "0", named, sidecar, []string{"--traffic", observed}, 0, "2 proxies removed"},
 	} {

@@ -148,6 +148,9 @@ func (e *evidence) causes(v *verdict) []string {
 	} else if !e.isAmbiguous() {
 		return []string{e.diff.Inputs[0].ID}
 	}
+	if ids := e.sidecarsOfScaledClient(v); len(ids) > 0 {
+		return ids
+	}
 	deciding := []*dataplane.Step{v.Before.Worst.Last(), v.After.Worst.Last()}
 	var all []*dataplane.Step
 	for _, p := range slices.Concat(v.Before.Paths, v.After.Paths) {

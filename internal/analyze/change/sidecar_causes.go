@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
@@ -23,6 +24,19 @@ func (e *evidence) outboundParts(v *verdict) []configPart {
 		}
 	}
 	return nil
+}
+
+// sidecarsOfScaledClient returns the edited Sidecars that can omit the host of a client that the change scales from zero.
+// The diff lists its proxies as added, so it has no changes of their configuration.
+func (e *evidence) sidecarsOfScaledClient(v *verdict) []string {
+	before, after := v.Client.Pods[reach.Base], v.Client.Pods[reach.Head]
+	isScaledUp := v.Client.Kind == reach.Workload && before.Idle && !after.Idle
+	isOmitted := v.After.Worst.Outcome.Reason == dataplane.RegistryOnly || v.category == passthrough
+	if !isScaledUp || !isOmitted {
+		return nil
+	}
+	own, root := kindIn{"Sidecar", after.Namespace}, kindIn{"Sidecar", after.Proxy().View.RootNamespace}
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(e.byKind[own], e.byKind[root]))))
 }
 
 func (e *evidence) isSidecar(id string) bool { return e.sidecars[id] }
