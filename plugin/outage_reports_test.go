@@ -130,6 +130,7 @@ func TestOutageUncapturedPorts(t *testing.T) {
 	m.lint(server+meshtest.Object("DestinationRule", "shop/plain", "host: prometheus", "trafficPolicy: {tls: {mode: DISABLE}}"), "")
 	omitted := m.app("shop/api", prefix+"includeInboundPorts: '9000'")
 	m.lint(omitted, "error[MA1009]")
+	m.lint(omitted, "includeInboundPorts")
 	m.lint(strings.Replace(omitted, "name: http", "name: http-admin", 1), "warning[MA1009]")
 	m.lint(strings.Replace(omitted, "ports: [{name: http", "type: LoadBalancer, ports: [{name: http", 1), "")
 	m.lint(strings.Replace(omitted, "9000", "8080", 1), "")

@@ -91,11 +91,19 @@ func (v *diffView) causeFix() string {
 	case in.Ref().Kind == "AuthorizationPolicy", in.Ref().Kind == "NetworkPolicy":
 		return "Edit " + refText(in.Ref()) + " so that it allows the blocked clients."
 	case in.Ref().Kind == "Sidecar":
-		return "Import these hosts in " + refText(in.Ref()) + ", or show with --traffic that no client uses them."
+		return "Import these hosts in " + refText(in.Ref()) + sidecarAlternative(calls)
 	case in.Base.IsZero():
 		return "Correct or remove " + refText(in.Ref()) + "."
 	}
 	return "Correct or revert the edit to " + refText(cmp.Or(in.Parameters, in.Ref())) + "."
+}
+
+// sidecarAlternative ends the advice for omitted hosts. Traffic data cannot excuse a host that a client is known to need.
+func sidecarAlternative(calls []*result.CallChange) string {
+	if slices.ContainsFunc(calls, func(c *result.CallChange) bool { return c.Seen || len(c.KnownClients) > 0 }) {
+		return ", or remove the clients' dependencies on them first."
+	}
+	return ", or show with --traffic that no client uses them."
 }
 
 // causesText names the edited resources that cause some failures.

@@ -119,6 +119,8 @@ func labelOf(d *result.Diff, e effects) diffVerdict {
 		return diffVerdict{textui.Error, "FAILED:", nil}
 	case failsOnlyOnMemory(d):
 		return diffVerdict{textui.Error, "FAILED:", statements{"proxy memory grows by more than --fail-on " + matched + " allows"}}
+	case matched == "finding" && len(d.Findings.New) > 0:
+		return diffVerdict{textui.Error, "FAILED:", statements{newFindingText(d.Findings.New)}}
 	case matched != "":
 		return diffVerdict{textui.Error, "FAILED:", statements{"the change matches --fail-on " + matched}}
 	case len(e.accepted) > 0 && !unknown && len(e.unreachable) == 0:
@@ -127,6 +129,16 @@ func labelOf(d *result.Diff, e effects) diffVerdict {
 		return diffVerdict{textui.Warning, "WARNING:", nil}
 	}
 	return diffVerdict{}
+}
+
+// newFindingText states the first finding, which is the most severe.
+func newFindingText(findings []result.Finding) string {
+	first := &findings[0]
+	text := "new lint finding " + first.Rule + " in " + refName(first.Object) + ": " + ends(first.Message)
+	if len(findings) > 1 {
+		text += " (" + count(len(findings)-1, "more finding", "more findings") + " below)"
+	}
+	return text
 }
 
 func matchedConditions(d *result.Diff) (matched []string) {

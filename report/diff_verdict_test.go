@@ -97,3 +97,20 @@ func TestCommentGivesEffectCauseFixAndAcceptance(t *testing.T) {
 		}
 	}
 }
+
+func TestCommentStartsWithTheNewFinding(t *testing.T) {
+	finding := result.Finding{
+		Rule: "MA2007", Severity: result.SeverityWarning, Message: "egress host data/db matches no service",
+		Object: result.Ref{Kind: "Sidecar", Namespace: "shop", Name: "default"},
+	}
+	d := &result.Diff{
+		Summary: result.DiffSummary{Proxies: 1}, Findings: result.FindingChanges{New: []result.Finding{finding, finding}},
+		Result: result.GateFailed, Gates: []result.Gate{{Condition: "finding", Result: result.GateFailed}},
+	}
+	var out strings.Builder
+	err := report.DiffMarkdown(&out, d)
+	const want = "**FAILED: new lint finding MA2007 in Sidecar shop/default: egress host data/db matches no service (1 more finding below)."
+	if err != nil || !strings.Contains(out.String(), want) {
+		t.Errorf("want %s, got %v:\n%s", want, err, out.String())
+	}
+}

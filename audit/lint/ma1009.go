@@ -90,6 +90,15 @@ func listsInboundPorts(proxy *mesh.Proxy) bool {
 	return isSet && ports != "*"
 }
 
+func excludedPortCause(server *mesh.Proxy, port int) string {
+	advice := "Remove the port from excludeInboundPorts"
+	if listsInboundPorts(server) {
+		advice = "Add the port to includeInboundPorts"
+	}
+	return fmt.Sprintf("Pod annotations exclude port %d from the sidecar, so the application receives encrypted traffic. "+
+		"%s, or disable TLS for it in a DestinationRule.", port, advice)
+}
+
 // mismatches follows calls to the clusters that have one of the rules, or are for pods whose
 // proxy may be passed by.
 func (p *Pass) mismatches(view *mesh.View, setting map[string]*destinationRule, past map[string]bool) {
@@ -241,7 +250,7 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 			f.Severity = result.SeverityWarning
 		}
 		f.Message = fmt.Sprintf("mTLS connections to %s bypass the server's sidecar", to)
-		f.Cause = fmt.Sprintf("Pod annotations exclude port %d from the sidecar, so the application receives encrypted traffic.", last.Port())
+		f.Cause = excludedPortCause(last.Proxy, int(last.Port()))
 		return f
 	}
 	f.Field = m.rule.Field(m.says.Policy + ".tls")
@@ -280,7 +289,7 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 	case reason == dataplane.MTLSToExcludedPort:
 		right = "{mode: DISABLE}"
 		f.Message = fmt.Sprintf("TLS connections (%s) to %s bypass the server's sidecar", mode, to)
-		f.Cause = fmt.Sprintf("Pod annotations exclude port %d from the sidecar, so the application receives encrypted traffic.", last.Port())
+		f.Cause = excludedPortCause(last.Proxy, int(last.Port()))
 	case mode == networking.ClientTLSSettings_DISABLE:
 		f.Message = fmt.Sprintf("clients send plaintext to %s", to)
 		f.Cause = fmt.Sprintf("The client's TLS mode is DISABLE, but %s requires mTLS.", server)
