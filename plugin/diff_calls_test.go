@@ -317,7 +317,7 @@ func TestDiffCalls(t *testing.T) {
 				`closed\S* .*because Deployment a/web .* whose pods keep running without a proxy`,
 		},
 		"a sidecar less, where plaintext will do": {pair, uninjected,
-			`^FAILED: the change matches --fail-on lost\. 1 workload will run without a proxy\. Of 2`},
+			`^FAILED: 1 workload will run without a proxy\. Of 2`},
 		"a Deployment renamed": {
 			pair, strings.Replace(pair, "kind: Deployment\nmetadata: {name: web,", "kind: Deployment\nmetadata: {name: web-v2,", 1), "",
 		},

@@ -1,7 +1,9 @@
 package plugin_test
 
 import (
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -38,6 +40,25 @@ func TestEachSidecarThatLosesAHostIsACause(t *testing.T) {
 		}
 		if pods != c.pods || !slices.Equal(causes, c.causes) {
 			t.Errorf("%v: got %d pods and causes in %v, want %d and %v", c.flags, pods, causes, c.pods, c.causes)
+		}
+	}
+}
+
+func TestSidecarOfAnUnaffectedClientIsNoCause(t *testing.T) {
+	base := meshtest.Namespaces("a", "b", "c", "data") + httpApplication("data/stock")
+	var sidecars string
+	for _, namespace := range []string{"a", "b", "c"} {
+		base += httpApplication(namespace + "/web")
+		sidecars += meshtest.Object("Sidecar", namespace+"/default", "egress: [{hosts: [./*]}]")
+	}
+	for _, client := range []string{"a", "b", "c"} {
+		observed := filepath.Join(t.TempDir(), "traffic.csv")
+		write(t, observed, "a,web,web.a.svc.cluster.local\nb,web,web.b.svc.cluster.local\nc,web,web.c.svc.cluster.local\n"+
+			client+",web,stock.data.svc.cluster.local\n")
+		status, stdout, stderr := run(t, "diff", "--on", manifestFile(t, base), "-f", manifestFile(t, sidecars),
+			"--traffic", observed, "--fail-on", "lost")
+		if status != 1 || !strings.Contains(stdout, "Next: Import these hosts in Sidecar "+client+"/default") {
+			t.Errorf("%s: exit status %d\n%s%s", client, status, stdout, stderr)
 		}
 	}
 }

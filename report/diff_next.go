@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // nextStep is what to do about a verdict.
@@ -77,6 +78,12 @@ func (v *diffView) fix() string {
 // causeFix says what to do about the resource that causes all new failures, if there is one.
 func (v *diffView) causeFix() string {
 	calls := slices.Concat(v.byHost(hasFate(result.CallFails))...)
+	if len(calls) == 0 {
+		calls = slices.Concat(v.byHost(effect.IsLost)...)
+	}
+	if len(calls) == 0 && v.Summary.WithoutProxy > 0 {
+		return "Restore sidecar injection for the workloads that lose their proxy."
+	}
 	var in *result.Input
 	if len(groupBy(calls, causeKey)) == 1 && len(calls[0].Causes) == 1 {
 		in = v.cited(v.inputs[calls[0].Causes[0]])

@@ -106,6 +106,7 @@ func verdictOf(view *diffView) *diffVerdict {
 // A report from the Go library has no result.
 func labelOf(d *result.Diff, e effects) diffVerdict {
 	fails, unknown, matched := len(e.failures) > 0, len(e.unknowns) > 0, strings.Join(matchedConditions(d), ",")
+	startsWithWarning := len(e.warnings) > 0 && len(e.unreachable)+len(e.unknowns)+len(e.accepted) == 0
 	switch {
 	case foundNoProxies(d) && !fails:
 		return diffVerdict{textui.Warning, "NOTHING COMPARED:", nil}
@@ -115,7 +116,7 @@ func labelOf(d *result.Diff, e effects) diffVerdict {
 		return diffVerdict{textui.Warning, "PASSED:", statements{"no --fail-on condition matches"}}
 	case fails:
 		return diffVerdict{textui.Error, "BREAKING:", nil}
-	case matched == unreachableCondition && len(e.unreachable) > 0:
+	case matched == unreachableCondition && len(e.unreachable) > 0, matched == "lost" && startsWithWarning:
 		return diffVerdict{textui.Error, "FAILED:", nil}
 	case failsOnlyOnMemory(d):
 		return diffVerdict{textui.Error, "FAILED:", statements{"proxy memory grows by more than --fail-on " + matched + " allows"}}
@@ -223,18 +224,19 @@ func (v *diffView) unknowns(d *result.Diff) (s statements) {
 	return s
 }
 
+// warnings starts with those that can match --fail-on lost.
 func (v *diffView) warnings(d *result.Diff) (s statements) {
-	if hosts := v.byHost((*result.CallChange).Admitted); len(hosts) > 0 {
-		s.state("access to " + hostsText(hosts, shortHost) + " is opened")
-	}
-	if requests := v.requestsTo((*result.CallChange).Rerouted); requests != "" && !v.endangersRequests() {
-		s.state(requests + " will go to a different service")
-	}
 	if requests := v.requestsTo(hasFate(result.CallPassedOn)); requests != "" {
 		s.state(requests + " will become passthrough traffic")
 	}
 	if n := d.Summary.WithoutProxy; n > 0 {
 		s.state(count(n, "workload", "workloads") + " will run without a proxy")
+	}
+	if hosts := v.byHost((*result.CallChange).Admitted); len(hosts) > 0 {
+		s.state("access to " + hostsText(hosts, shortHost) + " is opened")
+	}
+	if requests := v.requestsTo((*result.CallChange).Rerouted); requests != "" && !v.endangersRequests() {
+		s.state(requests + " will go to a different service")
 	}
 	if changesSourceRanges(d) {
 		s.state("a load balancer will allow different client addresses (loadBalancerSourceRanges)")

@@ -30,8 +30,8 @@ type finding struct {
 	clientID  int                                // of the example; breaks ties, so that the order of the search does not matter
 	replays   []replay
 	rank      [3]int
-	outbound  []configPart // see evidence.outboundParts
-	withdrawn bool         // see dataplane.Path.IsWithdrawn
+	outbound  outboundUse
+	withdrawn bool // see dataplane.Path.IsWithdrawn
 
 	names         *reach.Names // of all clients
 	outsiderNames []string
@@ -109,7 +109,7 @@ func (c *collector) add(v *verdict) {
 		f = &finding{CallChange: example, key: key, distance: distance, clientID: client.ID, requests: map[unique.Handle[requestKey]]bool{}}
 		c.byKey[key], c.list, f.Call.Client = f, append(c.list, f), c.clientAddress(v, call)
 		f.setExample(v)
-		f.outbound = c.evidence().outboundParts(v)
+		f.outbound = c.evidence().outboundOf(v)
 	} else if cmp.Or(distance-f.distance, compareExamples(call, &f.Call), client.ID-f.clientID) < 0 {
 		f.From, f.Call, f.Before, f.After, f.distance = example.From, example.Call, example.Before, example.After, distance
 		f.Call.Client, f.clientID = c.clientAddress(v, call), client.ID
