@@ -240,6 +240,11 @@ func environmentPrefix(c *verdict.Check, all *verdict.Outcome) string {
 }
 
 func (f *diffFlags) print(g *global, out io.Writer, format string, c *diffDocument) error {
+	if isRegularFile(out) { // JSON for many Sidecars has gigabytes. A pipe can lead to a pager on the same terminal.
+		bar := g.newProgress()
+		bar.printf("writing the report")
+		defer bar.done()
+	}
 	d := c.Diff
 	switch format {
 	case "json":
