@@ -31,7 +31,7 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	p.Blank()
 	printSome(p, missingFindings(r), len(r.Missing), p.Finding)
 	if len(r.Missing) > 0 {
-		p.Text("To add the hosts, run this command, and then apply the file:")
+		p.Text("To add the hosts, run this command. It can also narrow other Sidecars, so review the file before you apply it:")
 		p.Indent().Code(command.Update(r))
 		p.Blank()
 	}
@@ -111,7 +111,8 @@ func unnamedFinding(r *suggest.Report, u suggest.UnnamedTraffic, command Command
 		{Label: "fix", Text: "Find the host in the client's access logs, and add it:", Code: strings.Join([]string{
 			logsCommand(namespace, u.Selector), command.Update(r), "kubectl apply -f " + shell.Join(command.file()),
 		}, "\n")},
-		{Label: "note", Text: "A new host outside the mesh looks the same. Without the logs, the check reports it until it is 7 days old."},
+		{Label: "note", Text: "A new host outside the mesh looks the same. " +
+			"Even after the repair, a check without these logs reports the traffic until it is 7 days old."},
 	}
 	return f
 }
