@@ -87,6 +87,12 @@ func (r *run) discover(ctx context.Context) ([]*entry, error) {
 		all.merge(e.claims)
 		r.skipVariants(e, order[i+1:], &all)
 	}
+	if r.survey != nil {
+		err := r.surveyIncludedOverlays(ctx, isRoot)
+		if err != nil {
+			return nil, err
+		}
+	}
 	var roots []*entry
 	r.out.Summary.entries = map[string]bool{}
 	for _, e := range r.entries {

@@ -242,7 +242,8 @@ func (inv *inventory) separateOverlays() {
 	overlays := slices.DeleteFunc(slices.Clone(inv.parts), func(p *part) bool { return p.kind != kustomizationEntry || p.isSample() })
 	for i, a := range overlays {
 		for _, b := range overlays[:i] {
-			if !slices.Contains(a.rivals, b) && areAlternatives(a, b) {
+			isLayered := a.claims.include(b.entry) || b.claims.include(a.entry) // see surveyIncludedOverlays
+			if !slices.Contains(a.rivals, b) && (isLayered || areAlternatives(a, b)) {
 				a.rivals = append(a.rivals, b)
 				b.rivals = append(b.rivals, a)
 			}

@@ -62,6 +62,19 @@ func TestFindEnvironments(t *testing.T) {
 			files: files{"gateway.yaml": gateway}.withOverlays(6, "staging", "prod"),
 			want:  []string{"prod: -f apps/*/prod -f gateway.yaml", "staging: -f apps/*/staging -f gateway.yaml"},
 		},
+		"an overlay that another builds on is kept": {
+			files: files{"apps/app0/eu/kustomization.yaml": "resources: [../prod]"}.withOverlays(1, "prod"),
+			want:  []string{"prod: -k apps/app0/prod", "eu: -k apps/app0/eu"},
+		},
+		"an overlay without a usual name is listed": {
+			files:      files{"apps/app0/prod/kustomization.yaml": "resources: [../emea]"}.withOverlays(1, "emea"),
+			want:       []string{"default: -f . -R"},
+			unassigned: []string{"apps/app0/emea"},
+		},
+		"the overlays of a cluster are not environments": {
+			files: files{"cluster/kustomization.yaml": "resources: [../apps/app0/prod, ../apps/app1/prod]"}.withOverlays(2, "prod"),
+			want:  []string{"default: -f . -R"},
+		},
 		"a variant of one component is not an environment": {
 			files:      files{"gateway.yaml": gateway, "cache/large.yaml": service("cache", "a"), "cache/small.yaml": service("cache", "b")},
 			want:       []string{"default: -f . -R --exclude cache/small.yaml"},

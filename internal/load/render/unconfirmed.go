@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
@@ -54,13 +53,8 @@ func NewOverlays(base, head *Summary) (names []string, gaps []result.Gap) {
 }
 
 func modifiesSibling(overlay *entry) bool {
-	includes, _ := kustomize.Includes(overlay.path)
-	return slices.ContainsFunc(includes, func(at source.Path) bool {
-		if !at.IsDir() || overlay.path.Contains(at) || !overlay.top.Contains(at) || baseDirectory.MatchString(at.From(overlay.top)) {
-			return false
-		}
-		_, isComponent := kustomize.Includes(at)
-		return !isComponent
+	return slices.ContainsFunc(basesOf(overlay.path), func(at source.Path) bool {
+		return overlay.top.Contains(at) && !baseDirectory.MatchString(at.From(overlay.top))
 	})
 }
 
