@@ -56,6 +56,28 @@ func TestUnrenderedEditsAreNamed(t *testing.T) {
 	conditional := disabled.edited(t, "helmfile.yaml.gotmpl", "installed: false", "condition: api.enabled").
 		edited(t, "helmfile.yaml.gotmpl", "releases:",
 			"environments: {default: {values: [{api: {enabled: false}}, 'git::https://git.example.com/a.git@a.yaml']}}\n---\nreleases:")
+	const state, included = "helmfile.yaml.gotmpl", "releases/api.yaml"
+	const releases = "releases:\n- name: api\n  chart: vendor/api\n  timeout: 60\n  values:\n  - other.yaml\n"
+	withState := func(text string) repository {
+		return helmfile.with(repository{
+			state: text, included: "# API\nreleases:\n- name: api\n  chart: vendor/api\n  values: [{port: 80, tag: old}]\n",
+		})
+	}
+	includes := func(condition string) repository {
+		return withState("{{ if " + condition + " }}\nhelmfiles:\n- " + included + "\n{{ end }}\n")
+	}
+	staged := includes(`eq (requiredEnv "STAGE") "prod"`)
+	regional := withState(releases + "{{ if eq (env \"REGION\") \"eu\" }}\n" +
+		"  # Europe\n  - config/default.yaml\n  - port: 90\n  - tag: old\n{{ end }}\n")
+	computed := withState("helmfiles:\n- releases/{{ requiredEnv \"APP\" }}.yaml\n")
+	supplied := regional.edited(t, ".mesh-audit.yaml", "recursive: true", "recursive: true, var: [REGION=us]")
+	const service, defaults, data = "chart/templates/service.yaml", "chart/values.yaml", "chart/files/client.txt"
+	inline := listed.with(repository{service: "apiVersion: v1\nkind: Service\nmetadata: {name: extra, namespace: shop}\nspec:\n" +
+		"  selector: {app: api{{ if .Values.policy }}-v1{{ end }} }\n  ports: [{name: http, port: 80}]\n" +
+		"{{- if .Values.policy }}\n  tolerations:\n  - key: old\n{{- end }}\n"})
+	sized := listed.edited(t, "deploy/on.yaml", "old", "old\ncpu: 1")
+	reading := listed.edited(t, access, "sa/a", `sa/{{ .Values.client }}{{ .Files.Get "files/client.txt" }}`).
+		edited(t, defaults, "{", "{client: web, spare: one, ").with(repository{data: "web", "chart/notes.txt": "old"})
 	for name, c := range map[string]struct {
 		base                   repository
 		file, old, replacement string
@@ -84,6 +106,28 @@ func TestUnrenderedEditsAreNamed(t *testing.T) {
 		"values of another environment":    {both, "deploy/on.yaml", "true", "false", passes, false},
 		"values of an unreadable helmfile": {helmfile, "config/default.yaml", "80", "81", noVerdict, true},
 		"beside an unreadable helmfile":    {helmfile, "other.yaml", "80", "81", passes, false},
+
+		"computed include":                {computed, included, "80", "81", noVerdict, true},
+		"pattern in an invalid helmfile":  {withState("helmfiles:\n- releases/*.yaml\nfoo: [\n"), included, "80", "81", noVerdict, true},
+		"include behind a variable":       {staged, included, "80", "81", noVerdict, true},
+		"image behind a variable":         {staged, included, "old", "new", passes, false},
+		"comment behind a variable":       {staged, included, "# API", "# The API", passes, false},
+		"beside a helmfile with a branch": {staged, "other.yaml", "80", "81", passes, false},
+		"include that is off":             {includes("false"), included, "80", "81", passes, true},
+		"branch on a variable":            {regional, state, "90", "91", noVerdict, true},
+		"condition of that branch":        {regional, state, `"eu`, `"ap`, noVerdict, true},
+		"values in that branch":           {regional, "config/default.yaml", "80", "81", noVerdict, true},
+		"image in that branch":            {regional, state, "old", "new", passes, false},
+		"comment in that branch":          {regional, state, "Europe", "EU", passes, false},
+		"option outside that branch":      {regional, state, "60", "61", passes, false},
+		"branch on a supplied variable":   {supplied, state, "90", "91", passes, true},
+		"inline branch that is off":       {inline, service, "-v1", "-v2", passes, true},
+		"harmless key in a branch":        {inline, service, "key: old", "key: new", passes, false},
+		"default of a template":           {reading, defaults, "web", "cart", passes, true},
+		"default that nothing reads":      {reading, defaults, "one", "two", passes, false},
+		"file of a template":              {reading, data, "web", "cart", passes, true},
+		"file that nothing reads":         {reading, "chart/notes.txt", "old", "new", passes, false},
+		"unlisted key that nothing reads": {sized, "deploy/on.yaml", "1", "2", passes, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			commitAll(t, c.base, c.base.edited(t, c.file, c.old, c.replacement))
@@ -106,6 +150,29 @@ func TestUnrenderedEditsAreNamed(t *testing.T) {
 				t.Errorf("the acceptance covers another edit:\n%s", stdout)
 			}
 		})
+	}
+}
+
+func TestFilesOfAHelmfileThatIsNotEvaluated(t *testing.T) {
+	const included = "releases/api.yaml"
+	base := storefront.with(repository{
+		"helmfile.yaml.gotmpl": "bases: [" + included + "]\n---\n{{ readFile (exec \"./pick.sh\" (list)) }}\n",
+		included:               "releases:\n- {name: api, chart: vendor/api, values: [{port: 80}]}\n",
+	})
+	commitAll(t, base, base.edited(t, included, "80", "81"))
+	_, stdout, stderr := run(t, "init", "--ci", "github")
+	if strings.Contains(stdout, "--exclude") || !strings.Contains(stdout, "Do not require") {
+		t.Errorf("init:\n%s%s", stdout, stderr)
+	}
+	status, stdout, _ := run(t, "diff", "--base", "HEAD^", "-o", "markdown")
+	if status != noVerdict || !strings.Contains(stdout, "The edit of "+included) {
+		t.Errorf("exit code %d:\n%s", status, stdout)
+	}
+	repository{".mesh-audit.yaml": "{fail-on: lost, environments: {default: {filename: [.], recursive: true, exclude: ['helmfile*']}}}"}.
+		write(t, ".")
+	status, stdout, _ = run(t, "diff", "--base", "HEAD^", "-o", "markdown")
+	if !strings.Contains(stdout, "in no environment that was checked: "+included) {
+		t.Errorf("exit code %d without the helmfile:\n%s", status, stdout)
 	}
 }
 

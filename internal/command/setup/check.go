@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -66,6 +67,9 @@ func inputObstacles(files *load.Result) (out []Missing) {
 		if len(r.InvalidTemplates) > 0 {
 			invalid(r.Object.Source, r.Gap.Text)
 		}
+		if needsCommands(&r) {
+			out = append(out, Missing{r.Object.Source.String() + " is not checked, because mesh-audit does not run its commands.", useGenerator})
+		}
 	}
 	for _, d := range files.Diagnostics {
 		if d.Blocking() {
@@ -76,6 +80,11 @@ func inputObstacles(files *load.Result) (out []Missing) {
 		out = append(out[:maxNames], Missing{textui.Count(len(out)-maxNames, "more input is", "more inputs are") + " not checked.", showDetails})
 	}
 	return out
+}
+
+// needsCommands reports a helmfile that has no releases without the output of its commands.
+func needsCommands(r *release.Release) bool {
+	return r.Object.Kind == render.HelmfileKind && r.Gap.Kind == result.Unmodelled && r.Repository == ""
 }
 
 // NextStep returns the advice for a file. It recommends requiring the check only if the check is known to work.

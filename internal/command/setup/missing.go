@@ -23,6 +23,7 @@ const (
 
 	showDetails    = `Run "kubectl mesh-audit scope --all" to see why.`
 	listReleases   = `List each release under "releases" in ` + settings.FileName + "."
+	useGenerator   = "Delete any job that init wrote, and run init with --ci and --render COMMAND. The command must print all manifests."
 	allowDownloads = "Add --allow-network to your commands."
 
 	useSnapshot = `Run "kubectl mesh-audit snapshot -o mesh.snap" against the cluster, and set "on: mesh.snap" in ` + settings.FileName + "."
@@ -91,7 +92,7 @@ func missingSources(files *load.Result) (out []Missing) {
 	for _, r := range files.Releases {
 		switch name := cmp.Or(r.Chart, r.Name); {
 		case r.Rendered || r.ControlPlane:
-		case r.Gap.Kind == result.Unread: // see inputObstacles
+		case r.Gap.Kind == result.Unread || needsCommands(&r): // see inputObstacles
 		case r.Chart == "" && r.Repository == r.Name && r.Object.Kind == "Kustomization":
 			remotes = append(remotes, r.Object.Name)
 		case (r.Chart == "" || r.InGitRepository) && r.Repository != "":

@@ -78,10 +78,7 @@ func (t *trial) tryVerdicts(ctx context.Context) []Missing {
 func (t *trial) blindSpots(ctx context.Context) (out []Missing) {
 	add := func(what string, names []string) {
 		if len(names) > 0 {
-			out = append(out, Missing{
-				what + ": " + some(names, maxNames) + ".",
-				"Delete any job that init wrote, and run init with --ci and --render COMMAND. The command must print all manifests.",
-			})
+			out = append(out, Missing{what + ": " + some(names, maxNames) + ".", useGenerator})
 		}
 	}
 	add("Git ignores these manifests, so a CI job does not have them", gitignore.Filter(ctx, ".", t.files))

@@ -49,7 +49,9 @@ func Account(c *Change) (gaps []result.Gap, unused []UnusedFile) {
 			reported[gap.Object.Source.File] = true
 		}
 	}
-	edits := slices.DeleteFunc(c.edits(), func(e fileEdit) bool {
+	edits := c.edits()
+	c.nameHelmfileEdits(gaps, edits)
+	edits = slices.DeleteFunc(edits, func(e fileEdit) bool {
 		name := e.after.String()
 		isRemote := slices.ContainsFunc(c.Remotes, func(s *Summary) bool { return s != nil && s.analyzes(e.after) })
 		reported[name] = reported[name] || reported[e.before.String()] || isRemote || c.feedsGenerator(name)
@@ -120,7 +122,17 @@ func (s *Summary) chartsOnDisk() map[string]source.Path {
 
 func (c *Change) isUnassigned(e fileEdit) bool {
 	isListed := c.Base.entries[e.before.Key()] || c.Head.entries[e.after.Key()]
-	return !isListed && (hasMeshResources(e.before) || hasMeshResources(e.after)) && e.isSignificant()
+	isOutside := !isListed && (hasMeshResources(e.before) || hasMeshResources(e.after))
+	return (isOutside || listsReleases(e.before) || listsReleases(e.after)) && e.isSignificant()
+}
+
+// listsReleases recognizes a part of a helmfile by its content, because an included file can have any name.
+func listsReleases(file source.Path) bool {
+	if !isManifestName(file.Base()) && !isTemplateName(file.Base()) || isTestPath(file) || !isHelmfile(file, true) {
+		return false
+	}
+	text, _ := file.Read() // isHelmfile has read it
+	return bytes.Contains(text, []byte("chart:"))
 }
 
 // isInput reports whether a reader rendered a file, or recorded it as an unevaluated input.

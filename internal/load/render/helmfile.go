@@ -168,26 +168,30 @@ func (s *step) helmfile(ctx context.Context, file source.Path, options helmfile.
 		for _, name := range slices.Concat(selected.Files, selected.Directories) {
 			inputs = append(inputs, filesBelow(file.Root().Join(name))...)
 		}
-		s.omitGenerated(fmt.Sprintf("the helmfile cannot be evaluated without running its commands: %v%s.",
-			err, blameUnknowns(selected.Unknowns)), inputs, selected.Unknowns)
-	} else if err != nil {
-		s.recordUnreadFiles(file)
+		s.omitGenerated(fmt.Sprintf("%s: %v%s.", needsCommands, err, blameUnknowns(selected.Unknowns)), inputs, selected.Unknowns)
+		s.recordUnreadFiles(file, useRender)
+		return
+	}
+	if err != nil {
+		s.recordUnreadFiles(file, "Correct the helmfile, set its variables with --var, or use --render COMMAND.")
 		s.fail(fmt.Errorf("cannot evaluate the helmfile for environment %s: %w%s", choice.selected, err, blameUnknowns(selected.Unknowns)))
-	} else if s.Base != nil && !s.Base.helmfiles[choice.key].root.IsZero() {
+		return
+	}
+	s.recordBranches(file, all, options.Variables)
+	if s.Base != nil && !s.Base.helmfiles[choice.key].root.IsZero() {
 		s.attributeHelmfile(s.Base.helmfiles[choice.key].root, choice.root, selected.Files)
 	}
 }
 
 // claimHelmfileInputs also covers disabled releases, whose charts and values must not be read on their own.
 func (s *step) claimHelmfileInputs(file source.Path, environment *helmfile.Result) {
-	root, files := file.Root(), environment.Files
+	root := file.Root()
 	for _, r := range environment.Releases {
-		files = slices.Concat(files, r.Files)
 		if dir := root.Join(r.Chart); r.IsLocal && !dir.Contains(file) {
 			s.claims.add(dir.Key(), withheld)
 		}
 	}
-	for _, name := range files {
+	for _, name := range allFiles(environment) {
 		s.claims.add(root.Join(name).Key(), readByController)
 	}
 }

@@ -310,7 +310,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 	}
 	for _, s := range steps {
 		summary.count(s)
-		if s.generatesMesh {
+		if s.generatesMesh && s.object.Kind != HelmfileKind {
 			summary.Generated = append(summary.Generated, s.controller.Name)
 		}
 		summary.downloaded[s.key()] = s.downloaded

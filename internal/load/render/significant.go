@@ -40,7 +40,7 @@ func significantFile(file source.Path) string {
 		return source.Digest(source.Significant(withoutComments(string(text))))
 	}
 	var parts []any
-	isIstio := strings.Contains(file.String(), "istio")
+	isIstio := mayBeForIstio(file)
 	for _, doc := range source.Cut("", codeComment.ReplaceAll(text, []byte("$1{%$2"))) { // as a template statement, code is significant
 		var values map[string]any
 		switch {
@@ -64,6 +64,8 @@ func significantFile(file source.Path) string {
 	}
 	return source.Digest(parts...)
 }
+
+func mayBeForIstio(file source.Path) bool { return strings.Contains(file.String(), "istio") }
 
 var (
 	ownDirectory  = regexp.MustCompile(`\$\{path\.\w+\}`)

@@ -33,6 +33,10 @@ type step struct {
 
 	disabled map[string]disabledRelease // by the source.Path.Key of each input
 
+	isUnreadHelmfile  bool                        // it cannot be evaluated
+	unreadFiles       map[string]omission         // that a helmfile names, by source.Path.Key
+	helmfileTemplates map[string]helmfileTemplate // by source.Path.Key
+
 	destination     string // the cluster; empty for the one in which the controllers run
 	targetNamespace string
 	sourceURL       string // normalized
@@ -44,7 +48,6 @@ type step struct {
 	charts          []*renderedChart
 	unevaluated     []Unanalyzed        // see dependsOn
 	templateOutput  map[string][][]byte // the resources of each template, by file name
-	unreadFiles     map[string]bool     // by source.Path.Key; see recordUnreadFiles
 	valuesFiles     fileDigests         // that are not applied to the chart; nil if none were looked for
 	valuesTexts     map[string][]byte   // by file name
 	helmfiles       []helmfileChoice

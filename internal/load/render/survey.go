@@ -54,6 +54,13 @@ func (r *run) fillSurvey(roots []*entry, steps []*step) {
 			groups = append(groups, g)
 		}
 	}
+	if len(groups) == 1 { // diff can then report the edits of the files that the helmfile includes
+		for _, p := range inv.parts {
+			if p.isUnreadHelmfile() && !groups[0].has(p) {
+				groups[0].add(p)
+			}
+		}
+	}
 	assigned := map[string]bool{}
 	for _, g := range groups {
 		name := cmp.Or(g.name, "default")
@@ -82,14 +89,14 @@ func (r *run) fillSurvey(roots []*entry, steps []*step) {
 			isCopy := !p.failed && g.covers(p) && !slices.ContainsFunc(p.rivals, g.has)
 			return g.has(p) || isCopy && p.kind != kustomizationEntry // a later patch of an overlay would not be checked
 		}
-		if (p.weight > 0 || p.failed) && !slices.ContainsFunc(groups, isCovered) {
+		if (p.weight > 0 || p.failed || p.isUnreadHelmfile()) && !slices.ContainsFunc(groups, isCovered) {
 			unassigned = append(unassigned, p.entry)
 		}
 	}
 	for _, s := range steps {
 		for _, gap := range s.gaps {
-			if s.entry.kind == helmfileEntry && gap.Kind == result.Unread && slices.Contains(unassigned, s.entry) &&
-				!inv.partOf[s.entry].isSample() {
+			isUnread := gap.Kind == result.Unread || s.isUnreadHelmfile && gap.Kind == result.Unmodelled
+			if s.entry.kind == helmfileEntry && isUnread && slices.Contains(unassigned, s.entry) && !inv.partOf[s.entry].isSample() {
 				r.noteUnread(gap.Object.Source.String(), gap.Text)
 			}
 		}
@@ -103,6 +110,11 @@ func (r *run) fillSurvey(roots []*entry, steps []*step) {
 	}
 	slices.Sort(out.Unassigned)
 	out.Unassigned, out.Versions = slices.Compact(out.Unassigned), r.versionHints()
+}
+
+// isUnreadHelmfile reports a helmfile that might be deployed, but whose releases are unknown.
+func (p *part) isUnreadHelmfile() bool {
+	return p.kind == helmfileEntry && p.own.isUnreadHelmfile && p.weight == 0 && !p.isSample()
 }
 
 // noteReplacements is called before a chart is omitted in favor of other manifests.

@@ -75,6 +75,10 @@ func TestFindEnvironments(t *testing.T) {
 			files: files{"cluster/kustomization.yaml": "resources: [../apps/app0/prod, ../apps/app1/prod]"}.withOverlays(2, "prod"),
 			want:  []string{"default: -f . -R"},
 		},
+		"an unreadable helmfile stays in the only environment": {
+			files: files{"gateway.yaml": gateway, "helmfile.yaml": "helmfiles: [releases/*.yaml]\nfoo: ["},
+			want:  []string{"default: -f . -R"},
+		},
 		"a variant of one component is not an environment": {
 			files:      files{"gateway.yaml": gateway, "cache/large.yaml": service("cache", "a"), "cache/small.yaml": service("cache", "b")},
 			want:       []string{"default: -f . -R --exclude cache/small.yaml"},

@@ -57,6 +57,7 @@ func compareNames(a, b UnusedFile) int { return strings.Compare(a.Name, b.Name) 
 func (c *Change) unrendered(edits []fileEdit, versions partVersions) (files []UnusedFile) {
 	for _, r := range c.releaseEdits() {
 		files = append(files, c.unrenderedTemplates(r, versions)...)
+		files = append(files, r.unrenderedChartFiles()...)
 	}
 	for _, e := range edits {
 		found := slices.DeleteFunc(c.unrenderedValues(e), func(file UnusedFile) bool { return file.Relevance == Irrelevant })
@@ -78,12 +79,14 @@ func (c *Change) unrenderedValues(e fileEdit) (found []UnusedFile) {
 		if disabled, ok := s.disabledReleaseOf(e.after); ok && !c.Base.installs(e.before) && !c.Head.installs(e.after) {
 			found = append(found, disabled.unused(e))
 		}
+		if why, ok := c.unrenderedBranch(s, e); ok {
+			found = append(found, why.unused(e))
+		}
 		if isInput {
 			continue
 		}
-		if s.unreadFiles[e.after.Key()] && !c.Head.analyzes(e.after) {
-			found = append(found, e.unused(deployed, "helmfile "+s.object.Name+" might use this file, but cannot be evaluated",
-				"Correct the helmfile, or use --render COMMAND."))
+		if why, ok := c.unreadFile(s, e); ok && !c.Base.analyzes(e.before) && !c.Head.analyzes(e.after) {
+			found = append(found, why.unused(e))
 		}
 		for _, in := range s.installations {
 			if len(s.valuesFiles) == 0 && in.mayHaveValues(e.after) { // otherwise, the trials show the effect
@@ -160,6 +163,12 @@ func (s *step) unusedValuesFile(in *installation, e fileEdit) UnusedFile {
 	if edited.Merged["apiVersion"] != nil || len(foreign) == len(edited.Merged) {
 		return UnusedFile{}
 	}
+	if !in.location.IsZero() && in.location.IsDir() {
+		used := meshValues(in.location)
+		if !slices.ContainsFunc(e.editedValues(), func(v value) bool { return used.overlap(v.Path) }) {
+			return UnusedFile{}
+		}
+	}
 	// Flux, Argo CD and helmfile name every file that they deploy. A list in the settings can be incomplete.
 	isListed := s.controller.Kind == "" && s.entry.kind == releaseEntry
 	isAlternative := existed && exists && 2*len(foreign) < len(edited.Merged) && !sampleValues.MatchString(e.after.String())
@@ -169,24 +178,6 @@ func (s *step) unusedValuesFile(in *installation, e fileEdit) UnusedFile {
 	}
 	return e.unused(relevance, "no release in the input uses this values file",
 		"If it is deployed, add it to "+s.valuesSetting()+". Otherwise, skip it with --exclude.")
-}
-
-var readsComputedName = regexp.MustCompile(`\breadFile\s+[($.]`)
-
-// recordUnreadFiles lists the configuration that a helmfile mentions, if the helmfile cannot be evaluated.
-// A file name that it computes might be that of any file beside it.
-func (s *step) recordUnreadFiles(helmfile source.Path) {
-	if s.unreadFiles == nil {
-		s.unreadFiles = map[string]bool{}
-	}
-	files := withMentionedFiles([]source.Path{helmfile})
-	if text, _ := helmfile.Read(); readsComputedName.Match(text) { // its reader reports errors
-		isElsewhere := func(file source.Path) bool { return file.Dir().Key() != helmfile.Dir().Key() || file.Base()[0] == '.' }
-		files = append(files, slices.DeleteFunc(filesBelow(helmfile.Dir()), isElsewhere)...)
-	}
-	for _, file := range files {
-		s.unreadFiles[file.Key()] = (isManifestName(file.Base()) || isTemplateName(file.Base())) && !isTestPath(file)
-	}
 }
 
 func (s *Summary) recordReleases(steps []*step) {
@@ -201,7 +192,7 @@ func (s *Summary) recordReleases(steps []*step) {
 		for name, docs := range done.templateOutput {
 			s.templateOutput[name] = append(s.templateOutput[name], docs...)
 		}
-		if len(done.installations)+len(done.unreadFiles)+len(done.disabled) > 0 {
+		if len(done.installations)+len(done.unreadFiles)+len(done.helmfileTemplates)+len(done.disabled) > 0 {
 			s.releaseSteps = append(s.releaseSteps, done)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -144,7 +143,7 @@ func (e templateEdit) canAffectTraffic() bool {
 	if t.isOff() {
 		return mentions(mayDeployRoutes) || mentions(definesBackend) || !mentions(declaresKind)
 	}
-	return mentions(mentionsTrafficAPI)
+	return mentions(mentionsTrafficAPI) || mentions(definesBackend)
 }
 
 // onlyMoves reports whether an added or removed template has another name in the other revision.
@@ -160,7 +159,8 @@ func (r releaseEdit) onlyMoves(e templateEdit) bool {
 // unrenderedInputs returns the paths of a template and of its helpers' files, if they have an edit that the output does not show.
 func (r releaseEdit) unrenderedInputs(path string) (paths []string) {
 	e := r.template(path)
-	if isUnrendered(e.before.code(), e.after.code(), e.before.output(), e.after.output()) || e.changesDefaults() {
+	relevant := e.subject().relevantPart
+	if isUnrendered(relevant(e.before.code()), relevant(e.after.code()), e.before.output(), e.after.output()) || e.changesDefaults() {
 		paths = append(paths, path)
 	}
 	if e.before == nil || e.after == nil {
@@ -170,12 +170,14 @@ func (r releaseEdit) unrenderedInputs(path string) (paths []string) {
 	for name, before := range e.before.includes() {
 		after, isStillUsed := later[name]
 		isEdited := before.text != after.text && (isStillUsed || e.before.code() == e.after.code())
-		if isEdited && isUnrendered(before.text, after.text, r.before.outputWith(name), r.after.outputWith(name)) {
+		if isEdited && isUnrendered(relevant(before.text), relevant(after.text), r.before.outputWith(name), r.after.outputWith(name)) {
 			paths = append(paths, cmp.Or(after.path, before.path))
 		}
 	}
 	return paths
 }
+
+func (e templateEdit) changesOutput() bool { return !isSameOutput(e.before.output(), e.after.output()) }
 
 // changesDefaults reports an edit of the defaults of a route or policy that is off, in a release without other values.
 func (e templateEdit) changesDefaults() bool {
@@ -183,27 +185,12 @@ func (e templateEdit) changesDefaults() bool {
 		source.Digest(e.before.defaults()) != source.Digest(e.after.defaults())
 }
 
-// isUnrendered reports whether a text changes, although one version has no output or the edited lines are in neither output.
-// A refactoring has the same output too, but that output contains the edited lines.
-func isUnrendered(before, after, oldOutput, newOutput string) bool {
-	switch {
-	case before == after:
-		return false
-	case oldOutput == "" || newOutput == "":
-		return true
+// relevantPart omits the harmless keys from a text of a rendered template. In a route or policy, any key can be a label.
+func (t *chartTemplate) relevantPart(text string) string {
+	if t.output() == "" || t.mentions(mentionsTrafficAPI) {
+		return text
 	}
-	return oldOutput == newOutput && !slices.Equal(linesNotIn(oldOutput, before), linesNotIn(newOutput, after))
-}
-
-// linesNotIn returns the literal lines of a template that its output lacks.
-func linesNotIn(output, template string) (lines []string) {
-	for line := range strings.Lines(withoutComments(templateAction.ReplaceAllString(template, "{{}}"))) {
-		line = strings.TrimSpace(line)
-		if line != "---" && !strings.Contains(line, "{{") && !strings.Contains(output, line) {
-			lines = append(lines, line)
-		}
-	}
-	return lines
+	return withoutInertKeys(text, mayBeForIstio(t.file))
 }
 
 // relevance decides whether an unrendered edit may be deployed. The edited file is the template itself, or has one of its helpers.
@@ -220,7 +207,7 @@ func (e templateEdit) relevance(edited templateEdit) Relevance {
 		isWholeRoute && cause == clusterState && r.isStandalone(),
 		isWholeRoute && cause == untriedValues:
 		return deployed
-	case e.before.output() != e.after.output(), cause == untriedValues: // the comparison or a trial shows the effect
+	case e.changesOutput(), cause == untriedValues: // the comparison or a trial shows the effect
 		return Irrelevant
 	case hadRoute && r.isRendered && (cause == clusterState || r.step.lacksDeployedValues(r.installation)):
 		return MayBeDeployed

@@ -64,6 +64,7 @@ type Result struct {
 	Releases     []Release
 	Remote       []Remote
 	Problems     []Problem
+	Outputs      map[string]string // of the templates, by file name
 	Err          error
 }
 
@@ -85,6 +86,7 @@ type evaluation struct {
 func Evaluate(ctx context.Context, file source.Path, o Options) *Result {
 	e := &evaluation{Options: o, execute: func(r *request) (response, error) { return task.Run(ctx, o.Pool, r) }}
 	e.public = map[string]string{}
+	e.out.Outputs = map[string]string{}
 	e.out.Err = (&scope{evaluation: e, Inputs: &e.out.Inputs}).visit(file, nil, inclusion{Selectors: o.Selectors}, nil)
 	e.listSecretKeys()
 	e.out.Environments = slices.Compact(slices.Sorted(slices.Values(e.out.Environments)))

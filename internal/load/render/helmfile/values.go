@@ -109,6 +109,7 @@ func (s *scope) render(name, text string, dir source.Path) (_ string, err error)
 			if s.Unknowns = append(s.Unknowns, out.Unknowns...); out.Error != "" {
 				return "", errors.New(out.Error)
 			}
+			s.out.Outputs[name] += out.Text + "\n"
 			return out.Text, nil
 		}
 	}
