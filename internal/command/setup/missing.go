@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
 	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -54,7 +57,7 @@ func (e *Environment) missingMesh(files *load.Result, hints []render.VersionHint
 			break
 		}
 	}
-	if len(e.Gateways) == 0 {
+	if len(e.Gateways) == 0 && slices.ContainsFunc(files.Objects, needsGateway) {
 		out = append(out, Missing{"The manifests have no Istio gateway. If routes refer to one, a placeholder stands in for it.", useSnapshot})
 	}
 	if slices.ContainsFunc(files.Gaps, func(g result.Gap) bool {
@@ -80,6 +83,22 @@ func (e *Environment) missingMesh(files *load.Result, hints []render.VersionHint
 		})
 	}
 	return out
+}
+
+// needsGateway reports a resource that configures a gateway.
+func needsGateway(o load.Object) bool {
+	isGateway := func(parent gatewayv1.ParentReference) bool { return parent.Kind == nil || *parent.Kind != "Service" }
+	switch obj := o.Obj.(type) {
+	case *networkingv1.Gateway, *gatewayv1.Gateway:
+		return true
+	case *networkingv1.VirtualService:
+		return slices.ContainsFunc(obj.Spec.GetGateways(), func(name string) bool { return name != "mesh" })
+	case *gatewayv1.HTTPRoute:
+		return slices.ContainsFunc(obj.Spec.ParentRefs, isGateway)
+	case *gatewayv1.GRPCRoute:
+		return slices.ContainsFunc(obj.Spec.ParentRefs, isGateway)
+	}
+	return false
 }
 
 func lacksInjectionLabels(files *load.Result) bool {

@@ -44,6 +44,24 @@ func service(port string) string {
 	return "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {ports: [{port: " + port + "}]}}"
 }
 
+func TestGatewayIsMissingOnlyIfARouteNeedsOne(t *testing.T) {
+	for gateway, want := range map[string]bool{"mesh": false, "edge/public": true} {
+		discover(t, map[string]string{
+			"web.yaml": service("80"),
+			"route.yaml": "{apiVersion: networking.istio.io/v1, kind: VirtualService, metadata: {name: web}, " +
+				"spec: {hosts: [web.example.com], gateways: [" + gateway + "], http: [{route: [{destination: {host: web}}]}]}}",
+		})
+		repo, err := setup.Discover(t.Context(), ".", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		missing := repo.Environments[0].Missing
+		if slices.ContainsFunc(missing, func(m setup.Missing) bool { return strings.Contains(m.What, "no Istio gateway") }) != want {
+			t.Errorf("gateway %s: %v", gateway, missing)
+		}
+	}
+}
+
 func TestEachDestinationIsAnEnvironment(t *testing.T) {
 	file := discover(t, map[string]string{
 		"set.yaml": `apiVersion: argoproj.io/v1alpha1
