@@ -116,6 +116,7 @@ func rules(f *found, cluster string) []object {
 func (c *comparer) partEvidence(x *pairView, f *found) []object {
 	out := append(rules(f, x.configCluster), c.grants(f)...)
 	for _, parts := range [][]result.Part{f.Before, f.After} {
+		out = slices.Grow(out, len(parts))
 		for i := range parts {
 			out = append(out, objectOf(parts[i].By))
 			out = append(out, routers(parts[i].From, x.configCluster)...)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -25,6 +26,9 @@ func (a *Audit) Find(namespace, name string) *Proxy {
 
 // GroupByID returns the group with the id; nil if there is none.
 func (a *Audit) GroupByID(id string) *Group {
+	if i := usualPosition(id); i < len(a.Groups) && a.Groups[i].ID == id {
+		return &a.Groups[i]
+	}
 	for i := range a.Groups {
 		if a.Groups[i].ID == id {
 			return &a.Groups[i]
@@ -35,12 +39,21 @@ func (a *Audit) GroupByID(id string) *Group {
 
 // ScopeByID returns the scope with the id; nil if there is none.
 func (a *Audit) ScopeByID(id string) *Scope {
+	if i := usualPosition(id); i < len(a.Scopes) && a.Scopes[i].ID == id {
+		return &a.Scopes[i]
+	}
 	for i := range a.Scopes {
 		if a.Scopes[i].ID == id {
 			return &a.Scopes[i]
 		}
 	}
 	return nil
+}
+
+// usualPosition returns the index of an ID such as "s12" in a report that has not been filtered. It is never negative.
+func usualPosition(id string) int {
+	number, _ := strconv.Atoi(strings.TrimLeft(id, "gs"))
+	return max(number, 1) - 1
 }
 
 // Check returns an error if a saved audit does not hold together: no control

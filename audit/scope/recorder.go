@@ -88,6 +88,9 @@ func (r *Recorder) Included(reason result.Reason) result.ReasonID {
 		}
 	}
 	id := result.ReasonID(len(t.reasons))
+	if len(t.reasons) == cap(t.reasons) { // append adds only a quarter, and so copies each reason about four times
+		t.reasons = slices.Grow(t.reasons, len(t.reasons))
+	}
 	t.reasons = append(t.reasons, reason)
 	t.ids[key] = id
 	return id

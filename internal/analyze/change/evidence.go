@@ -120,10 +120,13 @@ func configPartsOf(c *result.Change) (parts []configPart) {
 	hosts := []string{""}
 	if c.Type == "rds" && len(c.Before)+len(c.After) > 0 {
 		hosts = nil
-		for _, part := range slices.Concat(c.Before, c.After) {
-			hosts = append(hosts, part.Name)
+		for _, side := range [][]result.Part{c.Before, c.After} {
+			for i := range side {
+				hosts = append(hosts, side[i].Name)
+			}
 		}
 	}
+	parts = make([]configPart, 0, len(hosts))
 	for _, resource := range slices.Compact([]string{c.Resource, cmp.Or(c.To, c.Resource)}) {
 		for _, host := range hosts {
 			parts = append(parts, configPart{c.Type, resource, host})
