@@ -51,6 +51,7 @@ func (t *table) index() {
 		}
 	}
 	// The table of a large namespace is a poor parent, because all other namespaces lack its short names.
+	// The limit is that of xdslist.Similar, which this package cannot import because the conformance module also compiles it.
 	isBetterParent := t.parent == nil || own > 8+2*int(math.Sqrt(float64(len(hosts))))
 	if isBetterParent && t.similar != nil {
 		t.parent, t.similar[shape], own = nil, t, len(hosts)

@@ -18,7 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
-// egressOnlyInputs reports, by ID, whether each changed resource only decides which hosts proxies import.
+// egressOnlyInputs returns the result of changesOnlyEgress by input ID.
 func (s *Seen) egressOnlyInputs(inputs []result.Input) map[string]bool {
 	byID := map[string]bool{}
 	decided := map[result.Ref]bool{}
@@ -35,6 +35,7 @@ func (s *Seen) egressOnlyInputs(inputs []result.Input) map[string]bool {
 	return byID
 }
 
+// changesOnlyEgress reports whether a changed resource only decides which hosts proxies import.
 func (s *Seen) changesOnlyEgress(ref result.Ref) bool {
 	if s.base.mesh == nil {
 		return false
