@@ -186,6 +186,9 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := f.checkSavable(); err != nil {
+		return err
+	}
 	f.input.keepManifests(&f.Manifests)
 	f.input.Idle = input.IdleAll
 	in, err := f.input.mesh(cmd.Context(), g)
@@ -216,9 +219,6 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		return usageError("%w", err)
 	}
 	f.estimateAmbient(cmd.Context(), r)
-	if err := f.writeTraffic(g); err != nil {
-		return err
-	}
 	r.Diagnostics = in.Diagnostics
 	outcome := gate.Mesh(f.CheckOnly && len(r.Missing) > 0, r.Diagnostics, r.Gaps)
 	if f.writesManifests() {
@@ -234,7 +234,13 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	}
 	commands := sizereport.Commands{Suggest: repeatCommand(cmd), File: generatedFile(in), Canary: f.Canary != ""}
 	if f.update != "" {
-		return cmp.Or(f.updateFile(g, r), exitFor(outcome))
+		if err := f.updateFile(g, r); err != nil {
+			return err
+		}
+		return cmp.Or(f.writeTraffic(g), exitFor(outcome))
+	}
+	if err := f.writeTraffic(g); err != nil {
+		return err
 	}
 	if f.output == "yaml" && commands.File != "" && f.Canary == "" {
 		g.notef("warning: this output has only new and changed Sidecars. To regenerate all of %s, run: %s", commands.File, commands.Update(r))

@@ -42,12 +42,21 @@ func (f *suggestFlags) readSaved(seen *traffic.Seen) error {
 	return nil
 }
 
-func (f *suggestFlags) writeTraffic(g *global) error {
+// checkSavable fails if --save-traffic would store incomplete days, which later runs could not tell from complete ones.
+func (f *suggestFlags) checkSavable() error {
 	if f.saveTraffic == "" {
 		return nil
 	}
 	if partial := f.Traffic.Partial(); len(partial) > 0 {
 		return unreadError(fmt.Errorf("--save-traffic: incomplete traffic data is not saved (%s)", partial[0].Text))
+	}
+	return nil
+}
+
+// writeTraffic must follow every check that can refuse the run, because saved records are never removed.
+func (f *suggestFlags) writeTraffic(g *global) error {
+	if f.saveTraffic == "" {
+		return nil
 	}
 	omitted, err := f.traffic.export.Save(f.saveTraffic, f.traffic.files)
 	if err != nil {

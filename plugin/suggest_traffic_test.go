@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -50,6 +51,29 @@ func TestSavedTrafficGrowsRunByRun(t *testing.T) {
 	status, stdout, _ := run(t, "suggest", "-f", mesh, "--check", "--prometheus", storeWith(t, "redis.data", 30, 3))
 	if status != 3 || !strings.Contains(stdout, "no traffic for the last 3 days") {
 		t.Errorf("exit code %d for outdated metrics: %s", status, stdout)
+	}
+}
+
+func TestRefusedRunSavesNoTraffic(t *testing.T) {
+	mesh := savedAs(t, "mesh.yaml", stdoutOf(t, "complete", "--demo"))
+	invalid := savedAs(t, "invalid.yaml", []byte(meshtest.Object("Sidecar", "shop/broken", "egress: 5")))
+	month := storeWith(t, "redis.data", 30, 0)
+	for name, args := range map[string][]string{
+		"incomplete input": {"-f", invalid, "-o", "yaml", "--prometheus", month},
+		"unwritable file":  {"--update", filepath.Join(t.TempDir(), "missing", "sidecars.yaml"), "--prometheus", month},
+		"another mesh":     {"--prometheus", fakePrometheus(t, respondWith(200, strings.ReplaceAll(paymentCalls, `"shop"`, `"other"`)))},
+	} {
+		saved := filepath.Join(t.TempDir(), "traffic.json")
+		status, _, stderr := run(t, append([]string{"suggest", "-f", mesh, "-n", "shop", "--save-traffic", saved}, args...)...)
+		if _, err := os.Stat(saved); status < 2 || err == nil {
+			t.Errorf("%s: exit code %d, and the file exists: %t\n%s", name, status, err == nil, stderr)
+		}
+	}
+	// A store that keeps one day can only reach a week through such runs.
+	saved := filepath.Join(t.TempDir(), "traffic.json")
+	status, _, stderr := run(t, "suggest", "-f", mesh, "--save-traffic", saved, "--prometheus", storeWith(t, "redis.data", 0, 0))
+	if _, err := os.Stat(saved); status != 2 || err != nil {
+		t.Errorf("one day: exit code %d, %v\n%s", status, err, stderr)
 	}
 }
 

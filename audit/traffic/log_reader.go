@@ -48,8 +48,8 @@ func (s *Seen) readLogs(text []byte) error {
 
 // date parses the time of a line, and extends the log's period to it.
 func (r *logReader) date(text string) timeline.Set {
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil {
+	at, ok := parseLogTime(text)
+	if !ok {
 		return timeline.Set{}
 	}
 	if r.first.IsZero() || at.Before(r.first) {

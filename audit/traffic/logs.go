@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
@@ -92,7 +93,7 @@ var (
 	// kubectlError matches the failures of kubectl logs itself. They have no pod prefix.
 	kubectlError = regexp.MustCompile(
 		`^(Error from server|error: |Unable to connect to the server|The connection to the server)`)
-	textStart  = regexp.MustCompile(`^\[(\d{4}-\d\d-\d\dT[^\]]+)\] "`)
+	textStart  = regexp.MustCompile(`^\[((?:\d{4}[-/]\d\d[-/]\d\d[T ]|\d\d/\w{3}/\d{4}:)[^\]]+)\] "`)
 	anyCluster = regexp.MustCompile(`(?:outbound|inbound)\|\d*\|[\w.-]*\|[\w.*-]*|(?:Inbound)?PassthroughCluster|BlackHoleCluster`)
 	// diagnosticLine matches the messages of Envoy and the Istio agent, which also mention clusters.
 	diagnosticLine = regexp.MustCompile(`^\S+\t(trace|debug|info|warn|warning|error|critical)\t`)
@@ -103,6 +104,23 @@ var (
 	// in the formats of Envoy, klog and --log_as_json.
 	otherOutput = regexp.MustCompile(`^\s*(- )?[\w.-]+: \S+$|^\[[^\]]+\]\[\d+\]\[|^[IWEF]\d{4} |^\{.*"scope":.*"msg":|^\{"level":.*"msg":`)
 )
+
+// timeLayouts are those of Envoy's default, and of common formats for %START_TIME%. Each accepts fractions of a second.
+var timeLayouts = []string{
+	time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07", "2006-01-02T15:04:05",
+	"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05Z0700", "2006-01-02 15:04:05 Z0700", time.DateTime,
+	"2006/01/02T15:04:05Z0700", "02/Jan/2006:15:04:05 Z0700",
+}
+
+func parseLogTime(text string) (time.Time, bool) {
+	for _, layout := range timeLayouts {
+		at, err := time.Parse(layout, text)
+		if err == nil {
+			return at, true
+		}
+	}
+	return time.Time{}, false
+}
 
 const proxyContainer = "istio-proxy"
 

@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,11 +19,11 @@ func ReadFiles(names []string) (*Seen, error) {
 	}
 	s := &Seen{}
 	for _, name := range names {
-		text, err := userfile.Read(name, userfile.Data)
+		data, err := userfile.ReadRaw(nil, name, userfile.Data)
 		if err != nil {
 			return nil, err
 		}
-		if err := s.parse(name, text); err != nil {
+		if err := s.parse(name, data); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -36,12 +37,12 @@ func ReadFiles(names []string) (*Seen, error) {
 //   - ztunnel's access logs, as text or JSON
 //   - CSV with a namespace, a workload and a host in each row, and optionally a method and a path
 //
-// A file without records is an error.
+// The file can be compressed with gzip. A file without records is an error.
 func (s *Seen) Read(text io.Reader) error { return s.ReadNamed("", text) }
 
 // ReadNamed is like Read. Reports show the name as the source of the records.
 func (s *Seen) ReadNamed(name string, text io.Reader) error {
-	all, err := userfile.ReadStream(text, userfile.Data)
+	all, err := userfile.ReadRawStream(text, userfile.Data)
 	if err != nil {
 		return err
 	}
@@ -54,7 +55,29 @@ var (
 		`(?m)^\[pod/|upstream_cluster\\?"\s*:|" (outbound\||inbound\||PassthroughCluster|BlackHoleCluster)|src\.addr[=\\"]`)
 )
 
-func (s *Seen) parse(file string, text []byte) error {
+// gzipMagic starts a gzip file (RFC 1952).
+const gzipMagic = "\x1f\x8b"
+
+// decode returns the text of a file. Log rotation and log archives compress their files.
+func decode(data []byte) ([]byte, error) {
+	if !bytes.HasPrefix(data, []byte(gzipMagic)) {
+		return userfile.Decode(data)
+	}
+	stream, err := gzip.NewReader(bytes.NewReader(data))
+	if err == nil {
+		data, err = userfile.ReadStream(stream, userfile.Data)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot decompress the gzip file: %w", err)
+	}
+	return data, nil
+}
+
+func (s *Seen) parse(file string, data []byte) error {
+	text, err := decode(data)
+	if err != nil {
+		return err
+	}
 	s.sources = append(s.sources, &source{FileWindow: FileWindow{File: file}})
 	s.coverage = nil
 	if jsonStart.Match(text) {

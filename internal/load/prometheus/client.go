@@ -39,6 +39,12 @@ type Client struct {
 	exchange exchange
 	selector Selector
 	now      time.Time // the end of every period that the client reads
+	notef    func(format string, args ...any)
+
+	// replicas are the server's other pods. They do not fill each other's gaps, so Traffic reads all of them.
+	replicas []*Client
+	// randomReplicas is the number of replicas if each request reaches a random one, and otherwise 0.
+	randomReplicas int
 }
 
 // Connect returns a client of a server that has responded to a query. Discovery chooses the server that has the wanted metrics.
@@ -76,9 +82,14 @@ func (o *Options) open(ctx context.Context, name string, address *url.URL, trans
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{Name: name, selector: o.Selector, now: time.Now().Truncate(time.Second)}
+	c := &Client{Name: name, selector: o.Selector, now: time.Now().Truncate(time.Second), notef: o.Notef}
 	c.exchange = exchange{Client: base, transport: transport, timeout: min(o.Timeout, connectTimeout), pause: &pause{}}
-	if _, _, err := c.query(ctx, "vector(1)", c.now); err != nil {
+	_, _, err = c.query(ctx, "vector(1)", c.now)
+	if failureOf(err) == unknownParameter {
+		c.exchange.omitsResolution = true
+		_, _, err = c.query(ctx, "vector(1)", c.now)
+	}
+	if err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -87,7 +98,12 @@ func (o *Options) open(ctx context.Context, name string, address *url.URL, trans
 }
 
 // Close closes the client's connections, including its port forwards.
-func (c *Client) Close() { (&http.Client{Transport: c.exchange.transport}).CloseIdleConnections() }
+func (c *Client) Close() {
+	(&http.Client{Transport: c.exchange.transport}).CloseIdleConnections()
+	for _, replica := range c.replicas {
+		replica.Close()
+	}
+}
 
 // query runs an instant query. If the response might lack series, partial is the server's reason.
 func (c *Client) query(ctx context.Context, query string, at time.Time) (series model.Vector, partial string, err error) {

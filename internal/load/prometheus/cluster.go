@@ -78,10 +78,11 @@ func (k *cluster) endpointWithPods(ctx context.Context, service *corev1.Service)
 	e.podsErr = k.get(service.Namespace, "pods").Param("labelSelector", selector).Param("limit", "500").Do(ctx).Into(&list)
 	isReady := func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }
 	e.pods = slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return !slices.ContainsFunc(p.Status.Conditions, isReady) })
+	slices.SortStableFunc(e.pods, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
 	return e, nil
 }
 
-// connect tries the Service proxy, and then port forwarding, which firewalls, NetworkPolicies and STRICT mTLS do not block.
+// connect tries the API server's proxy, and then port forwarding, which firewalls, NetworkPolicies and STRICT mTLS do not block.
 func (k *cluster) connect(ctx context.Context, e *endpoint) (*Client, error) {
 	if e.mixesData() {
 		return nil, fmt.Errorf("cannot query %s: its pods are different Prometheus instances or shards, so each has only part of the data. "+
@@ -95,27 +96,68 @@ func (k *cluster) connect(ctx context.Context, e *endpoint) (*Client, error) {
 		}
 		proxyErr = err
 	}
-	c, err := k.throughPortForward(ctx, e)
+	c, err := k.connectReplicas(ctx, e, k.throughPortForward)
 	if err != nil {
 		return nil, fmt.Errorf("cannot query %s\n  Service proxy: %w\n  port forwarding: %w\n%s", e, proxyErr, err, k.advice(e, proxyErr, err))
 	}
 	return c, nil
 }
 
+// throughProxy avoids the Service proxy if there are several replicas, because it picks a random one for each request
+// (Kubernetes pkg/registry/core/service/storage, ResourceLocation).
 func (k *cluster) throughProxy(ctx context.Context, e *endpoint) (*Client, error) {
+	replicas := len(e.replicas())
+	if replicas > 1 {
+		c, err := k.connectReplicas(ctx, e, k.throughPodProxy)
+		if err == nil {
+			return c, nil
+		}
+	}
+	c, err := k.openProxy(ctx, e, "services", e.proxyName())
+	if err == nil && replicas > 1 {
+		c.randomReplicas = replicas
+	}
+	return c, err
+}
+
+type podConnector func(context.Context, *endpoint, *corev1.Pod) (*Client, error)
+
+// connectReplicas returns a client of the oldest pod, which also reads the traffic of the other replicas.
+func (k *cluster) connectReplicas(ctx context.Context, e *endpoint, connect podConnector) (*Client, error) {
+	pods := e.replicas()
+	if len(pods) == 0 {
+		return nil, cmp.Or(e.podsErr, errors.New("the Service selects no ready pod"))
+	}
+	c, err := connect(ctx, e, &pods[0])
+	if err != nil {
+		return nil, err
+	}
+	for i := 1; i < len(pods); i++ {
+		replica, err := connect(ctx, e, &pods[i])
+		if err != nil {
+			k.Notef("warning: the data of replica %s/%s is not used: %v", pods[i].Namespace, pods[i].Name, err)
+			continue
+		}
+		c.replicas = append(c.replicas, replica)
+	}
+	return c, nil
+}
+
+func (k *cluster) throughPodProxy(ctx context.Context, e *endpoint, pod *corev1.Pod) (*Client, error) {
+	return k.openProxy(ctx, e, "pods", e.podProxyName(pod))
+}
+
+func (k *cluster) openProxy(ctx context.Context, e *endpoint, resource, name string) (*Client, error) {
 	transport, err := rest.TransportFor(k.config)
 	if err != nil {
 		return nil, err
 	}
-	address := k.core.Get().Namespace(e.service.Namespace).Resource("services").Name(e.proxyName()).SubResource("proxy").URL()
+	address := k.core.Get().Namespace(e.service.Namespace).Resource(resource).Name(name).SubResource("proxy").URL()
 	return k.open(ctx, e.String(), address.JoinPath(e.prefix()), getOnly{config.NewHeadersRoundTripper(k.HTTP.headers(), transport)})
 }
 
-func (k *cluster) throughPortForward(ctx context.Context, e *endpoint) (*Client, error) {
-	if len(e.pods) == 0 {
-		return nil, cmp.Or(e.podsErr, errors.New("the Service selects no ready pod"))
-	}
-	pod := k.core.Post().Namespace(e.service.Namespace).Resource("pods").Name(e.pods[0].Name).SubResource("portforward").URL()
+func (k *cluster) throughPortForward(ctx context.Context, e *endpoint, pod *corev1.Pod) (*Client, error) {
+	forward := k.core.Post().Namespace(e.service.Namespace).Resource("pods").Name(pod.Name).SubResource("portforward").URL()
 	address := &url.URL{Scheme: e.scheme(), Host: fmt.Sprintf("%s.%s.svc:%d", e.service.Name, e.service.Namespace, e.port.Port)}
 	if k.HTTP.usesTLS() {
 		address.Scheme = "https"
@@ -124,7 +166,7 @@ func (k *cluster) throughPortForward(ctx context.Context, e *endpoint) (*Client,
 		if host != address.Host { // the OAuth 2.0 token endpoint
 			return new(net.Dialer).DialContext(ctx, network, host)
 		}
-		return podport.Dial(ctx, k.config, pod, e.containerPort())
+		return podport.Dial(ctx, k.config, forward, e.containerPort(pod))
 	})
 	if err != nil {
 		return nil, err

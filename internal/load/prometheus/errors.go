@@ -19,12 +19,13 @@ import (
 type failure int
 
 const (
-	permanent   failure = iota
-	rateLimited         // wait, and repeat the request
-	unavailable         // likewise, if the server has responded before
-	tooLarge            // request less data
-	timedOut            // likewise, but each attempt is slow
-	forbidden           // grant a Kubernetes role
+	permanent        failure = iota
+	rateLimited              // wait, and repeat the request
+	unavailable              // likewise, if the server has responded before
+	tooLarge                 // request less data
+	timedOut                 // likewise, but each attempt is slow
+	forbidden                // grant a Kubernetes role
+	unknownParameter         // omit resolutionParameter
 )
 
 type requestError struct {
@@ -68,6 +69,8 @@ func (e *exchange) statusError(status int, body []byte) error {
 		text += ". Specify a valid token or tenant header with --prometheus-config"
 	case status == http.StatusForbidden:
 		kind = forbidden
+	case status == http.StatusBadRequest && strings.Contains(detail, resolutionParameter):
+		kind = unknownParameter
 	case status == http.StatusNotFound:
 		text += ". Specify the address that precedes /api/v1/query, such as https://mimir.example/prometheus"
 	case status == http.StatusTooManyRequests:

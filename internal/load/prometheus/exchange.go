@@ -32,6 +32,8 @@ type exchange struct {
 	timeout    time.Duration
 	pause      *pause // shared by all calls to the server
 	connected  bool   // the server has responded before, so a failure to reach it is probably temporary
+	// omitsResolution is true for a server that rejects resolutionParameter.
+	omitsResolution bool
 	// beforeDecoding, if set, is called when a successful response has arrived.
 	beforeDecoding func()
 
@@ -41,8 +43,17 @@ type exchange struct {
 
 var partialFlag = regexp.MustCompile(`"isPartial"\s*:\s*true`)
 
+// Without resolutionParameter, an instant query of Thanos reads only raw data, which is often kept for a few days
+// (Thanos pkg/api/query/v1.go). Most other servers ignore it.
+const resolutionParameter = "max_source_resolution"
+
 // Do implements api.Client.
 func (e *exchange) Do(ctx context.Context, request *http.Request) (*http.Response, []byte, error) {
+	if !e.omitsResolution {
+		parameters := request.URL.Query()
+		parameters.Set(resolutionParameter, "1h")
+		request.URL.RawQuery = parameters.Encode()
+	}
 	for attempt := 1; ; attempt++ {
 		if err := e.pause.wait(ctx); err != nil {
 			return nil, nil, err

@@ -29,6 +29,7 @@ func RequiredRules(ctx context.Context, o Options) (map[string][]rbacv1.PolicyRu
 		namespace := e.service.Namespace
 		if !k.HTTP.needsOwnConnection() {
 			rules[namespace] = append(rules[namespace], coreRule("get", "services/proxy", e.proxyName()))
+			rules[namespace] = append(rules[namespace], replicaRules(e)...)
 		}
 		if len(e.pods) > 0 && k.needsPortForward(ctx, e) {
 			var pods []string
@@ -43,6 +44,18 @@ func RequiredRules(ctx context.Context, o Options) (map[string][]rbacv1.PolicyRu
 		return nil, fmt.Errorf("%s has no ready pod, or its pods are different shards. Specify another Service", endpoints[0])
 	}
 	return rules, nil
+}
+
+// replicaRules allow querying each replica, if there are several.
+func replicaRules(e *endpoint) []rbacv1.PolicyRule {
+	var names []string
+	for _, pod := range e.replicas() {
+		names = append(names, e.podProxyName(&pod))
+	}
+	if len(names) < 2 {
+		return nil
+	}
+	return []rbacv1.PolicyRule{coreRule("get", "pods/proxy", names...)}
 }
 
 func coreRule(verb, resource string, names ...string) rbacv1.PolicyRule {

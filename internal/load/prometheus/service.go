@@ -16,15 +16,17 @@ type product struct {
 	name  *regexp.Regexp // matches one of a Service's names
 	ports []int32        // the default ports of its container
 	path  string         // precedes /api/v1
+	// sharesData is true if all pods query the same storage. Otherwise, each replica has its own gaps.
+	sharesData bool
 }
 
 // products is ordered: a Thanos Service can have "prometheus" in the name of its Helm release.
 var products = []product{
-	{regexp.MustCompile(`thanos.*-quer(y|ier)(-frontend)?(-http)?$`), []int32{10902, 9090, 9091}, ""},
-	{regexp.MustCompile(`vmselect`), []int32{8481}, "/select/0/prometheus"},
-	{regexp.MustCompile(`vmsingle|victoria-?metrics(-single)?(-server)?$`), []int32{8428, 8429}, ""},
-	{regexp.MustCompile(`mimir(.*-(query-frontend|gateway|nginx))?$`), []int32{8080, 9009}, "/prometheus"},
-	{regexp.MustCompile(`prometheus(-server|-operated|-k8s)?$`), []int32{9090, 9091}, ""},
+	{regexp.MustCompile(`thanos.*-quer(y|ier)(-frontend)?(-http)?$`), []int32{10902, 9090, 9091}, "", true},
+	{regexp.MustCompile(`vmselect`), []int32{8481}, "/select/0/prometheus", true},
+	{regexp.MustCompile(`vmsingle|victoria-?metrics(-single)?(-server)?$`), []int32{8428, 8429}, "", false},
+	{regexp.MustCompile(`mimir(.*-(query-frontend|gateway|nginx))?$`), []int32{8080, 9009}, "/prometheus", true},
+	{regexp.MustCompile(`prometheus(-server|-operated|-k8s)?$`), []int32{9090, 9091}, "", false},
 }
 
 // otherComponents are installed with a metrics store and can share its labels, but have no query API.
@@ -57,9 +59,9 @@ func (p product) listensOn(port corev1.ServicePort) bool {
 type endpoint struct {
 	service *corev1.Service
 	port    corev1.ServicePort
-	path    string
+	product
 
-	pods    []corev1.Pod // the ready ones
+	pods    []corev1.Pod // the ready ones, oldest first
 	podsErr error        // the Service proxy works without them
 }
 
@@ -86,7 +88,7 @@ func endpointOf(s *corev1.Service, wanted string) (*endpoint, error) {
 	}
 	for _, preferred := range preferences {
 		if i := slices.IndexFunc(s.Spec.Ports, preferred); i >= 0 {
-			return &endpoint{service: s, port: s.Spec.Ports[i], path: p.path}, nil
+			return &endpoint{service: s, port: s.Spec.Ports[i], product: p}, nil
 		}
 	}
 	var ports []string
@@ -100,6 +102,22 @@ func endpointOf(s *corev1.Service, wanted string) (*endpoint, error) {
 // proxyName is the name under which the API server proxies the port, and authorizes that.
 func (e *endpoint) proxyName() string {
 	return fmt.Sprintf("%s:%s:%d", e.scheme(), e.service.Name, e.port.Port)
+}
+
+// podProxyName is like proxyName, for one pod.
+func (e *endpoint) podProxyName(pod *corev1.Pod) string {
+	return fmt.Sprintf("%s:%s:%d", e.scheme(), pod.Name, e.containerPort(pod))
+}
+
+// maxReplicas bounds the load of reading every replica.
+const maxReplicas = 3
+
+// replicas returns the pods that together have all of the data.
+func (e *endpoint) replicas() []corev1.Pod {
+	if e.sharesData {
+		return e.pods[:min(len(e.pods), 1)]
+	}
+	return e.pods[:min(len(e.pods), maxReplicas)]
 }
 
 // hasOpenShiftCertificate recognizes OpenShift's monitoring Services, which use TLS on a port named web.
@@ -132,9 +150,9 @@ func (e *endpoint) prefix() string {
 // routePrefix excludes dots and escapes, with which a pod's argument could select another path of the API server.
 var routePrefix = regexp.MustCompile(`^[\w/-]+$`)
 
-// containerPort resolves the target port for the first pod.
-func (e *endpoint) containerPort() int32 {
-	spec := &e.pods[0].Spec
+// containerPort resolves the target port for a pod.
+func (e *endpoint) containerPort(pod *corev1.Pod) int32 {
+	spec := &pod.Spec
 	for _, container := range slices.Concat(spec.Containers, spec.InitContainers) {
 		for _, port := range container.Ports {
 			if port.Name != "" && port.Name == e.port.TargetPort.StrVal {

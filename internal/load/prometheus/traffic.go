@@ -65,6 +65,10 @@ type trafficReader struct {
 func (c *Client) Traffic(ctx context.Context, o TrafficOptions) (*Traffic, error) {
 	r := &trafficReader{Client: c, TrafficOptions: o, problems: map[int]error{}}
 	r.series = map[*subject]map[string]daySet{calls: {}, scrapedProxies: {}}
+	if c.randomReplicas > 0 {
+		c.notef("warning: each query reaches a random replica of %[1]s, so a replica's outage can hide requests. "+
+			"To print the role for reading all replicas, run: kubectl mesh-audit rbac --prometheus %[1]s", c.Name)
+	}
 	r.Progress(0, 0)
 	// The other days start with the slices that the last day needed, so that the server does not have to reject each of them.
 	plan, err := r.readDay(ctx, 0, []slice{
@@ -119,8 +123,26 @@ func (r *trafficReader) readDay(ctx context.Context, age int, plan []slice) (acc
 	return accepted, nil
 }
 
+// attemptsPerReplica makes it unlikely (below 0.01%) that no request reaches the only replica that has a day's data.
+const attemptsPerReplica = 8
+
+// readSlice adds the series of all replicas. If it cannot choose the replica, it repeats a query that returns nothing, which is cheap.
 func (r *trafficReader) readSlice(ctx context.Context, age int, s slice) error {
-	client := *r.Client
+	for _, replica := range append([]*Client{r.Client}, r.replicas...) {
+		for range max(1, attemptsPerReplica*r.randomReplicas) {
+			found, err := r.readSliceFrom(ctx, *replica, age, s)
+			if err != nil {
+				return err
+			}
+			if found {
+				break
+			}
+		}
+	}
+	return nil
+}
+
+func (r *trafficReader) readSliceFrom(ctx context.Context, client Client, age int, s slice) (found bool, err error) {
 	unlock := func() {}
 	defer func() { unlock() }()
 	client.exchange.beforeDecoding = sync.OnceFunc(func() {
@@ -130,13 +152,13 @@ func (r *trafficReader) readSlice(ctx context.Context, age int, s slice) error {
 	series, partial, err := client.query(ctx, s.query(s.selector, s.length), r.end(age, s))
 	switch {
 	case err != nil:
-		return err
+		return false, err
 	case partial != "" && !r.AllowIncomplete:
-		return partialError(partial)
+		return false, partialError(partial)
 	case partial != "":
 		r.recordProblem(age, partialError(partial))
 	}
-	return r.add(s.subject, age, series)
+	return len(series) > 0, r.add(s.subject, age, series)
 }
 
 func (r *trafficReader) add(of *subject, age int, series model.Vector) error {
