@@ -60,7 +60,11 @@ func Files(ctx context.Context, o Options) (*Result, error) {
 			from = origin{found: true, namespace: doc.Namespace, linesBefore: doc.Source.Line - 1}
 		}
 		from.deployer = doc.Deployer
+		first := len(p.parsed)
 		p.parseAt(doc.Source.File, doc.Text, from)
+		for _, text := range p.parsed[first:] {
+			p.managedBy[text] = doc.ManagedBy
+		}
 	}
 	read, err := p.finish()
 	if err == nil {
@@ -123,6 +127,7 @@ type parser struct {
 	isTrial   bool
 	cache     *DocumentCache // can be nil
 	parsed    []*parsedText
+	managedBy map[*parsedText]*result.Ref // separate from the texts, which the cache replaces
 	result    Result
 }
 
@@ -132,7 +137,7 @@ func newParser(ctx context.Context, namespace string) *parser {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(runtime.GOMAXPROCS(0))
-	return &parser{ctx: ctx, group: g, namespace: namespace}
+	return &parser{ctx: ctx, group: g, namespace: namespace, managedBy: map[*parsedText]*result.Ref{}}
 }
 
 // parse starts decoding a file's documents.
@@ -208,7 +213,10 @@ func (p *parser) finish() (*Result, error) {
 	}
 	r.Objects = slices.Grow(r.Objects, objects)
 	for _, d := range p.parsed {
-		r.Objects = append(r.Objects, d.objects...)
+		for _, o := range d.objects {
+			o.ManagedBy = p.managedBy[d]
+			r.Objects = append(r.Objects, o)
+		}
 		r.Unmodelled = append(r.Unmodelled, d.unmodelled...)
 		r.UnmodelledJSON = append(r.UnmodelledJSON, d.unmodelledJSON...)
 		r.Diagnostics = append(r.Diagnostics, d.diagnostics...)

@@ -74,6 +74,8 @@ type Object struct {
 	Partial bool
 	// NoNamespace reports that the manifest omits metadata.namespace, so the namespace comes from its context.
 	NoNamespace bool
+	// ManagedBy is the GitOps resource or Helm release from which the object was rendered, or nil.
+	ManagedBy *result.Ref
 }
 
 // Result is what was read, in the order of the input.
@@ -116,6 +118,7 @@ func (r *Result) Snapshot() *snapshot.Snapshot {
 		builders[i] = snapshot.NewBuilder()
 		group.Go(func() {
 			for _, o := range part {
+				builders[i].SetManagedBy(o.ManagedBy)
 				if cm, ok := o.Obj.(*corev1.ConfigMap); ok {
 					builders[i].AddConfigMap(cm, o.Source, o.TextLines)
 					continue

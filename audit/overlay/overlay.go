@@ -304,6 +304,7 @@ func (l *laying) rows(input *load.Result) *snapshot.Snapshot {
 		for m := range t.All() {
 			before := cmp.Or(l.find(m.Key()), &snapshot.Meta{Created: l.young})
 			m.Created, m.Ownership = cmp.Or(m.Created, before.Created), cmp.Or(m.Ownership, before.Ownership)
+			m.ManagedBy = cmp.Or(m.ManagedBy, before.ManagedBy)
 		}
 	}
 	l.restoreKeptPods(rows)

@@ -15,6 +15,9 @@ func mentions(c *coder, m *snapshot.Mentions) {
 	list(c, &m.Addresses, address)
 	c.row(&m.NginxVersion)
 	list(c, &m.ConfigMaps, func(c *coder, use *snapshot.ConfigMapUse) { c.row(&use.Name, &use.Key) })
+	if c.format >= 14 {
+		c.row(&m.ProxyPort)
+	}
 }
 
 func address(c *coder, a *snapshot.Address) {
@@ -32,6 +35,9 @@ func appConfigs(c *coder, s *snapshot.Snapshot) {
 		list(c, &config.Addresses, address)
 		list(c, &config.PodTemplates, pod)
 		list(c, &config.NginxUpstreams, address)
+		if c.format >= 14 {
+			c.row(&config.ProxyPort)
+		}
 	})
 	list(c, &s.SecretSources, secretSource)
 }
@@ -111,7 +117,9 @@ func (k *knownNames) filterMentions(m *snapshot.Mentions, namespace string) *sna
 	if m == nil {
 		return nil
 	}
-	return &snapshot.Mentions{Addresses: k.filter(m.Addresses, namespace), ConfigMaps: m.ConfigMaps, NginxVersion: m.NginxVersion}
+	filtered := *m
+	filtered.Addresses = k.filter(m.Addresses, namespace)
+	return &filtered
 }
 
 func (k *knownNames) filter(addresses []snapshot.Address, namespace string) (kept []snapshot.Address) {

@@ -1,6 +1,15 @@
 package saved
 
-import "github.com/mesh-audit/mesh-audit/audit/snapshot"
+import (
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+func (c *coder) managedBy(v **result.Ref) {
+	if c.format >= 14 {
+		optional(c, v, func(c *coder, ref *result.Ref) { c.row(ref) })
+	}
+}
 
 func (c *coder) ownership(v **snapshot.Ownership) {
 	if c.format < 12 {

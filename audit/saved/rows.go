@@ -188,6 +188,7 @@ func (c *coder) row(fields ...any) {
 			c.cluster(&v.Cluster)
 			c.ownership(&v.Ownership)
 			providerAnnotations(c, v)
+			c.managedBy(&v.ManagedBy)
 		case message:
 			c.kubernetes(v)
 		default:
@@ -341,6 +342,9 @@ func workload(c *coder, w *snapshot.Workload) {
 		if c.row(&isKnown, &w.Untraced); isKnown && w.Untraced == nil {
 			w.Untraced = map[string]string{}
 		}
+	}
+	if c.format >= 14 {
+		c.row(&w.ManualRollout)
 	}
 }
 

@@ -85,7 +85,22 @@ func (b *Builder) addWorkloadKind(obj runtime.Object, src result.Source) bool {
 	default:
 		return false
 	}
+	b.snap.Workloads[len(b.snap.Workloads)-1].ManualRollout = hasManualRollout(obj)
 	return true
+}
+
+func hasManualRollout(obj runtime.Object) bool {
+	switch o := obj.(type) {
+	case *appsv1.Deployment:
+		return o.Spec.Paused
+	case *appsv1.StatefulSet:
+		rolling := o.Spec.UpdateStrategy.RollingUpdate
+		hasPartition := rolling != nil && rolling.Partition != nil && *rolling.Partition > 0
+		return hasPartition || o.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType
+	case *appsv1.DaemonSet:
+		return o.Spec.UpdateStrategy.Type == appsv1.OnDeleteDaemonSetStrategyType
+	}
+	return false
 }
 
 func (b *Builder) addNetworking(obj runtime.Object, src result.Source) bool {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 )
 
 // Builder collects objects and makes a Snapshot of them. Each object is
@@ -30,11 +31,19 @@ type Builder struct {
 
 	endpoints []legacyEndpoints
 	hasCA     map[Key]bool // of every ConfigMap
+	managedBy *result.Ref  // see SetManagedBy
 }
 
 // NewBuilder returns an empty Builder.
 func NewBuilder() *Builder {
 	return &Builder{intern: newInterner(), hasCA: map[Key]bool{}}
+}
+
+// SetManagedBy sets Meta.ManagedBy for the objects that are added next. With nil, their own metadata decides.
+func (b *Builder) SetManagedBy(ref *result.Ref) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.managedBy = ref
 }
 
 // Gap notes something that the snapshot does not hold.
@@ -82,6 +91,10 @@ func (b *Builder) metaOf(kind string, m *metav1.ObjectMeta, src result.Source) M
 		Annotations: b.intern.annotations(m.Annotations, annotationFilter(kind)),
 		Source:      src,
 		Ownership:   b.ownershipOf(kind, m, src),
+		ManagedBy:   b.managedBy,
+	}
+	if meta.ManagedBy == nil {
+		meta.ManagedBy = reconciler.FromMetadata(m)
 	}
 	if kind == "Service" || kind == "Ingress" {
 		meta.ProviderAnnotations = edge.Digests(m.Annotations)

@@ -20,6 +20,8 @@ type Mentions struct {
 	ConfigMaps []ConfigMapUse
 	// NginxVersion is the version of a public nginx image in a pod with ConfigMaps, "latest" for a floating tag, or empty.
 	NginxVersion string
+	// ProxyPort is a port of the pod's own sidecar that an application connects to, or 0. It is 0 in a snapshot of format 13 or less.
+	ProxyPort int
 }
 
 // Address is a possible destination in an application's configuration. Other values can look like hosts,
@@ -48,6 +50,8 @@ type AppConfig struct {
 	// unless another ConfigMap of the pod has SetsNginxHTTPVersion.
 	NginxUpstreams       []Address
 	SetsNginxHTTPVersion bool
+	// ProxyPort is like that of Mentions, for a script in a ConfigMap.
+	ProxyPort int
 }
 
 // Key returns the name of the object.
@@ -100,6 +104,9 @@ func (b *Builder) addAppConfigMap(o *corev1.ConfigMap, src result.Source) {
 			config.Addresses[i] = Address{Host: a.Host, Weak: true}
 		}
 	}
+	for _, text := range o.Data {
+		config.ProxyPort = max(config.ProxyPort, proxyPortIn(text))
+	}
 	for _, to := range proxied.Upstreams {
 		config.NginxUpstreams = append(config.NginxUpstreams, Address{Host: to.Host, Scheme: "http", Port: to.Port, Place: to.File})
 	}
@@ -127,7 +134,8 @@ func mentionsOf(spec *corev1.PodSpec, annotations map[string]string, namespace s
 	for _, use := range podtext.ConfigMaps(spec) {
 		m.ConfigMaps = append(m.ConfigMaps, ConfigMapUse{use[0], use[1]})
 	}
-	if len(m.Addresses)+len(m.ConfigMaps) == 0 {
+	m.ProxyPort = proxyPortOf(spec)
+	if len(m.Addresses)+len(m.ConfigMaps) == 0 && m.ProxyPort == 0 {
 		return nil
 	}
 	if len(m.ConfigMaps) > 0 {

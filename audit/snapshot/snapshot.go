@@ -32,6 +32,9 @@ type Meta struct {
 	Cluster string `json:"-"`
 	// Ownership is nil for most manifests and pods, and in a snapshot of format 11 or less.
 	Ownership *Ownership `json:"-"`
+	// ManagedBy is the Argo CD Application, Flux Kustomization, Flux HelmRelease or Helm release (kind Release) that deploys the
+	// object. It is nil if none is known, and in a snapshot of format 13 or less.
+	ManagedBy *result.Ref `json:"-"`
 	// ProviderAnnotations are the load balancer and ingress controller annotations of a Service or Ingress that Annotations omits.
 	// A value is a digest, unless it is a Boolean or a small number. The map is nil in a snapshot of format 11 or less.
 	ProviderAnnotations map[string]string `json:"-"`
@@ -319,6 +322,9 @@ type Workload struct {
 	// Placement has the scheduling constraints of a DaemonSet, or of a template with a node selector or affinity. It can be nil.
 	// It is not saved in snapshot files, because the pods of a cluster name their nodes.
 	Placement *corev1.PodSpec `json:"-"`
+	// ManualRollout is true if a change to the template replaces no pods, or only some: the update strategy is OnDelete or has a
+	// partition, or the Deployment is paused. It is false in a snapshot of format 13 or less.
+	ManualRollout bool `json:"-"`
 }
 
 // OwnerRef names a controller.

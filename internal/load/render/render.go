@@ -334,8 +334,10 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		}
 		summary.Removed, summary.Patched = append(summary.Removed, s.removed...), append(summary.Patched, s.edits...)
 		s.docs = append(s.docs, s.leftovers...)
+		managedBy := s.managedBy()
 		for i := range s.docs {
 			s.docs[i].Deployer = s.deployer()
+			s.docs[i].ManagedBy = managedBy
 		}
 		summary.Unanalyzed = append(summary.Unanalyzed, s.unanalyzed...)
 		out.Documents = append(out.Documents, slices.DeleteFunc(s.docs, isController)...)

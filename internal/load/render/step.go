@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -73,6 +74,18 @@ func (s *step) seed() *step {
 		s = s.parent
 	}
 	return s
+}
+
+// managedBy returns the GitOps resource or Helm release that deploys the step's resources, or nil.
+func (s *step) managedBy() *result.Ref {
+	if reconciler.IsKind(s.controller.Kind) {
+		return new(s.controller.Ref())
+	}
+	if len(s.releases) == 0 || s.releases[0].Chart == "" || len(s.builds) > 0 && s.controller.Kind != helmfileReleaseKind {
+		return nil
+	}
+	r := &s.releases[0]
+	return &result.Ref{Kind: reconciler.HelmRelease, Namespace: r.Namespace, Name: r.Name, Source: r.Object.Source}
 }
 
 // use records that the step reads the files.

@@ -34,6 +34,8 @@ type Document struct {
 	Guessed  bool // rendered with a chart's default values or with placeholders
 	Invalid  bool // not a single valid YAML document
 	Deployer Deployer
+	// ManagedBy is the GitOps resource or Helm release that deploys the document, or nil.
+	ManagedBy *result.Ref
 }
 
 // Deployer is the evidence that a document is deployed, from the weakest to the strongest.
