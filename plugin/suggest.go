@@ -72,6 +72,7 @@ type suggestFlags struct {
 	output      string
 	traffic     trafficFlags
 	saveTraffic string
+	savedFile   *userfile.Watched // of saveTraffic
 	printQuery  bool
 	ambient     bool
 	update      string
@@ -286,7 +287,7 @@ func (f *suggestFlags) updateFile(g *global, r *suggest.Report) error {
 		g.notef("%s needs no change.", f.update)
 		return nil
 	}
-	if err := userfile.WriteBytes(f.update, text, 0o644); err != nil {
+	if err := f.File.Write(text); err != nil {
 		return unreadError(fmt.Errorf("--update: %w", err))
 	}
 	for i := range r.Proposals {

@@ -9,10 +9,19 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {
+	if f.saveTraffic != "" {
+		var err error
+		f.savedFile, err = userfile.Watch(f.saveTraffic)
+		if err != nil {
+			return nil, usageError("--save-traffic: %w", err)
+		}
+	}
 	f.traffic.allowIncomplete = f.Force
+	f.traffic.withActivity = true
 	seen, err := f.traffic.read(g)
 	f.StaleDays = f.traffic.staleDays
 	if err == nil && savedtraffic.Exists(f.saveTraffic) && len(seen.Partial()) == 0 {
@@ -58,7 +67,7 @@ func (f *suggestFlags) writeTraffic(g *global) error {
 	if f.saveTraffic == "" {
 		return nil
 	}
-	omitted, err := f.traffic.export.Save(f.saveTraffic, f.traffic.files)
+	omitted, err := f.traffic.export.Save(f.savedFile, f.traffic.files)
 	if err != nil {
 		return unreadError(fmt.Errorf("--save-traffic: %w", err))
 	}

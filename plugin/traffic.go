@@ -22,6 +22,7 @@ type trafficFlags struct {
 	files           []string
 	server          prometheusFlags
 	allowIncomplete bool
+	withActivity    bool // see prometheus.TrafficOptions
 
 	export    *savedtraffic.File // the server's data as a traffic file; set by read
 	staleDays int                // see prometheus.Traffic
@@ -50,9 +51,10 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 			defer debug.SetGCPercent(debug.SetGCPercent(readingGrowthPercent))
 		}
 		bar := g.newProgress()
-		data, err := client.Traffic(ctx, prometheus.TrafficOptions{AllowIncomplete: f.allowIncomplete, Progress: func(days, pairs int) {
+		options := prometheus.TrafficOptions{AllowIncomplete: f.allowIncomplete, Activity: f.withActivity, Progress: func(days, pairs int) {
 			bar.printf("reading traffic: %d of %d days, %d series", days, prometheus.TrafficDays, pairs)
-		}})
+		}}
+		data, err := client.Traffic(ctx, options)
 		bar.done()
 		if err != nil {
 			return err

@@ -89,6 +89,7 @@ func periodOf(series *savedtraffic.Series, labels map[string]string) period {
 func originOf(labels map[string]string) origin {
 	o := origin{cluster: clusterOf(labels), protocol: protocolOf(labels[labelProtocol]), byOther: labels[labelReporter] == "waypoint"}
 	o.server = serverName(cmp.Or(labels["destination_workload_namespace"], labels[labelServiceNamespace]), labels["destination_workload"])
+	o.activity = savedtraffic.Activity(labels[savedtraffic.ActivityLabel])
 	switch metric := labels["__name__"]; {
 	case strings.HasPrefix(metric, "istio_tcp_"):
 		o.protocol = tcpProtocol

@@ -6,6 +6,7 @@ import (
 	"time"
 	"unique"
 
+	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
@@ -94,6 +95,7 @@ type origin struct {
 	address  string // the IP address that the client connected to, for logged passthrough traffic
 	protocol protocol
 	security security
+	activity savedtraffic.Activity // empty for the series itself
 	// byOther is true if the client's own proxy might not have reported the traffic, as for a waypoint's series.
 	byOther   bool
 	byZtunnel bool // known only for logs

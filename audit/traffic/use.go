@@ -21,11 +21,13 @@ type Use struct {
 	Plaintext bool
 	// Logged is true if an access log has the record.
 	Logged bool
+	// Activity is zero for data without dates.
+	Activity Activity
 }
 
 // Use interprets a record of the data.
 func (c *Coverage) Use(r *Record) Use {
-	u := Use{Hosts: c.hostsOf(r)}
+	u := Use{Hosts: c.hostsOf(r), Activity: activityOf(r, c.end)}
 	var observed period
 	for _, seen := range r.sightings {
 		observed = observed.union(seen.period)

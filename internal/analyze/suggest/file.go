@@ -24,6 +24,7 @@ import (
 // File is the file of Sidecars that --update maintains.
 type File struct {
 	name      string
+	watched   *userfile.Watched
 	raw       []byte      // as stored, in any encoding
 	documents []*document // at least one
 	sidecars  map[snapshot.Key]*sidecar
@@ -41,6 +42,10 @@ var documentMarker = regexp.MustCompile(`(?m)^(?:---|\.\.\.)(?:[ \t]*\n|[ \t]+|\
 
 // ReadFile reads a file of Sidecars. A file that does not exist is empty.
 func ReadFile(name string) (*File, error) {
+	watched, err := userfile.Watch(name)
+	if err != nil {
+		return nil, err
+	}
 	raw, err := userfile.ReadRaw(nil, name, userfile.Config)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -49,7 +54,7 @@ func ReadFile(name string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	f := &File{name: name, raw: raw, sidecars: map[snapshot.Key]*sidecar{}}
+	f := &File{name: name, watched: watched, raw: raw, sidecars: map[snapshot.Key]*sidecar{}}
 	markers := append([]string{""}, documentMarker.FindAllString(string(decoded), -1)...)
 	source := result.Source{File: name, Line: 1}
 	hasResources, hasSidecars := false, false
@@ -198,3 +203,6 @@ func (f *File) has(s *sidecar) bool { return f != nil && s != nil && f.sidecars[
 func (f *File) keeps(s *sidecar, e entry) bool {
 	return f.has(s) && e.namespace != "*" && e.namespace != s.Namespace
 }
+
+// Write replaces the file, unless it has changed since ReadFile.
+func (f *File) Write(text []byte) error { return f.watched.Write(text, 0o644) }

@@ -146,7 +146,7 @@ func (f *File) Write(dir string) (string, error) {
 	for n, name := 2, stem+".yaml"; ; n, name = n+1, fmt.Sprintf("%s-%d.yaml", stem, n) {
 		switch _, err := os.Lstat(name); {
 		case errors.Is(err, fs.ErrNotExist):
-			return name, userfile.WriteBytes(name, text, 0o666)
+			return name, userfile.WatchNew(name).Write(text, 0o666)
 		case err != nil:
 			return "", err
 		}

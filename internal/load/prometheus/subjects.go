@@ -19,6 +19,8 @@ type subject struct {
 	labels    []string // that the query keeps
 	// splitLabels divide the series of a query that is too large.
 	splitLabels []string
+	// expression replaces the default, which selects every series with a sample in the period.
+	expression func(Selector, time.Duration) string
 	// reduce returns the labels to save, or nil for a series without information.
 	reduce func(model.Metric) model.Metric
 }
@@ -80,15 +82,23 @@ func reduceProxy(labels model.Metric) model.Metric {
 }
 
 func (s *subject) query(selector Selector, period time.Duration) string {
+	expression := s.present
+	if s.expression != nil {
+		expression = s.expression
+	}
+	return "group by (" + strings.Join(s.labels, ", ") + ") (\n    " + expression(selector, period) + ")"
+}
+
+func (s *subject) present(selector Selector, period time.Duration) string {
 	var terms []string
 	for _, name := range s.metrics.names {
 		term := Metrics{names: []string{name}, matchers: s.metrics.matchers}.present(selector, period)
 		if protocol := s.protocols[name]; protocol != "" {
-			term = fmt.Sprintf(`label_replace(%s, "request_protocol", %q, "", "")`, term, protocol)
+			term = withLabel(term, "request_protocol", protocol)
 		}
 		terms = append(terms, term)
 	}
-	return "group by (" + strings.Join(s.labels, ", ") + ") (\n    " + strings.Join(terms, "\n    or ") + ")"
+	return strings.Join(terms, "\n    or ")
 }
 
 // selectsClients reports whether a selector can omit the series of a client, but keep others of the same proxy.

@@ -41,6 +41,8 @@ type Traffic struct {
 type TrafficOptions struct {
 	// AllowIncomplete turns partial responses, and failed queries before the last day, into warnings.
 	AllowIncomplete bool
+	// Activity adds the days on which passthrough traffic was sent and answered, with one more query for each day.
+	Activity bool
 	// Progress is never called concurrently.
 	Progress func(days, pairs int)
 }
@@ -64,17 +66,21 @@ type trafficReader struct {
 // Traffic reads the clients and hosts of the last TrafficDays, one day at a time.
 func (c *Client) Traffic(ctx context.Context, o TrafficOptions) (*Traffic, error) {
 	r := &trafficReader{Client: c, TrafficOptions: o, problems: map[int]error{}}
-	r.series = map[*subject]map[string]daySet{calls: {}, scrapedProxies: {}}
+	r.series = map[*subject]map[string]daySet{calls: {}, scrapedProxies: {}, activity: {}}
 	if c.randomReplicas > 0 {
 		c.notef("warning: each query reaches a random replica of %[1]s, so a replica's outage can hide requests. "+
 			"To print the role for reading all replicas, run: kubectl mesh-audit rbac --prometheus %[1]s", c.Name)
 	}
 	r.Progress(0, 0)
-	// The other days start with the slices that the last day needed, so that the server does not have to reject each of them.
-	plan, err := r.readDay(ctx, 0, []slice{
+	plan := []slice{
 		{subject: calls, length: day, selector: c.selector},
 		{subject: scrapedProxies, length: day, selector: c.selector},
-	})
+	}
+	if o.Activity {
+		plan = append(plan, slice{subject: activity, length: day, selector: c.selector})
+	}
+	// The other days start with the slices that the last day needed, so that the server does not have to reject each of them.
+	plan, err := r.readDay(ctx, 0, plan)
 	if err != nil {
 		return nil, err
 	}
@@ -195,7 +201,7 @@ func (r *trafficReader) date(age int) string { return r.end(age, slice{}).UTC().
 
 func (r *trafficReader) result() *Traffic {
 	file := &savedtraffic.File{SomeClients: r.selector.selectsClients(), Proxies: r.dated(scrapedProxies)}
-	file.Data.Result = r.dated(calls)
+	file.Data.Result = append(r.dated(calls), r.dated(activity)...)
 	if len(r.problems) > 0 {
 		age := slices.Min(slices.Collect(maps.Keys(r.problems)))
 		file.Warnings = []string{

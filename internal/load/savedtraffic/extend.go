@@ -82,7 +82,11 @@ func merge(all []Series) (merged []Series) {
 }
 
 // Save adds the series, and the saved traffic among the inputs, to a file. It returns the names of the other inputs.
-func (f *File) Save(name string, inputs []string) (omitted []string, err error) {
+func (f *File) Save(target *userfile.Watched, inputs []string) (omitted []string, err error) {
+	if err := target.Check(); err != nil {
+		return nil, err
+	}
+	name := target.Name()
 	if Exists(name) {
 		inputs = append([]string{name}, inputs...)
 	}
@@ -101,5 +105,5 @@ func (f *File) Save(name string, inputs []string) (omitted []string, err error) 
 			omitted = append(omitted, input)
 		}
 	}
-	return omitted, userfile.WriteBytes(name, f.Bytes(), 0o644)
+	return omitted, target.Write(f.Bytes(), 0o644)
 }

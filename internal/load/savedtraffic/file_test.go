@@ -7,7 +7,18 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
+
+func watch(t *testing.T, name string) *userfile.Watched {
+	t.Helper()
+	watched, err := userfile.Watch(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return watched
+}
 
 func saved(series ...string) string {
 	return `{"status":"success","data":{"result":[` + strings.Join(series, ",") + `]}}`
@@ -29,13 +40,13 @@ func TestSaveKeepsOlderRecords(t *testing.T) {
 	} {
 		f, err := parseSaved([]byte(run))
 		if err == nil {
-			_, err = f.Save(name, nil)
+			_, err = f.Save(watch(t, name), nil)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	const want = `{"formatVersion":2,"status":"success","data":{"resultType":"vector","result":[
+	const want = `{"formatVersion":3,"status":"success","data":{"resultType":"vector","result":[
 {"metric":{"destination_service":"a","mesh_audit_value":"days"},"value":[0,"35"]},
 {"metric":{"destination_service":"a","mesh_audit_value":"days"},"value":[0,"25"],"days":"2026-01-01/2026-01-24,2026-02-01"},
 {"metric":{"destination_service":"b","mesh_audit_value":"days"},"value":[0,"1"],"days":"2026-01-02"}
@@ -52,14 +63,14 @@ func TestSaveRefusesOtherFiles(t *testing.T) {
 		"shop,web,cart\n":                                    "not a Prometheus query result",
 		saved(`{"metric":{},"value":[0,"7"]}`):               "not written by --save-traffic",
 		saved() + saved():                                    "not a Prometheus query result",
-		`{"formatVersion":3,"data":[]}`:                      "Upgrade mesh-audit",
+		`{"formatVersion":4,"data":[]}`:                      "Upgrade mesh-audit",
 		saved(series("a", `"days":"2026-02-01/2026-01-01"`)): "is not a date",
 	} {
 		name := filepath.Join(t.TempDir(), "traffic.json")
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := (&File{}).Save(name, nil)
+		_, err := (&File{}).Save(watch(t, name), nil)
 		if after, _ := os.ReadFile(name); string(after) != text || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v and %s, want %q", text, err, after, want)
 		}

@@ -91,6 +91,21 @@ func (s Set) Before(end time.Time) Set {
 	return earlier
 }
 
+// DaysBefore sets bit n if the set overlaps the 24 hours that ended n days before a time.
+func (s Set) DaysBefore(end time.Time) (days uint64) {
+	const limit = 64
+	for _, i := range s.intervals {
+		if i.start >= end.Unix() {
+			break
+		}
+		oldest := min((end.Unix()-i.start-1)/daySeconds, limit-1)
+		for n := max(end.Unix()-i.end, 0) / daySeconds; n <= oldest; n++ {
+			days |= 1 << n
+		}
+	}
+	return days
+}
+
 // Length returns the total length of the intervals.
 func (s Set) Length() time.Duration {
 	var seconds int64

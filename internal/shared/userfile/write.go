@@ -13,17 +13,26 @@ import (
 
 // WriteBytes is Write for content that is already in memory.
 func WriteBytes(name string, data []byte, mode fs.FileMode) error {
-	return Write(name, mode, func(w io.Writer) error {
+	return Write(name, mode, bytesWriter(data))
+}
+
+func bytesWriter(data []byte) func(io.Writer) error {
+	return func(w io.Writer) error {
 		_, err := w.Write(data)
 		return err
-	})
+	}
 }
 
 // Write replaces a file atomically. If anything fails, the previous content remains. An existing file
 // keeps its permissions, and a symbolic link keeps pointing to it. A new file gets mode, less the umask.
 // A pipe or device, such as /dev/stdout, is written directly.
 func Write(name string, mode fs.FileMode, write func(io.Writer) error) error {
-	err := replaceFile(name, mode, write)
+	return writeIf(func() error { return nil }, name, mode, write)
+}
+
+// writeIf is Write with a last check before the file is replaced.
+func writeIf(check func() error, name string, mode fs.FileMode, write func(io.Writer) error) error {
+	err := replaceFile(check, name, mode, write)
 	if err == nil {
 		return nil
 	}
@@ -34,7 +43,7 @@ func Write(name string, mode fs.FileMode, write func(io.Writer) error) error {
 	return fmt.Errorf("cannot write %s: %w", name, err)
 }
 
-func replaceFile(name string, mode fs.FileMode, write func(io.Writer) error) error {
+func replaceFile(check func() error, name string, mode fs.FileMode, write func(io.Writer) error) error {
 	existing, err := os.Stat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -64,6 +73,9 @@ func replaceFile(name string, mode fs.FileMode, write func(io.Writer) error) err
 	}
 	out := bufio.NewWriter(temporary)
 	if err := errors.Join(write(out), out.Flush(), temporary.Sync(), temporary.Close()); err != nil {
+		return err
+	}
+	if err := check(); err != nil {
 		return err
 	}
 	return os.Rename(temporary.Name(), target)

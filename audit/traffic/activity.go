@@ -1,0 +1,55 @@
+package traffic
+
+import (
+	"time"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+)
+
+// Days has bit n set for the 24 hours that ended n days before the end of the data.
+type Days uint64
+
+// Activity shows when the counters of passthrough, black hole or plaintext traffic grew.
+// A series alone does not show that, because it lasts as long as its pod.
+type Activity struct {
+	// Sent are the days with new requests or connections. If the data has no counts, they are all days of the series.
+	Sent Days
+	// Failed are the days on which all of them went to the black hole or got no response, or on which a server denied one.
+	Failed Days
+	// Measured is true if the data has the byte counts or status codes that Failed needs.
+	Measured bool
+}
+
+// activityOf is zero for other traffic, and for data without dates.
+func activityOf(r *Record, end time.Time) (a Activity) {
+	if !r.Passthrough && !r.DestinationOnly {
+		return a
+	}
+	type key struct {
+		kind     savedtraffic.Activity
+		protocol protocol
+	}
+	var present Days
+	days := map[key]Days{}
+	for i := range r.sightings {
+		if seen := &r.sightings[i]; seen.activity != "" {
+			days[key{seen.activity, seen.protocol}] |= Days(seen.period.dates.DaysBefore(end))
+		} else if seen.source.format == metricsFormat {
+			present |= Days(seen.period.dates.DaysBefore(end))
+		}
+	}
+	for _, p := range []protocol{unknownProtocol, httpProtocol, tcpProtocol} {
+		sent := days[key{savedtraffic.Sent, p}]
+		measured := days[key{savedtraffic.Measured, p}]
+		a.Sent |= sent
+		a.Failed |= sent&measured&^days[key{savedtraffic.Answered, p}] | days[key{savedtraffic.Denied, p}]
+		a.Measured = a.Measured || measured != 0
+	}
+	if a.Sent == 0 && !a.Measured {
+		a.Sent = present
+	} else if r.blackHole {
+		a.Failed = a.Sent
+		a.Measured = true
+	}
+	return a
+}
