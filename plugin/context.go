@@ -99,6 +99,14 @@ func (g *global) requireIstio(analyzed *snapshot.Snapshot) error {
 		"Select another cluster with --context. To analyze this cluster anyway, specify --istio-version", g.context))
 }
 
+// noteUnreadConfigMaps accepts nil, for a saved report.
+func (g *global) noteUnreadConfigMaps(snap *snapshot.Snapshot) {
+	if snap != nil && !g.quiet && livecluster.HasUnreadConfigMaps(snap) {
+		g.once("note: the cluster's ConfigMaps were not read, so hosts that only they name are unknown. " +
+			"To print the optional role, run: " + g.withConnection("kubectl mesh-audit rbac"))
+	}
+}
+
 // announce starts the output with what was read of a cluster. For a snapshot file, contextName is empty.
 // If standard output is for programs, it writes only what needs attention, to standard error.
 func (g *global) announce(contextName string, snap *snapshot.Snapshot) {

@@ -55,6 +55,7 @@ func (f *diffFlags) planOptions(ctx context.Context, g *global, args []string) (
 			own.connect(g)
 		},
 		Resolve: func(base, head *input.Mesh) (audit.Selection, error) {
+			g.noteUnreadConfigMaps(base.Snapshot)
 			own := selected
 			err := own.resolve(base, head)
 			return own.Selection, err

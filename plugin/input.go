@@ -171,7 +171,15 @@ func (f *inputFlags) mesh(ctx context.Context, g *global) (*input.Mesh, error) {
 	if err != nil {
 		return nil, inputError(err)
 	}
+	if f.usesConfigMaps() {
+		g.noteUnreadConfigMaps(mesh.Snapshot)
+	}
 	return mesh, g.requireIstio(mesh.Snapshot)
+}
+
+// usesConfigMaps reports whether the command depends on the hosts in the ConfigMaps of applications.
+func (f *inputFlags) usesConfigMaps() bool {
+	return f.cmd != nil && slices.Contains([]string{"diff", "lint", "snapshot", "suggest"}, f.cmd.Name())
 }
 
 // showReading shows progress while files are read, unless the user or a credential plugin might be using the terminal.

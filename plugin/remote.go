@@ -86,6 +86,6 @@ func (g *global) contextConfig(name string) (*rest.Config, error) {
 func (f *inputFlags) liveOptions(config *rest.Config) load.LiveOptions {
 	return load.LiveOptions{
 		Config: config, QPS: f.qps, Burst: f.burst, PageSize: f.chunkSize, OnlyNamespace: f.onlyNamespace, Scaling: f.scaling,
-		Revision: f.Istiod.Revision, UserAgent: "kubectl-mesh_audit/" + version(),
+		Revision: f.Istiod.Revision, UserAgent: "kubectl-mesh_audit/" + version(), ConfigMaps: f.usesConfigMaps(),
 	}
 }

@@ -31,6 +31,8 @@ type LiveOptions struct {
 	UserAgent     string  // empty: client-go's
 	MaxAnswer     int64   // bytes that one answer may have; 0: 512 MB
 	Scaling       bool    // also read what scales istiod and guards its pods
+	// ConfigMaps also reads the hosts in the ConfigMaps that pods refer to, if the user may list ConfigMaps.
+	ConfigMaps bool
 	// Fairness also reads the API server's FlowSchemas and priority levels, and tells
 	// Stats, which must not be nil, who is asking.
 	Fairness bool
@@ -89,10 +91,14 @@ func Live(ctx context.Context, o LiveOptions) (*snapshot.Snapshot, error) {
 	if o.Fairness {
 		l.readFairness(ctx)
 	}
+	snap := l.builder.Build()
+	if o.ConfigMaps {
+		l.addAppConfigMaps(ctx, snap)
+	}
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, cancelled(ctx)
 	}
-	return l.builder.Build(), nil
+	return snap, nil
 }
 
 // reach makes the first request, which discovers the API resources.

@@ -20,7 +20,7 @@ type meshConfigName struct {
 }
 
 // readMeshConfigs gets the mesh ConfigMaps of each istiod by their names.
-// ConfigMaps are never listed: what else they hold is nobody's business.
+// This needs no permission for other ConfigMaps.
 func (l *live) readMeshConfigs(ctx context.Context) {
 	for _, c := range meshConfigNames(l.builder.Istiods(), l.builder.Webhooks(), l.options.Revision) {
 		cm := &corev1.ConfigMap{}

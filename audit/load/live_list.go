@@ -112,7 +112,18 @@ func (l *live) readVersion(ctx context.Context, k liveKind, gvr schema.GroupVers
 
 func (l *live) pages(ctx context.Context, k liveKind, gvr schema.GroupVersionResource, namespace string) (*snapshot.Builder, error) {
 	b := snapshot.NewBuilder()
-	options := metav1.ListOptions{Limit: l.options.PageSize}
+	return b, l.eachObject(ctx, k, gvr, namespace, b, func(obj runtime.Object) error { return k.accept(b, obj) })
+}
+
+// eachObject visits the objects of all pages. Those that cannot be decoded become gaps of b.
+func (l *live) eachObject(
+	ctx context.Context, k liveKind, gvr schema.GroupVersionResource, namespace string, b *snapshot.Builder, visit func(runtime.Object) error,
+) error {
+	size := l.options.PageSize
+	if k.groupKind == appConfigMaps.groupKind {
+		size = min(size, configMapPageSize)
+	}
+	options := metav1.ListOptions{Limit: size}
 	seen := map[string]bool{} // continue tokens
 	for n := 0; ; {
 		page, err := l.page(ctx, k, gvr, namespace, options, b)
@@ -126,38 +137,37 @@ func (l *live) pages(ctx context.Context, k liveKind, gvr schema.GroupVersionRes
 			err = errors.New("the resource type disappeared while it was being listed: " + oneLine(err))
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 		before := n
 		list, err := meta.ListAccessor(page)
 		if err != nil {
-			return nil, fmt.Errorf("the API server's response is not a list of resources: %w", err)
+			return fmt.Errorf("the API server's response is not a list of resources: %w", err)
 		}
 		err = meta.EachListItem(page, func(obj runtime.Object) error {
 			n++
-			return k.accept(b, obj)
+			return visit(obj)
 		})
 		if err != nil {
-			return nil, err
+			return err
 		}
 		l.meter.page(k.resourceName(), n-before)
 		l.progress(k.resource, n)
 		options.Continue = list.GetContinue()
 		if options.Continue == "" {
-			return b, nil
+			return nil
 		}
 		if seen[options.Continue] {
-			return nil, errors.New("the API server returned the same page of results twice")
+			return errors.New("the API server returned the same page of results twice")
 		}
 		seen[options.Continue] = true
-		options.Limit = l.nextPage(list)
+		options.Limit = nextPage(list, size)
 	}
 }
 
 // nextPage is how many objects the page after this one may have: those that are
 // left, where they are no more than a tenth over a page.
-func (l *live) nextPage(list metav1.ListInterface) int64 {
-	size := l.options.PageSize
+func nextPage(list metav1.ListInterface, size int64) int64 {
 	if left := list.GetRemainingItemCount(); left != nil && *left > size && *left <= size+size/10 {
 		return *left
 	}

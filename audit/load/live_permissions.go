@@ -12,6 +12,8 @@ import (
 type Permissions struct {
 	Cluster    []rbacv1.PolicyRule
 	Namespaces map[string][]rbacv1.PolicyRule // by the namespace of each control plane
+	// ConfigMaps are the optional rules for LiveOptions.ConfigMaps.
+	ConfigMaps []rbacv1.PolicyRule
 	// Assumed is true if no control plane was found, so that Namespaces describes a default installation.
 	Assumed bool
 }
@@ -40,6 +42,7 @@ func RequiredPermissions(ctx context.Context, o LiveOptions) (*Permissions, erro
 	p := &Permissions{
 		Cluster:    append(listRules(listed), getRule("", "namespaces", nil), getRule(crdResource.Group, crdResource.Resource, crds)),
 		Namespaces: map[string][]rbacv1.PolicyRule{}, Assumed: len(istiods)+len(webhooks) == 0,
+		ConfigMaps: listRules([]liveKind{appConfigMaps}),
 	}
 	configMaps := map[string][]string{}
 	for _, c := range meshConfigNames(istiods, webhooks, o.Revision) {

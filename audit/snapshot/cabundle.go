@@ -12,7 +12,7 @@ import (
 )
 
 // InvalidCABundle is a ConfigMap that a BackendTLSPolicy names as its CA, and that lacks the key ca.crt.
-// Only manifests show this, because these ConfigMaps are never read from a cluster.
+// Only manifests show this, because a cluster's ConfigMaps are only searched for hosts.
 type InvalidCABundle struct {
 	Meta
 	// Empty is true if the ConfigMap has no data. A snapshot of format 11 or less omits such a ConfigMap.

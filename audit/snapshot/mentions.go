@@ -40,7 +40,7 @@ type Address struct {
 type ConfigMapUse struct{ Name, Key string }
 
 // AppConfig has the addresses in a ConfigMap, or in a custom resource from which an operator creates pods.
-// Neither is read from a cluster.
+// Of a cluster, only the ConfigMaps that pods refer to are read, and only with an optional permission.
 type AppConfig struct {
 	Object    result.Ref
 	Addresses []Address

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
 // KnownClient returns the record as reports show it.
@@ -78,7 +79,7 @@ func (x *Index) Keeps(r Record) bool {
 		w := x.workloads().byClient[r.Client]
 		return w != nil && slices.ContainsFunc(w.specs, func(spec podSpec) bool { return slices.ContainsFunc(spec.Addresses, isNamed) })
 	case ConfigMap:
-		config := findConfigMap(x.mesh.Snapshot.In(r.Source.Cluster), r.Source.Namespace, r.Source.Name)
+		config := livecluster.FindConfigMap(x.mesh.Snapshot.In(r.Source.Cluster), r.Source.Namespace, r.Source.Name)
 		return config != nil && slices.ContainsFunc(config.Addresses, isNamed)
 	default:
 		return true

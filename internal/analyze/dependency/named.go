@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
 
@@ -43,7 +44,7 @@ func NewlyNamed(base, head *Index) []Record {
 }
 
 // MayOmit reports whether this mesh's workload might name a host of another revision without the index showing it.
-// Snapshot files store only the names that match a service, or none, and ConfigMaps are not read from a cluster.
+// Snapshot files store only the names that match a service, or none, and reading a cluster's ConfigMaps is optional.
 func (x *Index) MayOmit(r Record) bool {
 	snap, client := x.mesh.Snapshot.In(r.Source.Cluster), x.workloads().byClient[r.Client]
 	switch {
@@ -51,20 +52,17 @@ func (x *Index) MayOmit(r Record) bool {
 		return false
 	case snap.MentionsUnread && len(client.specs) == 0, len(x.mesh.Views) == 0: // manifests can add specs to an older snapshot
 		return true
-	case r.Kind == ConfigMap && findConfigMap(snap, r.Source.Namespace, r.Source.Name) == nil:
-		return snap.Running() || snap.MentionsUnread
+	case r.Kind == ConfigMap && livecluster.FindConfigMap(snap, r.Source.Namespace, r.Source.Name) == nil && snap.MentionsUnread:
+		return true
+	case r.Kind == ConfigMap && client.usesUnreadConfigMap(snap) && snap.Running(): // the other revision can rename the ConfigMap
+		return true
 	}
 	isService := x.Hosts(x.mesh.Views[0]).ServiceName(r.Name) != "" || r.Scheme != "" && !strings.Contains(r.Name, ".")
 	return snap.MentionsFiltered && !isService && len(x.names.Resolve(r.Name, r.Client.Namespace)) == 0
 }
 
-func findConfigMap(snap *snapshot.Snapshot, namespace, name string) *snapshot.AppConfig {
-	key := snapshot.Key{Kind: "ConfigMap", Namespace: namespace, Name: name}
-	i, found := slices.BinarySearchFunc(snap.AppConfigs, key, func(c snapshot.AppConfig, k snapshot.Key) int { return c.Key().Compare(k) })
-	if !found {
-		return nil
-	}
-	return &snap.AppConfigs[i]
+func (w *workload) usesUnreadConfigMap(snap *snapshot.Snapshot) bool {
+	return slices.ContainsFunc(w.specs, func(spec podSpec) bool { return livecluster.LacksConfigMapOf(snap, w.Namespace, spec.Mentions) })
 }
 
 // findNamed returns the records either for the addresses, or for the other words, in the configuration of applications.
@@ -92,7 +90,7 @@ func (x *Index) findNamed(words bool) (list []Record) {
 				}
 			}
 			for _, use := range spec.ConfigMaps {
-				config := findConfigMap(x.mesh.Snapshot.In(spec.source.Cluster), w.Namespace, use.Name)
+				config := livecluster.FindConfigMap(x.mesh.Snapshot.In(spec.source.Cluster), w.Namespace, use.Name)
 				readers[config] = append(readers[config], reader{w, use.Key, spec.secondary})
 			}
 		}

@@ -25,7 +25,7 @@ type Report struct {
 	Selected  Total `json:"selected"`
 	Available Total `json:"available"`
 
-	// True if the input is a cluster, from which the ConfigMaps of applications are not read.
+	// True if the input is a cluster, and ConfigMaps that its pods refer to were not read.
 	ConfigMapsUnread bool `json:"configMapsUnread,omitempty"`
 
 	// All proposed changes, largest saving first. Each saving is relative to the current mesh, so the savings overlap.

@@ -22,6 +22,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -143,7 +144,7 @@ func newPlanner(ctx context.Context, current *audit.Computation, home *mesh.Clus
 		p.indexes[view.Revision] = p.dependencies.Hosts(view)
 	}
 	p.report.dependencies = p.dependencies
-	p.report.ConfigMapsUnread = snap.Running() && len(snap.AppConfigs) == 0
+	p.report.ConfigMapsUnread = livecluster.HasUnreadConfigMaps(snap)
 	if snap.Partial != "" {
 		text := "only namespace " + snap.Partial + " was read, so the routes and policies of other namespaces are unknown"
 		p.report.Gaps = append(p.report.Gaps, result.Gap{Kind: result.Unread, All: true, Text: text})

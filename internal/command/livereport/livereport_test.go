@@ -30,7 +30,11 @@ func TestDefaultRolesEqualTheManifest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(grants(t, string(manifest)), grants(t, printed.String())); diff != "" {
+	optional, err := os.ReadFile("../../../deploy/configmaps/role.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(grants(t, string(manifest)+"\n---\n"+string(optional)), grants(t, printed.String())); diff != "" {
 		t.Errorf("-manifest +printed:\n%s", diff)
 	}
 }
@@ -47,7 +51,7 @@ func grants(t *testing.T, text string) map[string]bool {
 			for _, group := range rule.APIGroups {
 				for _, resource := range rule.Resources {
 					for _, verb := range rule.Verbs {
-						out[fmt.Sprintln(role.Kind, role.Namespace, verb, group, resource, rule.ResourceNames)] = true
+						out[fmt.Sprintln(role.Kind, role.Namespace, role.Name, verb, group, resource, rule.ResourceNames)] = true
 					}
 				}
 			}

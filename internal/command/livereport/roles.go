@@ -16,9 +16,19 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-const roleName = "mesh-audit"
+const (
+	roleName       = "mesh-audit"
+	configMapsRole = roleName + "-configmaps"
+)
 
-// Roles writes a ClusterRole, and a Role for each namespace of istiod and of Prometheus, after a comment on how to bind them.
+const configMapsComment = `#
+# Optional: %[1]s lets suggest, diff and lint find the hosts that only a ConfigMap names,
+# so that a Sidecar does not cut off a rare request. mesh-audit keeps only hosts, ports and keys,
+# but the role grants access to every value in every ConfigMap. To allow that, run:
+#     kubectl create clusterrolebinding %[1]s --clusterrole=%[1]s --user=USER
+`
+
+// Roles writes the ClusterRoles, and a Role for each namespace of istiod and of Prometheus, after a comment on how to bind them.
 func Roles(w io.Writer, p *load.Permissions, prometheus map[string][]rbacv1.PolicyRule) error {
 	var text strings.Builder
 	text.WriteString("# Read-only permissions for mesh-audit. Apply this file, and then bind the roles:\n")
@@ -40,6 +50,9 @@ func Roles(w io.Writer, p *load.Permissions, prometheus map[string][]rbacv1.Poli
 	if prometheus == nil {
 		text.WriteString("# To include access to Prometheus, run: kubectl mesh-audit rbac --prometheus auto\n")
 	}
+	fmt.Fprintf(&text, configMapsComment, configMapsRole)
+	optional := rbacv1.ClusterRole{TypeMeta: typeOf("ClusterRole"), ObjectMeta: metav1.ObjectMeta{Name: configMapsRole}, Rules: p.ConfigMaps}
+	roles = slices.Insert(roles, 1, any(optional))
 	for i, role := range roles {
 		document, err := yaml.Marshal(role)
 		if err != nil {
