@@ -145,6 +145,12 @@ func explanationNotes(c *result.CallChange) (notes []textui.Note) {
 	if c.SecondFault != "" {
 		notes = append(notes, textui.Note{Label: "also", Text: "this failure hides a second new fault (" + string(c.SecondFault) + ")"})
 	}
+	for _, missing := range c.MissingData {
+		notes = append(notes, textui.Note{Label: "data", Text: missing.Text})
+	}
+	if len(c.Witnesses) > 0 {
+		notes = append(notes, textui.Note{Label: "unused", Text: "according to " + strings.Join(c.Witnesses, " and ")})
+	}
 	if c.LostProtection != "" {
 		notes = append(notes, textui.Note{Label: "risk", Text: c.LostProtection})
 	}

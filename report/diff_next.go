@@ -49,6 +49,9 @@ func (v *diffView) nextStep() nextStep {
 			text += " For clients without a proxy, use \"unknown\" as the namespace and workload."
 		}
 		return orAccept(text+" Otherwise, correct or revert the policy.", "To accept the change instead")
+	case failed("lost") && v.hostsOf(isKnownLoss) == 0 && v.missingDataAdvice() != "":
+		return orAccept("The traffic data cannot show whether any client sends these requests. "+v.missingDataAdvice(),
+			"If you know that no client sends them")
 	case failed(unreachableCondition) && v.hostsOf(hasFate(result.CallFails)) == 0:
 		return orAccept(v.unreachableFix(), "If the change is intended")
 	case failed("lost", unreachableCondition, "rerouted", "admitted"):
@@ -72,7 +75,23 @@ func (v *diffView) fix() string {
 	if steps := v.remedies(); len(steps) > 0 {
 		text += " To keep the change, also " + strings.Join(steps, ", and ") + "."
 	}
+	if advice := v.missingDataAdvice(); advice != "" {
+		text += " This applies only to the known clients. For the others, the traffic data is incomplete. " + advice
+	}
 	return strings.TrimSpace(text + " " + v.unreachableFix())
+}
+
+func isKnownLoss(c *result.CallChange) bool { return effect.IsLost(c) && len(c.MissingData) == 0 }
+
+// missingDataAdvice says how to find out whether a client sends the lost requests that have no witness. It returns "" if there are none.
+func (v *diffView) missingDataAdvice() string {
+	var advice []string
+	for _, c := range slices.Concat(v.byHost(effect.IsLost)...) {
+		for _, missing := range c.MissingData {
+			advice = append(advice, missing.Text)
+		}
+	}
+	return strings.Join(distinct(advice), " ")
 }
 
 // causeFix says what to do about the resource that causes all new failures, if there is one.

@@ -2,10 +2,12 @@ package lint
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
@@ -55,6 +57,7 @@ func runPasses(base, head *audit.Computation, edited edits.List, o *Options) [2]
 	}
 	o.analyzer = nil
 	after.baseMesh = base.Mesh() // a change that has a focus moves no workload
+	after.baseNetwork = sync.OnceValue(func() *dataplane.Network { return dataplane.FromAudit(base.Mesh(), base.Audit) })
 	after.baseTraffic = o.Traffic
 	return [2]*Pass{before.runAndRelease(o), after.runAndRelease(o)}
 }

@@ -21,12 +21,18 @@ var sidecarCutsUsedHost = &Rule{
 	Run: func(p *Pass) {
 		p.forgotten()
 		for _, o := range p.omittedHosts() {
-			if o.Kind == dependency.Observed {
-				f := p.omission(o.group, o.Host)
-				f.Object = cmp.Or(f.Object, o.sidecar)
-				f.Cause = "The traffic data shows requests from " + o.client + " to this host."
-				p.Report(f, o.group)
+			if o.Kind != dependency.Observed && o.Kind != dependency.Proxy {
+				continue
 			}
+			f := p.omission(o.group, o.Host)
+			f.Object = cmp.Or(f.Object, o.sidecar)
+			f.Cause = "The traffic data shows requests from " + o.client + " to this host."
+			if o.Kind == dependency.Proxy {
+				f.Severity = result.SeverityError
+				f.Symptom = "the proxy has no cluster for this provider"
+				f.Cause = "The proxy itself connects to this host, for the " + o.Reason() + "."
+			}
+			p.Report(f, o.group)
 		}
 	},
 }

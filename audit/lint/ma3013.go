@@ -15,7 +15,7 @@ var sidecarOmitsNamedHost = &Rule{
 	Needs: []string{"Sidecar", "Service", "ServiceEntry"},
 	Run: func(p *Pass) {
 		for _, o := range p.omittedHosts() {
-			if o.Kind == dependency.Observed {
+			if o.Kind == dependency.Observed || o.Kind == dependency.Proxy {
 				continue
 			}
 			cause := "The host appears in a container's env, command or args."

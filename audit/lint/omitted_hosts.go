@@ -34,32 +34,35 @@ func (p *Pass) findOmittedHosts() (list []omittedHost) {
 	}
 	check := p.dependencies.NewSidecarCheck(p.dependencies.ObservationsOf(func(c dependency.Client) bool { return namespaces[c.Namespace] }))
 	scopers := map[*mesh.View]*scope.Scoper{}
-	absentChecked := map[string]bool{} // by namespace
-	for _, g := range groups {
-		proxy := p.Proxy(g)
-		client := dependency.ClientOf(proxy.Pod)
-		absent := check.Absent(g.Namespace)
-		if !check.HasHosts(client) && len(absent) == 0 {
-			continue
-		}
+	scopeOf := func(proxy *mesh.Proxy) *scope.Scope {
 		if scopers[proxy.View] == nil {
 			scopers[proxy.View] = scope.NewScoper(proxy.View, scope.NewRecorder())
 		}
-		s := scopers[proxy.View].For(proxy)
+		return scopers[proxy.View].For(proxy)
+	}
+	absent := map[string][]dependency.AbsentOmission{} // by namespace; those that are not reported yet
+	for namespace := range namespaces {
+		absent[namespace] = check.OmittedFromAbsent(namespace, scopeOf)
+	}
+	for _, g := range groups {
+		proxy := p.Proxy(g)
+		client := dependency.ClientOf(proxy.Pod)
+		if !check.HasHosts(client) && len(absent[g.Namespace]) == 0 {
+			continue
+		}
+		s := scopeOf(proxy)
 		for _, r := range check.Omitted(client, proxy, s) {
 			list = append(list, omittedHost{r, g, p.nameOf(g), s.Sidecar.Ref()})
 		}
-		if s.Sidecar == nil || s.Sidecar.Spec.GetWorkloadSelector() != nil || absentChecked[g.Namespace] {
-			continue
-		}
-		absentChecked[g.Namespace] = true
-		for _, other := range absent {
-			for _, r := range check.Omitted(other, proxy, s) {
-				if check.WorkloadSidecarFor(proxy, r.Host) == nil {
-					list = append(list, omittedHost{r, g, other.String(), s.Sidecar.Ref()})
-				}
+		var others []dependency.AbsentOmission
+		for _, o := range absent[g.Namespace] {
+			if s.Sidecar == nil || o.Sidecar.Key() != s.Sidecar.Key() {
+				others = append(others, o)
+			} else if o.Alternative == nil {
+				list = append(list, omittedHost{o.Record, g, o.Client.String(), s.Sidecar.Ref()})
 			}
 		}
+		absent[g.Namespace] = others
 	}
 	return list
 }

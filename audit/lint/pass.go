@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
 )
@@ -32,9 +33,10 @@ type Pass struct {
 	Conflicts []scope.Exclusion
 
 	dependencies *dependency.Index
-	omitted      func() []omittedHost // see omittedHosts
-	baseMesh     *mesh.Mesh           // set only for the head of a comparison
-	baseTraffic  *traffic.Seen        // likewise, and only with traffic data
+	omitted      func() []omittedHost      // see omittedHosts
+	baseMesh     *mesh.Mesh                // set only for the head of a comparison
+	baseNetwork  func() *dataplane.Network // likewise
+	baseTraffic  *traffic.Seen             // likewise, and only with traffic data
 
 	find       func(string) *Rule // Find, which rules cannot call: it knows them all
 	computed   *audit.Computation

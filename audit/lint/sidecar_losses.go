@@ -11,7 +11,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/sidecaronly"
@@ -45,7 +44,7 @@ func (p *Pass) reportSidecarLosses() {
 	for _, pod := range p.ambient().pods {
 		moved[dependency.ClientOf(pod.Pod)] = pod
 	}
-	coverage := sync.OnceValue(func() *traffic.Coverage { return p.baseTraffic.Coverage(p.baseMesh) })
+	isUnused := p.unusedInBase()
 	for _, view := range p.baseMesh.Views {
 		finder := sync.OnceValue(func() *sidecaronly.Finder { return sidecaronly.New(view) })
 		for _, sidecar := range view.Proxies {
@@ -60,12 +59,11 @@ func (p *Pass) reportSidecarLosses() {
 					"It applied to the sidecar of "+client.String()+", and ztunnel does not support it. "+
 						"Keep the sidecar, or attach a replacement to a waypoint with targetRefs.")
 			}
-			isCovered := p.baseTraffic != nil && coverage().Of(sidecar).Status <= traffic.Silent
 			for _, rule := range finder().Rules(sidecar) {
-				if reported[objectKey(rule.Object)] || isCovered && !p.isNeededBy(client, &rule) {
+				if reported[objectKey(rule.Object)] {
 					continue
 				}
-				if why := p.whyRuleIsLost(&rule, pod); why != "" {
+				if why := p.whyRuleIsLost(&rule, pod); why != "" && !isUnused(sidecar, rule.Service.Host) {
 					reportOnce(rule.Object, "rules for "+rule.Service.Host+" no longer apply to clients that move to ambient mode",
 						"The sidecar of "+client.String()+" applied them. "+why)
 				}
@@ -104,9 +102,18 @@ func (p *Pass) lostExtensions(finder *sidecaronly.Finder, sidecar *mesh.Proxy, p
 	return lost
 }
 
-func (p *Pass) isNeededBy(client dependency.Client, rule *sidecaronly.Rule) bool {
-	_, isNeeded := p.dependencies.Needs(client, rule.Service.Host, 0)
-	return isNeeded
+// unusedInBase returns a test for the hosts that the traffic data shows a sidecar of the base not to use.
+func (p *Pass) unusedInBase() func(sidecar *mesh.Proxy, host string) bool {
+	if p.baseTraffic == nil {
+		return func(*mesh.Proxy, string) bool { return false }
+	}
+	witnesses := sync.OnceValue(func() *dependency.Witnesses {
+		return dependency.New(p.baseMesh, p.baseTraffic).ForPods(p.baseNetwork())
+	})
+	return func(sidecar *mesh.Proxy, host string) bool {
+		_, isNeeded := p.dependencies.Needs(dependency.ClientOf(sidecar.Pod), host, 0)
+		return !isNeeded && witnesses().Visibility(p.baseNetwork().PodOf(sidecar), host).Witnessed
+	}
 }
 
 // whyRuleIsLost returns "" if a waypoint applies a rule instead.

@@ -91,6 +91,10 @@ type CallChange struct {
 	Declaration *Declaration `json:"declaration,omitempty"`
 	// For a failure inside the mesh, the affected clients that are known to need the host.
 	KnownClients []KnownClient `json:"knownClients,omitempty"`
+	// For a potential failure, the proxies or files that would have recorded the request, if a client had sent it.
+	Witnesses []string `json:"witnesses,omitempty"`
+	// Set if the traffic data cannot show whether the clients send the request.
+	MissingData []MissingData `json:"missingData,omitempty"`
 	// Set if the change is accepted.
 	Accepted *Acceptance `json:"accepted,omitempty"`
 }

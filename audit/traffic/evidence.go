@@ -1,9 +1,6 @@
 package traffic
 
 import (
-	"cmp"
-	"maps"
-	"slices"
 	"time"
 
 	telemetry "istio.io/api/telemetry/v1alpha1"
@@ -12,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 // Status describes whether the data includes the requests of a proxy.
@@ -45,86 +43,184 @@ type Evidence struct {
 	UnknownPeriod bool
 	// Age and Idle are the times from its first and from its last report to the end of the data, if they are known.
 	Age, Idle time.Duration
-	// Cluster has the label matcher of the cluster with the shortest period, if several clusters have the workload.
+	// Cluster has the label matcher of the cluster with the shortest period, if several clusters might be this mesh.
 	Cluster string
+	// OmitsWeekdays is true if the last 35 days of the data lack a day of the week for the workload.
+	OmitsWeekdays bool
+	// Missing is empty if the proxy counts as reporting, however short its period is.
+	Missing result.MissingReason
 }
+
+// recentPeriod is the time for which a day of the week counts. It equals the period that --prometheus reads.
+const recentPeriod = 35 * timeline.Day
 
 // Of returns the evidence for a proxy's workload.
 func (c *Coverage) Of(p *mesh.Proxy) Evidence { return c.Earlier(p, 0) }
 
 // Earlier is like Of, but ignores the most recent part of the dated data.
 func (c *Coverage) Earlier(p *mesh.Proxy, ignored time.Duration) Evidence {
-	name := workloadOf(p)
-	logFilter := filter.ClientLogsLimitedBy(p)
-	disabled := DisabledMetrics{
-		HTTP: filter.ClientMetricDisabledBy(p, telemetry.MetricSelector_REQUEST_COUNT),
-		TCP:  filter.ClientMetricDisabledBy(p, telemetry.MetricSelector_TCP_OPENED_CONNECTIONS),
+	return c.evidence(p, Kind{}, c.disabledFor(p, Kind{}, Kind{TCP: true}), ignored)
+}
+
+// OfKind is like Of, for one kind of traffic. It also accepts the result of mesh.Plain for a pod without a proxy.
+func (c *Coverage) OfKind(p *mesh.Proxy, k Kind) Evidence {
+	if !p.IsPlain() {
+		return c.evidence(p, k, c.disabledFor(p, k), 0)
 	}
-	if !c.seen.hasFormat(metricsFormat) && !c.seen.hasFormat(csvFormat) {
-		disabled = DisabledMetrics{HTTP: logFilter, TCP: logFilter, Logs: !logFilter.IsZero()}
-	}
-	enabled := disabled == DisabledMetrics{}
-	var usable []format
-	if logFilter.IsZero() {
-		usable = append(usable, logFormat)
-	}
-	if enabled && (c.sidecarSeries || p.Kind != mesh.SidecarProxy) {
-		usable = append(usable, metricsFormat)
-	}
-	reported := func(name string) bool {
-		return slices.ContainsFunc(usable, func(f format) bool { return c.has(f, name) })
-	}
-	e := c.measure(name, usable, ignored)
+	isAmbient := mesh.IsAmbient(p.Pod)
 	switch {
-	case enabled && (c.listsAll || c.has(csvFormat, name)):
+	case !k.Inbound && (c.has(csvFormat, workloadOf(p)) || isAmbient && c.listsAll):
+		return Evidence{Status: Listed, UnknownPeriod: true}
+	case isAmbient:
+		return c.ofZtunnel(k)
+	}
+	return Evidence{Status: NamespaceMissing, Missing: result.RequestNotCaptured}
+}
+
+// disabledFor returns the Telemetry resources that keep some kinds of a proxy's traffic out of the data.
+func (c *Coverage) disabledFor(p *mesh.Proxy, kinds ...Kind) (disabled DisabledMetrics) {
+	if !c.seen.hasFormat(metricsFormat) && !c.seen.hasFormat(csvFormat) {
+		by := filter.ClientLogsLimitedBy(p)
+		return DisabledMetrics{HTTP: by, TCP: by, Logs: !by.IsZero()}
+	}
+	for _, k := range kinds {
+		disabledBy := filter.ClientMetricDisabledBy
+		if k.Inbound {
+			disabledBy = filter.ServerMetricDisabledBy
+		}
+		if k.TCP {
+			disabled.TCP = disabledBy(p, telemetry.MetricSelector_TCP_OPENED_CONNECTIONS)
+		} else {
+			disabled.HTTP = disabledBy(p, telemetry.MetricSelector_REQUEST_COUNT)
+		}
+	}
+	return disabled
+}
+
+func (c *Coverage) evidence(p *mesh.Proxy, k Kind, disabled DisabledMetrics, ignored time.Duration) Evidence {
+	name := workloadOf(p)
+	enabled := disabled == DisabledMetrics{}
+	// A connection is logged only when it closes, and a server's log does not name its clients.
+	usesLogs := k == Kind{} && c.seen.hasFormat(logFormat) && filter.ClientLogsLimitedBy(p).IsZero()
+	var metrics metricDays
+	if enabled {
+		metrics = c.metricDaysOf(p, k)
+	}
+	own := metrics.own
+	if usesLogs {
+		own = own.union(c.periods[coverageKey{logFormat, name}].in(""))
+	}
+	e := c.measure(own, ignored)
+	e.Cluster = metrics.guessedCluster
+	isNamespaceLogged := usesLogs && c.has(logFormat, p.Namespace)
+	switch {
+	case enabled && !k.Inbound && (c.listsAll || c.has(csvFormat, name)):
 		e.Status = Listed
 		e.UnknownPeriod = true
-	case reported(name):
+		e.OmitsWeekdays = false
+	case !own.isEmpty():
 		e.Status = Observed
 	case !enabled:
 		e.Status = Disabled
 		e.DisabledBy = disabled
-	case reported(p.Namespace):
+	case isNamespaceLogged || !metrics.namespace.isEmpty():
 		e.Status = Silent
-	case c.seen.serverReports && c.seen.hasFormat(metricsFormat) && !slices.Contains(usable, metricsFormat):
+	case c.seen.serverReports && c.seen.hasFormat(metricsFormat) && metrics.kind.isEmpty():
 		e.Status = ServersOnly
 	default:
 		e.Status = NamespaceMissing
 	}
+	switch {
+	case e.Status == Listed, isNamespaceLogged:
+	case !enabled:
+		e.Missing = result.ReportsDisabled
+	default:
+		e.Missing = c.missingFrom(&metrics, p, k)
+	}
 	return e
 }
 
-// measure fills in the times. If several clusters have the workload, any of them might be this mesh, so the shortest period applies.
-func (c *Coverage) measure(name string, formats []format, ignored time.Duration) (e Evidence) {
-	byCluster := map[string]period{}
-	for _, f := range formats {
-		if own := c.periods[coverageKey{f, name}]; own != nil {
-			e.UnknownPeriod = e.UnknownPeriod || own.hasUnknown
-			for cluster, p := range own.byCluster {
-				byCluster[cluster] = byCluster[cluster].union(p)
-			}
+// metricDays are the days on which the metrics would include one kind of a proxy's traffic.
+type metricDays struct {
+	kind           presence // the store has such series from any proxy of its type
+	namespace      presence // that, and a proxy of its namespace was scraped
+	own            presence // that, and the proxy itself was scraped
+	onlyServers    presence // servers reported its requests, but the proxy did not
+	guessedCluster string
+}
+
+func (c *Coverage) metricDaysOf(p *mesh.Proxy, k Kind) (d metricDays) {
+	name := workloadOf(p)
+	own, namespace := c.periods[coverageKey{metricsFormat, name}], c.periods[coverageKey{metricsFormat, p.Namespace}]
+	cluster, isGuess := c.clusterFor(own)
+	if own == nil {
+		cluster, isGuess = c.clusterFor(namespace)
+	}
+	if isGuess {
+		d.guessedCluster = cluster
+	}
+	if !k.Inbound {
+		d.onlyServers = c.series.fromServers[name].in(cluster).without(c.series.fromClients[name].in(cluster))
+	}
+	d.kind = c.series.daysWith(reporterTypeOf(p), k, cluster)
+	d.namespace = namespace.in(cluster).during(d.kind, c.end)
+	d.own = own.in(cluster).during(d.kind, c.end).without(d.onlyServers)
+	return d
+}
+
+// missingFrom returns "" if a proxy counts as reporting. Without istio_build, an idle proxy has no series, so its namespace decides.
+func (c *Coverage) missingFrom(d *metricDays, p *mesh.Proxy, k Kind) result.MissingReason {
+	isPresumed := c.unlisted[p.Namespace] && d.namespace.isCurrent(c.end) && d.onlyServers.isEmpty()
+	lacksKind := !d.kind.isCurrent(c.end) && c.seen.hasFormat(metricsFormat)
+	switch {
+	case d.own.isCurrent(c.end), p.Pod.Idle && !d.own.isEmpty(), isPresumed:
+		return ""
+	case d.guessedCluster != "":
+		return result.ClusterNotSelected
+	case k.TCP && c.OfKind(p, Kind{Inbound: k.Inbound}).Missing == "":
+		if c.seen.metrics != nil && lacksKind {
+			return result.NoTCPSeries
 		}
+		return result.ConnectionsOpen
+	case lacksKind && (c.seen.serverReports || !d.kind.isEmpty()) && !k.TCP, !d.onlyServers.isEmpty() && c.has(metricsFormat, workloadOf(p)):
+		return result.NoClientSeries
+	case k.TCP:
+		return c.OfKind(p, Kind{Inbound: k.Inbound}).Missing
 	}
-	length := func(p period) time.Duration { return max(p.undated, p.dates.Observed()) }
-	observed := byCluster[""]
-	delete(byCluster, "")
-	switch clusters := slices.Sorted(maps.Keys(byCluster)); len(clusters) {
-	case 0:
-	case 1:
-		observed = observed.union(byCluster[clusters[0]])
+	return result.ProxyNotScraped
+}
+
+// ofZtunnel returns the evidence for every workload in ambient mode. ztunnel reports all traffic as TCP.
+func (c *Coverage) ofZtunnel(k Kind) Evidence {
+	k.TCP = true
+	metrics := c.series.kinds[seriesKind{metricsFormat, ztunnelReporter, k}]
+	logs := c.series.kinds[seriesKind{logFormat, ztunnelReporter, k}].in("")
+	cluster, isGuess := c.clusterFor(metrics)
+	e := c.measure(metrics.in(cluster).union(logs), 0)
+	switch {
+	case metrics.in(cluster).isCurrent(c.end), !logs.isEmpty():
+		e.Status = Observed
+	case isGuess:
+		e.Status = NamespaceMissing
+		e.Missing = result.ClusterNotSelected
 	default:
-		e.Cluster = slices.MinFunc(clusters, func(a, b string) int { return cmp.Compare(length(byCluster[a]), length(byCluster[b])) })
-		observed = byCluster[e.Cluster]
+		e.Status = NamespaceMissing
+		e.Missing = result.ZtunnelNotScraped
 	}
+	return e
+}
+
+// measure fills in the times.
+func (c *Coverage) measure(observed presence, ignored time.Duration) Evidence {
 	end := c.end.Add(-ignored)
 	if ignored > 0 {
-		observed = period{observed.dates.Before(end), max(observed.undated-ignored, 0)}
+		observed.period = period{observed.dates.Before(end), max(observed.undated-ignored, 0)}
 	}
-	e.Period = length(observed)
-	e.Dated = observed.dates.Observed()
-	e.Age = observed.age(end)
+	e := Evidence{UnknownPeriod: observed.unknown, Period: observed.length(), Dated: observed.dates.Observed(), Age: observed.age(end)}
 	if !observed.dates.IsZero() {
 		e.Idle = max(end.Sub(observed.dates.End()), 0)
+		hasWeek := observed.unknown || observed.undated >= timeline.Week || observed.dates.After(end.Add(-recentPeriod)).HasEveryWeekday()
+		e.OmitsWeekdays = !hasWeek
 	}
 	return e
 }

@@ -1,13 +1,13 @@
 package traffic
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"maps"
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -17,11 +17,9 @@ import (
 
 // excused is a new failure that did not count, because no record matched it.
 type excused struct {
-	hosts       []string // as requested, and as routed before the change
-	proxiesOnly bool     // clients without a proxy are not affected
-	replayed    bool     // diff has checked the observed HTTP requests of clients without a proxy
-	deniedPort  int      // set if the server denies the request, which also affects requests to its pod IP
-	egress      bool     // sidecars no longer import the host
+	hosts      []string // as requested, and as routed before the change
+	fullHost   string   // of the first of those
+	deniedPort int      // set if the server denies the request, which also affects requests to its pod IP
 }
 
 // Warnings summarizes the clients and Services of the traffic data that are in neither mesh.
@@ -34,41 +32,69 @@ func (s *Seen) Warnings() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("no Service was found for %d of the destinations in the traffic data, for example %s",
 			len(hosts), hosts[0]))
 	}
+	if s.coverage != nil && len(s.coverage.Clusters()) > 1 {
+		warnings = append(warnings, "the traffic data has several clusters ("+strings.Join(s.coverage.Clusters(), ", ")+
+			"), so a proxy counts only if each of them has it. Select yours with --prometheus-selector")
+	}
 	return warnings
 }
 
 // Gaps returns a blocking gap for each record that could not be attributed and that might be a request
 // that the change breaks. Without this check, such a record would make the failure look unobserved.
+// It assumes that a failure affects every client of its host. TracedGaps does not.
 func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
-	failures := s.excusedFailures(d)
+	for _, gap := range s.TracedGaps(d.Calls, nil) {
+		gaps = append(gaps, gap)
+	}
+	return gaps
+}
+
+// TracedGaps is like Gaps. It yields each gap with its record, which is nil if the gap concerns all of the data.
+// affects reports whether the change breaks the requests from a record's client to a host.
+func (s *Seen) TracedGaps(calls []result.CallChange, affects func(r *Record, host string) bool) iter.Seq2[*Record, result.Gap] {
+	return func(yield func(*Record, result.Gap) bool) {
+		failures := s.excusedFailures(calls)
+		if len(failures) > 0 && s.isOfOtherMesh() {
+			yield(nil, effect.Unknown("traffic-other-mesh", fileAt(s.records[0].Source), "no client in the traffic data belongs to this mesh. "+
+				"Check that the columns are in the right order and that the data comes from this cluster"))
+			return
+		}
+		for _, gap := range s.incompleteData(calls, failures) {
+			if !yield(nil, gap) {
+				return
+			}
+		}
+		s.unattributed(failures, affects)(yield)
+	}
+}
+
+func (s *Seen) isOfOtherMesh() bool {
+	known := clientsOf(slices.Concat(s.base.workloads, s.head.workloads, s.base.defined))
+	return len(s.records) > 0 && !slices.ContainsFunc(s.records, func(r Record) bool { return s.sentBy(known, &r) })
+}
+
+// incompleteData returns the gaps for the kinds of traffic that the data omits, if they could be among the failures.
+func (s *Seen) incompleteData(calls []result.CallChange, failures []excused) (gaps []result.Gap) {
 	if len(failures) == 0 || len(s.records) == 0 {
 		return nil
 	}
 	block := func(code result.GapCode, at result.Source, format string, args ...any) {
 		gaps = append(gaps, effect.Unknown(code, fileAt(at), format, args...))
 	}
-	known := clientsOf(slices.Concat(s.base.workloads, s.head.workloads, s.base.defined))
-	if !slices.ContainsFunc(s.records, func(r Record) bool { return s.sentBy(known, &r) }) {
-		block("traffic-other-mesh", s.records[0].Source, "no client in the traffic data belongs to this mesh. "+
-			"Check that the columns are in the right order and that the data comes from this cluster")
-		return gaps
+	lacksTCP := func(c result.CallChange) bool {
+		return slices.ContainsFunc(c.MissingData, func(m result.MissingData) bool { return m.Reason == result.NoTCPSeries })
 	}
-	if s.coverage != nil && s.coverage.mightOmitTCP() {
-		if i := slices.IndexFunc(d.Calls, func(c result.CallChange) bool { return c.Fate == result.CallUncalled && s.mightBeTCP(&c) }); i >= 0 {
-			var host any = d.Calls[i].Call.Host
-			if host == Unregistered {
-				host = effect.Wording("hosts outside the mesh")
-			}
-			block("traffic-without-tcp", *s.metrics,
-				"the change affects TCP connections to %s, but the traffic data seems to have only HTTP requests. "+
-					"Check that Prometheus keeps istio_tcp_connections_opened_total, and use --prometheus or the query from suggest --print-query", host)
+	if i := slices.IndexFunc(calls, lacksTCP); i >= 0 && s.metrics != nil {
+		var host any = calls[i].Call.Host
+		if host == Unregistered {
+			host = effect.Wording("hosts outside the mesh")
 		}
+		block("traffic-without-tcp", *s.metrics,
+			"the change affects TCP connections to %s, but the traffic data seems to have only HTTP requests. "+
+				"Check that Prometheus keeps istio_tcp_connections_opened_total, and use --prometheus or the query from suggest --print-query", host)
 	}
 	for _, p := range s.partial {
 		block("traffic-partial", p.Source, "the traffic data might be incomplete (%s). Export the data again", effect.Wording(p.Text))
-	}
-	for _, gap := range s.unattributed(d) {
-		gaps = append(gaps, gap)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.inbound)) {
 		if host := s.onlyLoggedByServer(name, failures); host != "" {
@@ -83,82 +109,115 @@ func (s *Seen) Gaps(d *result.Diff) (gaps []result.Gap) {
 // Unattributed yields the records that Gaps reports individually, each with the explanation.
 func (s *Seen) Unattributed(d *result.Diff) iter.Seq2[Record, string] {
 	return func(yield func(Record, string) bool) {
-		s.unattributed(d)(func(r Record, gap result.Gap) bool { return yield(r, gap.Text) })
+		s.unattributed(s.excusedFailures(d.Calls), nil)(func(r *Record, gap result.Gap) bool { return yield(*r, gap.Text) })
 	}
 }
 
 func fileAt(at result.Source) result.Ref { return result.Ref{Kind: "File", Name: at.File, Source: at} }
 
-func (s *Seen) unattributed(d *result.Diff) iter.Seq2[Record, result.Gap] {
-	failures, known := s.excusedFailures(d), clientsOf(slices.Concat(s.base.workloads, s.head.workloads))
-	probes := sync.OnceValues(func() (base, head *importProbe) { return newImportProbe(s.base.mesh), newImportProbe(s.head.mesh) })
-	return func(yield func(Record, result.Gap) bool) {
-		for i, r := range s.records {
-			affects := func(f *excused) bool {
-				if !f.egress {
-					return true
-				}
-				base, head := probes()
-				return s.mayLose(base, head, &r, f.hosts[0])
+func (s *Seen) unattributed(failures []excused, affects func(*Record, string) bool) iter.Seq2[*Record, result.Gap] {
+	known := clientsOf(slices.Concat(s.base.workloads, s.head.workloads))
+	return func(yield func(*Record, result.Gap) bool) {
+		for i := range s.records {
+			r := &s.records[i]
+			var gap result.Gap
+			isKnown := s.sentBy(known, r)
+			if !isKnown && s.affectsAbsentClient(i, failures, affects) {
+				gap = absentClientGap(r)
+			} else {
+				gap = s.ambiguousHostGap(i, failures, affects)
 			}
-			if gap := s.doubt(i, s.sentBy(known, &r), failures, affects); gap.Blocking() && !yield(r, gap) {
+			if gap.Blocking() && !yield(r, gap) {
 				return
 			}
 		}
 	}
 }
 
-// doubt explains why a record might be one of the failures. It returns the zero value if it cannot be.
-func (s *Seen) doubt(position int, knownClient bool, failures []excused, affects func(*excused) bool) result.Gap {
+// affectsAbsentClient reports whether the change breaks the requests of a record whose client is in neither mesh.
+func (s *Seen) affectsAbsentClient(position int, failures []excused, affects func(*Record, string) bool) bool {
 	r := &s.records[position]
-	if len(s.hosts[position]) == 0 {
-		return result.Gap{}
+	var hosts []string
+	for i := range failures {
+		for j, host := range failures[i].hosts {
+			if s.reaches(position, r.Namespace, host) {
+				hosts = append(hosts, failures[i].fullName(j))
+			}
+		}
 	}
-	to, file := r.destination(), fileAt(r.Source)
-	var client any = strings.TrimPrefix(r.client(), "/")
+	if affects == nil {
+		return len(hosts) > 0
+	}
+	// The change can also affect a host that no client in the input can reach.
+	for _, name := range s.hosts[position] {
+		to := destination{name, r.Port, r.Passthrough}
+		resolved := s.base.resolve(to, r.Namespace)
+		hosts = slices.Concat(hosts, resolved.Hosts, resolved.Related)
+		if s.isUnregistered(to, r.Namespace) {
+			hosts = append(hosts, Unregistered)
+		}
+	}
+	return slices.ContainsFunc(hosts, func(host string) bool { return affects(r, host) })
+}
+
+func absentClientGap(r *Record) result.Gap {
+	return effect.Unknown("traffic-unknown-client", fileAt(r.Source),
+		"the change breaks requests to %s. The --traffic data shows that %s uses that host, but this client was not found "+
+			"in the mesh, or its pod template is unknown. "+
+			"Add the client's manifests, or accept the change if the client is retired", r.Host, clientText(r))
+}
+
+// clientText returns an argument for effect.Unknown.
+func clientText(r *Record) any {
 	if r.Workloads[0] == "" || r.Workloads[0] == unknown {
-		client = effect.Wording("an unidentified client")
+		return effect.Wording("an unidentified client")
 	}
+	return strings.TrimPrefix(r.client(), "/")
+}
+
+// ambiguousHostGap explains why a record might be one of the failures. It returns the zero value if it cannot be.
+func (s *Seen) ambiguousHostGap(position int, failures []excused, affects func(*Record, string) bool) result.Gap {
+	r := &s.records[position]
+	to := r.destination()
+	reachedPod := r.DestinationOnly && r.unrouted && to.host != unknown
 	isNamed := !to.passthrough && !r.unrouted && to.host != unknown && !isIP(to.host)
-	if knownClient && isNamed && s.base.serves(destination{host: to.host}, r.Namespace) {
-		return result.Gap{} // both ends are certain, as in nearly all records
+	switch {
+	case len(failures) == 0, len(s.hosts[position]) == 0 && !reachedPod:
+		return result.Gap{}
+	case isNamed && s.base.serves(destination{host: to.host}, r.Namespace): // as in nearly all records
+		return result.Gap{}
 	}
 	candidates := s.candidates(to, r.Namespace)
 	for i := range failures {
 		f := &failures[i]
-		if f.proxiesOnly && r.Workloads[0] == unknown {
-			continue
-		}
-		if f.replayed && r.client() == UnknownClient && s.matches(to, r.Namespace, f.hosts[0]) && s.hasPaths(UnknownClient, to) {
-			continue
-		}
-		mightBe := candidates
-		if to.passthrough && to.port != 0 && to.port == f.deniedPort && isIP(to.host) { // it might be the address of a pod
-			mightBe = s.candidates(destination{host: to.host}, r.Namespace)
-		}
-		if r.unrouted && f.deniedPort != 0 && s.coverage != nil { // ztunnel names the pod
+		mightBe, sender := candidates, r
+		switch {
+		case r.unrouted && f.deniedPort != 0 && s.coverage != nil: // the record names the pod
 			services := s.coverage.servicesOfServer(r)
 			mightBe = func(host string) bool {
 				return slices.ContainsFunc(services, func(svc *mesh.Service) bool { return svc.Host == host })
 			}
+		case reachedPod:
+			continue
+		case to.passthrough && to.port != 0 && to.port == f.deniedPort && isIP(to.host): // it might be the address of a pod
+			mightBe = s.candidates(destination{host: to.host}, r.Namespace)
+			sender = &Record{Namespace: unknown, Workloads: []string{unknown}} // passthrough is plaintext, as from a pod without a proxy
 		}
-		for _, host := range f.hosts {
-			unknownSender := !knownClient && s.reaches(position, r.Namespace, host)
+		for j, host := range f.hosts {
 			switch {
-			case !unknownSender && (host == Unregistered || !mightBe(host)), !affects(f):
-			case unknownSender:
-				return effect.Unknown("traffic-unknown-client", file,
-					"the change breaks requests to %s. The --traffic data shows that %s uses that host, but this client was not found "+
-						"in the mesh, or its pod template is unknown. "+
-						"Add the client's manifests, or accept the change if the client is retired", r.Host, client)
+			case host == Unregistered, !mightBe(host), affects != nil && !affects(sender, f.fullName(j)):
+			case reachedPod:
+				return effect.Unknown("traffic-ambiguous-host", fileAt(r.Source),
+					"the change denies requests to %[1]s. The traffic data shows that %[3]s sends requests to the pods of %[2]q, on a port "+
+						"that no Service has. Check that this port stays allowed, and then accept the change", host, r.Host, clientText(r))
 			case r.logged && r.Host == unknown:
-				return effect.Unknown("traffic-no-destination", file, "the change breaks requests to %s. "+
+				return effect.Unknown("traffic-no-destination", fileAt(r.Source), "the change breaks requests to %s. "+
 					"An access log line from %s does not show its destination, so mesh-audit cannot check whether that request is affected. "+
-					"Add %%UPSTREAM_CLUSTER%% to the log format, and collect the logs again", host, client)
+					"Add %%UPSTREAM_CLUSTER%% to the log format, and collect the logs again", host, clientText(r))
 			default:
-				return effect.Unknown("traffic-ambiguous-host", file,
+				return effect.Unknown("traffic-ambiguous-host", fileAt(r.Source),
 					"the change breaks requests to %[1]s. The traffic data shows that %[3]s sends requests to %[2]q, which might be "+
-						"the same host. Check which service this client uses, and accept the change if it is another one", host, r.Host, client)
+						"the same host. Check which service this client uses, and accept the change if it is another one", host, r.Host, clientText(r))
 			}
 		}
 	}
@@ -206,50 +265,30 @@ func (s *Seen) onlyLoggedByServer(name string, failures []excused) string {
 	return ""
 }
 
-// routingKinds only configure proxies, and so have no effect on a client without one.
-var routingKinds = []string{"Sidecar", "VirtualService", "DestinationRule", "ServiceEntry", "HTTPRoute", "GRPCRoute"}
-
-// securityKinds are enforced at the server, however the client addresses it.
-var securityKinds = []string{"AuthorizationPolicy", "RequestAuthentication", "PeerAuthentication", "NetworkPolicy"}
-
-func (s *Seen) excusedFailures(d *result.Diff) (failures []excused) {
-	inputs := map[string]result.Ref{}
-	for i := range d.Inputs {
-		inputs[d.Inputs[i].ID] = d.Inputs[i].Ref()
-	}
-	onlyEgress := s.egressOnlyInputs(d.Inputs)
-	// Calls can share a list of thousands of Sidecars. Those that change only egress all have the same effect here.
-	var causes, distinct []string
-	narrows := func(id string) bool { return onlyEgress[id] && inputs[id].Kind == "Sidecar" }
-	for i := range d.Calls {
-		c := &d.Calls[i]
+func (s *Seen) excusedFailures(calls []result.CallChange) (failures []excused) {
+	for i := range calls {
+		c := &calls[i]
 		if c.Fate != result.CallUncalled {
 			continue
 		}
-		f := excused{hosts: []string{c.Call.Host}, replayed: c.After.Reason == result.DeniedByPolicy && c.Call.Path != ""}
-		routing, egress := len(c.Causes) > 0, len(c.Causes) > 0 && c.From.Kind == result.Sidecar && s.base.mesh != nil
-		if !slices.Equal(causes, c.Causes) {
-			causes = c.Causes
-			distinct = slices.CompactFunc(slices.Clone(causes), func(x, y string) bool { return narrows(x) && narrows(y) })
+		f := excused{hosts: []string{c.Call.Host}, fullHost: cmp.Or(c.Host, c.Call.Host)}
+		if effect.IsServerDenial(c.After.Reason) && len(c.Before.AnsweredBy) > 0 && c.From.Kind != result.Router {
+			f.deniedPort = c.Call.Port
 		}
-		for _, id := range distinct {
-			cause := inputs[id]
-			kind, _, _ := strings.Cut(cause.Kind, ".")
-			// A Sidecar in the server's namespace might also have changed its ingress listeners.
-			ingress := kind == "Sidecar" && !onlyEgress[id] && strings.HasSuffix(naming.ShortName(c.Call.Host), "."+cause.Namespace)
-			if slices.Contains(securityKinds, kind) && len(c.Before.AnsweredBy) > 0 && c.From.Kind != result.Router {
-				f.deniedPort = c.Call.Port
-			}
-			routing = routing && slices.Contains(routingKinds, kind) && !ingress
-			egress = egress && (kind == "Sidecar" && !ingress || onlyEgress[id])
-		}
-		f.proxiesOnly, f.egress = routing || egress || c.Call.Host == Unregistered, egress
-		for _, backend := range c.Before.AnsweredBy {
-			if !egress || !s.base.gateways[c.Call.Host] { // the client of a gateway reports the gateway
+		if !s.base.gateways[f.fullHost] || c.From.Kind == result.Router { // the client of a gateway reports the gateway
+			for _, backend := range c.Before.AnsweredBy {
 				f.hosts = append(f.hosts, backend.Service)
 			}
 		}
 		failures = append(failures, f)
 	}
 	return failures
+}
+
+// fullName returns one of the hosts as the service registry has it.
+func (f *excused) fullName(position int) string {
+	if position == 0 {
+		return f.fullHost
+	}
+	return f.hosts[position]
 }

@@ -38,6 +38,7 @@ func (s *Seen) readKiali(text []byte) (complete int, err error) {
 	if !slices.Contains([]string{"", "workload", "versionedApp"}, graph.GraphType) {
 		return 0, fmt.Errorf("a Kiali graph of type %q does not name workloads: export it with graphType=workload", graph.GraphType)
 	}
+	s.current().isGraph = true
 	nodes := map[string]kialiNode{}
 	for _, n := range graph.Elements.Nodes {
 		nodes[n.Data.ID] = n.Data

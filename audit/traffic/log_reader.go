@@ -17,14 +17,14 @@ import (
 type logReader struct {
 	*Seen
 	first, last time.Time
-	pods        map[[2]string]bool // whose proxies logged a request, by namespace and name
+	pods        map[[2]string]timeline.Set // from the first to the last request of each, by namespace and name
 	hasOutbound bool
 }
 
 func (s *Seen) readLogs(text []byte) error {
 	file := s.current()
 	file.format = logFormat
-	r := logReader{Seen: s, pods: map[[2]string]bool{}}
+	r := logReader{Seen: s, pods: map[[2]string]timeline.Set{}}
 	at := result.Source{File: file.File}
 	for line := range bytes.Lines(text) {
 		at.Line++
@@ -37,8 +37,8 @@ func (s *Seen) readLogs(text []byte) error {
 		return errors.New("the log has no outbound requests: collect the access logs of the clients' istio-proxy containers. " +
 			"If access logs are off, enable them first")
 	}
-	for pod := range r.pods {
-		file.proxies = append(file.proxies, reporter{namespace: pod[0], workloads: workloadsOf(pod[1])})
+	for pod, dates := range r.pods {
+		file.proxies = append(file.proxies, reporter{namespace: pod[0], workloads: workloadsOf(pod[1]), period: period{dates: dates}})
 	}
 	if !r.first.IsZero() {
 		file.cover(period{dates: timeline.Between(r.first, r.last)})
@@ -80,8 +80,9 @@ func (r *logReader) readLine(line string, at result.Source) error {
 		}
 		return nil
 	}
-	r.pods[[2]string{record.Namespace, pod.Pod}] = true
 	seen := sighting{origin{protocol: e.protocol()}, period{dates: r.date(e.Start)}}
+	name := [2]string{record.Namespace, pod.Pod}
+	r.pods[name] = spanOf(r.pods[name].Union(seen.period.dates))
 	cluster := e.cluster()
 	record.Passthrough = isPassthrough(cluster) || e.Route == "block_all" || strings.HasPrefix(e.Route, "allow_any")
 	r.current().hasRoutedRequests = r.current().hasRoutedRequests || !record.Passthrough

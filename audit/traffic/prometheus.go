@@ -63,6 +63,9 @@ func (s *Seen) addSeries(series *savedtraffic.Series, labels map[string]string) 
 		// Without this label, a sidecar's passthrough traffic looks the same.
 		r.unrouted = labels[labelService] != "" || !r.Passthrough
 	}
+	if r.DestinationOnly && r.Passthrough { // no Service has the port, and the host is the canonical name of the server's workload
+		r.markUnrouted(seen.protocol)
+	}
 	s.add(r, seen)
 	return r.Workloads[0] != "" && r.Host != ""
 }
@@ -87,7 +90,9 @@ func periodOf(series *savedtraffic.Series, labels map[string]string) period {
 }
 
 func originOf(labels map[string]string) origin {
-	o := origin{cluster: clusterOf(labels), protocol: protocolOf(labels[labelProtocol]), byOther: labels[labelReporter] == "waypoint"}
+	o := origin{cluster: clusterOf(labels), protocol: protocolOf(labels[labelProtocol])}
+	o.byWaypoint = labels[labelReporter] == "waypoint"
+	o.byOther = o.byWaypoint
 	o.server = serverName(cmp.Or(labels["destination_workload_namespace"], labels[labelServiceNamespace]), labels["destination_workload"])
 	o.activity = savedtraffic.Activity(labels[savedtraffic.ActivityLabel])
 	switch metric := labels["__name__"]; {

@@ -4,23 +4,35 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
 // MightOmitTCP reports whether the data comes from Prometheus and shows no sign of TCP traffic in a mesh.
 // A query that asks for TCP connections is no such sign, because a store can drop that metric.
 func (s *Seen) MightOmitTCP(m *mesh.Mesh) bool {
-	return s.metrics != nil && s.Coverage(m).mightOmitTCP()
+	if s.metrics == nil {
+		return false
+	}
+	for kind := range s.Coverage(m).series.kinds {
+		if kind.TCP && kind.format == metricsFormat {
+			return false
+		}
+	}
+	return true
 }
 
-func (c *Coverage) mightOmitTCP() bool {
-	return c.seen.metrics != nil && !slices.ContainsFunc(c.seen.records, func(r Record) bool {
-		return slices.ContainsFunc(r.sightings, func(seen sighting) bool {
-			isTCP := seen.protocol == tcpProtocol || seen.protocol == unknownProtocol && !seen.byOther && c.impliesTCP(&r)
-			return isTCP && seen.source.format == metricsFormat
-		})
+// Protocols is like Called, but reports separately whether the traffic might be HTTP, and whether it might be opaque TCP.
+func (s *Seen) Protocols(host string, workloads []string) (http, tcp bool) {
+	s.eachDestination(host, workloads, func(r *Record) {
+		for i := range r.sightings {
+			reported := r.sightings[i].protocol
+			// ztunnel never detects HTTP, and neither does a sidecar without a listener for the port.
+			isOpaque := reported == tcpProtocol && s.coverage != nil && !r.Passthrough && s.coverage.isFromSidecar(r)
+			http = http || !isOpaque
+			tcp = tcp || reported != httpProtocol
+		}
 	})
+	return http, tcp
 }
 
 // impliesTCP reports whether a series without a protocol label must count TCP connections.
@@ -56,23 +68,6 @@ func (c *Coverage) isFromSidecar(r *Record) bool {
 	}
 	client, _ := c.clientOf(r)
 	return c.proxies[client] != nil && c.proxies[client].Kind == mesh.SidecarProxy
-}
-
-// mightBeTCP reports whether proxies might count a request as a TCP connection.
-func (s *Seen) mightBeTCP(c *result.CallChange) bool {
-	switch protocol := c.Call.Protocol; {
-	case protocol == "tcp", protocol == "tls":
-		return true
-	case c.From.Kind == result.Router: // it terminates TLS
-		return false
-	case protocol == "https", protocol == "grpcs", c.Call.Host == Unregistered:
-		return true
-	}
-	// A port without a declared protocol can carry anything, unless the service has HTTP clients.
-	return slices.ContainsFunc(s.base.services[naming.ShortName(c.Call.Host)], func(svc *mesh.Service) bool {
-		port := svc.Port(c.Call.Port)
-		return port != nil && port.Protocol.IsAuto() && !s.hasClient(svc.Host)
-	})
 }
 
 func (s *Seen) hasClient(host string) bool {

@@ -78,19 +78,28 @@ func (c *Coverage) sharingPort(host string) (others []string) {
 
 // servicesOfServer returns the Services of the pods that a record reached without a Service.
 func (c *Coverage) servicesOfServer(r *Record) (services []*mesh.Service) {
-	for _, seen := range r.sightings {
-		if namespace, name, known := strings.Cut(seen.server, "/"); known {
-			for _, server := range c.names.Clients(namespace, workloadsOf(name)) {
-				services = append(services, c.servers().byWorkload[server.Namespace+"/"+server.Name]...)
-			}
+	for i := range r.sightings {
+		for _, server := range c.serversOf(&r.sightings[i]) {
+			services = append(services, c.servers().byWorkload[server.Namespace+"/"+server.Name]...)
 		}
 	}
 	return services
 }
 
+func (c *Coverage) serversOf(seen *sighting) []naming.Client {
+	namespace, name, known := strings.Cut(seen.server, "/")
+	if !known {
+		return nil
+	}
+	return c.names.Clients(namespace, workloadsOf(name))
+}
+
 // OmitsServer reports whether the data lacks the proxies behind a host, which would otherwise report all of its clients.
 func (c *Coverage) OmitsServer(host string) bool {
 	return !c.listsAll && slices.ContainsFunc(c.servers().backends[naming.ShortName(host)], func(b backend) bool {
-		return b.ambient && !c.ztunnel || b.sidecar && !c.has(metricsFormat, b.namespace)
+		if p := c.proxies[b.namespace+"/"+b.workload]; p != nil {
+			return c.OfKind(p, Kind{Inbound: true}).Missing != ""
+		}
+		return !b.ambient || c.ofZtunnel(Kind{Inbound: true}).Missing != ""
 	})
 }

@@ -29,8 +29,15 @@ type source struct {
 	proxies []reporter
 	// someClients is true if a query selected the clients, so that only their own series show who is included.
 	someClients bool
+	// isGraph is true for a Kiali graph, which has every protocol and does not show which proxy reported an edge.
+	isGraph bool
 	// hasRoutedRequests is false for a log that has only passthrough traffic, as a filtered log does.
 	hasRoutedRequests bool
+}
+
+// listsProxies reports whether the file has istio_build, and so lists every proxy that was scraped.
+func (s *source) listsProxies() bool {
+	return s.format == metricsFormat && len(s.proxies) > 0 && !s.isGraph && !s.someClients
 }
 
 // reporter is a proxy that a file includes.
@@ -97,8 +104,9 @@ type origin struct {
 	security security
 	activity savedtraffic.Activity // empty for the series itself
 	// byOther is true if the client's own proxy might not have reported the traffic, as for a waypoint's series.
-	byOther   bool
-	byZtunnel bool // known only for logs
+	byOther    bool
+	byWaypoint bool
+	byZtunnel  bool // known only for logs
 }
 
 // sighting is a series, or a group of log lines, that shows a record.

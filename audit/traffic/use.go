@@ -21,6 +21,8 @@ type Use struct {
 	Plaintext bool
 	// Logged is true if an access log has the record.
 	Logged bool
+	// Listed is true if a CSV file has the record.
+	Listed bool
 	// Activity is zero for data without dates.
 	Activity Activity
 }
@@ -34,6 +36,7 @@ func (c *Coverage) Use(r *Record) Use {
 		withoutIdentity := r.client() == UnknownClient && seen.security != mutualTLS
 		u.Plaintext = u.Plaintext || r.DestinationOnly && (seen.security == plaintext || withoutIdentity)
 		u.Undated = u.Undated || seen.period.dates.IsZero() || seen.period.undated > 0
+		u.Listed = u.Listed || seen.source.format == csvFormat
 		u.Logged = u.Logged || seen.source.format == logFormat
 	}
 	u.Age = observed.age(c.end)

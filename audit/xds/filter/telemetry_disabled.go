@@ -14,6 +14,15 @@ import (
 // ClientMetricDisabledBy returns the Telemetry that keeps a proxy from reporting a metric for its outbound traffic.
 // It returns the zero Ref if no Telemetry does.
 func ClientMetricDisabledBy(p *mesh.Proxy, metric telemetry.MetricSelector_IstioMetric) (by result.Ref) {
+	return metricDisabledBy(p, metric, telemetry.WorkloadMode_CLIENT)
+}
+
+// ServerMetricDisabledBy is like ClientMetricDisabledBy, for inbound traffic.
+func ServerMetricDisabledBy(p *mesh.Proxy, metric telemetry.MetricSelector_IstioMetric) (by result.Ref) {
+	return metricDisabledBy(p, metric, telemetry.WorkloadMode_SERVER)
+}
+
+func metricDisabledBy(p *mesh.Proxy, metric telemetry.MetricSelector_IstioMetric, mode telemetry.WorkloadMode) (by result.Ref) {
 	b := &Builder{Run: &run.Run{View: p.View}}
 	var metrics []*telemetry.Metrics
 	if len(p.View.Config.GetDefaultProviders().GetMetrics()) == 0 { // the default of Istio's Helm chart
@@ -22,7 +31,7 @@ func ClientMetricDisabledBy(p *mesh.Proxy, metric telemetry.MetricSelector_Istio
 	for _, applied := range b.telemetries(p, nil) {
 		metrics = append(metrics, applied.GetMetrics()...)
 		switch {
-		case !b.disablesClientMetric(metrics, metric):
+		case !b.disablesMetric(metrics, metric, mode):
 			by = result.Ref{}
 		case by.IsZero():
 			by = telemetryRef(p.View, applied)
@@ -64,11 +73,11 @@ func telemetryRef(view *mesh.View, spec *telemetry.Telemetry) result.Ref {
 	return all[slices.IndexFunc(all, func(t *snapshot.Config[*telemetry.Telemetry]) bool { return t.Spec == spec })].Ref()
 }
 
-func (b *Builder) disablesClientMetric(metrics []*telemetry.Metrics, metric telemetry.MetricSelector_IstioMetric) bool {
+func (b *Builder) disablesMetric(metrics []*telemetry.Metrics, metric telemetry.MetricSelector_IstioMetric, mode telemetry.WorkloadMode) bool {
 	providers := b.mergeMetrics(metrics)
 	for _, provider := range providers {
-		override := provider.modes[telemetry.WorkloadMode_CLIENT][metric.String()]
-		if !provider.off[telemetry.WorkloadMode_CLIENT] && (override == nil || !override.disabled) {
+		override := provider.modes[mode][metric.String()]
+		if !provider.off[mode] && (override == nil || !override.disabled) {
 			return false
 		}
 	}

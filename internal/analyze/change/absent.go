@@ -17,6 +17,7 @@ import (
 // outside the input. If it cannot, the policy's entry is obsolete and removing it is harmless.
 type absentClients struct {
 	networks [2]*dataplane.Network
+	names    []string // of the clients that only the traffic data contains
 	// observedIn has the namespaces of the clients that only the traffic data contains. "" is an unknown namespace.
 	observedIn map[string]bool
 	reasons    map[[2]string]string // by namespace and service account
@@ -24,18 +25,13 @@ type absentClients struct {
 
 func newAbsentClients(networks [2]*dataplane.Network, seen *traffic.Seen) *absentClients {
 	a := &absentClients{networks: networks, observedIn: map[string]bool{}, reasons: map[[2]string]string{}}
-	for _, name := range unknownClients(networks, seen) {
+	if seen != nil {
+		a.names, _ = seen.Strangers(slices.Concat(Workloads(networks[reach.Base]), Workloads(networks[reach.Head])))
+	}
+	for _, name := range a.names {
 		a.observedIn[name[:max(strings.IndexByte(name, '/'), 0)]] = true
 	}
 	return a
-}
-
-// unknownClients returns the clients in the traffic data that are in neither mesh. seen can be nil.
-func unknownClients(networks [2]*dataplane.Network, seen *traffic.Seen) (names []string) {
-	if seen != nil {
-		names, _ = seen.Strangers(slices.Concat(Workloads(networks[reach.Base]), Workloads(networks[reach.Head])))
-	}
-	return names
 }
 
 // mayExist requires evidence in both meshes, so that a change can remove a release together with its principal.
@@ -75,11 +71,15 @@ func (c *classifier) weighUnconfirmedClient(v *verdict) {
 	case v.category != broken:
 		v.category = ignored
 	case c.traffic == nil:
-		v.category = unused
-		namespace, account := reach.ParsePrincipal(v.Client.Sources[reach.Base].Principal)
-		c.gaps.Block("absent-client", result.Ref{},
-			"The change breaks requests from service account %s/%s, which is listed in an AuthorizationPolicy. "+
-				"No pod in the input uses this service account, but %s. To show that the client sends no requests, use --traffic.",
-			namespace, account, effect.Wording(c.absent.reasons[[2]string{namespace, account}]))
+		c.blockOnUnconfirmedClient(v)
 	}
+}
+
+func (c *classifier) blockOnUnconfirmedClient(v *verdict) {
+	v.category = unused
+	namespace, account := reach.ParsePrincipal(v.Client.Sources[reach.Base].Principal)
+	c.gaps.Block("absent-client", result.Ref{},
+		"The change breaks requests from service account %s/%s, which is listed in an AuthorizationPolicy. "+
+			"No pod in the input uses this service account, but %s. To show that the client sends no requests, use --traffic.",
+		namespace, account, effect.Wording(c.absent.reasons[[2]string{namespace, account}]))
 }

@@ -93,7 +93,7 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 		return nil, err
 	}
 	d := a.diff()
-	before, after := dependency.New(base.Mesh, o.Traffic), dependency.New(head.Mesh, o.Traffic)
+	before, after := a.dependencies[reach.Base], a.dependencies[reach.Head]
 	addKnownClients(d, before, after)
 	unreachable, err := a.findUnreachable(ctx, before, after)
 	if err != nil {
@@ -107,7 +107,7 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 		explained = background.Start(func() []result.Gap { return o.Explain(d.Calls) })
 	}
 	err = access.AddChanges(ctx, d, a.comparison) // last, because it refers to d.Calls by position
-	d.Gaps = append(d.Gaps, explained()...)
+	d.Gaps = slices.Concat(d.Gaps, explained(), a.trafficGaps())
 	a.addRejections(d, base, head)
 	hideSecretNumbers(d, base.Mesh, reach.Base)
 	hideSecretNumbers(d, head.Mesh, reach.Head)
@@ -118,12 +118,14 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 type Analysis struct {
 	preview bool // see Preview
 	// diff waits for the comparison of the audits, which runs while the first requests are traced.
-	diff     func() *result.Diff
-	options  Options
-	networks [2]*dataplane.Network
-	selected selection
-	edited   edits.List
-	findings []*finding
+	diff         func() *result.Diff
+	options      Options
+	networks     [2]*dataplane.Network
+	selected     selection
+	edited       edits.List
+	dependencies [2]*dependency.Index
+	doubts       []Doubt
+	findings     []*finding
 	// comparison is that of the base and the head. It is nil if there are no proxies.
 	comparison *reach.Comparison
 	// policiesUnread reports that one side lacks its NetworkPolicies, so those of both are ignored.
@@ -138,11 +140,14 @@ type Analysis struct {
 // Analyze adds request outcomes to the comparison of two audits. The causes that it reports come
 // from the traced paths alone; FindCauses refines them.
 func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*Analysis, error) {
-	return analyze(ctx, base, head, func() *result.Diff { return d }, o)
+	a, err := analyze(ctx, base, head, func() *result.Diff { return d }, o)
+	d.Gaps = append(d.Gaps, a.trafficGaps()...)
+	return a, err
 }
 
 func analyze(ctx context.Context, base, head Side, compared func() *result.Diff, o Options) (*Analysis, error) {
 	a := &Analysis{options: o, selected: selectionOf(base, head, o.Select), edited: edits.Between(base.Revision, head.Revision)}
+	a.dependencies = [2]*dependency.Index{dependency.New(base.Mesh, o.Traffic), dependency.New(head.Mesh, o.Traffic)}
 	a.policiesUnread = base.Mesh.Snapshot.AnyNetworkPoliciesUnread() || head.Mesh.Snapshot.AnyNetworkPoliciesUnread()
 	a.networks = [2]*dataplane.Network{a.newNetwork(base.Mesh, base.Audit), a.newNetwork(head.Mesh, head.Audit)}
 	a.networks[reach.Head].Analyzer = a.networks[reach.Base].Analyzer // the audits can share messages
@@ -226,8 +231,11 @@ func (a *Analysis) compare(
 	if assumed.checkUnattached(); head == a.networks[reach.Head] {
 		a.comparison = comparison
 	}
-	c, found := newClassifier(ctx, comparison, a.selected, a.options.Traffic), newCollector(comparison, e)
+	c, found := a.newClassifier(ctx, comparison), newCollector(comparison, e)
 	c.absent = absent
+	if c.traffic != nil {
+		c.standIns = newStandIns(c)
+	}
 	found.preview = a.preview
 	if err := comparison.Differences(ctx, func(d *reach.Difference) {
 		for _, v := range c.classify(d) {
@@ -239,7 +247,11 @@ func (a *Analysis) compare(
 	if comparison == a.comparison {
 		a.diff().Warnings = slices.Concat(a.diff().Warnings, c.warnings, c.trafficWarnings())
 	}
-	return found.findings(), slices.Concat(c.gaps.List, assumed.gaps.List, searchGaps(comparison.Gaps)), nil
+	findings := found.findings()
+	if c.standIns != nil {
+		a.doubts = append(a.doubts, c.standIns.doubts(findings)...)
+	}
+	return findings, slices.Concat(c.gaps.List, assumed.gaps.List, searchGaps(comparison.Gaps)), ctx.Err()
 }
 
 // selection holds the selected workloads and standalone pods, by namespace and name. nil selects all.

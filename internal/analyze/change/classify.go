@@ -7,13 +7,13 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
@@ -38,23 +38,31 @@ type verdict struct {
 	before, after   *result.Outcome
 	lostProtection  string
 	secondFault     result.OutcomeReason
-	observed        bool          // the traffic data has the request
-	presumed        bool          // see presumedSenders
-	observedRequest bool          // the traffic data also has its path; see replayObserved
-	observedMethod  string        // of that record
-	outsiders       []string      // clients in the traffic data that are in neither mesh, as namespace/name
-	replacement     *reach.Client // the gateway that takes over from a removed one; can be nil
+	observed        bool               // the traffic data has the request
+	presumed        bool               // the traffic data lacks the request, but does not rule it out
+	madeUp          bool               // the search invented its host or port; see knownExceptions
+	observedRequest bool               // the traffic data also has its path; see replayObserved
+	observedMethod  string             // of that record
+	outsiders       []string           // clients in the traffic data that are in neither mesh, as namespace/name
+	replacement     *reach.Client      // the gateway that takes over from a removed one; can be nil
+	witnesses       []string           // of a potential failure
+	missing         result.MissingData // set if no client is known to send the request, but it has no witness
 	// traced is the outcome in the head mesh before any rule changed it.
 	traced reach.Summary
 }
 
 // rules decide whether a difference matters. They run in this order, and each can change the
 // category or remove clients.
-var rules = []func(*classifier, *verdict){
-	// Who sends the request?
+var rules = slices.Concat(clientRules, outcomeRules)
+
+// clientRules decide who sends the request.
+var clientRules = []func(*classifier, *verdict){
 	(*classifier).applySelection,
 	(*classifier).skipSystemPods,
 	(*classifier).skipSelfRequests,
+}
+
+var outcomeRules = []func(*classifier, *verdict){
 	// What happens to it?
 	(*classifier).useReplacementGateway,
 	(*classifier).compareOutcomes,
@@ -99,22 +107,26 @@ type classifier struct {
 	selectedClients, systemPods, renamed reach.Set
 	byWorkload                           map[string][]int // by namespace/name in either mesh
 
-	retired      reach.Set // see mayBeRetired
-	superseded   reach.Set // see classifyKnativeRevisions
-	namedPorts   func() map[string][]namedPort
-	presumptions func() *presumptions
-	unobserved   reach.Set // the clients of a lost request that the traffic data does not have
+	retired    reach.Set // see mayBeRetired
+	superseded reach.Set // see classifyKnativeRevisions
 
-	outsiders []string     // clients in the traffic data that are in neither mesh
-	senders   *senderIndex // built on first use
-	absent    *absentClients
-	egress    map[*dataplane.Service]bool
-	replayed  map[replayKey]bool // whether the replay was conclusive
+	dependencies [2]*dependency.Index
+	witnesses    *dependency.Witnesses
+	// uncovered has the namespaces of the affected clients that the traffic data does not cover, by the advice for them.
+	uncovered map[string]map[string]bool
+	standIns  *standIns // nil without traffic data
+	retraced  map[dependency.ExactRequest]bool
+
+	absent   *absentClients
+	egress   map[*dataplane.Service]bool
+	replayed map[replayKey]bool // whether the replay was conclusive
 }
 
-func newClassifier(ctx context.Context, comparison *reach.Comparison, selected selection, seen *traffic.Seen) *classifier {
+func (a *Analysis) newClassifier(ctx context.Context, comparison *reach.Comparison) *classifier {
+	selected := a.selected
 	c := &classifier{
-		Comparison: comparison, ctx: ctx, traffic: seen, selected: selected,
+		Comparison: comparison, ctx: ctx, traffic: a.options.Traffic, selected: selected, dependencies: a.dependencies,
+		uncovered: map[string]map[string]bool{}, retraced: map[dependency.ExactRequest]bool{},
 		byWorkload: map[string][]int{}, egress: map[*dataplane.Service]bool{}, replayed: map[replayKey]bool{},
 	}
 	for _, client := range c.Clients {
@@ -124,7 +136,7 @@ func newClassifier(ctx context.Context, comparison *reach.Comparison, selected s
 		if client.Kind != reach.Workload {
 			continue
 		}
-		for _, name := range workloadNames(client) {
+		for _, name := range dependency.WorkloadNames(client) {
 			c.byWorkload[name] = append(c.byWorkload[name], client.ID)
 		}
 		if mayBeRetired(client) {
@@ -137,15 +149,13 @@ func newClassifier(ctx context.Context, comparison *reach.Comparison, selected s
 			c.systemPods.Add(client.ID)
 		}
 	}
-	c.namedPorts = sync.OnceValue(c.findNamedPorts)
-	c.presumptions = sync.OnceValue(c.newPresumptions)
-	c.outsiders = unknownClients(c.Networks, seen)
+	c.witnesses = dependency.NewWitnesses(comparison, a.dependencies[reach.Base], a.dependencies[reach.Head])
 	c.classifyKnativeRevisions()
 	return c
 }
 
-// classify returns the verdicts for a difference: none if it does not matter, and two if the
-// traffic data has only some of its clients.
+// classify returns the verdicts for a difference: none if it does not matter, and several if the
+// evidence differs between its clients.
 func (c *classifier) classify(d *reach.Difference) []*verdict {
 	v := &verdict{Difference: *d, traced: d.After}
 	for _, rule := range rules {
@@ -160,7 +170,7 @@ func (c *classifier) classify(d *reach.Difference) []*verdict {
 	if v.Clients.Empty() {
 		return potential
 	}
-	return append(c.applyTraffic(v), potential...)
+	return append(c.applyEvidence(v), potential...)
 }
 
 func increased(before, after float64) bool { return reach.CompareShares(after, before) > 0 }
@@ -305,7 +315,7 @@ func (c *classifier) checkUnmodeled(v *verdict) {
 		}
 		return p.Outcome.Reason == dataplane.NotModeled && (v.category != ignored || !slices.ContainsFunc(v.Before.Paths, isUntouched))
 	})
-	if i >= 0 && v.category != broken && v.category != uncertain {
+	if i >= 0 && v.category != broken && v.category != uncertain && !c.isUnused(v) {
 		c.gaps.Block("unpredictable-outcome", result.Ref{},
 			"the change affects requests to %s, but their outcome cannot be predicted because it depends on %s, which is not modeled",
 			v.Destination.Name(), effect.Wording(v.After.Paths[i].Outcome.Details))

@@ -23,6 +23,7 @@ type finding struct {
 	key               findingKey
 
 	clients   reach.Set
+	affected  reach.Set // like clients, but a preview also has it for a potential failure
 	outsiders int
 	counter   *clientCounter
 	requests  map[unique.Handle[requestKey]]bool // handles are small, and a map reserves room for eight keys
@@ -31,6 +32,7 @@ type finding struct {
 	replays   []replay
 	rank      [3]int
 	outbound  outboundUse
+	newDenial bool // see verdict.isNewDenial
 	withdrawn bool // see dataplane.Path.IsWithdrawn
 
 	names         *reach.Names // of all clients
@@ -53,6 +55,7 @@ type findingKey struct {
 	secondFault          result.OutcomeReason
 	ambient              bool // of the clients
 	observedRequest      bool
+	isUnknown            bool // whether the clients send the request
 }
 
 type requestKey struct {
@@ -99,7 +102,7 @@ func (c *collector) add(v *verdict) {
 		category: v.category, clientKind: example.From.Kind, protocol: call.Protocol,
 		before: example.Before.Text, after: example.After.Text, lostProtection: v.lostProtection, ambient: example.From.Ambient,
 		secondFault:     v.secondFault,
-		observedRequest: v.observedRequest,
+		observedRequest: v.observedRequest, isUnknown: v.category != unused && v.missing.Reason != "",
 	}
 	if call.Host == traffic.Unregistered && !v.Request.Source.External { // one finding for all unknown hosts
 		key.port, key.protocol = 0, ""
@@ -118,6 +121,11 @@ func (c *collector) add(v *verdict) {
 	f.clients = c.sets.Union(f.clients, v.Clients)
 	f.Seen, f.outsiders = f.Seen || v.observed, max(f.outsiders, len(v.outsiders))
 	f.Presumed = f.Presumed || v.presumed
+	f.newDenial = f.newDenial || v.isNewDenial()
+	f.Witnesses = appendNew(f.Witnesses, v.witnesses...)
+	if v.missing.Reason != "" {
+		f.MissingData = appendNew(f.MissingData, v.missing)
+	}
 	request := requestKey{host: call.Host, port: call.Port, method: call.Method, path: call.Path, client: call.Client}
 	if len(call.Headers) > 0 {
 		request.headers = fmt.Sprint(call.Headers)
@@ -127,6 +135,16 @@ func (c *collector) add(v *verdict) {
 	if f.requests[unique.Make(request)] = true; uncertainCause && len(f.replays) < maxReplays {
 		f.replays = append(f.replays, newReplay(v))
 	}
+}
+
+// appendNew appends the values that a list does not have yet. It does not modify the list.
+func appendNew[T comparable](list []T, values ...T) []T {
+	for _, value := range values {
+		if !slices.Contains(list, value) {
+			list = append(slices.Clip(list), value)
+		}
+	}
+	return list
 }
 
 // clientAddress returns the address to show for an example. The default address is shown only if a policy depends on it.
@@ -187,7 +205,7 @@ func compareExamples(a, b *result.Call) int {
 // covers reports whether a finding makes another one with the same subject redundant.
 func (k *findingKey) covers(other *findingKey) bool {
 	return k.category == broken && other.category == unused ||
-		k.category == other.category && k.clientKind == other.clientKind && k.protocol == "http" && other.protocol == "tcp"
+		k.category == other.category && k.isUnknown == other.isUnknown && k.clientKind == other.clientKind && k.protocol == "http" && other.protocol == "tcp"
 }
 
 // findings returns the findings, the most important first.
@@ -207,6 +225,7 @@ func (c *collector) findings() []*finding {
 		}
 		f.counter = counter
 		f.Callers, f.IdleCallers = counter.count(f.clients, f.outsiders)
+		f.affected = f.clients
 		if c.preview && f.Fate == result.CallUncalled {
 			f.clients = nil
 		}
@@ -223,7 +242,7 @@ func (c *collector) findings() []*finding {
 
 // rankOf orders findings by category, then by how visible they are to users, then by the number of clients.
 func rankOf(c *result.CallChange) [3]int {
-	const atGateway, inMesh, sameService, redirectOrPassthrough = 0, 1, 2, 3
+	const atGateway, inMesh, sameService, redirectOrPassthrough, unknownUse = 0, 1, 2, 3, 4
 	visibility := inMesh
 	switch {
 	case c.Before.Reason == dataplane.RedirectedToHTTPS, c.After.Reason == dataplane.RedirectedToHTTPS,
@@ -233,6 +252,9 @@ func rankOf(c *result.CallChange) [3]int {
 		visibility = sameService
 	case c.From.Kind == result.Router:
 		visibility = atGateway
+	}
+	if c.Fate != unused && len(c.MissingData) > 0 {
+		visibility += unknownUse
 	}
 	return [3]int{slices.Index(result.CallFates, c.Fate), visibility, -c.Callers - c.IdleCallers}
 }
@@ -258,6 +280,8 @@ func setCalls(d *result.Diff, findings []*finding) {
 			list[i].Alike = max(list[i].Alike, f.Alike)
 			list[i].Seen = list[i].Seen || f.Seen
 			list[i].Presumed = list[i].Presumed || f.Presumed
+			list[i].Witnesses = appendNew(list[i].Witnesses, f.Witnesses...)
+			list[i].MissingData = appendNew(list[i].MissingData, f.MissingData...)
 			list[i].Requests = mergeRequests(list[i].Requests, f.Requests)
 			all := &clients[i]
 			all.names = all.names.Union(f.names)

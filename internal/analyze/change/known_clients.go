@@ -13,7 +13,7 @@ func addKnownClients(d *result.Diff, before, after *dependency.Index) {
 	groups := d.ClientsByGroup()
 	for i := range d.Calls {
 		c := &d.Calls[i]
-		host := serviceHost(c.Host)
+		host := dependency.ServiceHost(c.Host)
 		if c.Fate != broken || !hasWorkloadClients(c) || len(before.Clients(host))+len(after.Clients(host)) == 0 {
 			continue
 		}
@@ -34,12 +34,4 @@ func addKnownClients(d *result.Diff, before, after *dependency.Index) {
 
 func hasWorkloadClients(c *result.CallChange) bool {
 	return c.From.Kind != result.Router && c.From.Workload != ""
-}
-
-// serviceHost removes the pod's label from a name such as kafka-0.brokers.data.svc.cluster.local.
-func serviceHost(host string) string {
-	if labels := strings.Split(host, "."); len(labels) > 3 && labels[3] == "svc" {
-		return strings.Join(labels[1:], ".")
-	}
-	return host
 }

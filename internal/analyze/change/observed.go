@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
@@ -20,16 +21,28 @@ type replayKey struct {
 	details     string
 }
 
-// narrowToRequests checks the observed requests of each client that uses a host. It returns the clients whose requests
-// are not known, and the verdicts for the observed requests that start to fail.
-func (c *classifier) narrowToRequests(v *verdict, clients reach.Set, hosts []string) (unknown reach.Set, failures []*verdict) {
-	for id := range clients.All {
+// narrowToRequests checks the recorded requests of each client that uses a host, and returns the verdicts for those that start to fail.
+// If the data has all of a client's requests, the simulated one counts as unused.
+func (c *classifier) narrowToRequests(v *verdict, usage *dependency.Usage) (failures []*verdict) {
+	hosts, relayed := c.witnesses.ReportedHosts(v.request())
+	if relayed {
+		return nil
+	}
+	var replayed reach.Set
+	for id := range usage.Observed.All {
 		found, conclusive := c.replayObserved(v, c.Clients[id], hosts)
-		if failures = append(failures, found...); !conclusive {
-			unknown.Add(id)
+		failures = append(failures, found...)
+		if conclusive {
+			replayed.Add(id)
 		}
 	}
-	return unknown, failures
+	if !replayed.Empty() {
+		usage.Observed = usage.Observed.Without(replayed)
+		replayed.AddAll(usage.Unused)
+		usage.Unused = replayed
+		usage.Witnesses = append(usage.Witnesses, "the recorded paths")
+	}
+	return failures
 }
 
 // replayObserved replaces a simulated failure with the client's observed requests. Traffic data has no headers or tokens,
@@ -76,7 +89,7 @@ func (c *classifier) replayObserved(v *verdict, client *reach.Client, hosts []st
 
 // observedRequests returns the requests of a client for each host. complete is false if it might send others.
 func (c *classifier) observedRequests(client *reach.Client, hosts []string) (requests [][]traffic.Request, complete bool) {
-	names := workloadNames(client)
+	names := dependency.WorkloadNames(client)
 	if !reportsTraffic(client) {
 		names = append(names, traffic.UnknownClient)
 	}
@@ -110,11 +123,8 @@ func (c *classifier) replay(v *verdict, client *reach.Client, observed traffic.R
 	}
 	replay = &verdict{category: broken, observed: true, observedRequest: true}
 	replay.Difference = reach.Difference{Destination: v.Destination, Request: r, Client: client, Clients: reach.SetOf(client.ID)}
-	if replay.Before, ok = trace(c.Networks[reach.Base], r); ok {
-		replay.After, ok = trace(c.Networks[reach.Head], client.Request(r, reach.Head))
-	}
-	replay.traced, replay.observedMethod = replay.After, observed.Method
-	return replay, ok
+	replay.observedMethod = observed.Method
+	return replay, c.retrace(replay, r)
 }
 
 // nameObservedHosts replaces each observed request to "any unknown host" with one for each host in the traffic data.

@@ -6,22 +6,26 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
-// Preview returns only the requests and gaps that Diff would report for two meshes. It neither compares their configuration nor
+// Preview returns only the requests, gaps and doubts that Diff would report for two meshes. It neither compares their configuration nor
 // searches for causes, so it is much cheaper. The traffic data must be attributed to the same meshes.
 // It does not name the clients of potential failures, which are most workloads for most hosts.
-func Preview(ctx context.Context, base, head *dataplane.Network, seen *traffic.Seen, progress func(done, total int)) (*result.Diff, error) {
+func Preview(
+	ctx context.Context, base, head *dataplane.Network, seen *traffic.Seen, progress func(done, total int),
+) (*result.Diff, []Doubt, error) {
 	d := &result.Diff{}
 	a := &Analysis{options: Options{Traffic: seen}, networks: [2]*dataplane.Network{base, head}, diff: func() *result.Diff { return d }}
 	a.preview = true
+	a.dependencies = [2]*dependency.Index{dependency.New(base.Mesh, seen), dependency.New(head.Mesh, seen)}
 	a.options.Progress = func(_ string, done, total int) { progress(done, total) }
 	findings, gaps, err := a.compare(ctx, head, noEvidence, "", reach.Options{})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	setCalls(d, findings)
 	d.Gaps = gaps
-	return d, nil
+	return d, a.doubts, nil
 }

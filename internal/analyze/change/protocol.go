@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
@@ -72,7 +73,7 @@ func (c *classifier) checkObservedProtocol(v *verdict) bool {
 	}
 	var certain, possible reach.Set
 	for id := range v.Clients.All {
-		switch ports := c.traffic.TCPPorts(svc.Host, workloadNames(c.Clients[id])); {
+		switch ports := c.traffic.TCPPorts(svc.Host, dependency.WorkloadNames(c.Clients[id])); {
 		case slices.Contains(ports, before.Number):
 			certain.Add(id)
 		case !slices.Contains(ports, 0), hasOther(mesh.Protocol.IsTCP):

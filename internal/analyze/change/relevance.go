@@ -3,7 +3,6 @@ package change
 import (
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -31,8 +30,12 @@ func (c *classifier) applySelection(v *verdict) {
 	v.Clients = v.Clients.Intersect(c.selectedClients)
 }
 
-// skipSystemPods removes the pods of Kubernetes and of istiod, which do not call applications.
-func (c *classifier) skipSystemPods(v *verdict) { v.Clients = v.Clients.Without(c.systemPods) }
+// skipSystemPods removes the pods of Kubernetes and of istiod, which do not call applications unless they name them.
+func (c *classifier) skipSystemPods(v *verdict) {
+	if v.Clients.Overlaps(c.systemPods) {
+		v.Clients = v.Clients.Without(c.systemPods.Without(c.witnesses.Declared(v.request(), c.systemPods)))
+	}
+}
 
 func (c *classifier) isSystemNamespace(name string) bool {
 	isRoot := func(view *mesh.View) bool { return view.RootNamespace == name }
@@ -40,9 +43,7 @@ func (c *classifier) isSystemNamespace(name string) bool {
 }
 
 // staysInMesh reports whether the clients are workloads that have a sidecar or ztunnel in both meshes.
-func (v *verdict) staysInMesh() bool {
-	return v.Client.Kind == reach.Workload && v.Client.Pods[reach.Base].InMesh() && v.Client.Pods[reach.Head].InMesh()
-}
+func (v *verdict) staysInMesh() bool { return v.Client.StaysInMesh() }
 
 // skipSelfRequests removes the workloads behind the destination's own Service. A workload that keeps
 // its name and its sidecar remains, because it stands for similar clients that the input may lack.
@@ -121,6 +122,7 @@ func (*classifier) weighUnknownHost(v *verdict) {
 	switch {
 	case v.category == broken && takenOver(&v.Before, &v.After) && borrowed(&v.After):
 		v.category = unused
+		v.madeUp = true
 	case v.category == fixed && takenOver(&v.After, &v.Before) && borrowed(&v.Before):
 		v.category = ignored
 	case v.category == broken && forwarded(&v.Before):
@@ -163,6 +165,7 @@ func (c *classifier) weighMissingPort(v *verdict) {
 	}
 	if isService && v.category == broken {
 		v.category = unused
+		v.madeUp = true
 	} else if isService && v.category == fixed {
 		v.category = ignored
 	}
@@ -250,7 +253,7 @@ func (c *classifier) weighTargetedDenial(v *verdict) {
 }
 
 // weighAnonymousClient handles clients without a sidecar that the input does not contain. It keeps
-// the changes in how a server treats plaintext. They are failures if the traffic data has such a client.
+// the changes in how a server treats plaintext. They are failures if an observed client outside the input is affected.
 func (c *classifier) weighAnonymousClient(v *verdict) {
 	if v.Client.Kind != reach.AnonymousPod || v.lostProtection != "" {
 		return
@@ -260,10 +263,8 @@ func (c *classifier) weighAnonymousClient(v *verdict) {
 		v.category = ignored
 		return
 	}
-	for _, name := range c.outsiders {
-		if v.Request.Source.Address == calls.Caller && strings.Contains(name, "/") && c.traffic.Called(v.Destination.Name(), []string{name}) {
-			v.outsiders = append(v.outsiders, name)
-		}
+	if c.standIns != nil && v.Request.Source.Address == calls.Caller {
+		v.outsiders = c.standIns.affectedClients(v.Destination.Name())
 	}
 	if len(v.outsiders) == 0 {
 		v.category = unused

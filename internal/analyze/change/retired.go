@@ -1,7 +1,6 @@
 package change
 
 import (
-	"slices"
 	"strconv"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
@@ -54,15 +53,8 @@ func (c *classifier) splitRetired(v *verdict) []*verdict {
 		return nil
 	}
 	retired := v.Clients.Intersect(c.retired)
-	needing := c.namingClients(v, retired.Without(c.superseded))
-	if c.traffic != nil {
-		hosts, _ := c.reportedHosts(v)
-		for id := range c.possibleSenders(retired, hosts).All {
-			if slices.ContainsFunc(hosts, func(host string) bool { return c.traffic.Called(host, workloadNames(c.Clients[id])) }) {
-				needing.Add(id)
-			}
-		}
-	}
+	needing := c.witnesses.Declared(v.request(), retired.Without(c.superseded))
+	needing.AddAll(c.witnesses.Observed(v.request(), retired))
 	potential := *v
 	potential.category = unused
 	potential.Clients = retired.Without(needing)

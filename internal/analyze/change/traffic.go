@@ -1,172 +1,195 @@
 package change
 
 import (
+	"fmt"
+	"maps"
 	"slices"
-	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
-	"github.com/mesh-audit/mesh-audit/audit/hostname"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
-	"github.com/mesh-audit/mesh-audit/internal/model/naming"
-	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-// applyTraffic separates the clients that were observed sending a broken or newly passed-through request from the others.
-func (c *classifier) applyTraffic(v *verdict) []*verdict {
-	if c.traffic == nil {
+func (v *verdict) request() dependency.Request {
+	return dependency.Request{Difference: &v.Difference, Host: hostOf(&v.Difference)}
+}
+
+// with returns a copy of the verdict for some of its clients.
+func (v *verdict) with(clients reach.Set, category result.CallFate) *verdict {
+	part := *v
+	part.Clients = clients
+	part.category = category
+	return &part
+}
+
+// applyEvidence divides the clients of a request into those that use it, those that do not, and those for which that is unknown.
+// It runs after the rules, so that none of them demotes a request that has a known client.
+func (c *classifier) applyEvidence(v *verdict) []*verdict {
+	canFail := v.category == broken || v.category == passthrough || v.category == uncertain
+	switch {
+	case v.madeUp:
+		return append(c.knownExceptions(v), v)
+	case c.traffic == nil:
 		return []*verdict{v}
+	case len(v.outsiders) > 0:
+		v.observed = true
+		return []*verdict{v}
+	case !canFail:
+		v.observed = !c.witnesses.Observed(v.request(), v.Clients).Empty()
+		return append(c.replayUnidentified(v), v)
 	}
-	var observed reach.Set
-	hosts, relayed := c.reportedHosts(v)
-	var replays []*verdict
-	candidates := v.Clients
-	if !relayed && len(v.outsiders) == 0 {
-		candidates = c.possibleSenders(v.Clients, hosts)
+	usage := c.witnesses.Decide(v.request(), v.Clients)
+	var verdicts []*verdict
+	if v.category == broken && !usage.Observed.Empty() {
+		verdicts = c.narrowToRequests(v, &usage)
 	}
-	for id := range candidates.All {
-		if relayed || len(v.outsiders) > 0 || c.wasObserved(c.Clients[id], hosts) {
-			observed.Add(id)
+	if !usage.Observed.Empty() || !usage.Declared.Empty() {
+		used := v.with(slices.Clone(usage.Observed), v.category)
+		used.Clients.AddAll(usage.Declared)
+		used.observed = !usage.Observed.Empty()
+		used.presumed = !usage.Declared.Empty()
+		verdicts = append(verdicts, used)
+	}
+	for _, unknown := range usage.Unknown {
+		verdicts = append(verdicts, c.unknownVerdict(v, unknown))
+	}
+	if !usage.Unused.Empty() {
+		potential := v.with(usage.Unused, unused)
+		potential.witnesses = usage.Witnesses
+		verdicts = append(verdicts, potential)
+		if v.category == broken && v.Destination.Pattern == traffic.Unregistered {
+			verdicts = append(verdicts, c.knownExceptions(potential)...)
 		}
 	}
-	unobserved := v.Clients.Without(observed)
-	if v.category == broken && !relayed && len(v.outsiders) == 0 {
-		observed, replays = c.narrowToRequests(v, observed, hosts)
-	} else if v.Client.Kind == reach.AnonymousPod && v.category == unused && v.After.Worst.Outcome.Reason == dataplane.DeniedByPolicy {
-		replays, _ = c.replayObserved(v, v.Client, hosts)
-	}
-	if v.observed = !observed.Empty(); v.category != broken && v.category != passthrough {
-		return append(replays, v)
-	}
-	c.unobserved.AddAll(unobserved)
-	senders := c.presumedSenders(v, unobserved)
-	others := *v
-	v.presumed = !senders.Empty()
-	senders.AddAll(observed)
-	others.category, others.observed, others.Clients = unused, false, v.Clients.Without(senders)
-	v.Clients = senders
-	return slices.DeleteFunc(append(replays, v, &others), func(v *verdict) bool { return v.Clients.Empty() })
+	return verdicts
 }
 
-// senderIndex finds the workloads in the mesh that might have reported a host.
-type senderIndex struct {
-	reporting reach.Set
-	byHost    naming.ClientsByHost
+// isUnused reports whether the traffic data shows that no client sends a request.
+func (c *classifier) isUnused(v *verdict) bool {
+	return c.traffic != nil && v.Clients.SubsetOf(c.witnesses.Decide(v.request(), v.Clients).Unused)
 }
 
-// possibleSenders removes most of the clients for which wasObserved is false. New Sidecars hide most hosts from most clients.
-func (c *classifier) possibleSenders(clients reach.Set, hosts []string) reach.Set {
-	if edits.NoShortcuts || slices.ContainsFunc(hosts, hostname.IsWildcard) {
-		return clients
+// replayUnidentified checks the recorded paths of the clients without a proxy against a new denial.
+func (c *classifier) replayUnidentified(v *verdict) (failures []*verdict) {
+	if v.Client.Kind == reach.AnonymousPod && v.category == unused && v.After.Worst.Outcome.Reason == dataplane.DeniedByPolicy {
+		hosts, _ := c.witnesses.ReportedHosts(v.request())
+		failures, _ = c.replayObserved(v, v.Client, hosts)
 	}
-	if c.senders == nil {
-		c.senders = c.indexSenders()
+	return failures
+}
+
+// unknownVerdict keeps the outcome, as without traffic data. If a setting of the monitoring or a missing manifest is the only obstacle,
+// a gap names it instead.
+func (c *classifier) unknownVerdict(v *verdict, unknown dependency.UnknownClients) *verdict {
+	part := v.with(unknown.Clients, v.category)
+	part.missing = unknown.Missing
+	switch reason := unknown.Missing.Reason; {
+	case v.category == passthrough && v.request().IsDirect(): // it loses too little to fail a check on a guess
+	case v.Client.Unconfirmed:
+		c.blockOnUnconfirmedClient(part)
+	case reason == result.NoTCPSeries: // traffic.Seen reports the gap
+		part.category = unused
+	case reason == result.ReportsDisabled && v.Client.Kind != reach.NamedPrincipal:
+		part.category = unused
+		c.blockOnTelemetry(part)
+	default:
+		part.presumed = true
+		c.noteUncovered(unknown)
 	}
-	var possible reach.Set
-	possible.AddAll(clients.Without(c.senders.reporting))
-	for _, host := range hosts {
-		for _, id := range c.senders.byHost.Candidates(host) {
-			possible.Add(id)
+	return part
+}
+
+// blockOnTelemetry adds a gap for each Telemetry resource that keeps the clients' requests out of the traffic data.
+func (c *classifier) blockOnTelemetry(v *verdict) {
+	for id := range v.Clients.All {
+		pod := c.Clients[id].Pods[reach.Base]
+		disabled := c.witnesses.DisabledFor(pod)
+		by := disabled.HTTP
+		if by.IsZero() || !v.Request.Scheme.IsHTTP() && !disabled.TCP.IsZero() {
+			by = disabled.TCP
+		}
+		problem, remedy := "disables client metrics", "access logs"
+		if disabled.Logs {
+			problem, remedy = "filters or disables access logs", "metrics"
+		}
+		c.gaps.Block("traffic-not-recorded", by,
+			"This Telemetry %s in namespace %s, so the traffic data cannot show whether the change affects requests from that namespace. "+
+				"Add the clients' %s with --traffic.", effect.Wording(problem), pod.Namespace, effect.Wording(remedy))
+	}
+}
+
+// knownExceptions returns the failures of the exact hosts and ports that the clients of a potential failure are known to use.
+func (c *classifier) knownExceptions(v *verdict) (failures []*verdict) {
+	for _, known := range c.witnesses.ExactRequests(v.request(), v.Clients) {
+		if c.retraced[known] {
+			continue
+		}
+		c.retraced[known] = true
+		client := c.Clients[known.Client]
+		d := v.Destination
+		if d.Pattern != "" {
+			d = &reach.Destination{Request: dataplane.Request{Scheme: known.Scheme, Host: known.Host, Port: known.Port}}
+		}
+		exact := &verdict{category: broken, observed: known.Observed, presumed: !known.Observed && c.traffic != nil}
+		exact.Difference = reach.Difference{Destination: d, Client: client, Clients: reach.SetOf(client.ID)}
+		if c.retrace(exact, d.Request) && increased(exact.Before.Failed(), exact.After.Failed()) {
+			failures = append(failures, exact)
 		}
 	}
-	return possible.Intersect(clients)
+	return failures
 }
 
-func (c *classifier) indexSenders() *senderIndex {
-	names := naming.New(c.Networks[reach.Base].Mesh)
-	sent := map[string][]string{} // hosts by client
-	for host, client := range c.traffic.Calls() {
-		sent[client] = append(sent[client], host)
+// retrace sets a verdict's request and its outcomes. It returns false if a mesh does not have the client.
+func (c *classifier) retrace(v *verdict, r dataplane.Request) (ok bool) {
+	v.Request = v.Client.Request(r, reach.Base)
+	v.Before, ok = trace(c.Networks[reach.Base], v.Request)
+	if ok {
+		v.After, ok = trace(c.Networks[reach.Head], v.Client.Request(r, reach.Head))
 	}
-	x := &senderIndex{byHost: naming.ClientsByHost{}}
-	for workload, ids := range c.byWorkload {
-		namespace, _, _ := strings.Cut(workload, "/")
-		for _, id := range ids {
-			if c.Clients[id].Pods[reach.Base].InMesh() {
-				x.reporting.Add(id)
-			}
-			for _, client := range naming.Spellings(workload) {
-				for _, host := range sent[client] {
-					x.byHost.Add(names.Destination(host, 0, namespace), id)
-				}
-			}
+	v.traced = v.After
+	return ok
+}
+
+// noteUncovered records the clients whose proxies are missing from the traffic data.
+func (c *classifier) noteUncovered(unknown dependency.UnknownClients) {
+	missingProxies := []result.MissingReason{result.ProxyNotScraped, result.ZtunnelNotScraped, result.NoClientSeries, result.ClusterNotSelected}
+	if !slices.Contains(missingProxies, unknown.Missing.Reason) {
+		return
+	}
+	advice := unknown.Missing.Text
+	if c.uncovered[advice] == nil {
+		c.uncovered[advice] = map[string]bool{}
+	}
+	for id := range unknown.Clients.All {
+		if pod := c.Clients[id].Pods[reach.Base]; pod != nil {
+			c.uncovered[advice][pod.Namespace] = true
 		}
 	}
-	return x
 }
 
-// reportedHosts returns the hosts under which telemetry can report a request: each proxy reports the
-// service that it routes to. relayed is true if a gateway after the first proxy was observed doing so,
-// and the data does not show which clients use that gateway.
-func (c *classifier) reportedHosts(v *verdict) (hosts []string, relayed bool) {
-	hosts = []string{hostOf(&v.Difference)}
-	if d := v.Destination; d.Service != "" { // also for requests to one of its pods
-		hosts = append(hosts, c.Networks[reach.Base].Mesh.Views[0].KubernetesHost(d.Service, d.Namespace))
-	}
-	for i := range v.Before.Paths {
-		gatewayService := "" // the host that the previous proxy routed to
-		for step := range v.Before.Paths[i].Proxies() {
-			if step.Flow.At.IsGateway() && v.staysInMesh() && c.isEntrance(v, gatewayService) {
-				break // the client reports the gateway's Service, and other clients explain the gateway's own traffic
-			}
-			if host := step.Backend().Host; host != "" {
-				if step.Flow.Origin != nil && c.traffic.Called(host, []string{workloadName(step.Flow.At)}) {
-					relayed = relayed || gatewayService == "" || !c.hasObservedClient(gatewayService)
-				}
-				hosts, gatewayService = append(hosts, host), host
-			}
+// trafficWarnings name the clients for which the verdict depends on missing or short traffic data.
+func (c *classifier) trafficWarnings() (warnings []result.Warning) {
+	const shown = 5
+	warnf := func(format string, names []string, args ...any) {
+		if len(names) > 0 {
+			warnings = append(warnings, result.Warning{Text: fmt.Sprintf(format, append([]any{textui.Examples(names, shown)}, args...)...)})
 		}
 	}
-	return slices.Compact(hosts), relayed
+	for _, advice := range slices.Sorted(maps.Keys(c.uncovered)) {
+		warnf("The traffic data does not cover the clients in %s, so they might use any host whose server does not report them. %s",
+			slices.Sorted(maps.Keys(c.uncovered[advice])), advice)
+	}
+	young, stale := c.witnesses.ShortPeriods()
+	warnf("The traffic data has less than 7 days for %s, so it can miss infrequent requests that this change affects.", young)
+	warnf("The last week of the traffic data has nothing from %s, so it can miss new requests that this change affects.", stale)
+	return warnings
 }
 
-// isEntrance reports whether clients address a gateway's Service themselves, unlike that of an egress gateway.
-func (c *classifier) isEntrance(v *verdict, gatewayService string) bool {
-	return slices.ContainsFunc(v.Client.Pods[reach.Base].Proxy().View.ServicesByHost(gatewayService), func(svc *mesh.Service) bool {
-		isAlias := func(alias mesh.AliasName) bool { return alias.Host == v.Destination.Name() }
-		exposed := svc.Type == string(corev1.ServiceTypeLoadBalancer) || svc.Type == string(corev1.ServiceTypeNodePort)
-		return exposed || svc.Host == v.Destination.Name() || slices.ContainsFunc(svc.Aliases, isAlias)
-	})
-}
-
-func (c *classifier) hasObservedClient(host string) bool {
-	for workload := range c.byWorkload {
-		if c.traffic.Called(host, []string{workload}) {
-			return true
-		}
-	}
-	return false
-}
-
-func (c *classifier) wasObserved(client *reach.Client, hosts []string) bool {
-	if client.Kind == reach.System { // its resource shows that it sends the request
-		return true
-	}
-	// A client outside the mesh reports nothing, so only the server can rule it out.
-	silent := client.Kind == reach.ExternalClient || client.Kind == reach.Workload && !client.Pods[reach.Base].InMesh()
-	names := workloadNames(client)
-	if client.Unconfirmed && c.byWorkload[names[0]] != nil { // the records are from a workload that uses another service account
-		return false
-	}
-	return slices.ContainsFunc(hosts, func(host string) bool { return silent && c.traffic.Unseen(host) || c.traffic.Called(host, names) })
-}
-
-func workloadName(pod *dataplane.Pod) string { return pod.Namespace + "/" + pod.Workload() }
-
-// workloadNames returns a client's names in both meshes, as namespace/name.
-func workloadNames(client *reach.Client) (names []string) {
-	if namespace, account := reach.ParsePrincipal(client.Sources[reach.Head].Principal); account != "" {
-		return []string{namespace + "/" + account}
-	}
-	for _, pod := range client.Pods {
-		if pod != nil {
-			names = append(names, workloadName(pod))
-		}
-	}
-	return slices.Compact(names)
-}
+func workloadName(pod *dataplane.Pod) string { return dependency.WorkloadName(pod) }
 
 // Workloads returns the workloads of a mesh as telemetry names them: namespace/name.
 func Workloads(network *dataplane.Network) (names []string) {

@@ -1,5 +1,5 @@
 // Package dependency records which workload needs which host, with the evidence from traffic data and manifests.
-// A missing record proves nothing, because an address can also come from a Secret or from code.
+// A missing record proves nothing by itself, because an address can also come from a Secret or from code. Witnesses decides when it does.
 package dependency
 
 import (
@@ -26,6 +26,8 @@ type Index struct {
 	observations func() []Observation
 	classes      func() map[string]bool // of Ingresses
 	records      func() *records
+	providers    func() []Record
+	sidecars     func() map[string]*mesh.Proxy
 }
 
 type records struct {
@@ -45,6 +47,8 @@ func New(m *mesh.Mesh, seen *traffic.Seen) *Index {
 	x.coverage = sync.OnceValue(func() *traffic.Coverage { return seen.Coverage(m) })
 	x.observations = sync.OnceValue(x.observe)
 	x.records = sync.OnceValue(x.collect)
+	x.providers = sync.OnceValue(x.findProviders)
+	x.sidecars = sync.OnceValue(func() map[string]*mesh.Proxy { return findSidecars(m) })
 	x.classes = sync.OnceValue(func() map[string]bool { return ingressClasses(m.Snapshot) })
 	return x
 }
@@ -77,7 +81,7 @@ func (x *Index) pick(positions []int) []Record {
 }
 
 func (x *Index) collect() *records {
-	all := slices.Concat(x.addresses(), x.findNamed(true), x.systemRecords())
+	all := slices.Concat(x.addresses(), x.findNamed(true), x.systemRecords(), x.providers())
 	for _, o := range x.Observations() {
 		all = append(all, o.Records...)
 	}

@@ -24,7 +24,7 @@ type SidecarCheck struct {
 	absent   map[string][]Client // the observed clients that are not in the input, by namespace
 }
 
-// NewSidecarCheck prepares the check for the clients of some observations, and for all hosts that workloads name.
+// NewSidecarCheck prepares the check for the clients of some observations, and for all hosts that workloads name or proxies need.
 func (x *Index) NewSidecarCheck(observations []Observation) *SidecarCheck {
 	c := &SidecarCheck{index: x, unscoped: map[*mesh.View]*scope.Scoper{}, used: map[Client][]Record{}, absent: map[string][]Client{}}
 	for _, o := range observations {
@@ -38,7 +38,7 @@ func (x *Index) NewSidecarCheck(observations []Observation) *SidecarCheck {
 			c.used[r.Client] = append(c.used[r.Client], r)
 		}
 	}
-	for _, r := range x.Named() {
+	for _, r := range slices.Concat(x.Named(), x.providers()) {
 		c.used[r.Client] = append(c.used[r.Client], r)
 	}
 	return c
@@ -72,28 +72,46 @@ func (c *SidecarCheck) Omitted(client Client, proxy *mesh.Proxy, s *scope.Scope)
 	return list
 }
 
-// Absent returns the observed clients of a namespace that are not in the input. They are assumed to get its default Sidecar.
-func (c *SidecarCheck) Absent(namespace string) []Client {
-	return slices.SortedFunc(slices.Values(c.absent[namespace]), Client.compare)
+// AbsentOmission is a host that a Sidecar omits for an observed client that is not in the input.
+type AbsentOmission struct {
+	Record
+	Proxy   *mesh.Proxy // the stand-in that lacks the host
+	Sidecar *snapshot.Config[*networking.Sidecar]
+	// Alternative is another Sidecar that imports the host, and that might apply instead. If it is nil, the omission is certain.
+	Alternative *snapshot.Config[*networking.Sidecar]
 }
 
-// WithoutLabels returns a proxy for an absent client in the namespace of another proxy. No workload Sidecar selects it.
-func WithoutLabels(neighbor *mesh.Proxy) *mesh.Proxy {
-	proxy := *neighbor
-	proxy.Labels = mesh.LabelsOf(nil)
-	proxy.Targets = nil
-	return &proxy
+// OmittedFromAbsent is like Omitted, for the stand-ins of the observed clients of a namespace that are not in the input.
+func (c *SidecarCheck) OmittedFromAbsent(namespace string, scopeOf func(*mesh.Proxy) *scope.Scope) (list []AbsentOmission) {
+	for _, client := range slices.SortedFunc(slices.Values(c.absent[namespace]), Client.compare) {
+		standIns := c.index.StandIns(client)
+		reported := map[string]bool{}
+		for _, proxy := range slices.Backward(standIns) { // the most similar one first
+			s := scopeOf(proxy)
+			for _, r := range c.Omitted(client, proxy, s) {
+				similar := standIns[len(standIns)-1]
+				hadHost := proxy != similar && !r.Passthrough && !r.FromServer() // its own series shows that the similar Sidecar applied
+				if !reported[r.Host] && !hadHost {
+					list = append(list, AbsentOmission{r, proxy, s.Sidecar, c.alternativeFor(proxy, s, r)})
+				}
+				reported[r.Host] = true
+			}
+		}
+	}
+	return list
 }
 
-// WorkloadSidecarFor returns a Sidecar with a selector in the proxy's namespace that imports a host, or nil.
-// It might apply to a client whose labels are unknown.
-func (c *SidecarCheck) WorkloadSidecarFor(proxy *mesh.Proxy, host string) *snapshot.Config[*networking.Sidecar] {
-	namespace := c.index.Hosts(proxy.View).NamespaceOf(host)
-	if svc := c.Unscoped(proxy).Service(host); svc != nil {
+// alternativeFor returns another Sidecar of a stand-in's namespace that imports a host, or nil. The client's real labels are unknown.
+func (c *SidecarCheck) alternativeFor(proxy *mesh.Proxy, applied *scope.Scope, r Record) *snapshot.Config[*networking.Sidecar] {
+	if _, known := c.index.PodLabels(r.Client); known {
+		return nil
+	}
+	namespace := c.index.Hosts(proxy.View).NamespaceOf(r.Host)
+	if svc := c.Unscoped(proxy).Service(r.Host); svc != nil {
 		namespace = svc.Namespace
 	}
 	for _, s := range proxy.View.Sidecars {
-		if s.Namespace == proxy.Namespace && s.Spec.GetWorkloadSelector() != nil && Imports(s.Spec, s.Namespace, namespace, host) {
+		if s.Namespace == proxy.Namespace && s.Key() != applied.Sidecar.Key() && Imports(s.Spec, s.Namespace, namespace, r.Host) {
 			return s
 		}
 	}
@@ -104,6 +122,9 @@ func (c *SidecarCheck) WorkloadSidecarFor(proxy *mesh.Proxy, host string) *snaps
 func (c *SidecarCheck) Omits(s *scope.Scope, proxy *mesh.Proxy, r Record) bool {
 	if s.Sidecar == nil || !c.hides(s, proxy, r) {
 		return false
+	}
+	if r.Kind == Proxy { // Envoy's own connections need the cluster, whatever iptables captures
+		return s.Service(r.Host) == nil
 	}
 	if r.Kind != Observed {
 		svc := r.ProxiedService(proxy)

@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
 	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
 
@@ -34,6 +35,36 @@ func (x *Hosts) proxyRecords(w *workloads) (list []Record) {
 		c := Client{Namespace: namespace}
 		list = append(list, x.envoyNeeds(c, mesh.SidecarProxy, func(scope.Policy, string) bool { return true })...)
 		list = append(list, forHosts(Record{Client: c, Kind: Proxy, Weak: true, relation: "cluster DNS"}, dns...)...)
+	}
+	return list
+}
+
+// findProviders returns the trace collectors, log collectors and authorizers that each workload's sidecar uses. No metric shows them.
+func (x *Index) findProviders() (list []Record) {
+	hasService := func(provider *meshconfig.MeshConfig_ExtensionProvider) bool {
+		_, service := providerService(provider)
+		return service != ""
+	}
+	for _, view := range x.mesh.Views {
+		if !slices.ContainsFunc(view.Config.GetExtensionProviders(), hasService) {
+			continue
+		}
+		done := map[Client]bool{}
+		for _, proxy := range view.Proxies {
+			client := ClientOf(proxy.Pod)
+			if done[client] || proxy.Kind != mesh.SidecarProxy {
+				continue
+			}
+			done[client] = true
+			for _, provider := range filter.ProvidersInUse(proxy) {
+				role, service := providerService(provider)
+				host := service[strings.IndexByte(service, '/')+1:]
+				if host != "" && !slices.ContainsFunc(view.ServicesByHost(host), IsPlaceholder) {
+					relation := role + " provider " + provider.GetName()
+					list = append(list, Record{Client: client, Host: host, Name: host, Port: providerPort(provider), Kind: Proxy, relation: relation})
+				}
+			}
+		}
 	}
 	return list
 }
@@ -122,6 +153,18 @@ func providerService(provider *meshconfig.MeshConfig_ExtensionProvider) (role, s
 		}
 	}
 	return "", ""
+}
+
+func providerPort(provider *meshconfig.MeshConfig_ExtensionProvider) (port int) {
+	for field, value := range provider.ProtoReflect().Range {
+		if field.Message() == nil {
+			continue
+		}
+		if config, ok := value.Message().Interface().(interface{ GetPort() uint32 }); ok {
+			port = int(config.GetPort())
+		}
+	}
+	return port
 }
 
 // envoyFilterStrings returns the strings that can name a cluster in the patches for one kind of proxy.

@@ -140,9 +140,6 @@ func (v *verifier) compare(ctx context.Context, state *snapshot.Snapshot, isFina
 		return nil, err
 	}
 	explain.Failures(head.Mesh(), head.Audit, compared.Calls)
-	if seen != nil {
-		compared.Gaps = append(compared.Gaps, seen.Gaps(compared)...)
-	}
 	if isFinal {
 		rules := filter(lint.Rules, func(r *lint.Rule) bool { return slices.Contains(finalRules, r.ID) })
 		lint.Compare(v.base, head, compared, lint.Options{Rules: rules})

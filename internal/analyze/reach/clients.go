@@ -41,6 +41,16 @@ func (c *Client) Renamed() bool {
 	return c.Kind == Workload && workloadOf(c.Pods[Base]) != workloadOf(c.Pods[Head])
 }
 
+// ClientOf returns a client for a workload that a comparison does not list. Its ID is 0.
+func ClientOf(pods [2]*dataplane.Pod) *Client {
+	return &Client{Pods: pods, Sources: [2]dataplane.Source{pods[Base].Source(), pods[Head].Source()}}
+}
+
+// StaysInMesh reports whether the client is a workload that has a sidecar or ztunnel in both meshes.
+func (c *Client) StaysInMesh() bool {
+	return c.Kind == Workload && c.Pods[Base].InMesh() && c.Pods[Head].InMesh()
+}
+
 // Request returns a request as the client sends it in one of the meshes.
 func (c *Client) Request(r dataplane.Request, side int) dataplane.Request {
 	return from(c.Sources[side], r)

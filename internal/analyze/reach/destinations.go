@@ -163,6 +163,17 @@ func (c *Comparison) meshDestinations(index *configIndex) []*Destination {
 	return slices.DeleteFunc(all.list, func(d *Destination) bool { return dataplane.IsAgentPort(d.Request.Port) })
 }
 
+// DestinationsOf returns a destination for each port and protocol of the services that have a host.
+func DestinationsOf(view *mesh.View, host string) []*Destination {
+	all := &catalog{byTarget: map[hostPort][]*Destination{}, byPort: map[int]*orderedSet{}, hosts: map[string]bool{}}
+	for _, svc := range view.ServicesByHost(host) {
+		for i := range svc.Ports {
+			all.addPort(Base, strings.ToLower(host), &svc.Ports[i], nil)
+		}
+	}
+	return all.list
+}
+
 func (c *catalog) add(scheme dataplane.Scheme, host string, port int) {
 	key := hostPort{host, port}
 	known := c.byTarget[key]

@@ -2,6 +2,7 @@ package reach
 
 import (
 	"context"
+	"iter"
 	"slices"
 )
 
@@ -45,4 +46,28 @@ func (c *Comparison) DifferencesFor(ctx context.Context, hostsOf func(*Client) [
 		}
 	}
 	return nil
+}
+
+// MeshDestinations yields the destinations of clients inside the cluster that the change can affect. Call it after Differences.
+func (c *Comparison) MeshDestinations() iter.Seq[*Destination] {
+	return func(yield func(*Destination) bool) {
+		for _, d := range c.destinations {
+			if d.client == nil && !yield(d) {
+				return
+			}
+		}
+	}
+}
+
+// Explore visits the requests from one client to a destination, whether or not their outcomes differ. The client need not be listed.
+func (c *Comparison) Explore(ctx context.Context, client *Client, d *Destination, visit func(*Difference)) error {
+	e := explorer{networks: c.Networks[:], sources: client.Sources[:], destination: d, budget: c.options.Budget}
+	e.limited = func(Limit) {} // the search for the listed clients reports the limits of a destination
+	e.visit = func(t *Trace) {
+		visit(&Difference{
+			Destination: d, Request: t.Request, Client: client, Clients: SetOf(client.ID),
+			Before: Summarize(t.Paths[Base]), After: Summarize(t.Paths[Head]),
+		})
+	}
+	return e.run(ctx)
 }

@@ -111,24 +111,12 @@ func (h *history) findCalls() {
 				h.calls = append(h.calls, newCall{r, c.id(), c.samples[0], c.declared.has(r.Host)})
 			}
 		}
-		// A client that no longer exists is assumed to have had its namespace's Sidecar.
 		_, exists := p.dependencies.PodLabels(r.Client)
-		if targets := byNamespace[r.Client.Namespace]; !exists && len(targets) > 0 {
-			h.calls = append(h.calls, newCall{r, r.Client.String(), standIn(r.Client, targets), false})
+		if !exists && p.clients[r.Client] == nil && len(byNamespace[r.Client.Namespace]) > 0 {
+			standIns := p.dependencies.StandIns(r.Client)
+			h.calls = append(h.calls, newCall{r, r.Client.String(), standIns[len(standIns)-1], false})
 		}
 	}
-}
-
-// standIn returns a proxy for a client that is not in the input: that of the application whose name it extends, or one without labels.
-func standIn(absent dependency.Client, targets []*target) *mesh.Proxy {
-	for _, t := range targets {
-		for _, c := range t.clients {
-			if c.resembles(absent) {
-				return c.samples[0]
-			}
-		}
-	}
-	return dependency.WithoutLabels(targets[0].clients[0].samples[0])
 }
 
 // backtest drafts the Sidecars of a level from the earlier days, and looks up each new call in their scopes.

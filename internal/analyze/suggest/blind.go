@@ -118,26 +118,14 @@ func (p *planner) warnOfUnknownHosts() {
 	if p.Force {
 		effect = "might omit TCP services"
 	}
-	if len(p.uncoveredTCP()) > 0 {
+	if !slices.ContainsFunc(p.targets, p.lacksTCP) || len(p.tcpServices()) == 0 {
+		return
+	}
+	if p.Traffic.MightOmitTCP(p.current.Mesh()) {
 		p.warnf("The traffic data shows no TCP connections, so the Sidecars %s. "+
 			"Check that Prometheus keeps istio_tcp_connections_opened_total.", effect)
+	} else {
+		p.warnf("The traffic data has less than 7 days of TCP metrics for some sidecars, so their Sidecars %s. "+
+			"An access log does not count, because it omits the connections that are still open.", effect)
 	}
-}
-
-// uncoveredTCP returns the services whose clients are unknown, because the traffic data seems to count only HTTP requests.
-func (p *planner) uncoveredTCP() (services []*mesh.Service) {
-	if p.Traffic == nil || !p.Traffic.MightOmitTCP(p.current.Mesh()) {
-		return nil
-	}
-	isObserved := func(r dependency.Record) bool { return r.Kind == dependency.Observed }
-	for _, view := range p.views {
-		for _, svc := range view.Services {
-			usesHTTP := slices.ContainsFunc(p.dependencies.Clients(svc.Host), isObserved)
-			mightBeTCP := func(port mesh.Port) bool { return port.Protocol.IsTCP() || port.Protocol.IsAuto() && !usesHTTP }
-			if slices.ContainsFunc(svc.Ports, mightBeTCP) && !view.LeadsToIstiod(svc) {
-				services = append(services, svc)
-			}
-		}
-	}
-	return services
 }

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	networking "istio.io/api/networking/v1alpha3"
@@ -71,9 +72,12 @@ func (p *planner) known(records []dependency.Record) []dependency.Record {
 
 // assignEvidence distributes the records of the dependency index to the clients and targets.
 func (p *planner) assignEvidence() {
-	uncovered := p.uncoveredTCP()
+	tcpServices := sync.OnceValue(p.tcpServices)
 	for _, t := range p.targets {
-		p.declareNeighbors(t, uncovered)
+		t.declareOwnServices()
+		if p.lacksTCP(t) {
+			p.keepTCPServices(t, tcpServices())
+		}
 		for _, r := range p.known(p.dependencies.OfApplication(dependency.Client{Namespace: t.namespace})) {
 			t.add(&r, true)
 		}

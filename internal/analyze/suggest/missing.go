@@ -25,23 +25,15 @@ func (p *planner) findMissing(t *target) {
 			}
 		}
 	}
-	if !t.hasSelector() {
-		p.findMissingOfAbsent(t)
-	}
-}
-
-// findMissingOfAbsent checks the clients that are not in the input. Their labels are unknown, so a workload Sidecar might apply instead.
-func (p *planner) findMissingOfAbsent(t *target) {
-	proxy := t.clients[0].samples[0]
-	for _, id := range p.imports.Absent(t.namespace) {
-		for _, r := range p.imports.Omitted(id, proxy, p.base.scopeOf(proxy)) {
-			if other := p.imports.WorkloadSidecarFor(proxy, r.Host); other == nil {
-				p.addMissing(t, &t.evidence, proxy, id.String(), r)
-			} else if p.CheckOnly {
-				p.block("", t.applied.Ref(), fmt.Sprintf("Client %s uses host %s. This Sidecar does not import the host, but %s does. "+
-					"Add the client's manifests to the input, so that mesh-audit can determine which of the two Sidecars applies to the client.",
-					id, r.Host, refText(other.Ref())))
-			}
+	for _, o := range p.imports.OmittedFromAbsent(t.namespace, p.base.scopeOf) {
+		switch {
+		case t.applied == nil, o.Sidecar.Key() != t.applied.Key(), p.clients[o.Client] != nil:
+		case o.Alternative == nil:
+			p.addMissing(t, &t.evidence, o.Proxy, o.Client.String(), o.Record)
+		case p.CheckOnly:
+			p.block("", t.applied.Ref(), fmt.Sprintf("Client %s uses host %s. This Sidecar does not import the host, but %s does. "+
+				"Add the client's manifests to the input, so that mesh-audit can determine which of the two Sidecars applies to the client.",
+				o.Client, o.Host, refText(o.Alternative.Ref())))
 		}
 	}
 }
@@ -49,7 +41,11 @@ func (p *planner) findMissingOfAbsent(t *target) {
 // addMissing reports a missing host, and adds it with everything that requests to it need.
 func (p *planner) addMissing(t *target, e *evidence, proxy *mesh.Proxy, client string, r dependency.Record) {
 	declared := r.Kind != dependency.Observed
-	p.report.Missing = append(p.report.Missing, MissingHost{Sidecar: t.applied.Ref(), Client: client, Host: r.Host, Declared: declared})
+	missing := MissingHost{Sidecar: t.applied.Ref(), Client: client, Host: r.Host, Declared: declared}
+	if r.Kind == dependency.Proxy {
+		missing.Provider = r.Reason()
+	}
+	p.report.Missing = append(p.report.Missing, missing)
 	found := needs{r.Host: r.Reason()}
 	for _, host := range r.SharingPort() {
 		found.add(host, "has the same pods as the observed destination "+r.Host)

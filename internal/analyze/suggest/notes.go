@@ -84,7 +84,7 @@ func (p *planner) checkNote(note *Note, changed *audit.Computation) (reason stri
 	if reason != "" || err != nil {
 		return reason, err
 	}
-	list, err := p.objections(changed, note.edited)
+	list, err := p.objections(changed)
 	if len(list) > 0 {
 		reason = list[0].text
 	}
@@ -219,7 +219,7 @@ func (p *planner) headlessExports(users map[string]map[string]bool) []candidate 
 		snap := *p.snap
 		snap.Services = slices.Clone(snap.Services)
 		out = append(out, candidate{Note{
-			Kind: ExportTo, edited: cost.Ref, name: "exportTo on " + cost.Namespace + "/" + cost.Ref.Name,
+			Kind: ExportTo, name: "exportTo on " + cost.Namespace + "/" + cost.Ref.Name,
 			Title: "Export headless " + refText(cost.Ref) + " only to its clients",
 			Steps: []string{annotate(&snap.Services[i].Meta, exportToAnnotation, append([]string{"."}, others...))},
 			Risk:  "Before a client in another namespace can use the service, you must add that namespace to the exportTo annotation.",

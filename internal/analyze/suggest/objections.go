@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit"
@@ -20,27 +19,21 @@ type objection struct {
 	text    string
 }
 
-// objections runs diff's analysis of requests on a changed mesh. Causes are the changed resources.
+// objections runs diff's analysis of requests on a changed mesh.
 // Without traffic data, diff assumes that every client uses every host, so it is not asked.
-func (p *planner) objections(changed *audit.Computation, causes ...result.Ref) (list []objection, err error) {
+func (p *planner) objections(changed *audit.Computation) (list []objection, err error) {
 	if p.Traffic == nil {
 		return nil, nil
 	}
 	seen := *p.Traffic
 	seen.Attribute(p.current.Mesh(), changed.Mesh())
-	d, err := change.Preview(p.ctx, p.network, p.networkAfter(changed), &seen, p.counter("tracing other requests", "destinations"))
+	d, doubts, err := change.Preview(p.ctx, p.network, p.networkAfter(changed), &seen, p.counter("tracing other requests", "destinations"))
 	if err != nil {
 		return nil, err
-	}
-	var ids []string
-	for i, ref := range causes {
-		ids = append(ids, strconv.Itoa(i))
-		d.Inputs = append(d.Inputs, result.Input{ID: ids[i], Head: ref})
 	}
 	groups := d.ClientsByGroup()
 	for i := range d.Calls {
 		c := &d.Calls[i]
-		c.Causes = ids
 		isForced := p.Force && c.Presumed && !c.Seen
 		if effect.IsLost(c) && !isForced || c.Fate == result.CallUnjudged {
 			text := fmt.Sprintf("diff would report requests from %s/%s to %s: %s.", c.From.Namespace, c.From.Workload, c.Call.Host, c.After.Text)
@@ -53,13 +46,17 @@ func (p *planner) objections(changed *audit.Computation, causes ...result.Ref) (
 	incomplete := func(reason string) string {
 		return "diff would be incomplete: " + strings.TrimSuffix(reason, ".") + ". To propose the change anyway, specify --force."
 	}
-	for r, reason := range seen.Unattributed(d) {
-		list = append(list, objection{clients: []string{r.Namespace + "/" + r.Workloads[0]}, text: incomplete(reason)})
+	for _, doubt := range doubts {
+		if r := doubt.Record; r != nil {
+			list = append(list, objection{clients: []string{r.Namespace + "/" + r.Workloads[0]}, text: incomplete(doubt.Gap.Text)})
+		} else {
+			d.Gaps = append(d.Gaps, doubt.Gap)
+		}
 	}
 	if len(list) > 0 { // the gaps would repeat them without the client
 		return list, nil
 	}
-	for _, gap := range append(d.Gaps, seen.Gaps(d)...) {
+	for _, gap := range d.Gaps {
 		if gap.Blocking() {
 			list = append(list, objection{text: incomplete(gap.Text)})
 		}
@@ -70,11 +67,7 @@ func (p *planner) objections(changed *audit.Computation, causes ...result.Ref) (
 // answerObjections imports the hosts that diff would miss, and rejects the drafts that it would still not pass.
 // It reports whether the Sidecars must be drafted again.
 func (p *planner) answerObjections(drafts []*draft, applied *audit.Computation) (again bool, err error) {
-	var causes []result.Ref
-	for _, d := range drafts {
-		causes = append(causes, d.sidecar.Ref())
-	}
-	list, err := p.objections(applied, causes...)
+	list, err := p.objections(applied)
 	if err != nil {
 		return false, err
 	}
@@ -84,7 +77,7 @@ func (p *planner) answerObjections(drafts []*draft, applied *audit.Computation) 
 				continue
 			}
 			again = true
-			for _, c := range d.clients {
+			for _, c := range o.clientsOf(d) {
 				c.declared.add(o.host, "the traffic data does not rule out requests to this host")
 			}
 		}
@@ -101,6 +94,15 @@ func (p *planner) answerObjections(drafts []*draft, applied *audit.Computation) 
 		}
 	}
 	return false, nil
+}
+
+// clientsOf returns the clients of a draft that an objection names, or all of them if it names none.
+func (o *objection) clientsOf(d *draft) []*client {
+	named := slices.DeleteFunc(slices.Clone(d.clients), func(c *client) bool { return !slices.Contains(o.clients, c.ids[0].String()) })
+	if len(named) == 0 {
+		return d.clients
+	}
+	return named
 }
 
 // concerns returns the drafts of an objection's clients. If it has none of them, it returns those of their namespaces, or else all.

@@ -21,6 +21,7 @@ type coverage struct {
 	clients        map[string]bool    // true if in the input
 	departed       map[string]bool    // clients that are not in the input, although their namespace and a destination are
 	hasPassthrough bool               // from a client in the input
+	hasAmbientPair bool               // a client in the input that has no Envoy proxy uses a host in the input
 	unknownHosts   map[string]bool
 	unidentified   map[string]bool // destinations that could be any service
 }
@@ -78,6 +79,7 @@ func (p *planner) count(seen *coverage, o *dependency.Observation, clients []*cl
 		seen.unidentified[fmt.Sprintf("%q from %s (%s)", o.Host, name, cmp.Or(o.Source.String(), "traffic data"))] = true
 	}
 	seen.clients[name] = known
+	seen.hasAmbientPair = seen.hasAmbientPair || known && defined && !o.DestinationOnly && len(clients) == 0
 	seen.hasPassthrough = seen.hasPassthrough || known && o.Passthrough
 	if !known && hasSidecars && defined {
 		seen.departed[name] = true
@@ -117,8 +119,9 @@ func (p *planner) checkCoverage(c *coverage) error {
 	}
 	unknown := slices.DeleteFunc(sortedKeys(c.clients), func(name string) bool { return c.clients[name] })
 	known := len(c.clients) - len(unknown)
+	matches := slices.Contains(slices.Collect(maps.Values(c.pairs)), true) || c.hasAmbientPair || p.CheckOnly && c.hasPassthrough
 	switch {
-	case !slices.Contains(slices.Collect(maps.Values(c.pairs)), true) && !(p.CheckOnly && c.hasPassthrough):
+	case !matches:
 		return errors.New("the traffic data does not match this mesh: it shows no traffic between the workloads and the hosts in the input")
 	// Cluster-wide data is fine for a repository that holds a part of the cluster, if it covers that part.
 	case len(unknown)-len(c.departed) > known && 2*known < len(p.allClients()) && !p.Force:

@@ -178,6 +178,8 @@ type MissingHost struct {
 	Host    string     `json:"host"`
 	// True if the host is in the client's env, args or ConfigMaps, but not in the traffic data.
 	Declared bool `json:"declared,omitempty"`
+	// Set if the client's proxy itself connects to the host, such as "tracing provider otel".
+	Provider string `json:"provider,omitempty"`
 }
 
 // NoteKind identifies the setting that a Note changes.
@@ -203,8 +205,7 @@ type Note struct {
 	Risk   string   `json:"risk"`
 	Saving Saving   `json:"saving"`
 
-	name   string     // see Change
-	edited result.Ref // zero for a setting
+	name string // see Change
 	// The sizes after the change.
 	proxies []result.Proxy
 	groups  []result.Group

@@ -35,7 +35,7 @@ func (p *planner) routeExports(users map[string]map[string]bool) (out []candidat
 		vs.Spec = vs.Spec.DeepCopy()
 		vs.Spec.ExportTo = append([]string{"."}, sortedKeys(namespaces)...)
 		out = append(out, candidate{Note{
-			Kind: ExportTo, edited: cost.Object, name: "exportTo on route " + vs.Namespace + "/" + vs.Name,
+			Kind: ExportTo, name: "exportTo on route " + vs.Namespace + "/" + vs.Name,
 			Title: "Export " + refText(cost.Object) + " only to its clients",
 			Steps: []string{fmt.Sprintf(`Set exportTo: ["%s"] in %s.`, strings.Join(vs.Spec.ExportTo, `", "`), refText(cost.Object))},
 			Risk:  "Clients in other namespaces will bypass these routes until you add their namespace to exportTo.",

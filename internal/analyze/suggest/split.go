@@ -155,19 +155,14 @@ func (p *planner) workloadDraft(t *target, a *application, required needs, lists
 	return d
 }
 
-// declareNeighbors adds the services that a workload can need although the traffic data does not show them.
-func (p *planner) declareNeighbors(t *target, uncovered []*mesh.Service) {
+// declareOwnServices adds the services that a workload can need although the traffic data does not show them.
+func (t *target) declareOwnServices() {
 	for _, c := range t.clients {
 		for _, proxy := range c.samples {
 			// Replicas connect to each other, and the Service's DestinationRule also configures the inbound cluster.
 			for _, own := range proxy.Targets {
 				c.declared.add(own.Service.Host, "the workload's own service")
 			}
-		}
-	}
-	for _, svc := range uncovered {
-		if !p.Force || svc.Namespace == t.namespace {
-			t.declared.add(svc.Host, "TCP service; the traffic data has no TCP connections")
 		}
 	}
 }

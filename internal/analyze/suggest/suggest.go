@@ -83,6 +83,8 @@ type planner struct {
 	dependencies *dependency.Index
 	clients      map[dependency.Client][]*client
 	strict       map[*mesh.Service]bool // cache of requiresMTLS
+	witnesses    *dependency.Witnesses  // for clients whose own reports do not count; built on first use
+	witnessed    map[string]bool        // the hosts whose servers report all of those clients
 
 	unproxied  map[string][]string // the observed hosts of clients without an Envoy, by "namespace/workload"
 	outbound   outboundIndex

@@ -105,6 +105,9 @@ func (p *planner) findTargets() {
 	for _, proxy := range idle { // last, so that a running proxy represents its target
 		add(proxy)
 	}
+	for _, proxy := range p.virtualMachines() {
+		add(proxy)
+	}
 	for _, key := range sortedKeys(targets) {
 		if t := targets[key]; t.scopes[0].Kind == mesh.SidecarProxy {
 			p.targets = append(p.targets, t)

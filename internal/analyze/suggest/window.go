@@ -23,8 +23,10 @@ const (
 var ErrShortPeriod = errors.New("suggest needs 7 days, so that the data includes weekly jobs")
 
 // hasPeriod reports whether a client was observed for long enough. A file without a period only causes a warning.
-func (c *client) hasPeriod() bool {
-	return c.coverage.Status <= traffic.Observed && (c.coverage.UnknownPeriod || c.coverage.Period >= minimumWindow)
+func (c *client) hasPeriod() bool { return hasWeek(c.coverage) }
+
+func hasWeek(e traffic.Evidence) bool {
+	return e.Status <= traffic.Observed && (e.UnknownPeriod || e.Period >= minimumWindow && !e.OmitsWeekdays)
 }
 
 // isBatch reports a client whose pods can end before they are scraped.
@@ -46,7 +48,7 @@ func (p *planner) weighEvidence() {
 			mightBeMissed := c.isBatch() && (status == traffic.Observed || status == traffic.Silent) && !(c.hasPeriod() && c.reported)
 			if mightBeMissed {
 				c.judgedByTemplate = true
-				p.keepUnreported(t, &c.evidence, c.workload())
+				p.keepUnwitnessed(t, &c.evidence, c.workload(), p.network.PodOf(c.samples[0]))
 			}
 			if !c.hasPeriod() && !(mightBeMissed && observedIn[c.namespace]) {
 				c.lacksEvidence = true
@@ -56,20 +58,8 @@ func (p *planner) weighEvidence() {
 			}
 		}
 		if t.finishedClient != "" {
-			p.keepUnreported(t, &t.absent, t.finishedClient)
-		}
-	}
-}
-
-// keepUnreported keeps the hosts whose servers would not report a client that has no series of its own.
-func (p *planner) keepUnreported(t *target, e *evidence, client string) {
-	reason := "the traffic data cannot show whether " + client + " uses this host"
-	for _, s := range t.scopes {
-		for _, svc := range s.Services {
-			isExternal := !svc.Kubernetes && !dependency.IsPlaceholder(svc.Service)
-			if isExternal || p.dependencies.Coverage().OmitsServer(svc.Host) {
-				e.declared.add(svc.Host, reason)
-			}
+			standIn := dependency.NewStandIn(t.clients[0].samples[0], dependency.Client{Namespace: t.namespace, Name: t.finishedClient}, nil)
+			p.keepUnwitnessed(t, &t.absent, t.finishedClient, p.network.AddStandIn(standIn))
 		}
 	}
 }
@@ -89,6 +79,9 @@ func (p *planner) shortfall(c *client) string {
 	case traffic.Silent:
 		return "The proxy of " + c.workload() + " is not in the traffic data."
 	default:
+		if e.Period >= minimumWindow {
+			return "The recent traffic data of " + c.workload() + " lacks some days of the week."
+		}
 		return c.workload() + " has less than 7 days of traffic data."
 	}
 }
@@ -103,6 +96,10 @@ func (p *planner) checkPeriods() error {
 		return cmp.Or(cmp.Compare(a.coverage.Period, b.coverage.Period), cmp.Compare(b.coverage.Status, a.coverage.Status))
 	})
 	p.report.Traffic.WindowSeconds = int64(best.coverage.Period.Seconds())
+	if clusters := p.dependencies.Coverage().Clusters(); len(clusters) > 1 {
+		p.warnf("The traffic data has several clusters (%s), so a proxy counts only if each of them has it. "+
+			"Select yours with --prometheus-selector.", examples(clusters))
+	}
 	if p.Demo || p.CheckOnly {
 		return nil
 	}
@@ -112,6 +109,12 @@ func (p *planner) checkPeriods() error {
 		p.warnOfUncovered(clients)
 		p.warnOfPeriods(clients)
 		return nil
+	case status == traffic.Observed && best.coverage.Period >= minimumWindow:
+		return fmt.Errorf("the last 35 days of the traffic data lack some days of the week for %s. %w. "+
+			"Run --save-traffic every day, or specify --force", best.id(), ErrShortPeriod)
+	case best.coverage.Cluster != "" && status != traffic.Observed:
+		return fmt.Errorf("the traffic data has several clusters, and %s has no proxy such as %s. Select yours with --prometheus-selector",
+			best.coverage.Cluster, best.id())
 	case status == traffic.Observed:
 		return fmt.Errorf("the traffic data covers only %s. %w. Collect more data with --save-traffic, or specify --force",
 			periodText(best), ErrShortPeriod)
@@ -158,7 +161,7 @@ func (p *planner) warnOfUncovered(clients []*client) {
 		p.warnf("The traffic data has no days for %s, whose proxies might be new, stopped or not scraped. %s", examples(silent), effect)
 	}
 	if len(young) > 0 {
-		p.warnf("The traffic data has less than 7 days for %s. %s", examples(young), effect)
+		p.warnf("The traffic data has less than 7 days for %s, or lacks a day of the week. %s", examples(young), effect)
 	}
 }
 

@@ -111,14 +111,17 @@ func missingFindings(r *suggest.Report) []textui.Finding {
 	var out []textui.Finding
 	for _, m := range r.Missing {
 		style, label, headline := textui.Error, "error[MA3008]", "Sidecar does not import "+m.Host
-		if m.Declared {
+		impact := "Requests from " + m.Client + " bypass mesh routing and mTLS, or are blocked."
+		if m.Provider != "" {
+			impact = "The proxy of " + m.Client + " cannot reach its " + m.Provider + "."
+		} else if m.Declared {
 			style, label = textui.Warning, "warning[MA3013]"
 			headline = m.Client + " names " + m.Host + ", which " + refText(m.Sidecar) + " does not import"
 		}
 		out = append(out, textui.Finding{
 			Style: style, Label: label, Headline: headline,
 			Location: strings.TrimSpace(m.Sidecar.Source.String() + "  " + refText(m.Sidecar)),
-			Notes:    []textui.Note{{Label: "impact", Text: "Requests from " + m.Client + " bypass mesh routing and mTLS, or are blocked."}},
+			Notes:    []textui.Note{{Label: "impact", Text: impact}},
 		})
 	}
 	return out

@@ -53,6 +53,10 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 	for i := range d.Calls {
 		if c := &d.Calls[i]; isAcceptable(c) {
 			c.Accepted = coverCall(d, c, groups[c.ClientGroup].Clients, allowed[i], byHost[hostOf(c)])
+		} else if c.Fate == result.CallUncalled && !c.After.Judged { // only the traffic data makes the entry unnecessary
+			for _, e := range byHost[hostOf(c)] {
+				e.used = true
+			}
 		}
 	}
 	for _, u := range unanalyzedOf(d, paths) {

@@ -73,9 +73,8 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (*resu
 	if accept.Rejections(d, o.Accepted); gate.Blocks(o.Conditions)(&result.CallChange{Fate: result.CallFails}) {
 		linted.Findings.New = rejected.Add(linted.Findings.New, d.Findings.New...) // they fail the check, whatever the lint options
 	}
-	if d.Filter, d.Findings = o.Filter, linted.Findings; seen != nil {
-		d.Gaps = append(d.Gaps, seen.Gaps(d)...)
-	}
+	d.Filter = o.Filter
+	d.Findings = linted.Findings
 	o.applyAccepted(d, head)
 	return d, nil
 }

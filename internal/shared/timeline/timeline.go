@@ -106,6 +106,47 @@ func (s Set) DaysBefore(end time.Time) (days uint64) {
 	return days
 }
 
+// After returns the part of the set from a time on.
+func (s Set) After(start time.Time) Set {
+	return s.Without(s.Before(start))
+}
+
+// Without returns the times that are not in another set.
+func (s Set) Without(other Set) Set {
+	rest := Set{daily: s.daily}
+	for _, i := range s.intervals {
+		for _, removed := range other.intervals {
+			if removed.end <= i.start || removed.start >= i.end {
+				continue
+			}
+			if removed.start > i.start {
+				rest.intervals = append(rest.intervals, interval{i.start, removed.start})
+			}
+			i.start = removed.end
+		}
+		if i.start < i.end {
+			rest.intervals = append(rest.intervals, i)
+		}
+	}
+	return rest
+}
+
+// Intersect returns the times that are also in another set.
+func (s Set) Intersect(other Set) Set { return s.Without(s.Without(other)) }
+
+// HasEveryWeekday reports whether the set includes some time on each day of the week, in UTC.
+func (s Set) HasEveryWeekday() bool {
+	const daysPerWeek = 7
+	weekdays := map[time.Weekday]bool{}
+	for _, i := range s.intervals {
+		day := time.Unix(i.start, 0).UTC().Truncate(Day)
+		for ; day.Unix() < i.end && len(weekdays) < daysPerWeek; day = day.Add(Day) {
+			weekdays[day.Weekday()] = true
+		}
+	}
+	return len(weekdays) == daysPerWeek
+}
+
 // Length returns the total length of the intervals.
 func (s Set) Length() time.Duration {
 	var seconds int64

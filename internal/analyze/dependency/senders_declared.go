@@ -1,0 +1,112 @@
+package dependency
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// declaredHosts has the hosts that clients certainly need, according to their configuration.
+type declaredHosts struct {
+	byHost   map[string][]declaration
+	external []declaration // the hosts outside the mesh
+}
+
+type declaration struct {
+	*Record
+	client int
+}
+
+func (w *Witnesses) findDeclared() *declaredHosts {
+	ids := map[Client][]int{}
+	for _, client := range w.comparison.Clients {
+		if client.Kind == reach.Workload {
+			name := ClientOf(client.Pods[reach.Head].Pod)
+			ids[name] = append(ids[name], client.ID)
+		}
+	}
+	// The name of a removed host resolves only in the base.
+	kept := slices.DeleteFunc(w.base.Named(), func(r Record) bool { return !w.head.Keeps(r) })
+	all := slices.Concat(kept, w.head.Named(), w.head.providers())
+	declared := &declaredHosts{byHost: map[string][]declaration{}}
+	for i := range all {
+		r := &all[i]
+		for _, id := range ids[r.Client] {
+			declared.byHost[r.Host] = append(declared.byHost[r.Host], declaration{r, id})
+			if i < len(kept) && r.Undefined && r.Service().Name == "" && r.Port != 0 {
+				declared.external = append(declared.external, declaration{r, id})
+			}
+		}
+	}
+	return declared
+}
+
+// ServiceHost removes the pod's label from a name such as kafka-0.brokers.data.svc.cluster.local.
+func ServiceHost(host string) string {
+	if strings.Count(host, ".") < 3 {
+		return host
+	}
+	if labels := strings.Split(host, "."); labels[3] == "svc" {
+		return strings.Join(labels[1:], ".")
+	}
+	return host
+}
+
+func (w *Witnesses) declarationsOf(r Request) []declaration {
+	if r.Destination.Pattern != "" {
+		return w.declared().byHost[r.Destination.Pattern]
+	}
+	return w.declared().byHost[ServiceHost(r.Host)]
+}
+
+// Declared selects the clients that name the host of a request, or whose proxies connect to it themselves.
+func (w *Witnesses) Declared(r Request, clients reach.Set) (selected reach.Set) {
+	for _, d := range w.declarationsOf(r) {
+		if clients.Has(d.client) && (d.Port == 0 || d.Port == r.Request.Port) {
+			selected.Add(d.client)
+		}
+	}
+	return selected
+}
+
+// ExactRequest is a host and a port that a client is known to use.
+type ExactRequest struct {
+	Client   int
+	Scheme   dataplane.Scheme
+	Host     string
+	Port     int
+	Observed bool
+}
+
+// ExactRequests returns the known requests that a simulated one stands for. That matters if the simulation made up its host or port.
+func (w *Witnesses) ExactRequests(r Request, clients reach.Set) (list []ExactRequest) {
+	isExternal := r.Destination.Pattern == traffic.Unregistered
+	hasPort := func(port int) bool {
+		return port == r.Request.Port || isExternal && r.Request.Port == reach.OtherPort && port != 0
+	}
+	declarations := w.declarationsOf(r)
+	if isExternal {
+		declarations = w.declared().external
+	}
+	for _, d := range declarations {
+		if clients.Has(d.client) && hasPort(d.Port) {
+			scheme := cmp.Or(dataplane.Scheme(d.Scheme), r.Request.Scheme)
+			list = append(list, ExactRequest{Client: d.client, Scheme: scheme, Host: cmp.Or(d.Name, d.Host), Port: d.Port})
+		}
+	}
+	if !isExternal || w.seen == nil {
+		return list
+	}
+	for id := range clients.All {
+		for _, e := range w.seen.UnregisteredEndpoints(WorkloadNames(w.comparison.Clients[id])) {
+			if e.Port == r.Request.Port {
+				list = append(list, ExactRequest{Client: id, Scheme: r.Request.Scheme, Host: e.Host, Port: e.Port, Observed: true})
+			}
+		}
+	}
+	return list
+}

@@ -1,0 +1,55 @@
+package suggest
+
+import (
+	"maps"
+	"slices"
+
+	networking "istio.io/api/networking/v1alpha3"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+)
+
+// virtualMachines returns a proxy for each WorkloadGroup, and for each other WorkloadEntry that runs one. A namespace's Sidecar
+// applies to them too, but Prometheus's Kubernetes discovery does not scrape them.
+func (p *planner) virtualMachines() (proxies []*mesh.Proxy) {
+	config := p.config()
+	if len(config.WorkloadGroups)+len(config.WorkloadEntries) == 0 {
+		return nil
+	}
+	sidecars := map[string]*mesh.Proxy{}
+	for _, view := range p.views {
+		for _, proxy := range view.Proxies {
+			if proxy.Kind == mesh.SidecarProxy {
+				sidecars[proxy.Namespace] = proxy
+			}
+		}
+	}
+	add := func(meta *snapshot.Meta, entry *networking.WorkloadEntry, own map[string]string) {
+		labels := map[string]string{}
+		maps.Copy(labels, entry.GetLabels())
+		maps.Copy(labels, own)
+		isMember := slices.ContainsFunc(proxies, func(group *mesh.Proxy) bool {
+			return group.Namespace == meta.Namespace && snapshot.Selects(group.Pod.Labels, labels)
+		})
+		if model := sidecars[meta.Namespace]; model != nil && !isMember {
+			proxy := dependency.NewStandIn(model, dependency.Client{Namespace: meta.Namespace, Name: meta.Name}, labels)
+			proxy.Workload = "vm/" + meta.Name
+			proxies = append(proxies, proxy)
+		}
+	}
+	for i := range config.WorkloadGroups {
+		group := &config.WorkloadGroups[i]
+		add(&group.Meta, group.Spec.GetTemplate(), group.Spec.GetMetadata().GetLabels())
+	}
+	for i := range config.WorkloadEntries {
+		// istiod assumes a proxy if the entry has a service account or this label (pilot/pkg/serviceregistry/serviceentry/conversion.go).
+		const tlsMode = "security.istio.io/tlsMode"
+		entry := &config.WorkloadEntries[i]
+		if entry.Spec.GetServiceAccount() != "" || entry.Spec.GetLabels()[tlsMode] == "istio" || entry.Labels[tlsMode] == "istio" {
+			add(&entry.Meta, entry.Spec, entry.Labels)
+		}
+	}
+	return proxies
+}
