@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
@@ -76,7 +77,7 @@ func prepare(view *mesh.View, batches []*batch, o *Options) {
 
 // project computes batches, on all processors.
 func project(batches []*batch, progress func(done int)) {
-	var group sync.WaitGroup
+	var group background.Group
 	free := make(chan struct{}, runtime.GOMAXPROCS(0))
 	var lock sync.Mutex
 	done := 0

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
+	"github.com/mesh-audit/mesh-audit/internal/shared/project"
 )
 
 // Exit statuses, the same for every command and output format.
@@ -65,4 +68,16 @@ func statusOf(err error) int {
 		return ExitUnread
 	}
 	return ExitUsage // cobra's own errors: unknown command
+}
+
+// withoutPanic turns a panic into an error. Go would exit with ExitUsage.
+func withoutPanic(command func() error) (err error) {
+	const maxFrames = 5
+	caught := background.Catch(func() { err = command() })
+	if caught == nil {
+		return err
+	}
+	frames := caught.Frames[:min(len(caught.Frames), maxFrames)]
+	return unreadError(fmt.Errorf("mesh-audit %s stopped because of a bug. Please report it at %s/issues, "+
+		"with your command and these lines:\n  %v\n  %s", version(), project.URL(), caught.Value, strings.Join(frames, "\n  ")))
 }

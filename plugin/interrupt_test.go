@@ -38,3 +38,18 @@ func TestInterrupted(t *testing.T) {
 		t.Fatal("it does not end")
 	}
 }
+
+type brokenReader struct{}
+
+func (brokenReader) Read([]byte) (int, error) { panic("broken reader") }
+
+// Another goroutine than the command's reads standard input.
+func TestPanicAsksForABugReport(t *testing.T) {
+	var out, errs bytes.Buffer
+	status := plugin.Main(t.Context(), []string{"lint", "-f", "-"}, genericiooptions.IOStreams{In: brokenReader{}, Out: &out, ErrOut: &errs})
+	for _, want := range []string{"Please report it at https://", "broken reader", "brokenReader.Read (interrupt_test.go:"} {
+		if status != plugin.ExitUnread || !strings.Contains(errs.String(), want) {
+			t.Errorf("exit status %d, and no %q in:\n%s", status, want, errs.String())
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -64,7 +65,7 @@ func (p *progress) printf(format string, args ...any) {
 		return
 	}
 	ctx, cancel := context.WithCancel(p.ctx)
-	var drawing sync.WaitGroup
+	var drawing background.Group
 	drawing.Go(func() { p.draw(ctx) })
 	p.stop = func() {
 		cancel()

@@ -85,7 +85,7 @@ const patience = time.Second
 // a computation or a read from a terminal, is left alone: the process ends.
 func execute(ctx context.Context, root *cobra.Command) error {
 	done := make(chan error, 1)
-	go func() { done <- root.ExecuteContext(ctx) }()
+	go func() { done <- withoutPanic(func() error { return root.ExecuteContext(ctx) }) }()
 	select {
 	case err := <-done:
 		return err

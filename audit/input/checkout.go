@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 // readCheckout reads the named paths of a copy of the repository. As in a revision, file names and GitOps paths start at its root.
@@ -19,7 +21,7 @@ func (c *comparison) readCheckout(ctx context.Context, dir string, isBase bool) 
 		own = c.BaseInput
 	}
 	from := c.Options
-	from.Tree, from.MayBeMissing, from.Cache = root.FS(), true, c.cache
+	from.Tree, from.MayBeMissing, from.Cache = source.Checkout(root.FS(), dir, nil), true, c.cache
 	from.Filenames, from.Recursive = fromCheckout(dir, own.Filenames...), own.Recursive
 	from.Kustomize, from.Kustomizations = "", fromCheckout(dir, own.AllKustomizations()...)
 	rendering := &from.Rendering
@@ -28,6 +30,7 @@ func (c *comparison) readCheckout(ctx context.Context, dir string, isBase bool) 
 	rendering.Generator.Dir = dir
 	rendering.MayBeBroken = isBase
 	rendering.Values = fromCheckout(dir, own.Rendering.Values...)
+	rendering.AddedKustomizations = fromCheckout(dir, c.Rendering.AddedKustomizations...)
 	rendering.Variables = own.Rendering.Variables
 	rendering.Releases = slices.Clone(own.Rendering.Releases)
 	for i := range rendering.Releases {

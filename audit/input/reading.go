@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/revision"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 // liveName stands for the live cluster where a path may stand.
@@ -314,7 +315,8 @@ func (c *comparison) checkNames() error {
 	}
 	// With --on, flags such as --delete can describe the whole change.
 	namesFiles := c.Base != "" || c.Head != "" || c.Files()
-	if namesFiles && base.manifests() && head.manifests() && nothingIn(base.files) && nothingIn(head.files) {
+	if namesFiles && base.manifests() && head.manifests() && nothingIn(base.files) && nothingIn(head.files) &&
+		len(head.summary().IgnoredAdditions(base.summary())) == 0 { // their gaps explain why nothing was found
 		return fmt.Errorf("no mesh resources found in %s or %s", base.label, head.label)
 	}
 	return nil
@@ -348,7 +350,8 @@ func (c *comparison) readWorkTree(ctx context.Context) (*reading, error) {
 			return nil, err
 		}
 		c.untracked = slices.DeleteFunc(slices.Clone(c.baseRead.missing), func(name string) bool { return !c.repo.Ignores(ctx, name) })
-		return c.readTree(ctx, &reading{label: "work tree", tree: files, submodules: submodules})
+		tree := source.Checkout(files, c.repo.top, c.Rendering.Ignored)
+		return c.readTree(ctx, &reading{label: "work tree", tree: tree, submodules: submodules})
 	}
 	files, err := c.readChange(ctx)
 	return &reading{label: c.changeLabel(), files: files}, err

@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/revision"
 	"github.com/mesh-audit/mesh-audit/audit/saved"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 // Remote is another cluster of the mesh. Exactly one of Path and Context is set.
@@ -73,7 +74,7 @@ type remoteReader struct {
 	options Options
 	places  *Places
 	started map[remoteSource]func() *remoteReading
-	running sync.WaitGroup
+	running background.Group
 
 	trustsBase bool // see render.Settings.IsBase
 }

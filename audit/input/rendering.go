@@ -31,6 +31,15 @@ func (o *Options) asMisuse(err error) error {
 func (c *comparison) renderingInTree(typed *render.Settings) (render.Settings, error) {
 	out := *typed
 	out.WorkTree, out.Pool, out.Values, out.Trial = c.repo.top, c.Rendering.Pool, nil, c.Rendering.Trial
+	out.Ignored = c.Rendering.Ignored
+	out.AddedKustomizations = nil
+	for _, name := range c.Rendering.AddedKustomizations {
+		inside, err := c.inRepository(name)
+		if err != nil {
+			return out, err
+		}
+		out.AddedKustomizations = append(out.AddedKustomizations, inside)
+	}
 	if c.baseRead != nil && c.baseRead.tree != nil {
 		out.Base = c.baseRead.files.Rendering
 	}

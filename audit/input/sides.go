@@ -137,9 +137,15 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 		s.Rendering.Pool = &sandbox.Pool{}
 		defer func() { s.Rendering.Pool.Close(); s.Rendering.Pool = nil }()
 	}
+	if s.Rendering.Ignored, err = c.findIgnored(ctx); err != nil {
+		return nil, nil, err
+	}
 	stopRemotes := c.startRemotes(ctx)
 	defer stopRemotes()
 	defer func() {
+		if head == nil { // after an error or a panic
+			return
+		}
 		if err == nil {
 			c.Idle.simulatePair(base, head, idle.Options{Inject: c.inject})
 			base.dropUnmatchedCronJobPods(head)

@@ -15,7 +15,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -37,7 +36,7 @@ func (c *comparison) reportUnanalyzed(ctx context.Context, base, head *Mesh) {
 	after.Gaps = slices.Concat(after.Gaps, placeholder.InjectorGaps(before, after), placeholder.WaypointGaps(before, after), c.SettingsGaps)
 	if c.baseRead.summary() != nil && c.headRead.summary() != nil {
 		before.Gaps = slices.Concat(before.Gaps, unknownInBase(c.baseRead.files.Releases, c.headRead.files.Releases))
-		after.Gaps = append(after.Gaps, c.emptyBaseGaps(ctx)...)
+		after.Gaps = append(after.Gaps, c.emptyBaseGaps()...)
 	}
 	if before.Partial != "" && before.Partial == after.Partial {
 		backends, gaps := placeholder.ForUnreadNamespaces(before, after)
@@ -117,14 +116,14 @@ func unknownInBase(base, head []release.Release) (gaps []result.Gap) {
 
 // emptyBaseGaps detects paths that no revision contains, such as a directory of generated manifests.
 // Every resource in them would look new in every comparison, so no request could be lost.
-func (c *comparison) emptyBaseGaps(ctx context.Context) (gaps []result.Gap) {
+func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
 	const advice = " If the manifests are generated, specify the command with --render."
 	for _, name := range c.untracked {
 		gaps = append(gaps, effect.Unknown("ignored-by-git", result.Ref{},
 			"Git ignores %s, so it has no earlier version to compare with."+advice, name))
 	}
-	if len(gaps) == 0 && c.baseRead.tree != nil && c.Head == "" {
-		for _, name := range gitignore.Filter(ctx, c.repo.top, c.headRead.summary().FilesAddedTo(c.baseRead.summary())) {
+	if len(gaps) == 0 {
+		for _, name := range c.headRead.summary().IgnoredAdditions(c.baseRead.summary()) {
 			gaps = append(gaps, effect.Unknown("ignored-by-git", result.Ref{Kind: "File", Name: name},
 				"Git ignores %s, so it has no earlier version to "+
 					"compare with. If it is generated, specify the command with --render. If it is not deployed, skip it with --exclude.", name))

@@ -35,6 +35,7 @@ func (c *comparison) onlyFilesDiffer() bool {
 	settingsOf := func(o *load.Options) []any {
 		rendering := o.Rendering
 		rendering.Pool, rendering.Downloads, rendering.CacheDir, rendering.Comparison = nil, nil, "", render.Comparison{}
+		rendering.Ignored = nil
 		return []any{o.Filenames, o.AllKustomizations(), o.Recursive, rendering}
 	}
 	return len(c.Delete)+len(c.Remotes)+len(c.BaseRemotes)+len(c.HeadRemotes)+len(c.SettingsGaps) == 0 && c.Prune == nil &&

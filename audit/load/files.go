@@ -10,13 +10,12 @@ import (
 	"runtime"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/saved"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 // Stdin is the name of standard input, on the command line and in a Source.
@@ -51,7 +50,7 @@ func Files(ctx context.Context, o Options) (*Result, error) {
 	}
 	for _, f := range rendered.Files {
 		if err := p.file(f); err != nil {
-			return nil, errors.Join(err, p.group.Wait())
+			return nil, errors.Join(err, p.group.Err())
 		}
 	}
 	for _, doc := range rendered.Documents {
@@ -121,7 +120,7 @@ func Bytes(ctx context.Context, name string, data []byte, namespace string) (*Re
 // parser decodes documents on all processors and keeps their order.
 type parser struct {
 	ctx       context.Context
-	group     *errgroup.Group
+	group     *background.Group
 	namespace string
 	whole     bool
 	isTrial   bool
@@ -135,7 +134,7 @@ func newParser(ctx context.Context, namespace string) *parser {
 	if namespace == "" {
 		namespace = "default"
 	}
-	g, ctx := errgroup.WithContext(ctx)
+	g, ctx := background.GroupWithContext(ctx)
 	g.SetLimit(runtime.GOMAXPROCS(0))
 	return &parser{ctx: ctx, group: g, namespace: namespace, managedBy: map[*parsedText]*result.Ref{}}
 }
@@ -164,7 +163,7 @@ func (p *parser) parseAt(file string, data []byte, from origin) {
 		out := &parsed{file: file, at: from.at, namespace: cmp.Or(from.namespace, p.namespace), whole: p.whole}
 		text := &parsedText{parsed: out, deployer: from.deployer}
 		p.parsed = append(p.parsed, text)
-		p.group.Go(func() error {
+		p.group.Try(func() error {
 			if err := p.ctx.Err(); err != nil {
 				return err
 			}
@@ -202,7 +201,7 @@ func (p *parser) snapshot(name string, data []byte) error {
 
 // finish waits for all documents and joins them.
 func (p *parser) finish() (*Result, error) {
-	if err := p.group.Wait(); err != nil {
+	if err := p.group.Err(); err != nil {
 		return nil, fmt.Errorf("reading the input: %w", err)
 	}
 	r := &p.result

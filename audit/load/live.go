@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
@@ -65,21 +65,15 @@ func Live(ctx context.Context, o LiveOptions) (*snapshot.Snapshot, error) {
 	if err := l.reach(ctx); err != nil {
 		return nil, err
 	}
-	group := errgroup.Group{}
+	var group background.Group
 	group.SetLimit(parallelLists)
 	for _, k := range l.liveKinds() {
-		group.Go(func() error {
-			l.read(ctx, k, o.OnlyNamespace)
-			return nil
-		})
+		group.Go(func() { l.read(ctx, k, o.OnlyNamespace) })
 	}
 	if o.OnlyNamespace == "" {
-		group.Go(func() error {
-			l.readCRDs(ctx)
-			return nil
-		})
+		group.Go(func() { l.readCRDs(ctx) })
 	}
-	_ = group.Wait() // the functions return none
+	group.Wait()
 	if o.OnlyNamespace != "" {
 		l.readNamespace(ctx)
 	} else {
@@ -115,14 +109,8 @@ func (l *live) reach(ctx context.Context) error {
 // within runs the first request, but gives up when ctx ends: the kubeconfig's
 // credential plugin, which knows no deadline, may be waiting for somebody to log in.
 func within(ctx context.Context, first func(context.Context) error) error {
-	done := make(chan error, 1)
-	go func() { done <- first(ctx) }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	_, err := background.Await(ctx, func() (struct{}, error) { return struct{}{}, first(ctx) })
+	return err
 }
 
 // waiting says what else than the API server may have taken all the time.

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 var crdResource = schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
@@ -28,11 +28,11 @@ var definedBy = []string{"HTTPRoute", "GRPCRoute", "TCPRoute", "TLSRoute", "Back
 // of which release they are, where that matters. Each is asked for by its name: other
 // CRDs are nobody's business.
 func (l *live) readCRDs(ctx context.Context) {
-	var group errgroup.Group
+	var group background.Group
 	for _, k := range routingResources {
-		group.Go(func() error { return l.readCRD(ctx, k) })
+		group.Try(func() error { return l.readCRD(ctx, k) })
 	}
-	if err := group.Wait(); err != nil {
+	if err := group.Err(); err != nil {
 		l.requestFailed(err, result.Ref{Kind: "CustomResourceDefinition"},
 			"cannot get %s: %s. The Gateway API CRD versions are assumed to be compatible with istiod",
 			liveResource(crdResource.Resource, crdResource.Group), l.reason(ctx, crdResource.Resource, err))

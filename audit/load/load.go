@@ -10,7 +10,6 @@ import (
 	"maps"
 	goruntime "runtime"
 	"slices"
-	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -21,6 +20,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/saved"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -113,7 +113,7 @@ func (r *Result) Snapshot() *snapshot.Snapshot {
 	size := len(r.Objects)/goruntime.GOMAXPROCS(0) + 1
 	parts := slices.Collect(slices.Chunk(r.Objects, size))
 	builders := make([]*snapshot.Builder, len(parts))
-	var group sync.WaitGroup
+	var group background.Group
 	for i, part := range parts {
 		builders[i] = snapshot.NewBuilder()
 		group.Go(func() {

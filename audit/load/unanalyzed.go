@@ -45,7 +45,7 @@ func (t *parsedText) findUnanalyzed(text []byte) {
 		return
 	}
 	for _, o := range t.objects {
-		if id := idOf(o); configuresTraffic(id) && !slices.Contains(freeTextKinds, id.Kind) {
+		if id := idOf(o); id.ConfiguresTraffic() && !slices.Contains(freeTextKinds, id.Kind) {
 			spec := specOf(o)
 			if variable := findVariable(spec); variable != "" {
 				t.unanalyzed = append(t.unanalyzed, render.Unanalyzed{
@@ -153,11 +153,6 @@ func specOf(o Object) any {
 	return resource.Spec
 }
 
-func configuresTraffic(id source.ID) bool {
-	return strings.HasSuffix(id.Group, ".istio.io") || strings.HasSuffix(id.Group, "networking.k8s.io") ||
-		id.Group == "" && id.Kind == "Service"
-}
-
 // trafficDigest covers the spec of a route, policy or Service. Of a workload, it covers the selector, identity, ports
 // and Istio settings, and whether it has pods.
 func trafficDigest(o Object) string {
@@ -168,7 +163,7 @@ func trafficDigest(o Object) string {
 			Template corev1.PodTemplateSpec
 		}
 	}
-	if configuresTraffic(idOf(o)) {
+	if idOf(o).ConfiguresTraffic() {
 		return source.Digest(specOf(o))
 	}
 	if text, err := json.Marshal(o.Obj); err != nil || json.Unmarshal(text, &workload) != nil {
@@ -205,7 +200,7 @@ func (p *parser) summarize(summary *render.Summary) {
 		}
 		for _, o := range t.objects {
 			id := idOf(o)
-			if !configuresTraffic(id) && id.Group != "apps" {
+			if !render.HasDefinitions(id) {
 				continue
 			}
 			all := append(summary.Definitions[id], render.Definition{Source: o.Source, Deployer: t.deployer, Text: t.hash})

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 // istiod keeps one registry for each cluster and merges them (Istio pilot/pkg/serviceregistry/aggregate).
@@ -43,7 +43,7 @@ func (v *View) readClusters() {
 	others := slices.DeleteFunc(slices.Clone(v.Clusters), func(c *Cluster) bool { return c == v.Home })
 	slices.SortFunc(others, func(a, b *Cluster) int { return strings.Compare(a.Name, b.Name) })
 	registries := make([]*View, len(v.Clusters))
-	var group sync.WaitGroup
+	var group background.Group
 	for i, c := range append([]*Cluster{v.Home}, others...) {
 		group.Go(func() { registries[i] = v.readCluster(c) })
 	}

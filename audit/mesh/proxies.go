@@ -6,12 +6,12 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 
 	meshconfig "istio.io/api/mesh/v1alpha1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 // proxies makes the proxies of all pods and gives each to its view.
@@ -23,7 +23,7 @@ func (m *Mesh) proxies(g *gaps) {
 		}
 	}
 	var readers []*proxyReader
-	var group sync.WaitGroup
+	var group background.Group
 	for _, pods := range chunks(m.Snapshot.Pods) {
 		r := m.proxyReader(workloads)
 		readers = append(readers, r)

@@ -41,6 +41,8 @@ func stopSignals() []os.Signal {
 }
 
 func main() {
+	// A failure that Go cannot recover from, such as a stack overflow, would exit with 2, which means an invalid command line.
+	debug.SetTraceback("crash")
 	ballast := newBallast()
 	klog.SetLogger(logr.Discard()) // the client's own log is not for users: what went wrong is reported
 	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)

@@ -107,6 +107,7 @@ func (t *trial) check(ctx context.Context, sides input.Sides) (*result.Diff, err
 		t.loaded = append(t.loaded, read)
 		if summary := read.Rendering; summary != nil {
 			t.files = append(t.files, summary.FilesAddedTo(&render.Summary{})...)
+			t.files = append(t.files, summary.IgnoredAdditions(&render.Summary{})...)
 			t.generated = append(t.generated, summary.Generated...)
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/prometheus/common/model"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
@@ -84,15 +84,15 @@ func (c *Client) Traffic(ctx context.Context, o TrafficOptions) (*Traffic, error
 	if err != nil {
 		return nil, err
 	}
-	group, groupCtx := errgroup.WithContext(ctx)
+	group, groupCtx := background.GroupWithContext(ctx)
 	group.SetLimit(concurrentQueries)
 	for age := 1; age < TrafficDays; age++ {
-		group.Go(func() error {
+		group.Try(func() error {
 			_, err := r.readDay(groupCtx, age, plan)
 			return err
 		})
 	}
-	if err := group.Wait(); err != nil {
+	if err := group.Err(); err != nil {
 		return nil, err
 	}
 	if len(r.series[calls]) == 0 && len(r.problems) == 0 {

@@ -12,8 +12,12 @@ var externalResources = regexp.MustCompile(`://|github\.com|git@|helmCharts|[gG]
 
 // listsNothing reports a kustomization that is alone in its directory and refers only to missing paths.
 func listsNothing(dir source.Path) bool {
+	file := kustomize.File(dir)
+	if file.IsZero() {
+		return false
+	}
 	children, _ := dir.List() // an unreadable directory is not known to be empty
-	text, err := kustomize.File(dir).Read()
+	text, err := file.Read()
 	paths, _ := kustomize.Includes(dir)
 	return len(children) == 1 && err == nil && !externalResources.Match(text) && len(paths) > 0 &&
 		!slices.ContainsFunc(paths, func(at source.Path) bool { return !at.IsMissing() })

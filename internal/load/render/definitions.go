@@ -18,6 +18,9 @@ type Definition struct {
 	Digest   string // of the fields that affect traffic; set only for a resource with several definitions
 }
 
+// HasDefinitions reports whether Summary.Definitions covers a resource: a route, policy, Service or workload.
+func HasDefinitions(id source.ID) bool { return id.ConfiguresTraffic() || id.Group == "apps" }
+
 // CompareDefinitions reports the changes that another definition of the same resource hides.
 func CompareDefinitions(base, head *Summary) (gaps []result.Gap) {
 	onlyBuilds := base.Kustomizations > 0 && head.Kustomizations > 0

@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/saved"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -26,6 +29,15 @@ const (
 	releaseEntry // from the settings file
 )
 
+// downloads specifies the hosts from which a kustomization gets its remote resources.
+type downloads int
+
+const (
+	noDownloads downloads = iota
+	fromKnownHosts
+	fromAnyHost
+)
+
 // entry is something that the user named, or that was found in a named directory.
 type entry struct {
 	kind      entryKind
@@ -33,6 +45,7 @@ type entry struct {
 	key       string      // identifies the file, the kustomization file or Chart.yaml
 	path, top source.Path // top is the directory that the user named
 	named     bool
+	downloads downloads // of a kustomization, without --allow-network
 	release   *DeclaredRelease
 
 	besideKustomization, mayBeLink, isLink bool
@@ -85,27 +98,24 @@ func (r *run) read(ctx context.Context, e *entry) ([]byte, error) {
 		return e.data, nil
 	case e.name == Stdin && r.Stdin == nil:
 		return nil, errors.New("standard input is not available; specify a file instead")
+	case e.name == Stdin:
+		return background.Await(ctx, func() ([]byte, error) { return userfile.ReadRawStream(r.Stdin, userfile.Data) })
 	case !e.named && e.mayBeLink:
 		return e.path.ConfinedOnlyInGit().ReadRaw(userfile.Data)
-	case !e.named:
-		return userfile.ReadRaw(r.Tree, e.name, userfile.Data)
 	}
-	done := make(chan File, 1)
-	go func() {
-		var f File
-		if e.name == Stdin {
-			f.Data, f.Err = userfile.ReadRawStream(r.Stdin, userfile.Data)
-		} else {
-			f.Data, f.Err = userfile.ReadRaw(r.Tree, e.name, userfile.Data)
-		}
-		done <- f
-	}()
-	select {
-	case f := <-done:
-		return f.Data, f.Err
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if standIn, err := e.path.StandIn(); (standIn != nil || err != nil) && !e.namesGitFile() {
+		return standIn, err
 	}
+	read := func() ([]byte, error) { return userfile.ReadRaw(r.Tree, e.name, userfile.Data) }
+	if !e.named {
+		return read()
+	}
+	return background.Await(ctx, read)
+}
+
+// namesGitFile reports a file that the user keeps in .git on purpose. The settings cannot name one.
+func (e *entry) namesGitFile() bool {
+	return e.named && slices.Contains(strings.Split(filepath.ToSlash(e.name), "/"), ".git")
 }
 
 // maxScanned is the size of the largest document that is searched for controllers. Larger ones are cluster exports.
@@ -156,9 +166,17 @@ func (r *run) renderEntry(ctx context.Context, e *entry) error {
 		return nil
 	case kustomizationEntry:
 		s.object = result.Ref{Kind: "Kustomization", Name: e.name, Source: result.Source{File: e.name}}
-		build := &kustomize.Build{Dir: e.path.ConfinedOnlyInGit(), Network: e.named && r.Network == NetworkDefault}
+		build := &kustomize.Build{Dir: e.path.ConfinedOnlyInGit()}
+		if r.Network == NetworkDefault {
+			build.Network = e.downloads != noDownloads
+			build.AnyHost = e.downloads == fromAnyHost
+		}
 		var err error
 		s.docs, err = s.build(ctx, build)
+		if build.Network && !build.AnyHost && slices.ContainsFunc(s.gaps, effect.IsFailedDownload) {
+			s.notes = append(s.notes, "the change adds "+e.name+" to the kustomize setting, "+
+				"so its remote resources are downloaded as with --allow-network=known")
+		}
 		mayBeRepaired := r.MayBeBroken && ctx.Err() == nil && !slices.ContainsFunc(s.gaps, effect.IsFailedDownload)
 		if err != nil && e.named && !mayBeRepaired {
 			return err

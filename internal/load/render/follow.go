@@ -7,12 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 // Limits for following references. A chart can generate new Applications without end.
@@ -137,12 +136,12 @@ func (r *run) follow(ctx context.Context, pending []*step, known *index) (done [
 }
 
 func inParallel(n int, work func(i int)) {
-	var group errgroup.Group
+	var group background.Group
 	group.SetLimit(download.MaxParallel) // the sandbox has a lower limit of its own
 	for i := range n {
-		group.Go(func() error { work(i); return nil })
+		group.Go(func() { work(i) })
 	}
-	_ = group.Wait() // always nil
+	group.Wait()
 }
 
 // nextWave postpones the controllers whose ConfigMaps or sources another controller might still deploy.

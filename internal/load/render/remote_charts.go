@@ -55,11 +55,11 @@ func (s *Summary) Hosts() []string {
 }
 
 func (o *Options) newStore() *helm.Store {
-	store := &helm.Store{Dirs: o.ChartDirs, Tree: o.Tree, WorkTree: o.WorkTree}
+	store := &helm.Store{Dirs: o.ChartDirs, Tree: o.Tree, WorkTree: o.WorkTree, Ignored: o.Ignored}
 	if o.Base != nil {
 		store.Base = o.Base.store
 	}
-	if o.Network == NetworkKnown {
+	if o.Network == NetworkKnown || o.Network == NetworkDefault && len(o.AddedKustomizations) > 0 {
 		store.Hosts = &download.Hosts{Trusted: o.IsBase, Known: o.Base.Hosts()}
 		for _, name := range o.KnownHosts {
 			store.Hosts.Known = append(store.Hosts.Known, download.Host(name))
@@ -79,7 +79,7 @@ func (o *Options) newStore() *helm.Store {
 
 // useDeclaredHosts counts a Flux chart source as a use of its host, even if no release refers to it yet.
 func (r *run) useDeclaredHosts() {
-	if r.Network != NetworkKnown || !r.IsBase {
+	if r.store.Hosts == nil || !r.IsBase {
 		return
 	}
 	for _, declared := range slices.Concat(r.candidates.all("HelmRepository"), r.candidates.all("OCIRepository")) {

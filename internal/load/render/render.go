@@ -53,6 +53,13 @@ type Settings struct {
 
 	Network    Network
 	KnownHosts []string
+	// AddedKustomizations are the paths that the change under review adds to the kustomize setting.
+	// With NetworkDefault, they download only from known hosts.
+	AddedKustomizations []string
+	// AddedPaths are all paths that the change adds to the settings. Naming a file there does not exempt it from Ignored.
+	AddedPaths []string
+	// Ignored withholds the ignored files on disk in a comparison of revisions.
+	Ignored *source.Ignored
 	// IsBase reports that the change under review controls neither the files nor these settings, so their hosts are known.
 	IsBase bool
 	// Downloads shares downloads between runs. If it is nil, the run uses that of Base, or its own.
@@ -154,6 +161,7 @@ type Summary struct {
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
 
 	store          *helm.Store
+	ignored        []*source.IgnoredManifest   // those that would be deployed
 	legacyFlags    map[string][]helm.Parameter // by release
 	specDigests    *sync.Map                   // by a controller's text
 	served         map[string]bool
@@ -263,6 +271,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	r.checkSync(roots, steps)
 	r.checkUndefinedVariables(roots, steps)
 	r.collect(roots, steps)
+	r.removeStandIns()
 	r.collectIgnored()
 	r.collectTemplates()
 	if r.MayBeMissing && r.withDefaults() == nil { // only the first comparison needs the unevaluated inputs

@@ -109,7 +109,7 @@ func (s *step) mergeValuesFlag(in *installation) {
 		if filepath.IsAbs(name) { // outside the repository
 			tree = nil
 		}
-		if file := source.Open(tree, name).ConfinedOnlyInGit(); tree != nil && s.MayBeMissing && s.Base == nil && file.IsMissing() {
+		if file := source.Open(tree, name).Without(s.Ignored).ConfinedOnlyInGit(); tree != nil && s.MayBeMissing && s.Base == nil && file.IsMissing() {
 			s.notes = append(s.notes, "the Git revision before the change has no Helm values file "+name+
 				", so the chart was rendered without that file")
 		} else {

@@ -272,6 +272,9 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 	s.use(out.Inputs...)
 	s.downloaded = s.downloaded || out.Downloaded
 	s.deprecations = append(s.deprecations, out.Deprecations...)
+	for _, url := range out.Withheld {
+		s.assume("the response of %s is not a manifest, so its content was not analyzed.", url)
+	}
 	for _, remote := range out.Omitted {
 		url := withoutCredentials(remote.URL)
 		r := release.Release{Object: kustomizationRef(remote.File), Name: url, Namespace: remote.Namespace, Repository: url}

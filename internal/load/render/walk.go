@@ -12,6 +12,7 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -45,26 +46,51 @@ func (r *run) walk() error {
 		}
 	}
 	for _, name := range r.Kustomizations {
-		if dir := source.Open(r.Tree, name); r.MayBeMissing && dir.IsMissing() {
+		dir := r.open(name)
+		if r.MayBeMissing && dir.IsMissing() {
 			r.out.Missing = append(r.out.Missing, name)
-		} else {
-			r.add(kustomizationEntry, dir, dir).named = true
+			continue
+		}
+		if r.MayBeBroken && dir.IsDir() && kustomize.File(dir).IsZero() {
+			r.addBeforeKustomize(name, dir)
+			continue
+		}
+		e := r.add(kustomizationEntry, dir, dir)
+		e.named = true
+		e.downloads = fromAnyHost
+		if slices.Contains(r.AddedKustomizations, name) {
+			e.downloads = fromKnownHosts
 		}
 	}
 	for i := range r.Releases {
-		dir := source.Open(r.Tree, r.Releases[i].Source.File).Dir()
+		dir := r.open(r.Releases[i].Source.File).Dir()
 		r.entries = append(r.entries, &entry{kind: releaseEntry, key: fmt.Sprint(i), path: dir, top: dir, named: true, release: &r.Releases[i]})
 	}
 	first := map[string]*entry{}
 	r.entries = slices.DeleteFunc(r.entries, func(e *entry) bool {
 		if known := first[e.key]; known != nil {
 			known.named = known.named || e.named
+			known.downloads = max(known.downloads, e.downloads)
 			return true
 		}
 		first[e.key] = e
 		return false
 	})
 	return nil
+}
+
+// addBeforeKustomize reads a directory of -k in a base revision that has no kustomization there yet.
+func (r *run) addBeforeKustomize(name string, dir source.Path) {
+	before := len(r.entries)
+	switch subdirectories := r.addDirectory(dir, dir); {
+	case subdirectories > 0:
+		r.out.Gaps = append(r.out.Gaps, result.Gap{Kind: result.Unread, All: true, Text: dir.String() +
+			" has no kustomization before the change, and its subdirectories were not read. To compare their manifests, specify -R."})
+	case len(r.entries) == before:
+		r.out.Missing = append(r.out.Missing, name)
+	default:
+		r.out.Summary.Notes = append(r.out.Summary.Notes, dir.String()+" has no kustomization before the change, so it was read as with -f")
+	}
 }
 
 func (r *run) add(kind entryKind, at, top source.Path) *entry {
@@ -85,7 +111,7 @@ func (r *run) addName(name string) error {
 	matches, isPattern, err := r.glob(name)
 	for _, match := range matches {
 		found := func() int { return len(r.entries) + len(r.out.Skipped) + len(r.out.Files) }
-		at, before := source.Open(r.Tree, match), found()
+		at, before := r.open(match), found()
 		switch {
 		case match != Stdin && at.IsDir():
 			if subdirectories := r.addDirectory(at, at); found() == before+subdirectories {

@@ -23,6 +23,8 @@ var (
 
 	// repositoryPathKeys have paths that must stay inside the Git repository.
 	repositoryPathKeys = []string{"filename", "kustomize", "values", "chart-dir", "accepted"}
+	// externalPathKeys have paths that can be outside it, such as that of a snapshot that a CI job downloads.
+	externalPathKeys = []string{"on", "mesh-config"}
 )
 
 const defaultEnvironmentKey = "default-environment"
@@ -92,7 +94,7 @@ func (f File) Select(name string) (File, error) {
 func (f File) Environments() []string { return slices.Sorted(maps.Keys(f.environments)) }
 
 func (f File) checkPaths() error {
-	for _, key := range append([]string{"remote"}, repositoryPathKeys...) {
+	for _, key := range slices.Concat([]string{"remote"}, repositoryPathKeys, externalPathKeys) {
 		for _, name := range f.values[key] {
 			if key == "remote" {
 				_, name, _ = strings.Cut(name, "=")
@@ -105,7 +107,10 @@ func (f File) checkPaths() error {
 			for at.IsMissing() && at != at.Dir() { // a directory that is created later can be below a link
 				at = at.Dir()
 			}
-			if _, err := at.Stat(); errors.Is(err, source.ErrOutside) {
+			switch _, err := at.Stat(); {
+			case errors.Is(err, source.ErrGitDirectory):
+				return fmt.Errorf("%s: the %s path %s is in a Git directory. Specify it on the command line instead", f.Name, key, name)
+			case errors.Is(err, source.ErrOutside) && !slices.Contains(externalPathKeys, key):
 				return fmt.Errorf("%s: the %s path %s is outside the repository. Specify it on the command line instead", f.Name, key, name)
 			}
 		}

@@ -205,6 +205,7 @@ func (p *Plan) configure(ctx context.Context, e *Environment, name string, typed
 	if err != nil {
 		return err
 	}
+	c.markAddedPaths(&e.Sides, typed)
 	sides, base := &e.Sides, e.clone()
 	if c.hasGenerator {
 		c.useGenerator(&base.Sides, sides, name)
@@ -248,6 +249,11 @@ func (p *Plan) configure(ctx context.Context, e *Environment, name string, typed
 	c.setKnownHosts(sides, typed)
 	c.guardInputs(ctx, sides, p.request.TrafficFiles)
 	e.Warnings = c.Warnings
+	if sides.Istiod.MeshConfig == "" {
+		if err := c.checkMeshConfig(ctx); err != nil {
+			return err
+		}
+	}
 	return c.setControlPlanes(sides)
 }
 

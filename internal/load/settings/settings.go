@@ -66,6 +66,9 @@ func Load(name string) (File, error) {
 		if name = find(); name == "" {
 			return File{}, nil
 		}
+		if _, err := source.Open(nil, name).StandIn(); err != nil {
+			return File{}, fmt.Errorf("%s: %w", name, err)
+		}
 	}
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // reading a pipe could block every command
 		return File{}, fmt.Errorf("%s: not a file", name)

@@ -1,4 +1,4 @@
-// Package background runs work on another goroutine until its result is needed.
+// Package background runs work on other goroutines, and passes their panics to the goroutine that waits for them.
 package background
 
 import (
@@ -15,11 +15,14 @@ var spareCores = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)-1))
 // If work panics, so does that function, which lets the command report the failure.
 func Start[T any](work func() T) (wait func() T) {
 	var begun, running atomic.Bool
-	result := sync.OnceValue(func() T {
+	result := sync.OnceValue(func() (value T) {
 		begun.Store(true)
 		running.Store(true)
 		defer running.Store(false)
-		return work()
+		if caught := Catch(func() { value = work() }); caught != nil {
+			panic(caught) // with the frames of work, which a later call would lose
+		}
+		return value
 	})
 	go func() {
 		spareCores <- struct{}{}

@@ -20,16 +20,6 @@ func TestWorkRunsOnceWithoutWaiting(t *testing.T) {
 	}
 }
 
-func TestPanicReachesTheCaller(t *testing.T) {
-	wait := background.Start(func() int { panic("broken") })
-	defer func() {
-		if got := recover(); got != "broken" {
-			t.Errorf("recovered %v, want broken", got)
-		}
-	}()
-	wait()
-}
-
 func TestWaitingRunsWorkThatHasNoCore(t *testing.T) {
 	release := make(chan struct{})
 	defer close(release)

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -95,7 +96,19 @@ func (n *network) send(request *http.Request, config *tls.Config) (*http.Respons
 			MaxIdleConnsPerHost: MaxParallel,
 		}, nil
 	})
-	return (&retry.Transport{Policy: func() retry.Policy { return policy }, Base: transport}).RoundTrip(request)
+	response, err := (&retry.Transport{Policy: func() retry.Policy { return policy }, Base: transport}).RoundTrip(request)
+	return response, WithoutResponse(err)
+}
+
+// malformedResponse matches the errors in which net/http quotes what a server sent. They have no types.
+var malformedResponse = regexp.MustCompile(`malformed (HTTP|MIME)|bad Content-Length|transfer encoding|Content-Length headers`)
+
+// WithoutResponse replaces an error of an HTTP transport that quotes the response.
+func WithoutResponse(err error) error {
+	if err != nil && malformedResponse.MatchString(err.Error()) {
+		return errors.New("the server's response is not valid HTTP")
+	}
+	return err
 }
 
 // client returns an HTTP client for a repository. The referrer is the server that supplied the URLs to request.

@@ -9,10 +9,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/revision"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitenv"
 )
 
 // checkOut copies a revision of the current repository to a temporary directory.
@@ -97,20 +97,12 @@ func exists(name string) bool {
 func git(ctx context.Context, dir string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "core.hooksPath=" + os.DevNull, "-c", "core.fsmonitor="}, args...)...)
 	cmd.Dir = dir
-	cmd.Env = append(withoutRepository(cmd.Environ()), "GIT_LFS_SKIP_SMUDGE=1", "GIT_NO_LAZY_FETCH=1")
+	cmd.Env = append(gitenv.WithoutRepository(cmd.Environ()), "GIT_LFS_SKIP_SMUDGE=1", "GIT_NO_LAZY_FETCH=1")
 	out, err := cmd.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = fmt.Errorf("git %s: %s", args[0], strings.Join((&tail{exit.Stderr}).lastLines(), " "))
 	}
 	return strings.TrimSpace(string(out)), err
-}
-
-// withoutRepository removes the variables with which a Git hook would direct Git to the user's repository and index.
-func withoutRepository(variables []string) []string {
-	return slices.DeleteFunc(variables, func(variable string) bool {
-		name, _, _ := strings.Cut(variable, "=")
-		return slices.Contains([]string{"GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMMON_DIR", "GIT_OBJECT_DIRECTORY"}, name)
-	})
 }
 
 // remove also deletes read-only directories, such as those of a module cache.

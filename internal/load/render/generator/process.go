@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitenv"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -43,7 +44,7 @@ func (r *Runner) execute(ctx context.Context, run Run, dir string) ([]byte, erro
 	defer stop()
 	cmd := shellCommand(run.Command)
 	cmd.Dir = dir
-	cmd.Env = append(withoutRepository(cmd.Environ()), Variable+"="+run.Environment)
+	cmd.Env = append(gitenv.WithoutRepository(cmd.Environ()), Variable+"="+run.Environment)
 	cmd.WaitDelay = stderrDelay
 	stderr := &tail{}
 	cmd.Stderr = stderr

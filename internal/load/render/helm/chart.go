@@ -12,12 +12,12 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
 	"helm.sh/helm/v4/pkg/ignore"
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -179,14 +179,14 @@ func (s *Store) addChart(ctx context.Context, chart *Chart, prefix string, dir s
 		return err
 	}
 	found := make([]Found, len(metadata.Dependencies))
-	var searches errgroup.Group
+	var searches background.Group
 	searches.SetLimit(download.MaxParallel)
 	for i, dependency := range metadata.Dependencies {
 		if chart.Files[prefix+"charts/"+dependency.Name+"/Chart.yaml"] == nil {
-			searches.Go(func() error { found[i] = s.findDependency(ctx, dir, dependency); return nil })
+			searches.Go(func() { found[i] = s.findDependency(ctx, dir, dependency) })
 		}
 	}
-	_ = searches.Wait() // always nil
+	searches.Wait()
 	for i, dependency := range metadata.Dependencies {
 		if err := s.addDependency(ctx, chart, prefix, dependency, found[i]); err != nil {
 			return err
@@ -238,7 +238,7 @@ func (s *Store) findDependency(ctx context.Context, dir source.Path, dependency 
 	s.Hosts.Use(dependency.Repository)
 	dirs := []source.Path{dir.Join("charts")}
 	if s.WorkTree != "" { // Git usually ignores the archives that "helm dependency build" downloads
-		dirs = append(dirs, source.Open(nil, s.WorkTree).Join(dirs[0].From(dir.Root())))
+		dirs = append(dirs, s.onDisk(s.WorkTree).Join(dirs[0].From(dir.Root())))
 	}
 	if vendored := FindIn(dirs[0], dependency); !vendored.IsZero() {
 		return Found{Path: vendored}

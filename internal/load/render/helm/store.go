@@ -31,6 +31,7 @@ type Store struct {
 	WorkTree  string           // the checkout of Tree
 	Downloads *download.Client // nil means that nothing is downloaded
 	Hosts     *download.Hosts
+	Ignored   *source.Ignored
 	Base      *Store // of the earlier revision in a comparison
 
 	searched sync.Map // Reference to the error of its download, or nil
@@ -49,13 +50,15 @@ type Found struct {
 
 var chartName = regexp.MustCompile(`^\w[\w.-]*$`)
 
+func (s *Store) onDisk(dir string) source.Path { return source.Open(nil, dir).Without(s.Ignored) }
+
 // FindCopy searches the directories, and then the store's own directories.
 func (s *Store) FindCopy(ctx context.Context, ref Reference, dirs ...source.Path) Found {
 	ref = s.normalize(ref)
 	s.Hosts.Use(ref.Repository)
 	local := Found{Reference: ref, IsCopy: true}
 	for _, dir := range s.Dirs {
-		dirs = append(dirs, source.Open(nil, dir).ConfinedOnlyInGit())
+		dirs = append(dirs, s.onDisk(dir).ConfinedOnlyInGit())
 	}
 	for i := 0; i < len(dirs) && local.Path.IsZero(); i++ {
 		local.IsSupplied = i >= len(dirs)-len(s.Dirs)

@@ -30,7 +30,8 @@ type Build struct {
 	Partial   bool // some of the Documents are missing
 	Overrides Overrides
 	Network   bool            // fetch remote resources
-	Hosts     *download.Hosts // limits Network
+	Hosts     *download.Hosts // records the hosts, and limits Network
+	AnyHost   bool            // Hosts does not limit Network
 	// Chart renders a helmCharts entry, and reports whether the result is complete.
 	Chart func(Chart) (docs []source.Document, complete bool)
 	// Skip, if set, can limit the output to the list of inputs. It is called only if all inputs are known without building.
@@ -60,7 +61,8 @@ type Output struct {
 	// OmittedPatches has digests of the patches and settings that would apply to the omitted parts, by the kustomization file that lists them.
 	OmittedPatches map[string]string
 	Deprecations   []string
-	Downloaded     bool // the build includes remote resources
+	Withheld       []string // URLs whose content was replaced, because it is not a manifest
+	Downloaded     bool     // the build includes remote resources
 }
 
 // IsFileName reports whether a file with this name is a kustomization.
@@ -78,12 +80,20 @@ func File(dir source.Path) source.Path {
 	return source.Path{}
 }
 
+// limit returns the hosts to which downloads are limited, or nil.
+func (b *Build) limit() *download.Hosts {
+	if b.AnyHost || !b.Network {
+		return nil
+	}
+	return b.Hosts
+}
+
 // Run builds the kustomization. After an error, the output still lists the inputs.
 func (b *Build) Run(ctx context.Context, pool *sandbox.Pool) (*Output, error) {
 	charts := map[string]renderedChart{}
 	p := newPlan(b, charts, nil)
 	out, err := p.run(ctx, pool)
-	if err != nil && p.err == nil && p.out.Downloaded && b.Hosts != nil { // the remote resources might have caused the error
+	if err != nil && p.err == nil && p.out.Downloaded && b.limit() != nil { // the remote resources might have caused the error
 		if partial, offlineErr := newPlan(b, charts, err).run(ctx, pool); offlineErr == nil {
 			return partial, nil
 		}
@@ -96,7 +106,7 @@ func (p *plan) run(ctx context.Context, pool *sandbox.Pool) (*Output, error) {
 	if p.err == nil && (p.partial || b.Partial) {
 		p.omitDanglingReferences()
 	}
-	r := &request{Dir: b.Dir.Key(), Files: p.files, Unrestricted: b.Dir.Confined()}
+	r := &request{Dir: b.Dir.Key(), Files: p.files, Confined: b.Dir.Confined()}
 	for _, k := range p.kustomizations {
 		// Origins locate the resources. The field also keeps a kustomization valid after all of its entries are omitted.
 		k.BuildMetadata = append(k.BuildMetadata, types.OriginAnnotations)
@@ -115,7 +125,7 @@ func (p *plan) run(ctx context.Context, pool *sandbox.Pool) (*Output, error) {
 		return &p.out, p.err
 	}
 	task := &offlineTask
-	if b.Network && b.Hosts == nil {
+	if b.Network && b.limit() == nil {
 		task = &onlineTask
 	} else if p.out.Downloaded {
 		task, r.Hosts = &restrictedTask, b.Hosts.Allowed()
@@ -128,6 +138,7 @@ func (p *plan) run(ctx context.Context, pool *sandbox.Pool) (*Output, error) {
 			return &p.out, err
 		case built.Failure == "":
 			p.out.Documents = p.locate(built.Resources)
+			p.out.Withheld = built.Withheld
 			return &p.out, nil
 		case !p.supply(built.Wanted) && !p.restoreSchemas(""):
 			return &p.out, p.explain(built)

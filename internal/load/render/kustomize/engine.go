@@ -22,12 +22,15 @@ import (
 
 var (
 	offlineTask = sandbox.Task[request, response]{Name: "Kustomize", Func: runOffline}
-	onlineTask  = sandbox.Task[request, response]{Name: "Kustomize with network access", Func: runOnline}
+	onlineTask  = sandbox.Task[request, response]{Name: "Kustomize with network access", Func: runWithAnyHost}
 
 	restrictedTask = sandbox.Task[request, response]{Name: "Kustomize with known hosts", Func: runRestricted}
 )
 
 func init() {
+	if git := os.Getenv(realGitVariable); git != "" {
+		os.Exit(runGuardedGit(git, os.Args[1:]))
+	}
 	offlineTask.ServeIfChild()
 	onlineTask.ServeIfChild()
 	restrictedTask.ServeIfChild()
@@ -36,7 +39,7 @@ func init() {
 type request struct {
 	Dir          string
 	Files        map[string][]byte // by source.Path.Key
-	Unrestricted bool              // a kustomization may load files outside its directory
+	Confined     bool              // Files has only files of the repository, so a kustomization may load those outside its directory
 	CustomSchema bool
 	Hosts        []string // for restrictedTask
 	Users        []string // in the URLs of the remote resources, each followed by @
@@ -46,6 +49,7 @@ type response struct {
 	Resources []builtResource
 	Failure   string
 	Wanted    []string // files that the build looked for and that the request lacks
+	Withheld  []string // URLs whose responses are not manifests, and are missing from Resources
 
 	LookupFailed bool // a host name did not resolve
 }
@@ -71,10 +75,15 @@ func runOffline(r *request) (response, error) {
 	return run(r, "")
 }
 
-var systemTempDir = os.TempDir()
+var (
+	systemTempDir   = os.TempDir()
+	systemTransport = http.DefaultTransport
+)
+
+func runWithAnyHost(r *request) (response, error) { return runOnline(r, systemTransport) }
 
 // runOnline lets Kustomize clone remote bases into a private directory, the only part of the disk that it can read.
-func runOnline(r *request) (response, error) {
+func runOnline(r *request, transport http.RoundTripper) (response, error) {
 	clones, err := os.MkdirTemp(systemTempDir, "mesh-audit-")
 	if err != nil {
 		return response{}, err
@@ -84,7 +93,16 @@ func runOnline(r *request) (response, error) {
 	if err = errors.Join(err, os.Setenv("TMPDIR", resolved), os.Setenv("TMP", resolved)); err != nil {
 		return response{}, err
 	}
-	return run(r, resolved+string(filepath.Separator))
+	if err := guardGit(resolved, !r.Confined && r.Hosts == nil); err != nil {
+		return response{}, err
+	}
+	filter := &responseFilter{next: transport, withheld: map[string]string{}}
+	http.DefaultTransport = filter
+	dir := resolved + string(filepath.Separator)
+	out, err := run(r, dir)
+	out.Failure = strings.ReplaceAll(out.Failure, dir, "") // the name is random, and a comparison lists each distinct message
+	filter.describe(&out)
+	return out, err
 }
 
 func run(r *request, clones string) (out response, err error) {
@@ -99,7 +117,7 @@ func run(r *request, clones string) (out response, err error) {
 		}
 	}
 	options := krusty.MakeDefaultOptions() // plugins are disabled
-	if r.Unrestricted {
+	if r.Confined {
 		options.LoadRestrictions = types.LoadRestrictionsNone
 	}
 	built, failure := krusty.MakeKustomizer(options).Run(files, r.Dir)
@@ -133,12 +151,14 @@ type requestFiles struct {
 	wanted []string
 }
 
+var gitDirectory = regexp.MustCompile(`(?i)[/\\]\.git([/\\]|$)`)
+
 func (f *requestFiles) isClone(name string) bool {
 	if f.clones == "" {
 		return false
 	}
 	resolved, err := filepath.EvalSymlinks(name)
-	return err == nil && strings.HasPrefix(resolved, f.clones)
+	return err == nil && strings.HasPrefix(resolved, f.clones) && !gitDirectory.MatchString(resolved[len(f.clones):])
 }
 
 func (f *requestFiles) Exists(name string) bool {

@@ -298,7 +298,7 @@ func (p *plan) omitRemote(k *kustomization, name string) bool {
 		return false
 	}
 	p.build.Hosts.Use(name)
-	cause := cmp.Or(p.build.Hosts.Check(name), p.offline)
+	cause := cmp.Or(p.build.limit().Check(name), p.offline)
 	if p.build.Network && cause == nil {
 		p.out.Downloaded = true
 		if match := urlUser.FindStringSubmatch(name); match != nil && !slices.Contains(p.users, match[1]) {

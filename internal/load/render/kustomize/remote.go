@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"regexp"
@@ -39,7 +38,7 @@ func IsTemporary(err error) bool {
 // inheritedGitSettings is the number of settings that the user passes to Git in the environment.
 var inheritedGitSettings, _ = strconv.Atoi(os.Getenv("GIT_CONFIG_COUNT")) // zero if unset
 
-// userRewrites lists the user's insteadOf rules. The first call precedes setGitConfig.
+// userRewrites lists the user's insteadOf rules. The first call precedes setGitConfig and guardGit.
 var userRewrites = sync.OnceValue(func() string {
 	list := exec.CommandContext(context.Background(), "git", "config", "--null", "--get-regexp", `^url\..*\.insteadof$`)
 	list.Dir = systemTempDir // a clone does not inherit the settings of the current repository
@@ -64,7 +63,6 @@ func rewrite(prefix, replacement string) [2]string {
 // Git rewrites every URL to a protocol that is not allowed, unless a longer prefix keeps the URL as it is.
 func runRestricted(r *request) (response, error) {
 	lookups := &lookupRecorder{next: download.OnlyHosts(r.Hosts)}
-	http.DefaultTransport = lookups
 	settings := [][2]string{{"http.followRedirects", "false"}, {"url.unknown-host://.insteadOf", ""}}
 	forms := []string{"https://%s/", "http://%s/", "ssh://git@%s/", "git@%s:"}
 	for _, user := range r.Users {
@@ -80,7 +78,7 @@ func runRestricted(r *request) (response, error) {
 		if err := setGitConfig(settings); err != nil {
 			return response{}, err
 		}
-		out, err := runOnline(r)
+		out, err := runOnline(r, lookups)
 		out.LookupFailed = lookups.failed.Load()
 		// Git cannot limit redirects to some hosts. GitLab redirects REPOSITORY to REPOSITORY.git, so that URL is tried directly.
 		match := refusedRedirect.FindStringSubmatch(out.Failure)
@@ -96,7 +94,7 @@ func runRestricted(r *request) (response, error) {
 }
 
 func setGitConfig(settings [][2]string) error {
-	err := errors.Join(os.Setenv("GIT_ALLOW_PROTOCOL", "https:http:ssh"), os.Setenv("LC_ALL", "C"),
+	err := errors.Join(os.Setenv("GIT_LFS_SKIP_SMUDGE", "1"), // a remote base can name any host in its .lfsconfig
 		os.Setenv("GIT_CONFIG_COUNT", strconv.Itoa(inheritedGitSettings+len(settings))))
 	for i, setting := range settings {
 		n := strconv.Itoa(inheritedGitSettings + i)

@@ -24,6 +24,12 @@ func (id ID) String() string {
 	return id.Kind + " " + strings.TrimPrefix(id.Namespace+"/"+id.Name, "/")
 }
 
+// ConfiguresTraffic reports whether the resource is a route, a policy or a Service.
+func (id ID) ConfiguresTraffic() bool {
+	return strings.HasSuffix(id.Group, ".istio.io") || strings.HasSuffix(id.Group, "networking.k8s.io") ||
+		id.Group == "" && id.Kind == "Service"
+}
+
 // Document is one YAML document. Its ID is zero if it is invalid or is not a resource.
 type Document struct {
 	ID

@@ -1,5 +1,6 @@
 // Package source gives the renderers access to a repository, on disk or in a Git revision, and splits its files
-// into documents. A Path cannot read anything outside its repository, even through symbolic links.
+// into documents. A Path cannot read anything outside its repository, or in a Git directory,
+// even through symbolic links.
 package source
 
 import (
@@ -34,6 +35,7 @@ type repository struct {
 	unconfined bool
 	hides      func(key string) bool // nil means no file
 	hiddenErr  error
+	ignored    *Ignored // on disk; a Checkout has its own
 	// Paths are displayed relative to anchor, which the user typed as anchorName.
 	anchor, anchorName string
 }
@@ -100,6 +102,24 @@ func (p Path) Hiding(reason string, hides func(key string) bool) Path {
 	return Path{&repo, p.abs}
 }
 
+// Without returns the same path in a view of the disk that withholds the ignored files.
+func (p Path) Without(ignored *Ignored) Path {
+	repo := *p.repo
+	repo.ignored = ignored
+	return Path{&repo, p.abs}
+}
+
+func (p Path) private() privateFiles { return privateFiles{p.repo.root, p.repo.ignored} }
+
+// StandIn returns the text that replaces the content of a file, or an error if the file is private.
+// A caller that reads from the disk by itself must call it first.
+func (p Path) StandIn() ([]byte, error) {
+	if p.repo.tree != nil {
+		return nil, nil
+	}
+	return p.private().standIn(p.Resolved().abs)
+}
+
 type hiddenFile string
 
 func (reason hiddenFile) Error() string        { return string(reason) }
@@ -163,17 +183,19 @@ func (p Path) Resolved() Path {
 	return p.At(realPath(p.abs))
 }
 
-// access runs an operation with the path's name in the tree or on disk. Trees confine their own links.
+// access runs an operation with the path's name in the tree or on disk. Trees confine their own links: see Checkout.
 func access[T any](p Path, operation func(name string) (T, error)) (out T, err error) {
-	switch {
-	case p.Confined() && !p.Root().Contains(p.Resolved()):
+	switch resolved := p.Resolved(); {
+	case p.Confined() && !p.Root().Contains(resolved):
 		err = ErrOutside
 	case p.isHidden():
 		err = p.repo.hiddenErr
 	case p.repo.tree != nil:
 		out, err = operation(p.From(p.Root()))
 	default:
-		out, err = operation(p.abs)
+		if err = p.private().check(resolved.abs); err == nil {
+			out, err = operation(p.abs)
+		}
 	}
 	if errors.Is(err, syscall.ENOENT) { // the disk and a revision word this differently, and a comparison lists each distinct message
 		err = fs.ErrNotExist
@@ -226,7 +248,8 @@ func (p Path) List() ([]fs.DirEntry, error) {
 		if p.repo.tree != nil {
 			return fs.ReadDir(p.repo.tree, name)
 		}
-		return os.ReadDir(name)
+		entries, err := os.ReadDir(name)
+		return p.private().filter(p.Resolved().abs, entries), err
 	})
 	if p.repo.hides != nil {
 		entries = slices.DeleteFunc(slices.Clone(entries), func(e fs.DirEntry) bool { return p.Join(e.Name()).isHidden() })
@@ -249,6 +272,9 @@ func (p Path) Walk(visit func(entry Path, isDir bool) bool) error {
 // ReadRaw reads a regular file that might be binary.
 func (p Path) ReadRaw(limit userfile.Limit) ([]byte, error) {
 	return access(p, func(name string) ([]byte, error) {
+		if standIn, err := p.StandIn(); standIn != nil || err != nil {
+			return standIn, err
+		}
 		if p.repo.tree == nil {
 			if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // a pipe might never end
 				return nil, errors.New("not a file")
