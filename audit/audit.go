@@ -22,6 +22,9 @@ type Options struct {
 	Brief bool
 	// Parts keeps those parts with Brief.
 	Parts bool
+	// SharedParts stores the virtual hosts of sidecars in Resource.SharedParts instead of Resource.Parts. Without it, memory
+	// grows with the product of namespaces and services. JSON omits that field, so the audit must not be saved.
+	SharedParts bool
 	// BriefReasons does not distinguish the clients in a DestinationRule's own namespace from others that get the same rule.
 	// That is faster if many namespaces have DestinationRules.
 	BriefReasons bool

@@ -123,6 +123,9 @@ func (p *batch) prepare(view *mesh.View, o *Options) {
 		p.builder.RetainMessages()
 		p.builder.UsePool(o.pool)
 	}
+	if o.SharedParts {
+		p.builder.ShareParts()
+	}
 	if o.Brief && !o.Parts {
 		p.builder.Brief()
 	}

@@ -298,7 +298,9 @@ func (f *capacityFlags) meshes(ctx context.Context, g *global) (in, proposal *in
 func estimate(
 	ctx context.Context, in, proposal *input.Mesh, q capacity.Question, progress func(done, total int),
 ) (*result.Capacity, error) {
-	options := audit.Options{Brief: true, Sizes: true, Costs: true, Parts: true, Digests: true, Messages: true, Progress: progress}
+	options := audit.Options{
+		Brief: true, Sizes: true, Costs: true, Parts: true, SharedParts: true, Digests: true, Messages: true, Progress: progress,
+	}
 	computed, err := audit.Compute(in.Snapshot, options)
 	if err != nil {
 		return nil, err

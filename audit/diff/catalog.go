@@ -6,7 +6,7 @@ import (
 	"iter"
 	"math/big"
 	"math/bits"
-	"slices"
+	"sort"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -18,12 +18,48 @@ type catalog struct {
 	items  []result.Change // without inputs
 	byKey  map[changeKey]int
 	byName map[itemName][]int
+	// routes has the items that are complete route configurations with shared parts, by number. Those items omit the parts.
+	routes map[int]*result.Resource
 
 	scopes    map[*result.Scope]*wideScope
 	lists     map[listSide]itemSets
 	resources map[resourceSide]*wideResource
 	parts     map[partIdentity]item
 	causes    map[string]*cause
+}
+
+// complete returns an item with all its parts.
+func (c *catalog) complete(number int) result.Change {
+	change := c.items[number]
+	if r := c.routes[number]; r != nil {
+		setOneSidedParts(&change, xdslist.PartValues(r))
+	}
+	return change
+}
+
+// list returns some items. It includes each shared virtual host only in the first route configuration that has it.
+func (c *catalog) list(numbers []int) []result.Change {
+	changes := make([]result.Change, len(numbers))
+	listed := map[result.ChangeKind]map[*result.Part]bool{result.Lost: {}, result.Gained: {}}
+	for i, number := range numbers {
+		changes[i] = c.items[number]
+		if c.routes[number] == nil {
+			continue
+		}
+		var parts []result.Part
+		for _, part := range c.routes[number].SharedParts {
+			if seen := listed[changes[i].Kind]; !seen[part] {
+				seen[part] = true
+				parts = append(parts, *part)
+			}
+		}
+		setOneSidedParts(&changes[i], parts)
+	}
+	return changes
+}
+
+func setOneSidedParts(c *result.Change, parts []result.Part) {
+	c.Before, c.After = oriented(c.Kind, parts, nil)
 }
 
 // itemName is equal for the changes that a text report describes in the same words.
@@ -145,11 +181,11 @@ func (w *wideScope) change(it *result.Change) *found {
 		return w.oneSided(it.Type, r, nil)
 	}
 	i, _ := findPart(r, *it.Part)
-	return w.oneSided(it.Type, r, &r.Parts[i])
+	return w.oneSided(it.Type, r, r.PartAt(i))
 }
 
 func findPart(r *result.Resource, key string) (position int, found bool) {
-	return slices.BinarySearchFunc(r.Parts, key, func(p result.Part, key string) int { return strings.Compare(partKey(&p), key) })
+	return sort.Find(r.PartCount(), func(i int) int { return strings.Compare(key, partKey(r.PartAt(i))) })
 }
 
 // wideScopeOf adds the resources of the larger scope to the catalog. It returns nil if their names are not unique.
@@ -211,14 +247,13 @@ func (c *comparer) addParts(w *wideScope, xdsType string, r *result.Resource, ou
 		return
 	}
 	out.partSets = itemSets{}
-	for i := 1; i < len(r.Parts); i++ {
-		if partKey(&r.Parts[i-1]) >= partKey(&r.Parts[i]) {
+	for i := 1; i < r.PartCount(); i++ {
+		if partKey(r.PartAt(i-1)) >= partKey(r.PartAt(i)) {
 			return
 		}
 	}
-	out.parts = make([]item, len(r.Parts))
-	for i := range r.Parts {
-		p := &r.Parts[i]
+	out.parts = make([]item, r.PartCount())
+	for i, p := range r.AllParts() {
 		identity := partIdentity{itemName{w.kind, xdsType, r.Name, partKey(p)}, cmp.Or(p.Service, r.Service), p.Digest, p.By}
 		it, known := c.catalog.parts[identity]
 		if !known || p.Digest == 0 {
@@ -239,6 +274,10 @@ func (c *comparer) itemOf(w *wideScope, f *found) item {
 		number = len(all.items)
 		name := nameOfChange(&f.Change)
 		all.items = append(all.items, f.Change)
+		if r := cmp.Or(f.base, f.head); f.Part == nil && r.SharedParts != nil {
+			all.routes[number] = r
+			setOneSidedParts(&all.items[number], nil)
+		}
 		all.byKey[key] = number
 		all.byName[name] = append(all.byName[name], number)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // explain gives each change its causes. A cause is a
@@ -275,7 +276,7 @@ func (c *comparer) listenerEvidence(x *pairView, f *found) (out []object) {
 			}
 			for _, routes := range slices.Concat(x.base.find("rds", name), x.head.find("rds", name)) {
 				hosts := &found{}
-				hosts.Before = routes.Parts
+				hosts.Before = xdslist.PartValues(routes)
 				out = append(out, c.serviceEvidence(x, hosts)...)
 			}
 		}

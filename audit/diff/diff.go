@@ -46,7 +46,7 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 		c.catalog = &catalog{
 			byKey: map[changeKey]int{}, byName: map[itemName][]int{}, scopes: map[*result.Scope]*wideScope{},
 			resources: map[resourceSide]*wideResource{}, parts: map[partIdentity]item{}, causes: map[string]*cause{},
-			lists: map[listSide]itemSets{},
+			lists: map[listSide]itemSets{}, routes: map[int]*result.Resource{},
 		}
 	}
 	var gone, come []*result.Proxy

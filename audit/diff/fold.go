@@ -46,10 +46,7 @@ func (c *comparer) fold() {
 	}
 	items := c.catalog.items
 	numbers := slices.SortedFunc(numbersIn(used), func(x, y int) int { return xdslist.CompareChanges(&items[x], &items[y]) })
-	sorted := make([]result.Change, len(numbers))
-	for position, number := range numbers {
-		sorted[position] = items[number]
-	}
+	sorted := c.catalog.list(numbers)
 	for _, key := range slices.Sorted(maps.Keys(c.catalog.causes)) {
 		by := c.catalog.causes[key]
 		c.addUnfolded(by)

@@ -143,13 +143,13 @@ func (c *comparer) refs(v groupView) *references {
 		}
 	}
 	for _, res := range *v.shared("rds") {
-		for i := range res.Parts {
-			for _, to := range res.Parts[i].To {
+		for _, part := range res.AllParts() {
+			for _, to := range part.To {
 				if name, ok := strings.CutPrefix(to, "mirror "); ok {
-					note(name, &res.Parts[i], r.mirrored)
+					note(name, part, r.mirrored)
 					continue
 				}
-				note(to, &res.Parts[i], r.routed)
+				note(to, part, r.routed)
 			}
 		}
 	}

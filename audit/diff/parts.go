@@ -62,10 +62,10 @@ func whole(xdsType string, base, head *result.Resource) *found {
 	f := &found{base: base, head: head}
 	f.Type = xdsType
 	if base != nil {
-		f.Kind, f.Resource, f.Service, f.Before = result.Lost, base.Name, base.Service, base.Parts
+		f.Kind, f.Resource, f.Service, f.Before = result.Lost, base.Name, base.Service, xdslist.PartValues(base)
 		f.LeastBytes = -base.Bytes
 	} else {
-		f.Kind, f.Resource, f.Service, f.After = result.Gained, head.Name, head.Service, head.Parts
+		f.Kind, f.Resource, f.Service, f.After = result.Gained, head.Name, head.Service, xdslist.PartValues(head)
 		f.LeastBytes = head.Bytes
 	}
 	f.MostBytes = f.LeastBytes
@@ -77,7 +77,10 @@ func resource(xdsType string, base, head *result.Resource) []*found {
 	if base == head {
 		return nil
 	}
-	out := changedParts(xdsType, base, head, base.Parts, head.Parts)
+	var out []*found
+	if !xdslist.EqualParts(base, head, unchangedPart) {
+		out = changedParts(xdsType, base, head, xdslist.Parts(base), xdslist.Parts(head))
+	}
 	if len(out) == 0 && base.Digest != 0 && head.Digest != 0 && base.Digest != head.Digest {
 		f := &found{base: base, head: head}
 		f.Kind, f.Type, f.Resource, f.Service = result.Changed, xdsType, head.Name, cmp.Or(head.Service, base.Service)
@@ -93,7 +96,7 @@ func resource(xdsType string, base, head *result.Resource) []*found {
 }
 
 // changedParts compares some parts of two resources.
-func changedParts(xdsType string, base, head *result.Resource, before, after []result.Part) []*found {
+func changedParts(xdsType string, base, head *result.Resource, before, after []*result.Part) []*found {
 	var out []*found
 	gone, come, altered := unmatched(before, after)
 	for _, a := range altered {
@@ -115,19 +118,16 @@ func divided(xdsType string) bool { return xdsType == "lds" || xdsType == "rds" 
 
 // unmatched pairs the parts of a resource and returns those that are not the
 // same: alone on a side, or under the same name with another content.
-func unmatched(base, head []result.Part) (gone, come []*result.Part, altered [][2]*result.Part) {
-	if len(base) == len(head) && (len(base) == 0 || &base[0] == &head[0]) {
-		return nil, nil, nil
-	}
-	for len(base) > 0 && len(head) > 0 && samePart(&base[0], &head[0]) && sameContent(&base[0], &head[0]) {
+func unmatched(base, head []*result.Part) (gone, come []*result.Part, altered [][2]*result.Part) {
+	for len(base) > 0 && len(head) > 0 && unchangedPart(base[0], head[0]) {
 		base, head = base[1:], head[1:]
 	}
 	// At the end, only parts with a unique key are certain to be paired with each other.
-	endsUniquely := func(parts []result.Part) bool {
-		return len(parts) > 1 && partKey(&parts[len(parts)-2]) < partKey(&parts[len(parts)-1])
+	endsUniquely := func(parts []*result.Part) bool {
+		return len(parts) > 1 && partKey(parts[len(parts)-2]) < partKey(parts[len(parts)-1])
 	}
 	for endsUniquely(base) && endsUniquely(head) {
-		if x, y := &base[len(base)-1], &head[len(head)-1]; !samePart(x, y) || !sameContent(x, y) {
+		if !unchangedPart(base[len(base)-1], head[len(head)-1]) {
 			break
 		}
 		base, head = base[:len(base)-1], head[:len(head)-1]
@@ -135,21 +135,20 @@ func unmatched(base, head []result.Part) (gone, come []*result.Part, altered [][
 	taken := make([]bool, len(head))
 	byKey := map[string][]int{}
 	for j := range head {
-		byKey[partKey(&head[j])] = append(byKey[partKey(&head[j])], j)
+		byKey[partKey(head[j])] = append(byKey[partKey(head[j])], j)
 	}
 	take := func(p *result.Part, same func(*result.Part) bool) *result.Part {
 		for _, j := range byKey[partKey(p)] {
-			if !taken[j] && same(&head[j]) {
+			if !taken[j] && same(head[j]) {
 				taken[j] = true
-				return &head[j]
+				return head[j]
 			}
 		}
 		return nil
 	}
 	var left []*result.Part
-	for i := range base {
-		p := &base[i]
-		if take(p, func(q *result.Part) bool { return samePart(p, q) && sameContent(p, q) }) == nil {
+	for _, p := range base {
+		if take(p, func(q *result.Part) bool { return unchangedPart(p, q) }) == nil {
 			left = append(left, p)
 		}
 	}
@@ -170,7 +169,7 @@ func unmatched(base, head []result.Part) (gone, come []*result.Part, altered [][
 	}
 	for j := range head {
 		if !taken[j] {
-			come = append(come, &head[j])
+			come = append(come, head[j])
 		}
 	}
 	return gone, come, altered
@@ -215,8 +214,8 @@ func part(xdsType string, base, head *result.Resource, before, after *result.Par
 	f.Fields = changed(before, after)
 	f.Kind = kindOf(f.Fields, before, after)
 	if xdsType == "rds" && !slices.Equal(before.Domains, after.Domains) {
-		f.LostDomains = missing(before.Domains, head.Parts)
-		f.GainedDomains = missing(after.Domains, base.Parts)
+		f.LostDomains = missing(before.Domains, head)
+		f.GainedDomains = missing(after.Domains, base)
 	}
 	return f
 }
@@ -258,15 +257,17 @@ func changed(before, after *result.Part) []string {
 }
 
 // missing are the domains that no virtual host of the other side has.
-func missing(domains []string, others []result.Part) []string {
+func missing(domains []string, other *result.Resource) []string {
 	var out []string
 	for _, d := range domains {
-		if !slices.ContainsFunc(others, func(p result.Part) bool { return slices.Contains(p.Domains, d) }) {
+		if xdslist.FirstPart(other, func(p *result.Part) bool { return slices.Contains(p.Domains, d) }) == nil {
 			out = append(out, d)
 		}
 	}
 	return out
 }
+
+func unchangedPart(x, y *result.Part) bool { return x == y || samePart(x, y) && sameContent(x, y) }
 
 // samePart compares the canonical fields (docs: parts).
 func samePart(x, y *result.Part) bool {

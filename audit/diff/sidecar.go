@@ -79,7 +79,7 @@ func (c *comparer) narrowParts(n *narrowing, xdsType string, base, head *result.
 	wide, narrow := oriented(n.wide.kind, base, head)
 	// The service of the narrow resource is evidence for all parts.
 	namesOtherCause := narrow.Service != wide.Service && len(c.changed(c.serviceEvidence(nil, &found{base: narrow}))) > 0
-	if len(wide.Parts) <= len(narrow.Parts) || namesOtherCause {
+	if wide.PartCount() <= narrow.PartCount() || namesOtherCause {
 		return resource(xdsType, base, head)
 	}
 	known := c.wideResourceOf(n.wide, xdsType, wide)
@@ -91,18 +91,18 @@ func (c *comparer) narrowParts(n *narrowing, xdsType string, base, head *result.
 	n.items.addAll(known.partSets, fallback)
 	n.divided = append(n.divided, typeName{xdsType, wide.Name})
 	var positions []int
-	for i := range narrow.Parts {
-		if position, found := findPart(wide, partKey(&narrow.Parts[i])); found {
+	for _, part := range narrow.AllParts() {
+		if position, found := findPart(wide, partKey(part)); found {
 			positions = append(positions, position)
 		}
 	}
 	slices.Sort(positions)
-	common := make([]result.Part, 0, len(positions))
+	common := make([]*result.Part, 0, len(positions))
 	for _, position := range slices.Compact(positions) {
-		common = append(common, wide.Parts[position])
+		common = append(common, wide.PartAt(position))
 		n.items.remove(known.parts[position], fallback)
 	}
-	before, after := oriented(n.wide.kind, common, narrow.Parts)
+	before, after := oriented(n.wide.kind, common, xdslist.Parts(narrow))
 	return changedParts(xdsType, base, head, before, after)
 }
 
@@ -125,8 +125,8 @@ func (c *comparer) orderedItems(n *narrowing) (changes []*found) {
 	}
 	for by, numbers := range n.items {
 		for number := range numbersIn(numbers) {
-			if it := &c.catalog.items[number]; it.Type != "eds" {
-				f := &found{Change: *it}
+			if c.catalog.items[number].Type != "eds" {
+				f := &found{Change: c.catalog.complete(number)}
 				f.Inputs = by.inputs
 				changes = append(changes, f)
 			}

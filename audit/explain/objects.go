@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"slices"
 	"strings"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
@@ -13,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 var stepNames = map[calls.Stage]string{
@@ -103,8 +103,8 @@ func (x *explainer) part(p *mesh.Proxy, routes, name string) *result.Part {
 		if r.Name != routes {
 			continue
 		}
-		if i := slices.IndexFunc(r.Parts, func(part result.Part) bool { return part.Name == name }); i >= 0 {
-			return &r.Parts[i]
+		if part := xdslist.FirstPart(r, func(part *result.Part) bool { return part.Name == name }); part != nil {
+			return part
 		}
 	}
 	return nil

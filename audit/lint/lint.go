@@ -95,12 +95,18 @@ func (o Options) again() *Options {
 	return &o
 }
 
+// builtInRules excludes the rules that a program adds to Rules.
+var builtInRules []*Rule
+
+func init() { builtInRules = slices.Clone(Rules) }
+
 func compute(snap *snapshot.Snapshot, o *Options) (*audit.Computation, error) {
 	if o.base != nil {
 		return o.base.Change(snap, nil)
 	}
+	hasCustomRule := slices.ContainsFunc(o.Rules, func(r *Rule) bool { return !slices.Contains(builtInRules, r) }) // it may read Parts
 	return audit.Compute(snap, audit.Options{
-		Brief: true, BriefReasons: true, Parts: true, Messages: true, Watch: Watched, Progress: o.Progress,
+		Brief: true, BriefReasons: true, Parts: true, SharedParts: !hasCustomRule, Messages: true, Watch: Watched, Progress: o.Progress,
 	})
 }
 

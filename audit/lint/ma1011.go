@@ -59,8 +59,7 @@ func (p *Pass) ledByGRPCRoutes() map[string]result.Ref {
 	out := map[string]result.Ref{}
 	for s := range p.scopes() {
 		for _, r := range s.Resources.RDS {
-			for i := range r.Parts {
-				part := &r.Parts[i]
+			for _, part := range r.AllParts() {
 				others := slices.ContainsFunc(part.From, func(from string) bool { return !strings.HasPrefix(from, "GRPCRoute ") })
 				if part.By.Kind != "GRPCRoute" || others {
 					continue

@@ -66,8 +66,8 @@ func (p *Pass) partsOf(object result.Ref) []placedPart {
 		p.parts = map[string][]placedPart{}
 		for s := range p.scopes() {
 			for _, r := range slices.Concat(s.Resources.RDS, s.Resources.LDS) {
-				for i := range r.Parts {
-					p.place(placedPart{s, &r.Parts[i]})
+				for _, part := range r.AllParts() {
+					p.place(placedPart{s, part})
 				}
 			}
 		}

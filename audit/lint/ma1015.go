@@ -134,8 +134,7 @@ func (p *Pass) routedBy(cluster string) (by result.Ref, touched []*result.Group)
 			continue
 		}
 		for _, r := range slices.Concat(s.Resources.RDS, s.Resources.LDS) {
-			for i := range r.Parts {
-				part := &r.Parts[i]
+			for _, part := range r.AllParts() {
 				if !part.By.IsZero() && slices.Contains(routing, part.By.Kind) && slices.Contains(part.To, cluster) && p.called(part, r.Name) {
 					by = part.By
 					touched = append(touched, p.groups[s.ID]...)

@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 var virtualServiceShadowed = &Rule{
@@ -122,9 +123,9 @@ func (p *Pass) routersOfHosts() map[string][]result.Ref {
 func (p *Pass) losesAt(by result.Ref, vs *mesh.VirtualService, host string) bool {
 	for s, at := range p.scopes() {
 		if at.Kind != mesh.SidecarProxy || !slices.ContainsFunc(s.Resources.RDS, func(r *result.Resource) bool {
-			return slices.ContainsFunc(r.Parts, func(part result.Part) bool {
+			return xdslist.FirstPart(r, func(part *result.Part) bool {
 				return part.By == by && (part.Service == host || slices.Contains(part.Domains, host))
-			})
+			}) != nil
 		}) {
 			continue
 		}

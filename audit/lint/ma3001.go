@@ -2,13 +2,13 @@ package lint
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 var tcpEntryTakesPort = &Rule{
@@ -61,7 +61,8 @@ func (p *Pass) takenPort(s *result.Scope, l *result.Resource) {
 			Cause: fmt.Sprintf("The ServiceEntry declares the port as %s and has no addresses, so it matches every destination IP.",
 				svc.Ports[0].Protocol),
 		}
-		if routes := named(s.Resources.RDS, port); routes != nil && slices.ContainsFunc(routes.Parts, func(part result.Part) bool { return part.Name == "block_all" }) {
+		blocksAll := func(part *result.Part) bool { return part.Name == "block_all" }
+		if routes := named(s.Resources.RDS, port); routes != nil && xdslist.FirstPart(routes, blocksAll) != nil {
 			f.Severity, f.Symptom = result.SeverityError, "HTTP 502 or traffic sent to the wrong destination"
 			f.Cause += fmt.Sprintf(" In addition, HTTP requests to %s get a 502 response, because the host has no HTTP route.", host)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/sent"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // isRoutedIn reports whether the proxies of a namespace have routes of a VirtualService.
@@ -72,16 +73,15 @@ func (p *Pass) routed() map[[2]string]*big.Int {
 // configuredParts returns the virtual hosts or filter chains that some resource defines. Most others are the defaults of a service.
 // It omits those for a port that their host does not have.
 func (p *Pass) configuredParts(r *result.Resource) []*result.Part {
-	if len(r.Parts) == 0 {
+	if r.PartCount() == 0 {
 		return nil
 	}
-	key := partsKey{r.Name, &r.Parts[0]}
+	key := partsKey{r.Name, xdslist.KeyOfParts(r)}
 	parts, cached := p.configured[key]
 	if cached {
 		return parts
 	}
-	for i := range r.Parts {
-		part := &r.Parts[i]
+	for _, part := range r.AllParts() {
 		if part.By.Kind == "" && len(part.From) == 0 {
 			continue
 		}
@@ -96,7 +96,7 @@ func (p *Pass) configuredParts(r *result.Resource) []*result.Part {
 // partsKey identifies the parts of a resource, which scopes can share.
 type partsKey struct {
 	resource string
-	first    *result.Part
+	parts    xdslist.PartsKey
 }
 
 // hasRoutes reports that some proxy has routes of a VirtualService.

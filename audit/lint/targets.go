@@ -25,8 +25,8 @@ func (x *targetIndex) of(s *result.Scope) *big.Int {
 	set := &big.Int{}
 	for _, list := range [][]*result.Resource{s.Resources.RDS, s.Resources.LDS} {
 		for _, r := range list {
-			for i := range r.Parts {
-				for _, to := range r.Parts[i].To {
+			for _, part := range r.AllParts() {
+				for _, to := range part.To {
 					if id := x.id(strings.TrimPrefix(to, "cluster ")); set.Bit(id) == 0 {
 						set.SetBit(set, id, 1)
 					}

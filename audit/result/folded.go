@@ -4,6 +4,7 @@ package result
 // Kind, Inputs and Audience, so the first one stands for all in Diff.Changes. A comparison folds changes only on request.
 type FoldedChanges struct {
 	// Catalog lists the folded changes of all Sidecars in a Diff, sorted, without inputs or audience. It is shared and read-only.
+	// If the audits have shared parts, a virtual host appears in only one of the route configurations that have it.
 	Catalog []Change
 	// Has reports whether a position in the catalog belongs to this Sidecar.
 	Has func(position int) bool

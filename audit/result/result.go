@@ -101,6 +101,9 @@ type Resource struct {
 	Objects EnvoyObjects `json:"-"`
 	// Contributions are set only if the audit has costs. They must not be changed.
 	Contributions []Contribution `json:"-"`
+	// SharedParts replaces Parts in the route configurations of sidecars, but only if the audit was computed with the option
+	// of that name. Namespaces have mostly the same virtual hosts, and each is stored once. AllParts reads either field.
+	SharedParts []*Part `json:"-"`
 }
 
 // Divide tells what the resource's bytes are sent for: add gets the host name of each
@@ -111,8 +114,8 @@ func (r *Resource) Divide(add func(host string, bytes int64)) (rest int64) {
 		return 0
 	}
 	rest = r.Bytes
-	for i := range r.Parts {
-		if p := &r.Parts[i]; p.Service != "" && p.Bytes > 0 {
+	for _, p := range r.AllParts() {
+		if p.Service != "" && p.Bytes > 0 {
 			add(p.Service, p.Bytes)
 			rest -= p.Bytes
 		}

@@ -37,13 +37,15 @@ type copier struct {
 	moves    bool
 	copies   map[*result.Resource]*result.Resource
 	lists    map[xdslist.Key[*result.Resource]][]*result.Resource
-	parts    map[xdslist.Key[result.Part]][]result.Part
+	parts    map[xdslist.PartsKey]*result.Resource // the first resource with the relocated parts
+	moved    map[*result.Part]*result.Part
 }
 
 func newCopier(relocate func(result.Ref) result.Ref) *copier {
 	c := &copier{
 		relocate: relocate, moves: relocate != nil, copies: map[*result.Resource]*result.Resource{},
-		lists: map[xdslist.Key[*result.Resource]][]*result.Resource{}, parts: map[xdslist.Key[result.Part]][]result.Part{},
+		lists: map[xdslist.Key[*result.Resource]][]*result.Resource{}, parts: map[xdslist.PartsKey]*result.Resource{},
+		moved: map[*result.Part]*result.Part{},
 	}
 	if !c.moves {
 		c.relocate = func(ref result.Ref) result.Ref { return ref }
@@ -79,7 +81,7 @@ func (c *copier) resource(old *result.Resource) *result.Resource {
 		return r
 	}
 	r = c.renumbered(old)
-	r.Parts = c.relocatedParts(r.Parts)
+	c.relocateParts(r)
 	c.copies[old] = r
 	return r
 }
@@ -96,27 +98,38 @@ func (c *copier) renumbered(old *result.Resource) *result.Resource {
 	return r
 }
 
-func (c *copier) relocatedParts(old []result.Part) []result.Part {
-	if !c.moves || len(old) == 0 {
-		return old
+// relocateParts gives a new resource a copy of its parts if any of them refers to a resource that has moved.
+func (c *copier) relocateParts(r *result.Resource) {
+	if !c.moves || r.PartCount() == 0 {
+		return
 	}
-	key := xdslist.KeyOf(old)
-	parts, known := c.parts[key]
-	if known {
-		return parts
+	key := xdslist.KeyOfParts(r)
+	if known := c.parts[key]; known != nil {
+		r.Parts, r.SharedParts = known.Parts, known.SharedParts
+		return
 	}
-	parts = old
-	for i := range old {
-		if old[i].By.Kind == "" {
+	c.parts[key] = r
+	copied := false
+	for i, part := range r.AllParts() {
+		if part.By.Kind == "" {
 			continue
 		}
-		if by := c.relocate(old[i].By); by != old[i].By {
-			if &parts[0] == &old[0] {
-				parts = slices.Clone(old)
-			}
-			parts[i].By = by
+		by := c.relocate(part.By)
+		if by == part.By {
+			continue
 		}
+		if !copied {
+			r.Parts, r.SharedParts = slices.Clone(r.Parts), slices.Clone(r.SharedParts)
+			copied = true
+		}
+		if r.SharedParts == nil {
+			r.Parts[i].By = by
+			continue
+		}
+		if c.moved[part] == nil {
+			c.moved[part] = new(*part)
+			c.moved[part].By = by
+		}
+		r.SharedParts[i] = c.moved[part]
 	}
-	c.parts[key] = parts
-	return parts
 }

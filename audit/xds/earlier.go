@@ -212,7 +212,7 @@ func (b *Builder) earlierRoute(sh *shared, s *scope.Scope, p *mesh.Proxy, name s
 		return b.earlier.copier.resource(r)
 	}
 	if edited != nil {
-		edited.Parts = b.earlier.copier.relocatedParts(edited.Parts)
+		b.earlier.copier.relocateParts(edited)
 	}
 	return edited
 }

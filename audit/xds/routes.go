@@ -75,15 +75,15 @@ func (b *Builder) sharedFans(s *scope.Scope, r *result.Resource) []*run.Fan {
 
 // fanDifference returns nil if two route configurations have different services, or if r makes a better base for the next scope.
 func (b *Builder) fanDifference(s *scope.Scope, base, r *result.Resource) *run.Fan {
-	if len(base.Parts) != len(r.Parts) {
+	if base.PartCount() != r.PartCount() {
 		return nil
 	}
 	fan := &run.Fan{Rest: r.Bytes - base.Bytes}
 	defer b.run.Fans.Done(fan)
-	for i := range r.Parts {
-		before, after := &base.Parts[i], &r.Parts[i]
+	for i, after := range r.AllParts() {
+		before := base.PartAt(i)
 		sameService := before.Service == after.Service && min(before.Bytes, after.Bytes) > 0
-		if !sameService || !xdslist.Similar(len(fan.Services), len(r.Parts)) {
+		if !sameService || !xdslist.Similar(len(fan.Services), r.PartCount()) {
 			return nil
 		}
 		if more := after.Bytes - before.Bytes; more != 0 && after.Service != "" {

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // hostSet holds lowercase host names without wildcards. A nil set contains every host.
@@ -57,16 +58,17 @@ func (b *Builder) Edit(s *scope.Scope, p *mesh.Proxy, earlier *result.Resource, 
 	for host := range edits.Hosts {
 		names[envoy.HostPort(host, r.port)] = true
 	}
-	replaced := b.positionsOf(earlier.Parts, names)
+	parts := xdslist.Parts(earlier)
+	replaced := b.positionsOf(parts, names)
 	listener := s.EgressFor(r.port, r.name)
 	var rebuilt []virtualHost
 	if !r.sniffed {
 		rebuilt = b.buildHosts(b.listenerIndexOf(listener), r.port, edits.Hosts)
 		rebuilt = slices.DeleteFunc(rebuilt, func(vh virtualHost) bool { return !names.has(vh.name) })
 	}
-	if r.sniffed && len(earlier.Parts) != 1 || !r.sniffed && b.routes.names.lost ||
+	if r.sniffed && len(parts) != 1 || !r.sniffed && b.routes.names.lost ||
 		!slices.EqualFunc(rebuilt, replaced, func(vh virtualHost, i int) bool {
-			return vh.name == earlier.Parts[i].Name && slices.Equal(vh.sorted, earlier.Parts[i].Domains)
+			return vh.name == parts[i].Name && slices.Equal(vh.sorted, parts[i].Domains)
 		}) {
 		return nil
 	}
@@ -82,7 +84,7 @@ func (b *Builder) Edit(s *scope.Scope, p *mesh.Proxy, earlier *result.Resource, 
 }
 
 // positionsOf returns the sorted positions of the virtual hosts with some names.
-func (b *Builder) positionsOf(parts []result.Part, names hostSet) (positions []int) {
+func (b *Builder) positionsOf(parts []*result.Part, names hostSet) (positions []int) {
 	if !b.View.Behaviours.LowercaseHosts {
 		for i := range parts {
 			if names.has(parts[i].Name) {
@@ -126,17 +128,19 @@ func (ps *portServices) selection(x *listenerIndex, wanted hostSet) hostSelectio
 func (b *Builder) withHosts(earlier *result.Resource, positions []int, hosts []virtualHost) *result.Resource {
 	old, _ := earlier.Message.(*routev3.RouteConfiguration)
 	out, rc := new(*earlier), sidecarConfiguration(earlier.Name)
-	out.Because, out.Parts, out.Message = slices.Clone(out.Because), slices.Clone(out.Parts), rc
+	out.Because, out.Message = slices.Clone(out.Because), rc
+	parts := slices.Clone(xdslist.Parts(earlier))
 	rc.VirtualHosts = slices.Clone(old.GetVirtualHosts())
 	at := 0 // both lists are sorted by name, but the message has its last resort at the end
 	for i, position := range positions {
-		built, part := b.sharedHost(&hosts[i]), &out.Parts[position]
+		built, part := b.sharedHost(&hosts[i]), parts[position]
 		at += slices.IndexFunc(rc.GetVirtualHosts()[at:], func(vh *routev3.VirtualHost) bool { return vh.GetName() == part.Name })
 		removed := envoy.RouteObjects(rc.GetVirtualHosts()[at].GetRoutes())
 		out.Objects.Add(result.EnvoyObjects{TLSContexts: -removed.TLSContexts, Routes: -removed.Routes, Regexes: -removed.Regexes})
 		out.Objects.Add(hosts[i].routes.objects)
 		out.Bytes += built.part.Bytes - part.Bytes
-		*part, rc.VirtualHosts[at] = built.part, built.message
+		parts[position], rc.VirtualHosts[at] = &built.part, built.message
 	}
+	b.storeParts(out, parts)
 	return out
 }

@@ -8,12 +8,13 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // pooledParts are the parts of a route configuration. They are large, and the two sides of a diff mostly have the same.
 type pooledParts struct {
 	once  sync.Once
-	parts []result.Part
+	first result.Resource // has only the parts
 }
 
 var partSeed = maphash.MakeSeed()
@@ -31,8 +32,8 @@ func identityOf(p *result.Part) uint64 {
 	return maphash.Comparable(partSeed, identity{p.Digest, p.By, p.Service, strings.Join(p.From, "\n")})
 }
 
-// partsOf returns the sorted parts of a route configuration, which must not be changed. It can reorder the hosts.
-func (b *Builder) partsOf(name string, hosts []*builtHost) []result.Part {
+// setParts sets the sorted parts of a route configuration, which must not be changed. It can reorder the hosts.
+func (b *Builder) setParts(r *result.Resource, hosts []*builtHost) {
 	var key uint64
 	for _, host := range hosts {
 		if key = maphash.Comparable(partSeed, [2]uint64{key, host.identity}); host.identity == 0 {
@@ -40,13 +41,23 @@ func (b *Builder) partsOf(name string, hosts []*builtHost) []result.Part {
 			break
 		}
 	}
-	pooled, _ := b.Pool.Intern(name, result.Digest(key), &pooledParts{}).(*pooledParts)
+	pooled, _ := b.Pool.Intern(r.Name, result.Digest(key), &pooledParts{}).(*pooledParts)
 	pooled.once.Do(func() {
 		slices.SortStableFunc(hosts, func(x, y *builtHost) int { return envoy.CompareVirtualHostParts(&x.part, &y.part) })
-		pooled.parts = make([]result.Part, len(hosts))
+		parts := make([]*result.Part, len(hosts))
 		for i, host := range hosts {
-			pooled.parts[i] = host.part
+			parts[i] = &host.part
 		}
+		b.storeParts(&pooled.first, parts)
 	})
-	return pooled.parts
+	r.Parts, r.SharedParts = pooled.first.Parts, pooled.first.SharedParts
+}
+
+// storeParts replaces the parts of a route configuration. It copies them unless the run shares parts.
+func (b *Builder) storeParts(r *result.Resource, parts []*result.Part) {
+	r.SharedParts = parts
+	if !b.SharesParts {
+		r.Parts = xdslist.PartValues(r)
+		r.SharedParts = nil
+	}
 }

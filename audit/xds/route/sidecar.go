@@ -136,7 +136,7 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 			rc.VirtualHosts = append(rc.VirtualHosts, built[i].message)
 		}
 	}
-	out.Parts = b.partsOf(name, built)
+	b.setParts(out, built)
 	return out
 }
 

@@ -48,10 +48,10 @@ func (p *MessagePool) InternComposite(resources []*result.Resource) {
 		return
 	}
 	for _, r := range resources {
-		digest, complete := r.Digest, r.Digest != 0 && len(r.Parts) > 0
-		for i := range r.Parts {
-			complete = complete && r.Parts[i].Digest != 0
-			digest = result.Digest(maphash.Comparable(poolSeed, [2]result.Digest{digest, r.Parts[i].Digest}))
+		digest, complete := r.Digest, r.Digest != 0 && r.PartCount() > 0
+		for _, part := range r.AllParts() {
+			complete = complete && part.Digest != 0
+			digest = result.Digest(maphash.Comparable(poolSeed, [2]result.Digest{digest, part.Digest}))
 		}
 		if complete {
 			r.Message = p.Intern(r.Name, digest, r.Message)

@@ -24,6 +24,8 @@ type Run struct {
 	// Brief leaves out the parts of sidecars' route configurations. Names, bytes
 	// and what they are for are the same.
 	Brief bool
+	// SharesParts sets SharedParts instead of Parts in the route configurations of sidecars.
+	SharesParts bool
 	// ExclusionsOnly skips the work that cannot add to the exclusions of Rec. The resources are then incomplete.
 	ExclusionsOnly bool
 	// Attribute sets the Contributions of each resource.

@@ -35,7 +35,7 @@ func (c *outboundComparer) addScope(before, after *result.Resources) bool {
 			routes[cmp.Or(old, current).Name] = []string{"*"}
 			continue
 		}
-		routes[old.Name] = c.affectedDomains(old.Parts, current.Parts, clusters)
+		routes[old.Name] = c.affectedDomains(old, current, clusters)
 	}
 	for old, current := range xdslist.ByName(before.LDS, after.LDS) {
 		var domains []string
@@ -153,8 +153,8 @@ func (c *outboundComparer) reachesAffectedPod(message any) bool {
 }
 
 // affectedDomains returns the domains of the virtual hosts that differ, and of those that lead to the given clusters.
-func (c *outboundComparer) affectedDomains(before, after []result.Part, clusters map[string]bool) (domains []string) {
-	for old, current := range xdslist.Merge(before, after, func(x, y *result.Part) int { return strings.Compare(x.Name, y.Name) }) {
+func (c *outboundComparer) affectedDomains(before, after *result.Resource, clusters map[string]bool) (domains []string) {
+	for old, current := range xdslist.VirtualHostsByName(before, after) {
 		if old == nil || current == nil || old.Digest == 0 || old.Digest != current.Digest || c.leadsToAny(current, clusters) {
 			domains = append(append(domains, cmp.Or(old, current).Domains...), cmp.Or(current, old).Domains...)
 		}
@@ -180,5 +180,5 @@ func sameResources(a, b *result.Resources) bool {
 // sameResource compares the contents of two resources, which can be nil. The digest of a listener excludes its filter chains.
 func sameResource(a, b *result.Resource) bool {
 	return a != nil && b != nil && (a == b || a.Digest != 0 && a.Digest == b.Digest && a.Name == b.Name &&
-		slices.EqualFunc(a.Parts, b.Parts, func(x, y result.Part) bool { return x.Digest == y.Digest }))
+		xdslist.EqualParts(a, b, xdslist.SameDigest))
 }

@@ -57,8 +57,8 @@ func (p *planner) indexOf(config *result.Resources) *outboundIndex {
 		}
 	}
 	for i, r := range config.RDS {
-		for j := range r.Parts {
-			for _, host := range slices.Compact(append(targetHosts(&r.Parts[j]), virtualHostName(&r.Parts[j]))) {
+		for j, part := range r.AllParts() {
+			for _, host := range slices.Compact(append(targetHosts(part), virtualHostName(part))) {
 				x.byHost[host] = append(x.byHost[host], position{inRDS, i, j})
 			}
 		}
@@ -68,11 +68,11 @@ func (p *planner) indexOf(config *result.Resources) *outboundIndex {
 
 // sameLayout reports whether two configurations have each host at the same positions, as namespaces without a Sidecar do.
 func sameLayout(a, b *result.Resources) bool {
-	sameHosts := func(x, y result.Part) bool {
+	sameHosts := func(x, y *result.Part) bool {
 		return x.Name == y.Name && x.Service == y.Service && slices.Equal(x.To, y.To)
 	}
 	return slices.Equal(a.CDS, b.CDS) && slices.Equal(a.EDS, b.EDS) &&
-		slices.EqualFunc(a.RDS, b.RDS, func(x, y *result.Resource) bool { return slices.EqualFunc(x.Parts, y.Parts, sameHosts) })
+		slices.EqualFunc(a.RDS, b.RDS, func(x, y *result.Resource) bool { return xdslist.EqualParts(x, y, sameHosts) })
 }
 
 // compareOutbound compares the clusters, endpoints, virtual hosts and filter chains of the needed hosts by content digest.
@@ -91,7 +91,7 @@ func compareOutbound(before *outboundIndex, after *result.Resources, candidates 
 		case inEDS:
 			c.cluster("endpoints of ", before.EDS[i], after.EDS)
 		default:
-			c.virtualHost(before.RDS[i], &before.RDS[i].Parts[at[2]])
+			c.virtualHost(before.RDS[i], before.RDS[i].PartAt(at[2]))
 		}
 	}
 	c.listeners()
@@ -128,13 +128,12 @@ func (c *comparison) virtualHost(r *result.Resource, part *result.Part) {
 func competitors(before, after *result.Resource, changed *result.Part) []string {
 	var domains []string
 	out := []string{virtualHostName(changed)}
-	for i := range after.Parts {
-		if after.Parts[i].Name == changed.Name {
-			domains = after.Parts[i].Domains
+	for _, part := range after.AllParts() {
+		if part.Name == changed.Name {
+			domains = part.Domains
 		}
 	}
-	for i := range before.Parts {
-		part := &before.Parts[i]
+	for _, part := range before.AllParts() {
 		if !changed.By.IsZero() && part.By == changed.By ||
 			slices.ContainsFunc(part.Domains, func(domain string) bool { return slices.Contains(domains, domain) }) {
 			out = append(out, virtualHostName(part))
@@ -200,9 +199,9 @@ func (c *comparison) contributors(listener *result.Resource) []string {
 		other = append(other, part.Service)
 		for _, name := range envoy.RouteNames(listener.Parts[i : i+1]) {
 			if route := xdslist.Find(c.before.RDS, name); route != nil && xdslist.Find(c.after.RDS, name) == nil {
-				for j := range route.Parts {
-					if xdslist.Find(c.before.RDS, route.Parts[j].Name) == nil {
-						http = append(http, route.Parts[j].Service)
+				for _, host := range route.AllParts() {
+					if xdslist.Find(c.before.RDS, host.Name) == nil {
+						http = append(http, host.Service)
 					}
 				}
 			}
@@ -222,11 +221,11 @@ func firstChanged(before, after []*result.Resource) string {
 }
 
 func sameResource(a, b *result.Resource) bool {
-	return b != nil && a.Digest == b.Digest && slices.EqualFunc(a.Parts, b.Parts, func(x, y result.Part) bool { return x.Digest == y.Digest })
+	return b != nil && a.Digest == b.Digest && xdslist.EqualParts(a, b, xdslist.SameDigest)
 }
 
 func hasPart(r *result.Resource, part *result.Part) bool {
-	return r != nil && slices.ContainsFunc(r.Parts, func(other result.Part) bool { return other.Digest == part.Digest })
+	return r != nil && xdslist.FirstPart(r, func(other *result.Part) bool { return other.Digest == part.Digest }) != nil
 }
 
 func clusterHost(r *result.Resource) string {

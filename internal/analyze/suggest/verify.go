@@ -184,8 +184,8 @@ func gatewayNeeds(c *client, config *result.Resources) needs {
 		}
 	}
 	for _, r := range slices.Concat(config.LDS, config.RDS) {
-		for i := range r.Parts {
-			for _, host := range targetHosts(&r.Parts[i]) {
+		for _, part := range r.AllParts() {
+			for _, host := range targetHosts(part) {
 				out.add(host, "route destination")
 			}
 		}

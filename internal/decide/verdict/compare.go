@@ -98,7 +98,9 @@ type side struct {
 
 // predict computes the proxy configuration of both meshes. The head reuses what the change cannot affect.
 func (o Options) predict(base, head *input.Mesh) (before, after side, err error) {
-	options := audit.Options{Select: o.Select, WithZtunnels: true, Details: true, BriefReasons: true, Messages: true, Watch: lint.Watched}
+	options := audit.Options{
+		Select: o.Select, WithZtunnels: true, Details: true, SharedParts: true, BriefReasons: true, Messages: true, Watch: lint.Watched,
+	}
 	var headMesh func() *audit.Mesh
 	if base.Report == nil && head.Report == nil {
 		options.Head, headMesh = head.Snapshot, background.Start(func() *audit.Mesh { return audit.Open(head.Snapshot) })

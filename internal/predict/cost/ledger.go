@@ -247,8 +247,7 @@ func (r *reader) owners(xdsType string, resource *result.Resource) (out []holdin
 		return []holding{{r.host(resource.Service), resource.Bytes}}
 	}
 	left, chains := resource.Bytes, map[*account]int{}
-	for i := range resource.Parts {
-		part := &resource.Parts[i]
+	for _, part := range resource.AllParts() {
 		owner := holding{bytes: part.Bytes}
 		switch {
 		case part.Service != "" && !r.inbound:
