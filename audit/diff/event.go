@@ -76,6 +76,10 @@ func (c *comparer) eventOf(i int) *event {
 	}
 	var words string
 	switch {
+	case c.skipsPush(in):
+		return nil
+	case c.editsStaticEndpoints(in):
+		words = c.endpointsEvent(e, in)
 	case in.Kind == result.InputVersion, in.Kind == result.InputFlags, e.kind == "Deployment" && in.Text != "":
 		e.reconnect = "istiod restarts, so every proxy reconnects and receives its full configuration."
 		e.forced, words = true, pushForced
@@ -163,6 +167,8 @@ func (c *comparer) endpointsEvent(e *event, in *result.Input) string {
 	switch {
 	case e.kind == "EndpointSlice":
 		e.hosts = c.hostsFor(c.sliceOf(in))
+	case e.kind == "ServiceEntry":
+		e.hosts = c.hostsFor(e.object)
 	case e.kind == "Pod" && in.Change == "changed":
 		e.hosts = distinct(append(c.podServices(e.object), c.changedHosts(in.ID)...))
 	default:

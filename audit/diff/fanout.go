@@ -2,6 +2,7 @@ package diff
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -13,6 +14,9 @@ import (
 type sent struct {
 	lds, rds, nds, ecds bool
 	cds, eds            extent
+	// widensEDS marks a kind from which istiod cannot tell the affected endpoints. If the same push has any endpoints,
+	// it has all of them (canSendPartialFullPushes in eds.go).
+	widensEDS bool
 }
 
 // extent is all of a type, or the services'. Without either, any is clusters
@@ -29,10 +33,12 @@ func (x extent) union(y extent) extent {
 }
 
 func (s sent) union(t sent) sent {
-	return sent{
+	both := sent{
 		lds: s.lds || t.lds, rds: s.rds || t.rds, nds: s.nds || t.nds, ecds: s.ecds || t.ecds,
-		cds: s.cds.union(t.cds), eds: s.eds.union(t.eds),
+		cds: s.cds.union(t.cds), eds: s.eds.union(t.eds), widensEDS: s.widensEDS || t.widensEDS,
 	}
+	both.eds.all = both.eds.all || both.eds.any && both.widensEDS
+	return both
 }
 
 var everything = sent{lds: true, rds: true, nds: true, ecds: true, cds: extent{any: true, all: true}, eds: extent{any: true, all: true}}
@@ -54,7 +60,7 @@ func (c *comparer) sentTo(p *pair, e *event) sent {
 		}
 	case "Sidecar":
 		if sidecar && (objectOf(c.baseScope(p).By) == e.object || objectOf(c.headScope(p).By) == e.object) {
-			return sent{lds: true, rds: true, nds: true, cds: extent{any: true, newHosts: true}}
+			return sent{lds: true, rds: true, nds: true, cds: extent{any: true, newHosts: true}, widensEDS: true}
 		}
 	case "ServiceEntry":
 		if c.imports(p, e.hosts, e.object.namespace) || sidecar && serves(p, e.hosts) {
@@ -66,7 +72,7 @@ func (c *comparer) sentTo(p *pair, e *event) sent {
 		return c.peers(p, e)
 	case "Gateway":
 		if router {
-			return sent{lds: true, rds: true, cds: extent{any: true, all: true}}
+			return sent{lds: true, rds: true, cds: extent{any: true, all: true}, widensEDS: true}
 		}
 	default:
 		if router || c.isRoot(e.object.namespace) || e.object.namespace == p.head.Namespace {
@@ -87,9 +93,9 @@ func policyTypes(kind string) sent {
 	case "EnvoyFilter":
 		return sent{lds: true, rds: true, ecds: true, cds: extent{any: true, all: true}, eds: extent{any: true, all: true}}
 	case "WasmPlugin":
-		return sent{lds: true, ecds: true}
+		return sent{lds: true, ecds: true, widensEDS: true}
 	}
-	return sent{lds: true}
+	return sent{lds: true, widensEDS: true}
 }
 
 // routing is what a VirtualService or DestinationRule makes istiod generate.
@@ -100,6 +106,7 @@ func (c *comparer) routing(p *pair, e *event) sent {
 		s.cds.hosts, s.eds = hosts, extent{any: true, hosts: hosts}
 	} else {
 		s.cds.newHosts = true
+		s.widensEDS = true
 	}
 	return s
 }
@@ -114,7 +121,7 @@ func (c *comparer) endpoints(p *pair, e *event) sent {
 	case e.headless == headlessTCP && (has || sidecar && serves(p, e.hosts)):
 		return service(e.hosts)
 	case e.headless == headlessHTTP:
-		s := sent{nds: true}
+		s := sent{nds: true, widensEDS: true}
 		if has || router {
 			s.eds = extent{any: true, all: true}
 		}
@@ -179,7 +186,9 @@ func (c *comparer) imports(p *pair, hosts []string, namespace string) bool {
 
 // serves reports whether the proxies themselves are endpoints of one of the hosts.
 func serves(p *pair, hosts []string) bool {
-	return slices.ContainsFunc(served(p.head), func(host string) bool { return slices.Contains(hosts, host) })
+	return slices.ContainsFunc(p.head.Resources.CDS, func(r *result.Resource) bool {
+		return strings.HasPrefix(r.Name, "inbound|") && slices.Contains(hosts, r.Service)
+	})
 }
 
 // ruleHosts are the services that a DestinationRule is applied to in a scope of the pair.
