@@ -150,6 +150,12 @@ func (f *inputFlags) validateLive() error {
 
 // mesh reads the mesh from where the flags say.
 func (f *inputFlags) mesh(ctx context.Context, g *global) (*input.Mesh, error) {
+	_, mesh, err := f.meshes(ctx, g)
+	return mesh, err
+}
+
+// meshes is like mesh, but also returns the mesh of --on without the manifests. That is nil without --on.
+func (f *inputFlags) meshes(ctx context.Context, g *global) (base, mesh *input.Mesh, err error) {
 	if f.apiStats && len(f.Remotes) == 0 && (f.Demo != "" || f.Files()) {
 		g.notef("note: --api-stats has no effect, because the mesh is read from files")
 	}
@@ -159,22 +165,20 @@ func (f *inputFlags) mesh(ctx context.Context, g *global) (*input.Mesh, error) {
 	if f.on == "live" && f.base == "" {
 		f.Namespace = cmp.Or(f.Namespace, g.applyNamespace())
 	}
-	var mesh *input.Mesh
-	var err error
 	if f.on != "" {
-		_, mesh, err = (&input.Sides{Options: *f.Options, On: f.on, Base: f.base}).Read(ctx)
+		base, mesh, err = (&input.Sides{Options: *f.Options, On: f.on, Base: f.base}).Read(ctx)
 	} else {
 		f.showReading(g)
 		mesh, err = f.Read(ctx)
 		g.progress.done()
 	}
 	if err != nil {
-		return nil, inputError(err)
+		return nil, nil, inputError(err)
 	}
 	if f.usesConfigMaps() {
 		g.noteUnreadConfigMaps(mesh.Snapshot)
 	}
-	return mesh, g.requireIstio(mesh.Snapshot)
+	return base, mesh, g.requireIstio(mesh.Snapshot)
 }
 
 // usesConfigMaps reports whether the command depends on the hosts in the ConfigMaps of applications.

@@ -30,6 +30,7 @@ func TestOutputHoldsSchema(t *testing.T) {
 		{"scope", plugin.ExitOK, []string{"scope", "--demo", "-o", "json", "--resources"}},
 		{"scope", plugin.ExitOK, []string{"scope", "--demo", "-o", "json", "--details"}},
 		{"scope", plugin.ExitOK, []string{"scope", "--demo", "-o", "json", "-n", "nowhere"}},
+		{"push", plugin.ExitOK, []string{"scope", "--demo", "-o", "json", "--pushes", "demo"}},
 		{"growth", plugin.ExitOK, []string{"scope", "--demo", "-o", "json", "--since", "../testdata/compat/6b97970a/mesh.snap"}},
 		{"access", plugin.ExitOK, []string{"access", "--demo", "-o", "json"}},
 		{"capacity", plugin.ExitOK, []string{"capacity", "--demo", "-o", "json", "--what-if", "replicas=9"}},

@@ -58,6 +58,13 @@ const scopeExample = `  # Show every proxy in a directory of manifests
   # Show what grew since a snapshot, or confirm a saving
   kubectl mesh-audit scope --since last-week.snap
 
+  # Find the resources that cause istiod's pushes
+  timeout 600 kubectl logs -n istio-system deploy/istiod -f > istiod.log
+  kubectl mesh-audit scope --pushes istiod.log
+
+  # Try that on an example log
+  kubectl mesh-audit scope --pushes demo --demo
+
   # Show who receives a service
   kubectl mesh-audit scope --host kafka.data --demo
 
@@ -79,6 +86,7 @@ type scopeFlags struct {
 	xdsType   string
 	host      string
 	since     string
+	pushes    pushLogs
 	all       bool
 	resources bool
 	details   bool
@@ -118,6 +126,7 @@ func newScopeCommand(g *global) *cobra.Command {
 	flags.StringVar(&f.xdsType, "type", "", "With PROXY, show only this xDS type: "+xdsTypes)
 	flags.StringVar(&f.host, "host", "", "Show only the configuration for this host, and who receives it")
 	flags.StringVar(&f.since, "since", "", "Show what grew or shrank since this snapshot `file`")
+	f.pushes.add(cmd, "Rank the causes of the pushes")
 	flags.BoolVar(&f.all, "all", false, "Show every table row instead of a shortened list")
 	flags.BoolVar(&f.resources, "resources", false, "Include the name and size of every xDS resource in JSON or YAML")
 	flags.BoolVar(&f.details, "details", false,
@@ -197,6 +206,9 @@ func (f *scopeFlags) toOptions(g *global, args []string) (*scopeOptions, error) 
 }
 
 func (o *scopeOptions) run(ctx context.Context, g *global) error {
+	if len(o.pushes) > 0 {
+		return o.reportPushes(ctx, g)
+	}
 	if o.input.flags.Changed("since") {
 		return o.reportGrowth(ctx, g)
 	}

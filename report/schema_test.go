@@ -14,6 +14,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/growth"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 )
 
@@ -38,6 +39,7 @@ var schemas = map[string]struct {
 	"../docs/history-report.schema.json":    {&result.History{}, "HistoryReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/suggest-report.schema.json":    {&suggest.Report{}, "SuggestReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/growth-report.schema.json":     {&growth.Report{}, "GrowthReport of mesh-audit (" + result.APIVersion + ")"},
+	"../docs/push-report.schema.json":       {&pushes.Report{}, "PushReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/fit-report.schema.json":        {&result.Fit{}, "FitReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/fairness-report.schema.json":   {&result.Fairness{}, "FairnessReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/capacity-report.schema.json":   {&result.Capacity{}, "CapacityReport of mesh-audit (" + result.APIVersion + ")"},
@@ -86,7 +88,7 @@ func schema(t *testing.T, of any, title string) []byte {
 		},
 	}
 	t.Chdir("..")
-	for _, dir := range []string{"./audit/result", "./internal/analyze/suggest", "./internal/analyze/growth"} {
+	for _, dir := range []string{"./audit/result", "./internal/analyze/suggest", "./internal/analyze/growth", "./internal/analyze/pushes"} {
 		if err := r.AddGoComments("github.com/mesh-audit/mesh-audit", dir); err != nil {
 			t.Fatal(err)
 		}

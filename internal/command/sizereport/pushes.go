@@ -1,0 +1,161 @@
+package sizereport
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+const pushRows = 8
+
+// PushesText writes the causes of istiod's pushes. suggest is the command that ranks the remedies.
+func PushesText(p *textui.Printer, r *pushes.Report, suggest string, all bool) error {
+	if result.LeftOut(r.Diagnostics) || slices.ContainsFunc(r.Gaps, func(g result.Gap) bool { return g.Blocking() }) {
+		p.Headline(textui.Warning, textui.Incomplete, incompleteText)
+	}
+	p.Paragraph(fmt.Sprintf("istiod sends about %s to %s (%s in %s).", rate(r.BytesPerSecond), textui.Count(r.Proxies, "proxy", "proxies"),
+		textui.Count(r.Pushes, "push", "pushes"), period(r.Seconds)))
+	if r.EstimatedBytesPerSecond > 0 {
+		p.Paragraph(mainCauseText(&r.Causes[0]))
+	}
+	switch {
+	case r.AfterBytesPerSecond != nil:
+		p.Paragraph(afterText(r.BytesPerSecond, *r.AfterBytesPerSecond))
+	case r.EstimatedBytesPerSecond > 0:
+		p.Code("To reduce this, run: " + suggest)
+	}
+	for _, warning := range r.Warnings {
+		p.Headline(textui.Warning, "WARNING:", warning)
+	}
+	shown := r.Causes
+	if !all {
+		shown = shown[:min(len(shown), pushRows)]
+	}
+	printCauses(p, r, shown)
+	p.Blank()
+	for _, note := range pushNotes(r, shown) {
+		p.Paragraph(note)
+	}
+	rows := suggestRows
+	if all {
+		rows = math.MaxInt
+	}
+	printLimitations(p, r.Diagnostics, r.Gaps, rows)
+	return p.Err()
+}
+
+func rate(bytesPerSecond int64) string { return textui.Bytes(bytesPerSecond) + "/s" }
+
+func period(seconds float64) string {
+	const minute, hour = 60, 3600
+	switch {
+	case seconds >= 3*hour:
+		return textui.Count(int(math.Round(seconds/hour)), "hour", "hours")
+	case seconds >= 3*minute:
+		return textui.Count(int(math.Round(seconds/minute)), "minute", "minutes")
+	}
+	return textui.Count(int(math.Round(seconds)), "second", "seconds")
+}
+
+// roughShare rounds to 5%, because the rates are estimates.
+func roughShare(fraction float64) string {
+	if fraction > 0 && fraction < 0.025 {
+		return "<5%"
+	}
+	return fmt.Sprintf("%.0f%%", 5*math.Round(20*fraction))
+}
+
+func mainCauseText(c *pushes.Cause) string {
+	share := "about " + roughShare(c.Share)
+	switch {
+	case c.Share < 0.075:
+		return "No single cause accounts for much of it."
+	case c.Object.Name == "":
+		return "The largest cause, with " + share + ", is: " + c.Name + "."
+	case c.Headless:
+		return "Headless " + c.Name + " causes " + share + " of it."
+	}
+	return c.Name + " causes " + share + " of it."
+}
+
+func afterText(before, after int64) string {
+	text := "With the manifests applied, the same changes would send about " + rate(after)
+	switch {
+	case after < before:
+		text += ", a saving of " + percent(before-after, before)
+	case after > before:
+		text += ", an increase of " + percent(after-before, before)
+	}
+	return text + "."
+}
+
+func printCauses(p *textui.Printer, r *pushes.Report, shown []pushes.Cause) {
+	if len(shown) == 0 {
+		return
+	}
+	rows := [][]string{{"CAUSE", "PER MINUTE", "PROXIES", "EACH", "SHARE", "WHY"}}
+	if r.AfterBytesPerSecond != nil {
+		rows[0] = slices.Insert(rows[0], 5, "NOW", "AFTER")
+	}
+	for i := range shown {
+		c := &shown[i]
+		doubt := ""
+		if c.Uncertain {
+			doubt = "?"
+		}
+		row := []string{c.Name, perMinute(c.PerMinute) + doubt, textui.Number(c.Proxies), textui.Bytes(c.EachBytes), roughShare(c.Share) + doubt}
+		if c.Proxies == 0 && c.BytesPerSecond > 0 { // measured
+			row[2] = "-"
+		}
+		if c.Unpriced {
+			row = append(row[:2], "-", "-", "-")
+		}
+		if c.AfterBytesPerSecond != nil {
+			row = append(row, rate(c.BytesPerSecond), rate(*c.AfterBytesPerSecond))
+		}
+		rows = append(rows, append(row, c.Why))
+	}
+	p.Blank()
+	p.AnnotatedTable(rows)
+	if rest := r.Causes[len(shown):]; len(rest) > 0 {
+		share := 0.0
+		for i := range rest {
+			share += rest[i].Share
+		}
+		p.Text(fmt.Sprintf("... and %s with %s in total (use --all to list)", textui.Count(len(rest), "more cause", "more causes"), roughShare(share)))
+	}
+}
+
+func perMinute(n float64) string {
+	if n < 0.95 {
+		return strconv.FormatFloat(n, 'g', 1, 64)
+	}
+	return textui.Number(int(math.Round(n)))
+}
+
+func pushNotes(r *pushes.Report, shown []pushes.Cause) (notes []string) {
+	switch {
+	case r.HasDebugLines:
+		notes = append(notes, "Rates come from debug lines. Those of endpoint changes are estimates, because istiod logs one name per push.")
+	case r.SharedFraction > 0:
+		notes = append(notes, fmt.Sprintf("Rates are estimates: istiod logs one name per push, and %.0f%% of the pushes had several causes.",
+			100*r.SharedFraction))
+	}
+	if slices.ContainsFunc(shown, func(c pushes.Cause) bool { return c.Uncertain }) {
+		notes = append(notes, fmt.Sprintf("A ? marks a cause with fewer than %d log lines.", pushes.FewLines))
+	}
+	if r.IstiodPods > 1 {
+		notes = append(notes, fmt.Sprintf("Rates are averaged over %d istiod pods.", r.IstiodPods))
+	}
+	if !r.Measured {
+		notes = append(notes, "The log has no sizes, so the total is also predicted.")
+	}
+	return append(notes, "The report covers only the log's period, and prices it with the current mesh and the rules of Istio 1.31. "+
+		"The log does not show who changed a resource. An overloaded istiod merges pushes, and then sends less than estimated. "+
+		"Certificates, injection, the causes of ambient mode's workload pushes, and traffic between zones are not analyzed.")
+}

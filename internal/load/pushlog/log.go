@@ -1,0 +1,147 @@
+// Package pushlog reads the pushes in istiod's log. It keeps only totals, so its memory does not grow with the size of the log.
+package pushlog
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+// Limits of a log.
+const (
+	maxLineBytes = 16 << 20
+	maxPushes    = 1_000_000 // distinct values of Push
+	sampledNodes = 100
+)
+
+// Key identifies a changed resource as istiod does. For a service, Name is its host.
+type Key struct{ Kind, Namespace, Name string }
+
+// Push is what the log shows of one push.
+type Push struct {
+	Named  Key    // a random one of the changed resources; zero if the push has only a reason
+	Keys   int    // the number of changed resources
+	Reason string // of a push without resources, such as "tag"
+	Forced bool   // every proxy receives everything
+	// HasRepeats is true if istiod received more events than the push has keys.
+	HasRepeats bool
+	// Legacy marks the format of Istio 1.30 and earlier, which logs the kind ServiceEntry for endpoints too.
+	// In that format, Full is false for a push of only endpoints or Secrets.
+	Legacy, Full bool
+
+	triggers string // see Triggers; a string keeps Push comparable
+}
+
+// Triggers returns the key of each change that debug lines list for the push. They omit changes of only endpoints.
+func (p *Push) Triggers() (keys []Key) {
+	for text := range strings.FieldsSeq(p.triggers) {
+		keys = append(keys, keyOf(text))
+	}
+	return keys
+}
+
+// Sent are the logged bytes, summed over all istiod pods. istiod does not log pushes of only endpoints.
+type Sent struct {
+	Pushed    int64 // Envoy configuration, because of changes
+	Requested int64 // mostly because a proxy connected
+	Ambient   int64 // workloads and policies of ambient mode, because of changes
+}
+
+// Log summarizes the logs of one or more istiod pods. The zero value is empty.
+type Log struct {
+	// Pushes counts equal pushes, summed over all pods. It omits those of a starting istiod that has no proxies yet.
+	Pushes map[Push]int
+	Sent   Sent
+	// Connections counts the proxies that connected.
+	Connections int
+	// Nodes has some of the proxies, as POD.NAMESPACE.
+	Nodes map[string]bool
+	// Warnings describe the input that could not be used.
+	Warnings []string
+
+	runs []*run
+}
+
+// Read adds a log as kubectl, the kubelet or a log collector writes it. Name is used in messages.
+func (l *Log) Read(name string, r io.Reader) error {
+	if l.Pushes == nil {
+		l.Pushes = map[Push]int{}
+		l.Nodes = map[string]bool{}
+	}
+	text, err := userfile.TextStream(r)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	file := &reader{log: l, pods: map[string]*pod{}}
+	lines := bufio.NewScanner(text)
+	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
+	lines.Split(splitLines)
+	for lines.Scan() {
+		file.read(lines.Bytes())
+		if len(l.Pushes) > maxPushes {
+			return fmt.Errorf("%s:%d: the log has more than %d different pushes. Use a shorter period", name, file.lines, maxPushes)
+		}
+	}
+	file.finish()
+	switch err := lines.Err(); {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		l.Warnings = append(l.Warnings, fmt.Sprintf("%s is truncated after line %d.", name, file.lines))
+	case errors.Is(err, bufio.ErrTooLong):
+		return fmt.Errorf("%s:%d: the line is longer than %s", name, file.lines+1, userfile.Limit(maxLineBytes))
+	case err != nil:
+		return fmt.Errorf("%s:%d: %w", name, file.lines+1, err)
+	}
+	switch {
+	case file.damaged == 1:
+		l.Warnings = append(l.Warnings, fmt.Sprintf("%s:%d: skipped an incomplete line.", name, file.firstDamaged))
+	case file.damaged > 1:
+		l.Warnings = append(l.Warnings, fmt.Sprintf("%s:%d: skipped an incomplete line, and %d more.", name, file.firstDamaged, file.damaged-1))
+	}
+	if file.pushes == 0 {
+		l.Warnings = append(l.Warnings, name+" has no push lines.")
+	}
+	return nil
+}
+
+// Check returns an error unless the log has a push.
+func (l *Log) Check() error {
+	if len(l.runs) > 0 {
+		return nil
+	}
+	return fmt.Errorf(`%s A push line has a timestamp and "Push debounce stable". `+
+		"Check that this is istiod's log, that its log level for the ads scope is info or debug, and that the mesh changed in this period",
+		strings.Join(l.Warnings, " "))
+}
+
+// splitLines also accepts CR as the end of a line. Unlike bufio.ScanLines, it keeps the CR of CRLF, which the parser ignores.
+func splitLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	end := bytes.IndexByte(data, '\n')
+	if end < 0 && len(data) > 0 {
+		end = bytes.IndexByte(data[:len(data)-1], '\r')
+		if end >= 0 && data[end+1] == '\r' {
+			end = -1
+		}
+	}
+	switch {
+	case end >= 0:
+		return end + 1, data[:end], nil
+	case atEOF && len(data) > 0:
+		return len(data), data, nil
+	}
+	return 0, nil, nil
+}
+
+// Compare orders pushes, so that results do not depend on the order of a map.
+func Compare(a, b Push) int {
+	if order := cmp.Or(cmp.Compare(a.Named.Name, b.Named.Name), cmp.Compare(a.Keys, b.Keys)); order != 0 {
+		return order
+	}
+	return cmp.Or(cmp.Compare(a.Named.Kind, b.Named.Kind), cmp.Compare(a.Named.Namespace, b.Named.Namespace),
+		cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.triggers, b.triggers))
+}

@@ -1,0 +1,129 @@
+package pushlog
+
+import (
+	"bytes"
+	"strings"
+)
+
+// reader reads one file.
+type reader struct {
+	log  *Log
+	pods map[string]*pod // by the prefix of their lines
+
+	lines, pushes         int
+	damaged, firstDamaged int
+}
+
+// pod is the state of the lines with one prefix. Without a prefix, they can be those of several istiod processes.
+type pod struct {
+	runs     []*run // the most recently continued one is last
+	idle     period // of the lines since the last push
+	triggers strings.Builder
+	pending  *Push // waits for the line with the number of proxies
+}
+
+func (r *reader) read(line []byte) {
+	r.lines++
+	name, line := cutPod(line)
+	p := r.pods[string(name)]
+	if p == nil {
+		p = &pod{}
+		r.pods[string(name)] = p
+	}
+	if r.parse(p, line) {
+		return
+	}
+	if r.damaged == 0 {
+		r.firstDamaged = r.lines
+	}
+	r.damaged++
+}
+
+// parse reports false for a damaged line about pushes.
+func (r *reader) parse(p *pod, line []byte) bool {
+	at := timeOf(line)
+	p.idle.include(at)
+	if before, after, found := bytes.Cut(line, responseMarker); found {
+		return r.addResponse(before, after)
+	}
+	if start := bytes.Index(line, pushMarker); start >= 0 {
+		push, ok := parsePush(line[start:])
+		if !ok || at.IsZero() {
+			return false
+		}
+		r.commit(p)
+		r.pushes++
+		if started := p.continueRun(push.number, at); started != nil {
+			r.log.runs = append(r.log.runs, started)
+		}
+		push.triggers = p.triggers.String()
+		p.triggers.Reset()
+		p.pending = &push.Push
+		return true
+	}
+	if _, after, found := bytes.Cut(line, triggerMarker); found {
+		keys, _, isComplete := bytes.Cut(after, []byte("]"))
+		if isComplete && len(keys) > 0 && p.triggers.Len() < maxLineBytes {
+			p.triggers.Write(keys)
+			p.triggers.WriteByte(' ')
+		}
+		return isComplete
+	}
+	if _, after, found := bytes.Cut(line, connectedMarker); found && p.pending != nil {
+		if p.current().observe(atoi(after)) {
+			r.commit(p)
+		}
+		p.pending = nil
+	}
+	return true
+}
+
+// commit counts the pod's last push.
+func (r *reader) commit(p *pod) {
+	if p.pending != nil {
+		r.log.Pushes[*p.pending]++
+		p.pending = nil
+	}
+}
+
+func (r *reader) addResponse(before, after []byte) bool {
+	sent, ok := parseResponse(before, after)
+	// At the debug level, istiod also logs the pushes of only endpoints. They are estimated at every level.
+	if !ok || bytes.Contains(before, []byte("debug")) {
+		return ok
+	}
+	l := r.log
+	isAmbient := false
+	switch string(sent.xdsType) {
+	case "LDS", "RDS", "CDS", "EDS", "NDS", "ECDS":
+	case "WDS", "WADS":
+		isAmbient = true
+	default: // certificates are not predicted
+		return true
+	}
+	switch {
+	case sent.requested:
+		l.Sent.Requested += sent.bytes
+		if string(sent.xdsType) == "CDS" || string(sent.xdsType) == "WADS" { // the first request of an Envoy or a ztunnel
+			l.Connections++
+		}
+	case isAmbient:
+		l.Sent.Ambient += sent.bytes
+	default:
+		l.Sent.Pushed += sent.bytes
+	}
+	if len(l.Nodes) < sampledNodes && !l.Nodes[string(sent.node)] {
+		l.Nodes[string(sent.node)] = true
+	}
+	return true
+}
+
+func (r *reader) finish() {
+	for _, p := range r.pods {
+		r.commit(p)
+		if len(p.runs) > 0 {
+			p.current().include(p.idle.first)
+			p.current().include(p.idle.last)
+		}
+	}
+}

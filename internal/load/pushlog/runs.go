@@ -1,0 +1,132 @@
+package pushlog
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// maxLostPushes is the largest gap in the numbers of pushes that still continues a run. After a larger gap,
+	// such as a missing rotated file, the time in between does not count.
+	maxLostPushes = 10
+	// maxOpenRuns is more than the number of istiod pods whose lines can alternate.
+	maxOpenRuns = 64
+	// startupTime is the longest time in which the pushes of an istiod without proxies count as its initial read of the cluster.
+	startupTime = 30 * time.Second
+)
+
+type period struct{ first, last time.Time }
+
+// include ignores the zero time.
+func (p *period) include(at time.Time) {
+	if at.IsZero() {
+		return
+	}
+	if p.first.IsZero() || at.Before(p.first) {
+		p.first = at
+	}
+	if at.After(p.last) {
+		p.last = at
+	}
+}
+
+func (p *period) seconds() float64 { return p.last.Sub(p.first).Seconds() }
+
+// run is an uninterrupted part of the log of one istiod process.
+type run struct {
+	period
+	number   int       // of the last push
+	pushedAt time.Time // of the last push
+	// startupEnd is zero if the run does not begin with the process, or once a proxy has connected.
+	startupEnd time.Time
+
+	proxies, samples int // the sum and the number of the logged connection counts
+}
+
+// observe records the number of connected proxies at a push. It reports false for a push during start-up.
+func (r *run) observe(proxies int) bool {
+	if proxies == 0 && r.pushedAt.Before(r.startupEnd) {
+		return false
+	}
+	r.startupEnd = time.Time{}
+	r.proxies += proxies
+	r.samples++
+	return true
+}
+
+func (p *pod) current() *run { return p.runs[len(p.runs)-1] }
+
+// continueRun adds a push to the run with the closest number. It returns a new run if the push fits none.
+// Log viewers export the newest line first, so the numbers can also fall.
+func (p *pod) continueRun(number int, at time.Time) (started *run) {
+	best, smallest := -1, maxLostPushes+1
+	for i, r := range p.runs {
+		step := number - r.number
+		if at.Before(r.pushedAt) {
+			step = -step
+		}
+		if step > 0 && step < smallest {
+			best = i
+			smallest = step
+		}
+	}
+	var r *run
+	if best >= 0 {
+		r = p.runs[best]
+		p.runs = slices.Delete(p.runs, best, best+1)
+	} else {
+		started = &run{}
+		r = started
+		if len(p.runs) == 0 {
+			r.period = p.idle
+		}
+		if number == 1 {
+			r.startupEnd = at.Add(startupTime)
+		}
+	}
+	r.include(at)
+	r.number = number
+	r.pushedAt = at
+	p.idle = period{}
+	p.runs = append(p.runs[max(0, len(p.runs)-maxOpenRuns):], r)
+	return started
+}
+
+// Coverage is the time that a log covers.
+type Coverage struct {
+	// Seconds is the time that at least one pod covers. It is at least 1.
+	Seconds float64
+	// PodSeconds is summed over the pods. Every pod sees the same changes, so a count divided by it is a rate.
+	PodSeconds float64
+	// ProxySeconds is summed over the pods' connections. It is 0 if their number is not logged.
+	ProxySeconds float64
+}
+
+// Coverage requires a log that passes Check.
+func (l *Log) Coverage() (c Coverage) {
+	runs := slices.SortedFunc(slices.Values(l.runs), func(a, b *run) int { return a.first.Compare(b.first) })
+	var all period
+	proxies, samples := 0, 0
+	for _, r := range runs {
+		uncovered := r.period
+		if all.last.After(r.first) {
+			uncovered.first = all.last
+		}
+		c.Seconds += max(0, uncovered.seconds())
+		c.PodSeconds += r.seconds()
+		c.ProxySeconds += r.seconds() * float64(r.proxies) / float64(max(1, r.samples))
+		all.include(r.first)
+		all.include(r.last)
+		proxies += r.proxies
+		samples += r.samples
+	}
+	total := 0
+	for _, n := range l.Pushes {
+		total += n
+	}
+	if c.PodSeconds < 1 || 2*len(runs) > total && len(runs) > maxOpenRuns { // too short, or a selection of lines without runs
+		seconds := max(1, all.seconds())
+		return Coverage{seconds, seconds, seconds * float64(proxies) / float64(max(1, samples))}
+	}
+	return c
+}
