@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,8 @@ import (
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	discoveryv3 "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -46,8 +49,7 @@ func connectPods(t testing.TB, i *istiod, c *cluster, namespace, selector string
 	return connect(t, i, proxies)
 }
 
-// connect opens a connection for each proxy, until the test ends. All services are
-// HTTP on port 80, so that there is one route configuration.
+// connect opens a connection for each proxy, until the test ends.
 func connect(t testing.TB, i *istiod, proxies []*corev3.Node) *connections {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -75,7 +77,7 @@ func connect(t testing.TB, i *istiod, proxies []*corev3.Node) *connections {
 }
 
 // follow is one proxy: it subscribes as Istio's agent does, by delta, and to the load
-// assignments that its clusters ask for.
+// assignments of its clusters and the routes of its first listeners.
 func (c *connections) follow(ctx context.Context, address string, node *corev3.Node) error {
 	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithInitialWindowSize(1<<20), grpc.WithInitialConnWindowSize(1<<20), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1<<30)))
@@ -90,7 +92,7 @@ func (c *connections) follow(ctx context.Context, address string, node *corev3.N
 	if err := stream.Send(&discoveryv3.DeltaDiscoveryRequest{Node: node, TypeUrl: clusterType}); err != nil {
 		return err
 	}
-	seen := map[string]bool{}
+	seen, subscribed := map[string]bool{}, map[string]bool{}
 	for {
 		response, err := stream.Recv()
 		if err != nil {
@@ -103,14 +105,22 @@ func (c *connections) follow(ctx context.Context, address string, node *corev3.N
 			c.assignments.Add(1)
 		}
 		requests := []*discoveryv3.DeltaDiscoveryRequest{{TypeUrl: response.GetTypeUrl(), ResponseNonce: response.GetNonce()}}
+		if response.GetTypeUrl() == clusterType {
+			names := slices.DeleteFunc(assignmentsOf(response), func(name string) bool { return subscribed[name] })
+			for _, name := range names {
+				subscribed[name] = true
+			}
+			if len(names) > 0 || !seen[clusterType] {
+				requests = append(requests, &discoveryv3.DeltaDiscoveryRequest{TypeUrl: endpointType, ResourceNamesSubscribe: names})
+			}
+		}
 		if first := !seen[response.GetTypeUrl()]; first {
 			seen[response.GetTypeUrl()] = true
 			switch response.GetTypeUrl() {
 			case clusterType:
-				requests = append(requests, &discoveryv3.DeltaDiscoveryRequest{TypeUrl: endpointType, ResourceNamesSubscribe: assignmentsOf(response)},
-					&discoveryv3.DeltaDiscoveryRequest{TypeUrl: listenerType})
+				requests = append(requests, &discoveryv3.DeltaDiscoveryRequest{TypeUrl: listenerType})
 			case listenerType:
-				requests = append(requests, &discoveryv3.DeltaDiscoveryRequest{TypeUrl: routeType, ResourceNamesSubscribe: []string{"80"}})
+				requests = append(requests, &discoveryv3.DeltaDiscoveryRequest{TypeUrl: routeType, ResourceNamesSubscribe: routeNamesOf(response)})
 			}
 			if len(seen) == 4 {
 				c.complete.Add(1)
@@ -133,6 +143,26 @@ func assignmentsOf(response *discoveryv3.DeltaDiscoveryResponse) (names []string
 		}
 	}
 	return names
+}
+
+// routeNamesOf returns the route configurations that listeners refer to.
+func routeNamesOf(response *discoveryv3.DeltaDiscoveryResponse) (names []string) {
+	for _, r := range response.GetResources() {
+		listener := &listenerv3.Listener{}
+		if r.GetResource().UnmarshalTo(listener) != nil {
+			continue
+		}
+		for _, chain := range append(listener.GetFilterChains(), listener.GetDefaultFilterChain()) {
+			for _, filter := range chain.GetFilters() {
+				manager := &hcmv3.HttpConnectionManager{}
+				if filter.GetTypedConfig().UnmarshalTo(manager) == nil && manager.GetRds() != nil {
+					names = append(names, manager.GetRds().GetRouteConfigName())
+				}
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // awaitFullPush makes a change that affects every proxy until the test ends, and waits until istiod has pushed it.

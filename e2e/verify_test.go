@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -22,6 +22,16 @@ type istiod struct {
 	https   string // of its webhooks
 	metrics string // of what Prometheus scrapes
 	pid     int
+	logFile string
+}
+
+func (i *istiod) log(t testing.TB) []byte {
+	t.Helper()
+	text, err := os.ReadFile(i.logFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
 }
 
 // usedPorts has the results of freePort. The kernel can offer a port again before a server has bound it.
@@ -45,18 +55,29 @@ func freePort(t testing.TB) int {
 // it has read it all.
 func startIstiod(t testing.TB, c *cluster, env ...string) *istiod {
 	t.Helper()
+	return startIstiodWithLog(t, c, "default:warn", env...)
+}
+
+// startIstiodWithLog is startIstiod with a value for --log_output_level.
+func startIstiodWithLog(t testing.TB, c *cluster, level string, env ...string) *istiod {
+	t.Helper()
 	address := func() string { return fmt.Sprintf("127.0.0.1:%d", freePort(t)) }
 	i := &istiod{xds: address(), http: address(), https: address(), metrics: address()}
 	cmd := exec.Command(bin("pilot-discovery"), "discovery", "--kubeconfig", c.kubeconfig,
 		"--httpAddr", i.http, "--grpcAddr", i.xds, "--secureGRPCAddr", address(), "--httpsAddr", i.https,
-		"--monitoringAddr", i.metrics, "--ctrlz_port", "0", "--log_output_level", "default:warn")
+		"--monitoringAddr", i.metrics, "--ctrlz_port", "0", "--log_output_level", level)
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(os.Environ(), "POD_NAMESPACE=istio-system", "POD_NAME=istiod-0", "PILOT_CERT_PROVIDER=istiod", "ENABLE_CA_SERVER=true",
 		"INJECTION_WEBHOOK_CONFIG_NAME=", "VALIDATION_WEBHOOK_CONFIG_NAME=", "CLUSTER_ID=Kubernetes")
 	cmd.Env = append(cmd.Env, "GOGC=100", "GOMEMLIMIT=off") // Go's defaults: inherited values would change its peak memory
 	cmd.Env = append(cmd.Env, env...)
-	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
+	i.logFile = filepath.Join(cmd.Dir, "istiod.log")
+	output, err := os.Create(i.logFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = output.Close() }()
+	cmd.Stdout, cmd.Stderr = output, output
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +99,7 @@ func startIstiod(t testing.TB, c *cluster, env ...string) *istiod {
 	for begun := time.Now(); time.Since(begun) < 3*time.Minute; time.Sleep(200 * time.Millisecond) {
 		select {
 		case <-done:
-			t.Fatalf("istiod ended:\n%s", said.String())
+			t.Fatalf("istiod ended:\n%s", i.log(t))
 		default:
 		}
 		response, err := http.Get("http://" + i.http + "/ready")
@@ -90,7 +111,7 @@ func startIstiod(t testing.TB, c *cluster, env ...string) *istiod {
 			return i
 		}
 	}
-	t.Fatalf("istiod does not get ready:\n%s", said.String())
+	t.Fatalf("istiod does not get ready:\n%s", i.log(t))
 	return nil
 }
 

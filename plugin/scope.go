@@ -14,11 +14,13 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -97,6 +99,8 @@ type scopeFlags struct {
 type scopeOptions struct {
 	scopeFlags
 	selection selection
+	// customResources are those of the manifests.
+	customResources []snapshot.Key
 }
 
 func newScopeCommand(g *global) *cobra.Command {
@@ -215,6 +219,7 @@ func (o *scopeOptions) run(ctx context.Context, g *global) error {
 	if o.host != "" && !o.selection.narrowed() {
 		o.input.Idle = input.IdleAll
 	}
+	o.input.loaded = func(read *load.Result) { o.customResources = append(o.customResources, read.CustomResources...) }
 	in, err := o.input.mesh(ctx, g)
 	if err != nil {
 		return err
@@ -279,6 +284,9 @@ func (o *scopeOptions) report(g *global, in *input.Mesh) error {
 	}
 	a := computed.Audit
 	a.Diagnostics, a.Context = in.Diagnostics, g.context
+	if !o.selection.narrowed() {
+		a.Uncounted = idle.Uncounted(in.Snapshot, o.customResources)
+	}
 	if err := o.server.measureProxies(g, a.Proxies); err != nil {
 		return err
 	}

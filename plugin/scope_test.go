@@ -21,7 +21,7 @@ func TestScopeQuestions(t *testing.T) {
 		`data/kafka .* headless, 2 ports, 5 endpoints, sent to 25 proxies`, `kafka.* \(headless\) +5 +25 `, `\nshop +11 +9 `,
 		`25 of 27 proxies.* 21 have no Sidecar; 4 are gateways.\n.*istiod pushes`, `25 proxies poll DNS`, `LARGEST RESOURCES`,
 		`egress host "\./\*" imports`, `the Sidecar does not import`, `SERVICE FQDN`, `ClustersConfigDump`, `Service visibility`,
-		`edge/egress +1 `, `Sidecars`, `kind: Sidecar`, `Push cost`, `istiod has enough memory`,
+		`edge/egress +1 `, `Headless Service data/kafka causes`, `Sidecars`, `kind: Sidecar`, `Push cost`, `istiod has enough memory`,
 		`(?s)1 ztunnel added.*Push cost: [1-9]`, `(?s)Proxy configuration: \+.*Push cost: [1-9]`, `MA3013`, `^3 proxies receive`,
 	}
 	rows := regexp.MustCompile("\\?\\|`(.*)`\\|").FindAllStringSubmatch(manualPages(t)["docs/scope.md"], -1)

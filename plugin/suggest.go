@@ -59,6 +59,9 @@ const suggestExample = `  # Try it on the demo mesh, which includes traffic data
   # Create or regenerate a file of Sidecars, and save the traffic data for CI
   kubectl mesh-audit suggest --prometheus auto --update sidecars.yaml --save-traffic traffic.json
 
+  # Rank the changes by the push traffic that they save
+  kubectl mesh-audit suggest --prometheus auto --pushes istiod.log
+
   # Find the namespaces that can move to ambient mode
   kubectl mesh-audit suggest --ambient
 
@@ -71,6 +74,7 @@ type suggestFlags struct {
 	input       inputFlags
 	output      string
 	traffic     trafficFlags
+	pushes      pushLogs
 	saveTraffic string
 	savedFile   *userfile.Watched // of saveTraffic
 	printQuery  bool
@@ -103,6 +107,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "yaml", "json", "html")
 	f.traffic.add(cmd, "Observed traffic: a Prometheus result, Kiali graph, access log or CSV file (repeatable)")
+	f.pushes.add(cmd, "Rank the changes by their effect on the pushes")
 	flags.StringVar(&f.saveTraffic, "save-traffic", "", "Add the traffic from --prometheus to this file, and use its earlier days too")
 	flags.BoolVar(&f.printQuery, "print-query", false, "Print the Prometheus query for --traffic and exit")
 	flags.BoolVar(&f.DeclaredOnly, "declared-only", false,
@@ -132,6 +137,8 @@ func (f *suggestFlags) validate(g *global, flags *pflag.FlagSet) error {
 		return usageError("--top must be at least 1")
 	case flags.Changed("per") && f.Per != suggest.PerNamespace && f.Per != suggest.PerWorkload:
 		return usageError("--per must be namespace or workload")
+	case len(f.pushes) > 0 && (f.CheckOnly || f.ambient):
+		return usageError("--pushes cannot be combined with --check or --ambient")
 	case f.Top > 0 && f.All:
 		return usageError("--top cannot be combined with --all")
 	case f.DeclaredOnly && observed:
@@ -182,6 +189,10 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		if err != nil {
 			return usageError("--update: %w", err)
 		}
+	}
+	f.Pushes, err = f.pushes.read(g, &f.input)
+	if err != nil {
+		return err
 	}
 	f.Traffic, err = f.readTraffic(g)
 	if err != nil {

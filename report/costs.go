@@ -40,6 +40,7 @@ func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	if a.Mesh.Partial != "" && !o.Announced {
 		w.Headline(textui.Warning, "PARTIAL:", "only namespace "+a.Mesh.Partial+" was read. Resources in other namespaces are missing.")
 	}
+	printUncounted(w, a.Uncounted, o.All)
 	printLargeMessages(w, a.Costs)
 }
 

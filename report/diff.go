@@ -77,6 +77,7 @@ func (w *diffWriter) details(suggested map[string]bool) {
 		w.Text(next.accept)
 		w.Indent().Indent().Shell(next.command)
 	}
+	w.growth()
 	w.findings()
 	if !failsOnlyOnMemory(d) {
 		w.memory()

@@ -77,6 +77,7 @@ func (m *markdown) results(d *result.Diff) {
 	}
 	m.unknown()
 	m.requests()
+	m.growth()
 	m.findings()
 	m.left += len(next)
 	m.add(next)

@@ -63,6 +63,8 @@ func (v *diffView) nextStep() nextStep {
 	case failed("memory"):
 		return nextStep{text: "Reduce the growth with discoverySelectors, or raise the limit. " +
 			"For Envoy, a Sidecar, exportTo or fewer workers also help."}
+	case failed("bytes", "istiod") && v.LargeGrowth != nil && len(v.LargeGrowth.Remedies) > 0:
+		return nextStep{text: v.LargeGrowth.Remedies[0].Title + ", as described below, or raise the limit."}
 	case failed("bytes", "istiod"):
 		return nextStep{text: "Reduce the growth with a Sidecar or exportTo, or raise the limit."}
 	}

@@ -84,6 +84,7 @@ func verdictOf(view *diffView) *diffVerdict {
 	default:
 		v.state("no new failures")
 	}
+	v.statements = append(v.statements, view.sizeStatements()...)
 	if n := view.hostsOf(isReweighted); n > 0 {
 		v.state("the traffic split changes for " + count(n, "host", "hosts"))
 	}
@@ -120,6 +121,8 @@ func labelOf(d *result.Diff, e effects) diffVerdict {
 		return diffVerdict{textui.Error, "FAILED:", nil}
 	case failsOnlyOnMemory(d):
 		return diffVerdict{textui.Error, "FAILED:", statements{"proxy memory grows by more than --fail-on " + matched + " allows"}}
+	case sizeGate(d) != nil:
+		return diffVerdict{textui.Error, "FAILED:", statements{sizeGateText(d, sizeGate(d))}}
 	case matched == "finding" && len(d.Findings.New) > 0:
 		return diffVerdict{textui.Error, "FAILED:", statements{newFindingText(d.Findings.New)}}
 	case matched != "":

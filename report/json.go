@@ -60,6 +60,9 @@ func (o DataOptions) members(a *result.Audit) []member {
 	if a.ObjectsFormat != 0 {
 		out = append(out, member{name: "objectsFormat", value: a.ObjectsFormat})
 	}
+	if len(a.Uncounted) > 0 {
+		out = append(out, list("uncounted", a.Uncounted, keep))
+	}
 	if a.Context != "" {
 		out = append(out, member{name: "context", value: a.Context})
 	}

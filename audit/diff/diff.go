@@ -307,6 +307,8 @@ func (c *comparer) finish() {
 	c.countOneSided()
 	c.order()
 	c.push()
+	out.LargeGrowth = c.largeChange(1)
+	out.LargeSaving = c.largeChange(-1)
 }
 
 func (c *comparer) audience(known map[string]int, ids map[int]string, pairs []int) string {

@@ -27,11 +27,29 @@ type Audit struct {
 	Objects     []Object     `json:"objects,omitempty"`     // every input resource, so that the diff command can compare saved reports
 	// The snapshot format that the details of "objects" correspond to. Reports from before format 12 omit it.
 	ObjectsFormat int `json:"objectsFormat,omitempty"`
+	// Resources that can have more pods in a cluster than the totals include; set only by the scope command, for manifests.
+	Uncounted []Uncounted `json:"uncounted,omitempty"`
 	// Skipped template files; diff reports those that the other side contains as resources.
 	Templates []Diagnostic `json:"-"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
 }
+
+// Uncounted is a resource whose pods are missing from the totals.
+type Uncounted struct {
+	Object Ref             `json:"object"`
+	Reason UncountedReason `json:"reason"` // operator, nodesUnknown or noReplicas
+}
+
+// UncountedReason is why the pods of a resource are missing.
+type UncountedReason string
+
+// The reasons for missing pods.
+const (
+	CreatedByOperator UncountedReason = "operator"     // a custom resource, for which an operator might create pods and Services
+	NodesUnknown      UncountedReason = "nodesUnknown" // a DaemonSet, which is counted with one pod
+	NoReplicas        UncountedReason = "noReplicas"   // a workload at 0 replicas, which an autoscaler can start
+)
 
 // MeshInfo summarizes the mesh for the header of a report.
 type MeshInfo struct {

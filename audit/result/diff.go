@@ -11,6 +11,10 @@ type Diff struct {
 	Base       DiffSide    `json:"base"`
 	Head       DiffSide    `json:"head"`
 	Summary    DiffSummary `json:"summary"`
+	// Set if the configuration of an existing proxy grows by at least 10% and 15 kB. It does not affect the result.
+	LargeGrowth *SizeChange `json:"largeGrowth,omitempty"`
+	// Set if the configuration of an existing proxy shrinks by at least 10% and 15 kB.
+	LargeSaving *SizeChange `json:"largeSaving,omitempty"`
 	// The arguments that select the compared proxies, such as "-n shop". It is not set if all proxies were compared.
 	Filter string `json:"filter,omitempty"`
 	// Changed resources and settings, including those that affect no proxy.

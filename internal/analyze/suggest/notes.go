@@ -11,7 +11,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
@@ -34,10 +33,9 @@ type candidate struct {
 // addNotes measures and verifies the changes other than Sidecars.
 func (p *planner) addNotes() error {
 	candidates := slices.Concat(p.gatewayFilter(), p.headlessListeners(), p.peerMetadata())
-	// The other changes require all clients of a Service to be known. Other clusters also use and define Services.
-	if p.snap.Overrides.Revision == "" && len(p.snap.Remotes) == 0 && p.blindSpot(p.allClients()) == "" {
+	if p.knowsClients() {
 		users := p.usersByHost()
-		candidates = slices.Concat(candidates, p.headlessExports(users), p.routeExports(users), p.unusedNamespaces(users))
+		candidates = slices.Concat(candidates, p.serviceExports(users), p.routeExports(p.costlyRoutes(), users), p.unusedNamespaces(users))
 	}
 	before := sizesOf(p.current.Audit)
 	for _, c := range candidates {
@@ -50,7 +48,9 @@ func (p *planner) addNotes() error {
 		}
 		c.proxies, c.groups = changed.Audit.Proxies, changed.Audit.Groups
 		c.Saving = p.saving(before.inAll(p.views).add(sizesOf(changed.Audit).inAll(p.views), -1))
-		if !p.significant(c.Saving.Bytes) && (c.Kind != GatewayClusterFilter || 2*c.Saving.Bytes <= before.of(p.gateways).bytes()) {
+		c.Saving.PushBytesPerSecond = p.pushSaving(changed)
+		isSignificant := p.significant(c.Saving.Bytes) || p.savesPushes(c.Saving)
+		if !isSignificant && (c.Kind != GatewayClusterFilter || 2*c.Saving.Bytes <= before.of(p.gateways).bytes()) {
 			continue
 		}
 		if reason, err := p.checkNote(&c.Note, changed); err != nil {
@@ -64,6 +64,11 @@ func (p *planner) addNotes() error {
 	return nil
 }
 
+// knowsClients reports whether the input can show all clients of a Service. Other clusters also use and define Services.
+func (p *planner) knowsClients() bool {
+	return p.snap.Overrides.Revision == "" && len(p.snap.Remotes) == 0 && p.blindSpot(p.allClients()) == ""
+}
+
 // checkNote returns the reason why a change is unsafe, or "".
 func (p *planner) checkNote(note *Note, changed *audit.Computation) (reason string, err error) {
 	after := p.newAuditedModel(changed)
@@ -71,7 +76,8 @@ func (p *planner) checkNote(note *Note, changed *audit.Computation) (reason stri
 	for _, t := range p.targets {
 		d := &draft{target: t, clients: t.clients, needs: t.needs}
 		kept = append(kept, d)
-		if note.Kind == GatewayClusterFilter || note.Kind == HeadlessListeners { // the latter is meant to change listeners
+		changesListeners := note.Kind == HeadlessListeners || note.Kind == declaredProtocol
+		if note.Kind == GatewayClusterFilter || changesListeners {
 			continue
 		}
 		if differences, _ := p.compareSidecars(d, after); len(differences) > 0 {
@@ -198,49 +204,12 @@ func (p *planner) withHeadlessPeers(host string) []string {
 	return hosts
 }
 
-// headlessExports restricts costly public headless Services that at most half of the namespaces use.
-func (p *planner) headlessExports(users map[string]map[string]bool) []candidate {
-	namespaces := map[string]bool{}
-	for _, c := range p.allClients() {
-		namespaces[c.namespace] = true
-	}
-	var out []candidate
-	for _, cost := range p.current.Audit.Services {
-		if !cost.Headless || cost.Ref.Kind != "Service" || !p.significant(cost.Total) || len(out) == maxExportNotes {
-			continue
-		}
-		others := slices.Concat(sortedKeys(users[cost.Host]), p.unboundedNamespaces())
-		slices.Sort(others)
-		others = slices.DeleteFunc(slices.Compact(others), func(namespace string) bool { return namespace == cost.Namespace })
-		i := slices.IndexFunc(p.snap.Services, func(s snapshot.Config[*corev1.ServiceSpec]) bool { return s.Ref() == cost.Ref })
-		if i < 0 || 2*len(others) > len(namespaces) || !p.public(&cost) || p.routedFromElsewhere(cost.Host) {
-			continue
-		}
-		snap := *p.snap
-		snap.Services = slices.Clone(snap.Services)
-		out = append(out, candidate{Note{
-			Kind: ExportTo, name: "exportTo on " + cost.Namespace + "/" + cost.Ref.Name,
-			Title: "Export headless " + refText(cost.Ref) + " only to its clients",
-			Steps: []string{annotate(&snap.Services[i].Meta, exportToAnnotation, append([]string{"."}, others...))},
-			Risk:  "Before a client in another namespace can use the service, you must add that namespace to the exportTo annotation.",
-		}, &snap})
-	}
-	return out
-}
-
 // routedFromElsewhere reports a destination of another host's mesh routes. Hiding it would leave those routes without a cluster.
 func (p *planner) routedFromElsewhere(host string) bool {
 	return slices.ContainsFunc(p.views, func(view *mesh.View) bool {
 		return slices.ContainsFunc(p.index(view).RoutesTo[host], func(vs *mesh.VirtualService) bool {
 			return !slices.Equal(vs.Spec.GetHosts(), []string{host})
 		})
-	})
-}
-
-func (p *planner) public(cost *result.Service) bool {
-	return slices.ContainsFunc(p.views, func(view *mesh.View) bool {
-		svc := view.Service(cost.Host, cost.Namespace)
-		return svc != nil && slices.Contains(view.EffectiveExportTo(svc), "*")
 	})
 }
 

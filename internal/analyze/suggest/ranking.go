@@ -1,7 +1,6 @@
 package suggest
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -16,7 +15,7 @@ import (
 // rankChanges lists the Sidecars and the notes together, by saving.
 func (p *planner) rankChanges() {
 	r := p.report
-	slices.SortStableFunc(r.Notes, func(a, b Note) int { return cmp.Compare(b.Saving.Bytes, a.Saving.Bytes) })
+	slices.SortStableFunc(r.Notes, func(a, b Note) int { return largerFirst(a.Saving, b.Saving) })
 	hasAmbient := slices.ContainsFunc(p.views, func(view *mesh.View) bool { return len(view.Ztunnels) > 0 })
 	lacksEvidence := slices.ContainsFunc(p.sidecarClients(), func(c *client) bool { return c.lacksEvidence })
 	unreported := lacksEvidence || p.Traffic != nil && hasAmbient && !p.dependencies.Coverage().IncludesAmbient()
@@ -36,7 +35,7 @@ func (p *planner) rankChanges() {
 	for i := range r.Notes {
 		add(r.Notes[i].Kind, r.Notes[i].name, r.Notes[i].Saving)
 	}
-	slices.SortStableFunc(r.Ranking, func(a, b Change) int { return cmp.Compare(b.Saving.Bytes, a.Saving.Bytes) })
+	slices.SortStableFunc(r.Ranking, func(a, b Change) int { return largerFirst(a.Saving, b.Saving) })
 }
 
 // SidecarCount describes the listed proposals, such as "3 Sidecars" or "200 workload Sidecars".

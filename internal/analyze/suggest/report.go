@@ -21,6 +21,8 @@ type Report struct {
 	Traffic *TrafficSummary `json:"traffic,omitempty"`
 	// Bytes is the current configuration size, summed over all proxies.
 	Bytes int64 `json:"bytes"`
+	// With --pushes, the traffic that istiod sends now.
+	PushBytesPerSecond *int64 `json:"pushBytesPerSecond,omitempty"`
 	// Combined savings of the listed proposals. The "available" field also includes the proposals that --top omits.
 	Selected  Total `json:"selected"`
 	Available Total `json:"available"`
@@ -28,7 +30,8 @@ type Report struct {
 	// True if the input is a cluster, and ConfigMaps that its pods refer to were not read.
 	ConfigMapsUnread bool `json:"configMapsUnread,omitempty"`
 
-	// All proposed changes, largest saving first. Each saving is relative to the current mesh, so the savings overlap.
+	// All proposed changes, largest saving first: of push traffic with --pushes, and otherwise of configuration.
+	// Each saving is relative to the current mesh, so the savings overlap.
 	Ranking []Change `json:"ranking,omitempty"`
 	// The alternative of moving to ambient mode.
 	Ambient *migration.Plan `json:"ambient,omitempty"`
@@ -105,6 +108,8 @@ type Saving struct {
 	ProxyMemory int64 `json:"proxyMemoryBytes"`
 	// IstiodMemory is the estimated reduction of peak memory on one istiod pod.
 	IstiodMemory int64 `json:"istiodMemoryBytes"`
+	// With --pushes, the reduction of istiod's traffic. It is set for "selected", "ranking" and "notes".
+	PushBytesPerSecond int64 `json:"pushBytesPerSecond,omitempty"`
 }
 
 // Total is the combined effect of several proposals.

@@ -1,7 +1,6 @@
 package suggest
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -15,16 +14,27 @@ import (
 // minRouteSharePercent is the share of all configuration from which a VirtualService is worth a prediction of the whole mesh.
 const minRouteSharePercent = 5
 
-// routeExports restricts costly public VirtualServices to the namespaces that use their hosts.
-func (p *planner) routeExports(users map[string]map[string]bool) (out []candidate) {
+// costlyRoutes returns the resources that cause much of the push traffic or of the configuration.
+func (p *planner) costlyRoutes() []result.Ref {
+	refs := p.pushedMost()
 	for _, cost := range p.current.Audit.Costs.Resources {
-		if 100*cost.Total < minRouteSharePercent*p.report.Bytes || len(out) == maxExportNotes {
+		if 100*cost.Total >= minRouteSharePercent*p.report.Bytes && !slices.Contains(refs, cost.Object) {
+			refs = append(refs, cost.Object)
+		}
+	}
+	return refs
+}
+
+// routeExports restricts the public VirtualServices among some resources to the namespaces that use their hosts.
+func (p *planner) routeExports(refs []result.Ref, users map[string]map[string]bool) (out []candidate) {
+	for _, ref := range refs {
+		if len(out) == maxExportNotes {
 			break
 		}
-		namespaces := p.routeUsers(cost.Object, users)
+		namespaces := p.routeUsers(ref, users)
 		snap := *p.snap
 		snap.VirtualServices = slices.Clone(snap.VirtualServices)
-		vs := snapshot.Find(snap.VirtualServices, snapshot.Key{Kind: cost.Object.Kind, Namespace: cost.Object.Namespace, Name: cost.Object.Name})
+		vs := snapshot.Find(snap.VirtualServices, snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name})
 		if vs == nil || len(namespaces) == 0 {
 			continue
 		}
@@ -36,8 +46,8 @@ func (p *planner) routeExports(users map[string]map[string]bool) (out []candidat
 		vs.Spec.ExportTo = append([]string{"."}, sortedKeys(namespaces)...)
 		out = append(out, candidate{Note{
 			Kind: ExportTo, name: "exportTo on route " + vs.Namespace + "/" + vs.Name,
-			Title: "Export " + refText(cost.Object) + " only to its clients",
-			Steps: []string{fmt.Sprintf(`Set exportTo: ["%s"] in %s.`, strings.Join(vs.Spec.ExportTo, `", "`), refText(cost.Object))},
+			Title: "Export " + refText(ref) + " only to its clients",
+			Steps: []string{exportStep(ref, vs.Spec.ExportTo)},
 			Risk:  "Clients in other namespaces will bypass these routes until you add their namespace to exportTo.",
 		}, &snap})
 	}

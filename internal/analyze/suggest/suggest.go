@@ -22,6 +22,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
+	"github.com/mesh-audit/mesh-audit/internal/load/pushlog"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
@@ -29,6 +31,8 @@ import (
 // Options provide the evidence and select the proposals.
 type Options struct {
 	Traffic *traffic.Seen // nil: use declared dependencies only
+	// Pushes is istiod's log. With it, the changes are ranked by the push traffic that they save.
+	Pushes *pushlog.Log
 	// StaleDays counts the most recent days for which Prometheus has no traffic.
 	StaleDays int
 	// Manifests supply the annotations of existing Sidecars, which a snapshot omits.
@@ -77,6 +81,9 @@ type planner struct {
 	// For the backtest: ignored is the most recent part of the traffic data, and observedOnly ignores declared dependencies.
 	ignored      time.Duration
 	observedOnly bool
+
+	workload *pushes.Workload               // nil without Options.Pushes
+	defined  map[result.Ref][]*mesh.Service // see servicesOf
 
 	changedNetwork *dataplane.Network // see networkAfter
 
@@ -188,6 +195,10 @@ func (p *planner) plan() error {
 		return err
 	}
 	p.offerAccessLogs()
+	p.readPushes()
+	if err := p.priceSidecars(); err != nil {
+		return err
+	}
 	p.findUnused()
 	p.warnOfUnknownHosts()
 	if p.Namespace == "" && p.Canary == "" {

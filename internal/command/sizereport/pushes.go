@@ -8,13 +8,14 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 const pushRows = 8
 
-// PushesText writes the causes of istiod's pushes. suggest is the command that ranks the remedies.
-func PushesText(p *textui.Printer, r *pushes.Report, suggest string, all bool) error {
+// PushesText writes the causes of istiod's pushes. The command ranks the remedies.
+func PushesText(p *textui.Printer, r *pushes.Report, command string, all bool) error {
 	if result.LeftOut(r.Diagnostics) || slices.ContainsFunc(r.Gaps, func(g result.Gap) bool { return g.Blocking() }) {
 		p.Headline(textui.Warning, textui.Incomplete, incompleteText)
 	}
@@ -27,7 +28,7 @@ func PushesText(p *textui.Printer, r *pushes.Report, suggest string, all bool) e
 	case r.AfterBytesPerSecond != nil:
 		p.Paragraph(afterText(r.BytesPerSecond, *r.AfterBytesPerSecond))
 	case r.EstimatedBytesPerSecond > 0:
-		p.Code("To reduce this, run: " + suggest)
+		p.Code("To reduce this, run: " + command)
 	}
 	for _, warning := range r.Warnings {
 		p.Headline(textui.Warning, "WARNING:", warning)
@@ -158,4 +159,37 @@ func pushNotes(r *pushes.Report, shown []pushes.Cause) (notes []string) {
 	return append(notes, "The report covers only the log's period, and prices it with the current mesh and the rules of Istio 1.31. "+
 		"The log does not show who changed a resource. An overloaded istiod merges pushes, and then sends less than estimated. "+
 		"Certificates, injection, the causes of ambient mode's workload pushes, and traffic between zones are not analyzed.")
+}
+
+// pushSavingText starts the headline of suggest --pushes with the best change. It is empty without a log.
+func pushSavingText(r *suggest.Report) string {
+	if r.PushBytesPerSecond == nil {
+		return ""
+	}
+	text := "istiod sends about " + rate(*r.PushBytesPerSecond) + ". "
+	if len(r.Ranking) == 0 || r.Ranking[0].Saving.PushBytesPerSecond <= 0 {
+		return text + "No proposed change reduces that. "
+	}
+	best := r.Ranking[0]
+	share := percent(best.Saving.PushBytesPerSecond, *r.PushBytesPerSecond)
+	if best.Evidence == suggest.ClientsUnknown {
+		share = "up to " + share
+	}
+	return text + "The best change (" + best.Name + ") would save " + share + " of that. "
+}
+
+// withPushColumn adds the saved push traffic to the table of ranked changes, if there is a log.
+func withPushColumn(rows [][]string, r *suggest.Report) [][]string {
+	for i := 0; r.PushBytesPerSecond != nil && i < len(rows); i++ {
+		cell := "-"
+		switch {
+		case i == 0:
+			cell = "PUSHES"
+		case i <= len(r.Ranking) && r.Ranking[i-1].Saving.PushBytesPerSecond > 0:
+			saved := r.Ranking[i-1].Saving.PushBytesPerSecond
+			cell = fmt.Sprintf("%s (%d%%)", rate(saved), 100*saved / *r.PushBytesPerSecond)
+		}
+		rows[i] = slices.Insert(rows[i], 1, cell)
+	}
+	return rows
 }

@@ -166,7 +166,7 @@ func (r *suggestPage) printRanking(p *textui.Printer) {
 		notes = append(notes, note)
 	}
 	p.Blank()
-	p.Table(rows, "ISTIOD POD")
+	p.Table(withPushColumn(rows, r.Report), "ISTIOD POD", "PROXY MEMORY")
 	for _, note := range notes {
 		p.Text(note)
 	}

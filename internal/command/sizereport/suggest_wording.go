@@ -47,9 +47,10 @@ func verdict(r *suggest.Report) htmlreport.Message {
 		m.Text += fmt.Sprintf(" Applying all %d available Sidecars (omit --top to list) would cut proxy configuration by %s.",
 			available.Sidecars, percent(available.Saving.Bytes, r.Bytes))
 	}
-	if len(r.Missing) == 0 && len(r.Ranking) > 0 && r.Ranking[0].Kind != suggest.Sidecars {
+	if len(r.Missing) == 0 && len(r.Ranking) > 0 && r.Ranking[0].Kind != suggest.Sidecars && pushSavingText(r) == "" {
 		m.Text = fmt.Sprintf("%s to cut proxy configuration by %s. %s", r.Notes[0].Title, percent(r.Notes[0].Saving.Bytes, r.Bytes), m.Text)
 	}
+	m.Text = pushSavingText(r) + m.Text
 	if len(r.Missing) > 0 {
 		m.Style, m.Label, m.Text = textui.Error, "MISSING HOSTS:", missingText(r)+" "+m.Text
 	}

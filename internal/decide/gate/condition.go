@@ -95,20 +95,28 @@ func Parse(text string) (Condition, error) {
 	if measure == "istiod" {
 		return Condition{text, proxyConfig, func(d *result.Diff) string {
 			if total := d.Summary.Istiod; exceeds(total) {
-				return fmt.Sprintf("the total configuration that istiod sends grows from %d to %d bytes", total.Base, total.Head)
+				return "the total configuration that istiod sends " + growthText(total)
 			}
 			return ""
 		}}, nil
 	}
 	return Condition{text, proxyConfig, func(d *result.Diff) string {
+		var most *result.DiffGroup
 		for i := range d.Groups {
-			group := &d.Groups[i]
-			if size := group.Growth(); exceeds(size) {
-				return fmt.Sprintf("the configuration of %s/%s grows from %d to %d bytes", group.Namespace, group.Proxies[0], size.Base, size.Head)
+			if group := &d.Groups[i]; exceeds(group.Growth()) && (most == nil || group.Growth().Percent() > most.Growth().Percent()) {
+				most = group
 			}
 		}
-		return ""
+		if most == nil {
+			return ""
+		}
+		_, workload, _ := strings.Cut(most.Workload, "/")
+		return "the configuration of " + most.Namespace + "/" + cmp.Or(workload, most.Proxies[0]) + " " + growthText(most.Growth())
 	}}, nil
+}
+
+func growthText(size result.Growth) string {
+	return fmt.Sprintf("grows by %s (%+.1f%%) to %s", textui.Bytes(size.Delta()), size.Percent(), textui.Bytes(size.Head))
 }
 
 // Names lists the conditions that take no amount.

@@ -11,7 +11,7 @@ import (
 func NeedsReview(d *result.Diff) bool {
 	results := len(d.Calls) + len(d.Findings.New) + d.Summary.WithoutProxy + d.Summary.ToAmbient + d.Summary.Unknown
 	warns := slices.ContainsFunc(d.Warnings, func(w result.Warning) bool { return !w.Unchanged })
-	return d.Result != result.GatePassed || warns || results > 0 || d.Order.Unsafe != "" || changesMoreThanPods(d)
+	return d.Result != result.GatePassed || warns || results > 0 || d.LargeGrowth != nil || d.Order.Unsafe != "" || changesMoreThanPods(d)
 }
 
 // changesMoreThanPods ignores the configuration that follows from replacing or scaling pods, as every new image does.

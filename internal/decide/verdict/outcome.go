@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -144,7 +145,8 @@ func unreadReport(environment string, err error) *result.Diff {
 	return d
 }
 
-// worstFirst returns the worst of several environments' reports, with the others attached. Among equals, the first one leads.
+// worstFirst returns the worst of several environments' reports, with the others attached. Among equals, large growth
+// leads, and then the first one.
 func worstFirst(reports []*result.Diff) *result.Diff {
 	rank := func(d *result.Diff) int {
 		order := []result.GateResult{result.GateFailed, result.GateIncomplete, result.GatePassed}
@@ -153,7 +155,15 @@ func worstFirst(reports []*result.Diff) *result.Diff {
 		}
 		return slices.Index(order, d.Result)
 	}
-	reports = slices.SortedStableFunc(slices.Values(reports), func(a, b *result.Diff) int { return rank(a) - rank(b) })
+	growth := func(d *result.Diff) float64 {
+		if d.LargeGrowth == nil {
+			return 0
+		}
+		return d.LargeGrowth.Bytes.Percent()
+	}
+	reports = slices.SortedStableFunc(slices.Values(reports), func(a, b *result.Diff) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(growth(b), growth(a)))
+	})
 	worst := *reports[0]
 	worst.OtherEnvironments = reports[1:]
 	return &worst

@@ -1,6 +1,7 @@
 package pushlog
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -37,6 +38,8 @@ type run struct {
 	period
 	number   int       // of the last push
 	pushedAt time.Time // of the last push
+	// direction is -1 if the newest line comes first, as in the export of a log viewer. It is 0 until the second push.
+	direction int
 	// startupEnd is zero if the run does not begin with the process, or once a proxy has connected.
 	startupEnd time.Time
 
@@ -54,18 +57,22 @@ func (r *run) observe(proxies int) bool {
 	return true
 }
 
+// stepTo returns how many pushes later a push comes in the run, or 0 if it cannot follow.
+func (r *run) stepTo(number int, at time.Time) int {
+	direction := cmp.Compare(number, r.number)
+	if direction == -r.direction || direction == -at.Compare(r.pushedAt) {
+		return 0
+	}
+	return direction * (number - r.number)
+}
+
 func (p *pod) current() *run { return p.runs[len(p.runs)-1] }
 
 // continueRun adds a push to the run with the closest number. It returns a new run if the push fits none.
-// Log viewers export the newest line first, so the numbers can also fall.
 func (p *pod) continueRun(number int, at time.Time) (started *run) {
 	best, smallest := -1, maxLostPushes+1
 	for i, r := range p.runs {
-		step := number - r.number
-		if at.Before(r.pushedAt) {
-			step = -step
-		}
-		if step > 0 && step < smallest {
+		if step := r.stepTo(number, at); step > 0 && step < smallest {
 			best = i
 			smallest = step
 		}
@@ -73,6 +80,7 @@ func (p *pod) continueRun(number int, at time.Time) (started *run) {
 	var r *run
 	if best >= 0 {
 		r = p.runs[best]
+		r.direction = cmp.Compare(number, r.number)
 		p.runs = slices.Delete(p.runs, best, best+1)
 	} else {
 		started = &run{}

@@ -1,0 +1,32 @@
+package result
+
+// SizeChange is a change of at least 10% and 15 kB in the configuration of proxies that exist before and after.
+type SizeChange struct {
+	// The workload with the largest relative change, as "namespace/name".
+	Workload string `json:"workload"`
+	// The configuration size of one of its proxies.
+	Bytes Growth `json:"bytes"`
+	// Number of proxies that change by at least 10% and 15 kB in this direction.
+	Proxies int `json:"proxies"`
+	// The size change summed over those proxies.
+	TotalBytes int64 `json:"totalBytes"`
+	// IDs of the entries in "inputs" that cause the workload's change, largest effect first.
+	Inputs []string `json:"inputs,omitempty"`
+	// Ways to limit growth, largest saving first.
+	Remedies []Remedy `json:"remedies,omitempty"`
+	// Services are the Services and ServiceEntries whose configuration grows, largest first.
+	Services []Ref `json:"-"`
+}
+
+// Remedy is a further change that reduces proxy configuration, and keeps the requests of every known client working.
+type Remedy struct {
+	Title string   `json:"title"`
+	Steps []string `json:"steps"`
+	Risk  string   `json:"risk"`
+	// Number of proxies whose configuration shrinks.
+	Proxies int `json:"proxies"`
+	// Their mean configuration size without and with the remedy.
+	PerProxy Growth `json:"perProxy"`
+	// The saving, summed over all proxies.
+	SavedBytes int64 `json:"savedBytes"`
+}

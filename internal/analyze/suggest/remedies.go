@@ -1,0 +1,218 @@
+package suggest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+const (
+	// declaredProtocol is only a remedy. suggest does not rank it, because only the user knows the protocol.
+	declaredProtocol NoteKind = "declaredProtocol"
+	// minRemedyPercent is the share of the growth that a remedy must save.
+	minRemedyPercent = 10
+	maxRemedies      = 2
+)
+
+// Remedies returns verified ways to limit the large growth in a comparison, whose mesh after the change is snap.
+// It prefers edits of the resources that grow to settings and Sidecars, which concern the whole mesh. seen can be nil.
+func Remedies(ctx context.Context, snap *snapshot.Snapshot, seen *traffic.Seen, d *result.Diff) ([]result.Remedy, error) {
+	// Traffic data of any length only adds known clients.
+	o := Options{Traffic: seen, Force: true, All: true, NoHostNames: true, forCapacity: true}
+	current, err := audit.Compute(snap, o.auditOptions())
+	if err != nil {
+		return nil, err
+	}
+	home := current.Mesh().Clusters[0]
+	if home.IgnoresConfig() {
+		return nil, nil
+	}
+	p := newPlanner(ctx, current, home, o)
+	p.findTargets()
+	if isUsable := p.observe() == nil; !isUsable {
+		return nil, nil
+	}
+	p.assignEvidence()
+	for _, t := range p.targets {
+		p.findMissing(t)
+		t.needs = p.needsOf(t, t.clients, &t.absent)
+	}
+	minSaving := d.LargeGrowth.TotalBytes * minRemedyPercent / 100
+	edits, settings := p.declareProtocols(d.LargeGrowth.Services), slices.Concat(p.gatewayFilter(), p.headlessListeners(), p.peerMetadata())
+	if p.knowsClients() {
+		users := p.usersByHost()
+		edits = slices.Concat(p.exportGrown(d.LargeGrowth.Services, users), edits, p.routeExports(causesOfGrowth(d), users))
+		settings = append(settings, p.unusedNamespaces(users)...)
+	}
+	remedies, err := p.verifiedRemedies(edits, d.LargeGrowth, minSaving)
+	if err != nil || len(remedies) > 0 {
+		return remedies, err
+	}
+	remedies, err = p.verifiedRemedies(settings, d.LargeGrowth, minSaving)
+	if err != nil || len(remedies) > 0 {
+		return remedies, err
+	}
+	return p.sidecarRemedy(minSaving)
+}
+
+func causesOfGrowth(d *result.Diff) (refs []result.Ref) {
+	for _, id := range d.LargeGrowth.Inputs {
+		i := slices.IndexFunc(d.Inputs, func(in result.Input) bool { return in.ID == id })
+		refs = append(refs, d.Inputs[i].Head)
+	}
+	return refs
+}
+
+func (p *planner) verifiedRemedies(candidates []candidate, growth *result.SizeChange, minSaving int64) (list []result.Remedy, err error) {
+	for _, c := range candidates {
+		if err := p.ctx.Err(); err != nil {
+			return nil, err
+		}
+		changed, err := p.current.Change(c.snap, nil)
+		if err != nil {
+			return nil, err
+		}
+		remedy := p.remedyOf(&c.Note, changed.Audit)
+		// A setting for the gateways is no remedy for the growth of sidecars.
+		isSetting := c.Kind != ExportTo && c.Kind != declaredProtocol
+		isUnrelated := isSetting && !p.shrinks(growth.Workload, changed.Audit)
+		if remedy.SavedBytes < minSaving || isUnrelated {
+			continue
+		}
+		reason, err := p.checkNote(&c.Note, changed)
+		if err != nil {
+			return nil, err
+		}
+		if reason == "" {
+			list = append(list, remedy)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b result.Remedy) int { return cmp.Compare(b.SavedBytes, a.SavedBytes) })
+	return list[:min(len(list), maxRemedies)], nil
+}
+
+// shrinks reports whether a workload, named as "namespace/name", gets less configuration in a changed mesh.
+func (p *planner) shrinks(workload string, changed *result.Audit) bool {
+	for i := range changed.Proxies {
+		proxy := &changed.Proxies[i]
+		_, name, _ := strings.Cut(proxy.Workload, "/")
+		if proxy.Namespace+"/"+cmp.Or(name, proxy.Name) == workload {
+			before := p.current.Audit.Find(proxy.Namespace, proxy.Name)
+			return before != nil && changed.GroupByID(proxy.Group).Bytes.Total < p.current.Audit.GroupByID(before.Group).Bytes.Total
+		}
+	}
+	return false
+}
+
+// remedyOf measures a change that keeps all proxies.
+func (p *planner) remedyOf(note *Note, changed *result.Audit) result.Remedy {
+	r := result.Remedy{Title: note.Title, Steps: note.Steps, Risk: note.Risk}
+	r.SavedBytes = p.current.Audit.Mesh.Totals.Bytes - changed.Mesh.Totals.Bytes
+	before, after := sizesOf(p.current.Audit), sizesOf(changed)
+	for i := range changed.Proxies { // both lists have the same order
+		was, is := before.groups[before.audit.Proxies[i].Group].Bytes.Total, after.groups[changed.Proxies[i].Group].Bytes.Total
+		if is < was && !changed.Proxies[i].Idle {
+			r.Proxies++
+			r.PerProxy.Base += was
+			r.PerProxy.Head += is
+		}
+	}
+	r.PerProxy.Base /= int64(max(1, r.Proxies))
+	r.PerProxy.Head /= int64(max(1, r.Proxies))
+	if p.Traffic == nil && (note.Kind == ExportTo || note.Kind == DiscoverySelectors) {
+		r.Risk += " Without traffic data, only the clients that the manifests name are known."
+	}
+	return r
+}
+
+// exportGrown restricts all given Services and ServiceEntries in one change.
+func (p *planner) exportGrown(refs []result.Ref, users map[string]map[string]bool) []candidate {
+	c := candidate{Note{Kind: ExportTo}, withOwnServices(p.snap)}
+	var first result.Ref
+	for _, ref := range refs {
+		if others, ok := p.clientNamespaces(ref, users); ok {
+			c.Steps = append(c.Steps, exportService(c.snap, ref, others))
+			first = cmp.Or(first, ref)
+		}
+	}
+	switch len(c.Steps) {
+	case 0:
+		return nil
+	case 1:
+		c.Title = "Export " + refText(first) + " only to its known clients"
+	default:
+		c.Title = "Export " + textui.Count(len(c.Steps), "service", "services") + " only to their known clients"
+	}
+	c.Risk = exportRisk(first)
+	return []candidate{c}
+}
+
+// declareProtocols declares the ports of headless Services as HTTP, if they have no protocol. Each pod then needs no listener.
+func (p *planner) declareProtocols(refs []result.Ref) []candidate {
+	c := candidate{Note{
+		Kind: declaredProtocol, Risk: "Do not do this for any other protocol, because its connections would fail.",
+	}, withOwnServices(p.snap)}
+	for _, ref := range refs {
+		services := p.servicesOf(ref)
+		written := snapshot.Find(c.snap.Services, inventory.KeyOf(ref))
+		if written == nil || len(services) == 0 || !services[0].Headless() {
+			continue
+		}
+		written.Spec = written.Spec.DeepCopy()
+		var numbers []string
+		for _, port := range services[0].Ports {
+			i := slices.IndexFunc(written.Spec.Ports, func(sp corev1.ServicePort) bool { return sp.Name == port.Name })
+			if i >= 0 && p.mayBeHTTP(services[0], port) {
+				written.Spec.Ports[i].AppProtocol = new("http")
+				numbers = append(numbers, strconv.Itoa(port.Number))
+			}
+		}
+		if len(numbers) > 0 {
+			c.Steps = append(c.Steps, fmt.Sprintf("If port %s of %s serves HTTP, set appProtocol: http for it.",
+				strings.Join(numbers, " or "), refText(ref)))
+		}
+	}
+	if len(c.Steps) == 0 {
+		return nil
+	}
+	c.Title = "Declare the protocol of the headless ports"
+	return []candidate{c}
+}
+
+// mayBeHTTP reports a port without a declared protocol that all known clients use for HTTP.
+func (p *planner) mayBeHTTP(svc *mesh.Service, port mesh.Port) bool {
+	return port.Protocol.IsAuto() && !slices.ContainsFunc(p.dependencies.Clients(svc.Host), func(r dependency.Record) bool {
+		usesHTTP := r.Scheme == "http" || r.Kind == dependency.Scrape && r.Scheme == ""
+		return !usesHTTP && (r.Port == 0 || r.Port == port.Number)
+	})
+}
+
+// sidecarRemedy measures the Sidecars that suggest would propose. It names no hosts, because suggest needs traffic data for that.
+func (p *planner) sidecarRemedy(minSaving int64) ([]result.Remedy, error) {
+	if err := p.proposeSidecars(); err != nil || p.report.Selected.Saving.Bytes < minSaving {
+		return nil, err
+	}
+	applied, err := p.report.applied()
+	if err != nil {
+		return nil, err
+	}
+	return []result.Remedy{p.remedyOf(&Note{
+		Kind: Sidecars, Title: "Add or narrow " + p.report.SidecarCount(),
+		Steps: []string{"To generate and verify them, run kubectl mesh-audit suggest --prometheus auto."},
+		Risk:  "The saving is an upper bound, because the Sidecars must import every host in use.",
+	}, applied.Audit)}, nil
+}

@@ -1,0 +1,63 @@
+package idle
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+)
+
+// deployers are custom resources that deploy manifests. Their manifests are either rendered or reported as a limitation.
+var deployers = []string{"HelmRelease", "Kustomization", "Application", "ApplicationSet", "ResourceSet"}
+
+// Uncounted lists the resources in manifests that can have more pods in a cluster than were synthesized for them.
+// The resources of operators come first, and among them those whose namespace is in the mesh.
+func Uncounted(s *snapshot.Snapshot, customResources []snapshot.Key) (list []result.Uncounted) {
+	if s.Running() {
+		return nil
+	}
+	inMesh := meshNamespaces(s)
+	customResources = slices.Compact(slices.SortedFunc(slices.Values(customResources), snapshot.Key.Compare))
+	for _, wanted := range []bool{true, false} {
+		for _, key := range customResources {
+			if inMesh[key.Namespace] == wanted && !slices.Contains(deployers, key.Kind) {
+				ref := result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}
+				key.Kind = inventory.KnativeService
+				if _, isKnative := s.Elsewhere[key]; isKnative && ref.Kind == "Service" {
+					ref.Kind = key.Kind
+				}
+				list = append(list, result.Uncounted{Object: ref, Reason: result.CreatedByOperator})
+			}
+		}
+	}
+	hasNodes := slices.ContainsFunc(s.Nodes, func(n snapshot.Node) bool { return n.Annotations[snapshot.AssumedAnnotation] == "" })
+	running := runningPods(s)
+	for i := range s.Workloads {
+		w := &s.Workloads[i]
+		pods := running[clientKey(w)]
+		switch {
+		case w.Placeholder() || w.Owner.Kind != "":
+		case w.Kind == "DaemonSet" && !hasNodes && len(pods) == 1 && pods[0].Proxy != nil:
+			list = append(list, result.Uncounted{Object: w.Ref(), Reason: result.NodesUnknown})
+		case len(pods) == 0 && w.Replicas == 0 && inMesh[w.Namespace] && (w.Kind == "Deployment" || w.Kind == "StatefulSet"):
+			list = append(list, result.Uncounted{Object: w.Ref(), Reason: result.NoReplicas})
+		}
+	}
+	return list
+}
+
+func meshNamespaces(s *snapshot.Snapshot) map[string]bool {
+	inMesh := map[string]bool{}
+	for i := range s.Namespaces {
+		labels := s.Namespaces[i].Labels
+		inMesh[s.Namespaces[i].Name] = labels["istio-injection"] == "enabled" || labels["istio.io/rev"] != "" ||
+			snapshot.RequestsAmbient(labels, nil)
+	}
+	for i := range s.Pods {
+		if s.Pods[i].Proxy != nil {
+			inMesh[s.Pods[i].Namespace] = true
+		}
+	}
+	return inMesh
+}

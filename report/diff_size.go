@@ -1,0 +1,124 @@
+package report
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// sizeStatements state large growth and large savings for the headline.
+func (v *diffView) sizeStatements() (s statements) {
+	if v.LargeGrowth != nil {
+		s.state(v.sizeText(v.LargeGrowth, "grows"))
+	}
+	if v.LargeSaving != nil && !v.endangersRequests() && v.Summary.ToAmbient == 0 { // a migration has its own totals
+		s.state(v.sizeText(v.LargeSaving, "shrinks"))
+	}
+	return s
+}
+
+func (v *diffView) sizeText(c *result.SizeChange, direction string) string {
+	amount := fmt.Sprintf("%.0f%% (%s to %s)", math.Abs(c.Bytes.Percent()), bytesText(c.Bytes.Base), bytesText(c.Bytes.Head))
+	text := "the configuration of " + c.Workload + " " + direction + " by " + amount
+	if c.Proxies > 1 {
+		text = "the configuration of " + count(c.Proxies, "proxy", "proxies") + " " + direction + " by up to " + amount
+	}
+	if len(c.Inputs) == 0 || v.inputs[c.Inputs[0]] == nil {
+		return text
+	}
+	text += " because of " + sizeCause(v.inputs[c.Inputs[0]])
+	if len(c.Inputs) > 1 {
+		text += " and " + count(len(c.Inputs)-1, "other change", "other changes")
+	}
+	return text
+}
+
+func sizeCause(in *result.Input) string {
+	if in.Kind != result.InputObject {
+		return ends(in.Text)
+	}
+	name := refName(in.Ref())
+	if in.Change == "removed" {
+		return "removing " + name
+	}
+	i := slices.IndexFunc(in.Fields, func(f result.FieldChange) bool { return f.Path == "spec.replicas" })
+	if i >= 0 && in.Fields[i].Before != "" && in.Fields[i].After != "" {
+		return "scaling " + name + " from " + in.Fields[i].Before + " to " + in.Fields[i].After + " replicas"
+	}
+	return name
+}
+
+// sizeGate returns the first matching condition on configuration size, if only such conditions match.
+func sizeGate(d *result.Diff) *result.Gate {
+	failed := slices.DeleteFunc(slices.Clone(d.Gates), func(g result.Gate) bool { return g.Result != result.GateFailed })
+	if len(failed) == 0 || slices.ContainsFunc(failed, func(g result.Gate) bool { return !limitsSize(g) }) {
+		return nil
+	}
+	return &failed[0]
+}
+
+func limitsSize(g result.Gate) bool {
+	return strings.HasPrefix(g.Condition, "bytes>") || strings.HasPrefix(g.Condition, "istiod>")
+}
+
+// sizeGateText gives the condition's reason, unless the headline states the same growth next.
+func sizeGateText(d *result.Diff, g *result.Gate) string {
+	if d.LargeGrowth != nil && strings.HasPrefix(g.Condition, "bytes>") {
+		return "the growth exceeds --fail-on " + g.Condition
+	}
+	return g.Reason + ", which exceeds --fail-on " + g.Condition
+}
+
+const growthHeading = "How to limit the growth"
+
+// growthAdvice has an entry for each remedy, and one for the condition that would block such a change.
+func (v *diffView) growthAdvice() (entries []string) {
+	if v.LargeGrowth == nil {
+		return nil
+	}
+	const shownSteps = 2
+	for _, r := range v.LargeGrowth.Remedies {
+		text := strings.Join(r.Steps[:min(shownSteps, len(r.Steps))], " ")
+		if more := len(r.Steps) - shownSteps; more > 0 {
+			text += " To list " + count(more, "more step", "more steps") + ", use -o json."
+		}
+		entries = append(entries, fmt.Sprintf("%s, to save %s in total (%s to %s on average, for %s). %s %s",
+			r.Title, bytesText(r.SavedBytes), bytesText(r.PerProxy.Base), bytesText(r.PerProxy.Head), count(r.Proxies, "proxy", "proxies"),
+			text, r.Risk))
+	}
+	if len(entries) == 0 {
+		entries = append(entries, "No remedy for this growth could be verified. To rank other savings, run kubectl mesh-audit suggest.")
+	}
+	if !slices.ContainsFunc(v.Gates, limitsSize) {
+		entries = append(entries, "To block such growth, add --fail-on 'bytes>10%'.")
+	}
+	return entries
+}
+
+func (w *diffWriter) growth() {
+	if entries := w.view.growthAdvice(); len(entries) > 0 {
+		p := w.Section(growthHeading)
+		for _, entry := range entries {
+			p.Item(textui.Plain, "-", entry)
+		}
+	}
+}
+
+func (v *diffView) growthSection() htmlreport.Section {
+	table := htmlreport.NewTable(growthHeading, "Step")
+	for _, entry := range v.growthAdvice() {
+		table.Add(htmlreport.Text(entry))
+	}
+	return table.Section("")
+}
+
+func (m *markdown) growth() {
+	if entries := m.view.growthAdvice(); len(entries) > 0 {
+		m.show(growthHeading, mapped(entries, func(entry string) string { return "- " + plainSentences(entry) + "\n" }))
+	}
+}
