@@ -252,8 +252,17 @@ func (f *inputFlags) readLive(ctx context.Context, g *global) (*snapshot.Snapsho
 	}
 	options := f.liveOptions(config)
 	options.Stats, options.Fairness = stats, f.asked != nil
-	options.Progress = func(kind string, n int) { bar.printf("reading the cluster: %d %s", n, kind) }
+	var restoreHeapGrowth func()
+	options.Progress = func(kind string, n int) {
+		if kind == "configmaps" && restoreHeapGrowth == nil {
+			restoreHeapGrowth = limitHeapGrowth()
+		}
+		bar.printf("reading the cluster: %d %s", n, kind)
+	}
 	snap, err := load.Live(ctx, options)
+	if restoreHeapGrowth != nil {
+		restoreHeapGrowth()
+	}
 	bar.done()
 	if f.apiStats {
 		_ = report.APIStats(g.streams.ErrOut, stats)

@@ -36,9 +36,18 @@ func (f *trafficFlags) add(cmd *cobra.Command, usage string) {
 
 func (f *trafficFlags) specified() bool { return len(f.files) > 0 || f.server.target != "" }
 
-// readingGrowthPercent is GOGC while traffic is read. Nearly all of each decoded response is garbage,
-// and the default would double the peak memory (BenchmarkPrometheus in e2e).
+// readingGrowthPercent is GOGC while traffic or ConfigMaps are read. Nearly all of each decoded response is garbage,
+// and the default would double the peak memory (BenchmarkPrometheus and BenchmarkConfigMaps in e2e).
 const readingGrowthPercent = 25
+
+// limitHeapGrowth applies readingGrowthPercent, unless the user has configured the garbage collector.
+func limitHeapGrowth() (restore func()) {
+	if os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT") != "" {
+		return func() {}
+	}
+	previous := debug.SetGCPercent(readingGrowthPercent)
+	return func() { debug.SetGCPercent(previous) }
+}
 
 // read combines the files and the server's data. It returns nil if there is no source.
 func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
@@ -47,9 +56,7 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 		return nil, usageError("--traffic %w", err)
 	}
 	err = f.server.use(g, prometheus.TrafficMetrics, func(ctx context.Context, client *prometheus.Client) error {
-		if os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT") == "" {
-			defer debug.SetGCPercent(debug.SetGCPercent(readingGrowthPercent))
-		}
+		defer limitHeapGrowth()()
 		bar := g.newProgress()
 		options := prometheus.TrafficOptions{AllowIncomplete: f.allowIncomplete, Activity: f.withActivity, Progress: func(days, pairs int) {
 			bar.printf("reading traffic: %d of %d days, %d series", days, prometheus.TrafficDays, pairs)
