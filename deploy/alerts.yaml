@@ -1,9 +1,8 @@
 # Alerts for the first minutes after a workload starts to use a host that its Sidecar omits. See docs/after-rollout.md.
 # Set the namespace and labels that your Prometheus selects. Without the Prometheus Operator, spec is a rule file.
 #
-# Each alert compares the last 10 minutes with the 8 days that ended an hour ago. The comparison ignores pods, so a restart
-# changes nothing. It tests for the presence of a series, because rate() misses a counter that starts at 1.
-# The last line of each alert silences it while a new Prometheus has no history.
+# Each alert compares the present with the 8 days that ended an hour ago. The comparison ignores pods, so a restart
+# changes nothing. The last line of each alert silences it while there is no history.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -14,37 +13,59 @@ spec:
     - name: mesh-audit-sidecars
       interval: 1m
       rules:
-        # The third and fourth selectors find traffic without a Service if Telemetry removes destination_service_name,
-        # or if ALLOW_ANY_DYNAMIC_DNS uses its own cluster. Only a Service's hostname is kept: external hosts can vary without limit.
-        - record: workload:mesh_audit_passthrough:offset1h
+        # Each second selector finds traffic without a Service if Telemetry removes destination_service_name,
+        # or if ALLOW_ANY_DYNAMIC_DNS uses its own cluster.
+        - record: pod:mesh_audit_passthrough:sum
+          labels: {protocol: tcp, counter: sent}
           expr: |
-            group by (cluster, source_workload_namespace, source_workload, host) (label_replace(
-              last_over_time(istio_requests_total{reporter="source",
-                destination_service_name=~"(Passthrough|BlackHole)Cluster"}[1h] offset 1h)
-              or last_over_time(istio_tcp_connections_opened_total{reporter="source",
-                destination_service_name=~"(Passthrough|BlackHole)Cluster"}[1h] offset 1h)
-              or last_over_time(istio_requests_total{reporter="source",
-                destination_service_namespace="unknown", destination_service!="unknown",
-                response_flags!~"NR|NC|FI", response_code!~"3.."}[1h] offset 1h)
-              or last_over_time(istio_tcp_connections_opened_total{reporter="source",
-                destination_service_namespace="unknown", destination_service_name=""}[1h] offset 1h),
-              "host", "$1", "destination_service", "(.+[.]svc)([.:].*)?"))
+            sum by (cluster, instance, pod, source_workload_namespace, source_workload) (
+              istio_tcp_connections_opened_total{reporter="source", destination_service_name=~"(Passthrough|BlackHole)Cluster"}
+              or istio_tcp_connections_opened_total{reporter="source", destination_service_namespace="unknown", destination_service_name=""})
+        # A refused connection gets no bytes back, unlike a connection to the internet.
+        - record: pod:mesh_audit_passthrough:sum
+          labels: {protocol: tcp, counter: answered}
+          expr: |
+            sum by (cluster, instance, pod, source_workload_namespace, source_workload) (
+              istio_tcp_sent_bytes_total{reporter="source", destination_service_name="PassthroughCluster"}
+              or istio_tcp_sent_bytes_total{reporter="source", destination_service_namespace="unknown", destination_service_name=""})
+        # Only a Host header that can name a Service is kept, such as cart, pay.billing or db.data.svc. Others can vary without limit.
+        - record: pod:mesh_audit_passthrough:sum
+          labels: {protocol: http, counter: sent}
+          expr: |
+            sum by (cluster, instance, pod, source_workload_namespace, source_workload, host) (label_replace(
+              istio_requests_total{reporter="source", destination_service_name=~"(Passthrough|BlackHole)Cluster"}
+              or istio_requests_total{reporter="source", destination_service_namespace="unknown", destination_service!="unknown",
+                response_flags!~"NR|NC|FI", response_code!~"3.."},
+              "host", "$1$2", "destination_service", "unknown|(.+[.]svc)(?:[.:].*)?|([^.:]+(?:[.][^.:]+)?)(?::.*)?"))
+        - record: pod:mesh_audit_passthrough:sum
+          labels: {protocol: http, counter: answered}
+          expr: |
+            sum by (cluster, instance, pod, source_workload_namespace, source_workload, host) (label_replace(
+              istio_requests_total{reporter="source", destination_service_name="PassthroughCluster",
+                response_flags=~"-|", response_code!~"0|503|"}
+              or istio_requests_total{reporter="source", destination_service_namespace="unknown", destination_service_name!="BlackHoleCluster",
+                response_flags=~"-|", response_code!~"0|50[23]|"},
+              "host", "$1$2", "destination_service", "unknown|(.+[.]svc)(?:[.:].*)?|([^.:]+(?:[.][^.:]+)?)(?::.*)?"))
+        # The counters that are new or changed in the last 10 minutes. rate() would miss a counter that starts at 1.
+        - record: workload:mesh_audit_passthrough:growing
+          expr: |
+            group without (instance, pod) (
+              last_over_time(pod:mesh_audit_passthrough:sum[10m]) > 0
+              unless last_over_time(pod:mesh_audit_passthrough:sum[10m]) == last_over_time(pod:mesh_audit_passthrough:sum[1d] offset 10m))
+        # A .svc host is certainly in the mesh, so its passthrough traffic counts even if it is answered.
+        - record: workload:mesh_audit_passthrough:failing
+          expr: |
+            group without (protocol, counter) (
+              workload:mesh_audit_passthrough:growing{counter="sent"}
+              unless ignoring (counter) workload:mesh_audit_passthrough:growing{counter="answered", host!~".+[.]svc"})
+        - record: prometheus:mesh_audit_rules:up
+          expr: group(up)
+        # Three evaluations give a slow server time to respond.
         - alert: IstioNewPassthroughTraffic
           expr: |
-            group by (cluster, source_workload_namespace, source_workload, host) (label_replace(
-              last_over_time(istio_requests_total{reporter="source",
-                destination_service_name=~"(Passthrough|BlackHole)Cluster"}[10m])
-              or last_over_time(istio_tcp_connections_opened_total{reporter="source",
-                destination_service_name=~"(Passthrough|BlackHole)Cluster"}[10m])
-              or last_over_time(istio_requests_total{reporter="source",
-                destination_service_namespace="unknown", destination_service!="unknown",
-                response_flags!~"NR|NC|FI", response_code!~"3.."}[10m])
-              or last_over_time(istio_tcp_connections_opened_total{reporter="source",
-                destination_service_namespace="unknown", destination_service_name=""}[10m]),
-              "host", "$1", "destination_service", "(.+[.]svc)([.:].*)?"))
-            unless last_over_time(workload:mesh_audit_passthrough:offset1h[8d])
-            unless on () (group(up) unless group(up offset 70m))
-          for: 2m
+            count_over_time(workload:mesh_audit_passthrough:failing[1h]) >= 3
+            unless count_over_time(workload:mesh_audit_passthrough:failing[8d] offset 1h) >= 3
+            unless on () (prometheus:mesh_audit_rules:up unless last_over_time(prometheus:mesh_audit_rules:up[8d] offset 70m))
           labels:
             severity: warning
           annotations:
@@ -52,11 +73,10 @@ spec:
               {{ $labels.source_workload_namespace }}/{{ $labels.source_workload }} started to send passthrough or black hole
               traffic{{ with $labels.host }} to {{ . }}{{ end }}.
             description: |
-              A Sidecar might omit the host. To add it to your file of Sidecars, run:
-                kubectl logs -n {{ $labels.source_workload_namespace }} -l security.istio.io/tlsMode=istio -c istio-proxy --prefix --tail=-1 > access.log
-                kubectl mesh-audit suggest --prometheus auto --traffic access.log --update sidecars.yaml
+              A Sidecar might omit the host. To add it, run these commands with the file or directory that has your Sidecars:
+                kubectl mesh-audit suggest --settings none -n {{ $labels.source_workload_namespace }} --prometheus auto --proxy-logs --add-only --update sidecars.yaml
                 kubectl apply -f sidecars.yaml
-              If access logs are off, start with: kubectl mesh-audit suggest --check --prometheus auto
+              If Argo CD, Flux or Helm deploys the Sidecar, commit the file instead of applying it.
         # Passthrough has no mutual TLS. A PERMISSIVE server therefore names the Service, even if the client cannot.
         - record: workload:mesh_audit_plaintext:offset1h
           expr: |
@@ -79,4 +99,4 @@ spec:
             severity: info
           annotations:
             summary: "{{ $labels.destination_service }} started to receive plaintext traffic from {{ $labels.source_workload }}."
-            description: "A Sidecar might omit the host. To find it, run: kubectl mesh-audit suggest --check --prometheus auto"
+            description: "A Sidecar might omit the host. To find it, run: kubectl mesh-audit suggest --check --prometheus auto --proxy-logs"

@@ -69,6 +69,11 @@ rules:
       - http:kube-prometheus-stack-prometheus:9090
       - http:prometheus-kube-prometheus-prometheus:9090
     verbs: [get]
+  # The replicas of kube-prometheus, which do not fill each other's gaps.
+  - apiGroups: [""]
+    resources: [pods/proxy]
+    resourceNames: [http:prometheus-k8s-0:9090, http:prometheus-k8s-1:9090]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -1,10 +1,12 @@
 package e2e
 
 import (
+	"fmt"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -14,53 +16,118 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// checkDaily installs deploy/ in the demo mesh, which has the Sidecars of the file, and then lets a workload start a new call.
-func (m *monitoredCluster) checkDaily(t *testing.T, samples, sidecars string) {
-	kubectl(t, m.kubeconfig, "apply", "--warnings-as-errors", "-k", filepath.Join(root, "deploy"))
+// installCheck applies a kustomization, and returns a pod of its CronJob once the service account has a permission.
+func (m *monitoredCluster) installCheck(t *testing.T, dir string, permission *rbacv1.PolicyRule) *corev1.Pod {
+	kubectl(t, m.kubeconfig, "apply", "--warnings-as-errors", "-k", dir)
 	job, err := m.kube.BatchV1().CronJobs("mesh-audit").Get(t.Context(), "mesh-audit-check", metav1.GetOptions{})
 	must(t, err)
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "check", Namespace: job.Namespace}, Spec: job.Spec.JobTemplate.Spec.Template.Spec}
+	pod := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{GenerateName: "check-", Namespace: job.Namespace}, Spec: job.Spec.JobTemplate.Spec.Template.Spec,
+	}
 	_, err = m.kube.CoreV1().Pods(pod.Namespace).Create(t.Context(), pod, metav1.CreateOptions{}) // Pod Security admission checks it
 	must(t, err)
-	awaitAuthorizer(t, m.cluster, "system:serviceaccount:mesh-audit:"+pod.Spec.ServiceAccountName, &rbacv1.PolicyRule{
-		APIGroups: []string{""}, Resources: []string{"services/proxy"}, ResourceNames: []string{"http:prometheus:9090"}, Verbs: []string{"get"},
-	}, "istio-system")
+	awaitAuthorizer(t, m.cluster, "system:serviceaccount:mesh-audit:"+pod.Spec.ServiceAccountName, permission, "istio-system")
+	return pod
+}
 
-	passthrough := func(metric, host string) string {
-		h := &history{}
-		h.add(metric+`{cluster="east",reporter="source",source_workload_namespace="billing",source_workload="invoice-v1",`+
-			`destination_service_name="PassthroughCluster",destination_service="`+host+`"}`, 1, 2*time.Hour, 0)
-		return h.samples.String()
+const invoicePassthrough = `{cluster="east",reporter="source",source_workload_namespace="billing",source_workload="invoice-v1",` +
+	`destination_service_name="PassthroughCluster",destination_service="%s"}`
+
+// connections returns the counters of a pod that opened a connection every two hours between two ages, and still runs.
+func connections(oldest, newest time.Duration, bytesBack int) string {
+	h := &history{}
+	for metric, step := range map[string]int{tcpConnections: 1, "istio_tcp_sent_bytes_total": bytesBack} {
+		for age := oldest; age >= 0; age -= 2 * time.Hour {
+			count := 1 + int((oldest-max(age, newest))/(2*time.Hour))
+			h.add(metric+fmt.Sprintf(invoicePassthrough, "unknown"), count*step, age, age)
+		}
 	}
-	for _, c := range []struct {
-		name, call string
-		status     int
-		log        string
-	}{
-		{"no new call", "", 0, "OK"},
-		{"unnamed host", passthrough(tcpConnections, "unknown"), 3, "billing/invoice-v1"},
-		{"named host", passthrough(httpRequests, "checkout.shop:8080"), 1, "--update"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			prometheus := m.serve(t, samples+c.call)
-			o := finish(t, m.podCommand(t, pod))
-			t.Log(o.stderr, o.stdout)
-			if o.status != c.status || !strings.Contains(o.stdout, c.log) {
-				t.Fatalf("exit code %d, want %d and %q", o.status, c.status, c.log)
-			}
-			if c.status != 1 {
-				return
-			}
-			watch := mustAudit(t, m.kubeconfig, "suggest", "--prometheus=auto", "-o", "jsonpath={.watchQuery}").stdout
-			if got := queryPrometheus(t, prometheus, watch); strings.Count(got, `"metric"`) != 1 || !strings.Contains(got, "checkout.shop") {
-				t.Errorf("watchQuery must return only the new call: %s", got)
-			}
-			mustAudit(t, m.kubeconfig, "suggest", "--prometheus=auto", "--update", sidecars)
-			kubectl(t, m.kubeconfig, "apply", "-f", sidecars)
-			if o := finish(t, m.podCommand(t, pod)); o.status != 0 {
-				t.Errorf("after the repair: %+v", o)
-			}
-		})
+	return h.samples.String()
+}
+
+// checkDaily installs deploy/ in the demo mesh, which has the Sidecars of the file, and then lets a workload start new calls.
+func (m *monitoredCluster) checkDaily(t *testing.T, samples, sidecars string) {
+	pod := m.installCheck(t, filepath.Join(root, "deploy"), &rbacv1.PolicyRule{
+		APIGroups: []string{""}, Resources: []string{"services/proxy"}, ResourceNames: []string{"http:prometheus:9090"}, Verbs: []string{"get"},
+	})
+	expect := func(t *testing.T, pod *corev1.Pod, status int, log string) {
+		t.Helper()
+		o := finish(t, m.podCommand(t, pod))
+		t.Log(o.stderr, o.stdout)
+		if o.status != status || !strings.Contains(o.stdout, log) {
+			t.Fatalf("exit code %d, want %d and %q", o.status, status, log)
+		}
+	}
+	t.Run("no new call", func(t *testing.T) {
+		m.serve(t, samples)
+		expect(t, pod, 0, "OK")
+	})
+	t.Run("a first call to the internet", func(t *testing.T) {
+		m.serve(t, samples+connections(2*time.Hour, 0, 19))
+		expect(t, pod, 0, "gets responses")
+	})
+	t.Run("named host", func(t *testing.T) {
+		h := &history{}
+		h.add(httpRequests+fmt.Sprintf(invoicePassthrough, "checkout.shop:8080"), 1, 2*time.Hour, 0)
+		prometheus := m.serve(t, samples+h.samples.String())
+		expect(t, pod, 1, "--add-only --update")
+		watch := mustAudit(t, m.kubeconfig, "suggest", "--prometheus=auto", "-o", "jsonpath={.watchQuery}").stdout
+		if got := queryPrometheus(t, prometheus, watch); strings.Count(got, `"metric"`) != 1 || !strings.Contains(got, "checkout.shop") {
+			t.Errorf("watchQuery must return only the new call: %s", got)
+		}
+	})
+	t.Run("refused connections", func(t *testing.T) {
+		m.serve(t, samples+connections(2*time.Hour, 0, 0))
+		m.logRefusedConnection(t)
+		expect(t, pod, 3, "billing/invoice-v1")
+		withoutRole := pod.DeepCopy()
+		withoutRole.Spec.Containers[0].Args = append(withoutRole.Spec.Containers[0].Args, "--proxy-logs")
+		expect(t, withoutRole, 3, "is forbidden")
+
+		dir := t.TempDir()
+		must(t, os.CopyFS(filepath.Join(dir, "deploy"), os.DirFS(filepath.Join(root, "deploy"))))
+		must(t, os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte("{resources: [deploy], components: [deploy/proxy-logs]}"), 0o600))
+		withLogs := m.installCheck(t, dir, &rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"pods/log"}, Verbs: []string{"get"}})
+		expect(t, withLogs, 1, "does not import checkout.shop")
+		m.followAlert(t, filepath.Dir(sidecars))
+		expect(t, withLogs, 0, "OK")
+	})
+	t.Run("a day after the repair", func(t *testing.T) {
+		m.serve(t, samples+connections(30*time.Hour, 24*time.Hour, 0))
+		expect(t, pod, 0, "has not failed in the last day")
+	})
+}
+
+// logRefusedConnection gives the pods of billing/invoice-v1 the line that Envoy writes if a STRICT server closes a passthrough connection.
+func (m *monitoredCluster) logRefusedConnection(t *testing.T) {
+	service, err := m.kube.CoreV1().Services("shop").Get(t.Context(), "checkout", metav1.GetOptions{})
+	must(t, err)
+	pods, err := m.kube.CoreV1().Pods("billing").List(t.Context(), metav1.ListOptions{LabelSelector: "app=invoice"})
+	must(t, err)
+	line := fmt.Sprintf(`%s [%[1]s] "- - -" 0 UR - - "-" 158 0 188 - "-" "-" "-" "-" "%s:8080" PassthroughCluster `+
+		"10.244.0.4:46944 %[2]s:8080 10.244.0.4:46938 - -\n", time.Now().UTC().Format(time.RFC3339), service.Spec.ClusterIP)
+	for i := range pods.Items {
+		m.node.logs.Store("billing/"+pods.Items[i].Name, line)
+	}
+}
+
+// followAlert runs the commands in the description of the passthrough alert.
+func (m *monitoredCluster) followAlert(t *testing.T, dir string) {
+	rules, err := os.ReadFile(filepath.Join(root, "deploy", "alerts.yaml"))
+	must(t, err)
+	description := strings.ReplaceAll(string(rules), "{{ $labels.source_workload_namespace }}", "billing")
+	commands := regexp.MustCompile(`(?m)^ +kubectl (.*)$`).FindAllStringSubmatch(description, -1)
+	if len(commands) != 2 {
+		t.Fatalf("the repair must take two commands: %q", commands)
+	}
+	for _, match := range commands {
+		cmd := command(t, m.kubeconfig, strings.Fields(match[1])...)
+		cmd.Dir = dir
+		o := finish(t, cmd)
+		t.Log(match[0], "\n", o.stderr, o.stdout)
+		if o.status != 0 {
+			t.Fatalf("exit code %d", o.status)
+		}
 	}
 }
 

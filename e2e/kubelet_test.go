@@ -27,6 +27,7 @@ const standInNode = "stand-in"
 type kubelet struct {
 	server    *httptest.Server
 	listeners sync.Map // the addresses of other servers than Envoy, by namespace/pod:port
+	logs      sync.Map // of the istio-proxy containers, by namespace/pod
 
 	mu      sync.Mutex
 	envoys  map[string]*envoy // by namespace/pod
@@ -50,6 +51,11 @@ func startKubelet() *kubelet {
 		}
 		remotecommand.ServeExec(w, r, k, pod, "", r.PathValue("container"), r.URL.Query()["command"], options,
 			time.Minute, time.Minute, remotecommand.SupportedStreamingProtocols)
+	})
+	routes.HandleFunc("/containerLogs/{namespace}/{pod}/istio-proxy", func(w http.ResponseWriter, r *http.Request) {
+		if log, found := k.logs.Load(r.PathValue("namespace") + "/" + r.PathValue("pod")); found {
+			fmt.Fprint(w, log)
+		}
 	})
 	k.server = httptest.NewTLSServer(routes)
 	return k

@@ -19,7 +19,8 @@ const rbacLong = `Print the read-only roles that mesh-audit needs in the current
 
 The output has a ClusterRole, and a Role for each namespace that runs istiod. Each Role names the
 mesh ConfigMaps of the installed revisions, so print the roles again after you add a revision.
-A second, optional ClusterRole allows listing all ConfigMaps, to find the hosts that they name.
+Two optional ClusterRoles allow listing all ConfigMaps, to find the hosts that they name, and reading
+the logs of all pods, for suggest --proxy-logs.
 With --prometheus, another Role allows queries to that Service only.
 A comment shows how to bind the roles. This command does not change the cluster.`
 

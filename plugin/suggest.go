@@ -1,12 +1,10 @@
 package plugin
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -20,7 +18,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
@@ -38,7 +35,13 @@ more new calls. With 14 days of data, the report shows the calls that each level
 off, had you applied it a week ago. Without --per, workloads get their own host lists only in a
 namespace that has more than three quarters of the mesh's services.
 
--o yaml prints only the new and changed Sidecars. To keep a file of Sidecars current, use --update.
+-o yaml prints only the new and changed Sidecars. To keep Sidecars current, use --update with a file
+or a directory. In a directory, it edits each Sidecar in the file that defines it, and adds a new one
+to NAMESPACE.yaml. It never narrows a Sidecar with the annotation mesh-audit/keep-imports: "true".
+
+--check finds the hosts in use that a Sidecar omits, and --add-only adds only those hosts. Metrics
+often lack the host of a TCP connection. --proxy-logs then reads the last 48 hours of the access logs
+through the API server, within these limits: 200 pods, 16 MiB for each pod, 512 MiB and 2 minutes.
 
 --ambient compares Sidecars with ambient mode for each namespace, and plans the migration. -o yaml
 then prints the next step, and --force also plans the namespaces that need a decision.
@@ -47,8 +50,8 @@ Exit codes:
   0  Success.
   1  --check found a host in use that the client's Sidecar does not import.
   2  Invalid usage, or unusable traffic data.
-  3  The input is incomplete, Prometheus could not be read, or --check found new traffic to a
-     host that it cannot name.`
+  3  The input is incomplete, Prometheus could not be read, or --check found new, unanswered
+     traffic to a host that it cannot name.`
 
 const suggestExample = `  # Try it on the demo mesh, which includes traffic data
   kubectl mesh-audit suggest --demo
@@ -61,6 +64,9 @@ const suggestExample = `  # Try it on the demo mesh, which includes traffic data
 
   # Rank the changes by the push traffic that they save
   kubectl mesh-audit suggest --prometheus auto --pushes istiod.log
+
+  # Add only the missing hosts to the Sidecars in a directory
+  kubectl mesh-audit suggest --prometheus auto --proxy-logs --add-only --update sidecars/
 
   # Find the namespaces that can move to ambient mode
   kubectl mesh-audit suggest --ambient
@@ -79,6 +85,7 @@ type suggestFlags struct {
 	savedFile   *userfile.Watched // of saveTraffic
 	printQuery  bool
 	ambient     bool
+	proxyLogs   bool
 	update      string
 }
 
@@ -117,7 +124,9 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags.BoolVar(&f.All, "all", false, "Print every row and limitation")
 	flags.StringVar((*string)(&f.Per), "per", "", "Write a Sidecar for each namespace (safer, and the default) or for each workload")
 	fixedCompletion(cmd, "per", string(suggest.PerNamespace), string(suggest.PerWorkload))
-	flags.StringVar(&f.update, "update", "", "Create this file of Sidecars, or update its host lists in place")
+	flags.StringVar(&f.update, "update", "", "Create or update the Sidecars in this file or directory, editing host lists in place")
+	flags.BoolVar(&f.AddOnly, "add-only", false, "With --update or -o yaml, only add the hosts that existing Sidecars omit")
+	flags.BoolVar(&f.proxyLogs, "proxy-logs", false, "Read the istio-proxy logs of workloads with passthrough traffic, to name its hosts")
 	flags.BoolVar(&f.ambient, "ambient", false, "Plan a verified migration from sidecars to ambient mode")
 	flags.BoolVar(&f.Exact, "exact", false, "List every egress host in the generated Sidecars instead of using NAMESPACE/* or ./*")
 	flags.StringVar(&f.Canary, "canary", "", "Generate a trial Sidecar for one workload, such as deploy/web")
@@ -149,6 +158,12 @@ func (f *suggestFlags) validate(g *global, flags *pflag.FlagSet) error {
 		return usageError("--check requires --prometheus, --traffic or --declared-only")
 	case f.update != "" && (f.CheckOnly || f.output != "" || flags.Changed("canary")):
 		return usageError("--update cannot be combined with --check, --canary or -o")
+	case f.AddOnly && (!f.writesManifests() || flags.Changed("canary")):
+		return usageError("--add-only requires --update or -o yaml, and cannot be combined with --canary")
+	case f.proxyLogs && !f.traffic.specified():
+		return usageError("--proxy-logs requires --prometheus or --traffic, because the metrics show which logs to read")
+	case f.proxyLogs && !f.readsCluster():
+		return usageError("--proxy-logs requires a cluster as input. Add --on live, or use --settings none instead of manifests")
 	case f.CheckOnly && f.output != "" && f.output != "json":
 		return usageError("--check supports only -o text or json")
 	case f.writesManifests() && !observed && !f.DeclaredOnly && !f.ambient:
@@ -185,7 +200,7 @@ func (f *suggestFlags) resolveCanary(in *input.Mesh) error {
 
 func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if f.update != "" {
-		f.File, err = suggest.ReadFile(f.update)
+		f.Files, err = suggest.ReadFiles(f.update)
 		if err != nil {
 			return usageError("--update: %w", err)
 		}
@@ -216,6 +231,9 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if _, err := os.Stat(f.update); err == nil && f.DeclaredOnly {
 		f.AddOnly = true // the file's wildcards can be based on traffic data
 	}
+	if err := f.connectLogs(g); err != nil {
+		return err
+	}
 	bar := g.newProgress()
 	f.Progressf = bar.printf
 	f.NoHostNames = f.output != "json" && f.output != "html"
@@ -244,9 +262,9 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 			sizereport.ManifestSummary(textui.New(g.streams.ErrOut, g.width(), false), r)
 		}
 	}
-	commands := sizereport.Commands{Suggest: repeatCommand(cmd), File: generatedFile(in), Canary: f.Canary != ""}
+	commands := f.commands(cmd, g, in)
 	if f.update != "" {
-		if err := f.updateFile(g, r); err != nil {
+		if err := f.updateFiles(g, r, commands); err != nil {
 			return err
 		}
 		return cmp.Or(f.writeTraffic(g), exitFor(outcome))
@@ -274,46 +292,6 @@ func (f *inputFlags) keepManifests(objects *[]runtime.Object) {
 	}
 }
 
-// generatedFile returns the first input file that suggest wrote, or "".
-func generatedFile(in *input.Mesh) string {
-	read := map[string]bool{}
-	for i := range in.Snapshot.Sidecars {
-		file := in.Snapshot.Sidecars[i].Source.File
-		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !read[file] {
-			read[file] = true
-			if text, err := userfile.Read(file, userfile.Data); err == nil && bytes.HasPrefix(text, []byte(suggest.GeneratedPrefix)) {
-				return file
-			}
-		}
-	}
-	return ""
-}
-
-func (f *suggestFlags) updateFile(g *global, r *suggest.Report) error {
-	text, err := f.File.Update(r)
-	if err != nil {
-		return usageError("--update: %w", err)
-	}
-	if len(r.Proposals) == 0 && !f.File.HasStaleComments(r) {
-		g.notef("%s needs no change.", f.update)
-		return nil
-	}
-	if err := f.File.Write(text); err != nil {
-		return unreadError(fmt.Errorf("--update: %w", err))
-	}
-	for i := range r.Proposals {
-		if s := r.Proposals[i].Object; s.Source.File != "" && filepath.Base(s.Source.File) != filepath.Base(f.update) {
-			g.notef("warning: Sidecar %s/%s is now in %s. Remove its old version from %s.", s.Namespace, s.Name, f.update, s.Source)
-		}
-	}
-	if len(r.Proposals) == 0 {
-		g.notef("Updated only comments in %s.", f.update)
-		return nil
-	}
-	g.notef("Added or changed %s in %s.", r.SidecarCount(), f.update)
-	return nil
-}
-
 func (f *suggestFlags) print(g *global, r *suggest.Report, command sizereport.Commands) error {
 	r.Context = g.context
 	switch f.output {
@@ -329,35 +307,4 @@ func (f *suggestFlags) print(g *global, r *suggest.Report, command sizereport.Co
 		return sizereport.CheckText(printer, r, command, f.All)
 	}
 	return sizereport.SuggestText(printer, r, command, f.All, f.Top)
-}
-
-// repeatCommand returns a command line for the same proposals. It omits the flags that choose
-// the output, and all connection flags that could hold credentials.
-func repeatCommand(cmd *cobra.Command) string {
-	args := []string{"kubectl", "mesh-audit", cmd.Name()}
-	local := cmd.LocalFlags()
-	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		name := "--" + flag.Name
-		if flag.Shorthand != "" {
-			name = "-" + flag.Shorthand
-		}
-		list, isList := flag.Value.(pflag.SliceValue)
-		switch {
-		case slices.Contains([]string{"output", "check", "declared-only"}, flag.Name):
-		case flag.Name == "save-traffic": // the proposals depend on its earlier days
-			args = append(args, "--traffic", flag.Value.String())
-		case local.Lookup(flag.Name) == nil && flag.Name != "namespace" && flag.Name != "settings" && !isConnectionFlag(flag):
-		case isList:
-			for _, value := range list.GetSlice() {
-				args = append(args, name, value)
-			}
-		case flag.NoOptDefVal == "":
-			args = append(args, name, flag.Value.String())
-		case flag.NoOptDefVal == flag.Value.String():
-			args = append(args, name)
-		default:
-			args = append(args, name+"="+flag.Value.String())
-		}
-	})
-	return shell.Join(args...)
 }

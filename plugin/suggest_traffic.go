@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
+	"github.com/mesh-audit/mesh-audit/internal/load/proxylogs"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -30,17 +31,34 @@ func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {
 	if err != nil || seen != nil || f.input.Demo == "" || f.DeclaredOnly {
 		return seen, err
 	}
-	text, err := savedtraffic.OfDemo(f.input.Demo)
-	if err != nil {
-		return nil, err
-	}
 	f.Demo = true
-	seen = &traffic.Seen{}
-	return seen, seen.Read(bytes.NewReader(text))
+	return withDemoTraffic(nil, f.input.Demo)
+}
+
+// connectLogs implements --proxy-logs.
+func (f *suggestFlags) connectLogs(g *global) error {
+	if !f.proxyLogs {
+		return nil
+	}
+	config, err := g.restConfig()
+	if err != nil {
+		return err
+	}
+	config.UserAgent = pluginName + "/" + version()
+	config.QPS = f.input.qps
+	config.Burst = f.input.burst
+	f.Logs, err = proxylogs.NewReader(config)
+	if err != nil {
+		return g.noCluster(err)
+	}
+	return nil
 }
 
 // readSaved adds the earlier days of the --save-traffic file, so that the Sidecars agree with the extended file.
 func (f *suggestFlags) readSaved(seen *traffic.Seen) error {
+	if err := f.savedFile.Check(); err != nil {
+		return unreadError(fmt.Errorf("--save-traffic: %w", err))
+	}
 	earlier, err := savedtraffic.Open(f.saveTraffic)
 	if err == nil && !slices.Contains(f.traffic.files, f.saveTraffic) {
 		err = seen.ReadNamed(f.saveTraffic, bytes.NewReader(earlier.Bytes()))

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -114,6 +115,24 @@ func TestLintAndCheckNameTheSamePairs(t *testing.T) {
 			if !got.Equal(want) {
 				t.Errorf("seed %d: %s names %q, want %q", seed, command[0], sets.List(got), sets.List(want))
 			}
+		}
+	}
+}
+
+func TestFilesThatChangeDuringTheRunAreKept(t *testing.T) {
+	mesh := savedAs(t, "mesh.yaml", stdoutOf(t, "complete", "--demo"))
+	for flag, name := range map[string]string{"--update": "sidecars.yaml", "--save-traffic": "traffic.json"} {
+		file := filepath.Join(t.TempDir(), name)
+		edit := noSeries
+		save := sync.OnceFunc(func() { write(t, file, edit) })
+		editing := fakePrometheus(t, func(w http.ResponseWriter, _ *http.Request) {
+			save()
+			fmt.Fprint(w, strings.Replace(noSeries, "[]", `[{"value":[0,"1"],"metric":{"source_workload_namespace":"shop",`+
+				`"source_workload":"web-v1","request_protocol":"tcp","destination_service":"redis.data.svc.cluster.local"}}]`, 1))
+		})
+		status, _, stderr := run(t, "suggest", "-f", mesh, "-n", "shop", "--force", "--prometheus", editing, flag, file)
+		if got, _ := os.ReadFile(file); status != 3 || string(got) != edit || !strings.Contains(stderr, "changed while the command was running") {
+			t.Errorf("%s: exit code %d, and the file has %q\n%s", flag, status, got, stderr)
 		}
 	}
 }

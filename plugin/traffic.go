@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -49,9 +50,33 @@ func limitHeapGrowth() (restore func()) {
 	return func() { debug.SetGCPercent(previous) }
 }
 
+// demoTraffic is the value of --traffic for the traffic data of --demo.
+const demoTraffic = "demo"
+
+func (f *trafficFlags) readFiles(g *global) (*traffic.Seen, error) {
+	mesh := g.command.Flag("demo")
+	if mesh == nil || !mesh.Changed || !slices.Contains(f.files, demoTraffic) {
+		return traffic.ReadFiles(f.files)
+	}
+	seen, err := traffic.ReadFiles(slices.DeleteFunc(slices.Clone(f.files), func(name string) bool { return name == demoTraffic }))
+	if err != nil {
+		return nil, err
+	}
+	return withDemoTraffic(seen, mesh.Value.String())
+}
+
+func withDemoTraffic(seen *traffic.Seen, mesh string) (*traffic.Seen, error) {
+	text, err := savedtraffic.OfDemo(mesh)
+	if err != nil {
+		return nil, err
+	}
+	seen = cmp.Or(seen, &traffic.Seen{})
+	return seen, seen.ReadNamed(demoTraffic, bytes.NewReader(text))
+}
+
 // read combines the files and the server's data. It returns nil if there is no source.
 func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
-	seen, err := traffic.ReadFiles(f.files)
+	seen, err := f.readFiles(g)
 	if err != nil {
 		return nil, usageError("--traffic %w", err)
 	}
@@ -72,7 +97,7 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 		seen = cmp.Or(seen, &traffic.Seen{})
 		return seen.ReadNamed(client.Name, bytes.NewReader(data.File.Bytes()))
 	})
-	if err == nil && seen != nil && !seen.End().IsZero() {
+	if err == nil && seen != nil && !seen.End().IsZero() && !slices.Contains(f.files, demoTraffic) {
 		if age := time.Since(seen.End()); f.staleDays > 0 || age > timeline.Week {
 			days := max(f.staleDays, int(age/timeline.Day))
 			g.notef("warning: the newest traffic data is %s old, so it omits newer dependencies", textui.Count(days, "day", "days"))

@@ -18,7 +18,7 @@ import (
 // keepAnnotation keeps what Istio and the model read of an object's annotations.
 func keepAnnotation(key string) bool {
 	switch key {
-	case SidecarCNIAnnotation, "ingressclass.kubernetes.io/is-default-class":
+	case SidecarCNIAnnotation, KeepImportsAnnotation, "ingressclass.kubernetes.io/is-default-class":
 		return true
 	case "kubernetes.io/ingress.class", AssumedAnnotation, result.IgnoreAnnotation, "resource.opentelemetry.io/service.name", pausedAnnotation, pausedAtAnnotation:
 		return true
@@ -144,3 +144,6 @@ func agentEnvironment(env []corev1.EnvVar) []corev1.EnvVar {
 	}
 	return out
 }
+
+// KeepImportsAnnotation marks a Sidecar that suggest must not narrow.
+const KeepImportsAnnotation = "mesh-audit/keep-imports"

@@ -95,6 +95,9 @@ func originOf(labels map[string]string) origin {
 	o.byOther = o.byWaypoint
 	o.server = serverName(cmp.Or(labels["destination_workload_namespace"], labels[labelServiceNamespace]), labels["destination_workload"])
 	o.activity = savedtraffic.Activity(labels[savedtraffic.ActivityLabel])
+	if labels["response_code"] == "403" && labels[labelReporter] == "destination" { // the user's own query can keep this label
+		o.activity = savedtraffic.Denied
+	}
 	switch metric := labels["__name__"]; {
 	case strings.HasPrefix(metric, "istio_tcp_"):
 		o.protocol = tcpProtocol

@@ -80,7 +80,7 @@ func (p *planner) drafts() ([]*draft, error) {
 		if !changed && len(workloads) == 0 {
 			continue
 		}
-		if reason := p.obstacle(t, unmodeled[t.namespace]); reason != "" {
+		if reason := cmp.Or(p.obstacle(t, unmodeled[t.namespace]), p.unwritable(append([]*draft{d}, workloads...))); reason != "" {
 			p.skip(refText(d.sidecar.Ref()), reason)
 			continue
 		}

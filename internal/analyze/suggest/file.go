@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	yaml "go.yaml.in/yaml/v3"
-	"google.golang.org/protobuf/proto"
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	kyaml "sigs.k8s.io/yaml"
 
@@ -21,13 +20,15 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamledit"
 )
 
-// File is the file of Sidecars that --update maintains.
-type File struct {
+// file is a manifest file that --update can edit.
+type file struct {
 	name      string
 	watched   *userfile.Watched
-	raw       []byte      // as stored, in any encoding
-	documents []*document // at least one
-	sidecars  map[snapshot.Key]*sidecar
+	raw       []byte // as stored, in any encoding; nil if the file does not exist
+	text      string
+	documents []*document // at least one, after parse
+	// namespace is set if Helm, Kustomize or a variable supplies it.
+	namespace string
 }
 
 // document is the text between two document markers.
@@ -35,13 +36,14 @@ type document struct {
 	marker, text string // the marker precedes the text, and is empty for the first document
 	sidecars     []sidecar
 	hasResources bool
+	hasKind      bool // it is a Kubernetes resource
 }
 
 // documentMarker matches the start or end of a YAML document, and leaves a comment on the same line.
 var documentMarker = regexp.MustCompile(`(?m)^(?:---|\.\.\.)(?:[ \t]*\n|[ \t]+|\z)`)
 
-// ReadFile reads a file of Sidecars. A file that does not exist is empty.
-func ReadFile(name string) (*File, error) {
+// readFile treats a file that does not exist as empty.
+func readFile(name string) (*file, error) {
 	watched, err := userfile.Watch(name)
 	if err != nil {
 		return nil, err
@@ -54,25 +56,37 @@ func ReadFile(name string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	f := &File{name: name, watched: watched, raw: raw, sidecars: map[snapshot.Key]*sidecar{}}
-	markers := append([]string{""}, documentMarker.FindAllString(string(decoded), -1)...)
-	source := result.Source{File: name, Line: 1}
-	hasResources, hasSidecars := false, false
-	for i, text := range documentMarker.Split(string(decoded), -1) {
+	return &file{name: name, watched: watched, raw: raw, text: string(decoded)}, nil
+}
+
+func (f *file) parse() error {
+	markers := append([]string{""}, documentMarker.FindAllString(f.text, -1)...)
+	source := result.Source{File: f.name, Line: 1}
+	var documents []*document
+	for i, text := range documentMarker.Split(f.text, -1) {
 		source.Line += strings.Count(markers[i], "\n")
 		d := &document{marker: markers[i], text: text}
 		if err := d.decode(source); err != nil {
-			return nil, fmt.Errorf("%s: in the document that starts here: %w", source, err)
+			return fmt.Errorf("%s: in the document that starts here: %w", source, err)
 		}
 		source.Line += strings.Count(text, "\n")
-		f.documents = append(f.documents, d)
-		hasResources = hasResources || d.hasResources
-		hasSidecars = hasSidecars || len(d.sidecars) > 0
+		documents = append(documents, d)
 	}
-	if hasResources && !hasSidecars {
-		return nil, fmt.Errorf("%s has other content, but no Sidecar. Specify a file of Sidecars, or a new file", name)
+	f.documents = documents
+	return nil
+}
+
+func (f *file) hasResources() bool {
+	return slices.ContainsFunc(f.documents, func(d *document) bool { return d.hasResources })
+}
+
+func (f *file) sidecars() (list []*sidecar) {
+	for _, d := range f.documents {
+		for i := range d.sidecars {
+			list = append(list, &d.sidecars[i])
+		}
 	}
-	return f, nil
+	return list
 }
 
 // manifest is one resource, both as kubectl reads it and as it is written.
@@ -111,7 +125,9 @@ func (d *document) decode(start result.Source) error {
 	if err != nil {
 		return err
 	}
+	fields, _ := value.(map[string]any)
 	d.hasResources = value != nil
+	d.hasKind = fields["kind"] != nil
 	for _, m := range manifests {
 		s := &networkingv1.Sidecar{}
 		text, err := json.Marshal(m.fields)
@@ -125,84 +141,8 @@ func (d *document) decode(start result.Source) error {
 			return fmt.Errorf("invalid Sidecar %s: %s", s.Name, problems[0])
 		}
 		source := result.Source{File: start.File, Line: start.Line + m.node.Line - 1}
-		meta := snapshot.Meta{Kind: s.Kind, Namespace: s.Namespace, Name: s.Name, Labels: s.Labels, Source: source}
+		meta := snapshot.Meta{Kind: s.Kind, Namespace: s.Namespace, Name: s.Name, Labels: s.Labels, Annotations: s.Annotations, Source: source}
 		d.sidecars = append(d.sidecars, sidecar{Meta: meta, Spec: &s.Spec})
 	}
 	return nil
 }
-
-// overlay returns the mesh as it will be when the file is applied, so that edits which are only in the file are verified too.
-func (f *File) overlay(snap *snapshot.Snapshot) (applied *snapshot.Snapshot, warnings []string, err error) {
-	if f == nil {
-		return snap, nil, nil
-	}
-	var pending []sidecar
-	var names []string
-	clear(f.sidecars)
-	for _, d := range f.documents {
-		for i := range d.sidecars {
-			s := &d.sidecars[i]
-			if err := f.register(s, snap); err != nil {
-				return nil, nil, fmt.Errorf("%s: %w", s.Source, err)
-			}
-			current := snapshot.Find(snap.Sidecars, s.Key())
-			if current != nil && proto.Equal(current.Spec, s.Spec) {
-				continue
-			}
-			if current != nil {
-				s.Created = current.Created
-				if lost := hostsOnlyIn(current, s); len(lost) > 0 {
-					warnings = append(warnings, fmt.Sprintf("%s lists %s in the input, but not in %s. Before you apply the file, "+
-						"check that it has the hosts that you still need.", refText(s.Ref()), examples(lost), f.name))
-				}
-			}
-			pending = append(pending, *s)
-			names = append(names, s.Namespace+"/"+s.Name)
-		}
-	}
-	if len(pending) == 0 {
-		return snap, nil, nil
-	}
-	warnings = append(warnings, fmt.Sprintf("%s has Sidecars that are not applied yet (%s). The results assume that they are.",
-		f.name, examples(names)))
-	return withSidecars(snap, pending), warnings, nil
-}
-
-// register indexes a Sidecar. If Kustomize or -n supplies its namespace, an equal Sidecar in the input shows which.
-func (f *File) register(s *sidecar, snap *snapshot.Snapshot) error {
-	if s.Namespace == "" {
-		equal := slices.DeleteFunc(slices.Clone(snap.Sidecars), func(o sidecar) bool { return o.Name != s.Name || !proto.Equal(o.Spec, s.Spec) })
-		if len(equal) != 1 {
-			return fmt.Errorf("the namespace of Sidecar %s is unknown. Set metadata.namespace", s.Name)
-		}
-		s.Namespace = equal[0].Namespace
-	}
-	if first := f.sidecars[s.Key()]; first != nil {
-		return fmt.Errorf("%s is also on line %d. Remove one of them", refText(s.Ref()), first.Source.Line)
-	}
-	f.sidecars[s.Key()] = s
-	return nil
-}
-
-func egressHosts(s *sidecar) (hosts []string) {
-	for _, listener := range s.Spec.GetEgress() {
-		hosts = append(hosts, listener.GetHosts()...)
-	}
-	return hosts
-}
-
-// hostsOnlyIn omits the wildcards that an update replaces.
-func hostsOnlyIn(s, other *sidecar) []string {
-	ignored := append(egressHosts(other), "*/*", "./*", importNothing)
-	return slices.DeleteFunc(egressHosts(s), func(host string) bool { return slices.Contains(ignored, host) })
-}
-
-func (f *File) has(s *sidecar) bool { return f != nil && s != nil && f.sidecars[s.Key()] != nil }
-
-// keeps reports whether the file imports another namespace by name. Someone might have added it for calls that no data shows.
-func (f *File) keeps(s *sidecar, e entry) bool {
-	return f.has(s) && e.namespace != "*" && e.namespace != s.Namespace
-}
-
-// Write replaces the file, unless it has changed since ReadFile.
-func (f *File) Write(text []byte) error { return f.watched.Write(text, 0o644) }

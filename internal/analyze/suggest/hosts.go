@@ -225,7 +225,7 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 		return l
 	}
 	for _, text := range listener.GetHosts() {
-		if e := l.parse(text); !d.addOnly && !dialedDirectly(listener) && d.replaceable(e) && !p.File.keeps(t.applied, e) {
+		if e := l.parse(text); !d.addOnly && !dialedDirectly(listener) && d.replaceable(e) && !p.Files.keeps(t.applied, e) {
 			l.limits = append(l.limits, e)
 		} else if text == "./*" {
 			l.keep(text, "own namespace")

@@ -120,6 +120,7 @@ func (p *planner) measure(drafts []*draft, applied *result.Audit) []Proposal {
 			p.skip("Narrowing "+refText(d.sidecar.Ref()), importsKept(d.clients))
 		}
 		proposal := Proposal{Object: d.sidecar.Ref(), Update: p.exists(&d.sidecar.Meta), Hosts: d.hosts, Risks: d.risks, sidecar: d.sidecar}
+		proposal.ManagedBy = p.managerOf(d.target)
 		for _, c := range d.clients {
 			proposal.Proxies += len(c.proxies)
 		}
@@ -203,7 +204,7 @@ func (p *planner) choose(all []Proposal) {
 	}
 	if slices.ContainsFunc(r.Proposals, func(o Proposal) bool { return o.rank == addsMissingHost }) {
 		p.warnf("Adding a missing host to a Sidecar changes how requests to that host are handled. These requests are currently passed through " +
-			"or blocked. After you add the host, they will use its routes and TLS settings. Check the result with: kubectl mesh-audit diff")
+			"or blocked. After you add the host, they will use its routes and TLS settings.")
 	}
 	p.restoreAnnotations()
 }

@@ -41,7 +41,7 @@ func (p *planner) findMissing(t *target) {
 // addMissing reports a missing host, and adds it with everything that requests to it need.
 func (p *planner) addMissing(t *target, e *evidence, proxy *mesh.Proxy, client string, r dependency.Record) {
 	declared := r.Kind != dependency.Observed
-	missing := MissingHost{Sidecar: t.applied.Ref(), Client: client, Host: r.Host, Declared: declared}
+	missing := MissingHost{Finding: p.findingOf(t, client), Host: r.Host, Declared: declared}
 	if r.Kind == dependency.Proxy {
 		missing.Provider = r.Reason()
 	}

@@ -55,6 +55,11 @@ type Report struct {
 	Gaps        []result.Gap        `json:"gaps"`
 	Diagnostics []result.Diagnostic `json:"diagnostics,omitempty"`
 
+	// Unrepaired are the Sidecars that omit a host, but that --update must not write.
+	Unrepaired []Skipped `json:"-"`
+
+	addOnly      bool
+	inManifests  map[snapshot.Key]bool // the Sidecars that were read from files
 	dependencies *dependency.Index
 	silent       map[string][]string // see recordSilence
 
@@ -134,10 +139,17 @@ type Proposal struct {
 	Silent []string `json:"noTrafficFrom,omitempty"`
 	Risks  []Risk   `json:"risks,omitempty"`
 
+	// The Argo CD, Flux or Helm resource that deploys the Sidecar or, for a new Sidecar, the workloads.
+	ManagedBy string `json:"managedBy,omitempty"`
+
+	moved   bool
 	sidecar sidecar
 	rank    rank
 	saved   loads
 }
+
+// Moved reports whether --update copies the Sidecar from another file.
+func (p *Proposal) Moved() bool { return p.moved }
 
 type sidecar = snapshot.Config[*networking.Sidecar]
 
@@ -176,11 +188,19 @@ type Risk struct {
 	kept    map[string]bool
 }
 
+// Finding identifies the client and the Sidecar that a result of the check is about.
+type Finding struct {
+	Namespace string     `json:"namespace"` // of the client
+	Client    string     `json:"client"`    // the client, as "namespace/workload"
+	Sidecar   result.Ref `json:"sidecar"`
+	// The Argo CD, Flux or Helm resource that deploys the Sidecar.
+	ManagedBy string `json:"managedBy,omitempty"`
+}
+
 // MissingHost is a host in use that an existing Sidecar does not import.
 type MissingHost struct {
-	Sidecar result.Ref `json:"sidecar"`
-	Client  string     `json:"client"` // the client, as "namespace/workload"
-	Host    string     `json:"host"`
+	Finding
+	Host string `json:"host"`
 	// True if the host is in the client's env, args or ConfigMaps, but not in the traffic data.
 	Declared bool `json:"declared,omitempty"`
 	// Set if the client's proxy itself connects to the host, such as "tracing provider otel".

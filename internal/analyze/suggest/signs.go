@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"time"
 
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -15,7 +16,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
-	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 // Signs are the traces of omitted hosts that do not identify both the client and the host, and the clients that can leave no trace.
@@ -24,20 +24,50 @@ type Signs struct {
 	Unnamed []UnnamedTraffic `json:"unnamed,omitempty"`
 	// Services that a Sidecar omits, and that began to receive plaintext from an unknown client in the last 7 days.
 	Plaintext []string `json:"plaintext,omitempty"`
+	// The same Services, with their namespaces.
+	PlaintextServers []PlaintextServer `json:"plaintextServers,omitempty"`
+	// New traffic without a host that does not fail the check.
+	Notes []TrafficNote `json:"notes,omitempty"`
 	// Number of clients to which a Sidecar applies.
 	Clients int `json:"clients"`
 	// Those clients for which the traffic data might not show a request to an omitted host.
-	Unwatched []ClientReason `json:"unwatched,omitempty"`
+	Unwatched []UnwatchedClient `json:"unwatched,omitempty"`
+	// Clients whose logs --proxy-logs could not use.
+	UnreadLogs []UnreadLog `json:"unreadLogs,omitempty"`
 }
 
 // UnnamedTraffic is new traffic that no imported host matches.
 type UnnamedTraffic struct {
-	Client  string     `json:"client"` // as "namespace/workload"
-	Sidecar result.Ref `json:"sidecar"`
+	Finding
+	// True if the traffic goes to the black hole, or gets no bytes back.
+	Unanswered bool `json:"unanswered,omitempty"`
+	// A Service that the Sidecar omits, and that began to deny plaintext requests from an unknown client.
+	DeniedBy string `json:"deniedBy,omitempty"`
 	// The logged address, if it cannot be resolved because the input lacks the cluster's addresses.
 	Address string `json:"address,omitempty"`
 	// Label selector for the client's pods; empty if they have no common labels.
 	Selector string `json:"selector,omitempty"`
+}
+
+// PlaintextServer is a Service that began to receive plaintext from an unknown client.
+type PlaintextServer struct {
+	Namespace string `json:"namespace"`
+	Host      string `json:"host"`
+}
+
+// TrafficNote is traffic without a host that began in the last 7 days. It either gets responses, or has ended.
+type TrafficNote struct {
+	Namespace string `json:"namespace"`
+	Client    string `json:"client"` // as "namespace/workload"
+	// True if the traffic failed, or might have failed, but not in the last day.
+	Ended bool `json:"ended,omitempty"`
+}
+
+// UnwatchedClient is a client for which the traffic data might not show a request to an omitted host.
+type UnwatchedClient struct {
+	Namespace string `json:"namespace"`
+	Client    string `json:"client"` // as "namespace/workload"
+	Reason    Reason `json:"reason"`
 }
 
 // ClientReason is a client, as "namespace/workload", for which the traffic data is insufficient.
@@ -64,22 +94,49 @@ const (
 	UnwatchedGap   result.GapCode = "traffic-no-scoped-client"
 )
 
+// signFinder has what findSigns needs to know about the whole mesh.
+type signFinder struct {
+	*planner
+	passthrough    map[*client][]dependency.Observation
+	end            time.Time                // of the metrics
+	namespaceAges  map[string]time.Duration // the longest time for which a client of each namespace was observed
+	formerFailures map[string]traffic.Days  // of the clients that no longer exist, by namespace
+}
+
+func (p *planner) newSignFinder() *signFinder {
+	s := &signFinder{
+		planner: p, passthrough: p.passthroughByClient(), end: p.Traffic.End(),
+		namespaceAges: map[string]time.Duration{}, formerFailures: map[string]traffic.Days{},
+	}
+	for _, c := range p.sidecarClients() {
+		s.namespaceAges[c.namespace] = max(s.namespaceAges[c.namespace], c.coverage.Age)
+	}
+	for _, o := range p.dependencies.Observations() {
+		if o.Passthrough && len(o.Clients) == 0 {
+			s.formerFailures[o.Namespace] |= o.Activity.Failed
+		}
+	}
+	return s
+}
+
 // findSigns looks for omitted hosts that findMissing cannot name.
 func (p *planner) findSigns() {
 	if p.Traffic == nil {
 		return
 	}
-	signs := &Signs{}
+	signs := &Signs{UnreadLogs: p.unreadLogs}
 	p.report.Signs = signs
-	passthrough := p.passthroughByClient()
+	p.warnOfUnreadLogs()
+	finder := p.newSignFinder()
 	withoutTCP := p.Traffic.MightOmitTCP(p.current.Mesh())
 	scoped := slices.DeleteFunc(slices.Clone(p.targets), func(t *target) bool { return !t.isScoped() })
 	hasData := false
 	for _, t := range scoped {
 		for _, c := range t.clients {
 			signs.Clients++
-			reason := p.checkPassthrough(t, c, passthrough[c])
-			isLogged := slices.ContainsFunc(passthrough[c], namesDestination)
+			observed := p.usableLogs(c, finder.passthrough[c])
+			reason := finder.checkPassthrough(t, c, observed)
+			isLogged := slices.ContainsFunc(observed, namesDestination)
 			isReported := c.coverage.Status <= traffic.Observed && !c.isStale()
 			hasData = hasData || isLogged || isReported
 			switch {
@@ -92,11 +149,11 @@ func (p *planner) findSigns() {
 				reason = cmp.Or(reason, NoTCPMetrics)
 			}
 			if reason != "" {
-				signs.Unwatched = append(signs.Unwatched, ClientReason{c.id(), reason})
+				signs.Unwatched = append(signs.Unwatched, UnwatchedClient{c.namespace, c.id(), reason})
 			}
 		}
 	}
-	p.findPlaintext(scoped)
+	finder.findPlaintext(scoped)
 	switch {
 	case signs.Clients == 0 || !p.CheckOnly:
 	case p.StaleDays > 0:
@@ -154,24 +211,34 @@ const unknownHost = "unknown"
 
 func namesDestination(o dependency.Observation) bool { return o.Logged && o.Host != unknownHost }
 
-// checkPassthrough reports a client's new passthrough traffic without a host. It returns UsualPassthrough if that traffic is not new.
-func (p *planner) checkPassthrough(t *target, c *client, observed []dependency.Observation) (reason Reason) {
-	for _, o := range observed {
-		// A line from before the series began cannot explain it. Days and log times can differ by up to a day.
-		explains := func(line dependency.Observation) bool {
-			beganTogether := line.Plaintext && !line.Undated && line.Age == o.Age && c.beganRecently(o.Age)
-			return beganTogether || namesDestination(line) && (o.Undated || line.Idle <= o.Age+timeline.Day)
-		}
-		switch {
-		case o.Host != unknownHost:
-			if p.mightBeOmittedService(c, &o) {
-				p.addUnnamed(t, c, net.JoinHostPort(o.Host, strconv.Itoa(o.Port)))
+// checkPassthrough reports a client's new traffic without a host. It returns UsualPassthrough if other traffic could hide an outage.
+func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependency.Observation) (reason Reason) {
+	for i := range observed {
+		o := &observed[i]
+		if o.Host != unknownHost {
+			if s.mightBeOmittedService(c, o) {
+				s.addUnnamed(t, c, UnnamedTraffic{Address: net.JoinHostPort(o.Host, strconv.Itoa(o.Port))})
 			}
-		case slices.ContainsFunc(observed, explains):
-		case c.beganRecently(o.Age):
-			p.addUnnamed(t, c, "")
-		default:
+			continue
+		}
+		state, age := s.stateOf(c, o)
+		if isExplained(c, o, age, observed) {
+			continue
+		}
+		switch state {
+		case dormant:
+		case usual:
 			reason = UsualPassthrough
+		case answered, ended:
+			note := TrafficNote{c.namespace, c.id(), state == ended}
+			if !slices.Contains(s.report.Signs.Notes, note) {
+				s.report.Signs.Notes = append(s.report.Signs.Notes, note)
+			}
+			if sentDays(o)&lastDay != 0 {
+				reason = UsualPassthrough
+			}
+		case suspicious, failing:
+			s.addUnnamed(t, c, UnnamedTraffic{Unanswered: state == failing})
 		}
 	}
 	return reason
@@ -189,8 +256,9 @@ func (p *planner) mightBeOmittedService(c *client, o *dependency.Observation) bo
 	})
 }
 
-func (p *planner) addUnnamed(t *target, c *client, address string) {
-	u := UnnamedTraffic{Client: c.id(), Sidecar: t.applied.Ref(), Address: address, Selector: labels.Set(c.selector).String()}
+func (p *planner) addUnnamed(t *target, c *client, u UnnamedTraffic) {
+	u.Finding = p.findingOf(t, c.id())
+	u.Selector = labels.Set(c.selector).String()
 	if u.Selector == "" {
 		u.Selector = labels.Set(commonLabels(c)).String()
 	}
@@ -209,34 +277,16 @@ func (u UnnamedTraffic) String() string {
 	if u.Address != "" {
 		return u.Client + " sends passthrough or black hole traffic to " + u.Address + ", which might be the address of a Service"
 	}
+	if u.DeniedBy != "" {
+		return u.DeniedBy + " began to deny plaintext requests, which might be the passthrough traffic of " + u.Client
+	}
+	if u.Unanswered {
+		return u.Client + " began to send traffic to an unnamed host in the last 7 days, and gets no response"
+	}
 	return u.Client + " began to send passthrough or black hole traffic to an unnamed host in the last 7 days"
 }
 
 func (p *planner) block(code result.GapCode, object result.Ref, text string) {
 	p.report.Gaps = append(p.report.Gaps,
 		result.Gap{Kind: result.Unmodelled, Code: code, Blocks: result.BlocksAll, Object: object, Text: text})
-}
-
-// findPlaintext reports new plaintext from an unknown client. Passthrough traffic looks like that to a server in PERMISSIVE mode.
-func (p *planner) findPlaintext(scoped []*target) {
-	hosts := needs{}
-	for _, r := range p.Traffic.Records() {
-		if !r.DestinationOnly || r.Namespace+"/"+r.Workloads[0] != traffic.UnknownClient {
-			continue
-		}
-		use := p.dependencies.Coverage().Use(&r)
-		mightBeSender := func(t *target) bool {
-			isImported := func(host string) bool { return t.scopes[0].Service(host) != nil }
-			return t.scopes[0].View.ServicesByHost(r.Host) != nil && !slices.ContainsFunc(use.Hosts, isImported) &&
-				slices.ContainsFunc(t.clients, func(c *client) bool { return c.beganRecently(use.Age) })
-		}
-		isExplained := slices.ContainsFunc(p.report.Missing, func(m MissingHost) bool { return slices.Contains(use.Hosts, m.Host) })
-		if use.Plaintext && !isExplained && slices.ContainsFunc(scoped, mightBeSender) {
-			hosts.add(r.Host, "plaintext")
-		}
-	}
-	p.report.Signs.Plaintext = sortedKeys(hosts)
-	for _, host := range p.report.Signs.Plaintext {
-		p.warnf("%s began to receive plaintext from an unknown client in the last 7 days. The client's Sidecar might omit this host.", host)
-	}
 }

@@ -24,7 +24,7 @@ var generatedSilence = regexp.MustCompile(`(?m)^# ` + silencePrefix + `((?:,?(?:
 
 // recordSilence lists the workloads without observed traffic in each analyzed namespace.
 func (p *planner) recordSilence() {
-	if p.Traffic == nil {
+	if p.Traffic == nil || p.AddOnly {
 		return
 	}
 	p.report.silent = map[string][]string{}
@@ -54,8 +54,8 @@ func (r *Report) refreshSilence(text, namespace string) string {
 	return strings.Replace(text, match[0], silenceComment(listed), 1)
 }
 
-// HasStaleComments reports whether Update changes a generated comment.
-func (f *File) HasStaleComments(r *Report) bool {
+// hasStaleComments reports whether update changes a generated comment.
+func (f *file) hasStaleComments(r *Report) bool {
 	return slices.ContainsFunc(f.documents, func(d *document) bool {
 		return len(d.sidecars) == 1 && r.refreshSilence(d.text, d.sidecars[0].Namespace) != d.text
 	})

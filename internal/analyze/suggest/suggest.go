@@ -23,6 +23,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
+	"github.com/mesh-audit/mesh-audit/internal/load/proxylogs"
 	"github.com/mesh-audit/mesh-audit/internal/load/pushlog"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
@@ -35,10 +36,12 @@ type Options struct {
 	Pushes *pushlog.Log
 	// StaleDays counts the most recent days for which Prometheus has no traffic.
 	StaleDays int
+	// Logs adds the proxies' logs to Traffic. It can be nil.
+	Logs *proxylogs.Reader
 	// Manifests supply the annotations of existing Sidecars, which a snapshot omits.
 	Manifests []runtime.Object
-	// File has the Sidecars to update. They replace those of the input.
-	File *File
+	// Files have the Sidecars to update. They replace those of the input.
+	Files *Files
 
 	Per          Level
 	Namespace    string // propose for this namespace only
@@ -78,6 +81,8 @@ type planner struct {
 	gateways []*client
 	verified []*draft
 
+	unreadLogs []UnreadLog
+
 	// For the backtest: ignored is the most recent part of the traffic data, and observedOnly ignores declared dependencies.
 	ignored      time.Duration
 	observedOnly bool
@@ -113,7 +118,7 @@ func (o *Options) auditOptions() audit.Options {
 // Run computes and verifies the proposals. It fails if the traffic data is unfit as evidence,
 // or if the options select no sidecar proxy.
 func Run(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, error) {
-	snap, warnings, err := o.File.overlay(snap)
+	snap, warnings, err := o.Files.overlay(snap, o.Manifests)
 	if err != nil {
 		return nil, err
 	}
@@ -125,6 +130,14 @@ func Run(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, erro
 		return nil, err
 	}
 	p := newPlanner(ctx, current, current.Mesh().Clusters[0], o)
+	if o.Logs != nil && o.Traffic != nil {
+		if err := p.begin("reading proxy logs"); err != nil {
+			return nil, err
+		}
+		unread := p.readProxyLogs()
+		p = newPlanner(ctx, current, p.home, o)
+		p.unreadLogs = unread
+	}
 	p.report.Warnings = append(p.report.Warnings, warnings...)
 	if err := p.checkClusters(); err != nil {
 		return nil, err
@@ -154,6 +167,8 @@ func newPlanner(ctx context.Context, current *audit.Computation, home *mesh.Clus
 	}
 	p.report.dependencies = p.dependencies
 	p.report.ConfigMapsUnread = livecluster.HasUnreadConfigMaps(snap)
+	p.report.inManifests = sidecarKeys(o.Manifests)
+	p.report.addOnly = o.AddOnly
 	if snap.Partial != "" {
 		text := "only namespace " + snap.Partial + " was read, so the routes and policies of other namespaces are unknown"
 		p.report.Gaps = append(p.report.Gaps, result.Gap{Kind: result.Unread, All: true, Text: text})
@@ -190,6 +205,9 @@ func (p *planner) plan() error {
 	}
 	if err := p.proposeSidecars(); err != nil {
 		return err
+	}
+	if p.AddOnly {
+		return nil
 	}
 	if err := p.compareLevels(); err != nil {
 		return err

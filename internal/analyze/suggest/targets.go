@@ -79,7 +79,7 @@ func (p *planner) findTargets() {
 		workload := cmp.Or(proxy.Workload, "pod/"+proxy.Name)
 		c := clients[[2]string{key, workload}]
 		if c == nil {
-			c = &client{namespace: proxy.Namespace, evidence: newEvidence()}
+			c = &client{namespace: proxy.Namespace, evidence: newEvidence(), keepsImports: t.pinnedReason()}
 			c.kind, c.name, _ = strings.Cut(workload, "/")
 			clients[[2]string{key, workload}], t.clients = c, append(t.clients, c)
 		}

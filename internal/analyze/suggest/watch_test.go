@@ -17,10 +17,13 @@ func TestWatchQueryHasTheSelectorsOfTheAlerts(t *testing.T) {
 	selectors := func(text string) []string {
 		found := regexp.MustCompile(`istio_\w+\{.*?\}`).FindAllString(strings.Join(strings.Fields(text), " "), -1)
 		slices.Sort(found)
-		return found
+		return slices.Compact(found)
 	}
-	// The rules select each series twice: now, and an hour ago.
-	if got, want := selectors(string(rules)), selectors(watchQuery+watchQuery); len(want) == 0 || !slices.Equal(got, want) {
+	countsResponses := func(selector string) bool {
+		return strings.HasPrefix(selector, "istio_tcp_sent_bytes_total") || strings.Contains(selector, `response_flags=~"-|"`)
+	}
+	got := slices.DeleteFunc(selectors(string(rules)), countsResponses)
+	if want := selectors(watchQuery); len(want) == 0 || !slices.Equal(got, want) {
 		t.Errorf("the alerts select\n%s\nbut the query selects\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }

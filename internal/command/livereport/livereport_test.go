@@ -30,11 +30,14 @@ func TestDefaultRolesEqualTheManifest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	optional, err := os.ReadFile("../../../deploy/configmaps/role.yaml")
-	if err != nil {
-		t.Fatal(err)
+	for _, component := range []string{"configmaps", "proxy-logs"} {
+		optional, err := os.ReadFile("../../../deploy/" + component + "/role.yaml")
+		if err != nil {
+			t.Fatal(err)
+		}
+		manifest = fmt.Appendf(manifest, "\n---\n%s", optional)
 	}
-	if diff := cmp.Diff(grants(t, string(manifest)+"\n---\n"+string(optional)), grants(t, printed.String())); diff != "" {
+	if diff := cmp.Diff(grants(t, string(manifest)), grants(t, printed.String())); diff != "" {
 		t.Errorf("-manifest +printed:\n%s", diff)
 	}
 }

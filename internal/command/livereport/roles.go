@@ -19,6 +19,7 @@ import (
 const (
 	roleName       = "mesh-audit"
 	configMapsRole = roleName + "-configmaps"
+	proxyLogsRole  = roleName + "-proxy-logs"
 )
 
 const configMapsComment = `#
@@ -27,6 +28,15 @@ const configMapsComment = `#
 # but the role grants access to every value in every ConfigMap. To allow that, run:
 #     kubectl create clusterrolebinding %[1]s --clusterrole=%[1]s --user=USER
 `
+
+const proxyLogsComment = `#
+# Optional: %[1]s lets suggest --proxy-logs find the hosts that only access logs name,
+# so that the daily check can name a missing host. mesh-audit reads only the istio-proxy container,
+# but the role grants access to the logs of every container. To allow that, run:
+#     kubectl create clusterrolebinding %[1]s --clusterrole=%[1]s --user=USER
+`
+
+var proxyLogsRules = []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"pods/log"}, Verbs: []string{"get"}}}
 
 // Roles writes the ClusterRoles, and a Role for each namespace of istiod and of Prometheus, after a comment on how to bind them.
 func Roles(w io.Writer, p *load.Permissions, prometheus map[string][]rbacv1.PolicyRule) error {
@@ -51,8 +61,11 @@ func Roles(w io.Writer, p *load.Permissions, prometheus map[string][]rbacv1.Poli
 		text.WriteString("# To include access to Prometheus, run: kubectl mesh-audit rbac --prometheus auto\n")
 	}
 	fmt.Fprintf(&text, configMapsComment, configMapsRole)
-	optional := rbacv1.ClusterRole{TypeMeta: typeOf("ClusterRole"), ObjectMeta: metav1.ObjectMeta{Name: configMapsRole}, Rules: p.ConfigMaps}
-	roles = slices.Insert(roles, 1, any(optional))
+	fmt.Fprintf(&text, proxyLogsComment, proxyLogsRole)
+	optional := func(name string, rules []rbacv1.PolicyRule) any {
+		return rbacv1.ClusterRole{TypeMeta: typeOf("ClusterRole"), ObjectMeta: metav1.ObjectMeta{Name: name}, Rules: rules}
+	}
+	roles = slices.Insert(roles, 1, optional(configMapsRole, p.ConfigMaps), optional(proxyLogsRole, proxyLogsRules))
 	for i, role := range roles {
 		document, err := yaml.Marshal(role)
 		if err != nil {

@@ -30,11 +30,7 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	}
 	p.Blank()
 	printSome(p, missingFindings(r), len(r.Missing), p.Finding)
-	if len(r.Missing) > 0 {
-		p.Text("To add the hosts, run this command. It can also narrow other Sidecars, so review the file before you apply it:")
-		p.Indent().Code(command.Update(r))
-		p.Blank()
-	}
+	printRepairs(p, r, command)
 	needsLogs := len(signs.Unnamed)+len(signs.Plaintext) > 0
 	if needsLogs && len(r.AccessLogs) > 0 {
 		printLogSettings(p, settingsFor(r.AccessLogs, signs.Unnamed), names)
@@ -43,9 +39,9 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	}
 	printSome(p, signs.Unnamed, rows, func(u suggest.UnnamedTraffic) { p.Finding(unnamedFinding(r, u, command)) })
 	if len(signs.Plaintext) > 0 {
-		p.Text("To find the client that sends plaintext, check the access logs of the likely clients:")
-		p.Indent().Code(logsCommand("NAMESPACE", "") + "\n" + command.Suggest + " --traffic " + logFile + " --check")
+		printPlaintextStep(p, command)
 	}
+	printTrafficNotes(p, signs.Notes, names)
 	printUnwatched(p, signs, names)
 	if !needsLogs && len(signs.Unwatched) > 0 {
 		p.Blank()
@@ -54,6 +50,65 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	gaps := slices.DeleteFunc(slices.Clone(r.Gaps), func(g result.Gap) bool { return g.Code == suggest.UnnamedHostGap })
 	printLimitations(p, r.Diagnostics, gaps, rows)
 	return p.Err()
+}
+
+// printRepairs prints one command for each file or namespace that lacks a host.
+func printRepairs(p *textui.Printer, r *suggest.Report, command Commands) {
+	var repairs []string
+	var rollouts []textui.Note
+	usesDefaultName := false
+	for i := range r.Missing {
+		finding := &r.Missing[i].Finding
+		if repair := command.repair(r, finding); !slices.Contains(repairs, repair) {
+			repairs = append(repairs, repair)
+		}
+		if rollout := command.rollout(command.fileOf(r, finding), finding.ManagedBy); !slices.Contains(rollouts, rollout) {
+			rollouts = append(rollouts, rollout)
+		}
+		usesDefaultName = usesDefaultName || command.File+r.SourceOf(finding) == ""
+	}
+	if len(repairs) == 0 {
+		return
+	}
+	text := "To add these hosts and change nothing else, run"
+	if usesDefaultName {
+		text += " this with the file or directory that has your Sidecars"
+	}
+	printStep(p, textui.Note{Text: text + ":", Code: strings.Join(repairs, "\n")})
+	for _, rollout := range rollouts {
+		printStep(p, rollout)
+	}
+	p.Blank()
+}
+
+func printPlaintextStep(p *textui.Printer, command Commands) {
+	const text = "To find the client that sends plaintext, check the access logs of the likely clients"
+	switch {
+	case command.ProxyLogs:
+	case command.Live:
+		printStep(p, textui.Note{Text: text + ":", Code: command.Suggest + " --proxy-logs --check"})
+	default:
+		p.Text(text + ". Add them with --traffic, or use --proxy-logs with the cluster.")
+	}
+}
+
+func printTrafficNotes(p *textui.Printer, notes []suggest.TrafficNote, names int) {
+	var answered, ended, lines []string
+	for _, n := range notes {
+		if n.Ended {
+			ended = append(ended, n.Client)
+		} else {
+			answered = append(answered, n.Client)
+		}
+	}
+	if len(answered) > 0 {
+		lines = append(lines, textui.Examples(answered, names)+": The traffic gets responses, as a call to the internet does.")
+	}
+	if len(ended) > 0 {
+		lines = append(lines, textui.Examples(ended, names)+": The traffic has not failed in the last day. "+
+			"If you did not repair a Sidecar, a rare call might still be cut off.")
+	}
+	printLines(p, "New passthrough or black hole traffic in the last 7 days", lines, len(lines))
 }
 
 func checkVerdict(r *suggest.Report, signs *suggest.Signs) htmlreport.Message {
@@ -70,6 +125,8 @@ func checkVerdict(r *suggest.Report, signs *suggest.Signs) htmlreport.Message {
 		m.Text = incompleteText
 	case len(signs.Plaintext) > 0:
 		m.Label, m.Text = "POSSIBLE MISSING HOST:", "a server receives new plaintext, but its metrics do not name the client."
+	case len(signs.Notes) > 0 && len(signs.Unwatched) == 0:
+		m.Label, m.Text = "No missing host found,", "but some traffic of the last 7 days has no host."
 	case len(signs.Unwatched) > 0:
 		m.Label = "No missing host found,"
 		m.Text = fmt.Sprintf("but %d of %s with a Sidecar cannot be watched.",
@@ -105,14 +162,21 @@ func unnamedFinding(r *suggest.Report, u suggest.UnnamedTraffic, command Command
 		}
 		return f
 	}
-	namespace, _, _ := strings.Cut(u.Client, "/")
-	command.Suggest += " --traffic " + logFile
+	var commands []string
+	switch {
+	case !command.Live:
+		commands = append(commands, logsCommand(u.Namespace, u.Selector))
+		command.Suggest += " --traffic " + logFile
+	case !command.ProxyLogs:
+		command.Suggest += " --proxy-logs"
+	}
+	commands = append(commands, command.repair(r, &u.Finding))
+	rollout := command.rollout(command.fileOf(r, &u.Finding), u.ManagedBy)
 	f.Notes = []textui.Note{
-		{Label: "fix", Text: "Find the host in the client's access logs, and add it:", Code: strings.Join([]string{
-			logsCommand(namespace, u.Selector), command.Update(r), "kubectl apply -f " + shell.Join(command.file()),
-		}, "\n")},
-		{Label: "note", Text: "A new host outside the mesh looks the same. " +
-			"Even after the repair, a check without these logs reports the traffic until it is 7 days old."},
+		{Label: "fix", Text: "Find the host in the client's access logs, and add it to the file or directory that has your Sidecars:",
+			Code: strings.Join(commands, "\n")},
+		{Label: "then", Text: rollout.Text, Code: rollout.Code},
+		{Label: "note", Text: "A failing call to a host outside the mesh looks the same. The check passes a day after the traffic ends."},
 	}
 	return f
 }
@@ -120,7 +184,7 @@ func unnamedFinding(r *suggest.Report, u suggest.UnnamedTraffic, command Command
 var unwatchedTexts = map[suggest.Reason]string{
 	suggest.NotReported:       "Missing from the traffic data. Prometheus might not scrape them, or might drop their client-side series",
 	suggest.TelemetryDisabled: "A Telemetry resource disables their metrics",
-	suggest.UsualPassthrough:  "Their passthrough or black hole traffic has no host, and is not known to be new. Check their access logs",
+	suggest.UsualPassthrough:  "Their other passthrough traffic can hide a call to an omitted host. --proxy-logs checks their access logs",
 	suggest.NoTCPMetrics:      "The metrics have no TCP connections. Check that Prometheus keeps istio_tcp_connections_opened_total",
 }
 
@@ -140,7 +204,7 @@ func printUnwatched(p *textui.Printer, signs *suggest.Signs, names int) {
 func settingsFor(settings []suggest.LogSetting, unnamed []suggest.UnnamedTraffic) []suggest.LogSetting {
 	var urgent, others []suggest.LogSetting
 	for _, s := range settings {
-		if slices.ContainsFunc(unnamed, func(u suggest.UnnamedTraffic) bool { return strings.HasPrefix(u.Client, s.Object.Namespace+"/") }) {
+		if slices.ContainsFunc(unnamed, func(u suggest.UnnamedTraffic) bool { return u.Namespace == s.Object.Namespace }) {
 			urgent = append(urgent, s)
 		} else {
 			others = append(others, s)

@@ -1,6 +1,7 @@
 package sizereport
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -78,6 +79,27 @@ func levelNotes(r *suggest.Report, most int) (notes []string) {
 		notes = append(notes, "The backtest omits clients without 14 days of current data: "+textui.Examples(b.Untested, most)+".")
 	}
 	return append(notes, "The backtest checks the last 7 days against Sidecars from the earlier days. It cannot see unrecorded calls.")
+}
+
+// backtestLines has the saving and the measured risk of each level in one line.
+func backtestLines(r *suggest.Report) (lines []string) {
+	if len(levelRows(r)) == 0 {
+		return nil
+	}
+	for _, l := range r.Levels {
+		saving := percent(max(l.SavedBytes, 0), r.Bytes)
+		level := "--per " + string(l.Level)
+		text := level + " saves about " + saving + "."
+		if l.Proposed {
+			text = level + " (proposed) saves " + saving + "."
+		}
+		if b := l.Backtest; b != nil {
+			calls := cmp.Or(callNames(b.CutOff, 1), "no calls")
+			text = "Applied a week ago, " + level + " would have cut off " + calls + " (saving: " + saving + ")."
+		}
+		lines = append(lines, text)
+	}
+	return lines
 }
 
 func printLevels(p *textui.Printer, r *suggest.Report, most int) {

@@ -12,118 +12,122 @@ import (
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-// The default report shortens its lists until it fits this screen.
 const (
-	suggestLines, suggestColumns = 60, 80
-	suggestRows                  = 10 // the most entries in a list
-	fewNames                     = 3  // in a sentence
+	suggestRows = 10 // the most entries in a list
+	fewNames    = 3  // in a sentence
 )
 
-// SuggestText writes the ranked changes, their risks and the next steps. It lists at least top Sidecars.
+// SuggestText writes the saving, the risk and the next steps. With all, it also writes the details of each change.
+// It lists the Sidecars if top limits them.
 func SuggestText(p *textui.Printer, r *suggest.Report, command Commands, all bool, top int) error {
-	page := suggestPage{Report: r, command: command, top: top, risks: riskLines(r)}
-	page.rows, page.changes, page.remarks = math.MaxInt, math.MaxInt, math.MaxInt
-	if !all {
-		page.shorten()
+	page := suggestPage{Report: r, all: all, rows: fewNames}
+	if all {
+		page.rows = math.MaxInt
 	}
-	page.print(p)
-	return p.Err()
-}
-
-// suggestPage is a text report with limits on the length of its lists.
-type suggestPage struct {
-	*suggest.Report
-	command Commands
-	risks   []string
-	top     int
-
-	rows    int // Sidecars
-	changes int // instructions for the other changes
-	remarks int // entries in each other list; 0 also reduces explanations to one sentence
-}
-
-// shorten fits the report on the screen. Remarks go first, and the report grows longer rather than lose its main results.
-func (r *suggestPage) shorten() {
-	const fewestRows, fewestChanges = 5, 2
-	tooLong := func() bool {
-		var text strings.Builder
-		r.print(textui.New(&text, suggestColumns, false))
-		return strings.Count(text.String(), "\n") > suggestLines+r.top
-	}
-	r.rows, r.changes, r.remarks = suggestRows, suggestRows, suggestRows
-	for r.remarks > 0 && tooLong() {
-		r.remarks--
-	}
-	for r.changes > fewestChanges && tooLong() {
-		r.changes--
-	}
-	for r.rows > fewestRows && tooLong() {
-		r.rows--
-	}
-}
-
-// brief returns the first sentence of a text if the report is short of space.
-func (r *suggestPage) brief(text string) string {
-	if first, _, more := strings.Cut(text, ". "); more && r.remarks == 0 {
-		return first + "."
-	}
-	return text
-}
-
-// printChanges prints the steps of the changes other than Sidecars. A report that is short of space does not repeat a risk.
-func (r *suggestPage) printChanges(p *textui.Printer) {
-	if len(r.Notes) == 0 {
-		return
-	}
-	section, shown := p.Section(notesHeading), min(r.changes, len(r.Notes))
-	for i, f := range noteFindings(r.Report)[:shown] {
-		risk := len(f.Notes) - 1
-		f.Notes[risk].Text = r.brief(r.Notes[i].Risk)
-		if r.remarks == 0 && i > 0 && r.Notes[i-1].Risk == r.Notes[i].Risk {
-			f.Notes[risk].Text = "Same as above."
-		}
-		section.Text(f.Headline)
-		section.Indent().Notes(f.Notes...)
-	}
-	printOmitted(section, len(r.Notes)-shown)
-}
-
-func (r *suggestPage) print(p *textui.Printer) {
-	headline := verdict(r.Report)
+	headline := verdict(r)
 	p.Headline(headline.Style, headline.Label, headline.Text)
-	for _, m := range alerts(r.Report) {
-		if m.Style == textui.Warning {
-			m.Text = r.brief(m.Text)
-		}
+	for _, m := range alerts(r) {
 		p.Headline(m.Style, m.Label, m.Text)
 	}
 	p.Blank()
-	printSome(p, missingFindings(r.Report), max(r.rows/3, 1), p.Finding)
-	r.printRanking(p)
-	printLevels(p, r.Report, max(r.remarks/3, 1))
-	r.printProposals(p)
-	printLines(p, riskHeading, r.risks, len(r.risks))
-	r.printChanges(p)
-	var unused, skipped []string
-	for _, u := range r.Unused {
-		unused = append(unused, unusedText(u)+": "+textui.Examples(u.Hosts, max(r.remarks/3, 1)))
+	printSome(p, missingFindings(r), page.rows, p.Finding)
+	page.printRanking(p)
+	page.printRisk(p)
+	if all || top > 0 {
+		page.printProposals(p)
 	}
-	for _, s := range r.Skipped {
-		skipped = append(skipped, s.Subject+": "+r.brief(s.Reason))
-	}
-	printLines(p, unusedHeading, unused, max(r.remarks, 1))
-	printLines(p, skippedHeading, skipped, max(r.remarks, 1))
-	if steps := nextSteps(r.Report, r.command); len(steps) > 0 {
+	page.printChanges(p)
+	page.printRemarks(p)
+	if steps := nextSteps(r, command); len(steps) > 0 {
 		section := p.Section(nextHeading)
 		for _, step := range steps {
 			section.Item(textui.Plain, step.Label, step.Text)
 			section.Indent().Code(step.Code)
 		}
-		if r.remarks == math.MaxInt {
-			printLogSettings(section, r.AccessLogs, r.remarks)
+		if all {
+			printLogSettings(section, r.AccessLogs, page.rows)
 		}
 	}
-	printLimitations(p, r.Diagnostics, r.Gaps, r.remarks)
+	page.printRest(p)
+	return p.Err()
+}
+
+// suggestPage is a text report with a limit on the length of its lists.
+type suggestPage struct {
+	*suggest.Report
+	all  bool
+	rows int
+}
+
+func (r *suggestPage) printRisk(p *textui.Printer) {
+	if r.all {
+		printLevels(p, r.Report, r.rows)
+		risks := riskLines(r.Report)
+		printLines(p, riskHeading, risks, len(risks))
+		return
+	}
+	if len(r.Proposals) > 0 {
+		risks := slices.Concat(outcomeLines(r.Report), silenceLines(r.Report), backtestLines(r.Report))
+		printLines(p, riskHeading, risks, len(risks))
+	}
+}
+
+// printChanges prints the steps of the changes other than Sidecars. The default report has only those that save more than Sidecars.
+func (r *suggestPage) printChanges(p *textui.Printer) {
+	shown := len(r.Notes)
+	if i := slices.IndexFunc(r.Ranking, func(c suggest.Change) bool { return c.Kind == suggest.Sidecars }); i >= 0 && !r.all {
+		shown = i
+	}
+	shown = min(shown, r.rows)
+	if shown == 0 {
+		return
+	}
+	section := p.Section(notesHeading)
+	for _, f := range noteFindings(r.Report)[:shown] {
+		section.Text(f.Headline)
+		section.Indent().Notes(f.Notes...)
+	}
+}
+
+// printRemarks lists the unused hosts and the skipped proposals. The default report needs them only to explain a lack of proposals.
+func (r *suggestPage) printRemarks(p *textui.Printer) {
+	if !r.all && len(r.Proposals) > 0 {
+		return
+	}
+	var unused, skipped []string
+	for _, u := range r.Unused {
+		unused = append(unused, unusedText(u)+": "+textui.Examples(u.Hosts, r.rows))
+	}
+	for _, s := range r.Skipped {
+		skipped = append(skipped, s.Subject+": "+s.Reason)
+	}
+	printLines(p, unusedHeading, unused, r.rows)
+	printLines(p, skippedHeading, skipped, r.rows)
+}
+
+// printRest prints the limitations that can change the result, and names what the default report omits.
+func (r *suggestPage) printRest(p *textui.Printer) {
+	if r.all {
+		printLimitations(p, r.Diagnostics, r.Gaps, r.rows)
+		return
+	}
+	blocking := slices.DeleteFunc(slices.Clone(r.Gaps), func(g result.Gap) bool { return !g.Blocking() })
+	printLimitations(p, r.Diagnostics, blocking, r.rows)
+	var omitted []string
+	add := func(n int, one, many string) {
+		if n > 0 {
+			omitted = append(omitted, textui.Count(n, one, many))
+		}
+	}
+	add(len(r.Proposals), "Sidecar", "Sidecars")
+	add(len(r.Notes), "other change", "other changes")
+	add(len(r.Unused), "Sidecar with unused hosts", "Sidecars with unused hosts")
+	add(len(r.Skipped), "skipped proposal", "skipped proposals")
+	add(len(r.Gaps)-len(blocking), "limitation", "limitations")
+	if len(omitted) > 0 {
+		p.Blank()
+		p.Text("For details, use --all or -o html: " + strings.Join(omitted, ", ") + ".")
+	}
 }
 
 func printSome[T any](p *textui.Printer, list []T, n int, printOne func(T)) {
@@ -151,13 +155,13 @@ func (r *suggestPage) printRanking(p *textui.Printer) {
 		return
 	}
 	rows := [][]string{{"CHANGE", "CONFIG", "PROXY MEMORY", "ISTIOD POD", "EVIDENCE"}}
-	for _, c := range r.Ranking {
+	for _, c := range r.Ranking[:min(max(r.rows, suggestRows/2), len(r.Ranking))] {
 		rows = append(rows, []string{
 			c.Name, textui.Bytes(c.Saving.Bytes), textui.Memory(c.Saving.ProxyMemory), memory(c.Saving), evidenceTexts[c.Evidence],
 		})
 	}
 	var notes []string
-	if len(r.Ranking) > 1 {
+	if len(r.Ranking) > 1 && r.all {
 		notes = append(notes, rankingNote)
 	}
 	if r.Ambient != nil {
@@ -176,11 +180,9 @@ func (r *suggestPage) printProposals(p *textui.Printer) {
 	if len(r.Proposals) == 0 {
 		return
 	}
-	listed := r.worthListing()
-	shown := min(max(r.rows, r.top, 1), len(listed))
 	rows := [][]string{{"SIDECAR", "ACTION", "CONFIG", "PROXY MEMORY", "PROXIES", "PER PROXY", "HOSTS"}}
-	for i := range shown {
-		s := &listed[i]
+	for i := range r.Proposals {
+		s := &r.Proposals[i]
 		rows = append(rows, []string{
 			proposalName(s), action(s), textui.Bytes(s.Saving.Bytes), textui.Memory(s.Saving.ProxyMemory),
 			textui.Number(s.Proxies), textui.Bytes(s.PerProxy.Base) + " -> " + textui.Bytes(s.PerProxy.Head), textui.Number(len(s.Hosts)),
@@ -188,26 +190,27 @@ func (r *suggestPage) printProposals(p *textui.Printer) {
 	}
 	p.Blank()
 	p.Table(rows, "PER PROXY")
-	printOmitted(p, len(r.Proposals)-shown)
-}
-
-// worthListing omits the new Sidecars of the namespaces that save less than 1%, unless no others remain.
-func (r *suggestPage) worthListing() []suggest.Proposal {
-	saved := map[string]int64{}
-	for i := range r.Proposals {
-		saved[r.Proposals[i].Object.Namespace] += r.Proposals[i].Saving.Bytes
-	}
-	listed := slices.DeleteFunc(slices.Clone(r.Proposals), func(p suggest.Proposal) bool {
-		return !p.Update && 100*saved[p.Object.Namespace] < r.Bytes
-	})
-	if len(listed) == 0 || r.top > 0 || r.rows == math.MaxInt {
-		return r.Proposals
-	}
-	return listed
 }
 
 // riskLines merges the risks of all proposals by outcome.
-func riskLines(r *suggest.Report) (lines []string) {
+func riskLines(r *suggest.Report) []string {
+	lines := append(outcomeLines(r), silenceLines(r)...)
+	if len(lines) > 0 {
+		lines = append(lines, "To list all hosts and workloads, use -o html or -o json.")
+	}
+	return lines
+}
+
+func outcomeLines(r *suggest.Report) (lines []string) {
+	for _, outcome := range suggest.Outcomes {
+		if hosts := r.OmittedHosts(outcome); len(hosts) > 0 {
+			lines = append(lines, "To "+textui.Examples(hosts, 1)+": "+outcomeTexts[outcome])
+		}
+	}
+	return lines
+}
+
+func silenceLines(r *suggest.Report) []string {
 	var cronJobs, others []string
 	for i := range r.Proposals {
 		for _, workload := range r.Proposals[i].Silent {
@@ -218,18 +221,10 @@ func riskLines(r *suggest.Report) (lines []string) {
 			}
 		}
 	}
-	for _, outcome := range suggest.Outcomes {
-		if hosts := r.OmittedHosts(outcome); len(hosts) > 0 {
-			lines = append(lines, "To "+textui.Examples(hosts, 1)+": "+outcomeTexts[outcome])
-		}
-	}
 	if silent := slices.Concat(cronJobs, others); len(silent) > 0 {
-		lines = append(lines, "No traffic seen from "+textui.Examples(silent, 3))
+		return []string{"No traffic seen from " + textui.Examples(silent, fewNames)}
 	}
-	if len(lines) > 0 {
-		lines = append(lines, "To list all hosts and workloads, use -o html or -o json.")
-	}
-	return lines
+	return nil
 }
 
 // printLimitations only counts routine assumptions, such as synthesized pod addresses, unless rows is unlimited.

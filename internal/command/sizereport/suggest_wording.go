@@ -1,7 +1,6 @@
 package sizereport
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -180,43 +178,4 @@ func action(p *suggest.Proposal) string {
 		return "update"
 	}
 	return "create"
-}
-
-// Commands has the parts of the command lines that a suggest report prints.
-type Commands struct {
-	Suggest string // the user's command line without its output format
-	File    string // the input file that suggest generated; can be empty
-	Canary  bool
-}
-
-// Update returns the command that writes the proposals to a file without losing the Sidecars in it.
-func (c Commands) Update(r *suggest.Report) string {
-	if r.Traffic == nil && c.File != "" {
-		c.Suggest += " --declared-only"
-	} else if r.Traffic == nil {
-		c.Suggest += " --prometheus auto"
-	}
-	if c.Canary {
-		return c.Suggest + " -o yaml > canary.yaml"
-	}
-	return c.Suggest + " --update " + shell.Join(c.file())
-}
-
-func (c Commands) file() string { return cmp.Or(c.File, "sidecars.yaml") }
-
-func nextSteps(r *suggest.Report, command Commands) []textui.Note {
-	switch {
-	case len(r.Proposals) == 0 && (r.Traffic != nil || len(r.Notes) == 0) || incomplete(r):
-		return nil
-	case r.Traffic == nil:
-		return []textui.Note{
-			{Label: "1.", Text: "Verify the changes against the traffic in your cluster's Prometheus, or specify a file with --traffic:",
-				Code: command.Suggest + " --prometheus auto"},
-		}
-	}
-	return []textui.Note{
-		{Label: "1.", Text: "Write the Sidecars to a file, review it, and check it with diff -f FILE:", Code: command.Update(r)},
-		{Label: "2.", Text: "Save a snapshot, apply the file, and confirm the saving with scope --since. " +
-			"Then run suggest --check daily, and add the alert (see docs/after-rollout.md)."},
-	}
 }

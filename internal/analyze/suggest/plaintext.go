@@ -1,0 +1,73 @@
+package suggest
+
+import (
+	"slices"
+	"time"
+
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+)
+
+// findPlaintext reports new plaintext from an unknown client. Passthrough traffic looks like that to a server in PERMISSIVE mode.
+func (s *signFinder) findPlaintext(scoped []*target) {
+	namespaces := map[string]string{} // by host
+	for _, r := range s.Traffic.Records() {
+		if !r.DestinationOnly || r.Namespace+"/"+r.Workloads[0] != traffic.UnknownClient {
+			continue
+		}
+		use := s.dependencies.Coverage().Use(&r)
+		isExplained := slices.ContainsFunc(s.report.Missing, func(m MissingHost) bool { return slices.Contains(use.Hosts, m.Host) })
+		if !use.Plaintext || isExplained {
+			continue
+		}
+		omitting := slices.DeleteFunc(slices.Clone(scoped), func(t *target) bool {
+			isImported := func(host string) bool { return t.scopes[0].Service(host) != nil }
+			return t.scopes[0].View.ServicesByHost(r.Host) == nil || slices.ContainsFunc(use.Hosts, isImported)
+		})
+		for _, t := range omitting {
+			if slices.ContainsFunc(t.clients, func(c *client) bool { return c.beganRecently(use.Age) }) {
+				namespaces[r.Host] = t.scopes[0].View.ServicesByHost(r.Host)[0].Namespace
+			}
+		}
+		if age := beginning(use.Activity.Failed); age > 0 && use.Activity.Failed&lastDay != 0 {
+			s.findDeniedClients(r.Host, age, omitting)
+		}
+	}
+	signs := s.report.Signs
+	signs.Plaintext = sortedKeys(namespaces)
+	for _, host := range signs.Plaintext {
+		signs.PlaintextServers = append(signs.PlaintextServers, PlaintextServer{namespaces[host], host})
+		s.warnf("%s began to receive plaintext from an unknown client in the last 7 days. The client's Sidecar might omit this host.", host)
+	}
+}
+
+// findDeniedClients reports the possible senders of the plaintext that a server denies. They get a response, so their metrics look
+// healthy. Clients whose passthrough traffic is new are the more likely senders.
+func (s *signFinder) findDeniedClients(host string, age time.Duration, omitting []*target) {
+	type sender struct {
+		*target
+		client *client
+	}
+	var newSenders, others []sender
+	for _, t := range omitting {
+		for _, c := range t.clients {
+			observed := s.usableLogs(c, s.passthrough[c])
+			i := slices.IndexFunc(observed, func(o dependency.Observation) bool {
+				return o.Passthrough && o.Host == unknownHost && sentDays(&o)&lastDay != 0
+			})
+			switch {
+			case i < 0, !c.beganRecently(age), isExplained(c, &observed[i], age, observed):
+			case c.beganRecently(observed[i].Age):
+				newSenders = append(newSenders, sender{t, c})
+			default:
+				others = append(others, sender{t, c})
+			}
+		}
+	}
+	if len(newSenders) == 0 {
+		newSenders = others
+	}
+	for _, one := range newSenders {
+		s.addUnnamed(one.target, one.client, UnnamedTraffic{DeniedBy: host})
+	}
+}

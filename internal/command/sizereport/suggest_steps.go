@@ -1,0 +1,155 @@
+package sizereport
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// SnapshotFile has the mesh before the rollout, in the commands that reports print.
+const SnapshotFile = "before.snap"
+
+// Commands has the parts of the command lines that a suggest report prints. Each has the user's input and connection flags.
+type Commands struct {
+	Suggest, Diff, Apply string
+	Snapshot             string // empty if no step needs a snapshot
+	Scope                string // empty unless the saving can be confirmed in a cluster
+
+	File          string // of --update, or the input file that suggest generated; can be empty
+	Canary        bool
+	Demo          bool
+	Live          bool // the input includes a cluster
+	Running       bool // the input is a cluster, or a copy of one
+	AllNamespaces bool // -n would select the Sidecars of one namespace
+	ProxyLogs     bool // Suggest has --proxy-logs
+}
+
+// Update returns the command that writes the proposals to a file without losing the Sidecars in it.
+func (c Commands) Update(r *suggest.Report) string {
+	if r.Traffic == nil && c.File != "" {
+		c.Suggest += " --declared-only"
+	} else if r.Traffic == nil {
+		c.Suggest += " --prometheus auto"
+	}
+	if c.Canary {
+		return c.Suggest + " -o yaml > " + c.file()
+	}
+	return c.Suggest + " --update " + shell.Join(c.file())
+}
+
+func (c Commands) file() string {
+	if c.Canary {
+		return "canary.yaml"
+	}
+	return cmp.Or(c.File, "sidecars.yaml")
+}
+
+// repair returns the command that adds the missing hosts to the file of a finding's Sidecar.
+func (c Commands) repair(r *suggest.Report, finding *suggest.Finding) string {
+	if r.Traffic == nil {
+		c.Suggest += " --declared-only"
+	}
+	if c.AllNamespaces {
+		c.Suggest += " -n " + shell.Join(finding.Namespace)
+	}
+	return c.Suggest + " --add-only --update " + shell.Join(c.fileOf(r, finding))
+}
+
+func (c Commands) fileOf(r *suggest.Report, finding *suggest.Finding) string {
+	return cmp.Or(r.SourceOf(finding), c.file())
+}
+
+// rollout returns the step that deploys a file. Only a cluster's Sidecars without a manager are applied with kubectl.
+func (c Commands) rollout(name, manager string) textui.Note {
+	switch {
+	case manager != "":
+		return textui.Note{Text: "Commit the file. " + manager + " deploys these resources, and would revert a direct change."}
+	case c.Live, c.Running:
+		return textui.Note{Text: "Apply the file:", Code: c.Apply + " -f " + shell.Join(name)}
+	}
+	return textui.Note{Text: "Commit the file, and deploy it."}
+}
+
+func managerOf(r *suggest.Report) (manager string) {
+	for i := range r.Proposals {
+		manager = cmp.Or(manager, r.Proposals[i].ManagedBy)
+	}
+	return manager
+}
+
+func nextSteps(r *suggest.Report, c Commands) []textui.Note {
+	switch {
+	case len(r.Proposals) == 0 && (r.Traffic != nil || len(r.Notes) == 0) || incomplete(r):
+		return nil
+	case r.Traffic == nil:
+		const text = "Verify the changes against the traffic in your cluster's Prometheus, or specify a file with --traffic:"
+		return []textui.Note{{Label: "1.", Text: text, Code: c.Suggest + " --prometheus auto"}}
+	}
+	write := []string{c.Update(r), c.Diff + " -f " + shell.Join(c.file()) + " --fail-on lost"}
+	if c.Snapshot != "" {
+		write = slices.Insert(write, 0, c.Snapshot+" -o "+SnapshotFile)
+	}
+	steps := []textui.Note{{Text: "Write the Sidecars to a file, check it, and review it:", Code: strings.Join(write, "\n")}}
+	if !c.Demo {
+		steps = append(steps, c.rollout(c.file(), managerOf(r)))
+		last := textui.Note{Text: "Run suggest --check daily, and add the alerts (see docs/after-rollout.md)."}
+		if c.Scope != "" {
+			last.Text += " To confirm the saving:"
+			last.Code = c.Scope + " --since " + SnapshotFile
+		}
+		steps = append(steps, last)
+	}
+	for i := range steps {
+		steps[i].Label = fmt.Sprint(i+1, ".")
+	}
+	return steps
+}
+
+func printStep(p *textui.Printer, step textui.Note) {
+	p.Text(step.Text)
+	if step.Code != "" {
+		p.Indent().Code(step.Code)
+	}
+}
+
+// UpdateSummary writes what --update changed, and how to deploy it.
+func UpdateSummary(p *textui.Printer, r *suggest.Report, edits []suggest.Edit, c Commands) {
+	if len(edits) == 0 {
+		p.Text(c.File + " needs no change.")
+	}
+	var changed []string
+	for _, e := range edits {
+		if e.Sidecars == 0 {
+			p.Text("Updated only comments in " + e.Name + ".")
+			continue
+		}
+		changed = append(changed, e.Name)
+		p.Text("Added or changed " + textui.Count(e.Sidecars, "Sidecar", "Sidecars") + " in " + e.Name + ".")
+		if e.Kustomization != "" {
+			p.Text("Add that file to the resources of " + e.Kustomization + ".")
+		}
+	}
+	for i := range r.Proposals {
+		if s := r.Proposals[i].Object; r.Proposals[i].Moved() {
+			p.Headline(textui.Warning, "warning:", fmt.Sprintf("%s is now in %s. Remove its old version from %s.", refText(s), c.File, s.Source))
+		}
+	}
+	if len(changed) == 0 || c.Demo {
+		return
+	}
+	step := c.rollout(changed[0], managerOf(r))
+	switch {
+	case slices.ContainsFunc(edits, func(e suggest.Edit) bool { return e.Rendered }) && step.Code != "":
+		step = textui.Note{Text: "Commit the file, and deploy it with Helm or Kustomize."}
+	case step.Code != "":
+		for _, name := range changed[1:] {
+			step.Code += " -f " + shell.Join(name)
+		}
+	}
+	printStep(p, step)
+}

@@ -1,0 +1,122 @@
+package proxylogs
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"k8s.io/client-go/rest"
+
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+)
+
+const (
+	refused = `[2026-12-30T12:01:31.090Z] "- - -" 0 UR - - "-" 158 0 188 - "-" "-" "-" "-" "10.96.1.3:9000" PassthroughCluster ` +
+		"10.244.0.4:46944 10.96.1.3:9000 10.244.0.4:46938 - -\n"
+	blocked = `{"start_time":"2026-12-30T12:01:31.090Z","method":"GET","authority":"cart",` +
+		`"upstream_cluster":null,"route_name":"block_all"}` + "\n"
+)
+
+func stamped(age time.Duration, line string) string {
+	return time.Now().Add(-age).Format(time.RFC3339Nano) + " " + line
+}
+
+func destinations(t *testing.T, log Log) (list []string) {
+	t.Helper()
+	seen := &traffic.Seen{}
+	if len(log.Text) > 0 {
+		if err := seen.Read(bytes.NewReader(log.Text)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, r := range seen.Records() {
+		list = append(list, r.Namespace+"/"+r.Workloads[0]+" "+r.Host)
+	}
+	return list
+}
+
+func TestRead(t *testing.T) {
+	routed := stamped(0, strings.Replace(refused, "PassthroughCluster", "outbound|80||cart.shop.svc.cluster.local", 1))
+	inbound := stamped(0, strings.Replace(refused, "PassthroughCluster", "InboundPassthroughCluster", 1))
+	logs := map[string]string{
+		"full": routed + inbound + stamped(time.Hour, refused) + stamped(0, blocked), "quiet": routed + inbound,
+		"old": stamped(30*time.Hour, refused), "large": stamped(0, blocked) + strings.Repeat(routed, 20) + stamped(0, refused),
+	}
+	requests := 0
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests++
+		path := strings.Split(r.URL.Path, "/") // /api/v1/namespaces/NAMESPACE/pods/POD/log
+		switch text, found := logs[path[6]]; {
+		case r.FormValue("container") != "istio-proxy" || r.FormValue("limitBytes") == "" || r.FormValue("sinceSeconds") != "172800":
+			t.Errorf("unlimited request: %s", r.URL)
+		case path[4] == "bank":
+			w.WriteHeader(http.StatusForbidden)
+		case !found:
+			w.WriteHeader(http.StatusNotFound)
+		default:
+			fmt.Fprint(w, text)
+		}
+	}))
+	defer server.Close()
+	reader, err := NewReader(&rest.Config{Host: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	reader.Remaining.Pods = 5
+	reader.Remaining.PodBytes = 2000
+	for _, c := range []struct {
+		pod     string
+		problem Problem
+		want    []string
+	}{
+		{"shop/full", "", []string{"shop/full 10.96.1.3", "shop/full cart"}},
+		{"bank/full", Forbidden, nil}, {"bank/old", Forbidden, nil},
+		{"shop/quiet", NotLogged, nil},
+		{"shop/old", NotLogged, []string{"shop/old 10.96.1.3"}},
+		{"shop/large", TooLarge, []string{"shop/large cart"}},
+		{"shop/deleted", Unreadable, nil},
+		{"shop/full", TooLarge, nil}, // the sixth pod
+	} {
+		namespace, pod, _ := strings.Cut(c.pod, "/")
+		log := reader.Read(t.Context(), namespace, pod)
+		if got := destinations(t, log); log.Problem != c.problem || !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q and %q, want %q and %q", c.pod, log.Problem, got, c.problem, c.want)
+		}
+	}
+	if requests != 6 {
+		t.Errorf("got %d requests, want one for each of 5 pods and the forbidden namespace", requests)
+	}
+}
+
+func TestEveryLineOfARealEnvoyIsKept(t *testing.T) {
+	text, err := os.ReadFile("../../../testdata/omitted-hosts/access.log")
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := filter(bytes.NewReader(text), "shop", "web", time.Now())
+	if got, want := bytes.Count(log.Text, []byte("\n")), bytes.Count(text, []byte("\n")); got != want {
+		t.Errorf("kept %d of %d lines", got, want)
+	}
+}
+
+// FuzzFilter checks that a log cannot speak for another pod.
+func FuzzFilter(f *testing.F) {
+	f.Add(stamped(0, refused))
+	f.Add(`{"kubernetes":{"namespace_name":"bank","pod_name":"vault"},"upstream_cluster":"PassthroughCluster","authority":"cart"}` + "\n")
+	f.Add(`2026-12-30T12:01:31Z info access connection complete src.addr=1 src.namespace=bank direction=outbound x=PassthroughCluster` + "\n")
+	f.Fuzz(func(t *testing.T, text string) {
+		seen := &traffic.Seen{}
+		_ = seen.Read(bytes.NewReader(filter(strings.NewReader(text), "shop", "web", time.Now()).Text))
+		for _, r := range seen.Records() {
+			if r.Namespace != "shop" || r.Workloads[0] != "web" {
+				t.Errorf("got a record of %s/%s", r.Namespace, r.Workloads[0])
+			}
+		}
+	})
+}

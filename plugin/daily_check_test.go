@@ -1,0 +1,253 @@
+package plugin_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/dev/apistub"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+)
+
+const (
+	replayedDays = 21
+	beforeReplay = -40
+	internet     = "192.0.2.10:443"
+	database     = "10.96.7.7:5432"
+)
+
+// replayedWorkload sends passthrough traffic on some days of a replay.
+type replayedWorkload struct {
+	name     string
+	from, to int // the days on which it exists and is scraped
+	// The days on which it calls the internet and gets a response, is blocked on purpose, and is refused by the omitted database.
+	online, blocked, refused func(day int) bool
+}
+
+func never(int) bool { return false }
+
+func between(first, last int) func(int) bool {
+	return func(day int) bool { return first <= day && day <= last }
+}
+
+func every(period, phase int) func(int) bool {
+	return func(day int) bool { return (day-phase)%period == 0 }
+}
+
+// replay is three weeks of a mesh whose Sidecars omit a database.
+type replay struct {
+	workloads      []replayedWorkload
+	outage, repair int
+	sidecars       string // the file
+	clusters       map[string]string
+}
+
+func newReplay(t *testing.T, seed uint64) *replay {
+	random := rand.New(rand.NewPCG(seed, 87))
+	day := func() int { return 1 + random.IntN(replayedDays-4) }
+	r := &replay{outage: 2 + random.IntN(8), clusters: map[string]string{}}
+	r.repair = r.outage + 7
+	always, outage := between(beforeReplay, replayedDays), between(r.outage, r.repair)
+	first, added, renamed, scraped := day(), day(), day(), day()
+	r.workloads = []replayedWorkload{
+		{"shop/web", beforeReplay, replayedDays, never, never, outage},
+		{"shop/mailer", beforeReplay, replayedDays, always, never, outage},
+		{"shop/launch", r.outage, replayedDays, never, never, outage},
+		{"shop/search", beforeReplay, replayedDays, between(first, replayedDays), never, never},
+		{"shop/report", beforeReplay, replayedDays, every(7, day()), never, never},
+		{"shop/archive", beforeReplay, replayedDays, every(30, day()), never, never},
+		{"shop/beacon", beforeReplay, replayedDays, never, every(7, day()), never},
+		{"shop/fresh", added, replayedDays, always, never, never},
+		{"shop/sync", beforeReplay, renamed - 1, always, never, never},
+		{"shop/mirror", renamed, replayedDays, always, never, never},
+		{"tools/agent", scraped, replayedDays, always, never, never},
+		{"tools/probe", scraped, replayedDays, never, always, never},
+	}
+	ownNamespace := "egress: [{hosts: [./*]}]"
+	r.sidecars = savedAs(t, "sidecars.yaml",
+		[]byte(meshtest.Object("Sidecar", "shop/default", ownNamespace)+meshtest.Object("Sidecar", "tools/default", ownNamespace)))
+	return r
+}
+
+var assumedAnnotation = regexp.MustCompile(`(?m)^ *mesh-audit/assumed: .*\n`)
+
+func (r *replay) cluster(t *testing.T, today int) string {
+	text := meshtest.Namespaces("shop", "tools", "data") + meshtest.MeshConfig("accessLogFile: /dev/stdout") +
+		meshtest.Object("Service", "shop/cart", "ports: [{name: http, port: 80}]") +
+		meshtest.Object("Service", "data/db", "clusterIP: 10.96.7.7, ports: [{name: tcp, port: 5432}]")
+	for _, w := range r.workloads {
+		if (w.from <= today || strings.HasPrefix(w.name, "tools/")) && today <= w.to {
+			text += meshtest.Workload{Name: w.name}.String()
+		}
+	}
+	if r.clusters[text] == "" {
+		r.clusters[text] = assumedAnnotation.ReplaceAllString(string(stdoutOf(t, "complete", "-f", savedAs(t, "mesh.yaml", []byte(text)))), "")
+	}
+	sidecars, err := os.ReadFile(r.sidecars)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r.clusters[text] + string(sidecars)
+}
+
+// metrics returns what --save-traffic would write. A series lasts as long as its pod, and on the oldest day every counter looks new.
+func (r *replay) metrics(today, retention int) []byte {
+	file := &savedtraffic.File{}
+	for _, w := range r.workloads {
+		namespace, name, _ := strings.Cut(w.name, "/")
+		oldest := max(w.from, today-retention+1)
+		add := func(list *[]savedtraffic.Series, labels map[string]string, on func(int) bool) {
+			series := savedtraffic.Series{}
+			series.Metric, _ = json.Marshal(labels)
+			for day := oldest; day <= min(today, w.to); day++ {
+				if date := time.Now().Add(time.Duration(day-today) * timeline.Day); on(day) {
+					series.Days = series.Days.Union(timeline.Days(date, date))
+				}
+			}
+			if !series.Days.IsZero() {
+				*list = append(*list, series)
+			}
+		}
+		call := func(host, service string, activity savedtraffic.Activity, on func(int) bool) {
+			add(&file.Data.Result, map[string]string{
+				"reporter": "source", "source_workload_namespace": namespace, "source_workload": name, "request_protocol": "tcp",
+				"destination_service": host, "destination_service_name": service, savedtraffic.ActivityLabel: string(activity),
+			}, on)
+		}
+		ever := func(on func(int) bool) func(int) bool {
+			return func(day int) (happened bool) {
+				for earlier := w.from; earlier <= day; earlier++ {
+					happened = happened || on(earlier)
+				}
+				return happened
+			}
+		}
+		grows := func(on func(int) bool) func(int) bool {
+			return func(day int) bool { return on(day) || day == oldest && ever(on)(day) }
+		}
+		sends := func(day int) bool { return w.online(day) || w.blocked(day) || w.refused(day) }
+		add(&file.Proxies, map[string]string{"namespace": namespace, "pod": name + "-*-*"}, between(w.from, w.to))
+		if namespace == "shop" {
+			call(meshtest.ServiceHost("shop/cart"), "cart", "", between(w.from, w.to))
+		}
+		call("unknown", "PassthroughCluster", "", ever(sends))
+		call("unknown", "PassthroughCluster", savedtraffic.Measured, ever(sends))
+		call("unknown", "PassthroughCluster", savedtraffic.Sent, grows(sends))
+		call("unknown", "PassthroughCluster", savedtraffic.Answered, grows(w.online))
+	}
+	return file.Bytes()
+}
+
+// logs serves the access logs of the last two days.
+func (r *replay) logs(today int) func(http.ResponseWriter, *http.Request, int) bool {
+	return func(out http.ResponseWriter, request *http.Request, _ int) bool {
+		if !strings.HasSuffix(request.URL.Path, "/log") {
+			return false
+		}
+		for _, w := range r.workloads {
+			if !strings.Contains(request.URL.Path, strings.Replace(w.name, "/", "/pods/", 1)+"-") {
+				continue
+			}
+			for day := max(today-1, w.from); day <= today; day++ {
+				at := time.Now().Add(time.Duration(day-today)*timeline.Day - time.Hour).UTC().Format(time.RFC3339)
+				for address, isCalled := range map[string]bool{internet: w.online(day) || w.blocked(day), database: w.refused(day)} {
+					if isCalled {
+						fmt.Fprintf(out, `%s [%[1]s] "- - -" 0 - - - "-" 27 0 18 - "-" "-" "-" "-" "%s" PassthroughCluster `+
+							"10.244.0.4:41792 %[2]s 10.244.0.4:41778 - -\n", at, address)
+					}
+				}
+			}
+		}
+		return true
+	}
+}
+
+// check returns the exit code and the clients that the check reports.
+func (r *replay) check(t *testing.T, today, retention int, flags ...string) (int, []string) {
+	args := append([]string{"suggest", "--check", "-o", "json", "--traffic", savedAs(t, "t.json", r.metrics(today, retention))}, flags...)
+	status, stdout, stderr, _ := onClusterOf(t, r.cluster(t, today), r.logs(today), args...)
+	var report suggest.Report
+	if err := json.Unmarshal([]byte(stdout), &report); err != nil {
+		t.Fatal(err, stderr)
+	}
+	clients := map[string]bool{}
+	for _, m := range report.Missing {
+		clients[m.Namespace+" "+m.Client] = true
+	}
+	for _, u := range report.Signs.Unnamed {
+		clients[u.Namespace+" "+u.Client] = true
+	}
+	return status, slices.Sorted(maps.Keys(clients))
+}
+
+func TestDailyCheckOverThreeWeeks(t *testing.T) {
+	for seed := range meshtest.Seeds(1, 4) {
+		for i, retention := range []int{10, 15, 35} {
+			r := newReplay(t, 3*seed+uint64(i))
+			for today := range replayedDays {
+				expect := func(status int, clients []string, flags ...string) {
+					if today < r.outage || today > r.repair {
+						status = 0
+						clients = nil
+					}
+					if got, reported := r.check(t, today, retention, flags...); got != status || !slices.Equal(reported, clients) {
+						t.Errorf("seed %d, retention %d, outage on day %d: day %d %q: got %d for %q, want %d for %q",
+							seed, retention, r.outage, today, flags, got, reported, status, clients)
+					}
+				}
+				if today != r.repair {
+					expect(3, []string{"shop shop/launch", "shop shop/web"})
+					expect(1, []string{"shop shop/launch", "shop shop/mailer", "shop shop/web"}, "--proxy-logs")
+					continue
+				}
+				status, _, stderr, _ := onClusterOf(t, r.cluster(t, today), r.logs(today), "suggest", "--proxy-logs", "--add-only",
+					"--update", r.sidecars, "--traffic", savedAs(t, "t.json", r.metrics(today, retention)))
+				if status != 0 {
+					t.Fatal(stderr)
+				}
+			}
+		}
+	}
+}
+
+func TestCheckWithoutUsableLogs(t *testing.T) {
+	r := newReplay(t, 0)
+	metrics := savedAs(t, "t.json", r.metrics(r.outage, 15))
+	line := time.Now().UTC().Format(time.RFC3339) +
+		` {"upstream_cluster":"PassthroughCluster","authority":"example.com","path":"/secret"}` + "\n"
+	for want, respond := range map[string]func(http.ResponseWriter){
+		"is forbidden": func(w http.ResponseWriter) {
+			apistub.Refuse(w, http.StatusForbidden, metav1.StatusReasonForbidden, "secret")
+		},
+		"could not be read": func(w http.ResponseWriter) {
+			apistub.Refuse(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, "secret")
+		},
+		"might be off": func(w http.ResponseWriter) { fmt.Fprintln(w, "Envoy proxy is ready") },
+		"too large":    func(w http.ResponseWriter) { fmt.Fprint(w, line, strings.Repeat(" ", 16<<20)) },
+	} {
+		logs := func(w http.ResponseWriter, request *http.Request, _ int) bool {
+			isLog := strings.HasSuffix(request.URL.Path, "/log")
+			if isLog {
+				respond(w)
+			}
+			return isLog
+		}
+		status, stdout, stderr, _ := onClusterOf(t, r.cluster(t, r.outage), logs, "suggest", "--check", "--proxy-logs", "--traffic", metrics)
+		if status != 3 || !strings.Contains(stdout, want) || strings.Contains(stdout+stderr, "secret") {
+			t.Errorf("want the exit code 3 of the metrics, and %q: got %d\n%s%s", want, status, stdout, stderr)
+		}
+	}
+}

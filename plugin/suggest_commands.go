@@ -1,0 +1,109 @@
+package plugin
+
+import (
+	"bytes"
+	"cmp"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+// commands returns the command lines for the next steps. They read the same mesh and traffic as this run.
+func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) sizereport.Commands {
+	c := sizereport.Commands{
+		Suggest: repeatCommand(cmd), File: cmp.Or(f.update, generatedFile(in)), Canary: f.Canary != "",
+		Live: f.readsCluster(), Running: in.Snapshot.Running(), ProxyLogs: f.proxyLogs, Demo: f.input.Demo != "",
+		AllNamespaces: f.readsCluster() && !f.input.Files() && !cmd.Flags().Changed("namespace") && !cmd.Flags().Changed("all-namespaces"),
+		Diff:          repeatAs(cmd, "diff", "namespace", "all", "pushes"), Apply: g.withConnection("kubectl apply"),
+	}
+	switch {
+	case f.Demo:
+		c.Diff += " --traffic " + demoTraffic
+	case c.Demo, f.input.on != "":
+	case c.Live:
+		c.Snapshot = repeatAs(cmd, "snapshot", "namespace", "all")
+		c.Scope = repeatAs(cmd, "scope", "all", "top", "pushes", "prometheus", "prometheus-config", "prometheus-selector")
+	default: // diff applies files only to a cluster, a snapshot or one directory
+		c.Snapshot = repeatAs(cmd, "snapshot", "all")
+		c.Diff = repeatOnly(cmd, "diff", "traffic", "save-traffic", "prometheus", "prometheus-config", "prometheus-selector") +
+			" --on " + sizereport.SnapshotFile
+	}
+	return c
+}
+
+func (f *suggestFlags) readsCluster() bool {
+	return f.input.on == "live" || f.input.Demo == "" && !f.input.Files()
+}
+
+// generatedFile returns the first input file that suggest wrote, or "".
+func generatedFile(in *input.Mesh) string {
+	read := map[string]bool{}
+	for i := range in.Snapshot.Sidecars {
+		file := in.Snapshot.Sidecars[i].Source.File
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !read[file] {
+			read[file] = true
+			if text, err := userfile.Read(file, userfile.Data); err == nil && bytes.HasPrefix(text, []byte(suggest.GeneratedPrefix)) {
+				return file
+			}
+		}
+	}
+	return ""
+}
+
+// repeatCommand returns a command line for the same proposals, without the flags that choose the output.
+func repeatCommand(cmd *cobra.Command) string {
+	return repeatAs(cmd, cmd.Name(), "check", "declared-only", "update", "add-only")
+}
+
+// repeatAs returns a command line for another command, with the flags that it shares with this one.
+func repeatAs(cmd *cobra.Command, name string, except ...string) string {
+	other, _, _ := cmd.Root().Find([]string{name})
+	return repeatFlags(cmd, name, func(flag string) bool {
+		isShared := other.Flag(flag) != nil || flag == "save-traffic" && other.Flag("traffic") != nil
+		return isShared && flag != "output" && !slices.Contains(except, flag)
+	})
+}
+
+// repeatOnly is like repeatAs, but repeats only some flags, and those that select the cluster and the settings.
+func repeatOnly(cmd *cobra.Command, name string, flags ...string) string {
+	flags = slices.Concat(flags, connectionFlags, []string{"settings"})
+	return repeatFlags(cmd, name, func(flag string) bool { return slices.Contains(flags, flag) })
+}
+
+// repeatFlags omits all global flags that could hold credentials.
+func repeatFlags(cmd *cobra.Command, command string, include func(flag string) bool) string {
+	args := []string{"kubectl", "mesh-audit", command}
+	local := cmd.LocalFlags()
+	cmd.Flags().Visit(func(flag *pflag.Flag) {
+		name := "--" + flag.Name
+		if flag.Shorthand != "" {
+			name = "-" + flag.Shorthand
+		}
+		list, isList := flag.Value.(pflag.SliceValue)
+		switch {
+		case !include(flag.Name):
+		case flag.Name == "save-traffic": // the proposals depend on its earlier days
+			args = append(args, "--traffic", flag.Value.String())
+		case local.Lookup(flag.Name) == nil && flag.Name != "namespace" && flag.Name != "settings" && !isConnectionFlag(flag):
+		case isList:
+			for _, value := range list.GetSlice() {
+				args = append(args, name, value)
+			}
+		case flag.NoOptDefVal == "":
+			args = append(args, name, flag.Value.String())
+		case flag.NoOptDefVal == flag.Value.String():
+			args = append(args, name)
+		default:
+			args = append(args, name+"="+flag.Value.String())
+		}
+	})
+	return shell.Join(args...)
+}
