@@ -33,8 +33,8 @@ func (m *monitoredCluster) installCheck(t *testing.T, dir string, permission *rb
 const invoicePassthrough = `{cluster="east",reporter="source",source_workload_namespace="billing",source_workload="invoice-v1",` +
 	`destination_service_name="PassthroughCluster",destination_service="%s"}`
 
-// connections returns the counters of a pod that opened a connection every two hours between two ages, and still runs.
-func connections(oldest, newest time.Duration, bytesBack int) string {
+// passthroughCounters returns the counters of a pod that opened a connection every two hours between two ages, and still runs.
+func passthroughCounters(oldest, newest time.Duration, bytesBack int) string {
 	h := &history{}
 	for metric, step := range map[string]int{tcpConnections: 1, "istio_tcp_sent_bytes_total": bytesBack} {
 		for age := oldest; age >= 0; age -= 2 * time.Hour {
@@ -63,7 +63,7 @@ func (m *monitoredCluster) checkDaily(t *testing.T, samples, sidecars string) {
 		expect(t, pod, 0, "OK")
 	})
 	t.Run("a first call to the internet", func(t *testing.T) {
-		m.serve(t, samples+connections(2*time.Hour, 0, 19))
+		m.serve(t, samples+passthroughCounters(2*time.Hour, 0, 19))
 		expect(t, pod, 0, "gets responses")
 	})
 	t.Run("named host", func(t *testing.T) {
@@ -77,7 +77,7 @@ func (m *monitoredCluster) checkDaily(t *testing.T, samples, sidecars string) {
 		}
 	})
 	t.Run("refused connections", func(t *testing.T) {
-		m.serve(t, samples+connections(2*time.Hour, 0, 0))
+		m.serve(t, samples+passthroughCounters(2*time.Hour, 0, 0))
 		m.logRefusedConnection(t)
 		expect(t, pod, 3, "billing/invoice-v1")
 		withoutRole := pod.DeepCopy()
@@ -93,7 +93,7 @@ func (m *monitoredCluster) checkDaily(t *testing.T, samples, sidecars string) {
 		expect(t, withLogs, 0, "OK")
 	})
 	t.Run("a day after the repair", func(t *testing.T) {
-		m.serve(t, samples+connections(30*time.Hour, 24*time.Hour, 0))
+		m.serve(t, samples+passthroughCounters(30*time.Hour, 24*time.Hour, 0))
 		expect(t, pod, 0, "has not failed in the last day")
 	})
 }
