@@ -119,13 +119,19 @@ func TestPrometheus(t *testing.T) {
 
 	must(t, m.create(t.Context(), []byte(prometheusEndpoints)))
 	samples := demoRollout.samples(t, m.cluster)
+	t.Run("replicas", func(t *testing.T) { m.combineReplicas(t, samples) })
 	dir := t.TempDir()
 	applied := t.Run("README", func(t *testing.T) {
 		m.serve(t, samples)
 		m.followREADME(t, &demoRollout, dir)
 	})
+	applied = applied && t.Run("ConfigMaps", func(t *testing.T) {
+		m.serve(t, samples)
+		m.keepConfigMapHost(t, dir)
+	})
 	if applied {
 		t.Run("CronJob", func(t *testing.T) { m.checkDaily(t, samples, filepath.Join(dir, "sidecars.yaml")) })
+		t.Run("ConfigMap component", m.addConfigMapComponent)
 	}
 }
 
@@ -207,6 +213,28 @@ func (m *monitoredCluster) compareStores(t *testing.T) {
 		o := audit(t, c.kubeconfig, name, "--prometheus=auto")
 		if !strings.Contains(o.stderr, "chose istio-system/prometheus:9090, which has "+advantage) || strings.Contains(o.stderr, "cannot") {
 			t.Errorf("%s: %s", name, o.stderr)
+		}
+	}
+}
+
+// combineReplicas adds a second replica, which alone has a request of the last three days.
+func (m *monitoredCluster) combineReplicas(t *testing.T, samples string) {
+	_, pod, _ := strings.Cut(strings.TrimPrefix(prometheusManifests, "---\n"), "---\n")
+	pod = strings.NewReplacer("prometheus-0", "prometheus-1", "192.0.2.90", "192.0.2.91").Replace(pod)
+	must(t, m.create(t.Context(), []byte(pod)))
+	defer kubectl(t, m.kubeconfig, "delete", "--force", "-f", write(t, pod))
+	m.serve(t, samples)
+	young := &history{}
+	young.add(trafficSeries(tcpConnections, "east", "billing/ledger-v1", "orders-db.data"), 1, 3*day, 0)
+	m.network.servers.Store("192.0.2.91:9091", strings.TrimPrefix(startPrometheus(t, young.samples.String()), "http://"))
+
+	user, err := m.addUser("replicas")
+	must(t, err)
+	m.grantPrintedRoles(t, m.kubeconfig, "replicas")
+	o := mustAudit(t, user, "suggest", "--prometheus=auto", "--exact", "-o", "yaml")
+	for _, host := range []string{"kafka.data", "orders-db.data"} {
+		if !strings.Contains(o.stdout, host+".svc.cluster.local # observed") || strings.Contains(o.stderr, "replica") {
+			t.Errorf("the Sidecars must import %s, without a warning: %+v", host, o)
 		}
 	}
 }

@@ -117,7 +117,7 @@ func TestPrintedRoles(t *testing.T) {
 		if err := yaml.UnmarshalStrict([]byte(document), &role); err != nil {
 			t.Fatal(err)
 		}
-		bind(t, small, "newcomer", "printed-"+role.Kind, role.Rules, role.Namespace)
+		bind(t, small, "newcomer", "printed-"+role.Kind+"-"+role.Name, role.Rules, role.Namespace)
 	}
 	mustAudit(t, small.kubeconfig, "capacity", "--as", "newcomer")
 }

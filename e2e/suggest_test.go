@@ -95,9 +95,29 @@ func (m *monitoredCluster) followREADME(t *testing.T, r *rollout, dir string) {
 	promised, err := strconv.ParseFloat(mustAudit(t, user, "suggest", "--prometheus=auto", "-ojsonpath={.available.saving.bytes}").stdout, 64)
 	must(t, err)
 
+	summary := m.runREADME(t, user, dir)
+	for _, want := range []string{r.late.client + " to " + r.late.service, "namespace " + r.unscraped} {
+		if !strings.Contains(summary, want) {
+			t.Errorf("the summary of --update lacks %q", want)
+		}
+	}
+	if got := kubectl(t, m.kubeconfig, "get", "sidecars", "-n", r.unscraped, "-o", "name"); got != "" {
+		t.Errorf("the namespace without metrics has %s", got)
+	}
+	saved := before - sentBytes()
+	t.Logf("istiod sent %.0f bytes, and now sends %.0f fewer; suggest promised %.0f", before, saved, promised)
+	if saved <= 0 || math.Abs(saved-promised) > promised/100 {
+		t.Error("the saving is not within 1% of the promise")
+	}
+	if o := mustAudit(t, user, "suggest", "--prometheus=auto", "-o", "yaml"); strings.Contains(o.stdout, "kind:") {
+		t.Errorf("a second run proposes:\n%s", o.stdout)
+	}
+}
+
+// runREADME runs the commands under "Reduce it", which must succeed, and returns the output of --update.
+func (m *monitoredCluster) runREADME(t *testing.T, user, dir string) (summary string) {
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
 	must(t, err)
-	var summary string
 	for line := range strings.Lines(string(regexp.MustCompile("(?s)## Reduce it.*?```sh\n(.*?)```").FindSubmatch(readme)[1])) {
 		line, _, _ = strings.Cut(line, "#")
 		args := strings.Fields(line)[1:]
@@ -116,20 +136,5 @@ func (m *monitoredCluster) followREADME(t *testing.T, r *rollout, dir string) {
 			summary = o.stderr + o.stdout
 		}
 	}
-	for _, want := range []string{r.late.client + " to " + r.late.service, "namespace " + r.unscraped} {
-		if !strings.Contains(summary, want) {
-			t.Errorf("the summary of --update lacks %q", want)
-		}
-	}
-	if got := kubectl(t, m.kubeconfig, "get", "sidecars", "-n", r.unscraped, "-o", "name"); got != "" {
-		t.Errorf("the namespace without metrics has %s", got)
-	}
-	saved := before - sentBytes()
-	t.Logf("istiod sent %.0f bytes, and now sends %.0f fewer; suggest promised %.0f", before, saved, promised)
-	if saved <= 0 || math.Abs(saved-promised) > promised/100 {
-		t.Error("the saving is not within 1% of the promise")
-	}
-	if o := mustAudit(t, user, "suggest", "--prometheus=auto", "-o", "yaml"); strings.Contains(o.stdout, "kind:") {
-		t.Errorf("a second run proposes:\n%s", o.stdout)
-	}
+	return summary
 }
