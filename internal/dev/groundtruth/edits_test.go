@@ -23,7 +23,7 @@ func (m *mesh) randomEdit(d dice) (head *config, description string) {
 }
 
 func (m *mesh) inClusterServices() []*service {
-	return filter(m.services, func(s *service) bool { return s.backend != nil })
+	return filter(m.services, func(s *service) bool { return s.backend != nil && s.kind != alias })
 }
 
 func (m *mesh) deleteService(d dice, c *config) string {
@@ -52,7 +52,7 @@ func (m *mesh) stopServer(d dice, c *config) string {
 
 // addSidecar imports what a careful author knows of: most of the true calls, or random namespaces before there are any.
 func (m *mesh) addSidecar(d dice, c *config) string {
-	w := pick(d, filter(m.workloads, func(w *workload) bool { return w.proxy == sidecar }))
+	w := pick(d, filter(m.workloads, func(w *workload) bool { return w.proxy == sidecar && !w.isAbsent }))
 	resource, name := sidecarResource{namespace: w.namespace, hosts: []string{"./*", "istio-system/*"}}, "default"
 	if d.chance(40) {
 		resource.app, name = w.name, w.name

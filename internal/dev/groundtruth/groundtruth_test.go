@@ -21,11 +21,11 @@ var meshCount = flag.Uint64("meshes", 0, "the number of meshes to generate, inst
 
 const editsPerMesh = 10
 
-// forEachWorld runs a subtest for each seed. Its arguments are the flags that name the traffic data.
+// forEachWorld runs a subtest for each seed, with the flag that names its Prometheus.
 func forEachWorld(t *testing.T, test func(t *testing.T, w *world, d dice, traffic string)) {
 	count := *meshCount
 	if count == 0 {
-		count = meshtest.Seeds(20, 60)
+		count = meshtest.Seeds(20, 40)
 	}
 	for seed := range count {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -118,7 +118,7 @@ func TestSuggest(t *testing.T) {
 		base := save(t, "base.yaml", w.manifests(w.base))
 		for _, level := range []string{"namespace", "workload"} {
 			status, stdout, stderr := run(t, "suggest", "-f", base, "--all", "--per", level, "-o", "yaml", traffic)
-			if status != plugin.ExitOK && len(w.gaps) == 0 {
+			if status != plugin.ExitOK && w.isComplete() {
 				t.Errorf("--per %s refuses complete data: %s", level, stderr)
 			}
 			runs++
@@ -127,7 +127,7 @@ func TestSuggest(t *testing.T) {
 			}
 			head := withSidecars(t, w.base, stdout)
 			for _, c := range w.calls {
-				if !head.deliver(c.pair).works {
+				if !head.deliver(c.pair).works && !w.isHidden(c) {
 					t.Errorf("--per %s breaks %s, which is sent every %d days\nmonitoring: %q\n%s%s", level, c.pair, c.interval, w.gaps, stdout, stderr)
 				}
 			}

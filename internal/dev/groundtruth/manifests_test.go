@@ -22,7 +22,7 @@ func (m *mesh) manifests(c *config) string {
 		}
 	}
 	for _, w := range m.workloads {
-		if !c.stopped[w] {
+		if !c.stopped[w] && !w.isAbsent {
 			text += w.manifest()
 		}
 		if allowed, hasPolicy := c.allowed[w]; hasPolicy {
@@ -42,10 +42,12 @@ func (m *mesh) manifests(c *config) string {
 		if !c.deleted[s] {
 			text += s.manifest(c)
 		}
+		if s.kind == redirected {
+			text += meshtest.Object("VirtualService", s.namespace+"/"+s.name, "hosts: ["+s.host()+"]", routeTo(s.original))
+		}
 		if c.routed[s] {
 			name := s.name + "-" + s.namespace
-			text += meshtest.Object("VirtualService", "edge/"+name, "hosts: ["+name+".shop.example], gateways: [ingress]",
-				fmt.Sprintf("http: [{route: [{destination: {host: %s, port: {number: %d}}}]}]", s.host(), s.port))
+			text += meshtest.Object("VirtualService", "edge/"+name, "hosts: ["+name+".shop.example], gateways: [ingress]", routeTo(s))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.sidecars)) {
@@ -58,10 +60,15 @@ func (m *mesh) manifests(c *config) string {
 	return text
 }
 
+func routeTo(s *service) string {
+	return fmt.Sprintf("http: [{route: [{destination: {host: %s, port: {number: %d}}}]}]", s.host(), s.port)
+}
+
 func (w *workload) manifest() string {
 	if w.proxy == gateway {
 		return meshtest.GatewayWorkload(w.String()) +
-			meshtest.Object("Service", w.String(), "type: LoadBalancer, selector: {app: ingress}, ports: [{name: http, port: 80, targetPort: 8080}]") +
+			meshtest.Object("Service", w.String(), "type: LoadBalancer, selector: {app: ingress}",
+				"ports: [{name: http, port: 80, targetPort: 8080}]") +
 			meshtest.Object("Gateway", w.String(), "selector: {app: ingress}",
 				"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*.shop.example']}]")
 	}
@@ -108,14 +115,16 @@ func (s *service) manifest(c *config) string {
 		return meshtest.Object("ServiceEntry", name, "hosts: ["+s.host()+"], resolution: DNS, ports: [{name: tls, number: 443, protocol: TLS}]")
 	case externalName:
 		return meshtest.Object("Service", name, "type: ExternalName, externalName: db.cloud.example", spec)
+	case alias:
+		return meshtest.Object("Service", name, "type: ExternalName, externalName: "+s.original.host())
 	case loadBalancer:
 		spec += ", type: LoadBalancer"
-	case clusterIP:
+	case clusterIP, twin, redirected:
 	}
 	if s.isHeadless {
 		spec += ", clusterIP: None"
 	}
-	text := meshtest.Object("Service", name, "selector: {app: "+s.name+"}", spec)
+	text := meshtest.Object("Service", name, "selector: {app: "+s.backend.name+"}", spec)
 	if c.private[s] {
 		return meshtest.Annotated(text, "networking.istio.io/exportTo: '.'")
 	}

@@ -25,6 +25,7 @@ type namespace struct {
 type workload struct {
 	namespace, name string
 	proxy           proxyKind
+	isAbsent        bool // another repository deploys it
 	isCronJob       bool
 	excludedPort    int        // its sidecar does not capture this outbound port
 	named           []*service // in its env; other addresses come from a Secret
@@ -42,6 +43,9 @@ const (
 	loadBalancer
 	externalName // of a managed database
 	serviceEntry
+	alias        // an ExternalName Service for another Service
+	twin         // a second Service of the same pods
+	redirected   // a twin whose VirtualService routes to the first Service
 	internetHost // not in any manifest
 )
 
@@ -53,6 +57,8 @@ type service struct {
 	hidesProtocol   bool // its port has no protocol, so proxies detect HTTP
 	isHeadless      bool
 	backend         *workload // nil outside the cluster
+	original        *service  // of an alias or a twin
+	redirectedFrom  *service
 }
 
 func (s *service) host() string {
@@ -155,6 +161,9 @@ func newMesh(d dice) *mesh {
 		s.isHeadless = s.backend != nil && !s.isHTTP && !hasAmbient && d.chance(25)
 		m.base.routed[s] = s.isHTTP && s.kind == clusterIP && d.chance(25)
 	}
+	if d.chance(60) {
+		m.addSecondName(d)
+	}
 	if d.chance(25) {
 		m.addSidecar(d, m.base)
 	}
@@ -186,9 +195,30 @@ func (m *mesh) addApplications(d dice, ns namespace) {
 	if d.chance(35) {
 		m.workloads = append(m.workloads, &workload{namespace: ns.name, name: "nightly", proxy: ns.proxy, isCronJob: true})
 	}
+	if ns.proxy == sidecar && d.chance(12) {
+		m.workloads = append(m.workloads, &workload{namespace: ns.name, name: "legacy", proxy: sidecar, isAbsent: true})
+	}
 	if d.chance(25) { // no Service selects it
 		m.workloads = append(m.workloads, &workload{namespace: ns.name, name: "worker", proxy: pick(d, []proxyKind{ns.proxy, ns.proxy, noProxy})})
 	}
+}
+
+func (m *mesh) addSecondName(d dice) {
+	original := pick(d, filter(m.services, func(s *service) bool { return s.kind == clusterIP && !s.isHeadless && !s.hidesProtocol }))
+	s := *original
+	s.original = original
+	s.name += "-old"
+	s.kind = pick(d, []serviceKind{alias, twin, redirected})
+	if s.kind == redirected && !s.isHTTP {
+		s.kind = twin
+	}
+	if s.kind == redirected {
+		original.redirectedFrom = &s
+	}
+	if s.kind == alias {
+		s.namespace = pick(d, m.namespaces[:3]).name
+	}
+	m.services = append(m.services, &s)
 }
 
 func (m *mesh) addServer(w *workload, port int) *service {
@@ -223,7 +253,7 @@ func (m *mesh) addCalls(d dice) {
 		}
 		interval := pick(d, []int{1, 1, 1, 7})
 		m.calls = append(m.calls, call{p, interval, d.IntN(interval)})
-		if p.client != internetClient && p.client.proxy != gateway && d.chance(15) {
+		if p.client != internetClient && p.client.proxy != gateway && !p.client.isAbsent && d.chance(15) {
 			p.client.named = append(p.client.named, p.to)
 		}
 	}
@@ -247,23 +277,36 @@ type delivery struct {
 	captured    bool // by the client's proxy
 	passthrough bool // that proxy does not know the host
 	mutualTLS   bool
+	cluster     *service // to which that proxy sends it
 }
 
 // deliver follows istio.io's pages on Sidecar, exportTo, outboundTrafficPolicy, auto mTLS and authorization.
 func (c *config) deliver(p pair) delivery {
 	client, to := p.client, p.to
+	if to.kind == alias { // DNS returns the address of the original
+		to = to.original
+	}
 	switch {
-	case client == internetClient && to.kind != loadBalancer, client.proxy == gateway && !c.routed[to]:
+	case client == internetClient && p.to.kind != loadBalancer, client.proxy == gateway && !c.routed[p.to]:
 		return delivery{}
-	case c.deleted[to] && to.kind != serviceEntry, c.renumbered[to] && !to.isHeadless, c.stopped[to.backend]:
+	case c.deleted[p.to] && to.kind != serviceEntry, c.deleted[to] && p.to.kind == alias:
+		return delivery{}
+	case c.renumbered[to] && !to.isHeadless, c.stopped[to.backend]:
 		return delivery{}
 	case c.isolated[to.backend] && client.namespace != to.namespace:
 		return delivery{}
 	}
-	d := delivery{captured: client.proxy != noProxy && client.excludedPort != to.port}
-	d.passthrough = d.captured && !c.isKnown(p)
+	d := delivery{captured: client.proxy != noProxy && client.excludedPort != to.port, cluster: to}
+	matchesHostHeader := !to.isHTTP || p.to.kind != alias || c.isKnown(p)
+	d.passthrough = d.captured && !(c.isKnown(pair{client, to}) && matchesHostHeader)
 	if d.passthrough && (client.proxy == gateway || client.proxy == sidecar && c.registryOnly) {
 		return delivery{}
+	}
+	if to.kind == redirected && client.proxy == sidecar && !d.passthrough { // a Sidecar imports the destinations of its routes
+		d.cluster = to.original
+		if c.deleted[d.cluster] || c.renumbered[d.cluster] || c.private[d.cluster] && client.namespace != to.namespace {
+			return delivery{}
+		}
 	}
 	if to.backend == nil || to.backend.proxy == noProxy {
 		d.works = true
@@ -301,6 +344,11 @@ func (c *config) isKnown(p pair) bool {
 			hosts = s.hosts
 		}
 	}
+	isRouteDestination := to.redirectedFrom != nil && imports(hosts, client, to.redirectedFrom)
+	return isRouteDestination || imports(hosts, client, to)
+}
+
+func imports(hosts []string, client *workload, to *service) bool {
 	return slices.ContainsFunc(hosts, func(entry string) bool {
 		namespace, host, _ := strings.Cut(entry, "/")
 		suffix, isWildcard := strings.CutPrefix(host, "*")

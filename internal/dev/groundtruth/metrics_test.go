@@ -124,13 +124,18 @@ func (s *monitoring) seriesAs(isHTTP bool, c *config, p pair, sent days) map[ser
 	parsesHTTP := d.captured && isHTTP && p.client.proxy != ztunnel
 	if d.captured {
 		one := series{proxy: p.client, client: p.client, passthrough: d.passthrough}
-		if !d.passthrough || parsesHTTP { // the Host header names it
+		if !d.passthrough {
+			one.service = d.cluster
+		} else if parsesHTTP { // the Host header names it
 			one.service = p.to
 		}
 		add(one, s.clientSeries)
 	}
 	if server := p.to.backend; server != nil {
-		one := series{seriesKind: seriesKind{byServer: true}, proxy: server, service: p.to, mutualTLS: d.mutualTLS}
+		one := series{seriesKind: seriesKind{byServer: true}, proxy: server, service: d.cluster, mutualTLS: d.mutualTLS}
+		if d.cluster.original != nil && server.proxy == sidecar { // an inbound cluster has the first Service of its port
+			one.service = d.cluster.original
+		}
 		if d.mutualTLS {
 			one.client = p.client
 		}
@@ -150,6 +155,8 @@ type world struct {
 func newWorld(d dice) *world {
 	m := newMesh(d)
 	w := &world{mesh: m, monitoring: newMonitoring(d, m), stored: map[series]days{}, kinds: map[seriesKind]days{}}
+	// A weekly request to a new server might not have been sent yet. No data can show such a request.
+	m.calls = filter(m.calls, func(c call) bool { return c.days()&w.lifetime(c.to.backend) != 0 })
 	for _, c := range m.calls {
 		for one, on := range w.seriesOf(m.base, c.pair, c.days()) {
 			w.stored[one] |= on
@@ -157,6 +164,17 @@ func newWorld(d dice) *world {
 		}
 	}
 	return w
+}
+
+// isComplete reports a store without gaps, in which some sidecar has a request on every day.
+func (w *world) isComplete() bool {
+	var reported days
+	for one, on := range w.stored {
+		if !one.byServer && one.proxy.proxy == sidecar && one.isHTTP {
+			reported |= on
+		}
+	}
+	return len(w.gaps) == 0 && reported == lastDays(retention)
 }
 
 // disproves reports whether the data shows that a request is never sent: it would have left a series that does not exist,
@@ -172,6 +190,16 @@ func (w *world) disproves(p pair) bool {
 		return false
 	}
 	return leavesNewSeries(p.to.isHTTP) && (!p.to.hidesProtocol || leavesNewSeries(false))
+}
+
+// isHidden reports a request of a client that is in no manifest, if no series names both the client and the host.
+func (w *world) isHidden(c call) bool {
+	for one := range w.seriesOf(w.base, c.pair, c.days()) {
+		if one.client != nil && one.service != nil {
+			return false
+		}
+	}
+	return c.client.isAbsent
 }
 
 // isTooRare reports a weekly request that a proxy would have recorded if its few days had included it. diff accepts that risk.
@@ -197,7 +225,7 @@ const (
 func (w *world) judge(head *config) (verdict, pair) {
 	sends := func(p pair) bool { return !head.stopped[p.client] }
 	for _, c := range w.calls {
-		if sends(c.pair) && !head.deliver(c.pair).works && !w.isTooRare(c) {
+		if sends(c.pair) && !head.deliver(c.pair).works && !w.isTooRare(c) && !w.isHidden(c) {
 			return breaking, c.pair
 		}
 	}
