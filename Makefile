@@ -35,6 +35,10 @@ demo: build ## Run the plugin on the built-in demo mesh
 test: ## Run the tests (MESH_AUDIT_TEST_THOROUGH=1 runs more random cases, as CI does)
 	GOGC=400 GOMEMLIMIT=1500MiB $(GO) test -vet=off -timeout 30m $(PKGS)
 
+.PHONY: test-shortcuts
+test-shortcuts: ## Run the scripts with edits.NoShortcuts, which must not change their output
+	GOGC=400 MESH_AUDIT_TEST_NO_SHORTCUTS=1 $(GO) test -vet=off -timeout 30m -run '^TestScripts$$' ./plugin
+
 # The race detector slows tests down about tenfold, so it skips the long property tests and most command tests.
 RACE       := CGO_ENABLED=1 $(GO) test -race -vet=off -short -timeout 30m
 RACE_TESTS := Live|Remote|Interrupted|Verify|^Test(Cases|Regressions|DiffBookinfo|DiffGateways|LintManyErrors)$$|^TestScripts$$/upgrade-phases
@@ -97,7 +101,7 @@ generate: ## Regenerate the generated documents
 check-generate: generate ## Fail if a generated document is not current
 	git diff --exit-code -- docs
 
-check: tidy lint check-generate test compat race ## Run the CI checks that need only Go
+check: tidy lint check-generate test test-shortcuts compat race ## Run the CI checks that need only Go
 
 # Only these targets need Node.js: the bundles are committed.
 WEB := internal/report/htmlreport/web

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 
@@ -23,6 +24,9 @@ var realEnvoy = flag.String("envoy", "", "absolute `path` of an Envoy binary for
 
 // noWrapping is a value of COLUMNS that keeps each message on one line, so that tests can match it.
 const noWrapping = "10000"
+
+// noShortcutsVariable makes the commands compute everything, which must give the same output.
+const noShortcutsVariable = "MESH_AUDIT_TEST_NO_SHORTCUTS"
 
 // unwrappedTests sets COLUMNS for the tests, but not for the commands that scripts start.
 type unwrappedTests struct{ *testing.M }
@@ -39,6 +43,7 @@ func TestMain(m *testing.M) {
 	if err := errors.Join(os.Unsetenv("GOGC"), os.Unsetenv("GOMEMLIMIT")); err != nil {
 		panic(err)
 	}
+	edits.NoShortcuts = os.Getenv(noShortcutsVariable) != ""
 	testscript.Main(unwrappedTests{m}, map[string]func(){
 		"mesh-audit":  func() { os.Exit(plugin.Main(context.Background(), os.Args[1:], plugin.OS())) },
 		workerCommand: serveCommands,
@@ -64,6 +69,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("GOGC", "800") // about the heap size that the ballast of the real binary allows
 			env.Setenv("HOME", env.WorkDir)
 			env.Setenv("TESTDATA", recorded)
+			env.Setenv(noShortcutsVariable, os.Getenv(noShortcutsVariable))
 			env.Setenv("ENVOY", *realEnvoy)
 			w := &worker{}
 			env.Values[workerCommand] = w
