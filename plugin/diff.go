@@ -31,6 +31,7 @@ lists new lint findings, proxy configuration changes, a safe apply order and the
 
 Conditions for --fail-on:
   lost          A request starts to fail, Envoy rejects an update, or a workload loses its proxy.
+                With traffic data, also a request in use that becomes passthrough traffic.
   unreachable   A new route or dependency does not work, or another route now hides a route.
   rerouted      A request is routed to a different service.
   admitted      A request that a policy denied is now allowed.

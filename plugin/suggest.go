@@ -131,7 +131,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags.BoolVar(&f.Exact, "exact", false, "List every egress host in the generated Sidecars instead of using NAMESPACE/* or ./*")
 	flags.StringVar(&f.Canary, "canary", "", "Generate a trial Sidecar for one workload, such as deploy/web")
 	flags.BoolVar(&f.Force, "force", false,
-		"Generate Sidecars even if the input or traffic data is incomplete, or the traffic data covers less than 7 days")
+		"Continue with incomplete input or less than 7 days of traffic data, and accept the losses of --ambient")
 	g.completeFlag(cmd, "canary", completeProxies(g, &f.input))
 	return cmd
 }
