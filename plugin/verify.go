@@ -13,6 +13,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/verify"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
@@ -191,7 +192,7 @@ func (o *verifyOptions) run(ctx context.Context, g *global) error {
 		}
 		actuals, err = o.fromEnvoy(ctx, g, audit.Open(in.Snapshot))
 	default:
-		proxies, actuals, err = o.fromDumps(g, a, proxies)
+		proxies, actuals, err = o.fromDumps(g, in.Snapshot, a, proxies)
 	}
 	if err != nil {
 		return err
@@ -280,7 +281,9 @@ func (o *verifyOptions) fromEnvoy(ctx context.Context, g *global, m *audit.Mesh)
 
 // fromDumps reads the files, and finds the proxy of each: what the dump tells
 // of itself, else the only proxy that was asked for.
-func (o *verifyOptions) fromDumps(g *global, a *result.Audit, proxies []*result.Proxy) ([]*result.Proxy, func(*result.Proxy) (*verify.Actual, error), error) {
+func (o *verifyOptions) fromDumps(
+	g *global, snap *snapshot.Snapshot, a *result.Audit, proxies []*result.Proxy,
+) ([]*result.Proxy, func(*result.Proxy) (*verify.Actual, error), error) {
 	found := map[*result.Proxy]*verify.Actual{}
 	var chosen []*result.Proxy
 	for _, name := range o.configDumps {
@@ -300,8 +303,12 @@ func (o *verifyOptions) fromDumps(g *global, a *result.Audit, proxies []*result.
 			p = proxies[0]
 		case namespace == "":
 			return nil, nil, usageError("config dump %s does not identify its proxy: specify one pod as an argument", name)
+		case p == nil && !hasPod(snap, namespace, pod):
+			return nil, nil, usageError("%s is the config dump of proxy %s/%s, which is not in the input. "+
+				"Manifests lack the names and addresses of running pods. "+
+				"Run \"kubectl mesh-audit snapshot -o mesh.snap\" while the pod runs, and specify -f mesh.snap", name, namespace, pod)
 		case p == nil:
-			return nil, nil, usageError("%s is the config dump of proxy %s/%s, which is not selected or not in the mesh", name, namespace, pod)
+			return nil, nil, usageError("%s is the config dump of proxy %s/%s, which is not selected", name, namespace, pod)
 		case found[p] != nil:
 			return nil, nil, usageError("%s is a second config dump for proxy %s/%s: specify only one dump per proxy", name, namespace, pod)
 		}

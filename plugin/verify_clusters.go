@@ -8,6 +8,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/verify"
 )
 
@@ -72,4 +73,14 @@ func proxyOfDump(actual *verify.Actual, a *result.Audit, selected []*result.Prox
 		}
 	}
 	return found
+}
+
+// hasPod reports whether any cluster of a mesh has a pod.
+func hasPod(snap *snapshot.Snapshot, namespace, name string) bool {
+	for _, cluster := range snap.Clusters() {
+		if slices.ContainsFunc(cluster.Pods, func(pod snapshot.Pod) bool { return pod.Namespace == namespace && pod.Name == name }) {
+			return true
+		}
+	}
+	return false
 }

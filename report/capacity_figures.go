@@ -92,7 +92,7 @@ func ageText(seconds int64) string {
 // memoryText shows memory in the units of Kubernetes.
 func memoryText(n int64) string {
 	if n >= 10<<30 {
-		return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
+		return textui.Memory(n)
 	}
 	return fmt.Sprintf("%.0f MiB", float64(n)/(1<<20))
 }

@@ -60,8 +60,12 @@ func (w *diffWriter) details(suggested map[string]bool) {
 	}
 	w.alerts()
 	next := w.view.nextStep()
-	if next.text != "" {
-		w.Headline(textui.Bold, "Next:", next.text)
+	explanation, action := splitExplanation(next.text)
+	if explanation != "" {
+		w.Headline(textui.Bold, "Why:", explanation)
+	}
+	if action != "" {
+		w.Headline(textui.Bold, "Next:", action)
 	}
 	if failsOnlyOnMemory(d) {
 		w.memory()
@@ -69,7 +73,7 @@ func (w *diffWriter) details(suggested map[string]bool) {
 	w.unread()
 	w.unknown()
 	w.requests(w.view.sections())
-	w.timeouts()
+	w.editsToReview()
 	w.accepted()
 	if next.command != "" && !suggested[next.command] {
 		suggested[next.command] = true

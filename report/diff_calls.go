@@ -83,10 +83,10 @@ func (w *diffWriter) members(it *item) (notes []textui.Note) {
 	return notes
 }
 
-func (w *diffWriter) timeouts() {
-	if texts := w.view.timeouts(); len(texts) > 0 {
-		p := w.Section(timeoutsHeading)
-		printFirst(p, texts, w.o.All, diffLines, p.Text)
+func (w *diffWriter) editsToReview() {
+	for _, edits := range w.view.editsToReview() {
+		p := w.Section(edits.heading)
+		printFirst(p, edits.texts, w.o.All, diffLines, p.Text)
 	}
 }
 

@@ -105,12 +105,15 @@ func (v *diffView) htmlItem(finding textui.Finding, it *item) htmlreport.Item {
 	return entry
 }
 
-func (v *diffView) timeoutsSection() htmlreport.Section {
-	table := htmlreport.NewTable(timeoutsHeading, "Change")
-	for _, text := range v.timeouts() {
-		table.Add(htmlreport.Text(text))
+func (v *diffView) reviewSections() (sections []htmlreport.Section) {
+	for _, edits := range v.editsToReview() {
+		table := htmlreport.NewTable(edits.heading, "Change")
+		for _, text := range edits.texts {
+			table.Add(htmlreport.Text(text))
+		}
+		sections = append(sections, table.Section(""))
 	}
-	return table.Section("")
+	return sections
 }
 
 func (v *diffView) acceptedSection() htmlreport.Section {

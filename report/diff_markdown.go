@@ -71,8 +71,7 @@ func (m *markdown) results(d *result.Diff) {
 	next := m.acceptCommand()
 	m.left -= len(next) // the results must leave room for it
 	m.alerts()
-	isInHeadline := d.Result == result.GateIncomplete && len(m.view.reasons()) == 1 && len(unreadOf(d.Diagnostics, d.Gaps)) == 1
-	if !isInHeadline {
+	if !m.view.hasOnlyHeadlineReason() {
 		m.unread(d.Diagnostics, d.Gaps)
 	}
 	m.unknown()

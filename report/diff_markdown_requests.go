@@ -55,9 +55,9 @@ func (m *markdown) requests() {
 		m.unfold(count(len(s.groups)-open, "more cause", "more causes"), mapped(s.groups[open:], m.briefGroup))
 	}
 	bullet := func(text string) string { return "- " + plain(text) + "\n" }
-	if texts := m.view.timeouts(); len(texts) > 0 {
-		m.add("\n#### " + timeoutsHeading + "\n\n")
-		m.list(mapped(texts, bullet))
+	for _, edits := range m.view.editsToReview() {
+		m.add("\n#### " + edits.heading + "\n\n")
+		m.list(mapped(edits.texts, bullet))
 	}
 	for i, c := range m.view.accepted() {
 		if i == 0 {

@@ -42,11 +42,14 @@ func (v *diffView) nextStep() nextStep {
 		return nextStep{text: "Exit code 1 means that something differs. To fail only on broken requests, add --fail-on lost."}
 	case failed("lost") && v.Summary.Rejected > 0:
 		return nextStep{text: "Correct the field that Envoy rejects. After a rejection, a restarted proxy may never become ready."}
-	case failed("lost") && v.narrowsAccess():
+	case failed("lost") && v.hostsOf(v.isNarrowedByPolicyEdit) > 0:
 		text := "Show that clients send only the requests that stay allowed: " +
 			"pass access logs, or a CSV file with methods and paths, to --traffic."
 		if v.hostsOf(func(c *result.CallChange) bool { return v.isNarrowed(c) && c.From.Kind == result.Pod }) > 0 {
 			text += " For clients without a proxy, use \"unknown\" as the namespace and workload."
+		}
+		if v.hostsOf(hasFate(result.CallFails)) > v.hostsOf(v.isNarrowedByPolicyEdit) { // traffic data cannot excuse the others
+			return orAccept(v.fix()+" "+text, "To accept the change instead")
 		}
 		return orAccept(text+" Otherwise, correct or revert the policy.", "To accept the change instead")
 	case failed("lost") && v.hostsOf(isKnownLoss) == 0 && v.missingDataAdvice() != "":
@@ -154,6 +157,15 @@ func (v *diffView) causesText(calls []*result.CallChange) string {
 func (v *diffView) isNarrowed(c *result.CallChange) bool {
 	return c.Fate == result.CallFails && c.Accepted == nil && v.showsAsAccess(c) &&
 		slices.ContainsFunc(v.accessOf[c], func(a *result.AccessChange) bool { return a.Change == result.AccessNarrowed && !a.LosesBackend })
+}
+
+// isNarrowedByPolicyEdit is false if the client lost what an unchanged policy requires, such as its proxy or its service account.
+func (v *diffView) isNarrowedByPolicyEdit(c *result.CallChange) bool {
+	isOtherEdit := func(id string) bool {
+		in := v.cited(v.inputs[id])
+		return in != nil && in.Ref().Kind != "AuthorizationPolicy" && in.Ref().Kind != "RequestAuthentication"
+	}
+	return v.isNarrowed(c) && !slices.ContainsFunc(c.Causes, isOtherEdit)
 }
 
 func (v *diffView) narrowsAccess() bool { return v.hostsOf(v.isNarrowed) > 0 }

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -26,6 +27,11 @@ func (v *diffView) reasons() []unreadThing {
 	return reasons
 }
 
+// hasOnlyHeadlineReason reports whether the headline and the next step say all that a list of the reasons would.
+func (v *diffView) hasOnlyHeadlineReason() bool {
+	return v.Result == result.GateIncomplete && len(v.reasons()) == 1 && len(unreadOf(v.Diagnostics, v.Gaps)) == 1
+}
+
 // splitAdvice separates the first sentence of a message, which states the problem, from the advice that follows it.
 func splitAdvice(message string) (problem, advice string) {
 	problem, advice, _ = strings.Cut(message, ". ")
@@ -33,6 +39,18 @@ func splitAdvice(message string) (problem, advice string) {
 		advice = endSentence(advice)
 	}
 	return problem, advice
+}
+
+// statement matches a sentence that starts with its subject, which an instruction does not.
+var statement = regexp.MustCompile(`^(mesh-audit|The|This|That|These|Its?|They|An?|Reason) .*?\. `)
+
+// splitExplanation separates the sentences with which some advice explains itself from the instruction that follows them.
+func splitExplanation(advice string) (explanation, action string) {
+	action = advice
+	for statement.MatchString(action) {
+		action = action[len(statement.FindString(action)):]
+	}
+	return strings.TrimSpace(strings.TrimSuffix(advice, action)), action
 }
 
 func summaryOf(source result.Source, side string, object result.Ref, problem string) string {

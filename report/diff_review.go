@@ -190,21 +190,36 @@ func (it *item) requests() (texts []string) {
 	return distinct(texts)
 }
 
-const timeoutsHeading = "Changed timeouts and retries"
+// editsToReview are edits that change no simulated outcome, but that a client or server might not tolerate.
+type editsToReview struct {
+	heading, statement string
+	field              *regexp.Regexp
+	texts              []string
+}
 
-var timeoutField = regexp.MustCompile(`(?i)^spec\..*(timeouts?|\.retries|\.retry)(\.|$)`)
+var reviewedFields = []editsToReview{
+	{heading: "Changed timeouts and retries", statement: "timeouts or retries change",
+		field: regexp.MustCompile(`(?i)^spec\..*(timeouts?|\.retries|\.retry)(\.|$)`)},
+	{heading: "Changed rewrites", statement: "rewrites change",
+		field: regexp.MustCompile(`^spec\.(http\[.*\.rewrite|rules\[.*\.urlRewrite)(\.|$)`)},
+}
 
-// timeouts lists the changed fields that decide how long a request can take. They change no simulated outcome.
-func (v *diffView) timeouts() (texts []string) {
-	for i := range v.Inputs {
-		in := &v.Inputs[i]
-		for _, f := range in.Fields {
-			if in.Changes > 0 && timeoutField.MatchString(f.Path) && !strings.Contains(f.Path, "Probe") {
-				texts = append(texts, refText(in.Ref())+fieldsText([]result.FieldChange{f}))
+// editsToReview returns the kinds of reviewedFields that the change edits.
+func (v *diffView) editsToReview() (kinds []editsToReview) {
+	for _, kind := range reviewedFields {
+		for i := range v.Inputs {
+			in := &v.Inputs[i]
+			for _, f := range in.Fields {
+				if in.Changes > 0 && kind.field.MatchString(f.Path) && !strings.Contains(f.Path, "Probe") {
+					kind.texts = append(kind.texts, refText(in.Ref())+fieldsText([]result.FieldChange{f}))
+				}
 			}
 		}
+		if len(kind.texts) > 0 {
+			kinds = append(kinds, kind)
+		}
 	}
-	return texts
+	return kinds
 }
 
 const acceptedHeading = "Accepted changes"

@@ -95,7 +95,18 @@ func (u *unreadThing) line() string {
 
 const unreadHeading = "Why the analysis is incomplete"
 
-func (w *diffWriter) unread() { printIncomplete(w.Printer, w.view.Diagnostics, w.view.Gaps, w.o.All) }
+func (w *diffWriter) unread() {
+	if w.view.hasOnlyHeadlineReason() && !w.o.All && !w.view.reasons()[0].isShortened() {
+		return
+	}
+	printIncomplete(w.Printer, w.view.Diagnostics, w.view.Gaps, w.o.All)
+}
+
+// isShortened reports whether the summary omits the middle of a long problem.
+func (u *unreadThing) isShortened() bool {
+	problem, _ := splitAdvice(u.problem)
+	return ends(problem) != problem
+}
 
 // printIncomplete lists the diagnostics and gaps that keep a check from passing.
 func printIncomplete(p *textui.Printer, diagnostics []result.Diagnostic, gaps []result.Gap, all bool) {

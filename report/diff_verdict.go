@@ -88,8 +88,8 @@ func verdictOf(view *diffView) *diffVerdict {
 	if n := view.hostsOf(isReweighted); n > 0 {
 		v.state("the traffic split changes for " + count(n, "host", "hosts"))
 	}
-	if len(view.timeouts()) > 0 {
-		v.state("timeouts or retries change")
+	for _, edits := range view.editsToReview() {
+		v.state(edits.statement)
 	}
 	if n := d.Summary.ToAmbient; n > 0 {
 		v.state(count(n, "workload moves", "workloads move") + " from sidecars to ambient mode")

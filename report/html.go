@@ -112,7 +112,9 @@ func (e environment) page(input string) *htmlreport.Page {
 	for _, s := range view.sections() {
 		page.Add(view.htmlSection(s))
 	}
-	page.Add(view.growthSection(), view.timeoutsSection(), view.acceptedSection(), findingsSection(newFindings, d.Findings.New))
+	page.Add(view.growthSection())
+	page.Add(view.reviewSections()...)
+	page.Add(view.acceptedSection(), findingsSection(newFindings, d.Findings.New))
 	if next.command != "" {
 		page.Add(htmlreport.Section{Title: "How to accept", Listings: []htmlreport.Listing{{Title: next.accept, Code: next.command, Open: true}}})
 	}

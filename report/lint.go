@@ -92,6 +92,9 @@ func lintCounts(l *result.Lint, announced bool) string {
 	} else if incomplete {
 		sentences = append(sentences, "INCOMPLETE: "+incompleteText+".")
 	}
+	if i := slices.IndexFunc(l.Diagnostics, func(d result.Diagnostic) bool { return d.Blocking() && d.Accepted == nil }); i >= 0 {
+		sentences = append(sentences, documentAction(&l.Diagnostics[i]))
+	}
 	switch {
 	case len(parts) > 0:
 		sentences = append(sentences, "Found "+strings.Join(parts, ", ")+".")

@@ -91,9 +91,15 @@ func (b *backends) unreached(m *snapshot.Meta, field string, ref *gw.BackendObje
 		b.out.Gaps = append(b.out.Gaps, result.Gap{Kind: result.Unmodelled, Object: m.Ref(), All: true, Code: "unmodeled-backend", Field: field,
 			Text: "requests to " + at.String() + " are not modeled. They fail unless istiod has ENABLE_GATEWAY_API_INFERENCE_EXTENSION=true"})
 		return
+	case at.kind == "XBackend" && b.Flags.XBackends && b.mayUse(ref, at):
+		b.out.Gaps = append(b.out.Gaps, result.Gap{Kind: result.Unmodelled, Object: m.Ref(), All: true, Code: "unmodeled-backend", Field: field,
+			Text: "requests to " + at.String() + " are not modeled. They fail unless istiod has PILOT_ENABLE_ALPHA_GATEWAY_API=true"})
+		return
 	case !b.mayUse(ref, at):
 		out.Rule, out.Text = "GWA-38", "no ReferenceGrant in namespace "+at.namespace+" allows "+b.kind+"s in "+b.namespace+" to use "+at.String()
 		out.Missing = owner{"ReferenceGrant", at.namespace, at.name}.ref()
+	case at.kind == "XBackend":
+		out.Text = "istiod supports XBackends only since 1.32, with PILOT_ENABLE_ALPHA_GATEWAY_API=true"
 	case at.kind == "InferencePool":
 		out.Text = fmt.Sprintf("this Istio version does not support InferencePools in API group %q", or(ref.Group, ""))
 	default:

@@ -38,6 +38,7 @@ type Flags struct {
 	Alpha        bool   // PILOT_ENABLE_ALPHA_GATEWAY_API
 	Manual       bool   // ENABLE_GATEWAY_API_MANUAL_DEPLOYMENT
 	Inference    bool   // ENABLE_GATEWAY_API_INFERENCE_EXTENSION is or might be true
+	XBackends    bool   // istiod reads XBackends, or might (REG-26)
 	Controller   string // PILOT_GATEWAY_API_CONTROLLER_NAME
 	DefaultClass string // PILOT_GATEWAY_API_DEFAULT_GATEWAYCLASS_NAME
 }
@@ -67,6 +68,7 @@ type Behaviours struct {
 	InsecureFallback   bool // GWA-24: the validation mode AllowInsecureFallback is read
 	AlphaInference     bool // FLAG-21: InferencePools are in inference.networking.x-k8s.io
 	StableInference    bool // FLAG-21: InferencePools are in inference.networking.k8s.io
+	XBackends          bool // REG-26: XBackends are read with the alpha flag
 }
 
 // Output is what istiod has instead. All are in no particular order.

@@ -94,6 +94,7 @@ func addHiddenChanges(change *render.Change, base, head *snapshot.Snapshot) []re
 	gaps, unused := render.Account(change)
 	if change.SeesRemovals {
 		gaps = slices.Concat(render.CompareDefinitions(change.Base, change.Head), gaps, identityGaps(change.Head.Unanalyzed, base, head))
+		gaps = append(gaps, defaultDenyGaps(change.Head.Unanalyzed, base, head)...)
 	}
 	head.Gaps = slices.Concat(head.Gaps, gaps)
 	return unused

@@ -193,6 +193,7 @@ var kinds = map[groupKind]kind{
 
 	{Group: gatewayAPI, Kind: "UDPRoute"}:                                 {unmodelled: true},
 	{Group: "gateway.networking.x-k8s.io", Kind: "XListenerSet"}:          {unmodelled: true},
+	{Group: "gateway.networking.x-k8s.io", Kind: "XBackend"}:              {unmodelled: true},
 	{Group: "gateway.networking.x-k8s.io", Kind: "XBackendTrafficPolicy"}: {unmodelled: true},
 	{Group: "inference.networking.k8s.io", Kind: "InferencePool"}:         {unmodelled: true},
 	{Group: "inference.networking.x-k8s.io", Kind: "InferencePool"}:       {unmodelled: true},

@@ -90,7 +90,7 @@ func validate(obj runtime.Object) *problem {
 		return validateAutoscaler(o.Spec.MinReplicas, o.Spec.MaxReplicas, o.Spec.ScaleTargetRef.Name)
 	}
 	for _, refused := range istiovalidation.Object(obj) {
-		if refused.SinceMinor == 0 { // package install checks the others when the Istio version is known
+		if refused.SinceMinor == 0 && refused.BeforeMinor == 0 { // package install checks the others when the Istio version is known
 			return problemf(0, "%s", refused)
 		}
 	}

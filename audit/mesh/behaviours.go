@@ -166,6 +166,7 @@ var behaviours = []behaviour{
 	{"GWA-13", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableTLS, b.GatewayAPI.ListenerSets = true, true }},
 	{"GWA-13", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableTCP = true }},
 	{"FLAG-21", []Version{{1, 27, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.AlphaInference = true }},
+	{"REG-26", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.XBackends = true }},
 	{"FLAG-21", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.AlphaInference = false }},
 	{"FLAG-21", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableInference = true }},
 	{"GWA-14", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableGateways = true }},

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	typev1beta1 "istio.io/api/type/v1beta1"
+
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -100,12 +102,20 @@ var (
 // that they are in; those of the Gateway API are in snapshots of format 2 and less.
 var everywhere = []string{
 	"BackendTLSPolicy", "Gateway", "GRPCRoute", "HTTPRoute", "InferencePool", "ListenerSet",
-	"ReferenceGrant", "ServiceExport", "ServiceImport", "TCPRoute", "TLSRoute", "XBackendTrafficPolicy", "XListenerSet",
+	"ReferenceGrant", "ServiceExport", "ServiceImport", "TCPRoute", "TLSRoute", "XBackend", "XBackendTrafficPolicy", "XListenerSet",
 }
 
 // objectGaps notes the objects of kinds that istiod reads and the model does not,
 // with the proxies that each may touch.
 func (m *Mesh) objectGaps(g *gaps) {
+	for i := range m.Snapshot.AuthorizationPolicies {
+		policy := &m.Snapshot.AuthorizationPolicies[i]
+		isRoute := func(target *typev1beta1.PolicyTargetReference) bool { return target.GetKind() == "HTTPRoute" }
+		if isRoute(policy.Spec.GetTargetRef()) || slices.ContainsFunc(policy.Spec.GetTargetRefs(), isRoute) { // FLAG-97
+			g.unmodelled(policy.Ref(), "a policy that targets an HTTPRoute is not modeled. "+
+				"It applies only if istiod has ENABLE_GATEWAY_API_HTTPROUTE_AUTH=true")
+		}
+	}
 	for i := range m.Snapshot.Unmodelled {
 		object := &m.Snapshot.Unmodelled[i]
 		gap := result.Gap{Kind: result.Unmodelled, Object: object.Ref(), Text: object.Kind + " is not modeled"}

@@ -61,6 +61,9 @@ func (v *View) routingInput(snap *snapshot.Snapshot) *gatewayapi.Input {
 		},
 	}
 	in.Flags.Inference = v.mayEnableInference(snap)
+	_, isAlphaKnown := snap.Overrides.Env["PILOT_ENABLE_ALPHA_GATEWAY_API"]
+	mayEnableAlpha := in.Flags.Alpha || v.Istiod == nil && !isAlphaKnown
+	in.Flags.XBackends = mayEnableAlpha && v.Behaviours.GatewayAPI.XBackends
 	if v.VersionAssumed { // the real version might read the older API group
 		in.Behaviours.AlphaInference = true
 	}

@@ -30,24 +30,27 @@ func (c *checker) target(at *path, p targeted) {
 	}
 	c.matchLabels(at.key("selector").key("matchLabels"), p.GetSelector().GetMatchLabels())
 	if p.GetTargetRef() != nil {
-		c.targetRef(at.key("targetRef"), p.GetTargetRef())
+		c.targetRef(at.key("targetRef"), p, p.GetTargetRef())
 	}
 	for i, r := range p.GetTargetRefs() {
-		c.targetRef(at.key("targetRefs").item(i), r)
+		c.targetRef(at.key("targetRefs").item(i), p, r)
 	}
 }
 
-func (c *checker) targetRef(at *path, r *typev1beta1.PolicyTargetReference) {
+func (c *checker) targetRef(at *path, p targeted, r *typev1beta1.PolicyTargetReference) {
 	if r.GetName() == "" {
 		c.refuse(at.key("name"), "a value is required")
 	}
 	if r.GetNamespace() != "" {
 		c.refuse(at.key("namespace"), "the resource that a policy targets must be in the same namespace as the policy")
 	}
-	switch r.GetGroup() + "/" + r.GetKind() {
+	switch kind := r.GetGroup() + "/" + r.GetKind(); kind {
 	case "/Service", "core/Service", "networking.istio.io/ServiceEntry", "gateway.networking.k8s.io/Gateway", "gateway.networking.k8s.io/GatewayClass":
 	default:
 		c.refuse(at.key("kind"), "%q is not a supported target kind", r.GetKind())
+		if _, isAuthorization := p.(*security.AuthorizationPolicy); isAuthorization && kind == "gateway.networking.k8s.io/HTTPRoute" {
+			c.problems[len(c.problems)-1].BeforeMinor = 32
+		}
 	}
 }
 

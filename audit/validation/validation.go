@@ -27,6 +27,8 @@ type Problem struct {
 	Text  string // what is wrong with its value
 	// SinceMinor is the first minor version of Istio 1.x that rejects the value. It is 0 if all supported versions do.
 	SinceMinor int
+	// BeforeMinor is the first minor version that can accept the value. It is 0 if none does.
+	BeforeMinor int
 }
 
 func (p Problem) String() string {

@@ -54,7 +54,7 @@ func (n *Network) weighUnknowns(f *Flow, step *Step) {
 	case NoCluster:
 		switch host := backendOf(cluster).Host; {
 		case cluster == envoy.UnknownService && n.hasUnmodeledBackend(view, step.Envoy.At(calls.Route)):
-			step.Outcome = notModeled("an InferencePool")
+			step.Outcome = notModeled("an InferencePool or XBackend")
 		case host == "" || len(view.ServicesByHost(host)) > 0 || n.MeshInventory().Host(host).Presence != inventory.Unknown:
 		case view.MayBeDefinedElsewhere(host):
 			step.Outcome = outcomeFor(EndpointsNotInInput)

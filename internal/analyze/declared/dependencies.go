@@ -45,10 +45,28 @@ func (c *checker) checkDependency(r dependency.Record, index *dependency.Index) 
 		return c.notImported(r, examples[0], index)
 	}
 	f := c.allFail(examples, target{})
-	if f != nil && r.Kind == dependency.ConfigMap && c.worksOnAnotherPort(r, index) {
+	if f == nil || needsHostName(f, r.Host) || r.Kind == dependency.ConfigMap && c.worksOnAnotherPort(r, index) {
 		return nil
 	}
 	return f
+}
+
+// needsHostName reports a request to a gateway's Service that matches none of its servers or routes.
+// The client selects one with the Host header or the TLS server name, which no manifest has to show.
+func needsHostName(f *Failure, host string) bool {
+	return slices.ContainsFunc(f.Paths, func(p dataplane.Path) bool {
+		gateway := p.Last().Flow.At
+		isUnmatched := p.Outcome.Reason == dataplane.NoRoute || p.Outcome.Reason == dataplane.NoFilterChain
+		if !isUnmatched || gateway == nil || !gateway.IsGateway() {
+			return false
+		}
+		for _, target := range gateway.Proxy().Targets {
+			if target.Service.Host == host {
+				return true
+			}
+		}
+		return false
+	})
 }
 
 // worksOnAnotherPort reports whether the client has a working address for the same host. Configuration files often have

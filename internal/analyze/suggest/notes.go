@@ -214,7 +214,6 @@ func (p *planner) routedFromElsewhere(host string) bool {
 }
 
 // unusedNamespaces hides namespaces that have no proxies, no mesh configuration and no clients.
-// For such a namespace, excluding it from discovery is the same as removing its Services and Pods.
 func (p *planner) unusedNamespaces(users map[string]map[string]bool) []candidate {
 	unused := map[string]int64{}
 	for _, cost := range p.current.Audit.Services {
@@ -230,12 +229,11 @@ func (p *planner) unusedNamespaces(users map[string]map[string]bool) []candidate
 	if !p.significant(bytes) {
 		return nil
 	}
-	snap := *p.snap
-	excluded := func(namespace string) bool { _, found := unused[namespace]; return found }
-	snap.Services = slices.DeleteFunc(slices.Clone(snap.Services), func(s snapshot.Config[*corev1.ServiceSpec]) bool {
-		return excluded(s.Namespace)
-	})
-	snap.Pods = slices.DeleteFunc(slices.Clone(snap.Pods), func(pod snapshot.Pod) bool { return excluded(pod.Namespace) })
+	snap := p.snap
+	for _, view := range p.views {
+		cluster := view.Home.RemoteName()
+		snap = snap.WithCluster(cluster, withoutDiscovering(snap.In(cluster), view, sortedKeys(unused)))
+	}
 	return []candidate{{Note{
 		Kind: DiscoverySelectors, name: fmt.Sprintf("discoverySelectors, %d excluded", len(unused)),
 		Title: "Exclude unused namespaces (" + examples(sortedKeys(unused)) + ") from discovery",
@@ -243,7 +241,7 @@ func (p *planner) unusedNamespaces(users map[string]map[string]bool) []candidate
 			"meshConfig.discoverySelectors. If there is no selector, create one.",
 			corev1.LabelMetadataName, strings.Join(sortedKeys(unused), ", "))},
 		Risk: "istiod will ignore the excluded namespaces, including any future workloads and Istio resources in them.",
-	}, &snap}}
+	}, snap}}
 }
 
 func (p *planner) namespacesInUse(users map[string]map[string]bool) []string {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
+	securityv1 "istio.io/client-go/pkg/apis/security/v1"
 	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
@@ -53,6 +54,9 @@ func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapsho
 		r.Objects = slices.DeleteFunc(r.Objects, isGatewayAPICRD)
 	}
 	r.Objects = slices.DeleteFunc(r.Objects, func(o load.Object) bool {
+		if policy, ok := o.Obj.(*securityv1.AuthorizationPolicy); ok && policy.UID == "" && !isAssumed {
+			return rejectIfTooNew(r, o, version)
+		}
 		gateway, ok := o.Obj.(*networkingv1.Gateway)
 		if !ok || gateway.UID != "" { // a stored object is not validated again
 			return false
@@ -74,6 +78,18 @@ func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapsho
 		}
 		return false
 	})
+}
+
+// rejectIfTooNew adds a diagnostic for an object that only a later version of Istio accepts.
+func rejectIfTooNew(r *load.Result, o load.Object, version mesh.Version) bool {
+	for _, problem := range validation.Object(o.Obj) {
+		if problem.BeforeMinor > 0 && !version.AtLeast(1, problem.BeforeMinor, 0) {
+			text := fmt.Sprintf("%s before Istio 1.%d", problem, problem.BeforeMinor)
+			r.Diagnostics = append(r.Diagnostics, result.Diagnostic{Source: o.Source, Object: refOf(o), Text: text})
+			return true
+		}
+	}
+	return false
 }
 
 func isGatewayAPICRD(o load.Object) bool {

@@ -88,10 +88,11 @@ func (e *embeddedSearch) visit(key string, value any) {
 	text, _ := value.(string)
 	apiVersion, _ := fields["apiVersion"].(string)
 	kind, _ := fields["kind"].(string)
+	isReference := fields["spec"] == nil && fields["data"] == nil && fields["clone"] == nil
 	switch {
 	case startsAsManifest.MatchString(text) && isTrafficManifest.MatchString(text):
 		e.add("An embedded route or policy", "", source.Significant(text))
-	case mentionsTrafficAPI.MatchString(apiVersion) && (fields["spec"] != nil || fields["data"] != nil): // not a reference
+	case mentionsTrafficAPI.MatchString(apiVersion) && !isReference:
 		metadata, _ := fields["metadata"].(map[string]any)
 		namespace, _ := metadata["namespace"].(string)
 		namespace = cmp.Or(namespace, e.namespace)
@@ -105,6 +106,7 @@ func (e *embeddedSearch) visit(key string, value any) {
 		}
 		if kind != "Ingress" || mentions(fields, "istio") {
 			e.add("An embedded "+kind, namespace, fields)
+			e.found[len(e.found)-1].DeniesByDefault = defaultDenials(kind, fields)
 		}
 	case e.inValues && policyValue.MatchString(key) && len(fields)+len(items) > 0 && fields["enabled"] != false:
 		// The comparison of releases covers a gateway's routes, and knows whether their hosts are new.
@@ -120,6 +122,55 @@ func (e *embeddedSearch) add(subject, namespace string, content any) {
 	e.found = append(e.found, Unanalyzed{
 		Object: e.object, Subject: subject, Namespace: namespace, Digest: source.Digest(e.namespace, content), Reason: e.reason,
 	})
+}
+
+// Isolation is a way in which a policy limits the traffic of the pods that it selects to what some policy allows.
+type Isolation string
+
+// The first two are the policyTypes of a NetworkPolicy.
+const (
+	IsolatesIngress  Isolation = "Ingress"
+	IsolatesEgress   Isolation = "Egress"
+	IsolatesRequests Isolation = "ALLOW" // an AuthorizationPolicy
+)
+
+// defaultDenials returns how an embedded policy isolates every pod of its namespace. A Kyverno rule has the policy in its data,
+// or clones one whose content is unknown.
+func defaultDenials(kind string, fields map[string]any) []Isolation {
+	if data, isRule := fields["data"].(map[string]any); isRule {
+		fields = data
+	}
+	var spec struct {
+		PodSelector, Selector struct{ MatchLabels, MatchExpressions any }
+		TargetRef, TargetRefs any
+		Action                string
+		PolicyTypes           []Isolation
+		Egress                []any
+	}
+	text, _ := json.Marshal(fields["spec"]) // it was decoded from JSON
+	_ = json.Unmarshal(text, &spec)         // a field that is still a template counts as unset
+	limits := []any{
+		spec.PodSelector.MatchLabels, spec.PodSelector.MatchExpressions, spec.Selector.MatchLabels, spec.TargetRef, spec.TargetRefs,
+	}
+	switch {
+	case slices.ContainsFunc(limits, isSet):
+	case kind == "AuthorizationPolicy" && cmp.Or(spec.Action, "ALLOW") == "ALLOW":
+		return []Isolation{IsolatesRequests}
+	case kind != "NetworkPolicy":
+	case len(spec.PolicyTypes) > 0:
+		return spec.PolicyTypes
+	case len(spec.Egress) > 0 || fields["spec"] == nil:
+		return []Isolation{IsolatesIngress, IsolatesEgress}
+	default:
+		return []Isolation{IsolatesIngress}
+	}
+	return nil
+}
+
+func isSet(value any) bool {
+	fields, _ := value.(map[string]any)
+	items, _ := value.([]any)
+	return len(fields)+len(items) > 0
 }
 
 func appliesToOwnNamespace(apiVersion, kind string) bool {

@@ -34,17 +34,27 @@ var (
 )
 
 // recordUnreadFiles lists the configuration that a helmfile mentions, if the helmfile cannot be evaluated.
-// A file name that it computes might be that of any file beside it.
+// A file name that it computes might be that of any file beside it, or of a file whose path ends one of its strings.
 func (s *step) recordUnreadFiles(file source.Path, advice string) {
 	s.isUnreadHelmfile = true
-	var files []source.Path
+	var beside, named []source.Path
 	text, _ := file.Read() // its reader reports errors
 	if readsComputedName.Match(text) {
-		isElsewhere := func(other source.Path) bool { return other.Dir().Key() != file.Dir().Key() || other.Base()[0] == '.' }
-		files = append(files, slices.DeleteFunc(filesBelow(file.Dir()), isElsewhere)...)
+		code := withoutComments(string(text))
+		for _, other := range filesBelow(file.Dir()) {
+			if strings.Contains(code, "/"+other.From(file.Dir())+`"`) {
+				named = append(named, other)
+			} else if other.Dir().Key() == file.Dir().Key() && other.Base()[0] != '.' {
+				beside = append(beside, other)
+			}
+		}
 	}
-	files = slices.Concat(files, withMentionedFiles(append(computedFiles(file.Dir(), string(text)), file)))
-	s.recordUnread(files, omission{deployed, "helmfile " + s.object.Name + " might use this file, but cannot be evaluated", advice})
+	why := omission{deployed, "helmfile " + s.object.Name + " might use this file, but cannot be evaluated", advice}
+	mentioned := withMentionedFiles(slices.Concat(computedFiles(file.Dir(), string(text)), named, []source.Path{file}))
+	s.recordUnread(slices.Concat(beside, mentioned), why)
+	for _, other := range named { // a template can include a file with any extension
+		s.unreadFiles[other.Key()] = why
+	}
 }
 
 func (s *step) recordUnread(files []source.Path, why omission) {

@@ -35,6 +35,8 @@ type Unanalyzed struct {
 	OnlyExisting, OnlyNew bool
 	// Identities are the principals with variables that a policy names, as patterns for NAMESPACE/SERVICEACCOUNT.
 	Identities []string
+	// DeniesByDefault is set for a policy that selects every pod of its namespace.
+	DeniesByDefault []Isolation
 
 	warning      string // see warnIfNew
 	awaitsTrials bool   // a trial WithValues can show the effect of an edit

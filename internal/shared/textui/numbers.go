@@ -46,6 +46,8 @@ func Memory(n int64) string {
 		return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20))
 	case size < 10<<30:
 		return fmt.Sprintf("%.0f MiB", float64(n)/(1<<20))
+	case size < 1<<40:
+		return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
 	}
-	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
+	return fmt.Sprintf("%.1f TiB", float64(n)/(1<<40))
 }
