@@ -60,7 +60,10 @@ func (w *diffWriter) details(suggested map[string]bool) {
 	}
 	w.alerts()
 	next := w.view.nextStep()
-	explanation, action := splitExplanation(next.text)
+	explanation, action := "", next.text
+	if d.Result == result.GateIncomplete {
+		explanation, action = splitExplanation(next.text)
+	}
 	if explanation != "" {
 		w.Headline(textui.Bold, "Why:", explanation)
 	}
