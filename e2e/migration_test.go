@@ -11,56 +11,79 @@ import (
 	"testing"
 )
 
-type migrationStep struct {
-	Title          string
-	Apply          []json.RawMessage
-	Commands, Undo []string
+type migrationTarget struct {
+	Kind, Namespace, Name, ManagedBy string
+	MergePatch                       json.RawMessage
 }
 
-// TestAmbientMigration follows suggest --ambient on a cluster, with the commands that it prints. After each step, istiod must
-// accept the resources and send the predicted configuration, and the requests must have their original outcomes.
-func TestAmbientMigration(t *testing.T) {
-	t.Parallel()
+type migrationStep struct {
+	Title, Snapshot string
+	Apply           []json.RawMessage
+	Patch, Delete   []migrationTarget
+	Commands, Undo  []string
+}
+
+// migrationLength are the waypoint, its use, web, cart, the guard of pay, pay, the label for legacy and the cleanup.
+const migrationLength = 8
+
+var migrationRequests = []string{"test", filepath.Join("testdata", "migration-requests.yaml")}
+
+func startAmbientCluster(t *testing.T) (*deployment, *istiod) {
+	t.Helper()
 	c, err := startCluster(t.TempDir(), anyAccount)
 	must(t, err)
 	t.Cleanup(c.stop)
 	d := &deployment{T: t, cluster: c}
 	control, _ := d.installIstiod()
-	d.kubectl("apply", "-f", d.file(renderChart(t, "ztunnel", "ztunnel", "tag=1.31.0")), "-f", filepath.Join("testdata", "migration.yaml"))
-	requests := []string{"test", filepath.Join("testdata", "migration-requests.yaml")}
-	d.await("before the migration", func() error { return d.passes(requests...) })
-	directory := t.TempDir()
-	original := filepath.Join(directory, "original.snap")
-	mustAudit(t, c.kubeconfig, "snapshot", "-o", original)
+	d.kubectl("apply", "-f", d.file(slices.Concat(
+		renderChart(t, "ztunnel", "ztunnel", "tag=1.31.0"), renderChart(t, "istio-cni", "istio-cni", "tag=1.31.0,profile=ambient"))))
+	d.awaitRollouts()
+	return d, control
+}
 
-	const steps = 5 // the preparation, web, cart, pay and the cleanup
-	var undo []string
-	for remaining := steps; remaining > 0; remaining-- {
+// TestAmbientMigration follows suggest --ambient on a cluster, with the commands that it prints. After each step, istiod must
+// accept the resources and send the predicted configuration, and the requests must have their original outcomes.
+// The undo of each step is printed again at the end.
+func TestAmbientMigration(t *testing.T) {
+	t.Parallel()
+	d, control := startAmbientCluster(t)
+	d.kubectl("apply", "-f", filepath.Join("testdata", "migration.yaml"))
+	d.await("before the migration", func() error { return d.passes(migrationRequests...) })
+	directory := t.TempDir()
+
+	var snapshots []string
+	for remaining := migrationLength; remaining > 0; remaining-- {
 		step := d.migrationSteps(remaining)[0]
 		t.Log(step.Title)
+		before := filepath.Join(directory, step.Snapshot)
+		mustAudit(t, d.kubeconfig, "snapshot", "-o", before)
+		snapshots = append(snapshots, before)
 		if len(step.Apply) > 0 {
-			d.kubectl("apply", "-f", write(t, mustAudit(t, c.kubeconfig, "suggest", "--ambient", "-o", "yaml").stdout))
+			d.kubectl("apply", "-f", write(t, mustAudit(t, d.kubeconfig, "suggest", "--ambient", "-o", "yaml").stdout))
 		}
 		d.shell(directory, step.Commands)
-		undo = slices.Concat(step.Undo, undo)
 		d.await(step.Title, func() error {
-			return errors.Join(d.passes("verify", "--xds", control.xds), d.passes(requests...), d.acceptsGenerated(),
-				d.passes("diff", "--base", original, "--head", "live", "--fail-on", "lost,admitted,rerouted"))
+			return errors.Join(d.passes("verify", "--xds", control.xds), d.passes(migrationRequests...), d.acceptsGenerated(remaining),
+				d.passes("diff", "--base", before, "--head", "live", "--fail-on", "lost,admitted,rerouted,unsafe-order"))
 		})
 	}
 	d.migrationSteps(0)
-	d.shell(directory, undo)
-	d.await("undo", func() error { return d.passes(requests...) })
-	d.migrationSteps(steps)
+	for i, before := range slices.Backward(snapshots) {
+		step := d.migrationSteps(migrationLength-i, "-f", before)[0]
+		d.shell(directory, step.Undo)
+		d.await("undo of "+step.Title, func() error { return d.passes(migrationRequests...) })
+	}
+	d.migrationSteps(migrationLength)
 }
 
-func (d *deployment) migrationSteps(want int) []migrationStep {
+func (d *deployment) migrationSteps(want int, flags ...string) []migrationStep {
 	var report struct {
 		Ambient struct{ Steps []migrationStep }
 	}
-	must(d.T, json.Unmarshal([]byte(mustAudit(d.T, d.kubeconfig, "suggest", "--ambient", "-o", "json").stdout), &report))
+	args := append([]string{"suggest", "--ambient", "--all"}, flags...)
+	must(d.T, json.Unmarshal([]byte(mustAudit(d.T, d.kubeconfig, append(args, "-o", "json")...).stdout), &report))
 	if len(report.Ambient.Steps) != want {
-		d.Fatalf("want %d steps:\n%s", want, mustAudit(d.T, d.kubeconfig, "suggest", "--ambient", "--all").stdout)
+		d.Fatalf("want %d steps:\n%s", want, mustAudit(d.T, d.kubeconfig, args...).stdout)
 	}
 	return report.Ambient.Steps
 }
@@ -82,13 +105,15 @@ func (d *deployment) passes(args ...string) error {
 }
 
 // acceptsGenerated checks the conditions that istiod writes for the waypoints and policies of a plan.
-func (d *deployment) acceptsGenerated() error {
-	statuses := kubectl(d.T, d.kubeconfig, "get", "gateways.gateway.networking.k8s.io,authorizationpolicies", "-A",
-		"-l", "mesh-audit/ambient-migration", "-o", `jsonpath={range .items[*]}{.metadata.name}`+
-			` dry-run={.metadata.annotations.istio\.io/dry-run} {.status.conditions[*].status}{"\n"}{end}`)
+func (d *deployment) acceptsGenerated(remainingSteps int) error {
+	kinds := "gateways.gateway.networking.k8s.io"
+	if remainingSteps < migrationLength { // istiod accepts the copies once the second step has bound their Services
+		kinds += ",authorizationpolicies"
+	}
+	statuses := kubectl(d.T, d.kubeconfig, "get", kinds, "-A", "-l", "mesh-audit/ambient-migration",
+		"-o", `jsonpath={range .items[*]}{.metadata.name} {.status.conditions[*].status}{"\n"}{end}`)
 	for line := range strings.SplitSeq(strings.TrimSpace(statuses), "\n") {
-		isAccepted := strings.Contains(line, " True") && !strings.Contains(line, " False")
-		if !isAccepted && !strings.Contains(line, "dry-run=true") { // istiod sends no dry run to ztunnel
+		if !strings.Contains(line, " True") || strings.Contains(line, " False") {
 			return fmt.Errorf("istiod has not accepted %q", line)
 		}
 	}

@@ -55,7 +55,7 @@ func (w *walk) terminateTunnel() {
 		return
 	}
 	// The route and the cluster of CONNECT are omitted, so that Branch.At finds those of the inner request.
-	t := trail{share: 1, perhaps: outer.Perhaps}
+	t := trail{share: 1, perhaps: outer.Perhaps, effects: Effects{Harmless: outer.Effects.Harmless}}
 	for _, step := range outer.Steps {
 		if step.Stage == Listener || step.Stage == HTTPFilter {
 			t = t.step(step)

@@ -106,6 +106,7 @@ var Rules = []*Rule{
 	waypointUnusable,
 	gatewayBypassesWaypoint,
 	exportToIgnoredByZtunnel,
+	policyCopyDiffers,
 	configInWrongCluster,
 	tcpEntryTakesPort,
 	listenerConflict,

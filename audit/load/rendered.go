@@ -95,6 +95,9 @@ func (out *parsed) tell(gk groupKind, root *yaml.Node) {
 		var route struct{ Spec any }
 		_ = root.Decode(&route) // an invalid route has no hosts
 		out.elsewhere = append(out.elsewhere, foreignRoutes(route.Spec)...)
+		for _, name := range slices.Sorted(slices.Values(edge.Backends("", route.Spec))) {
+			out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: inventory.ForeignBackend, Namespace: k.Namespace, Name: name})
+		}
 	}
 	if !tells(gk) {
 		return

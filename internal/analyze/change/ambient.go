@@ -30,6 +30,40 @@ func (*classifier) skipEquivalentAmbientRouting(v *verdict) {
 	}
 }
 
+// skipRepairedScrape ignores a scrape that starts to work because Prometheus or its target moves to ambient mode.
+// The pod or a monitor asks for that request, so no protection is lost.
+func (c *classifier) skipRepairedScrape(v *verdict) {
+	if v.category != fixed || v.Request.Source.System != dataplane.Prometheus {
+		return
+	}
+	moves := func(step *dataplane.Step) bool {
+		pod := step.Flow.At
+		return pod != nil && pod.Ambient && c.Networks[reach.Base].Pod(pod.Source()).HasProxy()
+	}
+	if slices.ContainsFunc(v.After.Worst.Steps, moves) {
+		v.category = ignored
+	}
+}
+
+// skipFilterOnTunnel ignores the filters of a server's sidecar that only seem new, because a client moves to ambient mode.
+// The inbound HTTP filters of an EnvoyFilter also see the CONNECT request of the client's tunnel.
+func (*classifier) skipFilterOnTunnel(v *verdict) {
+	if v.category != uncertain || v.after == nil || v.Client.Kind != reach.Workload || len(newFilters(&v.Before, &v.After)) == 0 {
+		return
+	}
+	moves := v.Client.Pods[reach.Base].HasProxy() && v.Client.Pods[reach.Head].Ambient
+	server := v.Before.Worst.Last().Flow.At
+	for step := range v.After.Worst.Proxies() {
+		if !server.HasProxy() || step.Flow.At == nil || workloadName(step.Flow.At) != workloadName(server) {
+			return
+		}
+	}
+	sameShare := func(a, b float64) bool { return reach.CompareShares(a, b) == 0 }
+	if moves && maps.EqualFunc(serversOf(&v.Before), serversOf(&v.After), sameShare) {
+		v.category = ignored
+	}
+}
+
 // checkInboundCapture reports a connection that ztunnel denied before, and that now bypasses it.
 func (v *verdict) checkInboundCapture() {
 	before, after := v.Before.Worst, v.After.Worst

@@ -81,6 +81,8 @@ var outcomeRules = []func(*classifier, *verdict){
 	(*classifier).skipControlPlane,
 	(*classifier).skipExpectedRerouting,
 	(*classifier).skipEquivalentAmbientRouting,
+	(*classifier).skipRepairedScrape,
+	(*classifier).skipFilterOnTunnel,
 	(*classifier).skipEgressGateway,
 	(*classifier).skipDeadRedirect,
 	(*classifier).weighUnknownHost,

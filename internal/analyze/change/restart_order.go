@@ -29,7 +29,7 @@ func (a *Analysis) checkRestartOrder(ctx context.Context, d *result.Diff) error 
 	if len(numbers) == 0 || d.Order.Unsafe != "" || d.Summary.Proxies > maxOrderProxies {
 		return nil
 	}
-	check := &stateCheck{Analysis: a}
+	check := &stateCheck{Analysis: a, ignores: a.isUnobservedSelfRequest}
 	for _, isWaiting := range restartStates(uint(len(numbers))) {
 		state := *head.Mesh.Snapshot
 		state.Pods = slices.Clone(state.Pods)
@@ -49,6 +49,24 @@ func (a *Analysis) checkRestartOrder(ctx context.Context, d *result.Diff) error 
 		}
 	}
 	return check.err
+}
+
+// isUnobservedSelfRequest reports requests that only the versions behind a Service would send to that Service.
+// Like the replicas of one workload, they cannot all restart after each other.
+func (a *Analysis) isUnobservedSelfRequest(f *finding) bool {
+	base := a.networks[reach.Base]
+	var backends []string
+	for _, view := range base.Mesh.Views {
+		for _, model := range view.ServicesByHost(f.key.host) {
+			if svc := base.Service(model.Namespace, model.Name); svc != nil {
+				for _, pod := range base.Backends(svc) {
+					backends = append(backends, reach.WorkloadName(pod))
+				}
+			}
+		}
+	}
+	isOther := func(client string) bool { return !slices.Contains(backends, client) }
+	return !f.Seen && len(backends) > 0 && !slices.ContainsFunc(f.names.All, isOther)
 }
 
 // restartStates returns sets of workloads that still have their sidecars. Two different numbers differ in some bit,

@@ -105,6 +105,8 @@ type stateCheck struct {
 	example string // a sentence about the first temporary regression
 	unknown bool   // a state was rejected without a proven regression
 	err     error
+	// ignores selects findings that do not count. It can be nil.
+	ignores func(*finding) bool
 }
 
 func (c *stateCheck) isSafe(ctx context.Context, state *mesh.Mesh) bool {
@@ -123,6 +125,7 @@ func (c *stateCheck) isSafe(ctx context.Context, state *mesh.Mesh) bool {
 		}
 		admittedInHead := func(head *finding) bool { return head.Admitted() && head.destination() == f.destination() }
 		switch {
+		case c.ignores != nil && c.ignores(f):
 		case f.Fate == result.CallUnjudged:
 			unknown = true
 		case isRegression(&f.CallChange) && !slices.ContainsFunc(c.findings, alsoInHead):

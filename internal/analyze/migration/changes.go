@@ -12,11 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
-
-// generatedLabel marks the resources of a plan. It is a label, so that kubectl can select them and snapshots keep it.
-const generatedLabel = "mesh-audit/ambient-migration"
 
 // object is a resource, or a part of one, as JSON.
 type object = map[string]any
@@ -35,6 +33,10 @@ func targetOf(key snapshot.Key) Target {
 	return Target{APIVersion: apiVersions[key.Kind], Kind: kind, Namespace: key.Namespace, Name: key.Name}
 }
 
+func (t Target) String() string {
+	return t.Kind + " " + strings.TrimPrefix(t.Namespace+"/"+t.Name, "/")
+}
+
 func (t Target) key() snapshot.Key {
 	if t.APIVersion == apiVersions[snapshot.GatewayKind] {
 		t.Kind = snapshot.GatewayKind
@@ -48,8 +50,13 @@ func toJSON(value any) string {
 }
 
 func toObject(value any) (out object) {
-	_ = json.Unmarshal([]byte(toJSON(value)), &out) // all callers pass a struct or a map
+	convert(value, &out)
 	return out
+}
+
+// convert copies the fields that two types share.
+func convert(from, to any) {
+	_ = json.Unmarshal([]byte(toJSON(from)), to) // all callers pass compatible structs or maps
 }
 
 func nested(value any, path ...string) object {
@@ -58,8 +65,6 @@ func nested(value any, path ...string) object {
 	}
 	return object{path[0]: value}
 }
-
-func isGenerated(meta *snapshot.Meta) bool { return meta.Labels[generatedLabel] != "" }
 
 func findMeta(snap *snapshot.Snapshot, key snapshot.Key) *snapshot.Meta {
 	for _, table := range snap.Tables() {
@@ -71,8 +76,7 @@ func findMeta(snap *snapshot.Snapshot, key snapshot.Key) *snapshot.Meta {
 }
 
 func freeName(preferred string, isTaken func(name string) bool) string {
-	const maxLength = 240 // leaves room for a number within Kubernetes' limit of 253
-	preferred = strings.TrimRight(preferred[:min(len(preferred), maxLength)], "-.")
+	preferred = policycopy.Shorten(preferred)
 	name := preferred
 	for i := 2; isTaken(name); i++ {
 		name = preferred + "-" + strconv.Itoa(i)
@@ -80,33 +84,23 @@ func freeName(preferred string, isTaken func(name string) bool) string {
 	return name
 }
 
+func generatedMeta(key snapshot.Key) *snapshot.Meta {
+	return &snapshot.Meta{
+		Kind: key.Kind, Namespace: key.Namespace, Name: key.Name,
+		Labels: labels.Set{policycopy.GeneratedLabel: "true"}, Annotations: map[string]string{},
+	}
+}
+
 // newMeta reserves a name for a generated resource. It never returns the name of one of the user's resources.
 func (d *draft) newMeta(kind, namespace, name string) *snapshot.Meta {
-	meta := &snapshot.Meta{Kind: kind, Namespace: namespace, Labels: labels.Set{generatedLabel: "true"}, Annotations: map[string]string{}}
+	meta := generatedMeta(snapshot.Key{Kind: kind, Namespace: namespace})
 	meta.Name = freeName(name, func(name string) bool {
 		key := snapshot.Key{Kind: kind, Namespace: namespace, Name: name}
 		existing := findMeta(d.snap, key)
-		return d.names[key] || existing != nil && !isGenerated(existing)
+		return d.names[key] || existing != nil && !policycopy.IsGenerated(existing)
 	})
 	d.names[meta.Key()] = true
 	return meta
-}
-
-// create adds a resource to a step, unless the mesh already has it with the same spec.
-func (d *draft) create(step *Step, meta *snapshot.Meta, spec any) {
-	key := meta.Key()
-	switch existing := d.snap.SpecOf(key); {
-	case existing == nil:
-		step.undoWith(kubectl("delete", key))
-	case isSameSpec(existing, spec):
-		return
-	default:
-		restore := []object{{"op": "replace", "path": "/spec", "value": existing}}
-		step.undoWith(kubectl("patch", key, "--type=json", "-p", toJSON(restore)))
-	}
-	target := targetOf(key)
-	metadata := metav1.ObjectMeta{Name: meta.Name, Namespace: meta.Namespace, Labels: meta.Labels, Annotations: meta.Annotations}
-	step.Apply = append(step.Apply, toObject(object{"apiVersion": target.APIVersion, "kind": target.Kind, "metadata": metadata, "spec": spec}))
 }
 
 // isSameSpec decodes the wanted spec into the type of the existing one, which drops the default values.
@@ -114,29 +108,6 @@ func isSameSpec(existing, wanted any) bool {
 	typed := reflect.New(reflect.TypeOf(existing).Elem()).Interface()
 	err := json.Unmarshal([]byte(toJSON(wanted)), typed)
 	return err == nil && toJSON(typed) == toJSON(existing)
-}
-
-func newStep(kind StepKind, title string) Step {
-	return Step{Kind: kind, Title: title, Apply: []object{}, Patch: []Patch{}, Delete: []Target{}, Commands: []string{}, Undo: []string{}}
-}
-
-func (s *Step) run(commands ...string) { s.Commands = append(s.Commands, commands...) }
-
-// undoWith adds the commands that revert the latest change. They run before those of earlier changes.
-func (s *Step) undoWith(commands ...string) { s.Undo = slices.Insert(s.Undo, 0, commands...) }
-
-func (s *Step) patch(key snapshot.Key, forward, backward object) {
-	s.Patch = append(s.Patch, Patch{targetOf(key), toObject(forward)})
-	s.run(kubectl("patch", key, "--type=merge", "-p", toJSON(forward)))
-	s.undoWith(kubectl("patch", key, "--type=merge", "-p", toJSON(backward)))
-}
-
-// delete saves the resource first, because a snapshot lacks the annotations that Helm and other tools need to recognize it.
-func (s *Step) delete(key snapshot.Key) {
-	backup := shell.Join(strings.ToLower(key.Kind) + "." + key.Namespace + "." + key.Name + ".bak")
-	s.Delete = append(s.Delete, targetOf(key))
-	s.run(kubectl("get", key, "-o", "yaml")+" > "+backup, kubectl("delete", key))
-	s.undoWith("kubectl create -f " + backup)
 }
 
 // labelEdits returns the wanted labels that differ from the current ones, as a merge patch.
@@ -163,16 +134,6 @@ func reverseEdits(current, wanted map[string]string) object {
 	return labelEdits(wanted, previous)
 }
 
-func (s *Step) label(key snapshot.Key, current, wanted map[string]string) {
-	edits := labelEdits(current, wanted)
-	if len(edits) == 0 {
-		return
-	}
-	s.Patch = append(s.Patch, Patch{targetOf(key), nested(edits, "metadata", "labels")})
-	s.run(kubectl("label", key, append(labelArguments(edits), "--overwrite")...))
-	s.undoWith(kubectl("label", key, append(labelArguments(reverseEdits(current, wanted)), "--overwrite")...))
-}
-
 // podLabelsPath returns the field of a workload that has the labels of its pods.
 func podLabelsPath(kind string) []string {
 	switch kind {
@@ -184,24 +145,125 @@ func podLabelsPath(kind string) []string {
 	return []string{"spec", "template", "metadata", "labels"}
 }
 
-// labelPods reports whether the labels change.
-func (s *Step) labelPods(w *workload, current, wanted map[string]string) bool {
-	edits := labelEdits(current, wanted)
-	path := podLabelsPath(w.Kind)
-	byHand := func(instruction string) {
-		s.run(instruction + strings.Join(labelArguments(edits), " "))
-		s.undoWith(instruction + strings.Join(labelArguments(reverseEdits(current, wanted)), " "))
+// create adds a resource to a step, unless the mesh already has it with the same spec.
+func (d *draft) create(step *Step, meta *snapshot.Meta, spec any) {
+	key := meta.Key()
+	previous, isPlanned := d.plannedSpecs[key]
+	if !isPlanned {
+		previous = d.snap.SpecOf(key)
+	}
+	wasDryRun := ""
+	if existing := findMeta(d.snap, key); existing != nil && !isPlanned {
+		wasDryRun = existing.Annotations[policycopy.DryRunAnnotation]
+	}
+	changesDryRun := wasDryRun != meta.Annotations[policycopy.DryRunAnnotation]
+	if previous != nil && !changesDryRun && isSameSpec(previous, spec) {
+		return
+	}
+	d.plannedSpecs[key] = spec
+	step.makeRoom()
+	target := targetOf(key)
+	metadata := metav1.ObjectMeta{Name: meta.Name, Namespace: meta.Namespace, Labels: meta.Labels, Annotations: meta.Annotations}
+	step.Apply = append(step.Apply, toObject(object{"apiVersion": target.APIVersion, "kind": target.Kind, "metadata": metadata, "spec": spec}))
+
+	origin := d.originOf(key)
+	if previous == nil || isPlanned {
+		origin.ManagedBy = d.managerOf(key.Namespace)
+	}
+	if previous != nil {
+		step.locate(origin, "Replace "+target.String())
+	} else if origin.ManagedBy != "" {
+		step.locate(origin, "Add "+target.String())
 	}
 	switch {
-	case len(edits) == 0:
-		return false
-	case !w.isPatchable():
-		byHand("# In the " + cmp.Or(w.manager, w.Kind) + " of " + w.String() + ", change the pod labels: ")
-	case w.Kind == "Job":
-		s.Patch = append(s.Patch, Patch{targetOf(w.Key), nested(edits, path...)})
-		byHand("# A running Job cannot be patched. Let " + w.String() + " finish, and change the pod labels in its manifest: ")
+	case origin.ManagedBy != "":
+	case previous == nil:
+		step.undoWith(kubectl("delete", key))
 	default:
-		s.patch(w.Key, nested(edits, path...), nested(reverseEdits(current, wanted), path...))
+		step.undoWith(kubectl("patch", key, "--type=json", "-p", toJSON([]object{{"op": "replace", "path": "/spec", "value": previous}})))
+		if changesDryRun {
+			step.undoWith(kubectl("annotate", key, policycopy.DryRunAnnotation+"="+cmp.Or(wasDryRun, "false"), "--overwrite"))
+		}
 	}
-	return true
+}
+
+func newStep(kind StepKind, title string) Step {
+	return Step{Kind: kind, Title: title, Apply: []object{}, Patch: []Patch{}, Delete: []Deletion{}, Commands: []string{}, Undo: []string{}}
+}
+
+// maxChanges keeps a step well below the 256 resources whose order diff can verify. Workloads count several times there.
+const maxChanges = 100
+
+// makeRoom moves the changes of a full step to a step of their own, which comes before it.
+func (s *Step) makeRoom() {
+	if len(s.Apply)+len(s.Patch)+len(s.Delete) < maxChanges || s.Kind == Switch {
+		return
+	}
+	full, empty := *s, newStep(s.Kind, s.Title)
+	full.fullParts = nil
+	s.fullParts = append(s.fullParts, full)
+	s.Apply, s.Patch, s.Delete = empty.Apply, empty.Patch, empty.Delete
+	s.Commands, s.Undo = empty.Commands, empty.Undo
+	s.ManagedBy = nil
+}
+
+func (s *Step) isEmpty() bool { return len(s.Apply)+len(s.Commands) == 0 }
+
+func (s *Step) run(commands ...string) { s.Commands = append(s.Commands, commands...) }
+
+// undoWith adds the commands that revert the latest change. They run before those of earlier changes.
+func (s *Step) undoWith(commands ...string) { s.Undo = slices.Insert(s.Undo, 0, commands...) }
+
+// addPatch records a patch with its command and undo. For a managed resource, it says to change the source instead.
+func (d *draft) addPatch(step *Step, p Patch, command, undo string) {
+	step.makeRoom()
+	p.Origin = d.originOf(p.key())
+	step.Patch = append(step.Patch, p)
+	step.locate(p.Origin, "Patch "+p.Target.String())
+	if p.ManagedBy == "" {
+		step.run(command)
+		step.undoWith(undo)
+		return
+	}
+	step.run("#   merge: " + toJSON(p.MergePatch))
+	if p.StrategicMergePatch != nil {
+		step.run("#   and remove the " + snapshot.ProxyContainerName + " container")
+	}
+}
+
+func mergeCommand(key snapshot.Key, mergePatch object) string {
+	return kubectl("patch", key, "--type=merge", "-p", toJSON(mergePatch))
+}
+
+func (d *draft) patch(step *Step, key snapshot.Key, forward, backward object) {
+	d.addPatch(step, Patch{Target: targetOf(key), MergePatch: toObject(forward)}, mergeCommand(key, forward), mergeCommand(key, backward))
+}
+
+// backupName returns the file for a resource that a step changes in a way that a snapshot cannot restore.
+func backupName(key snapshot.Key) string {
+	return shell.Join(strings.ToLower(key.Kind) + "." + key.Namespace + "." + key.Name + ".bak")
+}
+
+// delete saves the resource first, because a snapshot lacks most annotations.
+func (d *draft) delete(step *Step, key snapshot.Key) {
+	step.makeRoom()
+	deletion := Deletion{targetOf(key), d.originOf(key)}
+	step.Delete = append(step.Delete, deletion)
+	step.locate(deletion.Origin, "Delete "+deletion.Target.String())
+	if deletion.ManagedBy == "" {
+		step.run(kubectl("get", key, "-o", "yaml")+" > "+backupName(key), kubectl("delete", key))
+		step.undoWith("kubectl create -f " + backupName(key))
+	}
+}
+
+func (d *draft) label(step *Step, key snapshot.Key, current, wanted map[string]string) {
+	edits := labelEdits(current, wanted)
+	if len(edits) == 0 {
+		return
+	}
+	command := func(edits object) string {
+		return kubectl("label", key, append(labelArguments(edits), "--overwrite")...)
+	}
+	p := Patch{Target: targetOf(key), MergePatch: nested(edits, "metadata", "labels")}
+	d.addPatch(step, p, command(edits), command(reverseEdits(current, wanted)))
 }

@@ -1,10 +1,8 @@
 package migration
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
-	"strings"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,11 +12,12 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/overlay"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
-// The first wave replaces a namespace's injection label with the ambient label, so most pods restart only once.
-// Workloads of later waves request their sidecar with a pod label until then, because any pod can restart at any time.
+// Workloads move by labels of their pod templates, so that one edit restarts them in ambient mode, whatever their namespace says.
+// The namespace's labels change last. They change earlier only for pods whose template the plan cannot edit.
 const (
 	injectionLabel = "istio-injection"
 	revisionLabel  = "istio.io/rev"
@@ -51,6 +50,8 @@ func (s *survey) holdingLabels(w *workload) map[string]string {
 	switch spec := w.spec(); {
 	case !s.enrollsNamespace(w.Namespace), w.role == ambient, spec.HostNetwork, w.pod.Placeholder():
 		return nil
+	case w.role == outsideMesh && snapshot.RequestsAmbient(namespace, spec.Labels): // it belongs in the mesh
+		return nil
 	case w.role != outsideMesh && complete.Injects(nil, spec), spec.Labels["gateway.istio.io/managed"] != "":
 		return nil
 	case w.role == outsideMesh, w.role == gateway && !complete.Injects(namespace, spec):
@@ -62,8 +63,31 @@ func (s *survey) holdingLabels(w *workload) map[string]string {
 	return map[string]string{podInjectLabel: "true"}
 }
 
+// overridesProxy reports a template whose istio-proxy container only customizes the injected one. A complete sidecar has arguments.
+func (w *workload) overridesProxy() bool {
+	if w.template == nil || w.template.Proxy == nil {
+		return false
+	}
+	proxy := w.template.Proxy
+	return proxy.Image == "auto" || !slices.Contains(proxy.Args, result.Sidecar) && w.template.Annotations["sidecar.istio.io/status"] == ""
+}
+
+// movesByLabel is false for a workload that moves when its namespace changes and its pods are re-created.
+func (w *workload) movesByLabel() bool {
+	return w.overridesProxy() || w.isPatchable() && w.Kind != "Job" && w.Kind != "Pod"
+}
+
+// hasAmbientLabels reports whether an earlier step moved a workload.
+func (w *workload) hasAmbientLabels() bool {
+	own := w.spec().Labels
+	return own[snapshot.DataplaneModeLabel] == "ambient" && own[podInjectLabel] == "false"
+}
+
 // ambientLabels returns the pod labels that move a workload to ambient mode.
 func (s *survey) ambientLabels(w *workload) map[string]string {
+	if w.movesByLabel() {
+		return map[string]string{snapshot.DataplaneModeLabel: "ambient", podInjectLabel: "false", revisionLabel: ""}
+	}
 	wanted := map[string]string{podInjectLabel: "", revisionLabel: ""}
 	if !s.enrollsNamespace(w.Namespace) || w.spec().Labels[snapshot.DataplaneModeLabel] == "none" {
 		wanted[snapshot.DataplaneModeLabel] = "ambient"
@@ -101,9 +125,9 @@ func (s *survey) checkInjection(w *workload, final *complete.Enrollment) {
 	pod.Labels = withLabels(pod.Labels, s.ambientLabels(w))
 	restarted := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Labels: maps.Clone(pod.Labels)}}
 	switch {
-	case w.template != nil && w.template.Proxy != nil:
-		s.addObstacle(w.Namespace, Blocked, w.ref, "The pod template has its own istio-proxy container, which no label removes.",
-			"Remove the container from the template. Annotations can set the resources of an injected sidecar.")
+	case w.template != nil && w.template.Proxy != nil && !w.overridesProxy():
+		s.addObstacle(w.Namespace, Blocked, w.ref, "The pod template contains a complete sidecar, as from istioctl kube-inject.",
+			"Deploy the template without the sidecar, and let the injector add it.")
 	case final.Inject(restarted, w.Name):
 		s.addObstacle(w.Namespace, Blocked, s.namespace(w.Namespace).Ref(), "The injector adds sidecars even without an injection label.",
 			"Label the namespaces, and turn off sidecarInjectorWebhook.enableNamespacesByDefault.")
@@ -115,27 +139,6 @@ func (s *survey) checkInjection(w *workload, final *complete.Enrollment) {
 		if svc.Selector[podInjectLabel] != "" || svc.Selector[revisionLabel] != "" {
 			s.addObstacle(w.Namespace, Blocked, svc.Ref, "The selector has an injection label, which the migration removes from the pods.",
 				"Remove that label from the selectors of the Service and its workloads.")
-		}
-	}
-}
-
-func (w *workload) isPatchable() bool { return apiVersions[w.Kind] != "" && w.manager == "" }
-
-// checkPodLabels reports the workloads that need a pod label which kubectl cannot set.
-func (s *survey) checkPodLabels(namespace string) {
-	for _, w := range s.inNamespace[namespace] {
-		if w.isPatchable() {
-			continue
-		}
-		edits := labelEdits(w.spec().Labels, s.holdingLabels(w))
-		if w.role == sidecar && (w.group == nil || len(w.group.possible) == 0 || len(edits) == 0) {
-			edits = labelEdits(w.spec().Labels, s.ambientLabels(w))
-		}
-		if len(edits) > 0 {
-			s.addObstacle(namespace, NeedsDecision, w.ref,
-				fmt.Sprintf("The plan must change the pod labels (%s), but a controller creates these pods from a %s.",
-					strings.Join(labelArguments(edits), " "), cmp.Or(w.manager, w.Kind)),
-				"With --force, the steps' commands show when to change the labels in that resource by hand.")
 		}
 	}
 }

@@ -9,9 +9,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
@@ -22,6 +24,7 @@ type failure struct {
 	Reason
 	namespace string
 	request   requestKey // zero for a finding or a limitation
+	server    *workload  // of the request; can be nil
 	// A changed request is first presumed to be its server's fault. If it also changes while the server stays, it is its client's.
 	isPresumed, ofClient bool
 }
@@ -78,7 +81,8 @@ func (s *survey) isHarmful(c *result.CallChange) bool {
 	svc := s.serviceOf(c)
 	if c.Admitted() {
 		// A server that an earlier step closed denies all sidecars. A client that moves regains what the copied policies allow.
-		isRestored := svc != nil && svc.isClosed() && c.From.Ambient && c.LostProtection == ""
+		isGuarded := func(w *workload) bool { return hasGuard(w, s.earlierGuards) }
+		isRestored := svc != nil && (svc.isClosed() || slices.ContainsFunc(svc.backends, isGuarded)) && c.From.Ambient && c.LostProtection == ""
 		return !isRestored
 	}
 	hasOneWorkload := svc != nil && len(svc.backends) == 1
@@ -100,6 +104,10 @@ func (d *draft) movingOrAll(namespace string) []string {
 
 func (v *verifier) attribute(d *draft, c *result.CallChange, reason Reason, clients []string) (found []failure) {
 	f := failure{Reason: reason, request: requestKey{cmp.Or(c.Host, c.Call.Host), c.Call.Port, c.Fate}}
+	f.server = d.scrapedBy(c)
+	if svc := d.serviceOf(c); svc != nil && f.server == nil {
+		f.server = cmp.Or(svc.backends...)
+	}
 	var namespaces []string
 	for _, client := range clients {
 		namespace, name, _ := strings.Cut(client, "/")
@@ -199,8 +207,16 @@ func (d *draft) reasonFor(c *result.CallChange) Reason {
 	case isOutsideMesh && c.From.Kind != result.Router:
 		r.Remedy = "Add the client to ambient mode, or allow it in a rule without HTTP conditions." + d.trafficAdvice()
 	case svc != nil && c.From.Kind == result.Sidecar && !c.From.Ambient:
-		r.Remedy = "Move the client first. Sidecars bypass waypoints, and send plaintext to headless Services in ambient mode." +
-			d.trafficAdvice()
+		r.Text += " The client still has its sidecar. Sidecars bypass waypoints, and send plaintext to headless Services in ambient mode."
+		r.Remedy = "Move the client first." + d.trafficAdvice()
+		if client.group != nil && slices.Contains(svc.backends, client) {
+			r.Remedy = "Give the server its own service account." + d.trafficAdvice()
+		} else if d.moves(client) {
+			r.Remedy = "The policies let these workloads call each other, so no order is safe. Name the real clients in the policies." +
+				d.trafficAdvice()
+		} else if client.Namespace != svc.Namespace {
+			r.WaitsFor = []string{client.Namespace}
+		}
 	case hasWaypoint && c.After.Reason == result.DeniedByPolicy:
 		r.State = Blocked
 		r.Remedy = adaptPolicy
@@ -210,14 +226,12 @@ func (d *draft) reasonFor(c *result.CallChange) Reason {
 	return r
 }
 
-func (d *draft) isGuarded(w *workload) bool { return len(d.guards[w]) > 0 }
-
 const excludedPortsAnnotation = "traffic.sidecar.istio.io/excludeInboundPorts"
 
 func excludesPort(svc *service, port int) bool {
 	return slices.ContainsFunc(svc.backends, func(w *workload) bool {
 		excluded := strings.Fields(strings.ReplaceAll(w.pod.Annotations[excludedPortsAnnotation], ",", " "))
-		return slices.Contains(servicePorts(excluded, svc.tcpPorts(w)), strconv.Itoa(port))
+		return slices.Contains(policycopy.ServicePorts(excluded, svc.tcpPorts(w)), strconv.Itoa(port))
 	})
 }
 
@@ -244,7 +258,7 @@ func (d *draft) causeOf(c *result.CallChange, svc *service) result.Ref {
 		return d.needs[svc].Object
 	}
 	for _, why := range c.Why {
-		if meta := findMeta(d.snap, inventory.KeyOf(why.Object)); meta != nil && !isGenerated(meta) {
+		if meta := findMeta(d.snap, inventory.KeyOf(why.Object)); meta != nil && !policycopy.IsGenerated(meta) {
 			return why.Object
 		}
 	}
@@ -257,6 +271,21 @@ func (d *draft) causeOf(c *result.CallChange, svc *service) result.Ref {
 	return cmp.Or(d.needs[svc].Object, svc.Ref)
 }
 
+// describeFailure completes "The request would ...".
+func describeFailure(o *result.Outcome) string {
+	switch code := explain.LookUp(o.Flag); {
+	case o.Reason == result.DeniedByPolicy:
+		return "be denied by an AuthorizationPolicy"
+	case o.Reason == dataplane.BlockedByNetworkPolicy:
+		return "be blocked by a NetworkPolicy"
+	case o.Reason == dataplane.AuthorizerFailed:
+		return "be denied, because the proxy cannot get an answer from the external authorization service"
+	case code != nil && o.Status != 0:
+		return fmt.Sprintf("fail with status %d (%s)", o.Status, code.Title)
+	}
+	return "fail: " + o.Text
+}
+
 func describeChange(c *result.CallChange) string {
 	client := strings.Trim(c.From.Namespace+"/"+cmp.Or(c.From.Workload, c.From.Name), "/")
 	request := fmt.Sprintf("%s %s:%d%s from %s", cmp.Or(c.Call.Method, "Connections to"), c.Call.Host, c.Call.Port, c.Call.Path,
@@ -267,7 +296,9 @@ func describeChange(c *result.CallChange) string {
 	case c.Admitted():
 		return request + " would no longer be denied."
 	case c.Fate == result.CallFails:
-		return request + " would fail: " + c.After.Text + "."
+		return request + " would " + describeFailure(&c.After) + "."
+	case c.Fate == result.CallUnjudged:
+		return request + " cannot be verified. Its outcome would be: " + c.After.Text + "."
 	}
 	return request + " would change. Before: " + c.Before.Text + ". After: " + c.After.Text + "."
 }

@@ -3,18 +3,23 @@ package migration
 import (
 	"encoding/json"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // manifests are a user's files. Tests perform the JSON of each step on them, independently of the planner's own simulation.
@@ -71,14 +76,17 @@ func (m manifests) after(t testing.TB, steps ...Step) manifests {
 		}
 		for _, p := range step.Patch {
 			patched, err := jsonpatch.MergePatch([]byte(next[p.Target]), []byte(toJSON(p.MergePatch)))
+			if p.StrategicMergePatch != nil {
+				patched, err = strategicpatch.StrategicMergePatch([]byte(next[p.Target]), []byte(toJSON(p.StrategicMergePatch)), appsv1.Deployment{})
+			}
 			must(t, err)
 			next.add(toObject(json.RawMessage(patched)))
 		}
-		for _, target := range step.Delete {
-			if next[target] == "" {
-				t.Fatalf("%s: cannot delete %v", step.Title, target)
+		for _, deletion := range step.Delete {
+			if next[deletion.Target] == "" {
+				t.Fatalf("%s: cannot delete %v", step.Title, deletion)
 			}
-			delete(next, target)
+			delete(next, deletion.Target)
 		}
 	}
 	return next
@@ -91,10 +99,12 @@ func (m manifests) compute(t testing.TB) *audit.Computation {
 	return current
 }
 
+// plan omits the installation of istio-cni and ztunnel, which these manifests never show.
 func (m manifests) plan(t testing.TB, o Options) *Plan {
 	t.Helper()
 	plan, err := Run(t.Context(), m.compute(t), o)
 	must(t, err)
+	plan.Steps = filter(plan.Steps, func(s Step) bool { return !s.Unconfirmed })
 	return plan
 }
 
@@ -148,6 +158,54 @@ func (m manifests) migrate(t testing.TB, o Options, table []request) (*Plan, man
 		}
 	}
 	return plan, end
+}
+
+// inRandomOrder splits a step into steps with one change each, as a reconciler might apply them.
+func inRandomOrder(step Step, random *rand.Rand) (parts []Step) {
+	for _, resource := range step.Apply {
+		parts = append(parts, Step{Apply: []object{resource}})
+	}
+	for _, p := range step.Patch {
+		parts = append(parts, Step{Patch: []Patch{p}})
+	}
+	for _, deletion := range step.Delete {
+		parts = append(parts, Step{Delete: []Deletion{deletion}})
+	}
+	random.Shuffle(len(parts), func(i, j int) { parts[i], parts[j] = parts[j], parts[i] })
+	return parts
+}
+
+// checkCommits requires that each step passes diff --fail-on lost,admitted,rerouted,unsafe-order against the state before it.
+func (m manifests) checkCommits(t testing.TB, plan *Plan) {
+	t.Helper()
+	revisions := []string{"---\n" + m.String()}
+	for _, step := range plan.Steps {
+		m = m.after(t, step)
+		revisions = append(revisions, "---\n"+m.String())
+	}
+	var sides []change.Side
+	for _, snap := range meshtest.Load(t, revisions...) {
+		computed, err := audit.Compute(snap, audit.Options{Details: true, Messages: true})
+		must(t, err)
+		sides = append(sides, change.SideOf(computed, ""))
+	}
+	for i, step := range plan.Steps {
+		base, head := sides[i], sides[i+1]
+		d, err := change.Diff(t.Context(), base, head, change.Options{})
+		must(t, err)
+		must(t, change.VerifyOrder(t.Context(), base, head, d, change.Options{}))
+		if d.Order.Unsafe != "" {
+			t.Errorf("%s: %s", step.Title, d.Order.Unsafe)
+		}
+		for i := range d.Calls {
+			if c := &d.Calls[i]; effect.IsLost(c) || c.Admitted() || c.Rerouted() || c.Fate == result.CallUnjudged {
+				t.Errorf("%s: %s", step.Title, describeChange(c))
+			}
+		}
+		for _, gap := range filter(d.Gaps, func(g result.Gap) bool { return g.Blocking() }) {
+			t.Errorf("%s: %s", step.Title, gap.Text)
+		}
+	}
 }
 
 func appOf(name string) string { return name[strings.IndexByte(name, '/')+1:] }

@@ -16,53 +16,81 @@ import (
 const (
 	ambientVariable = "PILOT_ENABLE_AMBIENT"
 	hboneVariable   = "ISTIO_META_ENABLE_HBONE"
+	tunnelLabel     = "networking.istio.io/tunnel"
 )
 
 // knowsInstallation is false for manifests without istiod. Like diff, the plan then assumes the ambient profile.
 func (s *survey) knowsInstallation() bool { return len(s.snap.Istiods) > 0 || s.snap.Running() }
 
-func (s *survey) hasZtunnel() bool {
-	return slices.ContainsFunc(s.snap.Pods, func(p snapshot.Pod) bool {
-		return p.Proxy != nil && slices.Contains(p.Proxy.Args, result.Ztunnel)
-	})
+// isLive reports whether the mesh was read from an API server, possibly through a snapshot.
+func (s *survey) isLive() bool {
+	return s.snap.Running() && !slices.ContainsFunc(s.snap.Pods, func(p snapshot.Pod) bool { return p.Source.File != "" })
 }
 
 // lacksGatewayAPI is known only for a mesh that was read from an API server.
 func (s *survey) lacksGatewayAPI() bool {
-	isLive := s.snap.Whole() && !slices.ContainsFunc(s.snap.Pods, func(p snapshot.Pod) bool { return p.Source.File != "" })
-	return isLive && len(s.snap.CRDs["Gateway"].Served)+len(s.snap.CRDs[snapshot.GatewayKind].Served) == 0
+	return s.snap.Whole() && s.isLive() && len(s.snap.CRDs["Gateway"].Served)+len(s.snap.CRDs[snapshot.GatewayKind].Served) == 0
 }
 
 func disablesAmbient(cm snapshot.ConfigMap) bool {
 	return cm.Name == snapshot.CNIConfigMap && cm.Data[snapshot.CNIAmbientEnabled] == "false"
 }
 
-// installStep has no commands if the installation is ready.
-func (d *draft) installStep() Step {
+// addInstallSteps adds what the installation lacks. Components that are only missing from manifests may be installed from elsewhere.
+func (d *draft) addInstallSteps() {
 	step := newStep(Install, "Install the components of ambient mode")
-	if !d.knowsInstallation() {
-		return step
+	step.isAssumed = true
+	lacksProfile := len(d.snap.Istiods) > 0 && slices.ContainsFunc(d.workloads, func(w *workload) bool {
+		return (hasSidecar(w) || slices.Contains(d.footing.uncaptured, w)) && w.proxy.View.Ambient == nil
+	})
+	isDisabled := slices.ContainsFunc(d.snap.ConfigMaps, disablesAmbient)
+	isKnown := d.snap.Whole() || lacksProfile || isDisabled
+	if !isKnown && d.footing.hasAmbientPods {
+		return
 	}
-	if len(d.needs) > 0 && d.lacksGatewayAPI() {
-		step.run("# Install the Gateway API CRDs, which waypoints require.")
-	}
-	sidecars := filter(d.workloads, hasSidecar)
-	outdated := filter(sidecars, func(w *workload) bool { return w.running > 0 && !w.proxy.Metadata.IsTrue("ENABLE_HBONE") })
-	lacksProfile := len(d.snap.Istiods) > 0 && slices.ContainsFunc(sidecars, func(w *workload) bool { return w.proxy.View.Ambient == nil })
-	if lacksProfile {
+	if lacksProfile || !isKnown && len(d.snap.Istiods) == 0 {
 		step.run("# Upgrade istiod with --set profile=ambient, which sets " + ambientVariable + "=true. Keep your other values.")
 	}
-	if lacksProfile || d.snap.Whole() && !d.hasZtunnel() || slices.ContainsFunc(d.snap.ConfigMaps, disablesAmbient) {
-		step.run("# Install istio-cni with --set profile=ambient, and ztunnel. See https://istio.io/latest/docs/ambient/migrate/")
+	if !d.footing.hasCNI || isDisabled || lacksProfile {
+		step.run("# Install istio-cni with --set profile=ambient.")
 	}
-	if len(outdated) > 0 {
-		step.run("# Check that meshConfig.defaultConfig.proxyMetadata has "+hboneVariable+`: "true", as in that profile.`,
-			"# Then restart the sidecars, so that they accept connections from ambient mode:")
+	if !d.footing.hasZtunnel {
+		step.run("# Install ztunnel.")
 	}
+	if len(d.needs) > 0 && (d.lacksGatewayAPI() || !d.snap.Whole() && !step.isEmpty()) {
+		step.run("# Install the Gateway API CRDs, which waypoints require.")
+	}
+	if !step.isEmpty() {
+		step.run("# See https://istio.io/latest/docs/ambient/migrate/")
+	}
+	if !isKnown {
+		step.Title += ", unless the cluster has them. The input does not show them"
+		step.Unconfirmed = true
+	}
+	step.Ready = []string{"istiod runs with the ambient profile, and istio-cni and ztunnel are ready on every node."}
+	if !d.snap.Running() {
+		step.Ready = append(step.Ready, "Every sidecar has restarted since then. Later runs on manifests cannot check this.")
+	}
+	step.undoWith("# Restore the previous installation.")
+	d.add(step)
+	if len(d.stages) > 0 && d.knowsInstallation() {
+		d.add(d.restartStep())
+	}
+}
+
+// restartStep restarts the sidecars that started without the ambient profile.
+func (d *draft) restartStep() Step {
+	outdated := filter(d.workloads, func(w *workload) bool {
+		return hasSidecar(w) && w.running > 0 && !w.proxy.Metadata.IsTrue("ENABLE_HBONE")
+	})
+	step := newStep(Install, "Restart "+examples(namesOf(outdated))+", so that the sidecars accept connections from ambient mode")
+	step.isAssumed = true
+	step.Requires = []string{"meshConfig.defaultConfig.proxyMetadata has " + hboneVariable + `: "true", as in the ambient profile.`}
+	step.Ready = []string{"Every pod with a sidecar has the label " + tunnelLabel + "=http."}
 	for _, w := range outdated {
-		step.run(slices.Concat(restartCommands(w), awaitCommands(w))...)
+		d.restart(&step, w)
 	}
-	step.undoWith("# Restore the previous installation, and restart the same workloads.")
+	d.awaitPods(&step, outdated)
 	return step
 }
 
@@ -90,7 +118,7 @@ func (s *survey) withAmbientProfile() *snapshot.Snapshot {
 		if pod := &state.Pods[i]; pod.Proxy != nil && slices.Contains(pod.Proxy.Args, result.Sidecar) && !slices.Contains(pod.Proxy.Env, hbone) {
 			pod.Proxy = new(*pod.Proxy)
 			pod.Proxy.Env = append(slices.Clip(pod.Proxy.Env), hbone)
-			pod.Labels = labels.Merge(pod.Labels, labels.Set{"networking.istio.io/tunnel": "http"})
+			pod.Labels = labels.Merge(pod.Labels, labels.Set{tunnelLabel: "http"})
 		}
 	}
 	s.installed = s.withZtunnels(state)
@@ -99,7 +127,7 @@ func (s *survey) withAmbientProfile() *snapshot.Snapshot {
 
 // withZtunnels adds the ztunnels that diff assumes for a mesh with ambient pods.
 func (s *survey) withZtunnels(state *snapshot.Snapshot) *snapshot.Snapshot {
-	if s.hasZtunnel() {
+	if slices.ContainsFunc(state.Pods, func(p snapshot.Pod) bool { return isZtunnel(&p) }) {
 		return state
 	}
 	usedAddresses := func(yield func(string) bool) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
@@ -19,25 +20,25 @@ import (
 // Clients that share a service account cannot be separated in this way, which the verification then reports.
 func (d *draft) keepIsolationAtWaypoint(step *Step, svc *service, withEgressPolicy []*workload) {
 	bound := svc.waypoint()
-	if len(svc.backends) == 0 || bound != nil && !isGenerated(bound.Meta) {
+	if len(svc.backends) == 0 || bound != nil && !policycopy.IsGenerated(bound.Meta) {
 		return
 	}
 	server := svc.backends[0]
 	ports := svc.tcpPorts(server)
 	var rules []*security.Rule
 	for _, port := range ports {
-		denied := []*security.Source{d.deniedByIngress(server, port.target), d.deniedByEgress(withEgressPolicy, server, port.target)}
+		denied := []*security.Source{d.deniedByIngress(server, port.Target), d.deniedByEgress(withEgressPolicy, server, port.Target)}
 		for _, source := range filter(denied, func(s *security.Source) bool { return s != nil }) {
 			rule := sourceRule(source)
 			if len(ports) > 1 {
-				rule.To = []*security.Rule_To{{Operation: &security.Operation{Ports: []string{strconv.Itoa(port.service)}}}}
+				rule.To = []*security.Rule_To{{Operation: &security.Operation{Ports: []string{strconv.Itoa(port.Service)}}}}
 			}
 			rules = append(rules, rule)
 		}
 	}
 	if len(rules) > 0 {
 		meta := d.newMeta("AuthorizationPolicy", svc.Namespace, svc.Name+"-network-isolation")
-		d.create(step, meta, object{"targetRefs": targetRefs(svc), "action": "DENY", "rules": rules})
+		d.create(step, meta, object{"targetRefs": targetRefs(svc.Name), "action": "DENY", "rules": rules})
 		d.isolated = append(d.isolated, svc)
 	}
 }
@@ -109,20 +110,13 @@ func principalsOf(workloads []*workload) (principals []string) {
 
 // checkContainerPorts records the declared ports that a tunnel opens to new clients. The comparison covers only the ports of Services.
 func (d *draft) checkContainerPorts(cause *snapshot.NetworkPolicy, server *workload, clients []*workload) {
-	for _, port := range server.pod.Ports {
-		isTarget := func(svc *service) bool {
-			return len(servicePorts([]string{strconv.Itoa(port.Port)}, svc.tcpPorts(server))) > 0
-		}
-		isApplicationTCP := port.Container != snapshot.ProxyContainerName && cmp.Or(port.Protocol, "TCP") == "TCP"
-		if !isApplicationTCP || slices.ContainsFunc(server.services, isTarget) {
-			continue
-		}
+	for _, port := range filter(server.pod.Ports, server.hasNoService) {
 		for _, client := range clients {
 			decision := d.network.Evaluate(netpol.Connection{From: client.peer(), To: server.peer(), Port: port.Port})
-			isOpened := decision.Verdict == netpol.Denied && d.tunnels(client, server) && server.mayAuthorize(client, port.Port)
+			isOpened := decision.Verdict == netpol.Denied && d.tunnels(client, server) && server.mayAuthorize(client.identity(), port.Port)
 			mover := cmp.Or(filter([]*workload{server, client}, d.moves)...)
 			if isOpened && mover != nil {
-				d.openedPorts = append(d.openedPorts, failure{
+				d.losses = append(d.losses, failure{
 					namespace: mover.Namespace, request: requestKey{host: server.String(), port: port.Port},
 					Reason: Reason{
 						State: NeedsDecision, Object: cause.Ref(), Remedy: "Deny that port in an AuthorizationPolicy.",
@@ -135,14 +129,14 @@ func (d *draft) checkContainerPorts(cause *snapshot.NetworkPolicy, server *workl
 }
 
 // mayAuthorize is false if the workload's AuthorizationPolicies keep a client from a port.
-func (w *workload) mayAuthorize(client *workload, port int) bool {
+func (w *workload) mayAuthorize(client identity, port int) bool {
 	number := strconv.Itoa(port)
 	includesPort := func(to *security.Rule_To) bool {
 		return matchesAny(to.GetOperation().GetPorts(), number) && !slices.Contains(to.GetOperation().GetNotPorts(), number)
 	}
 	isAllowed := !slices.ContainsFunc(w.policies, (*policy).allows)
 	for _, p := range w.policies {
-		for _, rule := range filter(p.authorization.GetRules(), client.identity().mayMatch) {
+		for _, rule := range filter(p.authorization.GetRules(), client.mayMatch) {
 			applies := len(rule.To) == 0 || slices.ContainsFunc(rule.To, includesPort)
 			if applies && p.denies() && wds.CanEnforce(rule) && len(rule.When) == 0 && !testsAddress(rule) {
 				return false

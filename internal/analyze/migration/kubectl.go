@@ -33,27 +33,3 @@ func labelArguments(edits object) (arguments []string) {
 	}
 	return arguments
 }
-
-// rollsOut reports whether kubectl rollout supports a workload.
-func rollsOut(w *workload) bool {
-	return w.Kind == "Deployment" || w.Kind == "StatefulSet" || w.Kind == "DaemonSet"
-}
-
-func restartCommands(w *workload) []string {
-	switch {
-	case w.running == 0:
-		return nil
-	case rollsOut(w):
-		return []string{kubectl("rollout restart", w.Key)}
-	case w.Kind == "Job" || w.Kind == "CronJob":
-		return []string{fmt.Sprintf("# Wait until the running pods of %s %s have finished.", w.Kind, w)}
-	}
-	return []string{fmt.Sprintf("# Re-create the pods of %s %s, and wait until they are ready.", w.Kind, w)}
-}
-
-func awaitCommands(w *workload) []string {
-	if w.running == 0 || !rollsOut(w) {
-		return nil
-	}
-	return []string{kubectl("rollout status", w.Key)}
-}

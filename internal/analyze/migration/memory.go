@@ -38,7 +38,7 @@ func (d *draft) finalMemory(ctx context.Context) (proxyMemory, error) {
 	if len(d.stages) == 0 {
 		return memoryOf(d.current.Audit), nil
 	}
-	states, err := d.states(ctx)
+	states, err := d.states(ctx, 0)
 	if err != nil {
 		return proxyMemory{}, err
 	}

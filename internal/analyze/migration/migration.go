@@ -8,6 +8,7 @@
 package migration
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -45,16 +46,32 @@ func Estimate(ctx context.Context, current *audit.Computation, o Options) (*Plan
 }
 
 // Run returns the verified steps for the namespaces that can move.
-func Run(ctx context.Context, current *audit.Computation, o Options) (*Plan, error) {
+func Run(ctx context.Context, current *audit.Computation, o Options) (_ *Plan, err error) {
 	s := newSurvey(current, o)
+	if reason, stops := s.stopReason(); stops {
+		d := s.draft(nil)
+		d.addInstallSteps()
+		plan := d.summary()
+		plan.Simulated = true
+		plan.Stopped = reason.Text
+		plan.Steps = append(plan.Steps, filter(d.steps, func(step Step) bool { return !step.Unconfirmed })...)
+		return plan, nil
+	}
+	updates := s.updateSteps()
+	if len(updates) > 0 {
+		s, err = s.afterUpdates(ctx, updates)
+		if err != nil {
+			return nil, err
+		}
+	}
 	d, err := newVerifier(s).passingDraft(ctx)
 	if err != nil {
 		return nil, err
 	}
 	plan := d.summary()
 	plan.Simulated = true
-	plan.Steps = append(plan.Steps, d.steps[:d.verifiedSteps()]...)
-	plan.OmittedSteps = len(d.steps) - len(plan.Steps)
+	plan.Steps = append(append(plan.Steps, updates...), d.steps[:d.verifiedSteps()]...)
+	plan.OmittedSteps = len(d.steps) - d.verifiedSteps()
 	plan.Risks = d.risks()
 	if err := d.addMemory(ctx, plan); err != nil {
 		return nil, err
@@ -68,14 +85,25 @@ type draft struct {
 	moving    map[string]bool     // by namespace
 	obstacles map[string][]Reason // by namespace
 
-	needs       map[*service]Reason // why a Service gets a waypoint
-	stages      map[*workload]stage
-	denyRules   map[*policy][]*security.Rule // of the DENY policies that the first step edits
-	names       map[snapshot.Key]bool        // of the generated resources
-	guards      map[*workload][]snapshot.Key // see addBypassGuard
-	openedPorts []failure                    // see checkContainerPorts
-	isolated    []*service                   // see keepIsolationAtWaypoint
-	steps       []Step
+	needs  map[*service]Reason // why a Service gets a waypoint
+	called map[calledKey]bool  // see mayBeCalled
+	stages map[*workload]stage
+	steps  []Step
+
+	// The effects of the steps so far.
+	names          map[snapshot.Key]bool // of the generated resources
+	plannedSpecs   map[snapshot.Key]any
+	plannedLabels  map[*workload]map[string]string
+	labeled        map[string]bool // by namespace
+	copied         map[copyKey]bool
+	denyRules      map[*policy][]*security.Rule // with the exemptions for waypoints
+	unpatchedRules map[*policy][]*security.Rule // before the exemptions that are in no step yet
+	guards         []*guard
+
+	losses        []failure  // that no comparison shows
+	isolated      []*service // see keepIsolationAtWaypoint
+	deadOriginals []*policy  // see retire
+	deniedMirrors []string
 }
 
 // draft plans the namespaces that neither their resources nor the failures of earlier drafts rule out.
@@ -97,14 +125,21 @@ func (s *survey) draft(failures map[string][]Reason) *draft {
 func (s *survey) refuses(r Reason) bool { return r.State == Blocked || !s.Force }
 
 func (s *survey) translate(moving map[string]bool) *draft {
-	d := &draft{
-		survey: s, moving: moving, denyRules: map[*policy][]*security.Rule{}, names: map[snapshot.Key]bool{},
-		guards: map[*workload][]snapshot.Key{},
-	}
+	d := s.newDraft(moving)
 	d.findWaypointNeeds()
 	d.assignStages()
 	d.addSteps()
+	d.checkMirrors()
 	return d
+}
+
+func (s *survey) newDraft(moving map[string]bool) *draft {
+	return &draft{
+		survey: s, moving: moving, called: map[calledKey]bool{}, guards: slices.Clone(s.earlierGuards),
+		names: map[snapshot.Key]bool{}, plannedSpecs: map[snapshot.Key]any{}, plannedLabels: map[*workload]map[string]string{},
+		labeled: map[string]bool{}, copied: map[copyKey]bool{},
+		denyRules: map[*policy][]*security.Rule{}, unpatchedRules: map[*policy][]*security.Rule{},
+	}
 }
 
 func (d *draft) moves(w *workload) bool { return w.role == sidecar && d.moving[w.Namespace] }
@@ -113,17 +148,20 @@ func (d *draft) summary() *Plan {
 	plan := &Plan{Namespaces: []Namespace{}, Steps: []Step{}}
 	for _, name := range d.candidates {
 		ns := Namespace{Name: name, State: Ready, Reasons: slices.Clone(d.obstacles[name]), After: d.namespacesBefore(name)}
-		ns.Migrated = !slices.ContainsFunc(d.inNamespace[name], hasSidecar)
+		ns.Migrated = !slices.ContainsFunc(d.inNamespace[name], hasSidecar) && len(d.footing.uncaptured) == 0
 		ns.Planned = d.moving[name] && !ns.Migrated
 		if len(ns.Reasons) == 0 && !ns.Migrated {
 			ns.Reasons = d.waypointReasons(name)
 		}
-		slices.SortStableFunc(ns.Reasons, func(a, b Reason) int { return slices.Index(States, b.State) - slices.Index(States, a.State) })
+		slices.SortStableFunc(ns.Reasons, func(a, b Reason) int {
+			return cmp.Or(slices.Index(States, b.State)-slices.Index(States, a.State), min(len(a.WaitsFor), 1)-min(len(b.WaitsFor), 1))
+		})
 		if len(ns.Reasons) > 0 {
 			ns.State = ns.Reasons[0].State
 		}
 		plan.Namespaces = append(plan.Namespaces, ns)
 	}
+	plan.markRoots()
 	return plan
 }
 

@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -49,8 +48,8 @@ func TestStates(t *testing.T) {
 		"gRPC with two pods":     {grpc + meshtest.Workload{Name: "shop/rpc", Replicas: 2}.String(), Ready, NeedsWaypoint, "rpc"},
 		"HTTP policy":            {getOnly, Ready, NeedsWaypoint, "cart-allow"},
 		"timeout":                {routes("shop/slow", "timeout: 1s"), Ready, NeedsWaypoint, "slow"},
-		"mesh-wide filter":       {envoyFilter("istio-system/limit", "SIDECAR_INBOUND"), Blocked, Blocked, "limit"},
-		"client stays":           {getOnly + envoyFilter("front/limit", "ANY"), Blocked, NeedsDecision, "cart-allow"},
+		"mesh-wide filter":       {envoyFilter("istio-system/limit", "SIDECAR_INBOUND"), NeedsDecision, NeedsDecision, "limit"},
+		"client stays":           {getOnly + envoyFilter("front/limit", "ANY"), NeedsDecision, NeedsDecision, "cart-allow"},
 		"sourceLabels":           {routes("shop/beta", "match: [{sourceLabels: {app: web}}], timeout: 1s"), Blocked, Ready, "beta"},
 		"route of the client":    {routes("front/slow", "timeout: 1s"), Blocked, Ready, "slow"},
 		"mTLS disabled":          {resource("PeerAuthentication", "shop/plain", "mtls: {mode: DISABLE}"), Ready, Blocked, "plain"},
@@ -106,14 +105,15 @@ func TestStates(t *testing.T) {
 			m := parse(t, twoNamespaces+c.added)
 			plan, _ := m.migrate(t, Options{}, nil)
 			front, shop := plan.Namespaces[0], plan.Namespaces[1]
-			cause := cmp.Or(slices.Concat(shop.Reasons, front.Reasons)...).Object.Name
+			cause := slices.Concat(shop.Reasons, front.Reasons, []Reason{{}})[0].Object.Name
 			if front.State != c.front || shop.State != c.shop || cause != c.cause {
 				t.Fatalf("want %s and %s because of %q, got %s", c.front, c.shop, c.cause, toJSON(plan.Namespaces))
 			}
 			for i, forced := range m.plan(t, Options{Force: true}).Namespaces {
 				ns := plan.Namespaces[i]
 				canMove := ns.State == Ready || ns.State == NeedsWaypoint
-				if ns.Planned != canMove || forced.Planned != (ns.State != Blocked) || forced.State != ns.State {
+				// A namespace that only waits has nothing to accept once its clients move.
+				if ns.Planned != canMove || forced.Planned != (ns.State != Blocked) || forced.State != ns.State && !ns.Waits() {
 					t.Errorf("without and with --force: %s, %s", toJSON(ns), toJSON(forced))
 				}
 			}
@@ -177,11 +177,41 @@ func TestPoliciesHoldAfterEveryStep(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			plan, _ := parse(t, twoNamespaces+c.added).migrate(t, Options{}, c.table)
+			m := parse(t, twoNamespaces+c.added)
+			if strings.HasSuffix(name, "-wide DENY") { // all servers might call each other
+				plan, _ := m.migrate(t, Options{Force: true, Traffic: trafficOf(t, c.table)}, c.table)
+				requireOnlyOrderLosses(t, plan)
+				return
+			}
+			plan, _ := m.migrate(t, Options{}, c.table)
+			m.checkCommits(t, plan)
 			if plan.Count(Ready)+plan.Count(NeedsWaypoint) != 2 {
 				t.Errorf("both namespaces should move: %s", toJSON(plan.Namespaces))
 			}
 		})
+	}
+}
+
+// trafficOf returns the requests between different workloads that succeed in a table, as traffic data.
+func trafficOf(t *testing.T, table []request) *traffic.Seen {
+	t.Helper()
+	text := "namespace,workload,host\n"
+	for _, r := range filter(table, func(r request) bool { return r.servers != "" && r.from != r.to }) {
+		text += strings.Replace(r.from, "/", ",", 1) + "," + meshtest.ServiceHost(r.to) + "\n"
+	}
+	seen := &traffic.Seen{}
+	must(t, seen.Read(strings.NewReader(text)))
+	return seen
+}
+
+// requireOnlyOrderLosses requires that all namespaces move, and that --force accepts nothing but denials between restarts.
+func requireOnlyOrderLosses(t *testing.T, plan *Plan) {
+	t.Helper()
+	isOther := func(r Reason) bool {
+		return r.State == NeedsDecision && !strings.Contains(r.Remedy, "no order is safe")
+	}
+	if slices.ContainsFunc(plan.Namespaces, func(ns Namespace) bool { return !ns.Planned || slices.ContainsFunc(ns.Reasons, isOther) }) {
+		t.Errorf("all namespaces should move: %s", toJSON(plan.Namespaces))
 	}
 }
 
@@ -194,10 +224,11 @@ func waves(plan *Plan) (list []string) {
 
 func TestTrafficOrdersServersThatAllowEveryone(t *testing.T) {
 	m := parse(t, twoNamespaces+app("shop/pay")+authorize("shop/cart", "ALLOW", anyGET)+authorize("shop/pay", "ALLOW", anyGET))
-	hasRisk := func(p *Plan) bool { return strings.Contains(toJSON(p.Risks), "Clients unknown") }
-	blind, _ := m.migrate(t, Options{}, nil)
-	if want := []string{"front/web", "shop/cart shop/pay"}; !slices.Equal(waves(blind), want) || !hasRisk(blind) {
-		t.Errorf("without traffic: waves %q, risks %q", waves(blind), blind.Risks)
+	if blind := m.plan(t, Options{}).Namespaces[1]; blind.Planned || !strings.Contains(blind.Reasons[0].Remedy, "no order is safe") {
+		t.Errorf("cart and pay might call each other, which needs a decision: %s", toJSON(blind))
+	}
+	if want, got := []string{"front/web", "shop/cart shop/pay"}, waves(m.plan(t, Options{Force: true})); !slices.Equal(got, want) {
+		t.Errorf("with --force: waves %q", got)
 	}
 	seen := &traffic.Seen{}
 	must(t, seen.Read(strings.NewReader("namespace,workload,host\n"+
@@ -205,8 +236,8 @@ func TestTrafficOrdersServersThatAllowEveryone(t *testing.T) {
 	observed, _ := m.migrate(t, Options{Traffic: seen}, []request{
 		{"front/web", "GET", "shop/pay", "/", "pay"}, {"shop/pay", "GET", "shop/cart", "/", "cart"}, {"shop/cart", "POST", "shop/pay", "/", ""},
 	})
-	if want := []string{"front/web", "shop/pay", "shop/cart"}; !slices.Equal(waves(observed), want) || hasRisk(observed) {
-		t.Errorf("with traffic: waves %q, risks %q", waves(observed), observed.Risks)
+	if want := []string{"front/web", "shop/pay", "shop/cart"}; !slices.Equal(waves(observed), want) {
+		t.Errorf("with traffic: waves %q", waves(observed))
 	}
 }
 
@@ -235,14 +266,6 @@ func TestInjectedGatewayKeepsItsProxy(t *testing.T) {
 	})
 	if !slices.Equal(waves(plan), []string{"front/web shop/cart"}) {
 		t.Errorf("a gateway can use the waypoint immediately, so one wave is enough: %s", toJSON(plan))
-	}
-}
-
-func TestInstallationComesFirst(t *testing.T) {
-	text := strings.NewReplacer("PILOT_ENABLE_AMBIENT", "UNUSED", "ISTIO_META_ENABLE_HBONE", "UNUSED").Replace(twoNamespaces)
-	steps := parse(t, text).plan(t, Options{}).Steps
-	if len(steps) != 2 || steps[0].Kind != Install || !slices.Contains(steps[0].Commands, "kubectl rollout restart deployment/cart -n shop") {
-		t.Errorf("want the installation with restarts, then one wave: %s", toJSON(steps))
 	}
 }
 

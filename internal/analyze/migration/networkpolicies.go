@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
@@ -66,7 +67,7 @@ func appendNew[T any](list []T, item T) []T {
 
 func originalNetworkPolicies(snap *snapshot.Snapshot) *netpol.Evaluator {
 	original := *snap
-	original.NetworkPolicies = filter(snap.NetworkPolicies, func(p snapshot.NetworkPolicy) bool { return !isGenerated(&p.Meta) })
+	original.NetworkPolicies = filter(snap.NetworkPolicies, func(p snapshot.NetworkPolicy) bool { return !policycopy.IsGenerated(&p.Meta) })
 	return netpol.New(&original)
 }
 
@@ -76,8 +77,8 @@ func (w *workload) peer() netpol.Peer {
 
 // mayConnect reports whether NetworkPolicies allow a client to use some port of a Service.
 func (s *survey) mayConnect(client, server *workload, svc *service) bool {
-	return s.network == nil || slices.ContainsFunc(svc.tcpPorts(server), func(port portMapping) bool {
-		return s.network.Evaluate(netpol.Connection{From: client.peer(), To: server.peer(), Port: port.target}).Verdict != netpol.Denied
+	return s.network == nil || slices.ContainsFunc(svc.tcpPorts(server), func(port policycopy.Port) bool {
+		return s.network.Evaluate(netpol.Connection{From: client.peer(), To: server.peer(), Port: port.Target}).Verdict != netpol.Denied
 	})
 }
 
@@ -103,7 +104,7 @@ func (d *draft) tunnels(client, server *workload) bool {
 // usesWaypoint includes the Services that earlier steps of the migration have bound.
 func (d *draft) usesWaypoint(svc *service) bool {
 	bound := svc.waypoint()
-	return d.needsWaypoint(svc) || bound != nil && isGenerated(bound.Meta)
+	return d.needsWaypoint(svc) || bound != nil && policycopy.IsGenerated(bound.Meta)
 }
 
 func (d *draft) addNetworkPolicies(step *Step) {
@@ -151,7 +152,8 @@ func (d *draft) createNetworkPolicy(step *Step, namespace, name string, spec net
 }
 
 func includesService(ports []networkPort, svc *service, backend *workload) bool {
-	return slices.ContainsFunc(svc.tcpPorts(backend), func(p portMapping) bool { return netpol.IncludesPort(ports, backend.pod, p.target) })
+	isIncluded := func(p policycopy.Port) bool { return netpol.IncludesPort(ports, backend.pod, p.Target) }
+	return slices.ContainsFunc(svc.tcpPorts(backend), isIncluded)
 }
 
 // allowTunnelsTo opens port 15008 of a Service's pods to its waypoint, and to the clients that can use one of its ports.
@@ -248,7 +250,7 @@ func (d *draft) waypointClients(key snapshot.Key) (peers []networkPeer) {
 // connectWaypoint lets a waypoint accept tunnels from the clients of its Services, and reach its namespace, istiod and DNS.
 func (d *draft) connectWaypoint(step *Step, key snapshot.Key, view *mesh.View) {
 	const xdsPort, dnsPort = 15012, 53
-	if existing := findMeta(d.snap, key); existing != nil && !isGenerated(existing) {
+	if existing := findMeta(d.snap, key); existing != nil && !policycopy.IsGenerated(existing) {
 		return
 	}
 	spec := networkingv1.NetworkPolicySpec{PodSelector: *waypointPods(key).PodSelector}

@@ -24,19 +24,25 @@ func (s *survey) findObstacles() {
 	s.resourceObstacles = map[string][]Reason{}
 	enrollment := s.finalEnrollment()
 	for _, name := range s.candidates {
+		if reason, stops := s.stopReason(); stops {
+			s.resourceObstacles[name] = []Reason{reason}
+		}
 		sidecars := filter(s.inNamespace[name], hasSidecar)
 		if len(sidecars) == 0 {
 			continue
 		}
 		s.checkNamespace(name, sidecars[0].proxy.View)
 		for _, w := range sidecars {
+			s.checkPlatform(w)
+			s.checkNodes(w)
 			s.checkSidecar(w)
+			s.checkSidecarUse(w)
 			s.checkServer(w)
 			s.checkInjection(w, enrollment)
 		}
 		s.checkClients(sidecars)
-		s.checkPodLabels(name)
 	}
+	s.checkPublicEntries()
 	s.findCycles()
 }
 
@@ -44,7 +50,8 @@ func (s *survey) findObstacles() {
 func (s *survey) addObstacle(namespace string, state State, cause result.Ref, text, remedy string) {
 	isSame := func(r Reason) bool { return r.Object == cause && r.Remedy == remedy }
 	if !slices.ContainsFunc(s.resourceObstacles[namespace], isSame) {
-		s.resourceObstacles[namespace] = append(s.resourceObstacles[namespace], Reason{state, cause, text, remedy})
+		reason := Reason{State: state, Object: cause, Text: text, Remedy: remedy}
+		s.resourceObstacles[namespace] = append(s.resourceObstacles[namespace], reason)
 	}
 }
 
@@ -68,7 +75,7 @@ func (s *survey) checkNamespace(name string, view *mesh.View) {
 		}
 	}
 	for _, p := range s.policies {
-		if (p.Namespace == name || p.meshWide) && snapshot.HasVariable(toJSON(p.spec)) {
+		if (p.Namespace == name || p.meshWide) && snapshot.HasVariable(toJSON(p.Spec)) {
 			s.addObstacle(name, Blocked, p.Ref(), "This policy has a variable whose value is not in the input, so it cannot be copied or verified.",
 				"Plan from the cluster or a snapshot.")
 		}
@@ -88,8 +95,8 @@ func (s *survey) checkSidecar(w *workload) {
 	view := w.proxy.View
 	finder := s.finders[view]
 	for _, f := range finder.Filters(w.proxy) {
-		s.addObstacle(w.Namespace, Blocked, f.Ref(), "This EnvoyFilter patches the sidecars, and ambient mode would ignore it.",
-			"Keep the sidecars, or replace the EnvoyFilter.")
+		s.addObstacle(w.Namespace, NeedsDecision, f.Ref(), "This EnvoyFilter patches the sidecars, and ambient mode would ignore it.",
+			"Replace the EnvoyFilter, or accept its loss.")
 	}
 	if strings.Contains(w.pod.Annotations["inject.istio.io/templates"], "spire") || w.pod.Labels["spiffe.io/spire-managed-identity"] != "" {
 		s.addObstacle(w.Namespace, Blocked, w.ref, "The sidecar gets its certificate from SPIRE, which ztunnel does not support.", keepSidecars)
@@ -149,12 +156,12 @@ func (s *survey) checkServer(w *workload) {
 		return !r.GetForwardOriginalToken() && (r.GetOutputPayloadToHeader() != "" || len(r.GetOutputClaimToHeaders()) > 0)
 	}
 	for _, p := range w.policies {
-		authentication, _ := p.spec.(*security.RequestAuthentication)
+		authentication, _ := p.Spec.(*security.RequestAuthentication)
 		if w.group != nil && slices.ContainsFunc(authentication.GetJwtRules(), losesHeaders) {
 			s.addObstacle(w.Namespace, NeedsDecision, p.Ref(), "Until the servers move, their sidecars get no token from the waypoint, "+
 				"so the application can lose the headers with the token's claims.", "Set forwardOriginalToken during the migration.")
 		}
-		plugin, _ := p.spec.(*extensions.WasmPlugin)
+		plugin, _ := p.Spec.(*extensions.WasmPlugin)
 		if len(plugin.GetMatch()) > 0 {
 			s.addObstacle(w.Namespace, Blocked, p.Ref(), "This plugin selects a sidecar's traffic by direction or port, which differ at a waypoint.",
 				"Keep the sidecars, or remove spec.match.")

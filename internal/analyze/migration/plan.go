@@ -1,6 +1,8 @@
 package migration
 
 import (
+	"slices"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
@@ -14,6 +16,8 @@ type Plan struct {
 	Steps []Step `json:"steps"`
 	// The number of later steps that are omitted, because a large mesh is planned a few steps at a time.
 	OmittedSteps int `json:"omittedSteps,omitempty"`
+	// Set if pods that should be in ambient mode are outside the mesh. No workload moves until that is repaired.
+	Stopped string `json:"stopped,omitempty"`
 	// Effects of the steps that the simulation cannot rule out or does not show.
 	Risks []string `json:"risks,omitempty"`
 }
@@ -44,6 +48,8 @@ type Namespace struct {
 	Migrated bool `json:"migrated,omitempty"`
 	// Namespaces with clients that must move first.
 	After []string `json:"after,omitempty"`
+	// If the namespace is the root of a chain of refusals, the namespaces that wait for it, directly or through others.
+	HoldsBack []string `json:"holdsBack,omitempty"`
 	// Idle memory of the namespace's sidecars today.
 	SidecarMemory int64 `json:"sidecarMemoryBytes"`
 	// Memory that Sidecar resources would save instead. It is set only with --ambient.
@@ -58,6 +64,8 @@ type Reason struct {
 	Object result.Ref `json:"object,omitzero"`
 	Text   string     `json:"text"`
 	Remedy string     `json:"remedy,omitempty"`
+	// The namespaces whose clients keep their sidecars, if the reason ends when they move.
+	WaitsFor []string `json:"waitsFor,omitempty"`
 }
 
 // Memory is the estimated effect of moving the planned namespaces on the memory of idle proxies.
@@ -77,30 +85,48 @@ type Memory struct {
 // StepKind is the purpose of a step.
 type StepKind string
 
-// The kinds of steps, in their order.
+// The kinds of steps.
 const (
-	Install StepKind = "install" // has only commands, which depend on how Istio was installed
+	Install StepKind = "install" // installs components, or restarts sidecars to use them
 	Prepare StepKind = "prepare"
 	Switch  StepKind = "switch"
 	CleanUp StepKind = "cleanUp"
 )
 
-// Step is a set of changes after which the migration can pause.
+// Step is one commit. Its changes can be applied in any order, and the migration can pause after it.
 type Step struct {
 	Kind  StepKind `json:"kind"`
 	Title string   `json:"title"`
+	// A digest of the step's changes, for the names of files.
+	ID string `json:"id,omitempty"`
+	// True for an installation that the cluster may already have. Later runs on the same input repeat this step.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// Conditions that the input cannot confirm. Check them before the step.
+	Requires []string `json:"requires,omitempty"`
+	// Conditions to wait for before the next step.
+	Ready []string `json:"ready,omitempty"`
+	// The Argo CD Applications, Flux resources and Helm releases whose sources must change.
+	ManagedBy []string `json:"managedBy,omitempty"`
+	// For a cluster, a file name for a snapshot before the step. Planning from that snapshot prints the step and its undo again.
+	Snapshot string `json:"snapshot,omitempty"`
+	// For a step that updates copies of policies, the requests whose outcome changes.
+	Effects []string `json:"effects,omitempty"`
+	// The workloads whose pods restart, as "namespace/name".
+	Restarts []string `json:"restarts,omitempty"`
 	// The workloads that lose their sidecars, as "namespace/name".
 	Workloads []string `json:"workloads,omitempty"`
-	// Complete resources, to apply first.
+	// Complete resources to create or replace.
 	Apply  []map[string]any `json:"apply"`
 	Patch  []Patch          `json:"patch"`
-	Delete []Target         `json:"delete"`
-	// Shell commands that perform the patches, deletions and restarts in a safe order, after the resources are applied.
+	Delete []Deletion       `json:"delete"`
+	// Shell commands that perform the patches and deletions, and wait. For a managed resource, a comment says what to change in its source.
 	Commands []string `json:"commands"`
 	// Shell commands that revert the step.
 	Undo []string `json:"undo"`
 
-	moved []*workload
+	moved     []*workload
+	fullParts []Step // see makeRoom
+	isAssumed bool   // the simulation starts after it
 }
 
 // Target identifies a resource to patch or delete.
@@ -111,11 +137,27 @@ type Target struct {
 	Name       string `json:"name"`
 }
 
+// Origin is where a resource is defined.
+type Origin struct {
+	Source result.Source `json:"source,omitzero"`
+	// The Argo CD Application, Flux resource or Helm release that deploys the resource, and would revert other changes.
+	ManagedBy string `json:"managedBy,omitempty"`
+}
+
+// Deletion removes an existing resource.
+type Deletion struct {
+	Target
+	Origin
+}
+
 // Patch changes some fields of an existing resource.
 type Patch struct {
 	Target
+	Origin
 	// A JSON merge patch (RFC 7386).
 	MergePatch map[string]any `json:"mergePatch"`
+	// If set, apply this strategic merge patch instead. It also removes the istio-proxy container, which a merge patch cannot do.
+	StrategicMergePatch map[string]any `json:"strategicMergePatch,omitempty"`
 }
 
 // Count returns the number of namespaces in a state that still have sidecars.
@@ -126,6 +168,43 @@ func (p *Plan) Count(state State) (n int) {
 		}
 	}
 	return n
+}
+
+// Waits reports whether a namespace is refused only because other namespaces keep their sidecars.
+func (n *Namespace) Waits() bool {
+	isOwn := func(r Reason) bool { return len(r.WaitsFor) == 0 }
+	return !n.Planned && len(n.Reasons) > 0 && !slices.ContainsFunc(n.Reasons, isOwn)
+}
+
+// WaitsFor returns the namespaces that a namespace's reasons wait for.
+func (n *Namespace) WaitsFor() (names []string) {
+	for _, reason := range n.Reasons {
+		names = append(names, reason.WaitsFor...)
+	}
+	return distinct(names)
+}
+
+// markRoots lists, for each namespace with a reason of its own, the namespaces that it holds back.
+func (p *Plan) markRoots() {
+	waiting := map[string][]string{} // by the namespace that they wait for
+	for i := range p.Namespaces {
+		if ns := &p.Namespaces[i]; !ns.Planned {
+			for _, name := range ns.WaitsFor() {
+				waiting[name] = append(waiting[name], ns.Name)
+			}
+		}
+	}
+	for i := range p.Namespaces {
+		root := &p.Namespaces[i]
+		if root.Planned || root.Waits() {
+			continue
+		}
+		chain := []string{root.Name}
+		for next := 0; next < len(chain); next++ {
+			chain = append(chain, filter(waiting[chain[next]], func(name string) bool { return !slices.Contains(chain, name) })...)
+		}
+		root.HoldsBack = distinct(chain[1:])
+	}
 }
 
 // Withhold removes the steps, for an input that is too incomplete to act on.

@@ -4,23 +4,18 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
 )
 
-const dryRunAnnotation = "istio.io/dry-run"
-
 // policy is an AuthorizationPolicy, RequestAuthentication or WasmPlugin that selects pods.
 type policy struct {
-	*snapshot.Meta
-	spec          proto.Message
+	*policycopy.Policy
 	authorization *security.AuthorizationPolicy // nil for the other kinds
 	selector      map[string]string
 	meshWide      bool
@@ -28,13 +23,8 @@ type policy struct {
 	workloads     []*workload
 }
 
-func (p *policy) isDryRun() bool {
-	dryRun, _ := strconv.ParseBool(p.Annotations[dryRunAnnotation])
-	return dryRun
-}
-
 func (p *policy) enforces(action security.AuthorizationPolicy_Action) bool {
-	return p.authorization != nil && p.authorization.GetAction() == action && !p.isDryRun()
+	return p.authorization != nil && p.authorization.GetAction() == action && !p.IsDryRun()
 }
 
 func (p *policy) allows() bool { return p.enforces(security.AuthorizationPolicy_ALLOW) }
@@ -53,31 +43,23 @@ func (w *workload) envoyPolicy(svc *service) *policy {
 }
 
 func (s *survey) findPolicies() {
-	for i := range s.snap.AuthorizationPolicies {
-		s.addPolicy(&s.snap.AuthorizationPolicies[i].Meta, s.snap.AuthorizationPolicies[i].Spec)
-	}
-	for i := range s.snap.RequestAuthentications {
-		s.addPolicy(&s.snap.RequestAuthentications[i].Meta, s.snap.RequestAuthentications[i].Spec)
-	}
-	for i := range s.snap.WasmPlugins {
-		s.addPolicy(&s.snap.WasmPlugins[i].Meta, s.snap.WasmPlugins[i].Spec)
+	for _, p := range policycopy.All(s.snap) {
+		if policycopy.IsGenerated(p.Meta) {
+			s.generated = append(s.generated, p)
+		} else if len(scope.TargetRefs(p.Spec)) == 0 {
+			s.addPolicy(p)
+		}
 	}
 }
 
-type policySpec interface {
-	proto.Message
-	scope.Policy
-}
-
-func (s *survey) addPolicy(meta *snapshot.Meta, spec policySpec) {
-	if isGenerated(meta) || len(scope.TargetRefs(spec)) > 0 {
-		return
-	}
-	p := &policy{Meta: meta, spec: spec, selector: spec.GetSelector().GetMatchLabels()}
+func (s *survey) addPolicy(original *policycopy.Policy) {
+	meta, spec := original.Meta, original.Spec
+	p := &policy{Policy: original, selector: spec.GetSelector().GetMatchLabels()}
 	p.authorization, _ = spec.(*security.AuthorizationPolicy)
 	p.meshWide = meta.Namespace == s.current.Mesh().Views[0].RootNamespace
 	isEnforced := p.allows() || p.denies()
-	p.needsEnvoy = p.authorization == nil || p.enforces(security.AuthorizationPolicy_CUSTOM) || isEnforced && hasHTTPRules(p.authorization)
+	hasHTTPRules := len(httpRules(p.authorization)) > 0
+	p.needsEnvoy = p.authorization == nil || p.enforces(security.AuthorizationPolicy_CUSTOM) || isEnforced && hasHTTPRules
 	inScope := s.inNamespace[meta.Namespace]
 	if p.meshWide {
 		inScope = s.workloads
@@ -91,17 +73,17 @@ func (s *survey) addPolicy(meta *snapshot.Meta, spec policySpec) {
 	s.policies = append(s.policies, p)
 }
 
-func hasHTTPRules(spec *security.AuthorizationPolicy) bool {
-	return slices.ContainsFunc(spec.GetRules(), func(r *security.Rule) bool { return !wds.CanEnforce(r) })
+func httpRules(spec *security.AuthorizationPolicy) []*security.Rule {
+	return filter(spec.GetRules(), func(r *security.Rule) bool { return !wds.CanEnforce(r) })
 }
 
 // samePolicies reports whether two workloads are subject to the same rules, even if different resources select them.
 func samePolicies(a, b *workload) bool {
 	rulesOf := func(w *workload) (rules []string) {
 		for _, p := range w.policies {
-			spec := toObject(p.spec)
+			spec := toObject(p.Spec)
 			delete(spec, "selector")
-			rules = append(rules, fmt.Sprint(p.Kind, p.isDryRun(), toJSON(spec)))
+			rules = append(rules, fmt.Sprint(p.Kind, p.IsDryRun(), toJSON(spec)))
 		}
 		return distinct(rules)
 	}
@@ -144,10 +126,9 @@ func matchesAny(patterns []string, values ...string) bool {
 	return len(patterns) == 0
 }
 
-// willDenySidecar reports whether a client may send requests that the workload, once it has moved, accepts only from ambient mode.
-func (w *workload) willDenySidecar(client *workload, svc *service) bool {
+// willDeny reports whether a client may send requests that the workload, once it has moved, accepts only from ambient mode.
+func (w *workload) willDeny(id identity, svc *service) bool {
 	checksAllRequests := svc.Headless() || slices.ContainsFunc(w.policies, (*policy).failsOpen)
-	id := client.identity()
 	needs := !slices.ContainsFunc(w.policies, (*policy).allows)
 	for _, p := range w.policies {
 		for _, rule := range p.authorization.GetRules() {

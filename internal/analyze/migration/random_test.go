@@ -1,11 +1,15 @@
 package migration
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
+
+	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
@@ -116,12 +120,55 @@ func randomMesh(seed uint64) (text string, table []request) {
 	return text, table
 }
 
+// checkEdits removes the first rule of each original ALLOW policy. Its client must lose access, or lint must report the policy
+// and the next plan must make the edit take effect.
+func (m manifests) checkEdits(t *testing.T, table []request) {
+	t.Helper()
+	for target, text := range m {
+		var policy struct{ Spec *security.AuthorizationPolicy }
+		if target.Kind != "AuthorizationPolicy" || !strings.HasSuffix(target.Name, "-allow") {
+			continue
+		}
+		must(t, json.Unmarshal([]byte(text), &policy))
+		rules := policy.Spec.GetRules()
+		if len(rules) == 0 {
+			continue
+		}
+		_, account, _ := strings.Cut(rules[0].GetFrom()[0].GetSource().GetPrincipals()[0], "/ns/")
+		client := strings.Replace(account, "/sa/", "/", 1)
+		server := target.Namespace + "/" + strings.TrimSuffix(target.Name, "-allow")
+		denied := []request{{from: client, method: "POST", to: server, path: "/"}}
+		if len(rules[0].GetTo()) > 0 {
+			denied[0].method = "GET"
+		}
+		edited := m.after(t, Step{Patch: []Patch{{Target: target, MergePatch: toObject(rulesPatch(rules[1:]))}}})
+		if edited.isReported(t, target) {
+			edited = edited.after(t, edited.plan(t, Options{}).Steps...)
+		}
+		others := filter(table, func(r request) bool { return r.from != client || r.to != server })
+		edited.check(t, "after an edit of "+target.String(), append(others, denied...))
+	}
+}
+
 func TestRandomMeshesKeepTheirAccessTable(t *testing.T) {
 	moved, all := 0, 0
 	for seed := range meshtest.Seeds(10, 24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			text, table := randomMesh(seed)
-			plan, _ := parse(t, text).migrate(t, Options{}, table)
+			m := parse(t, text)
+			plan, end := m.migrate(t, Options{}, table)
+			if seed < meshtest.Seeds(2, 6) { // the search for an order is slow
+				m.checkCommits(t, plan)
+			}
+			random := rand.New(rand.NewPCG(seed, 2))
+			for _, step := range plan.Steps {
+				parts := inRandomOrder(step, random)
+				for i := 1; i < len(parts); i++ {
+					m.after(t, parts[:i]...).check(t, step.Title+", partly", table)
+				}
+				m = m.after(t, step)
+			}
+			end.checkEdits(t, table)
 			for _, ns := range plan.Namespaces {
 				all++
 				if ns.Planned {

@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -31,10 +30,8 @@ func TestRecordedMigrations(t *testing.T) {
 			}
 			original, err := os.ReadFile(filepath.Join(directory, "sidecars.yaml"))
 			must(t, err)
-			plan, _ := parse(t, ambientProfile+"---\n"+string(original)).migrate(t, Options{}, table)
-			if slices.ContainsFunc(plan.Namespaces, func(ns Namespace) bool { return !ns.Planned }) {
-				t.Errorf("all namespaces should move: %s", toJSON(plan.Namespaces))
-			}
+			plan, _ := parse(t, ambientProfile+"---\n"+string(original)).migrate(t, Options{Force: true, Traffic: trafficOf(t, table)}, table)
+			requireOnlyOrderLosses(t, plan)
 		})
 	}
 }

@@ -3,6 +3,7 @@ package migration
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	security "istio.io/api/security/v1beta1"
 
@@ -13,13 +14,24 @@ import (
 
 // risks lists the effects of a plan that the comparisons do not show.
 func (d *draft) risks() (risks []string) {
-	if len(d.stages) == 0 {
-		return nil
-	}
 	add := func(names []string, format string) {
 		if len(names) > 0 {
 			risks = append(risks, fmt.Sprintf(format, examples(names)))
 		}
+	}
+	addAll := func(names []string, format string) {
+		if len(names) > 0 {
+			risks = append(risks, fmt.Sprintf(format, strings.Join(distinct(names), "; ")))
+		}
+	}
+	var deleted []string
+	for _, p := range d.deadOriginals {
+		deleted = append(deleted, p.Namespace+"/"+p.Name)
+	}
+	addAll(deleted, "The last step deletes these policies, because their clients use the waypoint: %s. "+
+		"From then on, edit their copies. Clients cannot connect to the pods by address.")
+	if len(d.stages) == 0 {
+		return risks
 	}
 	services := func(keep func(*service) bool) []string { return namesOf(filter(d.services, keep)) }
 	policies := func(keep func(*policy) bool) (names []string) {
@@ -34,22 +46,34 @@ func (d *draft) risks() (risks []string) {
 		risks = append(risks, "The input has no istiod. Before the first step, install Istio's ambient profile and the Gateway API CRDs, "+
 			"and restart all sidecars.")
 	}
+	var managers []string
+	for i := range d.steps {
+		managers = append(managers, d.steps[i].ManagedBy...)
+	}
+	add(managers, "Changes that are made only in the cluster would be reverted by %s. Commit each step to the source.")
 	add(filter(d.switching(), func(name string) bool { return d.namespace(name).Annotations[snapshot.AssumedAnnotation] != "" }),
 		"The labels of these namespaces are assumed: %s. Add their Namespace manifests, so that later runs see the progress.")
-	add(d.serversWithLateClients(), "Clients unknown: the policies of %s also allow workloads that move in the same step. "+
-		"If those send requests, they are denied until the step is complete. Traffic data shows the real order.")
 	if !d.snap.Whole() {
 		add(services(d.enforcesAtWaypoint), "Clients that are not in the input must move first if they depend on the HTTP policies of %s.")
 	}
 	add(services(d.hasPeers), "If the pods of these headless Services connect to each other, a restarted pod denies the others "+
 		"until they have restarted too: %s.")
+	addAll(d.sharedLimits(), "Each sidecar has its own connection limits today. At a waypoint, which starts with one replica, all clients "+
+		"share them, and excess requests get 503. Before clients move, multiply the limits by the client pods per waypoint replica: %s.")
+	addAll(d.remainingFilters(), "These EnvoyFilters patch sidecars that stay. Their inbound HTTP filters also get the CONNECT requests of "+
+		"clients in ambient mode, and must not reject them: %s.")
+	add(namesOf(filter(d.workloads, func(w *workload) bool { return d.moves(w) && w.group != nil && d.isGuarded(w) })),
+		"From their move until the last step, %s accept direct connections from their own service accounts, without the HTTP checks.")
+	addAll(d.deniedMirrors, "A waypoint sends mirrored requests with its own identity, so the destination denies them: %s.")
 	lost, kept, repeated := d.clientRules()
-	add(lost, "No moving workload is known to use these rules, which stop applying to them: %s.")
+	addAll(lost, "No moving workload is known to use these rules, which stop applying to them: %s.")
 	add(repeated, "Requests from gateways will also pass the mesh routes of %s. A retry, rewrite or fault in both routes applies twice.")
 	add(services(func(svc *service) bool { return d.needsWaypoint(svc) && !d.moving[svc.Namespace] }),
 		"These Services do not move, but get a waypoint for their clients that do: %s.")
 	add(policies(func(p *policy) bool { return p.needsEnvoy && !p.allows() && !p.denies() }),
 		"Until their servers move, both the waypoint and the sidecar apply %s.")
+	add(policies(func(p *policy) bool { return p.needsEnvoy }),
+		"Between the move of their servers and the last step, lint reports that ztunnel cannot enforce %s. The waypoints enforce the copies.")
 	add(policies(func(p *policy) bool { return p.needsEnvoy && len(p.selector) == 0 }),
 		"The HTTP rules of %s are copied for today's Services. A new Service needs a waypoint label and its own copy.")
 	add(policies(func(p *policy) bool { return p.enforces(security.AuthorizationPolicy_AUDIT) }),
@@ -66,28 +90,49 @@ func (d *draft) risks() (risks []string) {
 		return svc.servesHTTP() && !d.usesWaypoint(svc) && slices.ContainsFunc(svc.backends, d.moves)
 	}),
 		"Without a waypoint, these Services lose HTTP metrics, traces, HTTP access logs and default retries: %s.")
+	add(services(func(svc *service) bool { return svc.servesHTTP() && d.usesWaypoint(svc) }),
+		`Waypoints report the HTTP metrics of %s with reporter="waypoint". Update the dashboards, alerts, autoscalers and canary checks `+
+			`that query reporter="destination" or "source", because they lose their data.`)
+	addAll(d.canaries(), `Flagger's built-in checks query reporter="destination", so these Canaries need metric templates for waypoints: %s.`)
+	addAll(d.telemetries(), "These Telemetry resources select pods, so they stop applying with the sidecars: %s.")
 	add(kept, "Istio rates VirtualServices at waypoints as Alpha. The plan keeps %s.")
 	return risks
+}
+
+func (d *draft) remainingFilters() (names []string) {
+	for _, w := range filter(d.workloads, func(w *workload) bool { return hasSidecar(w) && !d.moves(w) }) {
+		for _, f := range d.finders[w.proxy.View].Filters(w.proxy) {
+			names = append(names, f.Namespace+"/"+f.Name)
+		}
+	}
+	return names
+}
+
+func (d *draft) canaries() (names []string) {
+	for i := range d.snap.Callers {
+		if c := &d.snap.Callers[i]; c.Kind == "Canary" && d.moving[c.Namespace] {
+			names = append(names, c.Namespace+"/"+c.Name)
+		}
+	}
+	return names
+}
+
+func (d *draft) telemetries() (names []string) {
+	for i := range d.snap.Telemetries {
+		t := &d.snap.Telemetries[i]
+		selector := t.Spec.GetSelector().GetMatchLabels()
+		isSelected := func(w *workload) bool { return d.moves(w) && w.proxy.Labels.Include(selector) }
+		if len(selector) > 0 && slices.ContainsFunc(d.inNamespace[t.Namespace], isSelected) {
+			names = append(names, t.Namespace+"/"+t.Name)
+		}
+	}
+	return names
 }
 
 func (d *draft) hasPeers(svc *service) bool {
 	return slices.ContainsFunc(svc.backends, func(w *workload) bool {
 		return d.moves(w) && w.running > 1 && w.deniesPlaintextAtHeadless(svc)
 	})
-}
-
-// serversWithLateClients returns the servers that can move before a client which their policies allow.
-func (d *draft) serversWithLateClients() (names []string) {
-	for _, g := range d.groups {
-		server := g.members[0]
-		isLate := func(w *workload) bool {
-			return !w.isCovered && w.group != g && d.moves(w) && d.stages[w].compare(d.stages[server]) >= 0 && !slices.Contains(g.known, w)
-		}
-		if d.moves(server) && slices.ContainsFunc(g.possible, isLate) {
-			names = append(names, server.String())
-		}
-	}
-	return names
 }
 
 // clientRules names the rules that moving clients lose, the VirtualServices that waypoints take over, and those of them

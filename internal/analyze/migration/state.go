@@ -18,19 +18,49 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/uninject"
 )
 
-// states returns the mesh after each step.
-func (d *draft) states(ctx context.Context) ([]*snapshot.Snapshot, error) {
+// states returns the mesh after each of the first steps, and then after all steps. The first state already includes the installation.
+func (d *draft) states(ctx context.Context, first int) ([]*snapshot.Snapshot, error) {
+	steps := slices.Clone(d.steps[:first])
+	if first < len(d.steps) {
+		steps = append(steps, merged(d.steps[first:]))
+	}
 	var states []*snapshot.Snapshot
 	state := d.withAmbientProfile()
-	for i := range d.steps {
-		next, err := d.after(ctx, state, &d.steps[i])
-		if err != nil {
-			return nil, fmt.Errorf("cannot simulate the step %q: %w", d.steps[i].Title, err)
+	for i := range steps {
+		if !steps[i].isAssumed {
+			next, err := d.after(ctx, state, &steps[i])
+			if err != nil {
+				return nil, fmt.Errorf("cannot simulate the step %q: %w", steps[i].Title, err)
+			}
+			state = next
 		}
-		state = next
 		states = append(states, state)
 	}
 	return states, nil
+}
+
+// merged returns one step with the effect of several, because each state copies all pods.
+func merged(steps []Step) Step {
+	all := Step{Title: steps[0].Title}
+	applied := map[string]object{} // the last version of each resource
+	deleted := map[Target]bool{}
+	for _, step := range filter(steps, func(s Step) bool { return !s.isAssumed }) {
+		for _, resource := range step.Apply {
+			metadata, _ := resource["metadata"].(object)
+			applied[fmt.Sprintln(resource["kind"], metadata["namespace"], metadata["name"])] = resource
+		}
+		for _, deletion := range step.Delete {
+			deleted[deletion.Target] = true
+		}
+		all.Patch = append(all.Patch, step.Patch...)
+		all.Delete = append(all.Delete, step.Delete...)
+		all.moved = append(all.moved, step.moved...)
+	}
+	for _, name := range sortedKeys(applied) {
+		all.Apply = append(all.Apply, applied[name])
+	}
+	all.Patch = filter(all.Patch, func(p Patch) bool { return !deleted[p.Target] })
+	return all
 }
 
 // after performs a step on a copy of a mesh. Restarted pods keep their names and addresses.
@@ -95,15 +125,17 @@ const generatedFile = "(generated)"
 // applyPatch supports the fields that a plan changes: labels, annotations and the rules of an AuthorizationPolicy.
 func (s *survey) applyPatch(state *snapshot.Snapshot, p Patch) error {
 	key := p.key()
-	at, isWorkload := slices.BinarySearchFunc(s.workloads, key, func(w *workload, k snapshot.Key) int { return w.Compare(k) })
-	if isWorkload {
+	if w := s.workload(key); w != nil {
 		// For a Service without endpoints, the comparison starts a pod from the template.
-		if row := snapshot.Find(state.Workloads, key); row != nil && row.Template != nil && s.workloads[at].running == 0 {
+		if row := snapshot.Find(state.Workloads, key); row != nil && row.Template != nil && w.running == 0 {
 			row.PodLabels = patchedMap(row.PodLabels, p.MergePatch, podLabelsPath(key.Kind)...)
 			row.Template = new(*row.Template)
 			row.Template.Labels = row.PodLabels
+			if p.StrategicMergePatch != nil {
+				row.Template.Proxy = nil
+			}
 		}
-		for _, podKey := range s.workloads[at].pods {
+		for _, podKey := range w.pods {
 			pod := snapshot.Find(state.Pods, podKey)
 			pod.Labels = patchedMap(pod.Labels, p.MergePatch, podLabelsPath(key.Kind)...)
 		}

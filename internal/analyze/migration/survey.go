@@ -13,9 +13,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/sidecaronly"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
@@ -27,17 +27,22 @@ type survey struct {
 	snap    *snapshot.Snapshot
 	finders map[*mesh.View]*sidecaronly.Finder
 
-	workloads   []*workload // sorted
-	inNamespace map[string][]*workload
-	byClient    map[dependency.Client]*workload
-	services    []*service // sorted
-	byHost      map[string]*service
-	policies    []*policy
-	groups      []*serverGroup
-	network     *netpol.Evaluator // without the generated policies; nil if there are no others
+	workloads     []*workload // sorted
+	inNamespace   map[string][]*workload
+	byClient      map[dependency.Client]*workload
+	services      []*service // sorted
+	byHost        map[string]*service
+	byPrincipal   map[string][]*workload
+	policies      []*policy
+	generated     []*policycopy.Policy
+	footing       footing
+	earlierGuards []*guard
+	groups        []*serverGroup
+	network       *netpol.Evaluator // without the generated policies; nil if there are no others
 
 	candidates        []string // the selected namespaces that have sidecars or ambient pods
 	resourceObstacles map[string][]Reason
+	keepsOriginals    map[string]bool    // the namespaces in which a comparison showed that L4 policies still decide requests
 	installed         *snapshot.Snapshot // see withAmbientProfile
 }
 
@@ -61,6 +66,10 @@ type workload struct {
 	running  int         // pods that are not idle
 	manager  string      // the kind of the custom resource that would revert a patch, or ""
 	proxy    *mesh.Proxy // also set for a workload without a proxy
+
+	mentions         *snapshot.Mentions // can be nil
+	templateDigest   int64
+	hasManualRollout bool
 
 	isCovered bool // the traffic data would show its requests
 
@@ -115,7 +124,8 @@ func (s *service) waypoint() *mesh.Waypoint { return s.view.ServiceWaypoint(s.Se
 func (s *service) isClosed() bool {
 	binding := s.view.ServiceWaypoint(s.Service)
 	checksItself := func(w *workload) bool { return w.role == sidecar && w.envoyPolicy(s) != nil }
-	return binding.Waypoint != nil && isGenerated(binding.Waypoint.Meta) && binding.Ingress && !slices.ContainsFunc(s.backends, checksItself)
+	isGenerated := binding.Waypoint != nil && policycopy.IsGenerated(binding.Waypoint.Meta)
+	return isGenerated && binding.Ingress && !slices.ContainsFunc(s.backends, checksItself)
 }
 
 // podLabels omits the label that Argo Rollouts changes with each release.
@@ -125,15 +135,8 @@ func (s *service) podLabels() map[string]string {
 	return selector
 }
 
-type portMapping struct{ service, target int }
-
-func (s *service) tcpPorts(backend *workload) (ports []portMapping) {
-	for i := range s.Spec.Ports {
-		if port := &s.Spec.Ports[i]; cmp.Or(port.Protocol, corev1.ProtocolTCP) == corev1.ProtocolTCP {
-			ports = append(ports, portMapping{int(port.Port), dataplane.TargetPort(port, &dataplane.Pod{Pod: backend.pod})})
-		}
-	}
-	return ports
+func (s *service) tcpPorts(backend *workload) []policycopy.Port {
+	return policycopy.TCPPorts(s.Spec, backend.pod)
 }
 
 func newSurvey(current *audit.Computation, o Options) *survey {
@@ -144,6 +147,7 @@ func newSurvey(current *audit.Computation, o Options) *survey {
 	s := &survey{
 		Options: o, current: current, snap: withoutFinishedJobs(m.Snapshot), finders: map[*mesh.View]*sidecaronly.Finder{},
 		inNamespace: map[string][]*workload{}, byClient: map[dependency.Client]*workload{}, byHost: map[string]*service{},
+		byPrincipal: map[string][]*workload{}, keepsOriginals: map[string]bool{},
 	}
 	if len(m.Views) == 0 {
 		return s
@@ -162,8 +166,11 @@ func newSurvey(current *audit.Computation, o Options) *survey {
 	s.findPolicies()
 	s.findServices(m)
 	s.findServerGroups()
+	s.findFooting()
+	s.earlierGuards = s.findGuards()
 	s.candidates = filter(sortedKeys(s.inNamespace), func(name string) bool {
-		return (o.Namespace == "" || o.Namespace == name) && slices.ContainsFunc(s.inNamespace[name], isMeshed)
+		belongsInMesh := func(w *workload) bool { return isMeshed(w) || slices.Contains(s.footing.uncaptured, w) }
+		return (o.Namespace == "" || o.Namespace == name) && slices.ContainsFunc(s.inNamespace[name], belongsInMesh)
 	})
 	s.findObstacles()
 	return s
@@ -209,6 +216,7 @@ func (s *survey) findWorkloads(m *mesh.Mesh) {
 		}
 		if w.proxy == nil {
 			w.pod = pod
+			w.mentions = pod.Mentions
 			w.proxy = proxies[pod.Key()]
 			w.ref = result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Source: pod.Source}
 		}
@@ -230,6 +238,10 @@ func (s *survey) findWorkloads(m *mesh.Mesh) {
 		s.workloads = append(s.workloads, w)
 		s.inNamespace[w.Namespace] = append(s.inNamespace[w.Namespace], w)
 		s.byClient[w.client()] = w
+		if w.role != outsideMesh {
+			principal := w.identity().principal()
+			s.byPrincipal[principal] = append(s.byPrincipal[principal], w)
+		}
 	}
 }
 
@@ -241,6 +253,9 @@ func (s *survey) addTemplates(byKey map[snapshot.Key]*workload) {
 		}
 		w.ref = row.Ref()
 		w.manager = row.Owner.Kind
+		w.mentions = cmp.Or(row.Mentions, w.mentions)
+		w.templateDigest = row.Written
+		w.hasManualRollout = row.ManualRollout
 		if row.Template != nil {
 			w.template = new(*row.Template)
 			w.template.Namespace = row.Namespace

@@ -13,19 +13,26 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // verifier compares the states of drafts with the current mesh.
 type verifier struct {
 	*survey
-	base     *audit.Computation // nil until it is needed
+	original *snapshot.Snapshot
+	base     *audit.Computation // of original; nil until it is needed
 	failures []failure
 	// clientFaults are the requests that still failed after their server's namespace was removed from the plan.
 	clientFaults map[requestKey]bool
 }
 
 func newVerifier(s *survey) *verifier {
-	return &verifier{survey: s, clientFaults: map[requestKey]bool{}}
+	v := &verifier{survey: s, original: s.snap, clientFaults: map[requestKey]bool{}}
+	if !s.knowsInstallation() {
+		v.original = s.withAmbientProfile()
+	}
+	return v
 }
 
 // passingDraft removes namespaces until all steps pass. Each round removes a namespace, or finds a new client fault.
@@ -35,6 +42,9 @@ func (v *verifier) passingDraft(ctx context.Context) (*draft, error) {
 		found, err := v.check(ctx, d)
 		if err != nil {
 			return nil, err
+		}
+		if v.keepOriginals(d, found) {
+			continue
 		}
 		refusals := filter(found, func(f failure) bool { return v.refuses(f.Reason) })
 		if len(refusals) == 0 {
@@ -49,6 +59,17 @@ func (v *verifier) passingDraft(ctx context.Context) (*draft, error) {
 		v.failures = slices.DeleteFunc(v.failures, func(f failure) bool { return f.isPresumed && v.clientFaults[f.request] })
 		v.failures = append(v.failures, refusals...)
 	}
+}
+
+// keepOriginals reports whether the deletion of an L4 policy may have caused a failure. The next draft then keeps such policies.
+func (v *verifier) keepOriginals(d *draft, found []failure) (isChanged bool) {
+	for _, p := range d.deadOriginals {
+		if slices.ContainsFunc(found, func(f failure) bool { return slices.Contains(p.workloads, f.server) }) {
+			v.keepsOriginals[p.Namespace] = true
+			isChanged = true
+		}
+	}
+	return isChanged
 }
 
 func reasonsByNamespace(failures []failure) map[string][]Reason {
@@ -74,6 +95,7 @@ const maxComparedWorkloads = 2000
 // verifiedSteps returns the number of steps to verify and report. The final state is always verified.
 func (d *draft) verifiedSteps() int {
 	affordable := max(maxComparedWorkloads/max(len(d.workloads), 1), 1)
+	affordable += len(filter(d.steps, func(s Step) bool { return s.isAssumed }))
 	if affordable+1 >= len(d.steps) {
 		return len(d.steps)
 	}
@@ -85,16 +107,19 @@ func (v *verifier) check(ctx context.Context, d *draft) (found []failure, err er
 	if len(d.steps) == 0 {
 		return nil, nil
 	}
-	states, err := d.states(ctx)
+	states, err := d.states(ctx, d.verifiedSteps())
 	if err != nil {
 		return nil, err
 	}
-	found = slices.Clone(d.openedPorts)
-	last := len(states) - 1
-	states = slices.Concat(states[last:], states[:min(last, d.verifiedSteps())])
-	for i, state := range states {
+	found = slices.Clone(d.losses)
+	selected, err := d.statesToCompare(ctx, states)
+	if err != nil {
+		return nil, err
+	}
+	mayGain := d.movesPrometheus()
+	for i, state := range selected {
 		if v.Progress != nil {
-			v.Progress(i, len(states))
+			v.Progress(i, len(selected))
 		}
 		isFinal := i == 0
 		compared, err := v.compare(ctx, state, isFinal)
@@ -103,10 +128,58 @@ func (v *verifier) check(ctx context.Context, d *draft) (found []failure, err er
 		}
 		found = append(found, v.failuresIn(compared, d, isFinal)...)
 		if slices.ContainsFunc(found, func(f failure) bool { return v.refuses(f.Reason) }) {
-			break
+			return found, nil
 		}
+		mayGain = mayGain || slices.ContainsFunc(compared.Calls, func(c result.CallChange) bool { return c.Fate == result.CallWorks })
+	}
+	if !mayGain {
+		return found, nil
+	}
+	lostAgain, err := v.checkGains(ctx, d, states)
+	return append(found, lostAgain...), err
+}
+
+// movesPrometheus reports whether scrapes may start to work, which a comparison does not list.
+func (d *draft) movesPrometheus() bool {
+	source := dataplane.New(d.current.Mesh()).SystemSource(dataplane.Prometheus)
+	return source.Namespace != "" && d.moving[source.Namespace]
+}
+
+// checkGains finds the requests that fail today, work after some step, and fail again after a later one. diff reports that step.
+func (v *verifier) checkGains(ctx context.Context, d *draft, states []*snapshot.Snapshot) (found []failure, err error) {
+	firstMove := slices.IndexFunc(d.steps, func(s Step) bool { return s.Kind == Switch })
+	for i := firstMove + 1; firstMove >= 0 && i < d.verifiedSteps(); i++ {
+		compared, err := (&verifier{survey: v.survey, original: states[i-1]}).compare(ctx, states[i], false)
+		if err != nil {
+			return nil, err
+		}
+		lost := &result.Diff{ClientGroups: compared.ClientGroups}
+		lost.Calls = filter(compared.Calls, func(c result.CallChange) bool { return effect.IsLost(&c) })
+		found = append(found, v.failuresIn(lost, d, false)...)
 	}
 	return found, nil
+}
+
+// statesToCompare returns the final state, the states after the next steps, and those within steps whose servers might call each other.
+func (d *draft) statesToCompare(ctx context.Context, states []*snapshot.Snapshot) ([]*snapshot.Snapshot, error) {
+	last := len(states) - 1
+	compared := []*snapshot.Snapshot{states[last]}
+	before := d.withAmbientProfile()
+	for i := range d.verifiedSteps() {
+		for _, part := range halfwaySteps(&d.steps[i]) {
+			halfway, err := d.after(ctx, before, &part)
+			if err != nil {
+				return nil, err
+			}
+			compared = append(compared, halfway)
+		}
+		isInert := d.steps[i].Unconfirmed || i > 0 && states[i] == before
+		if i < last && !isInert {
+			compared = append(compared, states[i])
+		}
+		before = states[i]
+	}
+	return compared, nil
 }
 
 // finalRules find the faults of ambient mode that no simulated request needs to show.
@@ -114,13 +187,11 @@ var finalRules = []string{"MA1034", "MA1052", "MA1054", "MA1080", "MA2031"}
 
 // compare runs the analysis of diff, without its search for causes and for an apply order.
 func (v *verifier) compare(ctx context.Context, state *snapshot.Snapshot, isFinal bool) (_ *result.Diff, err error) {
-	original := v.snap
-	if !v.knowsInstallation() {
-		original = v.withAmbientProfile()
-	}
-	original, state = overlay.AssumeReady(original, state)
+	original, state := overlay.AssumeReady(v.original, state)
 	if v.base == nil {
-		v.base, err = audit.Compute(original, audit.Options{Details: true, BriefReasons: true, Messages: true, Watch: lint.Watched})
+		v.base, err = audit.Compute(original, audit.Options{
+			Details: true, SharedParts: true, BriefReasons: true, Messages: true, Watch: lint.Watched,
+		})
 		if err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
@@ -33,7 +34,7 @@ type serverGroup struct {
 
 func (g *serverGroup) namespace() string { return g.members[0].Namespace }
 
-// stage is when a workload moves. Each wave is a step. Servers that might call each other share a wave,
+// stage is when a workload moves. Each stage is a step. Servers that might call each other share a wave,
 // within which the turns follow their known requests.
 type stage struct{ wave, turn int }
 
@@ -61,8 +62,8 @@ func (w *workload) movesAfterClients(svc *service) bool {
 }
 
 func (w *workload) deniesPlaintextAtHeadless(svc *service) bool {
-	isStrict := func(p portMapping) bool {
-		return w.proxy.View.MTLSMode(w.Namespace, w.proxy.Labels, p.target) == mesh.MTLSStrict
+	isStrict := func(p policycopy.Port) bool {
+		return w.proxy.View.MTLSMode(w.Namespace, w.proxy.Labels, p.Target) == mesh.MTLSStrict
 	}
 	testsClient := func(p *policy) bool {
 		return slices.ContainsFunc(p.authorization.GetRules(), func(r *security.Rule) bool { return len(r.GetFrom())+len(r.GetWhen()) > 0 })
@@ -91,7 +92,7 @@ func (g *serverGroup) add(w *workload) {
 func (s *survey) addClients(server *workload, svc *service, sidecars []*workload) {
 	g := server.group
 	isAffected := func(client *workload) bool {
-		return client.role == sidecar && server.willDenySidecar(client, svc) && s.mayConnect(client, server, svc)
+		return client.role == sidecar && server.willDeny(client.identity(), svc) && s.mayConnect(client, server, svc)
 	}
 	// Many applications have their own URL in their configuration, and many policies allow more clients than there are.
 	isStrong := func(r dependency.Record, client *workload) bool {
@@ -106,7 +107,8 @@ func anyEvidence(dependency.Record, *workload) bool { return true }
 
 func (s *survey) knownClients(svc *service, accepts func(dependency.Record, *workload) bool) (clients []*workload) {
 	for _, r := range s.Dependencies.Clients(svc.Host) {
-		if source := snapshot.Find(s.snap.AuthorizationPolicies, inventory.KeyOf(r.Source)); source != nil && isGenerated(&source.Meta) {
+		source := snapshot.Find(s.snap.AuthorizationPolicies, inventory.KeyOf(r.Source))
+		if source != nil && policycopy.IsGenerated(&source.Meta) {
 			continue
 		}
 		if w := s.byClient[r.Client]; w != nil && !r.Weak && accepts(r, w) {
@@ -225,6 +227,7 @@ func (s *survey) holdBackServers(moving map[string]bool, obstacles map[string][]
 				State: NeedsDecision, Object: g.cause, Remedy: "Move the clients first, or " + g.workaround(),
 				Text: fmt.Sprintf("%s would deny the clients that keep their sidecars (%s), because sidecars %s.",
 					g.members[0], examples(namesOf(staying)), g.sidecarLimit()),
+				WaitsFor: namespacesOf(staying),
 			})
 			if !s.Force {
 				delete(moving, g.namespace())
@@ -238,6 +241,32 @@ func namesOf[T fmt.Stringer](list []T) (names []string) {
 		names = append(names, item.String())
 	}
 	return names
+}
+
+func namespacesOf(workloads []*workload) (names []string) {
+	for _, w := range workloads {
+		names = append(names, w.Namespace)
+	}
+	return distinct(names)
+}
+
+// halfwaySteps returns the parts of a step that can finish first and then deny clients of the same step. Two different numbers differ in
+// some bit, so each pair of servers appears in both orders.
+func halfwaySteps(step *Step) (parts []Step) {
+	var groups []*serverGroup
+	for _, w := range step.moved {
+		isLateClient := func(client *workload) bool { return client.group != w.group && slices.Contains(step.moved, client) }
+		if w.group != nil && !slices.Contains(groups, w.group) && slices.ContainsFunc(w.group.possible, isLateClient) {
+			groups = append(groups, w.group)
+		}
+	}
+	for bit := 1; bit < len(groups); bit <<= 1 {
+		for _, value := range []int{0, bit} {
+			moved := filter(step.moved, func(w *workload) bool { return slices.Index(groups, w.group)&bit == value })
+			parts = append(parts, Step{moved: moved})
+		}
+	}
+	return parts
 }
 
 func (s *survey) namespacesBefore(name string) []string {

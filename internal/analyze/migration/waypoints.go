@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/sidecaronly"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
@@ -62,24 +63,58 @@ func (d *draft) findWaypointNeeds() {
 			}
 		}
 	}
-	isCalled := map[*service]bool{} // by a workload that moves
-	for _, svc := range d.services {
-		isCalled[svc] = d.moving[svc.Namespace] || len(moving) > 0 && slices.ContainsFunc(d.knownClients(svc, anyEvidence), d.moves)
-	}
-	for _, w := range append(withDistinctRules(filter(moving, isUncovered)), withDistinctRules(moving)...) {
+	for _, w := range withDistinctRules(moving) {
 		for i := range w.rules {
 			rule := &w.rules[i]
 			svc := d.byHost[rule.Service.Host]
-			if svc != nil && d.canMove(w, rule) && (!w.isCovered || isCalled[svc] || leavesService(rule)) {
+			if svc != nil && !d.needsWaypoint(svc) && d.canMove(w, rule) && d.carriesTraffic(svc, rule) {
 				need(svc, rule.Object, "ztunnel cannot apply these rules to requests for Service %s.")
 			}
 		}
 	}
 	for _, svc := range d.services {
-		if isCalled[svc] && balancesRequests(svc) && d.gainsAmbientClients(svc) {
+		if len(moving) > 0 && balancesRequests(svc) && d.gainsAmbientClients(svc) && d.mayBeCalled(svc, false) {
 			need(svc, svc.Ref, "Service %s has several pods and uses gRPC or HTTP/2. ztunnel balances connections, not requests.")
 		}
 	}
+}
+
+// carriesTraffic reports whether a waypoint would apply a rule to any request.
+func (d *draft) carriesTraffic(svc *service, rule *sidecaronly.Rule) bool {
+	return leavesService(rule) || rule.Routes != nil && len(svc.backends) == 0 || d.mayBeCalled(svc, rule.Routes != nil)
+}
+
+// mayBeCalled reports whether a workload that ends in ambient mode might send requests to a Service. The Service's own pods count only
+// for routes, because diff reports it if their requests change.
+func (d *draft) mayBeCalled(svc *service, byItself bool) bool {
+	key := calledKey{svc, byItself}
+	isCalled, isKnown := d.called[key]
+	if isKnown {
+		return isCalled
+	}
+	mayCall := func(client *workload) bool {
+		isPossible := d.endsAmbient(client) && !client.isCovered && (byItself || !slices.Contains(svc.backends, client))
+		return isPossible && d.mayReach(client, svc)
+	}
+	isCalled = slices.ContainsFunc(d.knownClients(svc, anyEvidence), d.endsAmbient) || slices.ContainsFunc(d.workloads, mayCall)
+	d.called[key] = isCalled
+	return isCalled
+}
+
+type calledKey struct {
+	service  *service
+	byItself bool
+}
+
+// mayReach is false if a Service has no pods, or if policies keep a client from all of them.
+func (s *survey) mayReach(client *workload, svc *service) bool {
+	if len(svc.backends) == 0 {
+		return len(svc.Selector) == 0 || !svc.view.Whole
+	}
+	return slices.ContainsFunc(svc.backends, func(server *workload) bool {
+		isAuthorized := func(port policycopy.Port) bool { return server.mayAuthorize(client.identity(), port.Target) }
+		return slices.ContainsFunc(svc.tcpPorts(server), isAuthorized) && s.mayConnect(client, server, svc)
+	})
 }
 
 func (d *draft) gainsAmbientClients(svc *service) bool {
@@ -161,10 +196,10 @@ func (s *survey) waypointIdentity(svc *service) identity {
 	return id
 }
 
-// addWaypoint creates a Service's waypoint if necessary, and waits for it before any Service uses it.
+// addWaypoint creates a Service's waypoint if necessary.
 func (d *draft) addWaypoint(step *Step, svc *service) {
 	key := d.waypointOf(svc)
-	if d.names[key] || svc.waypoint() != nil {
+	if d.names[key] {
 		return
 	}
 	if !d.snap.Has(key) {
@@ -177,8 +212,21 @@ func (d *draft) addWaypoint(step *Step, svc *service) {
 		d.create(step, meta, object{"gatewayClassName": snapshot.WaypointClass, "listeners": []object{listener}})
 	}
 	d.names[key] = true
-	step.run(kubectl("wait", key, "--for=condition=Programmed", "--timeout=5m"))
-	step.run(kubectl("rollout status", snapshot.Key{Kind: "Deployment", Namespace: key.Namespace, Name: key.Name}))
+}
+
+// awaitWaypoints ends a step that has changes when the waypoints of some Services can accept their traffic.
+func (d *draft) awaitWaypoints(step *Step, services []*service) {
+	var waypoints []snapshot.Key
+	for _, svc := range services {
+		if key := d.waypointOf(svc); !step.isEmpty() && svc.waypoint() == nil && !slices.Contains(waypoints, key) {
+			waypoints = append(waypoints, key)
+			step.Ready = append(step.Ready, "Gateway "+key.Namespace+"/"+key.Name+" has the condition Programmed, and its pods are ready.")
+		}
+	}
+	for _, key := range filter(waypoints, func(key snapshot.Key) bool { return d.managerOf(key.Namespace) == "" }) {
+		step.run(kubectl("wait", key, "--for=condition=Programmed", "--timeout=5m"))
+		step.run(kubectl("rollout status", snapshot.Key{Kind: "Deployment", Namespace: key.Namespace, Name: key.Name}))
+	}
 }
 
 // bindService sends a Service's traffic through its waypoint. Gateways use the waypoint only if it enforces HTTP policies.
@@ -191,5 +239,5 @@ func (d *draft) bindService(step *Step, svc *service) {
 	if d.enforcesAtWaypoint(svc) && !binding.Ingress {
 		wanted[ingressUseWaypointLabel] = "true"
 	}
-	step.label(inventory.KeyOf(svc.Ref), svc.Labels, wanted)
+	d.label(step, inventory.KeyOf(svc.Ref), svc.Labels, wanted)
 }

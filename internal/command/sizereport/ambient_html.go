@@ -28,13 +28,16 @@ func AmbientHTML(w io.Writer, r *suggest.Report, command, inputText string) erro
 		name := htmlreport.Text(ns.Name)
 		namespaces.Add(name, htmlreport.Text(stateText(ns)), size(ns.SidecarMemory), size(ns.SavedBySidecars), size(ns.SavedByAmbient),
 			htmlreport.Text(strings.Join(ns.After, ", ")))
+		if len(ns.HoldsBack) > 0 {
+			name = htmlreport.Text(ns.Name + " (root cause for " + strings.Join(ns.HoldsBack, ", ") + ")")
+		}
 		for _, reason := range ns.Reasons {
 			reasons.Add(name, htmlreport.Text(stateTexts[reason.State]), htmlreport.Text(reasonText(reason)), htmlreport.Text(reason.Remedy))
 		}
 	}
 	steps := htmlreport.Section{Title: "Steps"}
 	for i := range plan.Steps {
-		code, err := stepYAML(&plan.Steps[i])
+		code, err := stepYAML(&plan.Steps[i], "")
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package sizereport
 import (
 	"cmp"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -42,6 +43,9 @@ func AmbientText(p *textui.Printer, r *suggest.Report, command string, all bool)
 		section := p.Section("Steps")
 		for i := range plan.Steps {
 			section.Item(textui.Plain, stepNumber(plan, i), stepText(&plan.Steps[i]))
+			for _, effect := range plan.Steps[i].Effects {
+				section.Indent().Item(textui.Plain, "-", effect)
+			}
 		}
 		section.Paragraph(stepsNote(plan))
 	}
@@ -71,6 +75,7 @@ func printItems(p *textui.Printer, heading string, items []string) {
 func printReasons(p *textui.Printer, plan *migration.Plan, limit int) {
 	type entry struct {
 		names   []string
+		state   string
 		reasons []migration.Reason
 	}
 	var entries []entry
@@ -82,10 +87,11 @@ func printReasons(p *textui.Printer, plan *migration.Plan, limit int) {
 		}
 		shown := ns.Reasons[:min(limit, len(ns.Reasons))]
 		omitted += len(ns.Reasons) - len(shown)
-		if at := slices.IndexFunc(entries, func(e entry) bool { return slices.Equal(e.reasons, shown) }); at >= 0 {
+		isSame := func(e entry) bool { return e.state == chainText(ns) && reflect.DeepEqual(e.reasons, shown) }
+		if at := slices.IndexFunc(entries, isSame); at >= 0 {
 			entries[at].names = append(entries[at].names, ns.Name)
 		} else {
-			entries = append(entries, entry{[]string{ns.Name}, shown})
+			entries = append(entries, entry{[]string{ns.Name}, chainText(ns), shown})
 		}
 	}
 	if len(entries) == 0 {
@@ -93,7 +99,7 @@ func printReasons(p *textui.Printer, plan *migration.Plan, limit int) {
 	}
 	section := p.Section(reasonsHeading)
 	for _, e := range entries {
-		section.Text(strings.Join(e.names, ", ") + ": " + stateTexts[e.reasons[0].State])
+		section.Text(strings.Join(e.names, ", ") + ": " + e.state)
 		for _, reason := range e.reasons {
 			section.Indent().Notes(textui.Note{Label: "cause", Text: reasonText(reason)}, textui.Note{Label: "fix", Text: reason.Remedy})
 		}

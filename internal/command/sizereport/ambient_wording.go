@@ -22,7 +22,7 @@ const (
 	acceptedHeading     = "Losses accepted by --force"
 	ambientRisksHeading = "Risks and side effects"
 	simulatedNote       = "The state after each step was compared with today's mesh, as by diff --fail-on lost,admitted,rerouted. " +
-		"These states are simulated from istiod's configuration."
+		"The changes of a step can be applied in any order. These states are simulated from istiod's configuration."
 )
 
 func stateText(ns *migration.Namespace) string {
@@ -33,6 +33,19 @@ func stateText(ns *migration.Namespace) string {
 		return stateTexts[ns.State] + " (forced)"
 	}
 	return stateTexts[ns.State]
+}
+
+// chainText is the state of a namespace with its place in a chain of refusals.
+func chainText(ns *migration.Namespace) string {
+	const shown = 5
+	switch state := stateTexts[ns.State]; {
+	case len(ns.HoldsBack) > 0:
+		return state + "; root cause, which also holds back " + textui.Examples(ns.HoldsBack, shown)
+	case ns.Waits():
+		return state + "; only waits for " + textui.Examples(ns.WaitsFor(), shown)
+	default:
+		return state
+	}
 }
 
 func isForced(ns *migration.Namespace) bool { return ns.Planned && ns.State == migration.NeedsDecision }
@@ -74,6 +87,8 @@ func ambientVerdict(r *suggest.Report) htmlreport.Message {
 	}
 	steps := len(r.Ambient.Steps) + r.Ambient.OmittedSteps
 	switch {
+	case r.Ambient.Stopped != "":
+		return htmlreport.Message{Style: textui.Warning, Label: "STOP:", Text: r.Ambient.Stopped}
 	case incomplete(r):
 		text := "part of the input could not be analyzed, so a migration could miss clients or policies."
 		if steps == 0 && planned > 0 {
@@ -83,7 +98,8 @@ func ambientVerdict(r *suggest.Report) htmlreport.Message {
 	case remaining == 0 && steps == 0:
 		return htmlreport.Message{Style: textui.Success, Label: "DONE:", Text: "the workloads are in ambient mode, and no step remains."}
 	case remaining == 0:
-		return htmlreport.Message{Style: textui.Success, Label: "PLAN:", Text: "the workloads are in ambient mode. Only the cleanup remains."}
+		return htmlreport.Message{Style: textui.Success, Label: "PLAN:", Text: "the workloads are in ambient mode, and " +
+			textui.Count(steps, "step remains", "steps remain") + "."}
 	case planned == 0:
 		return htmlreport.Message{Style: textui.Warning, Label: "NO PLAN:", Text: "no namespace with sidecars can move to ambient mode as it is."}
 	}
@@ -189,7 +205,10 @@ func stepsNote(plan *migration.Plan) string {
 
 func ambientNextSteps(plan *migration.Plan, command string) (notes []textui.Note) {
 	if len(plan.Steps) > 0 {
-		notes = append(notes, textui.Note{Text: "Print the next step, complete it, and repeat:", Code: command + " -o yaml"})
+		next := stepsInFile(plan)
+		notes = append(notes, textui.Note{
+			Text: "Save the next step, complete it, and repeat:", Code: command + " -o yaml > ambient-" + next[len(next)-1].ID + ".yaml",
+		})
 	}
 	if slices.ContainsFunc(plan.Namespaces, func(ns migration.Namespace) bool { return ns.State == migration.NeedsDecision && !ns.Planned }) {
 		notes = append(notes, textui.Note{Text: "To plan the undecided namespaces too, and list all their losses:", Code: command + " --force"})

@@ -11,46 +11,91 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-// AmbientYAML writes the resources of the next step, with its commands as comments. Applying several steps together is not safe.
+// stepsInFile returns the next step. An installation that the cluster may already have comes with the step after it,
+// because the input would never show that it is complete.
+func stepsInFile(plan *migration.Plan) []migration.Step {
+	count := 1
+	if len(plan.Steps) > 0 && plan.Steps[0].Unconfirmed {
+		count = 2
+	}
+	return plan.Steps[:min(count, len(plan.Steps))]
+}
+
+// AmbientYAML writes the resources of the next step, with its other changes and the plan's losses as comments.
+// Applying several steps together is not safe.
 func AmbientYAML(w io.Writer, plan *migration.Plan) error {
 	if len(plan.Steps) == 0 {
 		return nil
 	}
-	text, err := stepYAML(&plan.Steps[0])
-	if err != nil {
-		return err
-	}
+	var text strings.Builder
 	remaining := textui.Count(len(plan.Steps)+plan.OmittedSteps, "step remains", "steps remain")
-	header := comment("Migration to ambient mode: " + remaining + ". After this one, run the same command again. " + simulatedNote)
-	for _, loss := range acceptedLosses(plan) {
-		header += comment("Accepted by --force: " + loss)
+	text.WriteString(comment("Migration to ambient mode: " + remaining + ". After this file's changes, run the same command again. " +
+		simulatedNote))
+	if plan.Stopped != "" {
+		text.WriteString("#\n" + comment("The migration has stopped. "+plan.Stopped))
 	}
-	_, err = io.WriteString(w, header+"#\n"+text)
+	text.WriteString(commentList("Accepted by --force:", acceptedLosses(plan)))
+	text.WriteString(commentList(ambientRisksHeading+" of the plan:", plan.Risks))
+	for i, step := range stepsInFile(plan) {
+		code, err := stepYAML(&step, "Step "+stepNumber(plan, i)+" ")
+		if err != nil {
+			return err
+		}
+		text.WriteString("#\n" + code)
+	}
+	_, err := io.WriteString(w, text.String())
 	return err
 }
 
+const commentWidth = 100
+
 func comment(text string) string {
-	const width = 100
-	return strings.Join(textui.Wrap("# ", "# ", textui.Clean(text), width), "\n") + "\n"
+	return strings.Join(textui.Wrap("# ", "# ", textui.Clean(text), commentWidth), "\n") + "\n"
 }
 
-func stepYAML(step *migration.Step) (string, error) {
+func commentList(heading string, items []string) string {
+	if len(items) == 0 {
+		return ""
+	}
+	text := "#\n" + comment(heading)
+	for _, item := range items {
+		text += strings.Join(textui.Wrap("#   - ", "#     ", textui.Clean(item), commentWidth), "\n") + "\n"
+	}
+	return text
+}
+
+func commentCommands(heading string, commands []string) string {
+	if len(commands) == 0 {
+		return ""
+	}
+	text := "#\n" + comment(heading)
+	for _, command := range commands {
+		text += "#   " + textui.Clean(command) + "\n"
+	}
+	return text
+}
+
+func stepYAML(step *migration.Step, prefix string) (string, error) {
 	var text strings.Builder
-	commands := func(heading string, lines []string) {
-		if len(lines) > 0 {
-			text.WriteString("#\n" + comment(heading))
-		}
-		for _, line := range lines {
-			text.WriteString("#   " + textui.Clean(line) + "\n")
-		}
+	text.WriteString(comment(prefix + step.Title + "."))
+	text.WriteString(commentList("Check first:", step.Requires))
+	text.WriteString(commentList("The update has these effects:", step.Effects))
+	if step.Snapshot != "" {
+		text.WriteString(commentCommands("Save the mesh first. To print this step and its undo again later, add -f "+step.Snapshot+
+			" to the command that printed this file.", []string{"kubectl mesh-audit snapshot -o " + step.Snapshot}))
 	}
-	text.WriteString(comment(step.Title + "."))
-	if len(step.Apply) > 0 {
-		commands("Apply the resources below. Then complete the step with these commands, in this order:", step.Commands)
-	} else {
-		commands("This step has no resources to apply. Complete it with these commands, in this order:", step.Commands)
+	switch {
+	case len(step.ManagedBy) > 0:
+		text.WriteString(commentCommands("Make these changes in one commit:", step.Commands))
+	case len(step.Apply) > 0 && len(step.Commands) == 0:
+		text.WriteString("#\n" + comment("Apply the resources below."))
+	case len(step.Apply) > 0:
+		text.WriteString(commentCommands("Apply the resources below. Then complete the step with these commands:", step.Commands))
+	default:
+		text.WriteString(commentCommands("This step has no resources to apply. Complete it as follows:", step.Commands))
 	}
-	commands("To undo the step:", step.Undo)
+	text.WriteString(commentList("Wait for this before the next step:", step.Ready))
+	text.WriteString(commentCommands("To undo the step:", step.Undo))
 	for _, resource := range step.Apply {
 		manifest, err := yaml.Marshal(resource)
 		if err != nil {
@@ -64,20 +109,25 @@ func stepYAML(step *migration.Step) (string, error) {
 // AmbientNotes returns what a user who pipes AmbientYAML to kubectl would otherwise miss.
 func AmbientNotes(r *suggest.Report) (notes []string) {
 	plan := r.Ambient
-	if len(plan.Steps) == 0 || incomplete(r) {
+	if len(plan.Steps) == 0 || incomplete(r) || plan.Stopped != "" {
 		headline := ambientVerdict(r)
 		notes = append(notes, headline.Label+" "+headline.Text)
 	}
 	for i := range plan.Namespaces {
-		if ns := &plan.Namespaces[i]; !ns.Planned && len(ns.Reasons) > 0 {
-			notes = append(notes, "Namespace "+ns.Name+" does not move ("+stateTexts[ns.State]+"). "+reasonText(ns.Reasons[0]))
+		if ns := &plan.Namespaces[i]; !ns.Planned && len(ns.Reasons) > 0 && plan.Stopped == "" {
+			notes = append(notes, "Namespace "+ns.Name+" does not move ("+chainText(ns)+"). "+reasonText(ns.Reasons[0]))
 		}
 	}
 	if losses := len(acceptedLosses(plan)); losses > 0 {
 		notes = append(notes, "warning: --force accepts "+textui.Count(losses, "loss", "losses")+", which the output lists.")
 	}
-	if len(plan.Steps) > 0 && len(plan.Steps[0].Commands) > 0 {
-		notes = append(notes, "Next step: "+plan.Steps[0].Title+". To complete it, run the commands in the comments at the top of the output.")
+	if len(plan.Steps) > 0 && len(plan.Risks) > 0 {
+		notes = append(notes, "The output lists "+textui.Count(len(plan.Risks), "risk or side effect", "risks and side effects")+".")
+	}
+	for _, step := range stepsInFile(plan) {
+		if len(step.Commands) > 0 {
+			notes = append(notes, "Next step: "+step.Title+". To complete it, follow the comments at the top of the output.")
+		}
 	}
 	return notes
 }

@@ -79,7 +79,8 @@ func (s *step) seed() *step {
 // managedBy returns the GitOps resource or Helm release that deploys the step's resources, or nil.
 func (s *step) managedBy() *result.Ref {
 	if reconciler.IsKind(s.controller.Kind) {
-		return new(s.controller.Ref())
+		c := &s.controller
+		return &result.Ref{Kind: c.Kind, Namespace: c.Namespace, Name: c.Name, Source: c.Source}
 	}
 	if len(s.releases) == 0 || s.releases[0].Chart == "" || len(s.builds) > 0 && s.controller.Kind != helmfileReleaseKind {
 		return nil

@@ -32,6 +32,8 @@ const (
 	// ForeignRoute is like ChartRoute, for a route that a controller other than Istio serves.
 	// A key with a namespace names the backend Service of a route without hosts.
 	ForeignRoute = "ForeignRoute"
+	// ForeignBackend is the kind of a key that may name a backend Service of such a route.
+	ForeignBackend = "ForeignBackend"
 	// UnrenderedSource is the kind of a key without a name. It shows that a chart or source can add resources of any kind.
 	// A key with a name is a Helm release whose pods are missing.
 	UnrenderedSource = "UnrenderedSource"
