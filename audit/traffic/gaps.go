@@ -125,7 +125,7 @@ func (s *Seen) unattributed(failures []excused, affects func(*Record, string) bo
 			if !isKnown && s.affectsAbsentClient(i, failures, affects) {
 				gap = absentClientGap(r)
 			} else {
-				gap = s.ambiguousHostGap(i, failures, affects)
+				gap = s.ambiguousHostGap(i, isKnown, failures, affects)
 			}
 			if gap.Blocking() && !yield(r, gap) {
 				return
@@ -148,6 +148,11 @@ func (s *Seen) affectsAbsentClient(position int, failures []excused, affects fun
 	if affects == nil {
 		return len(hosts) > 0
 	}
+	if r.Passthrough && r.Host == unknown { // it can go to any host that the client's proxy does not know
+		for i := range failures {
+			hosts = append(hosts, failures[i].fullHost)
+		}
+	}
 	// The change can also affect a host that no client in the input can reach.
 	for _, name := range s.hosts[position] {
 		to := destination{name, r.Port, r.Passthrough}
@@ -161,9 +166,12 @@ func (s *Seen) affectsAbsentClient(position int, failures []excused, affects fun
 }
 
 func absentClientGap(r *Record) result.Gap {
+	problem := "the change breaks requests to %s. The --traffic data shows that %s uses that host, "
+	if r.Host == unknown {
+		problem = "the change might break passthrough traffic to an %s host. The --traffic data shows that %s sends such traffic, "
+	}
 	return effect.Unknown("traffic-unknown-client", fileAt(r.Source),
-		"the change breaks requests to %s. The --traffic data shows that %s uses that host, but this client was not found "+
-			"in the mesh, or its pod template is unknown. "+
+		problem+"but this client was not found in the mesh, or its pod template is unknown. "+
 			"Add the client's manifests, or accept the change if the client is retired", r.Host, clientText(r))
 }
 
@@ -176,10 +184,10 @@ func clientText(r *Record) any {
 }
 
 // ambiguousHostGap explains why a record might be one of the failures. It returns the zero value if it cannot be.
-func (s *Seen) ambiguousHostGap(position int, failures []excused, affects func(*Record, string) bool) result.Gap {
+func (s *Seen) ambiguousHostGap(position int, isKnownClient bool, failures []excused, affects func(*Record, string) bool) result.Gap {
 	r := &s.records[position]
 	to := r.destination()
-	reachedPod := r.DestinationOnly && r.unrouted && to.host != unknown
+	reachedPod := s.coverage != nil && s.coverage.reachedPod(r)
 	isNamed := !to.passthrough && !r.unrouted && to.host != unknown && !isIP(to.host)
 	switch {
 	case len(failures) == 0, len(s.hosts[position]) == 0 && !reachedPod:
@@ -197,6 +205,12 @@ func (s *Seen) ambiguousHostGap(position int, failures []excused, affects func(*
 			mightBe = func(host string) bool {
 				return slices.ContainsFunc(services, func(svc *mesh.Service) bool { return svc.Host == host })
 			}
+		case reachedPod && !isKnownClient && to.host == unknown: // ztunnel does not choose between the Services of one port
+			services := s.coverage.servicesOfServer(r)
+			mightBe = func(host string) bool {
+				isServer := slices.ContainsFunc(services, func(svc *mesh.Service) bool { return svc.Host == host })
+				return isServer && len(s.coverage.sharingPort(host)) > 0
+			}
 		case reachedPod:
 			continue
 		case to.passthrough && to.port != 0 && to.port == f.deniedPort && isIP(to.host): // it might be the address of a pod
@@ -208,8 +222,8 @@ func (s *Seen) ambiguousHostGap(position int, failures []excused, affects func(*
 			case host == Unregistered, !mightBe(host), affects != nil && !affects(sender, f.fullName(j)):
 			case reachedPod:
 				return effect.Unknown("traffic-ambiguous-host", fileAt(r.Source),
-					"the change denies requests to %[1]s. The traffic data shows that %[3]s sends requests to the pods of %[2]q, on a port "+
-						"that no Service has. Check that this port stays allowed, and then accept the change", host, r.Host, clientText(r))
+					"the change breaks requests to %s. The traffic data shows that %s sends requests to its pods, without naming a Service. "+
+						"Check that these requests keep working, and then accept the change", host, clientText(r))
 			case r.logged && r.Host == unknown:
 				return effect.Unknown("traffic-no-destination", fileAt(r.Source), "the change breaks requests to %s. "+
 					"An access log line from %s does not show its destination, so mesh-audit cannot check whether that request is affected. "+

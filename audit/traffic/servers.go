@@ -86,6 +86,16 @@ func (c *Coverage) servicesOfServer(r *Record) (services []*mesh.Service) {
 	return services
 }
 
+// reachedPod reports whether a server accepted a request without naming a Service. A sidecar then names its workload, and ztunnel nothing.
+func (c *Coverage) reachedPod(r *Record) bool {
+	if !r.DestinationOnly || !r.unrouted {
+		return false
+	}
+	return r.Host != unknown || slices.ContainsFunc(r.sightings, func(seen sighting) bool {
+		return slices.ContainsFunc(c.serversOf(&seen), func(s naming.Client) bool { return c.isAmbient(s.Namespace + "/" + s.Reported) })
+	})
+}
+
 func (c *Coverage) serversOf(seen *sighting) []naming.Client {
 	namespace, name, known := strings.Cut(seen.server, "/")
 	if !known {

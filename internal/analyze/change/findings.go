@@ -102,7 +102,7 @@ func (c *collector) add(v *verdict) {
 		category: v.category, clientKind: example.From.Kind, protocol: call.Protocol,
 		before: example.Before.Text, after: example.After.Text, lostProtection: v.lostProtection, ambient: example.From.Ambient,
 		secondFault:     v.secondFault,
-		observedRequest: v.observedRequest, isUnknown: v.category != unused && v.missing.Reason != "",
+		observedRequest: v.observedRequest, isUnknown: v.missing.Reason != "",
 	}
 	if call.Host == traffic.Unregistered && !v.Request.Source.External { // one finding for all unknown hosts
 		key.port, key.protocol = 0, ""

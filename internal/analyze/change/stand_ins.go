@@ -144,6 +144,9 @@ func (s *standIns) affects(r *traffic.Record, host string) bool {
 	if known := s.witnesses.ClientsOf(r); !known.Empty() {
 		return slices.ContainsFunc(s.byHost[host], func(f *finding) bool { return f.Fate == unused && f.affected.Overlaps(known) })
 	}
+	if r.Passthrough && r.Host == unknownName && host != traffic.Unregistered {
+		return r.Namespace != "" && s.losesPassthrough(senderOf(r), host)
+	}
 	if r.Namespace == "" || r.Workloads[0] == "" {
 		return hasPotentialFailure(func(*finding, *reach.Client) bool { return true })
 	}
@@ -213,6 +216,29 @@ func (s *standIns) losesRequests(name dependency.Client, host string) bool {
 		}
 		return s.results[key]
 	})
+}
+
+// losesPassthrough reports whether a stand-in of a client can no longer reach a host by passthrough, and no server would have reported that.
+func (s *standIns) losesPassthrough(name dependency.Client, host string) bool {
+	// The failures that follow from another client's Sidecar say nothing about the server.
+	concernsServer := func(f *finding) bool {
+		return f.Fate == unused && !f.After.Works && f.After.Reason != dataplane.RegistryOnly && !effect.IsServerDenial(f.After.Reason)
+	}
+	if !slices.ContainsFunc(s.byHost[host], concernsServer) {
+		return false
+	}
+	for _, client := range s.clientsFor(name) {
+		for _, d := range s.destinations()[host] {
+			v := &verdict{Difference: reach.Difference{Client: client}}
+			if !s.retrace(v, d.Request) || !increased(v.Before.Failed(), v.After.Failed()) {
+				continue
+			}
+			if v.Before.Shares[dataplane.LeftMesh] > 0 && !v.Before.Worst.Last().Flow.At.InMesh() {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (s *standIns) trace(client *reach.Client, host string) (isWorse bool) {

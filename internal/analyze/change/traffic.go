@@ -55,7 +55,10 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 		verdicts = append(verdicts, used)
 	}
 	for _, unknown := range usage.Unknown {
-		verdicts = append(verdicts, c.unknownVerdict(v, unknown))
+		unknown.Clients = unknown.Clients.Without(c.serverItself(v))
+		if !unknown.Clients.Empty() {
+			verdicts = append(verdicts, c.unknownVerdict(v, unknown))
+		}
 	}
 	if !usage.Unused.Empty() {
 		potential := v.with(usage.Unused, unused)
@@ -66,6 +69,19 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 		}
 	}
 	return verdicts
+}
+
+// serverItself returns the workloads behind a request's Service, which are not presumed to call it. The peers of a headless Service are.
+func (c *classifier) serverItself(v *verdict) (own reach.Set) {
+	base := c.Networks[reach.Base]
+	svc := base.In(v.Request.Source.Cluster).Service(v.Destination.Namespace, v.Destination.Service)
+	if svc == nil || svc.Headless() {
+		return nil
+	}
+	for _, pod := range base.Backends(svc) {
+		own.AddAll(reach.SetOf(c.byWorkload[workloadName(pod)]...))
+	}
+	return own
 }
 
 // isUnused reports whether the traffic data shows that no client sends a request.
@@ -112,13 +128,18 @@ func (c *classifier) blockOnTelemetry(v *verdict) {
 		if by.IsZero() || !v.Request.Scheme.IsHTTP() && !disabled.TCP.IsZero() {
 			by = disabled.TCP
 		}
-		problem, remedy := "disables client metrics", "access logs"
-		if disabled.Logs {
-			problem, remedy = "filters or disables access logs", "metrics"
+		problem := "disables client metrics"
+		remedy := "Add the clients' access logs with --traffic"
+		switch {
+		case disabled.Logs:
+			problem = "filters or disables access logs"
+			remedy = "Add the clients' metrics with --traffic"
+		case !v.Request.Scheme.IsHTTP():
+			remedy = "Enable their TCP_OPENED_CONNECTIONS metric"
 		}
 		c.gaps.Block("traffic-not-recorded", by,
-			"This Telemetry %s in namespace %s, so the traffic data cannot show whether the change affects requests from that namespace. "+
-				"Add the clients' %s with --traffic.", effect.Wording(problem), pod.Namespace, effect.Wording(remedy))
+			"This Telemetry %s in namespace %s, so the traffic data cannot show whether the change affects requests from that namespace. %s.",
+			effect.Wording(problem), pod.Namespace, effect.Wording(remedy))
 	}
 }
 

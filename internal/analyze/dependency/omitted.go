@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 // SidecarCheck finds the hosts in use that a client would receive if no Sidecar applied to it.
@@ -89,10 +90,14 @@ func (c *SidecarCheck) OmittedFromAbsent(namespace string, scopeOf func(*mesh.Pr
 		for _, proxy := range slices.Backward(standIns) { // the most similar one first
 			s := scopeOf(proxy)
 			for _, r := range c.Omitted(client, proxy, s) {
-				similar := standIns[len(standIns)-1]
-				hadHost := proxy != similar && !r.Passthrough && !r.FromServer() // its own series shows that the similar Sidecar applied
-				if !reported[r.Host] && !hadHost {
-					list = append(list, AbsentOmission{r, proxy, s.Sidecar, c.alternativeFor(proxy, s, r)})
+				o := AbsentOmission{r, proxy, s.Sidecar, c.alternativeFor(proxy, s, r)}
+				// Its own series shows that its proxy had the host. Then either another Sidecar applied, or the client is retired.
+				hadHost := !r.Passthrough && !r.FromServer()
+				isSimilar := len(standIns) > 1 && proxy == standIns[1]
+				hadOtherSidecar := !isSimilar && (len(standIns) > 1 || o.Alternative != nil && !r.Undated)
+				isExplained := hadHost && (hadOtherSidecar || r.Idle >= timeline.Day)
+				if !reported[r.Host] && !isExplained {
+					list = append(list, o)
 				}
 				reported[r.Host] = true
 			}

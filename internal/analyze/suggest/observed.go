@@ -128,8 +128,8 @@ func (p *planner) checkCoverage(c *coverage) error {
 		return fmt.Errorf("the traffic data does not match this mesh: %d of its %d clients are not in the input (%s). "+
 			"If the data is correct, specify --force", len(unknown), len(c.clients), examples(unknown))
 	case len(unknown) > 0 && p.CheckOnly:
-		p.warnf("Some clients in the traffic data are not in the input: %s. Their traffic was checked only against their namespace's default "+
-			"Sidecar. Clients whose namespace has no proxies in the input were not checked.", examples(unknown))
+		p.warnf("Some clients in the traffic data are not in the input: %s. Their traffic was checked only against the Sidecars that "+
+			"probably applied. Clients whose namespace has no proxies in the input were not checked.", examples(unknown))
 	case len(unknown) > 0:
 		p.warnf("Some clients in the traffic data are not in the input: %s. The Sidecar proposed for their namespace still imports the "+
 			"hosts that they use.", examples(unknown))
