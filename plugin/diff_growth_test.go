@@ -166,6 +166,8 @@ func TestRemedyKeepsObservedClients(t *testing.T) {
 func TestSizeHeadlines(t *testing.T) {
 	mesh := teamMesh("none")
 	with := func(docs ...string) string { return writeMesh(t, slices.Concat(mesh, docs)) }
+	blocklist := strings.Replace(teamResource("AuthorizationPolicy", "istio-system", "block",
+		"action: DENY, rules: [{from: [{source: {ipBlocks: ["+repeated(200, "198.18.0.%d")+"]}}]}]"), "networking.", "security.", 1)
 	for _, c := range []struct {
 		base, head, condition string
 		status                int
@@ -175,6 +177,7 @@ func TestSizeHeadlines(t *testing.T) {
 		{with(), with(banks(5, "")), "lost", plugin.ExitOK, "No new failures. 6 of 6 proxies change.", "grows by"},
 		{with(banks(200, "")), with(banks(215, "")), "lost", plugin.ExitOK, "No new failures. 6 of 6 proxies change.", "grows by"},
 		{with(), with(banks(5, "")), "bytes>10%", plugin.ExitYes, "FAILED: the configuration of team-", "How to limit"},
+		{with(), with(blocklist), "bytes>500%", plugin.ExitOK, "because of AuthorizationPolicy istio-system/block", "exportTo"},
 		{with(), with(banks(30, "")), "bytes>10%", plugin.ExitYes, "FAILED: the growth exceeds --fail-on bytes>10%.", "To block such"},
 		{
 			with(headless(30, "", "port: 9092")...), with(headless(3, "", "port: 9092")...), "bytes>10%", plugin.ExitOK,
@@ -182,7 +185,8 @@ func TestSizeHeadlines(t *testing.T) {
 		},
 	} {
 		status, out, errs := run(t, "diff", "--base", c.base, "--head", c.head, "--fail-on", c.condition)
-		if line, _, _ := strings.Cut(out, "\n"); status != c.status || !strings.Contains(line, c.want) || strings.Contains(out, c.absent) {
+		headline := strings.Join(strings.Fields(strings.Join(strings.SplitN(out+"\n\n\n", "\n", 4)[:3], " ")), " ")
+		if status != c.status || !strings.Contains(headline, c.want) || strings.Contains(out, c.absent) {
 			t.Errorf("want exit code %d and %q without %q, got %d:\n%s%s", c.status, c.want, c.absent, status, out, errs)
 		}
 	}

@@ -91,6 +91,9 @@ func (v *diffView) growthAdvice() (entries []string) {
 			r.Title, bytesText(r.SavedBytes), bytesText(r.PerProxy.Base), bytesText(r.PerProxy.Head), count(r.Proxies, "proxy", "proxies"),
 			text, r.Risk))
 	}
+	if advice := v.selectorAdvice(); advice != "" {
+		entries = append(entries, advice)
+	}
 	if len(entries) == 0 {
 		entries = append(entries, "No remedy for this growth could be verified. To rank other savings, run kubectl mesh-audit suggest.")
 	}
@@ -98,6 +101,20 @@ func (v *diffView) growthAdvice() (entries []string) {
 		entries = append(entries, "To block such growth, add --fail-on 'bytes>10%'.")
 	}
 	return entries
+}
+
+// selectorAdvice is empty unless a policy or filter makes several proxies grow. Only its author knows which workloads need it.
+func (v *diffView) selectorAdvice() string {
+	g := v.LargeGrowth
+	if len(g.Inputs) == 0 || g.Proxies < 2 || v.inputs[g.Inputs[0]] == nil {
+		return ""
+	}
+	ref := v.inputs[g.Inputs[0]].Head
+	if !slices.Contains([]string{"AuthorizationPolicy", "RequestAuthentication", "EnvoyFilter", "Telemetry", "WasmPlugin"}, ref.Kind) {
+		return ""
+	}
+	return "If only some workloads need " + refName(ref) + ", select only those. Each other proxy then saves about " +
+		bytesText(g.TotalBytes/int64(g.Proxies)) + "."
 }
 
 func (w *diffWriter) growth() {

@@ -47,13 +47,15 @@ func PushCosts(a *result.Audit, triggers []Trigger) []PushCost {
 	}
 	c.setInterest(events)
 	costs := make([]PushCost, len(triggers))
-	for _, r := range c.recipients() {
-		for i, e := range events {
+	recipients, ofHosts := c.recipients(), map[hostsKey]delivery{}
+	for i, e := range events {
+		clear(ofHosts)
+		for _, r := range recipients {
 			s := c.sentTo(r.pairs[0], e)
 			if triggers[i].New && !s.lds {
 				s = c.sentForNew(r.pairs[0], e, s)
 			}
-			c.addCost(&costs[i], r, s)
+			c.addCost(&costs[i], r, s, ofHosts)
 		}
 	}
 	return costs
@@ -94,6 +96,10 @@ type recipients struct {
 // wholeTypes is a value of sent without its hosts.
 type wholeTypes struct{ lds, rds, nds, ecds, anyCDS, allCDS, allEDS bool }
 
+func typesOf(s sent) wholeTypes {
+	return wholeTypes{s.lds, s.rds, s.nds, s.ecds, s.cds.any, s.cds.all, s.eds.all}
+}
+
 // recipients merges the groups of a scope, so that the work grows with the scopes and not with the workloads.
 func (c *comparer) recipients() (list []*recipients) {
 	type key struct{ scope, namespace, kind, cluster, unimported string }
@@ -117,8 +123,15 @@ func (c *comparer) recipients() (list []*recipients) {
 	return list
 }
 
+// hostsKey identifies the resources of single hosts in the pushes for one trigger. Scopes without a Sidecar share their clusters.
+type hostsKey struct {
+	clusters [2]listID
+	types    wholeTypes
+	hosts    int
+}
+
 // addCost adds the complete xDS types, whose sizes differ between groups, and the resources of single hosts, whose sizes do not.
-func (c *comparer) addCost(cost *PushCost, r *recipients, s sent) {
+func (c *comparer) addCost(cost *PushCost, r *recipients, s sent, ofHosts map[hostsKey]delivery) {
 	if !s.lds && !s.rds && !s.nds && !s.ecds && !s.cds.any && !s.eds.any {
 		return
 	}
@@ -126,13 +139,19 @@ func (c *comparer) addCost(cost *PushCost, r *recipients, s sent) {
 	whole.cds.hosts = nil
 	whole.eds.hosts = nil
 	total := c.wholeCost(r, whole)
-	delivered := c.deliver(r.pairs[0], s)
-	if delivered.any() {
+	p := r.pairs[0]
+	key := hostsKey{idOfClusters(c.headScope(p)), typesOf(s), len(s.cds.hosts) + len(s.eds.hosts)}
+	hosts, known := ofHosts[key]
+	if !known {
+		delivered := c.deliver(p, s)
+		hosts = delivery{delivered["eds"].sent, delivered.bytes() - c.deliver(p, whole).bytes()}
+		ofHosts[key] = hosts
+	}
+	if hosts.sent {
 		total.count = int64(r.proxies)
 	}
-	ofHosts := delivered.bytes() - c.deliver(r.pairs[0], whole).bytes()
 	cost.Proxies += int(total.count)
-	cost.Bytes += total.bytes + int64(r.proxies)*ofHosts
+	cost.Bytes += total.bytes + int64(r.proxies)*hosts.bytes
 	if s.eds.any {
 		cost.AllEndpoints += r.endpoints
 	}
@@ -140,7 +159,7 @@ func (c *comparer) addCost(cost *PushCost, r *recipients, s sent) {
 
 // wholeCost returns the number of proxies that receive a push without hosts, and its total size.
 func (c *comparer) wholeCost(r *recipients, s sent) volume {
-	key := wholeTypes{s.lds, s.rds, s.nds, s.ecds, s.cds.any, s.cds.all, s.eds.all}
+	key := typesOf(s)
 	total, known := r.whole[key]
 	if known {
 		return total

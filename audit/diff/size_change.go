@@ -51,7 +51,8 @@ func (c *comparer) largeChange(direction int64) *result.SizeChange {
 	return out
 }
 
-// bytesByCause adds up the changes of one group. The hosts omit what a Sidecar imports, because their services did not change.
+// bytesByCause adds up the changes of one group. The hosts omit what Sidecars and policies change, because their
+// services are not the cause.
 func (c *comparer) bytesByCause(group string, direction int64) (byInput, byHost map[string]int64) {
 	audiences := map[string]bool{}
 	for _, a := range c.out.Audiences {
@@ -65,13 +66,16 @@ func (c *comparer) bytesByCause(group string, direction int64) (byInput, byHost 
 	}
 	byInput = map[string]int64{}
 	byHost = map[string]int64{}
-	isSidecar := func(id string) bool { return c.out.Inputs[c.inputs.index[id]].Ref().Kind == "Sidecar" }
+	selectsProxies := func(id string) bool {
+		kind := c.out.Inputs[c.inputs.index[id]].Ref().Kind
+		return kind == "Sidecar" || slices.Contains(namespaced, kind)
+	}
 	for change := range xdslist.Expand(changes) {
 		bytes := direction * (change.LeastBytes + change.MostBytes) / 2
 		for _, id := range change.Inputs {
 			byInput[id] += bytes / int64(len(change.Inputs))
 		}
-		if !slices.ContainsFunc(change.Inputs, isSidecar) {
+		if !slices.ContainsFunc(change.Inputs, selectsProxies) {
 			byHost[change.Service] += bytes
 		}
 	}

@@ -26,11 +26,17 @@ const (
 	// minRemedyPercent is the share of the growth that a remedy must save.
 	minRemedyPercent = 10
 	maxRemedies      = 2
+	// maxServicesForSidecars limits the time that diff spends on a remedy. Drafting Sidecars takes over 20 seconds for 3,000 services.
+	maxServicesForSidecars = 2000
 )
 
 // Remedies returns verified ways to limit the large growth in a comparison, whose mesh after the change is snap.
 // It prefers edits of the resources that grow to settings and Sidecars, which concern the whole mesh. seen can be nil.
 func Remedies(ctx context.Context, snap *snapshot.Snapshot, seen *traffic.Seen, d *result.Diff) ([]result.Remedy, error) {
+	causes := causesOfGrowth(d)
+	if len(causes) > 0 && (causes[0].Kind == "AuthorizationPolicy" || causes[0].Kind == "RequestAuthentication") {
+		return nil, nil // no lever reduces inbound configuration
+	}
 	// Traffic data of any length only adds known clients.
 	o := Options{Traffic: seen, Force: true, All: true, NoHostNames: true, forCapacity: true}
 	current, err := audit.Compute(snap, o.auditOptions())
@@ -43,7 +49,8 @@ func Remedies(ctx context.Context, snap *snapshot.Snapshot, seen *traffic.Seen, 
 	}
 	p := newPlanner(ctx, current, home, o)
 	p.findTargets()
-	if isUsable := p.observe() == nil; !isUsable {
+	isTrafficUsable := p.observe() == nil
+	if !isTrafficUsable {
 		return nil, nil
 	}
 	p.assignEvidence()
@@ -52,10 +59,11 @@ func Remedies(ctx context.Context, snap *snapshot.Snapshot, seen *traffic.Seen, 
 		t.needs = p.needsOf(t, t.clients, &t.absent)
 	}
 	minSaving := d.LargeGrowth.TotalBytes * minRemedyPercent / 100
-	edits, settings := p.declareProtocols(d.LargeGrowth.Services), slices.Concat(p.gatewayFilter(), p.headlessListeners(), p.peerMetadata())
+	edits := p.declareProtocols(d.LargeGrowth.Services)
+	settings := slices.Concat(p.gatewayFilter(), p.headlessListeners(), p.peerMetadata())
 	if p.knowsClients() {
 		users := p.usersByHost()
-		edits = slices.Concat(p.exportGrown(d.LargeGrowth.Services, users), edits, p.routeExports(causesOfGrowth(d), users))
+		edits = slices.Concat(p.exportGrown(d.LargeGrowth.Services, users), edits, p.routeExports(causes, users))
 		settings = append(settings, p.unusedNamespaces(users)...)
 	}
 	remedies, err := p.verifiedRemedies(edits, d.LargeGrowth, minSaving)
@@ -203,7 +211,11 @@ func (p *planner) mayBeHTTP(svc *mesh.Service, port mesh.Port) bool {
 
 // sidecarRemedy measures the Sidecars that suggest would propose. It names no hosts, because suggest needs traffic data for that.
 func (p *planner) sidecarRemedy(minSaving int64) ([]result.Remedy, error) {
-	if err := p.proposeSidecars(); err != nil || p.report.Selected.Saving.Bytes < minSaving {
+	if p.current.Audit.Mesh.Services > maxServicesForSidecars {
+		return nil, nil
+	}
+	err := p.proposeSidecars()
+	if err != nil || p.report.Selected.Saving.Bytes < minSaving {
 		return nil, err
 	}
 	applied, err := p.report.applied()

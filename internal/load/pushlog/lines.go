@@ -2,7 +2,6 @@ package pushlog
 
 import (
 	"bytes"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -13,11 +12,8 @@ import (
 var (
 	pushMarker      = []byte("Push debounce stable[")
 	triggerMarker   = []byte("push triggered configs=[")
-	connectedMarker = []byte(" ConnectedEndpoints:")
-	responseMarker  = []byte(": PUSH")
-
-	pushPattern = regexp.MustCompile(`^Push debounce stable\[(\d{1,9})\] (\d{1,9}) for (config|reason) (\S*)` +
-		`(?: and (\d{1,9}) more configs| and .*)?: \S+ since last change, \S+ since last push, (forced|full)=(true|false)`)
+	connectedMarker = []byte("ConnectedEndpoints:")
+	responseMarker  = []byte("PUSH")
 )
 
 // pushLine is a line of istiod's debouncer.
@@ -26,26 +22,54 @@ type pushLine struct {
 	number int // counts the pushes of one istiod process
 }
 
-// parsePush parses a message that starts with pushMarker.
-func parsePush(message []byte) (line pushLine, ok bool) {
-	m := pushPattern.FindSubmatch(message)
-	if m == nil || bytes.Contains(message[len(m[0]):], pushMarker) && bytes.Count(message, m[0]) == 1 { // several records on one line
+// parsePush parses a message that starts with pushMarker, such as
+//
+//	Push debounce stable[7] 3 for config Secret/a/b and 1 more configs: 1s since last change, 1s since last push, forced=false
+//
+// A regular expression would take most of the time for a large log.
+func (r *reader) parsePush(message []byte) (line pushLine, ok bool) {
+	message = message[len(pushMarker):]
+	subject, flag, _ := bytes.Cut(message, []byte(" since last push, "))
+	line.Legacy = bytes.HasPrefix(flag, []byte("full="))
+	_, value, _ := bytes.Cut(flag, []byte("="))
+	isSet := bytes.HasPrefix(value, []byte("true"))
+	if !isSet && !bytes.HasPrefix(value, []byte("false")) || bytes.Contains(message, pushMarker) { // truncated, or several records
 		return line, false
 	}
-	line.number = atoi(m[1])
-	line.Legacy = string(m[6]) == "full"
-	isSet := string(m[7]) == "true"
 	line.Full = line.Legacy && isSet
 	line.Forced = !line.Legacy && isSet
-	if string(m[3]) == "reason" {
-		line.Reason, _, _ = strings.Cut(string(m[4]), ":")
-	} else if len(m[4]) > 0 {
-		line.Named = keyOf(string(m[4]))
-		line.Keys = 1 + atoi(m[5])
-		line.HasRepeats = atoi(m[2]) > line.Keys
+	line.number = atoi(subject)
+	_, events, _ := bytes.Cut(subject, []byte("] "))
+	subject, _, _ = bytes.Cut(subject, []byte(": "))
+	_, reasons, hasReasons := bytes.Cut(subject, []byte(" for reason "))
+	_, keys, hasKeys := bytes.Cut(subject, []byte(" for config "))
+	switch {
+	case hasReasons:
+		reason, _, _ := bytes.Cut(reasons, []byte(":"))
+		line.Reason = string(reason)
+	case !hasKeys:
+		return line, false
+	case len(keys) > 0:
+		named, others, _ := bytes.Cut(keys, []byte(" and "))
+		line.Named = r.keyOf(named)
+		line.Keys = 1 + atoi(others)
+		line.HasRepeats = atoi(events) > line.Keys
 	}
 	line.Forced = line.Forced || line.Full && line.Keys == 0
 	return line, true
+}
+
+// keyOf allocates each distinct key once.
+func (r *reader) keyOf(text []byte) Key {
+	key, known := r.keys[string(text)]
+	if !known {
+		owned := string(text)
+		key = keyOf(owned)
+		if len(r.keys) < maxPushes {
+			r.keys[owned] = key
+		}
+	}
+	return key
 }
 
 func keyOf(text string) (key Key) {

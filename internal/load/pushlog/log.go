@@ -78,7 +78,7 @@ func (l *Log) Read(name string, r io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	file := &reader{log: l, pods: map[string]*pod{}}
+	file := &reader{log: l, pods: map[string]*pod{}, keys: map[string]Key{}}
 	lines := bufio.NewScanner(text)
 	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
 	lines.Split(splitLines)

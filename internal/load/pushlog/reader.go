@@ -3,12 +3,14 @@ package pushlog
 import (
 	"bytes"
 	"strings"
+	"time"
 )
 
 // reader reads one file.
 type reader struct {
 	log  *Log
 	pods map[string]*pod // by the prefix of their lines
+	keys map[string]Key  // by their text
 
 	lines, pushes         int
 	damaged, firstDamaged int
@@ -19,7 +21,9 @@ type pod struct {
 	runs     []*run // the most recently continued one is last
 	idle     period // of the lines since the last push
 	triggers strings.Builder
-	pending  *Push // waits for the line with the number of proxies
+	// The last push is pending until the line with the number of proxies.
+	last      Push
+	isPending bool
 }
 
 func (r *reader) read(line []byte) {
@@ -39,28 +43,25 @@ func (r *reader) read(line []byte) {
 	r.damaged++
 }
 
-// parse reports false for a damaged line about pushes.
+// parse reports false for a damaged line about pushes. The most frequent lines come first.
 func (r *reader) parse(p *pod, line []byte) bool {
-	at := timeOf(line)
-	p.idle.include(at)
-	if before, after, found := bytes.Cut(line, responseMarker); found {
+	before, after, found := bytes.Cut(line, responseMarker)
+	before, hasType := bytes.CutSuffix(before, []byte(": "))
+	if found && hasType {
+		if bytes.HasPrefix(after, []byte(" request")) { // other responses directly follow a push
+			p.idle.include(timeOf(line))
+		}
 		return r.addResponse(before, after)
 	}
 	if start := bytes.Index(line, pushMarker); start >= 0 {
-		push, ok := parsePush(line[start:])
-		if !ok || at.IsZero() {
-			return false
-		}
+		return r.addPush(p, line[start:], timeOf(line))
+	}
+	if _, after, found := bytes.Cut(line, connectedMarker); found && p.isPending {
+		p.isPending = p.current().observe(atoi(after))
 		r.commit(p)
-		r.pushes++
-		if started := p.continueRun(push.number, at); started != nil {
-			r.log.runs = append(r.log.runs, started)
-		}
-		push.triggers = p.triggers.String()
-		p.triggers.Reset()
-		p.pending = &push.Push
 		return true
 	}
+	p.idle.include(timeOf(line))
 	if _, after, found := bytes.Cut(line, triggerMarker); found {
 		keys, _, isComplete := bytes.Cut(after, []byte("]"))
 		if isComplete && len(keys) > 0 && p.triggers.Len() < maxLineBytes {
@@ -69,20 +70,31 @@ func (r *reader) parse(p *pod, line []byte) bool {
 		}
 		return isComplete
 	}
-	if _, after, found := bytes.Cut(line, connectedMarker); found && p.pending != nil {
-		if p.current().observe(atoi(after)) {
-			r.commit(p)
-		}
-		p.pending = nil
-	}
 	return true
 }
 
-// commit counts the pod's last push.
+func (r *reader) addPush(p *pod, message []byte, at time.Time) bool {
+	push, ok := r.parsePush(message)
+	if !ok || at.IsZero() {
+		return false
+	}
+	r.commit(p)
+	r.pushes++
+	if started := p.continueRun(push.number, at); started != nil {
+		r.log.runs = append(r.log.runs, started)
+	}
+	p.last = push.Push
+	p.last.triggers = p.triggers.String()
+	p.triggers.Reset()
+	p.isPending = true
+	return true
+}
+
+// commit counts the pod's last push, if it is pending.
 func (r *reader) commit(p *pod) {
-	if p.pending != nil {
-		r.log.Pushes[*p.pending]++
-		p.pending = nil
+	if p.isPending {
+		r.log.Pushes[p.last]++
+		p.isPending = false
 	}
 }
 

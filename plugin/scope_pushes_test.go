@@ -1,0 +1,146 @@
+package plugin_test
+
+import (
+	"compress/gzip"
+	"encoding/json"
+	"io"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/plugin"
+)
+
+// pushLogDir has what TestPushes in e2e recorded from a real istiod, without and with the suggested Sidecars.
+const pushLogDir = "../testdata/pushlog/"
+
+type measuredPushes struct{ Bytes, ExporterChanges, SecretChanges float64 }
+
+func recordedPushes(t *testing.T) (mesh string, open, scoped measuredPushes) {
+	t.Helper()
+	var runs map[string]measuredPushes
+	if err := json.Unmarshal([]byte(readText(t, pushLogDir+"measured.json")), &runs); err != nil {
+		t.Fatal(err)
+	}
+	return savedAs(t, "mesh.json", []byte(decompressed(t, "mesh.json.gz"))), runs["open"], runs["scoped"]
+}
+
+func decompressed(t *testing.T, name string) string {
+	t.Helper()
+	r, err := gzip.NewReader(strings.NewReader(readText(t, pushLogDir+name)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := io.ReadAll(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func decodedRun[T any](t *testing.T, args ...string) (report T) {
+	t.Helper()
+	status, out, errs := run(t, append(args, "-o", "json")...)
+	if err := json.Unmarshal([]byte(out), &report); err != nil || status != plugin.ExitOK {
+		t.Fatalf("exit code %d, %v\n%s", status, err, errs)
+	}
+	return report
+}
+
+// asIstio130 rewrites a log in the earlier format. Endpoints have the kind ServiceEntry, and a push is full if it logs listeners.
+func asIstio130(log string) string {
+	pushLines := strings.Split(log, "Push debounce")
+	for i, text := range pushLines {
+		full := "full=false"
+		if line, _, _ := strings.Cut(text, "\n"); strings.Contains(line, "/exporter.") || strings.Contains(text, "LDS: PUSH") {
+			full = "full=true"
+		}
+		pushLines[i] = strings.NewReplacer("forced=false", full, "config Endpoints/", "config ServiceEntry/").Replace(text)
+	}
+	return strings.Join(pushLines, "Push debounce")
+}
+
+func TestRecordedPushes(t *testing.T) {
+	mesh, open, _ := recordedPushes(t)
+	log := decompressed(t, "open.log.gz")
+	original := decodedRun[pushes.Report](t, "scope", "-f", mesh, "--pushes", pushLogDir+"open.log.gz")
+	realRate := open.Bytes / original.Seconds
+	rewrite := func(pattern, replacement string) string {
+		return regexp.MustCompile(pattern).ReplaceAllString(log, replacement)
+	}
+	for name, text := range map[string]string{
+		"as recorded": log,
+		"JSON":        rewrite(`(?m)^(\S+)\t(\w+)\t(\w+)\t(.*)$`, `{"level":"$2","time":"$1","scope":"$3","msg":"$4"}`),
+		"Istio 1.30":  asIstio130(log),
+		// One pod has the even proxies, and the other has the odd ones.
+		"two pods": strings.ReplaceAll(
+			regexp.MustCompile(`(?m)^(.)`).ReplaceAllString(rewrite(`(?m)^.*node:service-\d\d[02468].*\n`, ""), "[pod/a/discovery] $1")+
+				regexp.MustCompile(`(?m)^(.)`).ReplaceAllString(rewrite(`(?m)^.*node:service-\d\d[13579].*\n`, ""), "[pod/b/discovery] $1"),
+			"ConnectedEndpoints:48", "ConnectedEndpoints:24"),
+		"restart":   log + rewrite(`(?m)^\d{4}`, "2100"),
+		"truncated": log[20 : len(log)-30],
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := decodedRun[pushes.Report](t, "scope", "-f", mesh, "--pushes", savedAs(t, "istiod.log", []byte(text)))
+			headline, estimate := float64(r.BytesPerSecond)/realRate, float64(r.EstimatedBytesPerSecond)/realRate
+			if first := r.Causes[0]; first.Name != "Service monitoring/exporter" || !first.Headless {
+				t.Errorf("the first cause is %+v, want the headless Service", first)
+			}
+			if math.Abs(headline-1) > 0.15 || estimate < 0.6 || estimate > 1.5 || r.Proxies != 48 {
+				t.Errorf("the headline is %.2f times istiod's metric, and the estimate %.2f times, for %d proxies", headline, estimate, r.Proxies)
+			}
+		})
+	}
+}
+
+func TestRecordedPushesWithSidecars(t *testing.T) {
+	mesh, open, scoped := recordedPushes(t)
+	log, sidecars, saved := pushLogDir+"open.log.gz", pushLogDir+"sidecars.yaml", 1-scoped.Bytes/open.Bytes
+
+	proposed := decodedRun[suggest.Report](t, "suggest", "-f", mesh, "--declared-only", "--pushes", log)
+	promised := float64(proposed.Selected.Saving.PushBytesPerSecond) / float64(*proposed.PushBytesPerSecond)
+	applied := decodedRun[pushes.Report](t, "scope", "--on", mesh, "-f", sidecars, "--pushes", log)
+	priced := 1 - float64(*applied.AfterBytesPerSecond)/float64(applied.BytesPerSecond)
+	if math.Abs(promised-saved) > 0.1 || math.Abs(priced-saved) > 0.1 {
+		t.Errorf("istiod sent %.2f less, but suggest promises %.2f and scope --on %.2f", saved, promised, priced)
+	}
+	if len(proposed.Ranking) < 2 || proposed.Ranking[1].Name != "exportTo on monitoring/exporter" {
+		t.Errorf("want exportTo on the headless Service after the Sidecars, got %+v", proposed.Ranking)
+	}
+
+	exact := decodedRun[pushes.Report](t, "scope", "-f", mesh, "-f", sidecars, "--pushes", pushLogDir+"scoped.log.gz")
+	// istiod's work queue can merge two updates of an EndpointSlice into one event, so the log has the reference for those.
+	exporterEvents := float64(strings.Count(decompressed(t, "scoped.log.gz"), "reasons=[headlessendpoint]"))
+	if scoped.ExporterChanges-exporterEvents > 1 {
+		t.Errorf("istiod logged %g of %g changes", exporterEvents, scoped.ExporterChanges)
+	}
+	for name, want := range map[string]float64{"Service monitoring/exporter": exporterEvents, "Secret monitoring/token": scoped.SecretChanges} {
+		if !slices.ContainsFunc(exact.Causes, func(c pushes.Cause) bool { return c.Name == name && c.Changes == want }) {
+			t.Errorf("the debug lines must show %g changes of %s: %+v", want, name, exact.Causes[:3])
+		}
+	}
+}
+
+func TestPushesUsage(t *testing.T) {
+	quiet := savedAs(t, "quiet.log", []byte("2026-03-01T00:00:00Z\twarn\tads\tnothing\n"))
+	for args, want := range map[string]string{
+		"scope --demo --pushes " + quiet:          "log level",
+		"suggest --demo --pushes " + quiet:        "has no push lines",
+		"scope --demo --pushes missing.log":       "missing.log",
+		"scope --demo --pushes demo shop/cart":    "accepts no pod or workload",
+		"scope --demo --pushes demo -o html":      "cannot be combined with -o html",
+		"scope --demo=ambient --pushes demo":      "requires --demo=shop",
+		"scope -f - --pushes -":                   "cannot both read standard input",
+		"suggest --demo --pushes demo --check":    "cannot be combined with --check",
+		"scope --demo --pushes demo --by service": "cannot be combined with --by",
+	} {
+		if status, _, errs := run(t, strings.Fields(args)...); status != plugin.ExitUsage || !strings.Contains(errs, want) {
+			t.Errorf("%s: want exit code 2 and %q, got %d and %s", args, want, status, errs)
+		}
+	}
+}
