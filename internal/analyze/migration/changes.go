@@ -28,16 +28,16 @@ var apiVersions = map[string]string{
 	"WasmPlugin": "extensions.istio.io/v1alpha1",
 }
 
-func targetOf(key snapshot.Key) Target {
+func targetOf(key snapshot.Key) Resource {
 	kind, _, _ := strings.Cut(key.Kind, ".")
-	return Target{APIVersion: apiVersions[key.Kind], Kind: kind, Namespace: key.Namespace, Name: key.Name}
+	return Resource{APIVersion: apiVersions[key.Kind], Kind: kind, Namespace: key.Namespace, Name: key.Name}
 }
 
-func (t Target) String() string {
+func (t Resource) String() string {
 	return t.Kind + " " + strings.TrimPrefix(t.Namespace+"/"+t.Name, "/")
 }
 
-func (t Target) key() snapshot.Key {
+func (t Resource) key() snapshot.Key {
 	if t.APIVersion == apiVersions[snapshot.GatewayKind] {
 		t.Kind = snapshot.GatewayKind
 	}
@@ -188,7 +188,7 @@ func (d *draft) create(step *Step, meta *snapshot.Meta, spec any) {
 }
 
 func newStep(kind StepKind, title string) Step {
-	return Step{Kind: kind, Title: title, Apply: []object{}, Patch: []Patch{}, Delete: []Deletion{}, Commands: []string{}, Undo: []string{}}
+	return Step{Kind: kind, Title: title, Apply: []object{}, Patch: []Patch{}, Delete: []Target{}, Commands: []string{}, Undo: []string{}}
 }
 
 // maxChanges keeps a step well below the 256 resources whose order diff can verify. Workloads count several times there.
@@ -219,7 +219,7 @@ func (d *draft) addPatch(step *Step, p Patch, command, undo string) {
 	step.makeRoom()
 	p.Origin = d.originOf(p.key())
 	step.Patch = append(step.Patch, p)
-	step.locate(p.Origin, "Patch "+p.Target.String())
+	step.locate(p.Origin, "Patch "+p.Resource.String())
 	if p.ManagedBy == "" {
 		step.run(command)
 		step.undoWith(undo)
@@ -236,7 +236,7 @@ func mergeCommand(key snapshot.Key, mergePatch object) string {
 }
 
 func (d *draft) patch(step *Step, key snapshot.Key, forward, backward object) {
-	d.addPatch(step, Patch{Target: targetOf(key), MergePatch: toObject(forward)}, mergeCommand(key, forward), mergeCommand(key, backward))
+	d.addPatch(step, Patch{Resource: targetOf(key), MergePatch: toObject(forward)}, mergeCommand(key, forward), mergeCommand(key, backward))
 }
 
 // backupName returns the file for a resource that a step changes in a way that a snapshot cannot restore.
@@ -247,9 +247,9 @@ func backupName(key snapshot.Key) string {
 // delete saves the resource first, because a snapshot lacks most annotations.
 func (d *draft) delete(step *Step, key snapshot.Key) {
 	step.makeRoom()
-	deletion := Deletion{targetOf(key), d.originOf(key)}
+	deletion := Target{targetOf(key), d.originOf(key)}
 	step.Delete = append(step.Delete, deletion)
-	step.locate(deletion.Origin, "Delete "+deletion.Target.String())
+	step.locate(deletion.Origin, "Delete "+deletion.Resource.String())
 	if deletion.ManagedBy == "" {
 		step.run(kubectl("get", key, "-o", "yaml")+" > "+backupName(key), kubectl("delete", key))
 		step.undoWith("kubectl create -f " + backupName(key))
@@ -264,6 +264,6 @@ func (d *draft) label(step *Step, key snapshot.Key, current, wanted map[string]s
 	command := func(edits object) string {
 		return kubectl("label", key, append(labelArguments(edits), "--overwrite")...)
 	}
-	p := Patch{Target: targetOf(key), MergePatch: nested(edits, "metadata", "labels")}
+	p := Patch{Resource: targetOf(key), MergePatch: nested(edits, "metadata", "labels")}
 	d.addPatch(step, p, command(edits), command(reverseEdits(current, wanted)))
 }

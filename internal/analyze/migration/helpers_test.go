@@ -23,7 +23,7 @@ import (
 )
 
 // manifests are a user's files. Tests perform the JSON of each step on them, independently of the planner's own simulation.
-type manifests map[Target]string
+type manifests map[Resource]string
 
 const istiod = `---
 apiVersion: apps/v1
@@ -60,7 +60,7 @@ func parse(t testing.TB, text string) manifests {
 
 func (m manifests) add(resource object) {
 	u := unstructured.Unstructured{Object: resource}
-	m[Target{u.GetAPIVersion(), u.GetKind(), u.GetNamespace(), u.GetName()}] = toJSON(resource)
+	m[Resource{u.GetAPIVersion(), u.GetKind(), u.GetNamespace(), u.GetName()}] = toJSON(resource)
 }
 
 func (m manifests) String() string {
@@ -75,18 +75,18 @@ func (m manifests) after(t testing.TB, steps ...Step) manifests {
 			next.add(resource)
 		}
 		for _, p := range step.Patch {
-			patched, err := jsonpatch.MergePatch([]byte(next[p.Target]), []byte(toJSON(p.MergePatch)))
+			patched, err := jsonpatch.MergePatch([]byte(next[p.Resource]), []byte(toJSON(p.MergePatch)))
 			if p.StrategicMergePatch != nil {
-				patched, err = strategicpatch.StrategicMergePatch([]byte(next[p.Target]), []byte(toJSON(p.StrategicMergePatch)), appsv1.Deployment{})
+				patched, err = strategicpatch.StrategicMergePatch([]byte(next[p.Resource]), []byte(toJSON(p.StrategicMergePatch)), appsv1.Deployment{})
 			}
 			must(t, err)
 			next.add(toObject(json.RawMessage(patched)))
 		}
 		for _, deletion := range step.Delete {
-			if next[deletion.Target] == "" {
+			if next[deletion.Resource] == "" {
 				t.Fatalf("%s: cannot delete %v", step.Title, deletion)
 			}
-			delete(next, deletion.Target)
+			delete(next, deletion.Resource)
 		}
 	}
 	return next
@@ -169,7 +169,7 @@ func inRandomOrder(step Step, random *rand.Rand) (parts []Step) {
 		parts = append(parts, Step{Patch: []Patch{p}})
 	}
 	for _, deletion := range step.Delete {
-		parts = append(parts, Step{Delete: []Deletion{deletion}})
+		parts = append(parts, Step{Delete: []Target{deletion}})
 	}
 	random.Shuffle(len(parts), func(i, j int) { parts[i], parts[j] = parts[j], parts[i] })
 	return parts

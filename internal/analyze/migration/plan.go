@@ -118,7 +118,7 @@ type Step struct {
 	// Complete resources to create or replace.
 	Apply  []map[string]any `json:"apply"`
 	Patch  []Patch          `json:"patch"`
-	Delete []Deletion       `json:"delete"`
+	Delete []Target         `json:"delete"`
 	// Shell commands that perform the patches and deletions, and wait. For a managed resource, a comment says what to change in its source.
 	Commands []string `json:"commands"`
 	// Shell commands that revert the step.
@@ -129,8 +129,8 @@ type Step struct {
 	isAssumed bool   // the simulation starts after it
 }
 
-// Target identifies a resource to patch or delete.
-type Target struct {
+// Resource identifies a resource that a step changes.
+type Resource struct {
 	APIVersion string `json:"apiVersion"`
 	Kind       string `json:"kind"`
 	Namespace  string `json:"namespace"` // empty for a Namespace
@@ -144,15 +144,15 @@ type Origin struct {
 	ManagedBy string `json:"managedBy,omitempty"`
 }
 
-// Deletion removes an existing resource.
-type Deletion struct {
-	Target
+// Target is a resource to delete.
+type Target struct {
+	Resource
 	Origin
 }
 
 // Patch changes some fields of an existing resource.
 type Patch struct {
-	Target
+	Resource
 	Origin
 	// A JSON merge patch (RFC 7386).
 	MergePatch map[string]any `json:"mergePatch"`

@@ -29,7 +29,7 @@ func (d *draft) editPods(step *Step, w *workload, wanted map[string]string, remo
 	}
 	d.plannedLabels[w] = wanted
 	path := podLabelsPath(w.Kind)
-	p := Patch{Target: targetOf(w.Key), MergePatch: nested(edits, path...)}
+	p := Patch{Resource: targetOf(w.Key), MergePatch: nested(edits, path...)}
 	change := "change the pod labels (" + strings.Join(labelArguments(edits), " ") + ")"
 	if removesProxy {
 		p.StrategicMergePatch = withoutProxy(w, edits)

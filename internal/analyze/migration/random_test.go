@@ -141,7 +141,7 @@ func (m manifests) checkEdits(t *testing.T, table []request) {
 		if len(rules[0].GetTo()) > 0 {
 			denied[0].method = "GET"
 		}
-		edited := m.after(t, Step{Patch: []Patch{{Target: target, MergePatch: toObject(rulesPatch(rules[1:]))}}})
+		edited := m.after(t, Step{Patch: []Patch{{Resource: target, MergePatch: toObject(rulesPatch(rules[1:]))}}})
 		if edited.isReported(t, target) {
 			edited = edited.after(t, edited.plan(t, Options{}).Steps...)
 		}

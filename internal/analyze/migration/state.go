@@ -43,14 +43,14 @@ func (d *draft) states(ctx context.Context, first int) ([]*snapshot.Snapshot, er
 func merged(steps []Step) Step {
 	all := Step{Title: steps[0].Title}
 	applied := map[string]object{} // the last version of each resource
-	deleted := map[Target]bool{}
+	deleted := map[Resource]bool{}
 	for _, step := range filter(steps, func(s Step) bool { return !s.isAssumed }) {
 		for _, resource := range step.Apply {
 			metadata, _ := resource["metadata"].(object)
 			applied[fmt.Sprintln(resource["kind"], metadata["namespace"], metadata["name"])] = resource
 		}
 		for _, deletion := range step.Delete {
-			deleted[deletion.Target] = true
+			deleted[deletion.Resource] = true
 		}
 		all.Patch = append(all.Patch, step.Patch...)
 		all.Delete = append(all.Delete, step.Delete...)
@@ -59,7 +59,7 @@ func merged(steps []Step) Step {
 	for _, name := range sortedKeys(applied) {
 		all.Apply = append(all.Apply, applied[name])
 	}
-	all.Patch = filter(all.Patch, func(p Patch) bool { return !deleted[p.Target] })
+	all.Patch = filter(all.Patch, func(p Patch) bool { return !deleted[p.Resource] })
 	return all
 }
 

@@ -17,13 +17,13 @@ func (m manifests) copyFindings(t testing.TB) []result.Finding {
 	return report.Findings
 }
 
-func (m manifests) isReported(t testing.TB, policy Target) bool {
+func (m manifests) isReported(t testing.TB, policy Resource) bool {
 	t.Helper()
 	return slices.ContainsFunc(m.copyFindings(t), func(f result.Finding) bool { return f.Object.Name == policy.Name })
 }
 
-func policyTarget(name string) Target {
-	return Target{"security.istio.io/v1", "AuthorizationPolicy", "shop", name}
+func policyTarget(name string) Resource {
+	return Resource{"security.istio.io/v1", "AuthorizationPolicy", "shop", name}
 }
 
 func cartRequest(client, method, servers string) request {
