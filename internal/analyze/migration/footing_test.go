@@ -2,6 +2,7 @@ package migration
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -93,5 +94,24 @@ func TestNamespaceChangesEarlyForJob(t *testing.T) {
 	m.checkCommits(t, plan)
 	if want := []string{"front/web", "shop/export", "shop/cart"}; !slices.Equal(waves(plan), want) {
 		t.Errorf("got the waves %q", waves(plan))
+	}
+}
+
+func TestLargeStepsAreSplit(t *testing.T) {
+	text := twoNamespaces
+	for i := range maxChanges {
+		name := "shop/w" + strconv.Itoa(i)
+		text += deployment(name) + meshtest.Object("Sidecar", name, "workloadSelector: {labels: {app: "+appOf(name)+"}}",
+			`egress: [{hosts: ["*/*"]}]`)
+	}
+	m := parse(t, text)
+	plan := m.plan(t, Options{})
+	var sizes []int
+	for _, step := range plan.Steps {
+		sizes = append(sizes, len(step.Patch)+len(step.Delete))
+	}
+	// 102 workloads move. Then 2 namespaces change, and 100 Sidecars are deleted.
+	if !slices.Equal(sizes, []int{100, 2, 100, 2}) || len(m.after(t, plan.Steps...).plan(t, Options{}).Steps) > 0 {
+		t.Errorf("got steps with %v changes", sizes)
 	}
 }

@@ -40,7 +40,7 @@ func TestLosses(t *testing.T) {
 			decision: "from outside the mesh",
 		},
 		"waits for the sidecar": {added: withContainer("shop/job", `args: ["nc -z 127.0.0.1 15021"]`), decision: "15021"},
-		"hook":                  {added: withContainer("shop/job", "lifecycle: {preStop: {httpGet: {port: 15020, path: /quit}}}"), decision: "15020"},
+		"hook":                  {added: withContainer("shop/job", "lifecycle: {preStop: {httpGet: {port: 15020}}}"), decision: "15020"},
 		"script": {
 			added: withContainer("shop/job", "envFrom: [{configMapRef: {name: run}}]") +
 				document("v1", "ConfigMap", "shop/run", `data: {run: "curl -XPOST http://localhost:15000/quitquitquit"}`),

@@ -126,6 +126,7 @@ type Step struct {
 
 	moved     []*workload
 	fullParts []Step // see makeRoom
+	isPartial bool   // the next step continues its changes, so one comparison covers both
 	isAssumed bool   // the simulation starts after it
 }
 

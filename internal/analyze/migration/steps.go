@@ -27,6 +27,7 @@ func (d *draft) add(steps ...Step) {
 		parts := slices.Concat(step.fullParts, []Step{step})
 		for i, part := range parts {
 			part.Title = step.Title
+			part.isPartial = part.isPartial || i+1 < len(parts)
 			if len(parts) > 1 {
 				part.Title += fmt.Sprintf(" (part %d of %d)", i+1, len(parts))
 			}
@@ -81,8 +82,11 @@ func (d *draft) addSwitchSteps() {
 	for _, at := range slices.SortedFunc(maps.Keys(moved), stage.compare) {
 		d.add(d.guardStep(moved[at]))
 		waitsForNamespace := func(w *workload) bool { return !w.movesByLabel() && d.needsLabels(w.Namespace) }
-		for _, batch := range batches(filter(moved[at], func(w *workload) bool { return !waitsForNamespace(w) })) {
-			d.add(d.moveStep(batch))
+		all := batches(filter(moved[at], func(w *workload) bool { return !waitsForNamespace(w) }))
+		for i, batch := range all {
+			step := d.moveStep(batch)
+			step.isPartial = i+1 < len(all) && !slices.ContainsFunc(batch, func(w *workload) bool { return w.group != nil })
+			d.add(step)
 		}
 		if waiting := filter(moved[at], waitsForNamespace); len(waiting) > 0 {
 			namespaces := namespacesOf(waiting)

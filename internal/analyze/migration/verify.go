@@ -94,12 +94,20 @@ const maxComparedWorkloads = 2000
 
 // verifiedSteps returns the number of steps to verify and report. The final state is always verified.
 func (d *draft) verifiedSteps() int {
-	affordable := max(maxComparedWorkloads/max(len(d.workloads), 1), 1)
-	affordable += len(filter(d.steps, func(s Step) bool { return s.isAssumed }))
-	if affordable+1 >= len(d.steps) {
-		return len(d.steps)
+	const partsPerComparison = 4 // a part needs no comparison, but its state takes memory
+	budget := partsPerComparison * max(maxComparedWorkloads/max(len(d.workloads), 1), 1)
+	for i := range d.steps {
+		switch {
+		case budget <= 0 && i+1 < len(d.steps):
+			return i
+		case d.steps[i].isAssumed:
+		case d.steps[i].isPartial:
+			budget--
+		default:
+			budget -= partsPerComparison
+		}
 	}
-	return affordable
+	return len(d.steps)
 }
 
 // check starts with the final state, which shows most failures, and stops at the first state that rules out a namespace.
@@ -174,7 +182,8 @@ func (d *draft) statesToCompare(ctx context.Context, states []*snapshot.Snapshot
 			compared = append(compared, halfway)
 		}
 		isInert := d.steps[i].Unconfirmed || i > 0 && states[i] == before
-		if i < last && !isInert {
+		isCoveredByNext := d.steps[i].isPartial && i+1 < d.verifiedSteps()
+		if i < last && !isInert && !isCoveredByNext {
 			compared = append(compared, states[i])
 		}
 		before = states[i]
