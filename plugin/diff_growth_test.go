@@ -177,6 +177,10 @@ func TestSizeHeadlines(t *testing.T) {
 		{with(), with(banks(5, "")), "lost", plugin.ExitOK, "No new failures. 6 of 6 proxies change.", "grows by"},
 		{with(banks(200, "")), with(banks(215, "")), "lost", plugin.ExitOK, "No new failures. 6 of 6 proxies change.", "grows by"},
 		{with(), with(banks(5, "")), "bytes>10%", plugin.ExitYes, "FAILED: the configuration of team-", "How to limit"},
+		{
+			with(headless(3, "", "port: 9092")...), with(headless(30, "networking.istio.io/exportTo: '.,team-1'", "port: 9092")...),
+			"bytes>5000%", plugin.ExitOK, "because of scaling StatefulSet data/store from 3 to 30", "To block such",
+		},
 		{with(), with(blocklist), "bytes>500%", plugin.ExitOK, "because of AuthorizationPolicy istio-system/block", "exportTo"},
 		{with(), with(banks(30, "")), "bytes>10%", plugin.ExitYes, "FAILED: the growth exceeds --fail-on bytes>10%.", "To block such"},
 		{

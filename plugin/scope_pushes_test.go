@@ -119,7 +119,8 @@ func TestRecordedPushesWithSidecars(t *testing.T) {
 	if scoped.ExporterChanges-exporterEvents > 1 {
 		t.Errorf("istiod logged %g of %g changes", exporterEvents, scoped.ExporterChanges)
 	}
-	for name, want := range map[string]float64{"Service monitoring/exporter": exporterEvents, "Secret monitoring/token": scoped.SecretChanges} {
+	changes := map[string]float64{"Service monitoring/exporter": exporterEvents, "Secret monitoring/token": scoped.SecretChanges}
+	for name, want := range changes {
 		if !slices.ContainsFunc(exact.Causes, func(c pushes.Cause) bool { return c.Name == name && c.Changes == want }) {
 			t.Errorf("the debug lines must show %g changes of %s: %+v", want, name, exact.Causes[:3])
 		}

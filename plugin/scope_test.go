@@ -21,10 +21,17 @@ func TestScopeQuestions(t *testing.T) {
 		`data/kafka .* headless, 2 ports, 5 endpoints, sent to 25 proxies`, `kafka.* \(headless\) +5 +25 `, `\nshop +11 +9 `,
 		`25 of 27 proxies.* 21 have no Sidecar; 4 are gateways.\n.*istiod pushes`, `25 proxies poll DNS`, `LARGEST RESOURCES`,
 		`egress host "\./\*" imports`, `the Sidecar does not import`, `SERVICE FQDN`, `ClustersConfigDump`, `Service visibility`,
-		`edge/egress +1 `, `Headless Service data/kafka causes`, `Sidecars`, `kind: Sidecar`, `Push cost`, `istiod has enough memory`,
-		`(?s)1 ztunnel added.*Push cost: [1-9]`, `(?s)Proxy configuration: \+.*Push cost: [1-9]`, `MA3013`, `^3 proxies receive`,
+		`edge/egress +1 `, `Headless Service data/kafka causes`, `^3 proxies receive`,
+		`Sidecars`, `kind: Sidecar`, `Push cost`, `istiod has enough memory`,
+		`(?s)1 ztunnel added.*Push cost: [1-9]`, `(?s)Proxy configuration: \+.*Push cost: [1-9]`, `MA3013`,
 	}
 	rows := regexp.MustCompile("\\?\\|`(.*)`\\|").FindAllStringSubmatch(manualPages(t)["docs/scope.md"], -1)
+	for _, command := range []string{ // related questions that other commands answer
+		"suggest", "suggest -o yaml", "diff --delete svc/data/kafka", "capacity", "diff -f nodes.yaml", "diff -f replicas.yaml",
+		"diff -f workload.yaml --fail-on finding",
+	} {
+		rows = append(rows, []string{"", command})
+	}
 	if len(rows) != len(answers) {
 		t.Fatalf("%d questions, but %d answers", len(rows), len(answers))
 	}

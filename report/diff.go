@@ -70,6 +70,9 @@ func (w *diffWriter) details(suggested map[string]bool) {
 	if action != "" {
 		w.Headline(textui.Bold, "Next:", action)
 	}
+	if !w.view.endangersRequests() { // otherwise, the requests come first
+		w.growth()
+	}
 	if failsOnlyOnMemory(d) {
 		w.memory()
 	}
@@ -84,7 +87,9 @@ func (w *diffWriter) details(suggested map[string]bool) {
 		w.Text(next.accept)
 		w.Indent().Indent().Shell(next.command)
 	}
-	w.growth()
+	if w.view.endangersRequests() {
+		w.growth()
+	}
 	w.findings()
 	if !failsOnlyOnMemory(d) {
 		w.memory()

@@ -71,12 +71,17 @@ func (m *markdown) results(d *result.Diff) {
 	next := m.acceptCommand()
 	m.left -= len(next) // the results must leave room for it
 	m.alerts()
+	if !m.view.endangersRequests() { // otherwise, the requests come first
+		m.growth()
+	}
 	if !m.view.hasOnlyHeadlineReason() {
 		m.unread(d.Diagnostics, d.Gaps)
 	}
 	m.unknown()
 	m.requests()
-	m.growth()
+	if m.view.endangersRequests() {
+		m.growth()
+	}
 	m.findings()
 	m.left += len(next)
 	m.add(next)

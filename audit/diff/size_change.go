@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -40,6 +41,7 @@ func (c *comparer) largeChange(direction int64) *result.SizeChange {
 	out.Workload = most.Namespace + "/" + cmp.Or(name, most.Proxies[0])
 	out.Bytes = most.Growth()
 	byInput, byHost := c.bytesByCause(most.ID, direction)
+	c.creditScaling(byInput, byHost, direction)
 	out.Inputs = largestFirst(byInput)
 	for _, host := range largestFirst(byHost) {
 		for _, s := range c.head.services[host] {
@@ -81,6 +83,28 @@ func (c *comparer) bytesByCause(group string, direction int64) (byInput, byHost 
 	}
 	delete(byHost, "")
 	return byInput, byHost
+}
+
+// creditScaling ranks a scaled workload above its headless Service. If that is edited too, the changes name only the Service.
+func (c *comparer) creditScaling(byInput, byHost map[string]int64, direction int64) {
+	scales := func(f result.FieldChange) bool {
+		before, _ := strconv.Atoi(cmp.Or(f.Before, "1"))
+		after, _ := strconv.Atoi(cmp.Or(f.After, "1"))
+		return f.Path == "spec.replicas" && direction*int64(after-before) > 0
+	}
+	for i := range c.out.Inputs {
+		in := &c.out.Inputs[i]
+		if !slices.ContainsFunc(in.Fields, scales) {
+			continue
+		}
+		var bytes int64
+		for _, host := range c.headlessHosts(objectOf(in.Ref())) {
+			bytes += byHost[host]
+		}
+		if bytes > 0 {
+			byInput[in.ID] = max(byInput[in.ID], bytes+1)
+		}
+	}
 }
 
 // largestFirst returns the keys with at least a twentieth of the largest value, if that is positive.

@@ -148,7 +148,8 @@ func (w *Workload) Warnings() []string {
 	logged, estimated := float64(w.BytesPerSecond()), w.prices.total
 	if logged > 2*estimated || estimated > 2*logged+2 {
 		warnf("The causes add up to %s/s, but the log shows %s/s. Check that the input is the mesh of this log. "+
-			"An overloaded istiod also merges pushes, and then sends less than estimated.", textui.Bytes(int64(estimated)), textui.Bytes(int64(logged)))
+			"An overloaded istiod also merges pushes, and then sends less than estimated.",
+			textui.Bytes(int64(estimated)), textui.Bytes(int64(logged)))
 	}
 	return warnings
 }

@@ -49,7 +49,8 @@ func reportOf(t *testing.T, c *audit.Computation, entries ...string) *pushes.Rep
 				key += fmt.Sprintf(" and %d more configs", keys-1)
 			}
 			number++
-			message = fmt.Sprintf("Push debounce stable[%d] %d for config %s: 1s since last change, 1s since last push, %s", number, events, key, flag)
+			message = fmt.Sprintf("Push debounce stable[%d] %d for config %s: 1s since last change, 1s since last push, %s",
+				number, events, key, flag)
 		}
 		text += start.Add(time.Duration(i)*time.Second).Format(time.RFC3339) + " info ads " + message + "\n"
 	}

@@ -128,7 +128,8 @@ func printCauses(p *textui.Printer, r *pushes.Report, shown []pushes.Cause) {
 		for i := range rest {
 			share += rest[i].Share
 		}
-		p.Text(fmt.Sprintf("... and %s with %s in total (use --all to list)", textui.Count(len(rest), "more cause", "more causes"), roughShare(share)))
+		p.Text(fmt.Sprintf("... and %s with %s in total (use --all to list)",
+			textui.Count(len(rest), "more cause", "more causes"), roughShare(share)))
 	}
 }
 

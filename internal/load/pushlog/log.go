@@ -1,4 +1,4 @@
-// Package pushlog reads the pushes in istiod's log. It keeps only totals, so its memory does not grow with the size of the log.
+// Package pushlog reads the pushes in istiod's log. It keeps totals instead of lines, so a large log needs little memory.
 package pushlog
 
 import (
@@ -66,6 +66,7 @@ type Log struct {
 	Warnings []string
 
 	runs []*run
+	seen map[string]*history // by the prefix of the lines
 }
 
 // Read adds a log as kubectl, the kubelet or a log collector writes it. Name is used in messages.
@@ -73,6 +74,7 @@ func (l *Log) Read(name string, r io.Reader) error {
 	if l.Pushes == nil {
 		l.Pushes = map[Push]int{}
 		l.Nodes = map[string]bool{}
+		l.seen = map[string]*history{}
 	}
 	text, err := userfile.TextStream(r)
 	if err != nil {

@@ -90,8 +90,10 @@ func TestFormats(t *testing.T) {
 		"CR": strings.ReplaceAll(plain, "\n", "\r"), "spaces": strings.ReplaceAll(plain, "\t", "    "),
 		"escaped slashes": strings.ReplaceAll(join(records, record.json), "/", `\/`),
 		"newest first":    join(newestFirst, record.text),
-		"prefix":          "\ufeff" + join(records, func(r record) string { return "[pod/istiod-debug-1/discovery] " + r.time() + " " + r.json() }),
-		"CRI":             join(records, func(r record) string { return r.time() + " stdout F " + r.text() }),
+		"prefix": "\ufeff" + join(records, func(r record) string {
+			return "[pod/istiod-debug-1/discovery] " + r.time() + " " + r.json()
+		}),
+		"CRI": join(records, func(r record) string { return r.time() + " stdout F " + r.text() }),
 		"Docker": join(records, func(r record) string {
 			line, _ := json.Marshal(map[string]string{"log": r.text() + "\n", "stream": "stdout", "time": r.time()})
 			return string(line)
@@ -120,6 +122,8 @@ func TestCoverage(t *testing.T) {
 		"concatenated pods":      {[]string{text(pod(100, 0), pod(155, 0))}, [2]float64{60, 120}},
 		"interleaved pods":       {[]string{text(interleaved(pod(100, 0), pod(900, 0)))}, [2]float64{60, 120}},
 		"pods with equal counts": {[]string{text(interleaved(pod(100, 0), pod(100, 0)))}, [2]float64{60, 120}},
+		"overlapping logs":       {[]string{text(pod(100, 0)), text(pod(130, 30))}, [2]float64{90, 90}},
+		"overlap, newest first":  {[]string{text(pod(130, 30)), text(pod(100, 0))}, [2]float64{89, 89}},
 		"restart":                {[]string{text(pod(100, 0), pod(1, 500))}, [2]float64{120, 120}},
 		"missing rotated file":   {[]string{text(pod(100, 0), pod(900, 800))}, [2]float64{120, 120}},
 		"rotated, newest first":  {[]string{text(pod(161, 61), pod(100, 0))}, [2]float64{120, 120}},
@@ -175,7 +179,8 @@ func TestDamagedLogs(t *testing.T) {
 		if err := log.Read("x.log", strings.NewReader(text)); err != nil {
 			t.Fatal(err)
 		}
-		if err := log.Check(); err == nil || !strings.Contains(err.Error(), "x.log has no push lines") || !strings.Contains(err.Error(), "level") {
+		err := log.Check()
+		if err == nil || !strings.Contains(err.Error(), "x.log has no push lines") || !strings.Contains(err.Error(), "level") {
 			t.Errorf("%.40q: got %v", text, err)
 		}
 	}

@@ -24,6 +24,9 @@ type pod struct {
 	// The last push is pending until the line with the number of proxies.
 	last      Push
 	isPending bool
+
+	seen     *history // in all files
+	isRepeat bool     // the last push was read before, because two logs of the pod overlap
 }
 
 func (r *reader) read(line []byte) {
@@ -31,7 +34,10 @@ func (r *reader) read(line []byte) {
 	name, line := cutPod(line)
 	p := r.pods[string(name)]
 	if p == nil {
-		p = &pod{}
+		if r.log.seen[string(name)] == nil {
+			r.log.seen[string(name)] = &history{}
+		}
+		p = &pod{seen: r.log.seen[string(name)]}
 		r.pods[string(name)] = p
 	}
 	if r.parse(p, line) {
@@ -51,7 +57,7 @@ func (r *reader) parse(p *pod, line []byte) bool {
 		if bytes.HasPrefix(after, []byte(" request")) { // other responses directly follow a push
 			p.idle.include(timeOf(line))
 		}
-		return r.addResponse(before, after)
+		return p.isRepeat || r.addResponse(before, after)
 	}
 	if start := bytes.Index(line, pushMarker); start >= 0 {
 		return r.addPush(p, line[start:], timeOf(line))
@@ -80,6 +86,13 @@ func (r *reader) addPush(p *pod, message []byte, at time.Time) bool {
 	}
 	r.commit(p)
 	r.pushes++
+	isKnown := p.seen.add(push.number, at)
+	p.isRepeat = isKnown && (len(p.runs) == 0 || p.current().number != push.number) // otherwise, two pods can be in step
+	if p.isRepeat {
+		p.triggers.Reset()
+		p.idle = period{at, at}
+		return true
+	}
 	if started := p.continueRun(push.number, at); started != nil {
 		r.log.runs = append(r.log.runs, started)
 	}
@@ -133,7 +146,7 @@ func (r *reader) addResponse(before, after []byte) bool {
 func (r *reader) finish() {
 	for _, p := range r.pods {
 		r.commit(p)
-		if len(p.runs) > 0 {
+		if len(p.runs) > 0 && !p.isRepeat {
 			p.current().include(p.idle.first)
 			p.current().include(p.idle.last)
 		}

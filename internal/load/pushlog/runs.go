@@ -100,6 +100,27 @@ func (p *pod) continueRun(number int, at time.Time) (started *run) {
 	return started
 }
 
+// history has a pod's pushes in the order of their times.
+type history []pushID
+
+type pushID struct{ nanoseconds, number int64 }
+
+// add reports whether a push was read before. It records only those that are later than all others, up to a limit.
+func (h *history) add(number int, at time.Time) (isKnown bool) {
+	id, list := pushID{at.UnixNano(), int64(number)}, *h
+	compare := func(a, b pushID) int {
+		return cmp.Or(cmp.Compare(a.nanoseconds, b.nanoseconds), cmp.Compare(a.number, b.number))
+	}
+	if len(list) > 0 && compare(id, list[len(list)-1]) <= 0 {
+		_, isKnown = slices.BinarySearchFunc(list, id, compare)
+		return isKnown
+	}
+	if len(list) < maxPushes {
+		*h = append(list, id)
+	}
+	return false
+}
+
 // Coverage is the time that a log covers.
 type Coverage struct {
 	// Seconds is the time that at least one pod covers. It is at least 1.
