@@ -26,7 +26,11 @@ type publicEntry struct {
 
 // checkPublicEntries reports the entries that a move would cut off. They connect to pod addresses, so they never use a waypoint.
 func (s *survey) checkPublicEntries() {
-	for _, entry := range slices.Concat(s.ingressEntries(), s.routeEntries(), s.serviceEntries()) {
+	if len(s.groups) == 0 { // no server has an HTTP policy
+		return
+	}
+	network := dataplane.New(s.current.Mesh())
+	for _, entry := range slices.Concat(s.ingressEntries(network), s.routeEntries(), s.serviceEntries(network)) {
 		svc := entry.service
 		for _, w := range filter(svc.backends, hasSidecar) {
 			p := w.envoyPolicy(svc)
@@ -64,11 +68,7 @@ func (s *survey) service(namespace, name string) *service {
 	return s.byHost[s.current.Mesh().Views[0].KubernetesHost(name, namespace)]
 }
 
-func (s *survey) ingressEntries() (entries []publicEntry) {
-	if !slices.ContainsFunc(s.snap.Routing, func(r snapshot.Routing) bool { return r.Kind == "Ingress" }) {
-		return nil
-	}
-	network := dataplane.New(s.current.Mesh())
+func (s *survey) ingressEntries(network *dataplane.Network) (entries []publicEntry) {
 	for _, rule := range network.IngressRulesWithCanaries() {
 		upstream, isTraced := network.UpstreamRequest(rule, dataplane.Request{})
 		svc := s.service(rule.Object.Namespace, rule.Backend)
@@ -127,14 +127,11 @@ func (s *survey) isForeignGateway(routeNamespace string, ref gatewayv1.ParentRef
 }
 
 // serviceEntries returns the Services with a standalone network endpoint group, a target group or another vendor's kind of route.
-func (s *survey) serviceEntries() (entries []publicEntry) {
+func (s *survey) serviceEntries(network *dataplane.Network) (entries []publicEntry) {
 	for _, svc := range s.services {
-		isNamedBy := func(kind string) bool {
-			return s.snap.Elsewhere[snapshot.Key{Kind: kind, Namespace: svc.Namespace, Name: svc.Name}]
-		}
 		row := findMeta(s.snap, inventory.KeyOf(svc.Ref))
 		hasEndpointGroup := row != nil && strings.Contains(row.Annotations["cloud.google.com/neg"], "exposed_ports")
-		if hasEndpointGroup || isNamedBy(inventory.ForeignRoute) || isNamedBy(inventory.ForeignBackend) {
+		if hasEndpointGroup || network.Inventory().IsForeignBackend(svc.Namespace, svc.Name) {
 			entries = append(entries, publicEntry{svc.Ref, svc, hasEndpointGroup})
 		}
 	}

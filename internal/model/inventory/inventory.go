@@ -193,6 +193,12 @@ func (inv *Inventory) HasForeignRoute(host, namespace, service string) bool {
 		inv.elsewhere[snapshot.Key{Kind: ForeignRoute, Namespace: namespace, Name: service}]
 }
 
+// IsForeignBackend reports whether a route or target group that is not analyzed names a Service.
+func (inv *Inventory) IsForeignBackend(namespace, service string) bool {
+	return inv.elsewhere[snapshot.Key{Kind: ForeignRoute, Namespace: namespace, Name: service}] ||
+		inv.elsewhere[snapshot.Key{Kind: ForeignBackend, Namespace: namespace, Name: service}]
+}
+
 // ChartRoutes returns the hosts that the values of unrendered releases attach to gateways.
 func (inv *Inventory) ChartRoutes() (hosts []string) {
 	for key := range inv.elsewhere {
