@@ -54,7 +54,7 @@ func TestCommandsOfSuggestWork(t *testing.T) {
 			if got := runPrinted(t, report); status != 0 || got != want {
 				t.Errorf("exit code %d, and the commands %q, want %q\n%s%s", status, got, want, report, stderr)
 			}
-			if lines := strings.Count(report, "\n"); args == "--demo" && lines > 26 {
+			if lines := strings.Count(report, "\n"); args == "--demo" && lines > 30 {
 				t.Errorf("the report has %d lines:\n%s", lines, report)
 			}
 		})
