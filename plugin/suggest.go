@@ -264,7 +264,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	}
 	commands := f.commands(cmd, g, in)
 	if f.update != "" {
-		if err := f.updateFiles(g, r, commands); err != nil {
+		if err := f.updateFiles(cmd.Context(), g, r, commands); err != nil {
 			return err
 		}
 		return cmp.Or(f.writeTraffic(g), exitFor(outcome))

@@ -23,13 +23,15 @@ type Use struct {
 	Logged bool
 	// Listed is true if a CSV file has the record.
 	Listed bool
+	// BlackHole is true if the metrics show that the client's proxy blocked the traffic.
+	BlackHole bool
 	// Activity is zero for data without dates.
 	Activity Activity
 }
 
 // Use interprets a record of the data.
 func (c *Coverage) Use(r *Record) Use {
-	u := Use{Hosts: c.hostsOf(r), Activity: activityOf(r, c.end)}
+	u := Use{Hosts: c.hostsOf(r), BlackHole: r.blackHole, Activity: activityOf(r, c.end)}
 	var observed period
 	for _, seen := range r.sightings {
 		observed = observed.union(seen.period)

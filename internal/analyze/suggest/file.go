@@ -29,6 +29,7 @@ type file struct {
 	documents []*document // at least one, after parse
 	// namespace is set if Helm, Kustomize or a variable supplies it.
 	namespace string
+	rendered  map[snapshot.Key]bool // the Sidecars that the input read from this file
 }
 
 // document is the text between two document markers.
@@ -41,6 +42,8 @@ type document struct {
 
 // documentMarker matches the start or end of a YAML document, and leaves a comment on the same line.
 var documentMarker = regexp.MustCompile(`(?m)^(?:---|\.\.\.)(?:[ \t]*\n|[ \t]+|\z)`)
+
+const editByHand = "Replace --update with -o yaml, and copy the hosts by hand"
 
 // readFile treats a file that does not exist as empty.
 func readFile(name string) (*file, error) {
@@ -66,7 +69,10 @@ func (f *file) parse() error {
 	for i, text := range documentMarker.Split(f.text, -1) {
 		source.Line += strings.Count(markers[i], "\n")
 		d := &document{marker: markers[i], text: text}
-		if err := d.decode(source); err != nil {
+		switch err := d.decode(source); {
+		case err != nil && strings.Contains(text, "{{"):
+			return fmt.Errorf("%s: this template cannot be edited as YAML. %s", source, editByHand)
+		case err != nil:
 			return fmt.Errorf("%s: in the document that starts here: %w", source, err)
 		}
 		source.Line += strings.Count(text, "\n")

@@ -27,9 +27,11 @@ func (f *Files) identify(one *file, snap *snapshot.Snapshot) error {
 		written[s.Key()] = s
 	}
 	var rendered []*sidecar
+	one.rendered = map[snapshot.Key]bool{}
 	for i := range snap.Sidecars {
 		if s := &snap.Sidecars[i]; f.inInput[s.Key()] && isSameFile(s.Source.File, one.name) {
 			rendered = append(rendered, s)
+			one.rendered[s.Key()] = true
 		}
 	}
 	if k := kustomizationBeside(one.name); k.lists(one.name) {
@@ -67,10 +69,10 @@ func (f *file) identify(s *sidecar, rendered []*sidecar, snap *snapshot.Snapshot
 	}
 	switch {
 	case len(rendered) > 1 && len(matches) != 1:
-		return fmt.Errorf("the Sidecar %s is deployed more than once (%s and %s), so an edit would affect each. Edit its hosts by hand",
-			s.Name, refText(rendered[0].Ref()), refText(rendered[1].Ref()))
+		return fmt.Errorf("the Sidecar %s is deployed more than once (%s and %s), so an edit would affect each. %s",
+			s.Name, refText(rendered[0].Ref()), refText(rendered[1].Ref()), editByHand)
 	case len(rendered) == 1 && len(matches) == 0:
-		return fmt.Errorf("a patch or template changes the hosts of %s. Edit them by hand", refText(rendered[0].Ref()))
+		return fmt.Errorf("a patch or template changes the hosts of %s. %s", refText(rendered[0].Ref()), editByHand)
 	case len(matches) != 1:
 		return fmt.Errorf("the namespace or name of Sidecar %s is unknown. Set it in the metadata, or use the chart or kustomization as input",
 			s.Name)

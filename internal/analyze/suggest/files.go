@@ -1,7 +1,9 @@
 package suggest
 
 import (
+	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -9,6 +11,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
@@ -140,10 +144,13 @@ type Update struct {
 	Edits []Edit
 	files []*file
 	texts [][]byte
+	// rendered are the proposals for Sidecars that the input read from these files.
+	rendered []*Proposal
 }
 
 // Update returns the edits for the proposals of a run that had the files in its Options.
 func (f *Files) Update(r *Report) (*Update, error) {
+	u := &Update{}
 	proposals := map[*file][]*Proposal{}
 	for i := range r.Proposals {
 		p := &r.Proposals[i]
@@ -152,8 +159,10 @@ func (f *Files) Update(r *Report) (*Update, error) {
 			return nil, err
 		}
 		proposals[target] = append(proposals[target], p)
+		if target.rendered[p.sidecar.Key()] {
+			u.rendered = append(u.rendered, p)
+		}
 	}
-	u := &Update{}
 	for _, one := range f.files {
 		if len(proposals[one]) == 0 && !one.hasStaleComments(r) {
 			continue
@@ -211,4 +220,37 @@ func (u *Update) Write() error {
 		}
 	}
 	return nil
+}
+
+// NeedsConfirming reports whether the input contains an edited Sidecar.
+func (u *Update) NeedsConfirming() bool { return len(u.rendered) > 0 }
+
+// Confirm checks the input as it is rendered after Write. If a patch overrides an edit, it restores the files and fails.
+func (u *Update) Confirm(after *snapshot.Snapshot) error {
+	for _, p := range u.rendered {
+		s := snapshot.Find(after.Sidecars, p.sidecar.Key())
+		if s != nil && sets.New(egressHosts(s)...).Equal(sets.New(egressHosts(&p.sidecar)...)) {
+			continue
+		}
+		errs := []error{fmt.Errorf("a patch overrides the hosts of %s, so no file was changed. %s", refText(p.Object), editByHand)}
+		for i, one := range u.files {
+			errs = append(errs, one.restore(u.texts[i]))
+		}
+		return errors.Join(errs...)
+	}
+	return nil
+}
+
+// restore undoes Write, unless someone has edited the file since.
+func (f *file) restore(written []byte) error {
+	current, err := readFile(f.name)
+	switch {
+	case err != nil:
+		return err
+	case !bytes.Equal(current.raw, written):
+		return fmt.Errorf("cannot restore %s: %w", f.name, userfile.ErrChanged)
+	case f.raw == nil:
+		return os.Remove(f.name)
+	}
+	return current.watched.Write(f.raw, 0o644)
 }

@@ -109,6 +109,22 @@ func (r *Report) SourceOf(finding *Finding) string {
 	return ""
 }
 
+// IsTemplate reports whether --update would refuse a file from SourceOf, because a template or patch produces its Sidecars.
+func (r *Report) IsTemplate(name string) bool {
+	if name == "" {
+		return false
+	}
+	if _, known := r.templates[name]; !known {
+		files, err := ReadFiles(name)
+		if err == nil {
+			files.inInput = r.inManifests
+			err = files.register(r.current.Mesh().Snapshot)
+		}
+		r.templates[name] = err != nil
+	}
+	return r.templates[name]
+}
+
 // managerOf returns the tool that deploys a target's Sidecar. A new Sidecar belongs with the workloads that it applies to.
 func (p *planner) managerOf(t *target) string {
 	if t.ownsSidecar() {

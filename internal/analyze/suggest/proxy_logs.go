@@ -73,7 +73,7 @@ func (p *planner) clientsToLog() []*loggedClient {
 	p.findTargets()
 	pods := map[dependency.Client][]string{}
 	for i := range p.snap.Pods {
-		if pod := &p.snap.Pods[i]; !pod.Idle && !pod.Assumed && pod.Phase != "Pending" {
+		if pod := &p.snap.Pods[i]; !pod.Idle && pod.Source.File == "" && pod.Phase != "Pending" {
 			id := dependency.ClientOf(pod)
 			pods[id] = append(pods[id], pod.Name)
 		}

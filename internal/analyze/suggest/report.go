@@ -59,6 +59,7 @@ type Report struct {
 	Unrepaired []Skipped `json:"-"`
 
 	addOnly      bool
+	templates    map[string]bool       // cache of IsTemplate
 	inManifests  map[snapshot.Key]bool // the Sidecars that were read from files
 	dependencies *dependency.Index
 	silent       map[string][]string // see recordSilence

@@ -26,7 +26,7 @@ type Signs struct {
 	Plaintext []string `json:"plaintext,omitempty"`
 	// The same Services, with their namespaces.
 	PlaintextServers []PlaintextServer `json:"plaintextServers,omitempty"`
-	// New traffic without a host that does not fail the check.
+	// New passthrough or black hole traffic that does not fail the check.
 	Notes []TrafficNote `json:"notes,omitempty"`
 	// Number of clients to which a Sidecar applies.
 	Clients int `json:"clients"`
@@ -53,14 +53,18 @@ type UnnamedTraffic struct {
 type PlaintextServer struct {
 	Namespace string `json:"namespace"`
 	Host      string `json:"host"`
+	// True if it denies these requests, and the metrics show no client that might send them.
+	Denied bool `json:"denied,omitempty"`
 }
 
-// TrafficNote is traffic without a host that began in the last 7 days. It either gets responses, or has ended.
+// TrafficNote is traffic that began in the last 7 days. It gets responses, has ended, or goes to a blocked host outside the mesh.
 type TrafficNote struct {
 	Namespace string `json:"namespace"`
 	Client    string `json:"client"` // as "namespace/workload"
 	// True if the traffic failed, or might have failed, but not in the last day.
 	Ended bool `json:"ended,omitempty"`
+	// A host that the proxy blocks, and that no Service or ServiceEntry in the input defines.
+	Blocked string `json:"blocked,omitempty"`
 }
 
 // UnwatchedClient is a client for which the traffic data might not show a request to an omitted host.
@@ -219,6 +223,9 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 			if s.mightBeOmittedService(c, o) {
 				s.addUnnamed(t, c, UnnamedTraffic{Address: net.JoinHostPort(o.Host, strconv.Itoa(o.Port))})
 			}
+			if o.BlackHole && len(o.Records) == 0 && c.beganRecently(o.Age) {
+				s.addNote(TrafficNote{Namespace: c.namespace, Client: c.id(), Blocked: o.Host})
+			}
 			continue
 		}
 		state, age := s.stateOf(c, o)
@@ -230,10 +237,7 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 		case usual:
 			reason = UsualPassthrough
 		case answered, ended:
-			note := TrafficNote{c.namespace, c.id(), state == ended}
-			if !slices.Contains(s.report.Signs.Notes, note) {
-				s.report.Signs.Notes = append(s.report.Signs.Notes, note)
-			}
+			s.addNote(TrafficNote{Namespace: c.namespace, Client: c.id(), Ended: state == ended})
 			if sentDays(o)&lastDay != 0 {
 				reason = UsualPassthrough
 			}
@@ -242,6 +246,12 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 		}
 	}
 	return reason
+}
+
+func (s *signFinder) addNote(note TrafficNote) {
+	if !slices.Contains(s.report.Signs.Notes, note) {
+		s.report.Signs.Notes = append(s.report.Signs.Notes, note)
+	}
 }
 
 // mightBeOmittedService reports a private address that manifests cannot resolve, on the port of a Service that the client does not import.

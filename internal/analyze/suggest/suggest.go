@@ -168,6 +168,7 @@ func newPlanner(ctx context.Context, current *audit.Computation, home *mesh.Clus
 	p.report.dependencies = p.dependencies
 	p.report.ConfigMapsUnread = livecluster.HasUnreadConfigMaps(snap)
 	p.report.inManifests = sidecarKeys(o.Manifests)
+	p.report.templates = map[string]bool{}
 	p.report.addOnly = o.AddOnly
 	if snap.Partial != "" {
 		text := "only namespace " + snap.Partial + " was read, so the routes and policies of other namespaces are unknown"

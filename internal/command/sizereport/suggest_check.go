@@ -62,7 +62,7 @@ func printRepairs(p *textui.Printer, r *suggest.Report, command Commands) {
 		if repair := command.repair(r, finding); !slices.Contains(repairs, repair) {
 			repairs = append(repairs, repair)
 		}
-		if rollout := command.rollout(command.fileOf(r, finding), finding.ManagedBy); !slices.Contains(rollouts, rollout) {
+		if rollout := command.afterRepair(r, finding); !slices.Contains(rollouts, rollout) {
 			rollouts = append(rollouts, rollout)
 		}
 		usesDefaultName = usesDefaultName || command.File+r.SourceOf(finding) == ""
@@ -93,13 +93,19 @@ func printPlaintextStep(p *textui.Printer, command Commands) {
 }
 
 func printTrafficNotes(p *textui.Printer, notes []suggest.TrafficNote, names int) {
-	var answered, ended, lines []string
+	var blocked, answered, ended, lines []string
 	for _, n := range notes {
-		if n.Ended {
+		switch {
+		case n.Blocked != "":
+			blocked = append(blocked, n.Client+" to "+n.Blocked)
+		case n.Ended:
 			ended = append(ended, n.Client)
-		} else {
+		default:
 			answered = append(answered, n.Client)
 		}
+	}
+	if len(blocked) > 0 {
+		lines = append(lines, textui.Examples(blocked, names)+": REGISTRY_ONLY blocks the traffic. To allow it, add a ServiceEntry.")
 	}
 	if len(answered) > 0 {
 		lines = append(lines, textui.Examples(answered, names)+": The traffic gets responses, as a call to the internet does.")
@@ -119,6 +125,8 @@ func checkVerdict(r *suggest.Report, signs *suggest.Signs) htmlreport.Message {
 		return htmlreport.Message{Style: textui.Error, Label: "MISSING HOSTS:", Text: missingText(r)}
 	case len(signs.Unnamed) > 0:
 		m.Text = "the Sidecar of " + signs.Unnamed[0].Client + " might omit a host in use, but the traffic data does not name that host."
+	case slices.ContainsFunc(signs.PlaintextServers, func(s suggest.PlaintextServer) bool { return s.Denied }):
+		m.Text = "a server denies new plaintext requests, but its metrics do not name the client."
 	case slices.ContainsFunc(r.Gaps, func(g result.Gap) bool { return g.Code == suggest.UnwatchedGap }):
 		m.Text = "there is no current traffic data for any client that has a Sidecar."
 	case incomplete(r):
@@ -126,7 +134,7 @@ func checkVerdict(r *suggest.Report, signs *suggest.Signs) htmlreport.Message {
 	case len(signs.Plaintext) > 0:
 		m.Label, m.Text = "POSSIBLE MISSING HOST:", "a server receives new plaintext, but its metrics do not name the client."
 	case len(signs.Notes) > 0 && len(signs.Unwatched) == 0:
-		m.Label, m.Text = "No missing host found,", "but some traffic of the last 7 days has no host."
+		m.Label, m.Text = "No missing host found,", "but some new traffic has no destination in the mesh."
 	case len(signs.Unwatched) > 0:
 		m.Label = "No missing host found,"
 		m.Text = fmt.Sprintf("but %d of %s with a Sidecar cannot be watched.",
@@ -171,7 +179,7 @@ func unnamedFinding(r *suggest.Report, u suggest.UnnamedTraffic, command Command
 		command.Suggest += " --proxy-logs"
 	}
 	commands = append(commands, command.repair(r, &u.Finding))
-	rollout := command.rollout(command.fileOf(r, &u.Finding), u.ManagedBy)
+	rollout := command.afterRepair(r, &u.Finding)
 	f.Notes = []textui.Note{
 		{Label: "fix", Text: "Find the host in the client's access logs, and add it to the file or directory that has your Sidecars:",
 			Code: strings.Join(commands, "\n")},

@@ -57,7 +57,17 @@ func (c Commands) repair(r *suggest.Report, finding *suggest.Finding) string {
 	if c.AllNamespaces {
 		c.Suggest += " -n " + shell.Join(finding.Namespace)
 	}
+	if r.IsTemplate(r.SourceOf(finding)) {
+		return c.Suggest + " --add-only -o yaml"
+	}
 	return c.Suggest + " --add-only --update " + shell.Join(c.fileOf(r, finding))
+}
+
+func (c Commands) afterRepair(r *suggest.Report, finding *suggest.Finding) textui.Note {
+	if name := r.SourceOf(finding); r.IsTemplate(name) {
+		return textui.Note{Text: "--update cannot edit " + name + ". Copy the printed hosts to its template, values or patch, and commit that."}
+	}
+	return c.rollout(c.fileOf(r, finding), finding.ManagedBy)
 }
 
 func (c Commands) fileOf(r *suggest.Report, finding *suggest.Finding) string {
