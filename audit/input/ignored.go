@@ -2,6 +2,7 @@ package input
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/saved"
@@ -26,7 +27,7 @@ func (c *comparison) findIgnored(ctx context.Context) (*source.Ignored, error) {
 	}
 	ignored := source.NewIgnored(c.repo.top, workTree.Ignores, c.Rendering.ChartDirs)
 	isTrusted := func(name string) bool { return name != "" && !slices.Contains(c.Rendering.AddedPaths, name) }
-	for _, name := range slices.Concat(c.Filenames, c.AllKustomizations(), c.Rendering.Values) {
+	for _, name := range slices.Concat(c.Filenames, c.AllKustomizations(), c.Rendering.Values, c.releaseValuesOfBase()) {
 		if isTrusted(name) {
 			ignored.AllowNamed(name)
 		}
@@ -41,6 +42,21 @@ func (c *comparison) findIgnored(ctx context.Context) (*source.Ignored, error) {
 		}
 	}
 	return ignored, nil
+}
+
+// releaseValuesOfBase returns the values files of the releases in the base's settings.
+func (c *comparison) releaseValuesOfBase() (names []string) {
+	if c.BaseInput == nil || c.BaseUsesHeadSettings {
+		return nil
+	}
+	for _, release := range c.BaseInput.Rendering.Releases {
+		for _, values := range release.Values {
+			if values.File != "" {
+				names = append(names, filepath.Join(filepath.Dir(release.Source.File), values.File))
+			}
+		}
+	}
+	return names
 }
 
 func isSnapshot(name string) bool {

@@ -173,7 +173,7 @@ func (r *run) renderEntry(ctx context.Context, e *entry) error {
 		}
 		var err error
 		s.docs, err = s.build(ctx, build)
-		if build.Network && !build.AnyHost && slices.ContainsFunc(s.gaps, effect.IsFailedDownload) {
+		if r.Network == NetworkDefault && e.downloads == fromKnownHosts && slices.ContainsFunc(s.gaps, effect.IsFailedDownload) {
 			s.notes = append(s.notes, "the change adds "+e.name+" to the kustomize setting, "+
 				"so its remote resources are downloaded as with --allow-network=known")
 		}

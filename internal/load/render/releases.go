@@ -45,7 +45,7 @@ func (s *step) declaredRelease(ctx context.Context) {
 	}
 	for _, values := range declared.Values {
 		if in.Values.Merge(values.Inline); values.File != "" {
-			s.mergeValuesFile(in, dir.Join(values.File), false)
+			s.mergeValuesFile(in, s.Ignored.InEveryRevision(dir.Join(values.File)), false)
 		}
 	}
 	docs, _ := s.install(ctx, in)

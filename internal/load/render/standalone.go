@@ -109,7 +109,8 @@ func (s *step) mergeValuesFlag(in *installation) {
 		if filepath.IsAbs(name) { // outside the repository
 			tree = nil
 		}
-		if file := source.Open(tree, name).Without(s.Ignored).ConfinedOnlyInGit(); tree != nil && s.MayBeMissing && s.Base == nil && file.IsMissing() {
+		file := s.Ignored.InEveryRevision(source.Open(tree, name).Without(s.Ignored).ConfinedOnlyInGit())
+		if tree != nil && s.MayBeMissing && s.Base == nil && file.IsMissing() {
 			s.notes = append(s.notes, "the Git revision before the change has no Helm values file "+name+
 				", so the chart was rendered without that file")
 		} else {

@@ -77,11 +77,28 @@ func (i *Ignored) isIgnored(name string) bool {
 	return name != i.root && contains(i.root, name) && i.ignores(i.fromRoot(name))
 }
 
+func (i *Ignored) isAllowed(name string) bool {
+	return slices.ContainsFunc(i.readable, func(allowed string) bool { return contains(allowed, name) })
+}
+
+// InEveryRevision returns the copy on disk of an ignored file that stays readable, if a revision lacks it. Otherwise, it returns file.
+func (i *Ignored) InEveryRevision(file Path) Path {
+	if i == nil || !file.InTree() || !file.IsMissing() {
+		return file
+	}
+	workTree := &repository{root: i.root, git: true, anchor: i.root, anchorName: ".", ignored: i}
+	onDisk := Path{workTree, path.Join(i.root, file.From(file.Root()))}
+	if i.isIgnored(onDisk.abs) && i.isAllowed(onDisk.Resolved().abs) && onDisk.IsFile() {
+		return onDisk
+	}
+	return file
+}
+
 func (i *Ignored) withholds(name string) bool {
 	if i == nil || !i.isIgnored(name) {
 		return false
 	}
-	if slices.ContainsFunc(i.readable, func(allowed string) bool { return contains(allowed, name) }) || i.isInDownloadedChart(name) {
+	if i.isAllowed(name) || i.isInDownloadedChart(name) {
 		return false
 	}
 	info, err := os.Stat(name)
