@@ -168,23 +168,18 @@ func (d *draft) create(step *Step, meta *snapshot.Meta, spec any) {
 
 	origin := d.originOf(key)
 	if previous == nil || isPlanned {
-		origin.ManagedBy = d.managerOf(key.Namespace)
+		origin = newOrigin(origin.Source, d.managerOf(key.Namespace))
 	}
-	if previous != nil {
-		step.locate(origin, "Replace "+target.String())
-	} else if origin.ManagedBy != "" {
-		step.locate(origin, "Add "+target.String())
+	if previous == nil {
+		d.instruct(step, origin, instructions{action: "Add " + target.String(), undo: []string{kubectl("delete", key)}})
+		return
 	}
-	switch {
-	case origin.ManagedBy != "":
-	case previous == nil:
-		step.undoWith(kubectl("delete", key))
-	default:
-		step.undoWith(kubectl("patch", key, "--type=json", "-p", toJSON([]object{{"op": "replace", "path": "/spec", "value": previous}})))
-		if changesDryRun {
-			step.undoWith(kubectl("annotate", key, policycopy.DryRunAnnotation+"="+cmp.Or(wasDryRun, "false"), "--overwrite"))
-		}
+	var undo []string
+	if changesDryRun {
+		undo = append(undo, kubectl("annotate", key, policycopy.DryRunAnnotation+"="+cmp.Or(wasDryRun, "false"), "--overwrite"))
 	}
+	undo = append(undo, kubectl("patch", key, "--type=json", "-p", toJSON([]object{{"op": "replace", "path": "/spec", "value": previous}})))
+	d.instruct(step, origin, instructions{action: "Replace " + target.String(), undo: undo})
 }
 
 func newStep(kind StepKind, title string) Step {
@@ -204,31 +199,37 @@ func (s *Step) makeRoom() {
 	s.fullParts = append(s.fullParts, full)
 	s.Apply, s.Patch, s.Delete = empty.Apply, empty.Patch, empty.Delete
 	s.Commands, s.Undo = empty.Commands, empty.Undo
+	s.inCommit = empty.inCommit
 	s.ManagedBy = nil
+	s.fluxReleases = nil
+	s.changesCluster = false
 }
 
 func (s *Step) isEmpty() bool { return len(s.Apply)+len(s.Commands) == 0 }
 
-func (s *Step) run(commands ...string) { s.Commands = append(s.Commands, commands...) }
+func (s *Step) run(commands ...string) {
+	s.Commands = append(s.Commands, commands...)
+	s.inCommit.commands = append(s.inCommit.commands, commands...)
+}
 
 // undoWith adds the commands that revert the latest change. They run before those of earlier changes.
-func (s *Step) undoWith(commands ...string) { s.Undo = slices.Insert(s.Undo, 0, commands...) }
+func (s *Step) undoWith(commands ...string) {
+	s.Undo = slices.Insert(s.Undo, 0, commands...)
+	s.inCommit.undo = slices.Insert(s.inCommit.undo, 0, commands...)
+}
 
 // addPatch records a patch with its command and undo. For a managed resource, it says to change the source instead.
 func (d *draft) addPatch(step *Step, p Patch, command, undo string) {
 	step.makeRoom()
 	p.Origin = d.originOf(p.key())
 	step.Patch = append(step.Patch, p)
-	step.locate(p.Origin, "Patch "+p.Resource.String())
-	if p.ManagedBy == "" {
-		step.run(command)
-		step.undoWith(undo)
-		return
-	}
-	step.run("#   merge: " + toJSON(p.MergePatch))
+	edits := []string{"#   merge: " + toJSON(p.MergePatch)}
 	if p.StrategicMergePatch != nil {
-		step.run("#   and remove the " + snapshot.ProxyContainerName + " container")
+		edits = append(edits, "#   and remove the "+snapshot.ProxyContainerName+" container")
 	}
+	d.instruct(step, p.Origin, instructions{
+		action: "Patch " + p.Resource.String(), commands: []string{command}, undo: []string{undo}, edits: edits,
+	})
 }
 
 func mergeCommand(key snapshot.Key, mergePatch object) string {
@@ -249,11 +250,11 @@ func (d *draft) delete(step *Step, key snapshot.Key) {
 	step.makeRoom()
 	deletion := Target{targetOf(key), d.originOf(key)}
 	step.Delete = append(step.Delete, deletion)
-	step.locate(deletion.Origin, "Delete "+deletion.Resource.String())
-	if deletion.ManagedBy == "" {
-		step.run(kubectl("get", key, "-o", "yaml")+" > "+backupName(key), kubectl("delete", key))
-		step.undoWith("kubectl create -f " + backupName(key))
-	}
+	d.instruct(step, deletion.Origin, instructions{
+		action:   "Delete " + deletion.Resource.String(),
+		commands: []string{kubectl("get", key, "-o", "yaml") + " > " + backupName(key), kubectl("delete", key)},
+		undo:     []string{"kubectl create -f " + backupName(key)},
+	})
 }
 
 func (d *draft) label(step *Step, key snapshot.Key, current, wanted map[string]string) {

@@ -95,6 +95,11 @@ func TestNamespaceChangesEarlyForJob(t *testing.T) {
 	if want := []string{"front/web", "shop/export", "shop/cart"}; !slices.Equal(waves(plan), want) {
 		t.Errorf("got the waves %q", waves(plan))
 	}
+	step := plan.Steps[slices.IndexFunc(plan.Steps, func(s Step) bool { return slices.Contains(s.Workloads, "shop/export") })]
+	promisesPods := len(step.Restarts) > 0 || strings.Contains(step.Title+toJSON(step.Ready), "pods are ready")
+	if promisesPods || !strings.HasSuffix(step.Title, "No pod restarts. A Job moves when it is recreated") {
+		t.Errorf("no step restarts a Job: %s", toJSON(step))
+	}
 }
 
 func TestLargeStepsAreSplit(t *testing.T) {

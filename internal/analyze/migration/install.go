@@ -36,6 +36,15 @@ func disablesAmbient(cm snapshot.ConfigMap) bool {
 	return cm.Name == snapshot.CNIConfigMap && cm.Data[snapshot.CNIAmbientEnabled] == "false"
 }
 
+// hasIstioOperator reports whether an istiod was derived from an IstioOperator. That resource also decides whether istio-cni and
+// ztunnel are installed, so their absence is a fact.
+func (s *survey) hasIstioOperator() bool {
+	return slices.ContainsFunc(s.snap.Gaps, func(gap result.Gap) bool {
+		isDerived := func(istiod snapshot.Istiod) bool { return istiod.Source == gap.Object.Source }
+		return gap.Object.Kind == "IstioOperator" && slices.ContainsFunc(s.snap.Istiods, isDerived)
+	})
+}
+
 // addInstallSteps adds what the installation lacks. Components that are only missing from manifests may be installed from elsewhere.
 func (d *draft) addInstallSteps() {
 	step := newStep(Install, "Install the components of ambient mode")
@@ -44,7 +53,8 @@ func (d *draft) addInstallSteps() {
 		return (hasSidecar(w) || slices.Contains(d.footing.uncaptured, w)) && w.proxy.View.Ambient == nil
 	})
 	isDisabled := slices.ContainsFunc(d.snap.ConfigMaps, disablesAmbient)
-	isKnown := d.snap.Whole() || lacksProfile || isDisabled
+	isOmitted := (!d.footing.hasCNI || !d.footing.hasZtunnel) && d.hasIstioOperator()
+	isKnown := d.snap.Whole() || lacksProfile || isDisabled || isOmitted
 	if !isKnown && d.footing.hasAmbientPods {
 		return
 	}
@@ -56,6 +66,9 @@ func (d *draft) addInstallSteps() {
 	}
 	if !d.footing.hasZtunnel {
 		step.run("# Install ztunnel.")
+	}
+	if isOmitted {
+		step.run("# In the IstioOperator, enable components.cni and components.ztunnel. If you install them separately, add them to the input.")
 	}
 	if len(d.needs) > 0 && (d.lacksGatewayAPI() || !d.snap.Whole() && !step.isEmpty()) {
 		step.run("# Install the Gateway API CRDs, which waypoints require.")

@@ -156,3 +156,22 @@ func TestRootOfRefusals(t *testing.T) {
 		t.Errorf("only front is a root: %s", toJSON(plan.Namespaces))
 	}
 }
+
+// The last step is planned when no workload has a sidecar anymore.
+func TestLastStepNamesDeletedPolicies(t *testing.T) {
+	noAdmin := meshtest.Object("AuthorizationPolicy", "shop/no-admin", "action: DENY",
+		`rules: [{to: [{operation: {paths: [/admin], ports: ["8080"]}}]}]`)
+	m := parse(t, twoNamespaces+noAdmin+authorize("shop/cart", "ALLOW", getFrom("front/web")))
+	first := m.plan(t, Options{})
+	last := m.after(t, first.Steps[:len(first.Steps)-1]...).plan(t, Options{})
+	for _, plan := range []*Plan{first, last} {
+		for _, want := range []string{
+			"deletes these policies: AuthorizationPolicy shop/cart-allow; AuthorizationPolicy shop/no-admin.",
+			"AuthorizationPolicy shop/no-admin. A new Service needs",
+		} {
+			if !strings.Contains(toJSON(plan.Risks), want) {
+				t.Errorf("with %d steps left, the risks lack %q: %q", len(plan.Steps), want, plan.Risks)
+			}
+		}
+	}
+}

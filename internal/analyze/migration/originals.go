@@ -32,11 +32,14 @@ func (d *draft) retire(step *Step, p *policy) {
 	case isDead && (len(remaining) > 0 || !p.needsEnvoy):
 		d.delete(step, p.Key())
 		d.deadOriginals = append(d.deadOriginals, p)
+		d.deleted = append(d.deleted, p)
 	case !p.needsEnvoy:
 	case len(remaining) > 0 || deniesByDefault:
 		d.patch(step, p.Key(), rulesPatch(remaining), rulesPatch(d.rulesOf(p)))
+		d.reduced = append(d.reduced, p)
 	default:
 		d.delete(step, p.Key())
+		d.deleted = append(d.deleted, p)
 	}
 }
 

@@ -124,6 +124,11 @@ type Step struct {
 	// Shell commands that revert the step.
 	Undo []string `json:"undo"`
 
+	// inCommit replaces Commands and Undo if a reconciler manages any resource of the step.
+	inCommit       struct{ commands, undo []string }
+	fluxReleases   []string // the Flux HelmReleases among ManagedBy
+	changesCluster bool     // a resource has neither a file nor a reconciler
+
 	moved     []*workload
 	fullParts []Step // see makeRoom
 	isPartial bool   // the next step continues its changes, so one comparison covers both
@@ -143,6 +148,8 @@ type Origin struct {
 	Source result.Source `json:"source,omitzero"`
 	// The Argo CD Application, Flux resource or Helm release that deploys the resource, and would revert other changes.
 	ManagedBy string `json:"managedBy,omitempty"`
+
+	isFluxRelease bool
 }
 
 // Target is a resource to delete.

@@ -108,15 +108,17 @@ func (d *draft) restart(step *Step, w *workload) {
 // awaitPods ends a step with the replacement of some workloads' pods, and does the same for its undo.
 func (d *draft) awaitPods(step *Step, workloads []*workload) {
 	for _, w := range workloads {
-		var command string
+		var command, inCommit string
 		switch {
 		case w.running == 0:
 			continue
-		case w.rollsOut() && d.originOf(w.Key).ManagedBy != "":
-			command = fmt.Sprintf("# Wait until %s %s has replaced all its pods.", w.Kind, w)
 		case w.rollsOut():
 			command = kubectl("rollout status", w.Key)
-		case w.Kind == "Job" || w.Kind == "CronJob":
+			inCommit = fmt.Sprintf("# Wait until %s %s has replaced all its pods.", w.Kind, w)
+			if d.originOf(w.Key).ManagedBy != "" {
+				command = inCommit
+			}
+		case w.runsToCompletion():
 			command = fmt.Sprintf("# Wait until the running pods of %s %s have finished.", w.Kind, w)
 		case w.hasManualRollout:
 			command = fmt.Sprintf("# %s %s does not replace all its pods itself (OnDelete, a partition or a pause). "+
@@ -126,8 +128,40 @@ func (d *draft) awaitPods(step *Step, workloads []*workload) {
 		default:
 			command = fmt.Sprintf("# Re-create the pods of %s %s, and wait until they are ready.", w.Kind, w)
 		}
-		step.run(command)
+		inCommit = cmp.Or(inCommit, command)
+		step.Commands = append(step.Commands, command)
 		step.Undo = append(step.Undo, command)
-		step.Restarts = append(step.Restarts, w.String())
+		step.inCommit.commands = append(step.inCommit.commands, inCommit)
+		step.inCommit.undo = append(step.inCommit.undo, inCommit)
+		if !w.runsToCompletion() {
+			step.Restarts = append(step.Restarts, w.String())
+		}
+	}
+}
+
+// runsToCompletion reports a workload whose pods no step restarts.
+func (w *workload) runsToCompletion() bool { return w.Kind == "Job" || w.Kind == "CronJob" }
+
+// describeRestarts ends a step's title with what happens to the pods, and adds what to wait for.
+// Only the workloads that restart get new pods, so the condition ready applies to them alone.
+func (s *Step) describeRestarts(workloads []*workload, verb, ready string) {
+	jobs := filter(workloads, (*workload).runsToCompletion)
+	switch len(jobs) {
+	case 0:
+		s.Title += ", which restarts the pods"
+		s.Ready = []string{ready}
+		return
+	case len(workloads):
+		s.Title += ". No pod restarts"
+	default:
+		s.Title += ", which restarts the pods, except those of Jobs"
+		s.Ready = []string{"Except for Jobs: " + ready}
+	}
+	for _, kind := range []struct{ name, when string }{{"Job", "when it is recreated"}, {"CronJob", "with its next run"}} {
+		if names := namesOf(filter(jobs, func(w *workload) bool { return w.Kind == kind.name })); len(names) > 0 {
+			s.Title += fmt.Sprintf(". A %s %s %s", kind.name, verb, kind.when)
+			s.Ready = append(s.Ready, fmt.Sprintf("The pods of %s %s that started before this step have finished. Do not wait for new pods.",
+				kind.name, examples(names)))
+		}
 	}
 }

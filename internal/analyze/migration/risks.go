@@ -24,23 +24,22 @@ func (d *draft) risks() (risks []string) {
 			risks = append(risks, fmt.Sprintf(format, strings.Join(distinct(names), "; ")))
 		}
 	}
-	var deleted []string
-	for _, p := range d.deadOriginals {
-		deleted = append(deleted, p.Namespace+"/"+p.Name)
+	addAll(policyNames(d.deleted), "The last step deletes these policies: %s. From then on, edit their copies, which the waypoints enforce.")
+	addAll(policyNames(d.reduced), "The last step removes the rules that ztunnel cannot enforce from these policies: %s. "+
+		"From then on, edit those rules in the copies.")
+	addAll(policyNames(d.deadOriginals), "After the last step, clients cannot connect by address to the pods that these policies select: %s.")
+	isCopiedPerService := func(p *policy) bool {
+		isChanged := slices.ContainsFunc(p.workloads, d.moves) || slices.Contains(d.deleted, p) || slices.Contains(d.reduced, p)
+		return isChanged && p.needsEnvoy && len(p.selector) == 0
 	}
-	addAll(deleted, "The last step deletes these policies, because their clients use the waypoint: %s. "+
-		"From then on, edit their copies. Clients cannot connect to the pods by address.")
+	addAll(policyNames(filter(d.policies, isCopiedPerService)),
+		"The HTTP rules of these policies are copied for today's Services: %s. A new Service needs a waypoint label and its own copy.")
 	if len(d.stages) == 0 {
 		return risks
 	}
 	services := func(keep func(*service) bool) []string { return namesOf(filter(d.services, keep)) }
-	policies := func(keep func(*policy) bool) (names []string) {
-		for _, p := range d.policies {
-			if slices.ContainsFunc(p.workloads, d.moves) && keep(p) {
-				names = append(names, p.Kind+" "+p.Namespace+"/"+p.Name)
-			}
-		}
-		return names
+	policies := func(keep func(*policy) bool) []string {
+		return policyNames(filter(d.policies, func(p *policy) bool { return slices.ContainsFunc(p.workloads, d.moves) && keep(p) }))
 	}
 	if !d.knowsInstallation() {
 		risks = append(risks, "The input has no istiod. Before the first step, install Istio's ambient profile and the Gateway API CRDs, "+
@@ -74,8 +73,6 @@ func (d *draft) risks() (risks []string) {
 		"Until their servers move, both the waypoint and the sidecar apply %s.")
 	add(policies(func(p *policy) bool { return p.needsEnvoy }),
 		"Between the move of their servers and the last step, lint reports that ztunnel cannot enforce %s. The waypoints enforce the copies.")
-	add(policies(func(p *policy) bool { return p.needsEnvoy && len(p.selector) == 0 }),
-		"The HTTP rules of %s are copied for today's Services. A new Service needs a waypoint label and its own copy.")
 	add(policies(func(p *policy) bool { return p.enforces(security.AuthorizationPolicy_AUDIT) }),
 		"These AUDIT policies apply only to the Services that have a waypoint: %s.")
 	add(namesOf(d.isolated), "A waypoint hides its clients from NetworkPolicies, so the AuthorizationPolicies *-network-isolation "+
@@ -97,6 +94,13 @@ func (d *draft) risks() (risks []string) {
 	addAll(d.telemetries(), "These Telemetry resources select pods, so they stop applying with the sidecars: %s.")
 	add(kept, "Istio rates VirtualServices at waypoints as Alpha. The plan keeps %s.")
 	return risks
+}
+
+func policyNames(policies []*policy) (names []string) {
+	for _, p := range policies {
+		names = append(names, p.Kind+" "+p.Namespace+"/"+p.Name)
+	}
+	return names
 }
 
 func (d *draft) remainingFilters() (names []string) {

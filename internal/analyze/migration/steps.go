@@ -115,7 +115,7 @@ func batches(workloads []*workload) (list [][]*workload) {
 
 // moveStep removes the sidecars of some workloads, and first labels the namespaces that they need for that.
 func (d *draft) moveStep(workloads []*workload, namespaces ...string) Step {
-	step := newStep(Switch, "Move "+examples(namesOf(workloads))+" to ambient mode, which restarts the pods")
+	step := newStep(Switch, "Move "+examples(namesOf(workloads))+" to ambient mode")
 	d.labelNamespaces(&step, namespaces)
 	for _, w := range workloads {
 		d.editPods(&step, w, d.ambientLabels(w), w.overridesProxy())
@@ -124,8 +124,8 @@ func (d *draft) moveStep(workloads []*workload, namespaces ...string) Step {
 	step.moved = workloads
 	step.Workloads = namesOf(workloads)
 	step.Requires = d.unconfirmedFooting()
-	step.Ready = []string{"The old pods are gone, and the new pods are ready and have the annotation " +
-		snapshot.RedirectionAnnotation + ": enabled. If one lacks it, undo the step."}
+	step.describeRestarts(workloads, "moves", "The old pods are gone, and the new pods are ready and have the annotation "+
+		snapshot.RedirectionAnnotation+": enabled. If one lacks it, undo the step.")
 	if step.isEmpty() && len(workloads) > 0 { // they have no pods, and their namespace is already labeled
 		step.run("# The next pods of " + examples(step.Workloads) + " start in ambient mode.")
 	}
@@ -163,8 +163,8 @@ func (d *draft) holdStep(namespaces []string, isHeld func(*workload) bool) Step 
 		}
 	}
 	if len(held) > 0 {
-		step.Title = "Keep " + examples(namesOf(held)) + " out of ambient mode, which restarts the pods"
-		step.Ready = []string{"All pods of these workloads have the new labels."}
+		step.Title = "Keep " + examples(namesOf(held)) + " out of ambient mode"
+		step.describeRestarts(held, "changes", "All pods of these workloads have the new labels.")
 		d.awaitPods(&step, held)
 	}
 	return step
