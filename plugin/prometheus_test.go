@@ -93,10 +93,12 @@ func TestPrometheusFailuresKeepFiles(t *testing.T) {
 func TestPrometheusWorksWhereTrafficDoes(t *testing.T) {
 	allScraped := strings.TrimSuffix(paymentCalls, "]}}")
 	for namespace, workloads := range map[string]string{
-		"billing": "ledger-v1 payment-v1", "data": "orders-db-v16 redis-v7", "shop": "cart-v1 catalog-v1 catalog-v2 checkout-v1 recommend-v1 web-v1",
+		"billing": "ledger-v1 payment-v1", "data": "orders-db-v16 redis-v7",
+		"shop": "cart-v1 catalog-v1 catalog-v2 checkout-v1 recommend-v1 web-v1",
 	} {
 		for _, name := range strings.Fields(workloads) {
-			allScraped += fmt.Sprintf(`,{"value":[0,"1"],"metric":{"component":"proxy","namespace":%q,"pod":"%s-5d8f7c6b9d-x2x4z"}}`, namespace, name)
+			const series = `,{"value":[0,"1"],"metric":{"component":"proxy","namespace":%q,"pod":"%s-5d8f7c6b9d-x2x4z"}}`
+			allScraped += fmt.Sprintf(series, namespace, name)
 		}
 	}
 	server, saved := fakePrometheus(t, respondWith(200, allScraped+"]}}")), filepath.Join(t.TempDir(), "traffic.json")

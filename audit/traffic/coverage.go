@@ -186,12 +186,12 @@ func (c *Coverage) Clusters() []string {
 	return c.clusters
 }
 
-// clientOf returns the workload of a record as "namespace/name", and whether the mesh has it.
-func (c *Coverage) clientOf(r *Record) (name string, known bool) {
+// clientOf returns the workload of a record as "namespace/name".
+func (c *Coverage) clientOf(r *Record) string {
 	if clients := c.names.Clients(r.Namespace, r.Workloads); len(clients) > 0 {
-		return clients[0].Namespace + "/" + clients[0].Reported, true
+		return clients[0].Namespace + "/" + clients[0].Reported
 	}
-	return r.client(), false
+	return r.client()
 }
 
 // IncludesAmbient reports whether the data includes the requests of workloads in ambient mode.

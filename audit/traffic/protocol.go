@@ -37,7 +37,7 @@ func (s *Seen) Protocols(host string, workloads []string) (http, tcp bool) {
 
 // impliesTCP reports whether a series without a protocol label must count TCP connections.
 func (c *Coverage) impliesTCP(r *Record) bool {
-	if client, _ := c.clientOf(r); c.ambient[client] && !r.DestinationOnly { // ztunnel has no other metrics
+	if client := c.clientOf(r); c.ambient[client] && !r.DestinationOnly { // ztunnel has no other metrics
 		return true
 	}
 	if r.Passthrough {
@@ -66,7 +66,7 @@ func (c *Coverage) isFromSidecar(r *Record) bool {
 	if r.DestinationOnly {
 		return slices.ContainsFunc(c.servers().backends[naming.ShortName(r.Host)], func(b backend) bool { return b.sidecar })
 	}
-	client, _ := c.clientOf(r)
+	client := c.clientOf(r)
 	return c.proxies[client] != nil && c.proxies[client].Kind == mesh.SidecarProxy
 }
 

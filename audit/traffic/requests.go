@@ -93,8 +93,3 @@ func (s *Seen) addRequest(r *Record) {
 	}
 	s.requests[key][r.request] = true
 }
-
-// hasPaths reports whether every record of a client and a destination has a path.
-func (s *Seen) hasPaths(client string, to destination) bool {
-	return !s.requests[clientDestination{client, to}][Request{}]
-}

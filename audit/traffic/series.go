@@ -65,7 +65,7 @@ func (c *Coverage) addSeries(r *Record, seen *sighting) {
 	if file.format != metricsFormat || seen.byOther && !seen.byWaypoint || isInbound && file.someClients {
 		return
 	}
-	client, _ := c.clientOf(r)
+	client := c.clientOf(r)
 	reporter, workload := c.reporterOf(r, seen, client)
 	isHTTP := seen.protocol != tcpProtocol || file.isGraph
 	isTCP := seen.protocol == tcpProtocol || file.isGraph || seen.protocol == unknownProtocol && !seen.byOther && c.impliesTCP(r)

@@ -66,7 +66,7 @@ func (c *Coverage) hostsOf(r *Record) []string {
 
 // hostsOfUnrouted handles a connection without a Service. Envoy has rejected it, but ztunnel forwards it to its address.
 func (c *Coverage) hostsOfUnrouted(r *Record) []string {
-	if client, _ := c.clientOf(r); c.proxies[client] != nil {
+	if client := c.clientOf(r); c.proxies[client] != nil {
 		return nil
 	}
 	hosts := []string{r.Host}
@@ -80,7 +80,7 @@ func (c *Coverage) hostsOfUnrouted(r *Record) []string {
 
 func (c *Coverage) hostsOfServer(r *Record) []string {
 	others := c.sharingPort(r.Host)
-	client, _ := c.clientOf(r)
+	client := c.clientOf(r)
 	namedByClient := func(host string) bool { return c.ownHosts()[[2]string{client, naming.ShortName(host)}] }
 	switch {
 	case len(others) == 0, namedByClient(r.Host):
@@ -95,7 +95,7 @@ func (c *Coverage) findOwnHosts() map[[2]string]bool {
 	own := map[[2]string]bool{}
 	for i := range c.seen.records {
 		if r := &c.seen.records[i]; !r.DestinationOnly {
-			client, _ := c.clientOf(r)
+			client := c.clientOf(r)
 			namespace, _, _ := strings.Cut(client, "/")
 			own[[2]string{client, naming.ShortName(r.Host)}] = true
 			own[[2]string{client, r.Host + "." + namespace}] = true
@@ -106,7 +106,7 @@ func (c *Coverage) findOwnHosts() map[[2]string]bool {
 
 // hostOfPassthrough uses the logged address if the Host header or SNI is not the name of a service.
 func (c *Coverage) hostOfPassthrough(r *Record) string {
-	client, _ := c.clientOf(r)
+	client := c.clientOf(r)
 	namespace, _, _ := strings.Cut(client, "/")
 	resolves := func(name string) bool { return len(c.names.Destination(name, r.Port, namespace).Hosts) > 0 }
 	for _, seen := range r.sightings {

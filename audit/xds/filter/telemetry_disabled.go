@@ -73,7 +73,9 @@ func telemetryRef(view *mesh.View, spec *telemetry.Telemetry) result.Ref {
 	return all[slices.IndexFunc(all, func(t *snapshot.Config[*telemetry.Telemetry]) bool { return t.Spec == spec })].Ref()
 }
 
-func (b *Builder) disablesMetric(metrics []*telemetry.Metrics, metric telemetry.MetricSelector_IstioMetric, mode telemetry.WorkloadMode) bool {
+func (b *Builder) disablesMetric(
+	metrics []*telemetry.Metrics, metric telemetry.MetricSelector_IstioMetric, mode telemetry.WorkloadMode,
+) bool {
 	providers := b.mergeMetrics(metrics)
 	for _, provider := range providers {
 		override := provider.modes[mode][metric.String()]

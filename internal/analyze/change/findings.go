@@ -204,8 +204,8 @@ func compareExamples(a, b *result.Call) int {
 
 // covers reports whether a finding makes another one with the same subject redundant.
 func (k *findingKey) covers(other *findingKey) bool {
-	return k.category == broken && other.category == unused ||
-		k.category == other.category && k.isUnknown == other.isUnknown && k.clientKind == other.clientKind && k.protocol == "http" && other.protocol == "tcp"
+	isAlike := k.category == other.category && k.isUnknown == other.isUnknown && k.clientKind == other.clientKind
+	return k.category == broken && other.category == unused || isAlike && k.protocol == "http" && other.protocol == "tcp"
 }
 
 // findings returns the findings, the most important first.

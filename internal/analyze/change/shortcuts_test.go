@@ -25,7 +25,9 @@ func completeDiff(t *testing.T, base, head *snapshot.Snapshot, noShortcuts bool)
 	}
 	shortcuts.NoShortcuts = noShortcuts
 	defer func() { shortcuts.NoShortcuts = false }()
-	before, err := audit.Compute(base, audit.Options{Details: true, Messages: true, Watch: lint.Watched, BriefReasons: true, SharedParts: !noShortcuts})
+	before, err := audit.Compute(base, audit.Options{
+		Details: true, Messages: true, Watch: lint.Watched, BriefReasons: true, SharedParts: !noShortcuts,
+	})
 	check(err)
 	after, err := before.Change(head, nil)
 	check(err)

@@ -197,7 +197,8 @@ const unknownName = "unknown"
 func (s *standIns) affectedClients(host string) (names []string) {
 	for _, name := range s.absent.names {
 		namespace, workload, hasNamespace := strings.Cut(name, "/")
-		if hasNamespace && s.traffic.Called(host, []string{name}) && s.losesRequests(dependency.Client{Namespace: namespace, Name: workload}, host) {
+		client := dependency.Client{Namespace: namespace, Name: workload}
+		if hasNamespace && s.traffic.Called(host, []string{name}) && s.losesRequests(client, host) {
 			names = append(names, name)
 		}
 	}
@@ -218,7 +219,7 @@ func (s *standIns) losesRequests(name dependency.Client, host string) bool {
 	})
 }
 
-// losesPassthrough reports whether a stand-in of a client can no longer reach a host by passthrough, and no server would have reported that.
+// losesPassthrough reports whether a client's stand-in can no longer reach a server without a proxy by passthrough.
 func (s *standIns) losesPassthrough(name dependency.Client, host string) bool {
 	// The failures that follow from another client's Sidecar say nothing about the server.
 	concernsServer := func(f *finding) bool {

@@ -219,7 +219,8 @@ func (w *Witnesses) describeMissing(reason result.MissingReason) result.MissingD
 	case result.ZtunnelNotScraped:
 		text = "These workloads use ambient mode. Add the metrics or access logs of ztunnel."
 	case result.ClusterNotSelected:
-		text = "The metrics have several clusters, and one of them lacks these proxies. Read only yours, with --prometheus and --prometheus-selector."
+		text = "The metrics have several clusters, and one of them lacks these proxies. " +
+			"Read only yours, with --prometheus and --prometheus-selector."
 	case result.NoTCPSeries:
 		text = "The metrics have no TCP connections. Check that Prometheus keeps istio_tcp_connections_opened_total."
 	case result.ConnectionsOpen:
