@@ -54,8 +54,11 @@ func limitHeapGrowth() (restore func()) {
 const demoTraffic = "demo"
 
 func (f *trafficFlags) readFiles(g *global) (*traffic.Seen, error) {
+	if !slices.Contains(f.files, demoTraffic) {
+		return traffic.ReadFiles(f.files)
+	}
 	mesh := g.command.Flag("demo")
-	if mesh == nil || !mesh.Changed || !slices.Contains(f.files, demoTraffic) {
+	if mesh == nil || !mesh.Changed {
 		return traffic.ReadFiles(f.files)
 	}
 	seen, err := traffic.ReadFiles(slices.DeleteFunc(slices.Clone(f.files), func(name string) bool { return name == demoTraffic }))

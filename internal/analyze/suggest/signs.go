@@ -31,7 +31,7 @@ type Signs struct {
 	// Number of clients to which a Sidecar applies.
 	Clients int `json:"clients"`
 	// Those clients for which the traffic data might not show a request to an omitted host.
-	Unwatched []UnwatchedClient `json:"unwatched,omitempty"`
+	Unwatched []ClientReason `json:"unwatched,omitempty"`
 	// Clients whose logs --proxy-logs could not use.
 	UnreadLogs []UnreadLog `json:"unreadLogs,omitempty"`
 }
@@ -67,17 +67,11 @@ type TrafficNote struct {
 	Blocked string `json:"blocked,omitempty"`
 }
 
-// UnwatchedClient is a client for which the traffic data might not show a request to an omitted host.
-type UnwatchedClient struct {
-	Namespace string `json:"namespace"`
-	Client    string `json:"client"` // as "namespace/workload"
-	Reason    Reason `json:"reason"`
-}
-
 // ClientReason is a client, as "namespace/workload", for which the traffic data is insufficient.
 type ClientReason struct {
-	Client string `json:"client"`
-	Reason Reason `json:"reason"`
+	Namespace string `json:"namespace"`
+	Client    string `json:"client"`
+	Reason    Reason `json:"reason"`
 }
 
 // Reason is what the traffic data lacks.
@@ -153,7 +147,7 @@ func (p *planner) findSigns() {
 				reason = cmp.Or(reason, NoTCPMetrics)
 			}
 			if reason != "" {
-				signs.Unwatched = append(signs.Unwatched, UnwatchedClient{c.namespace, c.id(), reason})
+				signs.Unwatched = append(signs.Unwatched, ClientReason{c.namespace, c.id(), reason})
 			}
 		}
 	}

@@ -136,7 +136,7 @@ func (p *planner) warnOfUncovered(clients []*client) {
 		if !c.lacksEvidence {
 			continue
 		}
-		p.report.Traffic.Uncovered = append(p.report.Traffic.Uncovered, ClientReason{c.id(), reasonOf(c.coverage.Status)})
+		p.report.Traffic.Uncovered = append(p.report.Traffic.Uncovered, ClientReason{c.namespace, c.id(), reasonOf(c.coverage.Status)})
 		switch c.coverage.Status {
 		case traffic.NamespaceMissing, traffic.ServersOnly:
 			namespaces.add(c.namespace, p.dependencies.Coverage().Advice(c.coverage.Status))
