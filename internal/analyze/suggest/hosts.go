@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"google.golang.org/protobuf/proto"
 	networking "istio.io/api/networking/v1alpha3"
@@ -149,10 +150,20 @@ func (l *hostList) addUndefined(x *dependency.Hosts, hosts needs) {
 	}
 }
 
+// validEntries caches validEntry, because every workload's Sidecar lists mostly the same hosts.
+// At 10,000 services, the garbage of validating them again was an eighth of the heap at its peak.
+var validEntries sync.Map
+
 func validEntry(text string) bool {
+	if valid, known := validEntries.Load(text); known {
+		isValid, _ := valid.(bool)
+		return isValid
+	}
 	s := &networkingv1.Sidecar{}
 	s.Spec.Egress = []*networking.IstioEgressListener{{Hosts: []string{text}}}
-	return len(validation.Object(s)) == 0
+	valid := len(validation.Object(s)) == 0
+	validEntries.Store(text, valid)
+	return valid
 }
 
 // writeHosts computes the draft's egress listeners and reports whether they differ from the current ones.
