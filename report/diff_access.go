@@ -86,6 +86,7 @@ func (v *diffView) accessGroup(targets []*targetChanges) *causeGroup {
 		g.targets, calls = append(g.targets, first), append(calls, first.calls...)
 	}
 	g.cause = v.causesOfAll(calls)
+	g.possible = slices.ContainsFunc(calls, func(c *result.CallChange) bool { return c.Unconfirmed })
 	calls = slices.DeleteFunc(calls, func(c *result.CallChange) bool { return !v.showsAsAccess(c) }) // those have their own item
 	for _, alike := range groupBy(calls, func(c *result.CallChange) [3]string {
 		if c.Fate == result.CallWorks {

@@ -29,7 +29,7 @@ func (w *diffWriter) requests(sections []*section) {
 				w.group(p, g)
 				return
 			}
-			p.Headline(textui.Bold, "Cause:", g.cause)
+			p.Headline(textui.Bold, g.label(), g.cause)
 			w.group(p.Indent(), g)
 		})
 	}
@@ -113,6 +113,9 @@ func (v *diffView) causes(c *result.CallChange) string {
 	}
 	if len(inputs) == 0 {
 		return "unknown"
+	}
+	if c.PerClient && !c.Unconfirmed {
+		return v.because(inputs, " and ") + ", for different clients"
 	}
 	by := " or "
 	if c.Together {

@@ -62,7 +62,7 @@ func shortHost(calls []*result.CallChange) string {
 }
 
 // hostWithClients adds who sends the requests, as in "cart.shop (from 23 pods)".
-func hostWithClients(calls []*result.CallChange) string {
+func (v *diffView) hostWithClients(calls []*result.CallChange) string {
 	var gateways, groups, clients []string
 	var pods, idleWorkloads int
 	for _, c := range calls {
@@ -78,10 +78,38 @@ func hostWithClients(calls []*result.CallChange) string {
 	}
 	if known := distinct(mapped(knownClientsOf(calls), func(k result.KnownClient) string { return k.Client })); len(known) > 0 {
 		clients = []string{"used by " + listText(known, namedHosts)}
+	} else if all := v.podsOf(calls); all > 0 && idleWorkloads == 0 {
+		clients = []string{"from " + count(all, "pod", "pods")}
 	} else if pods+idleWorkloads > 0 && len(distinct(groups)) > 1 { // groups can overlap
 		clients = []string{"from at least " + countWithIdle(pods, idleWorkloads, "pod", "pods")}
 	} else if pods+idleWorkloads > 0 {
 		clients = []string{"from " + countWithIdle(pods, idleWorkloads, "pod", "pods")}
 	}
 	return strings.TrimSuffix(shortHost(calls)+" ("+strings.Join(slices.Concat(clients, gateways), " and ")+")", " ()")
+}
+
+// podsOf counts the pods that send any of some requests inside the mesh. It returns 0 if their workloads do not determine
+// the number, as for a request that affects only some replicas.
+func (v *diffView) podsOf(calls []*result.CallChange) (total int) {
+	counted := map[string]bool{}
+	for _, c := range calls {
+		if c.From.Kind == result.Router {
+			continue
+		}
+		if c.From.Name == "" || c.From.Namespace == "" {
+			return 0
+		}
+		pods := 0
+		for _, client := range v.clients[c.ClientGroup].Clients {
+			pods += v.PodsByClient[client]
+			if !counted[client] {
+				counted[client] = true
+				total += v.PodsByClient[client]
+			}
+		}
+		if pods != c.Callers {
+			return 0
+		}
+	}
+	return total
 }

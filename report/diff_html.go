@@ -64,7 +64,7 @@ func (v *diffView) changedLinks() (links []htmlreport.Link) {
 func (v *diffView) htmlSection(s *section) htmlreport.Section {
 	out := htmlreport.Section{Title: s.title}
 	for _, g := range s.groups {
-		group := htmlreport.Group{Cause: g.cause}
+		group := htmlreport.Group{Cause: g.cause, Possible: g.possible}
 		for _, it := range g.items {
 			example, suffix := it.request()
 			finding := textui.Finding{Style: s.style, Headline: example + suffix, Notes: v.notes(it, namedClients)}

@@ -78,7 +78,8 @@ func (m *markdown) briefGroup(g *causeGroup) string {
 		all.calls = append(all.calls, it.calls...)
 	}
 	example, suffix := all.request()
-	return "- " + code(example) + suffix + ": " + plain(m.once(withFlagName(all.calls[0].After.Text))) + ". Cause: " + plain(g.cause) + "\n"
+	outcome := plain(m.once(withFlagName(all.calls[0].After.Text)))
+	return "- " + code(example) + suffix + ": " + outcome + ". " + g.label() + " " + plain(g.cause) + "\n"
 }
 
 // markdownRows limits the destinations of one cause, so that one cause cannot fill the comment.
@@ -86,7 +87,7 @@ const markdownRows = 30
 
 func (m *markdown) group(g *causeGroup) string {
 	var s strings.Builder
-	s.WriteString("\n**Cause:** " + plain(g.cause) + "\n\n")
+	s.WriteString("\n**" + g.label() + "** " + plain(g.cause) + "\n\n")
 	for _, alike := range groupBy(g.items[:min(len(g.items), diffCalls)], requestAndOutcome) {
 		example, suffix := alike[0].request()
 		notes := m.view.notes(alike[0], namedClients)

@@ -21,9 +21,17 @@ type section struct {
 // causeGroup has the results of a section that the same changed resources cause.
 type causeGroup struct {
 	cause    string
+	possible bool // the cause is not confirmed
 	items    []*item
 	targets  []*targetChanges // instead of items, for changes in access
 	examples []*item          // for the targets, without their invented requests
+}
+
+func (g *causeGroup) label() string {
+	if g.possible {
+		return "Possible causes:"
+	}
+	return "Cause:"
 }
 
 // item is one changed request, or the requests to several hosts that change in the same way.
@@ -55,7 +63,9 @@ func (v *diffView) sections() []*section {
 		}
 		s := &section{title: title, style: style}
 		for _, sameCause := range groupBy(calls, causeKey) {
-			s.groups = append(s.groups, &causeGroup{cause: v.causes(sameCause[0]), items: itemsOf(sameCause)})
+			s.groups = append(s.groups, &causeGroup{
+				cause: v.causes(sameCause[0]), possible: sameCause[0].Unconfirmed, items: itemsOf(sameCause),
+			})
 		}
 		return s
 	}
@@ -102,7 +112,7 @@ func causeKey(c *result.CallChange) string {
 	if isUnreachable(c) && len(c.Causes) == 0 {
 		return declarationText(c)
 	}
-	return fmt.Sprint(c.Causes, c.Together)
+	return fmt.Sprint(c.Causes, c.Together, c.PerClient, c.Unconfirmed)
 }
 
 func itemsOf(calls []*result.CallChange) (items []*item) {

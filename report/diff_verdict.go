@@ -189,7 +189,7 @@ func (v *diffView) failures(d *result.Diff) (s statements) {
 		narrows := v.narrowsAccess() // nothing shows that clients send the requests that are now denied
 		restricted := func(c *result.CallChange) bool { return c.Fate == result.CallFails && narrows && v.showsAsAccess(c) }
 		if hosts := v.byHost(func(c *result.CallChange) bool { return c.Fate == result.CallFails && !restricted(c) }); len(hosts) > 0 {
-			s.state("requests to " + hostsText(hosts, hostWithClients) + " will fail")
+			s.state("requests to " + hostsText(hosts, v.hostWithClients) + " will fail")
 		}
 		if narrows {
 			s.state("policies restrict access to " + hostsText(v.byHost(restricted), shortHost))
@@ -306,6 +306,9 @@ func proxyCounts(d *result.Diff) (counts statements) {
 func (v *diffView) sharedCause() string {
 	var causes [][]string
 	for i := range v.Calls {
+		if v.Calls[i].Unconfirmed {
+			return ""
+		}
 		causes = append(causes, v.Calls[i].Causes)
 	}
 	for i := range v.Changes {

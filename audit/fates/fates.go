@@ -40,8 +40,12 @@ type Options struct {
 	Traffic *traffic.Seen
 }
 
-// Told holds the reported requests, so that Blame can replay them.
-type Told struct{ analysis *change.Analysis }
+// Told holds a comparison, so that Blame can test its causes.
+type Told struct {
+	base, head change.Side
+	diff       *result.Diff
+	traffic    *traffic.Seen
+}
 
 // Compare sets d.Calls, the Content of d.Changes and the number of workloads that lose their
 // sidecar. d is the comparison of the two audits. An error indicates a bug in the model.
@@ -53,16 +57,15 @@ func Compare(base, head Side, d *result.Diff, o Options) (*Told, error) {
 	}}
 	before := change.Side{Mesh: base.Mesh, Audit: base.Audit, Revision: edits.NewRevision(base.Mesh.Snapshot, base.Audit, nil)}
 	after := change.Side{Mesh: head.Mesh, Audit: head.Audit, Revision: edits.NewRevision(head.Mesh.Snapshot, head.Audit, nil)}
-	analysis, err := change.Analyze(context.Background(), before, after, d, options)
-	if err != nil {
+	if _, err := change.Analyze(context.Background(), before, after, d, options); err != nil {
 		return nil, err
 	}
-	return &Told{analysis}, nil
+	return &Told{before, after, d, o.Traffic}, nil
 }
 
-// Blame narrows the causes of failed and rerouted requests by replaying them in at most the given
+// Blame confirms the causes of the changed requests by tracing them in at most the given
 // number of meshes. state returns the base mesh with some inputs applied. It may omit the Services,
 // pods and endpoints outside the given namespaces.
 func (t *Told) Blame(state func(inputs []string, namespaces map[string]bool) *mesh.Mesh, most int) error {
-	return t.analysis.FindCauses(context.Background(), state, most)
+	return change.FindCauses(context.Background(), t.base, t.head, t.diff, change.Options{Traffic: t.traffic}, state, most)
 }

@@ -43,12 +43,7 @@ func (l *laying) reenrolled(input *load.Result, overrides snapshot.Overrides) (p
 		case old.Annotations[snapshot.RedirectionAnnotation] == "enabled" && l.addSidecar(&pod, enrollment):
 			restarts[pod.Namespace] = "gives them sidecars. Pods that leave ambient mode are outside the mesh until they restart"
 		}
-		if pod.Proxy == nil && enrollment.Captures(&pod) {
-			pod.Annotations[snapshot.RedirectionAnnotation] = "enabled"
-			if !enrollment.CapturesDNS() && pod.Annotations[snapshot.DNSCaptureAnnotation] == "" {
-				pod.Annotations[snapshot.DNSCaptureAnnotation] = "false"
-			}
-		}
+		markCaptured(&pod, enrollment)
 		if pod.Proxy != old.Proxy || !maps.Equal(pod.Annotations, old.Annotations) {
 			pods = append(pods, pod)
 		}
@@ -60,6 +55,16 @@ func (l *laying) reenrolled(input *load.Result, overrides snapshot.Overrides) (p
 		})
 	}
 	return pods
+}
+
+// markCaptured annotates a pod as the CNI plugin does if it is in ambient mode. The pod must own its annotations.
+func markCaptured(pod *snapshot.Pod, enrollment *complete.Enrollment) {
+	if pod.Proxy == nil && enrollment.Captures(pod) {
+		pod.Annotations[snapshot.RedirectionAnnotation] = "enabled"
+		if !enrollment.CapturesDNS() && pod.Annotations[snapshot.DNSCaptureAnnotation] == "" {
+			pod.Annotations[snapshot.DNSCaptureAnnotation] = "false"
+		}
+	}
 }
 
 // addSidecar injects a pod as a restart would, and reports whether the pod gets a sidecar.

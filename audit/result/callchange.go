@@ -65,7 +65,8 @@ type CallChange struct {
 	Presumed bool    `json:"presumed,omitempty"`
 	Before   Outcome `json:"before"`
 	After    Outcome `json:"after"`
-	// IDs of the changed resources or settings (see "inputs") that cause the new outcome.
+	// IDs of the changed resources or settings (see "inputs") that cause the new outcome. Unless "unconfirmed" is set,
+	// reverting them restores the earlier outcome for every client.
 	Causes []string `json:"causes,omitempty"`
 	// The causes of a new failure, as the explain command reports them. A gap reports any failures that were skipped.
 	Why []Cause `json:"why,omitempty"`
@@ -75,6 +76,12 @@ type CallChange struct {
 	SecondFault OutcomeReason `json:"secondFault,omitempty"`
 	// True if the outcome changes only when all resources listed in "causes" are applied together.
 	Together bool `json:"together,omitempty"`
+	// True if different clients have different causes. "causes" lists those of all clients.
+	PerClient bool `json:"perClient,omitempty"`
+	// True if "causes" lists only possible causes, because they could not be tested. The list can also be incomplete.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// Suspects are the IDs of the inputs that can affect the request, including its causes. Acceptance files store their digest.
+	Suspects []string `json:"-"`
 
 	// The full name of the requested host. The example in "call" can use a short name.
 	Host string `json:"host,omitempty"`

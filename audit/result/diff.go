@@ -23,6 +23,8 @@ type Diff struct {
 	Calls []CallChange `json:"calls,omitempty"`
 	// The clients that entries in "calls" and "access" refer to.
 	ClientGroups []ClientGroup `json:"clientGroups,omitempty"`
+	// PodsByClient has the number of running pods of each client after the change. It is set only if there are calls.
+	PodsByClient map[string]int `json:"-"`
 	// The entries in "calls" that security policies cause, as changes in who can reach each destination.
 	Access []AccessChange `json:"access,omitempty"`
 	// The reason that requests were not traced, if they were not.

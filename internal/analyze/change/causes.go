@@ -1,207 +1,268 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
+	"sync"
 
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/blame"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
-// Limits of the search for causes. Findings beyond them keep the causes that their paths suggest.
+// Limits of the search for causes. Requests beyond them list their suspects.
 const (
-	maxCauseStates   = 32 // intermediate meshes
-	maxCauseFindings = 64
-	maxReplays       = 8 // requests for each finding
+	smallMesh        = 500    // pods and Services; a larger mesh is reduced to the namespaces of the requests
+	stateObjects     = 25_000 // pods and Services, summed over the intermediate meshes
+	minStates        = 32
+	maxStates        = 1000
+	maxTestedClients = 32   // for each request
+	maxProbes        = 2048 // for each category of findings
+	// maxClientLookups limits the clients whose own suspects are listed, for each category.
+	// Without it, the lists of causes would grow with the product of hosts and Sidecars.
+	maxClientLookups = 20_000
 )
 
-// replay is a request that reproduces a finding.
-type replay struct {
-	client     *reach.Client
-	request    dataplane.Request
-	outcome    result.Outcome // in the head mesh
-	namespaces []string       // that its paths involve
-}
-
-func newReplay(v *verdict) replay {
-	r := replay{client: v.Client, request: v.Request, outcome: describeOutcome(&v.traced)}
-	for _, p := range slices.Concat(v.Before.Paths, v.traced.Paths) {
-		for _, step := range p.Steps {
-			if r.namespaces = append(r.namespaces, step.Object.Namespace); step.Flow.At == nil {
-				continue
-			}
-			r.namespaces = append(r.namespaces, step.Flow.At.Namespace)
-			for _, svc := range step.Flow.At.Proxy().View.ServicesByHost(envoy.ParseClusterName(step.Outcome.Cluster).Host) {
-				r.namespaces = append(r.namespaces, svc.Namespace)
-			}
-		}
-	}
-	slices.Sort(r.namespaces)
-	r.namespaces = slices.Clone(slices.Compact(r.namespaces))
-	return r
-}
-
-// reproduces reports whether the request has the same outcome in a mesh as in the head mesh.
-func (r *replay) reproduces(network *dataplane.Network) bool {
-	s, ok := trace(network, r.client.Request(r.request, reach.Head))
-	if !ok { // the workload still has its old name
-		if s, ok = trace(network, r.client.Request(r.request, reach.Base)); !ok {
-			return false
-		}
-	}
-	got, want := describeOutcome(&s), &r.outcome
-	return got.Fate == want.Fate && got.Reason == want.Reason && got.Status == want.Status && got.Flag == want.Flag &&
-		reach.CompareShares(got.Share, want.Share) == 0 && (!want.Works || slices.EqualFunc(got.AnsweredBy, want.AnsweredBy, sameBackend))
-}
-
-func sameBackend(a, b result.Answer) bool {
-	return a.Service == b.Service && a.Port == b.Port && a.Subset == b.Subset && reach.CompareShares(a.Weight, b.Weight) == 0
-}
-
-// MeshBuilder returns the base mesh with some inputs applied. It may omit the Services, pods and
-// endpoints outside the given namespaces.
-type MeshBuilder func(inputs []string, namespaces map[string]bool) *mesh.Mesh
-
-// FindCauses replays each regression, and each other finding with several suspects, in at most limit intermediate
-// meshes. Its causes become the inputs that produce it alone or, if none does, a minimal set that produces it together.
-func (a *Analysis) FindCauses(ctx context.Context, build MeshBuilder, limit int) error {
-	s := &causeSearch{results: map[string]map[*finding]bool{}, remaining: limit}
-	namespaces, suspected := map[string]bool{}, map[string]bool{}
-	for _, f := range a.findings {
-		if len(f.replays) == 0 || len(s.open) == maxCauseFindings {
-			continue
-		}
-		s.open = append(s.open, f)
-		for i := range f.replays {
-			addAll(namespaces, f.replays[i].namespaces)
-		}
-		addAll(suspected, f.Causes)
-	}
-	s.network = func(inputs []string) *dataplane.Network {
-		a.options.progress("finding causes", limit-s.remaining, 0)
-		if ctx.Err() != nil {
-			s.remaining = 0
-		}
-		network := a.newNetwork(build(inputs, namespaces), nil)
-		network.AdoptNamespaces(a.networks[reach.Base])
-		return network
-	}
-	var suspects, others []string
-	for i := range a.diff().Inputs {
-		if id := a.diff().Inputs[i].ID; suspected[id] {
-			suspects = append(suspects, id)
-		} else {
-			others = append(others, id)
-		}
-	}
-	for ; len(s.open) > 0 && s.remaining >= 0; s.open = s.open[1:] {
-		s.solve(s.open[0], suspects, others)
-	}
-	a.addOtherSidecars()
-	setCalls(a.diff(), a.findings)
-	return ctx.Err()
-}
-
-func addAll(set map[string]bool, members []string) {
-	for _, member := range members {
-		set[member] = true
-	}
-}
-
+// causeSearch configures the tests of causes. The zero value tests nothing.
 type causeSearch struct {
-	network   func(inputs []string) *dataplane.Network
-	open      []*finding
-	results   map[string]map[*finding]bool // by the applied inputs
-	remaining int                          // meshes; negative once the search needed more
+	states int         // the limit for intermediate meshes
+	build  MeshBuilder // can be nil
 }
 
-func (s *causeSearch) solve(f *finding, suspects, others []string) {
-	all := slices.Concat(suspects, others)
-	if s.occurs(f, nil) || !s.occurs(f, all) { // a rule inferred it, so traces do not show it
-		return
+// sizeOf counts the pods and Services of a mesh.
+func sizeOf(m *mesh.Mesh) (size int) {
+	for _, snap := range m.Snapshot.Clusters() {
+		size += len(snap.Pods) + len(snap.Services)
 	}
-	causes := slices.Concat(s.sufficient(f, suspects), s.sufficient(f, others))
-	together := len(causes) == 0
-	if together {
-		causes = s.minimal(f, nil, all)
+	return size
+}
+
+// defaultSearch allows more intermediate meshes if they are cheap.
+func defaultSearch(head *mesh.Mesh) causeSearch {
+	return causeSearch{states: min(max(stateObjects/max(sizeOf(head), 1), minStates), maxStates)}
+}
+
+// FindCauses replaces the requests that Analyze reported with the same ones and their tested causes.
+// It tests at most limit intermediate meshes for each phase of the change.
+func FindCauses(ctx context.Context, base, head Side, d *result.Diff, o Options, build MeshBuilder, limit int) error {
+	o.search = causeSearch{limit, build}
+	again := &result.Diff{Base: d.Base, Head: d.Head, Inputs: slices.Clone(d.Inputs)}
+	if _, err := Analyze(ctx, base, head, again, o); err != nil {
+		return err
 	}
-	if s.remaining >= 0 {
-		f.Causes, f.Together = slices.Sorted(slices.Values(causes)), together && len(causes) > 1
+	d.Calls = again.Calls
+	d.ClientGroups = again.ClientGroups
+	return nil
+}
+
+// blamed has the causes of a verdict.
+type blamed struct {
+	blame.Answer
+	suspects []string // they include the causes
+	shared   []string // the causes on the request's paths, as opposed to those of single clients
+}
+
+// causeFinder sets the causes of the verdicts of one comparison.
+type causeFinder struct {
+	*Analysis
+	clients *reach.Comparison
+	index   func() *suspectIndex
+
+	held       []*heldVerdict
+	namespaces map[string]bool // that the held verdicts involve
+	probes     map[result.CallFate]int
+	lookups    map[result.CallFate]int
+	samples    map[string][]*clientSample // by host
+	isSmall    bool
+}
+
+// heldVerdict waits for the tests of its probes.
+type heldVerdict struct {
+	*verdict
+	probes []blame.Probe[*dataplane.Network]
+}
+
+func (a *Analysis) newCauseFinder(comparison *reach.Comparison) *causeFinder {
+	return &causeFinder{
+		Analysis: a, clients: comparison, namespaces: map[string]bool{},
+		isSmall: sizeOf(comparison.Networks[reach.Head].Mesh) <= smallMesh,
+		probes:  map[result.CallFate]int{}, lookups: map[result.CallFate]int{}, samples: map[string][]*clientSample{},
+		index: sync.OnceValue(func() *suspectIndex { return newSuspectIndex(a.diff().Inputs, comparison.Networks) }),
 	}
 }
 
-// occurs reports whether applying only some inputs produces a finding.
-func (s *causeSearch) occurs(f *finding, inputs []string) bool {
-	key := strings.Join(slices.Sorted(slices.Values(inputs)), " ")
-	if s.results[key] == nil {
-		if s.remaining--; s.remaining < 0 {
-			return false
+// hold keeps a verdict until test is called, if its causes need a test. Otherwise, it sets them and returns false.
+func (f *causeFinder) hold(v *verdict) bool {
+	switch inputs := f.diff().Inputs; len(inputs) {
+	case 0:
+		return false
+	case 1:
+		only := []string{inputs[0].ID}
+		v.blamed = blamed{blame.Answer{Causes: only, Confirmed: true}, only, only}
+		return false
+	}
+	paths, sample := f.index().onPaths(v), f.sampleOf(v)
+	v.blamed = blamed{suspects: distinct(slices.Concat(paths.ids, sample.suspects)), shared: paths.ids}
+	isUnambiguous := sample.fewest+len(paths.ids) == 1 && sample.most+len(paths.ids) == 1
+	isAffordable := f.options.search.states > 0 && f.probes[v.category] < maxProbes
+	if v.category == unused {
+		isAffordable = isAffordable && (f.isSmall || len(sample.untested) == 0 && len(sample.tested) == 1)
+	}
+	// A single suspect is tested only where that is cheap, or where a wrong cause would mislead most.
+	needsTest := !isUnambiguous || v.category == broken || f.isSmall && v.category != unused
+	var repaired func(*reach.Client, *dataplane.Network) bool
+	if isAffordable && needsTest && sample.isComplete {
+		repaired = repairTest(v, f.clients.Networks[reach.Base])
+	}
+	if repaired == nil {
+		v.blamed.Answer = blame.Answer{
+			Causes: v.blamed.suspects, PerClient: sample.differs, Confirmed: isUnambiguous && sample.isComplete,
 		}
-		network, results := s.network(inputs), map[*finding]bool{}
-		for _, open := range s.open { // building the mesh is the expensive part
-			results[open] = slices.ContainsFunc(open.replays, func(r replay) bool { return r.reproduces(network) })
-		}
-		s.results[key] = results
+		return false
 	}
-	return s.results[key][f]
+	v.Clients = slices.Clone(v.Clients)
+	f.held = append(f.held, &heldVerdict{v, f.probesFor(paths.ids, sample, repaired)})
+	f.probes[v.category] += len(sample.tested)
+	addAll(f.namespaces, paths.namespaces)
+	return true
 }
 
-// sufficient returns the inputs that produce a finding on their own, by bisection.
-func (s *causeSearch) sufficient(f *finding, inputs []string) []string {
-	if len(inputs) == 0 || !s.occurs(f, inputs) {
+func (f *causeFinder) probesFor(
+	shared []string, sample *clientSample, repaired func(*reach.Client, *dataplane.Network) bool,
+) (probes []blame.Probe[*dataplane.Network]) {
+	for _, client := range sample.tested {
+		probes = append(probes, blame.Probe[*dataplane.Network]{
+			Suspects: slices.Concat(shared, f.index().ofClient(client)),
+			Repaired: func(network *dataplane.Network) bool { return repaired(client, network) },
+		})
+		f.namespaces[client.Sources[reach.Base].Namespace] = true
+		f.namespaces[client.Sources[reach.Head].Namespace] = true
+	}
+	for _, own := range sample.untested {
+		probes = append(probes, blame.Probe[*dataplane.Network]{Suspects: slices.Concat(shared, own)})
+	}
+	return probes
+}
+
+// clientSample represents a set of clients. Package reach groups the clients with the same configuration on their paths,
+// but different edits can have produced it: their own, or one that applies to their namespace.
+type clientSample struct {
+	clients      reach.Set
+	tested       []*reach.Client
+	untested     [][]string // the own suspects of the clients that no tested one represents
+	suspects     []string   // of all clients
+	fewest, most int        // own suspects of a client
+	differs      bool       // the clients have different suspects
+	isComplete   bool       // no client was skipped
+}
+
+// sampleOf reuses its result for the other requests to a host, so that a limit does not divide them into several findings.
+func (f *causeFinder) sampleOf(v *verdict) *clientSample {
+	host := hostOf(&v.Difference)
+	if i := slices.IndexFunc(f.samples[host], func(s *clientSample) bool { return slices.Equal(s.clients, v.Clients) }); i >= 0 {
+		return f.samples[host][i]
+	}
+	if f.lookups[v.category] >= maxClientLookups {
+		s := f.newSample(reach.SetOf(v.Clients.First()))
+		s.isComplete = !f.index().affectsClients || v.Clients.CountIn(v.Clients) == 1
+		return s
+	}
+	f.lookups[v.category] += v.Clients.CountIn(v.Clients)
+	s := f.newSample(slices.Clone(v.Clients))
+	f.samples[host] = append(f.samples[host], s)
+	return s
+}
+
+func (f *causeFinder) newSample(clients reach.Set) *clientSample {
+	s := &clientSample{clients: clients, isComplete: true, fewest: len(f.diff().Inputs)}
+	type kind struct{ suspects, namespace string }
+	kinds, lists := map[kind]bool{}, map[string]bool{}
+	var others []*reach.Client // with the suspects of an earlier client
+	for id := range clients.All {
+		client := f.clients.Clients[id]
+		own := f.index().ofClient(client)
+		k := kind{strings.Join(own, ","), client.Sources[reach.Head].Namespace}
+		switch {
+		case lists[k.suspects] && (f.isSmall || !kinds[k]):
+			others = append(others, client)
+		case lists[k.suspects]:
+		case len(s.tested) < maxTestedClients:
+			s.tested = append(s.tested, client)
+		default:
+			s.untested = append(s.untested, own)
+		}
+		kinds[k] = true
+		lists[k.suspects] = true
+		s.suspects = append(s.suspects, own...)
+		s.fewest = min(s.fewest, len(own))
+		s.most = max(s.most, len(own))
+	}
+	s.tested = append(s.tested, others[:min(len(others), maxTestedClients-len(s.tested))]...)
+	s.suspects = distinct(s.suspects)
+	s.differs = len(lists) > 1
+	return s
+}
+
+// test sets the causes of the held verdicts, and returns them in their original order.
+func (f *causeFinder) test(ctx context.Context) (verdicts []*verdict) {
+	if len(f.held) == 0 {
 		return nil
 	}
-	if len(inputs) == 1 {
-		return inputs
+	for _, h := range f.held {
+		verdicts = append(verdicts, h.verdict)
 	}
-	half := len(inputs) / 2
-	return slices.Concat(s.sufficient(f, inputs[:half]), s.sufficient(f, inputs[half:]))
+	slices.SortStableFunc(f.held, func(x, y *heldVerdict) int {
+		return cmp.Compare(slices.Index(result.CallFates, x.category), slices.Index(result.CallFates, y.category))
+	})
+	var failures [][]blame.Probe[*dataplane.Network]
+	for _, h := range f.held {
+		failures = append(failures, h.probes)
+	}
+	var ids []string
+	for i := range f.diff().Inputs {
+		ids = append(ids, f.diff().Inputs[i].ID)
+	}
+	renamed := f.index().renamesOf(f.diff().Inputs, f.clients)
+	revert := f.reverter(ids)
+	revertWithSuccessors := func(reverted []string) *dataplane.Network { return revert(renamed.complete(reverted)) }
+	for i, answer := range blame.Find(ctx, ids, revertWithSuccessors, failures, f.options.search.states) {
+		b := &f.held[i].blamed
+		answer.Causes = slices.DeleteFunc(renamed.complete(answer.Causes), func(id string) bool { // a successor can serve another host
+			return !slices.Contains(answer.Causes, id) && !slices.Contains(b.suspects, id)
+		})
+		b.Answer = answer
+		b.suspects = distinct(slices.Concat(b.suspects, answer.Causes))
+		b.shared = slices.DeleteFunc(slices.Clone(b.shared), func(id string) bool { return !slices.Contains(answer.Causes, id) })
+	}
+	return verdicts
 }
 
-// minimal returns a minimal subset of inputs that produces a finding together with those that are
-// already applied (Junker's QuickXplain).
-func (s *causeSearch) minimal(f *finding, applied, inputs []string) []string {
-	if len(inputs) < 2 {
-		return inputs
+// reverter returns the function that builds the head mesh of the comparison with some inputs reverted.
+func (f *causeFinder) reverter(ids []string) func(reverted []string) *dataplane.Network {
+	networks := f.clients.Networks
+	base, head := networks[reach.Base].Mesh.Snapshot, networks[reach.Head].Mesh.Snapshot
+	addAll(f.namespaces, f.index().roots)
+	if !f.isSmall {
+		base, head = base.Around(f.namespaces), head.Around(f.namespaces)
 	}
-	needed := func(applied, inputs []string) []string {
-		if s.occurs(f, applied) {
-			return nil
-		}
-		return s.minimal(f, applied, inputs)
-	}
-	first, second := inputs[:len(inputs)/2], inputs[len(inputs)/2:]
-	second = needed(slices.Concat(applied, first), second)
-	return slices.Concat(needed(slices.Concat(applied, second), first), second)
-}
-
-// partialMesh is the default MeshBuilder. If namespaces is nil, it omits nothing.
-func (a *Analysis) partialMesh(inputs []string, namespaces map[string]bool) *mesh.Mesh {
-	base, head := a.networks[reach.Base].Mesh.Snapshot, a.networks[reach.Head].Mesh.Snapshot
-	if namespaces != nil {
-		base, head = base.Around(namespaces), head.Around(namespaces)
-	}
-	applied, objects, overrides := map[string]bool{}, map[string]map[snapshot.Key]bool{}, base.Overrides
-	addAll(applied, inputs)
-	for i := range a.diff().Inputs {
-		in := &a.diff().Inputs[i]
-		if in.Kind == result.InputObject {
-			cluster := in.Ref().Cluster
-			if objects[cluster] == nil {
-				objects[cluster] = map[snapshot.Key]bool{}
-			}
-			objects[cluster][keyOf(in.Ref())] = applied[in.ID]
-		}
-		if applied[in.ID] && isSetting(in) {
-			overrides = head.Overrides
+	build := func(reverted []string) *mesh.Mesh { return revertedMesh(base, head, f.diff().Inputs, reverted) }
+	if custom := f.options.search.build; custom != nil && f.clients == f.comparison {
+		build = func(reverted []string) *mesh.Mesh {
+			return custom(slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return slices.Contains(reverted, id) }), f.namespaces)
 		}
 	}
-	partial := *partlyInAllClusters(base, head, objects)
-	partial.Overrides = overrides
-	return mesh.New(&partial)
+	built := 0
+	return func(reverted []string) *dataplane.Network {
+		built++
+		f.options.progress("finding causes", built, 0)
+		network := f.newNetwork(build(reverted), nil)
+		for _, side := range networks {
+			network.AdoptNamespaces(side)
+		}
+		return network
+	}
 }

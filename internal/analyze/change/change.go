@@ -2,7 +2,7 @@
 //
 // Package reach finds every request whose outcome differs. This package decides which of them
 // matter (classify.go), merges similar ones (findings.go), identifies the changed objects that
-// cause them (evidence.go, causes.go) and finds a safe order for applying those objects (order.go).
+// cause them (suspects.go, causes.go) and finds a safe order for applying those objects (order.go).
 package change
 
 import (
@@ -56,6 +56,8 @@ type Options struct {
 	Explain func([]result.CallChange) []result.Gap
 	// Progress can be nil. The total is 0 if it is not known in advance.
 	Progress func(stage string, done, total int)
+
+	search causeSearch
 }
 
 func (o *Options) progress(stage string, done, total int) {
@@ -82,11 +84,9 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 		d.SummarizeImpact(d.NotJudged == "")
 		return d, nil
 	}
+	o.search = defaultSearch(head.Mesh)
 	a, err := analyze(ctx, base, head, compared, o)
 	if err != nil {
-		return nil, err
-	}
-	if err := a.FindCauses(ctx, a.partialMesh, maxCauseStates); err != nil {
 		return nil, err
 	}
 	if err := a.findOrder(ctx); err != nil {
@@ -98,6 +98,9 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 	unreachable, err := a.findUnreachable(ctx, before, after)
 	if err != nil {
 		return nil, err
+	}
+	if len(d.Calls)+len(unreachable) > 0 {
+		d.PodsByClient = podsByClient(a.networks[reach.Head])
 	}
 	a.addUnreachable(d, unreachable)
 	d.SummarizeImpact(true)
@@ -137,8 +140,8 @@ type Analysis struct {
 	ignoredBalancers dataplane.Balancers
 }
 
-// Analyze adds request outcomes to the comparison of two audits. The causes that it reports come
-// from the traced paths alone; FindCauses refines them.
+// Analyze adds request outcomes to the comparison of two audits. It tests no cause, so a request with several
+// suspects lists them all; see FindCauses.
 func Analyze(ctx context.Context, base, head Side, d *result.Diff, o Options) (*Analysis, error) {
 	a, err := analyze(ctx, base, head, func() *result.Diff { return d }, o)
 	d.Gaps = append(d.Gaps, a.trafficGaps()...)
@@ -173,7 +176,7 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 	var balancerGaps []result.Gap
 	a.ignoredBalancers, balancerGaps = dataplane.CompareBalancers(a.networks[reach.Base], a.networks[reach.Head])
 	otherPhase := otherPhaseOf(base.Mesh, head.Mesh)
-	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], a.lazyEvidence(), "tracing requests", reach.Options{
+	findings, gaps, err := a.compare(ctx, a.networks[reach.Head], withCauses, "tracing requests", reach.Options{
 		WatchReleases: otherPhase.changesOnlyReleases(),
 	})
 	if err != nil {
@@ -219,9 +222,17 @@ func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.N
 	return network
 }
 
+// findingDetail distinguishes the findings that are reported from those that only decide a check.
+type findingDetail bool
+
+const (
+	withCauses    findingDetail = true
+	withoutCauses findingDetail = false
+)
+
 // compare returns the findings for a change from the base mesh to another one.
 func (a *Analysis) compare(
-	ctx context.Context, head *dataplane.Network, e func() *evidence, stage string, o reach.Options,
+	ctx context.Context, head *dataplane.Network, detail findingDetail, stage string, o reach.Options,
 ) ([]*finding, []result.Gap, error) {
 	assumed := a.newAssumedFailures(head)
 	absent := newAbsentClients(a.networks, a.options.Traffic)
@@ -231,17 +242,27 @@ func (a *Analysis) compare(
 	if assumed.checkUnattached(); head == a.networks[reach.Head] {
 		a.comparison = comparison
 	}
-	c, found := a.newClassifier(ctx, comparison), newCollector(comparison, e)
+	c, found := a.newClassifier(ctx, comparison), newCollector(comparison, detail == withCauses)
 	c.absent = absent
 	if c.traffic != nil {
 		c.standIns = newStandIns(c)
 	}
 	found.preview = a.preview
+	causes := a.newCauseFinder(comparison)
 	if err := comparison.Differences(ctx, func(d *reach.Difference) {
 		for _, v := range c.classify(d) {
+			if found.isReported && causes.hold(v) {
+				continue
+			}
 			found.add(v)
 		}
 	}); err != nil {
+		return nil, nil, err
+	}
+	for _, v := range causes.test(ctx) {
+		found.add(v)
+	}
+	if err := ctx.Err(); err != nil {
 		return nil, nil, err
 	}
 	if comparison == a.comparison {

@@ -29,6 +29,13 @@ const (
 	fixed                       = result.CallWorks
 )
 
+// policyKinds are the kinds of policies that make a server reject a request.
+var policyKinds = map[dataplane.Reason]string{
+	dataplane.DeniedByPolicy: "AuthorizationPolicy",
+	dataplane.InvalidToken:   "RequestAuthentication",
+	dataplane.NoFilterChain:  "PeerAuthentication",
+}
+
 // verdict is a difference while it is being classified.
 type verdict struct {
 	reach.Difference
@@ -47,6 +54,7 @@ type verdict struct {
 	replacement     *reach.Client      // the gateway that takes over from a removed one; can be nil
 	witnesses       []string           // of a potential failure
 	missing         result.MissingData // set if no client is known to send the request, but it has no witness
+	blamed          blamed
 	// traced is the outcome in the head mesh before any rule changed it.
 	traced reach.Summary
 }

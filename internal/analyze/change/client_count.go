@@ -1,6 +1,20 @@
 package change
 
-import "github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+import (
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// podsByClient counts the running pods of each workload. Unlike the clients of a comparison, it includes the added workloads.
+func podsByClient(network *dataplane.Network) map[string]int {
+	pods := map[string]int{}
+	for _, pod := range network.Pods() {
+		if !pod.Idle {
+			pods[reach.WorkloadName(pod)]++
+		}
+	}
+	return pods
+}
 
 // clientCounter counts the pods in sets of clients.
 type clientCounter struct {

@@ -23,10 +23,7 @@ func partlyInAllClusters(base, head *snapshot.Snapshot, changed map[string]map[s
 	return out
 }
 
-// nameOfPod identifies a pod on both sides of a comparison.
-func nameOfPod(pod *dataplane.Pod) podName {
-	return podName{pod.Namespace, result.InCluster(pod.Name, pod.Cluster)}
-}
+type podName struct{ namespace, name string }
 
 // remoteName returns the cluster of a diff's proxies as objects and pods name it.
 func remoteName(d *result.Diff, cluster string) string {

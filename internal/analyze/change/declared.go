@@ -99,7 +99,7 @@ func (a *Analysis) describeUnreachable(f *declared.Failure) result.CallChange {
 	case f.Client != nil && f.Client.Idle:
 		c.IdleCallers = 1
 	case f.Client != nil:
-		c.Callers = 1
+		c.Callers = max(a.diff().PodsByClient[reach.WorkloadName(f.Client)], 1)
 	case f.Request.Source.External:
 		c.From.Kind = result.Router
 	}

@@ -36,7 +36,7 @@ func (a *Analysis) addEmptyBackends(ctx context.Context) error {
 	for side, network := range a.networks {
 		trial.networks[side] = a.newNetwork(mesh.New(withEndpoints(network, idle, repaired[side])), nil)
 	}
-	findings, _, err := trial.compare(ctx, trial.networks[reach.Head], a.lazyEvidence(), "checking Services without endpoints", reach.Options{
+	findings, _, err := trial.compare(ctx, trial.networks[reach.Head], withCauses, "checking Services without endpoints", reach.Options{
 		Only: func(d *reach.Destination) bool { return d.Service == "" || conditions[d.Request.Host] != "" },
 	})
 	known := map[subject]bool{}
@@ -56,7 +56,7 @@ func (a *Analysis) addEmptyBackends(ctx context.Context) error {
 		case condition == onceRestored:
 			a.recordSecondFault(f)
 		case !known[f.destination()]:
-			f.Before.Text, f.replays = f.Before.Text+", "+condition, nil
+			f.Before.Text += ", " + condition
 			a.findings = append(a.findings, f)
 		}
 	}

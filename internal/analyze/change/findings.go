@@ -29,11 +29,10 @@ type finding struct {
 	requests  map[unique.Handle[requestKey]]bool // handles are small, and a map reserves room for eight keys
 	distance  int                                // of the example's client from the destination; see collector.nearest
 	clientID  int                                // of the example; breaks ties, so that the order of the search does not matter
-	replays   []replay
 	rank      [3]int
-	outbound  outboundUse
-	newDenial bool // see verdict.isNewDenial
-	withdrawn bool // see dataplane.Path.IsWithdrawn
+	shared    []string // see blamed
+	newDenial bool     // see verdict.isNewDenial
+	withdrawn bool     // see dataplane.Path.IsWithdrawn
 
 	names         *reach.Names // of all clients
 	outsiderNames []string
@@ -67,16 +66,18 @@ type requestKey struct {
 // collector merges verdicts into findings as they arrive, so that their traces can be freed.
 type collector struct {
 	*reach.Comparison
-	preview     bool             // see Preview
-	evidence    func() *evidence // returns nil if causes are not needed
+	preview     bool // see Preview
+	isReported  bool // the findings need their causes and all their requests
 	byKey       map[findingKey]*finding
 	list        []*finding
 	sets        reach.SetPool
 	inNamespace map[string][]*reach.Client
 }
 
-func newCollector(comparison *reach.Comparison, e func() *evidence) *collector {
-	c := &collector{Comparison: comparison, evidence: e, byKey: map[findingKey]*finding{}, inNamespace: map[string][]*reach.Client{}}
+func newCollector(comparison *reach.Comparison, isReported bool) *collector {
+	c := &collector{
+		Comparison: comparison, isReported: isReported, byKey: map[findingKey]*finding{}, inNamespace: map[string][]*reach.Client{},
+	}
 	for _, client := range c.Clients {
 		if client.Kind == reach.Workload {
 			namespace := client.Pods[reach.Head].Namespace
@@ -91,14 +92,15 @@ func (c *collector) add(v *verdict) {
 	example := result.CallChange{
 		Fate: v.category, From: describeClient(cmp.Or(v.replacement, client)), Call: describeRequest(&v.Difference),
 		LostProtection: v.lostProtection, SecondFault: v.secondFault,
-		Before: reportedOutcome(v.before, &v.Before), After: reportedOutcome(v.after, &v.After), Causes: c.evidence().causes(v),
+		Before: reportedOutcome(v.before, &v.Before), After: reportedOutcome(v.after, &v.After),
+		Causes: v.blamed.Causes, Together: v.blamed.Together, Suspects: v.blamed.suspects,
 	}
 	if len(v.outsiders) > 0 {
 		example.From.Namespace, example.From.Name, _ = strings.Cut(v.outsiders[0], "/")
 	}
 	call := &example.Call
 	key := findingKey{
-		subject:  subject{hostOf(&v.Difference), call.Port, strings.Join(example.Causes, ",")},
+		subject:  subject{hostOf(&v.Difference), call.Port, causesKey(&example)},
 		category: v.category, clientKind: example.From.Kind, protocol: call.Protocol,
 		before: example.Before.Text, after: example.After.Text, lostProtection: v.lostProtection, ambient: example.From.Ambient,
 		secondFault:     v.secondFault,
@@ -112,7 +114,7 @@ func (c *collector) add(v *verdict) {
 		f = &finding{CallChange: example, key: key, distance: distance, clientID: client.ID, requests: map[unique.Handle[requestKey]]bool{}}
 		c.byKey[key], c.list, f.Call.Client = f, append(c.list, f), c.clientAddress(v, call)
 		f.setExample(v)
-		f.outbound = c.evidence().outboundOf(v)
+		f.shared = v.blamed.shared
 	} else if cmp.Or(distance-f.distance, compareExamples(call, &f.Call), client.ID-f.clientID) < 0 {
 		f.From, f.Call, f.Before, f.After, f.distance = example.From, example.Call, example.Before, example.After, distance
 		f.Call.Client, f.clientID = c.clientAddress(v, call), client.ID
@@ -131,9 +133,22 @@ func (c *collector) add(v *verdict) {
 		request.headers = fmt.Sprint(call.Headers)
 	}
 	c.addRequest(f, v, call, request)
-	uncertainCause := len(f.Causes) > 1 || c.evidence().isAmbiguous() && isRegression(&f.CallChange)
-	if f.requests[unique.Make(request)] = true; uncertainCause && len(f.replays) < maxReplays {
-		f.replays = append(f.replays, newReplay(v))
+	f.requests[unique.Make(request)] = true
+	mergeCauses(&f.CallChange, &result.CallChange{
+		Suspects: v.blamed.suspects, PerClient: v.blamed.PerClient, Unconfirmed: len(v.blamed.Causes) > 0 && !v.blamed.Confirmed,
+	})
+}
+
+func causesKey(c *result.CallChange) string {
+	return strings.Join(c.Causes, ",") + strconv.FormatBool(c.Together)
+}
+
+// mergeCauses adds what is known about the same causes of other requests.
+func mergeCauses(c, other *result.CallChange) {
+	c.PerClient = c.PerClient || other.PerClient
+	c.Unconfirmed = c.Unconfirmed || other.Unconfirmed
+	if !slices.Equal(c.Suspects, other.Suspects) {
+		c.Suspects = distinct(slices.Concat(c.Suspects, other.Suspects))
 	}
 }
 
@@ -202,20 +217,32 @@ func compareExamples(a, b *result.Call) int {
 	return cmp.Or(len(a.Headers)-len(b.Headers), len(a.Path)-len(b.Path), cmp.Compare(a.Path, b.Path), cmp.Compare(method(a), method(b)))
 }
 
-// covers reports whether a finding makes another one with the same subject redundant.
+// covers reports whether a finding makes another one with the same destination and causes redundant.
 func (k *findingKey) covers(other *findingKey) bool {
 	isAlike := k.category == other.category && k.isUnknown == other.isUnknown && k.clientKind == other.clientKind
 	return k.category == broken && other.category == unused || isAlike && k.protocol == "http" && other.protocol == "tcp"
+}
+
+// explains reports whether two findings have the same causes, apart from those of single clients.
+func (f *finding) explains(other *finding) bool {
+	if f.key.causes == other.key.causes {
+		return true
+	}
+	if other.Fate != unused && !other.clients.SubsetOf(f.clients) {
+		return false
+	}
+	isSuspect := func(id string) bool { return slices.Contains(other.shared, id) }
+	return slices.Equal(f.shared, other.shared) || other.Unconfirmed && slices.ContainsFunc(f.shared, isSuspect)
 }
 
 // findings returns the findings, the most important first.
 func (c *collector) findings() []*finding {
 	bySubject := map[subject][]*finding{}
 	for _, f := range c.list {
-		bySubject[f.key.subject] = append(bySubject[f.key.subject], f)
+		bySubject[f.destination()] = append(bySubject[f.destination()], f)
 	}
 	list := slices.DeleteFunc(c.list, func(f *finding) bool {
-		return slices.ContainsFunc(bySubject[f.key.subject], func(other *finding) bool { return other.key.covers(&f.key) })
+		return slices.ContainsFunc(bySubject[f.destination()], func(other *finding) bool { return other.key.covers(&f.key) && other.explains(f) })
 	})
 	counter := newClientCounter(c.Clients)
 	for _, f := range list {
@@ -262,7 +289,7 @@ func rankOf(c *result.CallChange) [3]int {
 // isRegression reports whether a request fails or goes to another service.
 func isRegression(c *result.CallChange) bool { return c.Fate == broken || c.Rerouted() }
 
-// setCalls sets the entries of the report. Findings whose causes turned out to be equal are merged.
+// setCalls sets the entries of the report. Equal findings of several phases are merged.
 func setCalls(d *result.Diff, findings []*finding) {
 	list, positions := make([]result.CallChange, 0, len(findings)), make(map[findingKey]int, len(findings))
 	type senders struct {
@@ -275,7 +302,6 @@ func setCalls(d *result.Diff, findings []*finding) {
 	var sets reach.SetPool
 	for _, f := range findings {
 		key := f.key
-		key.causes = strings.Join(f.Causes, ",") + strconv.FormatBool(f.Together)
 		if i, duplicate := positions[key]; duplicate {
 			list[i].Alike = max(list[i].Alike, f.Alike)
 			list[i].Seen = list[i].Seen || f.Seen
@@ -283,6 +309,7 @@ func setCalls(d *result.Diff, findings []*finding) {
 			list[i].Witnesses = appendNew(list[i].Witnesses, f.Witnesses...)
 			list[i].MissingData = appendNew(list[i].MissingData, f.MissingData...)
 			list[i].Requests = mergeRequests(list[i].Requests, f.Requests)
+			mergeCauses(&list[i], &f.CallChange)
 			all := &clients[i]
 			all.names = all.names.Union(f.names)
 			pods, idleWorkloads := f.Callers, f.IdleCallers

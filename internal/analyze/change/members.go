@@ -18,7 +18,7 @@ func (f *finding) setExample(v *verdict) {
 // addRequest lists a request as one of those that a finding stands for. An acceptance must cover all of them.
 func (c *collector) addRequest(f *finding, v *verdict, call *result.Call, key requestKey) {
 	f.outsiderNames = append(f.outsiderNames, v.outsiders...)
-	if c.evidence() == nil { // the finding is not reported
+	if !c.isReported {
 		return
 	}
 	request := []result.AffectedRequest{{Call: *call, Methods: c.Methods(&v.Difference)}}

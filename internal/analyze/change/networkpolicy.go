@@ -96,7 +96,7 @@ func (a *Analysis) checkSkippedPolicies(ctx context.Context, sides [2]Side, egre
 	for _, pod := range base.Pods() {
 		base.AssumeDependencies(pod)
 	}
-	findings, _, err := trial.compare(ctx, head, noEvidence, "checking NetworkPolicies", reach.Options{})
+	findings, _, err := trial.compare(ctx, head, withoutCauses, "checking NetworkPolicies", reach.Options{})
 	reasons := []dataplane.Reason{
 		dataplane.BlockedByNetworkPolicy, dataplane.NetworkPolicyUnknown, dataplane.IstiodBlocked, dataplane.DNSBlocked,
 	}

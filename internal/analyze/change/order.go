@@ -67,8 +67,8 @@ func (s *orderSearch) regression(ctx context.Context, inputs ...string) (first *
 	}
 	s.remaining--
 	var findings []*finding
-	partial := s.newNetwork(s.partialMesh(inputs, nil), nil)
-	findings, _, s.err = s.compare(ctx, partial, noEvidence, "checking the apply order", reach.Options{})
+	partial := s.newNetwork(s.partialMesh(inputs), nil)
+	findings, _, s.err = s.compare(ctx, partial, withoutCauses, "checking the apply order", reach.Options{})
 	if i := slices.IndexFunc(findings, func(f *finding) bool { return isRegression(&f.CallChange) && !s.permanent[f.destination()] }); i >= 0 {
 		first = findings[i]
 	}

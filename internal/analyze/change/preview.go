@@ -21,7 +21,7 @@ func Preview(
 	a.preview = true
 	a.dependencies = [2]*dependency.Index{dependency.New(base.Mesh, seen), dependency.New(head.Mesh, seen)}
 	a.options.Progress = func(_ string, done, total int) { progress(done, total) }
-	findings, gaps, err := a.compare(ctx, head, noEvidence, "", reach.Options{})
+	findings, gaps, err := a.compare(ctx, head, withoutCauses, "", reach.Options{})
 	if err != nil {
 		return nil, nil, err
 	}

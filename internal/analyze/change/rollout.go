@@ -69,7 +69,7 @@ func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options
 	}
 	check := &stateCheck{Analysis: a}
 	search := &rolloutSearch{steps: preferredOrder(d), visited: map[string]bool{}}
-	search.safe = func(applied []string) bool { return check.isSafe(ctx, a.partialMesh(applied, nil)) }
+	search.safe = func(applied []string) bool { return check.isSafe(ctx, a.partialMesh(applied)) }
 	if d.Summary.Proxies <= maxOrderProxies {
 		search.limit = maxRolloutStates
 	}
@@ -114,7 +114,7 @@ func (c *stateCheck) isSafe(ctx context.Context, state *mesh.Mesh) bool {
 		return false
 	}
 	partial := c.newNetwork(state, nil)
-	findings, gaps, err := c.compare(ctx, partial, noEvidence, "verifying the apply order", reach.Options{})
+	findings, gaps, err := c.compare(ctx, partial, withoutCauses, "verifying the apply order", reach.Options{})
 	if c.err = err; err != nil {
 		return false
 	}

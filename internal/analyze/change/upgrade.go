@@ -93,7 +93,7 @@ func (a *Analysis) addRestarts(ctx context.Context, base, head *snapshot.Snapsho
 // addPhase adds the findings that another state of the head mesh has in addition.
 func (a *Analysis) addPhase(ctx context.Context, network *dataplane.Network, name string, options reach.Options) error {
 	network.Analyzer = a.networks[reach.Head].Analyzer
-	findings, gaps, err := a.compare(ctx, network, a.lazyEvidence(), "tracing requests "+name, options)
+	findings, gaps, err := a.compare(ctx, network, withCauses, "tracing requests "+name, options)
 	for _, g := range gaps {
 		if d := a.diff(); !slices.ContainsFunc(d.Gaps, func(k result.Gap) bool { return k.Object == g.Object && k.Text == g.Text }) {
 			d.Gaps = append(d.Gaps, g)
@@ -111,7 +111,7 @@ func (a *Analysis) addPhase(ctx context.Context, network *dataplane.Network, nam
 	}
 	for _, f := range findings {
 		if running, known := hasRunningClient[identity(f)]; !known || !running && f.Callers > 0 {
-			f.After.Text, f.replays = f.After.Text+", "+name, nil // the meshes for replays have the head's proxies
+			f.After.Text += ", " + name
 			a.findings = append(a.findings, f)
 		}
 	}

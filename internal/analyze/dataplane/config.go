@@ -65,6 +65,7 @@ func (c *configCache) builder(view *mesh.View) *configBuilder {
 		scoper := scope.NewScoper(view, recorder)
 		c.builders[view] = &configBuilder{xds.New(view, scoper, recorder), scoper}
 		c.builders[view].RetainMessages()
+		c.builders[view].ShareParts()
 	}
 	return c.builders[view]
 }

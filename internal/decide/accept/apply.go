@@ -167,10 +167,7 @@ func coverCall(d *result.Diff, c *result.CallChange, clients []string, allowed m
 		return nil
 	}
 	var first *result.Acceptance
-	complete, outcomes := true, []string{"", outcomeOf(d, c)}
-	if c.Fate == result.CallUnjudged {
-		outcomes = append(outcomes, unknownOutcome)
-	}
+	complete, outcomes := true, acceptedOutcomes(d, c)
 	for _, r := range requestsOf(c) {
 		for _, method := range orAny(r.Methods) {
 			sample, anyMethod := sampleOf(c, &r.Call, method), sampleOf(c, &r.Call, "")

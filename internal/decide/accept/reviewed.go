@@ -37,11 +37,52 @@ func sampleOf(c *result.CallChange, r *result.Call, method string) string {
 
 // outcomeOf describes the outcome after the change. Like the conditions, it ignores the subsets and weights of working routes.
 func outcomeOf(d *result.Diff, c *result.CallChange) string {
+	if c.Suspects == nil {
+		return outcomeAfter(d, c, c.Causes)
+	}
+	return outcomeAfter(d, c, c.Suspects)
+}
+
+// maxOtherSuspects limits the subsets that acceptedOutcomes tries.
+const maxOtherSuspects = 10
+
+// acceptedOutcomes returns the stored outcomes that cover a request. A digest must include the causes, and may include any
+// other suspects: earlier releases stored that of their own guess, and a harmless edit can be added after the review.
+// Of causes that have the outcome only together, those releases could name only one.
+func acceptedOutcomes(d *result.Diff, c *result.CallChange) []string {
+	outcomes := []string{"", outcomeOf(d, c)}
+	if c.Fate == result.CallUnjudged {
+		outcomes = append(outcomes, unknownOutcome)
+	}
+	if !storedEdit.MatchString(outcomes[1]) {
+		return outcomes
+	}
+	isCause := func(id string) bool { return slices.Contains(c.Causes, id) }
+	required, optional := c.Causes, slices.DeleteFunc(slices.Clone(c.Suspects), isCause)
+	if c.Together {
+		required, optional = nil, slices.Concat(c.Causes, optional)
+	}
+	subsets := [][]string{required}
+	for _, id := range optional[:min(len(optional), maxOtherSuspects)] {
+		for _, subset := range subsets {
+			subsets = append(subsets, append(slices.Clip(subset), id))
+		}
+	}
+	for _, edits := range subsets {
+		if !c.Together || slices.ContainsFunc(edits, isCause) {
+			outcomes = append(outcomes, outcomeAfter(d, c, edits))
+		}
+	}
+	return outcomes
+}
+
+// outcomeAfter is outcomeOf with the digest of the given inputs.
+func outcomeAfter(d *result.Diff, c *result.CallChange, edits []string) string {
 	after := &c.After
 	text := cmp.Or(string(after.Reason), string(c.Fate))
 	switch {
 	case c.Fate == result.CallUnjudged:
-		return unknownOutcome + " after edit " + editDigest(d, c)
+		return unknownOutcome + " after edit " + editDigest(d, c, edits)
 	case after.Works && c.Fate != result.CallFails && len(after.AnsweredBy) > 0:
 		var services []string
 		for _, a := range after.AnsweredBy {
@@ -58,7 +99,7 @@ func outcomeOf(d *result.Diff, c *result.CallChange) string {
 		text += " for " + share
 	}
 	if !after.Works && after.Reason == c.Before.Reason && after.Share == c.Before.Share { // an old fault hides the reviewed one
-		text += " after edit " + editDigest(d, c)
+		text += " after edit " + editDigest(d, c, edits)
 	}
 	if c.SecondFault != "" {
 		text += ", hiding " + string(c.SecondFault)
@@ -90,15 +131,16 @@ func matchesOutcome(c *result.CallChange, outcomes []string, stored string) bool
 // unknownOutcome, without a digest, covers the unknown outcome of any edit.
 const unknownOutcome = "unknown"
 
-// editDigest identifies the causes of an unknown outcome, and the changed policies that could deny the request unnoticed.
-func editDigest(d *result.Diff, c *result.CallChange) string {
+// editDigest identifies the edits behind an unknown outcome, and the changed policies that could deny the request unnoticed.
+func editDigest(d *result.Diff, c *result.CallChange, edits []string) string {
 	var digests []string
 	for i := range d.Inputs {
 		in := &d.Inputs[i]
 		isBackend := func(a result.Answer) bool { return strings.Contains(a.Service, "."+in.Head.Namespace+".svc.") }
 		isPolicy := strings.HasSuffix(in.Head.Kind, "Policy") || strings.HasSuffix(in.Head.Kind, "Authentication")
+		isOnlyCause := len(edits) == 1 || slices.Equal(c.Causes, []string{in.ID})
 		onlyTiming := len(in.Fields) > 0 && !slices.ContainsFunc(in.Fields, func(f result.FieldChange) bool { return !isTiming(f) })
-		if slices.Contains(c.Causes, in.ID) && (!onlyTiming || len(c.Causes) == 1) ||
+		if slices.Contains(edits, in.ID) && (!onlyTiming || isOnlyCause) ||
 			isPolicy && slices.ContainsFunc(c.Before.AnsweredBy, isBackend) {
 			digests = append(digests, in.Digest)
 		}

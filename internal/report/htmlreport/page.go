@@ -52,8 +52,9 @@ type Section struct {
 
 // Group has the changed requests with one cause.
 type Group struct {
-	Cause string
-	Items []Item
+	Cause    string
+	Possible bool // the cause is not confirmed
+	Items    []Item
 }
 
 // Item is a changed request. It opens to show its paths and lists.

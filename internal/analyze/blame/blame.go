@@ -1,0 +1,163 @@
+// Package blame finds the edits that cause a failure, by reverting some of them and testing whether that repairs it.
+// It knows nothing about the states that it tests. The method is that of golang.org/x/tools/cmd/bisect: search, confirm, and look for more.
+package blame
+
+import (
+	"context"
+	"slices"
+)
+
+// Probe tests a failure for one client. S is the state in which some inputs are reverted.
+type Probe[S any] struct {
+	// Suspects are the inputs that probably include every cause.
+	Suspects []string
+	// Repaired reports whether the client no longer has the failure. If it is nil, the suspects are not tested.
+	Repaired func(S) bool
+}
+
+// Answer has the causes of a failure. If it is confirmed, reverting them repairs every probe, and each matters to one of them.
+type Answer struct {
+	Causes    []string // sorted; if the answer is not confirmed, they include the remaining suspects
+	Together  bool     // reverting any one cause is enough
+	PerClient bool     // the probes have different causes
+	Confirmed bool
+}
+
+// Find returns an answer for each failure, which is a list of probes. The most important failures must come first.
+// It calls revert at most budget times. A probe with a single suspect is confirmed even without a test, unless a test contradicts it.
+func Find[S any](ctx context.Context, inputs []string, revert func(inputs []string) S, failures [][]Probe[S], budget int) []Answer {
+	searches := make([]*search[S], len(failures))
+	for i, probes := range failures {
+		searches[i] = &search[S]{inputs: inputs}
+		for _, p := range probes {
+			searches[i].testers = append(searches[i].testers, newTester(p))
+		}
+		searches[i].advance()
+	}
+	var state S
+	var reverted []string
+	for built := 0; ctx.Err() == nil; {
+		next := planRound(searches)
+		if len(next.testers) == 0 {
+			break
+		}
+		if built == 0 || !slices.Equal(next.reverted(), reverted) {
+			if built >= budget {
+				break
+			}
+			built++
+			reverted = next.reverted()
+			state = revert(reverted)
+		}
+		for _, t := range next.testers {
+			t.run(state)
+		}
+		for _, s := range slices.Compact(next.searches) {
+			s.advance()
+		}
+	}
+	answers := make([]Answer, len(searches))
+	for i, s := range searches {
+		answers[i] = s.answer
+	}
+	return answers
+}
+
+// search finds the causes of one failure.
+type search[S any] struct {
+	inputs  []string
+	testers []*tester[S] // one for each probe
+	joint   *tester[S]   // tests all probes at once, and suspects every input; nil until the others have finished
+	answer  Answer       // the best one so far
+}
+
+// advance updates the answer with the results so far. Afterward, some testers can be waiting for a state.
+func (s *search[S]) advance() {
+	var answers, untested []Answer
+	var tested []Probe[S]
+	isWaiting, missesCause := false, false
+	for _, t := range s.testers {
+		answer, status := t.solve()
+		answers = append(answers, answer)
+		switch status {
+		case waiting:
+			isWaiting = true
+		case untestable:
+			untested = append(untested, answer)
+		case unrepaired:
+			missesCause = true
+			tested = append(tested, t.Probe)
+		case solved:
+			tested = append(tested, t.Probe)
+		}
+	}
+	s.answer = merge(answers)
+	if isWaiting || len(tested) == 0 {
+		return
+	}
+	if s.joint == nil {
+		s.joint = jointTester(s.inputs, tested)
+	}
+	// The states of the search also had the reverts of other probes, which can hide a cause that is not a suspect.
+	if !missesCause && !s.answer.Confirmed {
+		return
+	}
+	if !missesCause && s.joint.repairs(s.answer.Causes) {
+		if len(untested) == 0 {
+			s.dropNeedless(answers)
+		}
+		return
+	}
+	s.answer.Confirmed = false
+	s.answer.Together = false
+	if answer, status := s.joint.solve(); status == solved {
+		s.answer = merge(append(untested, answer))
+	}
+}
+
+// maxRetested limits the causes that dropNeedless tests, because each needs a state of its own.
+const maxRetested = 24
+
+// dropNeedless removes the causes that do not matter. A probe can name one because of the reverts of other probes,
+// or because the failure has several repairs and the probes found different ones.
+func (s *search[S]) dropNeedless(answers []Answer) {
+	all := s.answer.Causes
+	if len(all) < 2 || len(all) > maxRetested {
+		return
+	}
+	for _, id := range all {
+		others := without(s.answer.Causes, id)
+		isNeedless := len(others) > 0
+		if s.answer.Together {
+			isNeedless = isNeedless && !s.joint.repairs([]string{id})
+		}
+		if isNeedless && s.joint.repairs(others) && !s.joint.isWaiting {
+			s.answer.Causes = others
+			s.answer.Together = s.answer.Together && len(others) > 1
+			isComplete := func(a Answer) bool { return len(without(others, a.Causes...)) == 0 }
+			s.answer.PerClient = s.answer.PerClient && !slices.ContainsFunc(answers, isComplete)
+		}
+	}
+}
+
+func jointTester[S any](inputs []string, probes []Probe[S]) *tester[S] {
+	return newTester(Probe[S]{Suspects: inputs, Repaired: func(state S) bool {
+		return !slices.ContainsFunc(probes, func(p Probe[S]) bool { return !p.Repaired(state) })
+	}})
+}
+
+// merge combines the answers for the probes of a failure.
+func merge(answers []Answer) Answer {
+	all := Answer{Together: len(answers) > 0, Confirmed: len(answers) > 0}
+	for _, a := range answers {
+		all.Causes = append(all.Causes, a.Causes...)
+		all.PerClient = all.PerClient || !slices.Equal(a.Causes, answers[0].Causes)
+		all.Together = all.Together && a.Together
+		all.Confirmed = all.Confirmed && a.Confirmed
+	}
+	all.Causes = sorted(all.Causes)
+	all.Together = all.Together && !all.PerClient
+	return all
+}
+
+func sorted(inputs []string) []string { return slices.Compact(slices.Sorted(slices.Values(inputs))) }

@@ -1,0 +1,50 @@
+package change
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// MeshBuilder returns the base mesh with some inputs applied. It may omit the Services, pods and
+// endpoints outside the given namespaces.
+type MeshBuilder func(inputs []string, namespaces map[string]bool) *mesh.Mesh
+
+// partialMesh returns the base mesh with some inputs applied.
+func (a *Analysis) partialMesh(inputs []string) *mesh.Mesh {
+	base, head := a.networks[reach.Base].Mesh.Snapshot, a.networks[reach.Head].Mesh.Snapshot
+	return mixMeshes(base, head, a.diff().Inputs, inputs)
+}
+
+// mixMeshes returns one mesh with some inputs taken from the other. Differences that belong to no input stay as in the first.
+func mixMeshes(first, other *snapshot.Snapshot, inputs []result.Input, taken []string) *mesh.Mesh {
+	objects, overrides := map[string]map[snapshot.Key]bool{}, first.Overrides
+	isTaken := map[string]bool{}
+	addAll(isTaken, taken)
+	for i := range inputs {
+		in := &inputs[i]
+		if in.Kind == result.InputObject {
+			cluster := in.Ref().Cluster
+			if objects[cluster] == nil {
+				objects[cluster] = map[snapshot.Key]bool{}
+			}
+			objects[cluster][keyOf(in.Ref())] = isTaken[in.ID]
+		}
+		if isTaken[in.ID] && isSetting(in) {
+			overrides = other.Overrides
+		}
+	}
+	mixed := *partlyInAllClusters(first, other, objects)
+	mixed.Overrides = overrides
+	return mesh.New(&mixed)
+}
+
+// revertedMesh returns the head with some inputs reverted. overlay.Partly returns the base itself if every listed object is taken,
+// which would revert the differences that no input explains. An object that does not exist prevents that.
+func revertedMesh(base, head *snapshot.Snapshot, inputs []result.Input, reverted []string) *mesh.Mesh {
+	absent := result.Input{Kind: result.InputObject, Head: result.Ref{Kind: "(none)"}}
+	return mixMeshes(head, base, append(slices.Clip(inputs), absent), reverted)
+}
