@@ -15,9 +15,14 @@ import (
 )
 
 // added returns the paths that the head's settings list under a key, and the base's do not.
-func (c *comparison) added(key string) []string {
+func (c *comparison) added(key string) (names []string) {
 	before := c.Base.movedTo(c.Head.Name).paths(key)
-	return slices.DeleteFunc(c.Head.paths(key), func(name string) bool { return slices.Contains(before, name) })
+	for _, name := range c.Head.paths(key) {
+		if !slices.Contains(before, name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 func (f File) paths(key string) (names []string) {
