@@ -121,11 +121,11 @@ const maxRetested = 24
 // dropNeedless removes the causes that do not matter. A probe can name one because of the reverts of other probes,
 // or because the failure has several repairs and the probes found different ones.
 func (s *search[S]) dropNeedless(answers []Answer) {
-	all := s.answer.Causes
-	if len(all) < 2 || len(all) > maxRetested {
+	if len(s.answer.Causes) < 2 || len(s.answer.Causes) > maxRetested {
 		return
 	}
-	for _, id := range all {
+	for i := 0; i < len(s.answer.Causes); i++ {
+		id := s.answer.Causes[i]
 		others := without(s.answer.Causes, id)
 		isNeedless := len(others) > 0
 		if s.answer.Together {
@@ -136,6 +136,7 @@ func (s *search[S]) dropNeedless(answers []Answer) {
 			s.answer.Together = s.answer.Together && len(others) > 1
 			isComplete := func(a Answer) bool { return len(without(others, a.Causes...)) == 0 }
 			s.answer.PerClient = s.answer.PerClient && !slices.ContainsFunc(answers, isComplete)
+			i = -1 // an earlier cause may have been needed only because of this revert
 		}
 	}
 }
