@@ -110,7 +110,7 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 		explained = background.Start(func() []result.Gap { return o.Explain(d.Calls) })
 	}
 	err = access.AddChanges(ctx, d, a.comparison) // last, because it refers to d.Calls by position
-	d.Gaps = slices.Concat(d.Gaps, explained(), a.trafficGaps())
+	d.Gaps = append(d.Gaps, slices.Concat(explained(), a.trafficGaps())...)
 	a.addRejections(d, base, head)
 	hideSecretNumbers(d, base.Mesh, reach.Base)
 	hideSecretNumbers(d, head.Mesh, reach.Head)
