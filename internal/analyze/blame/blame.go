@@ -23,12 +23,21 @@ type Answer struct {
 	Confirmed bool
 }
 
+// Change has the inputs that can be causes.
+type Change[S any] struct {
+	Inputs []string
+	// Revert returns the state in which some inputs are reverted.
+	Revert func(inputs []string) S
+	// Implied has the inputs that Revert reverts together with another one.
+	Implied map[string][]string
+}
+
 // Find returns an answer for each failure, which is a list of probes. The most important failures must come first.
-// It calls revert at most budget times. A probe with a single suspect is confirmed even without a test, unless a test contradicts it.
-func Find[S any](ctx context.Context, inputs []string, revert func(inputs []string) S, failures [][]Probe[S], budget int) []Answer {
+// It calls Revert at most budget times. A probe with a single suspect is confirmed even without a test, unless a test contradicts it.
+func Find[S any](ctx context.Context, change Change[S], failures [][]Probe[S], budget int) []Answer {
 	searches := make([]*search[S], len(failures))
 	for i, probes := range failures {
-		searches[i] = &search[S]{inputs: inputs}
+		searches[i] = &search[S]{inputs: change.Inputs}
 		for _, p := range probes {
 			searches[i].testers = append(searches[i].testers, newTester(p))
 		}
@@ -37,7 +46,7 @@ func Find[S any](ctx context.Context, inputs []string, revert func(inputs []stri
 	var state S
 	var reverted []string
 	for built := 0; ctx.Err() == nil; {
-		next := planRound(searches)
+		next := planRound(searches, change.Implied)
 		if len(next.testers) == 0 {
 			break
 		}
@@ -47,7 +56,7 @@ func Find[S any](ctx context.Context, inputs []string, revert func(inputs []stri
 			}
 			built++
 			reverted = next.reverted()
-			state = revert(reverted)
+			state = change.Revert(reverted)
 		}
 		for _, t := range next.testers {
 			t.run(state)

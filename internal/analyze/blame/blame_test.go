@@ -25,10 +25,10 @@ func repairedBy(suspects string, alternatives ...string) probe {
 }
 
 func find(ctx context.Context, inputs []string, budget int, failures ...[]probe) (answers []blame.Answer, states int) {
-	answers = blame.Find(ctx, inputs, func(reverted []string) []string {
+	answers = blame.Find(ctx, blame.Change[[]string]{Inputs: inputs, Revert: func(reverted []string) []string {
 		states++
 		return reverted
-	}, failures, budget)
+	}}, failures, budget)
 	return answers, states
 }
 
@@ -83,6 +83,25 @@ func TestSharedStateAddsNoCause(t *testing.T) {
 	got, _ := find(t.Context(), letters("abcd"), 32, []probe{depends}, []probe{repairedBy("cd", "c")})
 	if !slices.Equal(got[0].Causes, []string{"a"}) || !got[0].Confirmed {
 		t.Errorf("got %+v, want a", got[0])
+	}
+}
+
+func TestImpliedRevertAddsNoCause(t *testing.T) {
+	// The first failure suspects d, which also reverts a. That must not make b or c look like a repair of the second failure.
+	change := blame.Change[[]string]{Inputs: letters("abcde"), Implied: map[string][]string{"d": {"a"}}}
+	change.Revert = func(reverted []string) []string {
+		if slices.Contains(reverted, "d") {
+			return append(slices.Clone(reverted), "a")
+		}
+		return reverted
+	}
+	failures := [][]probe{{repairedBy("de", "d")}, {repairedBy("abc", "a")}}
+	for budget := range 20 {
+		got := blame.Find(t.Context(), change, failures, budget)[1]
+		isWrong := got.Confirmed && !slices.Equal(got.Causes, []string{"a"})
+		if isWrong || !got.Confirmed && budget == 19 {
+			t.Errorf("budget %d: got %+v, want a", budget, got)
+		}
 	}
 }
 

@@ -228,8 +228,11 @@ func (f *causeFinder) test(ctx context.Context) (verdicts []*verdict) {
 	}
 	renamed := f.index().renamesOf(f.diff().Inputs, f.clients)
 	revert := f.reverter(ids)
-	revertWithSuccessors := func(reverted []string) *dataplane.Network { return revert(renamed.complete(reverted)) }
-	for i, answer := range blame.Find(ctx, ids, revertWithSuccessors, failures, f.options.search.states) {
+	edits := blame.Change[*dataplane.Network]{
+		Inputs: ids, Implied: renamed,
+		Revert: func(reverted []string) *dataplane.Network { return revert(renamed.complete(reverted)) },
+	}
+	for i, answer := range blame.Find(ctx, edits, failures, f.options.search.states) {
 		b := &f.held[i].blamed
 		answer.Causes = slices.DeleteFunc(renamed.complete(answer.Causes), func(id string) bool { // a successor can serve another host
 			return !slices.Contains(answer.Causes, id) && !slices.Contains(b.suspects, id)
