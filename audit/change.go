@@ -119,7 +119,7 @@ func (c *Computation) ChangeTo(m *Mesh, progress func(done, total int)) (*Comput
 	if err := r.listObjects(); err != nil {
 		return nil, err
 	}
-	r.revision = edits.NewRevision(m.Snapshot, r.out, c.revision)
+	r.revision = edits.NewRevision(m.Snapshot, r.out)
 	touched, few := c.touched(r)
 	if !few {
 		head, err := r.all()

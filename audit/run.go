@@ -38,7 +38,7 @@ func newRun(m *mesh.Mesh, o Options, base *Computation) *run {
 	}
 	out.Gaps = append(append(out.Gaps, snap.AllGaps()...), r.mesh.Gaps...)
 	out.Idle = r.mesh.Idle
-	r.revision = edits.NewRevision(snap, out, nil)
+	r.revision = edits.NewRevision(snap, out)
 	r.o.Brief = o.Brief && !o.Details
 	r.assembly = &assembly{out: out, ledger: newLedger(o.Details), sizes: o.Sizes, excluded: map[string][]scope.Exclusion{}}
 	if o.Costs && base == nil {

@@ -55,8 +55,8 @@ func Compare(base, head Side, d *result.Diff, o Options) (*Told, error) {
 			o.Progress(done, total)
 		}
 	}}
-	before := change.Side{Mesh: base.Mesh, Audit: base.Audit, Revision: edits.NewRevision(base.Mesh.Snapshot, base.Audit, nil)}
-	after := change.Side{Mesh: head.Mesh, Audit: head.Audit, Revision: edits.NewRevision(head.Mesh.Snapshot, head.Audit, nil)}
+	before := change.Side{Mesh: base.Mesh, Audit: base.Audit, Revision: edits.NewRevision(base.Mesh.Snapshot, base.Audit)}
+	after := change.Side{Mesh: head.Mesh, Audit: head.Audit, Revision: edits.NewRevision(head.Mesh.Snapshot, head.Audit)}
 	if _, err := change.Analyze(context.Background(), before, after, d, options); err != nil {
 		return nil, err
 	}

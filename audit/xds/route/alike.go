@@ -11,8 +11,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds/run"
-	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // Alike is what the route configurations of scopes that are alike share. The zero
@@ -74,13 +72,6 @@ func (b *Builder) hostsInCommon(r routeName) (*namespaceHosts, []changedHost, bo
 		return nil, nil, false
 	}
 	changed, ok := b.changedHosts(base, r.port, namespace)
-	if ok && !edits.NoShortcuts && !xdslist.Similar(len(changed), len(base.hosts)) {
-		hosts := slices.Clone(base.hosts)
-		for _, c := range changed {
-			hosts[c.position] = c.host
-		}
-		current.alike.hosts[key] = b.newNamespaceHosts(hosts, namespace)
-	}
 	return base, changed, ok
 }
 

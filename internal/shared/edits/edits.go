@@ -6,7 +6,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"weak"
 
 	extensions "istio.io/api/extensions/v1alpha1"
 
@@ -23,8 +22,6 @@ var NoShortcuts bool
 type Revision struct {
 	snapshot *snapshot.Snapshot
 	audit    *result.Audit
-	base     weak.Pointer[Revision] // weak, so that a series of changes does not keep every mesh
-	since    List                   // the edits since base
 }
 
 // Side is a *Revision or a type that embeds one.
@@ -32,13 +29,9 @@ type Side interface{ asRevision() *Revision }
 
 func (r *Revision) asRevision() *Revision { return r }
 
-// NewRevision compares a revision with its base, which can be nil, so that Between does not have to.
-func NewRevision(snap *snapshot.Snapshot, a *result.Audit, base *Revision) *Revision {
-	r := &Revision{snapshot: snap, audit: a, base: weak.Make(base)}
-	if base != nil {
-		r.since = compare(base, r)
-	}
-	return r
+// NewRevision returns the revision of a snapshot and its prediction.
+func NewRevision(snap *snapshot.Snapshot, a *result.Audit) *Revision {
+	return &Revision{snapshot: snap, audit: a}
 }
 
 // List describes the differences between two revisions. The zero List allows no shortcut.
@@ -52,11 +45,8 @@ type List struct {
 	CoversConfig, Complete bool
 }
 
-// Between returns the read-only edits between two revisions, or the zero List if an audit lacks its objects.
+// Between returns the edits between two revisions, or the zero List if an audit lacks its objects.
 func Between(base, head Side) List {
-	if r := head.asRevision(); r.base.Value() == base.asRevision() && !NoShortcuts {
-		return r.since
-	}
 	return compare(base.asRevision(), head.asRevision())
 }
 

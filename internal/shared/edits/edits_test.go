@@ -18,15 +18,15 @@ func TestBetween(t *testing.T) {
 		policy("edited", "ALLOW")+policy("moved", "ALLOW")+policy("removed", "ALLOW"),
 		policy("moved", "ALLOW")+policy("added", "ALLOW")+policy("edited", "DENY"),
 	)
-	revision := func(snap *snapshot.Snapshot, base *edits.Revision) *edits.Revision {
+	revision := func(snap *snapshot.Snapshot) *edits.Revision {
 		objects, err := snap.Objects(false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return edits.NewRevision(snap, &result.Audit{Objects: objects}, base)
+		return edits.NewRevision(snap, &result.Audit{Objects: objects})
 	}
-	base := revision(snapshots[0], nil)
-	head := revision(snapshots[1], base)
+	base := revision(snapshots[0])
+	head := revision(snapshots[1])
 	list := edits.Between(base, head)
 	if !list.Kept.Has(edits.Clusters|edits.Routes) || list.Kept.Has(edits.Inbound) {
 		t.Errorf("got %+v, want edits that affect only servers", list)
@@ -51,17 +51,14 @@ func TestBetween(t *testing.T) {
 			t.Errorf("%v is relocated to %v, want %v", old, got, want)
 		}
 	}
-	if &edits.Between(base, head).Changed[0] != &changed[0] {
-		t.Error("the list was computed again")
-	}
-	if got := edits.Between(revision(snapshots[1], nil), head).Changed; len(got) > 0 {
+	if got := edits.Between(revision(snapshots[1]), head).Changed; len(got) > 0 {
 		t.Errorf("got %v for another base that equals the head", got)
 	}
-	if edits.Between(base, edits.NewRevision(snapshots[1], &result.Audit{}, nil)).Complete {
+	if edits.Between(base, edits.NewRevision(snapshots[1], &result.Audit{})).Complete {
 		t.Error("an audit without objects gives a complete list")
 	}
 	snapshots[1].Overrides.IstioVersion = "1.30.3"
-	if edits.Between(base, revision(snapshots[1], base)).Complete {
+	if edits.Between(base, revision(snapshots[1])).Complete {
 		t.Error("the list is complete although an override differs")
 	}
 }
