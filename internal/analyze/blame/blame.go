@@ -25,6 +25,7 @@ type Answer struct {
 
 // Change has the inputs that can be causes.
 type Change[S any] struct {
+	// Inputs are in order of preference, which decides between repairs of the same size.
 	Inputs []string
 	// Revert returns the state in which some inputs are reverted.
 	Revert func(inputs []string) S
@@ -35,11 +36,15 @@ type Change[S any] struct {
 // Find returns an answer for each failure, which is a list of probes. The most important failures must come first.
 // It calls Revert at most budget times. A probe with a single suspect is confirmed even without a test, unless a test contradicts it.
 func Find[S any](ctx context.Context, change Change[S], failures [][]Probe[S], budget int) []Answer {
+	position := map[string]int{}
+	for i, id := range change.Inputs {
+		position[id] = i
+	}
 	searches := make([]*search[S], len(failures))
 	for i, probes := range failures {
-		searches[i] = &search[S]{inputs: change.Inputs}
+		searches[i] = &search[S]{inputs: change.Inputs, position: position}
 		for _, p := range probes {
-			searches[i].testers = append(searches[i].testers, newTester(p))
+			searches[i].testers = append(searches[i].testers, newTester(p, position))
 		}
 		searches[i].advance()
 	}
@@ -74,10 +79,11 @@ func Find[S any](ctx context.Context, change Change[S], failures [][]Probe[S], b
 
 // search finds the causes of one failure.
 type search[S any] struct {
-	inputs  []string
-	testers []*tester[S] // one for each probe
-	joint   *tester[S]   // tests all probes at once, and suspects every input; nil until the others have finished
-	answer  Answer       // the best one so far
+	inputs   []string
+	position map[string]int // in inputs
+	testers  []*tester[S]   // one for each probe
+	joint    *tester[S]     // tests all probes at once, and suspects every input; nil until the others have finished
+	answer   Answer         // the best one so far
 }
 
 // advance updates the answer with the results so far. Afterward, some testers can be waiting for a state.
@@ -105,7 +111,7 @@ func (s *search[S]) advance() {
 		return
 	}
 	if s.joint == nil {
-		s.joint = jointTester(s.inputs, tested)
+		s.joint = s.jointTester(tested)
 	}
 	// The states of the search also had the reverts of other probes, which can hide a cause that is not a suspect.
 	if !missesCause && !s.answer.Confirmed {
@@ -150,10 +156,10 @@ func (s *search[S]) dropNeedless(answers []Answer) {
 	}
 }
 
-func jointTester[S any](inputs []string, probes []Probe[S]) *tester[S] {
-	return newTester(Probe[S]{Suspects: inputs, Repaired: func(state S) bool {
+func (s *search[S]) jointTester(probes []Probe[S]) *tester[S] {
+	return newTester(Probe[S]{Suspects: s.inputs, Repaired: func(state S) bool {
 		return !slices.ContainsFunc(probes, func(p Probe[S]) bool { return !p.Repaired(state) })
-	}})
+	}}, s.position)
 }
 
 // merge combines the answers for the probes of a failure.

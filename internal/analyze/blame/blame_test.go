@@ -68,6 +68,15 @@ func TestFind(t *testing.T) {
 	}
 }
 
+func TestOrderOfInputsDecidesBetweenRepairs(t *testing.T) {
+	for inputs, want := range map[string]string{"abc": "ac", "bac": "bc"} {
+		got, _ := find(t.Context(), letters(inputs), 32, []probe{repairedBy("abc", "ac", "bc")})
+		if !slices.Equal(got[0].Causes, letters(want)) {
+			t.Errorf("inputs %s: got %+v, want %s", inputs, got[0], want)
+		}
+	}
+}
+
 func TestSharedStateHidesNoCause(t *testing.T) {
 	got, _ := find(t.Context(), letters("ab"), 32, []probe{repairedBy("a", "b")}, []probe{repairedBy("b", "b")})
 	if !slices.Equal(got[0].Causes, []string{"b"}) || !got[0].Confirmed {

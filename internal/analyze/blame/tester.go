@@ -9,14 +9,17 @@ import (
 // That lets many testers share a state, without a goroutine for each.
 type tester[S any] struct {
 	Probe[S]
+	ordered   []string        // the suspects, in the order of Change.Inputs
 	results   map[string]bool // by the reverted suspects
 	isWaiting bool
 	wanted    []string // the suspects to revert for the test that it waits for; sorted
 }
 
-func newTester[S any](p Probe[S]) *tester[S] {
+func newTester[S any](p Probe[S], position map[string]int) *tester[S] {
 	p.Suspects = sorted(p.Suspects)
-	return &tester[S]{Probe: p, results: map[string]bool{}}
+	ordered := slices.Clone(p.Suspects)
+	slices.SortStableFunc(ordered, func(a, b string) int { return position[a] - position[b] })
+	return &tester[S]{Probe: p, ordered: ordered, results: map[string]bool{}}
 }
 
 type status int
@@ -73,7 +76,7 @@ func (t *tester[S]) solve() (Answer, status) {
 // Otherwise, the smallest repair is the answer.
 func (t *tester[S]) findRepairs() Answer {
 	var smallest, singles []string
-	for rest := t.Suspects; len(rest) > 0 && t.repairs(rest) && !t.isWaiting; {
+	for rest := t.ordered; len(rest) > 0 && t.repairs(rest) && !t.isWaiting; {
 		repair := t.shrink(rest)
 		if smallest == nil || len(repair) < len(smallest) {
 			smallest = repair

@@ -229,7 +229,7 @@ func (f *causeFinder) test(ctx context.Context) (verdicts []*verdict) {
 	renamed := f.index().renamesOf(f.diff().Inputs, f.clients)
 	revert := f.reverter(ids)
 	edits := blame.Change[*dataplane.Network]{
-		Inputs: ids, Implied: renamed,
+		Inputs: inSearchOrder(f.diff().Inputs), Implied: renamed,
 		Revert: func(reverted []string) *dataplane.Network { return revert(renamed.complete(reverted)) },
 	}
 	for i, answer := range blame.Find(ctx, edits, failures, f.options.search.states) {
@@ -242,6 +242,19 @@ func (f *causeFinder) test(ctx context.Context) (verdicts []*verdict) {
 		b.shared = slices.DeleteFunc(slices.Clone(b.shared), func(id string) bool { return !slices.Contains(answer.Causes, id) })
 	}
 	return verdicts
+}
+
+// inSearchOrder returns the IDs of inputs by kind and name. If a failure has several repairs, the order decides which is found,
+// and that should not depend on the names of namespaces.
+func inSearchOrder(inputs []result.Input) (ids []string) {
+	byKindAndName := func(x, y result.Input) int {
+		return cmp.Or(cmp.Compare(x.Ref().Kind, y.Ref().Kind), cmp.Compare(x.Ref().Name, y.Ref().Name))
+	}
+	ordered := slices.SortedStableFunc(slices.Values(inputs), byKindAndName)
+	for i := range ordered {
+		ids = append(ids, ordered[i].ID)
+	}
+	return ids
 }
 
 // reverter returns the function that builds the head mesh of the comparison with some inputs reverted.
