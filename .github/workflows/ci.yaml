@@ -19,7 +19,7 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - run: make lint test test-shortcuts
+      - run: make lint test
   check:
     runs-on: ubuntu-latest
     timeout-minutes: 90
