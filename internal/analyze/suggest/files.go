@@ -146,11 +146,13 @@ type Update struct {
 	texts [][]byte
 	// rendered are the proposals for Sidecars that the input read from these files.
 	rendered []*Proposal
+	// inDirectory reports that the user named a directory, which Write can create. A file's missing directory is an error.
+	inDirectory bool
 }
 
 // Update returns the edits for the proposals of a run that had the files in its Options.
 func (f *Files) Update(r *Report) (*Update, error) {
-	u := &Update{}
+	u := &Update{inDirectory: f.isDir}
 	proposals := map[*file][]*Proposal{}
 	for i := range r.Proposals {
 		p := &r.Proposals[i]
@@ -212,8 +214,8 @@ func (u *Update) Write() error {
 		}
 	}
 	for i, one := range u.files {
-		if dir := filepath.Dir(one.name); one.raw == nil {
-			_ = os.Mkdir(dir, 0o777) // usually it exists, and otherwise Write reports the problem
+		if u.inDirectory && one.raw == nil {
+			_ = os.Mkdir(filepath.Dir(one.name), 0o777) // usually it exists, and otherwise Write reports the problem
 		}
 		if err := one.watched.Write(u.texts[i], 0o644); err != nil {
 			return err
