@@ -21,7 +21,7 @@ import (
 // They would count toward GOGC and GOMEMLIMIT, so a user who sets either gets no ballast.
 // Without it, lint of 300 services takes 1.15 times the CPU time and 0.8 times the memory (medians of three runs).
 func newBallast() (blocks [16][]byte) {
-	if os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT") != "" {
+	if isCollectorConfigured() {
 		return blocks
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
@@ -50,6 +50,7 @@ func main() {
 		<-ctx.Done()
 		stop()
 	}()
+	go limitLargeHeaps(ctx)
 	status := plugin.Main(ctx, os.Args[1:], plugin.OS())
 	stop()
 	runtime.KeepAlive(ballast)
