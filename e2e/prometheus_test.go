@@ -154,6 +154,12 @@ func (m *monitoredCluster) compareStores(t *testing.T) {
 	cartPod := kubectl(t, c.kubeconfig, "get", "pods", "-n", "shop", "-l", "app=cart", "-o", "jsonpath={.items[0].metadata.name}")
 	h := demoHistory(cartPod)
 	h.addProxies(t, c, "", 36)
+	// A proxy counts only if every cluster has it. The second cluster has scraped all but the ledger for as long as the first.
+	for line := range strings.Lines(h.samples.String()) {
+		if strings.HasPrefix(line, "istio_build{") && !strings.Contains(line, `pod="ledger-`) {
+			h.samples.WriteString(strings.Replace(line, `cluster="east"`, `cluster="west"`, 1))
+		}
+	}
 	prometheus := m.serve(t, h.samples.String())
 	victoria := startVictoriaMetrics(t, h.samples.String())
 	user := m.followRoleAdvice(t)
