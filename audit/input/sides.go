@@ -137,7 +137,8 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 		s.Rendering.Pool = &sandbox.Pool{}
 		defer func() { s.Rendering.Pool.Close(); s.Rendering.Pool = nil }()
 	}
-	if s.Rendering.Ignored, err = c.findIgnored(ctx); err != nil {
+	s.Rendering.Ignored, err = c.findIgnored(ctx)
+	if err != nil {
 		return nil, nil, err
 	}
 	stopRemotes := c.startRemotes(ctx)

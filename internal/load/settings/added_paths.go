@@ -77,7 +77,8 @@ func (c *comparison) checkMeshConfig(ctx context.Context) error {
 	if file.IsMissing() { // reading it reports the error
 		return nil
 	}
-	if _, err = file.ReadRaw(userfile.Config); err == nil && workTree.Ignores(file.Resolved().From(root)) {
+	_, err = file.ReadRaw(userfile.Config)
+	if err == nil && workTree.Ignores(file.Resolved().From(root)) {
 		err = errors.New("a change cannot select a file that Git ignores")
 	}
 	if err != nil {
