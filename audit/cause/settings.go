@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
 
 // MeshSetting returns a cause in the mesh config. Its object is zero if the input has no ConfigMap that sets the field.
@@ -91,12 +92,12 @@ func (f *Finder) NotInjected(view *mesh.View, pod *snapshot.Pod) []result.Cause 
 		return []result.Cause{{Object: f.Owner(pod), Word: result.CauseNotInjected, Text: text}}
 	}
 	ns := view.Namespaces[pod.Namespace]
-	if ns == nil || ns.Labels["istio-injection"] == "enabled" {
+	if ns == nil || ns.Labels[injection.Label] == "enabled" {
 		return nil
 	}
 	c := result.Cause{Object: ns.Ref(), Field: "metadata.labels", Word: result.CauseNotInjected}
 	c.Text = "sidecar injection is not enabled for this namespace"
-	if revision := ns.Labels["istio.io/rev"]; revision != "" && ns.Labels["istio-injection"] == "" {
+	if revision := injection.Revision(ns.Labels); revision != "" {
 		c.Text = "the namespace selects revision " + revision + ", which did not inject a sidecar"
 	}
 	return []result.Cause{c}

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
 
 // The keys that injection looks at.
@@ -46,10 +48,7 @@ func (c *completer) injects(namespace string, template *corev1.PodTemplateSpec) 
 	if c.mesh.injectOnRequest && wanted != "true" && !c.injected[namespace] {
 		return "", false
 	}
-	if ns[labelNamespace] == "enabled" {
-		return "default", true
-	}
-	if rev := ns[labelRevision]; rev != "" && ns[labelNamespace] == "" {
+	if rev := injection.Revision(ns); rev != "" {
 		return rev, true
 	}
 	if _, labelled := ns[labelNamespace]; labelled {

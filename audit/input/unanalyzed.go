@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -148,7 +149,7 @@ func mayAffect(part *render.Unanalyzed, m *snapshot.Snapshot) bool {
 	}
 	for i := range m.Namespaces {
 		if ns := &m.Namespaces[i]; ns.Name == part.Namespace &&
-			(ns.Labels["istio-injection"] == "enabled" || ns.Labels["istio.io/rev"] != "" || snapshot.RequestsAmbient(ns.Labels, nil)) {
+			(injection.Requested(ns.Labels) || snapshot.RequestsAmbient(ns.Labels, nil)) {
 			return true
 		}
 	}

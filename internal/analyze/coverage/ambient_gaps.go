@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
 
 // checkAmbient reports each change whose effect on ambient traffic no trace can show.
@@ -132,8 +133,7 @@ func (c *ambientCoverage) lacksWorkloads(namespace string) bool {
 // leavesMesh reports whether the head's labels for a namespace request neither ambient mode nor sidecars.
 func (c *ambientCoverage) leavesMesh(namespace string) bool {
 	ns := snapshot.Find(c.meshes[reach.Head].Snapshot.Namespaces, snapshot.Key{Kind: "Namespace", Name: namespace})
-	return ns != nil && !snapshot.RequestsAmbient(ns.Labels, nil) &&
-		ns.Labels["istio-injection"] != "enabled" && ns.Labels["istio.io/rev"] == ""
+	return ns != nil && !snapshot.RequestsAmbient(ns.Labels, nil) && !injection.Requested(ns.Labels)
 }
 
 // missingFor describes the workloads without which a change cannot be checked, or returns "".

@@ -14,12 +14,13 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
 
 // Workloads move by labels of their pod templates, so that one edit restarts them in ambient mode, whatever their namespace says.
 // The namespace's labels change last. They change earlier only for pods whose template the plan cannot edit.
 const (
-	injectionLabel = "istio-injection"
+	injectionLabel = injection.Label
 	revisionLabel  = "istio.io/rev"
 	podInjectLabel = "sidecar.istio.io/inject"
 )
@@ -30,7 +31,7 @@ var ambientNamespace = map[string]string{snapshot.DataplaneModeLabel: "ambient",
 // enrollsNamespace is false for a namespace in which single pods opt in to the mesh. They then opt in to ambient mode too.
 func (s *survey) enrollsNamespace(name string) bool {
 	own := s.namespace(name).Labels
-	return own[injectionLabel] == "enabled" || own[revisionLabel] != "" || snapshot.RequestsAmbient(own, nil)
+	return injection.Requested(own) || snapshot.RequestsAmbient(own, nil)
 }
 
 // revisionOf returns the revision or tag that serves a namespace, or "" for the default.

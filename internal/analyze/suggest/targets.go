@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
 
 // client is a workload that sends requests through a proxy.
@@ -118,7 +119,7 @@ func (p *planner) findTargets() {
 }
 
 func injected(ns *snapshot.Namespace) bool {
-	return ns != nil && (ns.Labels["istio-injection"] == "enabled" || ns.Labels["istio-injection"] == "" && ns.Labels["istio.io/rev"] != "")
+	return ns != nil && injection.Requested(ns.Labels)
 }
 
 func (p *planner) filterTargets() error {

@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	injectionlabels "github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
 
 // deployers are custom resources that deploy manifests. Their manifests are either rendered or reported as a limitation.
@@ -51,8 +52,7 @@ func meshNamespaces(s *snapshot.Snapshot) map[string]bool {
 	inMesh := map[string]bool{}
 	for i := range s.Namespaces {
 		labels := s.Namespaces[i].Labels
-		inMesh[s.Namespaces[i].Name] = labels["istio-injection"] == "enabled" || labels["istio.io/rev"] != "" ||
-			snapshot.RequestsAmbient(labels, nil)
+		inMesh[s.Namespaces[i].Name] = injectionlabels.Requested(labels) || snapshot.RequestsAmbient(labels, nil)
 	}
 	for i := range s.Pods {
 		if s.Pods[i].Proxy != nil {

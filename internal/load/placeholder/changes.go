@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -211,18 +212,7 @@ func changedPolicies(base, head []policy) []policy {
 
 func (x *index) mayBeInMesh(namespace string) bool {
 	ns := x.namespaces[namespace]
-	return ns == nil || requestedRevision(ns.Labels) != "" || snapshot.RequestsAmbient(ns.Labels, nil)
-}
-
-// requestedRevision returns the revision or tag that a namespace's labels select for injection, if any.
-func requestedRevision(labels map[string]string) string {
-	switch labels["istio-injection"] {
-	case "enabled":
-		return mesh.DefaultRevision
-	case "":
-		return labels["istio.io/rev"]
-	}
-	return ""
+	return ns == nil || injection.Requested(ns.Labels) || snapshot.RequestsAmbient(ns.Labels, nil)
 }
 
 // InjectorGaps reports the namespaces that have a sidecar injector in base but select an unknown revision in head.
@@ -232,8 +222,8 @@ func InjectorGaps(base, head *snapshot.Snapshot) []result.Gap {
 	var gaps []result.Gap
 	for i := range head.Namespaces {
 		ns := &head.Namespaces[i]
-		previous, revision := snapshot.Find(base.Namespaces, ns.Key()), requestedRevision(ns.Labels)
-		if previous != nil && before[requestedRevision(previous.Labels)] && revision != "" && !after[revision] {
+		previous, revision := snapshot.Find(base.Namespaces, ns.Key()), injection.Revision(ns.Labels)
+		if previous != nil && before[injection.Revision(previous.Labels)] && revision != "" && !after[revision] {
 			gaps = append(gaps, effect.Unknown("namespace-revision", ns.Ref(),
 				"No istiod in the input serves revision %s. "+
 					"Unless that revision is installed separately, new pods in this namespace get no sidecar.", revision))
@@ -267,7 +257,7 @@ func workloadRevisionGaps(base, head *snapshot.Snapshot, before, after map[strin
 
 func namespaceRevision(s *snapshot.Snapshot, pod *snapshot.Pod) string {
 	if ns := snapshot.Find(s.Namespaces, snapshot.Key{Kind: "Namespace", Name: pod.Namespace}); ns != nil {
-		return requestedRevision(ns.Labels)
+		return injection.Revision(ns.Labels)
 	}
 	return ""
 }
