@@ -30,27 +30,27 @@ const passthroughLogging = `spec:
 `
 
 // offerAccessLogs adds the setting where logs are known to be off. Elsewhere, it would replace the full log.
-func (p *planner) offerAccessLogs() {
+func (a *advisor) offerAccessLogs() {
 	mightLog := func(view *mesh.View) bool {
 		config := view.Config
 		return !scope.MeshConfigKnown(view) || config.GetAccessLogFile() != "" || config.GetEnableEnvoyAccessLogService() ||
 			len(config.GetDefaultProviders().GetAccessLogging()) > 0
 	}
 	namespaces := map[string]bool{}
-	for _, t := range p.targets {
+	for _, t := range a.targets {
 		if t.isScoped() {
 			namespaces[t.namespace] = true
 		}
 	}
-	for i := range p.report.Proposals {
-		namespaces[p.report.Proposals[i].Object.Namespace] = true
+	for i := range a.report.Proposals {
+		namespaces[a.report.Proposals[i].Object.Namespace] = true
 	}
-	if len(namespaces) == 0 || slices.ContainsFunc(p.views, mightLog) {
+	if len(namespaces) == 0 || slices.ContainsFunc(a.views, mightLog) {
 		return
 	}
-	root := p.views[0].RootNamespace
-	meshWide := p.Namespace == ""
-	for _, t := range p.config().Telemetries {
+	root := a.views[0].RootNamespace
+	meshWide := a.Namespace == ""
+	for _, t := range a.config().Telemetries {
 		settings := t.Spec.GetAccessLogging()
 		enables := slices.ContainsFunc(settings, func(l *telemetry.AccessLogging) bool { return !l.GetDisabled().GetValue() })
 		if enables && t.Namespace == root && scope.IsNamespaceWide(t.Spec) {
@@ -66,12 +66,12 @@ func (p *planner) offerAccessLogs() {
 		namespaces = map[string]bool{root: true}
 	}
 	for _, namespace := range sortedKeys(namespaces) {
-		p.report.AccessLogs = append(p.report.AccessLogs, p.logSetting(namespace))
+		a.report.AccessLogs = append(a.report.AccessLogs, a.logSetting(namespace))
 	}
 }
 
-func (p *planner) logSetting(namespace string) LogSetting {
-	if policies := p.views[0].Policies; policies != nil {
+func (a *advisor) logSetting(namespace string) LogSetting {
+	if policies := a.views[0].Policies; policies != nil {
 		for _, t := range policies.Telemetries { // the oldest comes first, and applies
 			if t.Namespace == namespace && scope.IsNamespaceWide(t.Spec) {
 				return LogSetting{Object: t.Ref(), Update: true, YAML: passthroughLogging}

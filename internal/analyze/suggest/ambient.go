@@ -67,5 +67,5 @@ func allSidecars(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Repo
 	if err != nil {
 		return nil, err
 	}
-	return newPlanner(ctx, current, current.Mesh().Clusters[0], o).report, nil
+	return newInvocation(ctx, newBaseline(current, current.Mesh().Clusters[0], o.Traffic), o).report, nil
 }

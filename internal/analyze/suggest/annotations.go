@@ -9,7 +9,7 @@ import (
 )
 
 // restoreAnnotations adds the annotations that a snapshot does not store to the updated Sidecars.
-func (p *planner) restoreAnnotations() {
+func (p *proposer) restoreAnnotations() {
 	written := map[[2]string]map[string]string{}
 	for _, obj := range slices.Backward(p.Manifests) { // those of the local cluster come first, and win
 		if s, ok := obj.(*networkingv1.Sidecar); ok {

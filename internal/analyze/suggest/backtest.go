@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	networking "istio.io/api/networking/v1alpha3"
 
@@ -31,9 +32,10 @@ type Call struct {
 
 // history has the evidence of a week ago, and the calls that began since. Older calls need no test, because every draft keeps them.
 type history struct {
-	past     *planner
-	calls    []newCall
-	untested []string
+	invocation *invocation
+	past       *requirements
+	calls      []newCall
+	untested   []string
 }
 
 type newCall struct {
@@ -44,31 +46,29 @@ type newCall struct {
 	declared bool
 }
 
-// isNew reports whether a record is from the days that the planner ignores.
-func (p *planner) isNew(r *dependency.Record) bool { return r.Age > 0 && r.Age <= p.ignored }
+// beganWithin reports whether the first use in a record is known to be in the most recent period.
+func beganWithin(r *dependency.Record, period time.Duration) bool {
+	return r.Age > 0 && r.Age <= period
+}
 
 // isTestable reports whether a client has a week of evidence before the last week, and reported in the last week.
-func (p *planner) isTestable(c *client) bool {
+func (ev *evidence) isTestable(c *client) bool {
 	return c.coverage.Dated > timeline.Week && c.coverage.Idle < timeline.Week &&
-		p.dependencies.Coverage().Earlier(c.samples[0], timeline.Week).Dated >= minimumWindow
+		ev.dependencies.Coverage().Earlier(c.samples[0], timeline.Week).Dated >= minimumWindow
 }
 
 // newHistory returns nil if no selected client has enough dated traffic.
-func (p *planner) newHistory() *history {
-	if !slices.ContainsFunc(p.sidecarClients(), p.isTestable) {
+func newHistory(r *invocation, today *evidence) *history {
+	if !slices.ContainsFunc(today.sidecarClients(), today.isTestable) {
 		return nil
 	}
-	h := &history{past: p.weekAgo()}
-	for _, c := range p.sidecarClients() {
-		if c.hasPeriod() && !p.isTestable(c) {
+	past := gatherEvidence(today.baseline, timeline.Week, today.force).inNamespace(r.Namespace)
+	h := &history{invocation: r, calls: findNewCalls(past)}
+	for _, c := range today.sidecarClients() {
+		if c.hasPeriod() && !today.isTestable(c) {
 			h.untested = append(h.untested, c.id())
 		}
 	}
-	past := h.past
-	past.targets = slices.DeleteFunc(past.targets, func(t *target) bool {
-		return p.Namespace != "" && t.namespace != p.Namespace
-	})
-	h.findCalls()
 	// Only the namespaces with a new call need drafts. A workload that did not exist yet could not have had a Sidecar of its own.
 	affected := map[string]bool{}
 	for _, call := range h.calls {
@@ -80,61 +80,46 @@ func (p *planner) newHistory() *history {
 		})
 	}
 	past.targets = slices.DeleteFunc(past.targets, func(t *target) bool { return !affected[t.namespace] || len(t.clients) == 0 })
-	for _, t := range past.targets {
-		t.needs = past.needsOf(t, t.clients, &t.absent)
-	}
+	h.past = newRequirements(past, nil)
 	return h
 }
 
-// weekAgo returns a planner for today's mesh that ignores the last week of traffic.
-func (p *planner) weekAgo() *planner {
-	past := p.at(p.Per)
-	past.ignored = timeline.Week
-	past.targets = nil
-	past.gateways = nil
-	past.labeled = nil
-	past.clients = map[dependency.Client][]*client{}
-	past.findTargets()
-	past.assignEvidence()
-	return past
-}
-
-func (h *history) findCalls() {
-	p := h.past
-	byNamespace := p.targetsByNamespace()
-	for _, r := range p.dependencies.All() {
-		if !p.isNew(&r) || r.Weak {
+// findNewCalls returns the calls that began in the week which some evidence ignores.
+func findNewCalls(past *evidence) (calls []newCall) {
+	byNamespace := past.targetsByNamespace()
+	for _, r := range past.dependencies.All() {
+		if !beganWithin(&r, timeline.Week) || r.Weak {
 			continue
 		}
-		for _, c := range p.clients[r.Client] {
+		for _, c := range past.clients[r.Client] {
 			if _, isOld := c.observed[r.Host]; !isOld {
-				h.calls = append(h.calls, newCall{r, c.id(), c.samples[0], c.declared.has(r.Host)})
+				calls = append(calls, newCall{r, c.id(), c.samples[0], c.declared.has(r.Host)})
 			}
 		}
-		_, exists := p.dependencies.PodLabels(r.Client)
-		if !exists && p.clients[r.Client] == nil && len(byNamespace[r.Client.Namespace]) > 0 {
-			standIns := p.dependencies.StandIns(r.Client)
-			h.calls = append(h.calls, newCall{r, r.Client.String(), standIns[len(standIns)-1], false})
+		_, exists := past.dependencies.PodLabels(r.Client)
+		if !exists && past.clients[r.Client] == nil && len(byNamespace[r.Client.Namespace]) > 0 {
+			standIns := past.dependencies.StandIns(r.Client)
+			calls = append(calls, newCall{r, r.Client.String(), standIns[len(standIns)-1], false})
 		}
 	}
+	return calls
 }
 
 // backtest drafts the Sidecars of a level from the earlier days, and looks up each new call in their scopes.
 func (h *history) backtest(level Level) (*Backtest, error) {
-	p := h.past.at(level)
-	drafts, err := p.drafts()
+	past := newTrialDrafter(h.invocation, h.past, level)
+	drafts, err := past.drafts()
 	if err != nil {
 		return nil, err
 	}
 	omitted := h.omittedBy(drafts)
-	p.observedOnly = true
 	for _, d := range drafts {
 		if d.isSplit() {
-			d.needs = p.needsOf(d.target, d.clients)
+			d.needs = past.observedNeedsOf(d.target, d.clients)
 		} else {
-			d.needs = p.needsOf(d.target, d.clients, &d.target.absent)
+			d.needs = past.observedNeedsOf(d.target, d.clients, &d.target.absent)
 		}
-		p.writeHosts(d)
+		past.writeHosts(d)
 	}
 	b := &Backtest{CutOff: []Call{}, Untested: h.untested}
 	withoutManifests := h.omittedBy(drafts)
@@ -162,10 +147,9 @@ func (h *history) omittedBy(drafts []*draft) map[Call]bool {
 	if len(h.calls) == 0 {
 		return omitted
 	}
-	p := h.past
-	after := p.newModel(p.current.Mesh().WithSidecars(p.withDrafts(drafts)))
+	after := h.past.newModel(h.past.current.Mesh().WithSidecars(h.past.withDrafts(drafts)))
 	for _, c := range h.calls {
-		if p.imports.Omits(after.scopeOf(c.proxy), c.proxy, c.Record) {
+		if h.past.imports.Omits(after.scopeOf(c.proxy), c.proxy, c.Record) {
 			omitted[Call{c.client, c.Host}] = true
 		}
 	}
@@ -176,7 +160,7 @@ func (h *history) omittedBy(drafts []*draft) map[Call]bool {
 func (h *history) isOnlyListed(c *newCall) bool {
 	applied := h.past.base.scopeOf(c.proxy).Sidecar
 	wasNeeded := func(t *target) bool {
-		return t.applied == applied && t.namespace == c.proxy.Namespace && t.needs.has(c.Host)
+		return t.applied == applied && t.namespace == c.proxy.Namespace && h.past.needsOfTarget(t).has(c.Host)
 	}
 	listsHost := func(l *networking.IstioEgressListener) bool {
 		return slices.ContainsFunc(l.GetHosts(), func(text string) bool { return strings.HasSuffix(text, "/"+c.Host) })

@@ -17,10 +17,10 @@ import (
 const revisionLabel = "istio.io/rev"
 
 // blindSpot explains why some clients need hosts that neither the input nor the traffic data can show. It returns "" if they do not.
-func (p *planner) blindSpot(clients []*client) string {
+func (b *baseline) blindSpot(clients []*client) string {
 	for _, c := range clients {
 		for _, proxy := range c.samples {
-			if reason := cmp.Or(unknownProvider(proxy), p.unknownRevision(c, proxy)); reason != "" {
+			if reason := cmp.Or(unknownProvider(proxy), b.unknownRevision(c, proxy)); reason != "" {
 				return reason
 			}
 		}
@@ -30,33 +30,33 @@ func (p *planner) blindSpot(clients []*client) string {
 
 // missingPods names, by namespace, the owner of pods that are not in the input. The namespace's Sidecar would also apply to them,
 // so diff would be incomplete.
-func (p *planner) missingPods() needs {
+func (dr *drafter) missingPods() needs {
 	owners := needs{}
-	if p.Traffic == nil || p.Force || p.snap.Running() {
+	if dr.traffic == nil || dr.force || dr.snap.Running() {
 		return owners
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(p.snap.Elsewhere), snapshot.Key.Compare) {
+	for _, key := range slices.SortedFunc(maps.Keys(dr.snap.Elsewhere), snapshot.Key.Compare) {
 		if key.Kind == inventory.UnrenderedSource {
 			owners.add(key.Namespace, "Helm release "+key.Name)
 		}
 	}
-	for _, view := range p.views {
+	for _, view := range dr.views {
 		used := needs{}
 		for _, vs := range view.VirtualServices {
 			for _, host := range dependency.DestinationsOf(vs.Spec) {
 				used.add(host, "routed")
 			}
 		}
-		for _, r := range p.dependencies.All() {
-			if r.Kind == dependency.Observed && r.Undefined && p.clients[r.Client] != nil {
+		for _, r := range dr.dependencies.All() {
+			if r.Kind == dependency.Observed && r.Undefined && dr.clients[r.Client] != nil {
 				used.add(r.Host, r.Reason())
 			}
 		}
 		for _, host := range sortedKeys(used) {
-			service, assumed := inventory.AssumedBackend(p.snap, host)
-			isUnknown := view.ServicesByHost(host) == nil && p.network.MeshInventory().Host(host).Presence == inventory.Unknown
+			service, assumed := inventory.AssumedBackend(dr.snap, host)
+			isUnknown := view.ServicesByHost(host) == nil && dr.network.MeshInventory().Host(host).Presence == inventory.Unknown
 			if (assumed || isUnknown) && host != dependency.APIServer(view) {
-				owners.add(p.index(view).NamespaceOf(host), "Service "+service.Name)
+				owners.add(dr.index(view).NamespaceOf(host), "Service "+service.Name)
 			}
 		}
 	}
@@ -73,23 +73,23 @@ func unknownProvider(proxy *mesh.Proxy) string {
 }
 
 // unknownRevision reports a proxy whose istiod is not in the input and reads resources that the analyzed revision ignores.
-func (p *planner) unknownRevision(c *client, proxy *mesh.Proxy) string {
+func (b *baseline) unknownRevision(c *client, proxy *mesh.Proxy) string {
 	view, revision := proxy.View, proxy.Pod.Labels[revisionLabel]
 	if ns := view.Namespaces[proxy.Namespace]; revision == "" && ns != nil && ns.Labels["istio-injection"] == "" {
 		revision = ns.Labels[revisionLabel]
 	}
-	if p.revisioned == nil {
-		p.revisioned = map[string]result.Ref{}
-		for _, table := range p.snap.Tables() {
+	if b.revisioned == nil {
+		b.revisioned = map[string]result.Ref{}
+		for _, table := range b.snap.Tables() {
 			for m := range table.All() {
-				if name := m.Labels[revisionLabel]; name != "" && snapshot.IsConfigKind(m.Kind) && p.revisioned[name].IsZero() {
-					p.revisioned[name] = m.Ref()
+				if name := m.Labels[revisionLabel]; name != "" && snapshot.IsConfigKind(m.Kind) && b.revisioned[name].IsZero() {
+					b.revisioned[name] = m.Ref()
 				}
 			}
 		}
 	}
-	example, found := p.revisioned[revision]
-	if !found || p.indexes[revision] != nil || slices.Contains(view.Tags, revision) {
+	example, found := b.revisioned[revision]
+	if !found || b.indexes[revision] != nil || slices.Contains(view.Tags, revision) {
 		return ""
 	}
 	return fmt.Sprintf("%s and %s belong to revision %s, whose istiod is not in the input. Add that istiod to the input.",
@@ -97,7 +97,7 @@ func (p *planner) unknownRevision(c *client, proxy *mesh.Proxy) string {
 }
 
 // warnOfUnknownHosts reports what the proposals might omit although nothing in the input shows that they do.
-func (p *planner) warnOfUnknownHosts() {
+func (p *proposer) warnOfUnknownHosts() {
 	if len(p.report.Proposals) == 0 {
 		return
 	}
@@ -115,13 +115,13 @@ func (p *planner) warnOfUnknownHosts() {
 			"specify --mesh-config so that the Sidecars import their services.")
 	}
 	effect := "keep every TCP service"
-	if p.Force {
+	if p.force {
 		effect = "might omit TCP services"
 	}
 	if !slices.ContainsFunc(p.targets, p.lacksTCP) || len(p.tcpServices()) == 0 {
 		return
 	}
-	if p.Traffic.MightOmitTCP(p.current.Mesh()) {
+	if p.traffic.MightOmitTCP(p.current.Mesh()) {
 		p.warnf("The traffic data shows no TCP connections, so the Sidecars %s. "+
 			"Check that Prometheus keeps istio_tcp_connections_opened_total.", effect)
 	} else {

@@ -8,24 +8,23 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
-// viewsIn returns the planner's control planes in a variant of the mesh.
-func (p *planner) viewsIn(m *mesh.Mesh) []*mesh.View {
-	return m.ViewsOf(m.Clusters[slices.Index(p.current.Mesh().Clusters, p.home)])
+// viewsIn returns the home cluster's control planes in a variant of the mesh.
+func (b *baseline) viewsIn(m *mesh.Mesh) []*mesh.View {
+	return m.ViewsOf(m.Clusters[slices.Index(b.current.Mesh().Clusters, b.home)])
 }
 
 // config returns the cluster that has the Istio resources.
-func (p *planner) config() *snapshot.Snapshot { return p.snap.In(p.home.RemoteName()) }
+func (b *baseline) config() *snapshot.Snapshot { return b.snap.In(b.home.RemoteName()) }
 
 // checkClusters reports the clusters that the proposals do not cover.
-func (p *planner) checkClusters() error {
-	clusters := p.current.Mesh().Clusters
+func (r *invocation) checkClusters(clusters []*mesh.Cluster) error {
 	if clusters[0].IgnoresConfig() {
 		return errors.New("this cluster has no istiod, so its Sidecar resources have no effect. " +
 			"Run suggest on a primary cluster, and add this cluster with --remote")
 	}
 	for _, c := range clusters[1:] {
 		if c.Primary {
-			p.warnf("Cluster %s has its own istiod, so these proposals do not affect its proxies. "+
+			r.warnf("Cluster %s has its own istiod, so these proposals do not affect its proxies. "+
 				"Run suggest again on that cluster, and add the other clusters with --remote.", c.Name)
 		}
 	}
@@ -33,10 +32,10 @@ func (p *planner) checkClusters() error {
 }
 
 // workloadsOfOtherPrimaries returns, as namespace/name, the workloads whose proxies another cluster's istiod serves.
-func (p *planner) workloadsOfOtherPrimaries() map[string]bool {
-	m, names := p.current.Mesh(), map[string]bool{}
+func (b *baseline) workloadsOfOtherPrimaries() map[string]bool {
+	m, names := b.current.Mesh(), map[string]bool{}
 	for _, view := range m.Views {
-		for i := 0; view.Home != p.home && i < len(view.Proxies); i++ {
+		for i := 0; view.Home != b.home && i < len(view.Proxies); i++ {
 			_, name := mesh.OwnerOf(view.Proxies[i].Pod)
 			names[view.Proxies[i].Namespace+"/"+name] = true
 		}

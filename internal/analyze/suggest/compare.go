@@ -43,8 +43,8 @@ const (
 )
 
 // indexOf caches one index, because the drafts of a namespace are consecutive.
-func (p *planner) indexOf(config *result.Resources) *outboundIndex {
-	x := &p.outbound
+func (v *verifier) indexOf(config *result.Resources) *outboundIndex {
+	x := &v.outbound
 	if x.Resources == config || x.Resources != nil && sameLayout(x.Resources, config) {
 		x.Resources = config
 		return x

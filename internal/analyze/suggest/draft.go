@@ -15,6 +15,22 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
+// drafter writes the host lists of the Sidecars for one level. It predicts no configuration.
+type drafter struct {
+	*invocation
+	*requirements
+	drafted  map[snapshot.Key]bool   // new workload Sidecars
+	labeled  map[[3]string][]*client // by namespace, label and value; built on first use
+	imported *importedServices       // see importedBy
+}
+
+// newTrialDrafter drafts the Sidecars of a level without changing the report.
+func newTrialDrafter(r *invocation, req *requirements, level Level) *drafter {
+	options := r.Options
+	options.Per = level
+	return &drafter{invocation: &invocation{ctx: r.ctx, Options: options, report: &Report{}}, requirements: req}
+}
+
 // draft is a Sidecar that has not been verified and measured yet.
 type draft struct {
 	target   *target
@@ -34,13 +50,14 @@ type draft struct {
 }
 
 // newDraft starts from the Sidecar that applies today, because Sidecars do not inherit from each other.
-func (p *planner) newDraft(t *target, clients []*client, required needs) *draft {
-	d := &draft{target: t, clients: clients, needs: required, missing: maps.Clone(t.missing), support: needs{}}
+func (dr *drafter) newDraft(t *target, clients []*client, required needs) *draft {
+	d := &draft{target: t, clients: clients, needs: required, missing: needs{}, support: needs{}}
+	d.missing.merge(dr.omitted[&t.hostEvidence].hosts)
 	for _, c := range clients {
-		d.missing.merge(c.missing)
+		d.missing.merge(dr.omitted[&c.hostEvidence].hosts)
 	}
-	d.listsOwn = p.Exact && p.destinationsKnown(clients) || t.hasSelector() && p.getsHostList(t, clients)
-	d.sidecar = sidecar{Meta: p.newMeta(t.namespace, "default"), Spec: &networking.Sidecar{}}
+	d.listsOwn = dr.Exact && dr.destinationsKnown(clients) || t.hasSelector() && dr.getsHostList(t, clients)
+	d.sidecar = sidecar{Meta: dr.newMeta(t.namespace, "default"), Spec: &networking.Sidecar{}}
 	if t.applied != nil {
 		d.sidecar.Spec = proto.CloneOf(t.applied.Spec)
 	}
@@ -51,54 +68,54 @@ func (p *planner) newDraft(t *target, clients []*client, required needs) *draft 
 }
 
 // newMeta picks a name that no Sidecar in the namespace has.
-func (p *planner) newMeta(namespace, name string) snapshot.Meta {
+func (dr *drafter) newMeta(namespace, name string) snapshot.Meta {
 	meta := snapshot.Meta{Kind: "Sidecar", Namespace: namespace, Name: name}
-	for n := 2; p.exists(&meta) || p.drafted[meta.Key()]; n++ {
+	for n := 2; dr.exists(&meta) || dr.drafted[meta.Key()]; n++ {
 		meta.Name = name + "-" + strconv.Itoa(n)
 	}
 	return meta
 }
 
-func (p *planner) exists(meta *snapshot.Meta) bool {
-	return snapshot.Find(p.config().Sidecars, meta.Key()) != nil
+func (b *baseline) exists(meta *snapshot.Meta) bool {
+	return snapshot.Find(b.config().Sidecars, meta.Key()) != nil
 }
 
-func (p *planner) drafts() ([]*draft, error) {
-	p.drafted = map[snapshot.Key]bool{}
-	if p.Canary != "" {
-		return p.canary()
+func (dr *drafter) drafts() ([]*draft, error) {
+	dr.drafted = map[snapshot.Key]bool{}
+	if dr.Canary != "" {
+		return dr.canary()
 	}
 	var out []*draft
-	unmodeled, missingPods := p.unmodeledSidecars(), p.missingPods()
-	for _, t := range p.targets {
-		d := p.newDraft(t, t.clients, t.needs)
-		d.addOnly = p.AddOnly
-		changed, workloads := p.writeHosts(d), p.split(t)
-		if p.AddOnly {
+	unmodeled, missingPods := dr.unmodeledSidecars(), dr.missingPods()
+	for _, t := range dr.targets {
+		d := dr.newDraft(t, t.clients, dr.needsOfTarget(t))
+		d.addOnly = dr.AddOnly
+		changed, workloads := dr.writeHosts(d), dr.split(t)
+		if dr.AddOnly {
 			changed, workloads = len(d.missing) > 0, nil
 		}
 		if !changed && len(workloads) == 0 {
 			continue
 		}
-		if reason := cmp.Or(p.obstacle(t, unmodeled[t.namespace]), p.unwritable(append([]*draft{d}, workloads...))); reason != "" {
-			p.skip(refText(d.sidecar.Ref()), reason)
+		if reason := cmp.Or(dr.obstacle(t, unmodeled[t.namespace]), dr.unwritable(append([]*draft{d}, workloads...))); reason != "" {
+			dr.skip(refText(d.sidecar.Ref()), reason)
 			continue
 		}
-		reason := p.blindSpot(t.clients)
+		reason := dr.blindSpot(t.clients)
 		if reason == "" && missingPods.has(t.namespace) && !t.hasSelector() {
 			reason = "The Sidecar would also apply to the pods of " + missingPods[t.namespace] + ", which are not in the input. " +
 				"Use --on with a cluster snapshot, or specify --force."
 		}
 		if reason != "" {
-			changed, workloads = p.keepWildcards(d, reason), nil
+			changed, workloads = dr.keepWildcards(d, reason), nil
 		}
-		out = append(out, p.withWorkloads(d, changed, workloads)...)
+		out = append(out, dr.withWorkloads(d, changed, workloads)...)
 	}
 	return out, nil
 }
 
 // withWorkloads returns the workload Sidecars of a target, then the Sidecar for its other clients if that one changes.
-func (p *planner) withWorkloads(d *draft, changed bool, workloads []*draft) []*draft {
+func (dr *drafter) withWorkloads(d *draft, changed bool, workloads []*draft) []*draft {
 	t := d.target
 	rest := without(t.clients, clientsOf(workloads))
 	if len(rest) == 0 || importsKept(rest) != "" { // exemptions would save nothing
@@ -106,11 +123,11 @@ func (p *planner) withWorkloads(d *draft, changed bool, workloads []*draft) []*d
 		rest = without(t.clients, clientsOf(workloads))
 	}
 	if len(workloads) > 0 {
-		d = p.newDraft(t, rest, p.needsOf(t, rest, &t.absent))
-		d.requires, changed = workloads, len(rest) > 0 && p.writeHosts(d)
+		d = dr.newDraft(t, rest, dr.needsOf(t, rest, &t.absent))
+		d.requires, changed = workloads, len(rest) > 0 && dr.writeHosts(d)
 	}
 	if reason := importsKept(rest); changed && reason != "" {
-		changed = p.keepWildcards(d, reason)
+		changed = dr.keepWildcards(d, reason)
 	}
 	if !changed {
 		return workloads
@@ -119,37 +136,37 @@ func (p *planner) withWorkloads(d *draft, changed bool, workloads []*draft) []*d
 }
 
 // keepWildcards reduces a draft to adding its missing hosts, and reports whether it has any.
-func (p *planner) keepWildcards(d *draft, reason string) bool {
+func (dr *drafter) keepWildcards(d *draft, reason string) bool {
 	if len(d.missing) == 0 {
-		p.skip(refText(d.sidecar.Ref()), reason)
+		dr.skip(refText(d.sidecar.Ref()), reason)
 		return false
 	}
 	narrowed := d.hosts
 	d.addOnly = true
-	p.writeHosts(d)
+	dr.writeHosts(d)
 	if !slices.Equal(narrowed, d.hosts) {
-		p.skip("Narrowing the wildcards of "+refText(d.sidecar.Ref()), reason)
+		dr.skip("Narrowing the wildcards of "+refText(d.sidecar.Ref()), reason)
 	}
 	return true
 }
 
 // obstacle explains why a target's Sidecar would affect proxies that cannot be verified with it.
-func (p *planner) obstacle(t *target, unmodeledPod string) string {
+func (dr *drafter) obstacle(t *target, unmodeledPod string) string {
 	if unmodeledPod != "" {
 		return "Pod " + unmodeledPod + " belongs to an istiod revision that was not analyzed."
 	}
 	if t.hasSelector() {
 		return ""
 	}
-	for _, view := range p.views {
+	for _, view := range dr.views {
 		if view.RootNamespace == t.namespace {
 			return "This is Istio's root namespace, where a Sidecar without a workloadSelector applies to the whole mesh."
 		}
 	}
-	hidden := !t.ownsSidecar() && slices.ContainsFunc(p.config().Sidecars, func(s sidecar) bool {
+	hidden := !t.ownsSidecar() && slices.ContainsFunc(dr.config().Sidecars, func(s sidecar) bool {
 		return s.Namespace == t.namespace && s.Spec.GetWorkloadSelector() == nil
 	})
-	if hidden || slices.ContainsFunc(p.targets, func(o *target) bool { return o != t && o.namespace == t.namespace && !o.hasSelector() }) {
+	if hidden || slices.ContainsFunc(dr.targets, func(o *target) bool { return o != t && o.namespace == t.namespace && !o.hasSelector() }) {
 		return "This namespace's default Sidecar does not apply to every proxy in the namespace. " +
 			"Check whether the Sidecar and the pods have different istio.io/rev labels."
 	}
@@ -157,16 +174,16 @@ func (p *planner) obstacle(t *target, unmodeledPod string) string {
 }
 
 // unmodeledSidecars returns, by namespace, a pod whose proxy --revision excludes.
-func (p *planner) unmodeledSidecars() map[string]string {
+func (dr *drafter) unmodeledSidecars() map[string]string {
 	out := map[string]string{}
-	if p.snap.Overrides.Revision == "" {
+	if dr.snap.Overrides.Revision == "" {
 		return out
 	}
-	all := *p.snap
+	all := *dr.snap
 	all.Overrides.Revision = ""
-	for _, view := range p.viewsIn(mesh.New(&all)) {
+	for _, view := range dr.viewsIn(mesh.New(&all)) {
 		for _, proxy := range view.Proxies {
-			if proxy.Kind == mesh.SidecarProxy && p.current.Audit.Find(proxy.Namespace, proxy.QualifiedName()) == nil {
+			if proxy.Kind == mesh.SidecarProxy && dr.current.Audit.Find(proxy.Namespace, proxy.QualifiedName()) == nil {
 				out[proxy.Namespace] = proxy.Name
 			}
 		}
@@ -182,47 +199,47 @@ func clientsOf(drafts []*draft) (out []*client) {
 }
 
 // canary drafts the host list that a workload would get, for that workload alone.
-func (p *planner) canary() ([]*draft, error) {
+func (dr *drafter) canary() ([]*draft, error) {
 	var t *target
 	var c *client
 	var matches []string
-	for _, candidate := range p.targets {
+	for _, candidate := range dr.targets {
 		for _, member := range candidate.clients {
-			if member.name == p.Canary || member.workload() == p.Canary {
+			if member.name == dr.Canary || member.workload() == dr.Canary {
 				t, c, matches = candidate, member, append(matches, member.workload()+" in "+member.namespace)
 			}
 		}
 	}
 	switch {
 	case c == nil:
-		return nil, fmt.Errorf("--canary %s: no workload with this name has a sidecar proxy", p.Canary)
+		return nil, fmt.Errorf("--canary %s: no workload with this name has a sidecar proxy", dr.Canary)
 	case len(matches) > 1:
-		return nil, fmt.Errorf("--canary %s matches %s. Specify -n and TYPE/NAME", p.Canary, examples(matches))
+		return nil, fmt.Errorf("--canary %s matches %s. Specify -n and TYPE/NAME", dr.Canary, examples(matches))
 	case t.hasSelector():
-		return nil, fmt.Errorf("--canary %s: %s already selects this workload. Choose another workload", p.Canary, refText(t.applied.Ref()))
+		return nil, fmt.Errorf("--canary %s: %s already selects this workload. Choose another workload", dr.Canary, refText(t.applied.Ref()))
 	}
-	if reason := cmp.Or(p.blindSpot([]*client{c}), importsKept([]*client{c})); reason != "" {
-		p.skip("Canary Sidecar for "+c.workload(), reason)
+	if reason := cmp.Or(dr.blindSpot([]*client{c}), importsKept([]*client{c})); reason != "" {
+		dr.skip("Canary Sidecar for "+c.workload(), reason)
 		return nil, nil
 	}
-	selector := p.selectorFor(c)
+	selector := dr.selectorFor(c)
 	if selector == nil {
 		return nil, fmt.Errorf("--canary %s: this workload's pod labels also match another workload, so a Sidecar cannot select it alone. "+
-			"Choose a different workload", p.Canary)
+			"Choose a different workload", dr.Canary)
 	}
-	required, listsOwn := t.needs, false
-	for _, d := range p.split(t) {
+	required, listsOwn := dr.needsOfTarget(t), false
+	for _, d := range dr.split(t) {
 		if d.listsOwn && slices.Contains(d.clients, c) {
 			required, listsOwn = d.needs, true
 		}
 	}
-	return []*draft{p.workloadDraft(t, &application{c.name + "-canary", selector, []*client{c}}, required, listsOwn)}, nil
+	return []*draft{dr.workloadDraft(t, &application{c.name + "-canary", selector, []*client{c}}, required, listsOwn)}, nil
 }
 
 // selectorFor finds labels that select all pods of the client and no other workload, or nil.
-func (p *planner) selectorFor(c *client) map[string]string {
+func (dr *drafter) selectorFor(c *client) map[string]string {
 	for _, selector := range []map[string]string{c.selector, commonLabels(c)} {
-		if len(selector) > 0 && p.selectsOnly(selector, []*client{c}) {
+		if len(selector) > 0 && dr.selectsOnly(selector, []*client{c}) {
 			return selector
 		}
 	}

@@ -18,26 +18,54 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
-// evidence is what is known about the destinations of a client or a namespace.
+// evidence is what the mesh and the traffic data show about the hosts that each client uses. It is read-only once built.
 type evidence struct {
+	*baseline
+	force    bool // insufficient traffic data is accepted
+	targets  []*target
+	gateways []*client
+	clients  map[dependency.Client][]*client
+}
+
+// evidenceBuilder fills in an evidence value.
+type evidenceBuilder struct {
+	*evidence
+	ignored time.Duration
+}
+
+// gatherEvidence ignores the most recent part of the traffic data, if that duration is not 0.
+func gatherEvidence(b *baseline, ignored time.Duration, force bool) *evidence {
+	builder := evidenceBuilder{groupClients(b), ignored}
+	builder.force = force
+	builder.assignEvidence()
+	return builder.evidence
+}
+
+// inNamespace returns the evidence with only the targets of a namespace. "" selects all of them.
+func (ev *evidence) inNamespace(namespace string) *evidence {
+	selected := *ev
+	selected.targets = slices.DeleteFunc(slices.Clone(ev.targets), func(t *target) bool { return namespace != "" && t.namespace != namespace })
+	return &selected
+}
+
+// hostEvidence is what is known about the destinations of a client or a namespace.
+type hostEvidence struct {
 	observed map[string]bool          // by host; true if seen as passthrough or blackhole traffic
 	ages     map[string]time.Duration // the time since each observed host was first used
 	related  needs                    // observed from other workloads, such as another revision
 	declared needs
-	external needs               // declared, but without a ServiceEntry in the input
-	missing  needs               // hosts in use that the Sidecar omits, with their dependencies
-	omitted  []dependency.Record // the uses of those hosts
+	external needs // declared, but without a ServiceEntry in the input
 }
 
-func newEvidence() evidence {
-	return evidence{
+func newHostEvidence() hostEvidence {
+	return hostEvidence{
 		observed: map[string]bool{}, ages: map[string]time.Duration{},
-		related: needs{}, declared: needs{}, external: needs{}, missing: needs{},
+		related: needs{}, declared: needs{}, external: needs{},
 	}
 }
 
 // add stores a record of the evidence's own client, or of a related one.
-func (e *evidence) add(r *dependency.Record, own bool) {
+func (e *hostEvidence) add(r *dependency.Record, own bool) {
 	switch {
 	case r.Kind != dependency.Observed && r.Undefined && !strings.Contains(r.Host, ".svc."):
 		e.external.add(r.Host, r.Reason())
@@ -55,15 +83,15 @@ func (e *evidence) add(r *dependency.Record, own bool) {
 }
 
 // known returns the records as they were before the ignored days. An undated record then counts as declared.
-func (p *planner) known(records []dependency.Record) []dependency.Record {
-	if p.ignored == 0 {
+func (eb *evidenceBuilder) known(records []dependency.Record) []dependency.Record {
+	if eb.ignored == 0 {
 		return records
 	}
 	var earlier []dependency.Record
 	for _, r := range records {
-		r.Weak = r.Weak || r.Undated && r.Age <= p.ignored
-		if r.Undated || !p.isNew(&r) {
-			r.Age = max(r.Age-p.ignored, 0)
+		r.Weak = r.Weak || r.Undated && r.Age <= eb.ignored
+		if r.Undated || !beganWithin(&r, eb.ignored) {
+			r.Age = max(r.Age-eb.ignored, 0)
 			earlier = append(earlier, r)
 		}
 	}
@@ -71,14 +99,14 @@ func (p *planner) known(records []dependency.Record) []dependency.Record {
 }
 
 // assignEvidence distributes the records of the dependency index to the clients and targets.
-func (p *planner) assignEvidence() {
-	tcpServices := sync.OnceValue(p.tcpServices)
-	for _, t := range p.targets {
+func (eb *evidenceBuilder) assignEvidence() {
+	tcpServices := sync.OnceValue(eb.tcpServices)
+	for _, t := range eb.targets {
 		t.declareOwnServices()
-		if p.lacksTCP(t) {
-			p.keepTCPServices(t, tcpServices())
+		if eb.lacksTCP(t) {
+			eb.keepTCPServices(t, tcpServices())
 		}
-		for _, r := range p.known(p.dependencies.OfApplication(dependency.Client{Namespace: t.namespace})) {
+		for _, r := range eb.known(eb.dependencies.OfApplication(dependency.Client{Namespace: t.namespace})) {
 			t.add(&r, true)
 		}
 		for _, s := range t.scopes {
@@ -86,36 +114,36 @@ func (p *planner) assignEvidence() {
 			declareUnnamed(t, s)
 		}
 	}
-	for _, c := range p.allClients() {
-		p.assignOwn(c)
+	for _, c := range eb.allClients() {
+		eb.assignOwn(c)
 	}
-	reporting := p.markReporting()
-	byNamespace, elsewhere := p.targetsByNamespace(), p.workloadsOfOtherPrimaries()
-	for _, r := range p.known(p.dependencies.All()) {
+	reporting := eb.markReporting()
+	byNamespace, elsewhere := eb.targetsByNamespace(), eb.workloadsOfOtherPrimaries()
+	for _, r := range eb.known(eb.dependencies.All()) {
 		configured := r.Kind == dependency.Ingress || r.Kind == dependency.Scrape || r.Kind == dependency.Webhook
-		if r.Client.Name == "" || p.clients[r.Client] != nil || configured || elsewhere[r.Client.String()] {
+		if r.Client.Name == "" || eb.clients[r.Client] != nil || configured || elsewhere[r.Client.String()] {
 			continue
 		}
 		for _, t := range byNamespace[r.Client.Namespace] {
-			p.assignAbsent(t, &r)
-			if _, exists := p.dependencies.PodLabels(r.Client); !exists && r.FromServer() && !reporting[r.Client] {
+			eb.assignAbsent(t, &r)
+			if _, exists := eb.dependencies.PodLabels(r.Client); !exists && r.FromServer() && !reporting[r.Client] {
 				t.finishedClient = cmp.Or(t.finishedClient, r.Client.Name)
 			}
 		}
 	}
-	p.weighEvidence()
+	eb.weighEvidence()
 }
 
 // markReporting finds the clients whose own proxies reported outbound traffic, including those outside the input.
-func (p *planner) markReporting() map[dependency.Client]bool {
+func (eb *evidenceBuilder) markReporting() map[dependency.Client]bool {
 	reporting := map[dependency.Client]bool{}
-	for _, o := range p.dependencies.Observations() {
-		if o.DestinationOnly || !o.Undated && o.Age <= p.ignored {
+	for _, o := range eb.dependencies.Observations() {
+		if o.DestinationOnly || !o.Undated && o.Age <= eb.ignored {
 			continue
 		}
 		reporting[dependency.Client{Namespace: o.Namespace, Name: o.Workloads[0]}] = true
 		for _, id := range o.Clients {
-			for _, c := range p.clients[id] {
+			for _, c := range eb.clients[id] {
 				c.reported = true
 			}
 		}
@@ -156,17 +184,17 @@ func mayBlockUnknownHosts(s *scope.Scope) bool {
 	return blocksUnknownHosts(s) || !scope.MeshConfigKnown(s.View)
 }
 
-func (p *planner) assignOwn(c *client) {
+func (eb *evidenceBuilder) assignOwn(c *client) {
 	isSidecar := c.samples[0].Kind == mesh.SidecarProxy
 	for _, id := range c.ids {
-		for _, r := range p.known(p.dependencies.OfApplication(id)) {
+		for _, r := range eb.known(eb.dependencies.OfApplication(id)) {
 			own := slices.Contains(c.ids, r.Client)
 			// The routes of a gateway are taken from its configuration.
 			if isSidecar || own && (r.Kind == dependency.Observed || r.Kind == dependency.Proxy) {
 				c.add(&r, own)
 			}
 		}
-		c.forwarder = cmp.Or(c.forwarder, p.dependencies.Forwarder(id))
+		c.forwarder = cmp.Or(c.forwarder, eb.dependencies.Forwarder(id))
 	}
 	if c.forwarder != "" {
 		c.keepsImports = fmt.Sprintf("%s is %s. A list of hosts would soon be out of date.", c.workload(), c.forwarder)
@@ -177,9 +205,9 @@ func (p *planner) assignOwn(c *client) {
 // assignAbsent handles a client that has no proxy now, such as a finished pod or a deleted workload. If it returns,
 // it gets the namespace's Sidecar, unless its labels match an application. Unknown labels might be those of a workload
 // with a similar name, or of any batch workload.
-func (p *planner) assignAbsent(t *target, r *dependency.Record) {
+func (eb *evidenceBuilder) assignAbsent(t *target, r *dependency.Record) {
 	t.absent.add(r, false)
-	labels, known := p.dependencies.PodLabels(r.Client)
+	labels, known := eb.dependencies.PodLabels(r.Client)
 	for _, c := range t.clients {
 		if snapshot.Selects(c.selector, labels) || !known && (c.resembles(r.Client) || c.isTransient()) {
 			c.add(r, false)

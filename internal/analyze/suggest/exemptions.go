@@ -16,12 +16,12 @@ func importsKept(clients []*client) string {
 
 // exemptions returns workload Sidecars that keep the current imports of some clients, so that their namespace's Sidecar can be narrowed.
 // A client that only lacks traffic data stays with an existing namespace Sidecar.
-func (p *planner) exemptions(t *target, applications []*application) (out []*draft) {
+func (dr *drafter) exemptions(t *target, applications []*application) (out []*draft) {
 	needsOne := func(c *client) bool { return c.keepsImports != "" && (c.forwarder != "" || !t.ownsSidecar()) }
 	add := func(a *application) {
-		d := p.workloadDraft(t, a, p.needsOf(t, a.clients), false)
+		d := dr.workloadDraft(t, a, dr.needsOf(t, a.clients), false)
 		d.addOnly = true
-		p.writeHosts(d)
+		dr.writeHosts(d)
 		out = append(out, d)
 	}
 	for _, a := range applications {
@@ -30,10 +30,10 @@ func (p *planner) exemptions(t *target, applications []*application) (out []*dra
 		}
 	}
 	for _, c := range without(t.clients, clientsOf(out)) {
-		if !needsOne(c) || c.inseparable {
+		if !needsOne(c) || dr.inseparable[c] {
 			continue
 		}
-		if selector := p.selectorFor(c); selector != nil {
+		if selector := dr.selectorFor(c); selector != nil {
 			add(&application{c.name, selector, []*client{c}})
 		}
 	}
@@ -41,8 +41,8 @@ func (p *planner) exemptions(t *target, applications []*application) (out []*dra
 }
 
 // unboundedNamespaces returns the namespaces with a sidecar that might need any service.
-func (p *planner) unboundedNamespaces() (namespaces []string) {
-	for _, t := range p.targets {
+func (ev *evidence) unboundedNamespaces() (namespaces []string) {
+	for _, t := range ev.targets {
 		if importsKept(t.clients) != "" {
 			namespaces = append(namespaces, t.namespace)
 		}

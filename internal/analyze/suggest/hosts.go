@@ -167,7 +167,7 @@ func validEntry(text string) bool {
 }
 
 // writeHosts computes the draft's egress listeners and reports whether they differ from the current ones.
-func (p *planner) writeHosts(d *draft) (changed bool) {
+func (dr *drafter) writeHosts(d *draft) (changed bool) {
 	t := d.target
 	listeners := []*networking.IstioEgressListener{{Hosts: []string{"*/*"}}}
 	if t.applied != nil && len(t.applied.Spec.GetEgress()) > 0 {
@@ -178,15 +178,15 @@ func (p *planner) writeHosts(d *draft) (changed bool) {
 	}
 	d.hosts, d.sidecar.Spec.Egress = nil, listeners
 	for i, listener := range listeners {
-		l := p.narrow(d, i, listener)
+		l := dr.narrow(d, i, listener)
 		// The traffic data has no ports, so a missing host is added for all of them.
 		if len(d.missing) > 0 {
 			l.limits = []entry{{"*", "*"}}
 			for _, proxy := range samplesOf(d.clients) {
-				from := p.imports.Unscoped(proxy).Egress[0]
-				l.addHosts(p.index(proxy.View), p.importedBy(from), missingOn(listener, from, d.missing), false)
+				from := dr.imports.Unscoped(proxy).Egress[0]
+				l.addHosts(dr.index(proxy.View), dr.importedBy(from), missingOn(listener, from, d.missing), false)
 				if listener.GetPort() == nil {
-					l.addUndefined(p.index(proxy.View), d.missing)
+					l.addUndefined(dr.index(proxy.View), d.missing)
 				}
 			}
 		}
@@ -229,14 +229,14 @@ func dialedDirectly(l *networking.IstioEgressListener) bool {
 }
 
 // narrow replaces the broad wildcards of one listener with the hosts that the draft needs.
-func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressListener) *hostList {
+func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressListener) *hostList {
 	t := d.target
 	l := &hostList{namespace: t.namespace, lines: needs{}, patterns: map[string][]string{}}
 	if slices.Equal(listener.GetHosts(), []string{importNothing}) {
 		return l
 	}
 	for _, text := range listener.GetHosts() {
-		if e := l.parse(text); !d.addOnly && !dialedDirectly(listener) && d.replaceable(e) && !p.Files.keeps(t.applied, e) {
+		if e := l.parse(text); !d.addOnly && !dialedDirectly(listener) && d.replaceable(e) && !dr.Files.keeps(t.applied, e) {
 			l.limits = append(l.limits, e)
 		} else if text == "./*" {
 			l.keep(text, "own namespace")
@@ -255,27 +255,27 @@ func (p *planner) narrow(d *draft, index int, listener *networking.IstioEgressLi
 	hosts := maps.Clone(d.needs)
 	hosts.merge(d.support)
 	for _, s := range t.scopes {
-		if !p.Exact {
-			for _, namespace := range p.mostlyNeeded(s, s.Egress[index], d.needs) {
+		if !dr.Exact {
+			for _, namespace := range dr.mostlyNeeded(s, s.Egress[index], d.needs) {
 				if namespace != t.namespace {
 					l.addNamespace(namespace, "the entire namespace is imported, because the workloads may need at least half of its services")
 				}
 			}
 		}
-		p.addUnknownNamespaces(l, s.View, d.needs)
-		l.addHosts(p.index(s.View), p.importedBy(s.Egress[index]), hosts, true)
-		l.addUndefined(p.index(s.View), d.needs)
+		dr.addUnknownNamespaces(l, s.View, d.needs)
+		l.addHosts(dr.index(s.View), dr.importedBy(s.Egress[index]), hosts, true)
+		l.addUndefined(dr.index(s.View), d.needs)
 	}
 	return l
 }
 
 // addUnknownNamespaces imports the namespace of a needed Service that an operator or another repository creates. The input
 // shows neither the hosts that route to that Service, such as a Canary's, nor its headless peers, such as Kafka's brokers.
-func (p *planner) addUnknownNamespaces(l *hostList, view *mesh.View, hosts needs) {
+func (dr *drafter) addUnknownNamespaces(l *hostList, view *mesh.View, hosts needs) {
 	for _, host := range sortedKeys(hosts) {
-		namespace := p.index(view).NamespaceOf(host)
+		namespace := dr.index(view).NamespaceOf(host)
 		isUndefined := namespace != "" && view.ServicesByHost(host) == nil && host != dependency.APIServer(view)
-		if isUndefined && validEntry(namespace+"/*") && p.network.MeshInventory().Host(host).Presence == inventory.Unknown {
+		if isUndefined && validEntry(namespace+"/*") && dr.network.MeshInventory().Host(host).Presence == inventory.Unknown {
 			l.addNamespace(namespace, "for "+host+" ("+hosts[host]+"), whose routes and headless Services are not in the input")
 		}
 	}
@@ -305,15 +305,15 @@ func (d *draft) replaceable(e entry) bool {
 }
 
 // mostlyNeeded lists the namespaces of which at least half of the visible services, and more than one, are needed.
-func (p *planner) mostlyNeeded(s *scope.Scope, from *scope.EgressListener, hosts needs) []string {
+func (dr *drafter) mostlyNeeded(s *scope.Scope, from *scope.EgressListener, hosts needs) []string {
 	needed := map[string]int{}
-	for _, i := range p.importedBy(from).positionsOf(hosts) {
+	for _, i := range dr.importedBy(from).positionsOf(hosts) {
 		needed[from.Services[i].Namespace]++
 	}
 	return slices.DeleteFunc(sortedKeys(needed), func(namespace string) bool {
 		visible := 0
-		for _, svc := range p.index(s.View).ByNamespace[namespace] {
-			if p.base.revisions[s.View.Revision].scoper.Visible(svc, s.Namespace) {
+		for _, svc := range dr.index(s.View).ByNamespace[namespace] {
+			if dr.base.revisions[s.View.Revision].scoper.Visible(svc, s.Namespace) {
 				visible++
 			}
 			if visible > 2*needed[namespace] {
@@ -332,16 +332,16 @@ type importedServices struct {
 }
 
 // importedBy caches one index, because consecutive drafts mostly narrow the same listener.
-func (p *planner) importedBy(listener *scope.EgressListener) *importedServices {
-	if p.imported == nil || p.imported.EgressListener != listener {
-		x := &importedServices{listener, map[string][]int{}, map[string][]int{}, p.importedRoutes(listener)}
+func (dr *drafter) importedBy(listener *scope.EgressListener) *importedServices {
+	if dr.imported == nil || dr.imported.EgressListener != listener {
+		x := &importedServices{listener, map[string][]int{}, map[string][]int{}, dr.importedRoutes(listener)}
 		for i, svc := range listener.Services {
 			x.byHost[svc.Host] = append(x.byHost[svc.Host], i)
 			x.byNamespace[svc.Namespace] = append(x.byNamespace[svc.Namespace], i)
 		}
-		p.imported = x
+		dr.imported = x
 	}
-	return p.imported
+	return dr.imported
 }
 
 func (x *importedServices) positionsOf(hosts needs) (positions []int) {

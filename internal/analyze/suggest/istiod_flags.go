@@ -16,8 +16,8 @@ const (
 	headlessListenerFlag = "PILOT_ENABLE_HEADLESS_FILTER_CHAIN_LISTENER"
 )
 
-func (p *planner) gatewayFilter() []candidate {
-	proxies := slices.DeleteFunc(samplesOf(p.gateways), func(proxy *mesh.Proxy) bool { return proxy.Kind != mesh.RouterProxy })
+func (a *advisor) gatewayFilter() []candidate {
+	proxies := slices.DeleteFunc(samplesOf(a.gateways), func(proxy *mesh.Proxy) bool { return proxy.Kind != mesh.RouterProxy })
 	if !slices.ContainsFunc(proxies, func(proxy *mesh.Proxy) bool { return !proxy.View.Flags.FilterGatewayClusterConfig }) {
 		return nil
 	}
@@ -26,17 +26,17 @@ func (p *planner) gatewayFilter() []candidate {
 		Risk: "Live requests briefly get 503 whenever a route switches to another Service, or a new route arrives before its cluster. " +
 			"diff --fail-on unsafe-order reports such a switch.",
 	}
-	if reason := p.droppedReference(); reason != "" {
-		p.skip(note.Title, reason)
+	if reason := a.droppedReference(); reason != "" {
+		a.skip(note.Title, reason)
 		return nil
 	}
-	snap := *p.config()
+	snap := *a.config()
 	snap.EnvoyFilters = slices.Clone(snap.EnvoyFilters)
 	for i := range snap.EnvoyFilters {
 		cfg, hosts := &snap.EnvoyFilters[i], needs{}
 		for _, proxy := range proxies {
 			if proxy.View.Behaviours.GatewayExtras && patchesGateway(cfg, proxy) {
-				for _, host := range p.index(proxy.View).NamedByFilter(cfg, mesh.RouterProxy) {
+				for _, host := range a.index(proxy.View).NamedByFilter(cfg, mesh.RouterProxy) {
 					hosts.add(host, "named")
 				}
 			}
@@ -49,7 +49,7 @@ func (p *planner) gatewayFilter() []candidate {
 			note.Steps = append(note.Steps, annotate(&cfg.Meta, dependency.ReferencedServices, append(listed, sortedKeys(hosts)...)))
 		}
 	}
-	return withFlag(note, p.snap.WithCluster(p.home.RemoteName(), &snap), gatewayFilterFlag)
+	return withFlag(note, a.snap.WithCluster(a.home.RemoteName(), &snap), gatewayFilterFlag)
 }
 
 func patchesGateway(cfg *snapshot.EnvoyFilter, proxy *mesh.Proxy) bool {
@@ -59,13 +59,13 @@ func patchesGateway(cfg *snapshot.EnvoyFilter, proxy *mesh.Proxy) bool {
 
 // droppedReference explains why the filter would remove a cluster that a gateway's EnvoyFilter needs, or returns "".
 // The prediction covers only full pushes, so it cannot show this.
-func (p *planner) droppedReference() string {
-	for _, c := range p.gateways {
+func (a *advisor) droppedReference() string {
+	for _, c := range a.gateways {
 		proxy := c.samples[0]
 		if proxy.Kind != mesh.RouterProxy || proxy.View.Behaviours.StableGatewayExtras {
 			continue
 		}
-		records := p.dependencies.OfApplication(c.ids[0])
+		records := a.dependencies.OfApplication(c.ids[0])
 		for _, r := range records {
 			keeps := func(other dependency.Record) bool {
 				return other.Host == r.Host && (other.Kind == dependency.Route || other.Kind == dependency.Proxy && other.Source.IsZero())
@@ -80,9 +80,9 @@ func (p *planner) droppedReference() string {
 }
 
 // headlessListeners replaces the listener for each pod of a headless TCP Service with a filter chain.
-func (p *planner) headlessListeners() []candidate {
+func (a *advisor) headlessListeners() []candidate {
 	var bytes int64
-	for _, cost := range p.current.Audit.Services {
+	for _, cost := range a.current.Audit.Services {
 		if cost.Headless {
 			bytes += cost.Total
 		}
@@ -90,14 +90,14 @@ func (p *planner) headlessListeners() []candidate {
 	available := func(view *mesh.View) bool {
 		return view.Behaviours.HeadlessListenerFlag && !view.Flags.HeadlessFilterChainListener
 	}
-	if !p.significant(bytes) || !slices.ContainsFunc(p.views, available) {
+	if !a.significant(bytes) || !slices.ContainsFunc(a.views, available) {
 		return nil
 	}
 	note := Note{
 		Kind: HeadlessListeners, name: "Shared headless listeners", Title: "Use one listener for all pods of a headless TCP Service",
 		Risk: "Envoy drains the old listeners once, which closes open connections to these pods. The setting requires Istio 1.32.",
 	}
-	return withFlag(note, p.snap, headlessListenerFlag)
+	return withFlag(note, a.snap, headlessListenerFlag)
 }
 
 // withFlag completes a change that enables a feature flag of istiod.

@@ -33,18 +33,18 @@ type LevelSummary struct {
 }
 
 // listsWorkloads reports whether the applications of a target can get host lists.
-func (p *planner) listsWorkloads(t *target) bool {
+func (dr *drafter) listsWorkloads(t *target) bool {
 	view := t.scopes[0].View
-	isDominant := 4*len(p.index(view).ByNamespace[t.namespace]) > 3*len(view.Services)
-	return p.Per == PerWorkload || p.Per == "" && isDominant
+	isDominant := 4*len(dr.index(view).ByNamespace[t.namespace]) > 3*len(view.Services)
+	return dr.Per == PerWorkload || dr.Per == "" && isDominant
 }
 
 // getsHostList reports whether the evidence shows which services of their own namespace some clients use.
-func (p *planner) getsHostList(t *target, clients []*client) bool {
-	if p.Traffic == nil {
-		return p.listsWorkloads(t) && !p.DeclaredOnly // the proposals only estimate the largest possible saving
+func (dr *drafter) getsHostList(t *target, clients []*client) bool {
+	if dr.traffic == nil {
+		return dr.listsWorkloads(t) && !dr.DeclaredOnly // the proposals only estimate the largest possible saving
 	}
-	return p.listsWorkloads(t) && !slices.ContainsFunc(clients, func(c *client) bool { return !c.isWellObserved() || c.gainedHost() })
+	return dr.listsWorkloads(t) && !slices.ContainsFunc(clients, func(c *client) bool { return !c.isWellObserved() || c.gainedHost() })
 }
 
 func (c *client) isWellObserved() bool {
@@ -61,17 +61,9 @@ func (c *client) gainedHost() bool {
 	return false
 }
 
-// at returns a planner that drafts the Sidecars of a level without changing the report.
-func (p *planner) at(level Level) *planner {
-	other := *p
-	other.Per = level
-	other.report = &Report{}
-	return &other
-}
-
 // compareLevels adds the saving and the backtest of both levels to the report.
-func (p *planner) compareLevels() error {
-	if p.Canary != "" || p.DeclaredOnly || p.forCapacity {
+func (p *proposer) compareLevels() error {
+	if p.Canary != "" || p.DeclaredOnly {
 		return nil
 	}
 	if err := p.begin("comparing namespace and workload Sidecars"); err != nil {
@@ -83,13 +75,13 @@ func (p *planner) compareLevels() error {
 		proposed.Level = PerWorkload
 		proposed.OnlyIn = p.targets[i].namespace
 	}
-	history := p.newHistory()
+	history := newHistory(p.invocation, p.evidence)
 	for _, level := range []Level{PerNamespace, PerWorkload} {
-		summary, own := proposed, p
+		summary, own := proposed, p.drafter
 		var err error
 		if level != proposed.Level {
-			own = p.at(level)
-			summary, err = own.estimate(total.Saving.Bytes)
+			own = newTrialDrafter(p.invocation, p.requirements, level)
+			summary, err = own.estimate(p.verified, total.Saving.Bytes)
 		}
 		if err == nil && history != nil {
 			summary.Backtest, err = history.backtest(own.Per)
@@ -103,9 +95,9 @@ func (p *planner) compareLevels() error {
 	return nil
 }
 
-func (p *planner) heldBack() (names []string) {
-	for _, t := range p.targets {
-		if !p.listsWorkloads(t) || !t.importsOwnNamespace() {
+func (dr *drafter) heldBack() (names []string) {
+	for _, t := range dr.targets {
+		if !dr.listsWorkloads(t) || !t.importsOwnNamespace() {
 			continue
 		}
 		for _, c := range t.clients {
@@ -118,20 +110,20 @@ func (p *planner) heldBack() (names []string) {
 }
 
 // estimate predicts no configuration. It adjusts the exact saving of the proposals by the services that this level also omits, or keeps.
-func (p *planner) estimate(proposedBytes int64) (LevelSummary, error) {
-	drafts, err := p.drafts()
-	summary := p.omittedServices(drafts)
+func (dr *drafter) estimate(proposed []*draft, proposedBytes int64) (LevelSummary, error) {
+	drafts, err := dr.drafts()
+	summary := dr.omittedServices(drafts)
 	if summary.SavedBytes > 0 {
-		summary.SavedBytes += max(proposedBytes-p.omittedServices(p.verified).SavedBytes, 0) // shared listeners, for example
+		summary.SavedBytes += max(proposedBytes-dr.omittedServices(proposed).SavedBytes, 0) // shared listeners, for example
 	}
 	return summary, err
 }
 
 // omittedServices adds up the mean sizes of the services that some drafts omit.
-func (p *planner) omittedServices(drafts []*draft) LevelSummary {
-	summary := LevelSummary{Level: p.Per}
+func (dr *drafter) omittedServices(drafts []*draft) LevelSummary {
+	summary := LevelSummary{Level: dr.Per}
 	costs := map[entry]int64{}
-	for _, cost := range p.current.Audit.Services {
+	for _, cost := range dr.current.Audit.Services {
 		costs[entry{cost.Namespace, cost.Host}] = cost.Bytes
 	}
 	var imported map[entry]int64

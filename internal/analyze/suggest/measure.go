@@ -66,14 +66,14 @@ func (s sizes) inAll(views []*mesh.View) loads {
 }
 
 // saving reports the memory of the revision that is affected most.
-func (p *planner) saving(saved loads) Saving {
+func (b *baseline) saving(saved loads) Saving {
 	out := Saving{Bytes: saved.bytes()}
 	for _, one := range saved {
 		out.ProxyMemory += one.memory
 	}
-	for i := range p.capacity.Istiods {
-		istiod := &p.capacity.Istiods[i]
-		if istiod.Cluster != p.home.ReportedName() {
+	for i := range b.capacity.Istiods {
+		istiod := &b.capacity.Istiods[i]
+		if istiod.Cluster != b.home.ReportedName() {
 			continue
 		}
 		reduced, connections := *istiod, istiod.Cases[0].Connections
@@ -98,7 +98,7 @@ const (
 )
 
 // measure turns the drafts that save bytes or add a missing host into proposals.
-func (p *planner) measure(drafts []*draft, applied *result.Audit) []Proposal {
+func (p *proposer) measure(drafts []*draft, applied *result.Audit) []Proposal {
 	required := map[*draft]bool{}
 	before, after := sizesOf(p.current.Audit), sizesOf(applied)
 	for _, d := range drafts {
@@ -143,15 +143,15 @@ func (p *planner) measure(drafts []*draft, applied *result.Audit) []Proposal {
 	return out
 }
 
-func (p *planner) gatewaysIn(namespace string) []*client {
-	return slices.DeleteFunc(slices.Clone(p.gateways), func(c *client) bool { return c.namespace != namespace })
+func (ev *evidence) gatewaysIn(namespace string) []*client {
+	return slices.DeleteFunc(slices.Clone(ev.gateways), func(c *client) bool { return c.namespace != namespace })
 }
 
-func (p *planner) silentWorkloads(d *draft) ([]string, rank) {
+func (p *proposer) silentWorkloads(d *draft) ([]string, rank) {
 	var cronJobs, others []string
 	for _, c := range d.clients {
 		switch {
-		case c.reported || p.Traffic == nil:
+		case c.reported || p.traffic == nil:
 		case c.kind == "cronjob":
 			cronJobs = append(cronJobs, c.workload())
 		default:
@@ -173,10 +173,12 @@ func (p *planner) silentWorkloads(d *draft) ([]string, rank) {
 }
 
 // significant reports a saving of at least 1% of all configuration.
-func (p *planner) significant(bytes int64) bool { return bytes > 0 && 100*bytes >= p.report.Bytes }
+func (b *baseline) significant(bytes int64) bool {
+	return bytes > 0 && 100*bytes >= b.current.Audit.Mesh.Totals.Bytes
+}
 
 // choose orders the proposals and adds the selected ones to the report.
-func (p *planner) choose(all []Proposal) {
+func (p *proposer) choose(all []Proposal) {
 	slices.SortStableFunc(all, func(a, b Proposal) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.Saving.Bytes, a.Saving.Bytes))
 	})
@@ -209,10 +211,10 @@ func (p *planner) choose(all []Proposal) {
 	p.restoreAnnotations()
 }
 
-func (p *planner) total(proposals []Proposal) Total {
+func (b *baseline) total(proposals []Proposal) Total {
 	saved := loads{}
 	for i := range proposals {
 		saved.add(proposals[i].saved, 1)
 	}
-	return Total{Sidecars: len(proposals), Saving: p.saving(saved)}
+	return Total{Sidecars: len(proposals), Saving: b.saving(saved)}
 }

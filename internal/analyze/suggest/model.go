@@ -21,9 +21,9 @@ type revisionModel struct {
 	builder *xds.Builder
 }
 
-func (p *planner) newModel(m *mesh.Mesh) *model {
+func (b *baseline) newModel(m *mesh.Mesh) *model {
 	out := &model{revisions: map[string]*revisionModel{}, predicted: map[*mesh.Proxy]proxyConfig{}}
-	for _, view := range p.viewsIn(m) {
+	for _, view := range b.viewsIn(m) {
 		rec := scope.NewRecorder()
 		r := &revisionModel{scoper: scope.NewScoper(view, rec)}
 		r.builder = xds.New(view, r.scoper, rec)
@@ -34,13 +34,13 @@ func (p *planner) newModel(m *mesh.Mesh) *model {
 }
 
 // newAuditedModel reuses the xDS of a mesh that has the same pods as the current one. The audit needs Parts and Digests.
-func (p *planner) newAuditedModel(c *audit.Computation) *model {
-	out, groups, scopes := p.newModel(c.Mesh()), sizesOf(c.Audit).groups, map[string]*result.Resources{}
+func (b *baseline) newAuditedModel(c *audit.Computation) *model {
+	out, groups, scopes := b.newModel(c.Mesh()), sizesOf(c.Audit).groups, map[string]*result.Resources{}
 	for i := range c.Audit.Scopes {
 		scopes[c.Audit.Scopes[i].ID] = &c.Audit.Scopes[i].Resources
 	}
 	out.rebuilt = map[*mesh.Proxy]*mesh.Proxy{}
-	for i, view := range p.current.Mesh().Views {
+	for i, view := range b.current.Mesh().Views {
 		for j, proxy := range view.Proxies {
 			own, g := c.Mesh().Views[i].Proxies[j], groups[c.Audit.Find(proxy.Namespace, proxy.QualifiedName()).Group]
 			out.rebuilt[proxy], out.predicted[own] = own, proxyConfig{scopes[g.Scope], &g.Resources}

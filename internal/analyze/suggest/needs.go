@@ -32,13 +32,8 @@ func (n needs) merge(other needs) {
 	}
 }
 
-// needsOf returns the hosts that some of a target's clients require.
-func (p *planner) needsOf(t *target, clients []*client, others ...*evidence) needs {
-	sources := []*evidence{&t.evidence}
-	for _, c := range clients {
-		sources = append(sources, &c.evidence)
-	}
-	sources = append(sources, others...)
+// needsFrom returns the observed hosts of some sources, the declared hosts of others, and all hosts that those depend on.
+func (b *baseline) needsFrom(t *target, sources, declaring []*hostEvidence) needs {
 	out := needs{}
 	for _, e := range sources {
 		for host := range e.observed {
@@ -49,17 +44,14 @@ func (p *planner) needsOf(t *target, clients []*client, others ...*evidence) nee
 		out.merge(e.related)
 	}
 	observed := sortedKeys(out)
-	if p.observedOnly {
-		sources = nil
-	}
-	for _, e := range sources {
+	for _, e := range declaring {
 		out.merge(e.declared)
 		if slices.ContainsFunc(t.scopes, mayBlockUnknownHosts) { // another repository then has their ServiceEntries
 			out.merge(e.external)
 		}
 	}
 	for _, s := range t.scopes {
-		graph := p.routeGraph(s)
+		graph := b.routeGraph(s)
 		for _, host := range observed {
 			graph.addEntryPoints(out, host)
 		}
@@ -77,25 +69,25 @@ type routeGraph struct {
 	imported []routeSet // by egress listener
 }
 
-func (p *planner) routeGraph(s *scope.Scope) *routeGraph {
-	if p.graphs[s] != nil {
-		return p.graphs[s]
+func (b *baseline) routeGraph(s *scope.Scope) *routeGraph {
+	if b.graphs[s] != nil {
+		return b.graphs[s]
 	}
-	g := &routeGraph{Hosts: p.index(s.View), scope: s}
+	g := &routeGraph{Hosts: b.index(s.View), scope: s}
 	for _, l := range s.Egress {
-		g.imported = append(g.imported, p.importedRoutes(l))
+		g.imported = append(g.imported, b.importedRoutes(l))
 	}
-	p.graphs[s] = g
+	b.graphs[s] = g
 	return g
 }
 
 // importedRoutes returns the VirtualServices of a listener as a set. Namespaces without a Sidecar mostly share one list.
-func (p *planner) importedRoutes(l *scope.EgressListener) routeSet {
+func (b *baseline) importedRoutes(l *scope.EgressListener) routeSet {
 	key := xdslist.KeyOf(l.VirtualServices)
-	if p.routeSets[key] == nil {
-		p.routeSets[key] = sets.New(l.VirtualServices...)
+	if b.routeSets[key] == nil {
+		b.routeSets[key] = sets.New(l.VirtualServices...)
 	}
-	return p.routeSets[key]
+	return b.routeSets[key]
 }
 
 func (g *routeGraph) imports(vs *mesh.VirtualService) bool {

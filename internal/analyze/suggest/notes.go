@@ -11,6 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
@@ -24,6 +25,20 @@ const (
 	maxExportNotes = 5
 )
 
+// advisor finds, measures and verifies the changes other than Sidecars.
+type advisor struct {
+	*invocation
+	*requirements
+	verifier *verifier
+	prices   pushPrices
+	defined  map[result.Ref][]*mesh.Service // see servicesOf
+}
+
+// newAdvisor takes the requirements of a proposer, because verifying the Sidecars can add to them.
+func newAdvisor(p *proposer) *advisor {
+	return &advisor{invocation: p.invocation, requirements: p.requirements, verifier: p.verifier}
+}
+
 // candidate is a Note with the mesh that results from it.
 type candidate struct {
 	Note
@@ -31,66 +46,66 @@ type candidate struct {
 }
 
 // addNotes measures and verifies the changes other than Sidecars.
-func (p *planner) addNotes() error {
-	candidates := slices.Concat(p.gatewayFilter(), p.headlessListeners(), p.peerMetadata())
-	if p.knowsClients() {
-		users := p.usersByHost()
-		candidates = slices.Concat(candidates, p.serviceExports(users), p.routeExports(p.costlyRoutes(), users), p.unusedNamespaces(users))
+func (a *advisor) addNotes() error {
+	candidates := slices.Concat(a.gatewayFilter(), a.headlessListeners(), a.peerMetadata())
+	if a.knowsClients() {
+		users := a.usersByHost()
+		candidates = slices.Concat(candidates, a.serviceExports(users), a.routeExports(a.costlyRoutes(), users), a.unusedNamespaces(users))
 	}
-	before := sizesOf(p.current.Audit)
+	before := sizesOf(a.current.Audit)
 	for _, c := range candidates {
-		if err := p.begin("measuring other savings"); err != nil {
+		if err := a.begin("measuring other savings"); err != nil {
 			return err
 		}
-		changed, err := p.current.Change(c.snap, nil)
+		changed, err := a.current.Change(c.snap, nil)
 		if err != nil {
 			return err
 		}
 		c.proxies, c.groups = changed.Audit.Proxies, changed.Audit.Groups
-		c.Saving = p.saving(before.inAll(p.views).add(sizesOf(changed.Audit).inAll(p.views), -1))
-		c.Saving.PushBytesPerSecond = p.pushSaving(changed)
-		isSignificant := p.significant(c.Saving.Bytes) || p.savesPushes(c.Saving)
-		if !isSignificant && (c.Kind != GatewayClusterFilter || 2*c.Saving.Bytes <= before.of(p.gateways).bytes()) {
+		c.Saving = a.saving(before.inAll(a.views).add(sizesOf(changed.Audit).inAll(a.views), -1))
+		c.Saving.PushBytesPerSecond = a.prices.saving(changed)
+		isSignificant := a.significant(c.Saving.Bytes) || a.prices.isSignificant(c.Saving)
+		if !isSignificant && (c.Kind != GatewayClusterFilter || 2*c.Saving.Bytes <= before.of(a.gateways).bytes()) {
 			continue
 		}
-		if reason, err := p.checkNote(&c.Note, changed); err != nil {
+		if reason, err := a.checkNote(&c.Note, changed); err != nil {
 			return err
 		} else if reason != "" {
-			p.skip(c.Title, reason)
+			a.skip(c.Title, reason)
 		} else {
-			p.report.Notes = append(p.report.Notes, c.Note)
+			a.report.Notes = append(a.report.Notes, c.Note)
 		}
 	}
 	return nil
 }
 
 // knowsClients reports whether the input can show all clients of a Service. Other clusters also use and define Services.
-func (p *planner) knowsClients() bool {
-	return p.snap.Overrides.Revision == "" && len(p.snap.Remotes) == 0 && p.blindSpot(p.allClients()) == ""
+func (a *advisor) knowsClients() bool {
+	return a.snap.Overrides.Revision == "" && len(a.snap.Remotes) == 0 && a.blindSpot(a.allClients()) == ""
 }
 
 // checkNote returns the reason why a change is unsafe, or "".
-func (p *planner) checkNote(note *Note, changed *audit.Computation) (reason string, err error) {
-	after := p.newAuditedModel(changed)
+func (a *advisor) checkNote(note *Note, changed *audit.Computation) (reason string, err error) {
+	after := a.newAuditedModel(changed)
 	var kept []*draft
-	for _, t := range p.targets {
-		d := &draft{target: t, clients: t.clients, needs: t.needs}
+	for _, t := range a.targets {
+		d := &draft{target: t, clients: t.clients, needs: a.needsOfTarget(t)}
 		kept = append(kept, d)
 		changesListeners := note.Kind == HeadlessListeners || note.Kind == declaredProtocol
 		if note.Kind == GatewayClusterFilter || changesListeners {
 			continue
 		}
-		if differences, _ := p.compareSidecars(d, after); len(differences) > 0 {
+		if differences, _ := a.verifier.compareSidecars(d, after); len(differences) > 0 {
 			return "The proposal would change " + differences[0].resource + ", which namespace " + t.namespace + " depends on.", nil
 		}
 	}
-	if reason = p.compareGateways(p.gateways, after); reason == "" {
-		err = p.compareRequests(changed, kept, func(_ *draft, d *reach.Difference) { reason = cmp.Or(reason, differenceText(d)) })
+	if reason = a.verifier.compareGateways(a.gateways, after); reason == "" {
+		err = a.verifier.compareRequests(changed, kept, func(_ *draft, d *reach.Difference) { reason = cmp.Or(reason, differenceText(d)) })
 	}
 	if reason != "" || err != nil {
 		return reason, err
 	}
-	list, err := p.objections(changed)
+	list, err := a.verifier.objections(changed)
 	if len(list) > 0 {
 		reason = list[0].text
 	}
@@ -98,9 +113,9 @@ func (p *planner) checkNote(note *Note, changed *audit.Computation) (reason stri
 }
 
 // peerMetadata stops sending every workload's record to sidecars and gateways, which the ambient profile enables (AMB-20).
-func (p *planner) peerMetadata() []candidate {
+func (a *advisor) peerMetadata() []candidate {
 	byCluster := map[string][]snapshot.Key{}
-	for _, view := range p.views {
+	for _, view := range a.views {
 		for _, proxy := range view.Proxies {
 			if proxy.DiscoversWorkloads() && proxy.Kind != mesh.WaypointProxy {
 				byCluster[proxy.Home.RemoteName()] = append(byCluster[proxy.Home.RemoteName()], proxy.Pod.Key())
@@ -110,7 +125,7 @@ func (p *planner) peerMetadata() []candidate {
 	if len(byCluster) == 0 {
 		return nil
 	}
-	snap := p.snap
+	snap := a.snap
 	for name, pods := range byCluster {
 		cluster := *snap.In(name)
 		cluster.Pods = slices.Clone(cluster.Pods)
@@ -140,7 +155,7 @@ func annotate(meta *snapshot.Meta, key string, values []string) string {
 }
 
 // usersByHost returns the namespaces that need each host, including those with clients outside the input.
-func (p *planner) usersByHost() map[string]map[string]bool {
+func (a *advisor) usersByHost() map[string]map[string]bool {
 	out := map[string]map[string]bool{}
 	add := func(namespace string, hosts []string) {
 		for _, host := range hosts {
@@ -150,21 +165,21 @@ func (p *planner) usersByHost() map[string]map[string]bool {
 			out[host][namespace] = true
 		}
 	}
-	for _, t := range p.targets {
-		add(t.namespace, sortedKeys(t.needs))
+	for _, t := range a.targets {
+		add(t.namespace, sortedKeys(a.needsOfTarget(t)))
 		if t.applied != nil {
 			for _, listener := range t.applied.Spec.GetEgress() {
 				add(t.namespace, slices.Collect(podtext.Names(strings.Join(listener.GetHosts(), " "))))
 			}
 		}
 	}
-	for _, c := range p.gateways {
-		for _, config := range p.base.configs(c.samples) {
+	for _, c := range a.gateways {
+		for _, config := range a.base.configs(c.samples) {
 			add(c.namespace, sortedKeys(gatewayNeeds(c, config.outbound)))
 		}
 	}
 	// A route needs its destinations even if the pods of its gateway are not in the input.
-	for _, view := range p.views {
+	for _, view := range a.views {
 		for _, vs := range view.VirtualServices {
 			add(vs.Namespace, dependency.DestinationsOf(vs.Spec))
 			for _, gateway := range vs.Spec.GetGateways() {
@@ -175,28 +190,28 @@ func (p *planner) usersByHost() map[string]map[string]bool {
 		}
 	}
 	ambient := map[dependency.Client]bool{}
-	for i := range p.snap.Pods {
-		if pod := &p.snap.Pods[i]; mesh.IsAmbient(pod) {
+	for i := range a.snap.Pods {
+		if pod := &a.snap.Pods[i]; mesh.IsAmbient(pod) {
 			ambient[dependency.ClientOf(pod)] = true
 		}
 	}
-	hasTargets := p.targetsByNamespace()
-	for _, r := range p.dependencies.All() {
-		namespace := p.views[0].Namespaces[r.Client.Namespace]
+	hasTargets := a.targetsByNamespace()
+	for _, r := range a.dependencies.All() {
+		namespace := a.views[0].Namespaces[r.Client.Namespace]
 		joinsMesh := injected(namespace) || namespace != nil && snapshot.RequestsAmbient(namespace.Labels, nil)
 		startsLater := joinsMesh && hasTargets[r.Client.Namespace] == nil
 		if r.Kind == dependency.Observed && r.Client.Name != "" || ambient[r.Client] || startsLater {
-			add(r.Client.Namespace, p.withHeadlessPeers(r.Host))
+			add(r.Client.Namespace, a.withHeadlessPeers(r.Host))
 		}
 	}
 	return out
 }
 
-func (p *planner) withHeadlessPeers(host string) []string {
+func (a *advisor) withHeadlessPeers(host string) []string {
 	hosts := []string{host}
-	for _, view := range p.views {
+	for _, view := range a.views {
 		for _, svc := range view.ServicesByHost(host) {
-			for _, peer := range p.index(view).HeadlessPeers(svc) {
+			for _, peer := range a.index(view).HeadlessPeers(svc) {
 				hosts = append(hosts, peer.Host)
 			}
 		}
@@ -205,32 +220,32 @@ func (p *planner) withHeadlessPeers(host string) []string {
 }
 
 // routedFromElsewhere reports a destination of another host's mesh routes. Hiding it would leave those routes without a cluster.
-func (p *planner) routedFromElsewhere(host string) bool {
-	return slices.ContainsFunc(p.views, func(view *mesh.View) bool {
-		return slices.ContainsFunc(p.index(view).RoutesTo[host], func(vs *mesh.VirtualService) bool {
+func (a *advisor) routedFromElsewhere(host string) bool {
+	return slices.ContainsFunc(a.views, func(view *mesh.View) bool {
+		return slices.ContainsFunc(a.index(view).RoutesTo[host], func(vs *mesh.VirtualService) bool {
 			return !slices.Equal(vs.Spec.GetHosts(), []string{host})
 		})
 	})
 }
 
 // unusedNamespaces hides namespaces that have no proxies, no mesh configuration and no clients.
-func (p *planner) unusedNamespaces(users map[string]map[string]bool) []candidate {
+func (a *advisor) unusedNamespaces(users map[string]map[string]bool) []candidate {
 	unused := map[string]int64{}
-	for _, cost := range p.current.Audit.Services {
+	for _, cost := range a.current.Audit.Services {
 		unused[cost.Namespace] += cost.Total
 	}
-	for _, namespace := range p.namespacesInUse(users) {
+	for _, namespace := range a.namespacesInUse(users) {
 		delete(unused, namespace)
 	}
 	var bytes int64
 	for _, n := range unused {
 		bytes += n
 	}
-	if !p.significant(bytes) {
+	if !a.significant(bytes) {
 		return nil
 	}
-	snap := p.snap
-	for _, view := range p.views {
+	snap := a.snap
+	for _, view := range a.views {
 		cluster := view.Home.RemoteName()
 		snap = snap.WithCluster(cluster, withoutDiscovering(snap.In(cluster), view, sortedKeys(unused)))
 	}
@@ -244,8 +259,8 @@ func (p *planner) unusedNamespaces(users map[string]map[string]bool) []candidate
 	}, snap}}
 }
 
-func (p *planner) namespacesInUse(users map[string]map[string]bool) []string {
-	s := p.snap
+func (a *advisor) namespacesInUse(users map[string]map[string]bool) []string {
+	s := a.snap
 	out := slices.Concat([]string{""}, namespacesOf(s.VirtualServices), namespacesOf(s.DestinationRules), namespacesOf(s.Gateways),
 		namespacesOf(s.WorkloadEntries), namespacesOf(s.WorkloadGroups), namespacesOf(s.Sidecars))
 	for i := range s.Routing {
@@ -262,7 +277,7 @@ func (p *planner) namespacesInUse(users map[string]map[string]bool) []string {
 			out = append(out, ns.Name)
 		}
 	}
-	for _, view := range p.views {
+	for _, view := range a.views {
 		out = append(out, view.Namespace, view.RootNamespace)
 		for _, svc := range view.Services {
 			if !svc.Kubernetes || len(users[svc.Host]) > 0 {

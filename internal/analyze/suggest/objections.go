@@ -21,26 +21,26 @@ type objection struct {
 
 // objections runs diff's analysis of requests on a changed mesh.
 // Without traffic data, diff assumes that every client uses every host, so it is not asked.
-func (p *planner) objections(changed *audit.Computation) (list []objection, err error) {
-	if p.Traffic == nil {
+func (v *verifier) objections(changed *audit.Computation) (list []objection, err error) {
+	if v.traffic == nil {
 		return nil, nil
 	}
-	seen := *p.Traffic
-	seen.Attribute(p.current.Mesh(), changed.Mesh())
-	d, doubts, err := change.Preview(p.ctx, p.network, p.networkAfter(changed), &seen, p.counter("tracing other requests", "destinations"))
+	seen := *v.traffic
+	seen.Attribute(v.current.Mesh(), changed.Mesh())
+	d, doubts, err := change.Preview(v.ctx, v.network, v.networkAfter(changed), &seen, v.counter("tracing other requests", "destinations"))
 	if err != nil {
 		return nil, err
 	}
 	groups := d.ClientsByGroup()
 	for i := range d.Calls {
 		c := &d.Calls[i]
-		isForced := p.Force && c.Presumed && !c.Seen
+		isForced := v.force && c.Presumed && !c.Seen
 		if effect.IsLost(c) && !isForced || c.Fate == result.CallUnjudged {
 			text := fmt.Sprintf("diff would report requests from %s/%s to %s: %s.", c.From.Namespace, c.From.Workload, c.Call.Host, c.After.Text)
 			list = append(list, objection{groups[c.ClientGroup].Clients, cmp.Or(c.Host, c.Call.Host), text})
 		}
 	}
-	if p.Force {
+	if v.force {
 		return list, nil
 	}
 	incomplete := func(reason string) string {
@@ -66,8 +66,8 @@ func (p *planner) objections(changed *audit.Computation) (list []objection, err 
 
 // answerObjections imports the hosts that diff would miss, and rejects the drafts that it would still not pass.
 // It reports whether the Sidecars must be drafted again.
-func (p *planner) answerObjections(drafts []*draft, applied *audit.Computation) (again bool, err error) {
-	list, err := p.objections(applied)
+func (p *proposer) answerObjections(drafts []*draft, applied *audit.Computation) (again bool, err error) {
+	list, err := p.verifier.objections(applied)
 	if err != nil {
 		return false, err
 	}
@@ -78,14 +78,11 @@ func (p *planner) answerObjections(drafts []*draft, applied *audit.Computation) 
 			}
 			again = true
 			for _, c := range o.clientsOf(d) {
-				c.declared.add(o.host, "the traffic data does not rule out requests to this host")
+				p.presume(c, o.host, "the traffic data does not rule out requests to this host")
 			}
 		}
 	}
 	if again {
-		for _, t := range p.targets {
-			t.needs = p.needsOf(t, t.clients, &t.absent)
-		}
 		return true, nil
 	}
 	for _, o := range list {

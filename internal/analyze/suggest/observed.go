@@ -26,53 +26,53 @@ type coverage struct {
 	unidentified   map[string]bool // destinations that could be any service
 }
 
+// trafficReview reports how well the traffic data covers the mesh.
+type trafficReview struct {
+	*invocation
+	*evidence
+}
+
 // observe summarizes the traffic data, and rejects data that is unfit as evidence.
-func (p *planner) observe() error {
-	if p.Traffic == nil {
+func (tr *trafficReview) observe() error {
+	if tr.traffic == nil {
 		return nil
 	}
-	if p.current.Audit.RunningProxies() == 0 {
+	if tr.current.Audit.RunningProxies() == 0 {
 		return errors.New("the input has no proxies. Include the workloads, and specify --inject if their namespaces are not labeled")
 	}
-	if !slices.ContainsFunc(p.Traffic.Records(), func(r traffic.Record) bool { return !r.DestinationOnly }) {
+	if !slices.ContainsFunc(tr.traffic.Records(), func(r traffic.Record) bool { return !r.DestinationOnly }) {
 		return errors.New(`the traffic data has no client-side reports (reporter="source"), so it omits external hosts ` +
 			"and servers without a proxy. Export it with the query from --print-query")
 	}
-	for _, partial := range p.Traffic.Partial() {
-		if !p.Force {
+	for _, partial := range tr.traffic.Partial() {
+		if !tr.force {
 			return fmt.Errorf("%s might be incomplete (%s). Export the data again, or specify --force", partial.Source, partial.Text)
 		}
-		p.warnf("%s might be incomplete (%s).", partial.Source, partial.Text)
+		tr.warnf("%s might be incomplete (%s).", partial.Source, partial.Text)
 	}
-	byNamespace := p.targetsByNamespace()
-	elsewhere := p.workloadsOfOtherPrimaries()
+	byNamespace := tr.targetsByNamespace()
+	elsewhere := tr.workloadsOfOtherPrimaries()
 	seen := &coverage{
 		pairs: map[[2]string]bool{}, selected: map[[2]string]bool{}, noSidecar: map[[2]string]bool{},
 		clients: map[string]bool{}, departed: map[string]bool{}, unknownHosts: map[string]bool{}, unidentified: map[string]bool{},
 	}
-	for _, o := range p.dependencies.Observations() {
-		var clients []*client
-		for _, id := range o.Clients {
-			clients = append(clients, p.clients[id]...)
-		}
+	for _, o := range tr.dependencies.Observations() {
+		clients := tr.clientsWithProxy(&o)
 		if len(clients) > 0 || !elsewhere[clientName(*o.Record)] {
-			p.count(seen, &o, clients, len(byNamespace[o.Namespace]) > 0)
+			tr.count(seen, &o, clients, len(byNamespace[o.Namespace]) > 0)
 		}
 	}
-	return p.checkCoverage(seen)
+	return tr.checkCoverage(seen)
 }
 
 // count adds a traffic record to the coverage. Its clients are those that have a proxy.
-func (p *planner) count(seen *coverage, o *dependency.Observation, clients []*client, hasSidecars bool) {
+func (tr *trafficReview) count(seen *coverage, o *dependency.Observation, clients []*client, hasSidecars bool) {
 	name, known, defined := clientName(*o.Record), len(o.Clients) > 0, false
 	relevant := len(clients) > 0 || hasSidecars || o.Namespace == ""
 	for _, r := range o.Records {
 		defined = defined || !r.Undefined && !r.Weak
 		if r.Undefined && relevant {
 			seen.unknownHosts[r.Host] = true
-		}
-		if len(clients) == 0 {
-			p.unproxied[name] = append(p.unproxied[name], r.Host)
 		}
 	}
 	if o.Unidentified && relevant {
@@ -84,32 +84,40 @@ func (p *planner) count(seen *coverage, o *dependency.Observation, clients []*cl
 	if !known && hasSidecars && defined {
 		seen.departed[name] = true
 	}
-	pair, selected := [2]string{name, o.Host}, p.Namespace == "" || o.Namespace == p.Namespace
+	pair, selected := [2]string{name, o.Host}, tr.Namespace == "" || o.Namespace == tr.Namespace
 	seen.pairs[pair] = seen.pairs[pair] || defined && len(clients) > 0
 	for _, c := range clients {
-		selected = selected || c.namespace == p.Namespace
+		selected = selected || c.namespace == tr.Namespace
 	}
 	if selected {
 		seen.selected[pair], seen.noSidecar[pair] = seen.pairs[pair], known && len(clients) == 0
 	}
 }
 
+// clientsWithProxy returns the clients of an observation that have an Envoy proxy.
+func (ev *evidence) clientsWithProxy(o *dependency.Observation) (clients []*client) {
+	for _, id := range o.Clients {
+		clients = append(clients, ev.clients[id]...)
+	}
+	return clients
+}
+
 func clientName(r traffic.Record) string {
 	return strings.TrimPrefix(r.Namespace+"/"+cmp.Or(r.Workloads[0], "(unnamed)"), "/")
 }
 
-func (p *planner) allClients() []*client { return slices.Concat(p.gateways, p.sidecarClients()) }
+func (ev *evidence) allClients() []*client { return slices.Concat(ev.gateways, ev.sidecarClients()) }
 
-func (p *planner) sidecarClients() (out []*client) {
-	for _, t := range p.targets {
+func (ev *evidence) sidecarClients() (out []*client) {
+	for _, t := range ev.targets {
 		out = append(out, t.clients...)
 	}
 	return out
 }
 
-func (p *planner) checkCoverage(c *coverage) error {
+func (tr *trafficReview) checkCoverage(c *coverage) error {
 	summary := &TrafficSummary{Pairs: len(c.selected)}
-	p.report.Traffic = summary
+	tr.report.Traffic = summary
 	for pair, matched := range c.selected {
 		if matched {
 			summary.Matched++
@@ -119,38 +127,32 @@ func (p *planner) checkCoverage(c *coverage) error {
 	}
 	unknown := slices.DeleteFunc(sortedKeys(c.clients), func(name string) bool { return c.clients[name] })
 	known := len(c.clients) - len(unknown)
-	matches := slices.Contains(slices.Collect(maps.Values(c.pairs)), true) || c.hasAmbientPair || p.CheckOnly && c.hasPassthrough
+	matches := slices.Contains(slices.Collect(maps.Values(c.pairs)), true) || c.hasAmbientPair || tr.CheckOnly && c.hasPassthrough
 	switch {
 	case !matches:
 		return errors.New("the traffic data does not match this mesh: it shows no traffic between the workloads and the hosts in the input")
 	// Cluster-wide data is fine for a repository that holds a part of the cluster, if it covers that part.
-	case len(unknown)-len(c.departed) > known && 2*known < len(p.allClients()) && !p.Force:
+	case len(unknown)-len(c.departed) > known && 2*known < len(tr.allClients()) && !tr.force:
 		return fmt.Errorf("the traffic data does not match this mesh: %d of its %d clients are not in the input (%s). "+
 			"If the data is correct, specify --force", len(unknown), len(c.clients), examples(unknown))
-	case len(unknown) > 0 && p.CheckOnly:
-		p.warnf("Some clients in the traffic data are not in the input: %s. Their traffic was checked only against the Sidecars that "+
+	case len(unknown) > 0 && tr.CheckOnly:
+		tr.warnf("Some clients in the traffic data are not in the input: %s. Their traffic was checked only against the Sidecars that "+
 			"probably applied. Clients whose namespace has no proxies in the input were not checked.", examples(unknown))
 	case len(unknown) > 0:
-		p.warnf("Some clients in the traffic data are not in the input: %s. The Sidecar proposed for their namespace still imports the "+
+		tr.warnf("Some clients in the traffic data are not in the input: %s. The Sidecar proposed for their namespace still imports the "+
 			"hosts that they use.", examples(unknown))
 	}
 	if len(c.unidentified) > 0 {
-		p.warnf(
+		tr.warnf(
 			"Some destinations in the traffic data could not be identified: %s. If they are mesh services, add their hosts to the Sidecars.",
 			examples(sortedKeys(c.unidentified)))
 	}
 	if len(c.unknownHosts) > 0 {
-		p.warnf("Some hosts in the traffic data are not in the input: %s. The proposed Sidecars do not remove these hosts, but mesh-audit "+
+		tr.warnf("Some hosts in the traffic data are not in the input: %s. The proposed Sidecars do not remove these hosts, but mesh-audit "+
 			"cannot check that requests to them keep working.",
 			examples(sortedKeys(c.unknownHosts)))
 	}
 	return nil
-}
-
-func (p *planner) warnf(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(p.report.Warnings, text) {
-		p.report.Warnings = append(p.report.Warnings, text)
-	}
 }
 
 // examples joins the first few names and counts the rest.

@@ -36,14 +36,14 @@ func sidecarKeys(manifests []runtime.Object) map[snapshot.Key]bool {
 }
 
 // unwritable explains why --update cannot write one of a target's drafts, or returns "". The drafts depend on each other.
-func (p *planner) unwritable(drafts []*draft) string {
+func (dr *drafter) unwritable(drafts []*draft) string {
 	for _, d := range drafts {
-		if p.Files == nil || p.Files.has(&d.sidecar) {
+		if dr.Files == nil || dr.Files.has(&d.sidecar) {
 			continue
 		}
-		reason := p.Files.cannotAdd(d.sidecar.Namespace)
-		if existing := snapshot.Find(p.config().Sidecars, d.sidecar.Key()); existing != nil {
-			if other := p.Files.cannotAdopt(existing, p.AddOnly); other != "" {
+		reason := dr.Files.cannotAdd(d.sidecar.Namespace)
+		if existing := snapshot.Find(dr.config().Sidecars, d.sidecar.Key()); existing != nil {
+			if other := dr.Files.cannotAdopt(existing, dr.AddOnly); other != "" {
 				reason = other
 			}
 		}
@@ -51,7 +51,7 @@ func (p *planner) unwritable(drafts []*draft) string {
 			continue
 		}
 		if len(d.missing) > 0 {
-			p.report.Unrepaired = append(p.report.Unrepaired, Skipped{refText(d.sidecar.Ref()), reason})
+			dr.report.Unrepaired = append(dr.report.Unrepaired, Skipped{refText(d.sidecar.Ref()), reason})
 		}
 		return reason
 	}
@@ -126,18 +126,18 @@ func (r *Report) IsTemplate(name string) bool {
 }
 
 // managerOf returns the tool that deploys a target's Sidecar. A new Sidecar belongs with the workloads that it applies to.
-func (p *planner) managerOf(t *target) string {
+func (b *baseline) managerOf(t *target) string {
 	if t.ownsSidecar() {
 		return reconciler.Describe(t.applied.ManagedBy)
 	}
-	for i := range p.snap.Workloads {
-		if w := &p.snap.Workloads[i]; w.Namespace == t.namespace && w.ManagedBy != nil {
+	for i := range b.snap.Workloads {
+		if w := &b.snap.Workloads[i]; w.Namespace == t.namespace && w.ManagedBy != nil {
 			return reconciler.Describe(w.ManagedBy)
 		}
 	}
 	return ""
 }
 
-func (p *planner) findingOf(t *target, client string) Finding {
-	return Finding{Namespace: t.namespace, Client: client, Sidecar: t.applied.Ref(), ManagedBy: p.managerOf(t)}
+func (b *baseline) findingOf(t *target, client string) Finding {
+	return Finding{Namespace: t.namespace, Client: client, Sidecar: t.applied.Ref(), ManagedBy: b.managerOf(t)}
 }

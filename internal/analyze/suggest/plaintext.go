@@ -12,7 +12,7 @@ import (
 // findPlaintext reports new plaintext from an unknown client. Passthrough traffic looks like that to a server in PERMISSIVE mode.
 func (s *signFinder) findPlaintext(scoped []*target) {
 	servers := map[string]PlaintextServer{} // by host
-	for _, r := range s.Traffic.Records() {
+	for _, r := range s.traffic.Records() {
 		if !r.DestinationOnly || r.Namespace+"/"+r.Workloads[0] != traffic.UnknownClient {
 			continue
 		}

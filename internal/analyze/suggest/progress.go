@@ -1,11 +1,11 @@
 package suggest
 
 // begin shows the next stage. It fails if the run was canceled.
-func (p *planner) begin(stage string) error {
-	if p.Progressf != nil {
-		p.Progressf("%s", stage)
+func (r *invocation) begin(stage string) error {
+	if r.Progressf != nil {
+		r.Progressf("%s", stage)
 	}
-	return p.ctx.Err()
+	return r.ctx.Err()
 }
 
 // counter returns a function that shows the progress of a stage.

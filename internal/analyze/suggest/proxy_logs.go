@@ -29,16 +29,22 @@ type loggedClient struct {
 	readProblem proxylogs.Problem
 }
 
-// readProxyLogs adds the logs of the clients with recent passthrough traffic to the traffic data. That outdates the planner.
-func (p *planner) readProxyLogs() (unread []UnreadLog) {
-	clients := p.clientsToLog()
+// logCollector reads the proxies' logs for --proxy-logs.
+type logCollector struct {
+	*invocation
+	*evidence // only its clients and targets are used
+}
+
+// readProxyLogs adds the logs of the clients with recent passthrough traffic to the traffic data. That outdates the baseline.
+func (lc *logCollector) readProxyLogs() (unread []UnreadLog) {
+	clients := lc.clientsToLog()
 	// Every client gets one pod before any gets two, so that a large Deployment cannot use up the limits.
-	for round, more := 0, true; more && p.ctx.Err() == nil; round++ {
+	for round, more := 0, true; more && lc.ctx.Err() == nil; round++ {
 		more = false
 		for _, c := range clients {
 			if round < len(c.pods) {
 				more = true
-				p.readProxyLog(c, c.pods[round])
+				lc.readProxyLog(c, c.pods[round])
 			}
 		}
 	}
@@ -58,10 +64,10 @@ func (p *planner) readProxyLogs() (unread []UnreadLog) {
 	return unread
 }
 
-func (p *planner) readProxyLog(c *loggedClient, pod string) {
-	log := p.Logs.Read(p.ctx, c.namespace, pod)
+func (lc *logCollector) readProxyLog(c *loggedClient, pod string) {
+	log := lc.Logs.Read(lc.ctx, c.namespace, pod)
 	// An error means that only Envoy's own messages mention the clusters.
-	hasRequests := len(log.Text) > 0 && p.Traffic.ReadNamed(proxyLogsName, bytes.NewReader(log.Text)) == nil
+	hasRequests := len(log.Text) > 0 && lc.traffic.ReadNamed(proxyLogsName, bytes.NewReader(log.Text)) == nil
 	if log.Problem != proxylogs.NotLogged {
 		c.hasLines = c.hasLines || hasRequests
 		c.readProblem = cmp.Or(c.readProblem, log.Problem)
@@ -69,19 +75,18 @@ func (p *planner) readProxyLog(c *loggedClient, pod string) {
 }
 
 // clientsToLog returns the clients with a Sidecar and passthrough traffic without a host. Those with failures come first.
-func (p *planner) clientsToLog() []*loggedClient {
-	p.findTargets()
+func (lc *logCollector) clientsToLog() []*loggedClient {
 	pods := map[dependency.Client][]string{}
-	for i := range p.snap.Pods {
-		if pod := &p.snap.Pods[i]; !pod.Idle && pod.Source.File == "" && pod.Phase != "Pending" {
+	for i := range lc.snap.Pods {
+		if pod := &lc.snap.Pods[i]; !pod.Idle && pod.Source.File == "" && pod.Phase != "Pending" {
 			id := dependency.ClientOf(pod)
 			pods[id] = append(pods[id], pod.Name)
 		}
 	}
-	passthrough := p.passthroughByClient()
+	passthrough := lc.passthroughByClient(lc.invocation)
 	var failing, others []*loggedClient
-	for _, t := range p.targets {
-		if !t.isScoped() || p.Namespace != "" && t.namespace != p.Namespace {
+	for _, t := range lc.targets {
+		if !t.isScoped() || lc.Namespace != "" && t.namespace != lc.Namespace {
 			continue
 		}
 		for _, c := range t.clients {
@@ -115,32 +120,32 @@ func (c *loggedClient) addTraffic(observed []dependency.Observation) (isRecent b
 }
 
 // warnOfUnreadLogs writes one warning for each reason.
-func (p *planner) warnOfUnreadLogs() {
+func (dc *dailyCheck) warnOfUnreadLogs() {
 	const fallback = "so only the metrics of these clients were checked."
 	for _, w := range []struct {
 		problem proxylogs.Problem
 		format  string
 	}{
-		{proxylogs.Forbidden, "Reading the logs of %s is forbidden, " + fallback + " To print the role, run: kubectl mesh-audit rbac"},
+		{proxylogs.Forbidden, "Reading the logs of %s is forbidden, " + fallback + " To print the role, invocation: kubectl mesh-audit rbac"},
 		{proxylogs.NotLogged, "The logs of %s have no passthrough traffic of the last day, " + fallback + " Access logs might be off."},
 		{proxylogs.Unreadable, "The logs of %s could not be read, " + fallback + " A pod might have ended, or its node might be down."},
 		{proxylogs.TooLarge, "The logs of %s are too large to read completely, so they might name more hosts. Select a namespace with -n."},
 	} {
 		var clients []string
-		for _, u := range p.unreadLogs {
+		for _, u := range dc.unreadLogs {
 			if u.Reason == w.problem {
 				clients = append(clients, u.Client)
 			}
 		}
 		if len(clients) > 0 {
-			p.warnf(w.format, examples(clients))
+			dc.warnf(w.format, examples(clients))
 		}
 	}
 }
 
 // usableLogs drops the lines of logs that were not read completely. They can name a missing host, but cannot rule one out.
-func (p *planner) usableLogs(c *client, observed []dependency.Observation) []dependency.Observation {
-	if !slices.ContainsFunc(p.unreadLogs, func(u UnreadLog) bool { return u.Client == c.id() }) {
+func (dc *dailyCheck) usableLogs(c *client, observed []dependency.Observation) []dependency.Observation {
+	if !slices.ContainsFunc(dc.unreadLogs, func(u UnreadLog) bool { return u.Client == c.id() }) {
 		return observed
 	}
 	return slices.DeleteFunc(slices.Clone(observed), func(o dependency.Observation) bool { return o.Source.File == proxyLogsName })

@@ -13,16 +13,16 @@ import (
 )
 
 // rankChanges lists the Sidecars and the notes together, by saving.
-func (p *planner) rankChanges() {
-	r := p.report
+func (a *advisor) rankChanges() {
+	r := a.report
 	slices.SortStableFunc(r.Notes, func(a, b Note) int { return largerFirst(a.Saving, b.Saving) })
-	hasAmbient := slices.ContainsFunc(p.views, func(view *mesh.View) bool { return len(view.Ztunnels) > 0 })
-	lacksEvidence := slices.ContainsFunc(p.sidecarClients(), func(c *client) bool { return c.lacksEvidence })
-	unreported := lacksEvidence || p.Traffic != nil && hasAmbient && !p.dependencies.Coverage().IncludesAmbient()
+	hasAmbient := slices.ContainsFunc(a.views, func(view *mesh.View) bool { return len(view.Ztunnels) > 0 })
+	lacksEvidence := slices.ContainsFunc(a.sidecarClients(), func(c *client) bool { return c.lacksEvidence })
+	unreported := lacksEvidence || a.traffic != nil && hasAmbient && !a.dependencies.Coverage().IncludesAmbient()
 	add := func(kind NoteKind, name string, saving Saving) {
 		evidence := ClientsUnknown
-		affectsUnreported := kind == DiscoverySelectors && unreported || p.Force && lacksEvidence
-		if p.Traffic != nil && !affectsUnreported {
+		affectsUnreported := kind == DiscoverySelectors && unreported || a.force && lacksEvidence
+		if a.traffic != nil && !affectsUnreported {
 			evidence = ObservedTraffic
 		} else if kind == GatewayClusterFilter || kind == HeadlessListeners || kind == PeerMetadataDiscovery {
 			evidence = ConfiguredRoutes
@@ -54,18 +54,18 @@ func Recommendations(ctx context.Context, current *audit.Computation) ([]capacit
 		if !cluster.Primary || cluster.IgnoresConfig() {
 			continue
 		}
-		p := newPlanner(ctx, current, cluster, Options{All: true, NoHostNames: true, forCapacity: true})
-		if err := p.plan(); err != nil {
+		a, err := rankForCapacity(ctx, newBaseline(current, cluster, nil))
+		if err != nil {
 			return nil, err
 		}
 		served := map[string]int{}
-		for _, view := range p.views {
+		for _, view := range a.views {
 			for _, proxy := range slices.Concat(view.Proxies, view.Ztunnels) {
 				served[proxy.Namespace+"/"+proxy.QualifiedName()] = 1
 			}
 		}
-		for _, change := range p.report.Ranking {
-			other, err := p.recommendation(change)
+		for _, change := range a.report.Ranking {
+			other, err := a.recommendation(change)
 			if err != nil {
 				return nil, err
 			}
@@ -76,22 +76,38 @@ func Recommendations(ctx context.Context, current *audit.Computation) ([]capacit
 	return out, nil
 }
 
-func (p *planner) recommendation(c Change) (capacity.Other, error) {
+// rankForCapacity returns an advisor whose report has the ranking.
+func rankForCapacity(ctx context.Context, b *baseline) (*advisor, error) {
+	r := newInvocation(ctx, b, Options{All: true, NoHostNames: true})
+	ev := gatherEvidence(b, 0, false)
+	p := newProposer(r, ev, newDailyCheck(r, ev, nil).findOmissions())
+	if err := p.proposeSidecars(configurationOnly); err != nil {
+		return nil, err
+	}
+	a := newAdvisor(p)
+	if err := a.addNotes(); err != nil {
+		return nil, err
+	}
+	a.rankChanges()
+	return a, nil
+}
+
+func (a *advisor) recommendation(c Change) (capacity.Other, error) {
 	const check = "To verify it and get the steps, run kubectl mesh-audit suggest --prometheus auto"
 	if c.Kind == Sidecars {
-		_, after, err := p.report.BeforeAndAfter()
+		_, after, err := a.report.BeforeAndAfter()
 		if err != nil {
 			return capacity.Other{}, err
 		}
 		return capacity.Other{Audit: after.Audit, Text: "Apply " + c.Name,
 			Needs: "The saving is an upper bound, because the Sidecars must import every host in use. " + check}, nil
 	}
-	note := p.report.Notes[slices.IndexFunc(p.report.Notes, func(n Note) bool { return n.name == c.Name })]
+	note := a.report.Notes[slices.IndexFunc(a.report.Notes, func(n Note) bool { return n.name == c.Name })]
 	needs := strings.Join(note.Steps, " ") + " " + note.Risk
 	if c.Evidence == ClientsUnknown {
 		needs = "Without traffic data, this change can break unknown clients. " + check
 	}
 	// No change shrinks istiod's caches, so the mesh keeps its size.
-	after := &result.Audit{Mesh: p.current.Audit.Mesh, Proxies: note.proxies, Groups: note.groups}
+	after := &result.Audit{Mesh: a.current.Audit.Mesh, Proxies: note.proxies, Groups: note.groups}
 	return capacity.Other{Audit: after, Text: note.Title, Needs: strings.TrimSuffix(needs, ".")}, nil
 }

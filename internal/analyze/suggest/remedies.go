@@ -30,6 +30,12 @@ const (
 	maxServicesForSidecars = 2000
 )
 
+// remedyFinder measures changes against the growth that diff found.
+type remedyFinder struct {
+	*advisor
+	sidecars *proposer
+}
+
 // Remedies returns verified ways to limit the large growth in a comparison, whose mesh after the change is snap.
 // It prefers edits of the resources that grow to settings and Sidecars, which concern the whole mesh. seen can be nil.
 func Remedies(ctx context.Context, snap *snapshot.Snapshot, seen *traffic.Seen, d *result.Diff) ([]result.Remedy, error) {
@@ -38,7 +44,7 @@ func Remedies(ctx context.Context, snap *snapshot.Snapshot, seen *traffic.Seen, 
 		return nil, nil // no lever reduces inbound configuration
 	}
 	// Traffic data of any length only adds known clients.
-	o := Options{Traffic: seen, Force: true, All: true, NoHostNames: true, forCapacity: true}
+	o := Options{Traffic: seen, Force: true, All: true, NoHostNames: true}
 	current, err := audit.Compute(snap, o.auditOptions())
 	if err != nil {
 		return nil, err
@@ -47,34 +53,31 @@ func Remedies(ctx context.Context, snap *snapshot.Snapshot, seen *traffic.Seen, 
 	if home.IgnoresConfig() {
 		return nil, nil
 	}
-	p := newPlanner(ctx, current, home, o)
-	p.findTargets()
-	isTrafficUsable := p.observe() == nil
+	b := newBaseline(current, home, seen)
+	r, ev := newInvocation(ctx, b, o), gatherEvidence(b, 0, o.Force)
+	isTrafficUsable := (&trafficReview{r, ev}).observe() == nil
 	if !isTrafficUsable {
 		return nil, nil
 	}
-	p.assignEvidence()
-	for _, t := range p.targets {
-		p.findMissing(t)
-		t.needs = p.needsOf(t, t.clients, &t.absent)
-	}
+	sidecars := newProposer(r, ev, newDailyCheck(r, ev, nil).findOmissions())
+	f := &remedyFinder{newAdvisor(sidecars), sidecars}
 	minSaving := d.LargeGrowth.TotalBytes * minRemedyPercent / 100
-	edits := p.declareProtocols(d.LargeGrowth.Services)
-	settings := slices.Concat(p.gatewayFilter(), p.headlessListeners(), p.peerMetadata())
-	if p.knowsClients() {
-		users := p.usersByHost()
-		edits = slices.Concat(p.exportGrown(d.LargeGrowth.Services, users), edits, p.routeExports(causes, users))
-		settings = append(settings, p.unusedNamespaces(users)...)
+	edits := f.declareProtocols(d.LargeGrowth.Services)
+	settings := slices.Concat(f.gatewayFilter(), f.headlessListeners(), f.peerMetadata())
+	if f.knowsClients() {
+		users := f.usersByHost()
+		edits = slices.Concat(f.exportGrown(d.LargeGrowth.Services, users), edits, f.routeExports(causes, users))
+		settings = append(settings, f.unusedNamespaces(users)...)
 	}
-	remedies, err := p.verifiedRemedies(edits, d.LargeGrowth, minSaving)
+	remedies, err := f.verifiedRemedies(edits, d.LargeGrowth, minSaving)
 	if err != nil || len(remedies) > 0 {
 		return remedies, err
 	}
-	remedies, err = p.verifiedRemedies(settings, d.LargeGrowth, minSaving)
+	remedies, err = f.verifiedRemedies(settings, d.LargeGrowth, minSaving)
 	if err != nil || len(remedies) > 0 {
 		return remedies, err
 	}
-	return p.sidecarRemedy(minSaving)
+	return f.sidecarRemedy(minSaving)
 }
 
 func causesOfGrowth(d *result.Diff) (refs []result.Ref) {
@@ -85,23 +88,24 @@ func causesOfGrowth(d *result.Diff) (refs []result.Ref) {
 	return refs
 }
 
-func (p *planner) verifiedRemedies(candidates []candidate, growth *result.SizeChange, minSaving int64) (list []result.Remedy, err error) {
+func (f *remedyFinder) verifiedRemedies(candidates []candidate, growth *result.SizeChange, minSaving int64) ([]result.Remedy, error) {
+	var list []result.Remedy
 	for _, c := range candidates {
-		if err := p.ctx.Err(); err != nil {
+		if err := f.ctx.Err(); err != nil {
 			return nil, err
 		}
-		changed, err := p.current.Change(c.snap, nil)
+		changed, err := f.current.Change(c.snap, nil)
 		if err != nil {
 			return nil, err
 		}
-		remedy := p.remedyOf(&c.Note, changed.Audit)
+		remedy := f.remedyOf(&c.Note, changed.Audit)
 		// A setting for the gateways is no remedy for the growth of sidecars.
 		isSetting := c.Kind != ExportTo && c.Kind != declaredProtocol
-		isUnrelated := isSetting && !p.shrinks(growth.Workload, changed.Audit)
+		isUnrelated := isSetting && !f.shrinks(growth.Workload, changed.Audit)
 		if remedy.SavedBytes < minSaving || isUnrelated {
 			continue
 		}
-		reason, err := p.checkNote(&c.Note, changed)
+		reason, err := f.checkNote(&c.Note, changed)
 		if err != nil {
 			return nil, err
 		}
@@ -114,23 +118,23 @@ func (p *planner) verifiedRemedies(candidates []candidate, growth *result.SizeCh
 }
 
 // shrinks reports whether a workload, named as "namespace/name", gets less configuration in a changed mesh.
-func (p *planner) shrinks(workload string, changed *result.Audit) bool {
+func (f *remedyFinder) shrinks(workload string, changed *result.Audit) bool {
 	for i := range changed.Proxies {
 		proxy := &changed.Proxies[i]
 		_, name, _ := strings.Cut(proxy.Workload, "/")
 		if proxy.Namespace+"/"+cmp.Or(name, proxy.Name) == workload {
-			before := p.current.Audit.Find(proxy.Namespace, proxy.Name)
-			return before != nil && changed.GroupByID(proxy.Group).Bytes.Total < p.current.Audit.GroupByID(before.Group).Bytes.Total
+			before := f.current.Audit.Find(proxy.Namespace, proxy.Name)
+			return before != nil && changed.GroupByID(proxy.Group).Bytes.Total < f.current.Audit.GroupByID(before.Group).Bytes.Total
 		}
 	}
 	return false
 }
 
 // remedyOf measures a change that keeps all proxies.
-func (p *planner) remedyOf(note *Note, changed *result.Audit) result.Remedy {
+func (f *remedyFinder) remedyOf(note *Note, changed *result.Audit) result.Remedy {
 	r := result.Remedy{Title: note.Title, Steps: note.Steps, Risk: note.Risk}
-	r.SavedBytes = p.current.Audit.Mesh.Totals.Bytes - changed.Mesh.Totals.Bytes
-	before, after := sizesOf(p.current.Audit), sizesOf(changed)
+	r.SavedBytes = f.current.Audit.Mesh.Totals.Bytes - changed.Mesh.Totals.Bytes
+	before, after := sizesOf(f.current.Audit), sizesOf(changed)
 	for i := range changed.Proxies { // both lists have the same order
 		was, is := before.groups[before.audit.Proxies[i].Group].Bytes.Total, after.groups[changed.Proxies[i].Group].Bytes.Total
 		if is < was && !changed.Proxies[i].Idle {
@@ -141,18 +145,18 @@ func (p *planner) remedyOf(note *Note, changed *result.Audit) result.Remedy {
 	}
 	r.PerProxy.Base /= int64(max(1, r.Proxies))
 	r.PerProxy.Head /= int64(max(1, r.Proxies))
-	if p.Traffic == nil && (note.Kind == ExportTo || note.Kind == DiscoverySelectors) {
+	if f.traffic == nil && (note.Kind == ExportTo || note.Kind == DiscoverySelectors) {
 		r.Risk += " Without traffic data, only the clients that the manifests name are known."
 	}
 	return r
 }
 
 // exportGrown restricts all given Services and ServiceEntries in one change.
-func (p *planner) exportGrown(refs []result.Ref, users map[string]map[string]bool) []candidate {
-	c := candidate{Note{Kind: ExportTo}, withOwnServices(p.snap)}
+func (f *remedyFinder) exportGrown(refs []result.Ref, users map[string]map[string]bool) []candidate {
+	c := candidate{Note{Kind: ExportTo}, withOwnServices(f.snap)}
 	var first result.Ref
 	for _, ref := range refs {
-		if others, ok := p.clientNamespaces(ref, users); ok {
+		if others, ok := f.clientNamespaces(ref, users); ok {
 			c.Steps = append(c.Steps, exportService(c.snap, ref, others))
 			first = cmp.Or(first, ref)
 		}
@@ -170,12 +174,12 @@ func (p *planner) exportGrown(refs []result.Ref, users map[string]map[string]boo
 }
 
 // declareProtocols declares the ports of headless Services as HTTP, if they have no protocol. Each pod then needs no listener.
-func (p *planner) declareProtocols(refs []result.Ref) []candidate {
+func (f *remedyFinder) declareProtocols(refs []result.Ref) []candidate {
 	c := candidate{Note{
 		Kind: declaredProtocol, Risk: "Do not do this for any other protocol, because its connections would fail.",
-	}, withOwnServices(p.snap)}
+	}, withOwnServices(f.snap)}
 	for _, ref := range refs {
-		services := p.servicesOf(ref)
+		services := f.servicesOf(ref)
 		written := snapshot.Find(c.snap.Services, inventory.KeyOf(ref))
 		if written == nil || len(services) == 0 || !services[0].Headless() {
 			continue
@@ -184,7 +188,7 @@ func (p *planner) declareProtocols(refs []result.Ref) []candidate {
 		var numbers []string
 		for _, port := range services[0].Ports {
 			i := slices.IndexFunc(written.Spec.Ports, func(sp corev1.ServicePort) bool { return sp.Name == port.Name })
-			if i >= 0 && p.mayBeHTTP(services[0], port) {
+			if i >= 0 && f.mayBeHTTP(services[0], port) {
 				written.Spec.Ports[i].AppProtocol = new("http")
 				numbers = append(numbers, strconv.Itoa(port.Number))
 			}
@@ -202,28 +206,28 @@ func (p *planner) declareProtocols(refs []result.Ref) []candidate {
 }
 
 // mayBeHTTP reports a port without a declared protocol that all known clients use for HTTP.
-func (p *planner) mayBeHTTP(svc *mesh.Service, port mesh.Port) bool {
-	return port.Protocol.IsAuto() && !slices.ContainsFunc(p.dependencies.Clients(svc.Host), func(r dependency.Record) bool {
+func (f *remedyFinder) mayBeHTTP(svc *mesh.Service, port mesh.Port) bool {
+	return port.Protocol.IsAuto() && !slices.ContainsFunc(f.dependencies.Clients(svc.Host), func(r dependency.Record) bool {
 		usesHTTP := r.Scheme == "http" || r.Kind == dependency.Scrape && r.Scheme == ""
 		return !usesHTTP && (r.Port == 0 || r.Port == port.Number)
 	})
 }
 
 // sidecarRemedy measures the Sidecars that suggest would propose. It names no hosts, because suggest needs traffic data for that.
-func (p *planner) sidecarRemedy(minSaving int64) ([]result.Remedy, error) {
-	if p.current.Audit.Mesh.Services > maxServicesForSidecars {
+func (f *remedyFinder) sidecarRemedy(minSaving int64) ([]result.Remedy, error) {
+	if f.current.Audit.Mesh.Services > maxServicesForSidecars {
 		return nil, nil
 	}
-	err := p.proposeSidecars()
-	if err != nil || p.report.Selected.Saving.Bytes < minSaving {
+	err := f.sidecars.proposeSidecars(configurationOnly)
+	if err != nil || f.report.Selected.Saving.Bytes < minSaving {
 		return nil, err
 	}
-	applied, err := p.report.applied()
+	applied, err := f.report.applied()
 	if err != nil {
 		return nil, err
 	}
-	return []result.Remedy{p.remedyOf(&Note{
-		Kind: Sidecars, Title: "Add or narrow " + p.report.SidecarCount(),
+	return []result.Remedy{f.remedyOf(&Note{
+		Kind: Sidecars, Title: "Add or narrow " + f.report.SidecarCount(),
 		Steps: []string{"To generate and verify them, run kubectl mesh-audit suggest --prometheus auto."},
 		Risk:  "The saving is an upper bound, because the Sidecars must import every host in use.",
 	}, applied.Audit)}, nil

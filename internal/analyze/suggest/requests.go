@@ -10,6 +10,30 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
+// verifier compares a changed mesh with the current one, for the hosts and requests that the change must keep.
+type verifier struct {
+	*invocation
+	*evidence
+	unproxied      map[string][]string // the observed hosts of clients without an Envoy, by "namespace/workload"
+	outbound       outboundIndex       // see indexOf
+	changedNetwork *dataplane.Network  // see networkAfter
+}
+
+func newVerifier(r *invocation, ev *evidence) *verifier {
+	v := &verifier{invocation: r, evidence: ev, unproxied: map[string][]string{}}
+	elsewhere := ev.workloadsOfOtherPrimaries()
+	for _, o := range ev.dependencies.Observations() {
+		name := clientName(*o.Record)
+		if elsewhere[name] || len(ev.clientsWithProxy(&o)) > 0 {
+			continue
+		}
+		for _, record := range o.Records {
+			v.unproxied[name] = append(v.unproxied[name], record.Host)
+		}
+	}
+	return v
+}
+
 func networkOf(c *audit.Computation) *dataplane.Network {
 	n := dataplane.FromAudit(c.Mesh(), c.Audit)
 	n.IgnoreStartup() // a proxy that starts to fit its memory limit is no reason to reject a change
@@ -17,18 +41,18 @@ func networkOf(c *audit.Computation) *dataplane.Network {
 }
 
 // networkAfter returns the network of a changed mesh. The checks of one change share it.
-func (p *planner) networkAfter(changed *audit.Computation) *dataplane.Network {
-	if p.changedNetwork == nil || p.changedNetwork.Mesh != changed.Mesh() {
-		p.changedNetwork = networkOf(changed)
-		p.changedNetwork.Analyzer = p.network.Analyzer // the audits share their messages
+func (v *verifier) networkAfter(changed *audit.Computation) *dataplane.Network {
+	if v.changedNetwork == nil || v.changedNetwork.Mesh != changed.Mesh() {
+		v.changedNetwork = networkOf(changed)
+		v.changedNetwork.Analyzer = v.network.Analyzer // the audits share their messages
 	}
-	return p.changedNetwork
+	return v.changedNetwork
 }
 
 // compareRequests runs diff's comparison on the requests that a change must keep: the gateways' routes, and the requests to
 // the hosts that the drafts' clients and ambient pods need. Requests to an added host are meant to change.
 // It calls reject with the draft of the client, if there is one.
-func (p *planner) compareRequests(changed *audit.Computation, drafts []*draft, reject func(*draft, *reach.Difference)) error {
+func (v *verifier) compareRequests(changed *audit.Computation, drafts []*draft, reject func(*draft, *reach.Difference)) error {
 	hosts, draftOf := map[*mesh.Proxy][]string{}, map[*mesh.Proxy]*draft{}
 	for _, d := range drafts {
 		shared := sortedKeys(d.needs) // the first running client represents the others
@@ -39,12 +63,12 @@ func (p *planner) compareRequests(changed *audit.Computation, drafts []*draft, r
 			}
 		}
 	}
-	options := reach.Options{Progress: p.counter("tracing known requests", "destinations")}
-	comparison := reach.Compare(p.network, p.networkAfter(changed), options)
-	return comparison.DifferencesFor(p.ctx, func(c *reach.Client) []string {
+	options := reach.Options{Progress: v.counter("tracing known requests", "destinations")}
+	comparison := reach.Compare(v.network, v.networkAfter(changed), options)
+	return comparison.DifferencesFor(v.ctx, func(c *reach.Client) []string {
 		pod := c.Pods[reach.Base]
 		if pod.Ambient {
-			return p.unproxied[pod.Namespace+"/"+pod.Workload()]
+			return v.unproxied[pod.Namespace+"/"+pod.Workload()]
 		}
 		return hosts[pod.Proxy()]
 	}, func(d *reach.Difference) {
@@ -55,8 +79,8 @@ func (p *planner) compareRequests(changed *audit.Computation, drafts []*draft, r
 }
 
 // verifyRequests rejects the drafts that change the outcome of a request.
-func (p *planner) verifyRequests(drafts []*draft, applied *audit.Computation) error {
-	return p.compareRequests(applied, drafts, func(own *draft, diff *reach.Difference) {
+func (p *proposer) verifyRequests(drafts []*draft, applied *audit.Computation) error {
+	return p.verifier.compareRequests(applied, drafts, func(own *draft, diff *reach.Difference) {
 		for _, d := range drafts {
 			if !d.rejected && (d == own || own == nil && passesThrough(diff, d.target.namespace)) {
 				p.reject(d, differenceText(diff))

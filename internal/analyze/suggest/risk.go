@@ -12,6 +12,18 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
+// riskAssessor predicts what would happen to requests for the hosts that a Sidecar omits.
+type riskAssessor struct {
+	*baseline
+	listsNames bool // see Risk.Names
+	exposures  map[exposureKey]exposure
+	strict     map[*mesh.Service]bool // cache of requiresMTLS
+}
+
+func newRiskAssessor(b *baseline, listsNames bool) *riskAssessor {
+	return &riskAssessor{baseline: b, listsNames: listsNames, exposures: map[exposureKey]exposure{}, strict: map[*mesh.Service]bool{}}
+}
+
 // exposure lists the sorted hosts of a scope by what would happen to a request if a Sidecar omitted them. Most drafts share one.
 type exposure map[Outcome][]string
 
@@ -22,35 +34,35 @@ type exposureKey struct {
 	blocks, answersDNS, usesEgress bool
 }
 
-func (p *planner) exposureOf(proxy *mesh.Proxy, after *scope.Scope, captured []int) exposure {
-	services := p.base.scopeOf(proxy).Services
+func (ra *riskAssessor) exposureOf(proxy *mesh.Proxy, after *scope.Scope, captured []int) exposure {
+	services := ra.base.scopeOf(proxy).Services
 	if len(services) == 0 {
 		return nil
 	}
 	key := exposureKey{
 		&services[0], fmt.Sprint(captured), blocksUnknownHosts(after), proxy.AnswersDNS(), after.OutboundPolicy.GetEgressProxy() != nil,
 	}
-	if known := p.exposures[key]; known != nil {
+	if known := ra.exposures[key]; known != nil {
 		return known
 	}
 	hosts := exposure{}
 	for _, svc := range services {
 		if !svc.Pulled && !dependency.IsPlaceholder(svc.Service) && svc.Resolution != mesh.Alias {
-			outcome := p.outcome(proxy, after, captured, svc)
+			outcome := ra.outcome(proxy, after, captured, svc)
 			hosts[outcome] = append(hosts[outcome], svc.Host)
 		}
 	}
 	for _, list := range hosts {
 		slices.Sort(list)
 	}
-	p.exposures[key] = hosts
+	ra.exposures[key] = hosts
 	return hosts
 }
 
-// risks classifies the hosts that a proxy would no longer import by what happens to a request for them.
-func (p *planner) risks(proxy *mesh.Proxy, m *model, config *result.Resources) (out []Risk) {
+// assess classifies the hosts that a proxy would no longer import by what happens to a request for them.
+func (ra *riskAssessor) assess(proxy *mesh.Proxy, m *model, config *result.Resources) (out []Risk) {
 	after := m.scopeOf(proxy)
-	hosts := p.exposureOf(proxy, after, capturedPorts(proxy, config))
+	hosts := ra.exposureOf(proxy, after, capturedPorts(proxy, config))
 	for _, outcome := range Outcomes {
 		risk := Risk{Outcome: outcome, exposed: hosts[outcome], kept: map[string]bool{}}
 		for _, svc := range after.Services {
@@ -63,7 +75,7 @@ func (p *planner) risks(proxy *mesh.Proxy, m *model, config *result.Resources) (
 			continue
 		}
 		risk.Example = risk.exposed[slices.IndexFunc(risk.exposed, func(host string) bool { return !risk.kept[host] })]
-		if !p.NoHostNames {
+		if ra.listsNames {
 			risk.Names = slices.DeleteFunc(slices.Clone(risk.exposed), func(host string) bool { return risk.kept[host] })
 		}
 		out = append(out, risk)
@@ -98,7 +110,7 @@ func (r *Report) OmittedHosts(outcome Outcome) []string {
 	return sortedKeys(omitted)
 }
 
-func (p *planner) outcome(proxy *mesh.Proxy, s *scope.Scope, captured []int, svc *scope.Service) Outcome {
+func (ra *riskAssessor) outcome(proxy *mesh.Proxy, s *scope.Scope, captured []int, svc *scope.Service) Outcome {
 	switch {
 	case slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return slices.Contains(captured, port.Number) }):
 		return Misrouted
@@ -108,7 +120,7 @@ func (p *planner) outcome(proxy *mesh.Proxy, s *scope.Scope, captured []int, svc
 		return Unresolved
 	case s.OutboundPolicy.GetEgressProxy() != nil:
 		return EgressProxy
-	case p.requiresMTLS(s.View, svc.Service):
+	case ra.requiresMTLS(s.View, svc.Service):
 		return Reset
 	}
 	return Passthrough
@@ -130,13 +142,13 @@ func capturedPorts(proxy *mesh.Proxy, config *result.Resources) (ports []int) {
 	return ports
 }
 
-func (p *planner) requiresMTLS(view *mesh.View, svc *mesh.Service) bool {
-	strict, ok := p.strict[svc]
+func (ra *riskAssessor) requiresMTLS(view *mesh.View, svc *mesh.Service) bool {
+	strict, ok := ra.strict[svc]
 	if !ok {
 		strict = slices.ContainsFunc(view.Endpoints.Of(svc.Host, svc.Namespace), func(e mesh.Endpoint) bool {
 			return (e.MTLS || e.HBONE) && view.MTLSMode(e.Namespace, e.Labels, e.Port) == mesh.MTLSStrict
 		})
-		p.strict[svc] = strict
+		ra.strict[svc] = strict
 	}
 	return strict
 }

@@ -15,10 +15,10 @@ import (
 const minRouteSharePercent = 5
 
 // costlyRoutes returns the resources that cause much of the push traffic or of the configuration.
-func (p *planner) costlyRoutes() []result.Ref {
-	refs := p.pushedMost()
-	for _, cost := range p.current.Audit.Costs.Resources {
-		if 100*cost.Total >= minRouteSharePercent*p.report.Bytes && !slices.Contains(refs, cost.Object) {
+func (a *advisor) costlyRoutes() []result.Ref {
+	refs := a.prices.costliest()
+	for _, cost := range a.current.Audit.Costs.Resources {
+		if 100*cost.Total >= minRouteSharePercent*a.report.Bytes && !slices.Contains(refs, cost.Object) {
 			refs = append(refs, cost.Object)
 		}
 	}
@@ -26,19 +26,19 @@ func (p *planner) costlyRoutes() []result.Ref {
 }
 
 // routeExports restricts the public VirtualServices among some resources to the namespaces that use their hosts.
-func (p *planner) routeExports(refs []result.Ref, users map[string]map[string]bool) (out []candidate) {
+func (a *advisor) routeExports(refs []result.Ref, users map[string]map[string]bool) (out []candidate) {
 	for _, ref := range refs {
 		if len(out) == maxExportNotes {
 			break
 		}
-		namespaces := p.routeUsers(ref, users)
-		snap := *p.snap
+		namespaces := a.routeUsers(ref, users)
+		snap := *a.snap
 		snap.VirtualServices = slices.Clone(snap.VirtualServices)
 		vs := snapshot.Find(snap.VirtualServices, snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name})
 		if vs == nil || len(namespaces) == 0 {
 			continue
 		}
-		for _, namespace := range p.unboundedNamespaces() {
+		for _, namespace := range a.unboundedNamespaces() {
 			namespaces[namespace] = true
 		}
 		delete(namespaces, vs.Namespace)
@@ -55,9 +55,9 @@ func (p *planner) routeExports(refs []result.Ref, users map[string]map[string]bo
 }
 
 // routeUsers returns the namespaces that need a VirtualService. It returns none unless the resource is one, and is public.
-func (p *planner) routeUsers(ref result.Ref, users map[string]map[string]bool) map[string]bool {
+func (a *advisor) routeUsers(ref result.Ref, users map[string]map[string]bool) map[string]bool {
 	namespaces := map[string]bool{}
-	for _, view := range p.views {
+	for _, view := range a.views {
 		i := slices.IndexFunc(view.VirtualServices, func(vs *mesh.VirtualService) bool { return vs.Ref() == ref })
 		if i < 0 || ref.Kind != "VirtualService" || !slices.Contains(view.VirtualServices[i].ExportTo, "*") {
 			continue
@@ -71,11 +71,11 @@ func (p *planner) routeUsers(ref result.Ref, users map[string]map[string]bool) m
 		}
 		for _, gateway := range spec.GetGateways() {
 			if namespace, _, qualified := strings.Cut(gateway, "/"); qualified {
-				if len(p.gateways) == 0 {
+				if len(a.gateways) == 0 {
 					return nil // exportTo must name the namespace of the gateway's pods, which is unknown
 				}
 				namespaces[namespace] = true
-				for _, c := range p.gateways {
+				for _, c := range a.gateways {
 					namespaces[c.namespace] = true
 				}
 			}

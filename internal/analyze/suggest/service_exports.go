@@ -14,25 +14,25 @@ import (
 
 // serviceExports restricts the costly public services that at most half of the namespaces use:
 // those that cause many pushes, and large headless Services.
-func (p *planner) serviceExports(users map[string]map[string]bool) (out []candidate) {
+func (a *advisor) serviceExports(users map[string]map[string]bool) (out []candidate) {
 	namespaces := map[string]bool{}
-	for _, c := range p.allClients() {
+	for _, c := range a.allClients() {
 		namespaces[c.namespace] = true
 	}
-	refs := p.pushedMost()
-	for _, cost := range p.current.Audit.Services {
-		if cost.Headless && cost.Ref.Kind == "Service" && p.significant(cost.Total) && !slices.Contains(refs, cost.Ref) {
+	refs := a.prices.costliest()
+	for _, cost := range a.current.Audit.Services {
+		if cost.Headless && cost.Ref.Kind == "Service" && a.significant(cost.Total) && !slices.Contains(refs, cost.Ref) {
 			refs = append(refs, cost.Ref)
 		}
 	}
 	for _, ref := range refs {
-		others, ok := p.clientNamespaces(ref, users)
+		others, ok := a.clientNamespaces(ref, users)
 		if !ok || 2*len(others) > len(namespaces) || len(out) == maxExportNotes {
 			continue
 		}
-		snap := withOwnServices(p.snap)
+		snap := withOwnServices(a.snap)
 		subject := refText(ref)
-		if slices.ContainsFunc(p.servicesOf(ref), func(svc *mesh.Service) bool { return svc.Kubernetes && svc.Headless() }) {
+		if slices.ContainsFunc(a.servicesOf(ref), func(svc *mesh.Service) bool { return svc.Kubernetes && svc.Headless() }) {
 			subject = "headless " + subject
 		}
 		out = append(out, candidate{Note{
@@ -54,37 +54,37 @@ func exportRisk(ref result.Ref) string {
 }
 
 // servicesOf returns the services that a Service or ServiceEntry defines, for each revision.
-func (p *planner) servicesOf(ref result.Ref) []*mesh.Service {
-	if p.defined == nil {
-		p.defined = map[result.Ref][]*mesh.Service{}
-		for _, view := range p.views {
+func (a *advisor) servicesOf(ref result.Ref) []*mesh.Service {
+	if a.defined == nil {
+		a.defined = map[result.Ref][]*mesh.Service{}
+		for _, view := range a.views {
 			for _, svc := range view.Services {
-				p.defined[svc.Ref] = append(p.defined[svc.Ref], svc)
+				a.defined[svc.Ref] = append(a.defined[svc.Ref], svc)
 			}
 		}
 	}
-	return p.defined[ref]
+	return a.defined[ref]
 }
 
 // clientNamespaces returns the other namespaces that need a Service or ServiceEntry.
 // It reports false unless the resource is public and can be restricted.
-func (p *planner) clientNamespaces(ref result.Ref, users map[string]map[string]bool) (others []string, ok bool) {
+func (a *advisor) clientNamespaces(ref result.Ref, users map[string]map[string]bool) (others []string, ok bool) {
 	namespaces := map[string]bool{}
-	for _, svc := range p.servicesOf(ref) {
-		isPublic := slices.ContainsFunc(p.views, func(view *mesh.View) bool { return slices.Contains(view.EffectiveExportTo(svc), "*") })
+	for _, svc := range a.servicesOf(ref) {
+		isPublic := slices.ContainsFunc(a.views, func(view *mesh.View) bool { return slices.Contains(view.EffectiveExportTo(svc), "*") })
 		isAssumed := svc.Annotations[snapshot.AssumedAnnotation] == "true" || svc.Entry != nil && svc.Entry.Placeholder()
-		if !isPublic || isAssumed || p.routedFromElsewhere(svc.Host) || p.views[0].LeadsToIstiod(svc) {
+		if !isPublic || isAssumed || a.routedFromElsewhere(svc.Host) || a.views[0].LeadsToIstiod(svc) {
 			return nil, false
 		}
 		maps.Copy(namespaces, users[svc.Host])
 	}
-	for _, namespace := range p.unboundedNamespaces() {
+	for _, namespace := range a.unboundedNamespaces() {
 		namespaces[namespace] = true
 	}
 	delete(namespaces, ref.Namespace)
 	key := inventory.KeyOf(ref)
-	isWritten := snapshot.Find(p.snap.Services, key) != nil || snapshot.Find(p.snap.ServiceEntries, key) != nil
-	return sortedKeys(namespaces), isWritten && len(p.servicesOf(ref)) > 0
+	isWritten := snapshot.Find(a.snap.Services, key) != nil || snapshot.Find(a.snap.ServiceEntries, key) != nil
+	return sortedKeys(namespaces), isWritten && len(a.servicesOf(ref)) > 0
 }
 
 // withOwnServices returns a copy of a snapshot whose Services and ServiceEntries can be replaced.

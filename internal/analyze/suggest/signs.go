@@ -94,22 +94,22 @@ const (
 
 // signFinder has what findSigns needs to know about the whole mesh.
 type signFinder struct {
-	*planner
+	*dailyCheck
 	passthrough    map[*client][]dependency.Observation
 	end            time.Time                // of the metrics
 	namespaceAges  map[string]time.Duration // the longest time for which a client of each namespace was observed
 	formerFailures map[string]traffic.Days  // of the clients that no longer exist, by namespace
 }
 
-func (p *planner) newSignFinder() *signFinder {
+func (dc *dailyCheck) newSignFinder() *signFinder {
 	s := &signFinder{
-		planner: p, passthrough: p.passthroughByClient(), end: p.Traffic.End(),
+		dailyCheck: dc, passthrough: dc.passthroughByClient(dc.invocation), end: dc.traffic.End(),
 		namespaceAges: map[string]time.Duration{}, formerFailures: map[string]traffic.Days{},
 	}
-	for _, c := range p.sidecarClients() {
+	for _, c := range dc.sidecarClients() {
 		s.namespaceAges[c.namespace] = max(s.namespaceAges[c.namespace], c.coverage.Age)
 	}
-	for _, o := range p.dependencies.Observations() {
+	for _, o := range dc.dependencies.Observations() {
 		if o.Passthrough && len(o.Clients) == 0 {
 			s.formerFailures[o.Namespace] |= o.Activity.Failed
 		}
@@ -118,21 +118,21 @@ func (p *planner) newSignFinder() *signFinder {
 }
 
 // findSigns looks for omitted hosts that findMissing cannot name.
-func (p *planner) findSigns() {
-	if p.Traffic == nil {
+func (dc *dailyCheck) findSigns() {
+	if dc.traffic == nil {
 		return
 	}
-	signs := &Signs{UnreadLogs: p.unreadLogs}
-	p.report.Signs = signs
-	p.warnOfUnreadLogs()
-	finder := p.newSignFinder()
-	withoutTCP := p.Traffic.MightOmitTCP(p.current.Mesh())
-	scoped := slices.DeleteFunc(slices.Clone(p.targets), func(t *target) bool { return !t.isScoped() })
+	signs := &Signs{UnreadLogs: dc.unreadLogs}
+	dc.report.Signs = signs
+	dc.warnOfUnreadLogs()
+	finder := dc.newSignFinder()
+	withoutTCP := dc.traffic.MightOmitTCP(dc.current.Mesh())
+	scoped := slices.DeleteFunc(slices.Clone(dc.targets), func(t *target) bool { return !t.isScoped() })
 	hasData := false
 	for _, t := range scoped {
 		for _, c := range t.clients {
 			signs.Clients++
-			observed := p.usableLogs(c, finder.passthrough[c])
+			observed := dc.usableLogs(c, finder.passthrough[c])
 			reason := finder.checkPassthrough(t, c, observed)
 			isLogged := slices.ContainsFunc(observed, namesDestination)
 			isReported := c.coverage.Status <= traffic.Observed && !c.isStale()
@@ -153,33 +153,33 @@ func (p *planner) findSigns() {
 	}
 	finder.findPlaintext(scoped)
 	switch {
-	case signs.Clients == 0 || !p.CheckOnly:
-	case p.StaleDays > 0:
-		p.block(UnwatchedGap, result.Ref{}, "Prometheus has no traffic for the last "+textui.Count(p.StaleDays, "day", "days")+
+	case signs.Clients == 0 || !dc.CheckOnly:
+	case dc.StaleDays > 0:
+		dc.block(UnwatchedGap, result.Ref{}, "Prometheus has no traffic for the last "+textui.Count(dc.StaleDays, "day", "days")+
 			". Check that it still scrapes the proxies.")
 	case !hasData:
-		p.block(UnwatchedGap, result.Ref{}, "The traffic data covers none of the clients that have a Sidecar. "+
-			p.dependencies.Coverage().Advice(scoped[0].clients[0].coverage.Status))
+		dc.block(UnwatchedGap, result.Ref{}, "The traffic data covers none of the clients that have a Sidecar. "+
+			dc.dependencies.Coverage().Advice(scoped[0].clients[0].coverage.Status))
 	}
 }
 
 // passthroughByClient includes the plaintext that servers received from a known client. A log line has no namespace, so its pod name
 // can match several clients. It then counts only for a client that alone has a passthrough series.
-func (p *planner) passthroughByClient() map[*client][]dependency.Observation {
+func (ev *evidence) passthroughByClient(r *invocation) map[*client][]dependency.Observation {
 	hasSeries := map[dependency.Client]bool{}
-	for _, o := range p.dependencies.Observations() {
+	for _, o := range ev.dependencies.Observations() {
 		if o.Passthrough && !o.Logged && len(o.Clients) > 0 {
 			hasSeries[o.Clients[0]] = true
 		}
 	}
 	byClient := map[*client][]dependency.Observation{}
-	for _, o := range p.dependencies.Observations() {
+	for _, o := range ev.dependencies.Observations() {
 		if !o.Plaintext && (!o.Passthrough || o.DestinationOnly) {
 			continue
 		}
 		ids := o.Clients
 		if o.Namespace == "" && len(ids) > 1 {
-			p.warnf("The log of pod %s matches both %s and %s, so its hosts count for each. To identify the pod, read the cluster.",
+			r.warnf("The log of pod %s matches both %s and %s, so its hosts count for each. To identify the pod, read the cluster.",
 				o.Workloads[0], ids[0], ids[1])
 			ids = slices.DeleteFunc(slices.Clone(ids), func(id dependency.Client) bool { return !hasSeries[id] })
 			if len(ids) > 1 {
@@ -187,7 +187,7 @@ func (p *planner) passthroughByClient() map[*client][]dependency.Observation {
 			}
 		}
 		for _, id := range ids {
-			for _, c := range p.clients[id] {
+			for _, c := range ev.clients[id] {
 				byClient[c] = append(byClient[c], o)
 			}
 		}
@@ -249,31 +249,31 @@ func (s *signFinder) addNote(note TrafficNote) {
 }
 
 // mightBeOmittedService reports a private address that manifests cannot resolve, on the port of a Service that the client does not import.
-func (p *planner) mightBeOmittedService(c *client, o *dependency.Observation) bool {
+func (dc *dailyCheck) mightBeOmittedService(c *client, o *dependency.Observation) bool {
 	address, err := netip.ParseAddr(o.Host)
-	if err != nil || !naming.MightBeInCluster(address) || len(o.Records) > 0 || p.snap.Running() {
+	if err != nil || !naming.MightBeInCluster(address) || len(o.Records) > 0 || dc.snap.Running() {
 		return false
 	}
-	s := p.base.scopeOf(c.samples[0])
-	return slices.ContainsFunc(p.imports.Unscoped(c.samples[0]).Services, func(svc *scope.Service) bool {
+	s := dc.base.scopeOf(c.samples[0])
+	return slices.ContainsFunc(dc.imports.Unscoped(c.samples[0]).Services, func(svc *scope.Service) bool {
 		return svc.Kubernetes && svc.Port(o.Port) != nil && s.Service(svc.Host) == nil
 	})
 }
 
-func (p *planner) addUnnamed(t *target, c *client, u UnnamedTraffic) {
-	u.Finding = p.findingOf(t, c.id())
+func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic) {
+	u.Finding = dc.findingOf(t, c.id())
 	u.Selector = labels.Set(c.selector).String()
 	if u.Selector == "" {
 		u.Selector = labels.Set(commonLabels(c)).String()
 	}
-	if slices.Contains(p.report.Signs.Unnamed, u) {
+	if slices.Contains(dc.report.Signs.Unnamed, u) {
 		return
 	}
-	p.report.Signs.Unnamed = append(p.report.Signs.Unnamed, u)
-	if p.CheckOnly {
-		p.block(UnnamedHostGap, u.Sidecar, u.String()+". Its Sidecar might omit a host that it needs.")
+	dc.report.Signs.Unnamed = append(dc.report.Signs.Unnamed, u)
+	if dc.CheckOnly {
+		dc.block(UnnamedHostGap, u.Sidecar, u.String()+". Its Sidecar might omit a host that it needs.")
 	} else {
-		p.warnf("%s. To find the host, run suggest --check.", u)
+		dc.warnf("%s. To find the host, run suggest --check.", u)
 	}
 }
 
@@ -288,9 +288,4 @@ func (u UnnamedTraffic) String() string {
 		return u.Client + " began to send traffic to an unnamed host in the last 7 days, and gets no response"
 	}
 	return u.Client + " began to send passthrough or black hole traffic to an unnamed host in the last 7 days"
-}
-
-func (p *planner) block(code result.GapCode, object result.Ref, text string) {
-	p.report.Gaps = append(p.report.Gaps,
-		result.Gap{Kind: result.Unmodelled, Code: code, Blocks: result.BlocksAll, Object: object, Text: text})
 }

@@ -23,22 +23,19 @@ func silenceComment(workloads []string) string {
 var generatedSilence = regexp.MustCompile(`(?m)^# ` + silencePrefix + `((?:,?(?:\n#)? [\w.-]+/[\w.-]+)+)\.\n`)
 
 // recordSilence lists the workloads without observed traffic in each analyzed namespace.
-func (p *planner) recordSilence() {
-	if p.Traffic == nil || p.AddOnly {
+func (tr *trafficReview) recordSilence() {
+	if tr.traffic == nil || tr.AddOnly {
 		return
 	}
-	p.report.silent = map[string][]string{}
-	for _, t := range p.targets {
-		if p.Namespace != "" && t.namespace != p.Namespace {
-			continue
-		}
-		silent := p.report.silent[t.namespace]
+	tr.report.silent = map[string][]string{}
+	for _, t := range tr.targets {
+		silent := tr.report.silent[t.namespace]
 		for _, c := range t.clients {
 			if !c.reported {
 				silent = append(silent, c.workload())
 			}
 		}
-		p.report.silent[t.namespace] = silent
+		tr.report.silent[t.namespace] = silent
 	}
 }
 

@@ -49,10 +49,10 @@ func isVersioned(selector map[string]string) bool {
 
 // applications groups a target's clients by selector. It omits a group whose selector also matches another workload,
 // because Istio does not define which of two Sidecars applies to a pod.
-func (p *planner) applications(t *target) (out []*application) {
+func (dr *drafter) applications(t *target) (out []*application) {
 	bySelector := map[string]*application{}
 	for _, c := range t.clients {
-		if selector := c.selector; selector != nil && !c.inseparable && !isVersioned(selector) {
+		if selector := c.selector; selector != nil && !dr.inseparable[c] && !isVersioned(selector) {
 			key := labels.Set(selector).String()
 			if bySelector[key] == nil {
 				bySelector[key] = &application{name: c.name, selector: selector}
@@ -61,7 +61,7 @@ func (p *planner) applications(t *target) (out []*application) {
 		}
 	}
 	for _, key := range sortedKeys(bySelector) {
-		if a := bySelector[key]; p.selectsOnly(a.selector, a.clients) {
+		if a := bySelector[key]; dr.selectsOnly(a.selector, a.clients) {
 			out = append(out, a)
 		}
 	}
@@ -69,15 +69,15 @@ func (p *planner) applications(t *target) (out []*application) {
 }
 
 // selectsOnly reports whether a selector matches no workload other than the given ones, which share a namespace.
-func (p *planner) selectsOnly(selector map[string]string, clients []*client) bool {
-	if p.labeled == nil {
-		p.labeled = map[[3]string][]*client{}
-		for _, c := range p.allClients() {
+func (dr *drafter) selectsOnly(selector map[string]string, clients []*client) bool {
+	if dr.labeled == nil {
+		dr.labeled = map[[3]string][]*client{}
+		for _, c := range dr.allClients() {
 			for _, proxy := range slices.Concat(c.samples, c.proxies) {
 				for name, value := range proxy.Labels.Map() {
 					key := [3]string{c.namespace, name, value}
-					if list := p.labeled[key]; len(list) == 0 || list[len(list)-1] != c {
-						p.labeled[key] = append(list, c)
+					if list := dr.labeled[key]; len(list) == 0 || list[len(list)-1] != c {
+						dr.labeled[key] = append(list, c)
 					}
 				}
 			}
@@ -85,15 +85,15 @@ func (p *planner) selectsOnly(selector map[string]string, clients []*client) boo
 	}
 	name := sortedKeys(selector)[0]
 	matches := func(proxy *mesh.Proxy) bool { return proxy.Labels.Include(selector) }
-	return !slices.ContainsFunc(p.labeled[[3]string{clients[0].namespace, name, selector[name]}], func(c *client) bool {
+	return !slices.ContainsFunc(dr.labeled[[3]string{clients[0].namespace, name, selector[name]}], func(c *client) bool {
 		return !slices.Contains(clients, c) && (slices.ContainsFunc(c.samples, matches) || slices.ContainsFunc(c.proxies, matches))
 	})
 }
 
 // destinationsKnown reports whether --exact can replace "./*" for some clients.
-func (p *planner) destinationsKnown(clients []*client) bool {
-	if p.Traffic == nil {
-		return !p.DeclaredOnly // the proposals only estimate the largest possible saving
+func (dr *drafter) destinationsKnown(clients []*client) bool {
+	if dr.traffic == nil {
+		return !dr.DeclaredOnly // the proposals only estimate the largest possible saving
 	}
 	return !slices.ContainsFunc(clients, func(c *client) bool { return !c.reported })
 }
@@ -113,29 +113,29 @@ const minimumExclusive = 8
 
 // split returns the workload Sidecars of a namespace. An application gets one to keep its imports, to list its hosts,
 // or because it alone needs most of the namespace's imports.
-func (p *planner) split(t *target) []*draft {
+func (dr *drafter) split(t *target) []*draft {
 	if t.hasSelector() {
 		return nil
 	}
 	s := t.scopes[0]
-	all := countForeign(s, t.needs)
+	all := countForeign(s, dr.needsOfTarget(t))
 	narrowsAll := t.applied == nil || lists(t.applied, t.namespace, entry{"*", "*"})
-	applications := p.applications(t)
-	out := p.exemptions(t, applications)
+	applications := dr.applications(t)
+	out := dr.exemptions(t, applications)
 	for _, a := range applications {
 		if importsKept(a.clients) != "" {
 			continue
 		}
-		required := p.needsOf(t, a.clients)
+		required := dr.needsOf(t, a.clients)
 		foreign := countForeign(s, required)
-		listed := t.importsOwnNamespace() && p.getsHostList(t, a.clients)
+		listed := t.importsOwnNamespace() && dr.getsHostList(t, a.clients)
 		heavy := !listed && narrowsAll && 2*foreign > all && foreign >= minimumExclusive && len(a.clients) < len(t.clients)
 		if heavy {
-			shared := countForeign(s, p.needsOf(t, without(t.clients, a.clients), &t.absent))
+			shared := countForeign(s, dr.needsOf(t, without(t.clients, a.clients), &t.absent))
 			heavy = all-shared >= minimumExclusive && 2*shared < all
 		}
 		if listed || heavy {
-			out = append(out, p.workloadDraft(t, a, required, listed))
+			out = append(out, dr.workloadDraft(t, a, required, listed))
 		}
 	}
 	return out
@@ -145,13 +145,13 @@ func without(clients, removed []*client) []*client {
 	return slices.DeleteFunc(slices.Clone(clients), func(c *client) bool { return slices.Contains(removed, c) })
 }
 
-func (p *planner) workloadDraft(t *target, a *application, required needs, listsOwn bool) *draft {
-	d := p.newDraft(t, a.clients, required)
+func (dr *drafter) workloadDraft(t *target, a *application, required needs, listsOwn bool) *draft {
+	d := dr.newDraft(t, a.clients, required)
 	d.listsOwn = d.listsOwn || listsOwn
-	d.sidecar.Meta = p.newMeta(t.namespace, a.name)
-	p.drafted[d.sidecar.Key()] = true
+	d.sidecar.Meta = dr.newMeta(t.namespace, a.name)
+	dr.drafted[d.sidecar.Key()] = true
 	d.sidecar.Spec.WorkloadSelector = &networking.WorkloadSelector{Labels: a.selector}
-	p.writeHosts(d)
+	dr.writeHosts(d)
 	return d
 }
 

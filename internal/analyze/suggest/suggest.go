@@ -7,26 +7,18 @@ package suggest
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/capacity"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
 	"github.com/mesh-audit/mesh-audit/internal/load/proxylogs"
 	"github.com/mesh-audit/mesh-audit/internal/load/pushlog"
-	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // Options provide the evidence and select the proposals.
@@ -59,54 +51,6 @@ type Options struct {
 	NoHostNames bool
 	// Progressf is called with the current stage. It can be nil.
 	Progressf func(format string, args ...any)
-
-	forCapacity bool // the Sidecars are only measured, so their requests are not compared
-}
-
-// planner holds the state of one run.
-type planner struct {
-	Options
-	ctx      context.Context // of the run
-	report   *Report
-	snap     *snapshot.Snapshot
-	home     *mesh.Cluster // where the proposals are applied
-	views    []*mesh.View  // the control planes that read its Sidecars
-	network  *dataplane.Network
-	current  *audit.Computation
-	capacity *result.Capacity
-	base     *model
-	imports  *dependency.SidecarCheck
-	indexes  map[string]*dependency.Hosts
-	targets  []*target
-	gateways []*client
-	verified []*draft
-
-	unreadLogs []UnreadLog
-
-	// For the backtest: ignored is the most recent part of the traffic data, and observedOnly ignores declared dependencies.
-	ignored      time.Duration
-	observedOnly bool
-
-	workload *pushes.Workload               // nil without Options.Pushes
-	defined  map[result.Ref][]*mesh.Service // see servicesOf
-
-	changedNetwork *dataplane.Network // see networkAfter
-
-	dependencies *dependency.Index
-	clients      map[dependency.Client][]*client
-	strict       map[*mesh.Service]bool // cache of requiresMTLS
-	witnesses    *dependency.Witnesses  // for clients whose own reports do not count; built on first use
-	witnessed    map[string]bool        // the hosts whose servers report all of those clients
-
-	unproxied  map[string][]string // the observed hosts of clients without an Envoy, by "namespace/workload"
-	outbound   outboundIndex
-	imported   *importedServices
-	graphs     map[*scope.Scope]*routeGraph
-	routeSets  map[xdslist.Key[*mesh.VirtualService]]routeSet
-	exposures  map[exposureKey]exposure
-	drafted    map[snapshot.Key]bool   // new workload Sidecars
-	labeled    map[[3]string][]*client // by namespace, label and value; built on first use
-	revisioned map[string]result.Ref   // a resource for each value of the istio.io/rev label; built on first use
 }
 
 // auditOptions request what the verification compares.
@@ -129,147 +73,80 @@ func Run(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, erro
 	if err != nil {
 		return nil, err
 	}
-	p := newPlanner(ctx, current, current.Mesh().Clusters[0], o)
+	b := newBaseline(current, current.Mesh().Clusters[0], o.Traffic)
+	var unreadLogs []UnreadLog
 	if o.Logs != nil && o.Traffic != nil {
-		if err := p.begin("reading proxy logs"); err != nil {
+		collector := &logCollector{newInvocation(ctx, b, o), groupClients(b)}
+		if err := collector.begin("reading proxy logs"); err != nil {
 			return nil, err
 		}
-		unread := p.readProxyLogs()
-		p = newPlanner(ctx, current, p.home, o)
-		p.unreadLogs = unread
+		unreadLogs = collector.readProxyLogs()
+		b = newBaseline(current, b.home, o.Traffic)
 	}
-	p.report.Warnings = append(p.report.Warnings, warnings...)
-	if err := p.checkClusters(); err != nil {
+	r := newInvocation(ctx, b, o)
+	r.report.Warnings = append(r.report.Warnings, warnings...)
+	if err := r.checkClusters(current.Mesh().Clusters); err != nil {
 		return nil, err
 	}
-	return p.report, p.plan()
+	check, err := r.checkExisting(b, unreadLogs)
+	if err != nil {
+		return r.report, err
+	}
+	return r.report, r.propose(check.evidence, check.omitted)
 }
 
-func newPlanner(ctx context.Context, current *audit.Computation, home *mesh.Cluster, o Options) *planner {
-	snap := current.Mesh().Snapshot
-	p := &planner{
-		Options: o, ctx: ctx, snap: snap, current: current, home: home, views: current.Mesh().ViewsOf(home),
-		indexes: map[string]*dependency.Hosts{}, dependencies: dependency.New(current.Mesh(), o.Traffic),
-		clients: map[dependency.Client][]*client{}, strict: map[*mesh.Service]bool{},
-		exposures: map[exposureKey]exposure{}, network: networkOf(current), unproxied: map[string][]string{},
-		capacity: capacity.Estimate(capacity.Question{Snapshot: snap, Audit: current.Audit}),
-		report: &Report{
-			APIVersion: result.APIVersion, Kind: KindReport, Bytes: current.Audit.Mesh.Totals.Bytes, Gaps: current.Audit.Gaps,
-			Missing: []MissingHost{}, Proposals: []Proposal{}, Notes: []Note{}, Skipped: []Skipped{}, Warnings: []string{}, current: current,
-		},
+// checkExisting gathers the evidence for the selected namespaces, and runs the daily check on their Sidecars.
+func (r *invocation) checkExisting(b *baseline, unreadLogs []UnreadLog) (*dailyCheck, error) {
+	if err := r.begin("finding dependencies"); err != nil {
+		return nil, err
 	}
-	p.base = p.newAuditedModel(current)
-	p.imports = p.dependencies.NewSidecarCheck(p.dependencies.Observations())
-	p.graphs = map[*scope.Scope]*routeGraph{}
-	p.routeSets = map[xdslist.Key[*mesh.VirtualService]]routeSet{}
-	for _, view := range p.views {
-		p.indexes[view.Revision] = p.dependencies.Hosts(view)
+	all := gatherEvidence(b, 0, r.Force)
+	if err := (&trafficReview{r, all}).observe(); err != nil {
+		return nil, err
 	}
-	p.report.dependencies = p.dependencies
-	p.report.ConfigMapsUnread = livecluster.HasUnreadConfigMaps(snap)
-	p.report.inManifests = sidecarKeys(o.Manifests)
-	p.report.templates = map[string]bool{}
-	p.report.addOnly = o.AddOnly
-	if snap.Partial != "" {
-		text := "only namespace " + snap.Partial + " was read, so the routes and policies of other namespaces are unknown"
-		p.report.Gaps = append(p.report.Gaps, result.Gap{Kind: result.Unread, All: true, Text: text})
+	selected := all.inNamespace(r.Namespace)
+	if r.Namespace != "" && len(selected.targets) == 0 {
+		return nil, fmt.Errorf("namespace %s has no sidecar proxies", r.Namespace)
 	}
-	return p
+	review, check := &trafficReview{r, selected}, newDailyCheck(r, selected, unreadLogs)
+	review.recordSilence()
+	check.findOmissions()
+	if err := review.checkPeriods(); err != nil {
+		return nil, err
+	}
+	check.findSigns()
+	return check, nil
 }
 
-func (p *planner) plan() error {
-	if err := p.begin("finding dependencies"); err != nil {
-		return err
-	}
-	p.findTargets()
-	if err := p.observe(); err != nil {
-		return err
-	}
-	p.assignEvidence()
-	p.recordSilence()
-	if err := p.filterTargets(); err != nil {
-		return err
-	}
-	for _, t := range p.targets {
-		p.findMissing(t)
-	}
-	if err := p.checkPeriods(); err != nil {
-		return err
-	}
-	p.findSigns()
-	if p.CheckOnly {
-		p.offerAccessLogs()
+// propose adds the changes that the options ask for to the report.
+func (r *invocation) propose(ev *evidence, omitted omissions) error {
+	sidecars := newProposer(r, ev, omitted)
+	settings := newAdvisor(sidecars)
+	if r.CheckOnly {
+		settings.offerAccessLogs()
 		return nil
 	}
-	for _, t := range p.targets {
-		t.needs = p.needsOf(t, t.clients, &t.absent)
-	}
-	if err := p.proposeSidecars(); err != nil {
+	if err := sidecars.proposeSidecars(configurationAndRequests); err != nil {
 		return err
 	}
-	if p.AddOnly {
+	if r.AddOnly {
 		return nil
 	}
-	if err := p.compareLevels(); err != nil {
+	if err := sidecars.compareLevels(); err != nil {
 		return err
 	}
-	p.offerAccessLogs()
-	p.readPushes()
-	if err := p.priceSidecars(); err != nil {
+	settings.offerAccessLogs()
+	if err := settings.readPushes(); err != nil {
 		return err
 	}
-	p.findUnused()
-	p.warnOfUnknownHosts()
-	if p.Namespace == "" && p.Canary == "" {
-		if err := p.addNotes(); err != nil {
+	sidecars.findUnused()
+	sidecars.warnOfUnknownHosts()
+	if r.Namespace == "" && r.Canary == "" {
+		if err := settings.addNotes(); err != nil {
 			return err
 		}
 	}
-	p.rankChanges()
-	return nil
-}
-
-// proposeSidecars drafts, verifies, measures and selects the Sidecars.
-func (p *planner) proposeSidecars() error {
-	if err := p.begin("drafting Sidecars"); err != nil {
-		return err
-	}
-	all, err := p.drafts()
-	if err != nil {
-		return err
-	}
-	applied, err := p.verify(all)
-	if err != nil {
-		return err
-	}
-	drafts := slices.DeleteFunc(slices.Clone(all), isRejected)
-	if len(drafts) > 0 && !p.forCapacity {
-		if err := p.verifyRequests(drafts, applied); err != nil {
-			return err
-		}
-		again, err := p.answerObjections(drafts, applied)
-		if err != nil {
-			return err
-		}
-		if again {
-			return p.proposeSidecars()
-		}
-	}
-	if p.Canary == "" && undoRejectedSplits(all) {
-		return p.proposeSidecars()
-	}
-	p.verified = slices.DeleteFunc(all, isRejected)
-	p.choose(p.measure(p.verified, applied.Audit))
-	p.report.applied = func() (*audit.Computation, error) {
-		if len(p.report.Proposals) == len(drafts) {
-			return applied, nil
-		}
-		var listed []*draft
-		for i := range p.report.Proposals {
-			listed = append(listed, &draft{sidecar: p.report.Proposals[i].sidecar})
-		}
-		return audit.Compute(p.withDrafts(listed), audit.Options{Brief: true, Sizes: true})
-	}
+	settings.rankChanges()
 	return nil
 }
 
@@ -290,14 +167,6 @@ func withSidecars(snap *snapshot.Snapshot, sidecars []sidecar) *snapshot.Snapsho
 	return &out
 }
 
-func (p *planner) skip(subject, reason string) {
-	if s := (Skipped{subject, reason}); !slices.Contains(p.report.Skipped, s) {
-		p.report.Skipped = append(p.report.Skipped, s)
-	}
-}
-
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
 func refText(r result.Ref) string { return r.Kind + " " + r.Namespace + "/" + r.Name }
-
-func (p *planner) index(view *mesh.View) *dependency.Hosts { return p.indexes[view.Revision] }

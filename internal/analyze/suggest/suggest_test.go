@@ -134,11 +134,12 @@ func TestRequestsAreCompared(t *testing.T) {
 			"selector: {matchLabels: {app: "+app+"}}, action: DENY, rules: [{to: [{operation: {paths: [/admin]}}]}]"), "", o)
 		before, errBefore := audit.Compute(snap, o.auditOptions())
 		after, errAfter := audit.Compute(head, o.auditOptions())
-		p := newPlanner(t.Context(), before, before.Mesh().Clusters[0], o)
-		if err := errors.Join(errBefore, errAfter, p.plan()); err != nil {
+		if err := errors.Join(errBefore, errAfter); err != nil {
 			t.Fatal(err)
 		}
-		reason, err := p.checkNote(&Note{Kind: ExportTo}, after)
+		b := newBaseline(before, before.Mesh().Clusters[0], o.Traffic)
+		sidecars := newProposer(newInvocation(t.Context(), b, o), gatherEvidence(b, 0, o.Force).inNamespace(o.Namespace), nil)
+		reason, err := newAdvisor(sidecars).checkNote(&Note{Kind: ExportTo}, after)
 		if err != nil || strings.HasPrefix(reason, "Requests from shop/web to a.api") != unsafe {
 			t.Errorf("policy on %s: %q, %v", app, reason, err)
 		}

@@ -2,7 +2,6 @@ package suggest
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -24,9 +23,8 @@ type client struct {
 	ids       []dependency.Client
 	forwarder dependency.Forwarder
 	selector  map[string]string // of its application; can be nil
-	evidence
-	reported    bool // its own proxy reported outbound traffic
-	inseparable bool // a Sidecar of its own failed verification
+	hostEvidence
+	reported bool // its own proxy reported outbound traffic
 
 	coverage         traffic.Evidence
 	lacksEvidence    bool   // the traffic data is insufficient, even if --force accepts it
@@ -40,13 +38,12 @@ func (c *client) workload() string { return c.kind + "/" + c.name }
 
 // target is the set of clients in one namespace to which the same Sidecar, or none, applies.
 type target struct {
-	namespace string
-	applied   *sidecar // may be the root namespace's; nil if none
-	clients   []*client
-	scopes    []*scope.Scope // one for each revision
-	evidence                 // applies to all clients
-	absent    evidence       // of the clients without a proxy; new workload Sidecars omit these hosts
-	needs     needs
+	namespace    string
+	applied      *sidecar // may be the root namespace's; nil if none
+	clients      []*client
+	scopes       []*scope.Scope // one for each revision
+	hostEvidence                // applies to all clients
+	absent       hostEvidence   // of the clients without a proxy; new workload Sidecars omit these hosts
 	// finishedClient is a client outside the input that only servers reported, such as a finished Job.
 	finishedClient string
 }
@@ -62,16 +59,17 @@ func (t *target) importsOwnNamespace() bool {
 	return t.applied == nil || lists(t.applied, t.namespace, entry{t.namespace, "*"})
 }
 
-// findTargets groups all proxies, and the workloads that have no pods now, into clients and targets.
-func (p *planner) findTargets() {
+// groupClients groups all proxies, and the workloads that have no pods now, into clients and targets. They have no hosts yet.
+func groupClients(b *baseline) *evidence {
+	ev := &evidence{baseline: b, clients: map[dependency.Client][]*client{}}
 	targets, clients := map[string]*target{}, map[[2]string]*client{}
 	sampled := map[*client][]*scope.Scope{}
 	add := func(proxy *mesh.Proxy) *client {
-		s := p.base.scopeOf(proxy)
+		s := b.base.scopeOf(proxy)
 		key := proxy.Namespace + " " + proxy.Kind.String() + " " + s.Key.Sidecar
 		t := targets[key]
 		if t == nil {
-			t = &target{namespace: proxy.Namespace, applied: s.Sidecar, evidence: newEvidence(), absent: newEvidence()}
+			t = &target{namespace: proxy.Namespace, applied: s.Sidecar, hostEvidence: newHostEvidence(), absent: newHostEvidence()}
 			targets[key] = t
 		}
 		if !slices.ContainsFunc(t.scopes, func(known *scope.Scope) bool { return known.View == s.View }) {
@@ -80,12 +78,12 @@ func (p *planner) findTargets() {
 		workload := cmp.Or(proxy.Workload, "pod/"+proxy.Name)
 		c := clients[[2]string{key, workload}]
 		if c == nil {
-			c = &client{namespace: proxy.Namespace, evidence: newEvidence(), keepsImports: t.pinnedReason()}
+			c = &client{namespace: proxy.Namespace, hostEvidence: newHostEvidence(), keepsImports: t.pinnedReason()}
 			c.kind, c.name, _ = strings.Cut(workload, "/")
 			clients[[2]string{key, workload}], t.clients = c, append(t.clients, c)
 		}
 		if id := dependency.ClientOf(proxy.Pod); !slices.Contains(c.ids, id) {
-			c.ids, p.clients[id] = append(c.ids, id), append(p.clients[id], c)
+			c.ids, ev.clients[id] = append(c.ids, id), append(ev.clients[id], c)
 		}
 		if !slices.Contains(sampled[c], s) {
 			sampled[c], c.samples = append(sampled[c], s), append(c.samples, proxy)
@@ -93,7 +91,7 @@ func (p *planner) findTargets() {
 		return c
 	}
 	var idle []*mesh.Proxy
-	for _, view := range p.views {
+	for _, view := range b.views {
 		for _, proxy := range view.Proxies {
 			if proxy.Pod.Idle {
 				idle = append(idle, proxy)
@@ -106,36 +104,26 @@ func (p *planner) findTargets() {
 	for _, proxy := range idle { // last, so that a running proxy represents its target
 		add(proxy)
 	}
-	for _, proxy := range p.virtualMachines() {
+	for _, proxy := range b.virtualMachines() {
 		add(proxy)
 	}
 	for _, key := range sortedKeys(targets) {
 		if t := targets[key]; t.scopes[0].Kind == mesh.SidecarProxy {
-			p.targets = append(p.targets, t)
+			ev.targets = append(ev.targets, t)
 		} else {
-			p.gateways = append(p.gateways, t.clients...)
+			ev.gateways = append(ev.gateways, t.clients...)
 		}
 	}
+	return ev
 }
 
 func injected(ns *snapshot.Namespace) bool {
 	return ns != nil && injection.Requested(ns.Labels)
 }
 
-func (p *planner) filterTargets() error {
-	if p.Namespace == "" {
-		return nil
-	}
-	p.targets = slices.DeleteFunc(p.targets, func(t *target) bool { return t.namespace != p.Namespace })
-	if len(p.targets) == 0 {
-		return fmt.Errorf("namespace %s has no sidecar proxies", p.Namespace)
-	}
-	return nil
-}
-
-func (p *planner) targetsByNamespace() map[string][]*target {
+func (ev *evidence) targetsByNamespace() map[string][]*target {
 	out := map[string][]*target{}
-	for _, t := range p.targets {
+	for _, t := range ev.targets {
 		out[t.namespace] = append(out[t.namespace], t)
 	}
 	return out

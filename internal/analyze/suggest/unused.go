@@ -7,23 +7,23 @@ import (
 
 // findUnused reports the hosts that a Sidecar lists by name although its workloads do not need them. They are never removed,
 // because the user might have added them for requests that the traffic data lacks.
-func (p *planner) findUnused() {
+func (p *proposer) findUnused() {
 	var drafts []*draft
 	unused := map[*draft][]string{}
 	for _, t := range p.targets {
-		if p.Traffic == nil || !t.ownsSidecar() || t.namespace == t.scopes[0].View.RootNamespace || p.blindSpot(t.clients) != "" {
+		if p.traffic == nil || !t.ownsSidecar() || t.namespace == t.scopes[0].View.RootNamespace || p.blindSpot(t.clients) != "" {
 			continue
 		}
 		if importsKept(t.clients) != "" {
 			continue
 		}
-		d := p.newDraft(t, t.clients, t.needs)
+		d := p.newDraft(t, t.clients, p.needsOfTarget(t))
 		for _, listener := range d.sidecar.Spec.GetEgress() {
 			listener.Hosts = slices.DeleteFunc(listener.Hosts, func(text string) bool {
 				namespace, host, _ := strings.Cut(text, "/")
 				svc := t.scopes[0].Service(host)
 				// An entry for another namespace than the service's imports routes.
-				if svc == nil || t.needs.has(host) || d.missing.has(host) || !slices.Contains([]string{svc.Namespace, ".", "*"}, namespace) {
+				if svc == nil || p.needsOfTarget(t).has(host) || d.missing.has(host) || !slices.Contains([]string{svc.Namespace, ".", "*"}, namespace) {
 					return false
 				}
 				unused[d] = append(unused[d], text)
@@ -40,7 +40,7 @@ func (p *planner) findUnused() {
 	// An unused host can still shape the configuration of a needed one, for example by winning a listener conflict.
 	after := p.newModel(p.current.Mesh().WithSidecars(p.withDrafts(drafts)))
 	for _, d := range drafts {
-		if differences, _ := p.compareSidecars(d, after); len(differences) == 0 {
+		if differences, _ := p.verifier.compareSidecars(d, after); len(differences) == 0 {
 			slices.Sort(unused[d])
 			p.report.Unused = append(p.report.Unused, UnusedHosts{Sidecar: d.sidecar.Ref(), Hosts: slices.Compact(unused[d])})
 		}

@@ -15,7 +15,7 @@ const repairRounds = 3
 
 // verify rejects the drafts that change the configuration of a needed host, and returns the mesh with the other drafts.
 // A Sidecar affects only its own namespace, so each round checks all drafts in one mesh.
-func (p *planner) verify(drafts []*draft) (*audit.Computation, error) {
+func (p *proposer) verify(drafts []*draft) (*audit.Computation, error) {
 	if len(drafts) == 0 {
 		return p.current, nil
 	}
@@ -51,7 +51,7 @@ func (p *planner) verify(drafts []*draft) (*audit.Computation, error) {
 	return p.current.Change(p.withDrafts(slices.DeleteFunc(slices.Clone(drafts), isRejected)), nil)
 }
 
-func (p *planner) reject(d *draft, reason string) {
+func (p *proposer) reject(d *draft, reason string) {
 	d.rejected = true
 	p.skip(refText(d.sidecar.Ref()), reason)
 }
@@ -64,30 +64,30 @@ func (d *draft) isSplit() bool {
 }
 
 // undoRejectedSplits leaves the clients of rejected workload Sidecars to their namespace's Sidecar, and reports whether there are any.
-func undoRejectedSplits(drafts []*draft) bool {
+func (p *proposer) undoRejectedSplits(drafts []*draft) bool {
 	clients := clientsOf(slices.DeleteFunc(slices.Clone(drafts), func(d *draft) bool { return !d.rejected || !d.isSplit() }))
 	for _, c := range clients {
-		c.inseparable = true
+		p.inseparable[c] = true
 	}
 	return len(clients) > 0
 }
 
-func (p *planner) withDrafts(drafts []*draft) *snapshot.Snapshot {
+func (b *baseline) withDrafts(drafts []*draft) *snapshot.Snapshot {
 	var sidecars []sidecar
 	for _, d := range drafts {
 		sidecars = append(sidecars, d.sidecar)
 	}
-	return p.snap.WithCluster(p.home.RemoteName(), withSidecars(p.config(), sidecars))
+	return b.snap.WithCluster(b.home.RemoteName(), withSidecars(b.config(), sidecars))
 }
 
 // check returns the reason why a draft is unsafe, or "". It records the risks of a safe draft.
-func (p *planner) check(d *draft, after *model) (string, []difference) {
+func (p *proposer) check(d *draft, after *model) (string, []difference) {
 	for _, c := range d.clients {
 		for _, proxy := range c.samples {
 			if s := after.scopeOf(proxy).Sidecar; s == nil || s.Namespace != d.sidecar.Namespace || s.Name != d.sidecar.Name {
 				return "istiod would not apply the proposed Sidecar to " + c.workload() + ". Check discoverySelectors.", nil
 			}
-			for _, r := range slices.Concat(c.omitted, d.target.omitted) {
+			for _, r := range slices.Concat(p.omitted[&c.hostEvidence].uses, p.omitted[&d.target.hostEvidence].uses) {
 				if p.imports.Omits(after.scopeOf(proxy), proxy, r) {
 					return "The Sidecar would still not import " + r.Host + " even with this host in its egress list. " +
 						"Check whether an egress entry that starts with ~ excludes the host.", nil
@@ -95,20 +95,20 @@ func (p *planner) check(d *draft, after *model) (string, []difference) {
 			}
 		}
 	}
-	differences, first := p.compareSidecars(d, after)
+	differences, first := p.verifier.compareSidecars(d, after)
 	if len(differences) > 0 {
 		return "The proposed Sidecar would change " + differences[0].resource + ", which its workloads depend on.", differences
 	}
 	// Before Istio 1.32, a gateway can share the default scope of its namespace's sidecars (TRAP-3).
-	if reason := p.compareGateways(p.gatewaysIn(d.target.namespace), after); reason != "" {
+	if reason := p.verifier.compareGateways(p.gatewaysIn(d.target.namespace), after); reason != "" {
 		return reason, nil
 	}
-	d.risks = p.risks(d.clients[0].samples[0], after, first)
+	d.risks = p.risks.assess(d.clients[0].samples[0], after, first)
 	return "", nil
 }
 
 // compareSidecars returns the differences for the required hosts, and the new configuration of the first client.
-func (p *planner) compareSidecars(d *draft, m *model) ([]difference, *result.Resources) {
+func (v *verifier) compareSidecars(d *draft, m *model) ([]difference, *result.Resources) {
 	proxies, required, added := samplesOf(d.clients), d.needs, d.missing
 	observed := maps.Clone(d.target.observed)
 	for host := range d.target.absent.related {
@@ -119,7 +119,7 @@ func (p *planner) compareSidecars(d *draft, m *model) ([]difference, *result.Res
 	for _, c := range d.clients {
 		maps.Copy(observed, c.observed)
 	}
-	before, after := p.base.configs(proxies), m.configs(proxies)
+	before, after := v.base.configs(proxies), m.configs(proxies)
 	compared := map[[2]*result.Resources]bool{}
 	var out []difference
 	for i, proxy := range proxies {
@@ -132,8 +132,8 @@ func (p *planner) compareSidecars(d *draft, m *model) ([]difference, *result.Res
 			continue
 		}
 		compared[key] = true
-		s := p.base.scopeOf(proxy)
-		c := compareOutbound(p.indexOf(was.outbound), is.outbound, required, func(host string) bool {
+		s := v.base.scopeOf(proxy)
+		c := compareOutbound(v.indexOf(was.outbound), is.outbound, required, func(host string) bool {
 			if !added.has(host) {
 				return required.has(host)
 			}
@@ -154,14 +154,14 @@ func (p *planner) compareSidecars(d *draft, m *model) ([]difference, *result.Res
 }
 
 // compareGateways returns the reason why a change is unsafe for the gateways, or "".
-func (p *planner) compareGateways(gateways []*client, m *model) string {
+func (v *verifier) compareGateways(gateways []*client, m *model) string {
 	for _, c := range gateways {
 		after := m.configs(c.samples)
-		for i, before := range p.base.configs(c.samples) {
+		for i, before := range v.base.configs(c.samples) {
 			was, is := before.outbound, after[i].outbound
 			changed := cmp.Or(firstChanged(was.LDS, is.LDS), firstChanged(was.RDS, is.RDS))
 			needed := gatewayNeeds(c, was)
-			if differences := compareOutbound(p.indexOf(was), is, needed, needed.has, needed.has).differences; len(differences) > 0 {
+			if differences := compareOutbound(v.indexOf(was), is, needed, needed.has, needed.has).differences; len(differences) > 0 {
 				changed = differences[0].resource
 			}
 			if changed != "" {

@@ -13,13 +13,13 @@ import (
 
 // virtualMachines returns a proxy for each WorkloadGroup, and for each other WorkloadEntry that runs one. A namespace's Sidecar
 // applies to them too, but Prometheus's Kubernetes discovery does not scrape them.
-func (p *planner) virtualMachines() (proxies []*mesh.Proxy) {
-	config := p.config()
+func (b *baseline) virtualMachines() (proxies []*mesh.Proxy) {
+	config := b.config()
 	if len(config.WorkloadGroups)+len(config.WorkloadEntries) == 0 {
 		return nil
 	}
 	sidecars := map[string]*mesh.Proxy{}
-	for _, view := range p.views {
+	for _, view := range b.views {
 		for _, proxy := range view.Proxies {
 			if proxy.Kind == mesh.SidecarProxy {
 				sidecars[proxy.Namespace] = proxy

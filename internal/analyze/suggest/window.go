@@ -33,39 +33,39 @@ func hasWeek(e traffic.Evidence) bool {
 func (c *client) isBatch() bool { return strings.HasSuffix(strings.Split(c.kind, ".")[0], "job") }
 
 // weighEvidence decides which clients keep their imports, because the traffic data cannot show what they need.
-func (p *planner) weighEvidence() {
-	if p.Traffic == nil {
+func (eb *evidenceBuilder) weighEvidence() {
+	if eb.traffic == nil {
 		return
 	}
 	observedIn := map[string]bool{}
-	for _, c := range p.sidecarClients() {
-		c.coverage = p.dependencies.Coverage().Earlier(c.samples[0], p.ignored)
+	for _, c := range eb.sidecarClients() {
+		c.coverage = eb.dependencies.Coverage().Earlier(c.samples[0], eb.ignored)
 		observedIn[c.namespace] = observedIn[c.namespace] || c.hasPeriod()
 	}
-	for _, t := range p.targets {
+	for _, t := range eb.targets {
 		for _, c := range t.clients {
 			status := c.coverage.Status
 			mightBeMissed := c.isBatch() && (status == traffic.Observed || status == traffic.Silent) && !(c.hasPeriod() && c.reported)
 			if mightBeMissed {
 				c.judgedByTemplate = true
-				p.keepUnwitnessed(t, &c.evidence, c.workload(), p.network.PodOf(c.samples[0]))
+				eb.keepUnwitnessed(t, &c.hostEvidence, c.workload(), eb.network.PodOf(c.samples[0]))
 			}
 			if !c.hasPeriod() && !(mightBeMissed && observedIn[c.namespace]) {
 				c.lacksEvidence = true
 			}
-			if c.lacksEvidence && !p.Force {
-				c.keepsImports = cmp.Or(c.keepsImports, p.shortfall(c))
+			if c.lacksEvidence && !eb.force {
+				c.keepsImports = cmp.Or(c.keepsImports, eb.shortfall(c))
 			}
 		}
 		if t.finishedClient != "" {
 			standIn := dependency.NewStandIn(t.clients[0].samples[0], dependency.Client{Namespace: t.namespace, Name: t.finishedClient}, nil)
-			p.keepUnwitnessed(t, &t.absent, t.finishedClient, p.network.AddStandIn(standIn))
+			eb.keepUnwitnessed(t, &t.absent, t.finishedClient, eb.network.AddStandIn(standIn))
 		}
 	}
 }
 
 // shortfall explains why the data is insufficient for a client. It has no figure that changes daily, because manifests quote it.
-func (p *planner) shortfall(c *client) string {
+func (eb *evidenceBuilder) shortfall(c *client) string {
 	switch e := c.coverage; e.Status {
 	case traffic.Disabled:
 		verb, data, remedy := "disables", "client metrics", "access logs"
@@ -87,27 +87,27 @@ func (p *planner) shortfall(c *client) string {
 }
 
 // checkPeriods reports the observed periods of the selected clients. It fails if all are too short, and no host has to be added.
-func (p *planner) checkPeriods() error {
-	clients := p.sidecarClients()
-	if p.Traffic == nil || len(clients) == 0 {
+func (tr *trafficReview) checkPeriods() error {
+	clients := tr.sidecarClients()
+	if tr.traffic == nil || len(clients) == 0 {
 		return nil
 	}
 	best := slices.MaxFunc(clients, func(a, b *client) int {
 		return cmp.Or(cmp.Compare(a.coverage.Period, b.coverage.Period), cmp.Compare(b.coverage.Status, a.coverage.Status))
 	})
-	p.report.Traffic.WindowSeconds = int64(best.coverage.Period.Seconds())
-	if clusters := p.dependencies.Coverage().Clusters(); len(clusters) > 1 {
-		p.warnf("The traffic data has several clusters (%s), so a proxy counts only if each of them has it. "+
+	tr.report.Traffic.WindowSeconds = int64(best.coverage.Period.Seconds())
+	if clusters := tr.dependencies.Coverage().Clusters(); len(clusters) > 1 {
+		tr.warnf("The traffic data has several clusters (%s), so a proxy counts only if each of them has it. "+
 			"Select yours with --prometheus-selector.", examples(clusters))
 	}
-	if p.Demo || p.CheckOnly {
+	if tr.Demo || tr.CheckOnly {
 		return nil
 	}
-	isUsable := p.Force || len(p.report.Missing) > 0 || slices.ContainsFunc(clients, (*client).hasPeriod)
+	isUsable := tr.force || len(tr.report.Missing) > 0 || slices.ContainsFunc(clients, (*client).hasPeriod)
 	switch status := best.coverage.Status; {
 	case isUsable, status == traffic.Disabled:
-		p.warnOfUncovered(clients)
-		p.warnOfPeriods(clients)
+		tr.warnOfUncovered(clients)
+		tr.warnOfPeriods(clients)
 		return nil
 	case status == traffic.Observed && best.coverage.Period >= minimumWindow:
 		return fmt.Errorf("the last 35 days of the traffic data lack some days of the week for %s. %w. "+
@@ -120,14 +120,14 @@ func (p *planner) checkPeriods() error {
 			periodText(best), ErrShortPeriod)
 	default:
 		return fmt.Errorf("the traffic data does not cover any selected sidecar, such as %s. %s",
-			best.id(), strings.TrimSuffix(p.dependencies.Coverage().Advice(status), "."))
+			best.id(), strings.TrimSuffix(tr.dependencies.Coverage().Advice(status), "."))
 	}
 }
 
 // warnOfUncovered lists the clients without sufficient evidence.
-func (p *planner) warnOfUncovered(clients []*client) {
+func (tr *trafficReview) warnOfUncovered(clients []*client) {
 	effect := "Sidecars keep the current imports of these workloads."
-	if p.Force {
+	if tr.force {
 		effect = "Because of --force, their Sidecars might omit hosts that are in use."
 	}
 	var young, silent, disabled []string
@@ -136,10 +136,10 @@ func (p *planner) warnOfUncovered(clients []*client) {
 		if !c.lacksEvidence {
 			continue
 		}
-		p.report.Traffic.Uncovered = append(p.report.Traffic.Uncovered, ClientReason{c.namespace, c.id(), reasonOf(c.coverage.Status)})
+		tr.report.Traffic.Uncovered = append(tr.report.Traffic.Uncovered, ClientReason{c.namespace, c.id(), reasonOf(c.coverage.Status)})
 		switch c.coverage.Status {
 		case traffic.NamespaceMissing, traffic.ServersOnly:
-			namespaces.add(c.namespace, p.dependencies.Coverage().Advice(c.coverage.Status))
+			namespaces.add(c.namespace, tr.dependencies.Coverage().Advice(c.coverage.Status))
 		case traffic.Disabled:
 			disabled = append(disabled, c.id())
 		case traffic.Silent:
@@ -147,21 +147,21 @@ func (p *planner) warnOfUncovered(clients []*client) {
 		default:
 			young = append(young, c.id())
 			if c.coverage.Cluster != "" {
-				p.warnf("The cluster %s has the shortest period. To choose another cluster, use --prometheus-selector.", c.coverage.Cluster)
+				tr.warnf("The cluster %s has the shortest period. To choose another cluster, use --prometheus-selector.", c.coverage.Cluster)
 			}
 		}
 	}
 	if names := sortedKeys(namespaces); len(names) > 0 {
-		p.warnf("The traffic data does not cover the proxies in %s. %s %s", examples(names), effect, namespaces[names[0]])
+		tr.warnf("The traffic data does not cover the proxies in %s. %s %s", examples(names), effect, namespaces[names[0]])
 	}
 	if len(disabled) > 0 {
-		p.warnf("Telemetry resources keep the requests of %s out of the traffic data. %s", examples(disabled), effect)
+		tr.warnf("Telemetry resources keep the requests of %s out of the traffic data. %s", examples(disabled), effect)
 	}
 	if len(silent) > 0 {
-		p.warnf("The traffic data has no days for %s, whose proxies might be new, stopped or not scraped. %s", examples(silent), effect)
+		tr.warnf("The traffic data has no days for %s, whose proxies might be new, stopped or not scraped. %s", examples(silent), effect)
 	}
 	if len(young) > 0 {
-		p.warnf("The traffic data has less than 7 days for %s, or lacks a day of the week. %s", examples(young), effect)
+		tr.warnf("The traffic data has less than 7 days for %s, or lacks a day of the week. %s", examples(young), effect)
 	}
 }
 
@@ -177,7 +177,7 @@ func reasonOf(status traffic.Status) Reason {
 }
 
 // warnOfPeriods describes what the data can miss for the clients whose imports can be narrowed.
-func (p *planner) warnOfPeriods(clients []*client) {
+func (tr *trafficReview) warnOfPeriods(clients []*client) {
 	var shortest *client
 	var stale, undated []string
 	for _, c := range clients {
@@ -196,17 +196,17 @@ func (p *planner) warnOfPeriods(clients []*client) {
 		}
 	}
 	if len(undated) > 0 && shortest == nil {
-		p.warnf("The traffic data does not show how many days it covers. Make sure that it includes weekly and monthly jobs.")
+		tr.warnf("The traffic data does not show how many days it covers. Make sure that it includes weekly and monthly jobs.")
 	} else if len(undated) > 0 {
-		p.warnf("A file without dates is assumed to list every host of %s. The other traffic data has less than 7 days for them.",
+		tr.warnf("A file without dates is assumed to list every host of %s. The other traffic data has less than 7 days for them.",
 			examples(undated))
 	}
 	if shortest != nil && shortest.coverage.Period < monthlyWindow {
-		p.warnf("The traffic data covers only %s, so it can miss monthly jobs. "+
+		tr.warnf("The traffic data covers only %s, so it can miss monthly jobs. "+
 			"To keep more days than Prometheus does, run suggest regularly with --save-traffic.", periodText(shortest))
 	}
 	if len(stale) > 0 {
-		p.warnf("The proxies of %s have stopped reporting, so the traffic data omits their newer dependencies.", examples(stale))
+		tr.warnf("The proxies of %s have stopped reporting, so the traffic data omits their newer dependencies.", examples(stale))
 	}
 }
 

@@ -1,0 +1,56 @@
+package suggest
+
+import (
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/capacity"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+)
+
+// baseline is the current mesh and its traffic, indexed for the control planes of one cluster. Only its caches change.
+type baseline struct {
+	snap         *snapshot.Snapshot
+	traffic      *traffic.Seen // can be nil
+	home         *mesh.Cluster // where the proposals are applied
+	views        []*mesh.View  // the control planes that read its Sidecars
+	current      *audit.Computation
+	network      *dataplane.Network
+	capacity     *result.Capacity
+	base         *model
+	dependencies *dependency.Index
+	imports      *dependency.SidecarCheck
+	indexes      map[string]*dependency.Hosts // by revision
+
+	graphs     map[*scope.Scope]*routeGraph
+	routeSets  map[xdslist.Key[*mesh.VirtualService]]routeSet
+	revisioned map[string]result.Ref // a resource for each value of the istio.io/rev label; built on first use
+	witnesses  *dependency.Witnesses // for clients whose own reports do not count; built on first use
+	witnessed  map[string]bool       // the hosts whose servers report all of those clients
+}
+
+func newBaseline(current *audit.Computation, home *mesh.Cluster, seen *traffic.Seen) *baseline {
+	snap := current.Mesh().Snapshot
+	b := &baseline{
+		snap: snap, traffic: seen, home: home, views: current.Mesh().ViewsOf(home), current: current,
+		dependencies: dependency.New(current.Mesh(), seen),
+		network:      networkOf(current),
+		capacity:     capacity.Estimate(capacity.Question{Snapshot: snap, Audit: current.Audit}),
+		indexes:      map[string]*dependency.Hosts{},
+		graphs:       map[*scope.Scope]*routeGraph{},
+		routeSets:    map[xdslist.Key[*mesh.VirtualService]]routeSet{},
+	}
+	b.base = b.newAuditedModel(current)
+	b.imports = b.dependencies.NewSidecarCheck(b.dependencies.Observations())
+	for _, view := range b.views {
+		b.indexes[view.Revision] = b.dependencies.Hosts(view)
+	}
+	return b
+}
+
+func (b *baseline) index(view *mesh.View) *dependency.Hosts { return b.indexes[view.Revision] }

@@ -1,0 +1,50 @@
+package suggest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
+)
+
+// invocation has the options of one call, and the report to which its stages add their results.
+type invocation struct {
+	Options
+	ctx    context.Context
+	report *Report
+}
+
+func newInvocation(ctx context.Context, b *baseline, o Options) *invocation {
+	report := &Report{
+		APIVersion: result.APIVersion, Kind: KindReport, Bytes: b.current.Audit.Mesh.Totals.Bytes, Gaps: b.current.Audit.Gaps,
+		Missing: []MissingHost{}, Proposals: []Proposal{}, Notes: []Note{}, Skipped: []Skipped{}, Warnings: []string{},
+		ConfigMapsUnread: livecluster.HasUnreadConfigMaps(b.snap),
+
+		current: b.current, dependencies: b.dependencies,
+		inManifests: sidecarKeys(o.Manifests), templates: map[string]bool{}, addOnly: o.AddOnly,
+	}
+	if b.snap.Partial != "" {
+		text := "only namespace " + b.snap.Partial + " was read, so the routes and policies of other namespaces are unknown"
+		report.Gaps = append(report.Gaps, result.Gap{Kind: result.Unread, All: true, Text: text})
+	}
+	return &invocation{Options: o, ctx: ctx, report: report}
+}
+
+func (r *invocation) skip(subject, reason string) {
+	if s := (Skipped{subject, reason}); !slices.Contains(r.report.Skipped, s) {
+		r.report.Skipped = append(r.report.Skipped, s)
+	}
+}
+
+func (r *invocation) warnf(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(r.report.Warnings, text) {
+		r.report.Warnings = append(r.report.Warnings, text)
+	}
+}
+
+func (r *invocation) block(code result.GapCode, object result.Ref, text string) {
+	r.report.Gaps = append(r.report.Gaps,
+		result.Gap{Kind: result.Unmodelled, Code: code, Blocks: result.BlocksAll, Object: object, Text: text})
+}

@@ -1,0 +1,75 @@
+package suggest
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+)
+
+// proposer turns drafts into verified and measured proposals.
+type proposer struct {
+	*drafter
+	verifier *verifier
+	risks    *riskAssessor
+	verified []*draft
+}
+
+func newProposer(r *invocation, ev *evidence, omitted omissions) *proposer {
+	return &proposer{
+		drafter:  &drafter{invocation: r, requirements: newRequirements(ev, omitted)},
+		verifier: newVerifier(r, ev),
+		risks:    newRiskAssessor(ev.baseline, !r.NoHostNames),
+	}
+}
+
+// verification is what a Sidecar must keep unchanged.
+type verification int
+
+const (
+	configurationOnly verification = iota // enough for Sidecars that are only measured
+	configurationAndRequests
+)
+
+// proposeSidecars drafts, verifies, measures and selects the Sidecars.
+func (p *proposer) proposeSidecars(depth verification) error {
+	if err := p.begin("drafting Sidecars"); err != nil {
+		return err
+	}
+	all, err := p.drafts()
+	if err != nil {
+		return err
+	}
+	applied, err := p.verify(all)
+	if err != nil {
+		return err
+	}
+	drafts := slices.DeleteFunc(slices.Clone(all), isRejected)
+	if len(drafts) > 0 && depth == configurationAndRequests {
+		if err := p.verifyRequests(drafts, applied); err != nil {
+			return err
+		}
+		again, err := p.answerObjections(drafts, applied)
+		if err != nil {
+			return err
+		}
+		if again {
+			return p.proposeSidecars(depth)
+		}
+	}
+	if p.Canary == "" && p.undoRejectedSplits(all) {
+		return p.proposeSidecars(depth)
+	}
+	p.verified = slices.DeleteFunc(all, isRejected)
+	p.choose(p.measure(p.verified, applied.Audit))
+	p.report.applied = func() (*audit.Computation, error) {
+		if len(p.report.Proposals) == len(drafts) {
+			return applied, nil
+		}
+		var listed []*draft
+		for i := range p.report.Proposals {
+			listed = append(listed, &draft{sidecar: p.report.Proposals[i].sidecar})
+		}
+		return audit.Compute(p.withDrafts(listed), audit.Options{Brief: true, Sizes: true})
+	}
+	return nil
+}
