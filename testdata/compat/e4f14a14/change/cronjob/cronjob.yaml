@@ -1,0 +1,8 @@
+apiVersion: batch/v1
+kind: CronJob
+metadata: {name: report, namespace: shop}
+spec:
+  schedule: "0 3 * * *"
+  jobTemplate:
+    spec:
+      template: {metadata: {labels: {app: report, gate: client}}, spec: {restartPolicy: Never, containers: [{name: app, image: "example/report:1"}]}}
