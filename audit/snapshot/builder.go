@@ -94,7 +94,7 @@ func (b *Builder) metaOf(kind string, m *metav1.ObjectMeta, src result.Source) M
 		ManagedBy:   b.managedBy,
 	}
 	if meta.ManagedBy == nil {
-		meta.ManagedBy = reconciler.FromMetadata(m)
+		meta.ManagedBy = reconciler.FromMetadata(kind, m)
 	}
 	if kind == "Service" || kind == "Ingress" {
 		meta.ProviderAnnotations = edge.Digests(m.Annotations)

@@ -46,7 +46,7 @@ var fieldManagers = map[string]string{
 
 // FromMetadata recognizes the labels, annotations and field managers that the tools add. It returns nil if there are none.
 // Argo CD and Flux take precedence over Helm, because they decide what a chart is rendered from.
-func FromMetadata(m *metav1.ObjectMeta) *result.Ref {
+func FromMetadata(resourceKind string, m *metav1.ObjectMeta) *result.Ref {
 	if len(m.OwnerReferences) > 0 { // controllers copy the metadata of the owner
 		return nil
 	}
@@ -65,6 +65,9 @@ func FromMetadata(m *metav1.ObjectMeta) *result.Ref {
 	}
 	instance := m.Labels["app.kubernetes.io/instance"] // Argo CD 2 tracks resources by this label
 	kind := fieldManagerKind(m)
+	if resourceKind == "Namespace" && isOnlyCreated(kind, m) {
+		kind = ""
+	}
 	if kind == ArgoApplication {
 		return argoApplication(instance)
 	}
@@ -75,6 +78,14 @@ func FromMetadata(m *metav1.ObjectMeta) *result.Ref {
 		return &result.Ref{Kind: kind}
 	}
 	return nil
+}
+
+// isOnlyCreated reports whether a field manager of a Namespace can stem from Helm's --create-namespace, Flux's createNamespace or
+// Argo CD's CreateNamespace=true. These create it once, from no manifest, and never revert its labels.
+// Argo CD sets the sync options if the Application has managedNamespaceMetadata.
+func isOnlyCreated(managerKind string, m *metav1.ObjectMeta) bool {
+	isTracked := m.Labels["app.kubernetes.io/instance"] != "" || m.Annotations["argocd.argoproj.io/sync-options"] != ""
+	return managerKind != ArgoApplication || !isTracked
 }
 
 func fieldManagerKind(m *metav1.ObjectMeta) string {

@@ -23,12 +23,31 @@ func TestFromMetadata(t *testing.T) {
 		"labels: {argocd.argoproj.io/instance: store}":                                               "Argo CD Application store",
 		"labels: {app.kubernetes.io/instance: store}, managedFields: [{manager: argocd-controller}]": "Argo CD Application store",
 	} {
-		var m metav1.ObjectMeta
-		if err := yaml.Unmarshal([]byte("{"+metadata+"}"), &m); err != nil {
-			t.Fatal(err)
-		}
-		if got := Describe(FromMetadata(&m)); got != want {
-			t.Errorf("%s: got %q, want %q", metadata, got, want)
-		}
+		checkManager(t, "Deployment", metadata, want)
+	}
+}
+
+func TestNamespaceNeedsATrackingMark(t *testing.T) {
+	const helm, argo = "managedFields: [{manager: helm}]", "managedFields: [{manager: argocd-controller}]"
+	for metadata, want := range map[string]string{
+		helm: "",
+		argo: "",
+		"managedFields: [{manager: helm-controller}]":                                   "",
+		helm + ", annotations: {meta.helm.sh/release-name: store}":                      "Helm release store",
+		argo + ", labels: {app.kubernetes.io/instance: store}":                          "Argo CD Application store",
+		argo + ", annotations: {argocd.argoproj.io/sync-options: ServerSideApply=true}": "an unnamed Argo CD Application",
+	} {
+		checkManager(t, "Namespace", metadata, want)
+	}
+}
+
+func checkManager(t *testing.T, kind, metadata, want string) {
+	t.Helper()
+	var m metav1.ObjectMeta
+	if err := yaml.Unmarshal([]byte("{"+metadata+"}"), &m); err != nil {
+		t.Fatal(err)
+	}
+	if got := Describe(FromMetadata(kind, &m)); got != want {
+		t.Errorf("%s: got %q, want %q", metadata, got, want)
 	}
 }
