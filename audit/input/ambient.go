@@ -49,7 +49,10 @@ func inAmbientMesh(files []*load.Result, versions [][]*reading) (out complete.In
 
 // withWaypoints assumes ambient mode for each namespace that gets its first waypoint in a later version than files,
 // unless some version specifies its mode.
-func withWaypoints(in complete.Injection, files []*load.Result, versions [][]*reading) complete.Injection {
+func (o *Options) withWaypoints(in complete.Injection, files []*load.Result, versions [][]*reading) complete.Injection {
+	if o.AssumeSidecars {
+		return in
+	}
 	all := slices.Clone(files)
 	for _, r := range slices.Concat(versions...) {
 		if r.manifests() {

@@ -43,18 +43,19 @@ func (o *Options) injection(versions ...[]*reading) (complete.Injection, error) 
 			}
 			files = append(files, r.files)
 		}
-		if slices.ContainsFunc(files, install.Ambient) || slices.ContainsFunc(files, complete.UsesAmbient) {
+		hasAmbientMode := slices.ContainsFunc(files, install.Ambient) || slices.ContainsFunc(files, complete.UsesAmbient)
+		if hasAmbientMode && !o.AssumeSidecars {
 			return inAmbientMesh(files, versions), nil
 		}
 		switch complete.SayingOf(files...) {
 		case complete.Told:
-			return withWaypoints(o.ofOthers(files, versions), files, versions), nil
+			return o.withWaypoints(o.ofOthers(files, versions), files, versions), nil
 		case complete.Silent:
 			if placeholder.IsGatewayOnly(files...) {
 				o.Notef("note: no Namespace in the input enables injection, so Istio is assumed to run only gateways. Use --inject to override.")
-				return withWaypoints(complete.Injection{Unknown: complete.Unsaid(files...)}, files, versions), nil
+				return o.withWaypoints(complete.Injection{Unknown: complete.Unsaid(files...)}, files, versions), nil
 			}
-			out := withWaypoints(complete.Injection{All: true}, files, versions)
+			out := o.withWaypoints(complete.Injection{All: true}, files, versions)
 			out.Except = outsideMesh(files, manifestsOf(slices.Concat(versions...)))
 			if len(out.Except) > 0 {
 				o.Notef("note: the input has no injection labels, so workloads are assumed to be in the mesh, except in these namespaces "+

@@ -28,6 +28,9 @@ type Options struct {
 	// Inject is --inject: namespaces whose workloads are taken to have a sidecar,
 	// or "all" or "none" of those that say nothing of it; empty: all if none does.
 	Inject []string
+	// AssumeSidecars keeps an ambient installation or a waypoint from implying that a namespace without a manifest is in ambient mode.
+	// A migration adds both before any workload moves.
+	AssumeSidecars bool
 	// AssumeGateways adds a placeholder for each Gateway that routes refer to and that another repository might define,
 	// so that requests can be traced through it. A comparison of manifests always does this.
 	AssumeGateways bool

@@ -49,6 +49,7 @@ func runPasses(base, head *audit.Computation, edited edits.List, o *Options) [2]
 	before, after := newPass(base, o), newPass(head, o)
 	if f := newFocus(before, after, edited); f != nil {
 		before.focus, after.focus = f, f
+		after.baseInput = base.Mesh().Snapshot
 		before.runAll(o.Rules)
 		if after.runAll(o.Rules); f.suffices(before, after) {
 			return [2]*Pass{before, after}
@@ -56,6 +57,7 @@ func runPasses(base, head *audit.Computation, edited edits.List, o *Options) [2]
 		before, after = newPass(base, o), newPass(head, o)
 	}
 	o.analyzer = nil
+	after.baseInput = base.Mesh().Snapshot
 	after.baseMesh = base.Mesh() // a change that has a focus moves no workload
 	after.baseNetwork = sync.OnceValue(func() *dataplane.Network { return dataplane.FromAudit(base.Mesh(), base.Audit) })
 	after.baseTraffic = o.Traffic

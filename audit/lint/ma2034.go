@@ -25,5 +25,22 @@ var policyCopyDiffers = &Rule{
 			}
 			p.Report(f)
 		}
+		p.reportUndoneRevocations()
 	},
+}
+
+// reportUndoneRevocations is the part of MA2034 that only a comparison can run. In one mesh, a copy without an original
+// can be the only policy.
+func (p *Pass) reportUndoneRevocations() {
+	if p.baseInput == nil {
+		return
+	}
+	for _, d := range policycopy.UndoneRevocations(p.baseInput, p.Mesh) {
+		p.Report(result.Finding{
+			Object: d.Copy.Ref(), Field: "spec.rules",
+			Message: "copy still admits the clients of the deleted " + refText(d.Original.Ref()),
+			Cause: "This copy decides for the clients that use the waypoint of Service " + d.Service.Namespace + "/" + d.Service.Name +
+				". To revoke their access, delete it too. To keep it as the only policy, label it " + policycopy.ReplacesOriginalLabel + "=true.",
+		})
+	}
 }

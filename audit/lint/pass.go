@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
@@ -37,6 +38,7 @@ type Pass struct {
 	baseMesh     *mesh.Mesh                // set only for the head of a comparison
 	baseNetwork  func() *dataplane.Network // likewise
 	baseTraffic  *traffic.Seen             // likewise, and only with traffic data
+	baseInput    *snapshot.Snapshot        // like baseMesh, but also set if the pass has a focus
 
 	find       func(string) *Rule // Find, which rules cannot call: it knows them all
 	computed   *audit.Computation

@@ -63,7 +63,7 @@ func (p *Pass) reportSidecarLosses() {
 				if reported[objectKey(rule.Object)] {
 					continue
 				}
-				if why := p.whyRuleIsLost(&rule, pod); why != "" && !isUnused(sidecar, rule.Service.Host) {
+				if why := p.whyRuleIsLost(&rule, pod); why != "" && (rule.Unregistered || !isUnused(sidecar, rule.Service.Host)) {
 					reportOnce(rule.Object, "rules for "+rule.Service.Host+" no longer apply to clients that move to ambient mode",
 						"The sidecar of "+client.String()+" applied them. "+why)
 				}
@@ -119,6 +119,12 @@ func (p *Pass) unusedInBase() func(sidecar *mesh.Proxy, host string) bool {
 // whyRuleIsLost returns "" if a waypoint applies a rule instead.
 func (p *Pass) whyRuleIsLost(rule *sidecaronly.Rule, client *dataplane.Pod) string {
 	view := client.Proxy().View
+	if rule.Unregistered && len(view.ServicesByHost(rule.Service.Host)) == 0 {
+		isClient := func(r dependency.Record) bool { return !r.Weak && r.Client == dependency.ClientOf(client.Pod) }
+		if slices.ContainsFunc(p.dependencies.Within(rule.Service.Host), isClient) {
+			return "No Service or ServiceEntry defines the host, so ztunnel sends the requests to its address in DNS."
+		}
+	}
 	svc := view.Service(rule.Service.Host, rule.Service.Namespace)
 	if svc == nil {
 		return ""

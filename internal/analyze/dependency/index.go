@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
@@ -61,6 +62,14 @@ func (x *Index) All() []Record { return x.records().all }
 
 // Clients returns the records for a host, strongest first.
 func (x *Index) Clients(host string) []Record { return x.pick(x.records().byHost[host]) }
+
+// Within is like Clients, but a wildcard returns the records of all hosts that it matches.
+func (x *Index) Within(host string) []Record {
+	if !hostname.IsWildcard(host) {
+		return x.Clients(host)
+	}
+	return slices.DeleteFunc(slices.Clone(x.All()), func(r Record) bool { return !hostname.Within(r.Host, host) })
+}
 
 // OfApplication returns the records of a workload and of the other revisions of its application, strongest first.
 func (x *Index) OfApplication(c Client) []Record {

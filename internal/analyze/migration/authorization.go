@@ -24,13 +24,12 @@ func (d *draft) copyPolicies(step *Step, svc *service) {
 	for _, p := range backend.policies {
 		wanted := policycopy.Translate(d.snap, p.Spec, svc.tcpPorts(backend))
 		if policycopy.HasEffect(wanted) && policycopy.CopyOf(p.Meta, svc.Service, d.generated) == nil {
-			d.createCopy(step, policycopy.Difference{Service: svc.Service, Original: p.Policy, Wanted: wanted})
-			d.copied[copyKey{p, svc}] = true
+			d.copied[copyKey{p, svc}] = d.createCopy(step, policycopy.Difference{Service: svc.Service, Original: p.Policy, Wanted: wanted})
 		}
 	}
 }
 
-func (d *draft) createCopy(step *Step, c policycopy.Difference) {
+func (d *draft) createCopy(step *Step, c policycopy.Difference) *snapshot.Meta {
 	var meta *snapshot.Meta
 	if c.Copy != nil {
 		meta = generatedMeta(c.Copy.Key())
@@ -44,6 +43,7 @@ func (d *draft) createCopy(step *Step, c policycopy.Difference) {
 	spec := toObject(c.Wanted)
 	spec["targetRefs"] = targetRefs(c.Service.Name)
 	d.create(step, meta, spec)
+	return meta
 }
 
 // acceptWaypoint makes the policies of a Service's pods admit its waypoint. Call patchDenyRules afterward.

@@ -222,6 +222,9 @@ func (s *Step) undoWith(commands ...string) {
 func (d *draft) addPatch(step *Step, p Patch, command, undo string) {
 	step.makeRoom()
 	p.Origin = d.originOf(p.key())
+	if _, isPlanned := d.plannedSpecs[p.key()]; isPlanned {
+		p.Origin = newOrigin(p.Source, d.managerOf(p.Namespace))
+	}
 	step.Patch = append(step.Patch, p)
 	edits := []string{"#   merge: " + toJSON(p.MergePatch)}
 	if p.StrategicMergePatch != nil {

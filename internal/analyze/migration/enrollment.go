@@ -34,6 +34,16 @@ func (s *survey) enrollsNamespace(name string) bool {
 	return injection.Requested(own) || snapshot.RequestsAmbient(own, nil)
 }
 
+// lacksManifest reports whether the labels of a namespace are assumed.
+func (s *survey) lacksManifest(namespace string) bool {
+	return s.namespace(namespace).Annotations[snapshot.AssumedAnnotation] != ""
+}
+
+// isAssumedAmbient reports a workload that is in ambient mode only by the assumed labels of its namespace.
+func (s *survey) isAssumedAmbient(w *workload) bool {
+	return w.role == ambient && w.pod.Assumed && s.lacksManifest(w.Namespace) && !snapshot.RequestsAmbient(nil, w.spec().Labels)
+}
+
 // revisionOf returns the revision or tag that serves a namespace, or "" for the default.
 func (s *survey) revisionOf(namespace string, view *mesh.View) string {
 	switch own := s.namespace(namespace).Labels; {

@@ -37,7 +37,7 @@ func (s *survey) checkPublicEntries() {
 			if p == nil || !slices.Contains(s.candidates, w.Namespace) || entry.isBalancer && w.requiresMTLS(svc) {
 				continue
 			}
-			if w.willDeny(identity{}, svc) || !entry.isBalancer && s.allowsUnknownClient(w) {
+			if w.willDeny(identity{}, svc, anyPort) || !entry.isBalancer && s.allowsUnknownClient(w) {
 				s.addObstacle(w.Namespace, NeedsDecision, entry.ref, fmt.Sprintf(
 					"Requests from outside the mesh to Service %s would be denied. They cannot use the waypoint that takes over %s %s/%s.",
 					svc, p.Kind, p.Namespace, p.Name), "Send these requests through an Istio ingress gateway, or remove the policy's HTTP rules.")

@@ -209,7 +209,9 @@ func (d *draft) reasonFor(c *result.CallChange) Reason {
 	case svc != nil && c.From.Kind == result.Sidecar && !c.From.Ambient:
 		r.Text += " The client still has its sidecar. Sidecars bypass waypoints, and send plaintext to headless Services in ambient mode."
 		r.Remedy = "Move the client first." + d.trafficAdvice()
-		if client.group != nil && slices.Contains(svc.backends, client) {
+		if client.keepsSidecar {
+			r.Remedy = "The Job's pod template is immutable. Delete the Job if it has finished, or replace it with one that requests no sidecar."
+		} else if client.group != nil && slices.Contains(svc.backends, client) {
 			r.Remedy = "Give the server its own service account." + d.trafficAdvice()
 		} else if d.moves(client) {
 			r.Remedy = "The policies let these workloads call each other, so no order is safe. Name the real clients in the policies." +

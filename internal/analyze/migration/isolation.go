@@ -130,15 +130,11 @@ func (d *draft) checkContainerPorts(cause *snapshot.NetworkPolicy, server *workl
 
 // mayAuthorize is false if the workload's AuthorizationPolicies keep a client from a port.
 func (w *workload) mayAuthorize(client identity, port int) bool {
-	number := strconv.Itoa(port)
-	includesPort := func(to *security.Rule_To) bool {
-		return matchesAny(to.GetOperation().GetPorts(), number) && !slices.Contains(to.GetOperation().GetNotPorts(), number)
-	}
 	isAllowed := !slices.ContainsFunc(w.policies, (*policy).allows)
 	for _, p := range w.policies {
 		for _, rule := range filter(p.authorization.GetRules(), client.mayMatch) {
-			applies := len(rule.To) == 0 || slices.ContainsFunc(rule.To, includesPort)
-			if applies && p.denies() && wds.CanEnforce(rule) && len(rule.When) == 0 && !testsAddress(rule) {
+			applies := includesPort(rule, port)
+			if applies && p.denies() && wds.CanEnforce(rule) && !hasOtherConditions(rule) {
 				return false
 			}
 			isAllowed = isAllowed || applies && p.allows()

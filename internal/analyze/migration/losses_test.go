@@ -175,3 +175,55 @@ func TestLastStepNamesDeletedPolicies(t *testing.T) {
 		}
 	}
 }
+
+// Each server allows the other by an L4 rule, and has an unrelated HTTP rule.
+func TestL4RuleWithPortsAdmitsItsClients(t *testing.T) {
+	const metrics = "{to: [{operation: {paths: [/metrics]}}]}"
+	for condition, isAdmitted := range map[string]bool{
+		`to: [{operation: {ports: ["8080"]}}]`:              true,
+		`to: [{operation: {notPorts: ["9000"]}}]`:           true,
+		`when: [{key: destination.port, values: ["8080"]}]`: true,
+		`to: [{operation: {ports: ["80"]}}]`:                false, // the Service's port, which the pod does not have
+		`to: [{operation: {notPorts: ["8080"]}}]`:           false,
+	} {
+		t.Run(condition, func(t *testing.T) {
+			server := func(name, client string) string {
+				return withContainer(name, "env: [{name: PEER, value: 'http://"+appOf(client)+"'}]") + httpService(name) +
+					authorize(name, "ALLOW", "{"+fromClient(client)+", "+condition+"}", metrics)
+			}
+			m := parse(t, ambientProfile+meshtest.Namespaces("shop")+server("shop/cart", "shop/pay")+server("shop/pay", "shop/cart"))
+			var table []request
+			if isAdmitted {
+				table = []request{cartRequest("shop/pay", "POST", "cart"), {"shop/cart", "POST", "shop/pay", "/", "pay"}}
+			}
+			if plan, _ := m.migrate(t, Options{}, table); plan.Namespaces[0].Planned != isAdmitted {
+				t.Errorf("want a plan: %t, got %s", isAdmitted, toJSON(plan.Namespaces))
+			}
+		})
+	}
+}
+
+func TestRouteForAHostWithoutAService(t *testing.T) {
+	route := func(host, gateways string) string {
+		return meshtest.Object("VirtualService", "shop/public", "hosts: ['"+host+"'], gateways: ["+gateways+"]",
+			"http: [{route: [{destination: {host: cart}}]}]")
+	}
+	client := withContainer("shop/job", "env: [{name: API, value: 'http://api.example.com'}]")
+	for name, c := range map[string]struct {
+		added          string
+		isLoss, isRisk bool
+	}{
+		"named by a client":     {added: route("api.example.com", "mesh, edge/public") + client, isLoss: true},
+		"wildcard":              {added: route("*.example.com", "") + client, isLoss: true},
+		"no known client":       {added: route("api.example.com", "mesh"), isRisk: true},
+		"only for a gateway":    {added: route("api.example.com", "edge/public") + client},
+		"name does not resolve": {added: route("missing", "mesh")},
+	} {
+		plan := parse(t, twoNamespaces+c.added).plan(t, Options{})
+		isLoss := strings.Contains(toJSON(plan.Namespaces[1].Reasons), "no Service or ServiceEntry defines the host")
+		isRisk := strings.Contains(toJSON(plan.Risks), "stop applying to them: VirtualService shop/public")
+		if isLoss != c.isLoss || plan.Namespaces[1].Planned == c.isLoss || !c.isLoss && isRisk != c.isRisk {
+			t.Errorf("%s: %s", name, toJSON(plan))
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	security "istio.io/api/security/v1beta1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -29,6 +30,8 @@ type Options struct {
 	Dependencies *dependency.Index
 	Namespace    string // plan only this namespace
 	Force        bool   // also plan the namespaces that need a decision
+	// Manifests are the objects that were read from files. They have the annotations that a snapshot omits.
+	Manifests []runtime.Object
 	// Progress is called before each comparison. It can be nil.
 	Progress func(done, total int)
 }
@@ -95,7 +98,7 @@ type draft struct {
 	plannedSpecs   map[snapshot.Key]any
 	plannedLabels  map[*workload]map[string]string
 	labeled        map[string]bool // by namespace
-	copied         map[copyKey]bool
+	copied         map[copyKey]*snapshot.Meta
 	denyRules      map[*policy][]*security.Rule // with the exemptions for waypoints
 	unpatchedRules map[*policy][]*security.Rule // before the exemptions that are in no step yet
 	guards         []*guard
@@ -139,18 +142,24 @@ func (s *survey) newDraft(moving map[string]bool) *draft {
 	return &draft{
 		survey: s, moving: moving, called: map[calledKey]bool{}, guards: slices.Clone(s.earlierGuards),
 		names: map[snapshot.Key]bool{}, plannedSpecs: map[snapshot.Key]any{}, plannedLabels: map[*workload]map[string]string{},
-		labeled: map[string]bool{}, copied: map[copyKey]bool{},
+		labeled: map[string]bool{}, copied: map[copyKey]*snapshot.Meta{},
 		denyRules: map[*policy][]*security.Rule{}, unpatchedRules: map[*policy][]*security.Rule{},
 	}
 }
 
-func (d *draft) moves(w *workload) bool { return w.role == sidecar && d.moving[w.Namespace] }
+func (d *draft) moves(w *workload) bool {
+	return w.role == sidecar && !w.keepsSidecar && d.moving[w.Namespace]
+}
+
+func (s *survey) hasYetToMove(w *workload) bool {
+	return hasSidecar(w) && !w.keepsSidecar || s.isAssumedAmbient(w)
+}
 
 func (d *draft) summary() *Plan {
 	plan := &Plan{Namespaces: []Namespace{}, Steps: []Step{}}
 	for _, name := range d.candidates {
 		ns := Namespace{Name: name, State: Ready, Reasons: slices.Clone(d.obstacles[name]), After: d.namespacesBefore(name)}
-		ns.Migrated = !slices.ContainsFunc(d.inNamespace[name], hasSidecar) && len(d.footing.uncaptured) == 0
+		ns.Migrated = !slices.ContainsFunc(d.inNamespace[name], d.hasYetToMove) && len(d.footing.uncaptured) == 0
 		ns.Planned = d.moving[name] && !ns.Migrated
 		if len(ns.Reasons) == 0 && !ns.Migrated {
 			ns.Reasons = d.waypointReasons(name)

@@ -27,6 +27,10 @@ func (s *survey) findObstacles() {
 		if reason, stops := s.stopReason(); stops {
 			s.resourceObstacles[name] = []Reason{reason}
 		}
+		if slices.ContainsFunc(s.inNamespace[name], s.isAssumedAmbient) {
+			s.addObstacle(name, Blocked, s.namespace(name).Ref(), "The Namespace is not in the input, so its workloads might still have sidecars.",
+				"Add its manifest, or plan from the cluster.")
+		}
 		sidecars := filter(s.inNamespace[name], hasSidecar)
 		if len(sidecars) == 0 {
 			continue
@@ -188,6 +192,9 @@ func (s *survey) checkClients(sidecars []*workload) {
 // isUsed reports whether there is evidence that one of some workloads in a namespace depends on a rule.
 func (s *survey) isUsed(rule *sidecaronly.Rule, clients []*workload) bool {
 	isClient := func(r dependency.Record) bool { return !r.Weak && slices.Contains(clients, s.byClient[r.Client]) }
+	if rule.Unregistered { // such a route is often meant for a gateway, so its namespace is no evidence
+		return slices.ContainsFunc(s.Dependencies.Within(rule.Service.Host), isClient)
+	}
 	return rule.SelectsClient || rule.Object.Namespace == clients[0].Namespace ||
 		slices.ContainsFunc(s.Dependencies.Clients(rule.Service.Host), isClient)
 }
@@ -199,6 +206,9 @@ func (s *survey) addLostRule(client *workload, rule *sidecaronly.Rule) {
 		s.addObstacle(client.Namespace, state, rule.Object, "These rules for "+rule.Service.Host+" would stop applying, because "+why, remedy)
 	}
 	switch svc := s.byHost[rule.Service.Host]; {
+	case rule.Unregistered:
+		add(NeedsDecision, "no Service or ServiceEntry defines the host. ztunnel sends the requests to its address in DNS.",
+			"Make the clients use the destination's name, or define the host in a ServiceEntry that uses a waypoint.")
 	case rule.SelectsClient:
 		add(Blocked, "they select clients such as "+client.String()+" by label or namespace, which a waypoint cannot do.",
 			"Match on a header, or use the same rules for all clients.")

@@ -30,17 +30,29 @@ func (d *draft) retire(step *Step, p *policy) {
 		!slices.ContainsFunc(p.workloads, func(w *workload) bool { return d.hasDirectClients(w, p, remaining) })
 	switch {
 	case isDead && (len(remaining) > 0 || !p.needsEnvoy):
-		d.delete(step, p.Key())
+		d.deleteOriginal(step, p)
 		d.deadOriginals = append(d.deadOriginals, p)
-		d.deleted = append(d.deleted, p)
 	case !p.needsEnvoy:
 	case len(remaining) > 0 || deniesByDefault:
 		d.patch(step, p.Key(), rulesPatch(remaining), rulesPatch(d.rulesOf(p)))
 		d.reduced = append(d.reduced, p)
 	default:
-		d.delete(step, p.Key())
-		d.deleted = append(d.deleted, p)
+		d.deleteOriginal(step, p)
 	}
+}
+
+// deleteOriginal first labels the copies, so that diff does not mistake the deletion for the revocation of a client.
+func (d *draft) deleteOriginal(step *Step, p *policy) {
+	for _, svc := range d.services {
+		if svc.Namespace != p.Namespace || !p.Admits() {
+			continue
+		}
+		if copied := d.copyOf(p, svc); copied != nil {
+			d.label(step, copied.Key(), copied.Labels, map[string]string{policycopy.ReplacesOriginalLabel: "true"})
+		}
+	}
+	d.delete(step, p.Key())
+	d.deleted = append(d.deleted, p)
 }
 
 // isReplaced reports whether this or an earlier run moves all workloads of a policy, and whether waypoints take over its HTTP rules.
@@ -66,7 +78,15 @@ func (d *draft) isReplaced(p *policy) bool {
 // hasCopy reports whether a Service's waypoint enforces a policy after the steps so far.
 func (d *draft) hasCopy(p *policy, svc *service) bool {
 	isBound := svc.waypoint() != nil || d.needsWaypoint(svc)
-	return isBound && (d.copied[copyKey{p, svc}] || policycopy.CopyOf(p.Meta, svc.Service, d.generated) != nil)
+	return isBound && d.copyOf(p, svc) != nil
+}
+
+// copyOf returns the existing or planned copy of a policy for a Service, or nil.
+func (d *draft) copyOf(p *policy, svc *service) *snapshot.Meta {
+	if existing := policycopy.CopyOf(p.Meta, svc.Service, d.generated); existing != nil {
+		return existing.Meta
+	}
+	return d.copied[copyKey{p, svc}]
 }
 
 // hasDirectClients reports whether some rules of a policy might decide a connection to a workload that does not pass its waypoints.

@@ -24,8 +24,12 @@ func newOrigin(source result.Source, manager *result.Ref) Origin {
 func (s *survey) originOf(key snapshot.Key) Origin {
 	if meta := findMeta(s.snap, key); meta != nil {
 		manager := meta.ManagedBy
-		if meta.Annotations[snapshot.AssumedAnnotation] == "true" { // its reconciler, if any, is that of its workloads
-			manager = cmp.Or(manager, s.managerOf(cmp.Or(key.Namespace, key.Name)))
+		isAssumed := meta.Annotations[snapshot.AssumedAnnotation] == "true"
+		if isAssumed && key.Kind == "Namespace" {
+			return Origin{hasNoSource: true}
+		}
+		if isAssumed { // its reconciler, if any, is that of its workloads
+			manager = cmp.Or(manager, s.managerOf(key.Namespace))
 		}
 		return newOrigin(meta.Source, manager)
 	}
@@ -81,7 +85,7 @@ func (s *survey) instruct(step *Step, origin Origin, change instructions) {
 	switch {
 	case origin.ManagedBy != "":
 		step.run(change.edits...)
-	case origin.Source.File == "" && s.snap.Running():
+	case origin.hasNoSource, origin.Source.File == "" && s.snap.Running():
 		step.changesCluster = true
 		step.run(change.commands...)
 		step.undoWith(change.undo...)

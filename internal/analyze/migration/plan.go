@@ -150,6 +150,7 @@ type Origin struct {
 	ManagedBy string `json:"managedBy,omitempty"`
 
 	isFluxRelease bool
+	hasNoSource   bool // a Namespace that no manifest defines
 }
 
 // Target is a resource to delete.

@@ -28,12 +28,14 @@ func (d *draft) editPods(step *Step, w *workload, wanted map[string]string, remo
 		return false
 	}
 	d.plannedLabels[w] = wanted
+	if w.isImmutable { // see immutableJobRisks
+		return false
+	}
 	path := podLabelsPath(w.Kind)
 	p := Patch{Resource: targetOf(w.Key), MergePatch: nested(edits, path...)}
-	change := "change the pod labels (" + strings.Join(labelArguments(edits), " ") + ")"
+	change := describeEdit(edits, removesProxy)
 	if removesProxy {
 		p.StrategicMergePatch = withoutProxy(w, edits)
-		change += " and remove the " + snapshot.ProxyContainerName + " container"
 	}
 	undoByHand := "# Restore the previous pod template of " + w.String() + "."
 	switch {
@@ -54,6 +56,18 @@ func (d *draft) editPods(step *Step, w *workload, wanted map[string]string, remo
 		d.addPatch(step, p, mergeCommand(w.Key, p.MergePatch), mergeCommand(w.Key, nested(reverse, path...)))
 	}
 	return true
+}
+
+// describeEdit returns an instruction for a pod template, in the imperative.
+func describeEdit(labelEdits object, removesProxy bool) string {
+	var changes []string
+	if len(labelEdits) > 0 {
+		changes = append(changes, "change the pod labels ("+strings.Join(labelArguments(labelEdits), " ")+")")
+	}
+	if removesProxy {
+		changes = append(changes, "remove the "+snapshot.ProxyContainerName+" container")
+	}
+	return strings.Join(changes, " and ")
 }
 
 // templatePath returns the field of a workload that has the metadata and spec of its pods.

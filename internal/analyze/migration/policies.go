@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	security "istio.io/api/security/v1beta1"
@@ -127,22 +128,58 @@ func matchesAny(patterns []string, values ...string) bool {
 }
 
 // willDeny reports whether a client may send requests that the workload, once it has moved, accepts only from ambient mode.
-func (w *workload) willDeny(id identity, svc *service) bool {
+// If servicePort is not one of the Service's ports, the client may use any of them.
+func (w *workload) willDeny(id identity, svc *service, servicePort int) bool {
+	ports := svc.tcpPorts(w)
+	if used := filter(ports, func(p policycopy.Port) bool { return p.Service == servicePort }); len(used) > 0 && !svc.Headless() {
+		ports = used
+	}
+	if len(ports) == 0 || svc.Headless() { // clients can connect to ports that the Service does not list
+		ports = append(ports, policycopy.Port{Target: anyPort})
+	}
+	return slices.ContainsFunc(ports, func(p policycopy.Port) bool { return w.willDenyAt(id, svc, p.Target) })
+}
+
+func (w *workload) willDenyAt(id identity, svc *service, port int) bool {
 	checksAllRequests := svc.Headless() || slices.ContainsFunc(w.policies, (*policy).failsOpen)
-	needs := !slices.ContainsFunc(w.policies, (*policy).allows)
-	for _, p := range w.policies {
+	allowing := filter(w.policies, (*policy).allows)
+	needsAmbientClient := len(allowing) == 0
+	for _, p := range allowing {
 		for _, rule := range p.authorization.GetRules() {
-			if !p.allows() || !id.mayMatch(rule) {
+			if !id.mayMatch(rule) || !includesPort(rule, port) {
 				continue
 			}
 			isDirect := !checksAllRequests && wds.CanEnforce(rule)
-			if isDirect && len(rule.GetTo())+len(rule.GetWhen()) == 0 && !testsAddress(rule) {
+			if isDirect && !hasOtherConditions(rule) {
 				return false
 			}
-			needs = needs || !isDirect
+			needsAmbientClient = needsAmbientClient || !isDirect
 		}
 	}
-	return needs
+	return needsAmbientClient
+}
+
+// anyPort is included in every rule.
+const anyPort = 0
+
+const portCondition = "destination.port"
+
+// includesPort reports whether the operations and conditions of a rule can match a port of the pod.
+func includesPort(rule *security.Rule, port int) bool {
+	number := strconv.Itoa(port)
+	includes := func(values, notValues []string) bool {
+		return port == anyPort || matchesAny(values, number) && !slices.Contains(notValues, number)
+	}
+	hasPort := func(to *security.Rule_To) bool {
+		return includes(to.GetOperation().GetPorts(), to.GetOperation().GetNotPorts())
+	}
+	excludesPort := func(c *security.Condition) bool { return c.Key == portCondition && !includes(c.Values, c.NotValues) }
+	return (len(rule.GetTo()) == 0 || slices.ContainsFunc(rule.GetTo(), hasPort)) && !slices.ContainsFunc(rule.GetWhen(), excludesPort)
+}
+
+// hasOtherConditions reports whether an L4 rule tests more than the client's identity and the port.
+func hasOtherConditions(rule *security.Rule) bool {
+	return testsAddress(rule) || slices.ContainsFunc(rule.GetWhen(), func(c *security.Condition) bool { return c.Key != portCondition })
 }
 
 func testsAddress(rule *security.Rule) bool {

@@ -7,7 +7,6 @@ import (
 
 	security "istio.io/api/security/v1beta1"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/sidecaronly"
 )
@@ -34,6 +33,10 @@ func (d *draft) risks() (risks []string) {
 	}
 	addAll(policyNames(filter(d.policies, isCopiedPerService)),
 		"The HTTP rules of these policies are copied for today's Services: %s. A new Service needs a waypoint label and its own copy.")
+	add(filter(sortedKeys(d.moving), d.lacksManifest), "These namespaces have no manifest in the input, so their labels are assumed: %s. "+
+		"New workloads there can get sidecars until the namespace is labeled. To plan that step and confirm it, add the manifests "+
+		"with their current labels, or plan from the cluster.")
+	risks = append(risks, d.immutableJobRisks()...)
 	if len(d.stages) == 0 {
 		return risks
 	}
@@ -50,8 +53,6 @@ func (d *draft) risks() (risks []string) {
 		managers = append(managers, d.steps[i].ManagedBy...)
 	}
 	add(managers, "Changes that are made only in the cluster would be reverted by %s. Commit each step to the source.")
-	add(filter(d.switching(), func(name string) bool { return d.namespace(name).Annotations[snapshot.AssumedAnnotation] != "" }),
-		"The labels of these namespaces are assumed: %s. Add their Namespace manifests, so that later runs see the progress.")
 	if !d.snap.Whole() {
 		add(services(d.enforcesAtWaypoint), "Clients that are not in the input must move first if they depend on the HTTP policies of %s.")
 	}

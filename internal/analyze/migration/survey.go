@@ -70,6 +70,8 @@ type workload struct {
 	mentions         *snapshot.Mentions // can be nil
 	templateDigest   int64
 	hasManualRollout bool
+	isImmutable      bool // see findImmutableJobs
+	keepsSidecar     bool // it is immutable, and only an edit of its template could move it
 
 	isCovered bool // the traffic data would show its requests
 
@@ -157,6 +159,7 @@ func newSurvey(current *audit.Computation, o Options) *survey {
 	}
 	s.network = originalNetworkPolicies(s.snap)
 	s.findWorkloads(m)
+	s.findImmutableJobs()
 	if o.Traffic != nil {
 		coverage := o.Traffic.Coverage(m)
 		for _, w := range filter(s.workloads, hasSidecar) {

@@ -1,10 +1,13 @@
 package migration
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/diff"
 	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
@@ -125,5 +128,52 @@ func TestContinuesEarlierPlan(t *testing.T) {
 	isDryRun := strings.Contains(end[policyTarget("cart-require-waypoint")], "dry-run")
 	if !plan.Namespaces[0].Planned || isDryRun || end[policyTarget("admin")] != "" {
 		t.Errorf("the guard must replace the original:\n%s", end)
+	}
+}
+
+func copyFindingsOfChange(t *testing.T, base, head manifests) []result.Finding {
+	t.Helper()
+	sides := meshtest.Load(t, "---\n"+base.String(), "---\n"+head.String())
+	before, err := audit.Compute(sides[0], audit.Options{Details: true, Messages: true, Watch: lint.Watched})
+	must(t, err)
+	after, err := before.Change(sides[1], nil)
+	must(t, err)
+	compared := diff.Compare(before.Audit, after.Audit, diff.Options{})
+	lint.Compare(before, after, compared, lint.Options{Rules: []*lint.Rule{lint.Find("MA2034")}})
+	return compared.Findings.New
+}
+
+func TestDeletedOriginalNamesItsCopy(t *testing.T) {
+	const selector = "selector: {matchLabels: {app: cart}}"
+	m := parse(t, twoNamespaces+subsets("shop/cart")+app("shop/pay")+
+		meshtest.Object("AuthorizationPolicy", "shop/kept", selector, "rules: [{from: [{source: {namespaces: [front]}}]}]")+
+		meshtest.Object("AuthorizationPolicy", "shop/l4", selector, "rules: [{"+fromClient("shop/pay")+"}]")+
+		meshtest.Object("AuthorizationPolicy", "shop/http", selector, "rules: ["+getFrom("front/web")+"]"))
+	without := func(m manifests, names ...string) manifests {
+		edited := maps.Clone(m)
+		for _, name := range names {
+			delete(edited, policyTarget(name))
+		}
+		return edited
+	}
+	for _, step := range m.plan(t, Options{}).Steps {
+		next := m.after(t, step)
+		if findings := copyFindingsOfChange(t, m, next); len(findings) > 0 {
+			t.Errorf("%s: %s", step.Title, toJSON(findings))
+		}
+		m = next
+		for _, name := range filter([]string{"kept", "l4", "http"}, func(name string) bool { return m[policyTarget(name)] != "" }) {
+			findings := copyFindingsOfChange(t, m, without(m, name))
+			if len(findings) != 1 || findings[0].Object.Name != name+"-at-cart" {
+				t.Errorf("%s, then deleting %s: %s", step.Title, name, toJSON(findings))
+			}
+		}
+	}
+	if m[policyTarget("kept")] == "" || m[policyTarget("l4")]+m[policyTarget("http")] != "" {
+		t.Fatalf("the plan must delete two originals:\n%s", m)
+	}
+	findings := append(copyFindingsOfChange(t, m, without(m, "kept", "kept-at-cart")), without(m, "kept").copyFindings(t)...)
+	if len(findings) > 0 {
+		t.Errorf("neither deleting both policies nor lint may report a copy: %s", toJSON(findings))
 	}
 }

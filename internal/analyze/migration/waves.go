@@ -92,13 +92,16 @@ func (g *serverGroup) add(w *workload) {
 func (s *survey) addClients(server *workload, svc *service, sidecars []*workload) {
 	g := server.group
 	isAffected := func(client *workload) bool {
-		return client.role == sidecar && server.willDeny(client.identity(), svc) && s.mayConnect(client, server, svc)
+		return client.role == sidecar && server.willDeny(client.identity(), svc, anyPort) && s.mayConnect(client, server, svc)
 	}
 	// Many applications have their own URL in their configuration, and many policies allow more clients than there are.
 	isStrong := func(r dependency.Record, client *workload) bool {
 		return r.Kind == dependency.Observed || client.group != g && (r.Kind != dependency.Policy || !client.isCovered)
 	}
-	g.known = append(g.known, filter(s.knownClients(svc, isStrong), isAffected)...)
+	isDenied := func(r dependency.Record, client *workload) bool {
+		return isStrong(r, client) && server.willDeny(client.identity(), svc, r.Port)
+	}
+	g.known = append(g.known, filter(s.knownClients(svc, isDenied), isAffected)...)
 	candidates := append(filter(sidecars, isUncovered), s.knownClients(svc, anyEvidence)...)
 	g.possible = append(g.possible, filter(candidates, isAffected)...)
 }

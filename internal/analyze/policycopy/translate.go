@@ -23,6 +23,8 @@ import (
 const (
 	// GeneratedLabel marks the resources of a plan. It is a label, so that kubectl can select them and snapshots keep it.
 	GeneratedLabel = "mesh-audit/ambient-migration"
+	// ReplacesOriginalLabel marks a copy whose original a plan deletes. That deletion is not meant to revoke a client.
+	ReplacesOriginalLabel = "mesh-audit/replaces-original"
 	// DryRunAnnotation makes proxies evaluate an AuthorizationPolicy without enforcing it.
 	DryRunAnnotation = "istio.io/dry-run"
 )

@@ -5,6 +5,7 @@ package sidecaronly
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
 
@@ -26,6 +27,8 @@ type Rule struct {
 	Routes *mesh.VirtualService
 	// SelectsClient is true if the rule singles out the client by its labels or namespace. A waypoint cannot do that (WP-12).
 	SelectsClient bool
+	// Unregistered is true if no Service or ServiceEntry defines the host, so that no waypoint can serve it. Service has only the host.
+	Unregistered bool
 }
 
 // ReadByWaypoint reports whether a waypoint in a namespace would apply the rule.
@@ -123,7 +126,15 @@ func (f *Finder) routes(s *scope.Scope, sidecar *mesh.Proxy) (rules []Rule) {
 	for _, listener := range s.Egress {
 		for _, vs := range listener.VirtualServices {
 			for _, host := range vs.Spec.GetHosts() {
-				for _, svc := range servicesFor(s, host) {
+				services := servicesFor(s, host)
+				if len(services) == 0 && f.routesUnregistered(s, listener, vs, host) {
+					svc := &mesh.Service{Host: host}
+					changes, selectsClient := routeEffect(&networking.VirtualService{Http: vs.Spec.GetHttp()}, svc, sidecar)
+					if changes {
+						rules = append(rules, Rule{Object: vs.Ref(), Service: svc, Routes: vs, SelectsClient: selectsClient, Unregistered: true})
+					}
+				}
+				for _, svc := range services {
 					changes, selectsClient := routeEffect(vs.Spec, svc.Service, sidecar)
 					if changes && f.isMeant(host, svc.Service) {
 						rules = append(rules, Rule{Object: vs.Ref(), Service: svc.Service, Routes: vs, SelectsClient: selectsClient})
@@ -133,6 +144,24 @@ func (f *Finder) routes(s *scope.Scope, sidecar *mesh.Proxy) (rules []Rule) {
 		}
 	}
 	return rules
+}
+
+// routesUnregistered reports whether a sidecar routes a host that no service defines. It does so on the HTTP ports of the
+// VirtualService's other hosts, and on port 80 if it listens there (RDS-4). The name of a missing Service does not resolve.
+func (f *Finder) routesUnregistered(s *scope.Scope, listener *scope.EgressListener, vs *mesh.VirtualService, host string) bool {
+	if strings.Contains(host, ".svc.") || len(f.view.ServicesByHost(host)) > 0 {
+		return false
+	}
+	const defaultPort = 80
+	servesHTTP := func(svc *scope.Service) bool {
+		return slices.ContainsFunc(svc.Ports, func(p mesh.Port) bool { return p.Protocol.IsHTTP() })
+	}
+	isOtherHTTPHost := func(other string) bool { return slices.ContainsFunc(servicesFor(s, other), servesHTTP) }
+	hasDefaultPort := func(svc *scope.Service) bool {
+		return slices.ContainsFunc(svc.Ports, func(p mesh.Port) bool { return p.Number == defaultPort && p.Protocol.IsHTTP() })
+	}
+	return listener.Spec.GetPort().GetNumber() == defaultPort || slices.ContainsFunc(listener.Services, hasDefaultPort) ||
+		slices.ContainsFunc(vs.Spec.GetHosts(), isOtherHTTPHost)
 }
 
 func servicesFor(s *scope.Scope, host string) []*scope.Service {

@@ -13,7 +13,7 @@ import (
 )
 
 func (r *Report) migrationOptions(o Options) migration.Options {
-	return migration.Options{Traffic: o.Traffic, Dependencies: r.dependencies, Namespace: o.Namespace}
+	return migration.Options{Traffic: o.Traffic, Dependencies: r.dependencies, Namespace: o.Namespace, Manifests: o.Manifests}
 }
 
 // EstimateAmbient adds what ambient mode would save, if the mesh has sidecars.
