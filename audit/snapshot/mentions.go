@@ -97,14 +97,15 @@ func (b *Builder) AddAppConfig(c AppConfig) {
 
 func (b *Builder) addAppConfigMap(o *corev1.ConfigMap, src result.Source) {
 	ref := result.Ref{Kind: "ConfigMap", Namespace: o.Namespace, Name: o.Name, Source: src}
-	proxied := nginx.Scan(o.Data)
-	config := AppConfig{Object: ref, Addresses: addressesOf(podtext.InConfigMap(o.Data)), SetsNginxHTTPVersion: proxied.SetsVersion}
+	data := podtext.TextOf(o)
+	proxied := nginx.Scan(data)
+	config := AppConfig{Object: ref, Addresses: addressesOf(podtext.InConfigMap(data)), SetsNginxHTTPVersion: proxied.SetsVersion}
 	for i, a := range config.Addresses {
 		if slices.Contains(proxied.Groups, a.Host) && a.Scheme != "" {
 			config.Addresses[i] = Address{Host: a.Host, Weak: true}
 		}
 	}
-	for _, text := range o.Data {
+	for _, text := range data {
 		config.ProxyPort = max(config.ProxyPort, proxyPortIn(text))
 	}
 	for _, to := range proxied.Upstreams {
