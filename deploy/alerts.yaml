@@ -1,4 +1,5 @@
 # Alerts for the first minutes after a workload starts to use a host that its Sidecar omits. See docs/after-rollout.md.
+# Route them to tickets, not to a pager: a TCP health check or a syslog connection looks the same.
 # Set the namespace and labels that your Prometheus selects. Without the Prometheus Operator, spec is a rule file.
 #
 # Each alert compares the present with the 8 days that ended an hour ago. The comparison ignores pods, so a restart
@@ -14,14 +15,15 @@ spec:
       interval: 1m
       rules:
         # Each second selector finds traffic without a Service if Telemetry removes destination_service_name,
-        # or if ALLOW_ANY_DYNAMIC_DNS uses its own cluster.
+        # or if ALLOW_ANY_DYNAMIC_DNS uses its own cluster. The byte counter applies only if the store lacks the connection counter.
         - record: pod:mesh_audit_passthrough:sum
           labels: {protocol: tcp, counter: sent}
           expr: |
             sum by (cluster, instance, pod, source_workload_namespace, source_workload) (
               istio_tcp_connections_opened_total{reporter="source", destination_service_name=~"(Passthrough|BlackHole)Cluster"}
-              or istio_tcp_connections_opened_total{reporter="source", destination_service_namespace="unknown", destination_service_name=""})
-        # A refused connection gets no bytes back, unlike a connection to the internet.
+              or istio_tcp_connections_opened_total{reporter="source", destination_service_namespace="unknown", destination_service_name=""}
+              or istio_tcp_received_bytes_total{reporter="source", destination_service_name=~"(Passthrough|BlackHole)Cluster"})
+        # A refused connection gets no bytes back, unless a STRICT sidecar answers a TLS client with its certificate.
         - record: pod:mesh_audit_passthrough:sum
           labels: {protocol: tcp, counter: answered}
           expr: |

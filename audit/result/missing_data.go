@@ -17,6 +17,7 @@ const (
 	ClusterNotSelected MissingReason = "clusterNotSelected" // the data has several clusters, and one of them lacks the client
 	NoClientSeries     MissingReason = "noClientSeries"     // the metrics lack the series that clients report
 	NoTCPSeries        MissingReason = "noTCPSeries"        // the metrics lack TCP connections
+	NoHTTPSeries       MissingReason = "noHTTPSeries"       // the metrics lack HTTP requests
 	ConnectionsOpen    MissingReason = "connectionsOpen"    // a log omits the connections that are still open
 	ReportsDisabled    MissingReason = "telemetryDisabled"  // a Telemetry resource disables the client's metrics or logs
 	ShortLivedClient   MissingReason = "shortLivedClient"   // the client's pods can end between two scrapes

@@ -40,6 +40,9 @@ func activityOf(r *Record, end time.Time) (a Activity) {
 	}
 	for _, p := range []protocol{unknownProtocol, httpProtocol, tcpProtocol} {
 		sent := days[key{savedtraffic.Sent, p}]
+		if sent == 0 { // the store might have only the bytes that the client received
+			sent = days[key{savedtraffic.Answered, p}]
+		}
 		measured := days[key{savedtraffic.Measured, p}]
 		a.Sent |= sent
 		a.Failed |= sent&measured&^days[key{savedtraffic.Answered, p}] | days[key{savedtraffic.Denied, p}]

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
@@ -39,6 +40,34 @@ func TestActivity(t *testing.T) {
 		}
 		if got := seen.Coverage(m).Use(&seen.Records()[0]).Activity; got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyCompleteSeriesShowCoverage(t *testing.T) {
+	m := mesh.New(meshtest.Load(t, meshtest.Namespaces("shop")+meshtest.Workload{Name: "shop/web"}.String())[0])
+	const requests, connections = "shop/web shop/cart 30", "shop/web data/db 30 request_protocol=tcp"
+	const passthrough = "shop/web PassthroughCluster 30 request_protocol=tcp"
+	for name, c := range map[string]struct {
+		series            []string
+		wantHTTP, wantTCP result.MissingReason
+	}{
+		"both":        {[]string{requests, connections}, "", ""},
+		"activity":    {[]string{requests, passthrough + " mesh_audit_activity=measured"}, "", result.NoTCPSeries},
+		"no requests": {[]string{connections}, result.NoHTTPSeries, ""},
+		"streams":     {[]string{connections, requests + " request_protocol=grpc_stream"}, result.NoHTTPSeries, ""},
+	} {
+		metrics := &meshtest.Metrics{}
+		metrics.Add(append(c.series, "shop/web 30")...)
+		seen := &traffic.Seen{}
+		if err := seen.Read(strings.NewReader(metrics.String())); err != nil {
+			t.Fatal(err)
+		}
+		missing := func(k traffic.Kind) result.MissingReason {
+			return seen.Coverage(m).OfKind(m.Views[0].Proxies[0], k).Missing
+		}
+		if http, tcp := missing(traffic.Kind{}), missing(traffic.Kind{TCP: true}); http != c.wantHTTP || tcp != c.wantTCP {
+			t.Errorf("%s: got %q and %q, want %q and %q", name, http, tcp, c.wantHTTP, c.wantTCP)
 		}
 	}
 }

@@ -75,6 +75,9 @@ func (s *Seen) Coverage(m *mesh.Mesh) *Coverage {
 func (c *Coverage) addRecord(r *Record) {
 	for i := range r.sightings {
 		seen := &r.sightings[i]
+		if seen.isSelective {
+			continue
+		}
 		c.addSeries(r, seen)
 		switch {
 		case seen.byZtunnel, seen.byOther:

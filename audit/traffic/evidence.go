@@ -59,13 +59,26 @@ func (c *Coverage) Of(p *mesh.Proxy) Evidence { return c.Earlier(p, 0) }
 
 // Earlier is like Of, but ignores the most recent part of the dated data.
 func (c *Coverage) Earlier(p *mesh.Proxy, ignored time.Duration) Evidence {
-	return c.evidence(p, Kind{}, c.disabledFor(p, Kind{}, Kind{TCP: true}), ignored)
+	return c.evidence(p, question{anyProtocol: true}, c.disabledFor(p, Kind{}, Kind{TCP: true}), ignored)
+}
+
+// question is a kind of traffic whose series the data might lack.
+type question struct {
+	Kind
+	// anyProtocol asks only whether the proxy reports that side. TCP series then suffice if no proxy has HTTP series.
+	anyProtocol bool
+}
+
+// missingSide returns why the data lacks all inbound or all outbound traffic of a proxy, or "".
+func (c *Coverage) missingSide(p *mesh.Proxy, inbound bool) result.MissingReason {
+	k := Kind{Inbound: inbound}
+	return c.evidence(p, question{k, true}, c.disabledFor(p, k), 0).Missing
 }
 
 // OfKind is like Of, for one kind of traffic. It also accepts the result of mesh.Plain for a pod without a proxy.
 func (c *Coverage) OfKind(p *mesh.Proxy, k Kind) Evidence {
 	if !p.IsPlain() {
-		return c.evidence(p, k, c.disabledFor(p, k), 0)
+		return c.evidence(p, question{Kind: k}, c.disabledFor(p, k), 0)
 	}
 	isAmbient := mesh.IsAmbient(p.Pod)
 	switch {
@@ -97,11 +110,11 @@ func (c *Coverage) disabledFor(p *mesh.Proxy, kinds ...Kind) (disabled DisabledM
 	return disabled
 }
 
-func (c *Coverage) evidence(p *mesh.Proxy, k Kind, disabled DisabledMetrics, ignored time.Duration) Evidence {
+func (c *Coverage) evidence(p *mesh.Proxy, k question, disabled DisabledMetrics, ignored time.Duration) Evidence {
 	name := workloadOf(p)
 	enabled := disabled == DisabledMetrics{}
 	// A connection is logged only when it closes, and a server's log does not name its clients.
-	usesLogs := k == Kind{} && c.seen.hasFormat(logFormat) && filter.ClientLogsLimitedBy(p).IsZero()
+	usesLogs := k.Kind == Kind{} && c.seen.hasFormat(logFormat) && filter.ClientLogsLimitedBy(p).IsZero()
 	var metrics metricDays
 	if enabled {
 		metrics = c.metricDaysOf(p, k)
@@ -149,7 +162,7 @@ type metricDays struct {
 	guessedCluster string
 }
 
-func (c *Coverage) metricDaysOf(p *mesh.Proxy, k Kind) (d metricDays) {
+func (c *Coverage) metricDaysOf(p *mesh.Proxy, k question) (d metricDays) {
 	name := workloadOf(p)
 	own, namespace := c.periods[coverageKey{metricsFormat, name}], c.periods[coverageKey{metricsFormat, p.Namespace}]
 	cluster, isGuess := c.clusterFor(own)
@@ -162,14 +175,21 @@ func (c *Coverage) metricDaysOf(p *mesh.Proxy, k Kind) (d metricDays) {
 	if !k.Inbound {
 		d.onlyServers = c.series.fromServers[name].in(cluster).without(c.series.fromClients[name].in(cluster))
 	}
-	d.kind = c.series.daysWith(reporterTypeOf(p), k, cluster)
+	d.kind = c.series.daysWith(reporterTypeOf(p), k.Kind, cluster)
+	if !k.TCP {
+		onlyTCP := c.series.daysWithOnlyTCP(reporterTypeOf(p), k.Inbound, cluster)
+		if !k.anyProtocol { // the store might drop the request counter. An export without dates is taken to be of a mesh without HTTP.
+			onlyTCP.dates = timeline.Set{}
+		}
+		d.kind = d.kind.union(onlyTCP)
+	}
 	d.namespace = namespace.in(cluster).during(d.kind, c.end)
 	d.own = own.in(cluster).during(d.kind, c.end).without(d.onlyServers)
 	return d
 }
 
 // missingFrom returns "" if a proxy counts as reporting. Without istio_build, an idle proxy has no series, so its namespace decides.
-func (c *Coverage) missingFrom(d *metricDays, p *mesh.Proxy, k Kind) result.MissingReason {
+func (c *Coverage) missingFrom(d *metricDays, p *mesh.Proxy, k question) result.MissingReason {
 	isPresumed := c.unlisted[p.Namespace] && d.namespace.isCurrent(c.end) && d.onlyServers.isEmpty()
 	lacksKind := !d.kind.isCurrent(c.end) && c.seen.hasFormat(metricsFormat)
 	switch {
@@ -177,7 +197,9 @@ func (c *Coverage) missingFrom(d *metricDays, p *mesh.Proxy, k Kind) result.Miss
 		return ""
 	case d.guessedCluster != "":
 		return result.ClusterNotSelected
-	case k.TCP && c.OfKind(p, Kind{Inbound: k.Inbound}).Missing == "":
+	case !k.TCP && !k.anyProtocol && c.missingSide(p, k.Inbound) == "":
+		return result.NoHTTPSeries
+	case k.TCP && c.missingSide(p, k.Inbound) == "":
 		if c.seen.metrics != nil && lacksKind {
 			return result.NoTCPSeries
 		}
@@ -185,7 +207,7 @@ func (c *Coverage) missingFrom(d *metricDays, p *mesh.Proxy, k Kind) result.Miss
 	case lacksKind && (c.seen.serverReports || !d.kind.isEmpty()) && !k.TCP, !d.onlyServers.isEmpty() && c.has(metricsFormat, workloadOf(p)):
 		return result.NoClientSeries
 	case k.TCP:
-		return c.OfKind(p, Kind{Inbound: k.Inbound}).Missing
+		return c.missingSide(p, k.Inbound)
 	}
 	return result.ProxyNotScraped
 }

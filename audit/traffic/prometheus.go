@@ -95,6 +95,8 @@ func originOf(labels map[string]string) origin {
 	o.byOther = o.byWaypoint
 	o.server = serverName(cmp.Or(labels["destination_workload_namespace"], labels[labelServiceNamespace]), labels["destination_workload"])
 	o.activity = savedtraffic.Activity(labels[savedtraffic.ActivityLabel])
+	o.isSelective = o.activity != "" || labels[labelProtocol] == savedtraffic.StreamProtocol ||
+		strings.HasSuffix(labels["__name__"], "_messages_total")
 	if labels["response_code"] == "403" && labels[labelReporter] == "destination" { // the user's own query can keep this label
 		o.activity = savedtraffic.Denied
 	}
@@ -117,7 +119,7 @@ func protocolOf(name string) protocol {
 	switch name {
 	case "tcp":
 		return tcpProtocol
-	case "http", "grpc":
+	case "http", "grpc", savedtraffic.StreamProtocol:
 		return httpProtocol
 	}
 	return unknownProtocol

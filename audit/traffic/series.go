@@ -119,12 +119,13 @@ func (x *seriesIndex) daysWith(reporter reporterType, k Kind, cluster string) pr
 	case reporter == sidecarReporter && days.isEmpty() && !x.namedByServers[k]:
 		days = from(absentReporter, k) // it might be a gateway, but no server shows that a sidecar's series is missing
 	}
-	if k.TCP {
-		return days
-	}
-	// Stores drop the TCP counter, but not the request counter alone. If neither side has requests, the mesh has only TCP traffic.
-	otherSide := from(sidecarReporter, Kind{Inbound: !k.Inbound})
-	return days.union(x.daysWith(reporter, Kind{Inbound: k.Inbound, TCP: true}, cluster).without(otherSide))
+	return days
+}
+
+// daysWithOnlyTCP returns the days on which one side has TCP series, and the other side has no requests.
+func (x *seriesIndex) daysWithOnlyTCP(reporter reporterType, inbound bool, cluster string) presence {
+	otherSide := x.kinds[seriesKind{metricsFormat, sidecarReporter, Kind{Inbound: !inbound}}].in(cluster)
+	return x.daysWith(reporter, Kind{Inbound: inbound, TCP: true}, cluster).without(otherSide)
 }
 
 type workloadTraffic struct {

@@ -198,7 +198,11 @@ func (w *Witnesses) ShortPeriods() (young, stale []string) {
 		if pod == nil {
 			continue
 		}
-		switch e := w.evidenceOf(pod, traffic.Kind{}); {
+		e := w.evidenceOf(pod, traffic.Kind{})
+		if e.Missing == result.NoHTTPSeries {
+			e = w.evidenceOf(pod, traffic.Kind{TCP: true})
+		}
+		switch {
 		case e.UnknownPeriod:
 		case e.Period < timeline.Week:
 			isYoung[WorkloadName(pod)] = true
@@ -223,6 +227,8 @@ func (w *Witnesses) describeMissing(reason result.MissingReason) result.MissingD
 			"Read only yours, with --prometheus and --prometheus-selector."
 	case result.NoTCPSeries:
 		text = "The metrics have no TCP connections. Check that Prometheus keeps istio_tcp_connections_opened_total."
+	case result.NoHTTPSeries:
+		text = "The metrics have no HTTP requests. Check that Prometheus keeps istio_requests_total."
 	case result.ConnectionsOpen:
 		text = "An access log omits the TCP connections that are still open. Add metrics with --prometheus."
 	case result.ReportsDisabled:

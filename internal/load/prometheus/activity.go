@@ -14,33 +14,23 @@ import (
 const (
 	httpRequests = "istio_requests_total"
 	// tcpSentBytes counts the bytes that a client's proxy sends back to its application (github.com/istio/proxy, istio_stats.cc).
-	tcpSentBytes = "istio_tcp_sent_bytes_total"
+	tcpSentBytes     = "istio_tcp_sent_bytes_total"
+	tcpReceivedBytes = "istio_tcp_received_bytes_total"
 )
 
 var (
 	withoutHost = Selector{`reporter="source"`, `destination_service=~"unknown|(Passthrough|BlackHole)Cluster|"`}
-	plaintext   = Selector{`reporter="destination"`, `connection_security_policy="none"`}
+	// namedPassthrough has the Host header of an HTTP request.
+	namedPassthrough = Selector{
+		`reporter="source"`, `destination_service!~"unknown|(Passthrough|BlackHole)Cluster|"`,
+		`destination_service_name=~"(Passthrough|BlackHole)Cluster"`,
+	}
+	plaintext = Selector{`reporter="destination"`, `connection_security_policy="none"`}
 )
-
-// activityTerms are the counters that show each activity.
-var activityTerms = []struct {
-	activity savedtraffic.Activity
-	metric   string
-	matchers Selector
-}{
-	{savedtraffic.Sent, tcpConnections, withoutHost},
-	{savedtraffic.Measured, tcpSentBytes, withoutHost},
-	{savedtraffic.Answered, tcpSentBytes, withoutHost},
-	{savedtraffic.Sent, httpRequests, withoutHost},
-	{savedtraffic.Measured, httpRequests, withoutHost.with("response_code", "!=", "")},
-	{savedtraffic.Answered, httpRequests, withoutHost.with("response_code", "!~", "0|503|").with("response_flags", "=~", "-|")},
-	{savedtraffic.Denied, httpRequests, plaintext.with("response_code", "=", "403")},
-	{savedtraffic.Denied, httpRequests, plaintext.with("grpc_response_status", "=", "7")},
-}
 
 // activity separates an outage from a call to the internet, and from an outage that has ended.
 var activity = &subject{
-	metrics:     Metrics{names: []string{httpRequests, tcpConnections, tcpSentBytes}},
+	metrics:     Metrics{names: []string{httpRequests, tcpConnections, tcpSentBytes, tcpReceivedBytes}},
 	labels:      append(slices.Clone(calls.labels), savedtraffic.ActivityLabel),
 	splitLabels: calls.splitLabels,
 	expression:  activityExpression,
@@ -52,21 +42,53 @@ var activity = &subject{
 	},
 }
 
-// activityExpression selects the counters that are new or have another value than before the period.
+// counters writes the expressions for one period.
+type counters struct {
+	selector Selector
+	period   model.Duration
+}
+
+func (c counters) series(metric string, matchers Selector) string {
+	return metric + slices.Concat(matchers, c.selector).String()
+}
+
+func (c counters) present(metric string, matchers Selector) string {
+	return fmt.Sprintf("last_over_time(%s[%s])", c.series(metric, matchers), c.period)
+}
+
+// growing selects the counters that are new or have another value than before the period.
 // increase() would miss a counter that starts at 1.
+func (c counters) growing(metric string, matchers Selector) string {
+	return fmt.Sprintf("%[1]s > 0 unless %[1]s == last_over_time(%s[%s] offset %[3]s)",
+		c.present(metric, matchers), c.series(metric, matchers), c.period)
+}
+
+// uncountedConnections selects the TCP traffic of the clients without a connection counter. If no byte was ever
+// transferred, the data cannot show when a connection was opened, so every day of the series counts.
+func (c counters) uncountedConnections() string {
+	withoutBytes := c.present(tcpSentBytes, withoutHost) + " == 0 unless " + c.present(tcpReceivedBytes, withoutHost) + " > 0"
+	return fmt.Sprintf("((%s) or (%s)) unless on (cluster, source_workload_namespace, source_workload) %s",
+		c.growing(tcpReceivedBytes, withoutHost), withoutBytes, c.present(tcpConnections, withoutHost))
+}
+
 func activityExpression(selector Selector, period time.Duration) string {
+	c := counters{selector, model.Duration(period)}
 	var terms []string
-	for _, t := range activityTerms {
-		series := t.metric + slices.Concat(t.matchers, selector).String()
-		term := fmt.Sprintf("last_over_time(%s[%s])", series, model.Duration(period))
-		if t.activity != savedtraffic.Measured {
-			term = fmt.Sprintf("%[1]s > 0 unless %[1]s == last_over_time(%s[%s] offset %[3]s)", term, series, model.Duration(period))
-		}
-		if t.metric != httpRequests {
-			term = withLabel(term, "request_protocol", "tcp")
-		}
-		terms = append(terms, withLabel(term, savedtraffic.ActivityLabel, string(t.activity)))
+	add := func(a savedtraffic.Activity, term string) {
+		terms = append(terms, withLabel(term, savedtraffic.ActivityLabel, string(a)))
 	}
+	addTCP := func(a savedtraffic.Activity, term string) { add(a, withLabel(term, "request_protocol", "tcp")) }
+	addTCP(savedtraffic.Sent, c.growing(tcpConnections, withoutHost))
+	addTCP(savedtraffic.Sent, c.uncountedConnections())
+	addTCP(savedtraffic.Measured, c.present(tcpSentBytes, withoutHost))
+	addTCP(savedtraffic.Answered, c.growing(tcpSentBytes, withoutHost))
+	for _, requests := range []Selector{withoutHost, namedPassthrough} {
+		add(savedtraffic.Sent, c.growing(httpRequests, requests))
+		add(savedtraffic.Measured, c.present(httpRequests, requests.with("response_code", "!=", "")))
+		add(savedtraffic.Answered, c.growing(httpRequests, requests.with("response_code", "!~", "0|503|").with("response_flags", "=~", "-|")))
+	}
+	add(savedtraffic.Denied, c.growing(httpRequests, plaintext.with("response_code", "=", "403")))
+	add(savedtraffic.Denied, c.growing(httpRequests, plaintext.with("grpc_response_status", "=", "7")))
 	return strings.Join(terms, "\n    or ")
 }
 

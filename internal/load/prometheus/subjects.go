@@ -32,9 +32,10 @@ const (
 )
 
 // calls are the clients and their hosts. Server-side series are the only record of clients without a proxy.
+// Some stores keep the TCP byte counters, but not the connection counter (github.com/grafana/k8s-monitoring-helm, istio.yaml).
 var calls = &subject{
-	metrics:   Metrics{names: append(slices.Clone(TrafficMetrics.names), grpcMessages)},
-	protocols: map[string]string{tcpConnections: "tcp", grpcMessages: "grpc"},
+	metrics:   Metrics{names: append(slices.Clone(TrafficMetrics.names), tcpSentBytes, grpcMessages)},
+	protocols: map[string]string{tcpConnections: "tcp", tcpSentBytes: "tcp", grpcMessages: savedtraffic.StreamProtocol},
 	labels: []string{
 		"cluster", "source_cluster", "reporter", "source_workload_namespace", "source_workload",
 		"destination_service", "destination_service_name", "destination_service_namespace",

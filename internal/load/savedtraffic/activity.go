@@ -14,3 +14,6 @@ const (
 	Answered Activity = "answered" // the client received bytes, or a response from the destination
 	Denied   Activity = "denied"   // the server responded with HTTP 403 or gRPC's PERMISSION_DENIED
 )
+
+// StreamProtocol is the request_protocol of gRPC's message counter. Such a series does not show that the store counts requests.
+const StreamProtocol = "grpc_stream"
