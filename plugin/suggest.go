@@ -219,6 +219,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	f.input.keepManifests(&f.Manifests)
 	f.input.Idle = input.IdleAll
 	f.input.AssumeSidecars = f.ambient
+	f.SidecarsOnly = f.writesManifests()
 	in, err := f.input.mesh(cmd.Context(), g)
 	if err != nil {
 		return err

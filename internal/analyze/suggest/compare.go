@@ -2,6 +2,7 @@ package suggest
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ type difference struct {
 	resource string // such as "listener 0.0.0.0_80"
 	// remedies are hosts that contribute to the resource, most likely cause first.
 	remedies []string
+	cluster  string // set if the resource is a cluster or its endpoints
 }
 
 // comparison checks the outbound configuration of one proxy before and after a change.
@@ -99,12 +101,12 @@ func compareOutbound(before *outboundIndex, after *result.Resources, candidates 
 }
 
 func (c *comparison) report(resource string, remedies []string) {
-	c.differences = append(c.differences, difference{resource, remedies})
+	c.differences = append(c.differences, difference{resource: resource, remedies: remedies})
 }
 
 func (c *comparison) cluster(label string, r *result.Resource, after []*result.Resource) {
 	if host := clusterHost(r); (host == "" || c.needed(host)) && !sameResource(r, xdslist.Find(after, r.Name)) {
-		c.report(label+r.Name, nil)
+		c.differences = append(c.differences, difference{resource: label + r.Name, cluster: r.Name})
 	}
 }
 
@@ -242,12 +244,22 @@ func virtualHostName(part *result.Part) string {
 // targetHosts returns the services that a filter chain or virtual host forwards or mirrors to.
 func targetHosts(part *result.Part) []string {
 	var out []string
-	for _, to := range part.To {
-		for name := range strings.SplitSeq(to[strings.LastIndexByte(to, ' ')+1:], ",") {
-			if host := envoy.ParseClusterName(name).Host; host != "" {
-				out = append(out, host)
-			}
+	for name := range targetClusters(part) {
+		if host := envoy.ParseClusterName(name).Host; host != "" {
+			out = append(out, host)
 		}
 	}
 	return out
+}
+
+func targetClusters(part *result.Part) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, to := range part.To {
+			for name := range strings.SplitSeq(to[strings.LastIndexByte(to, ' ')+1:], ",") {
+				if !yield(name) {
+					return
+				}
+			}
+		}
+	}
 }

@@ -26,6 +26,8 @@ type LevelSummary struct {
 	Proposed   bool  `json:"proposed"`
 	Sidecars   int   `json:"sidecars"`
 	SavedBytes int64 `json:"savedBytes"`
+	// True if this level would remove at least a tenth of the configuration that the selected sidecars keep with the proposals.
+	SavesMuchMore bool `json:"savesMuchMore,omitempty"`
 	// Workloads that get no new host list, because they began to use a host in the last 7 days.
 	HeldBack []string `json:"heldBack,omitempty"`
 	// Omitted if the level was not tested, because the traffic data has fewer than 14 dated days.
@@ -76,12 +78,17 @@ func (p *proposer) compareLevels() error {
 		proposed.OnlyIn = p.targets[i].namespace
 	}
 	history := newHistory(p.invocation, p.evidence)
-	for _, level := range []Level{PerNamespace, PerWorkload} {
-		summary, own := proposed, p.drafter
+	remaining := sizesOf(p.current.Audit).of(p.sidecarClients()).bytes() - proposed.SavedBytes
+	for _, own := range p.draftersToCompare(proposed) {
+		summary := proposed
 		var err error
-		if level != proposed.Level {
-			own = newTrialDrafter(p.invocation, p.requirements, level)
+		if own != p.drafter {
 			summary, err = own.estimate(p.verified, total.Saving.Bytes)
+			extra := summary.SavedBytes - proposed.SavedBytes
+			summary.SavesMuchMore = extra > 0 && 10*extra >= remaining
+		}
+		if err == nil && own != p.drafter && own.Per == proposed.Level && !summary.SavesMuchMore {
+			continue
 		}
 		if err == nil && history != nil {
 			summary.Backtest, err = history.backtest(own.Per)
@@ -93,6 +100,20 @@ func (p *proposer) compareLevels() error {
 		p.report.Levels = append(p.report.Levels, summary)
 	}
 	return nil
+}
+
+// draftersToCompare returns a drafter for each level. If the proposals list workloads in only one namespace, the last drafter
+// lists them in all namespaces.
+func (p *proposer) draftersToCompare(proposed LevelSummary) []*drafter {
+	trial := func(level Level) *drafter { return newTrialDrafter(p.invocation, p.requirements, level) }
+	hasOtherNamespaces := slices.ContainsFunc(p.targets, func(t *target) bool { return t.namespace != proposed.OnlyIn })
+	switch {
+	case proposed.Level == PerNamespace:
+		return []*drafter{p.drafter, trial(PerWorkload)}
+	case proposed.OnlyIn != "" && hasOtherNamespaces && !p.SidecarsOnly:
+		return []*drafter{trial(PerNamespace), p.drafter, trial(PerWorkload)}
+	}
+	return []*drafter{trial(PerNamespace), p.drafter}
 }
 
 func (dr *drafter) heldBack() (names []string) {

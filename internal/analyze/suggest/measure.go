@@ -55,6 +55,14 @@ func (s sizes) of(clients []*client) loads {
 	return out
 }
 
+func (s sizes) byNamespace(clients []*client) map[string]int64 {
+	bytes := map[string]int64{}
+	for _, c := range clients {
+		bytes[c.namespace] += s.of([]*client{c}).bytes()
+	}
+	return bytes
+}
+
 // inAll includes ztunnels.
 func (s sizes) inAll(views []*mesh.View) loads {
 	var all client

@@ -65,11 +65,15 @@ func (p *proposer) proposeSidecars(depth verification) error {
 		if len(p.report.Proposals) == len(drafts) {
 			return applied, nil
 		}
-		var listed []*draft
-		for i := range p.report.Proposals {
-			listed = append(listed, &draft{sidecar: p.report.Proposals[i].sidecar})
-		}
-		return audit.Compute(p.withDrafts(listed), audit.Options{Brief: true, Sizes: true})
+		config := withSidecars(p.config(), p.report.proposedSidecars())
+		return audit.Compute(p.snap.WithCluster(p.home.RemoteName(), config), audit.Options{Brief: true, Sizes: true})
 	}
 	return nil
+}
+
+func (r *Report) proposedSidecars() (list []sidecar) {
+	for i := range r.Proposals {
+		list = append(list, r.Proposals[i].sidecar)
+	}
+	return list
 }

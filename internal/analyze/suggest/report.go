@@ -44,6 +44,8 @@ type Report struct {
 	Signs *Signs `json:"signs,omitempty"`
 	// Settings that log requests to omitted hosts; omitted unless access logs are known to be off.
 	AccessLogs []LogSetting `json:"accessLogs,omitempty"`
+	// The saving of the listed proposals if those settings are applied too.
+	SavingWithAccessLogs *Saving `json:"savingWithAccessLogs,omitempty"`
 
 	Missing   []MissingHost `json:"missing"`
 	Proposals []Proposal    `json:"proposals"` // proposed Sidecars, in the recommended rollout order

@@ -47,10 +47,17 @@ type Options struct {
 	Force        bool   // accept traffic data that is short, partial or mostly from unknown clients
 	Demo         bool   // the traffic data is an example, which has no time window
 
+	// SidecarsOnly omits the other changes, each of which takes a prediction of the whole mesh.
+	SidecarsOnly bool
 	// NoHostNames omits Risk.Names, which has most hosts of the mesh for each Sidecar.
 	NoHostNames bool
 	// Progressf is called with the current stage. It can be nil.
 	Progressf func(format string, args ...any)
+}
+
+// ranksSettings reports whether the report includes the changes other than Sidecars.
+func (o *Options) ranksSettings() bool {
+	return o.Namespace == "" && o.Canary == "" && !o.CheckOnly && !o.AddOnly && !o.SidecarsOnly
 }
 
 // auditOptions request what the verification compares.
@@ -67,7 +74,7 @@ func Run(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, erro
 		return nil, err
 	}
 	options := o.auditOptions()
-	options.Costs = true
+	options.Costs = o.ranksSettings()
 	options.Progress = o.counter("computing configuration", "proxies")
 	current, err := audit.Compute(snap, options)
 	if err != nil {
@@ -123,8 +130,7 @@ func (r *invocation) propose(ev *evidence, omitted omissions) error {
 	sidecars := newProposer(r, ev, omitted)
 	settings := newAdvisor(sidecars)
 	if r.CheckOnly {
-		settings.offerAccessLogs()
-		return nil
+		return settings.offerAccessLogs()
 	}
 	if err := sidecars.proposeSidecars(configurationAndRequests); err != nil {
 		return err
@@ -135,13 +141,15 @@ func (r *invocation) propose(ev *evidence, omitted omissions) error {
 	if err := sidecars.compareLevels(); err != nil {
 		return err
 	}
-	settings.offerAccessLogs()
+	if err := settings.offerAccessLogs(); err != nil {
+		return err
+	}
 	if err := settings.readPushes(); err != nil {
 		return err
 	}
 	sidecars.findUnused()
 	sidecars.warnOfUnknownHosts()
-	if r.Namespace == "" && r.Canary == "" {
+	if r.ranksSettings() {
 		if err := settings.addNotes(); err != nil {
 			return err
 		}

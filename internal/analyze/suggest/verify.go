@@ -161,7 +161,9 @@ func (v *verifier) compareGateways(gateways []*client, m *model) string {
 			was, is := before.outbound, after[i].outbound
 			changed := cmp.Or(firstChanged(was.LDS, is.LDS), firstChanged(was.RDS, is.RDS))
 			needed := gatewayNeeds(c, was)
-			if differences := compareOutbound(v.indexOf(was), is, needed, needed.has, needed.has).differences; len(differences) > 0 {
+			differences := compareOutbound(v.indexOf(was), is, needed, needed.has, needed.has).differences
+			differences = v.withoutUnusedClusters(differences, c, was)
+			if len(differences) > 0 {
 				changed = differences[0].resource
 			}
 			if changed != "" {

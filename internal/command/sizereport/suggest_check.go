@@ -223,10 +223,14 @@ func settingsFor(settings []suggest.LogSetting, unnamed []suggest.UnnamedTraffic
 
 func logSettingText(s suggest.LogSetting) string {
 	const reason = "Access logs are off, and metrics cannot name most omitted hosts. To log only passthrough and black hole traffic, "
+	step := "apply this resource"
 	if s.Update {
-		return reason + "add this to " + refText(s.Object) + ":"
+		step = "add this to " + refText(s.Object)
 	}
-	return reason + "apply this resource:"
+	if s.AddedBytes > 0 {
+		step += ", which adds " + textui.Bytes(s.AddedBytes) + " of proxy configuration"
+	}
+	return reason + step + ":"
 }
 
 func printLogSettings(p *textui.Printer, settings []suggest.LogSetting, most int) {

@@ -13,13 +13,41 @@ import (
 
 const cutOffHeading = "Cut off, had you applied them a week ago"
 
+// levelName distinguishes host lists in only one namespace from host lists in all, if the report has both.
+func levelName(r *suggest.Report, l suggest.LevelSummary) string {
+	name := "--per " + string(l.Level)
+	if l.OnlyIn != "" && !r.Levels[len(r.Levels)-1].Proposed {
+		return name + " in " + l.OnlyIn
+	}
+	return name
+}
+
+// largerLevelText names a level that would save much more. A report with proposals compares the levels beside their risks instead.
+func largerLevelText(r *suggest.Report) string {
+	i := slices.IndexFunc(r.Levels, func(l suggest.LevelSummary) bool { return l.SavesMuchMore })
+	if i < 0 || len(r.Proposals) > 0 {
+		return ""
+	}
+	l := r.Levels[i]
+	estimate := "about "
+	if r.Traffic == nil {
+		estimate = "up to "
+	}
+	text := " --per " + string(l.Level) + " could cut proxy configuration by " + estimate +
+		textui.Bytes(l.SavedBytes) + " (" + percent(l.SavedBytes, r.Bytes) + ")"
+	if l.Level == suggest.PerWorkload {
+		text += ", but can cut off new calls within a namespace"
+	}
+	return text + "."
+}
+
 // levelRows has the level, the number of Sidecars, the saving and the result of the backtest. It is empty if neither level saves anything.
 func levelRows(r *suggest.Report) (rows [][]string) {
 	if !slices.ContainsFunc(r.Levels, func(l suggest.LevelSummary) bool { return l.SavedBytes > 0 }) {
 		return nil
 	}
 	for _, l := range r.Levels {
-		name := "--per " + string(l.Level)
+		name := levelName(r, l)
 		saving := percent(max(l.SavedBytes, 0), r.Bytes)
 		if l.Proposed {
 			name += " (proposed)"
@@ -56,7 +84,7 @@ func levelNotes(r *suggest.Report, most int) (notes []string) {
 		return nil
 	}
 	for _, l := range r.Levels {
-		level := "--per " + string(l.Level)
+		level := levelName(r, l)
 		if l.OnlyIn != "" {
 			notes = append(notes, "Namespace "+l.OnlyIn+" has more than three quarters of the services, so its workloads get host lists by default.")
 		}
@@ -88,7 +116,7 @@ func backtestLines(r *suggest.Report) (lines []string) {
 	}
 	for _, l := range r.Levels {
 		saving := percent(max(l.SavedBytes, 0), r.Bytes)
-		level := "--per " + string(l.Level)
+		level := levelName(r, l)
 		text := level + " saves about " + saving + "."
 		if l.Proposed {
 			text = level + " (proposed) saves " + saving + "."
@@ -124,7 +152,7 @@ func levelSection(r *suggest.Report) htmlreport.Section {
 	for _, l := range r.Levels {
 		add := func(list []suggest.Call, outcome string) {
 			for _, c := range list {
-				calls.Add(htmlreport.Text("--per "+string(l.Level)), htmlreport.Text(c.Client), htmlreport.Text(c.Host), htmlreport.Text(outcome))
+				calls.Add(htmlreport.Text(levelName(r, l)), htmlreport.Text(c.Client), htmlreport.Text(c.Host), htmlreport.Text(outcome))
 			}
 		}
 		if l.Backtest != nil {

@@ -121,6 +121,9 @@ func (r *suggestPage) printRest(p *textui.Printer) {
 	}
 	add(len(r.Proposals), "Sidecar", "Sidecars")
 	add(len(r.Notes), "other change", "other changes")
+	if len(r.Proposals) > 0 {
+		add(len(r.AccessLogs), "access log setting", "access log settings")
+	}
 	add(len(r.Unused), "Sidecar with unused hosts", "Sidecars with unused hosts")
 	add(len(r.Skipped), "skipped proposal", "skipped proposals")
 	add(len(r.Gaps)-len(blocking), "limitation", "limitations")

@@ -35,3 +35,19 @@ func TestDefaultReportOmitsOnlyDetails(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadlineHidesNoCostOrSaving(t *testing.T) {
+	proposed := suggest.Total{Sidecars: 1, Saving: suggest.Saving{Bytes: 750_000}}
+	for want, r := range map[string]*suggest.Report{
+		"and 65% (to 350.0 kB)":             {Selected: proposed, Available: proposed, SavingWithAccessLogs: &suggest.Saving{Bytes: 650_000}},
+		"the configuration grows to 1.1 MB": {Selected: proposed, Available: proposed, SavingWithAccessLogs: &suggest.Saving{Bytes: -100_000}},
+		"--per workload could cut proxy configuration by up to 570.0 kB (57%)": {Levels: []suggest.LevelSummary{
+			{Level: suggest.PerNamespace, Proposed: true}, {Level: suggest.PerWorkload, SavedBytes: 570_000, SavesMuchMore: true},
+		}},
+	} {
+		r.Bytes = 1_000_000
+		if got := verdict(r).Text; !strings.Contains(got, want) {
+			t.Errorf("want %q in %q", want, got)
+		}
+	}
+}

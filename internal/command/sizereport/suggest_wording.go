@@ -41,6 +41,7 @@ func verdict(r *suggest.Report) htmlreport.Message {
 		m.Text = fmt.Sprintf("%s would save %s of proxy memory, and cut proxy configuration by %s %s.",
 			subject, textui.Memory(selected.Saving.ProxyMemory), percent(selected.Saving.Bytes, r.Bytes), sizes)
 	}
+	m.Text += accessLogCostText(r) + largerLevelText(r)
 	if selected.Sidecars > 0 && available.Sidecars > selected.Sidecars && available.Saving.Bytes > 0 {
 		m.Text += fmt.Sprintf(" Applying all %d available Sidecars (omit --top to list) would cut proxy configuration by %s.",
 			available.Sidecars, percent(available.Saving.Bytes, r.Bytes))
@@ -56,6 +57,21 @@ func verdict(r *suggest.Report) htmlreport.Message {
 		m.Style, m.Label, m.Text = textui.Warning, textui.Incomplete, incompleteText+" "+m.Text
 	}
 	return m
+}
+
+// accessLogCostText corrects the saving of the Sidecars for the access log settings that the report advises with them.
+func accessLogCostText(r *suggest.Report) string {
+	net := r.SavingWithAccessLogs
+	if net == nil || r.Selected.Saving.Bytes <= 0 {
+		return ""
+	}
+	const subject = " With the recommended access log setting, "
+	size := textui.Bytes(r.Bytes - net.Bytes)
+	if net.Bytes <= 0 {
+		return subject + "the configuration grows to " + size + " instead."
+	}
+	saved := textui.Memory(max(net.ProxyMemory, 0)) + " and " + percent(net.Bytes, r.Bytes)
+	return subject + "the savings are " + saved + " (to " + size + ")."
 }
 
 const incompleteText = "part of the input could not be read or analyzed."
