@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
@@ -17,7 +19,10 @@ func without(list []*finding, known []result.Finding) []*finding {
 
 // withoutBaseline removes the findings of a stored report, which another release may have worded differently.
 func withoutBaseline(list []*finding, baseline []result.Finding) []*finding {
-	return withoutMatches(list, baseline, identical, sameFingerprint, sameSubjects, (*result.Finding).Same)
+	unmatched := sets.New(withoutMatches(withDuplicates(list), baseline, identical, sameFingerprint, sameSubjects, (*result.Finding).Same)...)
+	return slices.DeleteFunc(slices.Clone(list), func(f *finding) bool {
+		return !unmatched.Has(f) || f.duplicate != nil && !unmatched.Has(f.duplicate)
+	})
 }
 
 // identical chooses among several findings with one fingerprint. It also matches a stored finding without a fingerprint.

@@ -27,7 +27,7 @@ func TestBaselineSurvivesRewording(t *testing.T) {
 		current.Field, current.Cause = c.field, definedSubsets([]string{"v1"})
 		current.Message = "no DestinationRule defines subset " + c.subject + ".shop.svc.cluster.local"
 		// The duplicate checks that one stored finding cannot hide two.
-		if got := withoutBaseline([]*finding{current, current}, []result.Finding{stored}); len(got) != c.reported+1 {
+		if got := withoutBaseline([]*finding{current, new(*current)}, []result.Finding{stored}); len(got) != c.reported+1 {
 			t.Errorf("%s: %d findings reported, want %d", c.name, len(got), c.reported+1)
 		}
 	}

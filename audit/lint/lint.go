@@ -59,7 +59,7 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Lint, error) {
 	}
 	findings, accepted := p.told()
 	out.Silenced = len(accepted)
-	addFingerprints(snap, findings)
+	addFingerprints(snap, withDuplicates(findings))
 	if o.Known != nil {
 		all := len(findings)
 		findings = withoutBaseline(findings, o.Known.Findings)
@@ -168,7 +168,7 @@ func (p *Pass) told() (findings, accepted []*finding) {
 		if p.isPlaceholder(f.Object) || p.effectiveInAnotherCluster(f) {
 			continue
 		}
-		if p.silenced(&f.Finding) {
+		if p.silenced(&f.Finding) || f.duplicate != nil && p.silenced(&f.duplicate.Finding) {
 			accepted = append(accepted, f)
 			continue
 		}

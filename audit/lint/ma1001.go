@@ -35,14 +35,17 @@ func (p *Pass) withoutTracer(view *mesh.View, provider, cluster string) {
 			continue
 		}
 		f := result.Finding{Object: s.By, Field: "spec.egress", Symptom: "connection refused"}
+		host := envoy.ParseClusterName(cluster).Host
 		if f.Object.IsZero() {
-			if found := view.ServicesByHost(envoy.ParseClusterName(cluster).Host); len(found) > 0 {
+			if found := view.ServicesByHost(host); len(found) > 0 {
 				f.Object, f.Field = found[0].Ref, ""
 			}
+		} else {
+			f.Fix = p.omission(p.groups[s.ID][0], host).Fix
 		}
 		f.Message = fmt.Sprintf("Envoy rejects listeners because tracing provider %s has no cluster", provider)
 		f.Cause = fmt.Sprintf("The tracing provider needs cluster %s, which the affected proxies do not receive.", cluster)
-		p.Report(f, p.groups[s.ID]...)
+		p.Report(f, p.groups[s.ID]...).providerHost = host
 	}
 }
 

@@ -32,7 +32,10 @@ var sidecarCutsUsedHost = &Rule{
 				f.Symptom = "the proxy has no cluster for this provider"
 				f.Cause = "The proxy itself connects to this host, for the " + o.Reason() + "."
 			}
-			p.Report(f, o.group)
+			reported := p.Report(f, o.group)
+			if o.Kind == dependency.Proxy {
+				reported.providerHost = o.Host
+			}
 		}
 	},
 }

@@ -152,7 +152,7 @@ func (p *Pass) mainFindings() []*finding {
 			known[f.Object] = f.general
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(p.findings), func(f *finding) bool {
+	return slices.DeleteFunc(mergeDuplicates(p.findings), func(f *finding) bool {
 		if f.fallback && explained[f.Object] {
 			return true
 		}
@@ -218,6 +218,9 @@ type finding struct {
 	general  int          // 0: it knows which part of the object is wrong; else the more, the less it knows
 	fallback bool         // omitted if another rule reports failures for the same object
 	subjects []string     // sorted names that the finding combines from several fields; part of its fingerprint
+
+	providerHost string   // the host of an extension provider that the proxies do not receive
+	duplicate    *finding // see mergeDuplicates
 }
 
 // nameExamples names the first workloads that each finding affects.
