@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gctuning"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -255,7 +256,7 @@ func (f *inputFlags) readLive(ctx context.Context, g *global) (*snapshot.Snapsho
 	var restoreHeapGrowth func()
 	options.Progress = func(kind string, n int) {
 		if kind == "configmaps" && restoreHeapGrowth == nil {
-			restoreHeapGrowth = limitHeapGrowth()
+			restoreHeapGrowth = gctuning.LimitGrowth()
 		}
 		bar.printf("reading the cluster: %d %s", n, kind)
 	}

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"os"
-	"runtime/debug"
 	"slices"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gctuning"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
@@ -36,19 +35,6 @@ func (f *trafficFlags) add(cmd *cobra.Command, usage string) {
 }
 
 func (f *trafficFlags) specified() bool { return len(f.files) > 0 || f.server.target != "" }
-
-// readingGrowthPercent is GOGC while traffic or ConfigMaps are read. Nearly all of each decoded response is garbage,
-// and the default would double the peak memory (BenchmarkPrometheus and BenchmarkConfigMaps in e2e).
-const readingGrowthPercent = 25
-
-// limitHeapGrowth applies readingGrowthPercent, unless the user has configured the garbage collector.
-func limitHeapGrowth() (restore func()) {
-	if os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT") != "" {
-		return func() {}
-	}
-	previous := debug.SetGCPercent(readingGrowthPercent)
-	return func() { debug.SetGCPercent(previous) }
-}
 
 // demoTraffic is the value of --traffic for the traffic data of --demo.
 const demoTraffic = "demo"
@@ -84,7 +70,7 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 		return nil, usageError("--traffic %w", err)
 	}
 	err = f.server.use(g, prometheus.TrafficMetrics, func(ctx context.Context, client *prometheus.Client) error {
-		defer limitHeapGrowth()()
+		defer gctuning.LimitGrowth()()
 		bar := g.newProgress()
 		options := prometheus.TrafficOptions{AllowIncomplete: f.allowIncomplete, Activity: f.withActivity, Progress: func(days, pairs int) {
 			bar.printf("reading traffic: %d of %d days, %d series", days, prometheus.TrafficDays, pairs)

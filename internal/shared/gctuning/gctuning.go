@@ -1,0 +1,67 @@
+// Package gctuning tunes Go's garbage collector, unless the user has set GOGC or GOMEMLIMIT.
+package gctuning
+
+import (
+	"context"
+	"os"
+	"runtime/debug"
+	"runtime/metrics"
+	"time"
+)
+
+// NewBallast allocates 128 MiB that are never touched, and so use no physical memory. They delay garbage collection,
+// which a short command mostly does not need. The runtime clears a whole block if any part of it was used before, so the blocks are small.
+// They would count toward GOGC and GOMEMLIMIT, so a user who sets either gets no ballast.
+// Without it, lint of 300 services takes 1.15 times the CPU time and 0.8 times the memory (medians of three runs).
+func NewBallast() (blocks [16][]byte) {
+	if isConfigured() {
+		return blocks
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	for i := range blocks {
+		blocks[i] = make([]byte, 8<<20)
+	}
+	return blocks
+}
+
+// minMemoryLimit is the memory, in bytes, below which the garbage collector keeps its default pace.
+const minMemoryLimit = 3 << 30
+
+// memoryLimit returns the soft limit for a live heap, in bytes. By default, Go lets the heap double between collections,
+// which a CI runner cannot afford for a large mesh. A fixed limit would make the collector run constantly on a larger one.
+func memoryLimit(liveBytes int64) int64 {
+	return max(minMemoryLimit, liveBytes*8/5)
+}
+
+// LimitLargeHeaps applies memoryLimit until the context ends, unless the user has configured the garbage collector.
+func LimitLargeHeaps(ctx context.Context) {
+	if isConfigured() {
+		return
+	}
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	ticks := time.Tick(250 * time.Millisecond)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticks:
+			metrics.Read(live)
+			debug.SetMemoryLimit(memoryLimit(int64(live[0].Value.Uint64())))
+		}
+	}
+}
+
+// readingGrowthPercent is GOGC while traffic or ConfigMaps are read. Nearly all of each decoded response is garbage,
+// and the default would double the peak memory (BenchmarkPrometheus and BenchmarkConfigMaps in e2e).
+const readingGrowthPercent = 25
+
+// LimitGrowth applies readingGrowthPercent, unless the user has configured the garbage collector.
+func LimitGrowth() (restore func()) {
+	if isConfigured() {
+		return func() {}
+	}
+	previous := debug.SetGCPercent(readingGrowthPercent)
+	return func() { debug.SetGCPercent(previous) }
+}
+
+func isConfigured() bool { return os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT") != "" }
