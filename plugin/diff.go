@@ -45,9 +45,10 @@ Conditions for --fail-on:
   any           There is any difference.
   never         Never matches. Use it to report differences without failing.
 
-With --traffic, the lost condition applies only to observed traffic. The file can be a Prometheus
-query result, a Kiali graph, access logs (kubectl logs --prefix) or NAMESPACE,WORKLOAD,HOST lines.
-If it has methods and paths, diff checks those requests.
+With --traffic, the lost condition ignores the requests that the data shows to be unused. A request
+still fails if it was observed, if its client names the host, or if no proxy would have recorded it.
+The file can be a Prometheus query result, a Kiali graph, access logs (kubectl logs --prefix) or
+NAMESPACE,WORKLOAD,HOST lines. If it has methods and paths, diff checks those requests.
 
 To pass a change that is meant to break requests, run diff with --accept REASON and commit the file that
 it writes to the --accepted directory. --accept compares from the merge base. The file covers only
@@ -134,7 +135,7 @@ func (f *diffFlags) command(g *global) *cobra.Command {
 		"Compare the proxies of all namespaces, even if -n is specified")
 	flags.StringArrayVar(&f.failOn, "fail-on", nil, "Exit with code 1 only for these comma-separated conditions (see above)")
 	f.traffic.add(cmd,
-		"File with observed traffic (repeatable). Limits \"--fail-on lost\" to the hosts that each client uses")
+		"File with observed traffic (repeatable). Lets \"--fail-on lost\" ignore requests that it shows to be unused")
 	f.lint.add(cmd, "lint-")
 	f.accept.add(cmd)
 	cmd.MarkFlagsMutuallyExclusive("accept", "report-dir")
