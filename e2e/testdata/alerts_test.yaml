@@ -24,6 +24,14 @@ tests:
                 If Argo CD, Flux or Helm deploys the Sidecar, commit the file instead of applying it.
       - {eval_time: 175m, alertname: IstioNewPassthroughTraffic, exp_alerts: *web}
       - {eval_time: 185m, alertname: IstioNewPassthroughTraffic}
+  - name: a store with only the byte counters
+    interval: 1m
+    input_series:
+      - series: 'istio_tcp_received_bytes_total{reporter="source", source_workload_namespace="shop", source_workload="web",
+          destination_service_name="PassthroughCluster"}'
+        values: _x120 158x100
+    alert_rule_test:
+      - {eval_time: 123m, alertname: IstioNewPassthroughTraffic, exp_alerts: *web}
   - name: a black hole, from a pod that is scraped once
     interval: 1m
     input_series:
