@@ -21,12 +21,16 @@ func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {
 			return nil, usageError("--save-traffic: %w", err)
 		}
 	}
+	var savedErr error // a failure of the server is reported first
+	if savedtraffic.Exists(f.saveTraffic) {
+		f.traffic.saved, savedErr = savedtraffic.Open(f.saveTraffic)
+	}
 	f.traffic.allowIncomplete = f.Force
 	f.traffic.withActivity = true
 	seen, err := f.traffic.read(g)
 	f.StaleDays = f.traffic.staleDays
 	if err == nil && savedtraffic.Exists(f.saveTraffic) && len(seen.Partial()) == 0 {
-		err = f.readSaved(seen)
+		err = f.readSaved(seen, savedErr)
 	}
 	if err != nil || seen != nil || f.input.Demo == "" || f.DeclaredOnly {
 		return seen, err
@@ -55,13 +59,13 @@ func (f *suggestFlags) connectLogs(g *global) error {
 }
 
 // readSaved adds the earlier days of the --save-traffic file, so that the Sidecars agree with the extended file.
-func (f *suggestFlags) readSaved(seen *traffic.Seen) error {
+// err is the result of opening it.
+func (f *suggestFlags) readSaved(seen *traffic.Seen, err error) error {
 	if err := f.savedFile.Check(); err != nil {
 		return unreadError(fmt.Errorf("--save-traffic: %w", err))
 	}
-	earlier, err := savedtraffic.Open(f.saveTraffic)
-	if err == nil && !slices.Contains(f.traffic.files, f.saveTraffic) {
-		err = seen.ReadNamed(f.saveTraffic, bytes.NewReader(earlier.Bytes()))
+	if f.traffic.saved != nil && !slices.Contains(f.traffic.files, f.saveTraffic) {
+		err = seen.ReadNamed(f.saveTraffic, bytes.NewReader(f.traffic.saved.Bytes()))
 	}
 	if err != nil {
 		return usageError("--save-traffic: %w", err)

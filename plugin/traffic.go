@@ -22,7 +22,8 @@ type trafficFlags struct {
 	files           []string
 	server          prometheusFlags
 	allowIncomplete bool
-	withActivity    bool // see prometheus.TrafficOptions
+	withActivity    bool               // see prometheus.TrafficOptions
+	saved           *savedtraffic.File // likewise
 
 	export    *savedtraffic.File // the server's data as a traffic file; set by read
 	staleDays int                // see prometheus.Traffic
@@ -72,15 +73,21 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 	err = f.server.use(g, prometheus.TrafficMetrics, func(ctx context.Context, client *prometheus.Client) error {
 		defer gctuning.LimitGrowth()()
 		bar := g.newProgress()
-		options := prometheus.TrafficOptions{AllowIncomplete: f.allowIncomplete, Activity: f.withActivity, Progress: func(days, pairs int) {
+		options := prometheus.TrafficOptions{AllowIncomplete: f.allowIncomplete, Activity: f.withActivity, Saved: f.saved}
+		options.Progress = func(days, pairs int) {
 			bar.printf("reading traffic: %d of %d days, %d series", days, prometheus.TrafficDays, pairs)
-		}}
+		}
 		data, err := client.Traffic(ctx, options)
 		bar.done()
 		if err != nil {
 			return err
 		}
-		g.notef("note: read traffic from %s, which has data for %d of the last %d days", client.Name, data.Days, prometheus.TrafficDays)
+		if data.QueriedDays < prometheus.TrafficDays {
+			g.notef("note: read %d days of traffic from %s. With the saved file, there is data for %d of the last %d days",
+				data.QueriedDays, client.Name, data.Days, prometheus.TrafficDays)
+		} else {
+			g.notef("note: read traffic from %s, which has data for %d of the last %d days", client.Name, data.Days, prometheus.TrafficDays)
+		}
 		f.export = data.File
 		f.staleDays = data.StaleDays
 		seen = cmp.Or(seen, &traffic.Seen{})

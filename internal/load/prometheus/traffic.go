@@ -35,6 +35,8 @@ type Traffic struct {
 	Days int
 	// StaleDays counts the most recent days that have no series.
 	StaleDays int
+	// QueriedDays is less than TrafficDays if the other days come from TrafficOptions.Saved.
+	QueriedDays int
 }
 
 // TrafficOptions configure Client.Traffic.
@@ -43,6 +45,8 @@ type TrafficOptions struct {
 	AllowIncomplete bool
 	// Activity adds the days on which passthrough traffic was sent and answered, with one more query for each day.
 	Activity bool
+	// Saved is the file of earlier runs, whose complete days are not queried again. It can be nil.
+	Saved *savedtraffic.File
 	// Progress is never called concurrently.
 	Progress func(days, pairs int)
 }
@@ -84,21 +88,31 @@ func (c *Client) Traffic(ctx context.Context, o TrafficOptions) (*Traffic, error
 	if err != nil {
 		return nil, err
 	}
-	group, groupCtx := background.GroupWithContext(ctx)
-	group.SetLimit(concurrentQueries)
-	for age := 1; age < TrafficDays; age++ {
-		group.Try(func() error {
-			_, err := r.readDay(groupCtx, age, plan)
-			return err
-		})
-	}
-	if err := group.Err(); err != nil {
+	reused, err := r.readEarlierDays(ctx, plan)
+	if err != nil {
 		return nil, err
 	}
 	if len(r.series[calls]) == 0 && len(r.problems) == 0 {
 		return nil, c.missing(TrafficMetrics)
 	}
-	return r.result(), nil
+	read := r.result()
+	read.QueriedDays = TrafficDays - reused
+	return read, nil
+}
+
+func (r *trafficReader) readDays(ctx context.Context, days daySet, plan []slice) error {
+	group, groupCtx := background.GroupWithContext(ctx)
+	group.SetLimit(concurrentQueries)
+	for age := range TrafficDays {
+		if days&(1<<age) == 0 {
+			continue
+		}
+		group.Try(func() error {
+			_, err := r.readDay(groupCtx, age, plan)
+			return err
+		})
+	}
+	return group.Err()
 }
 
 // readDay returns the slices that the server accepted. Together, they cover the same data as the plan.

@@ -7,7 +7,7 @@ const ActivityLabel = "mesh_audit_activity"
 // any part of the day can establish.
 type Activity string
 
-// The activities of a client's traffic without a host, and of a server's plaintext traffic.
+// The activities of a client's passthrough and black hole traffic, and of a server's plaintext traffic.
 const (
 	Sent     Activity = "sent"     // the client opened a connection, or sent a request
 	Measured Activity = "measured" // the store has the client's byte counts or status codes
