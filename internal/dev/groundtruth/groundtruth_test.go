@@ -2,6 +2,7 @@ package groundtruth
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -21,16 +22,12 @@ var meshCount = flag.Uint64("meshes", 0, "the number of meshes to generate, inst
 
 const editsPerMesh = 10
 
-// forEachWorld runs a subtest for each seed, with the flag that names its Prometheus.
-func forEachWorld(t *testing.T, test func(t *testing.T, w *world, d dice, traffic string)) {
-	count := *meshCount
-	if count == 0 {
-		count = meshtest.Seeds(20, 40)
-	}
-	for seed := range count {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			d := dice{rand.New(rand.NewPCG(seed, 0))}
-			w := newWorld(d)
+// forEachWorld runs a subtest for some seeds from the first, with the flag that names its Prometheus. The damage can be nil.
+func forEachWorld(t *testing.T, first, count uint64, change damage, test func(t *testing.T, w *world, d dice, traffic string)) {
+	for i := range cmp.Or(*meshCount, count) {
+		t.Run(fmt.Sprint(first+i), func(t *testing.T) {
+			d := dice{rand.New(rand.NewPCG(first+i, 0))}
+			w := newWorld(d, change)
 			test(t, w, d, "--prometheus="+w.serve(t))
 		})
 	}
@@ -51,38 +48,56 @@ func save(t *testing.T, name, text string) string {
 	return name
 }
 
-func TestDiff(t *testing.T) {
-	total, passed := map[verdict]int{}, map[verdict]int{}
-	forEachWorld(t, func(t *testing.T, w *world, d dice, traffic string) {
-		base := save(t, "base.yaml", w.manifests(w.base))
-		for i := range editsPerMesh {
-			edited, description := w.randomEdit(d)
-			truth, broken := w.judge(edited)
-			total[truth]++
-			head := save(t, fmt.Sprintf("head-%d.yaml", i), w.manifests(edited))
-			status, stdout, stderr := run(t, "diff", "--base", base, "--head", head, "--fail-on", "lost,unreachable", traffic)
-			report := fmt.Sprintf("edit %d: %s\nmonitoring: %q\nexit code %d\n%s%s", i, description, w.gaps, status, stdout, stderr)
-			if status == plugin.ExitOK {
-				passed[truth]++
-			}
-			switch {
-			case status == plugin.ExitUsage:
-				t.Errorf("diff rejects its input. %s", report)
-			case truth == breaking && status == plugin.ExitOK:
-				t.Errorf("diff passes, but %s fails. %s", broken, report)
-			case truth == provenHarmless && status != plugin.ExitOK:
-				t.Logf("false alarm. %s", report)
+// tally counts the edits of each kind, and those that diff passes.
+type tally struct{ total, passed [provenHarmless + 1]int }
+
+// tryEdits runs diff on random edits. All sources of traffic must give the same exit code.
+func (c *tally) tryEdits(t *testing.T, w *world, d dice, sources ...string) {
+	base := save(t, "base.yaml", w.manifests(w.base))
+	for i := range editsPerMesh {
+		edited, description := w.randomEdit(d)
+		truth, broken := w.judge(edited)
+		c.total[truth]++
+		head := save(t, fmt.Sprintf("head-%d.yaml", i), w.manifests(edited))
+		diff := func(traffic string) (int, string, string) {
+			return run(t, "diff", "--base", base, "--head", head, "--fail-on", "lost,unreachable", traffic)
+		}
+		status, stdout, stderr := diff(sources[0])
+		report := fmt.Sprintf("edit %d: %s\nmonitoring: %q\nexit code %d\n%s%s", i, description, w.gaps, status, stdout, stderr)
+		if status == plugin.ExitOK {
+			c.passed[truth]++
+		}
+		switch {
+		case status == plugin.ExitUsage:
+			t.Errorf("diff rejects its input. %s", report)
+		case truth == breaking && status == plugin.ExitOK:
+			t.Errorf("diff passes, but %s fails. %s", broken, report)
+		case truth == provenHarmless && status != plugin.ExitOK:
+			t.Logf("false alarm. %s", report)
+		}
+		for _, other := range sources[1:] {
+			if got, stdout, _ := diff(other); got != status {
+				t.Errorf("%s gives exit code %d:\n%s\nPrometheus gives: %s", other, got, stdout, report)
 			}
 		}
-	})
+	}
+}
+
+func (c *tally) check(t *testing.T) {
 	t.Logf("diff passed %d of %d breaking edits, %d of %d edits that the data proves harmless, and %d of %d others",
-		passed[breaking], total[breaking], passed[provenHarmless], total[provenHarmless], passed[undecided], total[undecided])
-	if total[breaking] == 0 || total[provenHarmless] == 0 {
+		c.passed[breaking], c.total[breaking], c.passed[provenHarmless], c.total[provenHarmless], c.passed[undecided], c.total[undecided])
+	if c.total[breaking] == 0 || c.total[provenHarmless] == 0 {
 		t.Error("the edits must include both kinds")
 	}
-	if 100*passed[provenHarmless] < 97*total[provenHarmless] {
+	if 100*c.passed[provenHarmless] < 97*c.total[provenHarmless] {
 		t.Error("fewer than 97% of the harmless edits pass")
 	}
+}
+
+func TestDiff(t *testing.T) {
+	var edits tally
+	forEachWorld(t, 0, meshtest.Seeds(20, 40), nil, func(t *testing.T, w *world, d dice, traffic string) { edits.tryEdits(t, w, d, traffic) })
+	edits.check(t)
 }
 
 // withSidecars returns a config with the Sidecars of a YAML stream.
@@ -112,24 +127,29 @@ func withSidecars(t *testing.T, base *config, text string) *config {
 	return c
 }
 
-func TestSuggest(t *testing.T) {
+// trySidecars checks that the Sidecars of a level break no call, and returns them.
+func trySidecars(t *testing.T, w *world, level string, flags ...string) string {
+	base := save(t, "base.yaml", w.manifests(w.base))
+	status, stdout, stderr := run(t, append([]string{"suggest", "-f", base, "--all", "--per", level, "-o", "yaml"}, flags...)...)
+	if status != plugin.ExitOK && w.isComplete() {
+		t.Errorf("--per %s refuses complete data: %s", level, stderr)
+	}
+	head := withSidecars(t, w.base, stdout)
+	for _, c := range w.calls {
+		if !head.deliver(c.pair).works && !w.isHidden(c) {
+			t.Errorf("--per %s breaks %s, which is sent every %d days\nmonitoring: %q\n%s%s", level, c.pair, c.interval, w.gaps, stdout, stderr)
+		}
+	}
+	return stdout
+}
+
+func testSuggest(t *testing.T, count uint64, change damage) {
 	runs, narrowed := 0, 0
-	forEachWorld(t, func(t *testing.T, w *world, _ dice, traffic string) {
-		base := save(t, "base.yaml", w.manifests(w.base))
+	forEachWorld(t, 0, count, change, func(t *testing.T, w *world, _ dice, traffic string) {
 		for _, level := range []string{"namespace", "workload"} {
-			status, stdout, stderr := run(t, "suggest", "-f", base, "--all", "--per", level, "-o", "yaml", traffic)
-			if status != plugin.ExitOK && w.isComplete() {
-				t.Errorf("--per %s refuses complete data: %s", level, stderr)
-			}
 			runs++
-			if strings.Contains(stdout, "kind: Sidecar") {
+			if strings.Contains(trySidecars(t, w, level, traffic), "kind: Sidecar") {
 				narrowed++
-			}
-			head := withSidecars(t, w.base, stdout)
-			for _, c := range w.calls {
-				if !head.deliver(c.pair).works && !w.isHidden(c) {
-					t.Errorf("--per %s breaks %s, which is sent every %d days\nmonitoring: %q\n%s%s", level, c.pair, c.interval, w.gaps, stdout, stderr)
-				}
 			}
 		}
 	})
@@ -138,3 +158,5 @@ func TestSuggest(t *testing.T) {
 		t.Error("most meshes have enough data for a Sidecar")
 	}
 }
+
+func TestSuggest(t *testing.T) { testSuggest(t, meshtest.Seeds(20, 40), nil) }

@@ -29,12 +29,16 @@ type monitoring struct {
 	unscraped    map[*workload]bool
 	lacksZtunnel bool
 	// The days on which Prometheus kept these series.
-	clientSeries, serverSeries, tcpSeries days
+	clientSeries, serverSeries, tcpSeries, httpSeries days
+	// dropped has the metrics that Prometheus never keeps.
+	dropped []string
+	// lastCalls are sent just before a job exits, so that no scrape of its sidecar has them.
+	lastCalls map[pair]bool
 }
 
 func newMonitoring(d dice, m *mesh) *monitoring {
 	all := lastDays(retention)
-	s := &monitoring{unscraped: map[*workload]bool{}, clientSeries: all, serverSeries: all, tcpSeries: all}
+	s := &monitoring{unscraped: map[*workload]bool{}, clientSeries: all, serverSeries: all, tcpSeries: all, httpSeries: all}
 	for _, w := range m.workloads {
 		s.unscraped[w] = w.isCronJob && d.chance(75) // most jobs end between two scrapes
 	}
@@ -113,7 +117,9 @@ func (s *monitoring) seriesAs(isHTTP bool, c *config, p pair, sent days) map[ser
 	add := func(one series, kept days) {
 		one.byZtunnel = one.proxy.proxy == ztunnel
 		one.isHTTP = isHTTP && !one.byZtunnel
-		if !one.isHTTP {
+		if one.isHTTP {
+			kept &= s.httpSeries
+		} else {
 			kept &= s.tcpSeries
 		}
 		if on := sent & kept & s.scraped(one.proxy) & s.lifetime(p.client) & s.lifetime(p.to.backend); on != 0 {
@@ -122,7 +128,7 @@ func (s *monitoring) seriesAs(isHTTP bool, c *config, p pair, sent days) map[ser
 	}
 	d := c.deliver(p)
 	parsesHTTP := d.captured && isHTTP && p.client.proxy != ztunnel
-	if d.captured {
+	if d.captured && !s.lastCalls[p] {
 		one := series{proxy: p.client, client: p.client, passthrough: d.passthrough}
 		if !d.passthrough {
 			one.service = d.cluster
@@ -152,9 +158,12 @@ type world struct {
 	kinds  map[seriesKind]days
 }
 
-func newWorld(d dice) *world {
+func newWorld(d dice, change damage) *world {
 	m := newMesh(d)
 	w := &world{mesh: m, monitoring: newMonitoring(d, m), stored: map[series]days{}, kinds: map[seriesKind]days{}}
+	if change != nil {
+		change(w, d)
+	}
 	// A weekly request to a new server might not have been sent yet. No data can show such a request.
 	m.calls = filter(m.calls, func(c call) bool { return c.days()&w.lifetime(c.to.backend) != 0 })
 	for _, c := range m.calls {
@@ -182,7 +191,7 @@ func (w *world) isComplete() bool {
 func (w *world) disproves(p pair) bool {
 	leavesNewSeries := func(isHTTP bool) bool {
 		for one, on := range w.seriesAs(isHTTP, w.base, p, lastDays(retention)) {
-			on &= w.kinds[one.seriesKind]
+			on &= w.kinds[one.seriesKind] & w.evidentlyScraped(one.proxy)
 			if w.stored[one] == 0 && on.count() > 7 && on&lastDays(7) != 0 {
 				return true
 			}
@@ -190,6 +199,19 @@ func (w *world) disproves(p pair) bool {
 		return false
 	}
 	return leavesNewSeries(p.to.isHTTP) && (!p.to.hidesProtocol || leavesNewSeries(false))
+}
+
+// evidentlyScraped returns the days on which the data shows that a proxy was scraped.
+func (w *world) evidentlyScraped(proxy *workload) (on days) {
+	if !slices.Contains(w.dropped, proxyInfo) {
+		return w.scraped(proxy)
+	}
+	for one, stored := range w.stored {
+		if one.proxy == proxy {
+			on |= stored
+		}
+	}
+	return on
 }
 
 // isHidden reports a request of a client that is in no manifest, if no series names both the client and the host.

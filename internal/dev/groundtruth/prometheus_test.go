@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,11 +20,32 @@ type storedSeries struct {
 	days
 }
 
+const (
+	requests      = "istio_requests_total"
+	messages      = "istio_request_messages_total"
+	connections   = "istio_tcp_connections_opened_total"
+	sentBytes     = "istio_tcp_sent_bytes_total"
+	receivedBytes = "istio_tcp_received_bytes_total"
+	proxyInfo     = "istio_build"
+)
+
+// metrics returns the families that have the series. The services named api use gRPC.
+func (s series) metrics() []string {
+	switch {
+	case !s.isHTTP:
+		return []string{connections, sentBytes, receivedBytes}
+	case s.service != nil && s.service.name == "api":
+		return []string{requests, messages}
+	}
+	return []string{requests}
+}
+
 func (s series) labels() labels {
 	l := podLabels(s.proxy)
-	l["__name__"], l["request_protocol"] = "istio_tcp_connections_opened_total", "tcp"
+	l["request_protocol"] = "tcp"
 	if s.isHTTP {
-		l["__name__"], l["request_protocol"], l["response_code"] = "istio_requests_total", "http", "200"
+		l["request_protocol"] = "http"
+		l["response_code"] = "200"
 	}
 	for _, name := range []string{
 		"source_workload", "source_workload_namespace", "destination_service", "destination_service_name", "destination_service_namespace",
@@ -75,30 +97,40 @@ func podLabels(w *workload) labels {
 
 func (w *world) allSeries() (all []storedSeries) {
 	for one, on := range w.stored {
-		all = append(all, storedSeries{one.labels(), on})
+		for _, name := range one.metrics() {
+			l := one.labels()
+			l["__name__"] = name
+			all = append(all, storedSeries{l, on})
+		}
 	}
 	for _, scraped := range w.workloads {
 		l := podLabels(scraped)
-		l["__name__"], l["component"] = "istio_build", "proxy"
+		l["__name__"], l["component"] = proxyInfo, "proxy"
 		if scraped.proxy == ztunnel {
 			l["component"] = "ztunnel"
 		}
 		all = append(all, storedSeries{l, w.scraped(scraped)})
 	}
-	return all
+	return filter(all, func(s storedSeries) bool { return !slices.Contains(w.dropped, s.labels["__name__"]) })
 }
 
 var (
 	grouping      = regexp.MustCompile(`^group by \(([^)]*)\)`)
 	dailySelector = regexp.MustCompile(`last_over_time\((\w+)(?:\{([^}]*)\})?\[1d\]`)
+	addedLabel    = regexp.MustCompile(`"(\w+)", "(\w+)", "", ""\)`)
 	labelMatcher  = regexp.MustCompile(`(\w+)(=~|!~|!=|=)"([^"]*)"`)
 )
 
-// evaluate supports the union of selectors over one day, grouped by labels. The end-to-end tests use a real Prometheus.
+// evaluate supports a union of terms over one day, grouped by labels. Of each term, it applies the first selector and label_replace,
+// as if every counter grew on each day. The end-to-end tests use a real Prometheus.
 func evaluate(all []storedSeries, query string, age int) []byte {
 	kept := grouping.FindStringSubmatch(query)
 	result := []any{}
-	for _, selector := range dailySelector.FindAllStringSubmatch(query, -1) {
+	for term := range strings.SplitSeq(query, "\n    or ") {
+		selector := dailySelector.FindStringSubmatch(term)
+		if selector == nil {
+			continue
+		}
 		for _, s := range all {
 			if s.labels["__name__"] != selector[1] || s.days&(1<<age) == 0 || !s.matches(selector[2]) {
 				continue
@@ -108,6 +140,9 @@ func evaluate(all []storedSeries, query string, age int) []byte {
 				if s.labels[name] != "" {
 					group[name] = s.labels[name]
 				}
+			}
+			for _, added := range addedLabel.FindAllStringSubmatch(term, -1) {
+				group[added[1]] = added[2]
 			}
 			result = append(result, map[string]any{"metric": group, "value": []any{0, "1"}})
 		}
