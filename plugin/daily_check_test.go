@@ -53,6 +53,11 @@ type replay struct {
 	outage, repair int
 	sidecars       string // the file
 	clusters       map[string]string
+	// oneWay has the addresses from which a workload gets no bytes back although nothing is wrong, on the noisy days.
+	oneWay map[string][]string
+	noisy  func(day int) bool
+	// rolledBack has the days on which a workload sends HTTP requests to the omitted data/ledger. Its pod outlives them.
+	rolledBack map[string]func(day int) bool
 }
 
 func newReplay(t *testing.T, seed uint64) *replay {
@@ -87,7 +92,9 @@ var assumedAnnotation = regexp.MustCompile(`(?m)^ *mesh-audit/assumed: .*\n`)
 func (r *replay) cluster(t *testing.T, today int) string {
 	text := meshtest.Namespaces("shop", "tools", "data") + meshtest.MeshConfig("accessLogFile: /dev/stdout") +
 		meshtest.Object("Service", "shop/cart", "ports: [{name: http, port: 80}]") +
-		meshtest.Object("Service", "data/db", "clusterIP: 10.96.7.7, ports: [{name: tcp, port: 5432}]")
+		meshtest.Object("Service", "data/db", "clusterIP: 10.96.7.7, ports: [{name: tcp, port: 5432}]") +
+		meshtest.Object("Service", "data/cache", "clusterIP: 10.96.7.8, ports: [{name: tcp, port: 6379}]") +
+		meshtest.Object("Service", "data/ledger", "clusterIP: 10.96.7.9, ports: [{name: http, port: 80}]")
 	for _, w := range r.workloads {
 		if (w.from <= today || strings.HasPrefix(w.name, "tools/")) && today <= w.to {
 			text += meshtest.Workload{Name: w.name}.String()
@@ -122,8 +129,12 @@ func (r *replay) metrics(today, retention int) []byte {
 			}
 		}
 		call := func(host, service string, activity savedtraffic.Activity, on func(int) bool) {
+			protocol := "http"
+			if host == "unknown" {
+				protocol = "tcp"
+			}
 			add(&file.Data.Result, map[string]string{
-				"reporter": "source", "source_workload_namespace": namespace, "source_workload": name, "request_protocol": "tcp",
+				"reporter": "source", "source_workload_namespace": namespace, "source_workload": name, "request_protocol": protocol,
 				"destination_service": host, "destination_service_name": service, savedtraffic.ActivityLabel: string(activity),
 			}, on)
 		}
@@ -138,7 +149,7 @@ func (r *replay) metrics(today, retention int) []byte {
 		grows := func(on func(int) bool) func(int) bool {
 			return func(day int) bool { return on(day) || day == oldest && ever(on)(day) }
 		}
-		sends := func(day int) bool { return w.online(day) || w.blocked(day) || w.refused(day) }
+		sends := func(day int) bool { return len(r.addressesOf(w, day)) > 0 }
 		add(&file.Proxies, map[string]string{"namespace": namespace, "pod": name + "-*-*"}, between(w.from, w.to))
 		if namespace == "shop" {
 			call(meshtest.ServiceHost("shop/cart"), "cart", "", between(w.from, w.to))
@@ -147,8 +158,33 @@ func (r *replay) metrics(today, retention int) []byte {
 		call("unknown", "PassthroughCluster", savedtraffic.Measured, ever(sends))
 		call("unknown", "PassthroughCluster", savedtraffic.Sent, grows(sends))
 		call("unknown", "PassthroughCluster", savedtraffic.Answered, grows(w.online))
+		if on := r.rolledBack[w.name]; on != nil {
+			call("ledger.data", "PassthroughCluster", "", ever(on))
+			call("ledger.data", "PassthroughCluster", savedtraffic.Measured, ever(on))
+			call("ledger.data", "PassthroughCluster", savedtraffic.Sent, grows(on))
+		}
 	}
 	return file.Bytes()
+}
+
+// addressesOf returns the bytes that a workload gets back from each address that it connects to on a day.
+func (r *replay) addressesOf(w replayedWorkload, day int) map[string]int {
+	addresses := map[string]int{}
+	if w.online(day) {
+		addresses[internet] = 19
+	}
+	if w.blocked(day) {
+		addresses[internet] = 0
+	}
+	if w.refused(day) {
+		addresses[database] = 0
+	}
+	for _, address := range r.oneWay[w.name] {
+		if r.noisy(day) {
+			addresses[address] = 0
+		}
+	}
+	return addresses
 }
 
 // logs serves the access logs of the last two days.
@@ -163,11 +199,9 @@ func (r *replay) logs(today int) func(http.ResponseWriter, *http.Request, int) b
 			}
 			for day := max(today-1, w.from); day <= today; day++ {
 				at := time.Now().Add(time.Duration(day-today)*timeline.Day - time.Hour).UTC().Format(time.RFC3339)
-				for address, isCalled := range map[string]bool{internet: w.online(day) || w.blocked(day), database: w.refused(day)} {
-					if isCalled {
-						fmt.Fprintf(out, `%s [%[1]s] "- - -" 0 - - - "-" 27 0 18 - "-" "-" "-" "-" "%s" PassthroughCluster `+
-							"10.244.0.4:41792 %[2]s 10.244.0.4:41778 - -\n", at, address)
-					}
+				for address, bytesBack := range r.addressesOf(w, day) {
+					fmt.Fprintf(out, `%s [%[1]s] "- - -" 0 - - - "-" 27 %[3]d 18 - "-" "-" "-" "-" "%[2]s" PassthroughCluster `+
+						"10.244.0.4:41792 %[2]s 10.244.0.4:41778 - -\n", at, address, bytesBack)
 				}
 			}
 		}
@@ -175,14 +209,19 @@ func (r *replay) logs(today int) func(http.ResponseWriter, *http.Request, int) b
 	}
 }
 
-// check returns the exit code and the clients that the check reports.
-func (r *replay) check(t *testing.T, today, retention int, flags ...string) (int, []string) {
+func (r *replay) report(t *testing.T, today, retention int, flags ...string) (int, *suggest.Report) {
 	args := append([]string{"suggest", "--check", "-o", "json", "--traffic", savedAs(t, "t.json", r.metrics(today, retention))}, flags...)
 	status, stdout, stderr, _ := onClusterOf(t, r.cluster(t, today), r.logs(today), args...)
 	var report suggest.Report
 	if err := json.Unmarshal([]byte(stdout), &report); err != nil {
 		t.Fatal(err, stderr)
 	}
+	return status, &report
+}
+
+// check returns the exit code and the clients that the check reports.
+func (r *replay) check(t *testing.T, today, retention int, flags ...string) (int, []string) {
+	status, report := r.report(t, today, retention, flags...)
 	clients := map[string]bool{}
 	for _, m := range report.Missing {
 		clients[m.Namespace+" "+m.Client] = true
@@ -235,8 +274,12 @@ func TestCheckWithoutUsableLogs(t *testing.T) {
 		"could not be read": func(w http.ResponseWriter) {
 			apistub.Refuse(w, http.StatusBadRequest, metav1.StatusReasonBadRequest, "secret")
 		},
-		"might be off": func(w http.ResponseWriter) { fmt.Fprintln(w, "Envoy proxy is ready") },
-		"too large":    func(w http.ResponseWriter) { fmt.Fprint(w, line, strings.Repeat(" ", 16<<20)) },
+		"cover less than a day": func(w http.ResponseWriter) {
+			fmt.Fprint(w, strings.Replace(line, `"path"`, `"response_code":200,"path"`, 1))
+		},
+		"do not show their destination": func(w http.ResponseWriter) { fmt.Fprint(w, strings.Replace(line, "authority", "agent", 1)) },
+		"might be off":                  func(w http.ResponseWriter) { fmt.Fprintln(w, "Envoy proxy is ready") },
+		"too large":                     func(w http.ResponseWriter) { fmt.Fprint(w, line, strings.Repeat(" ", 16<<20)) },
 	} {
 		logs := func(w http.ResponseWriter, request *http.Request, _ int) bool {
 			isLog := strings.HasSuffix(request.URL.Path, "/log")
@@ -246,7 +289,7 @@ func TestCheckWithoutUsableLogs(t *testing.T) {
 			return isLog
 		}
 		status, stdout, stderr, _ := onClusterOf(t, r.cluster(t, r.outage), logs, "suggest", "--check", "--proxy-logs", "--traffic", metrics)
-		if status != 3 || !strings.Contains(stdout, want) || strings.Contains(stdout+stderr, "secret") {
+		if status != 3 || !strings.Contains(strings.Join(strings.Fields(stdout), " "), want) || strings.Contains(stdout+stderr, "secret") {
 			t.Errorf("want the exit code 3 of the metrics, and %q: got %d\n%s%s", want, status, stdout, stderr)
 		}
 	}

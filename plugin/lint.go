@@ -147,6 +147,7 @@ func (f *lintFlags) toOptions(g *global) (o lint.Options, err error) {
 	if o, err = f.rules.toOptions(); err != nil {
 		return o, err
 	}
+	f.traffic.withActivity = true
 	o.Traffic, err = f.traffic.read(g)
 	if err != nil {
 		return o, err

@@ -41,7 +41,9 @@ to NAMESPACE.yaml. It never narrows a Sidecar with the annotation mesh-audit/kee
 
 --check finds the hosts in use that a Sidecar omits, and --add-only adds only those hosts. Metrics
 often lack the host of a TCP connection. --proxy-logs then reads the last 48 hours of the access logs
-through the API server, within these limits: 200 pods, 16 MiB for each pod, 512 MiB and 2 minutes.
+through the API server, within these limits: 200 pods, the newest 16 MiB of each, 512 MiB and
+2 minutes. Passthrough traffic is only a note if it stopped over 8 days ago, or if it gets responses
+and loses neither TLS nor a route. For expected traffic, add the annotation that --check prints.
 
 --ambient compares Sidecars with ambient mode for each namespace, and plans the migration. -o yaml
 then prints the next step, and --force also plans the namespaces that need a decision.
@@ -115,7 +117,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 	addOutputFlag(cmd, &f.output, "yaml", "json", "html")
 	f.traffic.add(cmd, "Observed traffic: a Prometheus result, Kiali graph, access log or CSV file (repeatable)")
 	f.pushes.add(cmd, "Rank the changes by their effect on the pushes")
-	flags.StringVar(&f.saveTraffic, "save-traffic", "", "Add the traffic from --prometheus to this file, and use its earlier days too")
+	flags.StringVar(&f.saveTraffic, "save-traffic", "", "Add the traffic from --prometheus to this file, and query only the days that it lacks")
 	flags.BoolVar(&f.printQuery, "print-query", false, "Print the Prometheus query for --traffic and exit")
 	flags.BoolVar(&f.DeclaredOnly, "declared-only", false,
 		"Generate Sidecars without traffic data, using only the hosts that the manifests refer to")

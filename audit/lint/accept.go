@@ -3,14 +3,11 @@ package lint
 import (
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
 )
-
-// acceptance is one of "MA1003: reason; MA1004, MA1006: another".
-var acceptance = regexp.MustCompile(`(?:^|[;,\n])\s*([\w-]+(?:\s*,\s*[\w-]+)*)\s*:\s*[^\s;]`)
 
 // likeRule is an id that is meant for a rule, be there one or not: "todo" in a reason is none.
 var likeRule = regexp.MustCompile(`(?i)^MA-?\d`)
@@ -18,9 +15,8 @@ var likeRule = regexp.MustCompile(`(?i)^MA-?\d`)
 // accepted are the rules that an annotation accepts with a reason, and what it names as one
 // and is none.
 func accepted(annotation string, find func(string) *Rule) (rules []*Rule, unknown []string) {
-	for i, entry := range acceptance.FindAllStringSubmatch(annotation, -1) {
-		for name := range strings.SplitSeq(entry[1], ",") {
-			name = strings.TrimSpace(name)
+	for i, entry := range ignore.Parse(annotation) {
+		for _, name := range entry.Rules {
 			if rule := find(name); rule != nil {
 				rules = append(rules, rule)
 			} else if i == 0 || likeRule.MatchString(name) {

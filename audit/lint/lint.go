@@ -168,7 +168,8 @@ func (p *Pass) told() (findings, accepted []*finding) {
 		if p.isPlaceholder(f.Object) || p.effectiveInAnotherCluster(f) {
 			continue
 		}
-		if p.silenced(&f.Finding) || f.duplicate != nil && p.silenced(&f.duplicate.Finding) {
+		isDuplicateSilenced := f.duplicate != nil && p.silenced(&f.duplicate.Finding)
+		if f.acknowledged || p.silenced(&f.Finding) || isDuplicateSilenced {
 			accepted = append(accepted, f)
 			continue
 		}

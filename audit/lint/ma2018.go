@@ -1,9 +1,11 @@
 package lint
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
 )
 
 var annotationAcceptsNothing = &Rule{
@@ -18,10 +20,16 @@ var annotationAcceptsNothing = &Rule{
 				}
 				f := result.Finding{Object: m.Ref(), Field: "metadata.annotations[" + result.IgnoreAnnotation + "]"}
 				rules, unknown := accepted(text, p.find)
+				entries := ignore.Parse(text)
+				hasTraffic := slices.ContainsFunc(entries, func(e ignore.Entry) bool { return e.Client != "" })
 				switch {
 				case len(unknown) > 0:
 					f.Message = "mesh-audit/ignore annotation refers to unknown rule " + strings.Join(unknown, ", ")
-				case len(rules) == 0:
+				case slices.ContainsFunc(entries, func(e ignore.Entry) bool { return e.Invalid }):
+					f.Message = `mesh-audit/ignore entry for a client must have the form "` + ignore.TrafficForm + `"`
+				case hasTraffic && m.Kind != "Sidecar":
+					f.Message = "mesh-audit/ignore entry for a client applies only on the client's Sidecar"
+				case len(rules) == 0 && !hasTraffic:
 					f.Message = `mesh-audit/ignore annotation must have the form "RULE: REASON"`
 				default:
 					continue

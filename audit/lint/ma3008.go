@@ -33,6 +33,7 @@ var sidecarCutsUsedHost = &Rule{
 				f.Cause = "The proxy itself connects to this host, for the " + o.Reason() + "."
 			}
 			reported := p.Report(f, o.group)
+			reported.acknowledged = o.Excuse == dependency.Acknowledged
 			if o.Kind == dependency.Proxy {
 				reported.providerHost = o.Host
 			}

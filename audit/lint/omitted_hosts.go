@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
@@ -13,7 +14,7 @@ import (
 
 // omittedHost is a host in use that the Sidecar of a group does not import. MA3008 and MA3013 report it.
 type omittedHost struct {
-	dependency.Record
+	dependency.Omission
 	group   *result.Group
 	client  string
 	sidecar result.Ref
@@ -59,12 +60,12 @@ func (p *Pass) findOmittedHosts() (list []omittedHost) {
 			if s.Sidecar == nil || o.Sidecar.Key() != s.Sidecar.Key() {
 				others = append(others, o)
 			} else if o.Alternative == nil {
-				list = append(list, omittedHost{o.Record, g, o.Client.String(), s.Sidecar.Ref()})
+				list = append(list, omittedHost{o.Omission, g, o.Client.String(), s.Sidecar.Ref()})
 			}
 		}
 		absent[g.Namespace] = others
 	}
-	return list
+	return slices.DeleteFunc(list, func(o omittedHost) bool { return o.Excuse == dependency.Ended || o.Excuse == dependency.Harmless })
 }
 
 func (p *Pass) omittedHosts() []omittedHost {

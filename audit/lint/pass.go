@@ -221,6 +221,7 @@ type finding struct {
 
 	providerHost string   // the host of an extension provider that the proxies do not receive
 	duplicate    *finding // see mergeDuplicates
+	acknowledged bool     // an entry of the ignore annotation names its client and host
 }
 
 // nameExamples names the first workloads that each finding affects.

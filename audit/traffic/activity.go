@@ -1,9 +1,11 @@
 package traffic
 
 import (
+	"math"
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 // Days has bit n set for the 24 hours that ended n days before the end of the data.
@@ -55,4 +57,49 @@ func activityOf(r *Record, end time.Time) (a Activity) {
 		a.Measured = true
 	}
 	return a
+}
+
+// lastPassthrough returns Use.Quiet and Use.Answered for a record with dates.
+func (c *Coverage) lastPassthrough(r *Record) (quiet time.Duration, isAnswered bool) {
+	var logged, answered timeline.Set
+	days := map[savedtraffic.Activity]timeline.Set{}
+	for i := range r.sightings {
+		seen := &r.sightings[i]
+		if seen.source.format == logFormat {
+			logged = logged.Union(seen.period.dates)
+		} else {
+			days[seen.activity] = days[seen.activity].Union(seen.period.dates)
+		}
+		if seen.answered || seen.activity == savedtraffic.Answered {
+			answered = answered.Union(seen.period.dates)
+		}
+	}
+	series := days[""]
+	// Without counts, the traffic can have continued for as long as its series.
+	sent := days[savedtraffic.Sent].Union(days[savedtraffic.Answered]).Union(series.Without(days[savedtraffic.Measured]))
+	quiet = math.MaxInt64
+	switch {
+	case !sent.IsZero():
+		quiet = c.end.Sub(sent.End())
+	case !series.IsZero():
+		quiet = c.end.Sub(series.Start())
+	case logged.IsZero():
+		quiet = 0
+	}
+	if !logged.IsZero() {
+		quiet = min(quiet, c.endOfLogs().Sub(logged.End()))
+	}
+	isAnswered = !r.blackHole && !answered.IsZero() && sent.Union(logged).End().Sub(answered.End()) < timeline.Day
+	return max(quiet, 0), isAnswered
+}
+
+// endOfLogs is the end of the data, for the age of a log line. The last day of the metrics might just have begun.
+func (c *Coverage) endOfLogs() time.Time {
+	end := c.end.Add(-timeline.Day)
+	for _, file := range c.seen.sources {
+		if last := file.period.dates.End(); file.format == logFormat && last.After(end) {
+			end = last
+		}
+	}
+	return end
 }

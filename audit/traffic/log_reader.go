@@ -81,10 +81,13 @@ func (r *logReader) readLine(line string, at result.Source) error {
 		return nil
 	}
 	seen := sighting{origin{protocol: e.protocol()}, period{dates: r.date(e.Start)}}
+	if seen.period.dates.IsZero() {
+		seen.period.dates = r.date(e.written)
+	}
 	name := [2]string{record.Namespace, pod.Pod}
 	r.pods[name] = spanOf(r.pods[name].Union(seen.period.dates))
 	cluster := e.cluster()
-	record.Passthrough = isPassthrough(cluster) || e.Route == "block_all" || strings.HasPrefix(e.Route, "allow_any")
+	record.Passthrough = e.isPassthrough()
 	r.current().hasRoutedRequests = r.current().hasRoutedRequests || !record.Passthrough
 	switch {
 	case strings.HasPrefix(strings.ToLower(cluster), "inbound"):
@@ -95,6 +98,7 @@ func (r *logReader) readLine(line string, at result.Source) error {
 		record.Passthrough = false // the route allow_any can lead to an egress proxy
 	case record.Passthrough:
 		record.Host = e.requestedHost()
+		seen.answered = e.isAnswered()
 		seen.address, _, _ = net.SplitHostPort(e.Address)
 	default:
 		record.Host = e.requestedHost()

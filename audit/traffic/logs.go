@@ -7,6 +7,7 @@ import (
 	"net"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -33,6 +34,9 @@ type logEntry struct {
 		Container       string `json:"container_name"`
 	}
 	Log, Message string
+
+	written           string // the time that kubectl logs --timestamps adds
+	status, bytesSent int    // of the response to the application; 0 if unknown
 
 	isRequest bool // false for the proxy's other output
 	// isUnreadable marks a line that looks like a request, but has a custom format without a cluster name.
@@ -89,7 +93,7 @@ func (s *Seen) addInbound(e *logEntry, source result.Source) {
 
 var (
 	// linePrefix matches what kubectl logs --prefix and --timestamps add.
-	linePrefix = regexp.MustCompile(`^(?:\[pod/([^/\]]+)/([^\]]*)\] ?)?(?:\d{4}-\d\d-\d\dT\S+ )?`)
+	linePrefix = regexp.MustCompile(`^(?:\[pod/([^/\]]+)/([^\]]*)\] ?)?(?:(\d{4}-\d\d-\d\dT\S+) )?`)
 	// kubectlError matches the failures of kubectl logs itself. They have no pod prefix.
 	kubectlError = regexp.MustCompile(
 		`^(Error from server|error: |Unable to connect to the server|The connection to the server)`)
@@ -127,6 +131,7 @@ const proxyContainer = "istio-proxy"
 func parseLogLine(line string) (e logEntry) {
 	prefix := linePrefix.FindStringSubmatch(line)
 	e.Kubernetes.Pod, e.Kubernetes.Container = prefix[1], prefix[2]
+	e.written = prefix[3]
 	e.parse(line[len(prefix[0]):])
 	if inner := cmp.Or(e.Log, e.Message); !e.isRequest && inner != "" {
 		e.parse(strings.TrimSpace(inner))
@@ -150,7 +155,9 @@ func (e *logEntry) parse(text string) {
 	e.isRequest = e.Cluster != nil || e.Authority != "" || e.Start != ""
 	if e.Cluster == nil && (e.isRequest || e.Log+e.Message == "") {
 		e.findCluster(text)
+		return
 	}
+	e.findFields(text)
 }
 
 func (e *logEntry) parseText(text string) {
@@ -172,7 +179,11 @@ func (e *logEntry) parseText(text string) {
 		e.Authority, e.Cluster, e.Address, e.ServerName = parts[len(parts)-4], &tail[0], tail[2], tail[4]
 		e.Route = tail[5]
 		if response := strings.Fields(parts[2]); len(response) > 1 { // CODE FLAGS DETAILS
+			e.status, _ = strconv.Atoi(response[0])
 			e.Flags = response[1]
+		}
+		if counts := strings.Fields(parts[4]); len(counts) > 1 { // RECEIVED SENT DURATION
+			e.bytesSent, _ = strconv.Atoi(counts[1])
 		}
 		if request := strings.Fields(parts[1]); len(request) == 3 { // "METHOD PATH PROTOCOL"
 			e.Method, e.Path = request[0], request[1]
@@ -184,7 +195,7 @@ func (e *logEntry) parseText(text string) {
 	}
 }
 
-// findCluster reads a custom log format, in which only a cluster name can be recognized.
+// findCluster reads a custom log format, in which a cluster name identifies a request.
 func (e *logEntry) findCluster(text string) {
 	switch names := slices.Compact(anyCluster.FindAllString(text, -1)); len(names) {
 	case 0:
@@ -194,6 +205,7 @@ func (e *logEntry) findCluster(text string) {
 	default:
 		e.isRequest = true
 	}
+	e.findFields(text)
 }
 
 // Kubernetes truncates the prefix of a generated name to make room for five random characters

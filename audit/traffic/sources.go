@@ -103,6 +103,7 @@ type origin struct {
 	protocol protocol
 	security security
 	activity savedtraffic.Activity // empty for the series itself
+	answered bool                  // the destination responded; known only for logged passthrough traffic
 	// isSelective is true if a query selected only some series of this kind, so that the absence of others proves nothing.
 	isSelective bool
 	// byOther is true if the client's own proxy might not have reported the traffic, as for a waypoint's series.

@@ -72,6 +72,8 @@ type recordKey struct {
 	client                               string
 	to                                   destination
 	destinationOnly, unrouted, blackHole bool
+	// unreadable keeps the log lines without a destination apart from the series of a pod that has its workload's name.
+	unreadable bool
 }
 
 func (r *Record) client() string           { return r.Namespace + "/" + r.Workloads[0] }
@@ -119,7 +121,7 @@ func (s *Seen) add(r Record, seen sighting) {
 	r.Source.File = seen.source.File
 	s.addRequest(&r)
 	r.request = Request{}
-	key := recordKey{r.client(), r.destination(), r.DestinationOnly, r.unrouted, r.blackHole}
+	key := recordKey{r.client(), r.destination(), r.DestinationOnly, r.unrouted, r.blackHole, r.logged && r.Host == unknown}
 	if i, found := s.distinct[key]; found {
 		s.records[i].addSighting(seen)
 		return

@@ -19,6 +19,8 @@ type Use struct {
 	Undated bool
 	// Plaintext is true if a server received the traffic without mutual TLS.
 	Plaintext bool
+	// OnlyPlaintext is true if a server never received it with mutual TLS.
+	OnlyPlaintext bool
 	// Logged is true if an access log has the record.
 	Logged bool
 	// Listed is true if a CSV file has the record.
@@ -27,6 +29,10 @@ type Use struct {
 	BlackHole bool
 	// Activity is zero for data without dates.
 	Activity Activity
+	// Quiet is the time for which no passthrough or black hole traffic was sent before the end of the data, at least.
+	Quiet time.Duration
+	// Answered is true if passthrough traffic got a response on the last day on which it was sent. It is false for data without dates.
+	Answered bool
 }
 
 // Use interprets a record of the data.
@@ -41,9 +47,13 @@ func (c *Coverage) Use(r *Record) Use {
 		u.Listed = u.Listed || seen.source.format == csvFormat
 		u.Logged = u.Logged || seen.source.format == logFormat
 	}
+	u.OnlyPlaintext = u.Plaintext && !slices.ContainsFunc(r.sightings, func(seen sighting) bool { return seen.security == mutualTLS })
 	u.Age = observed.age(c.end)
 	if !u.Undated {
 		u.Idle = max(c.end.Sub(observed.dates.End()), 0)
+	}
+	if !u.Undated && r.Passthrough {
+		u.Quiet, u.Answered = c.lastPassthrough(r)
 	}
 	return u
 }

@@ -2,9 +2,9 @@ package dependency
 
 import (
 	"cmp"
+	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
 
@@ -61,21 +61,28 @@ func (c *SidecarCheck) Unscoped(proxy *mesh.Proxy) *scope.Scope {
 	return c.unscoped[proxy.View].For(proxy)
 }
 
-// Omitted returns one record for each host that a client uses, but that the scope of its proxy omits. They are sorted by host.
-func (c *SidecarCheck) Omitted(client Client, proxy *mesh.Proxy, s *scope.Scope) (list []Record) {
+// Omitted returns each host that a client uses, but that the scope of its proxy omits, with its most serious use. They are sorted by host.
+func (c *SidecarCheck) Omitted(client Client, proxy *mesh.Proxy, s *scope.Scope) (list []Omission) {
+	byHost := map[string][]Record{}
 	for _, r := range c.used[client] {
-		isListed := slices.ContainsFunc(list, func(other Record) bool { return other.Host == r.Host })
-		if !isListed && c.Omits(s, proxy, r) {
-			list = append(list, r)
+		if c.Omits(s, proxy, r) {
+			byHost[r.Host] = append(byHost[r.Host], r)
 		}
 	}
-	slices.SortFunc(list, func(a, b Record) int { return strings.Compare(a.Host, b.Host) })
+	for _, host := range slices.Sorted(maps.Keys(byHost)) {
+		records := withoutEchoes(byHost[host])
+		var uses []Omission
+		for _, r := range records {
+			uses = append(uses, c.weigh(r, records, proxy, s))
+		}
+		list = append(list, slices.MinFunc(uses, func(a, b Omission) int { return cmp.Compare(a.Excuse, b.Excuse) }))
+	}
 	return list
 }
 
 // AbsentOmission is a host that a Sidecar omits for an observed client that is not in the input.
 type AbsentOmission struct {
-	Record
+	Omission
 	Proxy   *mesh.Proxy // the stand-in that lacks the host
 	Sidecar *snapshot.Config[*networking.Sidecar]
 	// Alternative is another Sidecar that imports the host, and that might apply instead. If it is nil, the omission is certain.
@@ -90,7 +97,7 @@ func (c *SidecarCheck) OmittedFromAbsent(namespace string, scopeOf func(*mesh.Pr
 		for _, proxy := range slices.Backward(standIns) { // the most similar one first
 			s := scopeOf(proxy)
 			for _, r := range c.Omitted(client, proxy, s) {
-				o := AbsentOmission{r, proxy, s.Sidecar, c.alternativeFor(proxy, s, r)}
+				o := AbsentOmission{r, proxy, s.Sidecar, c.alternativeFor(proxy, s, r.Record)}
 				// Its own series shows that its proxy had the host. Then either another Sidecar applied, or the client is retired.
 				hadHost := !r.Passthrough && !r.FromServer()
 				isSimilar := len(standIns) > 1 && proxy == standIns[1]

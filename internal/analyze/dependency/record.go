@@ -68,9 +68,9 @@ type Record struct {
 	Passthrough bool
 	Source      result.Ref // zero for the mesh configuration
 
-	// Age, Idle and Undated are those of traffic.Use, for an observed host.
-	Age, Idle time.Duration
-	Undated   bool
+	// These fields are those of traffic.Use, for an observed host.
+	Age, Idle, Quiet                 time.Duration
+	Undated, Answered, OnlyPlaintext bool
 
 	// sharingPort is set if a server reported the host. It lists the other Services that the client might have used.
 	sharingPort *[]string

@@ -114,18 +114,5 @@ func (p *proposer) warnOfUnknownHosts() {
 		p.warnf("The mesh configuration is not in the input. If it defines tracing, access log or authorization providers, " +
 			"specify --mesh-config so that the Sidecars import their services.")
 	}
-	effect := "keep every TCP service"
-	if p.force {
-		effect = "might omit TCP services"
-	}
-	if !slices.ContainsFunc(p.targets, p.lacksTCP) || len(p.tcpServices()) == 0 {
-		return
-	}
-	if p.traffic.MightOmitTCP(p.current.Mesh()) {
-		p.warnf("The traffic data shows no TCP connections, so the Sidecars %s. "+
-			"Check that Prometheus keeps istio_tcp_connections_opened_total.", effect)
-	} else {
-		p.warnf("The traffic data has less than 7 days of TCP metrics for some sidecars, so their Sidecars %s. "+
-			"An access log does not count, because it omits the connections that are still open.", effect)
-	}
+	p.warnOfMissingKinds()
 }

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	networking "istio.io/api/networking/v1alpha3"
@@ -100,12 +99,11 @@ func (eb *evidenceBuilder) known(records []dependency.Record) []dependency.Recor
 
 // assignEvidence distributes the records of the dependency index to the clients and targets.
 func (eb *evidenceBuilder) assignEvidence() {
-	tcpServices := sync.OnceValue(eb.tcpServices)
 	for _, t := range eb.targets {
 		t.declareOwnServices()
-		if eb.lacksTCP(t) {
-			eb.keepTCPServices(t, tcpServices())
-		}
+	}
+	eb.keepServicesOfMissingKinds()
+	for _, t := range eb.targets {
 		for _, r := range eb.known(eb.dependencies.OfApplication(dependency.Client{Namespace: t.namespace})) {
 			t.add(&r, true)
 		}

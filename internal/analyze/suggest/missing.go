@@ -1,6 +1,7 @@
 package suggest
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,7 @@ type dailyCheck struct {
 	*evidence
 	unreadLogs []UnreadLog
 	omitted    omissions
+	signs      *Signs // only reported with traffic data
 }
 
 // omissions has the hosts that the existing Sidecar omits, for the evidence of a client or of a target.
@@ -26,7 +28,7 @@ type omission struct {
 }
 
 func newDailyCheck(r *invocation, ev *evidence, unreadLogs []UnreadLog) *dailyCheck {
-	return &dailyCheck{invocation: r, evidence: ev, unreadLogs: unreadLogs, omitted: omissions{}}
+	return &dailyCheck{invocation: r, evidence: ev, unreadLogs: unreadLogs, omitted: omissions{}, signs: &Signs{UnreadLogs: unreadLogs}}
 }
 
 // findOmissions reports and returns the missing hosts of all targets.
@@ -43,14 +45,23 @@ func (dc *dailyCheck) findMissing(t *target) {
 		for _, host := range sortedKeys(c.observed) {
 			dc.warnIfNotExported(c.samples[0], c.id(), host)
 		}
-		reported := needs{}
+		type use struct {
+			dependency.Omission
+			proxy *mesh.Proxy
+		}
+		var uses []use
 		for _, proxy := range c.samples {
 			for _, id := range c.ids {
-				for _, r := range dc.imports.Omitted(id, proxy, dc.base.scopeOf(proxy)) {
-					if reported.add(r.Host, r.Reason()) {
-						dc.addMissing(t, &c.hostEvidence, proxy, c.id(), r)
-					}
+				for _, o := range dc.imports.Omitted(id, proxy, dc.base.scopeOf(proxy)) {
+					uses = append(uses, use{o, proxy})
 				}
+			}
+		}
+		slices.SortStableFunc(uses, func(a, b use) int { return cmp.Compare(a.Excuse, b.Excuse) })
+		reported := needs{}
+		for _, u := range uses {
+			if reported.add(u.Host, u.Reason()) {
+				dc.addMissing(t, &c.hostEvidence, u.proxy, c.id(), u.Omission)
 			}
 		}
 	}
@@ -58,8 +69,8 @@ func (dc *dailyCheck) findMissing(t *target) {
 		switch {
 		case t.applied == nil, o.Sidecar.Key() != t.applied.Key(), dc.clients[o.Client] != nil:
 		case o.Alternative == nil:
-			dc.addMissing(t, &t.hostEvidence, o.Proxy, o.Client.String(), o.Record)
-		case dc.CheckOnly:
+			dc.addMissing(t, &t.hostEvidence, o.Proxy, o.Client.String(), o.Omission)
+		case dc.CheckOnly && o.Excuse == dependency.NoExcuse:
 			dc.block("", t.applied.Ref(), fmt.Sprintf("Client %s uses host %s. This Sidecar does not import the host, but %s does. "+
 				"Add the client's manifests to the input, so that mesh-audit can determine which of the two Sidecars applies to the client.",
 				o.Client, o.Host, refText(o.Alternative.Ref())))
@@ -67,14 +78,34 @@ func (dc *dailyCheck) findMissing(t *target) {
 	}
 }
 
-// addMissing reports a missing host, and adds it with everything that requests to it need.
-func (dc *dailyCheck) addMissing(t *target, e *hostEvidence, proxy *mesh.Proxy, client string, r dependency.Record) {
-	declared := r.Kind != dependency.Observed
-	missing := MissingHost{Finding: dc.findingOf(t, client), Host: r.Host, Declared: declared}
-	if r.Kind == dependency.Proxy {
-		missing.Provider = r.Reason()
+// reportOmission adds a finding, a note or an acknowledgment to the report.
+func (dc *dailyCheck) reportOmission(t *target, client string, o dependency.Omission) {
+	finding := dc.findingOf(t, client)
+	switch o.Excuse {
+	case dependency.Acknowledged:
+		dc.addAcknowledged(AcknowledgedTraffic{finding, o.Host, o.Explanation})
+	case dependency.Ended, dependency.Harmless:
+		dc.addNote(TrafficNote{Namespace: t.namespace, Client: client, Host: o.Host, Ended: o.Excuse == dependency.Ended})
+	case dependency.NoExcuse:
+		missing := MissingHost{Finding: finding, Host: o.Host, Declared: o.Kind != dependency.Observed}
+		if o.Kind == dependency.Proxy {
+			missing.Provider = o.Reason()
+		}
+		dc.report.Missing = append(dc.report.Missing, missing)
+		if !missing.Declared {
+			dc.offerAnnotation(t, finding, o.Client.String(), o.Host)
+		}
 	}
-	dc.report.Missing = append(dc.report.Missing, missing)
+}
+
+// addMissing reports a missing host, and adds it with everything that requests to it need. A repair skips acknowledged hosts.
+func (dc *dailyCheck) addMissing(t *target, e *hostEvidence, proxy *mesh.Proxy, client string, o dependency.Omission) {
+	dc.reportOmission(t, client, o)
+	if o.Excuse == dependency.Acknowledged {
+		return
+	}
+	r := o.Record
+	declared := r.Kind != dependency.Observed
 	found := needs{r.Host: r.Reason()}
 	for _, host := range r.SharingPort() {
 		found.add(host, "has the same pods as the observed destination "+r.Host)

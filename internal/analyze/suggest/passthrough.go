@@ -22,7 +22,7 @@ type passthroughState int
 const (
 	dormant    passthroughState = iota // the series exists, but there is no recent traffic
 	usual                              // it is not known to be new, and a call to an omitted host could hide in it
-	answered                           // it is new and gets responses, as a first call to the internet does
+	answered                           // it is new and gets responses, from outside the mesh or from a TLS server in it
 	ended                              // it was new and suspicious, but stopped more than a day ago
 	suspicious                         // it is new, and the data cannot show whether it gets responses
 	failing                            // it newly goes to the black hole, or gets no bytes back
@@ -30,7 +30,7 @@ const (
 
 // sentDays assumes that traffic without dates continues.
 func sentDays(o *dependency.Observation) traffic.Days {
-	if o.Activity == (traffic.Activity{}) && (o.Undated || o.Logged) {
+	if o.Activity == (traffic.Activity{}) && o.Undated {
 		return lastDay
 	}
 	return o.Activity.Sent

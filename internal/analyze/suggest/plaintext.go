@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
 )
 
 // findPlaintext reports new plaintext from an unknown client. Passthrough traffic looks like that to a server in PERMISSIVE mode.
@@ -72,12 +73,15 @@ func (s *signFinder) findDeniedClients(host string, age time.Duration, omitting 
 	var newSenders, others []sender
 	for _, t := range omitting {
 		for _, c := range t.clients {
-			observed := s.usableLogs(c, s.passthrough[c])
+			observed, _ := s.usableLogs(c, s.passthrough[c])
+			_, isAcknowledged := t.acknowledgment(c, ignore.Unknown, 0)
 			i := slices.IndexFunc(observed, func(o dependency.Observation) bool {
-				return o.Passthrough && o.Host == unknownHost && sentDays(&o)&lastDay != 0
+				return isUnnamedSeries(o) && sentDays(&o)&lastDay != 0
 			})
 			switch {
 			case i < 0, !c.beganRecently(age), isExplained(c, &observed[i], age, observed):
+			case isAcknowledged && observed[i].Age != age: // its entry must not hide the outage of another client
+				others = append(others, sender{t, c})
 			case c.beganRecently(observed[i].Age):
 				newSenders = append(newSenders, sender{t, c})
 			default:
@@ -89,7 +93,7 @@ func (s *signFinder) findDeniedClients(host string, age time.Duration, omitting 
 		newSenders = others
 	}
 	for _, one := range newSenders {
-		s.addUnnamed(one.target, one.client, UnnamedTraffic{DeniedBy: host})
+		s.addUnnamed(one.target, one.client, UnnamedTraffic{DeniedBy: host}, ignore.Unknown, 0)
 	}
 	return len(newSenders) > 0
 }

@@ -39,6 +39,9 @@ func (p *proposer) proposeSidecars(depth verification) error {
 	if err != nil {
 		return err
 	}
+	for _, d := range all {
+		d.inheritAcknowledgments()
+	}
 	applied, err := p.verify(all)
 	if err != nil {
 		return err

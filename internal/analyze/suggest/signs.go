@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
+	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -26,8 +27,12 @@ type Signs struct {
 	Plaintext []string `json:"plaintext,omitempty"`
 	// The same Services, with their namespaces.
 	PlaintextServers []PlaintextServer `json:"plaintextServers,omitempty"`
-	// New passthrough or black hole traffic that does not fail the check.
+	// Passthrough or black hole traffic that does not fail the check.
 	Notes []TrafficNote `json:"notes,omitempty"`
+	// Findings that an entry of a Sidecar's mesh-audit/ignore annotation silences.
+	Acknowledged []AcknowledgedTraffic `json:"acknowledged,omitempty"`
+	// With --check, the annotations that would acknowledge the other findings.
+	Annotations []Annotation `json:"annotations,omitempty"`
 	// Number of clients to which a Sidecar applies.
 	Clients int `json:"clients"`
 	// Those clients for which the traffic data might not show a request to an omitted host.
@@ -57,11 +62,13 @@ type PlaintextServer struct {
 	Denied bool `json:"denied,omitempty"`
 }
 
-// TrafficNote is traffic that began in the last 7 days. It gets responses, has ended, or goes to a blocked host outside the mesh.
+// TrafficNote is traffic that gets responses, has ended, or goes to a blocked host outside the mesh.
 type TrafficNote struct {
 	Namespace string `json:"namespace"`
 	Client    string `json:"client"` // as "namespace/workload"
-	// True if the traffic failed, or might have failed, but not in the last day.
+	// The host that the Sidecar omits, if the data names it. Traffic without a host began in the last 7 days.
+	Host string `json:"host,omitempty"`
+	// True if the traffic to the host stopped more than 8 days ago. Without a host, it has not failed in the last day.
 	Ended bool `json:"ended,omitempty"`
 	// A host that the proxy blocks, and that no Service or ServiceEntry in the input defines.
 	Blocked string `json:"blocked,omitempty"`
@@ -84,6 +91,8 @@ const (
 	TelemetryDisabled Reason = "telemetryDisabled" // a Telemetry resource disables its metrics or logs
 	UsualPassthrough  Reason = "usualPassthrough"  // a new host would join its existing passthrough series
 	NoTCPMetrics      Reason = "noTCPMetrics"      // the data has no TCP connections, as which most passthrough traffic is counted
+	NoHTTPMetrics     Reason = "noHTTPMetrics"     // the data has no HTTP requests
+	IgnoresUnknown    Reason = "ignoresUnknown"    // its Sidecar's annotation acknowledges all of its traffic without a host
 )
 
 // The codes of the gaps that Signs explain.
@@ -110,7 +119,7 @@ func (dc *dailyCheck) newSignFinder() *signFinder {
 		s.namespaceAges[c.namespace] = max(s.namespaceAges[c.namespace], c.coverage.Age)
 	}
 	for _, o := range dc.dependencies.Observations() {
-		if o.Passthrough && len(o.Clients) == 0 {
+		if isUnnamedSeries(o) && len(o.Clients) == 0 {
 			s.formerFailures[o.Namespace] |= o.Activity.Failed
 		}
 	}
@@ -122,19 +131,24 @@ func (dc *dailyCheck) findSigns() {
 	if dc.traffic == nil {
 		return
 	}
-	signs := &Signs{UnreadLogs: dc.unreadLogs}
+	signs := dc.signs
 	dc.report.Signs = signs
 	dc.warnOfUnreadLogs()
 	finder := dc.newSignFinder()
 	withoutTCP := dc.traffic.MightOmitTCP(dc.current.Mesh())
 	scoped := slices.DeleteFunc(slices.Clone(dc.targets), func(t *target) bool { return !t.isScoped() })
 	hasData := false
+	var unreadable []string
 	for _, t := range scoped {
 		for _, c := range t.clients {
 			signs.Clients++
-			observed := dc.usableLogs(c, finder.passthrough[c])
-			reason := finder.checkPassthrough(t, c, observed)
-			isLogged := slices.ContainsFunc(observed, namesDestination)
+			observed, isLogged := dc.usableLogs(c, finder.passthrough[c])
+			reason := finder.checkPassthrough(t, c, observed, isLogged)
+			if slices.ContainsFunc(finder.passthrough[c], isUnreadableLine) {
+				unreadable = append(unreadable, c.id())
+				reason = UsualPassthrough
+			}
+			_, ignoresUnknown := t.acknowledgment(c, ignore.Unknown, 0)
 			isReported := c.coverage.Status <= traffic.Observed && !c.isStale()
 			hasData = hasData || isLogged || isReported
 			switch {
@@ -143,13 +157,21 @@ func (dc *dailyCheck) findSigns() {
 				reason = TelemetryDisabled
 			case !isReported:
 				reason = NotReported
+			case ignoresUnknown:
+				reason = IgnoresUnknown
 			case withoutTCP:
 				reason = cmp.Or(reason, NoTCPMetrics)
+			case dc.dependencies.Coverage().OfKind(c.samples[0], traffic.Kind{}).Missing == result.NoHTTPSeries:
+				reason = cmp.Or(reason, NoHTTPMetrics)
 			}
 			if reason != "" {
 				signs.Unwatched = append(signs.Unwatched, ClientReason{c.namespace, c.id(), reason})
 			}
 		}
+	}
+	if len(unreadable) > 0 {
+		dc.warnf("Some passthrough lines in the logs of %s do not show their destination, so they were not checked. "+
+			"Add %%UPSTREAM_HOST%% and %%DOWNSTREAM_LOCAL_ADDRESS%% to the log format.", examples(unreadable))
 	}
 	finder.findPlaintext(scoped)
 	switch {
@@ -210,12 +232,12 @@ const unknownHost = "unknown"
 func namesDestination(o dependency.Observation) bool { return o.Logged && o.Host != unknownHost }
 
 // checkPassthrough reports a client's new traffic without a host. It returns UsualPassthrough if other traffic could hide an outage.
-func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependency.Observation) (reason Reason) {
+func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependency.Observation, isLogged bool) (reason Reason) {
 	for i := range observed {
 		o := &observed[i]
 		if o.Host != unknownHost {
 			if s.mightBeOmittedService(c, o) {
-				s.addUnnamed(t, c, UnnamedTraffic{Address: net.JoinHostPort(o.Host, strconv.Itoa(o.Port))})
+				s.addUnnamed(t, c, UnnamedTraffic{Address: net.JoinHostPort(o.Host, strconv.Itoa(o.Port))}, o.Host, o.Port)
 			}
 			if o.BlackHole && len(o.Records) == 0 && c.beganRecently(o.Age) {
 				s.addNote(TrafficNote{Namespace: c.namespace, Client: c.id(), Blocked: o.Host})
@@ -224,6 +246,10 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 		}
 		state, age := s.stateOf(c, o)
 		if isExplained(c, o, age, observed) {
+			hasPartialLog := !isLogged && slices.ContainsFunc(observed, namesDestination)
+			if hasPartialLog && (state == usual || state == answered) {
+				reason = UsualPassthrough
+			}
 			continue
 		}
 		switch state {
@@ -236,22 +262,22 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 				reason = UsualPassthrough
 			}
 		case suspicious, failing:
-			s.addUnnamed(t, c, UnnamedTraffic{Unanswered: state == failing})
+			s.addUnnamed(t, c, UnnamedTraffic{Unanswered: state == failing}, ignore.Unknown, 0)
 		}
 	}
 	return reason
 }
 
-func (s *signFinder) addNote(note TrafficNote) {
-	if !slices.Contains(s.report.Signs.Notes, note) {
-		s.report.Signs.Notes = append(s.report.Signs.Notes, note)
+func (dc *dailyCheck) addNote(note TrafficNote) {
+	if !slices.Contains(dc.signs.Notes, note) {
+		dc.signs.Notes = append(dc.signs.Notes, note)
 	}
 }
 
 // mightBeOmittedService reports a private address that manifests cannot resolve, on the port of a Service that the client does not import.
 func (dc *dailyCheck) mightBeOmittedService(c *client, o *dependency.Observation) bool {
 	address, err := netip.ParseAddr(o.Host)
-	if err != nil || !naming.MightBeInCluster(address) || len(o.Records) > 0 || dc.snap.Running() {
+	if err != nil || !naming.MightBeInCluster(address) || len(o.Records) > 0 || dc.snap.Running() || o.Quiet >= dependency.EndedAfter {
 		return false
 	}
 	s := dc.base.scopeOf(c.samples[0])
@@ -260,8 +286,13 @@ func (dc *dailyCheck) mightBeOmittedService(c *client, o *dependency.Observation
 	})
 }
 
-func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic) {
+// addUnnamed reports traffic to an address, or to ignore.Unknown, unless the Sidecar acknowledges it.
+func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic, destination string, port int) {
 	u.Finding = dc.findingOf(t, c.id())
+	if entry, found := t.acknowledgment(c, destination, port); found {
+		dc.addAcknowledged(AcknowledgedTraffic{u.Finding, destination, entry.Reason})
+		return
+	}
 	u.Selector = labels.Set(c.selector).String()
 	if u.Selector == "" {
 		u.Selector = labels.Set(commonLabels(c)).String()
@@ -270,6 +301,7 @@ func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic) {
 		return
 	}
 	dc.report.Signs.Unnamed = append(dc.report.Signs.Unnamed, u)
+	dc.offerAnnotation(t, u.Finding, c.id(), destination)
 	if dc.CheckOnly {
 		dc.block(UnnamedHostGap, u.Sidecar, u.String()+". Its Sidecar might omit a host that it needs.")
 	} else {

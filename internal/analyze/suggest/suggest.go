@@ -117,8 +117,8 @@ func (r *invocation) checkExisting(b *baseline, unreadLogs []UnreadLog) (*dailyC
 	}
 	review, check := &trafficReview{r, selected}, newDailyCheck(r, selected, unreadLogs)
 	review.recordSilence()
-	check.findOmissions()
-	if err := review.checkPeriods(); err != nil {
+	omitted := check.findOmissions()
+	if err := review.checkPeriods(len(omitted) > 0); err != nil {
 		return nil, err
 	}
 	check.findSigns()

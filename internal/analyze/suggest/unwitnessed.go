@@ -2,6 +2,7 @@ package suggest
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -46,37 +47,81 @@ func (eb *evidenceBuilder) mightNeed(pod *dataplane.Pod, s *scope.Scope, svc *me
 	return !v.Witnessed && mayBlockUnknownHosts(s) && !isPresumed
 }
 
-// lacksTCP reports whether the data has enough of some client's requests, but not of its TCP connections.
-func (b *baseline) lacksTCP(t *target) bool {
+// lacksKind reports whether the data has enough of some client's traffic, but not of its TCP connections, or not of its HTTP requests.
+func (b *baseline) lacksKind(t *target, kind traffic.Kind) bool {
 	return b.traffic != nil && slices.ContainsFunc(t.clients, func(c *client) bool {
 		coverage := b.dependencies.Coverage()
-		tcp := coverage.OfKind(c.samples[0], traffic.Kind{TCP: true})
-		if tcp.Missing == result.NoTCPSeries || tcp.Missing == result.ConnectionsOpen {
+		e := coverage.OfKind(c.samples[0], kind)
+		if e.Missing == result.NoTCPSeries || e.Missing == result.NoHTTPSeries || e.Missing == result.ConnectionsOpen {
 			return true
 		}
-		return !hasWeek(tcp) && tcp.Status != traffic.Disabled && hasWeek(coverage.Of(c.samples[0]))
+		return !hasWeek(e) && e.Status != traffic.Disabled && hasWeek(coverage.Of(c.samples[0]))
 	})
 }
 
-func (eb *evidenceBuilder) keepTCPServices(t *target, services []*mesh.Service) {
-	for _, svc := range services {
-		if !eb.force || svc.Namespace == t.namespace {
-			t.declared.add(svc.Host, "TCP service; the traffic data has no TCP connections")
+// keepServicesOfMissingKinds keeps the services whose protocol the data lacks for a target.
+func (eb *evidenceBuilder) keepServicesOfMissingKinds() {
+	for _, missing := range []struct {
+		kind   traffic.Kind
+		reason string
+	}{
+		{traffic.Kind{TCP: true}, "TCP service; the traffic data has no TCP connections"},
+		{traffic.Kind{}, "HTTP service; the traffic data has no HTTP requests"},
+	} {
+		services := sync.OnceValue(func() []*mesh.Service { return eb.servicesOfKind(missing.kind) })
+		for _, t := range eb.targets {
+			if !eb.lacksKind(t, missing.kind) {
+				continue
+			}
+			for _, svc := range services() {
+				if !eb.force || svc.Namespace == t.namespace {
+					t.declared.add(svc.Host, missing.reason)
+				}
+			}
 		}
 	}
 }
 
-// tcpServices returns the services that clients might use with a protocol other than HTTP.
-func (b *baseline) tcpServices() (services []*mesh.Service) {
+// servicesOfKind returns the services that clients might use with HTTP, or with another protocol.
+// If a port declares no protocol but has an observed client, the data evidently covers its protocol.
+func (b *baseline) servicesOfKind(kind traffic.Kind) (services []*mesh.Service) {
 	isObserved := func(r dependency.Record) bool { return r.Kind == dependency.Observed }
 	for _, view := range b.views {
 		for _, svc := range view.Services {
-			usesHTTP := slices.ContainsFunc(b.dependencies.Clients(svc.Host), isObserved)
-			mightBeTCP := func(port mesh.Port) bool { return port.Protocol.IsTCP() || port.Protocol.IsAuto() && !usesHTTP }
-			if slices.ContainsFunc(svc.Ports, mightBeTCP) && !view.LeadsToIstiod(svc) {
+			hasClient := slices.ContainsFunc(b.dependencies.Clients(svc.Host), isObserved)
+			mightHaveKind := func(port mesh.Port) bool {
+				return kind.TCP && port.Protocol.IsTCP() || !kind.TCP && port.Protocol.IsHTTP() || port.Protocol.IsAuto() && !hasClient
+			}
+			if slices.ContainsFunc(svc.Ports, mightHaveKind) && !view.LeadsToIstiod(svc) {
 				services = append(services, svc)
 			}
 		}
 	}
 	return services
+}
+
+// warnOfMissingKinds explains keepServicesOfMissingKinds.
+func (p *proposer) warnOfMissingKinds() {
+	effect := func(protocol string) string {
+		if p.force {
+			return "might omit " + protocol + " services"
+		}
+		return "keep every " + protocol + " service"
+	}
+	lacks := func(kind traffic.Kind) bool {
+		return slices.ContainsFunc(p.targets, func(t *target) bool { return p.lacksKind(t, kind) }) && len(p.servicesOfKind(kind)) > 0
+	}
+	if lacks(traffic.Kind{}) {
+		p.warnf("The traffic data has less than 7 days of HTTP metrics for some sidecars, so their Sidecars %s. "+
+			"Check that Prometheus keeps istio_requests_total.", effect("HTTP"))
+	}
+	switch {
+	case !lacks(traffic.Kind{TCP: true}):
+	case p.traffic.MightOmitTCP(p.current.Mesh()):
+		p.warnf("The traffic data shows no TCP connections, so the Sidecars %s. "+
+			"Check that Prometheus keeps istio_tcp_connections_opened_total.", effect("TCP"))
+	default:
+		p.warnf("The traffic data has less than 7 days of TCP metrics for some sidecars, so their Sidecars %s. "+
+			"An access log does not count, because it omits the connections that are still open.", effect("TCP"))
+	}
 }

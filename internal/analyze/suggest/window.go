@@ -46,8 +46,10 @@ func (eb *evidenceBuilder) weighEvidence() {
 		for _, c := range t.clients {
 			status := c.coverage.Status
 			mightBeMissed := c.isBatch() && (status == traffic.Observed || status == traffic.Silent) && !(c.hasPeriod() && c.reported)
-			if mightBeMissed {
-				c.judgedByTemplate = true
+			// A sidecar exits with its job, so even a job that is scraped on every run can lack its last calls.
+			lastCallsMightFail := c.isBatch() && status == traffic.Observed && slices.ContainsFunc(t.scopes, mayBlockUnknownHosts)
+			c.judgedByTemplate = mightBeMissed
+			if mightBeMissed || lastCallsMightFail {
 				eb.keepUnwitnessed(t, &c.hostEvidence, c.workload(), eb.network.PodOf(c.samples[0]))
 			}
 			if !c.hasPeriod() && !(mightBeMissed && observedIn[c.namespace]) {
@@ -87,7 +89,7 @@ func (eb *evidenceBuilder) shortfall(c *client) string {
 }
 
 // checkPeriods reports the observed periods of the selected clients. It fails if all are too short, and no host has to be added.
-func (tr *trafficReview) checkPeriods() error {
+func (tr *trafficReview) checkPeriods(addsHosts bool) error {
 	clients := tr.sidecarClients()
 	if tr.traffic == nil || len(clients) == 0 {
 		return nil
@@ -103,7 +105,7 @@ func (tr *trafficReview) checkPeriods() error {
 	if tr.Demo || tr.CheckOnly {
 		return nil
 	}
-	isUsable := tr.force || len(tr.report.Missing) > 0 || slices.ContainsFunc(clients, (*client).hasPeriod)
+	isUsable := tr.force || addsHosts || slices.ContainsFunc(clients, (*client).hasPeriod)
 	switch status := best.coverage.Status; {
 	case isUsable, status == traffic.Disabled:
 		tr.warnOfUncovered(clients)

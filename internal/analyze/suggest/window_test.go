@@ -32,7 +32,9 @@ func TestEvidenceOfEachClient(t *testing.T) {
 		"narrowed later":          {other + kept, "shop/new 7", "new: ./*"},
 		"idle CronJob": {cronJob("shop/job") + saas, "shop/job ops/b 9 reporter=destination",
 			narrowed + " ops/b.ops@ ops/saas.example"},
-		"scraped CronJob":   {cronJob("shop/job") + saas, "shop/job ops/b 9", narrowed + " ops/b.ops@"},
+		"scraped CronJob": {cronJob("shop/job") + saas + meshtest.MeshConfig("{}"), "shop/job ops/b 9", narrowed + " ops/b.ops@"},
+		"scraped CronJob whose last call might be blocked": {cronJob("shop/job") + saas, "shop/job ops/b 9",
+			narrowed + " api/b.api@ ops/b.ops@ ops/saas.example"},
 		"finished Job":      {saas, "shop/migrate api/a 9 reporter=destination", narrowed + " ops/saas.example"},
 		"malformed request": {"", "shop/web unknown 30", narrowed},
 	} {

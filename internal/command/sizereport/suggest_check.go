@@ -41,6 +41,9 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	if len(signs.Plaintext) > 0 {
 		printPlaintextStep(p, command)
 	}
+	printSome(p, signs.Annotations, names, func(a suggest.Annotation) { printAnnotation(p, a) })
+	printAcknowledged(p, signs.Acknowledged, rows)
+	printOmittedHostNotes(p, signs.Notes, rows)
 	printTrafficNotes(p, signs.Notes, names)
 	printUnwatched(p, signs, names)
 	if !needsLogs && len(signs.Unwatched) > 0 {
@@ -96,6 +99,7 @@ func printTrafficNotes(p *textui.Printer, notes []suggest.TrafficNote, names int
 	var blocked, answered, ended, lines []string
 	for _, n := range notes {
 		switch {
+		case n.Host != "":
 		case n.Blocked != "":
 			blocked = append(blocked, n.Client+" to "+n.Blocked)
 		case n.Ended:
@@ -108,7 +112,8 @@ func printTrafficNotes(p *textui.Printer, notes []suggest.TrafficNote, names int
 		lines = append(lines, textui.Examples(blocked, names)+": REGISTRY_ONLY blocks the traffic. To allow it, add a ServiceEntry.")
 	}
 	if len(answered) > 0 {
-		lines = append(lines, textui.Examples(answered, names)+": The traffic gets responses, as a call to the internet does.")
+		lines = append(lines, textui.Examples(answered, names)+": The traffic gets responses. It goes to a host outside the mesh, "+
+			"or to a TLS server in the mesh, whose sidecar answers a handshake that it then rejects. Only access logs show which.")
 	}
 	if len(ended) > 0 {
 		lines = append(lines, textui.Examples(ended, names)+": The traffic has not failed in the last day. "+
@@ -133,8 +138,12 @@ func checkVerdict(r *suggest.Report, signs *suggest.Signs) htmlreport.Message {
 		m.Text = incompleteText
 	case len(signs.Plaintext) > 0:
 		m.Label, m.Text = "POSSIBLE MISSING HOST:", "a server receives new plaintext, but its metrics do not name the client."
+	case len(signs.Acknowledged) > 0:
+		m.Label = "No new missing host found,"
+		m.Text = "but " + textui.Count(len(signs.Acknowledged), "finding is", "findings are") + " acknowledged."
 	case len(signs.Notes) > 0 && len(signs.Unwatched) == 0:
-		m.Label, m.Text = "No missing host found,", "but some new traffic has no destination in the mesh."
+		m.Label = "No missing host found,"
+		m.Text = "but the Sidecars import no host for some traffic."
 	case len(signs.Unwatched) > 0:
 		m.Label = "No missing host found,"
 		m.Text = fmt.Sprintf("but %d of %s with a Sidecar cannot be watched.",
@@ -193,6 +202,8 @@ var unwatchedTexts = map[suggest.Reason]string{
 	suggest.NotReported:       "Missing from the traffic data. Prometheus might not scrape them, or might drop their client-side series",
 	suggest.TelemetryDisabled: "A Telemetry resource disables their metrics",
 	suggest.UsualPassthrough:  "Their other passthrough traffic can hide a call to an omitted host. --proxy-logs checks their access logs",
+	suggest.IgnoresUnknown:    "An entry for an unknown destination also silences their outages, unless a log or metric names the host",
+	suggest.NoHTTPMetrics:     "The metrics have no HTTP requests. Check that Prometheus keeps istio_requests_total",
 	suggest.NoTCPMetrics:      "The metrics have no TCP connections. Check that Prometheus keeps istio_tcp_connections_opened_total",
 }
 

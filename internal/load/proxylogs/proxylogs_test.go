@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -41,26 +42,44 @@ func destinations(t *testing.T, log Log) (list []string) {
 	return list
 }
 
+// asKubelet applies tailLines, sinceSeconds and then limitBytes.
+func asKubelet(text string, r *http.Request) string {
+	lines := slices.Collect(strings.Lines(text))
+	if tail, _ := strconv.Atoi(r.FormValue("tailLines")); tail > 0 {
+		lines = lines[max(len(lines)-tail, 0):]
+	}
+	if since, _ := strconv.Atoi(r.FormValue("sinceSeconds")); since > 0 {
+		lines = slices.DeleteFunc(lines, func(line string) bool {
+			written, _ := cutTimestamp(line)
+			return !written.IsZero() && time.Since(written) > time.Duration(since)*time.Second
+		})
+	}
+	limit, _ := strconv.Atoi(r.FormValue("limitBytes"))
+	text = strings.Join(lines, "")
+	return text[:min(limit, len(text))]
+}
+
 func TestRead(t *testing.T) {
 	routed := stamped(0, strings.Replace(refused, "PassthroughCluster", "outbound|80||cart.shop.svc.cluster.local", 1))
 	inbound := stamped(0, strings.Replace(refused, "PassthroughCluster", "InboundPassthroughCluster", 1))
 	logs := map[string]string{
 		"full": routed + inbound + stamped(time.Hour, refused) + stamped(0, blocked), "quiet": routed + inbound,
 		"old": stamped(30*time.Hour, refused), "large": stamped(0, blocked) + strings.Repeat(routed, 20) + stamped(0, refused),
+		"huge-line": strings.Repeat("x", 3000) + "\n", "filtered": stamped(100*time.Hour, "ready\n") + stamped(time.Hour, refused),
 	}
 	requests := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		requests++
 		path := strings.Split(r.URL.Path, "/") // /api/v1/namespaces/NAMESPACE/pods/POD/log
 		switch text, found := logs[path[6]]; {
-		case r.FormValue("container") != "istio-proxy" || r.FormValue("limitBytes") == "" || r.FormValue("sinceSeconds") != "172800":
+		case r.FormValue("container") != "istio-proxy" || r.FormValue("limitBytes") == "":
 			t.Errorf("unlimited request: %s", r.URL)
 		case path[4] == "bank":
 			w.WriteHeader(http.StatusForbidden)
 		case !found:
 			w.WriteHeader(http.StatusNotFound)
 		default:
-			fmt.Fprint(w, text)
+			fmt.Fprint(w, asKubelet(text, r))
 		}
 	}))
 	defer server.Close()
@@ -68,29 +87,36 @@ func TestRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	reader.Remaining.Pods = 5
+	reader.Remaining.Pods = 7
 	reader.Remaining.PodBytes = 2000
 	for _, c := range []struct {
 		pod     string
 		problem Problem
 		want    []string
+		hours   int // that the log covers
 	}{
-		{"shop/full", "", []string{"shop/full 10.96.1.3", "shop/full cart"}},
-		{"bank/full", Forbidden, nil}, {"bank/old", Forbidden, nil},
-		{"shop/quiet", NotLogged, nil},
-		{"shop/old", NotLogged, []string{"shop/old 10.96.1.3"}},
-		{"shop/large", TooLarge, []string{"shop/large cart"}},
-		{"shop/deleted", Unreadable, nil},
-		{"shop/full", TooLarge, nil}, // the sixth pod
+		{"shop/full", "", []string{"shop/full 10.96.1.3", "shop/full cart"}, 0},
+		{"bank/full", Forbidden, nil, 0}, {"bank/old", Forbidden, nil, 0},
+		{"shop/filtered", "", []string{"shop/filtered 10.96.1.3"}, 100},
+		{"shop/quiet", NotLogged, nil, 0},
+		{"shop/old", NotLogged, []string{"shop/old 10.96.1.3"}, 30},
+		{"shop/large", "", []string{"shop/large cart", "shop/large 10.96.1.3"}, 0},
+		{"shop/huge-line", TooLarge, nil, 0},
+		{"shop/deleted", Unreadable, nil, 0},
+		{"shop/full", TooLarge, nil, 0}, // the eighth pod
 	} {
 		namespace, pod, _ := strings.Cut(c.pod, "/")
 		log := reader.Read(t.Context(), namespace, pod)
 		if got := destinations(t, log); log.Problem != c.problem || !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q and %q, want %q and %q", c.pod, log.Problem, got, c.problem, c.want)
 		}
+		if got := int(time.Since(log.Start).Hours()); got != c.hours && (c.want != nil || !log.Start.IsZero()) {
+			t.Errorf("%s: the log covers %d hours, want %d", c.pod, got, c.hours)
+		}
 	}
-	if requests != 6 {
-		t.Errorf("got %d requests, want one for each of 5 pods and the forbidden namespace", requests)
+	// Three logs begin in the last day, and one is cut off.
+	if want := 7 + 1 + 3 + 1; requests != want {
+		t.Errorf("got %d requests, want %d: one for each pod and the forbidden namespace, and a second for four pods", requests, want)
 	}
 }
 
@@ -99,7 +125,7 @@ func TestEveryLineOfARealEnvoyIsKept(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := filter(bytes.NewReader(text), "shop", "web", time.Now())
+	log, _ := filter(bytes.NewReader(text), "shop", "web", time.Now())
 	if got, want := bytes.Count(log.Text, []byte("\n")), bytes.Count(text, []byte("\n")); got != want {
 		t.Errorf("kept %d of %d lines", got, want)
 	}
@@ -112,7 +138,8 @@ func FuzzFilter(f *testing.F) {
 	f.Add(`2026-12-30T12:01:31Z info access connection complete src.addr=1 src.namespace=bank direction=outbound x=PassthroughCluster` + "\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		seen := &traffic.Seen{}
-		_ = seen.Read(bytes.NewReader(filter(strings.NewReader(text), "shop", "web", time.Now()).Text))
+		log, _ := filter(strings.NewReader(text), "shop", "web", time.Now())
+		_ = seen.Read(bytes.NewReader(log.Text))
 		for _, r := range seen.Records() {
 			if r.Namespace != "shop" || r.Workloads[0] != "web" {
 				t.Errorf("got a record of %s/%s", r.Namespace, r.Workloads[0])

@@ -1,0 +1,72 @@
+package traffic
+
+import (
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+var (
+	// labeledAddress matches a field for %UPSTREAM_HOST%, %UPSTREAM_REMOTE_ADDRESS% or %DOWNSTREAM_LOCAL_ADDRESS%, in JSON or logfmt.
+	labeledAddress = regexp.MustCompile(
+		`(?i)(?:upstream(?:[_.-]?remote)?(?:[_.-]?(?:host|addr|address))?|downstream[_.-]?local[_.-]?addr(?:ess)?)"?\s*[:=]\s*"?` + socketAddress)
+	anyAddress = regexp.MustCompile(socketAddress)
+	// labeledBytes and labeledStatus match the fields for %BYTES_SENT% and %RESPONSE_CODE%.
+	labeledBytes  = regexp.MustCompile(`(?i)\bbytes[_.-]?sent"?\s*[:=]\s*"?(\d+)`)
+	labeledStatus = regexp.MustCompile(`(?i)\b(?:response[_.-]?code|status(?:[_.-]?code)?)"?\s*[:=]\s*"?(\d+)`)
+)
+
+const socketAddress = `((?:\d{1,3}(?:\.\d{1,3}){3}|\[[0-9a-fA-F:.]+\]):\d{1,5})`
+
+// firstEphemeralPort is Linux's default (net.ipv4.ip_local_port_range).
+const firstEphemeralPort = 32768
+
+func (e *logEntry) isPassthrough() bool {
+	return isPassthrough(e.cluster()) || e.Route == "block_all" || strings.HasPrefix(e.Route, "allow_any")
+}
+
+// findFields reads the address and the response of a passthrough line in JSON or in a custom format.
+func (e *logEntry) findFields(text string) {
+	if !e.isPassthrough() {
+		return
+	}
+	if e.Address == "" {
+		e.Address = findDestination(text)
+	}
+	number := func(field *regexp.Regexp) (n int) {
+		if match := field.FindStringSubmatch(text); match != nil {
+			n, _ = strconv.Atoi(match[1])
+		}
+		return n
+	}
+	e.status = number(labeledStatus)
+	e.bytesSent = number(labeledBytes)
+}
+
+// findDestination returns "" if it is not certain. The other addresses of a line are the client's own, with ephemeral ports.
+func findDestination(text string) string {
+	if match := labeledAddress.FindStringSubmatch(text); match != nil {
+		return match[1]
+	}
+	candidates := slices.DeleteFunc(anyAddress.FindAllString(text, -1), func(candidate string) bool {
+		address, err := netip.ParseAddrPort(candidate)
+		return err != nil || address.Port() == 0 || address.Port() >= firstEphemeralPort
+	})
+	if candidates = slices.Compact(candidates); len(candidates) == 1 {
+		return candidates[0]
+	}
+	return ""
+}
+
+// isAnswered reports whether the destination of passthrough traffic responded. Envoy's own responses have a flag, or come from block_all.
+func (e *logEntry) isAnswered() bool {
+	switch {
+	case e.Route == "block_all", e.cluster() == "BlackHoleCluster":
+		return false
+	case e.status == 0:
+		return e.protocol() != httpProtocol && e.bytesSent > 0
+	}
+	return e.status != 503 && (e.Flags == "" || e.Flags == "-")
+}

@@ -1,0 +1,132 @@
+package dependency
+
+import (
+	"slices"
+
+	networking "istio.io/api/networking/v1alpha3"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+)
+
+// Excuse is the reason why an omitted host fails no check.
+type Excuse int
+
+// The excuses. If the records of a host have different ones, the first applies.
+const (
+	NoExcuse     Excuse = iota
+	Acknowledged        // the Sidecar's mesh-audit/ignore annotation has an entry for the client and the host
+	Harmless            // the passthrough traffic is answered, and loses neither TLS nor a route
+	Ended               // the passthrough or black hole traffic has stopped
+)
+
+// EndedAfter is longer than the pause of a weekly job.
+const EndedAfter = 8 * timeline.Day
+
+// Omission is the use of a host that a Sidecar omits.
+type Omission struct {
+	Record
+	Excuse Excuse
+	// Explanation is the reason in the annotation, if the omission is Acknowledged.
+	Explanation string
+}
+
+// weigh decides on one of the records of an omitted host. Only observed traffic can have an excuse.
+func (c *SidecarCheck) weigh(r Record, all []Record, proxy *mesh.Proxy, s *scope.Scope) Omission {
+	o := Omission{Record: r}
+	if r.Kind != Observed {
+		return o
+	}
+	entry, isAcknowledged := ignore.Find(s.Sidecar.Annotations[result.IgnoreAnnotation], r.Client.String(), r.Host, r.Port)
+	showsAnswer := func(other Record) bool {
+		return other.Answered && (other.Port == r.Port || other.Port == 0 || r.Port == 0)
+	}
+	switch {
+	case isAcknowledged:
+		o.Excuse = Acknowledged
+		o.Explanation = entry.Reason
+	case !r.Passthrough, r.Undated:
+	case r.Quiet >= EndedAfter:
+		o.Excuse = Ended
+	case slices.ContainsFunc(all, showsAnswer) && passesThrough(s) && !c.needsProxy(proxy, r):
+		o.Excuse = Harmless
+	}
+	return o
+}
+
+// withoutEchoes drops a server's plaintext records if the client reports passthrough traffic to it. They show the same requests,
+// but last as long as the server's pod.
+func withoutEchoes(ofHost []Record) []Record {
+	if !slices.ContainsFunc(ofHost, func(r Record) bool { return r.Passthrough && !r.FromServer() }) {
+		return ofHost
+	}
+	return slices.DeleteFunc(ofHost, func(r Record) bool { return r.FromServer() && r.OnlyPlaintext })
+}
+
+func passesThrough(s *scope.Scope) bool {
+	policy := s.OutboundPolicy
+	return policy == nil || policy.GetMode() != networking.OutboundTrafficPolicy_REGISTRY_ONLY && policy.GetEgressProxy() == nil
+}
+
+// needsProxy reports whether importing a host would add mutual TLS, a route or a DestinationRule's TLS, or whether that is unknown.
+func (c *SidecarCheck) needsProxy(proxy *mesh.Proxy, r Record) bool {
+	all := c.Unscoped(proxy)
+	svc := all.Service(r.Host)
+	if svc == nil || IsPlaceholder(svc.Service) || svc.Resolution == mesh.Alias || redirects(svc.Service) {
+		return true
+	}
+	matchesHost := func(pattern string) bool { return hostname.Overlap(pattern, r.Host) }
+	if importsRoute(all, func(vs *mesh.VirtualService) bool { return slices.ContainsFunc(vs.Spec.GetHosts(), matchesHost) }) {
+		return true
+	}
+	var policy *networking.TrafficPolicy
+	if rule := all.DestinationRule(svc.Service, proxy); rule != nil {
+		policy = rule.Spec.GetTrafficPolicy()
+	}
+	return slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool {
+		if r.Port != 0 && r.Port != port.Number {
+			return false
+		}
+		if tls := tlsOf(policy, port.Number); tls != nil {
+			return tls.GetMode() != networking.ClientTLSSettings_DISABLE
+		}
+		return mightUseMutualTLS(proxy.View, svc.Service, port)
+	})
+}
+
+// redirects reports a ServiceEntry that sends traffic to another address or port than the client uses.
+func redirects(svc *mesh.Service) bool {
+	if svc.Entry == nil {
+		return false
+	}
+	spec := svc.Entry.Spec
+	changesPort := func(p *networking.ServicePort) bool {
+		return p.GetTargetPort() != 0 && p.GetTargetPort() != p.GetNumber()
+	}
+	return len(spec.GetEndpoints()) > 0 || spec.GetWorkloadSelector() != nil || slices.ContainsFunc(spec.GetPorts(), changesPort)
+}
+
+// tlsOf returns a port's settings, which replace those of the whole rule.
+func tlsOf(policy *networking.TrafficPolicy, port int) *networking.ClientTLSSettings {
+	for _, settings := range policy.GetPortLevelSettings() {
+		if int(settings.GetPort().GetNumber()) == port {
+			return settings.GetTls()
+		}
+	}
+	return policy.GetTls()
+}
+
+func mightUseMutualTLS(view *mesh.View, svc *mesh.Service, port mesh.Port) bool {
+	endpoints := view.Endpoints.Of(svc.Host, svc.Namespace)
+	if len(endpoints) == 0 {
+		return len(svc.Selector) > 0 // its pods are not in the input
+	}
+	return slices.ContainsFunc(endpoints, func(e mesh.Endpoint) bool {
+		hasSidecarTLS := e.MTLS && view.MTLSMode(e.Namespace, e.Labels, e.Port) != mesh.MTLSDisable
+		return e.PortName == port.Name && (hasSidecarTLS || e.HBONE || e.Ambient)
+	})
+}

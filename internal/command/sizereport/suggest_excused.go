@@ -1,0 +1,52 @@
+package sizereport
+
+import (
+	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+const silencesOutages = "also silences the client's later outages that no log or metric names."
+
+func printAnnotation(p *textui.Printer, a suggest.Annotation) {
+	action := "add this line to the annotations of "
+	if a.Replaces {
+		action = "use this line in place of the annotation on "
+	}
+	text := "If this traffic of " + a.Client + " is expected, such as a TCP health check, syslog or a port scan, " +
+		action + refText(a.Sidecar) + ", with your own reason"
+	if a.Unknown {
+		text += `. The entry for "unknown" ` + silencesOutages
+	} else {
+		text += ":"
+	}
+	printStep(p, textui.Note{Text: text, Code: a.Line})
+	p.Blank()
+}
+
+func printAcknowledged(p *textui.Printer, list []suggest.AcknowledgedTraffic, rows int) {
+	var lines []string
+	for _, a := range list {
+		line := a.Client + " to " + a.Destination + ": " + a.Reason + " (" + refText(a.Sidecar) + ")."
+		if a.Destination == ignore.Unknown {
+			line += " This entry " + silencesOutages
+		}
+		lines = append(lines, line)
+	}
+	printLines(p, textui.Count(len(list), "acknowledged finding", "acknowledged findings"), lines, rows)
+}
+
+func printOmittedHostNotes(p *textui.Printer, notes []suggest.TrafficNote, rows int) {
+	var lines []string
+	for _, n := range notes {
+		switch {
+		case n.Host == "":
+		case n.Ended:
+			lines = append(lines, n.Client+" to "+n.Host+": The traffic stopped more than 8 days ago. "+
+				"If it is a rare call, add the host with --add-only.")
+		default:
+			lines = append(lines, n.Client+" to "+n.Host+": The traffic gets responses, and loses neither TLS nor a route.")
+		}
+	}
+	printLines(p, "Omitted hosts that do not fail the check", lines, rows)
+}
