@@ -165,10 +165,12 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 	}
 	switch detect := from.Directory == (argoDirectory{}); {
 	case detect && !kustomize.File(dir).IsZero() && (from.Helm == nil || !helm.IsChart(dir)):
+		s.setRoot(dir, Kustomization, from.Kustomize.Namespace)
 		return s.build(ctx, &kustomize.Build{Dir: dir, Overrides: from.Kustomize.overrides(from.environment)})
 	case detect && helm.IsChart(dir):
 		return s.argoRelease(ctx, &installation{location: dir}, from, all), nil
 	}
+	s.setRoot(dir, PlainFiles, "")
 	return s.argoDirectory(dir, from.Directory)
 }
 

@@ -89,10 +89,8 @@ func destinations(steps []*step) []string {
 
 // selectDestination drops what controllers deploy to other clusters. Errors are kept, because they can hide more controllers.
 func (r *run) selectDestination(steps []*step) ([]*step, error) {
-	names, wanted := destinations(steps), r.Destination
-	if isLocalCluster(wanted) {
-		wanted = appset.InCluster.Name
-	}
+	names := destinations(steps)
+	wanted := r.wantedDestination()
 	r.out.Summary.Destinations = destinations(slices.DeleteFunc(slices.Clone(steps), (*step).isShared))
 	r.out.Summary.hasDestination = slices.Contains(names, wanted)
 	switch {
@@ -105,7 +103,18 @@ func (r *run) selectDestination(steps []*step) ([]*step, error) {
 	case !r.out.Summary.hasDestination && (!r.MayBeMissing || r.Base != nil && !r.Base.hasDestination):
 		return nil, &UnknownDestination{fmt.Errorf("--destination %s not found. The input deploys to: %s", wanted, strings.Join(names, ", "))}
 	}
-	return slices.DeleteFunc(steps, func(s *step) bool { return s.destinationName() != wanted && !s.isShared() }), nil
+	return slices.DeleteFunc(steps, func(s *step) bool { return !s.isSelected() }), nil
+}
+
+func (r *run) wantedDestination() string {
+	if isLocalCluster(r.Destination) {
+		return appset.InCluster.Name
+	}
+	return r.Destination
+}
+
+func (s *step) isSelected() bool {
+	return s.Destination == "" || s.destinationName() == s.wantedDestination() || s.isShared()
 }
 
 // isShared reports a step that is part of every destination, because nothing shows where it deploys to.

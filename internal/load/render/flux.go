@@ -147,6 +147,11 @@ func (s *step) fluxKustomization(ctx context.Context) error {
 	overrides.Namespace, overrides.NamePrefix, overrides.NameSuffix = spec.TargetNamespace, spec.NamePrefix, spec.NameSuffix
 	overrides.Components, overrides.IgnoreMissingComponents = spec.Components, spec.IgnoreMissingComponents
 	build := &kustomize.Build{Dir: dir, Generate: kustomize.File(dir).IsZero(), Overrides: overrides}
+	layout := Kustomization
+	if build.Generate {
+		layout = PlainFiles
+	}
+	s.setRoot(dir, layout, spec.TargetNamespace)
 	if build.Generate {
 		if build.Resources, err = s.fluxResources(dir); err != nil {
 			return err

@@ -7,7 +7,9 @@ import (
 )
 
 // open returns a path that the user or the settings name.
-func (o *Options) open(name string) source.Path { return source.Open(o.Tree, name).Without(o.Ignored) }
+func (o *Options) open(name string) source.Path {
+	return source.Open(o.Tree, name).Without(o.Ignored).With(o.Staged)
+}
 
 // removeStandIns takes the stand-ins of ignored manifests out of the result, and records which of them are deployed.
 func (r *run) removeStandIns() {

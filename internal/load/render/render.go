@@ -92,7 +92,11 @@ type Options struct {
 	// Analyzed reports whether resources of a kind affect the analysis.
 	Analyzed func(group, kind string) bool
 
-	survey *Survey // receives the environments instead of a result
+	// Staged replaces files on disk.
+	Staged *source.Staged
+
+	survey    *Survey     // receives the environments instead of a result
+	deployers *[]Deployer // receives the deployers instead of a result
 }
 
 // File is a file that needs no rendering: UTF-8 text or a snapshot.
@@ -257,6 +261,10 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	}
 	roots, steps = r.dropMovedOut(roots, steps)
 	r.omitRedundantCharts(roots, steps)
+	if o.deployers != nil {
+		r.listDeployers(roots, steps)
+		return &r.out, nil
+	}
 	if steps, err = r.selectDestination(steps); err != nil {
 		return nil, err
 	}

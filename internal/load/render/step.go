@@ -40,6 +40,7 @@ type step struct {
 
 	destination     string // the cluster; empty for the one in which the controllers run
 	targetNamespace string
+	root            Root   // see findRoot
 	sourceURL       string // normalized
 	docs            []source.Document
 	releases        []release.Release

@@ -132,12 +132,12 @@ func (r *run) addName(name string) error {
 // glob expands a pattern, unless a file has exactly that name.
 func (r *run) glob(name string) (matches []string, isPattern bool, err error) {
 	switch {
-	case name == Stdin || !source.Open(r.Tree, name).IsMissing():
+	case name == Stdin || !source.Open(r.Tree, name).With(r.Staged).IsMissing():
 		return []string{name}, false, nil
 	case r.Tree != nil:
 		matches, err = fs.Glob(r.Tree, name)
 	default:
-		matches, err = filepath.Glob(name)
+		matches, err = r.Staged.Glob(name)
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("pattern %q is not valid: %w", name, err)

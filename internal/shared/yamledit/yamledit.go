@@ -1,4 +1,4 @@
-// Package yamledit changes lists in YAML text, and keeps every other byte.
+// Package yamledit changes values in YAML text, and keeps every other byte.
 // Encoding a parsed document again would lose its blank lines, indentation and some comments.
 package yamledit
 

@@ -99,6 +99,15 @@ func Includes(dir source.Path) (included []source.Path, component bool) {
 	return included, k.Kind == types.ComponentKind
 }
 
+// Namespace returns the namespace that a kustomization gives to all of its resources, or "".
+func Namespace(dir source.Path) string {
+	k, _ := read(dir) // building it reports the error
+	if k == nil {
+		return ""
+	}
+	return k.Namespace
+}
+
 func (p *plan) read(dir source.Path) *kustomization {
 	k, err := read(dir)
 	if k != nil {

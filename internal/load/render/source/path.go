@@ -36,6 +36,7 @@ type repository struct {
 	hides      func(key string) bool // nil means no file
 	hiddenErr  error
 	ignored    *Ignored // on disk; a Checkout has its own
+	staged     *Staged  // on disk
 	// Paths are displayed relative to anchor, which the user typed as anchorName.
 	anchor, anchorName string
 }
@@ -72,6 +73,11 @@ func realPath(name string) string {
 		name = resolved
 	}
 	return path.Clean(filepath.ToSlash(name))
+}
+
+func exists(name string) bool {
+	_, err := os.Lstat(name)
+	return err == nil
 }
 
 func contains(dir, name string) bool {
@@ -117,7 +123,11 @@ func (p Path) StandIn() ([]byte, error) {
 	if p.repo.tree != nil {
 		return nil, nil
 	}
-	return p.private().standIn(p.Resolved().abs)
+	standIn, err := p.private().standIn(p.Resolved().abs)
+	if standIn == nil && err == nil {
+		standIn = p.repo.staged.content(p.abs)
+	}
+	return standIn, err
 }
 
 type hiddenFile string
@@ -220,6 +230,9 @@ func (p Path) Stat() (fs.FileInfo, error) {
 		if p.repo.tree != nil {
 			return fs.Stat(p.repo.tree, name)
 		}
+		if info, err := p.repo.staged.stat(name); info != nil || err != nil {
+			return info, err
+		}
 		return os.Stat(name)
 	})
 }
@@ -249,6 +262,7 @@ func (p Path) List() ([]fs.DirEntry, error) {
 			return fs.ReadDir(p.repo.tree, name)
 		}
 		entries, err := os.ReadDir(name)
+		entries, err = p.repo.staged.list(name, entries, err)
 		return p.private().filter(p.Resolved().abs, entries), err
 	})
 	if p.repo.hides != nil {

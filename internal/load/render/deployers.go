@@ -1,0 +1,133 @@
+package render
+
+import (
+	"context"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+)
+
+// Layout is the way in which a directory selects its manifests.
+type Layout int
+
+// The layouts of a root.
+const (
+	NoRoot Layout = iota // the source is not in the repository, or only generates other deployers
+	PlainFiles
+	Kustomization
+	Chart
+)
+
+// Root is the directory that a deployer builds.
+type Root struct {
+	Dir    source.Path
+	Layout Layout
+	// Namespace replaces the namespace of every manifest. It is empty if the manifests keep theirs.
+	Namespace string
+}
+
+// Deployer is a Flux Kustomization, an Argo CD Application, a release, or a kustomization, chart or directory that nothing refers to.
+type Deployer struct {
+	// Controller is the resource or release that shows that the root is deployed. It is nil if that is only assumed.
+	Controller  *result.Ref
+	Destination string // the cluster; empty for the one in which the controllers run
+	Selected    bool   // by Settings.Destination
+	Root        Root
+	// Inputs are the files that it reads, by source.Path.Key. Chart.yaml stands for all files of a chart.
+	Inputs []string
+	// Documents are its resources, including other deployers. A directory that nothing refers to has Files instead.
+	Documents []source.Document
+	Files     []File
+
+	Failure    string            // why it cannot be rendered; empty if it can
+	Unrendered []release.Release // the parts that Documents omits
+	NoPruning  string            // why removed resources stay in the cluster; empty if they do not
+}
+
+// Deployers renders the input, and returns what each deployer produces, for all environments and destinations.
+// A missing path has no deployer.
+func Deployers(ctx context.Context, o Options) ([]Deployer, error) {
+	var list []Deployer
+	o.deployers = &list
+	o.MayBeMissing = true
+	o.MayBeBroken = true
+	o.Analyzed = func(string, string) bool { return true }
+	_, err := Run(ctx, o)
+	return list, err
+}
+
+func (r *run) listDeployers(roots []*entry, steps []*step) {
+	directories := map[string]int{}
+	var list []Deployer
+	for _, e := range roots {
+		if e.kind != fileEntry || e.selfManaged || e.text == nil && e.err == nil {
+			continue
+		}
+		dir := e.path.Dir()
+		if _, isKnown := directories[dir.Key()]; !isKnown {
+			directories[dir.Key()] = len(list)
+			list = append(list, Deployer{Selected: true, Root: Root{Dir: dir, Layout: PlainFiles}})
+		}
+		d := &list[directories[dir.Key()]]
+		d.Inputs = append(d.Inputs, e.key)
+		d.Files = append(d.Files, File{Name: e.name, Data: e.text, Err: e.err})
+	}
+	for _, s := range steps {
+		list = append(list, s.asDeployer())
+	}
+	*r.deployers = list
+}
+
+func (s *step) asDeployer() Deployer {
+	d := Deployer{Destination: s.destination, Selected: s.isSelected(), Root: s.findRoot(), Documents: s.docs, NoPruning: s.noPruning}
+	if s.controller.Kind != "" || s.entry.kind == releaseEntry {
+		d.Controller = s.managedBy()
+		if d.Controller == nil {
+			d.Controller = &s.object
+		}
+	}
+	for key, use := range s.claims {
+		if use&read != 0 {
+			d.Inputs = append(d.Inputs, key)
+		}
+	}
+	slices.Sort(d.Inputs)
+	for _, gap := range slices.Backward(s.gaps) {
+		if gap.Kind == result.Unread {
+			d.Failure = gap.Text
+		}
+	}
+	d.Unrendered = slices.DeleteFunc(slices.Clone(s.releases), func(r release.Release) bool { return r.Rendered })
+	return d
+}
+
+// findRoot prefers a directory of manifests to a chart, because an Application with several sources often shares its chart.
+func (s *step) findRoot() Root {
+	root := s.root
+	if s.controller.Kind == "" && s.entry.kind == kustomizationEntry {
+		root = Root{Dir: s.entry.path, Layout: Kustomization}
+	}
+	if root.Layout == Kustomization && root.Namespace == "" {
+		root.Namespace = kustomize.Namespace(root.Dir)
+	}
+	for _, in := range s.installations {
+		isInRepository := !in.location.IsZero() && in.found.Path.IsZero() && in.location.IsDir()
+		if root.Layout == NoRoot && isInRepository {
+			root = Root{Dir: in.location, Layout: Chart}
+		}
+	}
+	return root
+}
+
+// setRoot records the first directory that a controller builds.
+func (s *step) setRoot(dir source.Path, layout Layout, namespace string) {
+	if s.root.Layout == NoRoot {
+		s.root = Root{Dir: dir, Layout: layout, Namespace: namespace}
+	}
+}
+
+// IsController reports whether a resource makes Flux, Argo CD or helmfile deploy other resources.
+func IsController(d source.Document) bool { return isController(d) }
