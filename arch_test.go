@@ -64,8 +64,10 @@ func stages(t *testing.T) map[string]string {
 var onlyHere = map[string][]string{
 	"k8s.io/client-go/kubernetes/": {"audit/load", "audit/verify", "audit/complete"},
 	"github.com/spf13/cobra":       {"plugin"},
-	"sigs.k8s.io/kustomize":        {"internal/load/render/kustomize", "internal/dev/dist"},
-	"helm.sh/helm":                 {"internal/load/render/helm", "internal/load/render/download", "internal/load/render/helmfile"},
+	"sigs.k8s.io/kustomize":        {"internal/load/render/kustomize", "internal/dev/dist", "internal/dev/repotest"},
+	"helm.sh/helm": {
+		"internal/load/render/helm", "internal/load/render/download", "internal/load/render/helmfile", "internal/dev/repotest",
+	},
 	"github.com/envoyproxy/go-control-plane": {
 		"audit/calls", "audit/cause", "audit/envoy", "audit/explain", "audit/follow", "audit/sent", "audit/verify", "audit/xds", "audit/xds/",
 		"internal/analyze/dataplane",

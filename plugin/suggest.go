@@ -15,8 +15,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
+	"github.com/mesh-audit/mesh-audit/internal/command/update"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
@@ -36,8 +38,10 @@ off, had you applied it a week ago. Without --per, workloads get their own host 
 namespace that has more than three quarters of the mesh's services.
 
 -o yaml prints only the new and changed Sidecars. To keep Sidecars current, use --update with a file
-or a directory. In a directory, it edits each Sidecar in the file that defines it, and adds a new one
-to NAMESPACE.yaml. It never narrows a Sidecar with the annotation mesh-audit/keep-imports: "true".
+or a directory. In a directory, it edits each Sidecar where its hosts are set, and adds a new one
+where the namespace's workloads are deployed. It renders every environment first, and refuses a
+change that would not be deployed or that would narrow another environment. It never narrows a
+Sidecar with the annotation mesh-audit/keep-imports: "true".
 
 --check finds the hosts in use that a Sidecar omits, and --add-only adds only those hosts. Metrics
 often lack the host of a TCP connection. --proxy-logs then reads the last 48 hours of the access logs
@@ -51,9 +55,9 @@ then prints the next step, and --force also plans the namespaces that need a dec
 Exit codes:
   0  Success.
   1  --check found a host in use that the client's Sidecar does not import.
-  2  Invalid usage, or unusable traffic data.
-  3  The input is incomplete, Prometheus could not be read, or --check found new, unanswered
-     traffic to a host that it cannot name.`
+  2  Invalid usage or unusable traffic data, or --update refused and wrote nothing.
+  3  The input is incomplete, Prometheus could not be read, --update wrote only some changes, or
+     --check found new, unanswered traffic to a host that it cannot name.`
 
 const suggestExample = `  # Try it on the demo mesh, which includes traffic data
   kubectl mesh-audit suggest --demo
@@ -89,6 +93,7 @@ type suggestFlags struct {
 	ambient     bool
 	proxyLogs   bool
 	update      string
+	target      *delivery.Target // of update
 }
 
 func newSuggestCommand(g *global) *cobra.Command {
@@ -202,7 +207,7 @@ func (f *suggestFlags) resolveCanary(in *input.Mesh) error {
 
 func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if f.update != "" {
-		f.Files, err = suggest.ReadFiles(f.update)
+		f.target, err = delivery.NewTarget(f.update)
 		if err != nil {
 			return usageError("--update: %w", err)
 		}
@@ -238,6 +243,15 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if err := f.connectLogs(g); err != nil {
 		return err
 	}
+	var sidecars *update.Sidecars
+	if f.target != nil {
+		repository, err := update.Open(cmd.Context(), f.target, f.updateInput(g, in), f.AddOnly)
+		if err != nil {
+			return usageError("--update: %w", err)
+		}
+		defer repository.Close()
+		sidecars = update.NewSidecars(cmd.Context(), repository, &f.Options)
+	}
 	bar := g.newProgress()
 	f.Progressf = bar.printf
 	f.NoHostNames = f.output != "json" && f.output != "html"
@@ -267,11 +281,11 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		}
 	}
 	commands := f.commands(cmd, g, in)
-	if f.update != "" {
-		if err := f.updateFiles(cmd.Context(), g, r, commands); err != nil {
-			return err
-		}
-		return cmp.Or(f.writeTraffic(g), exitFor(outcome))
+	if sidecars != nil {
+		return cmp.Or(f.writeSidecars(g, sidecars, r, commands), exitFor(outcome))
+	}
+	if f.output == "" {
+		commands.RepairPlaces = update.RepairPlaces(cmd.Context(), f.updateInput(g, in), r)
 	}
 	if err := f.writeTraffic(g); err != nil {
 		return err
@@ -281,6 +295,9 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	}
 	if err := f.print(g, r, commands); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
+	}
+	if f.AddOnly && len(r.Unrepaired()) > 0 {
+		return unreadError(errors.New("the output does not add every missing host. To list them, use --check"))
 	}
 	return exitFor(outcome)
 }

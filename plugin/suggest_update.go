@@ -1,59 +1,47 @@
 package plugin
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
+	"github.com/mesh-audit/mesh-audit/internal/command/update"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
-// updateFiles implements --update.
-func (f *suggestFlags) updateFiles(ctx context.Context, g *global, r *suggest.Report, commands sizereport.Commands) error {
-	if len(r.Proposals) == 0 && len(r.Unrepaired) > 0 {
-		first := r.Unrepaired[0]
-		return usageError("--update: cannot add the missing hosts to %s. %s", first.Subject, first.Reason)
+func (f *suggestFlags) updateInput(g *global, in *input.Mesh) update.Input {
+	return update.Input{
+		Mesh: in.Snapshot, Rendering: settings.RenderOptionsOf(&f.input.Options.Options), InManifests: suggest.SidecarKeys(f.Manifests),
+		SettingsFile: g.settingsFile, Environment: f.input.environment,
 	}
-	update, err := f.Files.Update(r)
-	if err != nil && !errors.Is(err, userfile.ErrChanged) {
-		return usageError("--update: %w", err)
-	}
-	if err == nil {
-		err = update.Write()
-	}
-	if err != nil {
-		return unreadError(fmt.Errorf("--update: %w", err))
-	}
-	if err := f.confirmUpdate(ctx, g, update); err != nil {
-		return err
-	}
-	if !g.quiet {
-		sizereport.UpdateSummary(textui.New(g.streams.ErrOut, g.width(), false), r, update.Edits, commands)
-	}
-	return nil
 }
 
-// confirmUpdate renders the input again, because a patch that sets the same hosts as the file shows only after an edit.
-func (f *suggestFlags) confirmUpdate(ctx context.Context, g *global, update *suggest.Update) error {
-	if !update.NeedsConfirming() || slices.Contains(f.input.Filenames, "-") {
-		return nil
+// writeSidecars implements --update. The traffic is saved unless a write fails.
+func (f *suggestFlags) writeSidecars(g *global, sidecars *update.Sidecars, r *suggest.Report, commands sizereport.Commands) error {
+	written, err := sidecars.Write(r)
+	if written == nil {
+		return updateError(err)
 	}
-	options := *f.input.Options
-	options.Remotes = nil
-	options.Loaded = func(*load.Result) {}
-	options.Notef = func(string, ...any) {}
-	after, err := options.Read(ctx)
-	if err != nil {
-		g.notef("warning: cannot confirm that the edit takes effect: %v", err)
-		return nil
+	if !g.quiet {
+		sizereport.UpdateSummary(textui.New(g.streams.ErrOut, g.width(), false), r, written, commands)
 	}
-	if err := update.Confirm(after.Snapshot); err != nil {
+	if err := f.writeTraffic(g); err != nil {
+		return err
+	}
+	return updateError(err)
+}
+
+// updateError gives a refusal the exit code of a usage error, unless other changes were written.
+func updateError(err error) error {
+	incomplete, isIncomplete := errors.AsType[*update.Incomplete](err)
+	switch {
+	case err == nil:
+		return nil
+	case isIncomplete && !incomplete.Partial:
 		return usageError("--update: %w", err)
 	}
-	return nil
+	return unreadError(fmt.Errorf("--update: %w", err))
 }

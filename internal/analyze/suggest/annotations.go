@@ -19,11 +19,11 @@ func (p *proposer) restoreAnnotations() {
 	var unknown []string
 	for i := range p.report.Proposals {
 		s := &p.report.Proposals[i].sidecar
-		p.report.Proposals[i].moved = s.Source.File != "" && p.Files != nil && !p.Files.has(s)
+		p.report.Proposals[i].moved = s.Source.File != "" && p.Destination != nil && !p.Destination.has(s)
 		if annotations, ok := written[[2]string{s.Namespace, s.Name}]; ok {
 			s.Annotations = maps.Clone(annotations)
 			delete(s.Annotations, corev1.LastAppliedConfigAnnotation)
-		} else if p.report.Proposals[i].Update && !p.Files.has(s) {
+		} else if p.report.Proposals[i].Update && !p.Destination.has(s) {
 			unknown = append(unknown, s.Namespace+"/"+s.Name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -35,11 +36,7 @@ func (dr *drafter) missingPods() needs {
 	if dr.traffic == nil || dr.force || dr.snap.Running() {
 		return owners
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(dr.snap.Elsewhere), snapshot.Key.Compare) {
-		if key.Kind == inventory.UnrenderedSource {
-			owners.add(key.Namespace, "Helm release "+key.Name)
-		}
-	}
+	maps.Copy(owners, dr.unrenderedReleases())
 	for _, view := range dr.views {
 		used := needs{}
 		for _, vs := range view.VirtualServices {
@@ -61,6 +58,37 @@ func (dr *drafter) missingPods() needs {
 		}
 	}
 	return owners
+}
+
+// unrenderedReleases names, by namespace, a release whose pods are not in the input.
+func (b *baseline) unrenderedReleases() needs {
+	releases := needs{}
+	if b.snap.Running() {
+		return releases
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(b.snap.Elsewhere), snapshot.Key.Compare) {
+		if key.Kind == inventory.UnrenderedSource {
+			releases.add(key.Namespace, "Helm release "+key.Name)
+		}
+	}
+	return releases
+}
+
+// blockOnHiddenClients keeps a check or repair from succeeding without the clients that an unrendered release might deploy.
+func (tr *trafficReview) blockOnHiddenClients(unknown []string) {
+	releases := tr.unrenderedReleases()
+	hidden := map[string][]string{}
+	for _, name := range unknown {
+		namespace, _, isQualified := strings.Cut(name, "/")
+		if isQualified && releases.has(namespace) && (tr.Namespace == "" || tr.Namespace == namespace) {
+			hidden[namespace] = append(hidden[namespace], name)
+		}
+	}
+	for _, namespace := range sortedKeys(hidden) {
+		tr.block("", result.Ref{Kind: "Namespace", Name: namespace}, "The traffic data has clients that the input lacks ("+
+			examples(hidden[namespace])+"), and "+releases[namespace]+" in their namespace is not rendered. Their Sidecars were not checked. "+
+			"Add --allow-network or --chart-dir, or use the cluster as input.")
+	}
 }
 
 func unknownProvider(proxy *mesh.Proxy) string {

@@ -97,7 +97,7 @@ func (dr *drafter) drafts() ([]*draft, error) {
 		if !changed && len(workloads) == 0 {
 			continue
 		}
-		if reason := cmp.Or(dr.obstacle(t, unmodeled[t.namespace]), dr.unwritable(append([]*draft{d}, workloads...))); reason != "" {
+		if reason := dr.obstacle(t, unmodeled[t.namespace]); reason != "" {
 			dr.skip(refText(d.sidecar.Ref()), reason)
 			continue
 		}

@@ -236,7 +236,7 @@ func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressL
 		return l
 	}
 	for _, text := range listener.GetHosts() {
-		if e := l.parse(text); !d.addOnly && !dialedDirectly(listener) && d.replaceable(e) && !dr.Files.keeps(t.applied, e) {
+		if e := l.parse(text); !d.addOnly && !dialedDirectly(listener) && d.replaceable(e) && !dr.Destination.keeps(t.applied, e) {
 			l.limits = append(l.limits, e)
 		} else if text == "./*" {
 			l.keep(text, "own namespace")

@@ -128,6 +128,10 @@ func (p *proposer) measure(drafts []*draft, applied *result.Audit) []Proposal {
 			p.skip("Narrowing "+refText(d.sidecar.Ref()), importsKept(d.clients))
 		}
 		proposal := Proposal{Object: d.sidecar.Ref(), Update: p.exists(&d.sidecar.Meta), Hosts: d.hosts, Risks: d.risks, sidecar: d.sidecar}
+		if len(d.missing) > 0 {
+			proposal.adds = d.missing
+			proposal.replaces = d.target.applied.Ref()
+		}
 		proposal.ManagedBy = p.managerOf(d.target)
 		for _, c := range d.clients {
 			proposal.Proxies += len(c.proxies)

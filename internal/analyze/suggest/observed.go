@@ -127,6 +127,9 @@ func (tr *trafficReview) checkCoverage(c *coverage) error {
 	}
 	unknown := slices.DeleteFunc(sortedKeys(c.clients), func(name string) bool { return c.clients[name] })
 	known := len(c.clients) - len(unknown)
+	if tr.CheckOnly || tr.AddOnly {
+		tr.blockOnHiddenClients(unknown)
+	}
 	matches := slices.Contains(slices.Collect(maps.Values(c.pairs)), true) || c.hasAmbientPair || tr.CheckOnly && c.hasPassthrough
 	switch {
 	case !matches:

@@ -63,7 +63,9 @@ func (p *proposer) proposeSidecars(depth verification) error {
 		return p.proposeSidecars(depth)
 	}
 	p.verified = slices.DeleteFunc(all, isRejected)
-	p.choose(p.measure(p.verified, applied.Audit))
+	if err := p.chooseDeliverable(p.measure(p.verified, applied.Audit)); err != nil {
+		return err
+	}
 	p.report.applied = func() (*audit.Computation, error) {
 		if len(p.report.Proposals) == len(drafts) {
 			return applied, nil

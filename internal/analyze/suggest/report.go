@@ -57,11 +57,7 @@ type Report struct {
 	Gaps        []result.Gap        `json:"gaps"`
 	Diagnostics []result.Diagnostic `json:"diagnostics,omitempty"`
 
-	// Unrepaired are the Sidecars that omit a host, but that --update must not write.
-	Unrepaired []Skipped `json:"-"`
-
 	addOnly      bool
-	templates    map[string]bool       // cache of IsTemplate
 	inManifests  map[snapshot.Key]bool // the Sidecars that were read from files
 	dependencies *dependency.Index
 	silent       map[string][]string // see recordSilence
@@ -145,10 +141,12 @@ type Proposal struct {
 	// The Argo CD, Flux or Helm resource that deploys the Sidecar or, for a new Sidecar, the workloads.
 	ManagedBy string `json:"managedBy,omitempty"`
 
-	moved   bool
-	sidecar sidecar
-	rank    rank
-	saved   loads
+	moved    bool
+	adds     needs      // the missing hosts
+	replaces result.Ref // the Sidecar that omits them
+	sidecar  sidecar
+	rank     rank
+	saved    loads
 }
 
 // Moved reports whether --update copies the Sidecar from another file.

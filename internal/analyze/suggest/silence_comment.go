@@ -39,9 +39,9 @@ func (tr *trafficReview) recordSilence() {
 	}
 }
 
-// refreshSilence removes the workloads that now have traffic, or no longer exist, from the comment in a Sidecar's document.
-func (r *Report) refreshSilence(text, namespace string) string {
-	silent, analyzed := r.silent[namespace]
+// Refresh removes the workloads that now have traffic, or no longer exist, from the comment in a Sidecar's document.
+func (c Comments) Refresh(text, namespace string) string {
+	silent, analyzed := c.report.silent[namespace]
 	match := generatedSilence.FindStringSubmatch(text)
 	if !analyzed || match == nil {
 		return text
@@ -49,11 +49,4 @@ func (r *Report) refreshSilence(text, namespace string) string {
 	listed := strings.FieldsFunc(match[1], func(c rune) bool { return strings.ContainsRune(", #\n", c) })
 	listed = slices.DeleteFunc(listed, func(workload string) bool { return !slices.Contains(silent, workload) })
 	return strings.Replace(text, match[0], silenceComment(listed), 1)
-}
-
-// hasStaleComments reports whether update changes a generated comment.
-func (f *file) hasStaleComments(r *Report) bool {
-	return slices.ContainsFunc(f.documents, func(d *document) bool {
-		return len(d.sidecars) == 1 && r.refreshSilence(d.text, d.sidecars[0].Namespace) != d.text
-	})
 }

@@ -32,8 +32,8 @@ type Options struct {
 	Logs *proxylogs.Reader
 	// Manifests supply the annotations of existing Sidecars, which a snapshot omits.
 	Manifests []runtime.Object
-	// Files have the Sidecars to update. They replace those of the input.
-	Files *Files
+	// Destination is nil unless the proposals update existing files.
+	Destination *Destination
 
 	Per          Level
 	Namespace    string // propose for this namespace only
@@ -69,9 +69,10 @@ func (o *Options) auditOptions() audit.Options {
 // Run computes and verifies the proposals. It fails if the traffic data is unfit as evidence,
 // or if the options select no sidecar proxy.
 func Run(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, error) {
-	snap, warnings, err := o.Files.overlay(snap, o.Manifests)
-	if err != nil {
-		return nil, err
+	var warnings []string
+	if o.Destination != nil {
+		snap = withSidecars(snap, o.Destination.Pending)
+		warnings = o.Destination.Warnings
 	}
 	options := o.auditOptions()
 	options.Costs = o.ranksSettings()

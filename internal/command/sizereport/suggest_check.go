@@ -68,14 +68,14 @@ func printRepairs(p *textui.Printer, r *suggest.Report, command Commands) {
 		if rollout := command.afterRepair(r, finding); !slices.Contains(rollouts, rollout) {
 			rollouts = append(rollouts, rollout)
 		}
-		usesDefaultName = usesDefaultName || command.File+r.SourceOf(finding) == ""
+		usesDefaultName = usesDefaultName || command.repairPlace(finding).File == searchedDirectory
 	}
 	if len(repairs) == 0 {
 		return
 	}
 	text := "To add these hosts and change nothing else, run"
 	if usesDefaultName {
-		text += " this with the file or directory that has your Sidecars"
+		text += " this in the directory that has the manifests of your Sidecars"
 	}
 	printStep(p, textui.Note{Text: text + ":", Code: strings.Join(repairs, "\n")})
 	for _, rollout := range rollouts {

@@ -3,10 +3,13 @@ package sizereport
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
@@ -27,6 +30,9 @@ type Commands struct {
 	Running       bool // the input is a cluster, or a copy of one
 	AllNamespaces bool // -n would select the Sidecars of one namespace
 	ProxyLogs     bool // Suggest has --proxy-logs
+
+	// RepairPlaces has the Sidecars from manifests that lack a host. A place has no file if --update cannot edit the Sidecar.
+	RepairPlaces map[source.ID]delivery.Place
 }
 
 // Update returns the command that writes the proposals to a file without losing the Sidecars in it.
@@ -57,21 +63,38 @@ func (c Commands) repair(r *suggest.Report, finding *suggest.Finding) string {
 	if c.AllNamespaces {
 		c.Suggest += " -n " + shell.Join(finding.Namespace)
 	}
-	if r.IsTemplate(r.SourceOf(finding)) {
+	place := c.repairPlace(finding)
+	switch {
+	case place.File == "":
 		return c.Suggest + " --add-only -o yaml"
+	case place.IsPatch: // --update does not accept a kustomization file
+		place.File = filepath.Dir(place.File)
 	}
-	return c.Suggest + " --add-only --update " + shell.Join(c.fileOf(r, finding))
+	return c.Suggest + " --add-only --update " + shell.Join(place.File)
 }
 
 func (c Commands) afterRepair(r *suggest.Report, finding *suggest.Finding) textui.Note {
-	if name := r.SourceOf(finding); r.IsTemplate(name) {
-		return textui.Note{Text: "--update cannot edit " + name + ". Copy the printed hosts to its template, values or patch, and commit that."}
+	switch place := c.repairPlace(finding); {
+	case place.File == "":
+		return textui.Note{
+			Text: "--update cannot edit " + r.SourceOf(finding) + ". Copy the printed hosts to its template, values or patch, and commit that.",
+		}
+	case place.File != searchedDirectory:
+		return c.deployStep([]delivery.Place{place}, finding.ManagedBy)
+	case finding.ManagedBy != "":
+		return c.rollout("", finding.ManagedBy)
 	}
-	return c.rollout(c.fileOf(r, finding), finding.ManagedBy)
+	return textui.Note{Text: "Then deploy the file that the command changes."}
 }
 
-func (c Commands) fileOf(r *suggest.Report, finding *suggest.Finding) string {
-	return cmp.Or(r.SourceOf(finding), c.file())
+// searchedDirectory makes a repair find the source of a Sidecar. A guessed file name would become a second source.
+const searchedDirectory = "."
+
+func (c Commands) repairPlace(finding *suggest.Finding) delivery.Place {
+	if place, isKnown := c.RepairPlaces[delivery.SidecarID(finding.Sidecar.Namespace, finding.Sidecar.Name)]; isKnown {
+		return place
+	}
+	return delivery.Place{File: cmp.Or(c.File, searchedDirectory)}
 }
 
 // rollout returns the step that deploys a file. Only a cluster's Sidecars without a manager are applied with kubectl.
@@ -125,41 +148,4 @@ func printStep(p *textui.Printer, step textui.Note) {
 	if step.Code != "" {
 		p.Indent().Code(step.Code)
 	}
-}
-
-// UpdateSummary writes what --update changed, and how to deploy it.
-func UpdateSummary(p *textui.Printer, r *suggest.Report, edits []suggest.Edit, c Commands) {
-	if len(edits) == 0 {
-		p.Text(c.File + " needs no change.")
-	}
-	var changed []string
-	for _, e := range edits {
-		if e.Sidecars == 0 {
-			p.Text("Updated only comments in " + e.Name + ".")
-			continue
-		}
-		changed = append(changed, e.Name)
-		p.Text("Added or changed " + textui.Count(e.Sidecars, "Sidecar", "Sidecars") + " in " + e.Name + ".")
-		if e.Kustomization != "" {
-			p.Text("Add that file to the resources of " + e.Kustomization + ".")
-		}
-	}
-	for i := range r.Proposals {
-		if s := r.Proposals[i].Object; r.Proposals[i].Moved() {
-			p.Headline(textui.Warning, "warning:", fmt.Sprintf("%s is now in %s. Remove its old version from %s.", refText(s), c.File, s.Source))
-		}
-	}
-	if len(changed) == 0 || c.Demo {
-		return
-	}
-	step := c.rollout(changed[0], managerOf(r))
-	switch {
-	case slices.ContainsFunc(edits, func(e suggest.Edit) bool { return e.Rendered }) && step.Code != "":
-		step = textui.Note{Text: "Commit the file, and deploy it with Helm or Kustomize."}
-	case step.Code != "":
-		for _, name := range changed[1:] {
-			step.Code += " -f " + shell.Join(name)
-		}
-	}
-	printStep(p, step)
 }

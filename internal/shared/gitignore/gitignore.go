@@ -31,3 +31,15 @@ func Filter(ctx context.Context, dir string, names []string) []string {
 		return true
 	})
 }
+
+// Matching returns the names that Git would ignore, whether or not the files exist. Outside a repository, there are none.
+func Matching(ctx context.Context, dir string, names []string) []string {
+	if len(names) == 0 {
+		return nil
+	}
+	cmd := exec.CommandContext(ctx, "git", "check-ignore", "-z", "--stdin")
+	cmd.Dir = dir
+	cmd.Stdin = strings.NewReader(strings.Join(names, "\x00"))
+	out, _ := cmd.Output() // the exit code is 1 if nothing matches
+	return strings.FieldsFunc(string(out), func(c rune) bool { return c == 0 })
+}

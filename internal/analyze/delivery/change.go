@@ -1,0 +1,185 @@
+package delivery
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/yamledit"
+)
+
+// Change adds, edits or deletes one object.
+type Change struct {
+	// Object has the name and namespace in the mesh.
+	Object source.ID
+	// Manifest is the YAML document that is added if the repository lacks the object. If it is empty, such a change is refused.
+	Manifest string
+
+	// At most one of the following fields applies to an object that the repository has.
+
+	// Hosts replaces the hosts of each egress listener of a Sidecar.
+	Hosts [][]yamledit.Item
+	// Edit modifies the object, which has the types of encoding/json. It is called for the rendered object and for its manifest.
+	Edit   func(object map[string]any)
+	Delete bool
+
+	// HasSelector orders a new Sidecar in its file.
+	HasSelector bool
+}
+
+func (c *Change) namespace() string { return cmp.Or(c.Object.Namespace, c.Object.Name) }
+
+func (c *Change) hostLists() (lists [][]string) {
+	for _, items := range c.Hosts {
+		var hosts []string
+		for _, item := range items {
+			hosts = append(hosts, item.Value)
+		}
+		lists = append(lists, hosts)
+	}
+	return lists
+}
+
+// Batch is a set of changes. Those of one namespace are written together or not at all.
+type Batch struct {
+	Changes []Change
+	// Whole refuses all changes if one is refused.
+	Whole bool
+	// Suffix names the new files: NAMESPACE-SUFFIX.yaml.
+	Suffix string
+	// Comments can be nil.
+	Comments Comments
+}
+
+// Comments maintains the generated comments in files of Sidecars.
+type Comments interface {
+	// Header starts a new file.
+	Header() string
+	// CutHeader returns the current form of a file's generated header, if it has one, and the rest of its first document.
+	CutHeader(text string) (header, rest string)
+	// Refresh updates the comments in the document of a Sidecar.
+	Refresh(text, namespace string) string
+}
+
+// Refusal explains why a change is not written.
+type Refusal struct {
+	Object    source.ID
+	Namespace string
+	// Reason has sentences that name the file, the deployer and the remedy.
+	Reason string
+	// Elsewhere reports that the object belongs outside the target.
+	Elsewhere bool
+}
+
+func (c *Change) refuse(format string, args ...any) *Refusal {
+	return &Refusal{Object: c.Object, Namespace: c.namespace(), Reason: fmt.Sprintf(format, args...)}
+}
+
+func (c *Change) skip(format string, args ...any) *Refusal {
+	refusal := c.refuse(format, args...)
+	refusal.Elsewhere = true
+	return refusal
+}
+
+// Place is where a change is written.
+type Place struct {
+	File string
+	// IsPatch reports that File is a kustomization that gets a patch, because Definition cannot be edited.
+	IsPatch bool
+	// Definition is the file that defines an existing object, and SharedWith describes its other deployers. Both can be empty.
+	Definition, SharedWith string
+	// Rendered reports that kubectl cannot apply File by itself, because Helm, Kustomize or a variable is involved.
+	Rendered bool
+	// Deployer describes the Flux, Argo CD or Helm resource that deploys File. It is empty if none is known.
+	Deployer string
+}
+
+// method is one way to write a change.
+type method struct {
+	kind     methodKind
+	file     *file
+	position position       // of the manifest to edit
+	patch    int            // the index of an inline patch in the kustomization
+	target   map[string]any // of a new patch
+	list     *file          // the kustomization that must list a new file; can be nil
+}
+
+type methodKind int
+
+const (
+	appendDocument methodKind = iota
+	editHosts
+	editInlinePatch
+	editManifest
+	appendPatch
+)
+
+// placement is a change in one deployer.
+type placement struct {
+	*Change
+	index    int // in the batch
+	deployer *deployer
+	existing *object  // nil for a new object
+	methods  []method // the first is tried first
+	sharers  []*deployer
+}
+
+// Place returns where a change would be written, without rendering it. Prepare can still choose a patch instead, or refuse the change.
+// The place is empty if the repository already has the change.
+func (r *Repository) Place(change Change, suffix string) (Place, *Refusal) {
+	placements, refusal := r.place(&change, suffix)
+	if refusal != nil || len(placements) == 0 {
+		return Place{}, refusal
+	}
+	return r.placeOf(placements[0]), nil
+}
+
+// PlaceOfHosts returns where the hosts of a Sidecar are set. The place is empty if they cannot be edited.
+func (r *Repository) PlaceOfHosts(sidecar source.ID) (place Place, isDeployed bool) {
+	for _, o := range r.objects[sidecar] {
+		if m, refusal := r.findHosts(&Change{}, o); refusal == nil {
+			return r.placeOf(&placement{deployer: o.deployer, existing: o, methods: []method{m}}), true
+		}
+	}
+	return Place{}, len(r.objects[sidecar]) > 0
+}
+
+func (r *Repository) placeOf(p *placement) Place {
+	place := Place{File: p.methods[0].file.name, IsPatch: p.methods[0].kind == appendPatch || p.methods[0].kind == editInlinePatch}
+	place.Rendered = !p.deployer.evidence().isPlain()
+	if o := p.existing; o != nil {
+		place.Rendered = place.Rendered || o.document.ID != o.id && o.id.Namespace != "default"
+		place.Definition = r.nameOf(p.existing.path)
+		place.SharedWith = r.describeAll(r.sharers(p.deployer, p.existing.path))
+	}
+	if !p.deployer.evidence().isAssumed() {
+		place.Deployer = r.describe(p.deployer)
+	}
+	return place
+}
+
+// place returns a placement for each deployer that has the object, or one for a new object.
+// It returns none if the repository already has the change.
+func (r *Repository) place(c *Change, suffix string) ([]*placement, *Refusal) {
+	existing := filter(r.objects[c.Object], func(o *object) bool { return c.Hosts == nil || r.maintains(o) })
+	var placements []*placement
+	for _, o := range existing {
+		if isCurrent := c.Hosts == nil && !c.Delete && reflect.DeepEqual(c.edited(o.value()), o.value()); isCurrent {
+			continue
+		}
+		p, refusal := r.placeEdit(c, o)
+		if refusal != nil {
+			return nil, refusal
+		}
+		placements = append(placements, p)
+	}
+	if len(existing) > 0 {
+		return placements, r.checkSidecarsAreDeployed(c)
+	}
+	p, refusal := r.placeAddition(c, suffix)
+	if refusal != nil {
+		return nil, refusal
+	}
+	return []*placement{p}, r.checkSidecarsAreDeployed(c)
+}

@@ -1,0 +1,179 @@
+package delivery
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// view is one rendering of the repository: an environment, the input, the target or all files.
+type view struct {
+	environment string // empty unless it is an environment
+	options     render.Options
+	deployers   []*deployer
+}
+
+// root is a directory that is built, or a directory below it that takes new files.
+type root struct {
+	dir       string
+	layout    render.Layout
+	namespace string // replaces the namespace of every manifest, unless it is empty
+}
+
+type deployer struct {
+	render.Deployer
+	view  *view
+	root  root
+	reads map[string]bool
+	// key is the same in every view. occurrence tells apart the deployers that one view reaches in several ways.
+	key        string
+	occurrence int
+	// isCounted is false if another view has the same deployer.
+	isCounted bool
+	// twin is the controller or enclosing kustomization that deploys this root, if a view did not show it. It can be nil.
+	twin *deployer
+
+	objects []*object // see Repository.objectsOf
+}
+
+func (d *deployer) isAssumed() bool { return d.Controller == nil }
+
+// isPlain reports a directory whose files are deployed as they are written.
+func (d *deployer) isPlain() bool { return d.isAssumed() && d.root.layout == render.PlainFiles }
+
+// evidence returns the deployer that shows how the root is deployed.
+func (d *deployer) evidence() *deployer {
+	if d.twin != nil {
+		return d.twin
+	}
+	return d
+}
+
+func (r *Repository) render(ctx context.Context, v *view, staged *source.Staged) ([]*deployer, error) {
+	options := v.options
+	options.Pool = r.pool
+	options.Staged = staged
+	options.Generator = generator.Run{} // its output has no file to edit
+	rendered, err := render.Deployers(ctx, options)
+	occurrences := map[string]int{}
+	var list []*deployer
+	for i := range rendered {
+		d := r.newDeployer(v, &rendered[i])
+		d.occurrence = occurrences[d.key]
+		occurrences[d.key]++
+		list = append(list, d)
+	}
+	return list, err
+}
+
+func (r *Repository) newDeployer(v *view, rendered *render.Deployer) *deployer {
+	d := &deployer{Deployer: *rendered, view: v, reads: map[string]bool{}}
+	if d.Root.Layout != render.NoRoot {
+		d.root = root{r.realPath(d.Root.Dir.Key()), d.Root.Layout, d.Root.Namespace}
+	}
+	for _, name := range d.Inputs {
+		d.reads[r.realPath(name)] = true
+	}
+	d.key = fmt.Sprintf("%d %q %q", d.root.layout, d.root.dir, d.Destination)
+	if c := d.Controller; c != nil {
+		d.key += fmt.Sprintf(" %s %s %q", c.Kind, c.Name, r.realPath(c.Source.File))
+	}
+	return d
+}
+
+func (r *Repository) count(d *deployer) {
+	d.isCounted = true
+	r.deployers = append(r.deployers, d)
+	for name := range d.reads {
+		r.readers[name] = append(r.readers[name], d)
+	}
+}
+
+// inputsFor returns the inputs through which a deployer can read a file: the file, and each chart that would contain it.
+func inputsFor(name string) []string {
+	inputs := []string{name}
+	for dir := path.Dir(name); dir != path.Dir(dir); dir = path.Dir(dir) {
+		inputs = append(inputs, path.Join(dir, "Chart.yaml"))
+	}
+	return inputs
+}
+
+func (d *deployer) readsFile(name string) bool {
+	return slices.ContainsFunc(inputsFor(name), func(input string) bool { return d.reads[input] })
+}
+
+// covers reports whether a deployer also deploys the root of another.
+func (d *deployer) covers(other *deployer) bool {
+	for name := range other.reads {
+		if d.reads[name] && path.Dir(name) == other.root.dir {
+			return true
+		}
+	}
+	return false
+}
+
+// sharesWith reports whether an edit of a file that both deployers read would reach another environment.
+// If a controller builds a root, a kustomization that merely lists that root is not known to be deployed.
+func (d *deployer) sharesWith(other *deployer, name string) bool {
+	onlyListsRoot := other.isAssumed() && other.view.environment == "" && !d.evidence().isAssumed() && isWithin(name, d.root.dir)
+	return other.isCounted && other != d && other != d.twin && !onlyListsRoot
+}
+
+// sharers returns the other deployers that read some files.
+func (r *Repository) sharers(d *deployer, names ...string) []*deployer {
+	var list []*deployer
+	for _, name := range names {
+		for _, input := range inputsFor(name) {
+			for _, other := range r.readers[input] {
+				if d.sharesWith(other, name) && !slices.Contains(list, other) {
+					list = append(list, other)
+				}
+			}
+		}
+	}
+	return list
+}
+
+var layoutNames = map[render.Layout]string{render.PlainFiles: "directory", render.Kustomization: "kustomization", render.Chart: "chart"}
+
+// describe returns a phrase such as "Flux Kustomization flux-system/apps in environment prod".
+func (r *Repository) describe(d *deployer) string {
+	text := layoutNames[d.root.layout] + " " + r.nameOf(d.root.dir)
+	if c := d.evidence().Controller; c != nil {
+		ref := *c
+		if ref.Namespace == unknownNamespace {
+			ref.Namespace = ""
+		}
+		text = ref.Kind + " " + ref.Name
+		if reconciler.IsKind(ref.Kind) {
+			text = reconciler.Describe(&ref)
+		}
+		if d.view.environment == "" {
+			text += " (" + r.nameOf(r.realPath(ref.Source.File)) + ")"
+		}
+	}
+	if d.view.environment != "" {
+		text += " in environment " + d.view.environment
+	}
+	return text
+}
+
+func (r *Repository) describeAll(list []*deployer) string {
+	var names []string
+	for _, d := range list {
+		names = append(names, r.describe(d))
+	}
+	return examples(names)
+}
+
+func examples(names []string) string {
+	const shown = 3
+	return textui.Examples(slices.Compact(slices.Sorted(slices.Values(names))), shown)
+}

@@ -1,0 +1,183 @@
+package delivery
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+// object is a resource as a deployer renders it.
+type object struct {
+	id       source.ID // in the mesh. The document's own namespace or name can be missing or a variable.
+	document source.Document
+	deployer *deployer
+	path     string   // of the file that defines it
+	sidecar  *Sidecar // set for the Sidecars of the active deployers
+}
+
+func (o *object) value() map[string]any {
+	var value map[string]any
+	_ = o.document.Decode(&value) // an invalid document has no fields
+	return value
+}
+
+func (r *Repository) objectsOf(d *deployer) []*object {
+	if d.objects != nil {
+		return d.objects
+	}
+	documents := d.Documents
+	for _, f := range d.Files {
+		documents = slices.Concat(documents, source.Split(f.Name, f.Data))
+	}
+	d.objects = make([]*object, len(documents))
+	for i, doc := range documents {
+		d.objects[i] = &object{id: doc.ID, document: doc, deployer: d, path: r.realPath(doc.Source.File)}
+	}
+	return d.objects
+}
+
+var workloadKinds = sets.New("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob", "Pod",
+	"Rollout", "CloneSet", "DeploymentConfig", "WorkloadEntry", "WorkloadGroup")
+
+func isWorkload(id source.ID) bool {
+	return workloadKinds.Has(id.Kind) || id.Group == "serving.knative.dev" && id.Kind == "Service"
+}
+
+func isLiteral(name string) bool {
+	return name != unknownNamespace && len(validation.IsDNS1123Subdomain(name)) == 0
+}
+
+// meshWorkloads reports whether a workload has a proxy, by its name and namespace.
+type meshWorkloads map[string]map[string]bool
+
+func workloadsOf(snap *snapshot.Snapshot) meshWorkloads {
+	all := meshWorkloads{}
+	add := func(name, namespace string, hasProxy bool) {
+		if all[name] == nil {
+			all[name] = map[string]bool{}
+		}
+		all[name][namespace] = all[name][namespace] || hasProxy
+	}
+	for i := range snap.Workloads {
+		add(snap.Workloads[i].Name, snap.Workloads[i].Namespace, false)
+	}
+	for i := range snap.Pods {
+		_, name := mesh.OwnerOf(&snap.Pods[i])
+		add(name, snap.Pods[i].Namespace, snap.Pods[i].Proxy != nil)
+	}
+	return all
+}
+
+// namespaceOf returns the only namespace that has most of the workloads whose manifests specify none, or "".
+func (all meshWorkloads) namespaceOf(objects []*object) string {
+	matches := map[string]int{}
+	for _, o := range objects {
+		if isWorkload(o.id) && !isLiteral(o.id.Namespace) {
+			for namespace := range all[o.id.Name] {
+				matches[namespace]++
+			}
+		}
+	}
+	best := slices.SortedFunc(maps.Keys(matches), func(a, b string) int { return matches[b] - matches[a] })
+	if len(best) == 0 || len(best) > 1 && matches[best[0]] == matches[best[1]] {
+		return ""
+	}
+	return best[0]
+}
+
+var sidecarKind = regexp.MustCompile(`kind["']?\s*:\s*["']?Sidecar\b`)
+
+// indexObjects gives each object of the active deployers the name and namespace that it has in the mesh.
+func (r *Repository) indexObjects() error {
+	r.objects = map[source.ID][]*object{}
+	r.sidecars = map[string][]*object{}
+	r.workloads = map[string][]*object{}
+	for _, d := range r.active {
+		objects := r.objectsOf(d)
+		namespace := r.inMesh.namespaceOf(objects)
+		if given := d.view.options.Namespace; given != unknownNamespace {
+			namespace = cmp.Or(given, "default")
+		}
+		for _, o := range objects {
+			if o.id.Kind == "Namespace" {
+				o.id.Namespace = ""
+			} else if !isLiteral(o.id.Namespace) {
+				o.id.Namespace = namespace
+			}
+			if err := r.index(o); err != nil {
+				return err
+			}
+		}
+		for _, f := range d.Files {
+			if f.Err != nil && r.contains(r.realPath(f.Name)) {
+				r.unreadable = cmp.Or(r.unreadable, fmt.Sprintf("%s: %v", f.Name, source.Cause(f.Err)))
+			}
+		}
+	}
+	if r.unreadable != "" {
+		r.warnf("A file was left as it is. %s.", r.unreadable)
+	}
+	return nil
+}
+
+func (r *Repository) index(o *object) error {
+	if isSidecar(o.id) || o.document.Invalid && sidecarKind.Match(o.document.Text) {
+		if err := r.identify(o); err != nil {
+			return r.noteUnreadable(o, err)
+		}
+	}
+	if o.id.Kind == "" {
+		return nil
+	}
+	for _, other := range r.objects[o.id] {
+		if err := r.checkDuplicate(o, other); err != nil {
+			return err
+		}
+	}
+	r.objects[o.id] = append(r.objects[o.id], o)
+	switch {
+	case o.sidecar != nil:
+		r.sidecars[o.id.Namespace] = append(r.sidecars[o.id.Namespace], o)
+	case isWorkload(o.id):
+		r.workloads[o.id.Namespace] = append(r.workloads[o.id.Namespace], o)
+	}
+	return nil
+}
+
+// noteUnreadable fails only for a target file. In a directory, the problem excludes its own file.
+func (r *Repository) noteUnreadable(o *object, problem error) error {
+	err := fmt.Errorf("%s: %w", o.document.Source, problem)
+	if o.path == r.path {
+		return err
+	}
+	if r.IsDir && r.contains(o.path) {
+		r.unreadable = cmp.Or(r.unreadable, err.Error())
+	}
+	return nil
+}
+
+// checkDuplicate rejects a Sidecar with two sources, and a target with several versions of the mesh.
+func (r *Repository) checkDuplicate(o, other *object) error {
+	a, b := other.deployer, o.deployer
+	_, isInMesh := r.inMesh[o.id.Name][o.id.Namespace]
+	areAlternatives := a.root.dir != b.root.dir && r.hasRootInTarget(a) && r.hasRootInTarget(b) && a.view.environment == ""
+	switch {
+	case r.isEverywhere:
+	case isWorkload(o.id) && isInMesh && areAlternatives:
+		return fmt.Errorf("%s has the manifests of several environments: both %s and %s deploy %s. "+
+			"Specify the directory of one, or select it as input", r.Name, r.describe(a), r.describe(b), o.id)
+	case o.sidecar != nil && o.path != other.path && r.contains(o.path) && r.contains(other.path):
+		return fmt.Errorf("%s: %s is also in %s. Remove one of them, or specify the directory of one environment",
+			o.document.Source, o.id, other.document.Source.File)
+	}
+	return nil
+}

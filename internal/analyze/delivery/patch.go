@@ -1,0 +1,93 @@
+package delivery
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	kyaml "sigs.k8s.io/yaml"
+)
+
+// patchesFor returns the entries of a kustomization's patches that make a change.
+// A strategic merge patch sets fields, because it creates their parents. A JSON patch removes fields and changes lists:
+// in a patch with a target, Kustomize turns a null label into the string "null", and merges some lists by key.
+func patchesFor(p *placement, target map[string]any) (entries []any) {
+	before := p.existing.value()
+	merge := map[string]any{"$patch": "delete"}
+	var operations []any
+	if !p.Delete {
+		merge = differences(before, p.edited(before), "", &operations)
+	}
+	add := func(patch any) {
+		text, _ := kyaml.Marshal(patch) // the patch has the types of encoding/json
+		entries = append(entries, map[string]any{"patch": string(text), "target": target})
+	}
+	if len(merge) > 0 {
+		metadata := fieldsAt(merge, "metadata")
+		if metadata == nil {
+			metadata = map[string]any{}
+		}
+		metadata["name"] = p.existing.document.Name
+		maps.Copy(merge, map[string]any{"apiVersion": before["apiVersion"], "kind": before["kind"], "metadata": metadata})
+		add(merge)
+	}
+	if len(operations) > 0 {
+		add(operations)
+	}
+	return entries
+}
+
+// edited returns a copy of an object with the change's edit.
+func (c *Change) edited(object map[string]any) map[string]any {
+	out := runtime.DeepCopyJSON(object)
+	if c.Edit != nil {
+		c.Edit(out)
+	}
+	return out
+}
+
+var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1") // RFC 6901
+
+// differences returns the fields to merge, and adds the JSON patch operations for the rest.
+func differences(before, after map[string]any, pointer string, operations *[]any) map[string]any {
+	merge := map[string]any{}
+	keys := slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after)))
+	for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
+		at := pointer + "/" + pointerEscapes.Replace(key)
+		value, isKept := after[key]
+		switch {
+		case !isKept:
+			*operations = append(*operations, map[string]any{"op": "remove", "path": at})
+		case reflect.DeepEqual(before[key], value):
+		case fieldsAt(before, key) != nil && fieldsAt(after, key) != nil:
+			if inner := differences(fieldsAt(before, key), fieldsAt(after, key), at, operations); len(inner) > 0 {
+				merge[key] = inner
+			}
+		case itemsAt(before, key) != nil:
+			*operations = append(*operations, listOperations(itemsAt(before, key), value, at)...)
+		default:
+			merge[key] = value
+		}
+	}
+	return merge
+}
+
+// listOperations removes a single item by its index, so that the patch does not hide later edits of the other items.
+// The test makes the build fail if the index shifts.
+func listOperations(before []any, after any, pointer string) []any {
+	for i, item := range before {
+		if !reflect.DeepEqual(slices.Delete(slices.Clone(before), i, i+1), after) {
+			continue
+		}
+		at := pointer + "/" + strconv.Itoa(i)
+		remove := map[string]any{"op": "remove", "path": at}
+		if fields, _ := item.(map[string]any); fields["name"] != nil {
+			return []any{map[string]any{"op": "test", "path": at + "/name", "value": fields["name"]}, remove}
+		}
+		return []any{remove}
+	}
+	return []any{map[string]any{"op": "replace", "path": pointer, "value": after}}
+}

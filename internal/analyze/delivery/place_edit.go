@@ -1,0 +1,210 @@
+package delivery
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"reflect"
+	"regexp"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+const (
+	separateDirectory = "Deploy a separate directory of Sidecars for this environment, and specify it with --update."
+	ownKustomization  = "Deploy the files through a kustomization that only this environment uses, and include it in --update."
+)
+
+func (r *Repository) placeEdit(c *Change, o *object) (*placement, *Refusal) {
+	if d := o.deployer; d.Failure != "" {
+		return nil, c.refuse("Its deployer, %s, cannot be rendered: %s. Fix that first.", r.describe(d), d.Failure)
+	}
+	if c.Hosts != nil {
+		return r.placeHosts(c, o)
+	}
+	p := &placement{Change: c, deployer: o.deployer, existing: o}
+	refusal := r.addManifestEdit(p)
+	if k := r.kustomizationOf(o.deployer, o.deployer.root.dir); k != nil {
+		if blocked := r.cannotWrite(c, o.deployer, k); blocked != nil {
+			refusal = blocked
+		} else {
+			r.addPatches(p, k)
+		}
+	}
+	if len(p.methods) == 0 {
+		return nil, refusal
+	}
+	return p, nil
+}
+
+// cannotWrite refuses a file outside the target, and a shared file.
+func (r *Repository) cannotWrite(c *Change, d *deployer, f *file) *Refusal {
+	switch sharers := r.sharers(d, f.path); {
+	case len(sharers) > 0 && d.root.layout == render.Chart:
+		return c.refuse("%s is in a chart that %s shares with %s. %s", f.name, r.describe(d), r.describeAll(sharers), c.chartRemedy())
+	case len(sharers) > 0:
+		return c.refuse("%s is shared by %s and %s. %s", f.name, r.describe(d), r.describeAll(sharers), ownKustomization)
+	case !r.contains(f.path):
+		return c.refuse("The change belongs in %s, which is outside %s. Specify a directory that contains it.", f.name, r.Name)
+	case f.err != nil && f.raw == nil:
+		return c.refuse("%v.", f.err)
+	}
+	return nil
+}
+
+func (c *Change) chartRemedy() string {
+	if c.Hosts != nil {
+		return separateDirectory
+	}
+	return "Replace --update with -o yaml, and make the change through this environment's values."
+}
+
+// addManifestEdit adds the method that edits the defining file, or explains why there is none.
+func (r *Repository) addManifestEdit(p *placement) *Refusal {
+	o := p.existing
+	if !isRegularFile(o.path) {
+		return p.refuse("It comes from a remote source of %s. %s", r.describe(o.deployer), p.chartRemedy())
+	}
+	f := r.fileAt(o.path)
+	if refusal := r.cannotWrite(p.Change, o.deployer, f); refusal != nil {
+		return refusal
+	}
+	at, found := f.find(o)
+	if !found {
+		return p.refuse("%s generates it, and cannot be edited as its manifest. Replace --update with -o yaml, and make the change by hand.",
+			o.document.Source)
+	}
+	p.methods = append(p.methods, method{kind: editManifest, file: f, position: at})
+	return nil
+}
+
+// kustomizationOf returns the kustomization of a directory if the deployer builds it, or nil.
+func (r *Repository) kustomizationOf(d *deployer, dir string) *file {
+	if dir == "" {
+		return nil
+	}
+	name := kustomize.File(source.Open(nil, dir))
+	if name.IsZero() || !d.reads[r.realPath(name.Key())] {
+		return nil
+	}
+	return r.fileAt(r.realPath(name.Key()))
+}
+
+// addPatches adds a method for each target that might select the object, the narrowest first.
+// Patches see the name and namespace from before the root's transformers, and a target that matches nothing is no error.
+func (r *Repository) addPatches(p *placement, kustomization *file) {
+	o := p.existing
+	rendered := o.document.ID
+	written := rendered
+	if isRegularFile(o.path) {
+		if at, found := r.fileAt(o.path).find(o); found {
+			written = r.fileAt(o.path).at(at).id
+		}
+	}
+	namespaces := []string{rendered.Namespace, written.Namespace, ""}
+	if o.deployer.root.namespace != "" && written.Namespace != rendered.Namespace {
+		namespaces = []string{written.Namespace, ""}
+	}
+	for _, namespace := range slices.Compact(namespaces) {
+		for _, name := range slices.Compact([]string{rendered.Name, written.Name}) {
+			target := map[string]any{"kind": rendered.Kind, "name": regexp.QuoteMeta(name)}
+			if rendered.Group != "" {
+				target["group"] = rendered.Group
+			}
+			if namespace != "" && rendered.Kind != "Namespace" {
+				target["namespace"] = namespace
+			}
+			p.methods = append(p.methods, method{kind: appendPatch, file: kustomization, target: target})
+		}
+	}
+}
+
+// placeHosts edits a Sidecar where its hosts are set. It never adds a patch, which would hide later edits of the base.
+func (r *Repository) placeHosts(c *Change, o *object) (*placement, *Refusal) {
+	m, refusal := r.findHosts(c, o)
+	if refusal != nil {
+		return nil, refusal
+	}
+	p := &placement{Change: c, deployer: o.deployer, existing: o, methods: []method{m}, sharers: r.sharers(o.deployer, m.file.path)}
+	switch {
+	case len(p.sharers) > 0 && !onlyGains(hostLists(o.sidecar), c.hostLists()):
+		return nil, c.refuse("Narrowing it in %s would also affect %s. Move the Sidecar to files that only %s deploys. "+
+			"To only add its missing hosts, specify --add-only.", m.file.name, r.describeAll(p.sharers), r.describe(o.deployer))
+	case !r.contains(m.file.path):
+		return nil, c.refuse("Its hosts are set in %s, which is outside %s. Specify a directory that contains that file.", m.file.name, r.Name)
+	}
+	return p, nil
+}
+
+func (r *Repository) findHosts(c *Change, o *object) (method, *Refusal) {
+	rendered := listenersOf(o.value())
+	if m, found := r.findPatchOfHosts(o, rendered); found {
+		return m, nil
+	}
+	if !isRegularFile(o.path) {
+		return method{}, c.refuse("It comes from a remote source of %s. %s", r.describe(o.deployer), separateDirectory)
+	}
+	f := r.fileAt(o.path)
+	at, found := f.find(o)
+	switch {
+	case !found && f.err != nil:
+		return method{}, c.refuse("%v.", f.err)
+	case !found || !reflect.DeepEqual(listenersOf(f.at(at).fields), rendered):
+		return method{}, c.refuse("In %s, a patch or template changes the hosts of %s. %s.", r.describe(o.deployer), o.document.Source, editByHand)
+	}
+	return method{kind: editHosts, file: f, position: at}, nil
+}
+
+// findPatchOfHosts returns the last strategic merge patch of the root that sets a Sidecar's listeners.
+func (r *Repository) findPatchOfHosts(o *object, rendered []any) (m method, found bool) {
+	k := r.kustomizationOf(o.deployer, o.deployer.root.dir)
+	if k == nil || len(rendered) == 0 {
+		return m, false
+	}
+	fields := k.kustomizationFields()
+	setsHosts := func(patch *manifest, target map[string]any) bool {
+		name, _ := target["name"].(string)
+		isSelected := target != nil && name == "" || mightRenderAs(cmp.Or(name, patch.id.Name), o.document.Name)
+		return isSidecar(patch.id) && isSelected && reflect.DeepEqual(listenersOf(patch.fields), rendered)
+	}
+	for i, entry := range slices.Concat(itemsAt(fields, "patches"), itemsAt(fields, "patchesStrategicMerge")) {
+		patch, _ := entry.(map[string]any)
+		name, isName := entry.(string)
+		if !isName {
+			name, _ = patch["path"].(string)
+		}
+		text, _ := patch["patch"].(string)
+		if _, _, inline, _ := parseDocument(text); len(inline) == 1 && setsHosts(&inline[0], fieldsAt(patch, "target")) {
+			m = method{kind: editInlinePatch, file: k, patch: i}
+		}
+		if at := path.Join(path.Dir(k.path), name); isRegularFile(at) {
+			f := r.fileAt(r.realPath(at))
+			for j, d := range f.documents {
+				if len(d.manifests) == 1 && setsHosts(&d.manifests[0], fieldsAt(patch, "target")) {
+					m = method{kind: editHosts, file: f, position: position{document: j}}
+				}
+			}
+		}
+	}
+	return m, m.file != nil
+}
+
+// kustomizationFields returns a copy of the top-level fields.
+func (f *file) kustomizationFields() map[string]any {
+	for _, d := range f.documents {
+		if fields, ok := d.value.(map[string]any); ok {
+			return maps.Clone(fields)
+		}
+	}
+	return map[string]any{}
+}
+
+func itemsAt(fields map[string]any, key string) []any {
+	items, _ := fields[key].([]any)
+	return items
+}
+
+func listenersOf(sidecar map[string]any) []any { return itemsAt(fieldsAt(sidecar, "spec"), "egress") }

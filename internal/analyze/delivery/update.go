@@ -1,0 +1,222 @@
+package delivery
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+)
+
+// Update is the checked new content of some files.
+type Update struct {
+	Edits []Edit
+	// Places has the changes that are written.
+	Places map[source.ID]Place
+	// Refusals has a reason for each namespace that is not written. It can have several.
+	Refusals []Refusal
+	// Notes are sentences about what else the changes need or affect.
+	Notes []string
+
+	drafts           []*draft
+	createsDirectory bool
+}
+
+// Edit is a file that changes.
+type Edit struct {
+	Name             string
+	Created, Deleted bool
+	// Objects counts the objects that are added, changed or deleted in the file. Listed counts the new entries of a kustomization's resources.
+	// Both are 0 if only generated comments change, or if an entry is removed.
+	Objects, Listed int
+}
+
+// Prepare places and checks the changes. It writes nothing.
+func (r *Repository) Prepare(ctx context.Context, batch Batch) (*Update, error) {
+	u := &Update{Places: map[source.ID]Place{}, createsDirectory: r.IsDir}
+	var placements []*placement
+	for i := range batch.Changes {
+		placed, refusal := r.place(&batch.Changes[i], batch.Suffix)
+		if refusal != nil {
+			u.Refusals = append(u.Refusals, *refusal)
+			continue
+		}
+		for _, p := range placed {
+			p.index = len(placements)
+			placements = append(placements, p)
+		}
+	}
+	for !batch.Whole || len(u.Refusals) == 0 {
+		refused := map[string]bool{}
+		for _, refusal := range u.Refusals {
+			refused[refusal.Namespace] = true
+		}
+		placements = slices.DeleteFunc(placements, func(p *placement) bool { return refused[p.namespace()] })
+		s := r.newStage(placements, batch.Comments)
+		if len(s.failures) == 0 && len(placements) > 0 {
+			if err := s.check(ctx); err != nil {
+				return nil, err
+			}
+			s.checkIgnored(ctx)
+		}
+		if len(s.failures) == 0 {
+			s.describeUpdate(u, placements)
+			break
+		}
+		u.Refusals = append(u.Refusals, s.failures.retry()...)
+	}
+	return u, nil
+}
+
+// retry moves the suspects of each failure to their next method, and refuses them if none has one.
+func (list failures) retry() (refusals []Refusal) {
+	isHandled := map[*placement]bool{}
+	for _, f := range list {
+		if slices.ContainsFunc(f.placements, func(p *placement) bool { return isHandled[p] }) {
+			continue
+		}
+		retried := filter(f.placements, func(p *placement) bool { return len(p.methods) > 1 })
+		if deletions := filter(retried, func(p *placement) bool { return p.Delete }); len(deletions) > 0 { // a patch can need the object
+			retried = deletions
+		}
+		for _, p := range retried {
+			p.methods = p.methods[1:]
+		}
+		for _, p := range f.placements {
+			if len(retried) == 0 && !isHandled[p] {
+				refusals = append(refusals, *p.refuse("%s", f.reason))
+			}
+			isHandled[p] = true
+		}
+	}
+	return refusals
+}
+
+// checkIgnored refuses a new file that a controller would never see.
+func (s *stage) checkIgnored(ctx context.Context) {
+	var created []string
+	for _, d := range s.sorted() {
+		if d.raw == nil && !d.placements[0].deployer.evidence().isAssumed() {
+			created = append(created, d.path)
+		}
+	}
+	for _, name := range gitignore.Matching(ctx, s.top().Key(), created) {
+		s.failures.add(fmt.Sprintf("It would be in %s, which Git ignores. Change .gitignore.", s.nameOf(name)), s.drafts[name].placements...)
+	}
+}
+
+func (s *stage) describeUpdate(u *Update, placements []*placement) {
+	for _, d := range s.sorted() {
+		if d.content != nil && bytes.Equal(d.content, d.raw) {
+			continue
+		}
+		u.drafts = append(u.drafts, d)
+		edit := Edit{Name: d.name, Created: d.raw == nil, Deleted: d.removes}
+		for _, p := range d.placements {
+			if p.methods[0].file == d.file {
+				edit.Objects++
+			} else if p.methods[0].list == d.file {
+				edit.Listed++
+			}
+		}
+		u.Edits = append(u.Edits, edit)
+	}
+	isNoted := map[string]bool{"": true}
+	for _, p := range placements {
+		u.Places[p.Object] = s.placeOf(p)
+		for _, note := range []string{s.noteOnSharing(p), s.noteOnDeployer(p)} {
+			if !isNoted[note] {
+				isNoted[note] = true
+				u.Notes = append(u.Notes, note)
+			}
+		}
+	}
+}
+
+func (s *stage) noteOnSharing(p *placement) string {
+	if len(p.sharers) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The hosts that were added to %s also apply to %s.", p.methods[0].file.name, s.describeAll(p.sharers))
+}
+
+// noteOnDeployer returns a condition for deploying a change that rendering cannot check.
+func (s *stage) noteOnDeployer(p *placement) string {
+	d := p.deployer.evidence()
+	switch {
+	case d.isPlain() && !s.IsDir:
+		if k := kustomize.File(source.Open(nil, path.Dir(s.path))); !k.IsZero() {
+			return "Add " + s.Name + " to the resources of " + s.nameOf(k.Key()) + "."
+		}
+	case d.isPlain() && p.deployer == s.general:
+		return "No kustomization, release, Flux or Argo CD resource in the repository deploys " + s.Name + "."
+	case d.isAssumed() && s.IsDir && d.view.environment == "":
+		return "No release, Flux or Argo CD resource refers to these files. mesh-audit assumes that you deploy the directory of each."
+	case d.isAssumed():
+	case p.Delete && d.NoPruning != "":
+		return d.NoPruning + ", so delete the removed resources from the cluster yourself."
+	case d.Controller.Kind == reconciler.FluxHelmRelease && d.root.layout == render.Chart:
+		return "Raise the version in " + s.nameOf(path.Join(d.root.dir, "Chart.yaml")) +
+			". Otherwise, Flux does not deploy the edit, unless reconcileStrategy is Revision."
+	case d.Controller.Kind == reconciler.ArgoApplication && p.existing == nil && p.Object.Group != "":
+		if !slices.ContainsFunc(d.Documents, func(doc source.Document) bool { return doc.Group == p.Object.Group }) {
+			return fmt.Sprintf("Check that the project of %s allows the API group %s.", s.describe(d), p.Object.Group)
+		}
+	}
+	return ""
+}
+
+// Write replaces the files. It writes none if one has changed meanwhile, and restores the earlier ones if a write fails.
+func (u *Update) Write() error {
+	for _, d := range u.drafts {
+		if err := d.watched.Check(); err != nil {
+			return err
+		}
+	}
+	var undo []func() error
+	for _, d := range u.drafts {
+		if dir := path.Dir(d.path); u.createsDirectory && os.Mkdir(dir, 0o777) == nil { // otherwise it exists, or the write fails
+			undo = append(undo, func() error { return os.Remove(dir) })
+		}
+		restore, err := d.write()
+		if err != nil {
+			for _, restore := range slices.Backward(undo) {
+				err = errors.Join(err, restore())
+			}
+			return err
+		}
+		undo = append(undo, restore)
+	}
+	return nil
+}
+
+// write returns the function that restores the file, unless someone has edited it since.
+func (d *draft) write() (restore func() error, err error) {
+	if d.removes {
+		err = os.Remove(d.name)
+	} else {
+		err = d.watched.Write(d.content, 0o644)
+	}
+	if err != nil {
+		return nil, err
+	}
+	written, err := userfile.Watch(d.name)
+	return func() error {
+		if d.raw != nil {
+			return written.Write(d.raw, 0o644)
+		}
+		if err := written.Check(); err != nil {
+			return err
+		}
+		return os.Remove(d.name)
+	}, err
+}

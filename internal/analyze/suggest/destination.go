@@ -1,0 +1,71 @@
+package suggest
+
+import (
+	"slices"
+
+	networking "istio.io/api/networking/v1alpha3"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/yamledit"
+)
+
+// Destination describes the Sidecars that the proposals will update.
+type Destination struct {
+	// Maintained are the Sidecars that it already has.
+	Maintained map[snapshot.Key]bool
+	// Pending replace the Sidecars of the mesh, so that edits which are not applied yet are verified too.
+	Pending  []snapshot.Config[*networking.Sidecar]
+	Warnings []string
+	// Decline returns the reason for each namespace whose proposals it does not take. The report then omits those proposals.
+	Decline func(*Report) (map[string]Skipped, error)
+}
+
+func (d *Destination) has(s *sidecar) bool { return d != nil && s != nil && d.Maintained[s.Key()] }
+
+// keeps reports whether a maintained Sidecar imports another namespace by name. Someone might have added it for calls that no data shows.
+func (d *Destination) keeps(s *sidecar, e entry) bool {
+	return d.has(s) && e.namespace != "*" && e.namespace != s.Namespace
+}
+
+// chooseDeliverable selects the proposals again until the destination takes all of them. Namespaces do not depend on each other.
+func (p *proposer) chooseDeliverable(all []Proposal) error {
+	warnings := p.report.Warnings
+	for p.choose(all); p.Destination != nil; p.choose(all) {
+		declined, err := p.Destination.Decline(p.report)
+		if err != nil || len(declined) == 0 {
+			return err
+		}
+		for _, namespace := range sortedKeys(declined) {
+			p.skip(declined[namespace].Subject, declined[namespace].Reason)
+		}
+		all = slices.DeleteFunc(all, func(proposal Proposal) bool { return declined[proposal.Object.Namespace] != Skipped{} })
+		p.report.Proposals = []Proposal{}
+		p.report.Warnings = warnings
+	}
+	return nil
+}
+
+// Unrepaired returns the missing hosts that no proposal adds.
+func (r *Report) Unrepaired() []MissingHost {
+	byNamespace := map[string][]*Proposal{}
+	for i := range r.Proposals {
+		p := &r.Proposals[i]
+		byNamespace[p.Object.Namespace] = append(byNamespace[p.Object.Namespace], p)
+	}
+	return slices.DeleteFunc(slices.Clone(r.Missing), func(m MissingHost) bool {
+		return slices.ContainsFunc(byNamespace[m.Namespace], func(p *Proposal) bool { return p.replaces == m.Sidecar && p.adds.has(m.Host) })
+	})
+}
+
+// HasSelector reports whether the proposed Sidecar has a workloadSelector.
+func (p *Proposal) HasSelector() bool { return p.sidecar.Spec.GetWorkloadSelector() != nil }
+
+// HostLists returns the hosts of each egress listener, with their evidence.
+func (p *Proposal) HostLists() [][]yamledit.Item {
+	lists := make([][]yamledit.Item, len(p.sidecar.Spec.GetEgress()))
+	for _, h := range p.Hosts {
+		lists[h.Listener] = append(lists[h.Listener], yamledit.Item{Value: h.Host, Comment: textui.Clean(h.Evidence)})
+	}
+	return lists
+}

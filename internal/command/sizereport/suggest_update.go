@@ -1,0 +1,71 @@
+package sizereport
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// UpdateSummary writes what --update changed, and how to deploy it.
+func UpdateSummary(p *textui.Printer, r *suggest.Report, u *delivery.Update, c Commands) {
+	if len(u.Edits) == 0 {
+		p.Text(c.File + " needs no change.")
+	}
+	for _, e := range u.Edits {
+		if e.Objects > 0 {
+			p.Text("Added or changed " + textui.Count(e.Objects, "Sidecar", "Sidecars") + " in " + e.Name + ".")
+		}
+		if e.Listed > 0 {
+			p.Text("Added " + textui.Count(e.Listed, "file", "files") + " to the resources of " + e.Name + ".")
+		}
+		if e.Objects+e.Listed == 0 {
+			p.Text("Updated only comments in " + e.Name + ".")
+		}
+	}
+	for i := range r.Proposals {
+		if s := r.Proposals[i].Object; r.Proposals[i].Moved() {
+			p.Headline(textui.Warning, "warning:", fmt.Sprintf("%s is now in %s. Remove its old version from %s.", refText(s), c.File, s.Source))
+		}
+	}
+	if len(r.Proposals) == 0 || c.Demo {
+		return
+	}
+	for _, note := range u.Notes {
+		p.Text(note)
+	}
+	printStep(p, c.deployStep(slices.Collect(maps.Values(u.Places)), managerOf(r)))
+}
+
+// deployStep describes how some files reach the cluster. manager is the tool that the mesh shows, which need not read the files.
+func (c Commands) deployStep(places []delivery.Place, manager string) textui.Note {
+	var deployers, names []string
+	isRendered := false
+	for _, place := range places {
+		deployers = append(deployers, place.Deployer)
+		names = append(names, place.File)
+		isRendered = isRendered || place.Rendered
+	}
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	deployers = slices.Compact(slices.Sorted(slices.Values(deployers)))
+	switch {
+	case deployers[0] != "":
+		return textui.Note{Text: "Commit the changes. They are deployed by " + textui.Examples(deployers, 3) + "."}
+	case manager != "":
+		return textui.Note{Text: "Commit the changes, and check that " + manager +
+			" reads these files. It deploys these namespaces, and would revert a direct change."}
+	case isRendered:
+		return textui.Note{Text: "Commit the changes, and deploy them with Helm or Kustomize."}
+	}
+	step := c.rollout(names[0], "")
+	for _, name := range names[1:] {
+		if step.Code != "" {
+			step.Code += " -f " + shell.Join(name)
+		}
+	}
+	return step
+}

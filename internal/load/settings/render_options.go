@@ -1,0 +1,54 @@
+package settings
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+)
+
+// LoadAbove reads the nearest settings file in or above a path, within its Git repository. Without one, it is like Load.
+func LoadAbove(name string) (File, error) {
+	const maxLevels = 64
+	dir := name
+	if info, err := os.Stat(name); err != nil || !info.IsDir() {
+		dir = filepath.Dir(filepath.Clean(name))
+	}
+	nearest := ""
+	for range maxLevels {
+		for _, base := range []string{FileName, alternativeFileName} {
+			if _, err := os.Lstat(filepath.Join(dir, base)); err == nil && nearest == "" {
+				nearest = filepath.Join(dir, base)
+			}
+		}
+		if _, err := os.Stat(filepath.Join(dir, ".git")); err == nil || dir == "." && nearest != "" {
+			return Load(nearest)
+		}
+		dir = filepath.Join(dir, "..")
+	}
+	return Load("")
+}
+
+// RenderOptions returns the options that render the paths of an environment.
+func (f File) RenderOptions(environment string) (render.Options, error) {
+	selected, err := f.Select(environment)
+	if err != nil {
+		return render.Options{}, err
+	}
+	var v Values
+	if _, err := v.apply(selected, slices.Concat(PathKeys, Keys), nil); err != nil {
+		return render.Options{}, err
+	}
+	v.Sides.Rendering.Releases = selected.Releases
+	return RenderOptionsOf(&v.Sides.Options.Options), nil
+}
+
+// RenderOptionsOf returns the paths of an input on disk, with the settings that render them.
+func RenderOptionsOf(o *load.Options) render.Options {
+	return render.Options{
+		Settings: o.Rendering, Filenames: o.Filenames, Kustomizations: o.AllKustomizations(), Exclude: o.Exclude, Recursive: o.Recursive,
+		Namespace: o.Namespace,
+	}
+}
