@@ -127,6 +127,10 @@ var examples = map[dataplane.Reason]example{
 		blames: "ServiceEntry api",
 	},
 	dataplane.NoServicePort: {mesh: shop, request: "shop/job http://cart:81", blames: "Service cart"},
+	dataplane.AllocatedAddress: {
+		mesh:    withConfig(shop, `defaultConfig: {proxyMetadata: {ISTIO_META_DNS_CAPTURE: "true"}}`) + external("number: 443, protocol: TLS"),
+		request: "shop/web tcp://api.example.org:22", blames: "ServiceEntry api",
+	},
 	dataplane.NoEndpoints: {
 		mesh: edited(shop, "selector: {app: cart}", "selector: {app: none}"), request: jobToCart, blames: "Service cart",
 	},

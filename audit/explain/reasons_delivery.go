@@ -62,6 +62,12 @@ func passthroughCauses(t *traced) []result.Cause {
 	return t.unknown(t.caller)
 }
 
+func allocatedAddressCauses(t *traced) []result.Cause {
+	text := "Istio's DNS proxy resolves the host to " + t.step.Flow.Destination.Addr().String() +
+		", which works only for the connections that the client's proxy routes to this service"
+	return append(passthroughCauses(t), result.Cause{Object: t.end.Path.Steps[0].Object, Field: "spec.hosts", Text: text})
+}
+
 func notCapturedText(t *traced) string {
 	switch left := t.end.Outcome.Fate == calls.PassedOn; {
 	case t.caller.IsPlain() && (left || len(t.end.Rounds) == 1):

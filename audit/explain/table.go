@@ -38,6 +38,7 @@ func init() {
 		dataplane.ServiceNotInInput:      {text: dependsOn, causes: serviceNotInInputCauses},
 		dataplane.DNSProxyRequired:       {text: dependsOn, causes: dnsProxyCauses},
 		dataplane.NoServicePort:          {text: cannotConnect, causes: noServicePortCauses, fixes: editCause},
+		dataplane.AllocatedAddress:       {text: cannotConnect, causes: allocatedAddressCauses, fixes: editCause},
 		dataplane.NoLocalEndpoints:       {text: cannotConnect, causes: noLocalEndpointsCauses},
 		dataplane.NoEndpoints:            {text: cannotConnect, causes: noEndpointsCauses, fixes: editCause},
 		dataplane.HeadlessTargetPort:     {text: headlessPortText, causes: afterBypass(headlessPortCauses), fixes: editCause},

@@ -31,11 +31,13 @@ func (containerHop) forward(n *Network, f *Flow) []branch {
 	problem := app.problem(f)
 	if n.misdirected(f) {
 		problem = OriginalDestination
+	} else if f.leavesForAllocatedAddress() {
+		problem = AllocatedAddress
 	}
 	branches := finish(Step{}, problem)
 	outcome := &branches[0].step.Outcome
 	switch outcome.Reason {
-	case MTLSWithoutSidecar, MTLSToExternalHost, TLSToPlaintextPort, OriginalDestination:
+	case MTLSWithoutSidecar, MTLSToExternalHost, TLSToPlaintextPort, OriginalDestination, AllocatedAddress:
 		outcome.Flag = "UF"
 	case MalformedHTTP2:
 		outcome.Status = http.StatusBadRequest // some servers only reset the stream

@@ -34,8 +34,11 @@ func (dnsHop) forward(n *Network, f *Flow) []branch {
 	}
 	var branches []branch
 	for _, group := range n.groupReplicas(answer.peersOf(f.At)) {
-		to := netip.AddrPortFrom(group.endpoint.Address.Addr(), f.Destination.Port())
-		branches = append(branches, branch{group.share, &step, OutboundCapture, f.to(to)})
+		next := f.to(netip.AddrPortFrom(group.endpoint.Address.Addr(), f.Destination.Port()))
+		if f.Request.Source.Principal == "" { // the imports of a client outside the input are unknown
+			next.allocated = n.allocatedAddress(f.At, &answer)
+		}
+		branches = append(branches, branch{group.share, &step, OutboundCapture, next})
 	}
 	return branches
 }
@@ -47,6 +50,7 @@ func (dnsHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 		fp.addText(n.namesOf(f.At, f.Request.Host, f.Request.Port)...)
 	}
 	fp.add(n.egressDigest(f.At))
+	addValue(fp, n.allocatedAddress(f.At, &answer))
 	addValue(fp, len(answer.Records)) // peersOf changes the shares
 	for _, group := range n.groupReplicas(answer.Records) {
 		address := group.endpoint.Address.Addr()

@@ -52,6 +52,7 @@ const (
 	NoSuchHost          Reason = "NoSuchHost"
 	ServiceNotInInput   Reason = "ServiceNotInInput"
 	NoServicePort       Reason = "NoServicePort"
+	AllocatedAddress    Reason = "AllocatedAddress"
 	NoEndpoints         Reason = "NoEndpoints"
 	NoLocalEndpoints    Reason = "NoLocalEndpoints"
 	NotExposed          Reason = "NotExposed"
@@ -149,6 +150,7 @@ var outcomes = map[Reason]struct {
 	NoSuchHost:          {Unreachable, "no Service or pod with this name"},
 	ServiceNotInInput:   {Unknown, "whether the cluster has this Service, which is not in the input"},
 	NoServicePort:       {Unreachable, "the Service has no such port"},
+	AllocatedAddress:    {Unreachable, "the host resolves to an address that Istio allocated, which no server has"},
 	NoEndpoints:         {Unreachable, "the Service has no ready endpoints"},
 	NoLocalEndpoints:    {Unreachable, "the Service has no ready endpoints on the client's node"},
 	NotExposed:          {Unreachable, "no Service exposes this port"},

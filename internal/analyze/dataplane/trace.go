@@ -54,8 +54,9 @@ type Flow struct {
 	// Balanced is the entry point of a request that has passed a Balancer, or nil.
 	Balanced *EntryPoint
 
-	authorizers     []string // clusters of the external authorization checks in progress, innermost last
-	assumesAutoMTLS bool     // see withAutoMTLS
+	authorizers     []string   // clusters of the external authorization checks in progress, innermost last
+	assumesAutoMTLS bool       // see withAutoMTLS
+	allocated       netip.Addr // see Network.allocatedAddress
 }
 
 // to returns a copy of the flow with another destination.
