@@ -67,6 +67,10 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 		add(filter.Ref(), fmt.Sprintf("spec.configPatches[%d]", index))
 		return out
 	}
+	if services := dataplane.CatchAllServices(p); len(services) > 0 && r.Stage == calls.Routes && r.Value == "*" {
+		return []result.Cause{{Object: services[0].Ref, Field: "spec.hosts", Text: r.Text + ", because it is also the short name of " +
+			services[0].Host + " for the sidecars in namespace " + p.Namespace}}
+	}
 	for _, svc := range p.WaypointServices() {
 		if r.Stage == calls.Listener && len(svc.AddressesFor(p)) == 0 && !p.View.Behaviours.HBONE.SkipUnaddressed {
 			return []result.Cause{{Object: svc.Ref,

@@ -154,6 +154,7 @@ func (n *Network) RejectionRisk(proxy *mesh.Proxy) Risk {
 	view, gateway := proxy.View, proxy.Kind == mesh.RouterProxy
 	risk := n.riskOfView(view)
 	risk.Listeners, risk.Routes = risk.Listeners || gateway || len(n.InvalidSettings(proxy)) > 0, risk.Routes || gateway
+	risk.Routes = risk.Routes || len(CatchAllServices(proxy)) > 0
 	// An IPv6 waypoint can get an empty address matcher for a headless Service.
 	risk.Listeners = risk.Listeners || proxy.Kind == mesh.WaypointProxy && !proxy.IPv4 && !view.Behaviours.HBONE.SkipUnaddressed
 	for _, provider := range view.Config.GetExtensionProviders() {
@@ -175,6 +176,15 @@ func (n *Network) RejectionRisk(proxy *mesh.Proxy) Risk {
 		}
 	}
 	return risk
+}
+
+// CatchAllServices returns the wildcard services whose short name is "*" for a sidecar. istiod removes duplicate domains before it adds
+// the virtual host for unknown hosts, which has the same domain (Istio pilot/pkg/networking/core/httproute.go).
+func CatchAllServices(proxy *mesh.Proxy) []*mesh.Service {
+	if proxy.Kind != mesh.SidecarProxy {
+		return nil
+	}
+	return proxy.View.ServicesByHost("*." + proxy.Domain)
 }
 
 // meshRisk returns the types of resources that need a check in every proxy of a view.
