@@ -78,7 +78,7 @@ func (x *explainer) unbound(r *follow.Round) []result.Cause {
 		}
 	}
 	if len(out) == 0 {
-		out = append(x.otherListeners(p, host), x.otherGateways(p, host)...)
+		out = slices.Concat(x.otherListeners(p, host), x.otherGateways(p, host), x.unreadRoutes(p, host))
 	}
 	if len(out) == 0 {
 		out = append(out, result.Cause{

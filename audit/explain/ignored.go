@@ -43,6 +43,13 @@ func (x *explainer) ignored(e *follow.End) (out []result.Cause) {
 	return out
 }
 
+// unreadRoutes returns the routes for a host that the proxy's istiod does not read.
+func (x *explainer) unreadRoutes(p *mesh.Proxy, host string) []result.Cause {
+	return slices.DeleteFunc(x.causes.Ignored(p, host), func(c result.Cause) bool {
+		return c.Object.Kind != "VirtualService" && !strings.HasSuffix(c.Object.Kind, "Route")
+	})
+}
+
 // ignoredRoutes returns the dropped delegates for a host, and the VirtualServices whose routes come too late to match.
 func (x *explainer) ignoredRoutes(r *follow.Round, host string) (out []result.Cause) {
 	gateways := []string{"mesh"}

@@ -102,6 +102,7 @@ var Rules = []*Rule{
 	portSettingsDropPolicy,
 	meshSettingIgnored,
 	podsNeedRestart,
+	namespaceNotDiscovered,
 	needsWaypoint,
 	waypointUnusable,
 	gatewayBypassesWaypoint,

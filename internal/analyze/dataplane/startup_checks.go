@@ -157,7 +157,7 @@ func (n *Network) checkZtunnel(pod *Pod) *StartupProblem {
 	var problem *StartupProblem
 	for _, w := range n.ztunnelDaemonSets() {
 		account := w.Namespace + "/" + cmp.Or(w.Template.ServiceAccount, "default")
-		undiscovered := n.undiscoveredNamespace(pod.view, w.Namespace)
+		undiscovered := n.UndiscoveredNamespace(pod.view, w.Namespace)
 		isInInput := w.Annotations[snapshot.AssumedAnnotation] == "" || w.Source.File != ""
 		switch cluster := ZtunnelSetting(w, "ISTIO_META_CLUSTER_ID"); {
 		case !strings.HasPrefix(cmp.Or(ZtunnelSetting(w, "CA_ADDRESS"), istiod.Name+"."), istiod.Name+"."): // it uses another CA

@@ -15,7 +15,7 @@ func (n *Network) checkRootCertificate(pod *Pod) *StartupProblem {
 	if !pod.hasSidecar() || pod.Placeholder() || pod.home != pod.view.Home {
 		return nil
 	}
-	namespace := n.undiscoveredNamespace(pod.view, pod.Namespace)
+	namespace := n.UndiscoveredNamespace(pod.view, pod.Namespace)
 	if namespace == nil || n.HasRootCertificate(pod.Namespace) {
 		return nil
 	}
@@ -24,14 +24,6 @@ func (n *Network) checkRootCertificate(pod *Pod) *StartupProblem {
 		Cause: "sidecars mount the ConfigMap " + rootCertConfigMap + ", which istiod creates only in namespaces that match discoverySelectors",
 		Fix:   "Label the namespace to match discoverySelectors, or disable sidecar injection",
 	}
-}
-
-// undiscoveredNamespace returns a namespace if the input shows that its labels match none of the discoverySelectors.
-func (n *Network) undiscoveredNamespace(view *mesh.View, name string) *snapshot.Namespace {
-	if view.Selected(name) || len(view.Config.GetDiscoverySelectors()) == 0 || !n.Inventory().Declares(name) {
-		return nil
-	}
-	return view.Namespaces[name]
 }
 
 // HasRootCertificate reports whether an istiod, a manifest or a ready sidecar shows that a namespace has Istio's root certificate.

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
@@ -23,7 +24,7 @@ func (c *checker) newlyIgnored(base *checker) (failures []*Failure) {
 	for i := range c.Mesh.Snapshot.Routing {
 		object := &c.Mesh.Snapshot.Routing[i]
 		old := snapshot.Find(base.Mesh.Snapshot.Routing, object.Key())
-		if len(parentsOf(object)) == 0 || old != nil && reflect.DeepEqual(old.Spec, object.Spec) {
+		if len(dataplane.ParentsOf(object)) == 0 || old != nil && reflect.DeepEqual(old.Spec, object.Spec) {
 			continue
 		}
 		for _, host := range hostsOf(object) {
@@ -47,20 +48,6 @@ func (c *checker) alreadyIgnored(object *snapshot.Routing, host string) bool {
 		isEarlier := old.Key() == object.Key() || old.Namespace == object.Namespace && reflect.DeepEqual(old.Spec, object.Spec)
 		return isEarlier && slices.Contains(hostsOf(&old), host) && c.whyIgnored(&old, host).Text != ""
 	})
-}
-
-func parentsOf(object *snapshot.Routing) []gatewayv1.ParentReference {
-	switch spec := object.Spec.(type) {
-	case *gatewayv1.HTTPRouteSpec:
-		return spec.ParentRefs
-	case *gatewayv1.GRPCRouteSpec:
-		return spec.ParentRefs
-	case *gatewayv1.TLSRouteSpec:
-		return spec.ParentRefs
-	case *gatewayv1.TCPRouteSpec:
-		return spec.ParentRefs
-	}
-	return nil
 }
 
 func hostsOf(object *snapshot.Routing) []string {
@@ -127,7 +114,7 @@ func (c *checker) attachment(object *snapshot.Routing, host string) (served bool
 
 // knowsParents reports whether the input decides if Istio's Gateways accept a route.
 func (c *checker) knowsParents(object *snapshot.Routing) bool {
-	for _, parent := range parentsOf(object) {
+	for _, parent := range dataplane.ParentsOf(object) {
 		key := snapshot.Key{Kind: snapshot.GatewayKind, Namespace: object.Namespace, Name: string(parent.Name)}
 		if parent.Namespace != nil {
 			key.Namespace = string(*parent.Namespace)
