@@ -8,9 +8,12 @@ import (
 	meshconfig "istio.io/api/mesh/v1alpha1"
 	telemetry "istio.io/api/telemetry/v1alpha1"
 
+	"github.com/mesh-audit/mesh-audit/audit/cause"
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
 // A provider that the mesh config lacks takes the place of the default ones all the same (Istio
@@ -20,6 +23,14 @@ var telemetryLost = &Rule{
 	Needs: []string{"Telemetry", "ConfigMap", "Service", "ServiceEntry"},
 	Run: func(p *Pass) {
 		for _, view := range p.Mesh.Views {
+			for _, config := range view.Config.GetExtensionProviders() {
+				provider := dataplane.ProviderOf(config)
+				required, _ := dataplane.RequiredCollector(config)
+				// MA1021 reports authorizers, and MA1001 the collectors without which Envoy rejects listeners.
+				if provider.Role != dataplane.AuthorizationProvider && required == "" && p.definesService(view, provider.Host) {
+					p.withoutCollector(view, provider)
+				}
+			}
 			if view.Policies == nil {
 				continue
 			}
@@ -51,9 +62,9 @@ func (p *Pass) lostTo(view *mesh.View, of result.Ref, field string, providers []
 		})
 		f := result.Finding{Object: of, Field: field + ".providers"}
 		if i >= 0 {
-			host := serviceOf(known[i])
+			host := dataplane.ProviderOf(known[i]).Host
 			switch {
-			case host == "" || len(view.ServicesByHost(host)) > 0:
+			case host == "" || p.definesService(view, host):
 			case !p.holds(host):
 				p.NotJudged(of, "telemetry service %s is not defined in the input", host)
 			default:
@@ -82,15 +93,36 @@ func (p *Pass) lostTo(view *mesh.View, of result.Ref, field string, providers []
 	}
 }
 
-// serviceOf is the host to which a provider has proxies send; empty: none.
-func serviceOf(provider *meshconfig.MeshConfig_ExtensionProvider) string {
-	for _, one := range []interface{ GetService() string }{
-		provider.GetOpentelemetry(), provider.GetZipkin(), provider.GetSkywalking(), provider.GetDatadog(), provider.GetLightstep(),
-		provider.GetEnvoyOtelAls(), provider.GetEnvoyHttpAls(), provider.GetEnvoyTcpAls(),
-	} {
-		if service := one.GetService(); service != "" {
-			return service[strings.Index(service, "/")+1:]
-		}
+// definesService reports whether the input has a service for a host, even in a namespace that istiod does not read.
+func (p *Pass) definesService(view *mesh.View, host string) bool {
+	return host != "" && (len(view.ServicesByHost(host)) > 0 || p.Causes.Unread(view, host).Word == cause.NamespaceUnread)
+}
+
+// withoutCollector reports the proxies that use a provider, but do not receive its cluster. MA3008 reports a missing import.
+func (p *Pass) withoutCollector(view *mesh.View, provider dataplane.Provider) {
+	cluster := provider.Cluster()
+	isUnaffected := func(g *result.Group) bool {
+		return !slices.Contains(dataplane.ProvidersInUse(p.Proxy(g)), provider) ||
+			slices.ContainsFunc(p.omittedHosts(), func(o omittedHost) bool { return o.group == g && o.Host == provider.Host })
 	}
-	return ""
+	for s, proxy := range p.scopes() {
+		if proxy.View != view || named(s.Resources.CDS, cluster) != nil {
+			continue
+		}
+		groups := slices.DeleteFunc(slices.Clone(p.groups[s.ID]), isUnaffected)
+		if len(groups) == 0 || !p.ask(view) {
+			continue
+		}
+		causes := p.Causes.NoCluster(proxy, cluster, 0)
+		if len(causes) == 0 {
+			continue
+		}
+		c := &causes[0]
+		p.Report(result.Finding{
+			Object: c.Object, Field: c.Field, Symptom: "the proxy has no cluster for this provider",
+			Message: fmt.Sprintf("telemetry sent to provider %s is lost", provider.Name),
+			Cause:   fmt.Sprintf("The proxy itself connects to %s:%d. %s", provider.Host, provider.Port, sentence(c.Text)),
+			Fix:     p.Causes.Edits(c, cause.Site{Proxy: proxy, Cluster: envoy.ParseClusterName(cluster), Host: provider.Host}),
+		}, groups...)
+	}
 }

@@ -249,14 +249,21 @@ func (a *Analysis) compare(
 	}
 	found.preview = a.preview
 	causes := a.newCauseFinder(comparison)
+	add := func(v *verdict) {
+		if found.isReported && causes.hold(v) {
+			return
+		}
+		found.add(v)
+	}
 	if err := comparison.Differences(ctx, func(d *reach.Difference) {
 		for _, v := range c.classify(d) {
-			if found.isReported && causes.hold(v) {
-				continue
-			}
-			found.add(v)
+			c.recordReported(v)
+			add(v)
 		}
 	}); err != nil {
+		return nil, nil, err
+	}
+	if err := c.checkDependencies(add); err != nil {
 		return nil, nil, err
 	}
 	for _, v := range causes.test(ctx) {

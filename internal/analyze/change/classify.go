@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -103,6 +104,7 @@ var outcomeRules = []func(*classifier, *verdict){
 	(*classifier).weighAnonymousClient,
 	(*classifier).weighAssumptions,
 	(*classifier).checkDroppedPath,
+	(*classifier).skipLostProviders,
 }
 
 type classifier struct {
@@ -127,6 +129,10 @@ type classifier struct {
 	standIns  *standIns // nil without traffic data
 	retraced  map[dependency.ExactRequest]bool
 
+	lostProviders func() []*reach.Difference
+	reported      map[target]reach.Set // see recordReported
+	reportedSets  reach.SetPool
+
 	absent   *absentClients
 	egress   map[*dataplane.Service]bool
 	replayed map[replayKey]bool // whether the replay was conclusive
@@ -138,6 +144,7 @@ func (a *Analysis) newClassifier(ctx context.Context, comparison *reach.Comparis
 		Comparison: comparison, ctx: ctx, traffic: a.options.Traffic, selected: selected, dependencies: a.dependencies,
 		uncovered: map[string]map[string]bool{}, retraced: map[dependency.ExactRequest]bool{},
 		byWorkload: map[string][]int{}, egress: map[*dataplane.Service]bool{}, replayed: map[replayKey]bool{},
+		lostProviders: sync.OnceValue(comparison.LostProviders), reported: map[target]reach.Set{},
 	}
 	for _, client := range c.Clients {
 		if selected != nil && slices.ContainsFunc(client.Pods[:], selected.has) {

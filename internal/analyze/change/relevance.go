@@ -149,7 +149,7 @@ func (c *classifier) weighInternalName(v *verdict) {
 // accident, if a VirtualService routes the host and another Service opens a listener on the port.
 // It is no accident if the VirtualService matches on that port.
 func (c *classifier) weighMissingPort(v *verdict) {
-	if v.Request.Source.External || v.Client.Kind == reach.System || v.Destination.Ports != [2]*mesh.Port{} {
+	if v.Request.Source.External || v.Client.Kind == reach.System || v.Destination.Named || v.Destination.Ports != [2]*mesh.Port{} {
 		return
 	}
 	isService := false

@@ -143,7 +143,7 @@ func (c *classifier) blockOnTelemetry(v *verdict) {
 	}
 }
 
-// knownExceptions returns the failures of the exact hosts and ports that the clients of a potential failure are known to use.
+// knownExceptions returns the failures of the exact hosts and ports that the clients of a potential failure were observed to use.
 func (c *classifier) knownExceptions(v *verdict) (failures []*verdict) {
 	for _, known := range c.witnesses.ExactRequests(v.request(), v.Clients) {
 		if c.retraced[known] {
@@ -151,11 +151,8 @@ func (c *classifier) knownExceptions(v *verdict) (failures []*verdict) {
 		}
 		c.retraced[known] = true
 		client := c.Clients[known.Client]
-		d := v.Destination
-		if d.Pattern != "" {
-			d = &reach.Destination{Request: dataplane.Request{Scheme: known.Scheme, Host: known.Host, Port: known.Port}}
-		}
-		exact := &verdict{category: broken, observed: known.Observed, presumed: !known.Observed && c.traffic != nil}
+		d := &reach.Destination{Request: dataplane.Request{Scheme: known.Scheme, Host: known.Host, Port: known.Port}}
+		exact := &verdict{category: broken, observed: true}
 		exact.Difference = reach.Difference{Destination: d, Client: client, Clients: reach.SetOf(client.ID)}
 		if c.retrace(exact, d.Request) && increased(exact.Before.Failed(), exact.After.Failed()) {
 			failures = append(failures, exact)

@@ -20,6 +20,8 @@ type Request struct {
 	Scheme Scheme
 	Host   string // host name or literal address
 	Port   int
+	// ByProxy marks a request of the client's Envoy itself, which uses the cluster of the host and port without any listener.
+	ByProxy bool
 
 	SNI         string // empty: Host
 	Certificate bool   // the client presents a certificate

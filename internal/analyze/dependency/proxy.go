@@ -1,7 +1,6 @@
 package dependency
 
 import (
-	"cmp"
 	"maps"
 	"net/url"
 	"slices"
@@ -10,15 +9,13 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protopath"
 	"google.golang.org/protobuf/reflect/protorange"
-	"google.golang.org/protobuf/reflect/protoreflect"
-	meshconfig "istio.io/api/mesh/v1alpha1"
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
 
@@ -41,14 +38,10 @@ func (x *Hosts) proxyRecords(w *workloads) (list []Record) {
 
 // findProviders returns the trace collectors, log collectors and authorizers that each workload's sidecar uses. No metric shows them.
 func (x *Index) findProviders() (list []Record) {
-	hasService := func(provider *meshconfig.MeshConfig_ExtensionProvider) bool {
-		_, service := providerService(provider)
-		return service != ""
+	if !dataplane.HasProviderServices(x.mesh) {
+		return nil
 	}
 	for _, view := range x.mesh.Views {
-		if !slices.ContainsFunc(view.Config.GetExtensionProviders(), hasService) {
-			continue
-		}
 		done := map[Client]bool{}
 		for _, proxy := range view.Proxies {
 			client := ClientOf(proxy.Pod)
@@ -56,13 +49,8 @@ func (x *Index) findProviders() (list []Record) {
 				continue
 			}
 			done[client] = true
-			for _, provider := range filter.ProvidersInUse(proxy) {
-				role, service := providerService(provider)
-				host := service[strings.IndexByte(service, '/')+1:]
-				if host != "" && !slices.ContainsFunc(view.ServicesByHost(host), IsPlaceholder) {
-					relation := role + " provider " + provider.GetName()
-					list = append(list, Record{Client: client, Host: host, Name: host, Port: providerPort(provider), Kind: Proxy, relation: relation})
-				}
+			for _, p := range dataplane.ProvidersInUse(proxy) {
+				list = append(list, Record{Client: client, Host: p.Host, Name: p.Host, Port: p.Port, Kind: Proxy, relation: p.String()})
 			}
 		}
 	}
@@ -91,10 +79,8 @@ func (x *Hosts) envoyNeeds(c Client, kind mesh.ProxyKind, selects func(scope.Pol
 	}
 	// Unused providers are included, because any later Telemetry or AuthorizationPolicy can enable one.
 	for _, provider := range x.View.Config.GetExtensionProviders() {
-		role, service := providerService(provider)
-		host := service[strings.IndexByte(service, '/')+1:]
-		if host != "" && !slices.ContainsFunc(x.View.ServicesByHost(host), IsPlaceholder) {
-			add(role+" provider "+provider.GetName(), result.Ref{}, host)
+		if p := dataplane.ProviderOf(provider); p.IsKnown(x.View) {
+			add(p.String(), result.Ref{}, p.Host)
 		}
 	}
 	// The gateway cluster filter drops JWKS hosts unless Envoy fetches the keys.
@@ -134,37 +120,6 @@ func (x *Hosts) NamedIn(texts ...string) (hosts []string) {
 	}
 	slices.Sort(hosts)
 	return slices.Compact(hosts)
-}
-
-var providerRoles = map[protoreflect.Name]string{
-	"zipkin": "tracing", "datadog": "tracing", "lightstep": "tracing", "opencensus": "tracing", "skywalking": "tracing",
-	"opentelemetry": "tracing", "envoy_ext_authz_http": "authorization", "envoy_ext_authz_grpc": "authorization",
-	"envoy_http_als": "access log", "envoy_tcp_als": "access log", "envoy_otel_als": "access log",
-}
-
-// providerService returns the "[namespace/]host" of any kind of provider that has one.
-func providerService(provider *meshconfig.MeshConfig_ExtensionProvider) (role, service string) {
-	for field, value := range provider.ProtoReflect().Range {
-		if field.Message() == nil {
-			continue
-		}
-		if config, ok := value.Message().Interface().(interface{ GetService() string }); ok {
-			return cmp.Or(providerRoles[field.Name()], "extension"), config.GetService()
-		}
-	}
-	return "", ""
-}
-
-func providerPort(provider *meshconfig.MeshConfig_ExtensionProvider) (port int) {
-	for field, value := range provider.ProtoReflect().Range {
-		if field.Message() == nil {
-			continue
-		}
-		if config, ok := value.Message().Interface().(interface{ GetPort() uint32 }); ok {
-			port = int(config.GetPort())
-		}
-	}
-	return port
 }
 
 // envoyFilterStrings returns the strings that can name a cluster in the patches for one kind of proxy.

@@ -1,7 +1,6 @@
 package dependency
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -12,8 +11,7 @@ import (
 
 // declaredHosts has the hosts that clients certainly need, according to their configuration.
 type declaredHosts struct {
-	byHost   map[string][]declaration
-	external []declaration // the hosts outside the mesh
+	byHost map[string][]declaration
 }
 
 type declaration struct {
@@ -37,9 +35,6 @@ func (w *Witnesses) findDeclared() *declaredHosts {
 		r := &all[i]
 		for _, id := range ids[r.Client] {
 			declared.byHost[r.Host] = append(declared.byHost[r.Host], declaration{r, id})
-			if i < len(kept) && r.Undefined && r.Service().Name == "" && r.Port != 0 {
-				declared.external = append(declared.external, declaration{r, id})
-			}
 		}
 	}
 	return declared
@@ -65,6 +60,9 @@ func (w *Witnesses) declarationsOf(r Request) []declaration {
 
 // Declared selects the clients that name the host of a request, or whose proxies connect to it themselves.
 func (w *Witnesses) Declared(r Request, clients reach.Set) (selected reach.Set) {
+	if r.Destination.Named {
+		return clients.Intersect(reach.SetOf(r.Client.ID))
+	}
 	for _, d := range w.declarationsOf(r) {
 		if clients.Has(d.client) && (d.Port == 0 || d.Port == r.Request.Port) {
 			selected.Add(d.client)
@@ -73,38 +71,23 @@ func (w *Witnesses) Declared(r Request, clients reach.Set) (selected reach.Set) 
 	return selected
 }
 
-// ExactRequest is a host and a port that a client is known to use.
+// ExactRequest is a host and a port that a client was observed to use.
 type ExactRequest struct {
-	Client   int
-	Scheme   dataplane.Scheme
-	Host     string
-	Port     int
-	Observed bool
+	Client int
+	Scheme dataplane.Scheme
+	Host   string
+	Port   int
 }
 
-// ExactRequests returns the known requests that a simulated one stands for. That matters if the simulation made up its host or port.
+// ExactRequests returns the observed requests that a simulated request to an unknown host stands for.
 func (w *Witnesses) ExactRequests(r Request, clients reach.Set) (list []ExactRequest) {
-	isExternal := r.Destination.Pattern == traffic.Unregistered
-	hasPort := func(port int) bool {
-		return port == r.Request.Port || isExternal && r.Request.Port == reach.OtherPort && port != 0
-	}
-	declarations := w.declarationsOf(r)
-	if isExternal {
-		declarations = w.declared().external
-	}
-	for _, d := range declarations {
-		if clients.Has(d.client) && hasPort(d.Port) {
-			scheme := cmp.Or(dataplane.Scheme(d.Scheme), r.Request.Scheme)
-			list = append(list, ExactRequest{Client: d.client, Scheme: scheme, Host: cmp.Or(d.Name, d.Host), Port: d.Port})
-		}
-	}
-	if !isExternal || w.seen == nil {
-		return list
+	if r.Destination.Pattern != traffic.Unregistered || w.seen == nil {
+		return nil
 	}
 	for id := range clients.All {
 		for _, e := range w.seen.UnregisteredEndpoints(WorkloadNames(w.comparison.Clients[id])) {
 			if e.Port == r.Request.Port {
-				list = append(list, ExactRequest{Client: id, Scheme: r.Request.Scheme, Host: e.Host, Port: e.Port, Observed: true})
+				list = append(list, ExactRequest{Client: id, Scheme: r.Request.Scheme, Host: e.Host, Port: e.Port})
 			}
 		}
 	}

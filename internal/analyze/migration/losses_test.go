@@ -46,6 +46,12 @@ func TestLosses(t *testing.T) {
 				document("v1", "ConfigMap", "shop/run", `data: {run: "curl -XPOST http://localhost:15000/quitquitquit"}`),
 			decision: "15000",
 		},
+		"named address on an undeclared port": {
+			added: withContainer("shop/job", "env: [{name: BROKER_URL, value: 'amqp://mq.vendor.example:5672'}]") +
+				meshtest.Object("ServiceEntry", "front/mq", "hosts: [mq.vendor.example], resolution: DNS",
+					"ports: [{name: tls, number: 443, protocol: TLS}]"),
+			decision: "mq.vendor.example:5672",
+		},
 		"another host's port": {added: withContainer("shop/job", `args: ["curl http://gateway.example:15021/"]`)},
 		"local provider": {
 			added: meshtest.MeshConfig(`defaultConfig: {proxyMetadata: {ISTIO_META_ENABLE_HBONE: "true"}}, `+

@@ -85,6 +85,7 @@ type Comparison struct {
 	options      Options
 	single       bool // both networks are the same; see Single
 	destinations []*Destination
+	catalog      *catalog  // also has the destinations that the change cannot affect; nil before the search
 	anonymous    []*Client // one for each cluster that both meshes have
 	external     *Client
 	principals   map[principalKey]*Client
@@ -131,7 +132,7 @@ func (c *Comparison) Restart() *Comparison {
 // Differences calls visit for each difference, in a deterministic order. It stops early, with an
 // error, if the context is canceled.
 func (c *Comparison) Differences(ctx context.Context, visit func(*Difference)) error {
-	c.listDestinations(func(d *Destination) bool { return c.options.Only == nil || c.options.Only(d) })
+	c.listDestinations(c.wants)
 	failing, shown := map[string]bool{}, map[outcomeKey]bool{}
 	record := func(d *Difference) {
 		if d = c.fromFirstHop(d); d == nil {
@@ -152,6 +153,11 @@ func (c *Comparison) Differences(ctx context.Context, visit func(*Difference)) e
 	}
 	return c.compareSystemClients(ctx, visit)
 }
+
+func (c *Comparison) wants(d *Destination) bool { return c.options.Only == nil || c.options.Only(d) }
+
+// Searched reports whether Differences listed any destinations. It lists none if the change cannot affect requests.
+func (c *Comparison) Searched() bool { return c.catalog != nil }
 
 // listDestinations lists the wanted destinations that the change can affect.
 func (c *Comparison) listDestinations(wanted func(*Destination) bool) {
@@ -251,7 +257,7 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 			visit(found)
 		}
 	}
-	if g.changed && !e.succeeded && client.Kind == Workload {
+	if g.changed && !e.succeeded && client.Kind == Workload && !d.Named {
 		c.addHostHeaders(d, e.foreignHosts)
 	}
 	return err

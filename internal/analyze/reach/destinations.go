@@ -25,6 +25,8 @@ type Destination struct {
 	Namespace, Service string
 	// Ports has the declaration of the port in each mesh, or nil.
 	Ports [2]*mesh.Port
+	// Named marks an address from the configuration of its only client; see Comparison.NamedDestinations.
+	Named bool
 
 	client      *Client     // the only client, for a destination that is reached from outside
 	hostHeaders []string    // see Comparison.addHostHeaders
@@ -160,6 +162,7 @@ func (c *Comparison) meshDestinations(index *configIndex) []*Destination {
 	for _, d := range all.list {
 		d.avoidNamedHosts(func(host string) bool { return all.hosts[host] })
 	}
+	c.catalog = all
 	return slices.DeleteFunc(all.list, func(d *Destination) bool { return dataplane.IsAgentPort(d.Request.Port) })
 }
 

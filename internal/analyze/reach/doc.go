@@ -9,6 +9,9 @@
 //  3. For one client of each group, trace a default request in both meshes. Derive further requests
 //     from the routes and policies that it reaches, until nothing new appears (explore.go).
 //
+// The caller can then add the exact addresses that a client names (named.go), and the connections that proxies open
+// themselves (providers.go).
+//
 // A survey (survey.go) runs the same search to list what gets through, in one mesh or in both.
 //
 // The search is thorough, but it is not a proof: regular expressions are sampled, and header

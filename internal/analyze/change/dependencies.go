@@ -1,0 +1,106 @@
+package change
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// target is a host and port, and a category of the verdicts on it.
+type target struct {
+	host     string
+	port     int
+	isBroken bool // otherwise, uncertain
+}
+
+// recordReported remembers the clients of a verdict that fails a check, so that checkDependencies does not repeat it.
+func (c *classifier) recordReported(v *verdict) {
+	isOtherHosts := v.observed && v.Destination.Pattern == traffic.Unregistered // see nameObservedHosts
+	if v.category != broken && v.category != uncertain || v.Request.Source.External || isOtherHosts {
+		return
+	}
+	key := target{dependency.ServiceHost(v.Destination.Name()), v.Request.Port, v.category == broken}
+	c.reported[key] = c.reportedSets.Union(c.reported[key], v.Clients)
+}
+
+// isReported reports whether a client of a verdict already has one that is as severe, for any of some names of the host.
+func (c *classifier) isReported(v *verdict, hosts ...string) bool {
+	has := func(host string, port int) bool {
+		return c.reported[target{host, port, true}].Overlaps(v.Clients) ||
+			v.category != broken && c.reported[target{host, port, false}].Overlaps(v.Clients)
+	}
+	return slices.ContainsFunc(hosts, func(host string) bool {
+		return has(host, v.Request.Port) || host == traffic.Unregistered && has(host, reach.OtherPort)
+	})
+}
+
+// checkDependencies visits the failures that the search of all destinations cannot find: those of the exact addresses that
+// workloads name, and those of the proxies' own connections. Call it after that search.
+func (c *classifier) checkDependencies(visit func(*verdict)) error {
+	if !c.Searched() {
+		return nil
+	}
+	for _, d := range c.lostProviders() {
+		v := &verdict{Difference: *d, traced: d.After, category: broken, presumed: c.traffic != nil}
+		v.Clients = v.Clients.Without(c.reported[target{d.Request.Host, d.Request.Port, true}])
+		isSelectedRelay := d.Client.Kind == reach.System && c.selected.has(d.Client.Pods[reach.Head])
+		if c.selected != nil && !isSelectedRelay {
+			v.Clients = v.Clients.Intersect(c.selectedClients)
+		}
+		if !v.Clients.Empty() {
+			visit(v)
+		}
+	}
+	named := dependency.NamedAddresses(c.dependencies[reach.Base], c.dependencies[reach.Head])
+	for _, client := range c.Clients {
+		if client.Kind != reach.Workload {
+			continue
+		}
+		for _, r := range named.Of(client.Pods[reach.Head]) {
+			if err := c.checkAddress(client, r, visit); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (c *classifier) checkAddress(client *reach.Client, r *dependency.Record, visit func(*verdict)) error {
+	for _, d := range c.NamedDestinations(client, reach.Address{Host: r.Name, Port: r.Port, Scheme: dataplane.Scheme(r.Scheme)}) {
+		hosts := []string{dependency.ServiceHost(d.Request.Host), r.Host}
+		var found []*verdict
+		err := c.DifferencesTo(c.ctx, client, d, func(difference *reach.Difference) {
+			if failsMore(&difference.Before, &difference.After) {
+				found = append(found, c.classify(difference)...)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		found = slices.DeleteFunc(found, func(v *verdict) bool {
+			wasUnregistered := v.Before.Worst.Steps[0].Object.IsZero()
+			return v.category != broken && v.category != uncertain || c.isReported(v, hosts...) ||
+				wasUnregistered && c.isReported(v, traffic.Unregistered)
+		})
+		for _, v := range found {
+			visit(v)
+		}
+	}
+	return nil
+}
+
+// skipLostProviders removes the proxies that lose a provider from the clients whose requests to it become passthrough traffic.
+// checkDependencies reports their failure.
+func (c *classifier) skipLostProviders(v *verdict) {
+	if v.category != passthrough {
+		return
+	}
+	for _, d := range c.lostProviders() {
+		if d.Request.Host == v.Destination.Request.Host && d.Request.Port == v.Request.Port {
+			v.Clients = v.Clients.Without(d.Clients)
+		}
+	}
+}
