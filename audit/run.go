@@ -112,4 +112,4 @@ func (r *run) all() (*Computation, error) {
 }
 
 // objectsFormat is the last snapshot format that changed what is read from a manifest.
-const objectsFormat = 12
+const objectsFormat = 15

@@ -82,6 +82,7 @@ func (f *diffFlags) analyze(ctx context.Context, g *global, o verdict.Options, r
 	}
 	bar := g.newProgress()
 	o.Validator = validator
+	o.ShortReport = f.output == "" && f.reportDir == "" && !f.all && f.show != "all"
 	o.Progressf = bar.printf
 	d, err := run(o)
 	bar.done()

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -46,9 +47,10 @@ func (v *diffView) forgotten() []string {
 	var objects []result.Ref
 	var observed []string
 	deniesByDefault := map[string]bool{}
+	edits := effect.Edits(v.Diff)
 	// If one policy loses a rule, another one denies the request, as it is meant to.
 	isForgotten := func(object result.Ref) bool {
-		return slices.Contains(referringKinds, object.Kind) && !slices.ContainsFunc(v.Inputs, func(in result.Input) bool {
+		return slices.Contains(referringKinds, object.Kind) && !slices.ContainsFunc(edits, func(in result.Input) bool {
 			return refName(in.Ref()) == refName(object) || in.Ref().Kind == object.Kind && strings.HasSuffix(object.Kind, "Policy")
 		})
 	}

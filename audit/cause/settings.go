@@ -105,10 +105,9 @@ func (f *Finder) NotInjected(view *mesh.View, pod *snapshot.Pod) []result.Cause 
 
 // Owner returns the workload that defines a pod, or the pod itself if the input has no such workload.
 func (f *Finder) Owner(pod *snapshot.Pod) result.Ref {
-	kind, name := mesh.WorkloadOf(pod)
-	workloads := f.mesh.Snapshot.In(pod.Cluster).Workloads
-	if w := snapshot.Find(workloads, snapshot.Key{Kind: kind, Namespace: pod.Namespace, Name: name}); w != nil {
-		return w.Ref()
+	kind, name := mesh.OwnerOf(pod)
+	if w := f.mesh.Snapshot.In(pod.Cluster).FindWorkload(snapshot.Key{Kind: kind, Namespace: pod.Namespace, Name: name}); w != nil {
+		return w.Definition()
 	}
 	for i := range f.mesh.Snapshot.In(pod.Cluster).Workloads {
 		w := &f.mesh.Snapshot.In(pod.Cluster).Workloads[i]

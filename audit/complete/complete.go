@@ -165,16 +165,19 @@ type object interface {
 	metav1.Object
 }
 
-// add puts a made object into the input, marked; its origin is that of the
-// object it was made for.
-func (c *completer) add(obj object, source result.Source) {
+func generatedFrom(kind, name string) *snapshot.Provenance {
+	return &snapshot.Provenance{Manifest: snapshot.OwnerRef{Kind: kind, Name: name}}
+}
+
+// add marks a synthesized object and puts it into the input, at the location of its manifest.
+func (c *completer) add(obj object, source result.Source, provenance *snapshot.Provenance) {
 	annotations := maps.Clone(obj.GetAnnotations())
 	if annotations == nil {
 		annotations = map[string]string{}
 	}
 	annotations[AssumedAnnotation] = "true"
 	obj.SetAnnotations(annotations)
-	c.read.Objects = append(c.read.Objects, load.Object{Obj: obj, Source: source})
+	c.read.Objects = append(c.read.Objects, load.Object{Obj: obj, Source: source, Provenance: provenance})
 }
 
 // namespaces makes those that objects name and the input lacks, and labels each
@@ -208,7 +211,7 @@ func (c *completer) namespaces(unknown []string) {
 			assume(c.mesh.discovered, "discoverySelectors")
 		}
 		c.namespace[name] = ns
-		c.add(ns, result.Source{})
+		c.add(ns, result.Source{}, nil)
 		if slices.Contains(unknown, name) {
 			c.read.Gaps = append(c.read.Gaps, result.Gap{
 				Kind: result.Assumed, Object: result.Ref{Kind: "Namespace", Name: name},

@@ -4,11 +4,12 @@ import (
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // rolloutHash is the label by which Argo tells the pods of one template.
@@ -34,6 +35,7 @@ func (c *completer) delivery() {
 	sortItems(written)
 	for _, w := range written {
 		var made []object
+		provenance := generatedFrom(w.obj.GetKind(), w.obj.GetName())
 		rollout, canary := load.Rollout{}, canaryWorkloads{}
 		switch kind := w.obj.GetKind(); {
 		case !slices.Contains([]string{"Canary", "Rollout", "CloneSet", "StatefulSet", "DeploymentConfig"}, kind):
@@ -41,16 +43,28 @@ func (c *completer) delivery() {
 			if i, found := have[target{canary.Spec.TargetRef.Kind, w.obj.GetNamespace(), canary.Spec.TargetRef.Name}]; found {
 				of, _ := c.read.Objects[i].Obj.(object)
 				made = c.primaryOf(of, &canary)
+				provenance.Related = snapshot.OwnerRef(canary.Spec.TargetRef)
 			}
 		case kind != "Canary" && load.Written(w.obj, &rollout) == nil:
 			made = rolledOut(w.obj, &rollout, deployments)
+			if kind == "StatefulSet" {
+				provenance.Manifest.Kind = effect.KruiseStatefulSet
+			}
+			if ref := rollout.Spec.WorkloadRef; ref != nil {
+				provenance.Related = snapshot.OwnerRef(*ref)
+			}
 		}
 		before := len(c.read.Objects)
 		for _, obj := range made {
-			if i, found := have[targetOf(load.Object{Obj: obj})]; !found {
-				c.add(obj, w.source)
-			} else if _, isService := obj.(*corev1.Service); isService {
-				c.takeOver(i, obj)
+			key := targetOf(load.Object{Obj: obj})
+			switch i, found := have[key]; {
+			case found && key.kind == "Service":
+				c.takeOver(i, obj, provenance)
+			case found:
+			case key.kind == provenance.Related.Kind: // a Canary's primary workload is a copy of its target
+				c.add(obj, w.source, &snapshot.Provenance{Manifest: provenance.Related, Related: provenance.Manifest})
+			default:
+				c.add(obj, w.source, provenance)
 			}
 		}
 		if len(c.read.Objects) > before {

@@ -37,7 +37,7 @@ type canaryService struct {
 }
 
 // flaggerRoutes adds the routes and DestinationRules that Flagger maintains between rollouts (flagger pkg/router/istio.go).
-// They are not marked as assumed, so that diff reports them as causes, at the location of the Canary.
+// They have the location of the Canary. They are not marked as assumed, because acceptance files store their digests.
 func (c *completer) flaggerRoutes() {
 	var defined map[target]int
 	for _, o := range c.read.Objects {
@@ -63,15 +63,17 @@ func (c *completer) flaggerRoutes() {
 		if len(objects) == 0 || c.around.Has != nil && !c.around.Has("Service", canary.GetNamespace(), objects[0].GetName()+"-primary") {
 			continue
 		}
+		provenance := generatedFrom("Canary", canary.GetName())
 		for _, obj := range objects {
 			if reason := load.Refused(obj); reason != "" {
 				reject(reason)
 			} else if i, found := defined[targetOf(load.Object{Obj: obj})]; found {
-				if c.takeOver(i, obj); c.read.Objects[i].Obj == obj {
+				c.takeOver(i, obj, provenance)
+				if c.read.Objects[i].Obj == obj {
 					c.read.Objects[i].Source = o.Source
 				}
 			} else {
-				c.read.Objects = append(c.read.Objects, load.Object{Obj: obj, Source: o.Source})
+				c.read.Objects = append(c.read.Objects, load.Object{Obj: obj, Source: o.Source, Provenance: provenance})
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // canaryWorkloads is the part of a Flagger Canary that determines its workloads and Services.
@@ -109,7 +110,7 @@ func withEntries(base, more map[string]string) map[string]string {
 
 // takeOver replaces the object at an index of the input, as Flagger does when it finds one with the name of its own.
 // Of a Service, it replaces only the selector and the ports. An object that is stored in a cluster already shows the result.
-func (c *completer) takeOver(i int, made object) {
+func (c *completer) takeOver(i int, made object, provenance *snapshot.Provenance) {
 	written, _ := c.read.Objects[i].Obj.(object)
 	if written == nil || written.GetUID() != "" || written.GetAnnotations()[AssumedAnnotation] != "" {
 		return
@@ -120,6 +121,7 @@ func (c *completer) takeOver(i int, made object) {
 		svc.Spec.Selector, svc.Spec.Ports, made = own.Spec.Selector, own.Spec.Ports, svc
 	}
 	c.read.Objects[i].Obj = made
+	c.read.Objects[i].Provenance = provenance
 }
 
 // serves reports whether a Service can rely on a pod. Flagger scales a Canary's target to zero between rollouts.

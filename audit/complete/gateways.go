@@ -144,8 +144,9 @@ func (c *completer) deploy(g item[*gatewayv1.Gateway], kind string, deployment *
 	if proxy, _ := snapshot.FindProxyContainer(&deployment.Spec.Template.Spec); proxy != nil && kind == result.Router {
 		c.setDefaultLimits(&deployment.Spec.Template.ObjectMeta, proxy, revision)
 	}
-	c.add(deployment, cmp.Or(sources["deployment"], g.source))
-	c.add(service, cmp.Or(sources["service"], g.source))
+	provenance := generatedFrom(snapshot.GatewayKind, g.obj.Name)
+	c.add(deployment, cmp.Or(sources["deployment"], g.source), provenance)
+	c.add(service, cmp.Or(sources["service"], g.source), provenance)
 	c.services = append(c.services, item[*corev1.Service]{service, g.source})
 }
 

@@ -8,6 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // skipMirror is the label that keeps Kubernetes from mirroring an Endpoints object.
@@ -29,7 +31,9 @@ func (c *completer) mirrorEndpoints() {
 		c.sliced[key] = true
 		for i, slice := range mirror(e.obj) {
 			slice.Name = fmt.Sprintf("%s-%05d", e.obj.Name, i)
-			c.add(slice, e.source)
+			provenance := generatedFrom("Endpoints", e.obj.Name)
+			provenance.Related = snapshot.OwnerRef{Kind: "Service", Name: e.obj.Name}
+			c.add(slice, e.source, provenance)
 			c.mirrored++
 		}
 	}

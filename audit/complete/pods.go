@@ -25,13 +25,14 @@ import (
 
 // template is a workload that runs pods.
 type template struct {
-	meta     metav1.ObjectMeta
-	kind     string
-	selector *metav1.LabelSelector
-	pod      *corev1.PodTemplateSpec
-	replicas int
-	istiod   bool // never injected: its chart labels its pods so
-	source   result.Source
+	meta       metav1.ObjectMeta
+	kind       string
+	selector   *metav1.LabelSelector
+	pod        *corev1.PodTemplateSpec
+	replicas   int
+	istiod     bool // never injected: its chart labels its pods so
+	source     result.Source
+	provenance *snapshot.Provenance // of its pods
 }
 
 // maxReplicas bounds what one workload may ask for, so that a slip of the
@@ -77,6 +78,10 @@ func (c *completer) templates() []template {
 			continue
 		}
 		t.source = o.Source
+		t.provenance = generatedFrom(t.kind, t.meta.Name)
+		if t.kind == "ReplicaSet" && o.Provenance != nil {
+			t.provenance = o.Provenance
+		}
 		if t.replicas > maxReplicas {
 			c.leftOut += t.replicas - maxReplicas
 			t.replicas = maxReplicas
@@ -146,7 +151,7 @@ func (c *completer) pods() {
 			names[key] = true
 			c.assigned.pods[slot] = ip
 			pod.Status.PodIP, pod.Status.PodIPs = ip, []corev1.PodIP{{IP: ip}}
-			c.add(pod, t.source)
+			c.add(pod, t.source, t.provenance)
 			c.podItems = append(c.podItems, item[*corev1.Pod]{pod, t.source})
 			if service, standby := c.standby[slot.workload]; standby {
 				c.standbyPods[pod] = service

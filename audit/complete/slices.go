@@ -35,7 +35,7 @@ func (c *completer) endpointSlices() {
 		}
 		for i, slice := range slicesOf(s.obj, candidates) {
 			slice.Name = fmt.Sprintf("%s-%05d", s.obj.Name, i)
-			c.add(slice, s.source)
+			c.add(slice, s.source, generatedFrom("Service", s.obj.Name))
 			c.madeSlices++
 		}
 	}

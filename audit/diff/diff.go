@@ -65,12 +65,13 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 // side is one audit with what is looked up in it.
 type side struct {
 	*result.Audit
-	scopes   map[string]*result.Scope
-	groups   map[string]*result.Group
-	services map[string][]*result.Service // by host
-	byRef    map[object]*result.Service
-	skipped  map[string]bool // see skippedDocuments
-	names    fileNames       // made when first asked for
+	scopes    map[string]*result.Scope
+	groups    map[string]*result.Group
+	services  map[string][]*result.Service // by host
+	byRef     map[object]*result.Service
+	skipped   map[string]bool           // see skippedDocuments
+	names     fileNames                 // made when first asked for
+	generated map[object]*result.Object // see generatedFrom
 }
 
 func newSide(a *result.Audit) *side {

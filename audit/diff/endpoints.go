@@ -93,6 +93,10 @@ func (c *comparer) selects(service, workload object) bool {
 
 // sliceOf is the Service that a changed EndpointSlice belongs to.
 func (c *comparer) sliceOf(in *result.Input) object {
+	if o := objectOf(in.Ref()); o.kind == "Endpoints" {
+		o.kind = "Service"
+		return o
+	}
 	for _, s := range []*side{c.head, c.base} {
 		if slice := s.object(objectOf(in.Ref())); slice != nil {
 			return objectOf(slice.Owner)

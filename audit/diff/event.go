@@ -65,8 +65,7 @@ const gatewayKind = "Gateway.gateway.networking.k8s.io"
 
 // eventOf is what istiod hears of an input; nil: it watches nothing of it, or makes the
 // same of it as before.
-func (c *comparer) eventOf(i int) *event {
-	in := &c.out.Inputs[i]
+func (c *comparer) eventOf(in *result.Input) *event {
 	e := &event{object: objectOf(in.Ref()), kind: in.Ref().Kind}
 	if made := translated[e.kind]; made != "" {
 		if !c.causesAny(in.ID) {
@@ -94,7 +93,7 @@ func (c *comparer) eventOf(i int) *event {
 	case e.kind == "Pod" && in.Change == "changed":
 		c.endpointsEvent(e, in)
 		e.own, words = true, pushPod
-	case e.kind == "EndpointSlice", e.kind == "WorkloadEntry", e.kind == "Pod", effect.IsWorkload(e.kind),
+	case e.kind == "EndpointSlice", e.kind == "Endpoints", e.kind == "WorkloadEntry", e.kind == "Pod", effect.IsWorkload(e.kind),
 		e.kind == "Node" && in.Change != "changed" && (c.causesAny(in.ID) || len(c.headlessHosts(e.object)) > 0): // through its DaemonSet pods
 		words = c.endpointsEvent(e, in)
 	case e.kind == "VirtualService", e.kind == "DestinationRule":
@@ -165,7 +164,7 @@ func (c *comparer) changedHosts(input string) []string {
 // model.EndpointIndex.UpdateServiceEndpoints).
 func (c *comparer) endpointsEvent(e *event, in *result.Input) string {
 	switch {
-	case e.kind == "EndpointSlice":
+	case e.kind == "EndpointSlice", e.kind == "Endpoints":
 		e.hosts = c.hostsFor(c.sliceOf(in))
 	case e.kind == "ServiceEntry":
 		e.hosts = c.hostsFor(e.object)

@@ -8,14 +8,20 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-// addIndirectInputs adds the edits that no digest of a written resource covers. generated has the changes to synthesized resources.
-func (c *comparer) addIndirectInputs(generated []result.Input) {
+// addIndirectInputs adds the edits that no digest of a written resource covers.
+func (c *comparer) addIndirectInputs(differences []*difference) {
 	if !slices.ContainsFunc(c.out.Inputs, func(in result.Input) bool { return in.Text != "" || in.Ref().Kind == "Namespace" }) {
-		for _, in := range generated { // those inputs also change what istiod generates
-			if in.Parameters = c.parametersOf(&in); in.Parameters.Name != "" {
+		for _, d := range differences { // those inputs also change what istiod generates
+			if d.manifest.kind != gatewayKind || d.Change != "changed" {
+				continue
+			}
+			in := d.Input
+			in.Parameters = c.parametersOf(&in)
+			if in.Parameters.Name != "" {
 				c.addObjects([]result.Input{in})
 			}
 		}
@@ -34,7 +40,8 @@ func (c *comparer) addMemoryLimit(p *result.Proxy) {
 	for _, kind := range []string{"DaemonSet", "Deployment"} {
 		o := object{kind, p.Namespace, name, c.head.Mesh.RemoteName(p.Cluster)}
 		was, is := c.base.object(o), c.head.object(o)
-		if _, listed := c.inputs.byObject[o]; listed || was == nil || is == nil {
+		at, listed := c.inputs.byObject[o]
+		if listed && !effect.OnlyReplacesPods(&c.out.Inputs[at]) || was == nil || is == nil {
 			continue
 		}
 		i := slices.IndexFunc(c.base.Proxies, func(old result.Proxy) bool {
@@ -46,6 +53,10 @@ func (c *comparer) addMemoryLimit(p *result.Proxy) {
 		field := result.FieldChange{Path: "resources.limits.memory", After: textui.Memory(p.Memory.LimitBytes)}
 		if limit := c.base.Proxies[i].Memory.LimitBytes; limit > 0 {
 			field.Before = textui.Memory(limit)
+		}
+		if listed {
+			c.out.Inputs[at].Fields = []result.FieldChange{field}
+			continue
 		}
 		in := result.Input{Kind: result.InputObject, Change: "changed", Base: was.Ref, Head: is.Ref, Fields: []result.FieldChange{field}}
 		in.Parameters = c.parametersOf(&in)

@@ -29,68 +29,21 @@ type inputs struct {
 	selections map[object][]selection
 }
 
-// readInputs compares the input objects by their digests, and the control
-// planes by what they say of themselves. Assumed objects are no causes where
-// what they were made from changed.
+// readInputs lists the manifests and control plane settings that differ. Other edits never decide whether a manifest is listed.
 func (c *comparer) readInputs() {
 	c.inputs = inputs{index: map[string]int{}, byObject: map[object]int{}, completed: map[object]bool{}, selections: map[object][]selection{}}
-	var changed []result.Input
-	var edited []result.Input // objects that completion made
-	var made []*result.Object
+	var differences []*difference
 	c.eachChanged(func(change string, was, is *result.Object) {
-		one := cmp.Or(is, was)
-		in := result.Input{Kind: result.InputObject, Change: change}
-		if was != nil {
-			in.Base = was.Ref
-		}
-		if is != nil {
-			in.Head, in.Digest = is.Ref, is.Digest
-		}
-		if was != nil && is != nil {
-			in.Fields = fieldChanges(was.Content, is.Content)
-		}
-		if one.Assumed {
-			made = append(made, one)
-			edited = append(edited, in)
+		d := newDifference(change, was, is)
+		differences = append(differences, d)
+		if one := cmp.Or(is, was); one.Assumed {
 			c.inputs.completed[objectOf(one.Owner)] = true
-			return
 		}
-		changed = append(changed, in)
 	})
-	rollouts, restarted := c.changedRollouts(made)
-	c.addObjects(c.withoutOwned(changed))
+	c.addObjects(c.withoutOwned(c.editedManifests(differences)))
 	c.readControlPlanes()
-	c.addIndirectInputs(edited)
-	if len(c.out.Inputs) == 0 {
-		c.addObjects(c.owners(made))
-	}
-	if len(c.out.Inputs) > 0 {
-		c.addObjects(rollouts)
-	} else {
-		// Only synthesized objects differ. Name their workloads where possible, and keep the rest, such as completed input that was edited.
-		if workloads := slices.Concat(rollouts, restarted, c.changedStatefulSets(made)); len(workloads) > 0 {
-			edited = c.withoutOwned(append(edited, workloads...))
-		}
-		c.addObjects(edited)
-	}
-	c.addEditedCronJobs(made)
-}
-
-// changedStatefulSets returns the StatefulSets whose synthesized Pods differ. Fields such as serviceName show only in those Pods.
-func (c *comparer) changedStatefulSets(synthesized []*result.Object) (out []result.Input) {
-	listed := map[object]bool{}
-	for _, pod := range synthesized {
-		owner := objectOf(pod.Owner)
-		if owner.kind != "StatefulSet" || listed[owner] {
-			continue
-		}
-		was, is := c.base.object(owner), c.head.object(owner)
-		if was != nil && is != nil && !is.Assumed && is.Source == pod.Source { // in completed input, a Pod has its own location
-			listed[owner] = true
-			out = append(out, result.Input{Kind: result.InputObject, Change: "changed", Base: was.Ref, Head: is.Ref})
-		}
-	}
-	return out
+	c.linkGenerated(differences)
+	c.addIndirectInputs(differences)
 }
 
 // eachChanged tells of the objects that are not the same on both sides. One that
@@ -165,58 +118,28 @@ func (c *comparer) withoutOwned(changed []result.Input) []result.Input {
 	})
 }
 
-// controllers are what controls a Pod or ReplicaSet, and what controls that. A
-// ReplicaSet that was not read is taken for a Deployment's, which names it with
-// a hash.
-func (c *comparer) controllers(o object) []object {
-	var out []object
+// controllers returns the owner of a Pod or ReplicaSet, and the owner of that. A ReplicaSet that was not read is assumed to be
+// a Deployment's, which names it with a hash.
+func (c *comparer) controllers(o object) (owners []object) {
 	for range 2 {
-		owner := object{}
-		for _, s := range []*side{c.head, c.base} {
-			if one := s.object(o); one != nil && owner == (object{}) {
-				owner = objectOf(one.Owner)
-				if representsRollout(one) {
-					owner = objectOf(rolloutOf(one.Ref))
-				}
-			}
+		one := cmp.Or(c.head.object(o), c.base.object(o))
+		switch dash := strings.LastIndexByte(o.name, '-'); {
+		case one != nil && !cmp.Or(one.Owner, one.Manifest).IsZero():
+			o = objectOf(cmp.Or(one.Owner, one.Manifest))
+		case o.kind == "ReplicaSet" && dash > 0:
+			o = object{"Deployment", o.namespace, o.name[:dash], o.cluster}
+		default:
+			return owners
 		}
-		if dash := strings.LastIndexByte(o.name, '-'); owner == (object{}) && o.kind == "ReplicaSet" && dash > 0 {
-			owner = object{"Deployment", o.namespace, o.name[:dash], o.cluster}
-		}
-		if owner == (object{}) {
-			break
-		}
-		out = append(out, owner)
-		o = owner
+		owners = append(owners, o)
 	}
-	return out
+	return owners
 }
 
-// owners are the workloads whose Pods completion names otherwise, though all
-// that the model reads of the workload is the same: another image, say.
-func (c *comparer) owners(made []*result.Object) []result.Input {
-	var out []result.Input
-	told := map[object]bool{}
-	for _, one := range made {
-		o := objectOf(one.Ref)
-		if one.Kind != "Pod" || c.head.object(o) != nil && c.base.object(o) != nil {
-			continue
-		}
-		for _, owner := range c.controllers(o) {
-			was, is := c.base.object(owner), c.head.object(owner)
-			if was != nil && is != nil && !told[owner] && !representsRollout(is) {
-				told[owner] = true
-				out = append(out, result.Input{Kind: result.InputObject, Change: "changed", Base: was.Ref, Head: is.Ref})
-			}
-		}
-	}
-	return out
-}
-
-// object finds an input object; nil: it is not there.
+// object returns an input object, or nil. A Rollout is represented by its ReplicaSet, which has the analyzed content.
 func (s *side) object(o object) *result.Object {
-	if o.kind == rolloutKind {
-		return s.rollout(o)
+	if effect.IsRolloutKind(o.kind) && s.generatedFrom(o) != nil {
+		return s.generatedFrom(o)
 	}
 	i, ok := s.search(o)
 	if !ok {

@@ -54,6 +54,7 @@ func (c *comparer) causesOf(one *result.OneSided) []string {
 	injects := func(o object) bool {
 		return o.kind == "Namespace" && o.name == one.Namespace || o.kind == "MutatingWebhookConfiguration"
 	}
+	generated := c.generatedWorkload(one.Namespace, kind, name)
 	for _, is := range []func(*result.Input, object) bool{
 		func(in *result.Input, o object) bool {
 			own := o.namespace == one.Namespace && (strings.EqualFold(o.kind, kind) && o.name == name || o.kind == "Pod" && slices.Contains(one.Proxies, o.name))
@@ -62,6 +63,9 @@ func (c *comparer) causesOf(one *result.OneSided) []string {
 		},
 		func(_ *result.Input, o object) bool {
 			return o.namespace == one.Namespace && strings.EqualFold(o.kind, kind) && o.name == name || injects(o)
+		},
+		func(in *result.Input, _ object) bool {
+			return generated != nil && (in.ID == generated.ID || in.Ref().Source == generated.Ref().Source)
 		},
 		func(in *result.Input, _ object) bool { return in.Kind != result.InputObject || in.Text != "" },
 		func(*result.Input, object) bool { return true },
@@ -74,6 +78,16 @@ func (c *comparer) causesOf(one *result.OneSided) []string {
 		}
 		if len(out) > 0 {
 			return out
+		}
+	}
+	return nil
+}
+
+// generatedWorkload returns the edit to a workload that a Canary or Gateway generates, or nil.
+func (c *comparer) generatedWorkload(namespace, kind, name string) *result.GeneratedEdit {
+	for i := range c.out.Generated {
+		if ref := c.out.Generated[i].Ref(); ref.Name == name && ref.Namespace == namespace && strings.EqualFold(ref.Kind, kind) {
+			return &c.out.Generated[i]
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // hazard is two inputs, by index, whose order matters.
@@ -167,6 +168,9 @@ var ranks = []string{"Namespace", "ConfigMap", "Deployment", "StatefulSet", "Ser
 
 func rank(in *result.Input) int {
 	at := slices.Index(ranks, in.Ref().Kind)
+	if effect.IsRolloutKind(in.Ref().Kind) {
+		at = slices.Index(ranks, "Deployment")
+	}
 	if at < 0 {
 		at = len(ranks)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // push tells what istiod sends because of the change: whom each input alone,
@@ -12,15 +13,16 @@ import (
 func (c *comparer) push() {
 	p := &c.out.Push
 	var events []*event
-	for i := range c.out.Inputs {
-		e := c.eventOf(i)
+	edits := effect.Edits(c.out)
+	for i := range edits {
+		e := c.eventOf(&edits[i])
 		if e == nil {
 			continue
 		}
 		if e.reconnect != "" && p.Reconnect == "" {
 			p.Reconnect = e.reconnect
 		}
-		e.out.Input = c.out.Inputs[i].ID
+		e.out.Input = edits[i].ID
 		events = append(events, e)
 	}
 	c.setInterest(events)
@@ -48,6 +50,12 @@ func (c *comparer) push() {
 		p.Inputs = append(p.Inputs, e.out)
 	}
 	slices.SortStableFunc(p.Inputs, func(x, y result.InputPush) int { return cmp.Compare(y.Bytes, x.Bytes) })
+	isListed := map[string]bool{}
+	p.Inputs = slices.DeleteFunc(p.Inputs, func(push result.InputPush) bool { // a Canary shows the largest push of its resources
+		isRepeated := isListed[push.Input]
+		isListed[push.Input] = true
+		return isRepeated
+	})
 	c.later()
 }
 

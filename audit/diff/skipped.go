@@ -91,8 +91,9 @@ func (c *comparer) footprint() *footprint {
 		f.roots = append(f.roots, c.head.Mesh.ControlPlanes[i].RootNamespace)
 	}
 	changed, altersEndpoints := map[object]bool{}, false
-	for i := range c.out.Inputs {
-		in := &c.out.Inputs[i]
+	edits := effect.Edits(c.out)
+	for i := range edits {
+		in := &edits[i]
 		if c.onlyRollsOut(in) || onlyTunes(in) || c.onlyAddsUnusedPorts(in) {
 			continue
 		}

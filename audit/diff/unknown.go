@@ -9,6 +9,12 @@ import (
 // markUnknown marks the inputs of which istiod reads what is not modelled.
 func (c *comparer) markUnknown() {
 	before, after := unmodelled(c.base), unmodelled(c.head)
+	hasUnknownProduct := map[string]bool{}
+	for i := range c.out.Generated {
+		if g := &c.out.Generated[i]; !g.Assumed && len(before[objectOf(g.Ref())])+len(after[objectOf(g.Ref())]) > 0 {
+			hasUnknownProduct[g.ID] = true
+		}
+	}
 	for i := range c.out.Inputs {
 		in := &c.out.Inputs[i]
 		o := objectOf(in.Ref())
@@ -17,7 +23,7 @@ func (c *comparer) markUnknown() {
 			// Much of it is modelled: what counts is what has come, gone or cannot be named.
 			in.Unknown = !maps.Equal(was, is) || len(is) > 0 && in.Text == ""
 		} else {
-			in.Unknown = len(was)+len(is) > 0
+			in.Unknown = len(was)+len(is) > 0 || hasUnknownProduct[in.ID]
 		}
 		if in.Unknown {
 			c.out.Summary.Unknown++

@@ -8,12 +8,14 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/migrate"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // alignWithEarlierRelease hides what a snapshot or saved report of an earlier release could not record,
 // so that it still equals its manifests.
 func (c *comparison) alignWithEarlierRelease(base, head *Mesh) {
+	correctRolloutKinds(base, head)
 	for _, pair := range [][2]*Mesh{{base, head}, {head, base}} {
 		stored, other := pair[0], pair[1]
 		if other.Snapshot == nil {
@@ -34,6 +36,20 @@ func (c *comparison) alignWithEarlierRelease(base, head *Mesh) {
 			if c.On == "" || c.Base == "" { // otherwise, both sides have the manifests
 				assumeFilledCABundles(current)
 			}
+		}
+	}
+}
+
+func correctRolloutKinds(base, head *Mesh) {
+	kinds := migrate.RolloutKindsIn(base.Snapshot, head.Snapshot)
+	if len(kinds) == 0 {
+		return
+	}
+	for _, m := range []*Mesh{base, head} {
+		if m.Snapshot != nil {
+			kinds.CorrectSnapshot(m.Snapshot)
+		} else if m.Report != nil {
+			kinds.CorrectReport(m.Report)
 		}
 	}
 }

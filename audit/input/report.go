@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/migrate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -77,6 +78,7 @@ func readReport(text []byte, isYAML bool) (*result.Audit, error) {
 	}
 	effect.MarkStoredDownloads(report.Gaps)
 	result.RenameCluster(report.Mesh.LocalCluster(), "", report)
+	migrate.Report(report)
 	if err := report.Check(); err != nil {
 		return nil, fmt.Errorf("invalid scope report: %w", err)
 	}

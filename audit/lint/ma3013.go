@@ -6,7 +6,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
@@ -44,7 +43,7 @@ func namedOnOneSide(before, after *Pass, f *finding) bool {
 		return false
 	}
 	key := objectKey(f.Object)
-	a, b := snapshot.Find(before.Mesh.Snapshot.Workloads, key), snapshot.Find(after.Mesh.Snapshot.Workloads, key)
+	a, b := before.Mesh.Snapshot.FindWorkload(key), after.Mesh.Snapshot.FindWorkload(key)
 	if a != nil && b != nil && a.Written != b.Written {
 		return false
 	}

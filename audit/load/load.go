@@ -76,6 +76,8 @@ type Object struct {
 	NoNamespace bool
 	// ManagedBy is the GitOps resource or Helm release from which the object was rendered, or nil.
 	ManagedBy *result.Ref
+	// Provenance is set for the objects that package complete generates.
+	Provenance *snapshot.Provenance
 }
 
 // Result is what was read, in the order of the input.
@@ -119,6 +121,7 @@ func (r *Result) Snapshot() *snapshot.Snapshot {
 		group.Go(func() {
 			for _, o := range part {
 				builders[i].SetManagedBy(o.ManagedBy)
+				builders[i].SetProvenance(o.Provenance)
 				if cm, ok := o.Obj.(*corev1.ConfigMap); ok {
 					builders[i].AddConfigMap(cm, o.Source, o.TextLines)
 					continue

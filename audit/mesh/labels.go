@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Labels that name the service a workload belongs to, and its revision.
@@ -126,6 +127,9 @@ func WorkloadOf(pod *snapshot.Pod) (kind, name string) {
 // OwnerOf is the kind and name of the workload that a pod belongs to for people, who follow
 // its owner in any case; of one without any its own.
 func OwnerOf(pod *snapshot.Pod) (kind, name string) {
+	if p := pod.Provenance; p != nil && effect.IsRolloutKind(p.Manifest.Kind) {
+		return p.Manifest.Kind, p.Manifest.Name
+	}
 	owned := *pod
 	owned.Generated = true
 	return WorkloadOf(&owned)

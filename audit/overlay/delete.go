@@ -3,12 +3,13 @@ package overlay
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
-// owner identifies the target of an owner reference. A custom owner is not part of the mesh, and its kind has no group.
+// owner identifies the target of an owner reference. A custom owner is a Generator or not part of the mesh, and its kind has no group.
 type owner struct {
 	snapshot.Key
 	custom bool
@@ -43,6 +44,13 @@ func (l *laying) ownerGraph() *ownerGraph {
 			} else if m.Ownership != nil {
 				link(m, m.Ownership.Owners...)
 			}
+			if p := m.Provenance; p != nil && l.revisions.head == nil { // otherwise, Revisions lists the removed resources
+				for _, ref := range []snapshot.OwnerRef{p.Manifest, p.Related} {
+					if ref.Kind == effect.Canary {
+						link(m, ref)
+					}
+				}
+			}
 		}
 	}
 	for i := range l.base.Workloads {
@@ -54,19 +62,23 @@ func (l *laying) ownerGraph() *ownerGraph {
 }
 
 func (l *laying) ownerFor(key snapshot.Key) owner {
-	if l.find(key) != nil {
+	if !effect.IsGenerator(key.Kind) && l.find(key) != nil {
 		return owner{Key: key}
 	}
-	key.Kind, _, _ = strings.Cut(key.Kind, ".")
-	return owner{Key: key, custom: true}
+	return owner{Key: withoutGroup(key), custom: true}
 }
 
 // Owners lists the resources that a mesh contains only as the owners of others, such as Argo Rollouts. They can be deleted.
 func Owners(s *snapshot.Snapshot) (keys []snapshot.Key) {
-	l := &laying{base: s, tables: s.Tables()}
+	l := &laying{base: s, tables: s.Tables(), revisions: &Revisions{}}
 	for o := range l.ownerGraph().dependents {
 		if o.custom {
 			keys = append(keys, o.Key)
+		}
+	}
+	for i := range s.Workloads { // a snapshot of format 14 or less has no Generators
+		if definition := s.Workloads[i].Definition(); effect.IsRolloutKind(definition.Kind) {
+			keys = append(keys, inventory.KeyOf(definition))
 		}
 	}
 	slices.SortFunc(keys, snapshot.Key.Compare)
@@ -80,7 +92,7 @@ func (l *laying) remove(keys []snapshot.Key) {
 			continue
 		}
 		o := l.ownerFor(k)
-		l.gone[k] = !o.custom
+		l.gone[k] = !o.custom || effect.IsGenerator(k.Kind)
 		switch {
 		case k.Kind == "Endpoints":
 			l.dropMirroredSlices(k)
@@ -95,6 +107,11 @@ func (l *laying) remove(keys []snapshot.Key) {
 			l.movePod(l.pod(k))
 		}
 		l.removeDependents(o)
+		if effect.IsRolloutKind(k.Kind) {
+			for _, set := range l.replicaSetsOf(k) {
+				l.remove([]snapshot.Key{set.Key()})
+			}
+		}
 	}
 }
 
@@ -107,15 +124,10 @@ func (l *laying) removeDependents(deleted owner) {
 			l.remove([]snapshot.Key{key})
 		}
 	}
-	if deleted.custom && l.find(deleted.Key) != nil { // the pods belong to a built-in kind with the same name
+	if deleted.custom && l.workload(deleted.Key) != nil { // the pods belong to a built-in kind with the same name
 		return
 	}
 	for _, p := range l.podsOf(deleted.Key) {
 		l.dropPod(p)
-	}
-	if deleted.custom && slices.Contains(rolloutKinds, deleted.Kind) {
-		for _, set := range l.replicaSetsOf(deleted.Key) {
-			l.remove([]snapshot.Key{set.Key()})
-		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -13,15 +14,13 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // rolloutHash is the label that Argo Rollouts adds to pods, and to the selectors of their Services and subsets.
 const rolloutHash = "rollouts-pod-template-hash"
 
-// rolloutKinds are the custom resources for which package complete synthesizes a ReplicaSet. The StatefulSet is OpenKruise's.
-var rolloutKinds = []string{"Rollout", "CloneSet", "StatefulSet", "DeploymentConfig"}
-
-// delivery is a Flagger Canary or one of the rolloutKinds. These are never read from a cluster, which shows only what they created.
+// delivery is the manifest of a snapshot.Generator. These are never read from a cluster, which shows only what they created.
 type delivery struct {
 	load.Object
 	target *load.Object // the workload that it takes its template from; can be nil
@@ -30,7 +29,7 @@ type delivery struct {
 func deliveriesIn(files *load.Result) (list []delivery) {
 	for _, o := range files.Objects {
 		u, isCustom := o.Obj.(*unstructured.Unstructured)
-		if !isCustom || u.GetKind() != "Canary" && !slices.Contains(rolloutKinds, u.GetKind()) {
+		if !isCustom || !effect.IsGenerator(keyOf(o).Kind) {
 			continue
 		}
 		d := delivery{Object: o}
@@ -83,7 +82,7 @@ func (l *laying) deliver() {
 			switch {
 			case isRoute(key):
 			case isSet:
-				l.rollOut(d, set)
+				l.rollOut(d, set, o.Provenance)
 			case l.given[key]:
 				l.takeOverService(o)
 			case l.revisions.edited[key] || !l.isCurrent(o):
@@ -96,8 +95,9 @@ func (l *laying) deliver() {
 // takeOverService gives a Service of the files the selector and ports that Flagger sets.
 func (l *laying) takeOverService(generated load.Object) {
 	from, ok := generated.Obj.(*corev1.Service)
-	for _, o := range l.files.Objects {
+	for i, o := range l.files.Objects {
 		if service, isService := o.Obj.(*corev1.Service); ok && isService && keyOf(o) == keyOf(generated) {
+			l.files.Objects[i].Provenance = generated.Provenance
 			service.Spec.Selector, service.Spec.Ports = from.Spec.Selector, from.Spec.Ports
 		}
 	}
@@ -115,11 +115,11 @@ func (l *laying) addGenerated(o load.Object) {
 }
 
 // rollOut updates a Rollout's ReplicaSets in place. They keep their hashes, so the selectors that the controller maintains stay valid.
-func (l *laying) rollOut(d delivery, generated *appsv1.ReplicaSet) {
+func (l *laying) rollOut(d delivery, generated *appsv1.ReplicaSet, provenance *snapshot.Provenance) {
 	rollout := keyOf(d.Object)
 	sets := l.activeReplicaSets(rollout)
 	if len(sets) == 0 {
-		l.replaceOwnPods(d, generated)
+		l.replaceOwnPods(d, generated, provenance)
 		return
 	}
 	isCurrent := !l.revisions.edited[rollout] && slices.ContainsFunc(sets, func(set *snapshot.Workload) bool {
@@ -136,15 +136,15 @@ func (l *laying) rollOut(d delivery, generated *appsv1.ReplicaSet) {
 		}
 		if !isCurrent || updated.Spec.Replicas != nil && int(*updated.Spec.Replicas) != set.Replicas {
 			l.onlyScaled[set.Key()] = isCurrent
-			l.addGenerated(load.Object{Obj: updated, Source: d.Source})
+			l.addGenerated(load.Object{Obj: updated, Source: d.Source, Provenance: provenance})
 		}
 	}
 }
 
 // replaceOwnPods handles a new resource, and the kinds that run pods without a ReplicaSet.
-func (l *laying) replaceOwnPods(d delivery, generated *appsv1.ReplicaSet) {
+func (l *laying) replaceOwnPods(d delivery, generated *appsv1.ReplicaSet, provenance *snapshot.Provenance) {
 	key := keyOf(d.Object)
-	pods := l.activePods(key)
+	pods := l.activePods(withoutGroup(key))
 	if len(pods) == 0 && d.target != nil && len(l.activePods(keyOf(*d.target))) > 0 && !l.running() {
 		return // the target's synthesized pods stand in for it
 	}
@@ -156,9 +156,15 @@ func (l *laying) replaceOwnPods(d delivery, generated *appsv1.ReplicaSet) {
 		}
 		template.Labels = withKeysOf(template.Labels, pods[0].Labels, rolloutHash, deploymentConfigLabel)
 	}
-	set := load.Object{Obj: generated, Source: d.Source}
+	set := load.Object{Obj: generated, Source: d.Source, Provenance: provenance}
 	l.retirePods(keyOf(set), pods)
 	l.addGenerated(set)
+}
+
+// withoutGroup returns a key as the owner references of pods have it.
+func withoutGroup(k snapshot.Key) snapshot.Key {
+	k.Kind, _, _ = strings.Cut(k.Kind, ".")
+	return k
 }
 
 // replicaSetsOf returns the real or synthesized ReplicaSets of a Rollout.

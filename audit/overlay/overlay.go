@@ -16,6 +16,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/complete"
@@ -23,6 +24,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
@@ -147,6 +149,9 @@ func keyOf(o load.Object) snapshot.Key {
 	}
 	if _, ofKubernetes := o.Obj.(*gatewayv1.Gateway); ofKubernetes {
 		kind = snapshot.GatewayKind
+	}
+	if _, isCustom := o.Obj.(*unstructured.Unstructured); isCustom && kind == "StatefulSet" {
+		kind = effect.KruiseStatefulSet
 	}
 	return snapshot.Key{Kind: kind, Namespace: m.GetNamespace(), Name: m.GetName()}
 }

@@ -3,12 +3,13 @@ package overlay
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // gatewayLabel names the Gateway for which istiod deployed an object.
@@ -22,47 +23,38 @@ func Partly(base, head *snapshot.Snapshot, changed map[snapshot.Key]bool) *snaps
 	if !slices.Contains(slices.Collect(maps.Values(changed)), false) {
 		return head
 	}
-	taken := maps.Clone(changed)
-	made := func(k snapshot.Key, of ...snapshot.Key) bool {
-		of = slices.DeleteFunc(append(of, k), func(k snapshot.Key) bool { _, is := changed[k]; return !is })
-		if len(of) > 0 {
-			taken[k] = !slices.ContainsFunc(of, func(k snapshot.Key) bool { return !changed[k] })
-		}
-		return taken[k]
-	}
-	isChanged := func(k snapshot.Key) bool { _, is := changed[k]; return is }
+	return Take(base, head, changed)
+}
+
+// Take is like Partly, but the differences that none of the changed objects explains always stay as base has them.
+func Take(base, head *snapshot.Snapshot, changed map[snapshot.Key]bool) *snapshot.Snapshot {
+	taken := withGenerated(base, head, changed)
 	var moved []podLabels
 	var mixed []podInNamespace
 	for _, s := range []*snapshot.Snapshot{base, head} {
-		for i := range s.Services {
-			made(s.Services[i].Key(), gatewayOf(&s.Services[i].Meta))
-		}
-		for i := range s.Workloads {
-			w := &s.Workloads[i]
-			owner := snapshot.Key{Kind: w.Owner.Kind, Namespace: w.Namespace, Name: w.Owner.Name}
-			made(w.Key(), gatewayOf(&w.Meta), owner, rolloutOf(w.Key(), w.PodLabels))
-		}
 		l := &laying{base: s}
 		for i := range s.Pods {
 			p := &s.Pods[i]
 			workload, _ := l.workloadOf(p)
-			makers := []snapshot.Key{workload, rolloutOf(workload, p.Labels), gatewayOf(&p.Meta)}
 			namespace := relabelled(base, head, p.Namespace)
-			if !slices.ContainsFunc(makers, isChanged) {
+			makers := []snapshot.Key{workload, gatewayOf(&p.Meta)}
+			if !slices.ContainsFunc(makers, taken.has) {
 				makers = append(makers, namespace)
 			}
-			isTaken := made(p.Key(), makers...)
+			taken.follow(p.Key(), changed, makers...)
+			isTaken := taken[p.Key()]
 			if isTaken {
 				moved = append(moved, podLabels{p.Namespace, p.Labels})
 			}
-			if isKept := isTaken == (s == head); isKept && isChanged(namespace) && changed[namespace] != isTaken {
+			takesNamespace, namespaceChanged := changed[namespace]
+			if isKept := isTaken == (s == head); isKept && namespaceChanged && takesNamespace != isTaken {
 				mixed = append(mixed, podInNamespace{p, snapshot.Find(s.Namespaces, namespace)})
 			}
 		}
 	}
 	out := base.With(func(m *snapshot.Meta) bool { return taken[m.Key()] }, head)
 	replacePods(out, createdIn(out, mixed))
-	l := newLaying(out, &load.Result{}, nil)
+	l := newLaying(withNeededZtunnels(out, base, head), &load.Result{}, nil)
 	l.moved = moved
 	l.services()
 	for k, is := range taken {
@@ -73,6 +65,86 @@ func Partly(base, head *snapshot.Snapshot, changed map[snapshot.Key]bool) *snaps
 		}
 	}
 	return l.withRemadeSlices()
+}
+
+// selection decides for each object that differs whether it is taken from the head.
+type selection map[snapshot.Key]bool
+
+func (s selection) has(k snapshot.Key) bool {
+	_, found := s[k]
+	return found
+}
+
+// follow takes an object if all its makers that changed are taken, and the object itself if it is among the changed ones.
+func (s selection) follow(k snapshot.Key, changed selection, makers ...snapshot.Key) {
+	makers = slices.DeleteFunc(makers, func(maker snapshot.Key) bool { return !s.has(maker) })
+	if len(makers) > 0 {
+		isHeldBack := changed.has(k) && !changed[k]
+		s[k] = !isHeldBack && !slices.ContainsFunc(makers, func(maker snapshot.Key) bool { return !s[maker] })
+	}
+}
+
+// withGenerated adds the workloads, Services, routes and mirrored EndpointSlices that are generated from the changed objects.
+func withGenerated(base, head *snapshot.Snapshot, changed selection) selection {
+	taken := maps.Clone(changed)
+	for k, isTaken := range changed {
+		if alias := withoutGroup(k); k.Kind == effect.KruiseStatefulSet && !changed.has(alias) { // for its real pods
+			taken[alias] = isTaken
+		}
+	}
+	for _, s := range []*snapshot.Snapshot{base, head} {
+		for i := range s.Services {
+			taken.follow(s.Services[i].Key(), changed, gatewayOf(&s.Services[i].Meta))
+		}
+		for i := range s.Workloads {
+			w := &s.Workloads[i]
+			taken.follow(w.Key(), changed, gatewayOf(&w.Meta), keyNear(&w.Meta, w.Owner))
+		}
+		for _, table := range s.Tables() {
+			for m := range table.All() {
+				// Pods follow their workloads, and the EndpointSlices of a selector are synthesized again.
+				if p := m.Provenance; p == nil || m.Kind == "Pod" || p.Manifest.Kind == "Service" || changed.has(m.Key()) {
+					continue
+				}
+				taken.follow(m.Key(), changed, makersOf(m, changed, base, head)...)
+			}
+		}
+	}
+	return taken
+}
+
+// makersOf returns the manifests that decide which version of a generated object is taken.
+func makersOf(m *snapshot.Meta, changed selection, base, head *snapshot.Snapshot) []snapshot.Key {
+	manifest, related := keyNear(m, m.Provenance.Manifest), keyNear(m, m.Provenance.Related)
+	isInBoth := func(k snapshot.Key) bool { return base.Has(k) && head.Has(k) }
+	switch {
+	case !changed.has(manifest) || !changed.has(related):
+	case isInBoth(m.Key()): // only its content differs
+		return []snapshot.Key{manifest}
+	case isInBoth(manifest) != isInBoth(related): // it is added or removed with one of them
+		return slices.DeleteFunc([]snapshot.Key{manifest, related}, isInBoth)
+	}
+	return []snapshot.Key{manifest, related}
+}
+
+// withNeededZtunnels decides on the synthesized ztunnels that only one side has. They exist while a pod is in ambient mode.
+func withNeededZtunnels(mixed, base, head *snapshot.Snapshot) *snapshot.Snapshot {
+	isZtunnel := func(p snapshot.Pod) bool { return inventory.IsAssumedZtunnel(&p) }
+	isAmbient := func(p snapshot.Pod) bool { return p.Annotations[snapshot.RedirectionAnnotation] != "" }
+	inBase := slices.ContainsFunc(base.Pods, isZtunnel)
+	if inBase == slices.ContainsFunc(head.Pods, isZtunnel) || inBase == slices.ContainsFunc(mixed.Pods, isAmbient) {
+		return mixed
+	}
+	ztunnels := map[snapshot.Key]bool{}
+	for _, pod := range slices.Concat(base.Pods, head.Pods) {
+		ztunnels[pod.Key()] = isZtunnel(pod)
+	}
+	return mixed.With(func(m *snapshot.Meta) bool { return ztunnels[m.Key()] }, head)
+}
+
+// keyNear returns the key of an object in the namespace of another one.
+func keyNear(m *snapshot.Meta, ref snapshot.OwnerRef) snapshot.Key {
+	return snapshot.Key{Kind: ref.Kind, Namespace: m.Namespace, Name: ref.Name}
 }
 
 // podInNamespace is a pod with the version of its Namespace in which it was created, which can be nil.
@@ -106,15 +178,6 @@ func createdIn(s *snapshot.Snapshot, originals []podInNamespace) (pods []snapsho
 		pods = append(pods, pod)
 	}
 	return pods
-}
-
-// rolloutOf returns the Argo Rollout of a ReplicaSet, or the zero key.
-func rolloutOf(workload snapshot.Key, podLabels map[string]string) snapshot.Key {
-	name, found := strings.CutSuffix(workload.Name, "-"+podLabels[rolloutHash])
-	if !found || workload.Kind != "ReplicaSet" {
-		return snapshot.Key{}
-	}
-	return snapshot.Key{Kind: "Rollout", Namespace: workload.Namespace, Name: name}
 }
 
 func gatewayOf(m *snapshot.Meta) snapshot.Key {

@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 const deploymentConfigLabel = "deploymentconfig"
@@ -49,7 +48,7 @@ func hasEnded(p *snapshot.Pod) bool {
 	return p.Phase == string(corev1.PodSucceeded) || p.Phase == string(corev1.PodFailed)
 }
 
-// workloadOf follows a pod's owners to its Deployment or CronJob. If the mesh lacks the pod's owner, it uses the generated name.
+// workloadOf follows a pod's owners to its Deployment or CronJob. If the mesh lacks the pod's owner, mesh.OwnerOf decides.
 func (l *laying) workloadOf(p *snapshot.Pod) (snapshot.Key, bool) {
 	key := func(kind, name string) snapshot.Key {
 		return snapshot.Key{Kind: kind, Namespace: p.Namespace, Name: name}
@@ -64,18 +63,7 @@ func (l *laying) workloadOf(p *snapshot.Pod) (snapshot.Key, bool) {
 		}
 		return direct, true
 	}
-	if name, found := strings.CutSuffix(direct.Name, "-00000000"); found && p.Assumed { // the Job that package complete makes up
-		return key("CronJob", name), true
-	}
-	if name := p.Labels[deploymentConfigLabel]; name != "" && direct.Kind == "ReplicationController" {
-		return key("DeploymentConfig", name), true
-	}
-	for _, by := range []struct{ label, kind string }{{rolloutHash, "Rollout"}, {appsv1.DefaultDeploymentUniqueLabelKey, "Deployment"}} {
-		if name, found := strings.CutSuffix(direct.Name, "-"+p.Labels[by.label]); found && direct.Kind == "ReplicaSet" {
-			return key(by.kind, name), true
-		}
-	}
-	return direct, true
+	return inventory.WorkloadOf(p), true
 }
 
 // retirePods removes pods, and reserves their addresses for the new pods of a workload.

@@ -325,4 +325,10 @@ type Object struct {
 	// The controller of a Pod or workload, or the Service of an EndpointSlice, if any.
 	Owner   Ref  `json:"owner,omitzero"`
 	Assumed bool `json:"assumed,omitempty"` // true if the resource was synthesized
+	// The manifest that this resource was generated from, such as the Deployment of a Pod or the Flagger Canary of a VirtualService.
+	Manifest Ref `json:"manifest,omitzero"`
+	// True if the input files contain this synthesized resource, as the output of the complete command does.
+	InFiles bool `json:"inFiles,omitempty"`
+	// Subdomain is set for a synthesized Pod of a StatefulSet. Only that Pod shows the serviceName. Saved reports do not have it.
+	Subdomain *string `json:"-"`
 }

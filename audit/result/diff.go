@@ -19,6 +19,8 @@ type Diff struct {
 	Filter string `json:"filter,omitempty"`
 	// Changed resources and settings, including those that affect no proxy.
 	Inputs []Input `json:"inputs"`
+	// Generated has the differences in resources that are synthesized, or that a controller creates from one of the Inputs.
+	Generated []GeneratedEdit `json:"-"`
 	// Requests whose outcome changes, most severe first.
 	Calls []CallChange `json:"calls,omitempty"`
 	// The clients that entries in "calls" and "access" refer to.
@@ -162,7 +164,7 @@ type Input struct {
 	Fields []FieldChange `json:"fields,omitempty"`
 	// Digest identifies the resource's content after the change.
 	Digest string `json:"-"`
-	// DigestOf is set if Digest is that of a synthesized Pod, which is how acceptance files identify an edit to a CronJob's template.
+	// DigestOf is set if Digest is that of a synthesized Pod, which identifies an edit to a CronJob's template or to a serviceName.
 	DigestOf Ref `json:"-"`
 	// The line of the first changed field in the head's file, if it is known.
 	EditedLine int `json:"editedLine,omitempty"`
@@ -172,6 +174,12 @@ type Input struct {
 	Proxies int  `json:"proxies"` // number of proxies that this resource or setting changes
 	// Set if the unknown effect is accepted.
 	Accepted *Acceptance `json:"accepted,omitempty"`
+}
+
+// GeneratedEdit is a difference in a generated resource. Its ID is that of the input that lists its manifest, or empty.
+type GeneratedEdit struct {
+	Input
+	Assumed bool // see Object
 }
 
 // Ref is the object as the head has it, else as the base had it.

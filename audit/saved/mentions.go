@@ -34,6 +34,14 @@ func appConfigs(c *coder, s *snapshot.Snapshot) {
 		if c.format >= 14 {
 			c.row(&config.ProxyPort)
 		}
+		if c.format >= 15 {
+			list(c, &config.TemplateDetails, func(c *coder, details *snapshot.TemplateDetails) {
+				c.row(&details.Written, &details.Untraced)
+				if details.Untraced == nil { // nil would mean unknown
+					details.Untraced = map[string]string{}
+				}
+			})
+		}
 	})
 	list(c, &s.SecretSources, secretSource)
 }

@@ -11,6 +11,12 @@ func (c *coder) managedBy(v **result.Ref) {
 	}
 }
 
+func (c *coder) provenance(v **snapshot.Provenance) {
+	if c.format >= 15 {
+		optional(c, v, func(c *coder, p *snapshot.Provenance) { c.row(&p.Manifest, &p.Related) })
+	}
+}
+
 func (c *coder) ownership(v **snapshot.Ownership) {
 	if c.format < 12 {
 		return

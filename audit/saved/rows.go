@@ -128,6 +128,9 @@ func (c *coder) mesh(m *Mesh) {
 	if c.format >= 10 {
 		list(c, &s.Callers, caller)
 	}
+	if c.format >= 15 {
+		list(c, &s.Generators, func(c *coder, v *snapshot.Generator) { c.row(&v.Meta, long(&v.Spec)) })
+	}
 }
 
 func routing(c *coder, v *snapshot.Routing) {
@@ -189,6 +192,7 @@ func (c *coder) row(fields ...any) {
 			c.ownership(&v.Ownership)
 			providerAnnotations(c, v)
 			c.managedBy(&v.ManagedBy)
+			c.provenance(&v.Provenance)
 		case message:
 			c.kubernetes(v)
 		default:

@@ -29,9 +29,10 @@ type Builder struct {
 	intern interner
 	snap   Snapshot
 
-	endpoints []legacyEndpoints
-	hasCA     map[Key]bool // of every ConfigMap
-	managedBy *result.Ref  // see SetManagedBy
+	endpoints  []legacyEndpoints
+	hasCA      map[Key]bool // of every ConfigMap
+	managedBy  *result.Ref  // see SetManagedBy
+	provenance *Provenance  // see SetProvenance
 }
 
 // NewBuilder returns an empty Builder.
@@ -92,6 +93,7 @@ func (b *Builder) metaOf(kind string, m *metav1.ObjectMeta, src result.Source) M
 		Source:      src,
 		Ownership:   b.ownershipOf(kind, m, src),
 		ManagedBy:   b.managedBy,
+		Provenance:  b.provenance,
 	}
 	if meta.ManagedBy == nil {
 		meta.ManagedBy = reconciler.FromMetadata(kind, m)

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/nginx"
 	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
@@ -46,12 +47,20 @@ type AppConfig struct {
 	Addresses []Address
 	// PodTemplates are those of a custom resource. Their addresses are in their Mentions, and their names are roles, such as "worker".
 	PodTemplates []Pod
+	// TemplateDetails has one entry for each of the PodTemplates. It is empty in a snapshot of format 14 or less.
+	TemplateDetails []TemplateDetails
 	// NginxUpstreams are the destinations of proxy_pass directives that use the default HTTP version,
 	// unless another ConfigMap of the pod has SetsNginxHTTPVersion.
 	NginxUpstreams       []Address
 	SetsNginxHTTPVersion bool
 	// ProxyPort is like that of Mentions, for a script in a ConfigMap.
 	ProxyPort int
+}
+
+// TemplateDetails are the fields of a Workload that a custom resource's pod template needs in addition to its Pod.
+type TemplateDetails struct {
+	Written  int64
+	Untraced map[string]string
 }
 
 // Key returns the name of the object.
@@ -62,6 +71,7 @@ func (c *AppConfig) AddPodTemplate(t *corev1.PodTemplateSpec) {
 	pod := TemplateOf(t)
 	pod.Mentions = mentionsOf(&t.Spec, t.Annotations, c.Object.Namespace)
 	c.PodTemplates = append(c.PodTemplates, *pod)
+	c.TemplateDetails = append(c.TemplateDetails, TemplateDetails{WrittenIn(t), effect.Untraced(&t.Spec)})
 }
 
 // CustomWorkloads returns a workload without replicas for each pod template in a custom resource, such as a Knative Service.
@@ -79,9 +89,14 @@ func (s *Snapshot) CustomWorkloads() (list []Workload) {
 				ref.Name += "-" + strconv.Itoa(number)
 			}
 			template.Name = ""
+			var details TemplateDetails
+			if j < len(config.TemplateDetails) {
+				details = config.TemplateDetails[j]
+			}
 			list = append(list, Workload{
 				Meta:      Meta{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name, Source: ref.Source},
 				PodLabels: template.Labels, Template: template, Mentions: template.Mentions,
+				Written: details.Written, Untraced: details.Untraced,
 			})
 		}
 	}

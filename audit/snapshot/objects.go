@@ -13,6 +13,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/background"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -83,8 +84,9 @@ func compareObjects(a, b result.Object) int { return xdslist.CompareObjects(&a, 
 func (d *digester) take(t Table, known []result.Object) {
 	next := 0 // both lists have the same order, so a search is rarely needed
 	_, workloads := t.(table[Workload, *Workload])
+	_, callers := t.(table[Caller, *Caller])
 	for meta := range t.All() {
-		if workloads && d.istiods[meta.Key()] {
+		if workloads && d.istiods[meta.Key()] || callers && meta.Kind == effect.Canary {
 			continue
 		}
 		found := next < len(known) && known[next].Ref == meta.Ref()
@@ -123,6 +125,9 @@ func (d *digester) row(meta *Meta, row any) {
 		d.add(meta, r)
 		d.last().Assumed = r.Assumed
 		d.own(r.Owner.Kind, r.Owner.Name)
+		if r.Provenance != nil && r.Owner.Kind == "StatefulSet" {
+			d.last().Subdomain = new(r.Subdomain)
+		}
 	case *EndpointSlice:
 		d.add(meta, r)
 		d.last().Assumed = r.Assumed
@@ -138,9 +143,11 @@ func (d *digester) row(meta *Meta, row any) {
 	case *Istiod:
 		d.add(meta, r.digested())
 	case *Caller:
-		if meta.Kind != "Canary" { // clusters, and older snapshots and reports, lack it and must equal their manifests
+		if meta.Kind != effect.Canary { // it is also a Generator
 			d.keep(meta, r)
 		}
+	case *Generator:
+		d.keep(meta, struct{ Spec json.RawMessage }{json.RawMessage(r.Spec)})
 	case *Routing:
 		d.keep(meta, r)
 	case *Scaler, *Budget, *Config[*flowcontrolv1.FlowSchemaSpec], *Config[*flowcontrolv1.PriorityLevelConfigurationSpec]: // they change nothing that istiod sends
@@ -176,7 +183,13 @@ func (d *digester) own(kind, name string) {
 
 // add digests a row; where it was read from is not part of its JSON.
 func (d *digester) add(meta *Meta, row any) (encoded json.RawMessage) {
-	d.objects = append(d.objects, result.Object{Ref: meta.Ref(), Assumed: meta.Annotations[AssumedAnnotation] == "true"})
+	o := result.Object{Ref: meta.Ref(), Assumed: meta.Annotations[AssumedAnnotation] == "true"}
+	if p := meta.Provenance; p != nil {
+		o.Manifest = result.Ref{Kind: p.Manifest.Kind, Namespace: o.Namespace, Name: p.Manifest.Name, Cluster: o.Cluster}
+	} else {
+		o.InFiles = o.Assumed && o.Source.File != "" && !meta.Placeholder()
+	}
+	d.objects = append(d.objects, o)
 	if d.omitsDigests {
 		return nil
 	}

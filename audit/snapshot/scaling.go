@@ -95,7 +95,8 @@ func (b *Builder) addScaling(obj runtime.Object, src result.Source) bool {
 		if o.GetKind() == "ScaledObject" {
 			return b.addScaledObject(o, src)
 		}
-		return b.addCaller(o, src)
+		isGenerator := b.addGenerator(o, src)
+		return b.addCaller(o, src) || isGenerator
 	default:
 		return false
 	}

@@ -35,6 +35,8 @@ type Meta struct {
 	// ManagedBy is the Argo CD Application, Flux Kustomization, Flux HelmRelease or Helm release (kind Release) that deploys the
 	// object. It is nil if none is known, and in a snapshot of format 13 or less.
 	ManagedBy *result.Ref `json:"-"`
+	// Provenance is nil unless mesh-audit generated the object from a manifest.
+	Provenance *Provenance `json:"-"`
 	// ProviderAnnotations are the load balancer and ingress controller annotations of a Service or Ingress that Annotations omits.
 	// A value is a digest, unless it is a Boolean or a small number. The map is nil in a snapshot of format 11 or less.
 	ProviderAnnotations map[string]string `json:"-"`
@@ -126,6 +128,9 @@ type Snapshot struct {
 
 	// Callers make the API server or Prometheus send requests. istiod does not read them.
 	Callers []Caller
+
+	// Generators come only from manifests. A cluster, or a snapshot of format 14 or less, has only what they created.
+	Generators []Generator `json:",omitempty"`
 
 	// AppConfigs are sorted by Key. They are not among the Tables, because istiod does not read them.
 	AppConfigs []AppConfig `json:"-"`

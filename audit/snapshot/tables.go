@@ -24,7 +24,7 @@ func (s *Snapshot) Tables() []Table {
 		tableOf(&s.RequestAuthentications), tableOf(&s.AuthorizationPolicies), tableOf(&s.Telemetries), tableOf(&s.WasmPlugins),
 
 		tableOf(&s.Routing), tableOf(&s.Unmodelled), tableOf(&s.NetworkPolicies), tableOf(&s.InvalidCABundles),
-		tableOf(&s.Callers),
+		tableOf(&s.Callers), tableOf(&s.Generators),
 	}
 }
 

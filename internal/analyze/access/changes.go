@@ -14,6 +14,9 @@ import (
 // denials are the outcomes that security policies cause.
 var denials = []dataplane.Reason{dataplane.DeniedByPolicy, dataplane.InvalidToken, dataplane.BlockedByNetworkPolicy}
 
+// IsDenial reports whether a request that fails for a reason is reported as a change in access.
+func IsDenial(reason dataplane.Reason) bool { return slices.Contains(denials, reason) }
+
 // AddChanges describes the requests of a diff that policies start or stop denying as changes in access. It sets d.Access.
 func AddChanges(ctx context.Context, d *result.Diff, compared *reach.Comparison) error {
 	c := &changes{diff: d, byHost: map[string][]int{}, ports: map[int]bool{}, byKey: map[changeKey]*change{}, members: map[string]*members{}}
@@ -47,7 +50,7 @@ func AddChanges(ctx context.Context, d *result.Diff, compared *reach.Comparison)
 func isApplication(c *reach.Client) bool { return !c.IsSystemPod() }
 
 func isDenied(c *result.CallChange) bool {
-	return (c.Fate == result.CallFails || c.Fate == result.CallUncalled) && slices.Contains(denials, c.After.Reason)
+	return (c.Fate == result.CallFails || c.Fate == result.CallUncalled) && IsDenial(c.After.Reason)
 }
 
 func isOpened(c *result.CallChange) bool {

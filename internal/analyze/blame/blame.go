@@ -13,11 +13,13 @@ type Probe[S any] struct {
 	Suspects []string
 	// Repaired reports whether the client no longer has the failure. If it is nil, the suspects are not tested.
 	Repaired func(S) bool
+	// Deferred probes are not searched. Each only tests the repair that the other probes find, which is much cheaper.
+	Deferred bool
 }
 
 // Answer has the causes of a failure. If it is confirmed, reverting them repairs every probe, and each matters to one of them.
 type Answer struct {
-	Causes    []string // sorted; if the answer is not confirmed, they include the remaining suspects
+	Causes    []string // sorted, but if the answer is not confirmed, the remaining suspects can follow the tested causes
 	Together  bool     // reverting any one cause is enough
 	PerClient bool     // the probes have different causes
 	Confirmed bool
@@ -29,12 +31,15 @@ type Change[S any] struct {
 	Inputs []string
 	// Revert returns the state in which some inputs are reverted.
 	Revert func(inputs []string) S
+	// RevertDeferred is like Revert, for the deferred probes. It can be nil if there are none.
+	RevertDeferred func(inputs []string) S
 	// Implied has the inputs that Revert reverts together with another one.
 	Implied map[string][]string
 }
 
 // Find returns an answer for each failure, which is a list of probes. The most important failures must come first.
-// It calls Revert at most budget times. A probe with a single suspect is confirmed even without a test, unless a test contradicts it.
+// It calls Revert and RevertDeferred at most budget times each.
+// A probe with a single suspect is confirmed even without a test, unless a test contradicts it.
 func Find[S any](ctx context.Context, change Change[S], failures [][]Probe[S], budget int) []Answer {
 	position := map[string]int{}
 	for i, id := range change.Inputs {
@@ -44,14 +49,34 @@ func Find[S any](ctx context.Context, change Change[S], failures [][]Probe[S], b
 	for i, probes := range failures {
 		searches[i] = &search[S]{inputs: change.Inputs, position: position}
 		for _, p := range probes {
-			searches[i].testers = append(searches[i].testers, newTester(p, position))
+			if p.Deferred {
+				searches[i].deferred = append(searches[i].deferred, p)
+			} else {
+				searches[i].testers = append(searches[i].testers, newTester(p, position))
+			}
 		}
 		searches[i].advance()
 	}
+	runRounds(ctx, searches, change.Revert, change.Implied, budget, (*search[S]).advance)
+	for _, s := range searches {
+		s.startRetests()
+	}
+	runRounds(ctx, searches, change.RevertDeferred, change.Implied, budget, (*search[S]).retest)
+	answers := make([]Answer, len(searches))
+	for i, s := range searches {
+		answers[i] = s.finalAnswer()
+	}
+	return answers
+}
+
+// runRounds builds the states that testers wait for, and calls advance for the searches that get a result.
+func runRounds[S any](
+	ctx context.Context, searches []*search[S], revert func([]string) S, implied map[string][]string, budget int, advance func(*search[S]),
+) {
 	var state S
 	var reverted []string
 	for built := 0; ctx.Err() == nil; {
-		next := planRound(searches, change.Implied)
+		next := planRound(searches, implied)
 		if len(next.testers) == 0 {
 			break
 		}
@@ -61,29 +86,25 @@ func Find[S any](ctx context.Context, change Change[S], failures [][]Probe[S], b
 			}
 			built++
 			reverted = next.reverted()
-			state = change.Revert(reverted)
+			state = revert(reverted)
 		}
 		for _, t := range next.testers {
 			t.run(state)
 		}
 		for _, s := range slices.Compact(next.searches) {
-			s.advance()
+			advance(s)
 		}
 	}
-	answers := make([]Answer, len(searches))
-	for i, s := range searches {
-		answers[i] = s.answer
-	}
-	return answers
 }
 
 // search finds the causes of one failure.
 type search[S any] struct {
 	inputs   []string
 	position map[string]int // in inputs
-	testers  []*tester[S]   // one for each probe
-	joint    *tester[S]     // tests all probes at once, and suspects every input; nil until the others have finished
-	answer   Answer         // the best one so far
+	testers  []*tester[S]   // one for each probe that is being tested
+	deferred []Probe[S]
+	joint    *tester[S] // tests all probes at once, and suspects every input; nil until the others have finished
+	answer   Answer     // the best one so far
 }
 
 // advance updates the answer with the results so far. Afterward, some testers can be waiting for a state.
@@ -167,7 +188,7 @@ func merge(answers []Answer) Answer {
 	all := Answer{Together: len(answers) > 0, Confirmed: len(answers) > 0}
 	for _, a := range answers {
 		all.Causes = append(all.Causes, a.Causes...)
-		all.PerClient = all.PerClient || !slices.Equal(a.Causes, answers[0].Causes)
+		all.PerClient = all.PerClient || a.PerClient || !slices.Equal(a.Causes, answers[0].Causes)
 		all.Together = all.Together && a.Together
 		all.Confirmed = all.Confirmed && a.Confirmed
 	}

@@ -25,11 +25,45 @@ func repairedBy(suspects string, alternatives ...string) probe {
 }
 
 func find(ctx context.Context, inputs []string, budget int, failures ...[]probe) (answers []blame.Answer, states int) {
-	answers = blame.Find(ctx, blame.Change[[]string]{Inputs: inputs, Revert: func(reverted []string) []string {
+	revert := func(reverted []string) []string {
 		states++
 		return reverted
-	}}, failures, budget)
+	}
+	answers = blame.Find(ctx, blame.Change[[]string]{Inputs: inputs, Revert: revert, RevertDeferred: revert}, failures, budget)
 	return answers, states
+}
+
+func TestDeferredProbes(t *testing.T) {
+	deferred := func(suspects string, alternatives ...string) probe {
+		p := repairedBy(suspects, alternatives...)
+		p.Deferred = true
+		return p
+	}
+	for name, c := range map[string]struct {
+		probes []probe
+		want   blame.Answer
+	}{
+		"the repair works for all": {
+			[]probe{repairedBy("af", "f"), deferred("bf", "f"), deferred("cf", "f")}, blame.Answer{Causes: letters("f"), Confirmed: true},
+		},
+		"one needs its own repair": {
+			[]probe{repairedBy("af", "f"), deferred("bf", "f"), deferred("cf", "cf")}, blame.Answer{Causes: letters("fc"), PerClient: true},
+		},
+		"a single other suspect": {
+			[]probe{repairedBy("a", "a"), deferred("b", "b")}, blame.Answer{Causes: letters("ab"), PerClient: true, Confirmed: true},
+		},
+		"any one of two is enough for all": {
+			[]probe{repairedBy("aef", "e", "f"), deferred("bef", "e", "f")}, blame.Answer{Causes: letters("ef"), Together: true, Confirmed: true},
+		},
+		"only one of them is enough for all": {
+			[]probe{repairedBy("aef", "e", "f"), deferred("bef", "e")}, blame.Answer{Causes: letters("efb"), PerClient: true},
+		},
+	} {
+		got, _ := find(t.Context(), letters("abcdef"), 32, c.probes)
+		if !reflect.DeepEqual(got[0], c.want) {
+			t.Errorf("%s: got %+v, want %+v", name, got[0], c.want)
+		}
+	}
 }
 
 func TestFind(t *testing.T) {

@@ -52,9 +52,14 @@ func (t *tester[S]) run(state S) {
 
 func keyOf(inputs []string) string { return strings.Join(inputs, "\x00") }
 
+// suspected is the answer without a test.
+func (t *tester[S]) suspected() Answer {
+	return Answer{Causes: t.Suspects, Confirmed: len(t.Suspects) == 1}
+}
+
 // solve returns the suspects unless the status is solved.
 func (t *tester[S]) solve() (Answer, status) {
-	suspected := Answer{Causes: t.Suspects, Confirmed: len(t.Suspects) == 1}
+	suspected := t.suspected()
 	if t.Repaired == nil {
 		return suspected, untestable
 	}

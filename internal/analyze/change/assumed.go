@@ -27,8 +27,8 @@ func (a *Analysis) newAssumedFailures(head *dataplane.Network) *assumedFailures 
 		return f
 	}
 	f.enabled = true
-	for i := range a.diff().Inputs {
-		if in := &a.diff().Inputs[i]; altersRouting(in) {
+	for i := range a.edits() {
+		if in := &a.edits()[i]; altersRouting(in) {
 			f.altered = append(f.altered, in)
 		}
 	}

@@ -3,12 +3,15 @@ package change
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/access"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/blame"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
@@ -22,6 +25,8 @@ const (
 	maxStates        = 1000
 	maxTestedClients = 32   // for each request
 	maxProbes        = 2048 // for each category of findings
+	// maxRetests limits the further clients on which a repair is tested, for each category. A bulk edit gives each its own suspects.
+	maxRetests = 20_000
 	// maxClientLookups limits the clients whose own suspects are listed, for each category.
 	// Without it, the lists of causes would grow with the product of hosts and Sidecars.
 	maxClientLookups = 20_000
@@ -29,8 +34,9 @@ const (
 
 // causeSearch configures the tests of causes. The zero value tests nothing.
 type causeSearch struct {
-	states int         // the limit for intermediate meshes
-	build  MeshBuilder // can be nil
+	states    int         // the limit for intermediate meshes
+	build     MeshBuilder // can be nil
+	isDefault bool        // the limit can grow if the intermediate meshes are reduced
 }
 
 // sizeOf counts the pods and Services of a mesh.
@@ -43,14 +49,32 @@ func sizeOf(m *mesh.Mesh) (size int) {
 
 // defaultSearch allows more intermediate meshes if they are cheap.
 func defaultSearch(head *mesh.Mesh) causeSearch {
-	return causeSearch{states: min(max(stateObjects/max(sizeOf(head), 1), minStates), maxStates)}
+	return causeSearch{states: statesFor(sizeOf(head)), isDefault: true}
+}
+
+func statesFor(size int) int { return min(max(stateObjects/max(size, 1), minStates), maxStates) }
+
+// budget returns the limit for intermediate meshes. A reduced mesh keeps all Istio resources and workloads, so those count too.
+func (f *causeFinder) budget() int {
+	if f.isSmall || !f.options.search.isDefault {
+		return f.options.search.states
+	}
+	size := 0
+	for _, cluster := range f.clients.Networks[reach.Head].Mesh.Snapshot.Around(f.retested).Clusters() {
+		for _, table := range cluster.Tables() {
+			for range table.All() {
+				size++
+			}
+		}
+	}
+	return max(f.options.search.states, statesFor(size))
 }
 
 // FindCauses replaces the requests that Analyze reported with the same ones and their tested causes.
 // It tests at most limit intermediate meshes for each phase of the change.
 func FindCauses(ctx context.Context, base, head Side, d *result.Diff, o Options, build MeshBuilder, limit int) error {
-	o.search = causeSearch{limit, build}
-	again := &result.Diff{Base: d.Base, Head: d.Head, Inputs: slices.Clone(d.Inputs)}
+	o.search = causeSearch{states: limit, build: build}
+	again := &result.Diff{Base: d.Base, Head: d.Head, Inputs: slices.Clone(d.Inputs), Generated: d.Generated}
 	if _, err := Analyze(ctx, base, head, again, o); err != nil {
 		return err
 	}
@@ -74,29 +98,37 @@ type causeFinder struct {
 
 	held       []*heldVerdict
 	namespaces map[string]bool // that the held verdicts involve
+	retested   map[string]bool // the namespaces of the deferred probes
 	probes     map[result.CallFate]int
+	retests    map[result.CallFate]int
 	lookups    map[result.CallFate]int
 	samples    map[string][]*clientSample // by host
 	isSmall    bool
+	mayFail    bool // a verdict can fail the check, and the report then shows all causes
 }
 
 // heldVerdict waits for the tests of its probes.
 type heldVerdict struct {
 	*verdict
-	probes []blame.Probe[*dataplane.Network]
+	probes   []blame.Probe[*dataplane.Network]
+	untested blame.Answer
 }
 
 func (a *Analysis) newCauseFinder(comparison *reach.Comparison) *causeFinder {
 	return &causeFinder{
 		Analysis: a, clients: comparison, namespaces: map[string]bool{},
+		retested: map[string]bool{}, retests: map[result.CallFate]int{},
 		isSmall: sizeOf(comparison.Networks[reach.Head].Mesh) <= smallMesh,
 		probes:  map[result.CallFate]int{}, lookups: map[result.CallFate]int{}, samples: map[string][]*clientSample{},
-		index: sync.OnceValue(func() *suspectIndex { return newSuspectIndex(a.diff().Inputs, comparison.Networks) }),
+		index: sync.OnceValue(func() *suspectIndex {
+			return newSuspectIndex(slices.Concat(a.edits(), primaryWorkloads(a.diff())), comparison.Networks)
+		}),
 	}
 }
 
 // hold keeps a verdict until test is called, if its causes need a test. Otherwise, it sets them and returns false.
 func (f *causeFinder) hold(v *verdict) bool {
+	f.mayFail = f.mayFail || v.category != unused && v.category != rerouted && v.category != result.CallWorks
 	switch inputs := f.diff().Inputs; len(inputs) {
 	case 0:
 		return false
@@ -108,44 +140,62 @@ func (f *causeFinder) hold(v *verdict) bool {
 	paths, sample := f.index().onPaths(v), f.sampleOf(v)
 	v.blamed = blamed{suspects: distinct(slices.Concat(paths.ids, sample.suspects)), shared: paths.ids}
 	isUnambiguous := sample.fewest+len(paths.ids) == 1 && sample.most+len(paths.ids) == 1
-	isAffordable := f.options.search.states > 0 && f.probes[v.category] < maxProbes
+	searched, deferred := sample.tested, sample.untested
+	canRetest := f.retests[v.category] < maxRetests
+	isAffordable := f.probes[v.category] < maxProbes
+	if !isAffordable && canRetest && len(deferred) > 0 { // a search for one client probably finds the repair for all
+		deferred = slices.Concat(searched[1:], deferred)
+		searched = searched[:1]
+		isAffordable = true
+	}
 	if v.category == unused {
 		isAffordable = isAffordable && (f.isSmall || len(sample.untested) == 0 && len(sample.tested) == 1)
 	}
 	// A single suspect is tested only where that is cheap, or where a wrong cause would mislead most.
 	needsTest := !isUnambiguous || v.category == broken || f.isSmall && v.category != unused
 	var repaired func(*reach.Client, *dataplane.Network) bool
-	if isAffordable && needsTest && sample.isComplete {
+	if f.options.search.states > 0 && isAffordable && needsTest && sample.isComplete {
 		repaired = repairTest(v, f.clients.Networks[reach.Base])
 	}
+	untested := blame.Answer{Causes: v.blamed.suspects, PerClient: sample.differs, Confirmed: isUnambiguous && sample.isComplete}
 	if repaired == nil {
-		v.blamed.Answer = blame.Answer{
-			Causes: v.blamed.suspects, PerClient: sample.differs, Confirmed: isUnambiguous && sample.isComplete,
-		}
+		v.blamed.Answer = untested
 		return false
 	}
 	v.Clients = slices.Clone(v.Clients)
-	f.held = append(f.held, &heldVerdict{v, f.probesFor(paths.ids, sample, repaired)})
-	f.probes[v.category] += len(sample.tested)
+	held := &heldVerdict{verdict: v, untested: untested}
+	for _, client := range searched {
+		held.probes = append(held.probes, f.probeFor(client, paths.ids, repaired))
+		addAll(f.namespaces, namespacesOf(client))
+	}
+	for _, client := range deferred {
+		probe := f.probeFor(client, paths.ids, repaired)
+		probe.Deferred = true
+		if canRetest {
+			addAll(f.retested, namespacesOf(client))
+		} else {
+			probe.Repaired = nil
+		}
+		held.probes = append(held.probes, probe)
+	}
+	f.held = append(f.held, held)
+	f.probes[v.category] += len(searched)
+	f.retests[v.category] += len(deferred)
 	addAll(f.namespaces, paths.namespaces)
 	return true
 }
 
-func (f *causeFinder) probesFor(
-	shared []string, sample *clientSample, repaired func(*reach.Client, *dataplane.Network) bool,
-) (probes []blame.Probe[*dataplane.Network]) {
-	for _, client := range sample.tested {
-		probes = append(probes, blame.Probe[*dataplane.Network]{
-			Suspects: slices.Concat(shared, f.index().ofClient(client)),
-			Repaired: func(network *dataplane.Network) bool { return repaired(client, network) },
-		})
-		f.namespaces[client.Sources[reach.Base].Namespace] = true
-		f.namespaces[client.Sources[reach.Head].Namespace] = true
+func (f *causeFinder) probeFor(
+	client *reach.Client, shared []string, repaired func(*reach.Client, *dataplane.Network) bool,
+) blame.Probe[*dataplane.Network] {
+	return blame.Probe[*dataplane.Network]{
+		Suspects: slices.Concat(shared, f.index().ofClient(client)),
+		Repaired: func(network *dataplane.Network) bool { return repaired(client, network) },
 	}
-	for _, own := range sample.untested {
-		probes = append(probes, blame.Probe[*dataplane.Network]{Suspects: slices.Concat(shared, own)})
-	}
-	return probes
+}
+
+func namespacesOf(client *reach.Client) []string {
+	return []string{client.Sources[reach.Base].Namespace, client.Sources[reach.Head].Namespace}
 }
 
 // clientSample represents a set of clients. Package reach groups the clients with the same configuration on their paths,
@@ -153,11 +203,11 @@ func (f *causeFinder) probesFor(
 type clientSample struct {
 	clients      reach.Set
 	tested       []*reach.Client
-	untested     [][]string // the own suspects of the clients that no tested one represents
-	suspects     []string   // of all clients
-	fewest, most int        // own suspects of a client
-	differs      bool       // the clients have different suspects
-	isComplete   bool       // no client was skipped
+	untested     []*reach.Client // one for each further list of own suspects
+	suspects     []string        // of all clients
+	fewest, most int             // own suspects of a client
+	differs      bool            // the clients have different suspects
+	isComplete   bool            // no client was skipped
 }
 
 // sampleOf reuses its result for the other requests to a host, so that a limit does not divide them into several findings.
@@ -193,7 +243,7 @@ func (f *causeFinder) newSample(clients reach.Set) *clientSample {
 		case len(s.tested) < maxTestedClients:
 			s.tested = append(s.tested, client)
 		default:
-			s.untested = append(s.untested, own)
+			s.untested = append(s.untested, client)
 		}
 		kinds[k] = true
 		lists[k.suspects] = true
@@ -209,11 +259,13 @@ func (f *causeFinder) newSample(clients reach.Set) *clientSample {
 
 // test sets the causes of the held verdicts, and returns them in their original order.
 func (f *causeFinder) test(ctx context.Context) (verdicts []*verdict) {
-	if len(f.held) == 0 {
-		return nil
-	}
 	for _, h := range f.held {
+		h.blamed.Answer = h.untested
 		verdicts = append(verdicts, h.verdict)
+	}
+	f.held = slices.DeleteFunc(f.held, f.isHidden)
+	if len(f.held) == 0 {
+		return verdicts
 	}
 	slices.SortStableFunc(f.held, func(x, y *heldVerdict) int {
 		return cmp.Compare(slices.Index(result.CallFates, x.category), slices.Index(result.CallFates, y.category))
@@ -227,12 +279,16 @@ func (f *causeFinder) test(ctx context.Context) (verdicts []*verdict) {
 		ids = append(ids, f.diff().Inputs[i].ID)
 	}
 	renamed := f.index().renamesOf(f.diff().Inputs, f.clients)
-	revert := f.reverter(ids)
+	addAll(f.namespaces, f.index().roots)
+	maps.Copy(f.retested, f.namespaces)
+	revert := f.reverter(ids, f.namespaces)
+	revertWidely := f.reverter(ids, f.retested)
 	edits := blame.Change[*dataplane.Network]{
 		Inputs: inSearchOrder(f.diff().Inputs), Implied: renamed,
-		Revert: func(reverted []string) *dataplane.Network { return revert(renamed.complete(reverted)) },
+		Revert:         func(reverted []string) *dataplane.Network { return revert(renamed.complete(reverted)) },
+		RevertDeferred: func(reverted []string) *dataplane.Network { return revertWidely(renamed.complete(reverted)) },
 	}
-	for i, answer := range blame.Find(ctx, edits, failures, f.options.search.states) {
+	for i, answer := range blame.Find(ctx, edits, failures, f.budget()) {
 		b := &f.held[i].blamed
 		answer.Causes = slices.DeleteFunc(renamed.complete(answer.Causes), func(id string) bool { // a successor can serve another host
 			return !slices.Contains(answer.Causes, id) && !slices.Contains(b.suspects, id)
@@ -242,6 +298,12 @@ func (f *causeFinder) test(ctx context.Context) (verdicts []*verdict) {
 		b.shared = slices.DeleteFunc(slices.Clone(b.shared), func(id string) bool { return !slices.Contains(answer.Causes, id) })
 	}
 	return verdicts
+}
+
+// isHidden reports whether the report will omit the causes of a verdict. It shows those of a denial as a change in access.
+func (f *causeFinder) isHidden(h *heldVerdict) bool {
+	return f.options.HidesPotentialFailures && !f.isSmall && !f.mayFail && h.category == unused &&
+		!access.IsDenial(h.After.Worst.Outcome.Reason)
 }
 
 // inSearchOrder returns the IDs of inputs by kind and name. If a failure has several repairs, the order decides which is found,
@@ -258,17 +320,23 @@ func inSearchOrder(inputs []result.Input) (ids []string) {
 }
 
 // reverter returns the function that builds the head mesh of the comparison with some inputs reverted.
-func (f *causeFinder) reverter(ids []string) func(reverted []string) *dataplane.Network {
+// A large mesh is reduced to some namespaces.
+func (f *causeFinder) reverter(ids []string, namespaces map[string]bool) func(reverted []string) *dataplane.Network {
 	networks := f.clients.Networks
-	base, head := networks[reach.Base].Mesh.Snapshot, networks[reach.Head].Mesh.Snapshot
-	addAll(f.namespaces, f.index().roots)
-	if !f.isSmall {
-		base, head = base.Around(f.namespaces), head.Around(f.namespaces)
+	reduced := sync.OnceValues(func() (base, head *snapshot.Snapshot) {
+		base, head = networks[reach.Base].Mesh.Snapshot, networks[reach.Head].Mesh.Snapshot
+		if f.isSmall {
+			return base, head
+		}
+		return base.Around(namespaces), head.Around(namespaces)
+	})
+	build := func(reverted []string) *mesh.Mesh {
+		base, head := reduced()
+		return mixMeshes(head, base, f.diff().Inputs, reverted)
 	}
-	build := func(reverted []string) *mesh.Mesh { return revertedMesh(base, head, f.diff().Inputs, reverted) }
 	if custom := f.options.search.build; custom != nil && f.clients == f.comparison {
 		build = func(reverted []string) *mesh.Mesh {
-			return custom(slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return slices.Contains(reverted, id) }), f.namespaces)
+			return custom(slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return slices.Contains(reverted, id) }), namespaces)
 		}
 	}
 	built := 0

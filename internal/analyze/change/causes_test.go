@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"net/http"
 	"net/netip"
 	"regexp"
@@ -14,11 +15,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 var documentName = regexp.MustCompile(`kind: (\w+)\nmetadata: \{.*?(?:namespace: ([\w-]+), )?\bname: ([\w.-]+)`)
@@ -34,14 +38,32 @@ func documents(text string) map[string]string {
 	return byName
 }
 
-// largeChange returns a random mesh before and after 2 to 25 resources are edited.
+// withControllers turns two Deployments of a random mesh into Rollouts. It adds a Canary and edits a serviceName at random.
+func withControllers(random *meshtest.Random, rng *rand.Rand) string {
+	oneOf := func(choices ...string) string { return choices[rng.IntN(len(choices))] }
+	manifests := documents(random.String())
+	text := random.String()
+	for _, name := range []string{"Deployment shop/cart-v2", "Deployment front/ui"} {
+		deployment := strings.TrimPrefix(manifests[name], "---\n")
+		rollout := strings.NewReplacer("apps/v1", "argoproj.io/v1alpha1", "kind: Deployment", "kind: Rollout").Replace(deployment)
+		text = strings.Replace(text, deployment, rollout, 1)
+	}
+	text = strings.Replace(text, "serviceName: db", "serviceName: "+oneOf("db", "db", "other"), 1)
+	canary := "---\napiVersion: flagger.app/v1beta1\nkind: Canary\nmetadata: {namespace: shop, name: stock}\n" +
+		"spec: {targetRef: {kind: Deployment, name: stock}, service: {port: " + oneOf("80", "80", "81") + "}}\n"
+	return text + meshtest.Workload{Name: "shop/stock", Account: oneOf("stock", "web")}.String() + oneOf(canary, canary, canary, "")
+}
+
+// largeChange returns a random mesh before and after 2 to 28 resources are edited.
 func largeChange(seed uint64) (base, head string) {
 	random := randomMesh(seed)
-	base = random.String()
+	rng := rand.New(rand.NewPCG(seed, 2))
+	base = withControllers(random, rng)
 	before := documents(base)
 	for {
 		random = random.Edit()
-		after, edited := documents(random.String()), 0
+		head = withControllers(random, rng)
+		after, edited := documents(head), 0
 		names := maps.Clone(before)
 		maps.Copy(names, after)
 		for name := range names {
@@ -50,9 +72,19 @@ func largeChange(seed uint64) (base, head string) {
 			}
 		}
 		if edited >= 2+int(seed*7%22) { // an edit changes up to three resources
-			return base, random.String()
+			return base, head
 		}
 	}
+}
+
+// unrelatedServices returns 501 Services. With more than 500, the search omits the namespaces that no request involves.
+func unrelatedServices() string {
+	text := meshtest.Namespaces("other")
+	for i := range 501 {
+		service := meshtest.Object("Service", fmt.Sprint("other/s", i), "ports: [{name: http, port: 80}]")
+		text += meshtest.Annotated(service, `networking.istio.io/exportTo: "."`)
+	}
+	return text
 }
 
 // blamedChange is the report for a change, with the means to revert its inputs in the manifests.
@@ -92,15 +124,53 @@ func (c *blamedChange) namesOf(ids []string) (names []string) {
 func (c *blamedChange) without(names ...string) *dataplane.Network {
 	key := strings.Join(names, ",")
 	if c.reverted[key] == nil {
-		before, after := documents(c.sides[0].text), documents(c.sides[1].text)
-		for _, name := range names {
-			after[name] = before[name]
-		}
-		snaps := meshtest.Load(c.t, c.sides[0].text, strings.Join(slices.Sorted(maps.Values(after)), ""))
+		snaps := c.loadReverted(names)
 		c.reverted[key] = dataplane.New(mesh.New(snaps[1]))
 		c.reverted[key].AdoptNamespaces(c.base)
 	}
 	return c.reverted[key]
+}
+
+// loadReverted returns the base, and the head with some manifests as they are in the base.
+func (c *blamedChange) loadReverted(names []string) []*snapshot.Snapshot {
+	before, after := documents(c.sides[0].text), documents(c.sides[1].text)
+	for _, name := range names {
+		after[name] = before[name]
+	}
+	return meshtest.Load(c.t, c.sides[0].text, strings.Join(slices.Sorted(maps.Values(after)), ""))
+}
+
+// digestsOf omits EndpointSlices, which overlay.Take synthesizes again.
+func (c *blamedChange) digestsOf(s *snapshot.Snapshot) map[string]bool {
+	objects, err := s.Objects(false)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	digests := map[string]bool{}
+	for _, o := range objects {
+		if o.Kind != "EndpointSlice" {
+			digests[fmt.Sprint(o.Kind, " ", o.Namespace, "/", o.Name, " ", o.Digest)] = true
+		}
+	}
+	return digests
+}
+
+// checkInputs requires that reverting all inputs restores the base, both in the manifests and in the mesh.
+func (c *blamedChange) checkInputs(seed uint64) {
+	var ids []string
+	keys := map[snapshot.Key]bool{}
+	for i := range c.Inputs {
+		ids = append(ids, c.Inputs[i].ID)
+		keys[inventory.KeyOf(c.Inputs[i].Ref())] = true
+	}
+	base, head := c.sides[0].Mesh.Snapshot, c.sides[1].Mesh.Snapshot
+	for place, pair := range map[string][]*snapshot.Snapshot{
+		"manifests": c.loadReverted(c.namesOf(ids)), "mesh": {base, overlay.Take(head, base, keys)},
+	} {
+		want, got := c.digestsOf(pair[0]), c.digestsOf(pair[1])
+		wantSubset(c.t, fmt.Sprintf("seed %d: not restored in the %s", seed, place), want, got)
+		wantSubset(c.t, fmt.Sprintf("seed %d: not removed from the %s", seed, place), got, want)
+	}
 }
 
 // lostRequests returns each request of a finding, from each of its clients for which it fails more often.
@@ -176,7 +246,12 @@ func TestCauses(t *testing.T) {
 	for i := range uint64(changes) {
 		seed := *firstSeed + i
 		base, head := largeChange(seed)
+		if i == 1 {
+			base += unrelatedServices()
+			head += unrelatedServices()
+		}
 		c := diffWithCauses(t, base, head)
+		c.checkInputs(seed)
 		for j := range c.Calls {
 			call := &c.Calls[j]
 			if call.Fate != result.CallFails {

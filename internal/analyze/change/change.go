@@ -29,6 +29,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Side is one revision of a mesh. Its audit needs Details, and is reused for tracing if it has Messages.
@@ -54,6 +55,8 @@ type Options struct {
 	Validator calls.Validator
 	// Explain, if not nil, adds details to the new failures and returns the resulting gaps. It runs concurrently with readers of the calls.
 	Explain func([]result.CallChange) []result.Gap
+	// HidesPotentialFailures is true if a passing report only summarizes them. In a large mesh, their causes then need no test.
+	HidesPotentialFailures bool
 	// Progress can be nil. The total is 0 if it is not known in advance.
 	Progress func(stage string, done, total int)
 
@@ -78,7 +81,7 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 	compared := background.Start(func() *result.Diff { return compareAudits(base, head) })
 	if saved := slices.IndexFunc([]Side{base, head}, func(s Side) bool { return s.Mesh == nil }); saved >= 0 {
 		d := compared()
-		if d.Summary.Changed+d.Summary.Emptied+d.Summary.IdleRemoved+len(d.Inputs) > 0 {
+		if d.Summary.Changed+d.Summary.Emptied+d.Summary.IdleRemoved+len(d.Inputs)+len(d.Generated) > 0 {
 			d.NotJudged = []Side{base, head}[saved].Label + " is a saved report; use a snapshot instead"
 		}
 		d.SummarizeImpact(d.NotJudged == "")
@@ -122,6 +125,7 @@ type Analysis struct {
 	preview bool // see Preview
 	// diff waits for the comparison of the audits, which runs while the first requests are traced.
 	diff         func() *result.Diff
+	edits        func() []result.Input // see effect.Edits
 	options      Options
 	networks     [2]*dataplane.Network
 	selected     selection
@@ -161,6 +165,7 @@ func analyze(ctx context.Context, base, head Side, compared func() *result.Diff,
 		}
 		return d
 	})
+	a.edits = sync.OnceValue(func() []result.Input { return effect.Edits(a.diff()) })
 	if len(base.Audit.Proxies)+len(head.Audit.Proxies) == 0 { // the report says that nothing was compared
 		a.diff()
 		return a, nil
@@ -183,7 +188,7 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 		return err
 	}
 	d := a.diff()
-	a.findings, d.Gaps = findings, append(d.Gaps, slices.Concat(gaps, balancerGaps, inputAssumptions(d.Inputs))...)
+	a.findings, d.Gaps = findings, append(d.Gaps, slices.Concat(gaps, balancerGaps, inputAssumptions(a.edits()))...)
 	if err := a.addOtherPhase(ctx, head, otherPhase); err != nil {
 		return err
 	}

@@ -10,12 +10,12 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
-// partlyInAllClusters is overlay.Partly for each cluster. The changed objects are grouped by cluster.
+// partlyInAllClusters is overlay.Take for each cluster. The changed objects are grouped by cluster.
 func partlyInAllClusters(base, head *snapshot.Snapshot, changed map[string]map[snapshot.Key]bool) *snapshot.Snapshot {
-	out := base.WithCluster("", overlay.Partly(base, head, changed[""]))
+	out := base.WithCluster("", overlay.Take(base, head, changed[""]))
 	for name, objects := range changed {
 		if name != "" {
-			cluster := overlay.Partly(base.In(name), head.In(name), objects)
+			cluster := overlay.Take(base.In(name), head.In(name), objects)
 			cluster.MarkRemote(name) // for the EndpointSlices that were synthesized again
 			out = out.WithCluster(name, cluster)
 		}

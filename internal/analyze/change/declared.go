@@ -111,11 +111,11 @@ func (a *Analysis) describeUnreachable(f *declared.Failure) result.CallChange {
 		c.After = result.Outcome{Fate: dataplane.Unreachable.String(), Judged: true, Share: 1, Reason: f.Reason, Text: untracedOutcomes[f.Reason]}
 		c.Why = []result.Cause{f.Cause}
 	}
-	for i := range a.diff().Inputs {
-		in := &a.diff().Inputs[i]
+	for i := range a.edits() {
+		in := &a.edits()[i]
 		declares := f.Kind != result.NewDependency && keyOf(in.Head) == keyOf(f.Object) // inputs do not include edits of env or args
 		if declares || f.Kind == result.HiddenRoute && keyOf(in.Head) == keyOf(f.Cause.Object) {
-			c.Causes = append(c.Causes, in.ID)
+			c.Causes = appendNew(c.Causes, in.ID)
 		}
 	}
 	return c

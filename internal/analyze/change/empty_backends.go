@@ -76,7 +76,7 @@ func (a *Analysis) recordSecondFault(hidden *finding) {
 
 // mayAffect reports whether the change can affect the routes to a namespace, or its policies and Services.
 func (a *Analysis) mayAffect(namespace string) bool {
-	return slices.ContainsFunc(a.diff().Inputs, func(in result.Input) bool {
+	return slices.ContainsFunc(a.edits(), func(in result.Input) bool {
 		ref := in.Ref()
 		return isSetting(&in) || routingKind.MatchString(ref.Kind) || ref.Namespace == namespace || ref.Name == namespace ||
 			slices.ContainsFunc(a.networks[reach.Base].Mesh.Views, func(v *mesh.View) bool { return v.RootNamespace == ref.Namespace })
@@ -89,7 +89,7 @@ func (a *Analysis) idleBackends(conditions map[string]string) (idle []snapshot.K
 	base := a.networks[reach.Base]
 	for i := range base.Mesh.Snapshot.Workloads {
 		n, w, condition := base, &base.Mesh.Snapshot.Workloads[i], onceScaledUp
-		inHead := snapshot.Find(a.networks[reach.Head].Mesh.Snapshot.Workloads, w.Key())
+		inHead := a.networks[reach.Head].Mesh.Snapshot.FindWorkload(keyOf(w.Definition()))
 		if !isIdle(w) {
 			n, w, condition = a.networks[reach.Head], inHead, onceRestored
 		}
@@ -98,7 +98,8 @@ func (a *Analysis) idleBackends(conditions map[string]string) (idle []snapshot.K
 		}
 		for _, svc := range n.Services() {
 			if svc.Namespace == w.Namespace && snapshot.Selects(svc.Spec.Selector, w.PodLabels) && len(n.Backends(svc)) == 0 {
-				idle, conditions[n.Host(svc)] = append(idle, w.Key()), condition
+				idle = append(idle, keyOf(w.Definition()))
+				conditions[n.Host(svc)] = condition
 			}
 		}
 	}
@@ -115,7 +116,7 @@ func isIdle(w *snapshot.Workload) bool {
 func withEndpoints(n *dataplane.Network, workloads []snapshot.Key, services []load.Object) *snapshot.Snapshot {
 	files, options := &load.Result{Objects: services}, overlay.Options{Overrides: n.Mesh.Snapshot.Overrides}
 	for _, key := range workloads {
-		w := snapshot.Find(n.Mesh.Snapshot.Workloads, key)
+		w := n.Mesh.Snapshot.FindWorkload(key)
 		if !isIdle(w) {
 			continue
 		}
@@ -123,7 +124,7 @@ func withEndpoints(n *dataplane.Network, workloads []snapshot.Key, services []lo
 		for _, p := range w.Template.Ports {
 			app.Ports = append(app.Ports, corev1.ContainerPort{Name: p.Name, ContainerPort: int32(p.Port), Protocol: corev1.Protocol(p.Protocol)})
 		}
-		d.APIVersion, d.Kind, d.Namespace, d.Name, d.Spec.Replicas = "apps/v1", "Deployment", w.Namespace, w.Name, new(int32(1))
+		d.APIVersion, d.Kind, d.Namespace, d.Name, d.Spec.Replicas = "apps/v1", "Deployment", w.Namespace, key.Name, new(int32(1))
 		d.Spec.Template.Labels, d.Spec.Template.Annotations = w.PodLabels, w.Template.Annotations
 		d.Spec.Template.Spec = corev1.PodSpec{ServiceAccountName: w.Template.ServiceAccount, Containers: []corev1.Container{app}}
 		files.Objects = append(files.Objects, load.Object{Obj: d.DeepCopy(), Source: w.Source})

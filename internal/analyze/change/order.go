@@ -49,7 +49,7 @@ func (a *Analysis) findOrder(ctx context.Context) error {
 		regression, checked := s.regression(ctx, h.Then)
 		return checked && regression == nil
 	})
-	a.diff().Order = audit.Ordered(a.diff().Inputs, slices.Concat(hazards, s.movedRules(ctx, hazards), renamedPorts(a.diff().Inputs)))
+	a.diff().Order = audit.Ordered(a.diff().Inputs, slices.Concat(hazards, s.movedRules(ctx, hazards), renamedPorts(a.edits())))
 	a.diff().Order.Unsafe = cmp.Or(a.diff().Order.Unsafe, a.filteredClusterRace())
 	if s.err != nil || len(a.diff().Order.Steps) == 0 {
 		return s.err

@@ -18,6 +18,7 @@ func Preview(
 ) (*result.Diff, []Doubt, error) {
 	d := &result.Diff{}
 	a := &Analysis{options: Options{Traffic: seen}, networks: [2]*dataplane.Network{base, head}, diff: func() *result.Diff { return d }}
+	a.edits = func() []result.Input { return d.Inputs }
 	a.preview = true
 	a.dependencies = [2]*dependency.Index{dependency.New(base.Mesh, seen), dependency.New(head.Mesh, seen)}
 	a.options.Progress = func(_ string, done, total int) { progress(done, total) }

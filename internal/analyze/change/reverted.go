@@ -1,8 +1,6 @@
 package change
 
 import (
-	"slices"
-
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -15,6 +13,9 @@ type MeshBuilder func(inputs []string, namespaces map[string]bool) *mesh.Mesh
 
 // partialMesh returns the base mesh with some inputs applied.
 func (a *Analysis) partialMesh(inputs []string) *mesh.Mesh {
+	if len(inputs) == len(a.diff().Inputs) {
+		return a.networks[reach.Head].Mesh
+	}
 	base, head := a.networks[reach.Base].Mesh.Snapshot, a.networks[reach.Head].Mesh.Snapshot
 	return mixMeshes(base, head, a.diff().Inputs, inputs)
 }
@@ -40,11 +41,4 @@ func mixMeshes(first, other *snapshot.Snapshot, inputs []result.Input, taken []s
 	mixed := *partlyInAllClusters(first, other, objects)
 	mixed.Overrides = overrides
 	return mesh.New(&mixed)
-}
-
-// revertedMesh returns the head with some inputs reverted. overlay.Partly returns the base itself if every listed object is taken,
-// which would revert the differences that no input explains. An object that does not exist prevents that.
-func revertedMesh(base, head *snapshot.Snapshot, inputs []result.Input, reverted []string) *mesh.Mesh {
-	absent := result.Input{Kind: result.InputObject, Head: result.Ref{Kind: "(none)"}}
-	return mixMeshes(head, base, append(slices.Clip(inputs), absent), reverted)
 }

@@ -55,6 +55,7 @@ func (s *rolloutSearch) extend(applied []string) []string {
 // VerifyOrder traces requests after every step of a rollout, and updates d. Diff only suggests an order from pairs
 // of objects, so it misses dependencies such as a path rewrite and the policy that allows the new path.
 func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options) error {
+	steps, restarts := preferredOrder(d)
 	isOneStep := len(d.Inputs) < 2 && d.Summary.ToAmbient == 0
 	if isOneStep || d.Order.Unsafe != "" || base.Mesh == nil || head.Mesh == nil {
 		return nil
@@ -64,11 +65,11 @@ func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options
 		return err
 	}
 	err = a.checkRestartOrder(ctx, d)
-	if err != nil || d.Order.Unsafe != "" || len(d.Inputs) < 2 {
+	if err != nil || d.Order.Unsafe != "" || len(steps) < 2 {
 		return err
 	}
 	check := &stateCheck{Analysis: a}
-	search := &rolloutSearch{steps: preferredOrder(d), visited: map[string]bool{}}
+	search := &rolloutSearch{steps: steps, visited: map[string]bool{}}
 	search.safe = func(applied []string) bool { return check.isSafe(ctx, a.partialMesh(applied)) }
 	if d.Summary.Proxies <= maxOrderProxies {
 		search.limit = maxRolloutStates
@@ -83,7 +84,7 @@ func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options
 		return check.err
 	case order != nil:
 		if len(d.Order.Steps) > 0 || !slices.Equal(order, search.steps) {
-			d.Order.Steps = stepsFor(d.Inputs, order)
+			d.Order.Steps = stepsFor(d.Inputs, append(order, restarts...))
 		}
 	case search.limit == 0:
 		unverified(fmt.Sprintf("the mesh has more than %d proxies", maxOrderProxies))
@@ -145,16 +146,19 @@ func (c *stateCheck) isSafe(ctx context.Context, state *mesh.Mesh) bool {
 }
 
 // preferredOrder returns the IDs of all inputs, starting with the suggested steps.
-func preferredOrder(d *result.Diff) (ids []string) {
+// Edits that only replace pods are separate, because they change no intermediate state.
+func preferredOrder(d *result.Diff) (steps, restarts []string) {
 	for _, step := range d.Order.Steps {
-		ids = append(ids, step.Input)
+		steps = append(steps, step.Input)
 	}
 	for i := range d.Inputs {
-		if id := d.Inputs[i].ID; !slices.Contains(ids[:len(d.Order.Steps)], id) {
-			ids = append(ids, id)
+		in := &d.Inputs[i]
+		steps = appendNew(steps, in.ID)
+		if effect.OnlyReplacesPods(in) {
+			restarts = append(restarts, in.ID)
 		}
 	}
-	return ids
+	return slices.DeleteFunc(steps, func(id string) bool { return slices.Contains(restarts, id) }), restarts
 }
 
 func stepsFor(inputs []result.Input, order []string) (steps []result.Step) {

@@ -61,6 +61,20 @@ func namespaceKey(name string) snapshot.Key { return snapshot.Key{Kind: "Namespa
 // isSetting reports whether an input changes the control plane, as opposed to an ordinary object.
 func isSetting(in *result.Input) bool { return in.Kind != result.InputObject || in.Text != "" }
 
+// primaryWorkloads returns the changed copies that Flagger makes of edited workloads, with the IDs of those workloads.
+func primaryWorkloads(d *result.Diff) (copies []result.Input) {
+	kinds := map[string]string{}
+	for i := range d.Inputs {
+		kinds[d.Inputs[i].ID] = d.Inputs[i].Ref().Kind
+	}
+	for i := range d.Generated {
+		if in := &d.Generated[i].Input; in.Ref().Kind == kinds[in.ID] {
+			copies = append(copies, *in)
+		}
+	}
+	return copies
+}
+
 func newSuspectIndex(inputs []result.Input, networks [2]*dataplane.Network) *suspectIndex {
 	x := &suspectIndex{
 		views: slices.Concat(networks[0].Mesh.Views, networks[1].Mesh.Views), byObject: map[snapshot.Key][]string{},
@@ -96,6 +110,8 @@ func (x *suspectIndex) addInput(in *result.Input, networks [2]*dataplane.Network
 		x.affectsClients = true
 	case ref.Kind == "Gateway", ref.Kind == snapshot.GatewayKind, ref.Kind == "Ingress":
 		x.atGateways = append(x.atGateways, in.ID)
+	case ref.Kind == "Endpoints" && len(x.views) > 0:
+		x.addFor([]string{in.ID}, x.views[0].KubernetesHost(ref.Name, ref.Namespace))
 	case slices.Contains(hostKinds, ref.Kind):
 	default:
 		selects := false

@@ -29,9 +29,9 @@ func (c *Comparison) checkAmbient() {
 		return
 	}
 	workloads := newAmbientCoverage([2]*dataplane.Network{c.Base, c.Head})
-	for i := range c.Diff.Inputs {
-		if text := workloads.missingFor(&c.Diff.Inputs[i]); text != "" {
-			c.gaps.Block("ambient-workloads-missing", c.Diff.Inputs[i].Ref(),
+	for i := range c.edits {
+		if text := workloads.missingFor(&c.edits[i]); text != "" {
+			c.gaps.Block("ambient-workloads-missing", c.edits[i].Ref(),
 				"%s. Add the workloads to the input, or use --on with a cluster snapshot", effect.Wording(text))
 		}
 	}
@@ -213,8 +213,8 @@ var waypointKinds = []string{
 // checkUnknownWaypoints reports each change that can affect a waypoint whose configuration is predicted in neither mesh.
 func (c *Comparison) checkUnknownWaypoints() {
 	before, after := unknownWaypoints(c.Base.Mesh), unknownWaypoints(c.Head.Mesh)
-	for i := range c.Diff.Inputs {
-		ref := c.Diff.Inputs[i].Ref()
+	for i := range c.edits {
+		ref := c.edits[i].Ref()
 		if waypoint := after[ref.Namespace]; waypoint != "" && before[ref.Namespace] != "" && slices.Contains(waypointKinds, ref.Kind) {
 			c.gaps.Block("unknown-waypoint", ref, "this change can affect requests through waypoint %s, which cannot be analyzed. "+
 				"The input must contain the waypoint's Gateway, and its class must be istio-waypoint", waypoint)

@@ -13,7 +13,7 @@ func (c *Comparison) checkAmbientClusters() {
 	usesAmbient := func(n *dataplane.Network) bool {
 		return n.Mesh.Multicluster() && slices.ContainsFunc(n.Pods(), func(pod *dataplane.Pod) bool { return pod.Ambient })
 	}
-	if len(c.Diff.Inputs) > 0 && (usesAmbient(c.Base) || usesAmbient(c.Head)) {
+	if len(c.edits) > 0 && (usesAmbient(c.Base) || usesAmbient(c.Head)) {
 		c.gaps.Block("ambient-multicluster", result.Ref{},
 			"the mesh has ambient pods and several clusters. Ambient traffic between clusters is not modeled, and this change may affect it")
 	}
@@ -23,8 +23,8 @@ func (c *Comparison) checkAmbientClusters() {
 // Whether such a resource applies depends on which clusters are primaries.
 func (c *Comparison) checkUnknownPrimary() {
 	head := c.Head.Mesh.Snapshot
-	for i := range c.Diff.Inputs {
-		ref := c.Diff.Inputs[i].Ref()
+	for i := range c.edits {
+		ref := c.edits[i].Ref()
 		isConfig := snapshot.IsConfigKind(ref.Kind) || snapshot.NewRoutingSpec(ref.Kind) != nil
 		if ref.Cluster != "" && isConfig && len(head.Istiods)+len(head.In(ref.Cluster).Istiods) == 0 {
 			c.gaps.Block("unknown-primary", ref,

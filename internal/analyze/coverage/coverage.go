@@ -19,7 +19,8 @@ type Comparison struct {
 	// Selects reports whether the comparison includes a pod.
 	Selects func(*dataplane.Pod) bool
 
-	gaps effect.Gaps
+	gaps  effect.Gaps
+	edits []result.Input // see effect.Edits
 }
 
 // rules find the edits whose effect no trace can show. A rule cannot approve an edit: only a row of package effect does.
@@ -52,6 +53,7 @@ var rules = []func(*Comparison){
 
 // Account adds the gaps and warnings of the edits to the diff.
 func Account(c *Comparison) {
+	c.edits = effect.Edits(c.Diff)
 	for _, rule := range rules {
 		rule(c)
 	}

@@ -16,8 +16,8 @@ import (
 
 // checkFields looks up each edited field of a Service or pod template. The specs of Istio and the Gateway API are modeled.
 func (c *Comparison) checkFields() {
-	for i := range c.Diff.Inputs {
-		in := &c.Diff.Inputs[i]
+	for i := range c.edits {
+		in := &c.edits[i]
 		for _, field := range in.Fields {
 			if path, inSpec := strings.CutPrefix(field.Path, "spec."); inSpec && in.Head.Kind == "Service" {
 				c.checkField(in.Head, "service."+path, field.Path, field.After)
@@ -28,7 +28,11 @@ func (c *Comparison) checkFields() {
 		base := c.Base.Mesh.Snapshot.In(cluster)
 		for i := range head.Workloads {
 			after := &head.Workloads[i]
-			if before := snapshot.Find(base.Workloads, after.Key()); before != nil && before.Written != after.Written {
+			before := snapshot.Find(base.Workloads, after.Key())
+			if before == nil && after.Provenance != nil && after.Provenance.Related.Kind == "" { // the name of a ReplicaSet has a hash
+				before = base.FindWorkload(keyOf(after.Definition()))
+			}
+			if before != nil && before.Written != after.Written {
 				c.checkTemplate(before, after)
 			}
 		}
@@ -38,7 +42,7 @@ func (c *Comparison) checkFields() {
 func (c *Comparison) checkTemplate(before, after *snapshot.Workload) {
 	if before.Untraced == nil || after.Untraced == nil {
 		if len(before.Untraced)+len(after.Untraced) > 0 {
-			c.gaps.Add(result.Gap{Kind: result.Assumed, Object: after.Ref(),
+			c.gaps.Add(result.Gap{Kind: result.Assumed, Object: after.Definition(),
 				Text: "The snapshot predates the check of pod fields such as hostAliases, so they are assumed to be unchanged. Take a new snapshot."})
 		}
 		return
@@ -54,7 +58,7 @@ func (c *Comparison) checkTemplate(before, after *snapshot.Workload) {
 	maps.Copy(all, after.Untraced)
 	for _, path := range slices.Sorted(maps.Keys(all)) {
 		if effect.Differs(path, before.Untraced[path], after.Untraced[path], inMesh) {
-			c.checkField(after.Ref(), path, "spec.template.spec"+strings.TrimPrefix(path, "pod"), after.Untraced[path])
+			c.checkField(after.Definition(), path, "spec.template.spec"+strings.TrimPrefix(path, "pod"), after.Untraced[path])
 		}
 	}
 }
@@ -96,8 +100,8 @@ var (
 // checkServicesWithoutPods covers the Services whose pods come from outside the input. Requests to them fail on both sides,
 // or reach a placeholder that accepts everything.
 func (c *Comparison) checkServicesWithoutPods() {
-	for i := range c.Diff.Inputs {
-		in := &c.Diff.Inputs[i]
+	for i := range c.edits {
+		in := &c.edits[i]
 		ref, base := in.Base, c.Base.In(in.Base.Cluster)
 		svc := base.Service(ref.Namespace, ref.Name)
 		if ref.Kind != "Service" || svc == nil || svc.Placeholder() || len(svc.Spec.Selector) == 0 || svc.IsAlias() {

@@ -19,8 +19,8 @@ import (
 
 // editedServices includes the Services that istiod generates for the edited Gateways.
 func (c *Comparison) editedServices() (refs []result.Ref) {
-	for i := range c.Diff.Inputs {
-		if ref := c.Diff.Inputs[i].Head; ref.Kind == "Service" && !slices.Contains(refs, ref) {
+	for i := range c.edits {
+		if ref := c.edits[i].Head; ref.Kind == "Service" && !slices.Contains(refs, ref) {
 			refs = append(refs, ref)
 		} else if strings.HasPrefix(ref.Kind, "Gateway") {
 			for _, svc := range c.Head.In(ref.Cluster).Services() {

@@ -57,8 +57,8 @@ func (c *Comparison) keepsItsPorts(pod *dataplane.Pod) bool {
 	}
 	kind, name := mesh.OwnerOf(pod.Pod)
 	owner := snapshot.Key{Kind: kind, Namespace: pod.Namespace, Name: name}
-	before := snapshot.Find(c.Base.Mesh.Snapshot.In(pod.Cluster).Workloads, owner)
-	after := snapshot.Find(c.Head.Mesh.Snapshot.In(pod.Cluster).Workloads, owner)
+	before := c.Base.Mesh.Snapshot.In(pod.Cluster).FindWorkload(owner)
+	after := c.Head.Mesh.Snapshot.In(pod.Cluster).FindWorkload(owner)
 	if before == nil || after == nil || after.Placeholder() {
 		return false
 	}

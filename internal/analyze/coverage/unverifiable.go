@@ -33,8 +33,8 @@ var unverifiable = []struct {
 // checkUnverifiable adds a warning for each edit that can cause an outage although every traced request keeps its outcome.
 func (c *Comparison) checkUnverifiable() {
 	d := c.Diff
-	for i := range d.Inputs {
-		in := &d.Inputs[i]
+	for i := range c.edits {
+		in := &c.edits[i]
 		for _, u := range unverifiable {
 			if j := slices.IndexFunc(in.Fields, func(f result.FieldChange) bool { return u.field.MatchString(f.Path + "=" + f.After) }); j >= 0 {
 				c.warn(in.Ref(), in.Fields[j].Path+" changed. "+u.advice)

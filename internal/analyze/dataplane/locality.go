@@ -34,7 +34,7 @@ func (p *Pod) possibleNodes() []string {
 	case p.nodes == nil:
 		p.nodes = []string{}
 		kind, name := mesh.OwnerOf(p.Pod)
-		w := snapshot.Find(p.home.Snapshot.Workloads, snapshot.Key{Kind: kind, Namespace: p.Namespace, Name: name})
+		w := p.home.Snapshot.FindWorkload(snapshot.Key{Kind: kind, Namespace: p.Namespace, Name: name})
 		if w != nil && w.Placement != nil {
 			p.nodes = append(p.nodes, scheduling.DaemonNodes(w.Placement, p.home.Snapshot.Nodes, nil)...)
 		}

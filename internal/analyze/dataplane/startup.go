@@ -145,12 +145,12 @@ func (n *Network) applyStartup(step *Step, pod *Pod, tunneled bool) (ends bool) 
 // Definition returns the resource that defines a pod, and the path of one of the pod's fields in that resource.
 func (p *Pod) Definition(field string) (result.Ref, string) {
 	kind, name := mesh.OwnerOf(p.Pod)
-	w := snapshot.Find(p.home.Snapshot.Workloads, snapshot.Key{Kind: kind, Namespace: p.Namespace, Name: name})
+	w := p.home.Snapshot.FindWorkload(snapshot.Key{Kind: kind, Namespace: p.Namespace, Name: name})
 	switch {
 	case w == nil:
 		return p.Ref(), field
 	case kind == "CronJob":
 		return w.Ref(), "spec.jobTemplate.spec.template." + field
 	}
-	return w.Ref(), "spec.template." + field
+	return w.Definition(), "spec.template." + field
 }

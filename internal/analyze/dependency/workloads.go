@@ -83,7 +83,7 @@ func (w *workloads) add(c Client, labels map[string]string) *workload {
 func (w *workloads) addTemplate(row *snapshot.Workload) {
 	source := row.Ref()
 	source.Kind, source.Name = mesh.OwnerOf(&snapshot.Pod{
-		Meta: snapshot.Meta{Labels: row.PodLabels}, Owner: snapshot.OwnerRef{Kind: row.Kind, Name: row.Name},
+		Meta: snapshot.Meta{Labels: row.PodLabels, Provenance: row.Provenance}, Owner: snapshot.OwnerRef{Kind: row.Kind, Name: row.Name},
 	})
 	one := w.add(Client{row.Namespace, source.Name}, row.PodLabels)
 	if row.Owner.Kind == "CronJob" || row.Owner.Kind == "Deployment" { // the owner has the template

@@ -50,7 +50,7 @@ func (s *survey) workload(key snapshot.Key) *workload {
 // managerOf returns a reconciler that can deploy the new resources of a namespace, or nil.
 func (s *survey) managerOf(namespace string) *result.Ref {
 	for _, w := range s.inNamespace[namespace] {
-		if row := snapshot.Find(s.snap.Workloads, w.Key); row != nil && row.ManagedBy != nil {
+		if row := s.snap.FindWorkload(w.Key); row != nil && row.ManagedBy != nil {
 			return row.ManagedBy
 		}
 	}

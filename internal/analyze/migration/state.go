@@ -127,7 +127,7 @@ func (s *survey) applyPatch(state *snapshot.Snapshot, p Patch) error {
 	key := p.key()
 	if w := s.workload(key); w != nil {
 		// For a Service without endpoints, the comparison starts a pod from the template.
-		if row := snapshot.Find(state.Workloads, key); row != nil && row.Template != nil && w.running == 0 {
+		if row := state.FindWorkload(key); row != nil && row.Template != nil && w.running == 0 {
 			row.PodLabels = patchedMap(row.PodLabels, p.MergePatch, podLabelsPath(key.Kind)...)
 			row.Template = new(*row.Template)
 			row.Template.Labels = row.PodLabels

@@ -250,11 +250,11 @@ func (s *survey) findWorkloads(m *mesh.Mesh) {
 
 func (s *survey) addTemplates(byKey map[snapshot.Key]*workload) {
 	for _, row := range slices.Concat(s.snap.Workloads, s.snap.CustomWorkloads()) {
-		w := byKey[row.Key()]
+		w := byKey[inventory.KeyOf(row.Definition())]
 		if w == nil {
 			continue
 		}
-		w.ref = row.Ref()
+		w.ref = row.Definition()
 		w.manager = row.Owner.Kind
 		w.mentions = cmp.Or(row.Mentions, w.mentions)
 		w.templateDigest = row.Written

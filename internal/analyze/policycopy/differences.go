@@ -175,7 +175,7 @@ func (c *comparison) mayBeTrimmed(original *Policy, selected []*snapshot.Pod) bo
 
 func (c *comparison) keepsSidecar(pod *snapshot.Pod) bool {
 	template := pod
-	if row := snapshot.Find(c.snap.Workloads, inventory.WorkloadOf(pod)); row != nil && row.Template != nil {
+	if row := c.snap.FindWorkload(inventory.WorkloadOf(pod)); row != nil && row.Template != nil {
 		template = row.Template
 	}
 	namespace := cmp.Or(c.view.Namespaces[pod.Namespace], &snapshot.Namespace{})

@@ -50,9 +50,10 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 		}
 	}
 	groups, allowed := d.ClientsByGroup(), allowedByCall(d)
+	earlier := earlierEditsOf(d)
 	for i := range d.Calls {
 		if c := &d.Calls[i]; isAcceptable(c) {
-			c.Accepted = coverCall(d, c, groups[c.ClientGroup].Clients, allowed[i], byHost[hostOf(c)])
+			c.Accepted = coverCall(d, earlier, c, groups[c.ClientGroup].Clients, allowed[i], byHost[hostOf(c)])
 		} else if c.Fate == result.CallUncalled && !c.After.Judged { // only the traffic data makes the entry unnecessary
 			for _, e := range byHost[hostOf(c)] {
 				e.used = true
@@ -61,6 +62,11 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 	}
 	for _, u := range unanalyzedOf(d, paths) {
 		*u.accepted = cover(unanalyzed, func(e *entry) bool { return u.matches(e.name) })
+	}
+	for _, u := range unanalyzedOf(earlier.Diff, paths) { // it shares the gaps and diagnostics
+		if *u.accepted == nil {
+			*u.accepted = cover(unanalyzed, func(e *entry) bool { return u.matches(e.name) })
+		}
 	}
 	for i := range d.Gone {
 		if gone := &d.Gone[i]; gone.WithoutProxy > 0 {
@@ -86,6 +92,7 @@ func MissingClients(d *result.Diff, files []*File, fails func(*result.CallChange
 	for _, f := range files {
 		groups := d.ClientsByGroup()
 		allowed := allowedByCall(d)
+		earlier := earlierEditsOf(d)
 		listed := map[string][]string{}
 		widened := map[string][]*entry{}
 		for _, r := range f.Requests {
@@ -97,7 +104,7 @@ func MissingClients(d *result.Diff, files []*File, fails func(*result.CallChange
 		for i := range d.Calls {
 			c := &d.Calls[i]
 			clients := groups[c.ClientGroup].Clients
-			if c.Accepted != nil || !fails(c) || coverCall(d, c, clients, allowed[i], widened[hostOf(c)]) == nil {
+			if c.Accepted != nil || !fails(c) || coverCall(d, earlier, c, clients, allowed[i], widened[hostOf(c)]) == nil {
 				continue
 			}
 			for _, client := range clients {
@@ -162,12 +169,14 @@ func cover(entries []*entry, matches func(*entry) bool) (first *result.Acceptanc
 }
 
 // coverCall returns an acceptance if the entries together cover every request, method and client of a result.
-func coverCall(d *result.Diff, c *result.CallChange, clients []string, allowed map[string]string, entries []*entry) *result.Acceptance {
+func coverCall(
+	d *result.Diff, earlier *earlierEdits, c *result.CallChange, clients []string, allowed map[string]string, entries []*entry,
+) *result.Acceptance {
 	if len(entries) == 0 {
 		return nil
 	}
 	var first *result.Acceptance
-	complete, outcomes := true, acceptedOutcomes(d, c)
+	complete, outcomes := true, append(acceptedOutcomes(d, c), earlier.outcomes(c)...)
 	for _, r := range requestsOf(c) {
 		for _, method := range orAny(r.Methods) {
 			sample, anyMethod := sampleOf(c, &r.Call, method), sampleOf(c, &r.Call, "")

@@ -59,8 +59,9 @@ func namesOfGap(g *result.Gap, paths Paths) (names []string) {
 
 func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 	versions := map[string][]string{} // one for each cluster that has the resource
-	for i := range d.Inputs {
-		if in := &d.Inputs[i]; in.Digest != "" || in.Head.IsZero() && !in.Base.IsZero() {
+	edits := effect.Edits(d)
+	for i := range edits {
+		if in := &edits[i]; in.Digest != "" || in.Head.IsZero() && !in.Base.IsZero() {
 			name := namesOf(cmp.Or(in.DigestOf, in.Ref()))[0]
 			versions[name] = append(versions[name], in.Digest)
 		}
@@ -107,13 +108,13 @@ func gapOfDocument(x *result.Diagnostic) result.Gap {
 // editsOf identifies the new versions of the resources and settings that a change edits, except for routine edits.
 func editsOf(d *result.Diff) string {
 	var edits []string
-	for i := range d.Inputs {
-		switch in := &d.Inputs[i]; {
+	inputs := effect.Edits(d)
+	for i := range inputs {
+		switch in := &inputs[i]; {
 		case in.Kind != result.InputObject:
 			for _, istiod := range d.Head.Mesh.ControlPlanes {
 				edits = append(edits, effect.Digest(istiod.Revision, istiod.Version, istiod.Flags, istiod.MeshConfig))
 			}
-		case in.Head.Kind == "CronJob" && in.Digest == "": // stored digests omit its template if other resources change too
 		case !isRoutine(in):
 			edits = append(edits, namesOf(cmp.Or(in.DigestOf, in.Ref()))[1]+" "+in.Digest)
 		}

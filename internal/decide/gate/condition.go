@@ -127,6 +127,11 @@ func Names() (names []string) {
 	return names
 }
 
+// CanFail reports whether the user chose a condition that can match.
+func CanFail(conditions []Condition) bool {
+	return slices.ContainsFunc(conditions, func(c Condition) bool { return c.text != "never" })
+}
+
 // NeedsVerifiedOrder reports whether a condition requires tracing every step of the rollout.
 func NeedsVerifiedOrder(conditions []Condition) bool {
 	return slices.ContainsFunc(conditions, func(c Condition) bool { return c.text == "unsafe-order" })

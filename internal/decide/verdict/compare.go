@@ -59,6 +59,7 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (*resu
 	}
 	findings := o.startLint(before.computed, after.computed)
 	options := change.Options{Select: o.Select, Traffic: seen, Validator: o.Validator, Progress: o.showStage}
+	options.HidesPotentialFailures = o.ShortReport && gate.CanFail(o.Conditions)
 	options.Explain = func(calls []result.CallChange) []result.Gap { return explain.Failures(after.Mesh, after.Audit, calls) }
 	d, err := change.Diff(ctx, before.Side, after.Side, options)
 	if err == nil && gate.NeedsVerifiedOrder(o.Conditions) {

@@ -33,6 +33,8 @@ type Options struct {
 	Lint           lint.Options
 	Validator      calls.Validator // can be nil
 	Progressf      func(format string, args ...any)
+	// ShortReport is true if a passing check prints only a summary.
+	ShortReport bool
 
 	skipsLint bool
 }

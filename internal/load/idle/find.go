@@ -78,7 +78,8 @@ func runningPods(s *snapshot.Snapshot) map[snapshot.Key][]*snapshot.Pod {
 // clientKey names a workload as its pods do. The ReplicaSet of a Rollout has the Rollout's key.
 func clientKey(w *snapshot.Workload) snapshot.Key {
 	return inventory.WorkloadOf(&snapshot.Pod{
-		Meta: snapshot.Meta{Namespace: w.Namespace, Labels: w.PodLabels}, Owner: snapshot.OwnerRef{Kind: w.Kind, Name: w.Name},
+		Meta:  snapshot.Meta{Namespace: w.Namespace, Labels: w.PodLabels, Provenance: w.Provenance},
+		Owner: snapshot.OwnerRef{Kind: w.Kind, Name: w.Name},
 	})
 }
 

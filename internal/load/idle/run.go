@@ -53,8 +53,8 @@ func (o Options) synthesize(in injection, clients []snapshot.Workload, addresses
 	empty := new(*in.resources)
 	empty.Workloads = make([]snapshot.Workload, 0, len(clients))
 	jobs := make(map[snapshot.Key]bool, len(clients))
-	owners := make(map[snapshot.Key]snapshot.OwnerRef, len(clients))
-	for _, w := range clients {
+	simulated := make(map[snapshot.Key]*snapshot.Workload, len(clients))
+	for i, w := range clients {
 		job := snapshot.Workload{
 			Meta:     snapshot.Meta{Kind: cronJob, Namespace: w.Namespace, Name: clientKey(&w).Name, Source: w.Source},
 			Template: w.Template,
@@ -66,7 +66,7 @@ func (o Options) synthesize(in injection, clients []snapshot.Workload, addresses
 			job.Name += "-" + strings.ToLower(w.Kind)
 		}
 		jobs[job.Key()] = true
-		owners[job.Key()] = snapshot.OwnerRef{Kind: w.Kind, Name: w.Name}
+		simulated[job.Key()] = &clients[i]
 		empty.Workloads = append(empty.Workloads, job)
 	}
 	sortWorkloads(empty.Workloads)
@@ -78,8 +78,10 @@ func (o Options) synthesize(in injection, clients []snapshot.Workload, addresses
 		if !jobs[job] {
 			continue
 		}
-		if owner := owners[job]; owner.Kind != cronJob || owner.Name != job.Name {
-			pod.Owner = owner
+		if w := simulated[job]; w.Kind != cronJob || w.Name != job.Name {
+			definition := w.Definition()
+			pod.Owner = snapshot.OwnerRef{Kind: w.Kind, Name: w.Name}
+			pod.Provenance = &snapshot.Provenance{Manifest: snapshot.OwnerRef{Kind: definition.Kind, Name: definition.Name}}
 		}
 		pod.Idle = true
 		pod.Created = 1 // equal on both sides of a comparison, and part of the digests in acceptance files

@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	injectionlabels "github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
 
@@ -37,12 +38,13 @@ func Uncounted(s *snapshot.Snapshot, customResources []snapshot.Key) (list []res
 	for i := range s.Workloads {
 		w := &s.Workloads[i]
 		pods := running[clientKey(w)]
+		isScalable := w.Kind == "Deployment" || w.Kind == "StatefulSet" || effect.IsRolloutKind(w.Definition().Kind)
 		switch {
 		case w.Placeholder() || w.Owner.Kind != "":
 		case w.Kind == "DaemonSet" && !hasNodes && len(pods) == 1 && pods[0].Proxy != nil:
 			list = append(list, result.Uncounted{Object: w.Ref(), Reason: result.NodesUnknown})
-		case len(pods) == 0 && w.Replicas == 0 && inMesh[w.Namespace] && (w.Kind == "Deployment" || w.Kind == "StatefulSet"):
-			list = append(list, result.Uncounted{Object: w.Ref(), Reason: result.NoReplicas})
+		case len(pods) == 0 && w.Replicas == 0 && inMesh[w.Namespace] && isScalable:
+			list = append(list, result.Uncounted{Object: w.Definition(), Reason: result.NoReplicas})
 		}
 	}
 	return list

@@ -10,6 +10,11 @@ import (
 
 // Snapshot derives what the given format did not store, and adds a gap for what cannot be derived.
 func Snapshot(s *snapshot.Snapshot, format byte) {
+	if format < provenanceFormat {
+		for _, cluster := range s.Clusters() {
+			migrateProvenance(cluster)
+		}
+	}
 	if format < 12 {
 		migrateGapCodes(s)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // MaxPodPrefix is the number of characters of a workload's name that a generated pod name keeps (k8s.io/apiserver/pkg/storage/names).
@@ -34,15 +35,15 @@ func OwnerName(pod *snapshot.Pod) string {
 // RunsOnDemand reports whether workloads of a kind, in any letter case, start pods without being edited.
 // Only the kind of a custom resource includes its API group.
 func RunsOnDemand(kind string) bool {
-	return strings.EqualFold(kind, "CronJob") || strings.Contains(kind, ".")
+	return strings.EqualFold(kind, "CronJob") || strings.Contains(kind, ".") && !strings.EqualFold(kind, effect.KruiseStatefulSet)
 }
 
 // ReportedName returns the name of a proxy's workload in Istio's metrics.
 func ReportedName(p *mesh.Proxy) string {
-	kind, owner, _ := strings.Cut(p.Workload, "/")
-	// A pod that was synthesized for a Rollout, as in stored snapshots, has its ReplicaSet's name. That changes with each edit.
-	if kind == "rollout" && p.Pod.Assumed {
-		return owner
+	_, owner, _ := strings.Cut(p.Workload, "/")
+	// A synthesized pod is injected under the name of its ReplicaSet, which changes with each edit.
+	if from := p.Pod.Provenance; from != nil && effect.IsRolloutKind(from.Manifest.Kind) {
+		return from.Manifest.Name
 	}
 	return cmp.Or(p.WorkloadName, owner, p.Name)
 }

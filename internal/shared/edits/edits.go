@@ -11,6 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -62,7 +63,7 @@ func compare(base, head *Revision) List {
 		}
 		same := x != nil && y != nil && x.Digest == y.Digest && x.Owner == y.Owner && x.Assumed == y.Assumed
 		for _, o := range []*result.Object{x, y} {
-			if o != nil && !same {
+			if o != nil && !same && !effect.IsGenerator(o.Kind) { // the generated resources show its effect
 				l.Changed, l.Kept = append(l.Changed, o.Ref), l.Kept&KeptBy[o.Kind]
 			}
 		}
