@@ -104,18 +104,21 @@ func (v *diffView) causesOfAll(calls []*result.CallChange) string {
 	if len(groupBy(calls, causeKey)) == 1 {
 		return v.causes(calls[0])
 	}
-	all := result.CallChange{Together: true}
+	var ids []string
 	for _, c := range calls {
-		all.Causes = append(all.Causes, c.Causes...)
+		ids = append(ids, c.Causes...)
 	}
-	all.Causes = slices.DeleteFunc(distinct(all.Causes), func(id string) bool { return v.inputs[id] == nil })
-	inputs := mapped(all.Causes, func(id string) *result.Input { return v.inputs[id] })
+	ids = slices.DeleteFunc(distinct(ids), func(id string) bool { return v.inputs[id] == nil })
+	if len(ids) == 0 {
+		return "unknown"
+	}
+	inputs := mapped(ids, func(id string) *result.Input { return v.inputs[id] })
 	kinds := groupBy(inputs, func(in *result.Input) string { return in.Ref().Kind + " " + in.Change })
 	if len(inputs) > mergeAbove && len(kinds) == 1 && inputs[0].Kind == result.InputObject {
 		names := mapped(inputs, func(in *result.Input) string { return strings.TrimPrefix(refText(in.Ref()), in.Ref().Kind+" ") })
 		return fmt.Sprintf("%d %s resources %s: %s", len(inputs), inputs[0].Ref().Kind, changeText(inputs[0]), listText(names, namedClients))
 	}
-	return v.causes(&all)
+	return v.because(inputs, " and ")
 }
 
 // exampleNotes explain the rows of a group, without the simulated request.

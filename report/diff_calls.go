@@ -100,7 +100,7 @@ func (w *diffWriter) accepted() {
 	}
 }
 
-// causes tells by which changed inputs a call ends otherwise.
+// causes names the inputs that change the outcome of a request. If there are several, it says how many to revert.
 func (v *diffView) causes(c *result.CallChange) string {
 	var inputs []*result.Input
 	for _, id := range c.Causes {
@@ -114,14 +114,17 @@ func (v *diffView) causes(c *result.CallChange) string {
 	if len(inputs) == 0 {
 		return "unknown"
 	}
-	if c.PerClient && !c.Unconfirmed {
+	switch {
+	case c.Unconfirmed || len(inputs) == 1:
+		return v.because(inputs, " or ")
+	case c.PerClient:
 		return v.because(inputs, " and ") + ", for different clients"
+	case c.Together:
+		return v.because(inputs, " and ") + ", in combination (revert any one)"
+	case len(inputs) == 2:
+		return v.because(inputs, " and ") + " (revert both)"
 	}
-	by := " or "
-	if c.Together {
-		by = " and "
-	}
-	return v.because(inputs, by)
+	return v.because(inputs, " and ") + " (revert all)"
 }
 
 func similarText(c *result.CallChange) string {

@@ -113,6 +113,8 @@ func (v *diffView) causeFix() string {
 		in = v.cited(v.inputs[calls[0].Causes[0]])
 	}
 	switch {
+	case len(groupBy(calls, causeKey)) == 1 && calls[0].Together && !calls[0].Unconfirmed:
+		return "Correct or revert " + v.causesText(calls) + ". Reverting any one of them is enough."
 	case in == nil || in.Kind != result.InputObject || waypointRemedy(calls[0]) != "":
 		return "Correct or revert " + v.causesText(calls) + "."
 	case in.Head.IsZero():
