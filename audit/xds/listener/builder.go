@@ -16,13 +16,13 @@ type Builder struct {
 	routes        *route.Builder
 	listeners     listenerMemo
 	inboundShapes *inboundShapes
-	patchedShapes map[patchedShapeKey]*inboundShape
+	patchKeys     map[*patch.Set]string // see patchKey
 }
 
 // New makes a Builder for a run.
 func New(r *run.Run, patcher *patch.Patcher, filters *filter.Builder, routes *route.Builder) *Builder {
 	return &Builder{
 		Run: r, patcher: patcher, filters: filters, routes: routes,
-		inboundShapes: &inboundShapes{}, patchedShapes: map[patchedShapeKey]*inboundShape{},
+		inboundShapes: &inboundShapes{}, patchKeys: map[*patch.Set]string{},
 	}
 }

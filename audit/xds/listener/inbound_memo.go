@@ -33,14 +33,11 @@ type inboundShape struct {
 	message    any // see result.Resource.Message
 	policies   []result.Contribution
 
-	patched         []result.ReasonID
-	growth, weights []result.Contribution // by EnvoyFilters; growth is that of the workload that it was built for
-}
+	// The reasons and gaps of EnvoyFilters, which each builder that uses the shape records again
+	patched []result.Reason
+	gaps    []result.Gap
 
-// patchedShapeKey identifies a shape within one builder, because patching records reasons and gaps.
-type patchedShapeKey struct {
-	shape   string
-	patches *patch.Set
+	growth, weights []result.Contribution // by EnvoyFilters; growth is that of the workload that it was built for
 }
 
 // inboundChain is a filter chain: a part of the listener.
@@ -65,8 +62,9 @@ func (in *inboundBuilder) sharedVirtual() (*result.Resource, bool) {
 	if ingress || in.p.Metadata.Interception == "NONE" || in.View.Config.GetInboundClusterStatName() != "" {
 		return nil, false
 	}
+	workload := in.shapeKey()
 	unpatched := func() *result.Resource {
-		return in.ofShape(in.inboundShapes.get(in.shapeKey(), func() *inboundShape { return in.buildShape(nil) }))
+		return in.ofShape(in.inboundShapes.get(inboundKey{workload: workload}, func() *inboundShape { return in.buildShape(nil) }))
 	}
 	if in.patches == nil {
 		return unpatched(), true
@@ -74,17 +72,20 @@ func (in *inboundBuilder) sharedVirtual() (*result.Resource, bool) {
 	if edits.NoShortcuts || in.patcher.Matched != nil || !in.patcher.KeepsWorkloadNames(in.patches) {
 		return nil, false
 	}
-	key := patchedShapeKey{in.shapeKey(), in.patches}
-	shape, reused := in.patchedShapes[key]
-	if !reused {
-		shape = in.buildShape(in.patches)
-		in.patchedShapes[key] = shape
+	var built *inboundShape
+	shape := in.inboundShapes.get(inboundKey{workload, in.patchKey(in.patches)}, func() *inboundShape {
+		built = in.buildShape(in.patches)
+		return built
+	})
+	r := in.ofShape(shape)
+	in.recordPatches(r, shape)
+	if !in.Attribute {
+		return r, true
 	}
-	r, growth := in.ofShape(shape), shape.growth
-	if reused && len(shape.weights) > 0 { // with other names, a length prefix can need another byte
+	growth := shape.growth
+	if shape != built && len(shape.weights) > 0 { // with other names, a length prefix can need another byte
 		growth = contribution.Scale(shape.weights, "", r.Bytes-unpatched().Bytes)
 	}
-	r.Because = append(r.Because, shape.patched...)
 	r.Contributions = slices.Concat(growth, r.Contributions)
 	return r, true
 }
@@ -118,7 +119,10 @@ func (in *inboundBuilder) shapeKey() string {
 // buildShape builds and measures the proxy's virtualInbound.
 func (in *inboundBuilder) buildShape(patches *patch.Set) *inboundShape {
 	original, origins, ports := in.virtual()
-	l, origins := in.patcher.Listener(original, origins, patches, networking.EnvoyFilter_SIDECAR_INBOUND)
+	var l *listenerv3.Listener
+	gaps := in.gapsOf(func() {
+		l, origins = in.patcher.Listener(original, origins, patches, networking.EnvoyFilter_SIDECAR_INBOUND)
+	})
 	for i, fc := range original.GetFilterChains() {
 		if port, ok := ports[fc]; ok {
 			ports[l.GetFilterChains()[i]] = port
@@ -126,10 +130,12 @@ func (in *inboundBuilder) buildShape(patches *patch.Set) *inboundShape {
 	}
 	shape := &inboundShape{
 		bytes: in.Size(l), tags: &tagged{own: SizesOf(in.p)}, operations: in.operations(), digest: in.Digests.Listener(l),
-		message: in.Retained(l), policies: in.filters.Contributions(in.p, l, nil),
+		message: in.Retained(l), policies: in.filters.Contributions(in.p, l, nil), gaps: gaps,
 	}
 	if l != original {
-		shape.patched = in.patcher.AppliedReasons()
+		for _, id := range in.patcher.AppliedReasons() {
+			shape.patched = append(shape.patched, in.Rec.Reasons()[id])
+		}
 		shape.weights = in.patcher.Weights()
 		shape.growth = in.patcher.Contributions(l.GetName(), shape.bytes)
 	}

@@ -18,8 +18,8 @@ type Patcher struct {
 	// Matched, if not nil, collects the patches whose match conditions select something.
 	Matched map[*Patch]bool
 
-	patches     *patchIndex              // nil: not read yet
-	patchValues map[*Patch]proto.Message // decoded; nil: not yet
+	patches     *patchIndex           // nil: not read yet
+	patchValues map[*Patch]patchValue // decoded; nil: not yet
 	growth      growth
 	applied     []*Patch // see AppliedReasons
 }

@@ -23,25 +23,33 @@ import (
 // patch without one, or one that istiod cannot decode and so ignores. It must
 // not be changed: clone or merge it.
 func (b *Patcher) Value(p *Patch) proto.Message {
-	if known, ok := b.patchValues[p]; ok {
-		return known
+	known, ok := b.patchValues[p]
+	if !ok {
+		known.message, known.gaps = decodePatch(p)
+		if b.patchValues == nil {
+			b.patchValues = map[*Patch]patchValue{}
+		}
+		b.patchValues[p] = known
 	}
-	value := b.decodePatch(p)
-	if b.patchValues == nil {
-		b.patchValues = map[*Patch]proto.Message{}
+	for _, gap := range known.gaps { // a caller can collect the gaps of one resource
+		b.AddGap(gap)
 	}
-	b.patchValues[p] = value
-	return value
+	return known.message
 }
 
-func (b *Patcher) decodePatch(p *Patch) proto.Message {
+type patchValue struct {
+	message proto.Message
+	gaps    []result.Gap
+}
+
+func decodePatch(p *Patch) (_ proto.Message, gaps []result.Gap) {
 	out := patchTarget(p.ApplyTo)
 	if out == nil || p.Patch.GetValue() == nil {
-		return nil
+		return nil, gaps
 	}
 	value := proto.CloneOf(p.Patch.GetValue())
 	if types := replaceUnknown(value); len(types) > 0 {
-		b.AddGap(result.Gap{
+		gaps = append(gaps, result.Gap{
 			Kind: result.Unmodelled, Object: p.Filter.Ref(), All: true,
 			Text: p.Field() + ": predicted configuration sizes exclude " + types[0] + ", because mesh-audit does not have the protobuf " +
 				"definition of this type",
@@ -49,17 +57,17 @@ func (b *Patcher) decodePatch(p *Patch) proto.Message {
 	}
 	text, err := protojson.Marshal(value)
 	if err != nil {
-		return nil
+		return nil, gaps
 	}
 	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, out); err != nil {
-		b.AddGap(result.Gap{
+		gaps = append(gaps, result.Gap{
 			Kind: result.Unmodelled, Object: p.Filter.Ref(), All: true,
 			Text: p.Field() + ": the value is not a valid " + string(out.ProtoReflect().Descriptor().FullName()) +
 				", so the patch is assumed to have no effect",
 		})
-		return nil
+		return nil, gaps
 	}
-	return out
+	return out, gaps
 }
 
 // patchTarget is an empty object of the kind that patches apply to; nil for a
