@@ -108,13 +108,19 @@ type addition struct {
 	cidrs   []string
 	// endpoint is the pod address that a headless service's listener is for.
 	endpoint        string
-	pod             bool // cidrs are the addresses of one pod of a headless service (HL-5)
-	virtualServices []*mesh.VirtualService
+	pod             bool                   // cidrs are the addresses of one pod of a headless service (HL-5)
+	virtualServices []*mesh.VirtualService // those with tcp or tls routes
 }
 
 // addEgress adds what one egress listener asks for (LDS-3..5).
 func (o *outboundBuilder) addEgress(e *scope.EgressListener) {
 	bind := o.egressBinding(e.Spec)
+	var routes []*mesh.VirtualService
+	for _, vs := range e.VirtualServices {
+		if len(vs.Spec.GetTcp())+len(vs.Spec.GetTls()) > 0 {
+			routes = append(routes, vs)
+		}
+	}
 	if e.CatchAll() {
 		for _, key := range o.keys {
 			o.entries[key].locked = true
@@ -125,7 +131,7 @@ func (o *outboundBuilder) addEgress(e *scope.EgressListener) {
 					o.Rec.Excluded(svc.Host, o.reserved(port.Number))
 					continue
 				}
-				o.addPort(addition{service: svc, port: port, bind: bind, virtualServices: e.VirtualServices})
+				o.addPort(addition{service: svc, port: port, bind: bind, virtualServices: routes})
 			}
 		}
 		return
@@ -137,7 +143,7 @@ func (o *outboundBuilder) addEgress(e *scope.EgressListener) {
 		return
 	}
 	for _, svc := range e.Services {
-		o.add(addition{service: svc, port: port, bind: bind, virtualServices: e.VirtualServices})
+		o.add(addition{service: svc, port: port, bind: bind, virtualServices: routes})
 	}
 }
 

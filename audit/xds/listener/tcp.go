@@ -20,8 +20,7 @@ import (
 func (o *outboundBuilder) tcpChains(a addition) []*chain {
 	var applying []*mesh.VirtualService
 	for _, vs := range a.virtualServices {
-		if len(vs.Spec.GetTcp())+len(vs.Spec.GetTls()) > 0 &&
-			slices.ContainsFunc(vs.Spec.GetHosts(), func(h string) bool { return hostname.Overlap(h, a.service.Host) }) {
+		if slices.ContainsFunc(vs.Spec.GetHosts(), func(h string) bool { return hostname.Overlap(h, a.service.Host) }) {
 			applying = append(applying, vs)
 		}
 	}

@@ -16,6 +16,9 @@ type Condition struct {
 	Exact      bool
 	// ByNamespace reports that Matches depends only on the namespace, and on whether the pod uses the host network.
 	ByNamespace bool
+	// If Namespaces is not nil, Matches returns MatchesElsewhere for the pods of all other namespaces.
+	Namespaces       []string
+	MatchesElsewhere bool
 }
 
 func (n *Network) peerCondition(peer *calls.PeerMatcher) *Condition {

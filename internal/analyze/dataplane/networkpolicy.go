@@ -62,7 +62,10 @@ func (networkPolicyHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 			key := fmt.Sprint("NetworkPolicy ", verdict, test.Key, n.cluster)
 			if n.fingerprints.conditions[key] == nil {
 				matches := func(client *Pod) bool { return test.Verdict(client.peer()) == verdict }
-				n.fingerprints.conditions[key] = &Condition{Key: key, Matches: matches, ByNamespace: test.ByNamespace}
+				n.fingerprints.conditions[key] = &Condition{
+					Key: key, Matches: matches, ByNamespace: test.ByNamespace,
+					Namespaces: test.Namespaces, MatchesElsewhere: verdict == netpol.Denied,
+				}
 			}
 			fp.addConditions(n.fingerprints.conditions[key])
 		}

@@ -56,6 +56,8 @@ type SourceTest struct {
 	Verdict func(from Peer) Verdict
 	// ByNamespace reports that a pod's verdict depends only on its namespace and on whether it uses the host network.
 	ByNamespace bool
+	// Namespaces is not nil if the rule selects namespaces by name. It denies the pods of all others.
+	Namespaces []string
 }
 
 // SourceTests yields a test for each ingress rule of a pod.
@@ -68,7 +70,7 @@ func (e *Evaluator) SourceTests(pod *snapshot.Pod) iter.Seq[SourceTest] {
 		for _, p := range selecting(e.ingress, pod) {
 			for _, r := range p.rules {
 				verdict := func(from Peer) Verdict { return e.matchPeers(r.peers, from).verdict }
-				if len(r.peers) > 0 && !yield(SourceTest{r.key, verdict, !slices.ContainsFunc(r.peers, readsPod)}) {
+				if len(r.peers) > 0 && !yield(SourceTest{r.key, verdict, !slices.ContainsFunc(r.peers, readsPod), r.namespaces}) {
 					return
 				}
 			}

@@ -10,6 +10,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/selection"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
@@ -22,6 +23,8 @@ type rule struct {
 	key   string // identifies peers
 	peers []peerSelector
 	ports []networkingv1.NetworkPolicyPort
+
+	namespaces []string // see SourceTest.Namespaces
 }
 
 // peerSelector has either an address block or both selectors.
@@ -83,7 +86,27 @@ func compileRule(namespace string, peers []networkingv1.NetworkPolicyPeer, ports
 		r.peers = append(r.peers, s)
 		r.key += fmt.Sprintln(s.namespaces, s.pods, s.block, s.except)
 	}
+	r.namespaces = namedNamespaces(r.peers)
 	return r
+}
+
+// namedNamespaces returns nil unless every peer is limited to namespaces with certain names.
+func namedNamespaces(peers []peerSelector) (names []string) {
+	requiresName := func(r labels.Requirement) bool {
+		return r.Key() == corev1.LabelMetadataName && (r.Operator() == selection.Equals || r.Operator() == selection.In)
+	}
+	for _, peer := range peers {
+		if peer.namespaces == nil {
+			return nil
+		}
+		requirements, _ := peer.namespaces.Requirements()
+		i := slices.IndexFunc(requirements, requiresName)
+		if i < 0 {
+			return nil
+		}
+		names = append(names, requirements[i].ValuesUnsorted()...)
+	}
+	return names
 }
 
 func (e *Evaluator) matchPeers(selectors []peerSelector, peer Peer) match {

@@ -66,6 +66,8 @@ func (g *grouper) clientsMatching(side int, condition *dataplane.Condition) Set 
 	switch {
 	case known:
 		return matching
+	case condition.Namespaces != nil:
+		matching = g.clientsMatchingIn(side, condition)
 	case condition.ByNamespace:
 		for _, neighbors := range g.byNamespace[side] {
 			if condition.Matches(neighbors.pod) {
@@ -81,6 +83,32 @@ func (g *grouper) clientsMatching(side int, condition *dataplane.Condition) Set 
 	}
 	g.matching[side][condition.Key] = matching
 	return matching
+}
+
+// clientsMatchingIn tests only the workloads in the namespaces that a condition names.
+func (g *grouper) clientsMatchingIn(side int, condition *dataplane.Condition) Set {
+	var exceptions Set
+	isException := func(pod *dataplane.Pod) bool { return condition.Matches(pod) != condition.MatchesElsewhere }
+	for _, namespace := range condition.Namespaces {
+		for _, hostNetwork := range []bool{false, true} {
+			neighbors := g.byNamespace[side][namespaceKey{namespace, hostNetwork}]
+			switch {
+			case neighbors == nil:
+			case !condition.ByNamespace:
+				for id := range neighbors.clients.all {
+					if isException(g.Clients[id].Pods[side]) {
+						exceptions.Add(id)
+					}
+				}
+			case isException(neighbors.pod):
+				neighbors.clients.addTo(&exceptions)
+			}
+		}
+	}
+	if condition.MatchesElsewhere {
+		return g.workloads.Without(exceptions)
+	}
+	return exceptions
 }
 
 // namespaceKey is equal for the workloads that a condition with ByNamespace cannot distinguish.

@@ -144,6 +144,14 @@ func (s *offsetSet) add(member int) {
 	s.rest.Add(member - s.skipped*wordSize)
 }
 
+func (s *offsetSet) all(yield func(int) bool) {
+	for member := range s.rest.All {
+		if !yield(member + s.skipped*wordSize) {
+			return
+		}
+	}
+}
+
 func (s *offsetSet) addTo(other *Set) {
 	other.grow(s.skipped + len(s.rest))
 	tail := (*other)[s.skipped:]
