@@ -71,7 +71,7 @@ var onlyHere = map[string][]string{
 	"github.com/envoyproxy/go-control-plane": {
 		"audit/calls", "audit/cause", "audit/envoy", "audit/explain", "audit/follow", "audit/sent", "audit/verify", "audit/xds", "audit/xds/",
 		"internal/analyze/dataplane",
-		"internal/analyze/envoycheck",
+		"internal/analyze/envoycheck", "internal/predict/sharedroutes",
 	},
 	module + "internal/analyze/change": {"audit/fates", "internal/analyze/migration", "internal/analyze/suggest", "internal/decide/verdict"},
 	"google.golang.org/grpc":           {"audit/verify"},

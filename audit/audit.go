@@ -25,6 +25,9 @@ type Options struct {
 	// SharedParts stores the virtual hosts of sidecars in Resource.SharedParts instead of Resource.Parts. Without it, memory
 	// grows with the product of namespaces and services. JSON omits that field, so the audit must not be saved.
 	SharedParts bool
+	// SharedRoutes is like SharedParts, but namespaces also share the list of virtual hosts and the Message. Each has its own
+	// short names in Resource.Overrides. Without it, time grows with the product of namespaces and services.
+	SharedRoutes bool
 	// BriefReasons does not distinguish the clients in a DestinationRule's own namespace from others that get the same rule.
 	// That is faster if many namespaces have DestinationRules.
 	BriefReasons bool

@@ -126,6 +126,9 @@ func (p *batch) prepare(view *mesh.View, o *Options) {
 	if o.SharedParts {
 		p.builder.ShareParts()
 	}
+	if o.SharedRoutes {
+		p.builder.ShareRoutes()
+	}
 	if o.Brief && !o.Parts {
 		p.builder.Brief()
 	}

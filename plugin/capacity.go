@@ -299,7 +299,7 @@ func estimate(
 	ctx context.Context, in, proposal *input.Mesh, q capacity.Question, progress func(done, total int),
 ) (*result.Capacity, error) {
 	options := audit.Options{
-		Brief: true, Sizes: true, Costs: true, Parts: true, SharedParts: true, Digests: true, Messages: true, Progress: progress,
+		Brief: true, Sizes: true, Costs: true, Parts: true, SharedRoutes: true, Digests: true, Messages: true, Progress: progress,
 	}
 	computed, err := audit.Compute(in.Snapshot, options)
 	if err != nil {

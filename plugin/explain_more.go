@@ -45,7 +45,7 @@ func addCosts(ctx context.Context, g *global, m *audit.Mesh, answer *explain.Ans
 	bar := g.newProgress()
 	defer bar.done()
 	progress := func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) }
-	before, err := audit.Compute(m.Snapshot, audit.Options{Details: true, SharedParts: true, Messages: true, Progress: progress})
+	before, err := audit.Compute(m.Snapshot, audit.Options{Details: true, SharedRoutes: true, Messages: true, Progress: progress})
 	if err != nil {
 		return err
 	}

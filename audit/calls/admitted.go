@@ -71,7 +71,7 @@ func (w *witnesses) routed(c Call, m *manager) (out []Call) {
 		return []Call{c}
 	}
 	routes := w.proxy.routesOf(m)
-	for i, host := range routes.message.GetVirtualHosts() {
+	for i, host := range routes.hosts {
 		domains := requestableDomains(host.GetDomains())
 		if c.Authority != Unknown && routes.host(c.Authority) != i || len(domains) == 0 || len(out) == mostHosts {
 			continue

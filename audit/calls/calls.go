@@ -26,6 +26,9 @@ type Messages struct {
 	Clusters    []*clusterv3.Cluster
 	Assignments []*endpointv3.ClusterLoadAssignment
 	Extensions  []*corev3.TypedExtensionConfig // validated, but not simulated
+	// Overrides replace virtual hosts, by the name of their route configuration and their position in it. An override
+	// only adds domains, which no other virtual host may have. Proxies can then share the messages in Routes.
+	Overrides map[string]map[int]*routev3.VirtualHost
 }
 
 // Validator decides whether a real Envoy accepts the resources of a proxy.
@@ -49,6 +52,7 @@ type Proxy struct {
 	used      map[string]*cluster // see cluster
 	// clusterIdentity is equal for proxies that share their cluster and endpoint messages.
 	clusterIdentity uint64
+	sharedIdentity  uint64 // see SharedIdentity
 
 	// Version selects among the behaviors that differ between releases of Envoy.
 	Version Version
@@ -89,7 +93,7 @@ func indexMessages(m Messages) *Proxy {
 		p.addListener(l)
 	}
 	for _, rc := range m.Routes {
-		p.tables[rc.GetName()] = &table{message: rc}
+		p.tables[rc.GetName()] = newTable(rc, m.Overrides[rc.GetName()])
 	}
 	for _, c := range m.Clusters {
 		p.clusters[c.GetName()] = c

@@ -55,7 +55,7 @@ func (a *Analyzer) chainEntrances(p *Proxy, c *chainAnalysis, call Call, wanted 
 		return true
 	}
 	call.Protocol = HTTP1
-	for _, host := range p.routesOf(c.manager).message.GetVirtualHosts() {
+	for _, host := range p.routesOf(c.manager).hosts {
 		var e Entrance
 		for _, route := range host.GetRoutes() {
 			if to := route.GetRoute(); wanted(to.GetCluster()) || to.GetWeightedClusters() != nil && slices.ContainsFunc(clustersOf(to), wanted) {

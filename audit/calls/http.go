@@ -30,7 +30,7 @@ func (c *chain) http(config *hcmv3.HttpConnectionManager) *manager {
 			c.manager.filters = append(c.manager.filters, newFilter(f, c.memo))
 		}
 		if rc := config.GetRouteConfig(); rc != nil {
-			c.manager.inline = &table{message: rc}
+			c.manager.inline = newTable(rc, nil)
 		}
 	}
 	return c.manager
@@ -124,18 +124,17 @@ func (w *walk) normalize(hcm *hcmv3.HttpConnectionManager, routes *table, r *req
 
 func (w *walk) virtualHost(t trail, m *manager, r *request, routes *table) {
 	to := chosen{config: routes.message}
-	hosts := routes.message.GetVirtualHosts()
 	authority := r.authority
 	if name := routes.message.GetVhostHeader(); name != "" {
 		authority, _ = r.header(name)
 	}
 	i := routes.host(authority)
 	if i < 0 {
-		w.filters(t.step(Step{Stage: VirtualHost, Of: len(hosts)}), m, r, to)
+		w.filters(t.step(Step{Stage: VirtualHost, Of: routes.size()}), m, r, to)
 		return
 	}
-	to.host = hosts[i]
-	t = t.step(Step{Stage: VirtualHost, Name: to.host.GetName(), Message: to.host, Index: i, Of: len(hosts)})
+	to.host = routes.at(i)
+	t = t.step(Step{Stage: VirtualHost, Name: to.host.GetName(), Message: to.host, Index: i, Of: routes.size()})
 	to.secure = r.scheme != "https" && (to.host.GetRequireTls() == routev3.VirtualHost_ALL ||
 		to.host.GetRequireTls() == routev3.VirtualHost_EXTERNAL_ONLY && !r.internal)
 	switch {

@@ -3,49 +3,61 @@ package calls
 import (
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"testing"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 )
 
-// A route table that extends the index of a similar one must select the same virtual hosts as one with its own index.
-func TestSharedDomainIndex(t *testing.T) {
-	t.Run("small tables keep their parent", func(t *testing.T) { checkSharedDomainIndex(t, 4) })
-	t.Run("large tables replace it", func(t *testing.T) { checkSharedDomainIndex(t, 40) })
+// randomOverrides divides distinct domains between three virtual hosts and their overrides.
+func randomOverrides(rng *rand.Rand, domains []string) (hosts []*routev3.VirtualHost, overrides map[int]*routev3.VirtualHost) {
+	overrides = map[int]*routev3.VirtualHost{}
+	rest := slices.Clone(domains)
+	rng.Shuffle(len(rest), func(i, j int) { rest[i], rest[j] = rest[j], rest[i] })
+	for i := range 3 {
+		hosts = append(hosts, &routev3.VirtualHost{Domains: rest[3*i : 3*i+1]})
+		if added := rng.IntN(3); added > 0 {
+			overrides[i] = &routev3.VirtualHost{Domains: rest[3*i : 3*i+1+added]}
+		}
+	}
+	return hosts, overrides
 }
 
-func checkSharedDomainIndex(t *testing.T, size int) {
-	t.Helper()
+func TestOverridesSelectLikeTheCompleteConfiguration(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1)) //nolint:gosec // tests must be repeatable
-	domains := []string{"a", "b", "C", "d", "e", "f", "g", "a.x", "b.x", "*.x", "a.*", "*"}
-	randomHost := func() *routev3.VirtualHost {
-		return &routev3.VirtualHost{Domains: []string{domains[rng.IntN(len(domains))], domains[rng.IntN(7)]}}
-	}
-	analyzer, inherited := NewAnalyzer(), 0
-	hosts := []*routev3.VirtualHost{randomHost(), randomHost(), randomHost(), randomHost()}
-	for len(hosts) < size {
-		hosts = append(hosts, &routev3.VirtualHost{Domains: []string{"h" + strconv.Itoa(len(hosts))}})
-	}
+	domains := []string{"a", "C", "a.x", "b.x", "*.x", "*.a.x", "*x", "a.*", "a.b.*", "*"}
+	analyzer := NewAnalyzer()
 	for range 2000 {
-		hosts = slices.Clone(hosts)
-		hosts[rng.IntN(4)] = randomHost()
-		if size > 4 { // an equal copy is not shared with the parent
-			i := 4 + rng.IntN(size-4)
-			hosts[i] = &routev3.VirtualHost{Domains: hosts[i].GetDomains()}
+		hosts, overrides := randomOverrides(rng, domains)
+		complete := slices.Clone(hosts)
+		for i, host := range overrides {
+			complete[i] = host
 		}
-		m := Messages{Routes: []*routev3.RouteConfiguration{{Name: "80", VirtualHosts: hosts}}}
-		shared, own := analyzer.Load(m).tables["80"], New(m).tables["80"]
-		for _, authority := range append([]string{"z.x", "a.y", "z", "h4", "h39"}, domains...) {
-			if got, want := shared.host(authority), own.host(authority); got != want {
-				t.Fatalf("%s in %v: got virtual host %d, want %d", authority, hosts, got, want)
+		got := analyzer.Load(Messages{
+			Routes:    []*routev3.RouteConfiguration{{Name: "80", VirtualHosts: hosts}},
+			Overrides: map[string]map[int]*routev3.VirtualHost{"80": overrides},
+		}).tables["80"]
+		want := New(Messages{Routes: []*routev3.RouteConfiguration{{Name: "80", VirtualHosts: complete}}}).tables["80"]
+		for _, authority := range []string{"a", "c", "a.x", "z.x", "z.a.x", "a.y", "a.b.y", "a.b.x", "z"} {
+			position := want.host(authority)
+			if got.host(authority) != position || position >= 0 && got.at(position) != complete[position] {
+				t.Fatalf("%s in %v: got virtual host %d, want %d", authority, complete, got.host(authority), position)
 			}
 		}
-		if shared.parent != nil {
-			inherited++
+	}
+}
+
+func TestOverridesStayWithTheirProxy(t *testing.T) {
+	routes := []*routev3.RouteConfiguration{{Name: "80", VirtualHosts: []*routev3.VirtualHost{{Domains: []string{"web.shop"}}}}}
+	overrides := map[string]map[int]*routev3.VirtualHost{"80": {0: {Domains: []string{"web.shop", "web"}}}}
+	analyzer := NewAnalyzer()
+	local, other := analyzer.Load(Messages{Routes: routes, Overrides: overrides}), analyzer.Load(Messages{Routes: routes})
+	for proxy, want := range map[*Proxy]int{local: 0, other: -1, local.WithoutOverrides(): -1} {
+		if got := proxy.tables["80"].host("web"); got != want {
+			t.Errorf("got virtual host %d for the short name, want %d", got, want)
 		}
 	}
-	if inherited < 100 {
-		t.Errorf("only %d tables shared an index", inherited)
+	unrelated := analyzer.Load(Messages{Routes: []*routev3.RouteConfiguration{{Name: "80"}}})
+	if local.SharedIdentity() != other.SharedIdentity() || local.SharedIdentity() == unrelated.SharedIdentity() {
+		t.Error("SharedIdentity must depend on the routes, and not on the overrides")
 	}
 }

@@ -79,7 +79,7 @@ type Step struct {
 	Stage Stage
 	// Name is Envoy's name of what was chosen; parts may have none.
 	Name string
-	// Message is what was chosen; nil: nothing fits, and the walk ends here.
+	// Message is what was chosen; nil: nothing fits, and the walk ends here. A route configuration lacks Messages.Overrides.
 	Message proto.Message
 	// Index is its place among Of, which it was chosen from. A listener's default
 	// filter chain has the last place.

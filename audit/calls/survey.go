@@ -64,13 +64,13 @@ func (a *Analyzer) survey(p *Proxy, c *Call, sameHost bool, sni string) (s Surve
 			continue
 		}
 		s.Digest = mix(s.Digest, a.digestWithout(routes.message, "virtual_hosts"))
-		hosts := routes.message.GetVirtualHosts()
+		first, last := 0, routes.size()-1
 		if sameHost && routes.message.GetVhostHeader() == "" {
-			i := routes.host(normalAuthority(chain.manager.config, c.Authority, c.Destination.Port()))
-			hosts = hosts[max(i, 0) : i+1]
+			last = routes.host(normalAuthority(chain.manager.config, c.Authority, c.Destination.Port()))
+			first = max(last, 0)
 		}
-		for _, message := range hosts {
-			host := a.host(message)
+		for i := first; i <= last; i++ {
+			host := a.host(routes.at(i))
 			s.Digest, s.Clusters = mix(s.Digest, host.digest), a.appendClusters(s.Clusters, p, &host.targets)
 		}
 	}
@@ -257,9 +257,9 @@ func (a *Analyzer) chainMatch(p *Proxy, l *listener, address netip.AddrPort, c *
 		if c.manager == nil || p.routesOf(c.manager) == nil {
 			return
 		}
-		routes := p.routesOf(c.manager).message
-		for _, host := range routes.GetVirtualHosts() {
-			if len(host.GetDomains()) > 0 && !yield(VirtualHostID{routes.GetName(), host}, host.GetDomains()) {
+		routes := p.routesOf(c.manager)
+		for _, host := range routes.hosts {
+			if len(host.GetDomains()) > 0 && !yield(VirtualHostID{routes.message.GetName(), host}, host.GetDomains()) {
 				return
 			}
 		}

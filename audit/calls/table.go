@@ -1,124 +1,81 @@
 package calls
 
 import (
-	"math"
+	"maps"
 	"slices"
 	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 )
 
-// table is a route configuration, indexed by domain once a call needs it.
+// table is the route configuration of one proxy.
 type table struct {
-	message  *routev3.RouteConfiguration
-	indexed  bool
-	exact    map[string]int // to virtual hosts
-	suffixes []wildcard     // longest first
-	prefixes []wildcard
-	any      int
-
-	// similar has the tables whose index others can extend. It can be nil.
-	similar map[tableShape]*table
-	// parent indexes the virtual hosts that both tables have at the same position. It can be nil.
-	parent *table
-	// irregular has the virtual hosts with wildcard or duplicate domains, which each table indexes itself.
-	irregular map[int]bool
+	*hostList
+	overrides map[int]*routev3.VirtualHost // see Messages.Overrides
+	wildcards *wildcards                   // including those of the overrides; nil until they are indexed
 }
 
-type tableShape struct {
-	name  string
-	hosts int
+// hostList is a route configuration without overrides, which proxies can share.
+type hostList struct {
+	message *routev3.RouteConfiguration
+	exact   *exactDomains
+	listed  *wildcards // nil until the virtual hosts are indexed
 }
 
-type wildcard struct {
-	text string
-	host int
+func newTable(message *routev3.RouteConfiguration, overrides map[int]*routev3.VirtualHost) *table {
+	return &table{hostList: &hostList{message: message, exact: &exactDomains{}}, overrides: overrides}
 }
 
-// domainsPerService is the usual number of domains in the virtual host of a Kubernetes Service.
-const domainsPerService = 5
+func (t *table) size() int { return len(t.message.GetVirtualHosts()) }
 
+func (t *table) at(position int) *routev3.VirtualHost {
+	if override := t.overrides[position]; override != nil {
+		return override
+	}
+	return t.message.GetVirtualHosts()[position]
+}
+
+// hosts yields the virtual hosts in order, with their positions.
+func (t *table) hosts(yield func(int, *routev3.VirtualHost) bool) {
+	for i := range t.size() {
+		if !yield(i, t.at(i)) {
+			return
+		}
+	}
+}
+
+// index runs when the first call needs the table.
 func (t *table) index() {
-	if t.indexed {
-		return
+	if t.listed == nil {
+		t.listed = &wildcards{any: -1}
+		t.listed.add(slices.All(t.message.GetVirtualHosts()), t.exact)
 	}
-	hosts := t.message.GetVirtualHosts()
-	shape, own := tableShape{t.message.GetName(), len(hosts)}, 0
-	t.parent = t.similar[shape]
-	for i := range hosts {
-		if !t.inherits(i) {
-			own++
-		}
+	t.wildcards = t.listed
+	if len(t.overrides) > 0 {
+		t.wildcards = new(*t.listed)
+		t.wildcards.add(maps.All(t.overrides), t.exact)
 	}
-	// The table of a large namespace is a poor parent, because all other namespaces lack its short names.
-	// The limit is that of xdslist.Similar, which this package cannot import because the conformance module also compiles it.
-	isBetterParent := t.parent == nil || own > 8+2*int(math.Sqrt(float64(len(hosts))))
-	if isBetterParent && t.similar != nil {
-		t.parent, t.similar[shape], own = nil, t, len(hosts)
-	}
-	t.indexed, t.exact, t.any, t.irregular = true, make(map[string]int, domainsPerService*own), -1, map[int]bool{}
-	for i, vh := range hosts {
-		if t.inherits(i) {
-			continue
-		}
-		for _, d := range vh.GetDomains() {
-			d = strings.ToLower(d)
-			if earlier, duplicate := t.exact[d]; duplicate {
-				t.irregular[earlier] = true
-			} else if strings.Contains(d, "*") {
-				t.irregular[i] = true
-			}
-			switch {
-			case d == "*":
-				t.any = i
-			case strings.HasPrefix(d, "*"):
-				t.suffixes = append(t.suffixes, wildcard{d[1:], i})
-			case strings.HasSuffix(d, "*"):
-				t.prefixes = append(t.prefixes, wildcard{d[:len(d)-1], i})
-			default:
-				t.exact[d] = i
-			}
-		}
-	}
-	longest := func(x, y wildcard) int { return len(y.text) - len(x.text) }
-	slices.SortStableFunc(t.suffixes, longest)
-	slices.SortStableFunc(t.prefixes, longest)
-}
-
-func (t *table) inherits(host int) bool {
-	return t.parent != nil && t.parent.message.GetVirtualHosts()[host] == t.message.GetVirtualHosts()[host] && !t.parent.irregular[host]
-}
-
-// exactHost returns the last virtual host that has a domain.
-func (t *table) exactHost(domain string) (host int, found bool) {
-	if host, found = t.exact[domain]; t.parent != nil {
-		if i, ok := t.parent.exact[domain]; ok && t.inherits(i) {
-			return max(host, i), true
-		}
-	}
-	return host, found
 }
 
 // host finds the virtual host of an authority: exact, longest suffix, longest
 // prefix, any (Envoy source/common/router/config_impl.cc). -1: none.
 func (t *table) host(authority string) int {
-	t.index()
+	if t.wildcards == nil {
+		t.index()
+	}
 	if t.message.GetIgnorePortInHostMatching() {
 		authority, _ = splitPort(authority)
 	}
 	authority = strings.ToLower(authority)
-	if i, ok := t.exactHost(authority); ok {
-		return i
-	}
-	for _, w := range t.suffixes {
-		if len(authority) > len(w.text) && strings.HasSuffix(authority, w.text) {
-			return w.host
+	isAuthority := func(domain string) bool { return strings.ToLower(domain) == authority }
+	last := -1
+	for position := range t.exact.positions(authority) {
+		if position > last && slices.ContainsFunc(t.at(position).GetDomains(), isAuthority) {
+			last = position
 		}
 	}
-	for _, w := range t.prefixes {
-		if len(authority) > len(w.text) && strings.HasPrefix(authority, w.text) {
-			return w.host
-		}
+	if last >= 0 {
+		return last
 	}
-	return t.any
+	return t.wildcards.match(authority)
 }

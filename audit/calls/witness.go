@@ -258,7 +258,7 @@ func (w *witnesses) manager(call Call, m *manager, whole bool) {
 	}
 	again, led := w.seen[routes], map[string]bool{}
 	w.seen[routes] = true
-	for _, host := range routes.message.GetVirtualHosts() {
+	for _, host := range routes.hosts {
 		changed := w.about.VirtualHost != nil && w.about.VirtualHost(routes.message.GetName(), host.GetName())
 		w.routes = host.GetRoutes()
 		for i, domain := range requestableDomains(host.GetDomains()) {

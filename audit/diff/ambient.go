@@ -29,7 +29,7 @@ func (c *comparer) ambientChangesOf(p *pair) *ambientChanges {
 	}
 	x := &pairView{base: groupView{scope: base}, head: groupView{scope: head}}
 	out := &ambientChanges{byInput: map[string]deliveries{}, all: deliveries{}}
-	out.found = append(withoutRenamedWorkloads(x.list("wds", was.WDS, is.WDS)), x.list("wads", was.WADS, is.WADS)...)
+	out.found = append(withoutRenamedWorkloads(c.list("wds", was.WDS, is.WDS)), c.list("wads", was.WADS, is.WADS)...)
 	c.explain(x, out.found)
 	for _, f := range out.found {
 		pushed := deliveries{f.Type: {sent: true}}

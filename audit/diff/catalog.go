@@ -7,6 +7,7 @@ import (
 	"math/big"
 	"math/bits"
 	"sort"
+	"strconv"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -20,6 +21,8 @@ type catalog struct {
 	byName map[itemName][]int
 	// routes has the items that are complete route configurations with shared parts, by number. Those items omit the parts.
 	routes map[int]*result.Resource
+	// sharedLists has a route configuration without overrides for each list that namespaces share.
+	sharedLists map[xdslist.PartsKey]*result.Resource
 
 	scopes    map[*result.Scope]*wideScope
 	lists     map[listSide]itemSets
@@ -47,7 +50,7 @@ func (c *catalog) list(numbers []int) []result.Change {
 			continue
 		}
 		var parts []result.Part
-		for _, part := range c.routes[number].SharedParts {
+		for _, part := range c.routes[number].AllParts() {
 			if seen := listed[changes[i].Kind]; !seen[part] {
 				seen[part] = true
 				parts = append(parts, *part)
@@ -152,8 +155,16 @@ type wideScope struct {
 // wideResource is a resource of a wideScope.
 type wideResource struct {
 	item
-	parts    []item // nil if they are not in the catalog yet, or cannot be found by key
-	partSets itemSets
+	parts     []item       // nil if they are not in the catalog yet, or cannot be found by key
+	overrides map[int]item // replace some of the parts, by position
+	partSets  itemSets
+}
+
+func (r *wideResource) partAt(position int) item {
+	if it, isOverridden := r.overrides[position]; isOverridden {
+		return it
+	}
+	return r.parts[position]
 }
 
 // oriented returns the values of the wide and the narrow side as those of the base and the head, and the reverse.
@@ -233,12 +244,37 @@ func (c *comparer) itemsOfList(w *wideScope, xdsType string) itemSets {
 func (c *comparer) wideResourceOf(w *wideScope, xdsType string, r *result.Resource) *wideResource {
 	known := c.catalog.resources[resourceSide{r, w.kind}]
 	if known == nil {
-		f := w.oneSided(xdsType, r, nil)
-		known = &wideResource{item: c.itemOf(w, f)}
-		known.cause = cmp.Or(known.cause, c.causeOf(w.kind, c.reasonEvidence(w.view, f)))
+		known = &wideResource{item: c.itemOfResource(w, xdsType, r)}
+		base, head := oriented(w.kind, r, nil)
+		known.cause = cmp.Or(known.cause, c.causeOf(w.kind, c.reasonEvidence(w.view, &found{base: base, head: head})))
 		c.catalog.resources[resourceSide{r, w.kind}] = known
 	}
 	return known
+}
+
+// itemOfResource adds a complete resource to the catalog. Overrides make it a new item, but have no cause of their own.
+func (c *comparer) itemOfResource(w *wideScope, xdsType string, r *result.Resource) item {
+	if len(r.Overrides) == 0 {
+		return c.itemOf(w, w.oneSided(xdsType, r, nil))
+	}
+	list := c.wideResourceOf(w, xdsType, c.catalog.sharedListOf(r))
+	own := &result.Resource{Name: r.Name, Bytes: r.Bytes}
+	for _, override := range r.Overrides {
+		own.Parts = append(own.Parts, *override.Part)
+	}
+	change := w.oneSided(xdsType, own, nil).Change
+	identity := change
+	identity.Fields = []string{strconv.Itoa(list.number)}
+	return item{c.catalog.add(keyOf(&identity), change, r), list.cause}
+}
+
+// sharedListOf returns a route configuration without its overrides and reasons.
+func (c *catalog) sharedListOf(r *result.Resource) *result.Resource {
+	key := xdslist.KeyOfParts(r)
+	if c.sharedLists[key] == nil {
+		c.sharedLists[key] = &result.Resource{Name: r.Name, SharedParts: r.SharedParts}
+	}
+	return c.sharedLists[key]
 }
 
 // addParts adds the virtual hosts or filter chains of a resource to the catalog, if their keys are unique.
@@ -247,6 +283,10 @@ func (c *comparer) addParts(w *wideScope, xdsType string, r *result.Resource, ou
 		return
 	}
 	out.partSets = itemSets{}
+	if len(r.Overrides) > 0 {
+		c.addOverrides(w, xdsType, r, out)
+		return
+	}
 	for i := 1; i < r.PartCount(); i++ {
 		if partKey(r.PartAt(i-1)) >= partKey(r.PartAt(i)) {
 			return
@@ -254,33 +294,56 @@ func (c *comparer) addParts(w *wideScope, xdsType string, r *result.Resource, ou
 	}
 	out.parts = make([]item, r.PartCount())
 	for i, p := range r.AllParts() {
-		identity := partIdentity{itemName{w.kind, xdsType, r.Name, partKey(p)}, cmp.Or(p.Service, r.Service), p.Digest, p.By}
-		it, known := c.catalog.parts[identity]
-		if !known || p.Digest == 0 {
-			it = c.itemOf(w, w.oneSided(xdsType, r, p))
-			c.catalog.parts[identity] = it
-		}
-		out.parts[i] = it
+		out.parts[i] = c.itemOfPart(w, xdsType, r, p)
+		out.partSets.set(out.parts[i], 1)
+	}
+}
+
+// addOverrides is addParts for a route configuration that takes all other items from its shared list.
+func (c *comparer) addOverrides(w *wideScope, xdsType string, r *result.Resource, out *wideResource) {
+	shared := c.catalog.sharedListOf(r)
+	list := c.wideResourceOf(w, xdsType, shared)
+	c.addParts(w, xdsType, shared, list)
+	out.parts = list.parts
+	out.partSets.addAll(list.partSets, nil)
+	out.overrides = make(map[int]item, len(r.Overrides))
+	for _, override := range r.Overrides {
+		it := c.itemOfPart(w, xdsType, r, override.Part)
+		out.overrides[override.Position] = it
+		out.partSets.set(list.parts[override.Position], 0)
 		out.partSets.set(it, 1)
 	}
 }
 
+func (c *comparer) itemOfPart(w *wideScope, xdsType string, r *result.Resource, p *result.Part) item {
+	identity := partIdentity{itemName{w.kind, xdsType, r.Name, partKey(p)}, cmp.Or(p.Service, r.Service), p.Digest, p.By}
+	it, known := c.catalog.parts[identity]
+	if !known || p.Digest == 0 {
+		it = c.itemOf(w, w.oneSided(xdsType, r, p))
+		c.catalog.parts[identity] = it
+	}
+	return it
+}
+
+// add returns the number of a change to a resource or to one of its parts.
+func (c *catalog) add(key changeKey, change result.Change, r *result.Resource) int {
+	if number, known := c.byKey[key]; known {
+		return number
+	}
+	number, name := len(c.items), nameOfChange(&change)
+	if change.Part == nil && r.SharedParts != nil {
+		c.routes[number] = r
+		setOneSidedParts(&change, nil)
+	}
+	c.items = append(c.items, change)
+	c.byKey[key] = number
+	c.byName[name] = append(c.byName[name], number)
+	return number
+}
+
 // itemOf adds a change to the catalog. It tries the evidence that precedes reasonEvidence in causes.
 func (c *comparer) itemOf(w *wideScope, f *found) item {
-	all := c.catalog
-	key := keyOf(&f.Change)
-	number, known := all.byKey[key]
-	if !known {
-		number = len(all.items)
-		name := nameOfChange(&f.Change)
-		all.items = append(all.items, f.Change)
-		if r := cmp.Or(f.base, f.head); f.Part == nil && r.SharedParts != nil {
-			all.routes[number] = r
-			setOneSidedParts(&all.items[number], nil)
-		}
-		all.byKey[key] = number
-		all.byName[name] = append(all.byName[name], number)
-	}
+	number := c.catalog.add(keyOf(&f.Change), f.Change, cmp.Or(f.base, f.head))
 	for _, evidence := range c.contentEvidence {
 		if named := c.causeOf(w.kind, evidence(w.view, f)); named != nil {
 			return item{number, named}

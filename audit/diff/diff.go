@@ -46,7 +46,7 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 		c.catalog = &catalog{
 			byKey: map[changeKey]int{}, byName: map[itemName][]int{}, scopes: map[*result.Scope]*wideScope{},
 			resources: map[resourceSide]*wideResource{}, parts: map[partIdentity]item{}, causes: map[string]*cause{},
-			lists: map[listSide]itemSets{}, routes: map[int]*result.Resource{},
+			lists: map[listSide]itemSets{}, routes: map[int]*result.Resource{}, sharedLists: map[xdslist.PartsKey]*result.Resource{},
 		}
 	}
 	var gone, come []*result.Proxy
@@ -109,6 +109,7 @@ type comparer struct {
 	facts      map[*result.Scope]*scopeFacts
 	listFacts  map[[2]listID]*scopeFacts  // by clusters and endpoints
 	lists      map[[2]listID]*listChanges // by base and head
+	parts      xdslist.Comparer
 	gained     map[scopePair]*gains
 	refused    map[object][]refusal // see refusals; nil: not asked for
 	found      map[hazard]string    // what callers would see in between

@@ -28,11 +28,11 @@ func (c *comparer) sharedList(x *pairView, xdsType string) []*found {
 	key := [2]listID{idOfList(base), idOfList(head)}
 	known := c.lists[key]
 	if known == nil {
-		c.lists[key] = &listChanges{first: x.list(xdsType, base, head)}
+		c.lists[key] = &listChanges{first: c.list(xdsType, base, head)}
 		return c.lists[key].first
 	}
 	if len(known.template) < len(known.first) {
-		for i, f := range x.list(xdsType, base, head) {
+		for i, f := range c.list(xdsType, base, head) {
 			f.like = known.first[i]
 			known.template = append(known.template, *f)
 		}
@@ -45,13 +45,13 @@ func (c *comparer) sharedList(x *pairView, xdsType string) []*found {
 }
 
 // list compares the resources of one type, both sorted by name.
-func (x *pairView) list(xdsType string, base, head []*result.Resource) []*found {
+func (c *comparer) list(xdsType string, base, head []*result.Resource) []*found {
 	var out []*found
 	for old, current := range xdslist.ByName(base, head) {
 		if old == nil || current == nil {
 			out = append(out, whole(xdsType, old, current))
 		} else {
-			out = append(out, resource(xdsType, old, current)...)
+			out = append(out, c.resource(xdsType, old, current)...)
 		}
 	}
 	return out
@@ -73,13 +73,14 @@ func whole(xdsType string, base, head *result.Resource) *found {
 }
 
 // resource compares two resources of one name.
-func resource(xdsType string, base, head *result.Resource) []*found {
+func (c *comparer) resource(xdsType string, base, head *result.Resource) []*found {
 	if base == head {
 		return nil
 	}
 	var out []*found
-	if !xdslist.EqualParts(base, head, unchangedPart) {
-		out = changedParts(xdsType, base, head, xdslist.Parts(base), xdslist.Parts(head))
+	if base.SharedParts != nil || !xdslist.EqualParts(base, head, unchangedPart) {
+		before, after := c.parts.Candidates(base, head, unchangedPart)
+		out = changedParts(xdsType, base, head, before, after)
 	}
 	if len(out) == 0 && base.Digest != 0 && head.Digest != 0 && base.Digest != head.Digest {
 		f := &found{base: base, head: head}

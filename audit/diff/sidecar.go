@@ -69,7 +69,7 @@ func (c *comparer) narrowList(x *pairView, n *narrowing, xdsType string) {
 		case divided(xdsType):
 			n.others = append(n.others, c.narrowParts(n, xdsType, base, head)...)
 		default:
-			n.others = append(n.others, resource(xdsType, base, head)...)
+			n.others = append(n.others, c.resource(xdsType, base, head)...)
 		}
 	}
 }
@@ -80,12 +80,12 @@ func (c *comparer) narrowParts(n *narrowing, xdsType string, base, head *result.
 	// The service of the narrow resource is evidence for all parts.
 	namesOtherCause := narrow.Service != wide.Service && len(c.changed(c.serviceEvidence(nil, &found{base: narrow}))) > 0
 	if wide.PartCount() <= narrow.PartCount() || namesOtherCause {
-		return resource(xdsType, base, head)
+		return c.resource(xdsType, base, head)
 	}
 	known := c.wideResourceOf(n.wide, xdsType, wide)
 	c.addParts(n.wide, xdsType, wide, known)
 	if known.parts == nil {
-		return resource(xdsType, base, head)
+		return c.resource(xdsType, base, head)
 	}
 	fallback := cmp.Or(c.causeOf(n.wide.kind, c.reasonEvidence(nil, &found{base: base, head: head})), n.sidecars)
 	n.items.addAll(known.partSets, fallback)
@@ -100,7 +100,7 @@ func (c *comparer) narrowParts(n *narrowing, xdsType string, base, head *result.
 	common := make([]*result.Part, 0, len(positions))
 	for _, position := range slices.Compact(positions) {
 		common = append(common, wide.PartAt(position))
-		n.items.remove(known.parts[position], fallback)
+		n.items.remove(known.partAt(position), fallback)
 	}
 	before, after := oriented(n.wide.kind, common, xdslist.Parts(narrow))
 	return changedParts(xdsType, base, head, before, after)
@@ -142,8 +142,8 @@ func (c *comparer) addItems(p *pair, n *narrowing, compared map[typeName]bool) {
 		r := xdslist.Find(*n.wide.Resources.Of(name.xdsType), name.name)
 		if known := c.catalog.resources[resourceSide{r, n.wide.kind}]; known != nil {
 			except.SetBit(except, known.number, 1)
-			for _, it := range known.parts {
-				except.SetBit(except, it.number, 1)
+			for _, numbers := range known.partSets {
+				except.Or(except, numbers)
 			}
 		}
 	}

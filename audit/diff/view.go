@@ -98,7 +98,7 @@ func (c *comparer) own(x *pairView, shared []*found, changed map[typeName]bool) 
 		}
 	}
 	for _, key := range sorted(special) {
-		out.extra = append(out.extra, x.list(key.xdsType, x.base.find(key.xdsType, key.name), x.head.find(key.xdsType, key.name))...)
+		out.extra = append(out.extra, c.list(key.xdsType, x.base.find(key.xdsType, key.name), x.head.find(key.xdsType, key.name))...)
 	}
 	out.extra = c.moves(x, out.extra)
 	out.extra = append(out.extra, x.resized(special, changed)...)

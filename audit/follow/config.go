@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/sent"
+	"github.com/mesh-audit/mesh-audit/internal/predict/sharedroutes"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -90,7 +91,7 @@ func (f *Follower) Config(p *mesh.Proxy) (*sent.Config, error) {
 	config := &sent.Config{Resources: computed.Resolve(group), Reasons: computed.Reasons, Messages: map[string][]proto.Message{}}
 	for _, xdsType := range result.Types {
 		for _, r := range *config.Resources.Of(xdsType) {
-			if m, ok := r.Message.(proto.Message); ok {
+			if m, ok := sharedroutes.Message(r).(proto.Message); ok {
 				config.Messages[xdsType] = append(config.Messages[xdsType], m)
 			}
 		}

@@ -118,7 +118,7 @@ func (p *Pass) suspects(s *result.Scope) (out []suspect) {
 	if g.Kind == result.Waypoint {
 		return p.waypointSuspects(s, p.Proxy(g))
 	}
-	usable := p.usableClusters(s)
+	verdicts := p.verdictsFor(s, g.Kind)
 	seen := map[suspectKey]int{} // places in out
 	add := func(routes string, part *result.Part, name string, owner result.Ref) {
 		k := suspectKey{name, owner}
@@ -136,18 +136,22 @@ func (p *Pass) suspects(s *result.Scope) (out []suspect) {
 			out[i].hosts[[2]string{routes, part.Name}] = part.Domains
 		}
 	}
-	for _, list := range [][]*result.Resource{s.Resources.RDS, s.Resources.LDS} {
-		for _, r := range list {
-			for _, part := range p.configuredParts(r) {
-				if part.By.IsZero() || p.focus.skipsRoutes(g.Kind, part) || !p.called(part, r.Name) {
+	isUnusable := func(to string) bool {
+		name := strings.TrimPrefix(to, "cluster ")
+		return strings.HasPrefix(name, "outbound") && !verdicts.isUsable(s, name)
+	}
+	for r := range routingResources(s) {
+		isSuspect := func(part *result.Part) bool {
+			return !part.By.IsZero() && !p.focus.skipsRoutes(g.Kind, part) && p.called(part, r.Name) && slices.ContainsFunc(part.To, isUnusable)
+		}
+		for _, part := range verdicts.suspects.Select(r, isSuspect) {
+			for _, to := range part.To {
+				if !isUnusable(to) {
 					continue
 				}
-				for _, to := range part.To {
-					if name := strings.TrimPrefix(to, "cluster "); strings.HasPrefix(name, "outbound") && !usable(name) {
-						for _, owner := range p.routeOwners(part, name) {
-							add(r.Name, part, name, owner)
-						}
-					}
+				name := strings.TrimPrefix(to, "cluster ")
+				for _, owner := range p.routeOwners(part, name) {
+					add(r.Name, part, name, owner)
 				}
 			}
 		}
@@ -229,27 +233,30 @@ type suspectKey struct {
 	route   result.Ref
 }
 
-// clusterVerdicts are the results of leadsSomewhere for some lists of clusters and load assignments.
+// clusterVerdicts are the results of leadsSomewhere for one kind of proxy with some lists of clusters and load assignments.
 type clusterVerdicts struct {
-	lists  [2]xdslist.Key[*result.Resource]
-	usable map[string]bool
+	lists    [2]xdslist.Key[*result.Resource]
+	kind     string
+	usable   map[string]bool
+	suspects xdslist.Filter // selects the parts that lead to other clusters
 }
 
-// usableClusters returns leadsSomewhere for a scope. Consecutive scopes without a Sidecar share the results.
-func (p *Pass) usableClusters(s *result.Scope) func(cluster string) bool {
+// verdictsFor returns the same verdicts for consecutive scopes without a Sidecar.
+func (p *Pass) verdictsFor(s *result.Scope, kind string) *clusterVerdicts {
 	lists := [2]xdslist.Key[*result.Resource]{xdslist.KeyOf(s.Resources.CDS), xdslist.KeyOf(s.Resources.EDS)}
-	if p.lastClusters.usable == nil || p.lastClusters.lists != lists {
-		p.lastClusters = clusterVerdicts{lists, map[string]bool{}}
+	if last := &p.lastClusters; last.usable == nil || last.lists != lists || last.kind != kind {
+		*last = clusterVerdicts{lists: lists, kind: kind, usable: map[string]bool{}}
 	}
-	verdicts := p.lastClusters.usable
-	return func(cluster string) bool {
-		usable, known := verdicts[cluster]
-		if !known {
-			usable = leadsSomewhere(s, cluster)
-			verdicts[cluster] = usable
-		}
-		return usable
+	return &p.lastClusters
+}
+
+func (v *clusterVerdicts) isUsable(s *result.Scope, cluster string) bool {
+	usable, known := v.usable[cluster]
+	if !known {
+		usable = leadsSomewhere(s, cluster)
+		v.usable[cluster] = usable
 	}
+	return usable
 }
 
 // leadsSomewhere reports a cluster that is there; one of a subset must have endpoints.

@@ -106,7 +106,7 @@ func compute(snap *snapshot.Snapshot, o *Options) (*audit.Computation, error) {
 	}
 	hasCustomRule := slices.ContainsFunc(o.Rules, func(r *Rule) bool { return !slices.Contains(builtInRules, r) }) // it may read Parts
 	return audit.Compute(snap, audit.Options{
-		Brief: true, BriefReasons: true, Parts: true, SharedParts: !hasCustomRule, Messages: true, Watch: Watched, Progress: o.Progress,
+		Brief: true, BriefReasons: true, Parts: true, SharedRoutes: !hasCustomRule, Messages: true, Watch: Watched, Progress: o.Progress,
 	})
 }
 

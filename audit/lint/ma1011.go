@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // speaksHTTP2 are names of ports that say what the server speaks, to people.
@@ -57,13 +58,14 @@ var grpcOverHTTP1 = &Rule{
 // ledByGRPCRoutes are the clusters that GRPCRoutes lead to, each with one of them.
 func (p *Pass) ledByGRPCRoutes() map[string]result.Ref {
 	out := map[string]result.Ref{}
+	isGRPCRoute := func(part *result.Part) bool {
+		isOther := func(from string) bool { return !strings.HasPrefix(from, "GRPCRoute ") }
+		return part.By.Kind == "GRPCRoute" && !slices.ContainsFunc(part.From, isOther)
+	}
+	var grpcRoutes xdslist.Filter
 	for s := range p.scopes() {
 		for _, r := range s.Resources.RDS {
-			for _, part := range r.AllParts() {
-				others := slices.ContainsFunc(part.From, func(from string) bool { return !strings.HasPrefix(from, "GRPCRoute ") })
-				if part.By.Kind != "GRPCRoute" || others {
-					continue
-				}
+			for _, part := range grpcRoutes.Select(r, isGRPCRoute) {
 				for _, to := range part.To {
 					out[to] = part.By
 				}

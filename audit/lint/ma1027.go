@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 var failsAtGateway = &Rule{
@@ -22,21 +23,25 @@ var failsAtGateway = &Rule{
 	Needs: []string{"VirtualService", "Gateway", "DestinationRule", "Service", "ServiceEntry", "Pod"},
 	Run: func(p *Pass) {
 		judged, ofGateways := map[suspectKey]int{}, map[string]bool{}
+		var toGateways xdslist.Filter
 		for s, at := range p.scopes() {
 			if at.Kind != mesh.SidecarProxy {
 				continue
 			}
-			for _, r := range slices.Concat(s.Resources.RDS, s.Resources.LDS) {
-				for _, part := range p.configuredParts(r) {
-					if !slices.Contains(routing, part.By.Kind) || !p.called(part, r.Name) {
-						continue
-					}
+			isGateway := func(to string) bool {
+				if _, known := ofGateways[to]; !known {
+					ofGateways[to] = p.toGateway(at.View, to)
+				}
+				return ofGateways[to]
+			}
+			for r := range routingResources(s) {
+				leadsToGateway := func(part *result.Part) bool {
+					return slices.Contains(routing, part.By.Kind) && p.called(part, r.Name) && slices.ContainsFunc(part.To, isGateway)
+				}
+				for _, part := range toGateways.Select(r, leadsToGateway) {
 					for _, to := range part.To {
 						key := suspectKey{to, part.By}
-						if _, known := ofGateways[to]; !known {
-							ofGateways[to] = p.toGateway(at.View, to)
-						}
-						if !ofGateways[to] || judged[key] == mostJudged || !p.ask(at.View) {
+						if !isGateway(to) || judged[key] == mostJudged || !p.ask(at.View) {
 							continue
 						}
 						judged[key]++

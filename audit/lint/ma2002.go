@@ -86,32 +86,41 @@ func (p *Pass) winner(loser result.Ref, hosts ...string) result.Ref {
 func (p *Pass) routersOfHosts() map[string][]result.Ref {
 	type virtualHost struct {
 		configuration string
-		domains       *string // namespaces share the list
+		domains       *string // scopes share the list
 		by            result.Ref
 	}
-	seen := map[virtualHost]bool{}
+	seen, seenLists := map[virtualHost]bool{}, map[xdslist.PartsKey]bool{}
 	out := map[string][]result.Ref{}
+	add := func(routes string, part *result.Part) {
+		if part.By.IsZero() || !p.isConfigured(part, routes) {
+			return
+		}
+		if len(part.Domains) > 0 {
+			key := virtualHost{routes, &part.Domains[0], part.By}
+			if seen[key] {
+				return
+			}
+			seen[key] = true
+		}
+		for _, host := range append([]string{part.Service}, part.Domains...) {
+			if !slices.Contains(out[host], part.By) {
+				out[host] = append(out[host], part.By)
+			}
+		}
+	}
 	for s, at := range p.scopes() {
 		if at.Kind != mesh.SidecarProxy {
 			continue
 		}
 		for _, r := range s.Resources.RDS {
-			for _, part := range p.configuredParts(r) {
-				if part.By.IsZero() {
-					continue
+			if list := xdslist.KeyOfParts(r); !seenLists[list] {
+				seenLists[list] = true
+				for _, part := range r.AllParts() {
+					add(r.Name, part)
 				}
-				if len(part.Domains) > 0 {
-					key := virtualHost{r.Name, &part.Domains[0], part.By}
-					if seen[key] {
-						continue
-					}
-					seen[key] = true
-				}
-				for _, host := range append([]string{part.Service}, part.Domains...) {
-					if !slices.Contains(out[host], part.By) {
-						out[host] = append(out[host], part.By)
-					}
-				}
+			}
+			for _, override := range r.Overrides {
+				add(r.Name, override.Part)
 			}
 		}
 	}

@@ -82,7 +82,6 @@ type Pass struct {
 
 	byNamespace    map[string][]*result.Group   // "" has all groups; see guarded
 	gatewayGroups  []*result.Group              // see gateways
-	configured     map[partsKey][]*result.Part  // see configuredParts
 	ports          map[portKey][2]bool          // see onPort
 	lastClusters   clusterVerdicts              // see usableClusters
 	scopesWithRule map[string][][]*result.Scope // by the host that the DestinationRule applies to; see plaintextTo
@@ -99,7 +98,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 		find: Find, Audit: c.Audit, Mesh: c.Mesh(), groups: map[string][]*result.Group{}, Conflicts: c.TurnedAway(),
 		said: map[saying]*finding{}, unrouted: map[*mesh.VirtualService]*result.Reason{},
 		lost: map[lostKey][]lostHost{}, ledHosts: map[*result.Scope]map[string]bool{}, ports: map[portKey][2]bool{},
-		configured: map[partsKey][]*result.Part{}, byLabel: map[string]map[string][]*result.Group{},
+		byLabel: map[string]map[string][]*result.Group{},
 	}
 	p.budget, p.severities, p.smallCosts = o.Budget, o.Severities, o.SmallCosts
 	p.dependencies, p.witnesses = dependency.New(p.Mesh, o.Traffic), o.witnesses

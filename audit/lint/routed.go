@@ -27,76 +27,97 @@ func (p *Pass) routed() map[[2]string]*big.Int {
 	}
 	p.routes = map[[2]string]*big.Int{}
 	p.namespaceBits = map[string]int{}
+	lists := map[partsKey]*sharedList{}
 	for i := range p.Audit.Scopes {
 		s := &p.Audit.Scopes[i]
-		namespace := p.groups[s.ID][0].Namespace
-		bit, known := p.namespaceBits[namespace]
+		g := p.groups[s.ID][0]
+		bit, known := p.namespaceBits[g.Namespace]
 		if !known {
 			bit = len(p.namespaceBits)
-			p.namespaceBits[namespace] = bit
+			p.namespaceBits[g.Namespace] = bit
 		}
-		use := func(owner, name string) {
-			set := p.routes[[2]string{owner, name}]
-			if set == nil {
-				set = new(big.Int)
-				p.routes[[2]string{owner, name}] = set
-			}
-			set.SetBit(set, bit, 1)
-		}
-		if g := p.groups[s.ID][0]; g.Kind == result.Waypoint {
+		own := new(big.Int).SetBit(new(big.Int), bit, 1)
+		if g.Kind == result.Waypoint {
 			for _, svc := range p.Proxy(g).WaypointServices() {
 				for _, vs := range p.waypointRoutes(p.Proxy(g), svc) {
-					use(vs.Namespace, vs.Name)
+					p.addRouted(vs.Namespace, vs.Name, own)
 				}
 			}
 		}
-		for _, list := range [][]*result.Resource{s.Resources.RDS, s.Resources.LDS} {
-			for _, r := range list {
-				for _, part := range p.configuredParts(r) {
-					if part.By.Kind != "VirtualService" && len(part.From) == 0 {
-						continue
-					}
-					if part.By.Kind == "VirtualService" {
-						use(part.By.Namespace, part.By.Name)
-					}
-					for _, from := range part.From {
-						owner, name, _ := strings.Cut(from, "/")
-						use(owner, name)
-					}
-				}
+		for r := range routingResources(s) {
+			key := partsKey{r.Name, xdslist.KeyOfParts(r)}
+			if lists[key] == nil {
+				lists[key] = &sharedList{resource: r}
 			}
+			lists[key].namespaces.SetBit(&lists[key].namespaces, bit, 1)
+			for _, override := range r.Overrides {
+				p.addRoutedPart(r, override.Part, own)
+			}
+		}
+	}
+	for _, list := range lists {
+		for _, part := range xdslist.Listed(list.resource) {
+			p.addRoutedPart(list.resource, part, &list.namespaces)
 		}
 	}
 	return p.routes
 }
 
-// configuredParts returns the virtual hosts or filter chains that some resource defines. Most others are the defaults of a service.
-// It omits those for a port that their host does not have.
-func (p *Pass) configuredParts(r *result.Resource) []*result.Part {
-	if r.PartCount() == 0 {
-		return nil
-	}
-	key := partsKey{r.Name, xdslist.KeyOfParts(r)}
-	parts, cached := p.configured[key]
-	if cached {
-		return parts
-	}
-	for _, part := range r.AllParts() {
-		if part.By.Kind == "" && len(part.From) == 0 {
-			continue
-		}
-		if known, has := p.onPort(part, r.Name); has || !known {
-			parts = append(parts, part)
-		}
-	}
-	p.configured[key] = parts
-	return parts
+// sharedList is a list of parts, with a bit set of the namespaces whose proxies have it.
+type sharedList struct {
+	resource   *result.Resource
+	namespaces big.Int
 }
 
 // partsKey identifies the parts of a resource, which scopes can share.
 type partsKey struct {
 	resource string
 	parts    xdslist.PartsKey
+}
+
+func (p *Pass) addRoutedPart(r *result.Resource, part *result.Part, namespaces *big.Int) {
+	if part.By.Kind != "VirtualService" && len(part.From) == 0 || !p.isConfigured(part, r.Name) {
+		return
+	}
+	if part.By.Kind == "VirtualService" {
+		p.addRouted(part.By.Namespace, part.By.Name, namespaces)
+	}
+	for _, from := range part.From {
+		owner, name, _ := strings.Cut(from, "/")
+		p.addRouted(owner, name, namespaces)
+	}
+}
+
+func (p *Pass) addRouted(owner, name string, namespaces *big.Int) {
+	key := [2]string{owner, name}
+	if p.routes[key] == nil {
+		p.routes[key] = new(big.Int)
+	}
+	p.routes[key].Or(p.routes[key], namespaces)
+}
+
+// routingResources yields the route configurations and listeners of a scope that can have a part which some resource defines.
+func routingResources(s *result.Scope) iter.Seq[*result.Resource] {
+	isDefined := func(part result.Part) bool { return part.By.Kind != "" || len(part.From) > 0 }
+	return func(yield func(*result.Resource) bool) {
+		for _, list := range [][]*result.Resource{s.Resources.RDS, s.Resources.LDS} {
+			for _, r := range list {
+				if (r.SharedParts != nil || slices.ContainsFunc(r.Parts, isDefined)) && !yield(r) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// isConfigured reports whether some resource defines a virtual host or filter chain. Most others are the defaults of a service.
+// It is false for a virtual host on a port that its host does not have.
+func (p *Pass) isConfigured(part *result.Part, routes string) bool {
+	if part.By.Kind == "" && len(part.From) == 0 {
+		return false
+	}
+	known, has := p.onPort(part, routes)
+	return has || !known
 }
 
 // hasRoutes reports that some proxy has routes of a VirtualService.

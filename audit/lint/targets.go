@@ -6,13 +6,15 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // targetIndex holds the destinations of each scope as a bit set, because hundreds of scopes can each have thousands of them.
 type targetIndex struct {
-	names   []string
-	ids     map[string]int
-	byScope map[*result.Scope]*big.Int
+	names    []string
+	ids      map[string]int
+	byScope  map[*result.Scope]*big.Int
+	byRoutes map[xdslist.PartsKey]*big.Int // overrides lead to the same destinations
 }
 
 func (x *targetIndex) of(s *result.Scope) *big.Int {
@@ -21,21 +23,36 @@ func (x *targetIndex) of(s *result.Scope) *big.Int {
 	}
 	if x.byScope == nil {
 		x.ids, x.byScope = map[string]int{}, map[*result.Scope]*big.Int{}
+		x.byRoutes = map[xdslist.PartsKey]*big.Int{}
 	}
 	set := &big.Int{}
-	for _, list := range [][]*result.Resource{s.Resources.RDS, s.Resources.LDS} {
-		for _, r := range list {
-			for _, part := range r.AllParts() {
-				for _, to := range part.To {
-					if id := x.id(strings.TrimPrefix(to, "cluster ")); set.Bit(id) == 0 {
-						set.SetBit(set, id, 1)
-					}
-				}
-			}
+	for _, r := range s.Resources.RDS {
+		if !xdslist.IsLong(r) {
+			x.add(set, r)
+			continue
 		}
+		key := xdslist.KeyOfParts(r)
+		if x.byRoutes[key] == nil {
+			x.byRoutes[key] = &big.Int{}
+			x.add(x.byRoutes[key], r)
+		}
+		set.Or(set, x.byRoutes[key])
+	}
+	for _, r := range s.Resources.LDS {
+		x.add(set, r)
 	}
 	x.byScope[s] = set
 	return set
+}
+
+func (x *targetIndex) add(set *big.Int, r *result.Resource) {
+	for _, part := range r.AllParts() {
+		for _, to := range part.To {
+			if id := x.id(strings.TrimPrefix(to, "cluster ")); set.Bit(id) == 0 {
+				set.SetBit(set, id, 1)
+			}
+		}
+	}
 }
 
 func (x *targetIndex) id(name string) int {

@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // tlsPort is a cluster for a port that is declared HTTPS or TLS, with whom proxies lead to it.
@@ -44,14 +45,17 @@ func (p *Pass) findTLSPorts() []*tlsPort {
 		}
 		return known[name]
 	}
+	var toTLSPorts xdslist.Filter
 	for s, at := range p.scopes() {
+		isTLSPort := func(to string) bool { return add(at, to) != nil }
 		for _, r := range s.Resources.RDS {
-			for _, part := range p.configuredParts(r) {
-				if !part.By.IsZero() && p.called(part, r.Name) {
-					for _, to := range part.To {
-						if found := add(at, to); found != nil {
-							found.requests = append(found.requests, leading{s, part.By})
-						}
+			leadsToTLSPort := func(part *result.Part) bool {
+				return !part.By.IsZero() && p.called(part, r.Name) && slices.ContainsFunc(part.To, isTLSPort)
+			}
+			for _, part := range toTLSPorts.Select(r, leadsToTLSPort) {
+				for _, to := range part.To {
+					if found := add(at, to); found != nil {
+						found.requests = append(found.requests, leading{s, part.By})
 					}
 				}
 			}

@@ -104,6 +104,17 @@ type Resource struct {
 	// SharedParts replaces Parts in the route configurations of sidecars, but only if the audit was computed with the option
 	// of that name. Namespaces have mostly the same virtual hosts, and each is stored once. AllParts reads either field.
 	SharedParts []*Part `json:"-"`
+	// Overrides are set only if the audit was computed with the option SharedRoutes. They are sorted by position, and replace
+	// virtual hosts of SharedParts and Message, which other namespaces also use. AllParts and PartAt apply them.
+	Overrides []Override `json:"-"`
+}
+
+// Override is a virtual host with the short names that only one namespace can use. It differs from the
+// virtual host that it replaces only in these additional domains, and so in its size and digest.
+type Override struct {
+	Position int // in SharedParts
+	Part     *Part
+	Message  any // the read-only Envoy virtual host, if the audit retained messages
 }
 
 // Divide tells what the resource's bytes are sent for: add gets the host name of each

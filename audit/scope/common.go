@@ -15,7 +15,12 @@ type Common struct {
 	NamespaceMatters bool
 
 	rules map[string]foundRules
+	// withOwnRoutes has the namespaces that some HTTP route treats differently from all others.
+	withOwnRoutes map[string]bool
 }
+
+// HasOwnRoutes reports whether the HTTP routes of a namespace's sidecars can differ from those of other namespaces.
+func (c *Common) HasOwnRoutes(namespace string) bool { return c.withOwnRoutes[namespace] }
 
 // Common is not nil if other namespaces' scopes may be like this one.
 func (s *Scope) Common() *Common {
@@ -32,18 +37,31 @@ const anyNamespace = "?"
 func (s *Scoper) commonFor(in *imported) *Common {
 	known := s.commons[in]
 	if known == nil {
-		known = &Common{rules: s.selectRules(anyNamespace, in.services)}
+		known = &Common{rules: s.selectRules(anyNamespace, in.services), withOwnRoutes: map[string]bool{}}
 		for _, e := range in.egress {
 			known.NamespaceMatters = known.NamespaceMatters || slices.ContainsFunc(e.VirtualServices, looksAtNamespace)
+			known.addSourceNamespaces(e)
 		}
 		s.commons[in] = known
 	}
 	return known
 }
 
+// addSourceNamespaces records the namespaces that HTTP routes match. Gateway API routes treat only their own namespace
+// differently, which has no Common.
+func (c *Common) addSourceNamespaces(e *EgressListener) {
+	for _, vs := range e.VirtualServices {
+		for _, route := range vs.Spec.GetHttp() {
+			for _, m := range route.GetMatch() {
+				c.withOwnRoutes[m.GetSourceNamespace()] = true
+			}
+		}
+	}
+}
+
 // looksAtNamespace reports routes that depend on the namespace of the proxy.
 func looksAtNamespace(vs *mesh.VirtualService) bool {
-	if vs.Annotations["internal.istio.io/route-semantics"] != "" {
+	if vs.Annotations[routeSemanticsAnnotation] != "" {
 		return true
 	}
 	for _, route := range vs.Spec.GetHttp() {

@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
 	"github.com/mesh-audit/mesh-audit/audit/xds/route"
 	"github.com/mesh-audit/mesh-audit/audit/xds/run"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // Builder makes the resources of one istiod revision's proxies. It is not safe
@@ -33,8 +34,9 @@ type Builder struct {
 	replicas  replicaCache
 	commons   map[commonKey]*commonLists
 
-	lastClusters  map[commonKey]*builtClusters
-	dividedRoutes map[routeKey]dividedRoute
+	lastClusters map[commonKey]*builtClusters
+	alikeRoutes  map[commonKey]*route.Alike
+	listFans     map[xdslist.PartsKey]*run.Fan // of the lists of virtual hosts that scopes share
 
 	usesWorker bool   // see UseWorker
 	earlier    *reuse // see Reuse; can be nil
@@ -44,7 +46,8 @@ type Builder struct {
 func New(view *mesh.View, scoper *scope.Scoper, rec *scope.Recorder) *Builder {
 	r := &run.Run{View: view, Scoper: scoper, Rec: rec}
 	b := &Builder{run: r, patcher: patch.New(r), commons: map[commonKey]*commonLists{}, lastClusters: map[commonKey]*builtClusters{}}
-	b.dividedRoutes = map[routeKey]dividedRoute{}
+	b.alikeRoutes = map[commonKey]*route.Alike{}
+	b.listFans = map[xdslist.PartsKey]*run.Fan{}
 	b.clusters = cluster.New(r, b.patcher)
 	b.filters = filter.New(r, b.patcher)
 	b.routes = route.New(r, b.patcher)
@@ -58,6 +61,9 @@ func (b *Builder) Brief() { b.run.Brief = true }
 
 // ShareParts makes the builder set SharedParts instead of Parts in the route configurations of sidecars.
 func (b *Builder) ShareParts() { b.run.SharesParts = true }
+
+// ShareRoutes is like ShareParts, but also makes the builder set Overrides.
+func (b *Builder) ShareRoutes() { b.run.SharesRoutes = true }
 
 // Attribute makes the builder set the Contributions of resources.
 func (b *Builder) Attribute() { b.run.Attribute = true }

@@ -103,6 +103,10 @@ func (c *copier) relocateParts(r *result.Resource) {
 	if !c.moves || r.PartCount() == 0 {
 		return
 	}
+	r.Overrides = slices.Clone(r.Overrides)
+	for i := range r.Overrides {
+		r.Overrides[i].Part = c.sharedPart(r.Overrides[i].Part)
+	}
 	key := xdslist.KeyOfParts(r)
 	if known := c.parts[key]; known != nil {
 		r.Parts, r.SharedParts = known.Parts, known.SharedParts
@@ -110,12 +114,8 @@ func (c *copier) relocateParts(r *result.Resource) {
 	}
 	c.parts[key] = r
 	copied := false
-	for i, part := range r.AllParts() {
-		if part.By.Kind == "" {
-			continue
-		}
-		by := c.relocate(part.By)
-		if by == part.By {
+	for i, part := range xdslist.Listed(r) {
+		if !c.hasMoved(part) {
 			continue
 		}
 		if !copied {
@@ -123,13 +123,25 @@ func (c *copier) relocateParts(r *result.Resource) {
 			copied = true
 		}
 		if r.SharedParts == nil {
-			r.Parts[i].By = by
-			continue
+			r.Parts[i].By = c.relocate(part.By)
+		} else {
+			r.SharedParts[i] = c.sharedPart(part)
 		}
-		if c.moved[part] == nil {
-			c.moved[part] = new(*part)
-			c.moved[part].By = by
-		}
-		r.SharedParts[i] = c.moved[part]
 	}
+}
+
+func (c *copier) hasMoved(part *result.Part) bool {
+	return part.By.Kind != "" && c.relocate(part.By) != part.By
+}
+
+// sharedPart returns a part, or its one copy if it refers to a resource that has moved.
+func (c *copier) sharedPart(part *result.Part) *result.Part {
+	if !c.hasMoved(part) {
+		return part
+	}
+	if c.moved[part] == nil {
+		c.moved[part] = new(*part)
+		c.moved[part].By = c.relocate(part.By)
+	}
+	return c.moved[part]
 }

@@ -207,7 +207,7 @@ func (b *Builder) earlierRoute(sh *shared, s *scope.Scope, p *mesh.Proxy, name s
 	}
 	// Usually only the edited virtual hosts have moved. Replacing them first saves a copy of all parts.
 	copied := b.earlier.copier.renumbered(r)
-	edited := b.routes.Edit(s, p, copied, old.edits, sh.common.routes)
+	edited := b.routes.Edit(s, p, copied, old.edits, sh.routes)
 	if edited == copied {
 		return b.earlier.copier.resource(r)
 	}

@@ -86,7 +86,6 @@ type commonKey struct {
 type commonLists struct {
 	clusters, endpoints *list
 	listeners           map[listener.Key]*listeners
-	routes              *route.Alike        // nil: the scope has no like
 	uses                func() []result.Ref // see ScopeResult.Uses
 }
 
@@ -99,28 +98,44 @@ func (b *Builder) common(s *scope.Scope, p *mesh.Proxy) *commonLists {
 	}
 	known := b.commons[key]
 	if known == nil {
-		known = &commonLists{listeners: map[listener.Key]*listeners{}, routes: &route.Alike{}}
+		known = &commonLists{listeners: map[listener.Key]*listeners{}}
 		b.commons[key] = known
 	}
 	overrides := s.Overrides()
 	if len(overrides.Hosts) == 0 {
 		return known
 	}
-	own := &commonLists{listeners: known.listeners, routes: known.routes}
+	own := &commonLists{listeners: known.listeners}
 	if overrides.Settings {
 		own.listeners = map[listener.Key]*listeners{}
-	}
-	if overrides.Hashing {
-		own.routes = nil
 	}
 	return own
 }
 
-func (b *Builder) commonKeyOf(s *scope.Scope, p *mesh.Proxy) (key commonKey, alike bool) {
-	common := s.Overrides().Common
-	if edits.NoShortcuts {
-		common = s.Common()
+// alikeRoutesOf returns the virtual hosts that a sidecar's scope shares with others, or nil. EnvoyFilters patch a copy of them.
+func (b *Builder) alikeRoutesOf(s *scope.Scope) *route.Alike {
+	common := commonOf(s)
+	if common == nil || s.Kind != mesh.SidecarProxy || s.Overrides().Hashing || common.HasOwnRoutes(s.Namespace) {
+		return nil
 	}
+	key := commonKey{common: common, key: s.Key}
+	key.key.Namespace, key.key.Domain = "", ""
+	if b.alikeRoutes[key] == nil {
+		b.alikeRoutes[key] = &route.Alike{}
+	}
+	return b.alikeRoutes[key]
+}
+
+// commonOf returns what a scope shares with others, apart from the hosts whose DestinationRules it overrides.
+func commonOf(s *scope.Scope) *scope.Common {
+	if edits.NoShortcuts {
+		return s.Common()
+	}
+	return s.Overrides().Common
+}
+
+func (b *Builder) commonKeyOf(s *scope.Scope, p *mesh.Proxy) (key commonKey, alike bool) {
+	common := commonOf(s)
 	if common == nil || common.NamespaceMatters || s.Kind == mesh.WaypointProxy ||
 		s.Kind == mesh.RouterProxy && b.run.View.Flags.FilterGatewayClusterConfig {
 		return key, false

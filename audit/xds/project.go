@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/xds/route"
 )
 
 // Projection is what the proxies of one istiod revision get. Its ids are
@@ -160,6 +161,7 @@ type shared struct {
 	bytes     result.Bytes
 	fans      []TypeFan
 	common    *commonLists
+	routes    *route.Alike    // nil if the scope shares no virtual hosts
 	hasGaps   bool            // a copy of the resources would not report them
 	editable  map[string]bool // the route configurations that route.Builder.Edit accepts, by name
 	earlier   *earlierRoutes  // nil if all route configurations have to be built
@@ -171,7 +173,7 @@ func (b *Builder) projectScope(members *scopeMembers) *ScopeResult {
 	out := &ScopeResult{Fans: sh.fans, scope: s, hasGaps: sh.hasGaps, editable: sh.editable}
 	out.Resources = sh.Resources
 	out.By, out.Text = describe(s)
-	if sh.common.routes != nil && s.Common() != nil && sh.common.uses == nil {
+	if s.Common() != nil && !s.Common().NamespaceMatters && sh.common.uses == nil {
 		sh.common.uses = sync.OnceValue(out.listUses)
 	}
 	out.uses = sh.common.uses
@@ -264,10 +266,11 @@ func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy) {
 		}
 		sh.use("lds", sh.listeners.list)
 		sh.editable = map[string]bool{}
+		sh.routes = b.alikeRoutesOf(s)
 		b.addRoutes(sh, s, p, sh.listeners.names, func(s *scope.Scope, p *mesh.Proxy, name string) *result.Resource {
 			r := b.earlierRoute(sh, s, p, name)
 			if r == nil {
-				r = b.routes.Sidecar(s, p, name, common.routes)
+				r = b.routes.Sidecar(s, p, name, sh.routes)
 				sh.editable[name] = b.routes.Editable(name)
 			}
 			return r

@@ -1,6 +1,10 @@
 package xds
 
-import "github.com/mesh-audit/mesh-audit/audit/xds/run"
+import (
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/xds/run"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+)
 
 // MessagePool lets builders share equal messages, even if their meshes differ.
 type MessagePool = run.MessagePool
@@ -11,17 +15,36 @@ func (b *Builder) UsePool(pool *MessagePool) { b.run.Pool = pool }
 // Finish shares a projection's listeners and routes through the pool. It returns a builder without
 // the caches of b, for use as the argument of ShareWith and ReuseInbound.
 func (b *Builder) Finish(p *Projection) *Builder {
-	for _, s := range p.Scopes {
-		b.run.Pool.InternComposite(s.Resources.LDS)
-		b.run.Pool.InternComposite(s.Resources.RDS)
-		for _, g := range s.Groups {
-			b.run.Pool.InternComposite(g.Resources.LDS)
-		}
+	if b.run.Pool != nil {
+		b.internComposites(p)
 	}
 	finished := New(b.run.View, b.run.Scoper, b.run.Rec)
 	finished.ShareWith(b)
 	finished.ReuseInbound(b)
 	return finished
+}
+
+// internComposites reads each list of listeners and each route message once, however many scopes have it.
+func (b *Builder) internComposites(p *Projection) {
+	lists := map[xdslist.Key[*result.Resource]]bool{}
+	interned := map[any]any{}
+	for _, s := range p.Scopes {
+		if key := xdslist.KeyOf(s.Resources.LDS); !lists[key] {
+			lists[key] = true
+			b.run.Pool.InternComposite(s.Resources.LDS)
+		}
+		for i, r := range s.Resources.RDS {
+			built := r.Message
+			if interned[built] == nil {
+				b.run.Pool.InternComposite(s.Resources.RDS[i : i+1])
+				interned[built] = r.Message
+			}
+			r.Message = interned[built]
+		}
+		for _, g := range s.Groups {
+			b.run.Pool.InternComposite(g.Resources.LDS)
+		}
+	}
 }
 
 // ReuseInbound makes the builder share its inbound listeners with another one with the same options, whose

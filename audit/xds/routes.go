@@ -5,7 +5,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds/run"
-	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -22,8 +21,8 @@ func (b *Builder) addRoutes(sh *shared, s *scope.Scope, p *mesh.Proxy, names []s
 			continue
 		}
 		own := b.routes.FansOf(r)
-		if own == nil {
-			own = b.sharedFans(s, r)
+		if own == nil && sh.routes != nil && r.SharedParts != nil && r.Service == "" {
+			own = []*run.Fan{b.listFan(s, r), b.overridesFan(s, r)}
 		}
 		if own == nil {
 			others = append(others, r)
@@ -45,51 +44,23 @@ func (b *Builder) addRoutes(sh *shared, s *scope.Scope, p *mesh.Proxy, names []s
 	}
 }
 
-// routeKey identifies a route configuration in the scopes that import the same services.
-type routeKey struct {
-	common *scope.Common
-	name   string
+// listFan has the services' bytes in the virtual hosts that a route configuration shares with other scopes. Its rest
+// is the negative of their sum, which overridesFan includes.
+func (b *Builder) listFan(s *scope.Scope, r *result.Resource) *run.Fan {
+	key := xdslist.KeyOfParts(r)
+	if b.listFans[key] == nil {
+		b.listFans[key] = b.listOf(s, []*result.Resource{{SharedParts: r.SharedParts}}).fan
+	}
+	return b.listFans[key]
 }
 
-type dividedRoute struct {
-	*result.Resource
-	fan *run.Fan
-}
-
-// sharedFans divides a route configuration into the fan of another namespace and a small difference, because namespaces
-// without a Sidecar differ only in the short names of their own services. It returns nil if there is nothing to share.
-func (b *Builder) sharedFans(s *scope.Scope, r *result.Resource) []*run.Fan {
-	key := routeKey{s.Overrides().Common, r.Name}
-	if key.common == nil || r.Service != "" || edits.NoShortcuts {
-		return nil
+// overridesFan has the bytes that overrides add to their services. Its rest is all other bytes of the route configuration.
+func (b *Builder) overridesFan(s *scope.Scope, r *result.Resource) *run.Fan {
+	fan := &run.Fan{Rest: r.Bytes}
+	for _, override := range r.Overrides {
+		added := override.Part.Bytes - r.SharedParts[override.Position].Bytes
+		b.run.Fans.Add(fan, b.run.ServiceID(s, override.Part.Service), added)
+		fan.Rest -= added
 	}
-	if base, found := b.dividedRoutes[key]; found {
-		if difference := b.fanDifference(s, base.Resource, r); difference != nil {
-			return []*run.Fan{base.fan, difference}
-		}
-	}
-	fan := b.listOf(s, []*result.Resource{r}).fan
-	b.dividedRoutes[key] = dividedRoute{r, fan}
-	return []*run.Fan{fan}
-}
-
-// fanDifference returns nil if two route configurations have different services, or if r makes a better base for the next scope.
-func (b *Builder) fanDifference(s *scope.Scope, base, r *result.Resource) *run.Fan {
-	if base.PartCount() != r.PartCount() {
-		return nil
-	}
-	fan := &run.Fan{Rest: r.Bytes - base.Bytes}
-	defer b.run.Fans.Done(fan)
-	for i, after := range r.AllParts() {
-		before := base.PartAt(i)
-		sameService := before.Service == after.Service && min(before.Bytes, after.Bytes) > 0
-		if !sameService || !xdslist.Similar(len(fan.Services), r.PartCount()) {
-			return nil
-		}
-		if more := after.Bytes - before.Bytes; more != 0 && after.Service != "" {
-			b.run.Fans.Add(fan, b.run.ServiceID(s, after.Service), more)
-			fan.Rest -= more
-		}
-	}
-	return fan
+	return b.run.Fans.Done(fan)
 }

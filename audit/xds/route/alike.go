@@ -16,101 +16,112 @@ import (
 // Alike is what the route configurations of scopes that are alike share. The zero
 // value is ready to use.
 type Alike struct {
-	hosts map[namespaceHostsKey]*namespaceHosts // nil of a key: its hosts depend on each other
+	hosts  map[commonHostsKey]*commonHosts // nil if each namespace needs its own list
+	edited map[editedListKey]*result.Resource
 }
 
-// namespaceHosts are the virtual hosts for a port as scopes that are alike have
-// them, made for one namespace. In another one only the services of either
-// namespace have other domains, the short names (RDS-6).
-type namespaceHosts struct {
-	namespace string // that proxies complete short names with
-	hosts     []virtualHost
-	bytes     []int64  // of each
-	fan       *run.Fan // without rest
-	sum       int64
-	objects   result.EnvoyObjects
-	routed    []result.Contribution
-	delegates []result.ReasonID
-	own       map[string][]int // positions by the namespace whose proxies know a host by its short name
-	taken     map[int32]int    // position by domain, in lower case
-	known     map[int32]bool   // domains that are some service's own name
-}
-
-// changedHost is a virtual host that a namespace has in another form.
-type changedHost struct {
-	position int
-	host     virtualHost
-}
-
-// clientNamespace is the namespace that a proxy completes short names with.
-func clientNamespace(p *mesh.Proxy) (namespace, suffix string, ok bool) {
-	namespace, suffix, ok = strings.Cut(p.Domain, ".svc.")
-	return namespace, suffix, ok && namespace != ""
-}
-
-// hostsInCommon returns the hosts that the current scope shares for a port, and
-// how its namespace's differ. It is false if the scope shares none, or if a
-// name of its own is another host's too, so that the order of all decides.
-func (b *Builder) hostsInCommon(r routeName) (*namespaceHosts, []changedHost, bool) {
-	current := &b.routes.current
-	namespace, suffix, ok := clientNamespace(current.proxy)
-	if !ok || r.port == 0 || current.alike == nil {
-		return nil, nil, false
-	}
-	key := namespaceHostsKey{r.port, suffix, current.attempts}
-	base, made := current.alike.hosts[key]
-	if !made {
-		if hosts := b.portHosts(r); !current.lost[r.port] {
-			base = b.newNamespaceHosts(hosts, namespace)
-		}
-		if current.alike.hosts == nil {
-			current.alike.hosts = map[namespaceHostsKey]*namespaceHosts{}
-		}
-		current.alike.hosts[key] = base
-	}
-	if base == nil {
-		return nil, nil, false
-	}
-	changed, ok := b.changedHosts(base, r.port, namespace)
-	return base, changed, ok
-}
-
-type namespaceHostsKey struct {
-	port     int
-	suffix   string
+type commonHostsKey struct {
+	name     string // of the route configuration
+	suffix   string // of the cluster's DNS domain
 	attempts bool
 }
 
-// newNamespaceHosts indexes the hosts of a namespace, of which none has given
-// way to another: else nothing could be told from them.
-func (b *Builder) newNamespaceHosts(hosts []virtualHost, namespace string) *namespaceHosts {
-	names := &b.routes.names
-	c := &namespaceHosts{
-		namespace: namespace, hosts: hosts, bytes: make([]int64, len(hosts)), delegates: b.originsOf(hosts),
-		own: map[string][]int{}, taken: make(map[int32]int, 3*len(hosts)), known: make(map[int32]bool, len(hosts)),
+// commonHosts are the virtual hosts for a port in a namespace that has no services. Any other
+// namespace overrides those of its own services, which also have short names there (RDS-6).
+type commonHosts struct {
+	hosts     []virtualHost
+	dnsDomain string // that they were built for
+	lost      bool   // see domainNames.lost
+
+	// resource is the route configuration without overrides. Its parts, size and message are set on first use.
+	resource result.Resource
+	sum      int64    // of the virtual hosts' bytes
+	fan      *run.Fan // without rest
+
+	own   map[string][]int // sorted positions, by the namespace whose proxies know a host by its short name
+	taken map[int32]int    // position by domain, in lower case
+	known map[int32]bool   // domains that are some service's own name
+}
+
+// overriddenHost is a virtual host with the short names of one namespace.
+type overriddenHost struct {
+	position int // in commonHosts.hosts
+	host     virtualHost
+}
+
+// noNamespace is not a valid name, so no service has a short name in it.
+const noNamespace = "?"
+
+// hostsInCommon returns the virtual hosts that the current scope shares for a port, and the overrides of its namespace.
+// It returns nil if the scope needs its own list.
+func (b *Builder) hostsInCommon(r routeName) (*commonHosts, []overriddenHost) {
+	current := &b.routes.current
+	namespace, suffix, _ := strings.Cut(current.proxy.Domain, ".svc.")
+	hasShortNames := namespace != "" && suffix != ""
+	if !hasShortNames || r.port == 0 || r.sniffed || current.alike == nil || b.Rec.Explains() {
+		return nil, nil
 	}
-	fan := &run.Fan{}
+	key := commonHostsKey{r.name, suffix, current.attempts}
+	common, isBuilt := current.alike.hosts[key]
+	if !isBuilt {
+		common = b.buildCommonHosts(r, noNamespace+".svc."+suffix)
+		if current.alike.hosts == nil {
+			current.alike.hosts = map[commonHostsKey]*commonHosts{}
+		}
+		current.alike.hosts[key] = common
+	}
+	if common == nil {
+		return nil, nil
+	}
+	overrides, ok := b.overridesOf(common, r.port, namespace)
+	if !ok {
+		return nil, nil
+	}
+	current.lost[r.port] = current.lost[r.port] || common.lost
+	return common, overrides
+}
+
+// buildCommonHosts returns nil if short names can change more than the domains of their virtual hosts.
+func (b *Builder) buildCommonHosts(r routeName, dnsDomain string) *commonHosts {
+	names, s := &b.routes.names, b.routes.current.scope
+	e := s.EgressFor(r.port, r.name)
+	if e == nil || servesAllPorts(e) {
+		return nil
+	}
+	hosts := b.buildHosts(b.listenerIndexOf(e), r.port, dnsDomain, nil)
+	if names.omitsService {
+		return nil
+	}
+	c := &commonHosts{
+		hosts: hosts, dnsDomain: dnsDomain, lost: names.lost,
+		own: map[string][]int{}, taken: make(map[int32]int, 3*len(hosts)), known: make(map[int32]bool, len(hosts)),
+		resource: result.Resource{
+			Name: r.name, Objects: objectsOf(hosts), Because: b.originsOf(hosts), Contributions: slices.Clip(b.hostContributions(hosts)),
+		},
+	}
+	if b.Brief {
+		c.sum, c.fan = b.sumOf(s, hosts)
+	}
 	for i := range hosts {
-		vh := &hosts[i]
-		c.bytes[i] = envoy.FieldBytes(b.virtualHostBytes(vh))
-		c.sum += c.bytes[i]
-		for _, d := range vh.domains {
+		for _, d := range hosts[i].domains {
 			c.taken[names.id(strings.ToLower(d))] = i
 		}
-		if vh.service == nil {
-			continue
-		}
-		b.Fans.Add(fan, b.ServiceID(b.routes.current.scope, vh.service.Host), c.bytes[i])
-		c.known[names.id(b.hostKey(vh.service.Host))] = true
-		own := shortNamespace(vh.service.Host)
-		c.own[own] = append(c.own[own], i)
-		for _, alias := range vh.service.Aliases { // An ExternalName Service has a short name in its own namespace.
-			own = shortNamespace(alias.Host)
-			c.own[own] = append(c.own[own], i)
+		if svc := hosts[i].service; svc != nil {
+			c.known[names.id(b.hostKey(svc.Host))] = true
+			c.addShortName(b.hostKey(svc.Host), i)
+			for _, alias := range svc.Aliases { // An ExternalName Service has a short name in its own namespace.
+				c.addShortName(alias.Host, i)
+			}
 		}
 	}
-	c.fan, c.objects, c.routed = b.Fans.Done(fan), objectsOf(hosts), b.hostContributions(hosts)
 	return c
+}
+
+func (c *commonHosts) addShortName(host string, position int) {
+	namespace := shortNamespace(host)
+	if own := c.own[namespace]; len(own) == 0 || own[len(own)-1] != position {
+		c.own[namespace] = append(own, position)
+	}
 }
 
 // shortNamespace is the namespace whose proxies may use the first label alone.
@@ -120,30 +131,34 @@ func shortNamespace(host string) string {
 	return own
 }
 
-// changedHosts are the hosts that a namespace has in another form; false if a
-// domain of theirs is not theirs alone.
-func (b *Builder) changedHosts(c *namespaceHosts, port int, namespace string) ([]changedHost, bool) {
-	if namespace == c.namespace {
-		return nil, true
-	}
-	var out []changedHost
-	fresh := map[int32]bool{}
-	positions := slices.Concat(c.own[c.namespace], c.own[namespace])
-	slices.Sort(positions)
-	for _, i := range slices.Compact(positions) {
-		vh := c.hosts[i]
-		e := b.expand(b.routes.current.proxy, vh.service, port, port)
-		for j, id := range e.lower {
-			at, taken := c.taken[id]
-			if taken && at != i || fresh[id] && !taken || e.exact[j] >= 0 && c.known[e.exact[j]] {
+// overridesOf adds short names to the virtual hosts of a namespace's services. It returns false if a short name
+// collides with another domain, because the order of all virtual hosts then decides which one keeps it.
+func (b *Builder) overridesOf(c *commonHosts, port int, namespace string) (overrides []overriddenHost, ok bool) {
+	p := b.routes.current.proxy
+	claimed := map[int32]bool{}
+	for _, position := range c.own[namespace] {
+		vh := c.hosts[position]
+		own, usual := b.expand(p, p.Domain, vh.service, port, port), b.expand(p, c.dnsDomain, vh.service, port, port)
+		var domains []string
+		for i, id := range own.lower {
+			owner, isTaken := c.taken[id]
+			isShortName := !slices.Contains(usual.lower, id)
+			if !isShortName && (!isTaken || owner != position) {
+				continue // the virtual host lacks this domain in every namespace
+			}
+			if isShortName && isTaken || claimed[id] || own.exact[i] >= 0 && c.known[own.exact[i]] {
 				return nil, false
 			}
-			fresh[id] = true
+			claimed[id] = true
+			domains = append(domains, own.domains[i])
 		}
-		vh.domains, vh.sorted, vh.built = e.domains, e.sorted, nil
-		out = append(out, changedHost{i, vh})
+		vh.domains, vh.sorted = own.domains, own.sorted // sharedHost recognizes this list
+		if len(domains) < len(own.domains) {
+			vh.domains, vh.sorted = domains, envoy.SortedSet(domains)
+		}
+		overrides = append(overrides, overriddenHost{position, vh})
 	}
-	return out, true
+	return overrides, true
 }
 
 // sumOf is the bytes and the fan of virtual hosts.
@@ -162,11 +177,11 @@ func (b *Builder) sumOf(s *scope.Scope, hosts []virtualHost) (int64, *run.Fan) {
 // briefRoute is SidecarRoute without parts, with what they would add up to.
 func (b *Builder) briefRoute(s *scope.Scope, p *mesh.Proxy, r routeName) *result.Resource {
 	out := &result.Resource{Name: r.name, Bytes: int64(proto.Size(sidecarConfiguration(r.name)))}
-	base, changed, ok := b.hostsInCommon(r)
-	if !ok {
+	common, overrides := b.hostsInCommon(r)
+	if common == nil {
 		sum, fan, origins := b.replicaHosts(s, p, r, out)
 		if fan == nil {
-			hosts := b.routeHosts(r)
+			hosts := b.routeHosts(r, nil, nil)
 			sum, fan = b.sumOf(s, hosts)
 			origins, out.Objects, out.Contributions = b.originsOf(hosts), objectsOf(hosts), b.hostContributions(hosts)
 		}
@@ -176,15 +191,18 @@ func (b *Builder) briefRoute(s *scope.Scope, p *mesh.Proxy, r routeName) *result
 	}
 	last := []virtualHost{b.lastResort(s, p)}
 	sum, fan := b.sumOf(s, last)
-	for _, c := range changed {
-		more := envoy.FieldBytes(b.virtualHostBytes(&c.host)) - base.bytes[c.position]
-		sum += more
-		b.Fans.Add(fan, b.ServiceID(s, c.host.service.Host), more)
+	for i := range overrides {
+		own := &overrides[i].host
+		added := b.virtualHostPartBytes(own) - b.virtualHostPartBytes(&common.hosts[overrides[i].position])
+		sum += added
+		b.Fans.Add(fan, b.ServiceID(s, own.service.Host), added)
 	}
-	out.Bytes, out.Objects = out.Bytes+base.sum+sum, objectsOf(last)
-	out.Objects.Add(base.objects)
-	out.Because, out.Contributions = slices.Clone(base.delegates), base.routed
-	b.noteFans(out, base.fan, b.Fans.Done(fan))
+	out.Bytes += common.sum + sum
+	out.Objects = objectsOf(last)
+	out.Objects.Add(common.resource.Objects)
+	out.Because = slices.Clone(common.resource.Because)
+	out.Contributions = common.resource.Contributions
+	b.noteFans(out, common.fan, b.Fans.Done(fan))
 	return out
 }
 

@@ -26,10 +26,15 @@ type domainNames struct {
 	known []uint32 // by id: the round in which it is some service's own name
 	round uint32
 	lost  bool // a domain or a virtual host of this round gave way to another
+
+	omitsService bool // a service of this round has no domain left, and so no virtual host
 }
 
 // next begins a route configuration.
-func (n *domainNames) next() { n.round, n.lost = n.round+1, false }
+func (n *domainNames) next() {
+	n.round++
+	n.lost, n.omitsService = false, false
+}
 
 func (n *domainNames) id(domain string) int32 {
 	id, ok := n.ids[domain]
@@ -73,26 +78,24 @@ type proxyClass struct {
 // pilot/pkg/networking/core/httproute.go generateVirtualHostDomains). routePort
 // is the route configuration's port, port the service's; with routePort 0
 // domains come with and without the port.
-func (b *Builder) expand(p *mesh.Proxy, svc *scope.Service, routePort, port int) *expansion {
+func (b *Builder) expand(p *mesh.Proxy, dnsDomain string, svc *scope.Service, routePort, port int) *expansion {
 	if routePort != 0 {
 		port = 0
 	}
 	if len(svc.Aliases) > 0 {
-		return b.newExpansion(b.serviceDomains(p, svc, routePort, port))
+		return b.newExpansion(b.serviceDomains(p, dnsDomain, svc, routePort, port))
 	}
 	key := expansionKey{svc: svc.Service, port: port, class: proxyClass{
-		domain: p.Domain, v4: p.IPv4, v6: p.IPv6, cluster: p.Cluster,
+		domain: dnsDomain, v4: p.IPv4, v6: p.IPv6, cluster: p.Cluster,
 		capture: p.Metadata.DNSCapture, auto: p.Metadata.DNSAutoAllocate, oneAuto: routePort != 0,
 	}}
-	if namespace, suffix, ok := strings.Cut(p.Domain, ".svc."); ok {
+	if namespace, suffix, ok := strings.Cut(dnsDomain, ".svc."); ok {
 		key.class.domain = suffix
-		_, own, _ := strings.Cut(svc.Host, ".")
-		own, _, _ = strings.Cut(own, ".svc.")
-		key.own = own == namespace
+		key.own = shortNamespace(b.firstDomain(svc, routePort)) == namespace
 	}
 	known := b.routes.expansions[key]
 	if known == nil {
-		known = b.newExpansion(b.serviceDomains(p, svc, routePort, port))
+		known = b.newExpansion(b.serviceDomains(p, dnsDomain, svc, routePort, port))
 		b.routes.expansions[key] = known
 	}
 	return known
@@ -114,16 +117,15 @@ func (b *Builder) newExpansion(domains, alternatives []string) *expansion {
 
 // serviceDomains lists a service's domains, and which of them are only other
 // forms of its names.
-func (b *Builder) serviceDomains(p *mesh.Proxy, svc *scope.Service, routePort, port int) (domains, alternatives []string) {
-	hosts := []string{b.hostKey(svc.Host)}
-	if routePort == 0 {
-		hosts[0] = svc.Host
-	}
+func (b *Builder) serviceDomains(
+	p *mesh.Proxy, dnsDomain string, svc *scope.Service, routePort, port int,
+) (domains, alternatives []string) {
+	hosts := []string{b.firstDomain(svc, routePort)}
 	for _, a := range svc.Aliases {
 		hosts = append(hosts, a.Host)
 	}
 	for _, host := range hosts {
-		alt := b.AlternativeHosts(host, port, p.Domain)
+		alt := b.AlternativeHosts(host, port, dnsDomain)
 		domains = append(withPort(domains, host, port), alt...)
 		alternatives = append(alternatives, alt...)
 	}
@@ -136,6 +138,14 @@ func (b *Builder) serviceDomains(p *mesh.Proxy, svc *scope.Service, routePort, p
 		domains = withPort(domains, address, port)
 	}
 	return domains, alternatives
+}
+
+// firstDomain returns a service's host as the route configuration of a port spells it.
+func (b *Builder) firstDomain(svc *scope.Service, routePort int) string {
+	if routePort == 0 {
+		return svc.Host
+	}
+	return b.hostKey(svc.Host)
 }
 
 // routeAddresses are the addresses that become domains. A route for a port

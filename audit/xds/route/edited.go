@@ -3,7 +3,6 @@ package route
 import (
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -14,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/predict/sharedroutes"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -58,23 +58,22 @@ func (b *Builder) Edit(s *scope.Scope, p *mesh.Proxy, earlier *result.Resource, 
 	for host := range edits.Hosts {
 		names[envoy.HostPort(host, r.port)] = true
 	}
-	parts := xdslist.Parts(earlier)
-	replaced := b.positionsOf(parts, names)
+	replaced := b.positionsOf(earlier, names)
 	listener := s.EgressFor(r.port, r.name)
 	var rebuilt []virtualHost
 	if !r.sniffed {
-		rebuilt = b.buildHosts(b.listenerIndexOf(listener), r.port, edits.Hosts)
+		rebuilt = b.buildHosts(b.listenerIndexOf(listener), r.port, p.Domain, edits.Hosts)
 		rebuilt = slices.DeleteFunc(rebuilt, func(vh virtualHost) bool { return !names.has(vh.name) })
 	}
-	if r.sniffed && len(parts) != 1 || !r.sniffed && b.routes.names.lost ||
+	if r.sniffed && earlier.PartCount() != 1 || !r.sniffed && b.routes.names.lost ||
 		!slices.EqualFunc(rebuilt, replaced, func(vh virtualHost, i int) bool {
-			return vh.name == parts[i].Name && slices.Equal(vh.sorted, parts[i].Domains)
+			return vh.name == earlier.PartAt(i).Name && slices.Equal(vh.sorted, earlier.PartAt(i).Domains)
 		}) {
 		return nil
 	}
 	out := earlier
 	if len(rebuilt) > 0 {
-		out = b.withHosts(earlier, replaced, rebuilt)
+		out = b.withHosts(earlier, replaced, rebuilt, edits)
 	}
 	if edits.ChangesOrigins {
 		out = new(*out)
@@ -84,17 +83,17 @@ func (b *Builder) Edit(s *scope.Scope, p *mesh.Proxy, earlier *result.Resource, 
 }
 
 // positionsOf returns the sorted positions of the virtual hosts with some names.
-func (b *Builder) positionsOf(parts []*result.Part, names hostSet) (positions []int) {
+func (b *Builder) positionsOf(r *result.Resource, names hostSet) (positions []int) {
 	if !b.View.Behaviours.LowercaseHosts {
-		for i := range parts {
-			if names.has(parts[i].Name) {
+		for i, part := range r.AllParts() {
+			if names.has(part.Name) {
 				positions = append(positions, i)
 			}
 		}
 		return positions
 	}
 	for name := range names {
-		if i, found := sort.Find(len(parts), func(i int) int { return strings.Compare(name, parts[i].Name) }); found {
+		if i, found := findPart(r, name); found {
 			positions = append(positions, i)
 		}
 	}
@@ -125,22 +124,59 @@ func (ps *portServices) selection(x *listenerIndex, wanted hostSet) hostSelectio
 }
 
 // withHosts returns a copy of a route configuration in which other virtual hosts replace the parts at some positions.
-func (b *Builder) withHosts(earlier *result.Resource, positions []int, hosts []virtualHost) *result.Resource {
+func (b *Builder) withHosts(earlier *result.Resource, positions []int, hosts []virtualHost, edits *Edits) *result.Resource {
+	out := new(*earlier)
+	out.Because, out.Overrides = slices.Clone(out.Because), slices.Clone(out.Overrides)
 	old, _ := earlier.Message.(*routev3.RouteConfiguration)
-	out, rc := new(*earlier), sidecarConfiguration(earlier.Name)
-	out.Because, out.Message = slices.Clone(out.Because), rc
-	parts := slices.Clone(xdslist.Parts(earlier))
-	rc.VirtualHosts = slices.Clone(old.GetVirtualHosts())
-	at := 0 // both lists are sorted by name, but the message has its last resort at the end
 	for i, position := range positions {
-		built, part := b.sharedHost(&hosts[i]), parts[position]
-		at += slices.IndexFunc(rc.GetVirtualHosts()[at:], func(vh *routev3.VirtualHost) bool { return vh.GetName() == part.Name })
-		removed := envoy.RouteObjects(rc.GetVirtualHosts()[at].GetRoutes())
+		built := b.sharedHost(&hosts[i])
+		removed := envoy.RouteObjects(old.GetVirtualHosts()[sharedroutes.Position(old, hosts[i].name)].GetRoutes())
 		out.Objects.Add(result.EnvoyObjects{TLSContexts: -removed.TLSContexts, Routes: -removed.Routes, Regexes: -removed.Regexes})
 		out.Objects.Add(hosts[i].routes.objects)
-		out.Bytes += built.part.Bytes - part.Bytes
-		parts[position], rc.VirtualHosts[at] = &built.part, built.message
+		out.Bytes += built.part.Bytes - earlier.PartAt(position).Bytes
+		if at := slices.IndexFunc(out.Overrides, func(o result.Override) bool { return o.Position == position }); at >= 0 {
+			out.Overrides[at] = result.Override{Position: position, Part: &built.part, Message: built.message}
+		}
 	}
-	b.storeParts(out, parts)
+	list := b.editedList(earlier, positions, hosts, edits)
+	out.Parts, out.SharedParts, out.Message = nil, list.SharedParts, list.Message
+	b.expandParts(out)
 	return out
+}
+
+// editedListKey identifies a list of virtual hosts after some edits.
+type editedListKey struct {
+	earlier xdslist.PartsKey
+	edits   *Edits
+}
+
+// editedList returns the SharedParts and the Message for withHosts. Scopes that shared them before the edits still do.
+func (b *Builder) editedList(earlier *result.Resource, positions []int, hosts []virtualHost, edits *Edits) *result.Resource {
+	alike, key := b.routes.current.alike, editedListKey{xdslist.KeyOfParts(earlier), edits}
+	if alike != nil && alike.edited[key] != nil {
+		return alike.edited[key]
+	}
+	old, _ := earlier.Message.(*routev3.RouteConfiguration)
+	rc := sidecarConfiguration(earlier.Name)
+	rc.VirtualHosts = slices.Clone(old.GetVirtualHosts())
+	list := &result.Resource{Message: rc, SharedParts: make([]*result.Part, earlier.PartCount())}
+	for i, part := range xdslist.Listed(earlier) {
+		list.SharedParts[i] = part
+	}
+	for i, position := range positions {
+		host, at := hosts[i], sharedroutes.Position(rc, hosts[i].name)
+		if listed := list.SharedParts[position]; listed != earlier.PartAt(position) { // the list lacks the namespace's short names
+			host.domains, host.sorted = rc.VirtualHosts[at].GetDomains(), listed.Domains
+		}
+		built := b.sharedHost(&host)
+		list.SharedParts[position] = &built.part
+		rc.VirtualHosts[at] = built.message
+	}
+	if alike != nil && b.SharesRoutes {
+		if alike.edited == nil {
+			alike.edited = map[editedListKey]*result.Resource{}
+		}
+		alike.edited[key] = list
+	}
+	return list
 }

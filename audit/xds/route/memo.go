@@ -30,7 +30,6 @@ type routeMemo struct {
 	hosts      map[builtHostKey]*builtHost
 	replicas   replicaCache
 	current    scopeRoutes
-	derived    []virtualHost // the buffer of derivedHosts
 
 	owners map[*routev3.Route]*snapshot.Meta // see noteOwner
 }

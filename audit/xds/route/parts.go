@@ -1,63 +1,73 @@
 package route
 
 import (
-	"hash/maphash"
 	"slices"
+	"sort"
 	"strings"
-	"sync"
+
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/sharedroutes"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
-// pooledParts are the parts of a route configuration. They are large, and the two sides of a diff mostly have the same.
-type pooledParts struct {
-	once  sync.Once
-	first result.Resource // has only the parts
-}
-
-var partSeed = maphash.MakeSeed()
-
-// identityOf is equal for equal parts of virtual hosts. It is 0 if the run has no digests.
-func identityOf(p *result.Part) uint64 {
-	if p.Digest == 0 {
-		return 0
+// setParts sets the size, the SharedParts and the message of an unpatched route configuration.
+func (b *Builder) setParts(r *result.Resource, hosts []virtualHost) {
+	rc := sidecarConfiguration(r.Name)
+	r.Bytes = int64(proto.Size(rc))
+	r.Digest = b.Digests.Of(rc)
+	r.Message = b.Retained(rc)
+	r.Objects = objectsOf(hosts)
+	r.SharedParts = make([]*result.Part, len(hosts))
+	if b.Retain && len(hosts) > 0 {
+		rc.VirtualHosts = make([]*routev3.VirtualHost, len(hosts))
 	}
-	type identity struct {
-		digest        result.Digest // of the message, which determines the other fields
-		by            result.Ref
-		service, from string
-	}
-	return maphash.Comparable(partSeed, identity{p.Digest, p.By, p.Service, strings.Join(p.From, "\n")})
-}
-
-// setParts sets the sorted parts of a route configuration, which must not be changed. It can reorder the hosts.
-func (b *Builder) setParts(r *result.Resource, hosts []*builtHost) {
-	var key uint64
-	for _, host := range hosts {
-		if key = maphash.Comparable(partSeed, [2]uint64{key, host.identity}); host.identity == 0 {
-			key = 0
-			break
+	for i := range hosts {
+		built := b.sharedHost(&hosts[i])
+		r.Bytes += built.part.Bytes
+		r.SharedParts[i] = &built.part
+		if b.Retain {
+			rc.VirtualHosts[i] = built.message
 		}
 	}
-	pooled, _ := b.Pool.Intern(r.Name, result.Digest(key), &pooledParts{}).(*pooledParts)
-	pooled.once.Do(func() {
-		slices.SortStableFunc(hosts, func(x, y *builtHost) int { return envoy.CompareVirtualHostParts(&x.part, &y.part) })
-		parts := make([]*result.Part, len(hosts))
-		for i, host := range hosts {
-			parts[i] = &host.part
-		}
-		b.storeParts(&pooled.first, parts)
-	})
-	r.Parts, r.SharedParts = pooled.first.Parts, pooled.first.SharedParts
+	slices.SortStableFunc(r.SharedParts, envoy.CompareVirtualHostParts)
 }
 
-// storeParts replaces the parts of a route configuration. It copies them unless the run shares parts.
-func (b *Builder) storeParts(r *result.Resource, parts []*result.Part) {
-	r.SharedParts = parts
-	if !b.SharesParts {
+// withOverrides returns a route configuration that has the parts and the message of a common list, and a namespace's overrides.
+func (b *Builder) withOverrides(common *commonHosts, overrides []overriddenHost) *result.Resource {
+	if common.resource.SharedParts == nil {
+		b.setParts(&common.resource, b.withLastResort(common.hosts))
+	}
+	r := new(common.resource)
+	r.Because = slices.Clone(r.Because)
+	for i := range overrides {
+		built := b.sharedHost(&overrides[i].host)
+		position, _ := findPart(r, built.part.Name)
+		r.Bytes += built.part.Bytes - r.SharedParts[position].Bytes
+		r.Overrides = append(r.Overrides, result.Override{Position: position, Part: &built.part, Message: b.Retained(built.message)})
+	}
+	b.expandParts(r)
+	return r
+}
+
+func findPart(r *result.Resource, name string) (position int, found bool) {
+	return sort.Find(r.PartCount(), func(i int) int { return strings.Compare(name, r.PartAt(i).Name) })
+}
+
+// expandParts gives a new route configuration its own copy of whatever the run does not share.
+func (b *Builder) expandParts(r *result.Resource) {
+	if b.SharesRoutes {
+		return
+	}
+	r.Message = sharedroutes.Message(r)
+	if b.SharesParts {
+		r.SharedParts = xdslist.Parts(r)
+	} else {
 		r.Parts = xdslist.PartValues(r)
 		r.SharedParts = nil
 	}
+	r.Overrides = nil
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 	networking "istio.io/api/networking/v1alpha3"
 
@@ -93,14 +92,15 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 		out.Because = append(out.Because, because)
 		return out
 	}
-	hosts, base := b.derivedHosts(r)
-	if base != nil { // Namespaces differ only in domains, which change neither.
-		out.Because = append(slices.Clone(base.delegates), because)
-		out.Contributions = slices.Clip(base.routed)
-	} else {
-		out.Because = append(b.originsOf(hosts), because)
-		out.Contributions = b.hostContributions(hosts)
+	common, overrides := b.hostsInCommon(r)
+	if common != nil && !patched && b.Keep == nil {
+		out = b.withOverrides(common, overrides)
+		out.Because = append(out.Because, because)
+		return out
 	}
+	hosts := b.routeHosts(r, common, overrides)
+	out.Because = append(b.originsOf(hosts), because)
+	out.Contributions = b.hostContributions(hosts)
 	if patched {
 		rc := b.routeConfiguration(name, hosts)
 		added := b.patcher.Routes(rc, patches, networking.EnvoyFilter_SIDECAR_OUTBOUND, nil)
@@ -123,20 +123,8 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 		b.routes.sniffed[key] = out
 		out.Service = hosts[0].service.Host
 	}
-	rc := sidecarConfiguration(name)
-	out.Bytes, out.Digest, out.Message = int64(proto.Size(rc)), b.Digests.Of(rc), b.Retained(rc)
-	out.Objects = objectsOf(hosts)
-	built := make([]*builtHost, len(hosts))
-	if b.Retain {
-		rc.VirtualHosts = slices.Grow(rc.VirtualHosts, len(hosts))
-	}
-	for i := range hosts {
-		built[i] = b.sharedHost(&hosts[i])
-		if out.Bytes += built[i].part.Bytes; b.Retain {
-			rc.VirtualHosts = append(rc.VirtualHosts, built[i].message)
-		}
-	}
-	b.setParts(out, built)
+	b.setParts(out, hosts)
+	b.expandParts(out)
 	return out
 }
 
@@ -203,39 +191,27 @@ func (b *Builder) enterScope(s *scope.Scope, p *mesh.Proxy, alike *Alike) {
 	}
 }
 
-// routeHosts are the virtual hosts of a route configuration, by name, the last
-// resort at the end.
-func (b *Builder) routeHosts(r routeName) []virtualHost {
-	current := &b.routes.current
-	if r.sniffed && r.port != 0 {
+// routeHosts are the virtual hosts of a route configuration, by name, the last resort at the end.
+// It copies them from the result of hostsInCommon, if there is one.
+func (b *Builder) routeHosts(r routeName, common *commonHosts, overrides []overriddenHost) []virtualHost {
+	switch {
+	case common != nil:
+		hosts := b.withLastResort(common.hosts)
+		for _, override := range overrides {
+			hosts[override.position] = override.host
+		}
+		return hosts
+	case r.sniffed && r.port != 0:
 		return b.sniffedHosts(r)
+	case r.sniffed:
+		return keepSniffed(b.portHosts(r), r.name)
 	}
-	hosts := b.portHosts(r)
-	if r.sniffed {
-		return keepSniffed(hosts, r.name)
-	}
-	return append(slices.Clip(hosts), b.lastResort(current.scope, current.proxy))
+	return b.withLastResort(b.portHosts(r))
 }
 
-// derivedHosts is like routeHosts, but starts from the virtual hosts of a similar scope if there is one.
-// It also returns that base, or nil. The hosts are valid until the next call.
-func (b *Builder) derivedHosts(r routeName) ([]virtualHost, *namespaceHosts) {
-	if r.sniffed || b.Keep != nil || b.Rec.Explains() {
-		return b.routeHosts(r), nil
-	}
-	base, changed, ok := b.hostsInCommon(r)
-	if !ok {
-		return b.routeHosts(r), nil
-	}
-	for i := range base.hosts {
-		base.hosts[i].built = b.sharedHost(&base.hosts[i])
-	}
-	hosts := append(append(b.routes.derived[:0], base.hosts...), b.lastResort(b.routes.current.scope, b.routes.current.proxy))
-	b.routes.derived = hosts
-	for _, c := range changed {
-		hosts[c.position] = c.host
-	}
-	return hosts, base
+// withLastResort returns a copy of some virtual hosts, followed by the one for all other domains.
+func (b *Builder) withLastResort(hosts []virtualHost) []virtualHost {
+	return slices.Concat(hosts, []virtualHost{b.lastResort(b.routes.current.scope, b.routes.current.proxy)})
 }
 
 // sniffedHosts are those of "<host>:<port>": the one with the domain, for every
@@ -278,7 +254,7 @@ func keepSniffed(hosts []virtualHost, name string) []virtualHost {
 func takeAll(hosts []virtualHost) []virtualHost {
 	if len(hosts) == 1 {
 		hosts[0].domains = []string{"*"}
-		hosts[0].sorted, hosts[0].built = hosts[0].domains, nil
+		hosts[0].sorted = hosts[0].domains
 	}
 	return hosts
 }
@@ -305,7 +281,7 @@ func (b *Builder) portHosts(r routeName) []virtualHost {
 	if servesAllPorts(e) {
 		port = 0
 	}
-	hosts := b.buildHosts(b.listenerIndexOf(e), port, nil)
+	hosts := b.buildHosts(b.listenerIndexOf(e), port, current.proxy.Domain, nil)
 	current.lost[key] = b.routes.names.lost
 	if key != 0 {
 		current.byPort[key] = hosts

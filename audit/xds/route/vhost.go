@@ -26,12 +26,12 @@ type virtualHost struct {
 	service *scope.Service // nil: a host that is no service
 	by      result.Ref
 	message *routev3.VirtualHost // the last resort
-	built   *builtHost           // the result of sharedHost, if it is known
 }
 
 // buildHosts makes the virtual hosts of an egress listener for a port; 0 is
 // all ports (RDS-4, RDS-5). Only those of the wanted hosts are certain to be complete.
-func (b *Builder) buildHosts(x *listenerIndex, port int, wanted hostSet) []virtualHost {
+// The short names are those of clients in dnsDomain.
+func (b *Builder) buildHosts(x *listenerIndex, port int, dnsDomain string, wanted hostSet) []virtualHost {
 	current := &b.routes.current
 	ps := b.portServices(x, port)
 	b.tellHosts(x, ps)
@@ -61,14 +61,14 @@ func (b *Builder) buildHosts(x *listenerIndex, port int, wanted hostSet) []virtu
 			}
 		}
 	}
-	hosts := b.nameHosts(groups, port)
+	hosts := b.nameHosts(groups, port, dnsDomain)
 	slices.SortStableFunc(hosts, func(x, y virtualHost) int { return strings.Compare(x.name, y.name) })
 	return hosts
 }
 
 // nameHosts gives each virtual host its domains; a name or domain that is
 // taken stays with the first (RDS-6).
-func (b *Builder) nameHosts(groups []hostGroup, port int) []virtualHost {
+func (b *Builder) nameHosts(groups []hostGroup, port int, dnsDomain string) []virtualHost {
 	names := &b.routes.names
 	names.next()
 	for i := range groups {
@@ -92,7 +92,7 @@ func (b *Builder) nameHosts(groups []hostGroup, port int) []virtualHost {
 		taken[vh.name] = svc
 		var e *expansion
 		if svc != nil {
-			e = b.expand(b.routes.current.proxy, svc, port, g.port)
+			e = b.expand(b.routes.current.proxy, dnsDomain, svc, port, g.port)
 		} else {
 			e = b.newExpansion([]string{domainHost(host)}, nil)
 		}
@@ -102,6 +102,8 @@ func (b *Builder) nameHosts(groups []hostGroup, port int) []virtualHost {
 		}
 		if len(vh.domains) > 0 {
 			out = append(out, vh)
+		} else if svc != nil {
+			names.omitsService = true
 		}
 	}
 	for i := range groups {
@@ -161,9 +163,8 @@ func (vh *virtualHost) keepWithPort() {
 
 // builtHost is a measured virtual host. Its message is nil unless the run retains messages.
 type builtHost struct {
-	part     result.Part
-	message  *routev3.VirtualHost
-	identity uint64 // see identityOf
+	part    result.Part
+	message *routev3.VirtualHost
 }
 
 // builtHostKey holds everything that the virtual host of a service is built from.
@@ -177,9 +178,6 @@ type builtHostKey struct {
 
 // sharedHost builds a virtual host once for all scopes that have it.
 func (b *Builder) sharedHost(vh *virtualHost) *builtHost {
-	if vh.built != nil {
-		return vh.built
-	}
 	var key builtHostKey
 	if vh.service != nil {
 		key = builtHostKey{vh.name, vh.service.Service, &vh.domains[0], vh.routes, b.routes.current.attempts}
@@ -188,7 +186,7 @@ func (b *Builder) sharedHost(vh *virtualHost) *builtHost {
 		}
 	}
 	built := &builtHost{part: b.virtualHostPart(vh)}
-	if built.identity = identityOf(&built.part); b.Retain {
+	if b.Retain {
 		built.message, _ = b.Pool.Intern(vh.name, built.part.Digest, b.virtualHostMessage(vh)).(*routev3.VirtualHost)
 	}
 	if vh.service != nil {

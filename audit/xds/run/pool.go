@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // MessagePool keeps one copy of each distinct Envoy message. The two sides of a diff have mostly
@@ -49,7 +50,7 @@ func (p *MessagePool) InternComposite(resources []*result.Resource) {
 	}
 	for _, r := range resources {
 		digest, complete := r.Digest, r.Digest != 0 && r.PartCount() > 0
-		for _, part := range r.AllParts() {
+		for _, part := range xdslist.Listed(r) {
 			complete = complete && part.Digest != 0
 			digest = result.Digest(maphash.Comparable(poolSeed, [2]result.Digest{digest, part.Digest}))
 		}

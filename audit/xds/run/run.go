@@ -26,6 +26,8 @@ type Run struct {
 	Brief bool
 	// SharesParts sets SharedParts instead of Parts in the route configurations of sidecars.
 	SharesParts bool
+	// SharesRoutes sets their SharedParts and Overrides.
+	SharesRoutes bool
 	// ExclusionsOnly skips the work that cannot add to the exclusions of Rec. The resources are then incomplete.
 	ExclusionsOnly bool
 	// Attribute sets the Contributions of each resource.

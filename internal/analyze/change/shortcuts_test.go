@@ -26,7 +26,7 @@ func completeDiff(t *testing.T, base, head *snapshot.Snapshot, noShortcuts bool)
 	shortcuts.NoShortcuts = noShortcuts
 	defer func() { shortcuts.NoShortcuts = false }()
 	before, err := audit.Compute(base, audit.Options{
-		Details: true, Messages: true, Watch: lint.Watched, BriefReasons: true, SharedParts: !noShortcuts,
+		Details: true, Messages: true, Watch: lint.Watched, BriefReasons: true, SharedRoutes: !noShortcuts,
 	})
 	check(err)
 	after, err := before.Change(head, nil)

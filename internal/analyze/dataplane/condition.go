@@ -93,14 +93,23 @@ func (n *Network) Profile(pod *Pod) Profile {
 	return profile
 }
 
+// SharedConfig is equal for clients whose outbound configurations differ only in the overrides of their
+// route configurations. It is 0 for a pod without a sidecar.
+func (n *Network) SharedConfig(pod *Pod) uint64 {
+	return n.outboundDigest(pod, (*calls.Proxy).SharedIdentity)
+}
+
 // Skeleton is equal for clients whose outbound configurations differ only in the virtual hosts for
-// specific domains. It is 0 for a pod without a sidecar.
-func (n *Network) Skeleton(pod *Pod) uint64 {
+// specific domains. It is 0 for a pod without a sidecar. Unlike SharedConfig, it reads the whole configuration.
+func (n *Network) Skeleton(pod *Pod) uint64 { return n.outboundDigest(pod, n.Analyzer.Skeleton) }
+
+// outboundDigest adds the rejected resources to a digest of a pod's outbound configuration.
+func (n *Network) outboundDigest(pod *Pod, digest func(*calls.Proxy) uint64) uint64 {
 	if !pod.HasProxy() {
 		return 0
 	}
 	config := n.Envoy(pod, calls.Outbound)
-	fp := Fingerprint{Digest: n.Analyzer.Skeleton(config)}
+	fp := Fingerprint{Digest: digest(config)}
 	for _, rejected := range n.rejectionsAt(pod, config) {
 		fp.addText(rejected.Resource())
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/predict/sharedroutes"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -65,7 +66,7 @@ func (c *configCache) builder(view *mesh.View) *configBuilder {
 		scoper := scope.NewScoper(view, recorder)
 		c.builders[view] = &configBuilder{xds.New(view, scoper, recorder), scoper}
 		c.builders[view].RetainMessages()
-		c.builders[view].ShareParts()
+		c.builders[view].ShareRoutes()
 	}
 	return c.builders[view]
 }
@@ -127,6 +128,7 @@ func (n *Network) Envoy(pod *Pod, via calls.Via) *calls.Proxy {
 			Clusters:    sharedMessages[*clusterv3.Cluster](&n.configs, resources.CDS),
 			Assignments: sharedMessages[*endpointv3.ClusterLoadAssignment](&n.configs, resources.EDS),
 			Extensions:  messages[*corev3.TypedExtensionConfig](resources.ECDS),
+			Overrides:   overridesOf(resources.RDS),
 		})
 		n.configs.envoys[key].ClusterDigest = clusterDigests(resources.CDS, resources.EDS)
 	}
@@ -189,6 +191,21 @@ func messages[M any](resources []*result.Resource) []M {
 		}
 	}
 	return list
+}
+
+// overridesOf returns the value for calls.Messages.Overrides.
+func overridesOf(routes []*result.Resource) map[string]map[int]*routev3.VirtualHost {
+	var byName map[string]map[int]*routev3.VirtualHost
+	for _, r := range routes {
+		if len(r.Overrides) == 0 {
+			continue
+		}
+		if byName == nil {
+			byName = map[string]map[int]*routev3.VirtualHost{}
+		}
+		byName[r.Name] = sharedroutes.Overrides(r)
+	}
+	return byName
 }
 
 // minSharedList is the length from which a list of messages costs more than a cache entry.

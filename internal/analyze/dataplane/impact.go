@@ -86,7 +86,7 @@ func NewImpact(base, head *Network, edited edits.List, namespaces ...string) *Im
 			}
 		}
 	}
-	outbound := outboundComparer{Impact: x, byLists: map[[4]**result.Resource]map[string]bool{}, byEndpoints: map[any]bool{}}
+	outbound := outboundComparer{Impact: x, byLists: map[[4]**result.Resource]*affectedClusters{}, byEndpoints: map[any]bool{}}
 	outbound.hosts = map[string]bool{}
 	for pod := range x.pods {
 		for _, target := range pod.Proxy().Targets {

@@ -12,6 +12,7 @@ import (
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
@@ -19,9 +20,17 @@ import (
 // outboundComparer adds the affected parts of sidecars' outbound configurations to an Impact.
 type outboundComparer struct {
 	*Impact
-	byLists     map[[4]**result.Resource]map[string]bool // see clusters
-	byEndpoints map[any]bool                             // by load assignment
-	hosts       map[string]bool                          // of the affected pods, which a route can name even without a cluster
+	byLists     map[[4]**result.Resource]*affectedClusters // see clusters
+	byEndpoints map[any]bool                               // by load assignment
+	hosts       map[string]bool                            // of the affected pods, which a route can name even without a cluster
+}
+
+// affectedClusters are the affected clusters of some scopes, with the comparisons that depend on them.
+type affectedClusters struct {
+	names  map[string]bool // of the clusters and their hosts
+	routes xdslist.Comparer
+	// routed has the unchanged listeners that use route configurations, for each pair of lists that has been compared.
+	routed map[[2]xdslist.Key[*result.Resource]][]*result.Resource
 }
 
 // addScope returns false if any destination can be affected.
@@ -37,27 +46,33 @@ func (c *outboundComparer) addScope(before, after *result.Resources) bool {
 		}
 		routes[old.Name] = c.affectedDomains(old, current, clusters)
 	}
-	for old, current := range xdslist.ByName(before.LDS, after.LDS) {
-		var domains []string
-		if !sameResource(old, current) {
-			domains = []string{"*"}
-		} else {
-			for i := range current.Parts {
-				if c.leadsToAny(&current.Parts[i], clusters) {
-					domains = append(domains, "*")
-				}
-				for _, to := range current.Parts[i].To {
-					if name, isRoutes := strings.CutPrefix(to, "rds "); isRoutes {
-						domains = append(domains, routes[name]...)
-					}
-				}
-			}
-		}
-		if !c.addListener(old, domains) || !c.addListener(current, domains) {
-			return false
+	routed, isBounded := c.addListeners(before.LDS, after.LDS, clusters)
+	for _, listener := range routed {
+		for _, name := range envoy.RouteNames(listener.Parts) {
+			isBounded = isBounded && c.addListener(listener, routes[name])
 		}
 	}
-	return true
+	return isBounded
+}
+
+// addListeners marks the listeners that differ or lead directly to an affected cluster. It returns the others that use routes.
+func (c *outboundComparer) addListeners(before, after []*result.Resource, clusters *affectedClusters) (routed []*result.Resource, ok bool) {
+	key := [2]xdslist.Key[*result.Resource]{xdslist.KeyOf(before), xdslist.KeyOf(after)}
+	if known, isCompared := clusters.routed[key]; isCompared {
+		return known, true
+	}
+	isAffected := func(chain result.Part) bool { return c.leadsToAny(&chain, clusters.names) }
+	for old, current := range xdslist.ByName(before, after) {
+		if !sameResource(old, current) || slices.ContainsFunc(current.Parts, isAffected) {
+			if !c.addListener(old, []string{"*"}) || !c.addListener(current, []string{"*"}) {
+				return nil, false
+			}
+		} else if len(envoy.RouteNames(current.Parts)) > 0 {
+			routed = append(routed, current)
+		}
+	}
+	clusters.routed[key] = routed
+	return routed, true
 }
 
 // addListener marks some domains of a listener, which can be nil. It returns false if the listener takes connections for any port.
@@ -105,7 +120,7 @@ func (c *outboundComparer) addDomain(domain string, port int) {
 }
 
 // clusters returns the names and hosts of the affected clusters, or nil if a cluster differs that inbound listeners can also use.
-func (c *outboundComparer) clusters(before, after *result.Resources) map[string]bool {
+func (c *outboundComparer) clusters(before, after *result.Resources) *affectedClusters {
 	var key [4]**result.Resource // scopes without a Sidecar share their lists
 	for i, list := range [][]*result.Resource{before.CDS, before.EDS, after.CDS, after.EDS} {
 		if len(list) > 0 {
@@ -134,8 +149,8 @@ func (c *outboundComparer) clusters(before, after *result.Resources) map[string]
 			affected[r.Name] = true
 		}
 	}
-	c.byLists[key] = affected
-	return affected
+	c.byLists[key] = &affectedClusters{names: affected, routed: map[[2]xdslist.Key[*result.Resource]][]*result.Resource{}}
+	return c.byLists[key]
 }
 
 func (c *outboundComparer) reachesAffectedPod(message any) bool {
@@ -153,9 +168,12 @@ func (c *outboundComparer) reachesAffectedPod(message any) bool {
 }
 
 // affectedDomains returns the domains of the virtual hosts that differ, and of those that lead to the given clusters.
-func (c *outboundComparer) affectedDomains(before, after *result.Resource, clusters map[string]bool) (domains []string) {
-	for old, current := range xdslist.VirtualHostsByName(before, after) {
-		if old == nil || current == nil || old.Digest == 0 || old.Digest != current.Digest || c.leadsToAny(current, clusters) {
+func (c *outboundComparer) affectedDomains(before, after *result.Resource, clusters *affectedClusters) (domains []string) {
+	isSpared := func(old, current *result.Part) bool {
+		return old.Digest != 0 && old.Digest == current.Digest && !c.leadsToAny(current, clusters.names)
+	}
+	for old, current := range xdslist.VirtualHostsByName(clusters.routes.Candidates(before, after, isSpared)) {
+		if old == nil || current == nil || !isSpared(old, current) {
 			domains = append(append(domains, cmp.Or(old, current).Domains...), cmp.Or(current, old).Domains...)
 		}
 	}

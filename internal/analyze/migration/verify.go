@@ -199,7 +199,7 @@ func (v *verifier) compare(ctx context.Context, state *snapshot.Snapshot, isFina
 	original, state := overlay.AssumeReady(v.original, state)
 	if v.base == nil {
 		v.base, err = audit.Compute(original, audit.Options{
-			Details: true, SharedParts: true, BriefReasons: true, Messages: true, Watch: lint.Watched,
+			Details: true, SharedRoutes: true, BriefReasons: true, Messages: true, Watch: lint.Watched,
 		})
 		if err != nil {
 			return nil, err

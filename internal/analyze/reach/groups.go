@@ -19,10 +19,17 @@ type class struct {
 	clients    []int
 	namespaces [2]string
 	settings   [2]dataplane.Settings
-	// family is equal, in one mesh, for classes that differ only in virtual hosts, as all namespaces without a Sidecar do.
-	family [2]uint64
-	// indexed is, in each mesh, the first sided class with the same profile. The index contains only those.
+	// profile is, in each mesh, the first sided class with the same profile.
+	profile [2]int
+	// indexed is, in each mesh, the first sided class whose profile differs at most in its namespace and its overrides,
+	// as those of all namespaces without a Sidecar do.
 	indexed [2]int
+}
+
+// sharedProfile is a profile without the namespace and the overrides.
+type sharedProfile struct {
+	config   uint64
+	settings dataplane.Settings
 }
 
 func (c *class) addClientsTo(s *Set) {
@@ -45,7 +52,9 @@ type grouper struct {
 	resolvers   []*class                  // one for each combination of settings
 	fallbacks   map[target]*portFallbacks // filled on first use
 	byProfile   [2]map[dataplane.Profile]*class
-	sameProfile map[int][]int // classes, by class.indexed
+	byShared    [2]map[sharedProfile]int // class.indexed
+	sameProfile map[int][]int            // classes, by class.profile
+	sameIndexed map[int][]int            // classes, by class.indexed
 
 	workloads   Set
 	modified    Set // workloads whose identity or labels differ between the meshes
@@ -61,6 +70,7 @@ func newGrouper(c *Comparison) *grouper {
 		Comparison: c, index: newConfigIndex(), fallbacks: map[target]*portFallbacks{},
 		byIdentity: [2]map[string][]int{{}, {}}, matching: [2]map[string]Set{{}, {}},
 		byProfile: [2]map[dataplane.Profile]*class{{}, {}}, sameProfile: map[int][]int{},
+		byShared: [2]map[sharedProfile]int{{}, {}}, sameIndexed: map[int][]int{},
 		byNamespace: [2]map[namespaceKey]*namespaceClients{{}, {}},
 	}
 	byProfiles := map[[2]dataplane.Profile]*class{}
@@ -86,7 +96,7 @@ func newGrouper(c *Comparison) *grouper {
 		}
 	}
 	g.moved.AddAll(g.modified)
-	g.index.byOwner, g.index.previous, g.index.seen = nil, nil, nil // only needed to add classes
+	g.index.hosts.byOwner, g.index.overrides.byOwner, g.index.seen = nil, nil, nil // only needed to add classes
 	return g
 }
 
@@ -95,23 +105,38 @@ func (g *grouper) addClass(first *Client, profiles [2]dataplane.Profile) *class 
 	for side, pod := range first.Pods {
 		added.namespaces[side] = pod.Namespace
 		if earlier := g.byProfile[side][profiles[side]]; earlier != nil {
-			added.indexed[side] = earlier.indexed[side]
-			added.family[side] = earlier.family[side]
+			added.profile[side], added.indexed[side] = earlier.profile[side], earlier.indexed[side]
 		} else {
 			g.byProfile[side][profiles[side]] = added
-			added.indexed[side] = sided(len(g.classes), side)
-			if pod.HasProxy() {
-				g.index.add(added.indexed[side], side, g.Networks[side], pod)
-			}
-			added.family[side] = mix(g.Networks[side].Skeleton(pod), profiles[side].Settings)
+			added.profile[side] = sided(len(g.classes), side)
+			added.indexed[side] = g.indexProfile(added.profile[side], pod, profiles[side])
 		}
-		g.sameProfile[added.indexed[side]] = append(g.sameProfile[added.indexed[side]], len(g.classes))
+		g.sameProfile[added.profile[side]] = append(g.sameProfile[added.profile[side]], len(g.classes))
+		g.sameIndexed[added.indexed[side]] = append(g.sameIndexed[added.indexed[side]], len(g.classes))
 	}
 	if !slices.ContainsFunc(g.resolvers, func(other *class) bool { return other.settings == added.settings }) {
 		g.resolvers = append(g.resolvers, added)
 	}
 	g.classes = append(g.classes, added)
 	return added
+}
+
+// indexProfile adds the first sided class with a profile to the index, and returns its value for class.indexed.
+func (g *grouper) indexProfile(class int, pod *dataplane.Pod, profile dataplane.Profile) int {
+	side := sideOf(class)
+	shared := sharedProfile{g.Networks[side].SharedConfig(pod), profile.Settings}
+	if pod.HasProxy() {
+		g.index.addOverrides(class, side, profile.Envoy)
+	}
+	if indexed, known := g.byShared[side][shared]; known {
+		return indexed
+	}
+	g.byShared[side][shared] = class
+	if pod.HasProxy() {
+		g.index.add(class, side, g.Networks[side], pod)
+		g.index.skeletons[class] = mix(g.Networks[side].Skeleton(pod), profile.Settings)
+	}
+	return class
 }
 
 // fingerprints has the fingerprint of a client and a destination in each mesh.

@@ -13,13 +13,13 @@ import (
 // sidecars. A sidecar treats every other destination on a port in the same way.
 type configIndex struct {
 	// The values are sets of classes, numbered by the function sided.
-	byHost    map[string][]*Set // also by wildcard
+	hosts     hostIndex // has class.indexed
+	overrides hostIndex // has class.profile
 	byAddress map[netip.Addr]*Set
 	byPrefix  map[netip.Prefix]*Set
-	byOwner   map[hostOwner]*Set
-	// previous has the virtual hosts that were last added for a listener. The next class usually has the same.
-	previous map[hostOwner][]indexedHost
-	always   []*Set // their patterns cannot be looked up
+	// skeletons are equal for classes that differ only in virtual hosts. A namespace with a private VirtualService or
+	// an HTTPRoute has its own list of them, but treats most destinations as the others do.
+	skeletons map[int]uint64
 
 	// targets are the destinations that the configurations name, whether or not a service has them.
 	targets []target
@@ -34,9 +34,11 @@ type hostOwner struct {
 	serverNames *string // the first element
 }
 
-type indexedHost struct {
-	id      calls.VirtualHostID
-	classes *Set
+// hostIndex finds the classes that have a virtual host or a server name.
+type hostIndex struct {
+	byHost  map[string][]*Set // also by wildcard
+	byOwner map[hostOwner]*Set
+	always  []*Set // their patterns cannot be looked up
 }
 
 type target struct {
@@ -47,19 +49,30 @@ type target struct {
 
 func newConfigIndex() *configIndex {
 	return &configIndex{
-		byHost: map[string][]*Set{}, byAddress: map[netip.Addr]*Set{}, byPrefix: map[netip.Prefix]*Set{},
-		byOwner: map[hostOwner]*Set{}, seen: map[target]bool{}, previous: map[hostOwner][]indexedHost{},
+		hosts: newHostIndex(), overrides: newHostIndex(), skeletons: map[int]uint64{},
+		byAddress: map[netip.Addr]*Set{}, byPrefix: map[netip.Prefix]*Set{}, seen: map[target]bool{},
 	}
+}
+
+func newHostIndex() hostIndex {
+	return hostIndex{byHost: map[string][]*Set{}, byOwner: map[hostOwner]*Set{}}
 }
 
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
-// add indexes the configuration of a sidecar that belongs to a class.
+// addOverrides indexes the virtual hosts that have the short names of a sidecar's namespace.
+func (x *configIndex) addOverrides(class, side int, config *calls.Proxy) {
+	for id, domains := range config.Overrides() {
+		x.overrides.add(class, hostOwner{side: side, virtualHost: id}, domains)
+	}
+}
+
+// add indexes the configuration of a sidecar that belongs to a class, without its overrides.
 func (x *configIndex) add(class, side int, network *dataplane.Network, pod *dataplane.Pod) {
 	for _, sample := range dataplane.CaptureSamples(pod.Proxy())[1:] {
 		x.addTarget(target{hostPort: hostPort{port: int(sample.Port())}, scheme: dataplane.TCP}, hostFor(sample.Addr()))
 	}
-	for chain := range network.Analyzer.ChainMatches(network.Envoy(pod, calls.Outbound)) {
+	for chain := range network.Analyzer.ChainMatches(network.Envoy(pod, calls.Outbound).WithoutOverrides()) {
 		address := chain.Address.Addr()
 		t := target{hostPort: hostPort{port: int(chain.Address.Port())}, scheme: schemeFor(chain, chain.TLS)}
 		if t.port == pod.Proxy().HTTPProxyPort() { // it serves the same hosts as the other listeners
@@ -92,30 +105,32 @@ func (x *configIndex) addMatches(class, side int, t target, chain *calls.ChainMa
 		x.addTarget(t, dataplane.LastAddress(prefix).String())
 	}
 	if names := chain.ServerNames; len(names) > 0 {
-		x.classesOf(hostOwner{side: side, listener: t, serverNames: &names[0]}, names, names).Add(class)
+		x.addOwner(class, hostOwner{side: side, listener: t, serverNames: &names[0]}, names, names)
 	}
-	listener := hostOwner{side: side, listener: t}
-	hosts, i := x.previous[listener], 0
-	for id, domains := range chain.Domains {
-		if i == len(hosts) {
-			hosts = append(hosts, indexedHost{})
-			x.previous[listener] = hosts
-		}
-		if hosts[i].id != id { // the other domains are alternative names of the first
-			hosts[i] = indexedHost{id, x.classesOf(hostOwner{side: side, listener: t, virtualHost: id}, domains, domains[:1])}
-		}
-		hosts[i].classes.Add(class)
-		i++
+	for id, domains := range chain.Domains { // the other domains are alternative names of the first
+		x.addOwner(class, hostOwner{side: side, listener: t, virtualHost: id}, domains, domains[:1])
 	}
 }
 
-// classesOf returns the classes that have an owner. On first use, it indexes the owner's domains.
-func (x *configIndex) classesOf(owner hostOwner, domains, targets []string) *Set {
-	if classes := x.byOwner[owner]; classes != nil {
-		return classes
+// addOwner indexes an owner's domains, some of which are targets.
+func (x *configIndex) addOwner(class int, owner hostOwner, domains, targets []string) {
+	isNew := x.hosts.add(class, owner, domains)
+	for _, domain := range targets {
+		if isNew && domain != "*" {
+			x.addTarget(owner.listener, hostOf(domain))
+		}
 	}
-	classes := &Set{}
-	if x.byOwner[owner] = classes; slices.ContainsFunc(domains, isIrregularWildcard) {
+}
+
+// add records that a class has an owner, and reports whether it is the first that does.
+func (x *hostIndex) add(class int, owner hostOwner, domains []string) (isNew bool) {
+	if classes := x.byOwner[owner]; classes != nil {
+		classes.Add(class)
+		return false
+	}
+	classes := new(SetOf(class))
+	x.byOwner[owner] = classes
+	if slices.ContainsFunc(domains, isIrregularWildcard) {
 		x.always = append(x.always, classes)
 	}
 	for _, domain := range domains {
@@ -123,12 +138,7 @@ func (x *configIndex) classesOf(owner hostOwner, domains, targets []string) *Set
 			x.byHost[host] = append(x.byHost[host], classes)
 		}
 	}
-	for _, domain := range targets {
-		if domain != "*" {
-			x.addTarget(owner.listener, hostOf(domain))
-		}
-	}
-	return classes
+	return true
 }
 
 // isIrregularWildcard reports whether a domain is a wildcard that patternsFor never yields.
@@ -143,7 +153,7 @@ func (x *configIndex) addTarget(t target, host string) {
 }
 
 // ownersOf returns, for each owner that has one of the hosts or a wildcard for it, its classes.
-func (x *configIndex) ownersOf(hosts ...string) []*Set {
+func (x *hostIndex) ownersOf(hosts ...string) []*Set {
 	owners := slices.Clone(x.always)
 	for _, host := range hosts {
 		for pattern := range patternsFor(host) {
@@ -151,6 +161,24 @@ func (x *configIndex) ownersOf(hosts ...string) []*Set {
 		}
 	}
 	return owners
+}
+
+func unionOf(owners []*Set) (classes Set) {
+	for _, owner := range owners {
+		classes.AddAll(*owner)
+	}
+	return classes
+}
+
+// treatmentKey is equal for the indexed classes that have the same skeleton, and the same of some owners.
+func (x *configIndex) treatmentKey(class int, owners []*Set) uint64 {
+	key := x.skeletons[class]
+	for i, classes := range owners {
+		if classes.Has(class) {
+			key = mix(key, i)
+		}
+	}
+	return key
 }
 
 // addClassesForAddress adds the classes whose configuration has an address, or a range with it.

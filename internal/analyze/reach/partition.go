@@ -14,8 +14,9 @@ type portFallbacks struct {
 	groups []Set       // the clients that treat them in the same way
 	keys   [][2]uint64 // by class; equal, in one mesh, for the same treatment
 
-	byProfile   map[int][]*block // by class.indexed, in the mesh of grouper.coarseSide
-	byNamespace map[string][]*block
+	// The blocks, by class.profile and class.indexed in the mesh of grouper.coarseSide
+	byProfile, byIndexed map[int][]*block
+	byNamespace          map[string][]*block
 }
 
 // block has the classes that only their profile in the finer mesh distinguishes. If a change gives each workload a Sidecar,
@@ -41,7 +42,7 @@ func (g *grouper) coarseSide() int {
 
 // partKey is equal for the classes that need only one fingerprint for a destination.
 type partKey struct {
-	treatment [2]uint64 // in each mesh, a family key or the key of a fallback
+	treatment [2]uint64 // in each mesh, a key of the configuration that knows it, or the key of a fallback
 	local     bool      // they also send requests to the Service's short name
 }
 
@@ -80,15 +81,22 @@ func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 
 // specificParts divides the workloads that know a destination or are in its namespace. The parts are sorted by their first client.
 func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts []Set) {
-	owners := g.index.ownersOf(d.Request.Host, d.Request.Header.Get("Host"))
-	knowing := g.classesThatKnow(d, owners)
+	hosts := []string{d.Request.Host, d.Request.Header.Get("Host")}
+	owners := g.index.hosts.ownersOf(hosts...)
+	knowing, overriding := g.classesThatKnow(d, owners), unionOf(g.index.overrides.ownersOf(hosts...))
+	treatment := func(id, side int) uint64 {
+		switch c := g.classes[id]; {
+		case overriding.Has(c.profile[side]):
+			return mix(0, c.profile[side])
+		case knowing.Has(c.indexed[side]):
+			return g.index.treatmentKey(c.indexed[side], owners)
+		}
+		return fallbacks.keys[id][side]
+	}
 	coarse := g.coarseSide()
 	blockKeyOf := func(id int) partKey {
-		c := g.classes[id]
-		key := partKey{fallbacks.keys[id], c.namespaces == [2]string{d.Namespace, d.Namespace}}
-		if knowing.Has(c.indexed[coarse]) {
-			key.treatment[coarse] = c.familyKey(coarse, owners)
-		}
+		key := partKey{fallbacks.keys[id], g.classes[id].namespaces == [2]string{d.Namespace, d.Namespace}}
+		key.treatment[coarse] = treatment(id, coarse)
 		return key
 	}
 	byKey := map[partKey]*Set{}
@@ -99,18 +107,22 @@ func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts
 	}
 	addBlocks(fallbacks.byNamespace[d.Namespace])
 	var exceptions []int // the classes that know the destination in the finer mesh
-	for profile := range knowing.All {
-		if sideOf(profile) == coarse {
-			addBlocks(fallbacks.byProfile[profile])
-		} else {
-			exceptions = append(exceptions, g.sameProfile[profile]...)
+	addAll := func(sidedClasses Set, blocks map[int][]*block, members map[int][]int) {
+		for class := range sidedClasses.All {
+			if sideOf(class) == coarse {
+				addBlocks(blocks[class])
+			} else {
+				exceptions = append(exceptions, members[class]...)
+			}
 		}
 	}
+	addAll(knowing, fallbacks.byIndexed, g.sameIndexed)
+	addAll(overriding, fallbacks.byProfile, g.sameProfile)
 	for _, id := range exceptions {
 		c := g.classes[id]
 		key := blockKeyOf(id)
 		setAt(byKey, key).remove(c.clients)
-		key.treatment[1-coarse] = c.familyKey(1-coarse, owners)
+		key.treatment[1-coarse] = treatment(id, 1-coarse)
 		c.addClientsTo(setAt(byKey, key))
 	}
 	byFirst := make(map[int]Set, len(byKey))
@@ -125,25 +137,12 @@ func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts
 	return parts
 }
 
-// familyKey is equal for the classes of one family that have the same virtual hosts for a destination.
-func (c *class) familyKey(side int, owners []*Set) uint64 {
-	key := c.family[side]
-	for i, classes := range owners {
-		if classes.Has(c.indexed[side]) {
-			key = mix(key, i)
-		}
-	}
-	return key
-}
-
 // usesSearchPath reports whether a name can resolve differently in each namespace.
 func usesSearchPath(host string) bool { return strings.Count(host, ".") < 2 && host != calls.Unknown }
 
-// classesThatKnow returns the sided classes for which a destination can differ from an unknown host.
-func (g *grouper) classesThatKnow(d *Destination, owners []*Set) (classes Set) {
-	for _, owner := range owners {
-		classes.AddAll(*owner)
-	}
+// classesThatKnow returns the values of class.indexed for which a destination can differ from an unknown host.
+func (g *grouper) classesThatKnow(d *Destination, owners []*Set) Set {
+	classes := unionOf(owners)
 	host := d.Request.Host
 	g.index.addClassesForAddress(&classes, dataplane.ExternalAddress) // their fallback depends on that address
 	for _, resolver := range g.resolvers {
@@ -161,7 +160,7 @@ func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
 	if known := g.fallbacks[port]; known != nil {
 		return known, nil
 	}
-	fallbacks := &portFallbacks{byProfile: map[int][]*block{}, byNamespace: map[string][]*block{}}
+	fallbacks := &portFallbacks{byProfile: map[int][]*block{}, byIndexed: map[int][]*block{}, byNamespace: map[string][]*block{}}
 	unknown := newDestination(port.scheme, "*", port.port, nil)
 	positions := map[[2]uint64]int{}
 	for id, c := range g.classes {
@@ -190,12 +189,14 @@ func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
 func (g *grouper) indexBlocks(fallbacks *portFallbacks) {
 	blocks := map[blockKey]*block{}
 	for id, c := range g.classes {
-		key := blockKey{c.indexed[g.coarseSide()], fallbacks.keys[id], c.namespaces}
+		key := blockKey{c.profile[g.coarseSide()], fallbacks.keys[id], c.namespaces}
 		b := blocks[key]
 		if b == nil {
 			b = &block{class: id}
 			blocks[key] = b
 			fallbacks.byProfile[key.profile] = append(fallbacks.byProfile[key.profile], b)
+			indexed := c.indexed[g.coarseSide()]
+			fallbacks.byIndexed[indexed] = append(fallbacks.byIndexed[indexed], b)
 			for _, namespace := range slices.Compact(key.namespaces[:]) {
 				fallbacks.byNamespace[namespace] = append(fallbacks.byNamespace[namespace], b)
 			}

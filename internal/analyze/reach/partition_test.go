@@ -31,8 +31,11 @@ func workloadSidecars(t *testing.T) (networks [2]*dataplane.Network) {
 				fmt.Sprintf("egress: [{hosts: ['*/app%d.n%d.svc.cluster.local']}]", server, server/perNamespace))
 		}
 	}
+	// The alias gives n2 a short name for a Service of n0.
+	text += meshtest.Object("Service", "n0/web", "selector: {app: app1}", "ports: [{name: http, port: 80}]") +
+		meshtest.Object("Service", "n2/alias", "type: ExternalName", "externalName: web.n0.svc.cluster.local")
 	for side, snap := range meshtest.Load(t, text, text+sidecars) {
-		computed, err := audit.Compute(snap, audit.Options{Details: true, Messages: true})
+		computed, err := audit.Compute(snap, audit.Options{Details: true, Messages: true, SharedRoutes: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -63,7 +63,7 @@ func (o *Options) ranksSettings() bool {
 // auditOptions request what the verification compares.
 func (o *Options) auditOptions() audit.Options {
 	verifies := !o.CheckOnly
-	return audit.Options{Brief: true, Sizes: true, Parts: verifies, SharedParts: true, Digests: verifies, Messages: verifies}
+	return audit.Options{Brief: true, Sizes: true, Parts: verifies, SharedRoutes: true, Digests: verifies, Messages: verifies}
 }
 
 // Run computes and verifies the proposals. It fails if the traffic data is unfit as evidence,

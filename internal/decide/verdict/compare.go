@@ -100,7 +100,7 @@ type side struct {
 // predict computes the proxy configuration of both meshes. The head reuses what the change cannot affect.
 func (o Options) predict(base, head *input.Mesh) (before, after side, err error) {
 	options := audit.Options{
-		Select: o.Select, WithZtunnels: true, Details: true, SharedParts: true, BriefReasons: true, Messages: true, Watch: lint.Watched,
+		Select: o.Select, WithZtunnels: true, Details: true, SharedRoutes: true, BriefReasons: true, Messages: true, Watch: lint.Watched,
 	}
 	var headMesh func() *audit.Mesh
 	if base.Report == nil && head.Report == nil {

@@ -1,0 +1,102 @@
+package xdslist
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// IsLong reports whether a resource has so many SharedParts that reading them again costs more than a cache entry.
+func IsLong(r *result.Resource) bool { return len(r.SharedParts) >= 16 }
+
+// Filter selects the parts of many resources. It tests a list that they share only once, and then only their overrides.
+// The zero value is ready to use.
+type Filter struct {
+	positions map[namedList][]int
+}
+
+type namedList struct {
+	resource string
+	parts    PartsKey
+}
+
+// Select returns the parts that pass a test, in order. The test must be the same for all resources of one name.
+func (f *Filter) Select(r *result.Resource, test func(*result.Part) bool) (parts []*result.Part) {
+	key := namedList{r.Name, KeyOfParts(r)}
+	positions, known := f.positions[key]
+	if !known {
+		for i, part := range Listed(r) {
+			if test(part) {
+				positions = append(positions, i)
+			}
+		}
+	}
+	if !known && IsLong(r) {
+		if f.positions == nil {
+			f.positions = map[namedList][]int{}
+		}
+		f.positions[key] = positions
+	}
+	for _, override := range r.Overrides {
+		for len(positions) > 0 && positions[0] <= override.Position {
+			if positions[0] < override.Position {
+				parts = append(parts, r.PartAt(positions[0]))
+			}
+			positions = positions[1:]
+		}
+		if test(override.Part) {
+			parts = append(parts, override.Part)
+		}
+	}
+	for _, position := range positions {
+		parts = append(parts, r.PartAt(position))
+	}
+	return parts
+}
+
+// Comparer narrows down the comparison of many pairs of resources. It compares a pair of lists that they share only once.
+// The zero value is ready to use.
+type Comparer struct {
+	differing map[[2]PartsKey][]string // the names of virtual hosts
+}
+
+// Candidates returns the parts of two resources in order, but can omit pairs of virtual hosts that are the same.
+// The test must be the same in every call.
+func (c *Comparer) Candidates(a, b *result.Resource, same func(x, y *result.Part) bool) (before, after []*result.Part) {
+	if !IsLong(a) || !IsLong(b) {
+		return Parts(a), Parts(b)
+	}
+	key := [2]PartsKey{KeyOfParts(a), KeyOfParts(b)}
+	names, known := c.differing[key]
+	if !known {
+		for old, current := range VirtualHostsByName(a.SharedParts, b.SharedParts) {
+			if old == nil || current == nil || !same(old, current) {
+				names = append(names, cmp.Or(old, current).Name)
+			}
+		}
+		if c.differing == nil {
+			c.differing = map[[2]PartsKey][]string{}
+		}
+		c.differing[key] = names
+	}
+	names = slices.Clone(names)
+	for _, override := range slices.Concat(a.Overrides, b.Overrides) {
+		names = append(names, override.Part.Name)
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	return virtualHostsNamed(a, names), virtualHostsNamed(b, names)
+}
+
+// virtualHostsNamed requires SharedParts, which have unique names.
+func virtualHostsNamed(r *result.Resource, names []string) (parts []*result.Part) {
+	byName := func(part *result.Part, name string) int { return strings.Compare(part.Name, name) }
+	for _, name := range names {
+		if position, found := slices.BinarySearchFunc(r.SharedParts, name, byName); found {
+			parts = append(parts, r.PartAt(position))
+		}
+	}
+	return parts
+}
