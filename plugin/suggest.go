@@ -122,7 +122,8 @@ func newSuggestCommand(g *global) *cobra.Command {
 	addOutputFlag(cmd, &f.output, "yaml", "json", "html")
 	f.traffic.add(cmd, "Observed traffic: a Prometheus result, Kiali graph, access log or CSV file (repeatable)")
 	f.pushes.add(cmd, "Rank the changes by their effect on the pushes")
-	flags.StringVar(&f.saveTraffic, "save-traffic", "", "Add the traffic from --prometheus to this file, and query only the days that it lacks")
+	flags.StringVar(&f.saveTraffic, "save-traffic", "",
+		"Add the traffic from --prometheus to this file, and query only the days that it lacks")
 	flags.BoolVar(&f.printQuery, "print-query", false, "Print the Prometheus query for --traffic and exit")
 	flags.BoolVar(&f.DeclaredOnly, "declared-only", false,
 		"Generate Sidecars without traffic data, using only the hosts that the manifests refer to")

@@ -143,7 +143,7 @@ func checkVerdict(r *suggest.Report, signs *suggest.Signs) htmlreport.Message {
 		m.Text = "but " + textui.Count(len(signs.Acknowledged), "finding is", "findings are") + " acknowledged."
 	case len(signs.Notes) > 0 && len(signs.Unwatched) == 0:
 		m.Label = "No missing host found,"
-		m.Text = "but the Sidecars import no host for some traffic."
+		m.Text = "but some traffic goes to hosts that the Sidecars do not import."
 	case len(signs.Unwatched) > 0:
 		m.Label = "No missing host found,"
 		m.Text = fmt.Sprintf("but %d of %s with a Sidecar cannot be watched.",
