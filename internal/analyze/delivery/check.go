@@ -124,7 +124,7 @@ func (c *comparison) compare() {
 			c.describe(c.before), c.after.Failure), c.placements...)
 	case c.before.isPlain() && len(own) == len(c.placements): // staging has already checked the text
 		for _, p := range own {
-			if f := p.methods[0].file; !p.Delete && !c.after.reads[f.path] && p.deployer.isCounted {
+			if f := p.methods[0].file; !p.Delete && !c.after.reads[f.path] && c.before.view.environment != "" {
 				c.failures.add(c.notDeployed(f), p)
 			}
 		}

@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 
@@ -40,7 +41,8 @@ type deployer struct {
 	// twin is the controller or enclosing kustomization that deploys this root, if a view did not show it. It can be nil.
 	twin *deployer
 
-	objects []*object // see Repository.objectsOf
+	objects          []*object              // see Repository.objectsOf
+	directorySharers map[string][]*deployer // see Repository.sharersOfDirectory
 }
 
 func (d *deployer) isAssumed() bool { return d.Controller == nil }
@@ -74,7 +76,7 @@ func (r *Repository) render(ctx context.Context, v *view, staged *source.Staged)
 }
 
 func (r *Repository) newDeployer(v *view, rendered *render.Deployer) *deployer {
-	d := &deployer{Deployer: *rendered, view: v, reads: map[string]bool{}}
+	d := &deployer{Deployer: *rendered, view: v, reads: map[string]bool{}, directorySharers: map[string][]*deployer{}}
 	if d.Root.Layout != render.NoRoot {
 		d.root = root{r.realPath(d.Root.Dir.Key()), d.Root.Layout, d.Root.Namespace}
 	}
@@ -96,11 +98,13 @@ func (r *Repository) count(d *deployer) {
 	}
 }
 
-// inputsFor returns the inputs through which a deployer can read a file: the file, and each chart that would contain it.
+// inputsFor returns the inputs through which a deployer can read a file: the file, and each chart that has it as a template.
 func inputsFor(name string) []string {
 	inputs := []string{name}
 	for dir := path.Dir(name); dir != path.Dir(dir); dir = path.Dir(dir) {
-		inputs = append(inputs, path.Join(dir, "Chart.yaml"))
+		if path.Base(dir) == "templates" || path.Base(dir) == "charts" {
+			inputs = append(inputs, path.Join(path.Dir(dir), "Chart.yaml"))
+		}
 	}
 	return inputs
 }
@@ -139,6 +143,15 @@ func (r *Repository) sharers(d *deployer, names ...string) []*deployer {
 		}
 	}
 	return list
+}
+
+// sharersOfDirectory returns the other deployers that would read a new file in a directory of plain files.
+func (r *Repository) sharersOfDirectory(d *deployer, dir string) []*deployer {
+	if _, isKnown := d.directorySharers[dir]; !isKnown {
+		names := filter(slices.Sorted(maps.Keys(d.reads)), func(name string) bool { return path.Dir(name) == dir })
+		d.directorySharers[dir] = r.sharers(d, names...)
+	}
+	return d.directorySharers[dir]
 }
 
 var layoutNames = map[render.Layout]string{render.PlainFiles: "directory", render.Kustomization: "kustomization", render.Chart: "chart"}

@@ -25,6 +25,7 @@ type file struct {
 	watched    *userfile.Watched
 	raw        []byte // as stored, in any encoding; nil if the file does not exist
 	documents  []*document
+	positions  map[source.ID]position
 	err        error // the first problem with the file or one of its documents
 }
 
@@ -47,7 +48,7 @@ type manifest struct {
 var documentMarker = regexp.MustCompile(`(?m)^(?:---|\.\.\.)(?:[ \t]*\n|[ \t]+|\z)`)
 
 func readFile(name, path string) *file {
-	f := &file{name: name, path: path}
+	f := &file{name: name, path: path, positions: map[source.ID]position{}}
 	text, err := f.read()
 	f.err = err
 	markers := append([]string{""}, documentMarker.FindAllString(text, -1)...)
@@ -63,6 +64,7 @@ func readFile(name, path string) *file {
 		}
 		for j := range d.manifests {
 			d.manifests[j].line = start.Line + d.manifests[j].node.Line - 1
+			f.positions[d.manifests[j].id] = position{i, j}
 		}
 		start.Line += strings.Count(text, "\n")
 		f.documents = append(f.documents, d)
@@ -182,14 +184,15 @@ func (f *file) at(p position) *manifest { return &f.documents[p.document].manife
 
 // find returns the manifest that an object was rendered from. Helm and Kustomize do not always show its line.
 func (f *file) find(o *object) (found position, ok bool) {
+	if at, isLiteral := f.positions[o.document.ID]; isLiteral {
+		return at, true
+	}
 	var exact, similar []position
 	for i, d := range f.documents {
 		for j := range d.manifests {
 			m := &d.manifests[j]
 			switch {
-			case m.id.Kind != o.id.Kind || m.id.Group != o.id.Group || !mightRenderAs(m.id.Name, o.document.Name) && m.id != o.document.ID:
-			case m.id == o.document.ID:
-				return position{i, j}, true
+			case m.id.Kind != o.id.Kind || m.id.Group != o.id.Group || !mightRenderAs(m.id.Name, o.document.Name):
 			case m.line == o.document.Source.Line:
 				exact = append(exact, position{i, j})
 			default:

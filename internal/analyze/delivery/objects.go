@@ -34,9 +34,9 @@ func (r *Repository) objectsOf(d *deployer) []*object {
 	if d.objects != nil {
 		return d.objects
 	}
-	documents := d.Documents
+	documents := slices.Clip(d.Documents)
 	for _, f := range d.Files {
-		documents = slices.Concat(documents, source.Split(f.Name, f.Data))
+		documents = append(documents, source.Split(f.Name, f.Data)...)
 	}
 	d.objects = make([]*object, len(documents))
 	for i, doc := range documents {

@@ -104,8 +104,7 @@ func (r *Repository) addFiles(p *placement, near *object, suffix string) *Refusa
 		return r.addFile(p, r.fileAt(path.Join(at.dir, name)), k)
 	case render.PlainFiles:
 	}
-	inRoot := filter(slices.Sorted(maps.Keys(d.reads)), func(name string) bool { return path.Dir(name) == at.dir })
-	if sharers := r.sharers(d, inRoot...); len(sharers) > 0 {
+	if sharers := r.sharersOfDirectory(d, at.dir); len(sharers) > 0 {
 		return p.refuse("%s is shared by %s and %s. %s", r.nameOf(at.dir), r.describe(d), r.describeAll(sharers), ownKustomization)
 	}
 	if d.evidence().isAssumed() && p.Hosts != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -124,27 +125,60 @@ func namesOf(environments []*view) string {
 	return examples(names)
 }
 
-// inputOptions replaces each manifest in a target directory with its directory, so that the view also has new files.
-// It omits snapshots and streams.
+// inputOptions omits snapshots and streams. For a manifest in a target directory, it adds what is deployed with that file:
+// the kustomization or the Sidecars beside it.
 func (r *Repository) inputOptions() render.Options {
 	options := r.options.Input
 	options.Filenames = nil
+	directories := map[string]bool{}
 	for _, pattern := range r.options.Input.Filenames {
 		matches, _ := filepath.Glob(pattern) // reading the input has reported an invalid pattern
 		if _, err := os.Stat(pattern); err == nil {
 			matches = []string{pattern}
 		}
 		for _, name := range matches {
-			isManifest := slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)) && isRegularFile(name)
-			switch {
-			case isManifest && r.IsDir && !r.isEverywhere && r.contains(r.realPath(name)):
-				options.Filenames = append(options.Filenames, filepath.Dir(name))
-			case isManifest, isDirectory(name), r.realPath(name) == r.path:
+			if isManifest(name) && r.IsDir && !r.isEverywhere && r.contains(r.realPath(name)) {
+				directories[filepath.Dir(name)] = true
+			}
+			if isManifest(name) || isDirectory(name) || r.realPath(name) == r.path {
 				options.Filenames = append(options.Filenames, name)
 			}
 		}
 	}
+	for _, dir := range slices.Sorted(maps.Keys(directories)) {
+		if kustomize.File(source.Open(nil, dir)).IsZero() {
+			options.Filenames = append(options.Filenames, filesWithSidecars(dir)...)
+			continue
+		}
+		included, _ := kustomize.Includes(source.Open(nil, dir))
+		isIncluded := func(name string) bool {
+			return slices.ContainsFunc(included, func(at source.Path) bool { return r.realPath(at.Key()) == r.realPath(name) })
+		}
+		if slices.ContainsFunc(options.Filenames, isIncluded) {
+			options.Filenames = slices.DeleteFunc(options.Filenames, isIncluded)
+			options.Kustomizations = append(slices.Clip(options.Kustomizations), dir)
+			options.AddedKustomizations = append(slices.Clip(options.AddedKustomizations), dir) // so that it downloads nothing
+		}
+	}
 	return options
+}
+
+func isManifest(name string) bool {
+	return slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)) && isRegularFile(name)
+}
+
+func filesWithSidecars(dir string) (names []string) {
+	entries, _ := os.ReadDir(dir) // the input has read a file in it
+	for _, entry := range entries {
+		name := filepath.Join(dir, entry.Name())
+		if !isManifest(name) {
+			continue
+		}
+		if text, _ := source.Open(nil, name).Read(); sidecarKind.Match(text) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // optionsFor renders a path that the user did not name as input, so it downloads nothing unless that is allowed for every path.
