@@ -212,6 +212,8 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		if err != nil {
 			return usageError("--update: %w", err)
 		}
+		defer f.target.Close()
+		f.input.Rendering.Pool = f.target.Pool
 	}
 	f.Pushes, err = f.pushes.read(g, &f.input)
 	if err != nil {
@@ -250,7 +252,6 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		if err != nil {
 			return usageError("--update: %w", err)
 		}
-		defer repository.Close()
 		sidecars = update.NewSidecars(cmd.Context(), repository, &f.Options)
 	}
 	bar := g.newProgress()

@@ -26,6 +26,8 @@ import (
 type Target struct {
 	Name  string
 	IsDir bool
+	// Pool keeps what was rendered. If the input is rendered with it, no unchanged root is built twice.
+	Pool *sandbox.Pool
 
 	path         string // see source.RealPath
 	file         *file  // nil for a directory
@@ -37,7 +39,8 @@ type Target struct {
 func NewTarget(name string) (*Target, error) {
 	info, err := os.Stat(name)
 	exists := err == nil
-	t := &Target{Name: name, IsDir: exists && info.IsDir() || !exists && os.IsPathSeparator(name[len(name)-1]), path: source.RealPath(name)}
+	t := &Target{Name: name, Pool: &sandbox.Pool{}, path: source.RealPath(name)}
+	t.IsDir = exists && info.IsDir() || !exists && os.IsPathSeparator(name[len(name)-1])
 	if t.IsDir {
 		return t, nil
 	}
@@ -46,7 +49,20 @@ func NewTarget(name string) (*Target, error) {
 }
 
 // Everywhere returns a target that contains all manifests of the input. Use it to name places, and not to write.
-func Everywhere() *Target { return &Target{Name: "the input", IsDir: true, isEverywhere: true} }
+func Everywhere() *Target {
+	return &Target{Name: "the input", IsDir: true, Pool: &sandbox.Pool{}, isEverywhere: true}
+}
+
+// Dir returns the path from which to search for the settings file.
+func (t *Target) Dir() string {
+	switch {
+	case t.isEverywhere:
+		return "."
+	case isDirectory(t.Name):
+		return t.Name
+	}
+	return filepath.Dir(filepath.Clean(t.Name))
+}
 
 func (t *Target) contains(name string) bool { return t.isEverywhere || isWithin(name, t.path) }
 
@@ -98,7 +114,6 @@ type Repository struct {
 	// Warnings describe the files that could not be used.
 	Warnings []string
 
-	pool      *sandbox.Pool
 	views     []*view
 	deployers []*deployer            // each counts once, although several views can have it
 	readers   map[string][]*deployer // by input
@@ -119,7 +134,7 @@ type Repository struct {
 // Open renders the repository. It fails if the target belongs to several environments, or defines a Sidecar twice.
 func (t *Target) Open(ctx context.Context, o Options) (*Repository, error) {
 	r := &Repository{
-		Target: t, options: o, pool: &sandbox.Pool{}, readers: map[string][]*deployer{}, inMesh: workloadsOf(o.Mesh),
+		Target: t, options: o, readers: map[string][]*deployer{}, inMesh: workloadsOf(o.Mesh),
 		files: map[string]*file{}, realPaths: map[string]string{},
 	}
 	if t.file != nil {
@@ -138,7 +153,7 @@ func (t *Target) Open(ctx context.Context, o Options) (*Repository, error) {
 }
 
 // Close stops the rendering processes.
-func (r *Repository) Close() { r.pool.Close() }
+func (t *Target) Close() { t.Pool.Close() }
 
 func (r *Repository) realPath(name string) string {
 	if _, isKnown := r.realPaths[name]; !isKnown {

@@ -37,7 +37,8 @@ type deployer struct {
 	key        string
 	occurrence int
 	// isCounted is false if another view has the same deployer.
-	isCounted bool
+	isCounted  bool
+	isRepeated bool // see markRepeated
 	// twin is the controller or enclosing kustomization that deploys this root, if a view did not show it. It can be nil.
 	twin *deployer
 
@@ -60,7 +61,7 @@ func (d *deployer) evidence() *deployer {
 
 func (r *Repository) render(ctx context.Context, v *view, staged *source.Staged) ([]*deployer, error) {
 	options := v.options
-	options.Pool = r.pool
+	options.Pool = r.Pool
 	options.Staged = staged
 	options.Generator = generator.Run{} // its output has no file to edit
 	rendered, err := render.Deployers(ctx, options)
@@ -127,7 +128,8 @@ func (d *deployer) covers(other *deployer) bool {
 // If a controller builds a root, a kustomization that merely lists that root is not known to be deployed.
 func (d *deployer) sharesWith(other *deployer, name string) bool {
 	onlyListsRoot := other.isAssumed() && other.view.environment == "" && !d.evidence().isAssumed() && isWithin(name, d.root.dir)
-	return other.isCounted && other != d && other != d.twin && !onlyListsRoot
+	isSame := other == d || other == d.twin || other.isRepeated
+	return other.isCounted && !isSame && !onlyListsRoot
 }
 
 // sharers returns the other deployers that read some files.

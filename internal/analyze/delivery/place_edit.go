@@ -44,7 +44,7 @@ func (r *Repository) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 func (r *Repository) cannotWrite(c *Change, d *deployer, f *file) *Refusal {
 	switch sharers := r.sharers(d, f.path); {
 	case len(sharers) > 0 && d.root.layout == render.Chart:
-		return c.refuse("%s is in a chart that %s shares with %s. %s", f.name, r.describe(d), r.describeAll(sharers), c.chartRemedy())
+		return c.refuse("The chart %s is shared by %s and %s. %s", r.nameOf(d.root.dir), r.describe(d), r.describeAll(sharers), c.chartRemedy())
 	case len(sharers) > 0:
 		return c.refuse("%s is shared by %s and %s. %s", f.name, r.describe(d), r.describeAll(sharers), ownKustomization)
 	case !r.contains(f.path):

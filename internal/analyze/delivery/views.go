@@ -41,7 +41,8 @@ func (r *Repository) findDeployers(ctx context.Context) error {
 		return err
 	}
 	if own != nil {
-		r.active = filter(own.deployers, r.isActive)
+		markRepeated(own.deployers)
+		r.active = filter(own.deployers, func(d *deployer) bool { return !d.isRepeated && r.isActive(d) })
 		r.countAll(own.deployers)
 	} else if err := r.selectFromTarget(ctx, surroundings); err != nil {
 		return err
@@ -57,6 +58,15 @@ func (r *Repository) findDeployers(ctx context.Context) error {
 		r.findTwin(d)
 	}
 	return nil
+}
+
+// markRepeated finds the controllers that one environment reaches in several ways, such as through two bootstrap Applications.
+func markRepeated(list []*deployer) {
+	isKnown := map[[2]string]bool{}
+	for _, d := range list {
+		d.isRepeated = isKnown[[2]string{d.key, d.ClusterDir}]
+		isKnown[[2]string{d.key, d.ClusterDir}] = true
+	}
 }
 
 func (r *Repository) addView(ctx context.Context, environment string, options render.Options) (v *view, err error) {

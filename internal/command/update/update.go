@@ -47,10 +47,10 @@ func (in *Input) settingsFor(target *delivery.Target) (settings.File, error) {
 	switch {
 	case in.SettingsFile == "none":
 		return settings.File{}, nil
-	case in.SettingsFile != "", in.Environment != "", *target == *delivery.Everywhere():
+	case in.SettingsFile != "", in.Environment != "":
 		return settings.Load(in.SettingsFile)
 	}
-	return settings.LoadAbove(target.Name)
+	return settings.LoadAbove(target.Dir())
 }
 
 // withFlags applies the command line to the selected environment. The others are only compared, so they download nothing.

@@ -34,6 +34,7 @@ type Deployer struct {
 	// Controller is the resource or release that shows that the root is deployed. It is nil if that is only assumed.
 	Controller  *result.Ref
 	Destination string // the cluster; empty for the one in which the controllers run
+	ClusterDir  string // the clusters/NAME directory from which it is reached; can be empty
 	Selected    bool   // by Settings.Destination
 	Root        Root
 	// Inputs are the files that it reads, by source.Path.Key. Chart.yaml stands for all files of a chart.
@@ -83,6 +84,7 @@ func (r *run) listDeployers(roots []*entry, steps []*step) {
 
 func (s *step) asDeployer() Deployer {
 	d := Deployer{Destination: s.destination, Selected: s.isSelected(), Root: s.findRoot(), Documents: s.docs, NoPruning: s.noPruning}
+	d.ClusterDir = clusterDirectory(s.entry.path).Key()
 	if s.controller.Kind != "" || s.entry.kind == releaseEntry {
 		d.Controller = s.managedBy()
 		if d.Controller == nil {

@@ -9,13 +9,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 )
 
-// LoadAbove reads the nearest settings file in or above a path, within its Git repository. Without one, it is like Load.
-func LoadAbove(name string) (File, error) {
+// LoadAbove reads the nearest settings file in or above a directory, within its Git repository. Without one, it is like Load.
+func LoadAbove(dir string) (File, error) {
 	const maxLevels = 64
-	dir := name
-	if info, err := os.Stat(name); err != nil || !info.IsDir() {
-		dir = filepath.Dir(filepath.Clean(name))
-	}
 	nearest := ""
 	for range maxLevels {
 		for _, base := range []string{FileName, alternativeFileName} {
