@@ -48,7 +48,7 @@ func TestLosses(t *testing.T) {
 		},
 		"named address on an undeclared port": {
 			added: withContainer("shop/job", "env: [{name: BROKER_URL, value: 'amqp://mq.vendor.example:5672'}]") +
-				meshtest.Object("ServiceEntry", "front/mq", "hosts: [mq.vendor.example], resolution: DNS",
+				meshtest.Object("ServiceEntry", "shop/mq", "hosts: [mq.vendor.example], resolution: DNS",
 					"ports: [{name: tls, number: 443, protocol: TLS}]"),
 			decision: "mq.vendor.example:5672",
 		},
