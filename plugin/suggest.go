@@ -49,8 +49,10 @@ through the API server, within these limits: 200 pods, the newest 16 MiB of each
 2 minutes. Passthrough traffic is only a note if it stopped over 8 days ago, or if it gets responses
 and loses neither TLS nor a route. For expected traffic, add the annotation that --check prints.
 
---ambient compares Sidecars with ambient mode for each namespace, and plans the migration. -o yaml
-then prints the next step, and --force also plans the namespaces that need a decision.
+--ambient compares Sidecars with ambient mode for each namespace, and plans the migration.
+--update DIR then writes the next step into the selected environment, completely or not at all.
+DIR must have no uncommitted changes. -o yaml prints the step instead, and --force also plans the
+namespaces that need a decision.
 
 Exit codes:
   0  Success.
@@ -76,6 +78,9 @@ const suggestExample = `  # Try it on the demo mesh, which includes traffic data
 
   # Find the namespaces that can move to ambient mode
   kubectl mesh-audit suggest --ambient
+
+  # Write the next step of that migration into one environment
+  kubectl mesh-audit suggest --ambient --environment dev --update envs/dev
 
   # Fail if a committed Sidecar omits an observed host
   kubectl mesh-audit suggest -f manifests/ -R --traffic traffic.json --check`
@@ -132,7 +137,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags.BoolVar(&f.All, "all", false, "Print every row and limitation")
 	flags.StringVar((*string)(&f.Per), "per", "", "Write a Sidecar for each namespace (safer, and the default) or for each workload")
 	fixedCompletion(cmd, "per", string(suggest.PerNamespace), string(suggest.PerWorkload))
-	flags.StringVar(&f.update, "update", "", "Create or update the Sidecars in this file or directory, editing host lists in place")
+	flags.StringVar(&f.update, "update", "", "Write the Sidecars to this file or directory, or the next step of --ambient to this directory")
 	flags.BoolVar(&f.AddOnly, "add-only", false, "With --update or -o yaml, only add the hosts that existing Sidecars omit")
 	flags.BoolVar(&f.proxyLogs, "proxy-logs", false, "Read the istio-proxy logs of workloads with passthrough traffic, to name its hosts")
 	flags.BoolVar(&f.ambient, "ambient", false, "Plan a verified migration from sidecars to ambient mode")

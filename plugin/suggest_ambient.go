@@ -1,16 +1,21 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"os"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
+	"github.com/mesh-audit/mesh-audit/internal/command/update"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/report"
@@ -18,10 +23,16 @@ import (
 
 // validateAmbient rejects the flags that apply only to Sidecars.
 func (f *suggestFlags) validateAmbient(flags *pflag.FlagSet) error {
-	for _, name := range []string{"update", "check", "canary", "top", "exact", "add-only", "proxy-logs"} {
+	for _, name := range []string{"check", "canary", "top", "exact", "add-only", "proxy-logs"} {
 		if f.ambient && flags.Changed(name) {
 			return usageError("--ambient cannot be combined with --%s", name)
 		}
+	}
+	if !f.ambient || f.update == "" {
+		return nil
+	}
+	if info, err := os.Stat(f.update); err != nil || !info.IsDir() {
+		return usageError("with --ambient, --update requires an existing directory, because a step changes several files")
 	}
 	return nil
 }
@@ -37,10 +48,17 @@ func (f *suggestFlags) estimateAmbient(ctx context.Context, r *suggest.Report) {
 }
 
 func (f *suggestFlags) runAmbient(cmd *cobra.Command, g *global, in *input.Mesh) error {
+	repository, openErr := f.openForAmbient(cmd.Context(), g, in)
+	if openErr != nil && f.target != nil {
+		return usageError("--update: %w", openErr)
+	}
+	if repository != nil {
+		defer repository.Close()
+	}
 	bar := g.newProgress()
 	f.Progressf = bar.printf
 	f.NoHostNames = true
-	r, err := suggest.RunAmbient(cmd.Context(), in.Snapshot, f.Options)
+	r, err := suggest.RunAmbient(cmd.Context(), in.Snapshot, f.Options, repository)
 	bar.done()
 	if interrupted := cmd.Context().Err(); interrupted != nil {
 		return unreadError(fmt.Errorf("interrupted: %w", interrupted))
@@ -57,10 +75,55 @@ func (f *suggestFlags) runAmbient(cmd *cobra.Command, g *global, in *input.Mesh)
 	if outcome == result.GateIncomplete && !f.Force {
 		r.Ambient.Withhold()
 	}
+	if openErr != nil && len(r.Ambient.Steps) > 0 {
+		r.Ambient.Risks = append(r.Ambient.Risks, fmt.Sprintf("The steps may name files that other environments share: %v.", openErr))
+	}
+	if f.target != nil {
+		return f.writeAmbientStep(cmd.Context(), g, repository, r, outcome)
+	}
 	if err := f.printAmbient(g, r, repeatCommand(cmd)); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	return exitFor(outcome)
+}
+
+// openForAmbient returns the repository of --update, or else that of the input's manifests. It can be nil.
+func (f *suggestFlags) openForAmbient(ctx context.Context, g *global, in *input.Mesh) (*delivery.Repository, error) {
+	if f.target == nil && (len(f.Manifests) == 0 || f.input.Demo != "") {
+		return nil, nil
+	}
+	if f.target == nil {
+		return update.Open(ctx, delivery.Everywhere(), f.updateInput(g, in), false)
+	}
+	warning, err := update.RequireCommitted(ctx, f.update)
+	if err != nil {
+		return nil, err
+	}
+	if warning != "" {
+		g.notef("warning: %s", warning)
+	}
+	return update.Open(ctx, f.target, f.updateInput(g, in), false)
+}
+
+// writeAmbientStep implements --update. A plan without steps is also printed if it is refused, because it has the reasons.
+func (f *suggestFlags) writeAmbientStep(
+	ctx context.Context, g *global, repository *delivery.Repository, r *suggest.Report, outcome result.GateResult,
+) error {
+	if outcome == result.GateIncomplete && !f.Force {
+		return unreadError(errors.New("no file was changed. The input is incomplete, so a step could miss clients or policies. " +
+			"To list the causes, omit --update. Fix them, or specify --force"))
+	}
+	for _, warning := range repository.Warnings {
+		g.notef("warning: %s", warning)
+	}
+	written, err := update.WriteStep(ctx, repository, r.Ambient)
+	if err != nil && len(r.Ambient.Steps) > 0 {
+		return updateError(err)
+	}
+	if err := sizereport.AmbientUpdate(textui.New(g.streams.Out, g.width(), g.colored()), r, written); err != nil {
+		return unreadError(fmt.Errorf("cannot write the report: %w", err))
+	}
+	return cmp.Or(updateError(err), exitFor(outcome))
 }
 
 func (f *suggestFlags) printAmbient(g *global, r *suggest.Report, command string) error {

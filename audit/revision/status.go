@@ -28,6 +28,23 @@ func (r *Repo) Ignores(ctx context.Context, name string) bool {
 	return !list("--cached", "--others") && list("--others", "--ignored")
 }
 
+// Uncommitted lists the files in the repository's directory that differ from HEAD, and the untracked files that Git does not ignore.
+// The paths start at the repository's root.
+func (r *Repo) Uncommitted(ctx context.Context) (changed, untracked []string, err error) {
+	out, err := r.git(ctx, "status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--", ".")
+	for entry := range strings.SplitSeq(string(out), "\x00") {
+		const nameOffset = len("XY ")
+		switch {
+		case len(entry) <= nameOffset:
+		case strings.HasPrefix(entry, "??"):
+			untracked = append(untracked, entry[nameOffset:])
+		default:
+			changed = append(changed, entry[nameOffset:])
+		}
+	}
+	return changed, untracked, err
+}
+
 // Submodules returns the paths of the working tree's submodules, from the repository's root.
 func (r *Repo) Submodules(ctx context.Context) (names []string, err error) {
 	index, err := r.git(ctx, "ls-files", "-z", "--stage", "--full-name", ":/")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamledit"
 )
@@ -24,6 +25,8 @@ type Change struct {
 	Edit   func(object map[string]any)
 	Delete bool
 
+	// IsAsVerified can be nil. Otherwise, it must accept the rendered object, so that Edit cannot overwrite a change that the mesh lacks.
+	IsAsVerified func(object map[string]any) bool
 	// HasSelector orders a new Sidecar in its file.
 	HasSelector bool
 }
@@ -70,6 +73,10 @@ type Refusal struct {
 	Reason string
 	// Elsewhere reports that the object belongs outside the target.
 	Elsewhere bool
+	// Undefined reports that no known deployer of the selected environment has the object.
+	Undefined bool
+	// SharedPath is set if the cause is a file or directory that other deployers read. SharedWith describes them.
+	SharedPath, SharedWith string
 }
 
 func (c *Change) refuse(format string, args ...any) *Refusal {
@@ -93,6 +100,10 @@ type Place struct {
 	Rendered bool
 	// Deployer describes the Flux, Argo CD or Helm resource that deploys File. It is empty if none is known.
 	Deployer string
+	// Manager is that resource, or nil.
+	Manager *result.Ref
+	// ListedIn is the kustomization that must list File, if it does not yet.
+	ListedIn string
 }
 
 // method is one way to write a change.
@@ -155,6 +166,10 @@ func (r *Repository) placeOf(p *placement) Place {
 	}
 	if !p.deployer.evidence().isAssumed() {
 		place.Deployer = r.describe(p.deployer)
+		place.Manager = p.deployer.manager()
+	}
+	if list := p.methods[0].list; list != nil {
+		place.ListedIn = list.name
 	}
 	return place
 }
@@ -167,6 +182,9 @@ func (r *Repository) place(c *Change, suffix string) ([]*placement, *Refusal) {
 	for _, o := range existing {
 		if isCurrent := c.Hosts == nil && !c.Delete && reflect.DeepEqual(c.edited(o.value()), o.value()); isCurrent {
 			continue
+		}
+		if c.IsAsVerified != nil && !c.IsAsVerified(o.value()) {
+			return nil, c.refuse("%s differs from the mesh that was verified. Deploy that version first.", o.document.Source)
 		}
 		p, refusal := r.placeEdit(c, o)
 		if refusal != nil {

@@ -115,6 +115,7 @@ type Repository struct {
 	Warnings []string
 
 	views     []*view
+	selected  *view                  // the environment or input of the mesh; nil if only the target shows its deployers
 	deployers []*deployer            // each counts once, although several views can have it
 	readers   map[string][]*deployer // by input
 	active    []*deployer            // of the selected environment, and with files in the target

@@ -174,7 +174,7 @@ func (r *Repository) describe(d *deployer) string {
 			text += " (" + r.nameOf(r.realPath(ref.Source.File)) + ")"
 		}
 	}
-	if d.view.environment != "" {
+	if d.view.environment != "" && d.Selected {
 		text += " in environment " + d.view.environment
 	}
 	return text

@@ -105,7 +105,7 @@ func (r *Repository) addFiles(p *placement, near *object, suffix string) *Refusa
 	case render.PlainFiles:
 	}
 	if sharers := r.sharersOfDirectory(d, at.dir); len(sharers) > 0 {
-		return p.refuse("%s is shared by %s and %s. %s", r.nameOf(at.dir), r.describe(d), r.describeAll(sharers), ownKustomization)
+		return r.refuseShared(p.Change, d, r.nameOf(at.dir), sharers)
 	}
 	if d.evidence().isAssumed() && p.Hosts != nil {
 		short := path.Join(at.dir, p.namespace())
@@ -211,17 +211,26 @@ func (r *Repository) noDeployer(c *Change) *Refusal {
 	return c.skip("Nothing in %s deploys the workloads of namespace %s. Specify their directory with --update.", r.Name, c.namespace())
 }
 
-// notDefined explains why an object cannot be edited or deleted.
+// notDefined explains why an object that no active deployer has cannot be edited or deleted.
 func (r *Repository) notDefined(c *Change) *Refusal {
 	for _, d := range r.deployers {
-		if d.Selected && slices.ContainsFunc(d.Documents, func(doc source.Document) bool { return doc.ID == c.Object }) {
-			return c.refuse("It is deployed by %s, whose root is not in %s. %s", r.describe(d), r.Name, r.rootRemedy(c, d))
+		at := slices.IndexFunc(d.Documents, func(doc source.Document) bool { return doc.ID == c.Object })
+		if at < 0 || !d.Selected || d.view != r.selected {
+			continue
 		}
+		written := r.fileAt(r.realPath(d.Documents[at].Source.File))
+		if refusal := r.cannotWrite(c, d, cmp.Or(r.kustomizationOf(d, d.root.dir), written)); refusal != nil && refusal.SharedWith != "" {
+			return refusal // a wider target would not help
+		}
+		return c.refuse("It is deployed by %s, whose root is not in %s. %s", r.describe(d), r.Name, r.rootRemedy(c, d))
 	}
+	refusal := c.refuse("Nothing in %s deploys it. Specify a directory that also contains its source, "+
+		"or make this change first, as -o yaml describes.", r.Name)
 	if c.Object.Kind == "Namespace" { // creating one is unsafe, because reverting the commit could prune the namespace
-		return c.refuse("%s has no manifest of this Namespace. Add one with its current labels, or label it with kubectl.", r.Name)
+		refusal = c.refuse("%s has no manifest of this Namespace. Add one with its current labels, or label it as -o yaml describes.", r.Name)
 	}
-	return c.refuse("Nothing in %s deploys it. Specify the directory of its source, or replace --update with -o yaml.", r.Name)
+	refusal.Undefined = true
+	return refusal
 }
 
 // cannotCopy explains why a Sidecar of the mesh must not get another source. Only a full update of a file moves a Sidecar.

@@ -44,15 +44,35 @@ func (r *Repository) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 func (r *Repository) cannotWrite(c *Change, d *deployer, f *file) *Refusal {
 	switch sharers := r.sharers(d, f.path); {
 	case len(sharers) > 0 && d.root.layout == render.Chart:
-		return c.refuse("The chart %s is shared by %s and %s. %s", r.nameOf(d.root.dir), r.describe(d), r.describeAll(sharers), c.chartRemedy())
+		refusal := c.refuse("The chart %s is shared by %s and %s. %s",
+			r.nameOf(d.root.dir), r.describe(d), r.describeAll(sharers), c.chartRemedy())
+		refusal.SharedPath = f.name
+		refusal.SharedWith = r.describeAll(sharers)
+		return refusal
 	case len(sharers) > 0:
-		return c.refuse("%s is shared by %s and %s. %s", f.name, r.describe(d), r.describeAll(sharers), ownKustomization)
+		return r.refuseShared(c, d, f.name, sharers)
 	case !r.contains(f.path):
 		return c.refuse("The change belongs in %s, which is outside %s. Specify a directory that contains it.", f.name, r.Name)
 	case f.err != nil && f.raw == nil:
 		return c.refuse("%v.", f.err)
 	}
 	return nil
+}
+
+// refuseShared refuses a change to a file or directory that other deployers read.
+func (r *Repository) refuseShared(c *Change, d *deployer, name string, sharers []*deployer) *Refusal {
+	remedy := ownKustomization
+	if c.Hosts == nil && !d.evidence().isAssumed() {
+		own := "an overlay that lists " + r.nameOf(d.root.dir) + " in its resources"
+		if d.root.layout == render.PlainFiles {
+			own = "a copy of " + r.nameOf(d.root.dir) + ", or an overlay of it once it has a kustomization.yaml"
+		}
+		remedy = "Create a directory for this environment: " + own + ". Point its deployer there, commit, and include the directory in --update."
+	}
+	refusal := c.refuse("%s is shared by %s and %s. %s", name, r.describe(d), r.describeAll(sharers), remedy)
+	refusal.SharedPath = name
+	refusal.SharedWith = r.describeAll(sharers)
+	return refusal
 }
 
 func (c *Change) chartRemedy() string {
@@ -77,8 +97,30 @@ func (r *Repository) addManifestEdit(p *placement) *Refusal {
 		return p.refuse("%s generates it, and cannot be edited as its manifest. Replace --update with -o yaml, and make the change by hand.",
 			o.document.Source)
 	}
+	if rendered := o.value(); !p.Delete && isOverridden(f.at(at).fields, rendered, p.edited(rendered)) {
+		return p.refuse("In %s, a patch or template sets the fields that must change in %s. "+
+			"Replace --update with -o yaml, and make the change by hand.", r.describe(o.deployer), o.document.Source)
+	}
 	p.methods = append(p.methods, method{kind: editManifest, file: f, position: at})
 	return nil
+}
+
+// isOverridden reports whether an edit changes a value that does not come from the manifest. Only a rendering can tell that of a list.
+func isOverridden(written, rendered, edited map[string]any) bool {
+	for key, value := range rendered {
+		switch value := value.(type) {
+		case []any:
+		case map[string]any:
+			if isOverridden(fieldsAt(written, key), value, fieldsAt(edited, key)) {
+				return true
+			}
+		default:
+			if value != edited[key] && value != written[key] {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // kustomizationOf returns the kustomization of a directory if the deployer builds it, or nil.
@@ -105,8 +147,8 @@ func (r *Repository) addPatches(p *placement, kustomization *file) {
 		}
 	}
 	namespaces := []string{rendered.Namespace, written.Namespace, ""}
-	if o.deployer.root.namespace != "" && written.Namespace != rendered.Namespace {
-		namespaces = []string{written.Namespace, ""}
+	if o.deployer.root.namespace != "" { // the kind and name are then unique
+		namespaces = []string{""}
 	}
 	for _, namespace := range slices.Compact(namespaces) {
 		for _, name := range slices.Compact([]string{rendered.Name, written.Name}) {

@@ -40,10 +40,11 @@ func (r *Repository) findDeployers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.selected = own
 	if own != nil {
 		markRepeated(own.deployers)
 		r.active = filter(own.deployers, func(d *deployer) bool { return !d.isRepeated && r.isActive(d) })
-		r.countAll(own.deployers)
+		r.countAll(filter(own.deployers, func(d *deployer) bool { return d.Selected }))
 	} else if err := r.selectFromTarget(ctx, surroundings); err != nil {
 		return err
 	}
@@ -52,6 +53,9 @@ func (r *Repository) findDeployers(ctx context.Context) error {
 		if v != own {
 			r.countOthers(filter(v.deployers, func(d *deployer) bool { return d.Selected }), isFromSettings)
 		}
+	}
+	if own != nil { // its other destinations, unless they are environments
+		r.countOthers(own.deployers, false)
 	}
 	r.countOthers(surroundings.deployers, false)
 	for _, d := range r.active {

@@ -164,12 +164,10 @@ func (d *draft) create(step *Step, meta *snapshot.Meta, spec any) {
 	step.makeRoom()
 	target := targetOf(key)
 	metadata := metav1.ObjectMeta{Name: meta.Name, Namespace: meta.Namespace, Labels: meta.Labels, Annotations: meta.Annotations}
-	step.Apply = append(step.Apply, toObject(object{"apiVersion": target.APIVersion, "kind": target.Kind, "metadata": metadata, "spec": spec}))
+	resource := toObject(object{"apiVersion": target.APIVersion, "kind": target.Kind, "metadata": metadata, "spec": spec})
+	step.Apply = append(step.Apply, resource)
 
-	origin := d.originOf(key)
-	if previous == nil || isPlanned {
-		origin = newOrigin(origin.Source, d.managerOf(key.Namespace))
-	}
+	origin := d.placeOfEdit(target, replacement(resource))
 	if previous == nil {
 		d.instruct(step, origin, instructions{action: "Add " + target.String(), undo: []string{kubectl("delete", key)}})
 		return
@@ -201,6 +199,8 @@ func (s *Step) makeRoom() {
 	s.Commands, s.Undo = empty.Commands, empty.Undo
 	s.inCommit = empty.inCommit
 	s.ManagedBy = nil
+	s.origins = nil
+	s.manualEdits = nil
 	s.fluxReleases = nil
 	s.changesCluster = false
 }
@@ -221,9 +221,9 @@ func (s *Step) undoWith(commands ...string) {
 // addPatch records a patch with its command and undo. For a managed resource, it says to change the source instead.
 func (d *draft) addPatch(step *Step, p Patch, command, undo string) {
 	step.makeRoom()
-	p.Origin = d.originOf(p.key())
-	if _, isPlanned := d.plannedSpecs[p.key()]; isPlanned {
-		p.Origin = newOrigin(p.Source, d.managerOf(p.Namespace))
+	p.Origin = d.placeOfEdit(p.Resource, p.change())
+	if p.MergePatch["spec"] != nil && p.Kind == "AuthorizationPolicy" {
+		p.previousSpec = d.snap.SpecOf(p.key())
 	}
 	step.Patch = append(step.Patch, p)
 	edits := []string{"#   merge: " + toJSON(p.MergePatch)}
@@ -251,7 +251,8 @@ func backupName(key snapshot.Key) string {
 // delete saves the resource first, because a snapshot lacks most annotations.
 func (d *draft) delete(step *Step, key snapshot.Key) {
 	step.makeRoom()
-	deletion := Target{targetOf(key), d.originOf(key)}
+	deletion := Target{Resource: targetOf(key)}
+	deletion.Origin = d.placeOfEdit(deletion.Resource, deletion.change())
 	step.Delete = append(step.Delete, deletion)
 	d.instruct(step, deletion.Origin, instructions{
 		action:   "Delete " + deletion.Resource.String(),

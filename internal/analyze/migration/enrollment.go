@@ -39,6 +39,11 @@ func (s *survey) lacksManifest(namespace string) bool {
 	return s.namespace(namespace).Annotations[snapshot.AssumedAnnotation] != ""
 }
 
+// assumesSidecars reports whether the plan moves workloads that have sidecars only by the assumed labels of their namespace.
+func (d *draft) assumesSidecars(namespace string) bool {
+	return d.lacksManifest(namespace) && d.enrollsNamespace(namespace) && slices.ContainsFunc(d.inNamespace[namespace], d.moves)
+}
+
 // isAssumedAmbient reports a workload that is in ambient mode only by the assumed labels of its namespace.
 func (s *survey) isAssumedAmbient(w *workload) bool {
 	return w.role == ambient && w.pod.Assumed && s.lacksManifest(w.Namespace) && !snapshot.RequestsAmbient(nil, w.spec().Labels)

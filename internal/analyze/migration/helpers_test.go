@@ -10,7 +10,6 @@ import (
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	appsv1 "k8s.io/api/apps/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"sigs.k8s.io/yaml"
 
@@ -59,8 +58,7 @@ func parse(t testing.TB, text string) manifests {
 }
 
 func (m manifests) add(resource object) {
-	u := unstructured.Unstructured{Object: resource}
-	m[Resource{u.GetAPIVersion(), u.GetKind(), u.GetNamespace(), u.GetName()}] = toJSON(resource)
+	m[resourceOf(resource)] = toJSON(resource)
 }
 
 func (m manifests) String() string {

@@ -39,7 +39,8 @@ func isRecreated(job *batchv1.Job) bool {
 // immutableJobRisks describes the edits that the steps omit.
 func (d *draft) immutableJobRisks() (risks []string) {
 	for _, w := range filter(d.workloads, func(w *workload) bool { return w.isImmutable && d.moving[w.Namespace] }) {
-		effect := "If it runs after its namespace has moved, it is in ambient mode. To keep it out"
+		effect := "If it runs after its namespace is labeled, it joins ambient mode. diff reports any access that it would gain or lose. " +
+			"To keep it out"
 		wanted := d.plannedLabels[w]
 		if w.keepsSidecar {
 			effect = "It keeps requesting a sidecar. Before it runs again"

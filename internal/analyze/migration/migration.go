@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
@@ -32,6 +33,8 @@ type Options struct {
 	Force        bool   // also plan the namespaces that need a decision
 	// Manifests are the objects that were read from files. They have the annotations that a snapshot omits.
 	Manifests []runtime.Object
+	// Repository decides in which file each change is made. If it is nil, the steps name the sources that the mesh shows.
+	Repository *delivery.Repository
 	// Progress is called before each comparison. It can be nil.
 	Progress func(done, total int)
 }

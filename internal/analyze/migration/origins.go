@@ -9,34 +9,84 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-func newOrigin(source result.Source, manager *result.Ref) Origin {
-	return Origin{
-		Source: source, ManagedBy: reconciler.Describe(manager),
-		isFluxRelease: manager != nil && manager.Kind == reconciler.FluxHelmRelease,
-	}
+func (o *Origin) setManager(manager *result.Ref) {
+	o.ManagedBy = reconciler.Describe(manager)
+	o.isFluxRelease = manager != nil && manager.Kind == reconciler.FluxHelmRelease
 }
 
 // originOf returns where an existing resource is defined.
-func (s *survey) originOf(key snapshot.Key) Origin {
-	if meta := findMeta(s.snap, key); meta != nil {
-		manager := meta.ManagedBy
-		isAssumed := meta.Annotations[snapshot.AssumedAnnotation] == "true"
-		if isAssumed && key.Kind == "Namespace" {
-			return Origin{hasNoSource: true}
+func (s *survey) originOf(key snapshot.Key) (origin Origin) {
+	meta := findMeta(s.snap, key)
+	switch {
+	case meta == nil:
+		origin.Source = cmp.Or(s.workload(key), &workload{}).ref.Source
+		if row := s.snap.FindWorkload(key); row != nil {
+			origin.setManager(row.ManagedBy)
 		}
-		if isAssumed { // its reconciler, if any, is that of its workloads
-			manager = cmp.Or(manager, s.managerOf(key.Namespace))
-		}
-		return newOrigin(meta.Source, manager)
+	case meta.Annotations[snapshot.AssumedAnnotation] != "true":
+		origin.Source = meta.Source
+		origin.setManager(meta.ManagedBy)
+	case key.Kind == "Namespace":
+		origin.hasNoSource = true
+	default: // a controller creates it for the namespace's workloads
+		origin.Source = meta.Source
+		origin.setManager(cmp.Or(meta.ManagedBy, delivery.MainManager(s.snap, key.Namespace)))
 	}
-	if w := s.workload(key); w != nil {
-		return Origin{Source: w.ref.Source}
+	return origin
+}
+
+// placeOfEdit returns where --update would edit or delete a resource, which an earlier step of the plan may create.
+func (s *survey) placeOfEdit(target Resource, change delivery.Change) Origin {
+	key := target.key()
+	if s.workload(key) == nil && findMeta(s.snap, key) == nil {
+		return s.placeOfAddition(target)
 	}
-	return Origin{}
+	origin := s.originOf(key)
+	if s.Repository == nil || origin.hasNoSource {
+		return origin
+	}
+	place, refusal := s.Repository.Place(change, fileSuffix)
+	origin.writtenFile = place.File
+	if origin.ManagedBy == "" {
+		origin.setManager(place.Manager)
+	}
+	switch {
+	case refusal != nil:
+		origin.SharedWith = refusal.SharedWith
+	case place.IsPatch:
+		origin.DefinedIn = cmp.Or(origin.Source, result.Source{File: place.Definition})
+		origin.Source = result.Source{File: place.File}
+		origin.SharedWith = place.SharedWith
+	case origin.Source.File == "":
+		origin.Source.File = place.File
+	}
+	return origin
+}
+
+// placeOfAddition returns where --update would add a resource. A cluster shows only the reconciler.
+func (s *survey) placeOfAddition(target Resource) (origin Origin) {
+	origin.setManager(cmp.Or(delivery.MainManager(s.snap, target.Namespace), s.namespace(target.Namespace).ManagedBy))
+	if s.Repository == nil {
+		return origin
+	}
+	place, refusal := s.Repository.Place(delivery.Change{Object: target.id(), Manifest: toJSON(target)}, fileSuffix)
+	if refusal != nil {
+		origin.Source.File = refusal.SharedPath
+		origin.SharedWith = refusal.SharedWith
+		return origin
+	}
+	origin.Source.File = place.File
+	origin.writtenFile = place.File
+	origin.listedIn = place.ListedIn
+	if place.Manager != nil {
+		origin.setManager(place.Manager)
+	}
+	return origin
 }
 
 func (s *survey) workload(key snapshot.Key) *workload {
@@ -45,16 +95,6 @@ func (s *survey) workload(key snapshot.Key) *workload {
 		return nil
 	}
 	return s.workloads[at]
-}
-
-// managerOf returns a reconciler that can deploy the new resources of a namespace, or nil.
-func (s *survey) managerOf(namespace string) *result.Ref {
-	for _, w := range s.inNamespace[namespace] {
-		if row := s.snap.FindWorkload(w.Key); row != nil && row.ManagedBy != nil {
-			return row.ManagedBy
-		}
-	}
-	return s.namespace(namespace).ManagedBy
 }
 
 // locate adds a comment that says where to make a change. It adds none for an unmanaged resource of a cluster.
@@ -70,6 +110,51 @@ func (s *Step) locate(origin Origin, action string) {
 	if place != "" {
 		s.run(textui.Clean("# " + action + " (" + place + ")"))
 	}
+	if note := origin.note(); note != "" {
+		s.run(textui.Clean("#   " + note))
+	}
+	s.origins = append(s.origins, origin)
+}
+
+// note returns what a user who makes a change by hand must know about its place, or "".
+func (o *Origin) note() string {
+	switch {
+	case o.isPatch() && o.SharedWith != "":
+		return "Add a patch there. Do not edit " + o.DefinedIn.String() + ", which is shared with " + o.SharedWith + "."
+	case o.isPatch():
+		return "Add a patch there, because an edit of " + o.DefinedIn.String() + " cannot make this change."
+	case o.SharedWith != "":
+		return "Warning: this source is shared with " + o.SharedWith + ", which the change would affect too."
+	case o.listedIn != "":
+		return "List that file in the resources of " + o.listedIn + "."
+	}
+	return ""
+}
+
+func (o *Origin) isPatch() bool { return o.DefinedIn.File != "" }
+
+// sharedFileRisks warns of the files in which an edit would reach another environment.
+func (d *draft) sharedFileRisks() (risks []string) {
+	type sharing struct{ others, kustomization string }
+	files := map[sharing][]string{}
+	for i := range d.steps {
+		for _, o := range filter(d.steps[i].origins, func(o Origin) bool { return o.SharedWith != "" }) {
+			key := sharing{others: o.SharedWith}
+			if o.isPatch() {
+				key.kustomization = o.Source.File
+			}
+			files[key] = append(files[key], cmp.Or(o.DefinedIn.File, o.Source.File))
+		}
+	}
+	for key, names := range files {
+		advice := "A step that edits them would change that environment too, so --update refuses it. " +
+			"Deploy them through a kustomization or values that only this environment uses."
+		if key.kustomization != "" {
+			advice = "Do not edit them. The steps add patches to " + key.kustomization + " instead."
+		}
+		risks = append(risks, "These files are shared with "+key.others+": "+examples(names)+". "+advice)
+	}
+	return distinct(risks)
 }
 
 // instructions are the two ways to make one change.
@@ -117,18 +202,19 @@ func (s *Step) writeAsCommit() {
 }
 
 // complete adds what depends on all the changes of a step.
-func (s *survey) complete(step *Step) {
+func (d *draft) complete(step *Step) {
+	step.assumedNamespaces = filter(step.Namespaces(), d.assumesSidecars)
 	step.ManagedBy = distinct(step.ManagedBy)
 	if len(step.ManagedBy) > 0 {
 		step.writeAsCommit()
 	}
-	if len(step.Apply)+len(step.Patch)+len(step.Delete) > 0 {
+	if step.hasObjects() {
 		step.Ready = append(step.Ready, "Every change of this step is in the cluster, and istiod has sent it to the proxies.")
 	}
 	const idBytes = 4
 	sum := sha256.Sum256([]byte(toJSON([]any{step.Apply, step.Commands})))
 	step.ID = hex.EncodeToString(sum[:idBytes])
-	if s.isLive() && slices.ContainsFunc(step.Undo, func(line string) bool { return !strings.HasPrefix(line, "#") }) {
+	if d.isLive() && slices.ContainsFunc(step.Undo, func(line string) bool { return !strings.HasPrefix(line, "#") }) {
 		step.Snapshot = "ambient-" + step.ID + ".snap"
 	}
 }

@@ -129,9 +129,15 @@ type Step struct {
 	fluxReleases   []string // the Flux HelmReleases among ManagedBy
 	changesCluster bool     // a resource has neither a file nor a reconciler
 
+	origins           []Origin // of all changes
+	manualEdits       []string // the instructions for resources that the plan cannot patch
+	manualRestarts    []string // the instructions for pods that a commit does not replace
+	assumedNamespaces []string // see draft.assumesSidecars
+
 	moved     []*workload
 	fullParts []Step // see makeRoom
 	isPartial bool   // the next step continues its changes, so one comparison covers both
+	repeats   bool   // later runs on the same kind of input plan it again
 	isAssumed bool   // the simulation starts after it
 }
 
@@ -143,14 +149,21 @@ type Resource struct {
 	Name       string `json:"name"`
 }
 
-// Origin is where a resource is defined.
+// Origin is where a resource is changed.
 type Origin struct {
+	// The resource's manifest, or the kustomization that needs a patch.
 	Source result.Source `json:"source,omitzero"`
+	// The resource's manifest, if source is a kustomization.
+	DefinedIn result.Source `json:"definedIn,omitzero"`
+	// The other environments or reconcilers that deploy the manifest. An edit of that file would affect them too.
+	SharedWith string `json:"sharedWith,omitempty"`
 	// The Argo CD Application, Flux resource or Helm release that deploys the resource, and would revert other changes.
 	ManagedBy string `json:"managedBy,omitempty"`
 
 	isFluxRelease bool
-	hasNoSource   bool // a Namespace that no manifest defines
+	hasNoSource   bool   // a Namespace that no manifest defines
+	writtenFile   string // the file that --update would write; empty if there is none
+	listedIn      string // the kustomization that must list a new file
 }
 
 // Target is a resource to delete.
@@ -167,6 +180,8 @@ type Patch struct {
 	MergePatch map[string]any `json:"mergePatch"`
 	// If set, apply this strategic merge patch instead. It also removes the istio-proxy container, which a merge patch cannot do.
 	StrategicMergePatch map[string]any `json:"strategicMergePatch,omitempty"`
+
+	previousSpec any // set if the patch replaces a list of the spec
 }
 
 // Count returns the number of namespaces in a state that still have sidecars.

@@ -42,7 +42,9 @@ func (d *draft) editPods(step *Step, w *workload, wanted map[string]string, remo
 	case !w.isPatchable():
 		owner := cmp.Or(w.manager, w.Kind)
 		step.locate(d.originOf(w.Key), "Edit "+owner+" "+w.String())
-		step.run("# In the " + owner + " of " + w.String() + ", " + change + ".")
+		instruction := "In the " + owner + " of " + w.String() + ", " + change + "."
+		step.run("# " + instruction)
+		step.manualEdits = append(step.manualEdits, instruction)
 		step.undoWith(undoByHand)
 		d.addLoss(w.Namespace, w.ref, fmt.Sprintf("The plan must %s, but a controller creates these pods from a %s.", change, owner),
 			"With --force, the steps say when to edit that resource by hand.")
@@ -141,6 +143,9 @@ func (d *draft) awaitPods(step *Step, workloads []*workload) {
 			command = fmt.Sprintf("# Promote Rollout %s, and wait until its old pods are gone.", w)
 		default:
 			command = fmt.Sprintf("# Re-create the pods of %s %s, and wait until they are ready.", w.Kind, w)
+		}
+		if !w.rollsOut() && !w.runsToCompletion() {
+			step.manualRestarts = append(step.manualRestarts, strings.TrimPrefix(command, "# "))
 		}
 		inCommit = cmp.Or(inCommit, command)
 		step.Commands = append(step.Commands, command)

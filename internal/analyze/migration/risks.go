@@ -23,6 +23,7 @@ func (d *draft) risks() (risks []string) {
 			risks = append(risks, fmt.Sprintf(format, strings.Join(distinct(names), "; ")))
 		}
 	}
+	risks = d.sharedFileRisks()
 	addAll(policyNames(d.deleted), "The last step deletes these policies: %s. From then on, edit their copies, which the waypoints enforce.")
 	addAll(policyNames(d.reduced), "The last step removes the rules that ztunnel cannot enforce from these policies: %s. "+
 		"From then on, edit those rules in the copies.")

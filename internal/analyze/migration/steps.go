@@ -135,7 +135,7 @@ func (d *draft) moveStep(workloads []*workload, namespaces ...string) Step {
 // needsLabels reports whether a namespace still lacks its final labels after the steps so far.
 // Assumed labels never change, so they count only while they put a sidecar into a pod.
 func (d *draft) needsLabels(namespace string) bool {
-	if d.lacksManifest(namespace) && !slices.ContainsFunc(d.inNamespace[namespace], d.moves) {
+	if d.lacksManifest(namespace) && !d.assumesSidecars(namespace) {
 		return false
 	}
 	return d.enrollsNamespace(namespace) && !d.labeled[namespace] && len(labelEdits(d.namespace(namespace).Labels, ambientNamespace)) > 0

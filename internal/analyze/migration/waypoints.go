@@ -223,7 +223,7 @@ func (d *draft) awaitWaypoints(step *Step, services []*service) {
 			step.Ready = append(step.Ready, "Gateway "+key.Namespace+"/"+key.Name+" has the condition Programmed, and its pods are ready.")
 		}
 	}
-	for _, key := range filter(waypoints, func(key snapshot.Key) bool { return d.managerOf(key.Namespace) == nil }) {
+	for _, key := range filter(waypoints, func(key snapshot.Key) bool { return d.placeOfAddition(targetOf(key)).ManagedBy == "" }) {
 		step.run(kubectl("wait", key, "--for=condition=Programmed", "--timeout=5m"))
 		step.run(kubectl("rollout status", snapshot.Key{Kind: "Deployment", Namespace: key.Namespace, Name: key.Name}))
 	}

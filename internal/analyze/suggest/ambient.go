@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/migration"
 )
 
@@ -29,13 +30,15 @@ func hasSidecars(proxies []result.Proxy) bool {
 }
 
 // RunAmbient is like Run, and adds a verified migration to ambient mode. It also accepts a mesh that has no sidecars left.
-func RunAmbient(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, error) {
+// The repository can be nil.
+func RunAmbient(ctx context.Context, snap *snapshot.Snapshot, o Options, repository *delivery.Repository) (*Report, error) {
 	r, err := allSidecars(ctx, snap, o)
 	if err != nil {
 		return nil, err
 	}
 	options := r.migrationOptions(o)
 	options.Force = o.Force
+	options.Repository = repository
 	options.Progress = o.counter("verifying the migration", "steps")
 	r.Ambient, err = migration.Run(ctx, r.current, options)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 )
@@ -43,12 +44,7 @@ func (b *baseline) managerOf(t *target) string {
 	if t.ownsSidecar() {
 		return reconciler.Describe(t.applied.ManagedBy)
 	}
-	for i := range b.snap.Workloads {
-		if w := &b.snap.Workloads[i]; w.Namespace == t.namespace && w.ManagedBy != nil {
-			return reconciler.Describe(w.ManagedBy)
-		}
-	}
-	return ""
+	return reconciler.Describe(delivery.MainManager(b.snap, t.namespace))
 }
 
 func (b *baseline) findingOf(t *target, client string) Finding {

@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/migration"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -205,10 +206,15 @@ func stepsNote(plan *migration.Plan) string {
 
 func ambientNextSteps(plan *migration.Plan, command string) (notes []textui.Note) {
 	if len(plan.Steps) > 0 {
-		next := stepsInFile(plan)
-		notes = append(notes, textui.Note{
-			Text: "Save the next step, complete it, and repeat:", Code: command + " -o yaml > ambient-" + next[len(next)-1].ID + ".yaml",
-		})
+		next := plan.NextSteps()
+		byHand := "Save the next step, complete it, and repeat:"
+		if dir := plan.Directory(); dir != "" {
+			notes = append(notes, textui.Note{
+				Text: "Write the next step, commit and deploy it, and repeat:", Code: command + " --update " + shell.Join(dir),
+			})
+			byHand = "Or save the next step, and complete it by hand:"
+		}
+		notes = append(notes, textui.Note{Text: byHand, Code: command + " -o yaml > ambient-" + next[len(next)-1].ID + ".yaml"})
 	}
 	if slices.ContainsFunc(plan.Namespaces, func(ns migration.Namespace) bool { return ns.State == migration.NeedsDecision && !ns.Planned }) {
 		notes = append(notes, textui.Note{Text: "To plan the undecided namespaces too, and list all their losses:", Code: command + " --force"})

@@ -11,16 +11,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-// stepsInFile returns the next step. An installation that the cluster may already have comes with the step after it,
-// because the input would never show that it is complete.
-func stepsInFile(plan *migration.Plan) []migration.Step {
-	count := 1
-	if len(plan.Steps) > 0 && plan.Steps[0].Unconfirmed {
-		count = 2
-	}
-	return plan.Steps[:min(count, len(plan.Steps))]
-}
-
 // AmbientYAML writes the resources of the next step, with its other changes and the plan's losses as comments.
 // Applying several steps together is not safe.
 func AmbientYAML(w io.Writer, plan *migration.Plan) error {
@@ -36,7 +26,7 @@ func AmbientYAML(w io.Writer, plan *migration.Plan) error {
 	}
 	text.WriteString(commentList("Accepted by --force:", acceptedLosses(plan)))
 	text.WriteString(commentList(ambientRisksHeading+" of the plan:", plan.Risks))
-	for i, step := range stepsInFile(plan) {
+	for i, step := range plan.NextSteps() {
 		code, err := stepYAML(&step, "Step "+stepNumber(plan, i)+" ")
 		if err != nil {
 			return err
@@ -124,7 +114,7 @@ func AmbientNotes(r *suggest.Report) (notes []string) {
 	if len(plan.Steps) > 0 && len(plan.Risks) > 0 {
 		notes = append(notes, "The output lists "+textui.Count(len(plan.Risks), "risk or side effect", "risks and side effects")+".")
 	}
-	for _, step := range stepsInFile(plan) {
+	for _, step := range plan.NextSteps() {
 		if len(step.Commands) > 0 {
 			notes = append(notes, "Next step: "+step.Title+". To complete it, follow the comments at the top of the output.")
 		}

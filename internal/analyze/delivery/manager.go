@@ -1,0 +1,39 @@
+package delivery
+
+import (
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+)
+
+// MainManager returns the reconciler that deploys most workloads of a namespace, or nil.
+// New objects belong in its source. Unlike Repository.Place, it needs only the mesh.
+func MainManager(snap *snapshot.Snapshot, namespace string) (main *result.Ref) {
+	counts := map[result.Ref]int{}
+	most := 0
+	for i := range snap.Workloads {
+		w := &snap.Workloads[i]
+		if w.Namespace != namespace || w.ManagedBy == nil {
+			continue
+		}
+		counts[*w.ManagedBy]++
+		if counts[*w.ManagedBy] > most {
+			most = counts[*w.ManagedBy]
+			main = w.ManagedBy
+		}
+	}
+	return main
+}
+
+// manager returns the Flux, Argo CD or Helm resource of a deployer, or nil.
+func (d *deployer) manager() *result.Ref {
+	controller := d.evidence().Controller
+	if controller == nil || !reconciler.IsKind(controller.Kind) {
+		return nil
+	}
+	ref := *controller
+	if ref.Namespace == unknownNamespace {
+		ref.Namespace = ""
+	}
+	return &ref
+}
