@@ -32,7 +32,7 @@ func threeNamespaces() string {
 }
 
 func httpEntry(name, host, addresses string) string {
-	return meshtest.Object("ServiceEntry", name, "hosts: ["+host+"]", "addresses: ["+addresses+"]", "resolution: DNS",
+	return meshtest.Object("ServiceEntry", name, "hosts: ["+host+"]", "addresses: ["+addresses+"]", "resolution: NONE",
 		"ports: [{name: http, number: 80, protocol: HTTP}]")
 }
 
@@ -92,6 +92,7 @@ func TestNamespacesOverrideOneListOfVirtualHosts(t *testing.T) {
 		"duplicate address":    {objects: httpEntry("a/x", "x.example", "10.9.9.9") + httpEntry("a/z", "y.example", "10.9.9.9")},
 		"lost qualified name":  {objects: httpEntry("a/x", "web.a", "")},
 		"colliding short name": {objects: httpEntry("a/x", "web", ""), withOwnList: "ab"},
+		"short name *":         {objects: httpEntry("a/x", "'*.b.svc.cluster.local'", ""), withOwnList: "b"},
 		"source namespace":     {objects: webRoute("match: [{sourceNamespace: b}]"), withOwnList: "b"},
 		"producer route":       {objects: httpRoute("a"), withOwnList: "a"},
 		"consumer route":       {objects: httpRoute("b"), withOwnList: "b"},

@@ -83,7 +83,7 @@ type Pass struct {
 	byNamespace    map[string][]*result.Group   // "" has all groups; see guarded
 	gatewayGroups  []*result.Group              // see gateways
 	ports          map[portKey][2]bool          // see onPort
-	lastClusters   clusterVerdicts              // see usableClusters
+	lastClusters   clusterVerdicts              // see verdictsFor
 	scopesWithRule map[string][][]*result.Scope // by the host that the DestinationRule applies to; see plaintextTo
 	ambient        func() *ambientMesh
 	toTLSPorts     func() []*tlsPort

@@ -102,6 +102,7 @@ func (b *Builder) buildCommonHosts(r routeName, dnsDomain string) *commonHosts {
 	if b.Brief {
 		c.sum, c.fan = b.sumOf(s, hosts)
 	}
+	c.taken[names.id("*")] = len(hosts) // the last resort's; it is also the short name of a wildcard for a namespace
 	for i := range hosts {
 		for _, d := range hosts[i].domains {
 			c.taken[names.id(strings.ToLower(d))] = i
