@@ -57,7 +57,8 @@ func (c *Computation) HostCost(host string) *result.HostCost {
 	if s := a.Services[services[0]]; s.Addresses > 0 && out.DNSProxies == 0 {
 		for _, view := range c.mesh.Views {
 			if svc := view.Service(host, s.Namespace); svc != nil {
-				s.HTTP, out.Headless = onlyHTTP(svc), svc.Kubernetes && s.Headless
+				s.HTTP = onlyHTTP(svc)
+				out.Headless = svc.Kubernetes && s.Headless && (!s.HTTP || view.Behaviours.Push.UnrelatedKindsResendEndpoints)
 			}
 		}
 		out.PushBytes += diff.EndpointPush(a, &s)

@@ -222,7 +222,7 @@ func TestScopeNamesUncountedPods(t *testing.T) {
 func TestPushOfUpdates(t *testing.T) {
 	mesh := teamMesh("none")
 	push := func(base, head []string) result.Push {
-		return diffOf(t, writeMesh(t, slices.Concat(mesh, base)), writeMesh(t, slices.Concat(mesh, head))).Push
+		return diffOf(t, writeMesh(t, slices.Concat(mesh, base)), writeMesh(t, slices.Concat(mesh, head)), recordedPushVersion).Push
 	}
 	labeled := func(doc, label string) []string {
 		return []string{strings.Replace(doc, "metadata: {", "metadata: {labels: {"+label+"}, ", 1)}
@@ -252,7 +252,7 @@ func TestPushOfUpdates(t *testing.T) {
 	// A route adds no listener or cluster here, so only the other five services' endpoints can make up the difference.
 	alone, both := push([]string{route}, []string{route, rule("web")}), push(nil, []string{route, rule("web")})
 	var others int64
-	for _, r := range scopeDetails(t, writeMesh(t, mesh)).Scopes[0].Resources.EDS {
+	for _, r := range scopeDetails(t, writeMesh(t, mesh), recordedPushVersion).Scopes[0].Resources.EDS {
 		if r.Service != "web.team-0.svc.cluster.local" {
 			others += 6 * r.Bytes
 		}
@@ -262,9 +262,9 @@ func TestPushOfUpdates(t *testing.T) {
 	}
 }
 
-func diffOf(t *testing.T, base, head string) (d result.Diff) {
+func diffOf(t *testing.T, base, head string, flags ...string) (d result.Diff) {
 	t.Helper()
-	_, out, errs := run(t, "diff", "--base", base, "--head", head, "-o", "json")
+	_, out, errs := run(t, append([]string{"diff", "--base", base, "--head", head, "-o", "json"}, flags...)...)
 	if err := json.Unmarshal([]byte(out), &d); err != nil {
 		t.Fatalf("%v\n%s", err, errs)
 	}

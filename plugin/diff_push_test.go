@@ -18,6 +18,9 @@ import (
 
 const pushDir = "../testdata/pushes"
 
+// recordedPushVersion selects the Istio version that pushDir records.
+const recordedPushVersion = "--istio-version=1.31.0"
+
 // pushRecording is what Istio's own server sent to connected proxies because of
 // a change (conformance/record-pushes.sh).
 type pushRecording struct {
@@ -36,7 +39,7 @@ func TestDiffPushes(t *testing.T) {
 		t.Fatalf("%d recordings, %v", len(files), err)
 	}
 	base := filepath.Join(pushDir, "base.yaml")
-	before := scopeDetails(t, base)
+	before := scopeDetails(t, base, recordedPushVersion)
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".json")
 		t.Run(name, func(t *testing.T) {
@@ -50,7 +53,7 @@ func TestDiffPushes(t *testing.T) {
 				t.Fatal(err)
 			}
 			head := pushHead(t, strings.TrimSuffix(file, ".json")+".yaml")
-			after := scopeDetails(t, head)
+			after := scopeDetails(t, head, recordedPushVersion)
 			proxies, bytes, types := 0, int64(0), result.XDS[int]{}
 			for _, p := range want.Proxies {
 				sent := map[string]bool{}
@@ -71,7 +74,7 @@ func TestDiffPushes(t *testing.T) {
 					t.Errorf("%s/%s: -istiod +diff:\n%s", p.Namespace, p.Name, diff)
 				}
 			}
-			status, out, errs := run(t, "diff", "--base", base, "--head", head, "-o", "json")
+			status, out, errs := run(t, "diff", "--base", base, "--head", head, recordedPushVersion, "-o", "json")
 			if status != plugin.ExitYes && status != plugin.ExitOK {
 				t.Fatalf("exit status %d\n%s", status, errs)
 			}
@@ -105,9 +108,9 @@ func predictedTypes(d *result.Diff) map[string]bool {
 }
 
 // scopeDetails is a mesh's audit with what a comparison needs.
-func scopeDetails(t *testing.T, mesh string) *result.Audit {
+func scopeDetails(t *testing.T, mesh string, flags ...string) *result.Audit {
 	t.Helper()
-	status, out, errs := run(t, "scope", "-f", mesh, "-o", "json", "--resources", "--details")
+	status, out, errs := run(t, append([]string{"scope", "-f", mesh, "-o", "json", "--resources", "--details"}, flags...)...)
 	if status != plugin.ExitOK {
 		t.Fatalf("exit status %d\n%s", status, errs)
 	}

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
@@ -116,6 +117,8 @@ type comparer struct {
 	hosts      map[object][]string  // of Services and ServiceEntries, once asked for
 	touched    map[string][]string  // services by the inputs that change them, once asked for
 	causing    map[string]bool      // inputs that change anything, once asked for
+
+	pushRules map[string]mesh.PushBehaviors // by group of the head; see rulesOf
 
 	catalog  *catalog // nil without Options.Fold
 	narrowed map[scopePair]*narrowing

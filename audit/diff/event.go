@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/translated"
 )
 
 // event is what istiod hears of a changed input: one configuration kind with,
@@ -49,14 +50,6 @@ const (
 
 var namespaced = []string{"EnvoyFilter", "AuthorizationPolicy", "RequestAuthentication", "WasmPlugin", "Telemetry"}
 
-// translated are the kinds that istiod makes Istio's own of, and what it hears of then
-// (Istio pilot/pkg/config/kube/gateway controller.go, ingress controller.go).
-var translated = map[string]string{
-	"HTTPRoute": "VirtualService", "GRPCRoute": "VirtualService", "TLSRoute": "VirtualService", "TCPRoute": "VirtualService",
-	"ReferenceGrant": "VirtualService", "Ingress": "VirtualService", "BackendTLSPolicy": "DestinationRule",
-	gatewayKind: "Gateway", "ListenerSet": "Gateway", "GatewayClass": "Gateway", "IngressClass": "Gateway",
-}
-
 // cniConfigMap configures the CNI plugin, and not istiod.
 const cniConfigMap = "istio-cni-config"
 
@@ -67,7 +60,7 @@ const gatewayKind = "Gateway.gateway.networking.k8s.io"
 // same of it as before.
 func (c *comparer) eventOf(in *result.Input) *event {
 	e := &event{object: objectOf(in.Ref()), kind: in.Ref().Kind}
-	if made := translated[e.kind]; made != "" {
+	if made := translated.Kind(e.kind); made != "" {
 		if !c.causesAny(in.ID) {
 			return nil
 		}

@@ -9,7 +9,7 @@ import (
 
 // sent is what istiod generates for a proxy because of an event, by Istio
 // pilot/pkg/xds (proxy_dependencies.go, and needsPush of lds.go, rds.go, cds.go,
-// eds.go, nds.go and ecds.go) of 1.31: listeners, routes, extensions and names
+// eds.go, nds.go and ecds.go): listeners, routes, extensions and names
 // whole, of clusters and endpoints how many.
 type sent struct {
 	lds, rds, nds, ecds bool
@@ -41,7 +41,10 @@ func (s sent) union(t sent) sent {
 	return both
 }
 
-var everything = sent{lds: true, rds: true, nds: true, ecds: true, cds: extent{any: true, all: true}, eds: extent{any: true, all: true}}
+// allOfType is the extent of a complete xDS type.
+var allOfType = extent{any: true, all: true}
+
+var everything = sent{lds: true, rds: true, nds: true, ecds: true, cds: allOfType, eds: allOfType}
 
 // sentTo is what istiod generates for a proxy of the pair because of an event.
 // The old scope counts as well as the new one.
@@ -52,6 +55,13 @@ func (c *comparer) sentTo(p *pair, e *event) sent {
 	if e.forced {
 		return everything
 	}
+	s := c.sentForKind(p, e)
+	s.widensEDS = s.widensEDS && c.rulesOf(p).UnrelatedKindsResendEndpoints
+	return s
+}
+
+func (c *comparer) sentForKind(p *pair, e *event) sent {
+	rules := c.rulesOf(p)
 	sidecar, router := p.head.Kind == result.Sidecar, p.head.Kind != result.Sidecar // istiod filters pushes only for sidecars
 	switch e.kind {
 	case "VirtualService", "DestinationRule":
@@ -60,6 +70,9 @@ func (c *comparer) sentTo(p *pair, e *event) sent {
 		}
 	case "Sidecar":
 		if sidecar && (objectOf(c.baseScope(p).By) == e.object || objectOf(c.headScope(p).By) == e.object) {
+			if !rules.PartialUpdates {
+				return sent{lds: true, rds: true, nds: true, cds: allOfType, eds: allOfType}
+			}
 			return sent{lds: true, rds: true, nds: true, cds: extent{any: true, newHosts: true}, widensEDS: true}
 		}
 	case "ServiceEntry":
@@ -72,10 +85,11 @@ func (c *comparer) sentTo(p *pair, e *event) sent {
 		return c.peers(p, e)
 	case "Gateway":
 		if router {
-			return sent{lds: true, rds: true, cds: extent{any: true, all: true}, widensEDS: true}
+			return sent{lds: true, rds: true, cds: allOfType, widensEDS: true}
 		}
 	default:
-		if router || c.isRoot(e.object.namespace) || e.object.namespace == p.head.Namespace {
+		isMeshWide := c.isRoot(e.object.namespace) || e.kind == "Telemetry" && !rules.NamespacedPolicies
+		if router || isMeshWide || e.object.namespace == p.head.Namespace {
 			return policyTypes(e.kind)
 		}
 	}
@@ -91,7 +105,7 @@ func service(hosts []string) sent {
 func policyTypes(kind string) sent {
 	switch kind {
 	case "EnvoyFilter":
-		return sent{lds: true, rds: true, ecds: true, cds: extent{any: true, all: true}, eds: extent{any: true, all: true}}
+		return sent{lds: true, rds: true, ecds: true, cds: allOfType, eds: allOfType}
 	case "WasmPlugin":
 		return sent{lds: true, ecds: true, widensEDS: true}
 	}
@@ -101,12 +115,17 @@ func policyTypes(kind string) sent {
 // routing is what a VirtualService or DestinationRule makes istiod generate.
 func (c *comparer) routing(p *pair, e *event) sent {
 	s := sent{lds: true, rds: true, cds: extent{any: true}}
-	if e.kind == "DestinationRule" {
-		hosts := c.ruleHosts(p, e.object)
-		s.cds.hosts, s.eds = hosts, extent{any: true, hosts: hosts}
-	} else {
+	switch rules := c.rulesOf(p); {
+	case e.kind == "DestinationRule":
+		s.cds.hosts = c.ruleHosts(p, e.object)
+		s.eds = extent{any: true, all: !rules.PartialUpdates, hosts: s.cds.hosts}
+	case rules.PartialUpdates:
 		s.cds.newHosts = true
 		s.widensEDS = true
+	case rules.GatewayRoutesSkipClusters && p.head.Kind == result.Router:
+		s.cds = extent{}
+	default:
+		s.cds = allOfType
 	}
 	return s
 }
@@ -123,7 +142,7 @@ func (c *comparer) endpoints(p *pair, e *event) sent {
 	case e.headless == headlessHTTP:
 		s := sent{nds: true, widensEDS: true}
 		if has || router {
-			s.eds = extent{any: true, all: true}
+			s.eds = extent{any: true, all: c.rulesOf(p).UnrelatedKindsResendEndpoints, hosts: e.hosts}
 		}
 		return s
 	case has || router:
@@ -136,8 +155,13 @@ func (c *comparer) endpoints(p *pair, e *event) sent {
 // proxies that it may be for, clusters and endpoints of services in its
 // namespace.
 func (c *comparer) peers(p *pair, e *event) sent {
-	if c.isRoot(e.object.namespace) {
-		return sent{lds: true, cds: extent{any: true, all: true}, eds: extent{any: true, all: true}}
+	rules, own := c.rulesOf(p), e.object.namespace == p.head.Namespace
+	isReached := own || p.head.Kind != result.Sidecar || !rules.NamespacedPolicies
+	switch {
+	case c.isRoot(e.object.namespace), !rules.PartialUpdates && isReached:
+		return sent{lds: true, cds: allOfType, eds: allOfType}
+	case !rules.PartialUpdates:
+		return sent{}
 	}
 	var hosts []string
 	for _, host := range c.namespaceHosts(e.object.namespace) {
@@ -145,7 +169,6 @@ func (c *comparer) peers(p *pair, e *event) sent {
 			hosts = append(hosts, host)
 		}
 	}
-	own := e.object.namespace == p.head.Namespace
 	if len(hosts) == 0 && !own && p.head.Kind == result.Sidecar {
 		return sent{}
 	}

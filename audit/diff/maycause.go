@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/translated"
 )
 
 func compareObjects(x, y object) int {
@@ -38,7 +39,7 @@ func (c *comparer) policyMay(x *pairView, f *found, in *result.Input) bool {
 	if !slices.Contains(policyKinds[o.kind], f.Type) || o.cluster != x.configCluster {
 		return false
 	}
-	if o.kind == "Gateway" || o.kind == "ReferenceGrant" || translated[o.kind] == "Gateway" {
+	if o.kind == "Gateway" || o.kind == "ReferenceGrant" || translated.Kind(o.kind) == "Gateway" {
 		return c.isRouter(x)
 	}
 	if c.isRoot(o.namespace) || o.namespace == c.namespaceOf(x) {

@@ -10,6 +10,7 @@ import (
 // Trigger is a change that makes istiod push, but leaves the size of the configuration about the same.
 type Trigger struct {
 	// Kind is istiod's name for the change: Endpoints, ServiceEntry for any service, or the kind of an Istio resource.
+	// Address is one workload or service in ambient mode.
 	// It is empty for a push of all configuration.
 	Kind   string
 	Object result.Ref
@@ -33,7 +34,7 @@ func EndpointPush(a *result.Audit, s *result.Service) (bytes int64) {
 	return PushCosts(a, []Trigger{{Kind: "Endpoints", Object: s.Ref, Service: s}})[0].Bytes
 }
 
-// PushCosts returns the Envoy configuration that istiod 1.31 pushes for each trigger.
+// PushCosts returns the configuration that istiod pushes for each trigger.
 // VirtualServices and DestinationRules require the Uses of the audit's scopes.
 func PushCosts(a *result.Audit, triggers []Trigger) []PushCost {
 	both := newSide(a)
@@ -49,16 +50,35 @@ func PushCosts(a *result.Audit, triggers []Trigger) []PushCost {
 	costs := make([]PushCost, len(triggers))
 	recipients, ofHosts := c.recipients(), map[hostsKey]delivery{}
 	for i, e := range events {
+		if e.kind == "Address" {
+			costs[i] = addressCost(a)
+			continue
+		}
 		clear(ofHosts)
 		for _, r := range recipients {
 			s := c.sentTo(r.pairs[0], e)
 			if triggers[i].New && !s.lds {
 				s = c.sentForNew(r.pairs[0], e, s)
 			}
+			if triggers[i].New && s.lds && !c.rulesOf(r.pairs[0]).PartialUpdates {
+				s.cds.all = s.cds.all || triggers[i].Kind == "VirtualService" || triggers[i].Kind == "Sidecar"
+				s.eds.all = s.eds.all || triggers[i].Kind == "DestinationRule" || triggers[i].Kind == "Sidecar"
+			}
 			c.addCost(&costs[i], r, s, ofHosts)
 		}
 	}
 	return costs
+}
+
+// addressCost returns the cost of sending a workload of average size to every proxy that subscribes to workloads (WDS).
+func addressCost(a *result.Audit) (cost PushCost) {
+	for i := range a.Groups {
+		if g := &a.Groups[i]; g.Counts.WDS > 0 {
+			cost.Proxies += g.Proxies
+			cost.Bytes += int64(g.Proxies) * g.Bytes.WDS / int64(g.Counts.WDS)
+		}
+	}
+	return cost
 }
 
 func (t *Trigger) event() *event {

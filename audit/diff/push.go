@@ -9,7 +9,7 @@ import (
 )
 
 // push tells what istiod sends because of the change: whom each input alone,
-// and whom all together, as istiod 1.31 decides.
+// and whom all together, by the rules of istiod's version.
 func (c *comparer) push() {
 	p := &c.out.Push
 	var events []*event

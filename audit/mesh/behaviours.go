@@ -8,6 +8,7 @@ import "github.com/mesh-audit/mesh-audit/audit/gatewayapi"
 type Behaviours struct {
 	Ambient AmbientBehaviors
 	HBONE   HBONEBehaviors
+	Push    PushBehaviors
 
 	DefaultExportToNames bool // VIS-1: names and "~" of mesh default exportTo lists are honoured
 	EgressExclusions     bool // SC-7: a leading "~" in egress hosts excludes
@@ -190,6 +191,13 @@ var behaviours = []behaviour{
 	{"GWA-41", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.MergedKinds = true }},
 	{"GWA-44", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.WaypointOwners = true }},
 	{"GWA-49", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.PolicySections = true }},
+	{"PUSH-1", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.Push.PartialUpdates = true }},
+	{"PUSH-2", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.Push.UnrelatedKindsResendEndpoints = true }},
+	{"PUSH-2", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.Push.UnrelatedKindsResendEndpoints = false }},
+	{"PUSH-3", []Version{{1, 26, 0, ""}}, func(b *Behaviours) { b.Push.NamespacedPolicies = true }},
+	{"PUSH-4", []Version{{1, 26, 0, ""}}, func(b *Behaviours) { b.Push.GatewayRoutesSkipClusters = true }},
+	{"PUSH-4", []Version{{1, 30, 0, ""}}, func(b *Behaviours) { b.Push.GatewayRoutesSkipClusters = false }},
+	{"PUSH-5", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.Push.EndpointsKind = true }},
 	{"CP-4", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.OwnMemoryGoal = true }},
 	{"CP-7", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.StreamsLists = true }},
 	{"CP-4", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.OwnProcessors = true }},
