@@ -16,6 +16,13 @@ import (
 // unconfigured is where client-go looks for a cluster that nothing names.
 const unconfigured = "http://localhost:8080"
 
+var errNoCluster = errors.New("no cluster is configured")
+
+// unreadClusterError is any failure to read a cluster.
+type unreadClusterError struct{ error }
+
+func (e *unreadClusterError) Unwrap() error { return e.error }
+
 // restConfig tells where the cluster is, and who asks.
 func (g *global) restConfig() (*rest.Config, error) {
 	if _, err := clientcmd.ParseTimeout(*g.config.Timeout); err != nil {
@@ -33,7 +40,7 @@ func (g *global) restConfig() (*rest.Config, error) {
 			name, strings.Join(slices.Sorted(maps.Keys(raw.Contexts)), ", ")))
 	case len(raw.Clusters) == 0 && (err != nil || config.Host == unconfigured) && *g.config.APIServer == "":
 		files := strings.Join(loader.ConfigAccess().GetLoadingPrecedence(), ", ")
-		return nil, g.noCluster(errors.New("no cluster is configured in " + files + ". To use another file, set --kubeconfig or KUBECONFIG"))
+		return nil, g.noCluster(fmt.Errorf("%w in %s. To use another file, set --kubeconfig or KUBECONFIG", errNoCluster, files))
 	case errors.Is(err, io.EOF):
 		return nil, g.noCluster(errors.New("the kubeconfig has no credentials for the cluster, and no user name was entered"))
 	case err != nil:
@@ -44,6 +51,6 @@ func (g *global) restConfig() (*rest.Config, error) {
 
 // noCluster shows the ways out where the cluster cannot be read.
 func (g *global) noCluster(err error) error {
-	return unreadError(fmt.Errorf("%w\n%s", err, cmp.Or(g.withoutCluster,
+	return unreadError(fmt.Errorf("%w\n%s", &unreadClusterError{err}, cmp.Or(g.withoutCluster,
 		"To audit files instead, use -f FILE or -k DIR. To see an example, use --demo")))
 }

@@ -61,7 +61,7 @@ const scopeExample = `  # Show every proxy in a directory of manifests
   kubectl mesh-audit scope --since last-week.snap
 
   # Find the resources that cause istiod's pushes
-  timeout 600 kubectl logs -n istio-system deploy/istiod -f > istiod.log
+  timeout 60 kubectl logs -n istio-system deploy/istiod --since=5m -f > istiod.log
   kubectl mesh-audit scope --pushes istiod.log
 
   # Try that on an example log

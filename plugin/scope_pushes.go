@@ -57,7 +57,7 @@ func readPushLog(g *global, log *pushlog.Log, name, demoMesh string) error {
 	case name == "":
 		return errors.New("the file name must not be empty")
 	case name == "-":
-		return log.Read("standard input", g.streams.In)
+		return log.Read(pushlog.StandardInput, g.streams.In)
 	case name == demoLog && demoMesh == demo.Names[0]:
 		return log.Read(name, pushlog.Demo())
 	case name == demoLog && demoMesh != "":
@@ -95,6 +95,9 @@ func (o *scopeOptions) reportPushes(ctx context.Context, g *global) error {
 		return err
 	}
 	base, head, err := o.input.meshes(ctx, g)
+	if errors.As(err, new(*unreadClusterError)) && o.input.on == "" && !o.input.Files() {
+		return o.reportPushesWithoutMesh(g, log, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -127,6 +130,17 @@ func (o *scopeOptions) reportPushes(ctx context.Context, g *global) error {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	return exitFor(gate.Mesh(false, r.Diagnostics, r.Gaps))
+}
+
+// reportPushesWithoutMesh reports what the log alone shows. If a cluster is configured, failing to read it remains an error.
+func (o *scopeOptions) reportPushesWithoutMesh(g *global, log *pushlog.Log, clusterErr error) error {
+	if err := o.printPushes(g, pushes.New(log, nil).Report(nil)); err != nil {
+		return unreadError(fmt.Errorf("cannot write the report: %w", err))
+	}
+	if errors.Is(clusterErr, errNoCluster) {
+		return nil
+	}
+	return clusterErr
 }
 
 func (o *scopeOptions) printPushes(g *global, r *pushes.Report) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/pushlog"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/translated"
 )
 
 // Kinds in istiod's log.
@@ -23,7 +24,10 @@ const (
 	kindAddress   = "Address" // a workload or service in ambient mode
 )
 
-const resendsRoutes = "resends all listeners and routes"
+const (
+	resendsRoutes  = "resends all listeners and routes"
+	ambientChanges = "pods and services change in ambient mode"
+)
 
 // pricedKinds explains the kinds that have a price.
 var pricedKinds = map[string]string{
@@ -41,21 +45,31 @@ var pricedKinds = map[string]string{
 	"WasmPlugin":            "resends all listeners and extensions",
 }
 
-// pricedAs maps the other kinds that istiod logs to those that it derives from them.
-var pricedAs = map[string]string{
-	"HTTPRoute": "VirtualService", "GRPCRoute": "VirtualService", "TCPRoute": "VirtualService", "TLSRoute": "VirtualService",
-	"KubernetesGateway": "Gateway", "TrafficExtension": "WasmPlugin",
+// resentBeforePartialUpdates replaces entries of pricedKinds; see mesh.PushBehaviors.
+var resentBeforePartialUpdates = map[string]string{
+	"VirtualService":  "resends all listeners, routes and clusters",
+	"DestinationRule": "resends all listeners, routes and endpoints",
+	"Sidecar":         "resends all configuration",
+}
+
+// pricedAs returns the kind that istiod derives from a logged kind.
+func pricedAs(kind string) string {
+	if kind == "TrafficExtension" { // istiod generates one for each WasmPlugin
+		return "WasmPlugin"
+	}
+	return cmp.Or(translated.Kind(kind), kind)
 }
 
 // cause is a row of the report.
 type cause struct {
 	object      result.Ref
-	label       string          // of a cause that is not a resource
+	label       string          // of a cause that is not one resource
+	why         string          // overrides that of the main effect
+	isSearched  bool            // the resource is of a kind that a mesh has
 	missing     map[string]bool // the names of the merged resources that the mesh lacks
+	routes      []result.Ref    // that istiod merges into one VirtualService
+	connections *Connections
 	effects     []*effect
-	changes     float64 // summed over the istiod pods
-	lines       int
-	isEstimated bool
 }
 
 func (c *cause) name() string {
@@ -65,16 +79,13 @@ func (c *cause) name() string {
 	case len(c.missing) > 1:
 		return o.Kind + " " + o.Namespace + "/* (" + textui.Number(len(c.missing)) + ")"
 	default:
-		kind, _, _ := strings.Cut(o.Kind, ".")
-		return kind + " " + strings.TrimPrefix(o.Namespace+"/"+o.Name, "/")
+		return refName(o)
 	}
 }
 
-// mainEffect returns the effect with the most traffic.
-func (c *cause) mainEffect(p *prices) *effect {
-	return slices.MaxFunc(c.effects, func(a, b *effect) int {
-		return cmp.Compare(a.weight*float64(p.of(a).Bytes), b.weight*float64(p.of(b).Bytes))
-	})
+func refName(o result.Ref) string {
+	kind, _, _ := strings.Cut(o.Kind, ".")
+	return kind + " " + strings.TrimPrefix(o.Namespace+"/"+o.Name, "/")
 }
 
 // basis is the source of an effect's price.
@@ -89,21 +100,20 @@ const (
 
 // effect is one kind of push that a cause leads to. A Service can change either its endpoints or its definition.
 type effect struct {
-	cause              *cause
-	basis              basis
-	trigger            int     // index in Workload.triggers
-	loggedBytes        float64 // see Workload.forMesh
-	headless, onlyHTTP bool
-	why                string
+	cause   *cause
+	basis   basis
+	trigger int // index in catalog.triggers
+	why     string
+	changes float64 // in the complete log
 
-	changes float64
-	weight  float64 // how often the price applies
+	headless, onlyHTTP, usesDNS, isAmbient bool
+	// isUnlogged marks a push whose size istiod does not log.
+	isUnlogged bool
 }
 
 // resolver finds the resources that log lines name.
 type resolver struct {
-	*Workload
-	views         []*mesh.View
+	*catalog
 	byKey         map[pushlog.Key]*effect
 	causeIndex    map[causeKey]*cause
 	effectIndex   map[effectKey]*effect
@@ -121,18 +131,16 @@ type effectKey struct {
 	kind, host string
 }
 
-func newResolver(w *Workload) *resolver {
+func newResolver(c *catalog) *resolver {
 	r := &resolver{
-		Workload: w, byKey: map[pushlog.Key]*effect{}, causeIndex: map[causeKey]*cause{}, effectIndex: map[effectKey]*effect{},
-		typical: map[string]*result.Service{}, legacyBalance: legacyBalance(w.log),
+		catalog: c, byKey: map[pushlog.Key]*effect{}, causeIndex: map[causeKey]*cause{}, effectIndex: map[effectKey]*effect{},
+		typical: map[string]*result.Service{}, legacyBalance: legacyBalance(c.log),
 	}
-	for _, view := range w.current.Mesh().Views {
-		if slices.Contains(w.revisions, view.Revision) {
-			r.views = append(r.views, view)
-		}
+	if c.current == nil {
+		return r
 	}
-	for i := range w.current.Audit.Services { // largest first, so the smallest of the most widely imported services remains
-		s := &w.current.Audit.Services[i]
+	for i := range c.current.Audit.Services { // largest first, so the smallest of the most widely imported services remains
+		s := &c.current.Audit.Services[i]
 		if known := r.typical[s.Namespace]; !s.Headless && s.Addresses > 0 && (known == nil || s.Proxies >= known.Proxies) {
 			r.typical[s.Namespace] = s
 		}
@@ -176,18 +184,11 @@ func (r *resolver) withoutResource(p *pushlog.Push) *effect {
 	return added
 }
 
-// addMeasured adds the traffic that has no prediction, and names the missing resources that were not merged with others.
-func (r *resolver) addMeasured() {
-	if bytes := r.log.Sent.Requested; bytes > 0 {
-		c := r.causeOf(causeKey{label: "Connecting proxies"})
-		c.changes = r.forMesh(int64(r.log.Connections))
-		c.lines = r.log.Connections
-		r.add(effectKey{cause: c}, effect{basis: logged, loggedBytes: r.forMesh(bytes), weight: 1,
-			why: "a new or reconnected proxy requests all its configuration"})
-	}
-	if bytes := r.log.Sent.Ambient; bytes > 0 {
-		e := r.effectOf(pushlog.Key{Kind: kindAddress})
-		r.add(effectKey{cause: e.cause, kind: "logged"}, effect{basis: logged, loggedBytes: r.forMesh(bytes), weight: 1, why: e.why})
+// finish adds the logged traffic of ambient mode, and names the missing resources that were not merged with others.
+func (r *resolver) finish() {
+	if r.log.Sent.Ambient > 0 {
+		row := r.effectOf(pushlog.Key{Kind: kindAddress}).cause
+		r.ambient, _ = r.add(effectKey{cause: row, kind: "logged"}, effect{basis: logged, why: ambientChanges + "; the size is logged"})
 	}
 	for _, c := range r.causes {
 		if len(c.missing) == 1 {
@@ -204,22 +205,34 @@ func (r *resolver) effectOf(key pushlog.Key) *effect {
 }
 
 func (r *resolver) resolve(key pushlog.Key) *effect {
-	t := diff.Trigger{Kind: cmp.Or(pricedAs[key.Kind], key.Kind), Object: result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}}
+	t := diff.Trigger{Kind: pricedAs(key.Kind), Object: result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}}
 	e := effect{basis: predicted}
 	row := causeKey{}
+	var routes []result.Ref
 	switch {
 	case key.Kind == kindAddress:
-		e = effect{why: "pods and services change in ambient mode; the size is logged, but not attributed"}
+		e = effect{basis: predicted, isAmbient: true, isUnlogged: true, why: ambientChanges + "; the size is estimated"}
+		t.Object = result.Ref{}
 		row.label = "Ambient workloads"
 	case key.Kind == kindSecret:
 		e = effect{basis: withEndpoints, why: "resends all endpoints when it shares a push with an endpoint change"}
+		if !r.rules().UnrelatedKindsResendEndpoints {
+			e.why = "sends only certificates in this Istio version"
+		}
 		row.object = t.Object
 	case key.Kind == kindEndpoints || key.Kind == kindService || key.Kind == kindDNSName:
-		r.findService(key, &t)
-		e.describeService(&t)
+		e.usesDNS = r.findService(key, &t)
+		r.describeService(&e, &t)
 	case pricedKinds[t.Kind] != "":
-		r.findConfig(key, &t)
+		routes = r.findConfig(key, &t)
+		row.label = mergedName(routes)
 		e.why = pricedKinds[t.Kind]
+		if !r.rules().PartialUpdates {
+			e.why = cmp.Or(resentBeforePartialUpdates[t.Kind], e.why)
+		}
+		if len(routes) > 0 {
+			e.why += "; istiod merges these routes and logs one name for them: " + strings.Join(refNames(routes), ", ")
+		}
 	default:
 		e = effect{why: "pushes of this kind are not predicted"}
 		row.object = t.Object
@@ -234,6 +247,8 @@ func (r *resolver) resolve(key pushlog.Key) *effect {
 		row.object = t.Object
 	}
 	id := effectKey{cause: r.causeOf(row), kind: t.Kind}
+	id.cause.isSearched = e.basis == predicted && !e.isAmbient
+	id.cause.routes = routes
 	if t.Service != nil {
 		id.host = t.Service.Host
 	}
@@ -251,12 +266,17 @@ func (r *resolver) resolve(key pushlog.Key) *effect {
 	return added
 }
 
-func (e *effect) describeService(t *diff.Trigger) {
+func (r *resolver) describeService(e *effect, t *diff.Trigger) {
 	e.headless = t.Service != nil && t.Service.Headless
 	e.onlyHTTP = e.headless && t.Service.HTTP
+	e.isUnlogged = t.Kind == kindEndpoints && !e.headless
 	switch {
-	case e.onlyHTTP:
+	case e.usesDNS:
+		e.why = "DNS resolution: each change, even of an endpoint, " + resendsRoutes
+	case e.onlyHTTP && r.rules().UnrelatedKindsResendEndpoints:
 		e.why = "headless: each pod change resends all endpoints"
+	case e.onlyHTTP:
+		e.why = "headless: each pod change resends its endpoints and the DNS name table"
 	case e.headless:
 		e.why = "headless: each pod change " + resendsRoutes
 	default:
@@ -265,7 +285,8 @@ func (e *effect) describeService(t *diff.Trigger) {
 }
 
 // findService completes the trigger of a host. Every key of a headless Service stands for a change of its pods.
-func (r *resolver) findService(key pushlog.Key, t *diff.Trigger) {
+// The endpoints of a DNS ServiceEntry are part of its clusters, so every key of one stands for a change of the service.
+func (r *resolver) findService(key pushlog.Key, t *diff.Trigger) (usesDNS bool) {
 	if key.Kind == kindDNSName {
 		t.Kind = kindEndpoints
 	}
@@ -276,35 +297,44 @@ func (r *resolver) findService(key pushlog.Key, t *diff.Trigger) {
 			t.Service = &result.Service{
 				Host: svc.Host, Ref: svc.Ref, Headless: svc.Kubernetes && svc.Headless(), HTTP: !slices.ContainsFunc(svc.Ports, isNotHTTP),
 			}
-			if t.Service.Headless {
+			usesDNS = !svc.Kubernetes && (svc.Resolution == mesh.DNSLB || svc.Resolution == mesh.DNSRoundRobinLB)
+			switch {
+			case t.Service.Headless:
 				t.Kind = kindEndpoints
+			case usesDNS:
+				t.Kind = kindService
 			}
-			return
+			return usesDNS
 		}
 	}
-	t.New = true
+	t.New = r.current != nil
 	t.Object.Kind = "ServiceEntry"
 	if name, _, isService := strings.Cut(key.Name, "."+key.Namespace+".svc."); isService {
 		t.Object.Kind = "Service"
 		t.Object.Name = name
 	}
+	return false
 }
 
 // findConfig completes the trigger of another resource. istiod logs the names of the resources that it generates
-// from the Gateway API and from Ingresses, which start with the name of their source.
-func (r *resolver) findConfig(key pushlog.Key, t *diff.Trigger) {
+// from the Gateway API and from Ingresses, which start with the name of their source. If istiod merged several routes,
+// findConfig returns all of them.
+func (r *resolver) findConfig(key pushlog.Key, t *diff.Trigger) (routes []result.Ref) {
+	if r.current == nil {
+		return nil
+	}
 	snap := r.current.Mesh().Snapshot
 	for _, table := range snap.Tables() {
 		if meta := table.Find(snapshot.Key(key)); meta != nil {
 			t.Object = meta.Ref()
-			return
+			return nil
 		}
 	}
 	for _, view := range r.views {
 		for _, vs := range view.VirtualServices {
 			if t.Kind == "VirtualService" && vs.Namespace == key.Namespace && vs.Name == key.Name {
 				t.Object = vs.Ref()
-				return
+				return mergedRoutes(vs)
 			}
 		}
 	}
@@ -321,7 +351,8 @@ func (r *resolver) findConfig(key pushlog.Key, t *diff.Trigger) {
 	}
 	if source != nil {
 		t.Object = source.Ref()
-		return
+		return nil
 	}
 	t.New = key.Kind != "TrafficExtension" // istiod generates one for each WasmPlugin
+	return nil
 }

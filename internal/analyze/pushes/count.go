@@ -6,30 +6,28 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/pushlog"
 )
 
-// share is the part of some equal pushes that one effect accounts for.
-type share struct {
-	effect *effect
-	weight float64 // how often the effect's price applies to each push
-	pushes int
+// attribution is the causes of one push.
+type attribution struct {
+	shares                  []share
+	isShared, hasDebugLines bool
 }
 
-// count attributes n equal pushes to their causes.
-func (r *resolver) count(p *pushlog.Push, n int) (shares []share) {
-	w := r.Workload
-	w.pushes += n
-	w.isLegacy = w.isLegacy || p.Legacy
-	add := func(e *effect, changes, weight float64) {
-		e.changes += changes * float64(n)
-		e.cause.changes += changes * float64(n)
-		e.cause.lines += n
-		shares = append(shares, share{e, weight, n})
-	}
+// share is the part of a push that one effect accounts for.
+type share struct {
+	effect     *effect
+	changes    float64
+	weight     float64 // how often the effect's price applies
+	isEstimate bool
+}
+
+func (r *resolver) attribute(p *pushlog.Push) *attribution {
+	a := &attribution{}
 	if p.Forced || p.Keys == 0 {
-		add(r.withoutResource(p), 1, 1)
-		return shares
+		a.shares = []share{{effect: r.withoutResource(p), changes: 1, weight: 1}}
+		return a
 	}
 	triggers := p.Triggers()
-	w.hasDebugLines = w.hasDebugLines || len(triggers) > 0
+	a.hasDebugLines = len(triggers) > 0
 	changes := map[pushlog.Key]float64{}
 	secrets := 0.0
 	for _, key := range triggers {
@@ -47,29 +45,37 @@ func (r *resolver) count(p *pushlog.Push, n int) (shares []share) {
 				weight = 1 / secrets
 			}
 		}
-		add(e, 1, weight/changes[key])
+		if e.isAmbient && !r.omitsAmbientSizes(p) {
+			weight = 0
+		}
+		a.shares = append(a.shares, share{effect: e, changes: 1, weight: weight / changes[key]})
 	}
 
 	named := r.effectOf(r.namedKey(p, triggers))
 	estimate := float64(p.Keys)
-	// A change of a headless Service has two keys. Before Istio 1.31, a TCP Service's two events have the same key.
-	if named.headless && (!p.Legacy || !p.HasRepeats || named.onlyHTTP) {
+	// A change of a headless Service or of a DNS ServiceEntry's endpoints has two keys. Before Istio 1.31, the two events
+	// of a ServiceEntry or a TCP Service have the same key.
+	hasTwoKeys := named.headless && (!p.Legacy || !p.HasRepeats || named.onlyHTTP) || named.usesDNS && !p.Legacy
+	if hasTwoKeys {
 		estimate = max(1, estimate/2)
 	}
-	if estimate > 1 {
-		w.shared += n
-	}
-	if slices.ContainsFunc(shares, func(s share) bool { return s.effect == named }) {
-		return shares
+	a.isShared = estimate > 1
+	if slices.ContainsFunc(a.shares, func(s share) bool { return s.effect == named }) {
+		return a
 	}
 	// istiod names one of K resources at random. Counting it K times is right on average.
-	named.cause.isEstimated = true
-	if named.basis == withEndpoints && p.Keys == 1 {
-		add(named, 1, 0)
-	} else {
-		add(named, estimate, estimate)
+	s := share{effect: named, changes: estimate, weight: estimate, isEstimate: true}
+	if named.basis == withEndpoints && p.Keys == 1 || named.isAmbient && !r.omitsAmbientSizes(p) {
+		s.weight = 0
 	}
-	return shares
+	a.shares = append(a.shares, s)
+	return a
+}
+
+// omitsAmbientSizes reports whether the log lacks the sizes of the workloads that a push sends.
+// Before Istio 1.31, pushDeltaXds logs only full pushes.
+func (r *resolver) omitsAmbientSizes(p *pushlog.Push) bool {
+	return p.Legacy && !p.Full || !r.isMeasured()
 }
 
 // namedKey corrects the kind of a legacy line about endpoints.

@@ -2,6 +2,7 @@ package pushes_test
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -32,8 +33,13 @@ func demoMesh(t *testing.T, name string, o audit.Options) *audit.Computation {
 	return c
 }
 
-// reportOf prices a log of one minute. An entry is either "EVENTS KEY KEYS FLAG" for a push, or a message that starts with "!".
 func reportOf(t *testing.T, c *audit.Computation, entries ...string) *pushes.Report {
+	t.Helper()
+	return pushes.New(logOf(t, entries...), c).Report(nil)
+}
+
+// logOf returns a log of one minute. An entry is either "EVENTS KEY KEYS FLAG" for a push, or a message that starts with "!".
+func logOf(t *testing.T, entries ...string) *pushlog.Log {
 	t.Helper()
 	start := time.Date(2026, time.March, 1, 0, 0, 0, 0, time.UTC)
 	text, number := start.Format(time.RFC3339)+"\n", 100
@@ -58,7 +64,7 @@ func reportOf(t *testing.T, c *audit.Computation, entries ...string) *pushes.Rep
 	if err := log.Read("log", strings.NewReader(text+start.Add(time.Minute).Format(time.RFC3339)+"\n")); err != nil {
 		t.Fatal(err)
 	}
-	return pushes.New(log, c).Report(nil)
+	return log
 }
 
 func causeOf(t *testing.T, r *pushes.Report, name string) pushes.Cause {
@@ -143,7 +149,7 @@ func TestHeadlineScalesToTheMesh(t *testing.T) {
 	r := reportOf(t, demoMesh(t, "shop", audit.Options{Brief: true, Sizes: true}), "1 VirtualService/shop/storefront 1 forced=false",
 		"!XDS: Pushing Services:18 ConnectedEndpoints:9", "!LDS: PUSH for node:a.b resources:1 removed:0 size:4.0MB",
 		"!CDS: PUSH request for node:a.b resources:1 removed:0 size:2.0MB")
-	connecting := causeOf(t, r, "Connecting proxies")
+	connecting := causeOf(t, r, "Reconnections of pod b/a")
 	if r.BytesPerSecond != 3*6e6/60 || connecting.BytesPerSecond != 3*2e6/60 || connecting.PerMinute != 3 {
 		t.Errorf("got %d bytes per second and %+v", r.BytesPerSecond, connecting)
 	}
@@ -166,7 +172,7 @@ func TestBriefPrices(t *testing.T) {
 		}
 		brief := reportOf(t, demoMesh(t, name, audit.Options{Brief: true, Sizes: true}), log...)
 		for _, want := range reportOf(t, detailed, log...).Causes {
-			if got := causeOf(t, brief, want.Name); got != want || got.Missing > 0 || got.Object.Source == (result.Source{}) {
+			if got := causeOf(t, brief, want.Name); !reflect.DeepEqual(got, want) || got.Missing > 0 || got.Object.Source == (result.Source{}) {
 				t.Errorf("%s: got %+v, want %+v with a location", name, got, want)
 			}
 		}

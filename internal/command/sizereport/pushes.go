@@ -19,21 +19,29 @@ func PushesText(p *textui.Printer, r *pushes.Report, command string, all bool) e
 	if result.LeftOut(r.Diagnostics) || slices.ContainsFunc(r.Gaps, func(g result.Gap) bool { return g.Blocking() }) {
 		p.Headline(textui.Warning, textui.Incomplete, incompleteText)
 	}
-	p.Paragraph(fmt.Sprintf("istiod sends about %s to %s (%s in %s).", rate(r.BytesPerSecond), textui.Count(r.Proxies, "proxy", "proxies"),
-		textui.Count(r.Pushes, "push", "pushes"), period(r.Seconds)))
-	if r.EstimatedBytesPerSecond > 0 {
-		p.Paragraph(mainCauseText(&r.Causes[0]))
+	now := r.Present()
+	p.Paragraph(loadText(r))
+	switch {
+	case r.WithoutMesh && len(now.Causes) > 0:
+		p.Paragraph("The most frequent cause is " + frequencyText(&now.Causes[0]) + ".")
+	case now.EstimatedBytesPerSecond > 0:
+		p.Paragraph(mainCauseText(&now.Causes[0]))
+	}
+	if r.Earlier != nil {
+		p.Paragraph(earlierText(r))
 	}
 	switch {
-	case r.AfterBytesPerSecond != nil:
-		p.Paragraph(afterText(r.BytesPerSecond, *r.AfterBytesPerSecond))
-	case r.EstimatedBytesPerSecond > 0:
+	case r.WithoutMesh:
+		p.Paragraph("The price of each cause needs the mesh: select its cluster, or specify its snapshot or manifests with -f.")
+	case now.AfterBytesPerSecond != nil:
+		p.Paragraph(afterText(now.BytesPerSecond, *now.AfterBytesPerSecond))
+	case now.EstimatedBytesPerSecond > 0:
 		p.Code("To reduce this, run: " + command)
 	}
 	for _, warning := range r.Warnings {
 		p.Headline(textui.Warning, "WARNING:", warning)
 	}
-	shown := r.Causes
+	shown := now.Causes
 	if !all {
 		shown = shown[:min(len(shown), pushRows)]
 	}
@@ -52,15 +60,40 @@ func PushesText(p *textui.Printer, r *pushes.Report, command string, all bool) e
 
 func rate(bytesPerSecond int64) string { return textui.Bytes(bytesPerSecond) + "/s" }
 
-func period(seconds float64) string {
-	const minute, hour = 60, 3600
-	switch {
-	case seconds >= 3*hour:
-		return textui.Count(int(math.Round(seconds/hour)), "hour", "hours")
-	case seconds >= 3*minute:
-		return textui.Count(int(math.Round(seconds/minute)), "minute", "minutes")
+func loadText(r *pushes.Report) string {
+	now := r.Present()
+	period := pushes.Duration(now.Seconds)
+	if r.Recent != nil {
+		period = "the last " + period
 	}
-	return textui.Count(int(math.Round(seconds)), "second", "seconds")
+	count := textui.Count(now.Pushes, "push", "pushes") + " in " + period
+	if r.WithoutMesh && !now.Measured {
+		return "The log shows " + count + ", without their sizes."
+	}
+	recipients := ""
+	if now.Proxies > 0 || !r.WithoutMesh {
+		recipients = " to " + textui.Count(now.Proxies, "proxy", "proxies")
+	}
+	if r.WithoutMesh {
+		return fmt.Sprintf("istiod sends at least %s%s (%s).", rate(now.BytesPerSecond), recipients, count)
+	}
+	return fmt.Sprintf("istiod sends about %s%s (%s).", rate(now.BytesPerSecond), recipients, count)
+}
+
+func frequencyText(c *pushes.Cause) string {
+	return c.Name + " (" + perMinute(c.PerMinute) + " per minute)"
+}
+
+func earlierText(r *pushes.Report) string {
+	e := r.Earlier
+	text := "The " + pushes.Duration(e.Seconds) + " before that differed: "
+	switch {
+	case len(e.Causes) == 0:
+		return text + "nothing changed."
+	case r.WithoutMesh:
+		return text + "the most frequent cause was " + frequencyText(&e.Causes[0]) + "."
+	}
+	return text + rate(e.BytesPerSecond) + ", " + roughShare(e.Causes[0].Share) + " of it from " + e.Causes[0].Name + "."
 }
 
 // roughShare rounds to 5%, because the rates are estimates.
@@ -121,15 +154,21 @@ func printCauses(p *textui.Printer, r *pushes.Report, shown []pushes.Cause) {
 		}
 		rows = append(rows, append(row, c.Why))
 	}
+	for i := 0; r.WithoutMesh && i < len(rows); i++ {
+		rows[i] = slices.Delete(rows[i], 2, 5)
+	}
 	p.Blank()
 	p.AnnotatedTable(rows)
-	if rest := r.Causes[len(shown):]; len(rest) > 0 {
+	if rest := r.Present().Causes[len(shown):]; len(rest) > 0 {
 		share := 0.0
 		for i := range rest {
 			share += rest[i].Share
 		}
-		p.Text(fmt.Sprintf("... and %s with %s in total (use --all to list)",
-			textui.Count(len(rest), "more cause", "more causes"), roughShare(share)))
+		text := "... and " + textui.Count(len(rest), "more cause", "more causes")
+		if !r.WithoutMesh {
+			text += " with " + roughShare(share) + " in total"
+		}
+		p.Text(text + " (use --all to list)")
 	}
 }
 
@@ -140,7 +179,19 @@ func perMinute(n float64) string {
 	return textui.Number(int(math.Round(n)))
 }
 
-func pushNotes(r *pushes.Report, shown []pushes.Cause) (notes []string) {
+func loggedText(l pushes.Logged) string {
+	text := "Logged sizes: " + textui.Bytes(l.PushedBytes) + " for changes, " + textui.Bytes(l.RequestedBytes) + " for connecting proxies"
+	if l.AmbientBytes > 0 {
+		text += ", " + textui.Bytes(l.AmbientBytes) + " for ambient mode's workloads"
+	}
+	return text + ". They omit pushes of only endpoints, and the proxies of other istiod pods."
+}
+
+func pushNotes(report *pushes.Report, shown []pushes.Cause) (notes []string) {
+	r := report.Present()
+	if report.WithoutMesh && r.Measured {
+		notes = append(notes, loggedText(r.Logged))
+	}
 	switch {
 	case r.HasDebugLines:
 		notes = append(notes, "Rates come from debug lines. Those of endpoint changes are estimates, because istiod logs one name per push.")
@@ -154,10 +205,18 @@ func pushNotes(r *pushes.Report, shown []pushes.Cause) (notes []string) {
 	if r.IstiodPods > 1 {
 		notes = append(notes, fmt.Sprintf("Rates are averaged over %d istiod pods.", r.IstiodPods))
 	}
+	if report.WithoutMesh {
+		return append(notes, "The most frequent cause is not always the costliest: an endpoint change usually sends far less than "+
+			"a resend of listeners and routes. A change of a headless Service or DNS ServiceEntry can count twice.")
+	}
+	rules := ""
+	if report.IstioVersion != "" {
+		rules = " and the rules of Istio " + report.IstioVersion
+	}
 	if !r.Measured {
 		notes = append(notes, "The log has no sizes, so the total is also predicted.")
 	}
-	return append(notes, "The report covers only the log's period, and prices it with the current mesh and the rules of Istio 1.31. "+
+	return append(notes, "The report covers only the log's period, and prices it with the current mesh"+rules+". "+
 		"The log does not show who changed a resource. An overloaded istiod merges pushes, and then sends less than estimated. "+
 		"Certificates, injection, the causes of ambient mode's workload pushes, and traffic between zones are not analyzed.")
 }

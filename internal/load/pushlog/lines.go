@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // The messages are those of Istio's pilot/pkg/xds: debounce and ConfigUpdate in discovery.go, AdsPushAll in ads.go,
@@ -12,6 +11,7 @@ import (
 var (
 	pushMarker      = []byte("Push debounce stable[")
 	triggerMarker   = []byte("push triggered configs=[")
+	servicesMarker  = []byte("Pushing Services:")
 	connectedMarker = []byte("ConnectedEndpoints:")
 	responseMarker  = []byte("PUSH")
 )
@@ -134,23 +134,4 @@ func cutPod(line []byte) (pod, rest []byte) {
 	}
 	pod, rest, _ = bytes.Cut(line, []byte("] "))
 	return pod, rest
-}
-
-// timeOf returns the first RFC 3339 timestamp of a line, or zero.
-func timeOf(line []byte) time.Time {
-	const dateLength, timeLength = len("2006-01-02"), len("T15:04:05")
-	for i := dateLength; i+timeLength < len(line); i++ {
-		if line[i] != 'T' || line[i-3] != '-' || line[i+3] != ':' {
-			continue
-		}
-		end := i + timeLength
-		for end < len(line) && strings.IndexByte("0123456789.:+-Z", line[end]) >= 0 {
-			end++
-		}
-		var at time.Time
-		if at.UnmarshalText(line[i-dateLength:end]) == nil {
-			return at
-		}
-	}
-	return time.Time{}
 }

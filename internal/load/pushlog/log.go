@@ -16,9 +16,14 @@ import (
 // Limits of a log.
 const (
 	maxLineBytes = 16 << 20
-	maxPushes    = 1_000_000 // distinct values of Push
-	sampledNodes = 100
+	maxPushes    = 1_000_000 // distinct values of Push, and proxies
 )
+
+// StandardInput is the name of that stream in messages.
+const StandardInput = "standard input"
+
+// TailHint explains a common reason for a short log.
+const TailHint = "With a label selector, kubectl logs prints only the last 10 lines of each pod, unless you add --tail=-1."
 
 // Key identifies a changed resource as istiod does. For a service, Name is its host.
 type Key struct{ Kind, Namespace, Name string }
@@ -55,43 +60,52 @@ type Sent struct {
 
 // Log summarizes the logs of one or more istiod pods. The zero value is empty.
 type Log struct {
-	// Pushes counts equal pushes, summed over all pods. It omits those of a starting istiod that has no proxies yet.
-	Pushes map[Push]int
-	Sent   Sent
-	// Connections counts the proxies that connected.
-	Connections int
-	// Nodes has some of the proxies, as POD.NAMESPACE.
-	Nodes map[string]bool
+	Totals
+	// Proxies has every proxy that received a logged response, by POD.NAMESPACE.
+	Proxies map[string]*Proxy
+	// Services is the largest number of services that istiod logged, or 0.
+	Services int
 	// Warnings describe the input that could not be used.
 	Warnings []string
 
 	runs []*run
 	seen map[string]*history // by the prefix of the lines
+
+	slots    map[int64]*Totals // by Unix time divided by slotSeconds
+	lastSlot int64
 }
 
 // Read adds a log as kubectl, the kubelet or a log collector writes it. Name is used in messages.
 func (l *Log) Read(name string, r io.Reader) error {
 	if l.Pushes == nil {
-		l.Pushes = map[Push]int{}
-		l.Nodes = map[string]bool{}
+		l.Totals = *newTotals()
+		l.Proxies = map[string]*Proxy{}
+		l.slots = map[int64]*Totals{}
 		l.seen = map[string]*history{}
 	}
 	text, err := userfile.TextStream(r)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	file := &reader{log: l, pods: map[string]*pod{}, keys: map[string]Key{}}
-	lines := bufio.NewScanner(text)
+	buffered := bufio.NewReader(text)
+	start, err := buffered.Peek(1 << 10)
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) { // gzip repeats the last of these
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	file := &reader{log: l, export: exportOf(start), pods: map[string]*pod{}, keys: map[string]Key{}}
+	lines := bufio.NewScanner(buffered)
 	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
 	lines.Split(splitLines)
 	for lines.Scan() {
 		file.read(lines.Bytes())
-		if len(l.Pushes) > maxPushes {
-			return fmt.Errorf("%s:%d: the log has more than %d different pushes. Use a shorter period", name, file.lines, maxPushes)
+		if max(len(l.Pushes), len(l.Proxies)) > maxPushes {
+			return fmt.Errorf("%s:%d: the log has more than %d different pushes or proxies. Use a shorter period", name, file.lines, maxPushes)
 		}
 	}
 	file.finish()
 	switch err := lines.Err(); {
+	case file.exportedPushes > 2*file.pushes, errors.Is(err, bufio.ErrTooLong) && file.lines == 0 && file.export.format != "":
+		return file.export.unreadable(name)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		l.Warnings = append(l.Warnings, fmt.Sprintf("%s is truncated after line %d.", name, file.lines))
 	case errors.Is(err, bufio.ErrTooLong):
@@ -105,20 +119,20 @@ func (l *Log) Read(name string, r io.Reader) error {
 	case file.damaged > 1:
 		l.Warnings = append(l.Warnings, fmt.Sprintf("%s:%d: skipped an incomplete line, and %d more.", name, file.firstDamaged, file.damaged-1))
 	}
-	if file.pushes == 0 {
+	if file.pushes+file.connections == 0 {
 		l.Warnings = append(l.Warnings, name+" has no push lines.")
 	}
 	return nil
 }
 
-// Check returns an error unless the log has a push.
+// Check returns an error unless the log has a push or a connection.
 func (l *Log) Check() error {
 	if len(l.runs) > 0 {
 		return nil
 	}
 	return fmt.Errorf(`%s A push line has a timestamp and "Push debounce stable". `+
-		"Check that this is istiod's log, that its log level for the ads scope is info or debug, and that the mesh changed in this period",
-		strings.Join(l.Warnings, " "))
+		"%s Check that this is istiod's log, that its log level for the ads scope is info or debug, and that the mesh changed in this period",
+		strings.Join(l.Warnings, " "), TailHint)
 }
 
 // splitLines also accepts CR as the end of a line. Unlike bufio.ScanLines, it keeps the CR of CRLF, which the parser ignores.

@@ -79,6 +79,9 @@ func gzipped(text string) string {
 
 var cart = pushlog.Push{Named: pushlog.Key{Kind: "VirtualService", Namespace: "shop", Name: "cart"}, Keys: 2}
 
+// collectedAt is the time at which a collector received a batch of lines.
+const collectedAt = "2026-03-01T00:20:00Z"
+
 func TestFormats(t *testing.T) {
 	records := pod(100, 0)
 	plain := join(records, record.text)
@@ -93,7 +96,14 @@ func TestFormats(t *testing.T) {
 		"prefix": "\ufeff" + join(records, func(r record) string {
 			return "[pod/istiod-debug-1/discovery] " + r.time() + " " + r.json()
 		}),
-		"CRI": join(records, func(r record) string { return r.time() + " stdout F " + r.text() }),
+		"CRI":            join(records, func(r record) string { return r.time() + " stdout F " + r.text() }),
+		"late collector": join(records, func(r record) string { return collectedAt + " info " + r.text() }) + collectedAt + " a stack trace\n",
+		"late collector, JSON": join(records, func(r record) string {
+			return fmt.Sprintf(`{"time":%q,"log":%q}`, collectedAt, r.json())
+		}),
+		"late collector, sorted fields": join(records, func(r record) string {
+			return fmt.Sprintf(`{"@timestamp":%q,"level":"info","msg":%q,"time":%q}`, collectedAt, r.message, r.time())
+		}),
 		"Docker": join(records, func(r record) string {
 			line, _ := json.Marshal(map[string]string{"log": r.text() + "\n", "stream": "stdout", "time": r.time()})
 			return string(line)
@@ -157,8 +167,8 @@ func TestLines(t *testing.T) {
 	if diff := cmp.Diff(want, log.Pushes); diff != "" {
 		t.Errorf("the push during start-up must be omitted (-want +got):\n%s", diff)
 	}
-	if log.Sent != (pushlog.Sent{Pushed: 512, Requested: 1_200_000, Ambient: 200}) || log.Connections != 1 {
-		t.Errorf("got %+v and %d connections", log.Sent, log.Connections)
+	if log.Sent != (pushlog.Sent{Pushed: 512, Requested: 1_200_000, Ambient: 200}) || log.Proxies["a.b"].Connections != 1 {
+		t.Errorf("got %+v and %+v", log.Sent, log.Proxies["a.b"])
 	}
 }
 
@@ -180,7 +190,8 @@ func TestDamagedLogs(t *testing.T) {
 			t.Fatal(err)
 		}
 		err := log.Check()
-		if err == nil || !strings.Contains(err.Error(), "x.log has no push lines") || !strings.Contains(err.Error(), "level") {
+		if err == nil || !strings.Contains(err.Error(), "x.log has no push lines") || !strings.Contains(err.Error(), "level") ||
+			!strings.Contains(err.Error(), "--tail=-1") {
 			t.Errorf("%.40q: got %v", text, err)
 		}
 	}
@@ -190,9 +201,82 @@ func TestDamagedLogs(t *testing.T) {
 	}
 }
 
+func TestExports(t *testing.T) {
+	records := pod(100, 0)
+	lines := strings.TrimSuffix(strings.ReplaceAll(join(records, record.json), "\n", ","), ",")
+	var indented bytes.Buffer
+	if err := json.Indent(&indented, []byte("["+lines+"]"), "", "  "); err != nil {
+		t.Fatal(err)
+	}
+	folded := join(records, func(r record) string {
+		return "---\ntextPayload: \"" + strings.Replace(r.text(), " since last change", "\n  since last change", 1) + `"`
+	})
+	for _, c := range []struct{ text, want string }{
+		{"[" + lines + "]", "jq -c '.[]' x.log"},
+		{indented.String(), "jq -c '.[]' x.log"},
+		{`{"events": [` + lines + "]}", "jq -c '.events[]' x.log"},
+		{"[" + strings.Repeat(lines+",", 700) + "{}]", "jq -c '.[]' x.log"},
+		{folded, "yq -o=json -I=0 '.' x.log"},
+	} {
+		err := new(pushlog.Log).Read("x.log", strings.NewReader(c.text))
+		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "level") {
+			t.Errorf("%.40q: got %v, want %s", c.text, err, c.want)
+		}
+	}
+}
+
+// TestSplit has two pods for an hour. In the last 10 minutes, they have 30 proxies each instead of 10.
+func TestSplit(t *testing.T) {
+	var files []string
+	for _, first := range []int{100, 90_000} {
+		var records []record
+		for minute := range 60 {
+			records = append(records, pod(first+60*minute, 60*minute)[:3*60]...)
+		}
+		for i := 3*50*60 + 1; i < len(records); i += 3 {
+			records[i].message = strings.Replace(records[i].message, "Endpoints:10", "Endpoints:30", 1)
+		}
+		files = append(files, join(append(records, record{3600, "idle"}), record.text))
+	}
+	log := read(t, files...)
+	slots := log.Slots()
+	if len(slots) != 179 || slots[0].Pushes[cart] != 20 || slots[0].PodSeconds != 20 { // the slot that starts with the last line is empty
+		t.Fatalf("got %d slots, starting with %+v", len(slots), slots[0])
+	}
+	earlier, recent := log.Split(slots[len(slots)-60].Start)
+	for name, c := range map[string]struct {
+		got              pushlog.Period
+		seconds, proxies float64
+	}{"earlier": {earlier, 3000, 20}, "recent": {recent, 600, 60}} {
+		want := pushlog.Coverage{Seconds: c.seconds, PodSeconds: 2 * c.seconds, ProxySeconds: c.proxies * c.seconds}
+		if c.got.Coverage != want || c.got.Pushes[cart] != int(want.PodSeconds) || c.got.Sent.Pushed != int64(want.PodSeconds)*49_500 {
+			t.Errorf("%s: got %+v and %+v, want %+v", name, c.got.Coverage, c.got.Totals, want)
+		}
+	}
+}
+
+func TestConnectionsWithoutPushes(t *testing.T) {
+	connect := func(second int, node string) record {
+		return record{second, "CDS: PUSH request for node:" + node + " resources:3 removed:0 size:1.0kB"}
+	}
+	log := read(t, join([]record{
+		{0, "LDS: PUSH for node:old.shop resources:1 size:1B"}, connect(0, "new.v1.shop"), connect(0, "loop.shop"),
+		{5, "LDS: PUSH for node:new.v1.shop resources:1 size:1B"}, connect(10, "old.shop"), connect(60, "loop.shop"),
+	}, record.text))
+	for node, want := range map[string]bool{"old.shop": true, "loop.shop": true, "new.v1.shop": false} {
+		if p := log.Proxies[node]; p.Reconnects() != want || p.Namespace != "shop" {
+			t.Errorf("%s: got %+v, want reconnects = %t", node, p, want)
+		}
+	}
+	if log.Coverage().Seconds != 60 || log.Sent.Requested != 4000 || len(log.Warnings) > 0 {
+		t.Errorf("got %+v in %+v, with %q", log.Sent, log.Coverage(), log.Warnings)
+	}
+}
+
 func FuzzRead(f *testing.F) {
 	f.Add(join(pod(1, 0)[:6], record.text))
 	f.Add(join(append([]record{{0, "push triggered configs=[Secret/a/b] reasons=[secret]"}}, pod(7, 0)[:3]...), record.json))
+	f.Add(`[{"time":"` + collectedAt + `","msg":"CDS: PUSH request for node:a.b resources:3 size:1.0kB"}]`)
 	f.Fuzz(func(t *testing.T, text string) {
 		log := &pushlog.Log{}
 		if log.Read("fuzz", strings.NewReader(text)) != nil || log.Check() != nil {
@@ -201,6 +285,12 @@ func FuzzRead(f *testing.F) {
 		c := log.Coverage()
 		if !(c.Seconds >= 1) || !(c.PodSeconds >= c.Seconds-1e-3) || math.IsNaN(c.ProxySeconds) || log.Sent.Pushed < 0 {
 			t.Errorf("got %+v and %+v", c, log.Sent)
+		}
+		if slots := log.Slots(); len(slots) > 0 {
+			earlier, recent := log.Split(slots[len(slots)/2].Start)
+			if earlier.Sent.Pushed+recent.Sent.Pushed != log.Sent.Pushed || earlier.Sent.Requested < 0 {
+				t.Errorf("%+v is split into %+v and %+v", log.Sent, earlier.Sent, recent.Sent)
+			}
 		}
 	})
 }

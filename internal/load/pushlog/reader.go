@@ -8,12 +8,15 @@ import (
 
 // reader reads one file.
 type reader struct {
-	log  *Log
-	pods map[string]*pod // by the prefix of their lines
-	keys map[string]Key  // by their text
+	clock
+	log    *Log
+	export export
+	pods   map[string]*pod // by the prefix of their lines
+	keys   map[string]Key  // by their text
 
-	lines, pushes         int
-	damaged, firstDamaged int
+	lines, pushes, connections int
+	exportedPushes             int // that a JSON or YAML file mentions
+	damaged, firstDamaged      int
 }
 
 // pod is the state of the lines with one prefix. Without a prefix, they can be those of several istiod processes.
@@ -22,8 +25,9 @@ type pod struct {
 	idle     period // of the lines since the last push
 	triggers strings.Builder
 	// The last push is pending until the line with the number of proxies.
-	last      Push
-	isPending bool
+	last           Push
+	isPending      bool
+	hasConnections bool
 
 	seen     *history // in all files
 	isRepeat bool     // the last push was read before, because two logs of the pod overlap
@@ -31,6 +35,9 @@ type pod struct {
 
 func (r *reader) read(line []byte) {
 	r.lines++
+	if r.export.format != "" {
+		r.exportedPushes += bytes.Count(line, exportMarker)
+	}
 	name, line := cutPod(line)
 	p := r.pods[string(name)]
 	if p == nil {
@@ -55,19 +62,20 @@ func (r *reader) parse(p *pod, line []byte) bool {
 	before, hasType := bytes.CutSuffix(before, []byte(": "))
 	if found && hasType {
 		if bytes.HasPrefix(after, []byte(" request")) { // other responses directly follow a push
-			p.idle.include(timeOf(line))
+			p.idle.include(r.timeOf(line))
 		}
-		return p.isRepeat || r.addResponse(before, after)
+		return p.isRepeat || r.addResponse(p, before, after, r.secondOf(line))
 	}
 	if start := bytes.Index(line, pushMarker); start >= 0 {
-		return r.addPush(p, line[start:], timeOf(line))
+		return r.addPush(p, line[start:], r.timeOf(line))
 	}
-	if _, after, found := bytes.Cut(line, connectedMarker); found && p.isPending {
-		p.isPending = p.current().observe(atoi(after))
-		r.commit(p)
+	if before, after, found := bytes.Cut(line, connectedMarker); found && p.isPending {
+		_, services, _ := bytes.Cut(before, servicesMarker)
+		r.log.Services = max(r.log.Services, atoi(services))
+		r.observe(p, atoi(after))
 		return true
 	}
-	p.idle.include(timeOf(line))
+	p.idle.include(r.idleTimeOf(line))
 	if _, after, found := bytes.Cut(line, triggerMarker); found {
 		keys, _, isComplete := bytes.Cut(after, []byte("]"))
 		if isComplete && len(keys) > 0 && p.triggers.Len() < maxLineBytes {
@@ -103,21 +111,34 @@ func (r *reader) addPush(p *pod, message []byte, at time.Time) bool {
 	return true
 }
 
+// observe commits the pod's last push with the number of its proxies, unless istiod is still starting.
+func (r *reader) observe(p *pod, proxies int) {
+	p.isPending = p.current().observe(proxies)
+	if p.isPending {
+		for _, t := range r.log.totalsAt(p.current().pushedAt) {
+			t.proxies += proxies
+			t.samples++
+		}
+	}
+	r.commit(p)
+}
+
 // commit counts the pod's last push, if it is pending.
 func (r *reader) commit(p *pod) {
 	if p.isPending {
-		r.log.Pushes[p.last]++
+		for _, t := range r.log.totalsAt(p.current().pushedAt) {
+			t.Pushes[p.last]++
+		}
 		p.isPending = false
 	}
 }
 
-func (r *reader) addResponse(before, after []byte) bool {
+func (r *reader) addResponse(p *pod, before, after []byte, at time.Time) bool {
 	sent, ok := parseResponse(before, after)
 	// At the debug level, istiod also logs the pushes of only endpoints. They are estimated at every level.
 	if !ok || bytes.Contains(before, []byte("debug")) {
 		return ok
 	}
-	l := r.log
 	isAmbient := false
 	switch string(sent.xdsType) {
 	case "LDS", "RDS", "CDS", "EDS", "NDS", "ECDS":
@@ -126,19 +147,29 @@ func (r *reader) addResponse(before, after []byte) bool {
 	default: // certificates are not predicted
 		return true
 	}
+	proxy := r.log.proxyOf(sent.node)
+	proxy.IsEnvoy = proxy.IsEnvoy || !isAmbient
+	requests := Requests{Bytes: sent.bytes}
+	isFirstRequest := string(sent.xdsType) == "CDS" || string(sent.xdsType) == "WADS" // of an Envoy or a ztunnel
 	switch {
-	case sent.requested:
-		l.Sent.Requested += sent.bytes
-		if string(sent.xdsType) == "CDS" || string(sent.xdsType) == "WADS" { // the first request of an Envoy or a ztunnel
-			l.Connections++
-		}
-	case isAmbient:
-		l.Sent.Ambient += sent.bytes
-	default:
-		l.Sent.Pushed += sent.bytes
+	case !sent.requested:
+		keepEarliest(&proxy.firstPush, at)
+	case isFirstRequest:
+		keepEarliest(&proxy.firstConnection, at)
+		requests.Connections = 1
+		proxy.Connections++
+		r.connections++
+		p.hasConnections = true
 	}
-	if len(l.Nodes) < sampledNodes && !l.Nodes[string(sent.node)] {
-		l.Nodes[string(sent.node)] = true
+	for _, t := range r.log.totalsAt(at) {
+		switch {
+		case sent.requested:
+			t.addRequests(proxy, requests)
+		case isAmbient:
+			t.Sent.Ambient += sent.bytes
+		default:
+			t.Sent.Pushed += sent.bytes
+		}
 	}
 	return true
 }
@@ -146,9 +177,13 @@ func (r *reader) addResponse(before, after []byte) bool {
 func (r *reader) finish() {
 	for _, p := range r.pods {
 		r.commit(p)
-		if len(p.runs) > 0 && !p.isRepeat {
+		switch {
+		case p.isRepeat:
+		case len(p.runs) > 0:
 			p.current().include(p.idle.first)
 			p.current().include(p.idle.last)
+		case p.hasConnections && !p.idle.first.IsZero(): // proxies can reconnect while nothing changes
+			r.log.runs = append(r.log.runs, &run{period: p.idle})
 		}
 	}
 }

@@ -132,30 +132,58 @@ type Coverage struct {
 }
 
 // Coverage requires a log that passes Check.
-func (l *Log) Coverage() (c Coverage) {
-	runs := slices.SortedFunc(slices.Values(l.runs), func(a, b *run) int { return a.first.Compare(b.first) })
-	var all period
-	proxies, samples := 0, 0
-	for _, r := range runs {
-		uncovered := r.period
-		if all.last.After(r.first) {
-			uncovered.first = all.last
-		}
-		c.Seconds += max(0, uncovered.seconds())
-		c.PodSeconds += r.seconds()
-		c.ProxySeconds += r.seconds() * float64(r.proxies) / float64(max(1, r.samples))
-		all.include(r.first)
-		all.include(r.last)
-		proxies += r.proxies
-		samples += r.samples
-	}
-	total := 0
-	for _, n := range l.Pushes {
-		total += n
-	}
-	if c.PodSeconds < 1 || 2*len(runs) > total && len(runs) > maxOpenRuns { // too short, or a selection of lines without runs
-		seconds := max(1, all.seconds())
-		return Coverage{seconds, seconds, seconds * float64(proxies) / float64(max(1, samples))}
+func (l *Log) Coverage() Coverage {
+	c := coverageOf(l.coveredRuns(), l.span())
+	if c.PodSeconds < 1 {
+		return Coverage{1, 1, float64(l.proxies) / float64(max(1, l.samples))}
 	}
 	return c
+}
+
+// span returns the period from the first line to the last.
+func (l *Log) span() (all period) {
+	for _, r := range l.runs {
+		all.include(r.first)
+		all.include(r.last)
+	}
+	return all
+}
+
+// coveredRuns returns the runs, oldest first. A selection of lines has no real runs, and counts as one.
+func (l *Log) coveredRuns() []*run {
+	pushes, seconds := 0, 0.0
+	for _, n := range l.Pushes {
+		pushes += n
+	}
+	for _, r := range l.runs {
+		seconds += r.seconds()
+	}
+	if seconds < 1 || 2*len(l.runs) > pushes && len(l.runs) > maxOpenRuns {
+		return []*run{{period: l.span(), proxies: l.proxies, samples: l.samples}}
+	}
+	return slices.SortedFunc(slices.Values(l.runs), func(a, b *run) int { return a.first.Compare(b.first) })
+}
+
+// coverageOf returns the part of a period that sorted runs cover.
+func coverageOf(runs []*run, within period) (c Coverage) {
+	covered := within.first
+	for _, r := range runs {
+		part := period{latest(r.first, within.first), r.last}
+		keepEarliest(&part.last, within.last)
+		if !part.first.Before(part.last) {
+			continue
+		}
+		c.Seconds += max(0, part.last.Sub(latest(part.first, covered)).Seconds())
+		c.PodSeconds += part.seconds()
+		c.ProxySeconds += part.seconds() * float64(r.proxies) / float64(max(1, r.samples))
+		covered = latest(covered, part.last)
+	}
+	return c
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
 }
