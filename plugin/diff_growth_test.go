@@ -89,14 +89,25 @@ func TestLargeGrowth(t *testing.T) {
 		},
 		"scaling with a TCP client": {
 			url: "store.data:9092", base: headless(3, "", "port: 9092"), head: headless(30, "", "port: 9092"),
-			cause:    "because of scaling StatefulSet data/store from 3 to 30 replicas",
-			remedies: map[string][]string{`exportTo=".,team-1"`: headless(30, exportToClient, "port: 9092")},
+			cause: "because of scaling StatefulSet data/store from 3 to 30 replicas",
+			remedies: map[string][]string{
+				`exportTo=".,team-1"`: headless(30, exportToClient, "port: 9092"),
+				"appProtocol: tcp":    headless(30, "", "port: 9092, appProtocol: tcp"),
+			},
+		},
+		"scaling with an HTTP client": {
+			url: "http://store.data:9092", base: headless(3, "", "port: 9092"), head: headless(30, "", "port: 9092"), cause: "StatefulSet data/store",
+			remedies: map[string][]string{
+				`exportTo=".,team-1"`: headless(30, exportToClient, "port: 9092"),
+				"appProtocol: http":   headless(30, "", "port: 9092, appProtocol: http"),
+			},
 		},
 		"scaling without clients": {
 			url: "none", base: headless(3, "", "port: 9100"), head: headless(30, "", "port: 9100"), cause: "StatefulSet data/store",
 			remedies: map[string][]string{
 				`exportTo="."`:      headless(30, "networking.istio.io/exportTo: '.'", "port: 9100"),
 				"appProtocol: http": headless(30, "", "port: 9100, appProtocol: http"),
+				"appProtocol: tcp":  headless(30, "", "port: 9100, appProtocol: tcp"),
 			},
 		},
 		"routes": {
@@ -142,6 +153,22 @@ func TestLargeGrowth(t *testing.T) {
 	}
 }
 
+// TestRemedyConcernsTheGrowth widens one Sidecar. Hiding the unused namespace data would save more in total, on other proxies.
+func TestRemedyConcernsTheGrowth(t *testing.T) {
+	mesh := slices.Concat(teamMesh("none"), headless(10, "", "port: 9092"), []string{banks(30, "")})
+	with := func(hosts string) []string {
+		return append(slices.Clone(mesh), teamResource("Sidecar", "team-2", "default", "egress: [{hosts: ["+hosts+"]}]"))
+	}
+	growth := diffOf(t, writeMesh(t, with("./*, istio-system/*")), writeMesh(t, with("'*/*'"))).LargeGrowth
+	if growth == nil || len(growth.Remedies) != 1 {
+		t.Fatalf("got %+v", growth)
+	}
+	r := growth.Remedies[0]
+	if !strings.HasSuffix(r.Title, "Sidecar team-2/default") || r.Proxies != 1 || r.SavedBytes != growth.TotalBytes {
+		t.Errorf("got %+v, want that Sidecar to save its %d bytes on one proxy", r, growth.TotalBytes)
+	}
+}
+
 func readText(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(name)
@@ -159,7 +186,7 @@ func TestRemedyKeepsObservedClients(t *testing.T) {
 	_, out, errs := run(t, "diff", "--traffic", traffic, "--base", writeMesh(t, slices.Concat(mesh, headless(3, "", "port: 9092"))),
 		"--head", writeMesh(t, slices.Concat(mesh, headless(30, "", "port: 9092"))))
 	if !strings.Contains(out, `exportTo=".,team-4"`) || strings.Contains(out, "appProtocol: http") {
-		t.Errorf("want only exportTo, with the observed client:\n%s%s", out, errs)
+		t.Errorf("want exportTo without HTTP, with the observed client:\n%s%s", out, errs)
 	}
 }
 

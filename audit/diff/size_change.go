@@ -28,6 +28,7 @@ func (c *comparer) largeChange(direction int64) *result.SizeChange {
 		if g.Idle || delta < largeBytes || 100*delta < largePercent*size.Base {
 			continue
 		}
+		out.Groups = append(out.Groups, g.ID)
 		out.Proxies += len(g.Proxies)
 		out.TotalBytes += size.Delta() * int64(len(g.Proxies))
 		if most == nil || float64(direction)*(size.Percent()-most.Growth().Percent()) > 0 {

@@ -16,6 +16,8 @@ type SizeChange struct {
 	Remedies []Remedy `json:"remedies,omitempty"`
 	// Services are the Services and ServiceEntries whose configuration grows, largest first.
 	Services []Ref `json:"-"`
+	// Groups are the IDs of the groups of those proxies.
+	Groups []string `json:"-"`
 }
 
 // Remedy is a further change that reduces proxy configuration, and keeps the requests of every known client working.
@@ -23,10 +25,10 @@ type Remedy struct {
 	Title string   `json:"title"`
 	Steps []string `json:"steps"`
 	Risk  string   `json:"risk"`
-	// Number of proxies whose configuration shrinks.
+	// Number of the proxies with large growth whose configuration shrinks.
 	Proxies int `json:"proxies"`
 	// Their mean configuration size without and with the remedy.
 	PerProxy Growth `json:"perProxy"`
-	// The saving, summed over all proxies.
+	// The saving, summed over the proxies with large growth.
 	SavedBytes int64 `json:"savedBytes"`
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
 )
 
@@ -29,7 +30,7 @@ var teams = func() (text string) {
 
 func teamsWith(t *testing.T, version string, docs ...string) *audit.Computation {
 	t.Helper()
-	o := &input.Options{Notef: func(string, ...any) {}}
+	o := &input.Options{Notef: func(string, ...any) {}, Loaded: func(*load.Result) {}}
 	o.Filenames = []string{"-"}
 	o.Stdin = strings.NewReader(strings.Join(append([]string{teams}, docs...), "\n---\n"))
 	o.Istiod.Version = version

@@ -3,29 +3,20 @@ package suggest
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strconv"
-	"strings"
-
-	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 const (
-	// declaredProtocol is only a remedy. suggest does not rank it, because only the user knows the protocol.
-	declaredProtocol NoteKind = "declaredProtocol"
 	// minRemedyPercent is the share of the growth that a remedy must save.
 	minRemedyPercent = 10
-	maxRemedies      = 2
+	maxRemedies      = 3 // exportTo and both protocols
 	// maxServicesForSidecars limits the time that diff spends on a remedy. Drafting Sidecars takes over 20 seconds for 3,000 services.
 	maxServicesForSidecars = 2000
 )
@@ -33,7 +24,30 @@ const (
 // remedyFinder measures changes against the growth that diff found.
 type remedyFinder struct {
 	*advisor
-	sidecars *proposer
+	sidecars  *proposer
+	grown     map[podID]bool // the proxies with large growth
+	minSaving int64
+}
+
+type podID struct{ cluster, namespace, name string }
+
+func grownPods(d *result.Diff) map[podID]bool {
+	isGrown := map[string]bool{}
+	for _, id := range d.LargeGrowth.Groups {
+		isGrown[id] = true
+	}
+	pods := map[podID]bool{}
+	for i := range d.Groups {
+		g := &d.Groups[i]
+		for _, name := range g.Proxies {
+			pods[podID{g.Cluster, g.Namespace, name}] = isGrown[g.ID]
+		}
+	}
+	return pods
+}
+
+func (f *remedyFinder) grew(p *result.Proxy) bool {
+	return !p.Idle && f.grown[podID{p.Cluster, p.Namespace, p.Name}]
 }
 
 // Remedies returns verified ways to limit the large growth in a comparison, whose mesh after the change is snap.
@@ -60,8 +74,10 @@ func Remedies(ctx context.Context, snap *snapshot.Snapshot, seen *traffic.Seen, 
 		return nil, nil
 	}
 	sidecars := newProposer(r, ev, newDailyCheck(r, ev, nil).findOmissions())
-	f := &remedyFinder{newAdvisor(sidecars), sidecars}
-	minSaving := d.LargeGrowth.TotalBytes * minRemedyPercent / 100
+	f := &remedyFinder{newAdvisor(sidecars), sidecars, grownPods(d), d.LargeGrowth.TotalBytes * minRemedyPercent / 100}
+	if len(causes) > 0 && causes[0].Kind == "Sidecar" { // a widened or removed Sidecar imports services that did not change
+		return f.sidecarRemedy()
+	}
 	edits := f.declareProtocols(d.LargeGrowth.Services)
 	settings := slices.Concat(f.gatewayFilter(), f.headlessListeners(), f.peerMetadata())
 	if f.knowsClients() {
@@ -69,26 +85,26 @@ func Remedies(ctx context.Context, snap *snapshot.Snapshot, seen *traffic.Seen, 
 		edits = slices.Concat(f.exportGrown(d.LargeGrowth.Services, users), edits, f.routeExports(causes, users))
 		settings = append(settings, f.unusedNamespaces(users)...)
 	}
-	remedies, err := f.verifiedRemedies(edits, d.LargeGrowth, minSaving)
+	remedies, err := f.verifiedRemedies(edits)
 	if err != nil || len(remedies) > 0 {
 		return remedies, err
 	}
-	remedies, err = f.verifiedRemedies(settings, d.LargeGrowth, minSaving)
+	remedies, err = f.verifiedRemedies(settings)
 	if err != nil || len(remedies) > 0 {
 		return remedies, err
 	}
-	return f.sidecarRemedy(minSaving)
+	return f.sidecarRemedy()
 }
 
 func causesOfGrowth(d *result.Diff) (refs []result.Ref) {
 	for _, id := range d.LargeGrowth.Inputs {
 		i := slices.IndexFunc(d.Inputs, func(in result.Input) bool { return in.ID == id })
-		refs = append(refs, d.Inputs[i].Head)
+		refs = append(refs, d.Inputs[i].Ref())
 	}
 	return refs
 }
 
-func (f *remedyFinder) verifiedRemedies(candidates []candidate, growth *result.SizeChange, minSaving int64) ([]result.Remedy, error) {
+func (f *remedyFinder) verifiedRemedies(candidates []candidate) ([]result.Remedy, error) {
 	var list []result.Remedy
 	for _, c := range candidates {
 		if err := f.ctx.Err(); err != nil {
@@ -99,10 +115,7 @@ func (f *remedyFinder) verifiedRemedies(candidates []candidate, growth *result.S
 			return nil, err
 		}
 		remedy := f.remedyOf(&c.Note, changed.Audit)
-		// A setting for the gateways is no remedy for the growth of sidecars.
-		isSetting := c.Kind != ExportTo && c.Kind != declaredProtocol
-		isUnrelated := isSetting && !f.shrinks(growth.Workload, changed.Audit)
-		if remedy.SavedBytes < minSaving || isUnrelated {
+		if remedy.SavedBytes < f.minSaving {
 			continue
 		}
 		reason, err := f.checkNote(&c.Note, changed)
@@ -117,27 +130,17 @@ func (f *remedyFinder) verifiedRemedies(candidates []candidate, growth *result.S
 	return list[:min(len(list), maxRemedies)], nil
 }
 
-// shrinks reports whether a workload, named as "namespace/name", gets less configuration in a changed mesh.
-func (f *remedyFinder) shrinks(workload string, changed *result.Audit) bool {
-	for i := range changed.Proxies {
-		proxy := &changed.Proxies[i]
-		_, name, _ := strings.Cut(proxy.Workload, "/")
-		if proxy.Namespace+"/"+cmp.Or(name, proxy.Name) == workload {
-			before := f.current.Audit.Find(proxy.Namespace, proxy.Name)
-			return before != nil && changed.GroupByID(proxy.Group).Bytes.Total < f.current.Audit.GroupByID(before.Group).Bytes.Total
-		}
-	}
-	return false
-}
-
-// remedyOf measures a change that keeps all proxies.
+// remedyOf measures a change that keeps all proxies, on those that grew.
 func (f *remedyFinder) remedyOf(note *Note, changed *result.Audit) result.Remedy {
 	r := result.Remedy{Title: note.Title, Steps: note.Steps, Risk: note.Risk}
-	r.SavedBytes = f.current.Audit.Mesh.Totals.Bytes - changed.Mesh.Totals.Bytes
 	before, after := sizesOf(f.current.Audit), sizesOf(changed)
 	for i := range changed.Proxies { // both lists have the same order
+		if !f.grew(&changed.Proxies[i]) {
+			continue
+		}
 		was, is := before.groups[before.audit.Proxies[i].Group].Bytes.Total, after.groups[changed.Proxies[i].Group].Bytes.Total
-		if is < was && !changed.Proxies[i].Idle {
+		r.SavedBytes += was - is
+		if is < was {
 			r.Proxies++
 			r.PerProxy.Base += was
 			r.PerProxy.Head += is
@@ -173,62 +176,48 @@ func (f *remedyFinder) exportGrown(refs []result.Ref, users map[string]map[strin
 	return []candidate{c}
 }
 
-// declareProtocols declares the ports of headless Services as HTTP, if they have no protocol. Each pod then needs no listener.
-func (f *remedyFinder) declareProtocols(refs []result.Ref) []candidate {
-	c := candidate{Note{
-		Kind: declaredProtocol, Risk: "Do not do this for any other protocol, because its connections would fail.",
-	}, withOwnServices(f.snap)}
-	for _, ref := range refs {
-		services := f.servicesOf(ref)
-		written := snapshot.Find(c.snap.Services, inventory.KeyOf(ref))
-		if written == nil || len(services) == 0 || !services[0].Headless() {
-			continue
-		}
-		written.Spec = written.Spec.DeepCopy()
-		var numbers []string
-		for _, port := range services[0].Ports {
-			i := slices.IndexFunc(written.Spec.Ports, func(sp corev1.ServicePort) bool { return sp.Name == port.Name })
-			if i >= 0 && f.mayBeHTTP(services[0], port) {
-				written.Spec.Ports[i].AppProtocol = new("http")
-				numbers = append(numbers, strconv.Itoa(port.Number))
-			}
-		}
-		if len(numbers) > 0 {
-			c.Steps = append(c.Steps, fmt.Sprintf("If port %s of %s serves HTTP, set appProtocol: http for it.",
-				strings.Join(numbers, " or "), refText(ref)))
-		}
-	}
-	if len(c.Steps) == 0 {
-		return nil
-	}
-	c.Title = "Declare the protocol of the headless ports"
-	return []candidate{c}
-}
-
-// mayBeHTTP reports a port without a declared protocol that all known clients use for HTTP.
-func (f *remedyFinder) mayBeHTTP(svc *mesh.Service, port mesh.Port) bool {
-	return port.Protocol.IsAuto() && !slices.ContainsFunc(f.dependencies.Clients(svc.Host), func(r dependency.Record) bool {
-		usesHTTP := r.Scheme == "http" || r.Kind == dependency.Scrape && r.Scheme == ""
-		return !usesHTTP && (r.Port == 0 || r.Port == port.Number)
-	})
-}
-
-// sidecarRemedy measures the Sidecars that suggest would propose. It names no hosts, because suggest needs traffic data for that.
-func (f *remedyFinder) sidecarRemedy(minSaving int64) ([]result.Remedy, error) {
+// sidecarRemedy measures the Sidecars that suggest would propose for the proxies that grew.
+// It names no hosts, because suggest needs traffic data for that.
+func (f *remedyFinder) sidecarRemedy() ([]result.Remedy, error) {
 	if f.current.Audit.Mesh.Services > maxServicesForSidecars {
 		return nil, nil
 	}
 	err := f.sidecars.proposeSidecars(configurationOnly)
-	if err != nil || f.report.Selected.Saving.Bytes < minSaving {
+	if err != nil || len(f.report.Proposals) == 0 {
 		return nil, err
 	}
 	applied, err := f.report.applied()
 	if err != nil {
 		return nil, err
 	}
-	return []result.Remedy{f.remedyOf(&Note{
-		Kind: Sidecars, Title: "Add or narrow " + f.report.SidecarCount(),
-		Steps: []string{"To generate and verify them, run kubectl mesh-audit suggest --prometheus auto."},
-		Risk:  "The saving is an upper bound, because the Sidecars must import every host in use.",
-	}, applied.Audit)}, nil
+	remedy := f.remedyOf(&Note{
+		Kind: Sidecars, Title: f.sidecarTitle(applied.Audit),
+		Steps: []string{"To generate and verify the imports, run kubectl mesh-audit suggest --prometheus auto."},
+		Risk:  "The saving is an upper bound, because a Sidecar must import every host in use.",
+	}, applied.Audit)
+	if remedy.SavedBytes < f.minSaving {
+		return nil, nil
+	}
+	return []result.Remedy{remedy}, nil
+}
+
+// sidecarTitle counts only the proposals that apply to the proxies that grew.
+func (f *remedyFinder) sidecarTitle(applied *result.Audit) string {
+	groups, scopes := sizesOf(applied).groups, map[string]bool{}
+	for i := range applied.Proxies {
+		if proxy := &applied.Proxies[i]; f.grew(proxy) {
+			scopes[groups[proxy.Group].Scope] = true
+		}
+	}
+	used := map[snapshot.Key]bool{}
+	for i := range applied.Scopes {
+		if scope := &applied.Scopes[i]; scopes[scope.ID] {
+			used[inventory.KeyOf(scope.By)] = true
+		}
+	}
+	proposals := slices.DeleteFunc(slices.Clone(f.report.Proposals), func(p Proposal) bool { return !used[inventory.KeyOf(p.Object)] })
+	if len(proposals) == 1 && proposals[0].Update {
+		return "Import only the hosts in use in " + refText(proposals[0].Object)
+	}
+	return "Add or narrow " + (&Report{Proposals: proposals}).SidecarCount()
 }
