@@ -21,7 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-var recordPushes = flag.Bool("record-pushes", false, "save the mesh, logs and metrics of TestPushes in testdata/pushlog")
+var recordPushes = flag.Bool("record-pushes", false, "save the mesh, logs and metrics of the TestPushes tests in testdata")
 
 // The mesh of TestPushes has 48 proxies, 132 Services of two pods, and a headless TCP Service.
 const (
@@ -97,7 +97,7 @@ type pushRun struct {
 }
 
 // runSchedule changes the mesh at random times, with the same seed in every run.
-func (r *pushRun) runSchedule(t *testing.T, c *cluster) {
+func (r *pushRun) runSchedule(t *testing.T, c *cluster, _ *istiod) {
 	random := rand.New(rand.NewPCG(1, 2))
 	isUnready := map[string]bool{}
 	setReady := func(namespace, name string, ready bool) {
@@ -170,14 +170,14 @@ func (i *istiod) settledBytes(t *testing.T) float64 {
 	}
 }
 
-func measurePushes(t *testing.T, c *cluster, name, logLevel string) *pushRun {
+func measurePushes(t *testing.T, c *cluster, name, logLevel string, schedule func(*pushRun, *testing.T, *cluster, *istiod)) *pushRun {
 	r := &pushRun{}
 	measured := t.Run(name, func(t *testing.T) {
 		i := startIstiodWithLog(t, c, logLevel)
 		connectPods(t, i, c, "", "proxied=yes")
 		before := i.settledBytes(t)
 		earlier := len(i.log(t))
-		r.runSchedule(t, c)
+		schedule(r, t, c, i)
 		r.Bytes = i.settledBytes(t) - before
 		r.log = i.log(t)[earlier:]
 	})
@@ -195,7 +195,7 @@ func TestPushes(t *testing.T) {
 	mesh := pushMesh()
 	must(t, c.createObjects(t.Context(), mesh))
 
-	open := measurePushes(t, c, "without Sidecars", "default:info")
+	open := measurePushes(t, c, "without Sidecars", "default:info", (*pushRun).runSchedule)
 	log := write(t, string(open.log))
 	t.Log(mustAudit(t, c.kubeconfig, "scope", "--pushes", log).stdout)
 	var report struct {
@@ -214,6 +214,22 @@ func TestPushes(t *testing.T) {
 
 	suggest := []string{"suggest", "--declared-only", "--pushes", log}
 	t.Log(mustAudit(t, c.kubeconfig, suggest...).stdout)
+	promised := promisedSaving(t, c, suggest)
+	sidecars := mustAudit(t, c.kubeconfig, append(suggest, "-o", "yaml")...).stdout
+	kubectl(t, c.kubeconfig, "apply", "-f", write(t, sidecars))
+	scoped := measurePushes(t, c, "with Sidecars", "default:info,push:debug", (*pushRun).runSchedule)
+	saved := 1 - scoped.Bytes/open.Bytes
+	t.Logf("With the Sidecars, istiod sent %.0f bytes: %.1f%% less. suggest promised %.1f%%.", scoped.Bytes, 100*saved, 100*promised)
+	if math.Abs(promised-saved) > 0.1 {
+		t.Error("want a saving within 10 points of the promise")
+	}
+	if *recordPushes {
+		savePushRuns(t, "pushlog", mesh, sidecars, map[string]*pushRun{"open": open, "scoped": scoped}, "open", "scoped")
+	}
+}
+
+// promisedSaving returns the fraction of the push traffic that the Sidecars of a suggest command save.
+func promisedSaving(t *testing.T, c *cluster, suggest []string) float64 {
 	var proposal struct {
 		PushBytesPerSecond float64
 		Selected           struct {
@@ -221,25 +237,19 @@ func TestPushes(t *testing.T) {
 		}
 	}
 	must(t, json.Unmarshal([]byte(mustAudit(t, c.kubeconfig, append(suggest, "-o", "json")...).stdout), &proposal))
-	sidecars := mustAudit(t, c.kubeconfig, append(suggest, "-o", "yaml")...).stdout
-	kubectl(t, c.kubeconfig, "apply", "-f", write(t, sidecars))
-	scoped := measurePushes(t, c, "with Sidecars", "default:info,push:debug")
-	promised, saved := proposal.Selected.Saving.PushBytesPerSecond/proposal.PushBytesPerSecond, 1-scoped.Bytes/open.Bytes
-	t.Logf("With the Sidecars, istiod sent %.0f bytes: %.1f%% less. suggest promised %.1f%%.", scoped.Bytes, 100*saved, 100*promised)
-	if math.Abs(promised-saved) > 0.1 {
-		t.Error("want a saving within 10 points of the promise")
-	}
-	if *recordPushes {
-		savePushRuns(t, mesh, sidecars, open, scoped)
-	}
+	return proposal.Selected.Saving.PushBytesPerSecond / proposal.PushBytesPerSecond
 }
 
-func savePushRuns(t *testing.T, mesh []*unstructured.Unstructured, sidecars string, open, scoped *pushRun) {
-	dir := filepath.Join(root, "testdata", "pushlog")
+func savePushRuns(t *testing.T, name string, mesh []*unstructured.Unstructured, sidecars string, runs map[string]*pushRun, logs ...string) {
+	dir := filepath.Join(root, "testdata", name)
 	must(t, os.MkdirAll(dir, 0o755))
 	manifests, err := json.Marshal(object{"apiVersion": "v1", "kind": "List", "items": mesh})
 	must(t, err)
-	for name, text := range map[string][]byte{"mesh.json.gz": manifests, "open.log.gz": open.log, "scoped.log.gz": scoped.log} {
+	files := map[string][]byte{"mesh.json.gz": manifests}
+	for _, run := range logs {
+		files[run+".log.gz"] = runs[run].log
+	}
+	for name, text := range files {
 		var compressed bytes.Buffer
 		w := gzip.NewWriter(&compressed)
 		_, err := w.Write(text)
@@ -247,7 +257,7 @@ func savePushRuns(t *testing.T, mesh []*unstructured.Unstructured, sidecars stri
 		must(t, w.Close())
 		must(t, os.WriteFile(filepath.Join(dir, name), compressed.Bytes(), 0o644))
 	}
-	metrics, err := json.MarshalIndent(map[string]*pushRun{"open": open, "scoped": scoped}, "", "  ")
+	metrics, err := json.MarshalIndent(runs, "", "  ")
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "measured.json"), append(metrics, '\n'), 0o644))
 	must(t, os.WriteFile(filepath.Join(dir, "sidecars.yaml"), []byte(sidecars), 0o644))

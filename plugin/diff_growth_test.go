@@ -96,11 +96,9 @@ func TestLargeGrowth(t *testing.T) {
 			},
 		},
 		"scaling with an HTTP client": {
-			url: "http://store.data:9092", base: headless(3, "", "port: 9092"), head: headless(30, "", "port: 9092"), cause: "StatefulSet data/store",
-			remedies: map[string][]string{
-				`exportTo=".,team-1"`: headless(30, exportToClient, "port: 9092"),
-				"appProtocol: http":   headless(30, "", "port: 9092, appProtocol: http"),
-			},
+			url: "http://store.data:9092", base: headless(3, "", "port: 9092"), head: headless(30, "", "port: 9092"),
+			cause:    "StatefulSet data/store",
+			remedies: map[string][]string{`exportTo=".,team-1"`: headless(30, exportToClient, "port: 9092")},
 		},
 		"scaling without clients": {
 			url: "none", base: headless(3, "", "port: 9100"), head: headless(30, "", "port: 9100"), cause: "StatefulSet data/store",

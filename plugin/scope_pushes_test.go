@@ -3,12 +3,14 @@ package plugin_test
 import (
 	"compress/gzip"
 	"encoding/json"
+	"fmt"
 	"io"
 	"math"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
@@ -26,12 +28,12 @@ func recordedPushes(t *testing.T) (mesh string, open, scoped measuredPushes) {
 	if err := json.Unmarshal([]byte(readText(t, pushLogDir+"measured.json")), &runs); err != nil {
 		t.Fatal(err)
 	}
-	return savedAs(t, "mesh.json", []byte(decompressed(t, "mesh.json.gz"))), runs["open"], runs["scoped"]
+	return savedAs(t, "mesh.json", []byte(decompressed(t, pushLogDir+"mesh.json.gz"))), runs["open"], runs["scoped"]
 }
 
 func decompressed(t *testing.T, name string) string {
 	t.Helper()
-	r, err := gzip.NewReader(strings.NewReader(readText(t, pushLogDir+name)))
+	r, err := gzip.NewReader(strings.NewReader(readText(t, name)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +68,7 @@ func asIstio130(log string) string {
 
 func TestRecordedPushes(t *testing.T) {
 	mesh, open, _ := recordedPushes(t)
-	log := decompressed(t, "open.log.gz")
+	log := decompressed(t, pushLogDir+"open.log.gz")
 	original := decodedRun[pushes.Report](t, "scope", "-f", mesh, "--pushes", pushLogDir+"open.log.gz")
 	realRate := open.Bytes / original.Seconds
 	rewrite := func(pattern, replacement string) string {
@@ -115,7 +117,7 @@ func TestRecordedPushesWithSidecars(t *testing.T) {
 
 	exact := decodedRun[pushes.Report](t, "scope", "-f", mesh, "-f", sidecars, "--pushes", pushLogDir+"scoped.log.gz")
 	// istiod's work queue can merge two updates of an EndpointSlice into one event, so the log has the reference for those.
-	exporterEvents := float64(strings.Count(decompressed(t, "scoped.log.gz"), "reasons=[headlessendpoint]"))
+	exporterEvents := float64(strings.Count(decompressed(t, pushLogDir+"scoped.log.gz"), "reasons=[headlessendpoint]"))
 	if scoped.ExporterChanges-exporterEvents > 1 {
 		t.Errorf("istiod logged %g of %g changes", exporterEvents, scoped.ExporterChanges)
 	}
@@ -123,6 +125,63 @@ func TestRecordedPushesWithSidecars(t *testing.T) {
 	for name, want := range changes {
 		if !slices.ContainsFunc(exact.Causes, func(c pushes.Cause) bool { return c.Name == name && c.Changes == want }) {
 			t.Errorf("the debug lines must show %g changes of %s: %+v", want, name, exact.Causes[:3])
+		}
+	}
+}
+
+// TestRecordedJobs uses what TestPushesOfJobs in e2e recorded: a Job's pod connects every second.
+func TestRecordedJobs(t *testing.T) {
+	const dir = "../testdata/pushlog-jobs/"
+	var runs map[string]measuredPushes
+	if err := json.Unmarshal([]byte(readText(t, dir+"measured.json")), &runs); err != nil {
+		t.Fatal(err)
+	}
+	mesh, log := savedAs(t, "mesh.json", []byte(decompressed(t, dir+"mesh.json.gz"))), dir+"open.log.gz"
+	applied := decodedRun[pushes.Report](t, "scope", "--on", mesh, "-f", dir+"sidecars.yaml", "--pushes", log)
+	if first := applied.Causes[0]; first.Name != "Connections from new pods of batch/report" || first.Connections.Pods != 60 {
+		t.Errorf("the first cause is %+v, want the Jobs", first)
+	}
+	proposed := decodedRun[suggest.Report](t, "suggest", "-f", mesh, "--declared-only", "--pushes", log)
+	for name, promised := range map[string]float64{
+		"all":       1 - float64(*applied.AfterBytesPerSecond)/float64(applied.BytesPerSecond),
+		"suggested": float64(proposed.Selected.Saving.PushBytesPerSecond) / float64(*proposed.PushBytesPerSecond),
+	} {
+		if saved := 1 - runs[name].Bytes/runs["open"].Bytes; math.Abs(promised-saved) > 0.1 {
+			t.Errorf("with %s Sidecars, istiod sent %.2f less, but the promise is %.2f", name, saved, promised)
+		}
+	}
+}
+
+// TestPushesReportLeadsWithThePresent has an hour in which one route changes, and two minutes in which a Service changes more often.
+func TestPushesReportLeadsWithThePresent(t *testing.T) {
+	var text strings.Builder
+	for second, number := 0, 100; second <= 3720; second++ {
+		key := "ServiceEntry/shop/cart.shop.svc.cluster.local"
+		if second < 3600 {
+			key = "VirtualService/shop/storefront"
+		}
+		if second >= 3600 || second%10 == 0 {
+			number++
+			fmt.Fprintf(&text, "%s\tinfo\tads\tPush debounce stable[%d] 1 for config %s: 1s since last change, 1s since last push, forced=false\n",
+				time.Unix(1_800_000_000+int64(second), 0).UTC().Format(time.RFC3339), number, key)
+		}
+	}
+	log := savedAs(t, "istiod.log", []byte(text.String()))
+	const kubeconfig = "{apiVersion: v1, kind: Config, current-context: a, contexts: [{name: b, context: {cluster: b}}]}"
+	for input, c := range map[string]struct {
+		status int
+		cause  string
+	}{
+		"--demo": {plugin.ExitOK, "Service shop/cart causes about 100%"},
+		"--kubeconfig=" + savedAs(t, "empty", nil):                {plugin.ExitOK, "The most frequent cause is Service shop/cart"},
+		"--kubeconfig=" + savedAs(t, "wrong", []byte(kubeconfig)): {plugin.ExitUnread, "The most frequent cause is Service shop/cart"},
+	} {
+		status, out, errs := run(t, "scope", "--pushes", log, input)
+		lines := strings.Split(out+"\n\n\n", "\n")
+		leads := strings.Contains(lines[0], "121 pushes in the last 120 seconds") && strings.HasPrefix(lines[1], c.cause)
+		hasHistory := strings.HasPrefix(lines[2], "The 60 minutes before") && strings.Contains(lines[2], "shop/storefront")
+		if status != c.status || !leads || !hasHistory {
+			t.Errorf("%s: exit code %d\n%s%s", input, status, out, errs)
 		}
 	}
 }

@@ -101,7 +101,7 @@ func TestHostPushEqualsDiff(t *testing.T) {
 		var host result.HostReport
 		var diff result.Diff
 		for command, into := range map[string]any{"scope --host db -f head.yaml": &host, "diff base.yaml head.yaml": &diff} {
-			if _, out, errs := run(t, strings.Fields(command+" -o json")...); json.Unmarshal([]byte(out), into) != nil {
+			if _, out, errs := run(t, strings.Fields(command+" -o json "+recordedPushVersion)...); json.Unmarshal([]byte(out), into) != nil {
 				t.Fatalf("%s: %s", command, errs)
 			}
 		}

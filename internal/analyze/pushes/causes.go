@@ -276,7 +276,7 @@ func (r *resolver) describeService(e *effect, t *diff.Trigger) {
 	case e.onlyHTTP && r.rules().UnrelatedKindsResendEndpoints:
 		e.why = "headless: each pod change resends all endpoints"
 	case e.onlyHTTP:
-		e.why = "headless: each pod change resends its endpoints and the DNS name table"
+		e.why = "headless: each pod change resends only the DNS name table"
 	case e.headless:
 		e.why = "headless: each pod change " + resendsRoutes
 	default:

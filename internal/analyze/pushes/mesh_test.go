@@ -142,7 +142,8 @@ func TestAmbientWorkloads(t *testing.T) {
 func TestDNSServiceEntry(t *testing.T) {
 	entry := func(resolution string) *audit.Computation {
 		return teamsWith(t, "1.31.0", "{apiVersion: networking.istio.io/v1, kind: ServiceEntry, metadata: {name: bank, namespace: pay}, spec: "+
-			"{hosts: [bank.example], resolution: "+resolution+", ports: [{number: 443, name: tls, protocol: TLS}], endpoints: [{address: 192.0.2.1}]}}")
+			"{hosts: [bank.example], resolution: "+resolution+", ports: [{number: 443, name: tls, protocol: TLS}], "+
+			"endpoints: [{address: 192.0.2.1}]}}")
 	}
 	for resolution, changes := range map[string]float64{"DNS": 1, "DNS_ROUND_ROBIN": 1, "STATIC": 2} {
 		c := entry(resolution)

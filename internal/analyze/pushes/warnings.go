@@ -15,7 +15,7 @@ func (w *Workload) Warnings() []string {
 	if w.earlier == nil {
 		return w.doubts()
 	}
-	period := fmt.Sprintf("The end of the log differs from the rest, so the push savings refer only to its last %s.", Duration(w.period.Seconds))
+	period := "The end of the log differs from the rest, so the push savings refer only to its last " + Duration(w.period.Seconds) + "."
 	return append([]string{period}, w.doubts()...)
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
-// exportMarker is the part of pushMarker that YAML cannot fold.
+// exportMarker is the part of pushMarker without spaces, which YAML can fold and editors can replace.
 var exportMarker = []byte("stable[")
 
 var (
@@ -50,6 +50,15 @@ func exportOf(start []byte) export {
 		}
 	}
 	return e
+}
+
+// isTimeField reports a line of an indented export that has only a collector's timestamp.
+func (e export) isTimeField(line []byte) bool {
+	if e.format == "" {
+		return false
+	}
+	_, end := nextStamp(line, 0)
+	return end > 0 && len(bytes.Trim(line[end:], "\"', \r")) == 0
 }
 
 // unreadable explains how to convert an export that does not have one record on each line.

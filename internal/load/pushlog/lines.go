@@ -29,7 +29,7 @@ type pushLine struct {
 // A regular expression would take most of the time for a large log.
 func (r *reader) parsePush(message []byte) (line pushLine, ok bool) {
 	message = message[len(pushMarker):]
-	subject, flag, _ := bytes.Cut(message, []byte(" since last push, "))
+	subject, flag, _ := bytes.Cut(message, []byte("last push, ")) // a search that starts with a space is slow
 	line.Legacy = bytes.HasPrefix(flag, []byte("full="))
 	_, value, _ := bytes.Cut(flag, []byte("="))
 	isSet := bytes.HasPrefix(value, []byte("true"))

@@ -71,8 +71,8 @@ type Log struct {
 	runs []*run
 	seen map[string]*history // by the prefix of the lines
 
-	slots    map[int64]*Totals // by Unix time divided by slotSeconds
-	lastSlot int64
+	slots   [recentSlots]slot // a ring; see placeOf
+	current []*Totals         // see totalsAt
 }
 
 // Read adds a log as kubectl, the kubelet or a log collector writes it. Name is used in messages.
@@ -80,7 +80,6 @@ func (l *Log) Read(name string, r io.Reader) error {
 	if l.Pushes == nil {
 		l.Totals = *newTotals()
 		l.Proxies = map[string]*Proxy{}
-		l.slots = map[int64]*Totals{}
 		l.seen = map[string]*history{}
 	}
 	text, err := userfile.TextStream(r)

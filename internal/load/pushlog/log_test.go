@@ -104,6 +104,9 @@ func TestFormats(t *testing.T) {
 		"late collector, sorted fields": join(records, func(r record) string {
 			return fmt.Sprintf(`{"@timestamp":%q,"level":"info","msg":%q,"time":%q}`, collectedAt, r.message, r.time())
 		}),
+		"late collector, indented": join(records, func(r record) string {
+			return fmt.Sprintf("{\n  \"time\": %q,\n  \"textPayload\": %q\n}", collectedAt, r.text())
+		}),
 		"Docker": join(records, func(r record) string {
 			line, _ := json.Marshal(map[string]string{"log": r.text() + "\n", "stream": "stdout", "time": r.time()})
 			return string(line)
@@ -176,9 +179,10 @@ func TestDamagedLogs(t *testing.T) {
 	plain := join(pod(100, 0), record.text)
 	compressed := gzipped(plain)
 	for text, want := range map[string]string{
-		plain[:len(plain)-4]:           "istiod.log:183: skipped an incomplete line.",
-		plain[30:]:                     "istiod.log:1: skipped an incomplete line.",
-		compressed[:len(compressed)-4]: "istiod.log is truncated after line 183.",
+		plain[:len(plain)-4]:                     "istiod.log:183: skipped an incomplete line.",
+		strings.Replace(plain, " ", "\u00a0", 1): "istiod.log:1: skipped an incomplete line.",
+		plain[30:]:                               "istiod.log:1: skipped an incomplete line.",
+		compressed[:len(compressed)-4]:           "istiod.log is truncated after line 183.",
 	} {
 		if log := read(t, text); !slices.Equal(log.Warnings, []string{want}) || log.Pushes[cart] < 60 {
 			t.Errorf("got %q and %d pushes, want %q", log.Warnings, log.Pushes[cart], want)

@@ -1,10 +1,6 @@
 package pushlog
 
-import (
-	"maps"
-	"slices"
-	"time"
-)
+import "time"
 
 // The end of a log is also kept in slots, so that it can be compared with the rest.
 const (
@@ -57,17 +53,33 @@ func (t *Totals) addRequests(proxy *Proxy, r Requests) {
 	}
 }
 
-// totalsAt returns the totals to which a line adds: those of the log, and those of its slot.
-func (l *Log) totalsAt(at time.Time) [2]*Totals {
-	index := at.Unix() / slotSeconds
-	if l.slots[index] == nil {
-		if len(l.slots) == 0 || index > l.lastSlot {
-			l.lastSlot = index
-		}
-		maps.DeleteFunc(l.slots, func(other int64, _ *Totals) bool { return other <= l.lastSlot-recentSlots })
-		l.slots[index] = newTotals()
+// slot has the lines of 10 seconds.
+type slot struct {
+	index int64 // Unix time divided by slotSeconds
+	*Totals
+}
+
+func (l *Log) placeOf(index int64) *slot { return &l.slots[uint64(index)%recentSlots] }
+
+// totalsAt returns the totals to which a line adds: those of the log and, unless a later one has replaced it, those of its slot.
+// The result is valid until the next call.
+func (l *Log) totalsAt(at time.Time) []*Totals {
+	index := max(0, at.Unix()/slotSeconds)
+	s := l.placeOf(index)
+	switch {
+	case s.Totals == nil:
+		*s = slot{index, newTotals()}
+	case s.index < index:
+		clear(s.Pushes)
+		clear(s.Requests)
+		*s.Totals = Totals{Pushes: s.Pushes, Requests: s.Requests}
+		s.index = index
 	}
-	return [2]*Totals{&l.Totals, l.slots[index]}
+	l.current = append(l.current[:0], &l.Totals)
+	if s.index == index {
+		l.current = append(l.current, s.Totals)
+	}
+	return l.current
 }
 
 // Period is a part of a log.
@@ -83,17 +95,18 @@ func (l *Log) Whole() Period { return Period{&l.Totals, l.Coverage(), l.span().f
 // Slots returns the last 30 minutes in periods of 10 seconds, oldest first. It omits the periods that the log does not cover.
 func (l *Log) Slots() (slots []Period) {
 	span, runs := l.span(), l.coveredRuns()
-	last := max(span.last.Unix()/slotSeconds, l.lastSlot)
-	for index := max(span.first.Unix()/slotSeconds, last-recentSlots+1); index <= last; index++ {
+	last := span.last.Unix() / slotSeconds
+	for index := max(0, span.first.Unix()/slotSeconds, last-recentSlots+1); index <= last; index++ {
 		start := time.Unix(index*slotSeconds, 0)
-		slot := Period{l.slots[index], coverageOf(runs, period{start, start.Add(slotSeconds * time.Second)}), start}
-		if slot.Totals == nil && slot.PodSeconds == 0 {
-			continue
+		p := Period{&Totals{}, coverageOf(runs, period{start, start.Add(slotSeconds * time.Second)}), start}
+		s := l.placeOf(index)
+		hasLines := s.Totals != nil && s.index == index
+		if hasLines {
+			p.Totals = s.Totals
 		}
-		if slot.Totals == nil {
-			slot.Totals = &Totals{}
+		if hasLines || p.PodSeconds > 0 {
+			slots = append(slots, p)
 		}
-		slots = append(slots, slot)
 	}
 	return slots
 }
@@ -103,9 +116,9 @@ func (l *Log) Split(at time.Time) (earlier, recent Period) {
 	span, runs := l.span(), l.coveredRuns()
 	earlier = Period{newTotals(), coverageOf(runs, period{span.first, at}), span.first}
 	recent = Period{newTotals(), coverageOf(runs, period{at, span.last}), at}
-	for _, index := range slices.Sorted(maps.Keys(l.slots)) {
-		if index >= at.Unix()/slotSeconds {
-			recent.add(l.slots[index], 1)
+	for _, s := range l.slots {
+		if s.Totals != nil && s.index >= at.Unix()/slotSeconds {
+			recent.add(s.Totals, 1)
 		}
 	}
 	earlier.add(&l.Totals, 1)

@@ -75,7 +75,9 @@ func (r *reader) parse(p *pod, line []byte) bool {
 		r.observe(p, atoi(after))
 		return true
 	}
-	p.idle.include(r.idleTimeOf(line))
+	if !r.export.isTimeField(line) {
+		p.idle.include(r.idleTimeOf(line))
+	}
 	if _, after, found := bytes.Cut(line, triggerMarker); found {
 		keys, _, isComplete := bytes.Cut(after, []byte("]"))
 		if isComplete && len(keys) > 0 && p.triggers.Len() < maxLineBytes {
@@ -84,7 +86,7 @@ func (r *reader) parse(p *pod, line []byte) bool {
 		}
 		return isComplete
 	}
-	return true
+	return !bytes.Contains(line, exportMarker)
 }
 
 func (r *reader) addPush(p *pod, message []byte, at time.Time) bool {
