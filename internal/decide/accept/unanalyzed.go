@@ -29,7 +29,9 @@ func (u *unanalyzed) matches(entry Name) bool {
 		return false
 	}
 	coversEveryVersion := entry.Digest == "" && entry.Message == ""
-	return slices.Contains(u.names, entry.Text) && (entry.Digest == u.digest || coversEveryVersion) || u.matchesLegacy(entry)
+	earlierDigest, _, _ := strings.Cut(u.digest, "-") // see TrialDigest
+	isSameVersion := entry.Digest == u.digest || entry.Digest == earlierDigest
+	return slices.Contains(u.names, entry.Text) && (isSameVersion || coversEveryVersion) || u.matchesLegacy(entry)
 }
 
 func allows(wanted, actual string) bool { return wanted == "" || wanted == actual }
@@ -138,8 +140,17 @@ func isTiming(f result.FieldChange) bool {
 	return slices.Contains([]string{"timeout", "retries"}, effect.RouteDetail(f.Path))
 }
 
-// Version identifies the edits of a comparison, including those that were not analyzed.
-func Version(d *result.Diff) string {
+// TrialDigest returns the digest for the gap of a trial. If earlier releases listed other inputs, it starts with their digest.
+func TrialDigest(code result.GapCode, trial *result.Diff) string {
+	earlier := effect.Digest(code, version(earlierEditsOf(trial).Diff))
+	if current := effect.Digest(code, version(trial)); current != earlier {
+		return earlier + "-" + current
+	}
+	return earlier
+}
+
+// version identifies the edits of a comparison, including those that were not analyzed.
+func version(d *result.Diff) string {
 	digests := []string{editsOf(d)}
 	for _, u := range unanalyzedOf(d, strings.Clone) {
 		digests = append(digests, u.digest)

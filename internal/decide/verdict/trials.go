@@ -111,7 +111,7 @@ func (o Options) runTrial(ctx context.Context, t, values render.Trial, base, hea
 		return outcome, nil, nil
 	}
 	gap := o.gapFor(t, reason)
-	gap.Digest = effect.Digest(gap.Code, accept.Version(d))
+	gap.Digest = accept.TrialDigest(gap.Code, d)
 	if hosts := gate.ReportedHosts(d, o.Conditions); hosts > 0 && outcome == result.GateFailed {
 		gap.Facts = append(gap.Facts, strconv.Itoa(hosts))
 	}
