@@ -119,9 +119,8 @@ func (c *Comparison) isTried(d *Destination) bool {
 
 // isUDP reports whether a service, which can be nil, declares the port of a destination for UDP. Proxies do not capture UDP.
 func isUDP(d *Destination, services ...*mesh.Service) bool {
-	return slices.ContainsFunc(services, func(svc *mesh.Service) bool {
-		return svc != nil && slices.ContainsFunc(svc.Ports, func(p mesh.Port) bool { return p.Number == d.Request.Port && p.Protocol == mesh.UDP })
-	})
+	isUDPPort := func(p mesh.Port) bool { return p.Number == d.Request.Port && p.Protocol == mesh.UDP }
+	return slices.ContainsFunc(services, func(svc *mesh.Service) bool { return svc != nil && slices.ContainsFunc(svc.Ports, isUDPPort) })
 }
 
 // DifferencesTo is like Differences, for one client and one of its NamedDestinations.
