@@ -75,10 +75,9 @@ spec:
               {{ $labels.source_workload_namespace }}/{{ $labels.source_workload }} started to send passthrough or black hole
               traffic{{ with $labels.host }} to {{ . }}{{ end }}.
             description: |
-              A Sidecar might omit the host. To add it, run these commands with the file or directory that has your Sidecars:
-                kubectl mesh-audit suggest --settings none -n {{ $labels.source_workload_namespace }} --prometheus auto --proxy-logs --add-only --update sidecars.yaml
-                kubectl apply -f sidecars.yaml
-              If Argo CD, Flux or Helm deploys the Sidecar, commit the file instead of applying it.
+              A Sidecar might omit the host. To add it, run this command in the directory that has your Sidecars:
+                kubectl mesh-audit suggest --settings none -n {{ $labels.source_workload_namespace }} --prometheus auto --proxy-logs --add-only --update .
+              Then deploy the file that the command changes.
         # Passthrough has no mutual TLS. A PERMISSIVE server therefore names the Service, even if the client cannot.
         - record: workload:mesh_audit_plaintext:offset1h
           expr: |

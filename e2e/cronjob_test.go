@@ -89,7 +89,7 @@ func (m *monitoredCluster) checkDaily(t *testing.T, samples, sidecars string) {
 		must(t, os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte("{resources: [deploy], components: [deploy/proxy-logs]}"), 0o600))
 		withLogs := m.installCheck(t, dir, &rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"pods/log"}, Verbs: []string{"get"}})
 		expect(t, withLogs, 1, "does not import checkout.shop")
-		m.followAlert(t, filepath.Dir(sidecars))
+		m.followAlert(t, sidecars)
 		expect(t, withLogs, 0, "OK")
 	})
 	t.Run("a day after the repair", func(t *testing.T) {
@@ -111,24 +111,23 @@ func (m *monitoredCluster) logRefusedConnection(t *testing.T) {
 	}
 }
 
-// followAlert runs the commands in the description of the passthrough alert.
-func (m *monitoredCluster) followAlert(t *testing.T, dir string) {
+// followAlert runs the command in the description of the passthrough alert, and applies the file that has the Sidecars.
+func (m *monitoredCluster) followAlert(t *testing.T, sidecars string) {
 	rules, err := os.ReadFile(filepath.Join(root, "deploy", "alerts.yaml"))
 	must(t, err)
 	description := strings.ReplaceAll(string(rules), "{{ $labels.source_workload_namespace }}", "billing")
 	commands := regexp.MustCompile(`(?m)^ +kubectl (.*)$`).FindAllStringSubmatch(description, -1)
-	if len(commands) != 2 {
-		t.Fatalf("the repair must take two commands: %q", commands)
+	if len(commands) != 1 {
+		t.Fatalf("the repair must take one command: %q", commands)
 	}
-	for _, match := range commands {
-		cmd := command(t, m.kubeconfig, strings.Fields(match[1])...)
-		cmd.Dir = dir
-		o := finish(t, cmd)
-		t.Log(match[0], "\n", o.stderr, o.stdout)
-		if o.status != 0 {
-			t.Fatalf("exit code %d", o.status)
-		}
+	cmd := command(t, m.kubeconfig, strings.Fields(commands[0][1])...)
+	cmd.Dir = filepath.Dir(sidecars)
+	o := finish(t, cmd)
+	t.Log(commands[0][0], "\n", o.stderr, o.stdout)
+	if o.status != 0 {
+		t.Fatalf("exit code %d", o.status)
 	}
+	kubectl(t, m.kubeconfig, "apply", "-f", sidecars)
 }
 
 // podCommand runs the plugin with a pod's arguments and service account, and without a writable home directory.

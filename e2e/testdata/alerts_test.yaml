@@ -18,10 +18,9 @@ tests:
             exp_annotations:
               summary: shop/web started to send passthrough or black hole traffic.
               description: &advice |
-                A Sidecar might omit the host. To add it, run these commands with the file or directory that has your Sidecars:
-                  kubectl mesh-audit suggest --settings none -n shop --prometheus auto --proxy-logs --add-only --update sidecars.yaml
-                  kubectl apply -f sidecars.yaml
-                If Argo CD, Flux or Helm deploys the Sidecar, commit the file instead of applying it.
+                A Sidecar might omit the host. To add it, run this command in the directory that has your Sidecars:
+                  kubectl mesh-audit suggest --settings none -n shop --prometheus auto --proxy-logs --add-only --update .
+                Then deploy the file that the command changes.
       - {eval_time: 175m, alertname: IstioNewPassthroughTraffic, exp_alerts: *web}
       - {eval_time: 185m, alertname: IstioNewPassthroughTraffic}
   - name: a store with only the byte counters
