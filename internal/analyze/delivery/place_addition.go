@@ -135,6 +135,9 @@ func (r *Repository) addFile(p *placement, f, kustomization *file) *Refusal {
 	}
 	m := method{kind: appendDocument, file: f}
 	if !p.deployer.readsFile(f.path) {
+		if r.IsDir && f.hasResources() && p.deployer.isPlain() && p.deployer.view == r.selected {
+			return p.refuse("%s exists, but is not in the input. Add it or its directory to the input, or delete it.", f.name)
+		}
 		if r.IsDir && f.hasResources() {
 			return p.refuse("%s exists, but %s does not deploy it. Deploy that file, or delete it.", f.name, r.describe(p.deployer))
 		}

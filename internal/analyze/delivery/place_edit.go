@@ -8,9 +8,11 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 )
 
 const (
@@ -25,6 +27,10 @@ func (r *Repository) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 	if c.Hosts != nil {
 		return r.placeHosts(c, o)
 	}
+	if controller := o.deployer.Controller; controller != nil && o.isNamespaceOf(controller) {
+		return nil, c.refuse("Its labels are the managedNamespaceMetadata in %s. Edit them there as -o yaml describes, and commit that first.",
+			o.document.Source)
+	}
 	p := &placement{Change: c, deployer: o.deployer, existing: o}
 	refusal := r.addManifestEdit(p)
 	if k := r.kustomizationOf(o.deployer, o.deployer.root.dir); k != nil {
@@ -38,6 +44,11 @@ func (r *Repository) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 		return nil, refusal
 	}
 	return p, nil
+}
+
+// isNamespaceOf reports whether Argo CD derives a Namespace from an Application instead of a manifest.
+func (o *object) isNamespaceOf(controller *result.Ref) bool {
+	return o.id.Kind == "Namespace" && controller.Kind == reconciler.ArgoApplication && o.document.Source == controller.Source
 }
 
 // cannotWrite refuses a file outside the target, and a shared file.
