@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // assumeAmbientProfile enables ambient mode on both sides if either uses it and neither has an istiod.
@@ -45,6 +46,13 @@ func inAmbientMesh(files []*load.Result, versions [][]*reading) (out complete.In
 		}
 	}
 	return out
+}
+
+func hasAmbientWorkload(files *load.Result) bool {
+	return slices.ContainsFunc(files.Objects, func(o load.Object) bool {
+		template := effect.PodTemplate(o.Obj)
+		return template != nil && snapshot.RequestsAmbient(nil, template.Labels)
+	})
 }
 
 // withWaypoints assumes ambient mode for each namespace that gets its first waypoint in a later version than files,

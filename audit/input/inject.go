@@ -51,6 +51,9 @@ func (o *Options) injection(versions ...[]*reading) (complete.Injection, error) 
 		case complete.Told:
 			return o.withWaypoints(o.ofOthers(files, versions), files, versions), nil
 		case complete.Silent:
+			if o.AssumeSidecars && slices.ContainsFunc(files, hasAmbientWorkload) { // its move may have removed the last injection label
+				return complete.Injection{Unlabelled: complete.Unsaid(files...)}, nil
+			}
 			if placeholder.IsGatewayOnly(files...) {
 				o.Notef("note: no Namespace in the input enables injection, so Istio is assumed to run only gateways. Use --inject to override.")
 				return o.withWaypoints(complete.Injection{Unknown: complete.Unsaid(files...)}, files, versions), nil
