@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
@@ -28,14 +30,23 @@ const noWrapping = "10000"
 // noShortcutsVariable makes the commands compute everything, which must give the same output.
 const noShortcutsVariable = "MESH_AUDIT_TEST_NO_SHORTCUTS"
 
-// unwrappedTests sets COLUMNS for the tests, but not for the commands that scripts start.
+// commandGOGC gives a command about the heap size that the ballast of the real binary allows.
+const commandGOGC = "800"
+
+// unwrappedTests prepares the process that runs the tests, but not the commands that scripts start.
 type unwrappedTests struct{ *testing.M }
 
 func (m unwrappedTests) Run() int {
 	if err := os.Setenv("COLUMNS", noWrapping); err != nil {
 		panic(err)
 	}
-	return m.M.Run()
+	defer meshtest.ShareRenderers()()
+	status := m.M.Run()
+	if err := workers.stop(); err != nil {
+		log.Print(err)
+		return 1
+	}
+	return status
 }
 
 func TestMain(m *testing.M) {
@@ -66,18 +77,11 @@ func TestScripts(t *testing.T) {
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("KUBECONFIG", "/nonexistent")
 			env.Setenv("COLUMNS", noWrapping)
-			env.Setenv("GOGC", "800") // about the heap size that the ballast of the real binary allows
+			env.Setenv("GOGC", commandGOGC)
 			env.Setenv("HOME", env.WorkDir)
 			env.Setenv("TESTDATA", recorded)
 			env.Setenv(noShortcutsVariable, os.Getenv(noShortcutsVariable))
 			env.Setenv("ENVOY", *realEnvoy)
-			w := &worker{}
-			env.Values[workerCommand] = w
-			env.Defer(func() {
-				if err := w.stop(); err != nil {
-					t.Errorf("%s: %v", filepath.Base(env.WorkDir), err)
-				}
-			})
 			return nil
 		},
 		Condition: func(name string) (bool, error) {
@@ -119,7 +123,7 @@ func status(ts *testscript.TestScript, neg bool, args []string) {
 
 func exitStatus(ts *testscript.TestScript, command string, args []string) int {
 	if !needsOwnProcess(ts, command) {
-		return ts.Value(workerCommand).(*worker).run(ts, args)
+		return runInWorker(ts, args)
 	}
 	err := ts.Exec(command, args...)
 	var exit *exec.ExitError

@@ -11,8 +11,8 @@ import (
 	"os"
 	"os/exec"
 	"reflect"
-	"slices"
 	"strings"
+	"sync"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -25,8 +25,8 @@ import (
 const workerCommand = "mesh-audit-worker"
 
 type commandRequest struct {
-	Dir  string
-	Args []string
+	Dir       string
+	Args, Env []string
 }
 
 type commandResult struct {
@@ -38,12 +38,13 @@ type commandResult struct {
 func serveCommands() {
 	requests, results := gob.NewDecoder(os.Stdin), gob.NewEncoder(os.Stdout)
 	os.Stdin, os.Stdout = nil, os.Stderr // a command must not read the requests or write into the results
+	defer meshtest.ShareRenderers()()
 	for {
 		var request commandRequest
 		if requests.Decode(&request) != nil {
 			return
 		}
-		if err := errors.Join(os.Chdir(request.Dir), os.Setenv("PWD", request.Dir)); err != nil {
+		if err := request.enter(); err != nil {
 			log.Fatal(err)
 		}
 		var stdout, stderr bytes.Buffer
@@ -55,8 +56,62 @@ func serveCommands() {
 	}
 }
 
-// worker is a process that runs the commands of one script, because starting the plugin costs more than most commands do.
-// The test process cannot run them: scripts run in parallel, each with its own directory and environment.
+// enter gives this process the directory and the environment of the request.
+func (r *commandRequest) enter() error {
+	os.Clearenv()
+	errs := []error{os.Chdir(r.Dir)}
+	for _, variable := range append(r.Env, "PWD="+r.Dir) {
+		if name, value, _ := strings.Cut(variable, "="); name != "GOGC" { // as in TestMain
+			errs = append(errs, os.Setenv(name, value))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// workerPool has the idle workers.
+type workerPool struct {
+	mu   sync.Mutex
+	idle []*worker
+}
+
+var workers workerPool
+
+func (p *workerPool) run(request commandRequest) (result commandResult, err error) {
+	w, err := p.take()
+	if err != nil {
+		return result, err
+	}
+	if err := errors.Join(w.requests.Encode(request), w.results.Decode(&result)); err != nil {
+		return result, errors.Join(err, w.stop())
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.idle = append(p.idle, w)
+	return result, nil
+}
+
+func (p *workerPool) take() (*worker, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.idle) == 0 {
+		return startWorker()
+	}
+	w := p.idle[len(p.idle)-1]
+	p.idle = p.idle[:len(p.idle)-1]
+	return w, nil
+}
+
+// stop must be called after the last test.
+func (p *workerPool) stop() (err error) {
+	for _, w := range p.idle {
+		err = errors.Join(err, w.stop())
+	}
+	return err
+}
+
+// worker is a process that runs one command after another, because starting the plugin costs more than most commands do.
+// The test process cannot run them: tests run in parallel, each with its own directory and environment.
+// Some libraries read a variable only once, such as HTTPS_PROXY. A script that sets one must run its commands with exec.
 type worker struct {
 	cmd      *exec.Cmd
 	stdin    io.Closer
@@ -65,46 +120,39 @@ type worker struct {
 	stray    bytes.Buffer // output that bypassed the plugin's streams, such as a panic
 }
 
-// run returns the exit status of a command, and makes its output the script's stdout and stderr.
-func (w *worker) run(ts *testscript.TestScript, args []string) int {
-	env := scriptEnvironment(ts)
-	if w.cmd == nil || !slices.Equal(w.cmd.Env, env) { // libraries read some variables only once
-		ts.Check(w.stop())
-		w.start(ts, env)
+func startWorker() (*worker, error) {
+	w := &worker{cmd: exec.Command(workerCommand)}
+	w.cmd.Env = []string{
+		"PATH=" + os.Getenv("PATH"), "HOME=/nonexistent", "GOGC=" + commandGOGC, noShortcutsVariable + "=" + os.Getenv(noShortcutsVariable),
 	}
-	ts.Check(w.requests.Encode(commandRequest{ts.MkAbs("."), args}))
-	var result commandResult
-	if err := w.results.Decode(&result); err != nil {
-		ts.Check(errors.Join(err, w.stop()))
+	w.cmd.Stderr = &w.stray
+	stdin, inErr := w.cmd.StdinPipe()
+	stdout, outErr := w.cmd.StdoutPipe()
+	if err := errors.Join(inErr, outErr); err != nil {
+		return nil, err
 	}
-	fmt.Fprintf(ts.Stdout(), "%s", result.Stdout)
-	fmt.Fprintf(ts.Stderr(), "%s", result.Stderr)
-	return result.Status
+	w.stdin = stdin
+	w.requests = gob.NewEncoder(stdin)
+	w.results = gob.NewDecoder(stdout)
+	return w, w.cmd.Start()
 }
 
-func (w *worker) start(ts *testscript.TestScript, env []string) {
-	cmd := exec.Command(workerCommand)
-	cmd.Env, cmd.Stderr = env, &w.stray
-	stdin, err := cmd.StdinPipe()
-	ts.Check(err)
-	stdout, err := cmd.StdoutPipe()
-	ts.Check(err)
-	ts.Check(cmd.Start())
-	w.cmd, w.stdin = cmd, stdin
-	w.requests, w.results = gob.NewEncoder(stdin), gob.NewDecoder(stdout)
-}
-
-// stop ends the process, if there is one. Stray output is an error, because the script's assertions did not see it.
+// stop ends the process. Stray output is an error, because the script's assertions did not see it.
 func (w *worker) stop() error {
-	if w.cmd == nil {
-		return nil
-	}
 	err := errors.Join(w.stdin.Close(), w.cmd.Wait())
 	if w.stray.Len() > 0 {
 		err = errors.Join(err, fmt.Errorf("a command wrote outside its streams:\n%s", &w.stray))
 	}
-	*w = worker{}
 	return err
+}
+
+// runInWorker returns the exit status of a command, and makes its output the script's stdout and stderr.
+func runInWorker(ts *testscript.TestScript, args []string) int {
+	result, err := workers.run(commandRequest{ts.MkAbs("."), args, scriptEnvironment(ts)})
+	ts.Check(err)
+	fmt.Fprintf(ts.Stdout(), "%s", result.Stdout)
+	fmt.Fprintf(ts.Stderr(), "%s", result.Stderr)
+	return result.Status
 }
 
 // scriptField reads state for which testscript has no accessor.

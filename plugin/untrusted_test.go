@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 const (
@@ -195,7 +197,7 @@ func (p *pullRequest) command(name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(p.t.Context(), name, args...)
 	cmd.Dir = p.repo
 	cmd.Env = []string{
-		"PATH=" + os.Getenv("PATH"), "HOME=" + p.home, "GOGC=800", "COLUMNS=" + noWrapping, "GIT_CONFIG_NOSYSTEM=1",
+		"PATH=" + os.Getenv("PATH"), "HOME=" + p.home, "GOGC=" + commandGOGC, "COLUMNS=" + noWrapping, "GIT_CONFIG_NOSYSTEM=1",
 		"GIT_SSH_COMMAND=sh " + p.home + "/ssh", "GIT_SSH_VARIANT=simple",
 	}
 	return cmd
@@ -214,11 +216,24 @@ func (p *pullRequest) commit(dir string) {
 // check returns the output of the pull request check.
 func (p *pullRequest) check(flags ...string) string {
 	cmd := p.command("mesh-audit", append([]string{"diff", "--base", "HEAD", "--settings-from", "base", "--fail-on", "lost"}, flags...)...)
-	output, err := cmd.CombinedOutput()
-	if code := cmd.ProcessState.ExitCode(); code < 0 || code == 2 || strings.Contains(string(output), "because of a bug") {
+	code, output, err := combinedOutput(cmd)
+	if code < 0 || code == 2 || strings.Contains(string(output), "because of a bug") {
 		p.t.Errorf("%v: %v\n%s", flags, err, output)
 	}
 	return string(output)
+}
+
+// combinedOutput runs the plugin in a worker, except in a thorough run. The exit code is negative if the plugin crashed.
+func combinedOutput(cmd *exec.Cmd) (code int, output []byte, err error) {
+	if meshtest.Thorough() {
+		output, err = cmd.CombinedOutput()
+		return cmd.ProcessState.ExitCode(), output, err
+	}
+	result, err := workers.run(commandRequest{cmd.Dir, cmd.Args[1:], cmd.Env})
+	if err != nil {
+		return -1, nil, err
+	}
+	return result.Status, append(result.Stdout, result.Stderr...), nil
 }
 
 // TestUntrustedChange is the basis of "Untrusted pull requests" in SECURITY.md.

@@ -22,9 +22,9 @@ import (
 
 var (
 	offlineTask = sandbox.Task[request, response]{Name: "Kustomize", Func: runOffline}
-	onlineTask  = sandbox.Task[request, response]{Name: "Kustomize with network access", Func: runWithAnyHost}
+	onlineTask  = sandbox.Task[request, response]{Name: "Kustomize with network access", Func: runWithAnyHost, UsesEnvironment: true}
 
-	restrictedTask = sandbox.Task[request, response]{Name: "Kustomize with known hosts", Func: runRestricted}
+	restrictedTask = sandbox.Task[request, response]{Name: "Kustomize with known hosts", Func: runRestricted, UsesEnvironment: true}
 )
 
 func init() {

@@ -41,6 +41,8 @@ type Task[In, Out any] struct {
 	Func func(*In) (Out, error)
 	// Storable reports whether an output may be written to disk. RunCached requires it.
 	Storable func(*Out) bool
+	// UsesEnvironment is true if the function depends on environment variables, such as Git's, and not only on its input.
+	UsesEnvironment bool
 }
 
 // Pool reuses child processes and caches their responses. The zero value is ready for concurrent use.
@@ -53,6 +55,7 @@ type Pool struct {
 	idle      map[string][]*child
 	responses map[[sha256.Size]byte]func() (json.RawMessage, error)
 	runs      map[string]int
+	portable  map[string]bool // the tasks whose processes another pool can use
 }
 
 // Run returns the task's result. A pool runs identical requests only once.
@@ -71,8 +74,10 @@ func (t *Task[In, Out]) RunCached(ctx context.Context, pool *Pool, dir string, i
 	if pool.responses == nil {
 		pool.responses = map[[sha256.Size]byte]func() (json.RawMessage, error){}
 		pool.idle, pool.runs = map[string][]*child{}, map[string]int{}
+		pool.portable = map[string]bool{}
 		pool.slots = make(chan struct{}, min(runtime.GOMAXPROCS(0), MaxProcesses))
 	}
+	pool.portable[t.Name] = !t.UsesEnvironment
 	respond := pool.responses[key]
 	if respond == nil {
 		respond = sync.OnceValues(func() (json.RawMessage, error) {
@@ -106,9 +111,11 @@ func (p *Pool) Runs(task string) int {
 
 // Close stops the child processes. No request may be in progress.
 func (p *Pool) Close() {
-	for _, children := range p.idle {
+	for task, children := range p.idle {
 		for _, c := range children {
-			c.stop()
+			if !p.portable[task] || !spares.put(task, c) {
+				c.stop()
+			}
 		}
 	}
 	clear(p.idle)
@@ -173,6 +180,9 @@ func (p *Pool) acquire(task string) (*child, error) {
 	if idle := p.idle[task]; len(idle) > 0 {
 		p.idle[task] = idle[1:]
 		return idle[0], nil
+	}
+	if c := spares.take(task); c != nil {
+		return c, nil
 	}
 	self, err := os.Executable()
 	if err != nil {

@@ -41,6 +41,27 @@ func TestChildIsReusedAndResponsesAreCached(t *testing.T) {
 	}
 }
 
+func TestKeptProcessServesLaterPools(t *testing.T) {
+	processOf := func(task Task[string, int]) int {
+		pool := &Pool{}
+		defer pool.Close()
+		pid, err := task.Run(t.Context(), pool, new(""))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return pid
+	}
+	local := testTask
+	local.UsesEnvironment = true
+	stop := KeepProcesses()
+	firstLocal, secondLocal := processOf(local), processOf(local)
+	first, second := processOf(testTask), processOf(testTask)
+	stop()
+	if last := processOf(testTask); first != second || last == first || firstLocal == secondLocal {
+		t.Errorf("processes: %d and %d, then %d; with the environment: %d and %d", first, second, last, firstLocal, secondLocal)
+	}
+}
+
 func TestPoolSurvivesFailures(t *testing.T) {
 	pool := &Pool{timeout: 50 * time.Millisecond}
 	defer pool.Close()
