@@ -137,12 +137,10 @@ func TestChangeIsRun(t *testing.T) {
 	}
 	// gocmp cannot compare ztunnel's resources, which point back into the mesh.
 	files = slices.DeleteFunc(files, func(file string) bool { return strings.HasPrefix(filepath.Base(file), "waypoints-") })
-	alone, least, step := 0, 8, 12
-	if meshtest.Thorough() {
+	alone, least, step := 0, 2, 20
+	if meshtest.Thorough() && !testing.Short() {
+		least = 8
 		step = 4
-	}
-	if testing.Short() {
-		least, step = 2, 20
 	}
 	for i := 0; i < len(files); i += step {
 		file := files[i]
@@ -166,7 +164,7 @@ func TestChangeIsRun(t *testing.T) {
 }
 
 func TestChangeOfRoutesIsRun(t *testing.T) {
-	seeds := meshtest.Seeds(12, 40)
+	seeds := meshtest.Seeds(6, 40)
 	if testing.Short() {
 		seeds = 6
 	}

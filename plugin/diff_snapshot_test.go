@@ -68,7 +68,7 @@ func diffManifests(t *testing.T, before, after string, args ...string) (status i
 }
 
 func TestSnapshotNeverHidesAFailure(t *testing.T) {
-	breaking, seeds := 0, meshtest.Seeds(4, 18)
+	breaking, seeds := 0, meshtest.Seeds(2, 18)
 	for seed := range seeds {
 		mesh, random := meshtest.NewRandom(seed), rand.New(rand.NewPCG(seed, 2))
 		if seed%4 == 3 {

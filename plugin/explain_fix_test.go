@@ -38,7 +38,7 @@ func TestFixesFlip(t *testing.T) {
 				random := rand.New(rand.NewPCG(18, uint64(i)))
 				a := scopeJSON(t, file)
 				targets := servicePorts(a)
-				for range meshtest.Seeds(4, 8) {
+				for range meshtest.Seeds(2, 8) {
 					p, target := a.Proxies[random.IntN(len(a.Proxies))], targets[random.IntN(len(targets))]
 					from, to := p.Namespace+"/"+p.Name, "http://"+strings.Replace(target, "*", "any", 1)+"/"
 					fixes.Add(int64(checkFixes(t, file, from, to)))

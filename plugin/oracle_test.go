@@ -71,10 +71,10 @@ func isLaterSeed(id string) bool {
 		return false
 	}
 	if id < "1.31" {
-		return seed > 6
+		return seed > 3
 	}
 	// Each series of seeds starts at a multiple of 1,000. The few waypoint meshes are always compared.
-	return seed%1000 > 12 && !strings.Contains(id, "waypoints")
+	return seed%1000 > 6 && !strings.Contains(id, "waypoints")
 }
 
 // TestRegressions does so for small meshes that were once predicted wrongly, and

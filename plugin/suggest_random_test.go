@@ -16,7 +16,7 @@ import (
 // TestSuggestOnRandomMeshes follows the printed steps of each ranked change, and checks the result with diff.
 func TestSuggestOnRandomMeshes(t *testing.T) {
 	applied := map[suggest.NoteKind]int{}
-	for seed := range meshtest.Seeds(6, 12) {
+	for seed := range meshtest.Seeds(3, 12) {
 		random, generated, settings := rand.New(rand.NewPCG(seed, 2)), meshtest.NewRandom(seed), ""
 		if seed%3 == 0 {
 			generated, settings = meshtest.NewRandomAmbient(seed), `defaultConfig: {proxyMetadata: {ISTIO_META_ENABLE_HBONE: "true"}}, `

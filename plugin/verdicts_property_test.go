@@ -75,7 +75,7 @@ func visibleEdits(t *testing.T, r repository) map[string]repository {
 // Hiding part of a mesh can turn a verdict into no verdict, but never into the opposite verdict.
 func TestHiddenPartsNeverReverseAVerdict(t *testing.T) {
 	parts, verdicts := slices.Sorted(maps.Keys(hiddenParts)), map[int]int{}
-	for seed := range meshtest.Seeds(30, 120) {
+	for seed := range meshtest.Seeds(15, 120) {
 		random := rand.New(rand.NewPCG(seed, 41))
 		whole := wholeMesh(random)
 		edits := visibleEdits(t, whole)

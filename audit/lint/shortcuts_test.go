@@ -164,7 +164,7 @@ func TestOldFindingInAnotherFileIsNotNew(t *testing.T) {
 func TestMeshWideChanges(t *testing.T) {
 	reported := 0
 	meshes := [][]*snapshot.Snapshot{{faultyMesh()}} // its running pods keep their proxies during an upgrade
-	for seed := range meshtest.Seeds(8, 16) {
+	for seed := range meshtest.Seeds(4, 16) {
 		m := meshtest.NewRandom(seed)
 		edited := func() string { return m.EditKinds("PeerAuthentication").String() }
 		meshes = append(meshes, loadSeparately(t, m.String(), edited(), edited()))

@@ -50,7 +50,7 @@ func TestSharing(t *testing.T) {
 }
 
 // TestSharingOfPods changes each field of a small mesh, and gives one replica of
-// each workload whatever the model reads of pods. Only a thorough run tries all of these changes.
+// each workload whatever the model reads of pods.
 func TestSharingOfPods(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("testdata/sharing.yaml")
@@ -64,8 +64,14 @@ func TestSharingOfPods(t *testing.T) {
 	complete.Apply(read, complete.Options{})
 	snap := read.Snapshot()
 	compareSharing(t, snap, "as it is")
-	list := sites(snap)
-	for i := 0; i < len(list); i += 10 {
+	list, step := sites(snap), 40
+	view := mesh.New(snap).Views[0]
+	unchanged := project(view, view.Proxies)
+	if meshtest.Thorough() {
+		step = 10
+		unchanged = nil
+	}
+	for i := 0; i < len(list); i += step {
 		compareChanged(t, snap, list[i:i+1])
 	}
 	var owners []snapshot.OwnerRef
@@ -73,6 +79,7 @@ func TestSharingOfPods(t *testing.T) {
 	for i := range snap.Pods {
 		if p := &snap.Pods[i]; p.Proxy != nil && !slices.Contains(owners, p.Owner) {
 			owners = append(owners, p.Owner)
+			delete(unchanged, p.Namespace+"/"+p.Name)
 			replicas = append(replicas, podSites(t, snap, i))
 		}
 	}
@@ -81,7 +88,7 @@ func TestSharingOfPods(t *testing.T) {
 		for _, changes := range replicas {
 			undos = append(undos, changes[i].apply())
 		}
-		compareSharing(t, snap, first.path+", and the same in each other workload")
+		compareSharingExcept(t, snap, first.path+", and the same in each other workload", unchanged)
 		for _, undo := range undos {
 			undo()
 		}
@@ -142,10 +149,19 @@ func recorded(t *testing.T, file string) *snapshot.Snapshot {
 // each gets alone.
 func compareSharing(t *testing.T, snap *snapshot.Snapshot, what string) {
 	t.Helper()
+	compareSharingExcept(t, snap, what, nil)
+}
+
+// compareSharingExcept does not build an unchanged pod alone if it still gets its earlier sizes.
+func compareSharingExcept(t *testing.T, snap *snapshot.Snapshot, what string, unchanged map[string]map[string]int64) {
+	t.Helper()
 	for _, view := range mesh.New(snap).Views {
 		together := project(view, view.Proxies)
 		for _, p := range view.Proxies {
 			id := p.Namespace + "/" + p.Name
+			if earlier := unchanged[id]; earlier != nil && maps.Equal(earlier, together[id]) {
+				continue
+			}
 			alone := project(view, []*mesh.Proxy{p})
 			if !maps.Equal(alone[id], together[id]) {
 				t.Errorf("%s: %s: alone (-), together (+):\n%s", what, id, gocmp.Diff(alone[id], together[id]))

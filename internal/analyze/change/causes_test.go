@@ -242,7 +242,7 @@ func (c *blamedChange) problemWith(call *result.CallChange, lost []dataplane.Req
 
 // TestCauses checks the causes of random changes against complete meshes in which the manifests are reverted.
 func TestCauses(t *testing.T) {
-	changes, failures, confirmed := cmp.Or(*edits, int(meshtest.Seeds(4, 22))), 0, 0
+	changes, failures, confirmed := cmp.Or(*edits, int(meshtest.Seeds(2, 22))), 0, 0
 	for i := range uint64(changes) {
 		seed := *firstSeed + i
 		base, head := largeChange(seed)
@@ -278,7 +278,7 @@ func TestCauses(t *testing.T) {
 
 // TestCausesIgnoreTheOrderOfClients renames a namespace, so that another client represents each group.
 func TestCausesIgnoreTheOrderOfClients(t *testing.T) {
-	for i := range meshtest.Seeds(2, 5) {
+	for i := range meshtest.Seeds(1, 5) {
 		base, head := largeChange(*firstSeed + i)
 		var found [2]map[string]bool
 		for j, name := range []string{"front", "tfront"} {

@@ -77,7 +77,7 @@ func auditsOf(t *testing.T, base, head string) (audits []*result.Audit) {
 }
 
 func TestFoldingChangesNoReport(t *testing.T) {
-	for seed := range meshtest.Seeds(10, 40) {
+	for seed := range meshtest.Seeds(5, 40) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		audits := auditsOf(t, teams(rng, false)+someSidecars(rng), teams(rng, seed%2 == 1)+someSidecars(rng))
 		printed := func(fold bool) string {

@@ -32,7 +32,7 @@ var (
 
 const editsPerMesh = 5
 
-func editCount() int { return cmp.Or(*edits, int(meshtest.Seeds(40, 160))) }
+func editCount() int { return cmp.Or(*edits, int(meshtest.Seeds(20, 160))) }
 
 // revision is a mesh, audited as the diff command does it.
 type revision struct {

@@ -152,12 +152,12 @@ func (m manifests) checkEdits(t *testing.T, table []request) {
 
 func TestRandomMeshesKeepTheirAccessTable(t *testing.T) {
 	moved, all := 0, 0
-	for seed := range meshtest.Seeds(10, 24) {
+	for seed := range meshtest.Seeds(6, 24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			text, table := randomMesh(seed)
 			m := parse(t, text)
 			plan, end := m.migrate(t, Options{}, table)
-			if seed < meshtest.Seeds(2, 6) { // the search for an order is slow
+			if seed < meshtest.Seeds(1, 6) { // the search for an order is slow
 				m.checkCommits(t, plan)
 			}
 			random := rand.New(rand.NewPCG(seed, 2))

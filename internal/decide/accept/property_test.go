@@ -1,6 +1,7 @@
 package accept_test
 
 import (
+	"cmp"
 	"flag"
 	"path/filepath"
 	"testing"
@@ -13,7 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
-var seeds = flag.Uint64("seeds", 15, "number of random meshes")
+var seeds = flag.Uint64("seeds", 0, "the number of random meshes, instead of the default")
 
 func diff(t *testing.T, base, head string) *result.Diff {
 	t.Helper()
@@ -49,7 +50,8 @@ func TestAcceptingHidesNoOtherHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	conditions, accepted, second := []gate.Condition{lost}, 0, 0
-	for seed := uint64(1); seed <= *seeds; seed++ {
+	count := cmp.Or(*seeds, meshtest.Seeds(6, 15))
+	for seed := uint64(1); seed <= count; seed++ {
 		base := meshtest.NewRandom(seed)
 		if seed%3 == 0 {
 			base = meshtest.NewRandomAmbient(seed)
@@ -91,7 +93,7 @@ func TestAcceptingHidesNoOtherHost(t *testing.T) {
 			}
 		}
 	}
-	if t.Logf("%d accepted edits, %d later failures on other hosts", accepted, second); second < int(*seeds)/6 {
+	if t.Logf("%d accepted edits, %d later failures on other hosts", accepted, second); second < int(count)/6 {
 		t.Error("too few second edits break another host")
 	}
 }

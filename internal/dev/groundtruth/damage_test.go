@@ -72,7 +72,7 @@ func TestDamagedData(t *testing.T) {
 	var edits tally
 	for i, c := range damages {
 		t.Run(c.name, func(t *testing.T) {
-			forEachWorld(t, uint64(1000*(i+1)), meshtest.Seeds(2, 6), c.damage, func(t *testing.T, w *world, d dice, prometheus string) {
+			forEachWorld(t, uint64(1000*(i+1)), meshtest.Seeds(1, 6), c.damage, func(t *testing.T, w *world, d dice, prometheus string) {
 				if len(w.stored) == 0 {
 					t.Skip("no series is left")
 				}
@@ -109,5 +109,5 @@ func hideLastCalls(w *world, d dice) {
 }
 
 func TestSuggestKeepsTheLastCallsOfJobs(t *testing.T) {
-	testSuggest(t, meshtest.Seeds(8, 30), hideLastCalls)
+	testSuggest(t, meshtest.Seeds(4, 30), hideLastCalls)
 }

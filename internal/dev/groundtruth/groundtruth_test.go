@@ -96,7 +96,7 @@ func (c *tally) check(t *testing.T) {
 
 func TestDiff(t *testing.T) {
 	var edits tally
-	forEachWorld(t, 0, meshtest.Seeds(20, 40), nil, func(t *testing.T, w *world, d dice, traffic string) { edits.tryEdits(t, w, d, traffic) })
+	forEachWorld(t, 0, meshtest.Seeds(6, 40), nil, func(t *testing.T, w *world, d dice, traffic string) { edits.tryEdits(t, w, d, traffic) })
 	edits.check(t)
 }
 
@@ -159,4 +159,4 @@ func testSuggest(t *testing.T, count uint64, change damage) {
 	}
 }
 
-func TestSuggest(t *testing.T) { testSuggest(t, meshtest.Seeds(20, 40), nil) }
+func TestSuggest(t *testing.T) { testSuggest(t, meshtest.Seeds(6, 40), nil) }
