@@ -24,6 +24,10 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 		AllNamespaces: f.readsCluster() && !f.input.Files() && !cmd.Flags().Changed("namespace") && !cmd.Flags().Changed("all-namespaces"),
 		Diff:          repeatAs(cmd, "diff", "namespace", "all", "pushes"), Apply: g.withConnection("kubectl apply"),
 	}
+	if !c.Canary && !c.Demo && f.update == "" {
+		input := f.updateInput(g, in)
+		c.Directory = input.Directory()
+	}
 	switch {
 	case f.Demo:
 		c.Diff += " --traffic " + demoTraffic
@@ -31,6 +35,14 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 	case c.Live:
 		c.Snapshot = repeatAs(cmd, "snapshot", "namespace", "all")
 		c.Scope = repeatAs(cmd, "scope", "all", "top", "pushes", "prometheus", "prometheus-config", "prometheus-selector")
+		if c.Directory != "" {
+			c.Diff = ""
+		}
+	case c.Directory != "" && len(f.Manifests) == 0: // a snapshot
+		c.Diff = ""
+	case c.Directory != "":
+		c.Snapshot = repeatAs(cmd, "snapshot", "all")
+		c.Diff += " --on " + sizereport.SnapshotFile
 	default: // diff applies files only to a cluster, a snapshot or one directory
 		c.Snapshot = repeatAs(cmd, "snapshot", "all")
 		c.Diff = repeatOnly(cmd, "diff", "traffic", "save-traffic", "prometheus", "prometheus-config", "prometheus-selector") +

@@ -42,9 +42,13 @@ func (p *proposer) chooseDeliverable(all []Proposal) error {
 		all = slices.DeleteFunc(all, func(proposal Proposal) bool { return declined[proposal.Object.Namespace] != Skipped{} })
 		p.report.Proposals = []Proposal{}
 		p.report.Warnings = warnings
+		p.report.hasDeclined = true
 	}
 	return nil
 }
+
+// HasDeclined reports whether the destination has declined some proposals.
+func (r *Report) HasDeclined() bool { return r.hasDeclined }
 
 // Unrepaired returns the missing hosts that no proposal adds.
 func (r *Report) Unrepaired() []MissingHost {

@@ -57,6 +57,7 @@ type Report struct {
 	Gaps        []result.Gap        `json:"gaps"`
 	Diagnostics []result.Diagnostic `json:"diagnostics,omitempty"`
 
+	hasDeclined  bool
 	addOnly      bool
 	inManifests  map[snapshot.Key]bool // the Sidecars that were read from files
 	dependencies *dependency.Index

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/command/update"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
@@ -19,11 +20,13 @@ const SnapshotFile = "before.snap"
 
 // Commands has the parts of the command lines that a suggest report prints. Each has the user's input and connection flags.
 type Commands struct {
-	Suggest, Diff, Apply string
-	Snapshot             string // empty if no step needs a snapshot
-	Scope                string // empty unless the saving can be confirmed in a cluster
+	Suggest, Apply string
+	Diff           string // includes the manifests if Directory is set; it is then empty if the input has none
+	Snapshot       string // empty if no step needs a snapshot
+	Scope          string // empty unless the saving can be confirmed in a cluster
 
 	File          string // of --update, or the input file that suggest generated; can be empty
+	Directory     string // for --update, if the Sidecars belong with a repository's deployers; can be empty
 	Canary        bool
 	Demo          bool
 	Live          bool // the input includes a cluster
@@ -52,7 +55,7 @@ func (c Commands) file() string {
 	if c.Canary {
 		return "canary.yaml"
 	}
-	return cmp.Or(c.File, "sidecars.yaml")
+	return cmp.Or(c.Directory, c.File, update.DefaultFile)
 }
 
 // repair returns the command that adds the missing hosts to the file of a finding's Sidecar.
@@ -123,13 +126,24 @@ func nextSteps(r *suggest.Report, c Commands) []textui.Note {
 		const text = "Verify the changes against the traffic in your cluster's Prometheus, or specify a file with --traffic:"
 		return []textui.Note{{Label: "1.", Text: text, Code: c.Suggest + " --prometheus auto"}}
 	}
+	text := "Write the Sidecars to a file, check it, and review it:"
 	write := []string{c.Update(r), c.Diff + " -f " + shell.Join(c.file()) + " --fail-on lost"}
+	deploy := c.rollout(c.file(), managerOf(r))
+	if c.Directory != "" {
+		text = "Write the Sidecars where the repository deploys them, check them, and review them:"
+		write[1] = c.Diff + " --fail-on lost"
+		deploy = textui.Note{Text: "Commit the changes, and deploy them."}
+	}
+	if c.Directory != "" && c.Diff == "" {
+		text = "In this environment's directory of the repository that deploys the workloads, write the Sidecars, and review them:"
+		write = write[:1]
+	}
 	if c.Snapshot != "" {
 		write = slices.Insert(write, 0, c.Snapshot+" -o "+SnapshotFile)
 	}
-	steps := []textui.Note{{Text: "Write the Sidecars to a file, check it, and review it:", Code: strings.Join(write, "\n")}}
+	steps := []textui.Note{{Text: text, Code: strings.Join(write, "\n")}}
 	if !c.Demo {
-		steps = append(steps, c.rollout(c.file(), managerOf(r)))
+		steps = append(steps, deploy)
 		last := textui.Note{Text: "Run suggest --check daily, and add the alerts (see docs/after-rollout.md)."}
 		if c.Scope != "" {
 			last.Text += " To confirm the saving:"

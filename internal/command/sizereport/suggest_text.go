@@ -260,8 +260,10 @@ func printLimitations(p *textui.Printer, diagnostics []result.Diagnostic, gaps [
 
 // ManifestNotes returns what a user who only requested the manifests still needs to know.
 func ManifestNotes(r *suggest.Report) []string {
-	v := verdict(r)
-	out := []string{"note: " + v.Text}
+	var out []string
+	if len(r.Proposals) > 0 || !r.HasDeclined() {
+		out = append(out, "note: "+verdict(r).Text)
+	}
 	for _, text := range r.Warnings {
 		out = append(out, "warning: "+text)
 	}

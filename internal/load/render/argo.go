@@ -83,11 +83,13 @@ func (s *step) application(ctx context.Context) error {
 	}
 	for i := range spec.Sources {
 		spec.Sources[i].position, spec.Sources[i].environment = i, s.buildEnvironment(spec, &spec.Sources[i])
-		docs, err := s.argoSource(ctx, &spec.Sources[i], spec.Sources)
-		if err != nil {
-			s.fail(err)
-		}
-		s.emit(slices.DeleteFunc(docs, isTransientInArgo), s.targetNamespace)
+		s.buildSource(func() {
+			docs, err := s.argoSource(ctx, &spec.Sources[i], spec.Sources)
+			if err != nil {
+				s.fail(err)
+			}
+			s.emit(slices.DeleteFunc(docs, isTransientInArgo), s.targetNamespace)
+		})
 	}
 	metadata := spec.SyncPolicy.ManagedNamespaceMetadata
 	if metadata == nil || s.targetNamespace == "" || !slices.Contains(spec.SyncPolicy.SyncOptions, "CreateNamespace=true") {
@@ -165,12 +167,12 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 	}
 	switch detect := from.Directory == (argoDirectory{}); {
 	case detect && !kustomize.File(dir).IsZero() && (from.Helm == nil || !helm.IsChart(dir)):
-		s.setRoot(dir, Kustomization, from.Kustomize.Namespace)
+		s.root = Root{dir, Kustomization, from.Kustomize.Namespace}
 		return s.build(ctx, &kustomize.Build{Dir: dir, Overrides: from.Kustomize.overrides(from.environment)})
 	case detect && helm.IsChart(dir):
 		return s.argoRelease(ctx, &installation{location: dir}, from, all), nil
 	}
-	s.setRoot(dir, PlainFiles, "")
+	s.root = Root{Dir: dir, Layout: PlainFiles}
 	return s.argoDirectory(dir, from.Directory)
 }
 

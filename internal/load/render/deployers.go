@@ -77,7 +77,7 @@ func (r *run) listDeployers(roots []*entry, steps []*step) {
 		d.Files = append(d.Files, File{Name: e.name, Data: e.text, Err: e.err})
 	}
 	for _, s := range steps {
-		list = append(list, s.asDeployer())
+		list = append(list, s.splitBySource(s.asDeployer())...)
 	}
 	*r.deployers = list
 }
@@ -96,7 +96,6 @@ func (s *step) asDeployer() Deployer {
 			d.Inputs = append(d.Inputs, key)
 		}
 	}
-	slices.Sort(d.Inputs)
 	for _, gap := range slices.Backward(s.gaps) {
 		if gap.Kind == result.Unread {
 			d.Failure = gap.Text
@@ -106,14 +105,64 @@ func (s *step) asDeployer() Deployer {
 	return d
 }
 
+// builtSource is what one source of an Application has read and produced.
+type builtSource struct {
+	root   Root
+	inputs []string
+	docs   []source.Document
+}
+
+// buildSource renders one source of an Application, and records its share of the step's results.
+func (s *step) buildSource(build func()) {
+	earlier := builtSource{s.root, s.used, s.docs}
+	s.root = Root{}
+	build()
+	s.sources = append(s.sources, builtSource{s.root, s.used[len(earlier.inputs):], slices.Clone(s.docs[len(earlier.docs):])})
+	if earlier.root.Layout != NoRoot {
+		s.root = earlier.root
+	}
+}
+
+// splitBySource returns a deployer for each directory that an Application builds. The first also has the Application's charts.
+func (s *step) splitBySource(first Deployer) []Deployer {
+	var others []Deployer
+	var kept []string
+	isMoved := map[source.ID]bool{}
+	for _, built := range s.sources {
+		if built.root.Layout == NoRoot || built.root.Dir == s.root.Dir {
+			kept = append(kept, built.inputs...)
+			continue
+		}
+		d := first
+		d.Root = built.root.withNamespace()
+		d.Inputs = built.inputs
+		d.Documents = built.docs
+		d.Unrendered = nil
+		others = append(others, d)
+		for _, doc := range built.docs {
+			isMoved[doc.ID] = true
+		}
+	}
+	if len(others) > 0 {
+		first.Inputs = kept
+		first.Documents = slices.DeleteFunc(slices.Clone(first.Documents), func(doc source.Document) bool { return isMoved[doc.ID] })
+	}
+	return append([]Deployer{first}, others...)
+}
+
+// withNamespace adds the namespace of a kustomization, unless its controller overrides that.
+func (r Root) withNamespace() Root {
+	if r.Layout == Kustomization && r.Namespace == "" {
+		r.Namespace = kustomize.Namespace(r.Dir)
+	}
+	return r
+}
+
 // findRoot prefers a directory of manifests to a chart, because an Application with several sources often shares its chart.
 func (s *step) findRoot() Root {
 	root := s.root
 	if s.controller.Kind == "" && s.entry.kind == kustomizationEntry {
 		root = Root{Dir: s.entry.path, Layout: Kustomization}
-	}
-	if root.Layout == Kustomization && root.Namespace == "" {
-		root.Namespace = kustomize.Namespace(root.Dir)
 	}
 	for _, in := range s.installations {
 		isInRepository := !in.location.IsZero() && in.found.Path.IsZero() && in.location.IsDir()
@@ -121,14 +170,7 @@ func (s *step) findRoot() Root {
 			root = Root{Dir: in.location, Layout: Chart}
 		}
 	}
-	return root
-}
-
-// setRoot records the first directory that a controller builds.
-func (s *step) setRoot(dir source.Path, layout Layout, namespace string) {
-	if s.root.Layout == NoRoot {
-		s.root = Root{Dir: dir, Layout: layout, Namespace: namespace}
-	}
+	return root.withNamespace()
 }
 
 // IsController reports whether a resource makes Flux, Argo CD or helmfile deploy other resources.

@@ -151,7 +151,7 @@ func (s *step) fluxKustomization(ctx context.Context) error {
 	if build.Generate {
 		layout = PlainFiles
 	}
-	s.setRoot(dir, layout, spec.TargetNamespace)
+	s.root = Root{dir, layout, spec.TargetNamespace}
 	if build.Generate {
 		if build.Resources, err = s.fluxResources(dir); err != nil {
 			return err

@@ -40,8 +40,9 @@ type step struct {
 
 	destination     string // the cluster; empty for the one in which the controllers run
 	targetNamespace string
-	root            Root   // see findRoot
-	sourceURL       string // normalized
+	root            Root          // see findRoot
+	sources         []builtSource // of an Application
+	sourceURL       string        // normalized
 	docs            []source.Document
 	releases        []release.Release
 	unanalyzed      []Unanalyzed
@@ -57,6 +58,7 @@ type step struct {
 	installations   []*installation
 	gaps            []result.Gap
 	claims          claims
+	used            []string // the files that it reads, in order
 	skipped         []Skipped
 
 	notes, deprecations      []string
@@ -98,6 +100,7 @@ func (s *step) use(files ...source.Path) {
 	}
 	for _, file := range files {
 		s.claims.add(file.Key(), how)
+		s.used = append(s.used, file.Key())
 	}
 }
 
