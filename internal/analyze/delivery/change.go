@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -191,6 +192,10 @@ func (r *Repository) place(c *Change, suffix string) ([]*placement, *Refusal) {
 			return nil, refusal
 		}
 		placements = append(placements, p)
+	}
+	inOtherFile := func(p *placement) bool { return p.methods[0].file != placements[0].methods[0].file }
+	if r.ambiguity != nil && (len(placements) < 2 || slices.ContainsFunc(placements, inOtherFile)) {
+		return nil, c.refuse("%v.", r.ambiguity)
 	}
 	if len(existing) > 0 {
 		return placements, r.checkSidecarsAreDeployed(c)

@@ -9,6 +9,7 @@ import (
 
 	kyaml "sigs.k8s.io/yaml"
 
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
@@ -39,18 +40,38 @@ func (s *stage) check(ctx context.Context) error {
 	}
 	staged := source.NewStaged(contents)
 	var comparisons []*comparison
+	isNew := map[string]bool{}
 	for _, v := range s.views {
 		rendered, err := s.render(ctx, v, staged)
 		if err != nil {
 			return fmt.Errorf("cannot render the changed files: %w", err)
 		}
-		comparisons = append(comparisons, s.pair(v.deployers, rendered, byInput)...)
+		comparisons = append(comparisons, s.pair(slices.Concat(v.deployers, s.newDeployers(v, rendered, isNew)), rendered, byInput)...)
 	}
 	s.adoptNewReader(comparisons)
 	for _, c := range comparisons {
 		c.compare()
 	}
 	return nil
+}
+
+// newDeployers returns an empty earlier state for each deployer that a new directory creates in an environment or the input,
+// or through a controller's generator. isNew has the keys that earlier views have returned.
+func (s *stage) newDeployers(v *view, rendered []*deployer, isNew map[string]bool) (list []*deployer) {
+	if s.general == nil || s.general.isCounted {
+		return nil
+	}
+	known := keysOf(v.deployers)
+	for _, d := range rendered {
+		isDeployed := v.environment != "" || !isNew[d.key] && (v == s.input || !d.isAssumed())
+		if known[d.key] == 0 && isDeployed && d.Selected {
+			isNew[d.key] = true
+			empty := s.newDeployer(v, &render.Deployer{Controller: d.Controller, Destination: d.Destination, Selected: true, Root: d.Root})
+			empty.isCounted = true
+			list = append(list, empty)
+		}
+	}
+	return list
 }
 
 // comparison is a deployer before and after the changes.
@@ -100,12 +121,14 @@ func (s *stage) pair(before, after []*deployer, byInput map[string][]*draft) (li
 }
 
 // adoptNewReader finds the deployer of a new file or directory. Only the rendering shows which one reads it.
+// Any other reader belongs to another environment.
 func (s *stage) adoptNewReader(comparisons []*comparison) {
 	if s.general == nil || s.general.isCounted {
 		return
 	}
 	readers := filter(comparisons, func(c *comparison) bool {
-		return slices.ContainsFunc(c.placements, func(p *placement) bool { return p.deployer == s.general })
+		isOfMesh := !s.inputHasRoots() || s.isInInput(c.before)
+		return isOfMesh && slices.ContainsFunc(c.placements, func(p *placement) bool { return p.deployer == s.general })
 	})
 	if len(readers) == 1 {
 		s.general.twin = readers[0].before

@@ -115,17 +115,20 @@ type Repository struct {
 	Warnings []string
 
 	views     []*view
-	selected  *view                  // the environment or input of the mesh; nil if only the target shows its deployers
+	input     *view                  // the environment or manifests that the mesh was read from; can be nil
+	selected  *view                  // has the active deployers; nil if only the target shows them
 	deployers []*deployer            // each counts once, although several views can have it
 	readers   map[string][]*deployer // by input
 	active    []*deployer            // of the selected environment, and with files in the target
 	general   *deployer              // takes every namespace; can be nil
 
-	objects    map[source.ID][]*object // of the active deployers
-	sidecars   map[string][]*object    // by namespace
-	workloads  map[string][]*object    // by namespace
-	supplied   map[string]bool         // see namespaceOfTargetFile
-	unreadable string                  // a problem with a file that might define any Sidecar
+	objects     map[source.ID][]*object // of the active deployers
+	sidecars    map[string][]*object    // by namespace
+	workloads   map[string][]*object    // by namespace
+	supplied    map[string]bool         // see namespaceOfTargetFile
+	controllers map[source.ID]bool      // without their API group
+	ambiguity   error                   // set if a repair found several environments
+	unreadable  string                  // a problem with a file that might define any Sidecar
 
 	inMesh    meshWorkloads
 	files     map[string]*file
@@ -144,6 +147,9 @@ func (t *Target) Open(ctx context.Context, o Options) (*Repository, error) {
 	err := r.findDeployers(ctx)
 	if err == nil {
 		err = r.indexObjects()
+	}
+	if err == nil {
+		err = r.checkInput()
 	}
 	if err != nil {
 		r.Close()

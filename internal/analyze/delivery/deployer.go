@@ -117,7 +117,7 @@ func (d *deployer) readsFile(name string) bool {
 // covers reports whether a deployer also deploys the root of another.
 func (d *deployer) covers(other *deployer) bool {
 	for name := range other.reads {
-		if d.reads[name] && path.Dir(name) == other.root.dir {
+		if path.Dir(name) == other.root.dir && d.readsFile(name) {
 			return true
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
@@ -100,6 +101,7 @@ var sidecarKind = regexp.MustCompile(`kind["']?\s*:\s*["']?Sidecar\b`)
 func (r *Repository) indexObjects() error {
 	r.objects = map[source.ID][]*object{}
 	r.sidecars = map[string][]*object{}
+	r.controllers = map[source.ID]bool{}
 	r.workloads = map[string][]*object{}
 	for _, d := range r.active {
 		objects := r.objectsOf(d)
@@ -147,6 +149,8 @@ func (r *Repository) index(o *object) error {
 	switch {
 	case o.sidecar != nil:
 		r.sidecars[o.id.Namespace] = append(r.sidecars[o.id.Namespace], o)
+	case render.IsController(o.document) && r.hasRootInTarget(o.deployer):
+		r.controllers[source.ID{Kind: o.id.Kind, Namespace: o.id.Namespace, Name: o.id.Name}] = true
 	case isWorkload(o.id):
 		r.workloads[o.id.Namespace] = append(r.workloads[o.id.Namespace], o)
 	}
@@ -173,8 +177,11 @@ func (r *Repository) checkDuplicate(o, other *object) error {
 	switch {
 	case r.isEverywhere:
 	case isWorkload(o.id) && isInMesh && areAlternatives:
-		return fmt.Errorf("%s has the manifests of several environments: both %s and %s deploy %s. "+
+		r.ambiguity = fmt.Errorf("%s has the manifests of several environments: both %s and %s deploy %s. "+
 			"Specify the directory of one, or select it as input", r.Name, r.describe(a), r.describe(b), o.id)
+		if !r.options.Repairs { // they might share the Sidecar to repair
+			return r.ambiguity
+		}
 	case o.sidecar != nil && o.path != other.path && r.contains(o.path) && r.contains(other.path):
 		return fmt.Errorf("%s: %s is also in %s. Remove one of them, or specify the directory of one environment",
 			o.document.Source, o.id, other.document.Source.File)

@@ -188,8 +188,7 @@ func (r *Repository) namespaceOfTargetFile(preferred string) (namespace string) 
 // noDeployer explains why the target has no place for a namespace.
 func (r *Repository) noDeployer(c *Change) *Refusal {
 	for _, d := range r.deployers {
-		isDeclaredInTarget := !d.isAssumed() && r.contains(r.realPath(d.Controller.Source.File))
-		if !d.Selected || !isDeclaredInTarget && !r.hasRootInTarget(d) {
+		if !d.Selected || !r.declares(d) && !r.hasRootInTarget(d) {
 			continue
 		}
 		for _, release := range d.Unrendered {
@@ -201,8 +200,9 @@ func (r *Repository) noDeployer(c *Change) *Refusal {
 			return c.refuse("Its namespace might be deployed by %s, which cannot be rendered: %s. Fix that first.", r.describe(d), d.Failure)
 		}
 		isInNamespace := func(o *object) bool { return isWorkload(o.id) && o.id.Namespace == c.namespace() }
-		if d.root.layout == render.NoRoot && slices.ContainsFunc(r.objectsOf(d), isInNamespace) {
-			return c.refuse("Its namespace is deployed by %s, whose chart is not in the repository. %s", r.describe(d), c.chartRemedy())
+		isRelease := d.root.layout == render.NoRoot || d.root.layout == render.Chart && len(r.sharers(d, path.Join(d.root.dir, "Chart.yaml"))) > 0
+		if isRelease && slices.ContainsFunc(r.objectsOf(d), isInNamespace) {
+			return c.refuse("Its namespace is deployed by %s, whose chart is remote or shared. %s", r.describe(d), c.chartRemedy())
 		}
 	}
 	for _, d := range r.deployers {
@@ -212,6 +212,15 @@ func (r *Repository) noDeployer(c *Change) *Refusal {
 		}
 	}
 	return c.skip("Nothing in %s deploys the workloads of namespace %s. Specify their directory with --update.", r.Name, c.namespace())
+}
+
+// declares reports whether the target defines or builds the controller of a deployer.
+func (r *Repository) declares(d *deployer) bool {
+	if d.isAssumed() {
+		return false
+	}
+	id := source.ID{Kind: d.Controller.Kind, Namespace: d.Controller.Namespace, Name: d.Controller.Name}
+	return r.controllers[id] || r.contains(r.realPath(d.Controller.Source.File))
 }
 
 // notDefined explains why an object that no active deployer has cannot be edited or deleted.

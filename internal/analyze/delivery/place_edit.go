@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	separateDirectory = "Deploy a separate directory of Sidecars for this environment, and specify it with --update."
+	separateDirectory = "Keep the Sidecars in a separate file or directory that only this environment deploys, and specify it with --update."
 	ownKustomization  = "Deploy the files through a kustomization that only this environment uses, and include it in --update."
 )
 
@@ -187,7 +187,7 @@ func (r *Repository) placeHosts(c *Change, o *object) (*placement, *Refusal) {
 		return nil, c.refuse("Narrowing it in %s would also affect %s. Move the Sidecar to files that only %s deploys. "+
 			"To only add its missing hosts, specify --add-only.", m.file.name, r.describeAll(p.sharers), r.describe(o.deployer))
 	case !r.contains(m.file.path):
-		return nil, c.refuse("Its hosts are set in %s, which is outside %s. Specify a directory that contains that file.", m.file.name, r.Name)
+		return nil, c.refuse("Its hosts are set in %s, which is outside %s. Specify that file, or a directory that contains it.", m.file.name, r.Name)
 	}
 	return p, nil
 }

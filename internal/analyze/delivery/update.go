@@ -101,11 +101,11 @@ func (list failures) retry() (refusals []Refusal) {
 	return refusals
 }
 
-// checkIgnored refuses a new file that a controller would never see.
+// checkIgnored refuses a new file that a commit would omit.
 func (s *stage) checkIgnored(ctx context.Context) {
 	var created []string
 	for _, d := range s.sorted() {
-		if d.raw == nil && !d.placements[0].deployer.evidence().isAssumed() {
+		if d.raw == nil && !d.placements[0].deployer.evidence().isPlain() {
 			created = append(created, d.path)
 		}
 	}
@@ -121,7 +121,12 @@ func (s *stage) describeUpdate(u *Update, placements []*placement) {
 		}
 		u.drafts = append(u.drafts, d)
 		edit := Edit{Name: d.name, Created: d.raw == nil, Deleted: d.removes}
+		isCounted := map[*Change]bool{}
 		for _, p := range d.placements {
+			if isCounted[p.Change] {
+				continue
+			}
+			isCounted[p.Change] = true
 			if p.methods[0].file == d.file {
 				edit.Objects++
 			} else if p.methods[0].list == d.file {
@@ -152,13 +157,16 @@ func (s *stage) noteOnSharing(p *placement) string {
 // noteOnDeployer returns a condition for deploying a change that rendering cannot check.
 func (s *stage) noteOnDeployer(p *placement) string {
 	d := p.deployer.evidence()
+	isUndeployed := d.isPlain() && d == s.general && (s.input == nil || d.view != s.input) && d.view.environment == ""
 	switch {
-	case d.isPlain() && !s.IsDir:
-		if k := kustomize.File(source.Open(nil, path.Dir(s.path))); !k.IsZero() {
+	case isUndeployed:
+		if k := kustomize.File(source.Open(nil, path.Dir(s.path))); !s.IsDir && !k.IsZero() {
 			return "Add " + s.Name + " to the resources of " + s.nameOf(k.Key()) + "."
 		}
-	case d.isPlain() && p.deployer == s.general:
-		return "No kustomization, release, Flux or Argo CD resource in the repository deploys " + s.Name + "."
+		if s.IsDir || s.inputHasRoots() {
+			return "Nothing in the repository deploys " + s.Name + " yet, so the saving depends on you applying it, " +
+				"or referring to it from a kustomization, Flux or Argo CD."
+		}
 	case d.isAssumed() && s.IsDir && d.view.environment == "":
 		return "No release, Flux or Argo CD resource refers to these files. mesh-audit assumes that you deploy the directory of each."
 	case d.isAssumed():

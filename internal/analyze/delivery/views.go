@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"maps"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -30,48 +28,36 @@ func (r *Repository) findDeployers(ctx context.Context) error {
 		environments = append(environments, v)
 	}
 	own, err := r.selectView(ctx, environments)
-	if err != nil {
+	if err != nil || own == nil && r.isEverywhere {
 		return err
-	}
-	if own == nil && r.isEverywhere {
-		return nil
 	}
 	surroundings, err := r.viewSurroundings(ctx)
 	if err != nil {
 		return err
 	}
-	r.selected = own
 	if own != nil {
 		markRepeated(own.deployers)
 		r.active = filter(own.deployers, func(d *deployer) bool { return !d.isRepeated && r.isActive(d) })
-		r.countAll(filter(own.deployers, func(d *deployer) bool { return d.Selected }))
+		r.countAll(filter(own.deployers, isSelected))
+	}
+	if len(r.active) > 0 || r.isEverywhere {
+		r.selected = own
 	} else if err := r.selectFromTarget(ctx, surroundings); err != nil {
 		return err
 	}
-	isFromSettings := own != nil && own.environment != ""
-	for _, v := range environments {
-		if v != own {
-			r.countOthers(filter(v.deployers, func(d *deployer) bool { return d.Selected }), isFromSettings)
-		}
-	}
+	r.countEnvironments(filter(environments, func(v *view) bool { return v != own }))
 	if own != nil { // its other destinations, unless they are environments
-		r.countOthers(own.deployers, false)
+		r.countOthers(own)
 	}
-	r.countOthers(surroundings.deployers, false)
+	r.countOthers(surroundings)
 	for _, d := range r.active {
 		r.findTwin(d)
+		r.countValuesFiles(d)
 	}
 	return nil
 }
 
-// markRepeated finds the controllers that one environment reaches in several ways, such as through two bootstrap Applications.
-func markRepeated(list []*deployer) {
-	isKnown := map[[2]string]bool{}
-	for _, d := range list {
-		d.isRepeated = isKnown[[2]string{d.key, d.ClusterDir}]
-		isKnown[[2]string{d.key, d.ClusterDir}] = true
-	}
-}
+func isSelected(d *deployer) bool { return d.Selected }
 
 func (r *Repository) addView(ctx context.Context, environment string, options render.Options) (v *view, err error) {
 	v = &view{environment: environment, options: options}
@@ -92,43 +78,39 @@ func (r *Repository) isActive(d *deployer) bool {
 			return true
 		}
 	}
-	return r.hasRootInTarget(d) || d.readsFile(r.path)
+	return r.hasRootInTarget(d) || d.readsFile(r.path) || r.IsDir && d.readsFile(path.Join(r.path, "*"))
 }
 
 func (r *Repository) hasRootInTarget(d *deployer) bool {
 	return d.Selected && d.root.layout != render.NoRoot && r.contains(d.root.dir)
 }
 
-// selectView returns the environment or input that deploys the target, or nil.
-func (r *Repository) selectView(ctx context.Context, environments []*view) (*view, error) {
+// selectView returns the environment or input whose deployers take the changes, or nil. It also finds the view of the mesh.
+func (r *Repository) selectView(ctx context.Context, environments []*view) (_ *view, err error) {
 	using := filter(environments, func(v *view) bool { return slices.ContainsFunc(v.deployers, r.isActive) })
 	rooted := filter(environments, func(v *view) bool { return slices.ContainsFunc(v.deployers, r.hasRootInTarget) })
-	selected := slices.IndexFunc(using, func(v *view) bool { return v.environment == r.options.Selected })
+	if i := slices.IndexFunc(environments, func(v *view) bool { return v.environment == r.options.Selected }); i >= 0 {
+		r.input = environments[i]
+		if len(using) > 0 && !slices.Contains(using, r.input) {
+			return nil, fmt.Errorf("%s belongs to environment %s, but the input is environment %s. Specify a path of %[3]s",
+				r.Name, namesOf(using), r.options.Selected)
+		}
+		return r.input, nil
+	}
+	if options := r.inputOptions(); len(options.Filenames)+len(options.Kustomizations)+len(options.Releases) > 0 {
+		r.input, err = r.addView(ctx, "", options)
+	}
 	switch {
-	case selected >= 0:
-		return using[selected], nil
-	case r.isEverywhere:
-		rooted = nil
-	case r.options.Selected != "" && len(using) > 0:
-		return nil, fmt.Errorf("%s belongs to environment %s, but the input is environment %s. Specify a path of %[3]s",
-			r.Name, namesOf(using), r.options.Selected)
+	case err != nil, r.isEverywhere:
 	case len(rooted) == 1:
 		return rooted[0], nil
 	case len(using) == 1:
 		return using[0], nil
-	}
-	if options := r.inputOptions(); len(options.Filenames)+len(options.Kustomizations)+len(options.Releases) > 0 {
-		input, err := r.addView(ctx, "", options)
-		if err != nil || slices.ContainsFunc(input.deployers, r.isActive) {
-			return input, err
-		}
-		r.views = r.views[:len(r.views)-1]
-	}
-	if len(rooted) > 1 {
+	case len(rooted) > 1 && (r.input == nil || !slices.ContainsFunc(r.input.deployers, r.isActive)):
 		return nil, fmt.Errorf("%s has the manifests of several environments (%s). Specify the directory of one, or add --environment",
 			r.Name, namesOf(rooted))
 	}
-	return nil, nil
+	return r.input, err
 }
 
 func namesOf(environments []*view) string {
@@ -137,62 +119,6 @@ func namesOf(environments []*view) string {
 		names = append(names, v.environment)
 	}
 	return examples(names)
-}
-
-// inputOptions omits snapshots and streams. For a manifest in a target directory, it adds what is deployed with that file:
-// the kustomization or the Sidecars beside it.
-func (r *Repository) inputOptions() render.Options {
-	options := r.options.Input
-	options.Filenames = nil
-	directories := map[string]bool{}
-	for _, pattern := range r.options.Input.Filenames {
-		matches, _ := filepath.Glob(pattern) // reading the input has reported an invalid pattern
-		if _, err := os.Stat(pattern); err == nil {
-			matches = []string{pattern}
-		}
-		for _, name := range matches {
-			if isManifest(name) && r.IsDir && !r.isEverywhere && r.contains(r.realPath(name)) {
-				directories[filepath.Dir(name)] = true
-			}
-			if isManifest(name) || isDirectory(name) || r.realPath(name) == r.path {
-				options.Filenames = append(options.Filenames, name)
-			}
-		}
-	}
-	for _, dir := range slices.Sorted(maps.Keys(directories)) {
-		if kustomize.File(source.Open(nil, dir)).IsZero() {
-			options.Filenames = append(options.Filenames, filesWithSidecars(dir)...)
-			continue
-		}
-		included, _ := kustomize.Includes(source.Open(nil, dir))
-		isIncluded := func(name string) bool {
-			return slices.ContainsFunc(included, func(at source.Path) bool { return r.realPath(at.Key()) == r.realPath(name) })
-		}
-		if slices.ContainsFunc(options.Filenames, isIncluded) {
-			options.Filenames = slices.DeleteFunc(options.Filenames, isIncluded)
-			options.Kustomizations = append(slices.Clip(options.Kustomizations), dir)
-			options.AddedKustomizations = append(slices.Clip(options.AddedKustomizations), dir) // so that it downloads nothing
-		}
-	}
-	return options
-}
-
-func isManifest(name string) bool {
-	return slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)) && isRegularFile(name)
-}
-
-func filesWithSidecars(dir string) (names []string) {
-	entries, _ := os.ReadDir(dir) // the input has read a file in it
-	for _, entry := range entries {
-		name := filepath.Join(dir, entry.Name())
-		if !isManifest(name) {
-			continue
-		}
-		if text, _ := source.Open(nil, name).Read(); sidecarKind.Match(text) {
-			names = append(names, name)
-		}
-	}
-	return names
 }
 
 // optionsFor renders a path that the user did not name as input, so it downloads nothing unless that is allowed for every path.
@@ -213,7 +139,7 @@ func (r *Repository) viewSurroundings(ctx context.Context) (*view, error) {
 	dir := top.Key()
 	switch {
 	case top.InGit():
-	case !r.IsDir && !r.options.Repairs:
+	case !r.IsDir && !r.options.Repairs && !r.inputHasRoots():
 		dir = path.Dir(r.path)
 		if kustomize.File(top.At(dir)).IsZero() {
 			return &view{}, nil
@@ -265,59 +191,6 @@ func (r *Repository) selectFromTarget(ctx context.Context, surroundings *view) e
 		}
 	}
 	return nil
-}
-
-func (r *Repository) countAll(list []*deployer) {
-	for _, d := range list {
-		r.count(d)
-	}
-}
-
-// countOthers counts the deployers that are not known from an earlier view. Two environments are distinct even if their files are equal.
-func (r *Repository) countOthers(list []*deployer, areDistinct bool) {
-	unmatched := map[string]int{}
-	roots := map[string]bool{}
-	for _, d := range r.deployers {
-		if !d.isCountedIn(list) {
-			unmatched[d.key]++
-		}
-		roots[d.root.dir] = true
-	}
-	for _, d := range list {
-		isGuess := d.isAssumed() && d.view.environment == "" && roots[d.root.dir]
-		switch {
-		case d.isCounted, isGuess:
-		case unmatched[d.key] > 0 && !areDistinct:
-			unmatched[d.key]--
-		default:
-			r.count(d)
-		}
-	}
-}
-
-func (d *deployer) isCountedIn(list []*deployer) bool { return len(list) > 0 && d.view == list[0].view }
-
-// findTwin looks for the only controller or enclosing kustomization that deploys an assumed root.
-func (r *Repository) findTwin(d *deployer) {
-	if !d.isAssumed() {
-		return
-	}
-	var candidates []*deployer
-	for name := range d.reads {
-		for _, other := range r.readers[name] {
-			isOtherEnvironment := other.view.environment != "" && d.view.environment != ""
-			isEvidence := !other.isAssumed() || other.root.dir != d.root.dir && isWithin(d.root.dir, other.root.dir)
-			if isEvidence && !isOtherEnvironment && other.view != d.view && path.Dir(name) == d.root.dir && !slices.Contains(candidates, other) {
-				candidates = append(candidates, other)
-			}
-		}
-	}
-	if sameRoot := filter(candidates, func(other *deployer) bool { return other.root.dir == d.root.dir }); len(sameRoot) > 0 {
-		candidates = sameRoot
-	}
-	if len(candidates) == 1 {
-		d.twin = candidates[0]
-	}
 }
 
 // findGeneralDeployer decides whether the target takes every namespace: a file does, and so does a directory without workloads,

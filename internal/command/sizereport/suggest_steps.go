@@ -82,10 +82,10 @@ func (c Commands) afterRepair(r *suggest.Report, finding *suggest.Finding) textu
 		return textui.Note{
 			Text: "--update cannot edit " + r.SourceOf(finding) + ". Copy the printed hosts to its template, values or patch, and commit that.",
 		}
-	case place.File != searchedDirectory:
+	case place.Rendered:
 		return c.deployStep([]delivery.Place{place}, finding.ManagedBy)
-	case finding.ManagedBy != "":
-		return c.rollout("", finding.ManagedBy)
+	case place.File != searchedDirectory, finding.ManagedBy != "":
+		return c.rollout(place.File, finding.ManagedBy)
 	}
 	return textui.Note{Text: "Then deploy the file that the command changes."}
 }

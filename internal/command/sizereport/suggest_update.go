@@ -56,12 +56,14 @@ func (c Commands) deployStep(places []delivery.Place, manager string) textui.Not
 	case deployers[0] != "":
 		return textui.Note{Text: "Commit the changes. They are deployed by " + textui.Examples(deployers, 3) + "."}
 	case manager != "":
-		return textui.Note{Text: "Commit the changes, and check that " + manager +
-			" reads these files. It deploys these namespaces, and would revert a direct change."}
+		return textui.Note{Text: "Commit the changes, and make sure that they are deployed. " + manager + " would revert a direct change."}
 	case isRendered:
 		return textui.Note{Text: "Commit the changes, and deploy them with Helm or Kustomize."}
 	}
 	step := c.rollout(names[0], "")
+	if step.Code == "" {
+		step.Text = "Commit the changes, and deploy them."
+	}
 	for _, name := range names[1:] {
 		if step.Code != "" {
 			step.Code += " -f " + shell.Join(name)

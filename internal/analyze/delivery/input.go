@@ -1,0 +1,106 @@
+package delivery
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+// inputOptions omits snapshots and streams. For a manifest in a target directory, it adds what is deployed with that file:
+// the kustomization or the Sidecars beside it.
+func (r *Repository) inputOptions() render.Options {
+	options := r.options.Input
+	options.Filenames = nil
+	directories := map[string]bool{}
+	for _, pattern := range r.options.Input.Filenames {
+		matches, _ := filepath.Glob(pattern) // reading the input has reported an invalid pattern
+		if _, err := os.Stat(pattern); err == nil {
+			matches = []string{pattern}
+		}
+		for _, name := range matches {
+			if isManifest(name) && r.IsDir && !r.isEverywhere && r.contains(r.realPath(name)) {
+				directories[filepath.Dir(name)] = true
+			}
+			if isManifest(name) || isDirectory(name) || r.realPath(name) == r.path {
+				options.Filenames = append(options.Filenames, name)
+			}
+		}
+	}
+	for _, dir := range slices.Sorted(maps.Keys(directories)) {
+		if kustomize.File(source.Open(nil, dir)).IsZero() {
+			options.Filenames = append(options.Filenames, filesWithSidecars(dir)...)
+			continue
+		}
+		included, _ := kustomize.Includes(source.Open(nil, dir))
+		isIncluded := func(name string) bool {
+			return slices.ContainsFunc(included, func(at source.Path) bool { return r.realPath(at.Key()) == r.realPath(name) })
+		}
+		if slices.ContainsFunc(options.Filenames, isIncluded) {
+			options.Filenames = slices.DeleteFunc(options.Filenames, isIncluded)
+			options.Kustomizations = append(slices.Clip(options.Kustomizations), dir)
+			options.AddedKustomizations = append(slices.Clip(options.AddedKustomizations), dir) // so that it downloads nothing
+		}
+	}
+	return options
+}
+
+func isManifest(name string) bool {
+	return slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)) && isRegularFile(name)
+}
+
+func filesWithSidecars(dir string) (names []string) {
+	entries, _ := os.ReadDir(dir) // the input has read a file in it
+	for _, entry := range entries {
+		name := filepath.Join(dir, entry.Name())
+		if !isManifest(name) {
+			continue
+		}
+		if text, _ := source.Open(nil, name).Read(); sidecarKind.Match(text) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// checkInput rejects a target that belongs to another environment than the input's manifests.
+// A single file or a snapshot can stand for any cluster, so it shows nothing.
+func (r *Repository) checkInput() error {
+	if r.input == nil || r.input == r.selected || slices.ContainsFunc(r.active, r.isInInput) {
+		return nil
+	}
+	for _, d := range r.active {
+		for _, other := range filter(r.input.deployers, isSelected) {
+			isNamedFile := other.isPlain() && slices.Contains(r.input.options.Filenames, other.Files[0].Name)
+			isComparable := !other.isPlain() || d.isPlain() && !isNamedFile && len(r.workloads) > 0
+			if !d.isAssumed() && !other.isAssumed() || isComparable && slices.ContainsFunc(r.objectsOf(other), r.isWorkloadOfTarget) {
+				return fmt.Errorf("%s is deployed by %s, but the input is another environment, with %s. "+
+					"Specify a path that the input deploys, or add this one to the input", r.Name, r.describe(d), r.describe(other))
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Repository) isWorkloadOfTarget(o *object) bool {
+	return isWorkload(o.id) && len(r.objects[o.id]) > 0
+}
+
+func (r *Repository) isInInput(d *deployer) bool {
+	if d.view.environment != "" && r.input.environment != "" {
+		return d.view == r.input
+	}
+	return d.view == r.input || slices.ContainsFunc(r.input.deployers, func(other *deployer) bool {
+		return other.Selected && (other.key == d.key || other.isAssumed() && d.covers(other))
+	})
+}
+
+// inputHasRoots reports whether the input shows how its environment is deployed.
+func (r *Repository) inputHasRoots() bool {
+	return r.input != nil && (r.input.environment != "" || slices.ContainsFunc(r.input.deployers, func(d *deployer) bool { return !d.isPlain() }))
+}
