@@ -76,7 +76,7 @@ func TestRepairsOfTheCheckWork(t *testing.T) {
 	write(t, "bank.yaml", sidecar("bank", "./*"))
 	write(t, "t.csv", "shop,web,db.data\nbank,teller,db.data\nshop,admin,db.data\n")
 	check := []string{"suggest", "-f", "mesh.yaml", "-f", "shop.yaml", "-f", "bank.yaml", "--traffic", "t.csv", "--check"}
-	if status, report, _ := run(t, check...); status != 1 || runPrinted(t, report) != "suggest suggest" {
+	if status, report, _ := run(t, check...); status != 1 || runPrinted(t, report) != "suggest" {
 		t.Fatalf("exit code %d\n%s", status, report)
 	}
 	stdoutOf(t, check...)

@@ -55,14 +55,22 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	return p.Err()
 }
 
-// printRepairs prints one command for each file or namespace that lacks a host.
+// printRepairs prints the command that adds the missing hosts. For a cluster, it prints one for each namespace.
 func printRepairs(p *textui.Printer, r *suggest.Report, command Commands) {
 	var repairs []string
 	var rollouts []textui.Note
 	usesDefaultName := false
+	var findings []*suggest.Finding
 	for i := range r.Missing {
-		finding := &r.Missing[i].Finding
-		if repair := command.repair(r, finding); !slices.Contains(repairs, repair) {
+		findings = append(findings, &r.Missing[i].Finding)
+	}
+	common := command.repairPath(findings...)
+	for _, finding := range findings {
+		name := command.repairPath(finding)
+		if name != "" && !command.AllNamespaces {
+			name = common
+		}
+		if repair := command.repair(r, finding.Namespace, name); !slices.Contains(repairs, repair) {
 			repairs = append(repairs, repair)
 		}
 		if rollout := command.afterRepair(r, finding); !slices.Contains(rollouts, rollout) {
@@ -187,7 +195,7 @@ func unnamedFinding(r *suggest.Report, u suggest.UnnamedTraffic, command Command
 	case !command.ProxyLogs:
 		command.Suggest += " --proxy-logs"
 	}
-	commands = append(commands, command.repair(r, &u.Finding))
+	commands = append(commands, command.repair(r, u.Namespace, command.repairPath(&u.Finding)))
 	rollout := command.afterRepair(r, &u.Finding)
 	f.Notes = []textui.Note{
 		{Label: "fix", Text: "Find the host in the client's access logs, and add it to the file or directory that has your Sidecars:",

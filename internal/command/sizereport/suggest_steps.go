@@ -58,22 +58,39 @@ func (c Commands) file() string {
 	return cmp.Or(c.Directory, c.File, update.DefaultFile)
 }
 
-// repair returns the command that adds the missing hosts to the file of a finding's Sidecar.
-func (c Commands) repair(r *suggest.Report, finding *suggest.Finding) string {
+// repair returns the command that adds the missing hosts of a namespace. name is the path for --update, or empty.
+func (c Commands) repair(r *suggest.Report, namespace, name string) string {
 	if r.Traffic == nil {
 		c.Suggest += " --declared-only"
 	}
 	if c.AllNamespaces {
-		c.Suggest += " -n " + shell.Join(finding.Namespace)
+		c.Suggest += " -n " + shell.Join(namespace)
 	}
-	place := c.repairPlace(finding)
-	switch {
-	case place.File == "":
+	if name == "" {
 		return c.Suggest + " --add-only -o yaml"
-	case place.IsPatch: // --update does not accept a kustomization file
-		place.File = filepath.Dir(place.File)
 	}
-	return c.Suggest + " --add-only --update " + shell.Join(place.File)
+	return c.Suggest + " --add-only --update " + shell.Join(name)
+}
+
+// repairPath returns the path that contains the Sidecars of some findings, because a repair must add every missing host.
+// It returns "" if --update can edit none of them.
+func (c Commands) repairPath(findings ...*suggest.Finding) (common string) {
+	for _, finding := range findings {
+		place := c.repairPlace(finding)
+		if place.IsPatch { // --update does not accept a kustomization file
+			place.File = filepath.Dir(place.File)
+		}
+		common = cmp.Or(common, place.File)
+		for place.File != "" && !contains(common, place.File) {
+			common = filepath.Join(common, "..")
+		}
+	}
+	return common
+}
+
+func contains(dir, name string) bool {
+	relative, err := filepath.Rel(source.RealPath(dir), source.RealPath(name))
+	return err != nil || filepath.IsLocal(relative) // paths on different volumes have no common directory
 }
 
 func (c Commands) afterRepair(r *suggest.Report, finding *suggest.Finding) textui.Note {
@@ -87,7 +104,7 @@ func (c Commands) afterRepair(r *suggest.Report, finding *suggest.Finding) textu
 	case place.File != searchedDirectory, finding.ManagedBy != "":
 		return c.rollout(place.File, finding.ManagedBy)
 	}
-	return textui.Note{Text: "Then deploy the file that the command changes."}
+	return textui.Note{Text: "Deploy the file that the command changes."}
 }
 
 // searchedDirectory makes a repair find the source of a Sidecar. A guessed file name would become a second source.
