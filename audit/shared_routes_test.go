@@ -26,7 +26,8 @@ import (
 func threeNamespaces() string {
 	text := meshtest.Namespaces("a", "b", "c") + meshtest.Workload{Name: "c/client"}.String()
 	for _, name := range []string{"a/web", "b/web"} {
-		text += meshtest.Workload{Name: name}.String() + meshtest.Object("Service", name, "selector: {app: web}", "ports: [{name: http, port: 80}]")
+		text += meshtest.Workload{Name: name}.String() +
+			meshtest.Object("Service", name, "selector: {app: web}", "ports: [{name: http, port: 80}]")
 	}
 	return text
 }
