@@ -254,10 +254,11 @@ func (c *comparer) wideResourceOf(w *wideScope, xdsType string, r *result.Resour
 
 // itemOfResource adds a complete resource to the catalog. Overrides make it a new item, but have no cause of their own.
 func (c *comparer) itemOfResource(w *wideScope, xdsType string, r *result.Resource) item {
-	if len(r.Overrides) == 0 {
+	shared := c.catalog.sharedListOf(r)
+	if shared == r {
 		return c.itemOf(w, w.oneSided(xdsType, r, nil))
 	}
-	list := c.wideResourceOf(w, xdsType, c.catalog.sharedListOf(r))
+	list := c.wideResourceOf(w, xdsType, shared)
 	own := &result.Resource{Name: r.Name, Bytes: r.Bytes}
 	for _, override := range r.Overrides {
 		own.Parts = append(own.Parts, *override.Part)
@@ -268,8 +269,11 @@ func (c *comparer) itemOfResource(w *wideScope, xdsType string, r *result.Resour
 	return item{c.catalog.add(keyOf(&identity), change, r), list.cause}
 }
 
-// sharedListOf returns a route configuration without its overrides and reasons.
+// sharedListOf returns a route configuration without its overrides and reasons. It returns any other resource itself.
 func (c *catalog) sharedListOf(r *result.Resource) *result.Resource {
+	if len(r.Overrides) == 0 && !xdslist.IsLong(r) {
+		return r
+	}
 	key := xdslist.KeyOfParts(r)
 	if c.sharedLists[key] == nil {
 		c.sharedLists[key] = &result.Resource{Name: r.Name, SharedParts: r.SharedParts}
@@ -283,8 +287,8 @@ func (c *comparer) addParts(w *wideScope, xdsType string, r *result.Resource, ou
 		return
 	}
 	out.partSets = itemSets{}
-	if len(r.Overrides) > 0 {
-		c.addOverrides(w, xdsType, r, out)
+	if shared := c.catalog.sharedListOf(r); shared != r {
+		c.addOverrides(w, xdsType, r, shared, out)
 		return
 	}
 	for i := 1; i < r.PartCount(); i++ {
@@ -300,8 +304,7 @@ func (c *comparer) addParts(w *wideScope, xdsType string, r *result.Resource, ou
 }
 
 // addOverrides is addParts for a route configuration that takes all other items from its shared list.
-func (c *comparer) addOverrides(w *wideScope, xdsType string, r *result.Resource, out *wideResource) {
-	shared := c.catalog.sharedListOf(r)
+func (c *comparer) addOverrides(w *wideScope, xdsType string, r, shared *result.Resource, out *wideResource) {
 	list := c.wideResourceOf(w, xdsType, shared)
 	c.addParts(w, xdsType, shared, list)
 	out.parts = list.parts

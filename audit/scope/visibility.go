@@ -124,7 +124,8 @@ func (v *visibility) services(ns string) []*mesh.Service {
 // ofNamespaces are the services visible to a namespace that live in one of
 // owners, in the order of services.
 func (v *visibility) ofNamespaces(ns string, owners []string) []*mesh.Service {
-	var exported, public []*mesh.Service
+	var exported []*mesh.Service
+	var public []int // by Service.Index, which sorts much faster than the services
 	for _, svc := range v.exported[ns] {
 		if slices.Contains(owners, svc.Namespace) {
 			exported = append(exported, svc)
@@ -133,12 +134,16 @@ func (v *visibility) ofNamespaces(ns string, owners []string) []*mesh.Service {
 	for _, owner := range owners {
 		for _, svc := range v.byNamespace[owner] {
 			if v.isPublic[svc.Index] {
-				public = append(public, svc)
+				public = append(public, svc.Index)
 			}
 		}
 	}
-	slices.SortFunc(public, func(a, b *mesh.Service) int { return a.Index - b.Index })
-	return append(exported, public...)
+	slices.Sort(public)
+	services := slices.Grow(exported, len(public))
+	for _, index := range public {
+		services = append(services, v.view.Services[index])
+	}
+	return services
 }
 
 // indexed are the entries of the (host name, namespace) index for one host

@@ -140,9 +140,6 @@ func (in *inboundBuilder) buildShape(patches *patch.Set) *inboundShape {
 		shape.growth = in.patcher.Contributions(l.GetName(), shape.bytes)
 	}
 	shape.tags.conventional = in.filters.ConventionalNames(in.p, filter.Inbound)
-	if in.filters.MayDiscover() {
-		shape.discovered = envoy.ExtensionNames(l)
-	}
 	decoded := map[*listenerv3.FilterChain]*decodedChain{}
 	parts, chains := envoy.ListenerChainsFunc(l, origins, func(fc *listenerv3.FilterChain) []string {
 		decoded[fc] = in.decode(fc)
@@ -155,7 +152,9 @@ func (in *inboundBuilder) buildShape(patches *patch.Set) *inboundShape {
 		}
 		c.part.Fails = c.failures
 		shape.chains = append(shape.chains, c)
+		shape.discovered = append(shape.discovered, c.extensions...)
 	}
+	shape.discovered = envoy.SortedSet(shape.discovered)
 	return shape
 }
 

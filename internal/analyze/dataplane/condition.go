@@ -34,9 +34,10 @@ func (n *Network) peerCondition(peer *calls.PeerMatcher) *Condition {
 
 // isWorkload matches the pods of the same workload as pod.
 func isWorkload(pod *Pod) *Condition {
-	return &Condition{Key: "workload " + pod.Namespace + "/" + pod.Workload(), Matches: func(client *Pod) bool {
+	matches := func(client *Pod) bool {
 		return client.Namespace == pod.Namespace && client.Workload() == pod.Workload()
-	}}
+	}
+	return &Condition{Key: "workload " + pod.Namespace + "/" + pod.Workload(), Matches: matches, Namespaces: []string{pod.Namespace}}
 }
 
 // controllerLabels differ between the replicas or revisions of a workload.

@@ -28,9 +28,9 @@ type configCache struct {
 	scopes map[string]*result.Scope // by ID
 
 	builders map[*mesh.View]*configBuilder
-	envoys   map[any]*calls.Proxy                  // by the key from source
-	fixed    map[*result.Scope][]*result.Resource  // the clusters that belong to no service
-	lists    map[xdslist.Key[*result.Resource]]any // see sharedMessages
+	envoys   map[any]*calls.Proxy                                 // by the key from source
+	fixed    map[xdslist.Key[*result.Resource]][]*result.Resource // the clusters of a list that belong to no service
+	lists    map[xdslist.Key[*result.Resource]]any                // see sharedMessages
 }
 
 type configBuilder struct {
@@ -50,7 +50,7 @@ func newConfigCache(audit *result.Audit) configCache {
 		return c
 	}
 	c.audit, c.groups, c.scopes = audit, map[string]*result.Group{}, map[string]*result.Scope{}
-	c.fixed = map[*result.Scope][]*result.Resource{}
+	c.fixed = map[xdslist.Key[*result.Resource]][]*result.Resource{}
 	for i := range audit.Groups {
 		c.groups[audit.Groups[i].ID] = &audit.Groups[i]
 	}
@@ -96,15 +96,16 @@ func (c *configCache) source(proxy *mesh.Proxy, inbound bool) (key any, load fun
 // inboundResources returns a group's own resources and the passthrough clusters and extension configurations of its scope.
 func (c *configCache) inboundResources(group *result.Group) result.Resources {
 	shared := c.scopes[group.Scope]
-	if c.fixed[shared] == nil {
+	list := xdslist.KeyOf(shared.Resources.CDS)
+	if c.fixed[list] == nil {
 		for _, cluster := range shared.Resources.CDS {
 			if cluster.Service == "" {
-				c.fixed[shared] = append(c.fixed[shared], cluster)
+				c.fixed[list] = append(c.fixed[list], cluster)
 			}
 		}
 	}
 	resources := group.Resources
-	resources.CDS = slices.Concat(resources.CDS, c.fixed[shared])
+	resources.CDS = slices.Concat(resources.CDS, c.fixed[list])
 	resources.ECDS = slices.Concat(resources.ECDS, shared.Resources.ECDS)
 	return resources
 }

@@ -115,7 +115,8 @@ func (e *Evaluator) add(np *snapshot.NetworkPolicy) {
 	if np.Spec == nil {
 		return
 	}
-	in := policy{ref: np.Ref(), selector: compileSelector(&np.Spec.PodSelector), digest: digest(0, np.Namespace, np.Spec.String())}
+	encoded, _ := np.Spec.Marshal() // the generated code sorts maps, and has no error for this type
+	in := policy{ref: np.Ref(), selector: compileSelector(&np.Spec.PodSelector), digest: digest(0, np.Namespace, string(encoded))}
 	out := in
 	for _, r := range np.Spec.Ingress {
 		in.rules = append(in.rules, compileRule(np.Namespace, r.From, r.Ports))

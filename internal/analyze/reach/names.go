@@ -85,7 +85,7 @@ func (c *Comparison) Names(clients Set, others ...string) *Names {
 func (n *namer) summarize(all []string) *Names {
 	slices.Sort(all)
 	names := &Names{All: slices.Compact(all), namer: n}
-	meshed := make([]string, 0, len(names.All)) // the patterns for the names in the mesh
+	var meshed []string // the patterns for the names in the mesh
 	total := 0
 	for rest := names.All; len(rest) > 0; { // one namespace at a time
 		namespace, _, _ := strings.Cut(rest[0], "/")
