@@ -16,40 +16,25 @@ var (
 	yamlStart = regexp.MustCompile(`^\s*(---\s|- |[A-Za-z_@"'][\w"'.@-]*:\s)`)
 )
 
-// recordPaths locate the records in the responses of CloudWatch Logs, Elasticsearch and Loki.
-var recordPaths = []struct{ key, path string }{
-	{`"events"`, ".events[]"}, {`"hits"`, ".hits.hits[]"}, {`"resultType"`, ".data.result[].values[]"},
-}
+// yamlList matches a top-level field that is a list.
+var yamlList = regexp.MustCompile(`(?m)^([A-Za-z_]\w*):\r?\n *- `)
 
 // export is a JSON or YAML file. The zero value is any other file.
-type export struct{ format, command, path string }
+type export struct {
+	format string
+	start  []byte
+}
 
 // exportOf identifies a file by its first bytes.
 func exportOf(start []byte) export {
 	start = bytes.TrimPrefix(start, []byte("\ufeff"))
-	e := export{path: "."}
 	switch {
 	case jsonStart.Match(start):
-		e.format = "JSON"
-		e.command = "jq -c"
+		return export{"JSON", bytes.Clone(start)}
 	case yamlStart.Match(start):
-		e.format = "YAML"
-		e.command = "yq -o=json -I=0"
-	default:
-		return export{}
+		return export{"YAML", bytes.Clone(start)}
 	}
-	start = bytes.TrimSpace(bytes.TrimPrefix(bytes.TrimSpace(start), []byte("---")))
-	if bytes.HasPrefix(start, []byte("[")) || bytes.HasPrefix(start, []byte("- ")) {
-		e.path = ".[]"
-		return e
-	}
-	for _, known := range recordPaths {
-		if bytes.Contains(start, []byte(known.key)) {
-			e.path = known.path
-			break
-		}
-	}
-	return e
+	return export{}
 }
 
 // isTimeField reports a line of an indented export that has only a collector's timestamp.
@@ -63,11 +48,28 @@ func (e export) isTimeField(line []byte) bool {
 
 // unreadable explains how to convert an export that does not have one record on each line.
 func (e export) unreadable(name string) error {
-	file := name
+	file := shell.Join(name)
 	if name == StandardInput {
 		file = "FILE"
 	}
-	return fmt.Errorf("%s is a %s export that does not have one log record on each line. To extract the records, run:\n  %s '%s' %s\n"+
-		"Pipe the output to --pushes -. If the records are in another field, change the path",
-		name, e.format, e.command, e.path, shell.Join(file))
+	var commands string
+	if e.format == "JSON" {
+		commands = fmt.Sprintf("jq -c '%s' %s", jsonRecordPath(e.start), file)
+	} else {
+		commands = fmt.Sprintf("yq -o=json -I=0 '%s' %s  # with the Go yq (mikefarah/yq)\n"+
+			"  yq -c '%[1]s' %[2]s  # with the Python yq (kislyuk/yq)", yamlRecordPath(e.start), file)
+	}
+	return fmt.Errorf("%s is a %s export that does not have one log record on each line. To extract the records, run:\n  %s\n"+
+		"Pipe the output to --pushes -. If the records are in another field, change the path", name, e.format, commands)
+}
+
+func yamlRecordPath(start []byte) string {
+	start = bytes.TrimSpace(bytes.TrimPrefix(bytes.TrimSpace(start), []byte("---")))
+	if bytes.HasPrefix(start, []byte("- ")) {
+		return ".[]"
+	}
+	if field := yamlList.FindSubmatch(start); field != nil {
+		return "." + string(field[1]) + "[]"
+	}
+	return "."
 }

@@ -19,6 +19,9 @@ const (
 	maxPushes    = 1_000_000 // distinct values of Push, and proxies
 )
 
+// bufferBytes is also the part of an export in which the path of its records is searched.
+const bufferBytes = 64 << 10
+
 // StandardInput is the name of that stream in messages.
 const StandardInput = "standard input"
 
@@ -86,14 +89,14 @@ func (l *Log) Read(name string, r io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	buffered := bufio.NewReader(text)
-	start, err := buffered.Peek(1 << 10)
+	buffered := bufio.NewReaderSize(text, bufferBytes)
+	start, err := buffered.Peek(bufferBytes)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) { // gzip repeats the last of these
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	file := &reader{log: l, export: exportOf(start), pods: map[string]*pod{}, keys: map[string]Key{}}
 	lines := bufio.NewScanner(buffered)
-	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
+	lines.Buffer(make([]byte, 2*bufferBytes), maxLineBytes)
 	lines.Split(splitLines)
 	for lines.Scan() {
 		file.read(lines.Bytes())

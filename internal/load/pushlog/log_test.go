@@ -212,6 +212,9 @@ func TestExports(t *testing.T) {
 	if err := json.Indent(&indented, []byte("["+lines+"]"), "", "  "); err != nil {
 		t.Fatal(err)
 	}
+	nested := func(format string) string {
+		return strings.ReplaceAll(strings.TrimSpace(join(records, func(r record) string { return fmt.Sprintf(format, r.text()) })), "\n", ",")
+	}
 	folded := join(records, func(r record) string {
 		return "---\ntextPayload: \"" + strings.Replace(r.text(), " since last change", "\n  since last change", 1) + `"`
 	})
@@ -220,7 +223,13 @@ func TestExports(t *testing.T) {
 		{indented.String(), "jq -c '.[]' x.log"},
 		{`{"events": [` + lines + "]}", "jq -c '.events[]' x.log"},
 		{"[" + strings.Repeat(lines+",", 700) + "{}]", "jq -c '.[]' x.log"},
-		{folded, "yq -o=json -I=0 '.' x.log"},
+		{`{"results": [` + nested(`[{"field": "@timestamp", "value": "x"}, {"field": "@message", "value": %q}]`) + "]}", "'.results[]'"},
+		{`{"tables": [{"columns": [{"name": "a"}, {"name": "b"}], "rows": [` + nested(`[1, %q]`) + "]}]}", "'.tables[].rows[]'"},
+		{`{"data": {"result": [{"values": [` + nested(`["1", %q]`) + "]}]}}", "'.data.result[].values[]'"},
+		{`{"@a": {"it's": [` + nested(`%q`) + "]}}", `'."@a"[]?[]'`},
+		{folded, "yq -o=json -I=0 '.' x.log  # with the Go yq"},
+		{folded, "yq -c '.' x.log  # with the Python yq"},
+		{"events:\n" + strings.ReplaceAll(folded, "---\n", "- "), "yq -c '.events[]' x.log"},
 	} {
 		err := new(pushlog.Log).Read("x.log", strings.NewReader(c.text))
 		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "level") {
@@ -281,6 +290,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(join(pod(1, 0)[:6], record.text))
 	f.Add(join(append([]record{{0, "push triggered configs=[Secret/a/b] reasons=[secret]"}}, pod(7, 0)[:3]...), record.json))
 	f.Add(`[{"time":"` + collectedAt + `","msg":"CDS: PUSH request for node:a.b resources:3 size:1.0kB"}]`)
+	f.Add(`{"a": [{"b": ["Push debounce stable[1]", "Push debounce stable[2]"]}]}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		log := &pushlog.Log{}
 		if log.Read("fuzz", strings.NewReader(text)) != nil || log.Check() != nil {
