@@ -76,6 +76,8 @@ func TestLargeGrowth(t *testing.T) {
 		return teamResource("VirtualService", "team-0", "web", "hosts: [web.team-0.svc.cluster.local], http: ["+
 			repeated(80, "{match: [{uri: {prefix: /%d/}}], route: [{destination: {host: web}}]}")+", {route: [{destination: {host: web}}]}]"+more)
 	}
+	storeRoute := teamResource("VirtualService", "data", "store",
+		"hosts: [store], exportTo: [.], http: [{match: [{port: 9100}], route: [{destination: {host: store}}]}]")
 	sidecar := teamResource("Sidecar", "team-2", "default", "egress: [{hosts: [./*, istio-system/*]}]")
 	for name, c := range map[string]struct {
 		url        string
@@ -106,6 +108,14 @@ func TestLargeGrowth(t *testing.T) {
 				`exportTo="."`:      headless(30, "networking.istio.io/exportTo: '.'", "port: 9100"),
 				"appProtocol: http": headless(30, "", "port: 9100, appProtocol: http"),
 				"appProtocol: tcp":  headless(30, "", "port: 9100, appProtocol: tcp"),
+			},
+		},
+		"scaling with an HTTP route": {
+			url: "none", base: append(headless(3, "", "port: 9100"), storeRoute),
+			head: append(headless(30, "", "port: 9100"), storeRoute), cause: "StatefulSet data/store",
+			remedies: map[string][]string{
+				`exportTo="."`:      append(headless(30, "networking.istio.io/exportTo: '.'", "port: 9100"), storeRoute),
+				"appProtocol: http": append(headless(30, "", "port: 9100, appProtocol: http"), storeRoute),
 			},
 		},
 		"routes": {
