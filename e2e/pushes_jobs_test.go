@@ -91,7 +91,7 @@ spec:
 `
 
 // TestPushesOfJobs compares the promised savings with a real istiod when connections dominate:
-// with the suggested Sidecars, which omit namespaces without running pods, and then with one for the Jobs too.
+// with the suggested Sidecars of the 12 namespaces that have running pods, and then with one for the Jobs too.
 func TestPushesOfJobs(t *testing.T) {
 	c, err := startCluster(t.TempDir(), anyAccount)
 	must(t, err)
@@ -105,7 +105,7 @@ func TestPushesOfJobs(t *testing.T) {
 		BytesPerSecond, AfterBytesPerSecond float64
 		Causes                              []struct{ Connections struct{ Namespaces []string } }
 	}
-	suggest := []string{"suggest", "--declared-only", "--pushes", log}
+	suggest := []string{"suggest", "--declared-only", "--pushes", log, "--top", "12"}
 	sidecars := mustAudit(t, c.kubeconfig, append(suggest, "-o", "yaml")...).stdout
 	all := write(t, sidecars+jobSidecar)
 	priced := mustAudit(t, c.kubeconfig, "scope", "--pushes", log, "--on", "live", "-f", all, "-o", "json").stdout

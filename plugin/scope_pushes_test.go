@@ -141,7 +141,17 @@ func TestRecordedJobs(t *testing.T) {
 	if first := applied.Causes[0]; first.Name != "Connections from new pods of batch/report" || first.Connections.Pods != 60 {
 		t.Errorf("the first cause is %+v, want the Jobs", first)
 	}
-	proposed := decodedRun[suggest.Report](t, "suggest", "-f", mesh, "--declared-only", "--pushes", log)
+	// The run "suggested" has the 12 Sidecars of the namespaces with running pods.
+	proposed := decodedRun[suggest.Report](t, "suggest", "-f", mesh, "--declared-only", "--pushes", log, "--top", "12")
+	warning := "New pods in namespace batch cause about 65%"
+	if !strings.Contains(strings.Join(proposed.Warnings, " "), warning) {
+		t.Errorf("got %q, want %s", proposed.Warnings, warning)
+	}
+	all := decodedRun[suggest.Report](t, "suggest", "-f", mesh, "--declared-only", "--pushes", log)
+	share := float64(all.Selected.Saving.PushBytesPerSecond) / float64(*all.PushBytesPerSecond)
+	if len(all.Proposals) != 13 || len(all.Warnings) > 0 || math.Abs(share-(1-runs["all"].Bytes/runs["open"].Bytes)) > 0.1 {
+		t.Errorf("want a Sidecar for the Jobs too, but %d save %.2f, with the warnings %q", len(all.Proposals), share, all.Warnings)
+	}
 	for name, promised := range map[string]float64{
 		"all":       1 - float64(*applied.AfterBytesPerSecond)/float64(applied.BytesPerSecond),
 		"suggested": float64(proposed.Selected.Saving.PushBytesPerSecond) / float64(*proposed.PushBytesPerSecond),
@@ -182,6 +192,40 @@ func TestPushesReportLeadsWithThePresent(t *testing.T) {
 		hasHistory := strings.HasPrefix(lines[2], "The 60 minutes before") && strings.Contains(lines[2], "shop/storefront")
 		if status != c.status || !leads || !hasHistory {
 			t.Errorf("%s: exit code %d\n%s%s", input, status, out, errs)
+		}
+	}
+}
+
+// TestPushesHeadline has logs of 30 minutes. A route changes between two of their seconds.
+func TestPushesHeadline(t *testing.T) {
+	const route, endpoints = "VirtualService/shop/storefront", "Endpoints/shop/cart.shop.svc.cluster.local"
+	noMesh := "--kubeconfig=" + savedAs(t, "empty", nil)
+	for want, c := range map[string]struct {
+		input                      string
+		from, to, endpointInterval int
+	}{
+		"VirtualService shop/storefront went from 0 to 20 per minute": {noMesh, 1500, 1800, 1},
+		"VirtualService shop/storefront went from 20 to 0 per minute": {noMesh, 0, 1500, 1},
+		"That is almost no traffic":                                   {"--demo", 0, 600, 1800},
+	} {
+		var text strings.Builder
+		number := 100
+		push := func(second int, key string) {
+			number++
+			fmt.Fprintf(&text, "%s\tinfo\tads\tPush debounce stable[%d] 1 for config %s: 1s since last change, 1s since last push, forced=false\n",
+				time.Unix(1_800_000_000+int64(second), 0).UTC().Format(time.RFC3339), number, key)
+		}
+		for second := range 1801 {
+			if second%c.endpointInterval == 0 {
+				push(second, endpoints)
+			}
+			if second >= c.from && second < c.to && second%3 == 0 {
+				push(second, route)
+			}
+		}
+		_, out, errs := run(t, "scope", "--pushes", savedAs(t, "istiod.log", []byte(text.String())), c.input)
+		if !strings.HasPrefix(strings.Split(out+"\n", "\n")[1], want) || strings.Contains(out, "To reduce this") {
+			t.Errorf("want %q on the second line, got\n%s%s", want, out, errs)
 		}
 	}
 }

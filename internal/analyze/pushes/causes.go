@@ -66,7 +66,7 @@ type cause struct {
 	label       string          // of a cause that is not one resource
 	why         string          // overrides that of the main effect
 	isSearched  bool            // the resource is of a kind that a mesh has
-	missing     map[string]bool // the names of the merged resources that the mesh lacks
+	merged      map[string]bool // the names of resources that the mesh lacks; see also minorResources
 	routes      []result.Ref    // that istiod merges into one VirtualService
 	connections *Connections
 	effects     []*effect
@@ -76,8 +76,8 @@ func (c *cause) name() string {
 	switch o := c.object; {
 	case c.label != "":
 		return c.label
-	case len(c.missing) > 1:
-		return o.Kind + " " + o.Namespace + "/* (" + textui.Number(len(c.missing)) + ")"
+	case len(c.merged) > 1:
+		return o.Kind + " " + o.Namespace + "/* (" + textui.Number(len(c.merged)) + ")"
 	default:
 		return refName(o)
 	}
@@ -119,6 +119,7 @@ type resolver struct {
 	effectIndex   map[effectKey]*effect
 	typical       map[string]*result.Service // by namespace
 	legacyBalance map[pushlog.Key]int
+	minor         map[pushlog.Key]bool // empty if there is a mesh
 }
 
 type causeKey struct {
@@ -137,6 +138,7 @@ func newResolver(c *catalog) *resolver {
 		typical: map[string]*result.Service{}, legacyBalance: legacyBalance(c.log),
 	}
 	if c.current == nil {
+		r.minor = minorResources(c.log)
 		return r
 	}
 	for i := range c.current.Audit.Services { // largest first, so the smallest of the most widely imported services remains
@@ -191,8 +193,8 @@ func (r *resolver) finish() {
 		r.ambient, _ = r.add(effectKey{cause: row, kind: "logged"}, effect{basis: logged, why: ambientChanges + "; the size is logged"})
 	}
 	for _, c := range r.causes {
-		if len(c.missing) == 1 {
-			c.object.Name = slices.Collect(maps.Keys(c.missing))[0]
+		if len(c.merged) == 1 {
+			c.object.Name = slices.Collect(maps.Keys(c.merged))[0]
 		}
 	}
 }
@@ -243,6 +245,11 @@ func (r *resolver) resolve(key pushlog.Key) *effect {
 		t.Service = r.typical[key.Namespace]
 		e.why += "; not in the mesh, so priced like a new resource"
 	}
+	isMinor := e.basis == predicted && r.minor[resourceOf(key)]
+	if isMinor {
+		t.Object.Name = ""
+		e.why += "; many resources with a small share each"
+	}
 	if e.basis == predicted {
 		row.object = t.Object
 	}
@@ -252,11 +259,11 @@ func (r *resolver) resolve(key pushlog.Key) *effect {
 	if t.Service != nil {
 		id.host = t.Service.Host
 	}
-	if t.New {
-		if id.cause.missing == nil {
-			id.cause.missing = map[string]bool{}
+	if t.New || isMinor {
+		if id.cause.merged == nil {
+			id.cause.merged = map[string]bool{}
 		}
-		id.cause.missing[name] = true
+		id.cause.merged[name] = true
 	}
 	added, isNew := r.add(id, e)
 	if isNew && e.basis == predicted {
@@ -271,6 +278,8 @@ func (r *resolver) describeService(e *effect, t *diff.Trigger) {
 	e.onlyHTTP = e.headless && t.Service.HTTP
 	e.isUnlogged = t.Kind == kindEndpoints && !e.headless
 	switch {
+	case r.current == nil && t.Kind == kindEndpoints:
+		e.why = "endpoints change; cost unknown"
 	case e.usesDNS:
 		e.why = "DNS resolution: each change, even of an endpoint, " + resendsRoutes
 	case e.onlyHTTP && r.rules().UnrelatedKindsResendEndpoints:

@@ -32,6 +32,14 @@ type client struct {
 	effect   *effect // its unit is one requested byte
 }
 
+// pricedAs returns the workload whose configuration the client receives.
+func (c *client) pricedAs() workloadName {
+	if c.isInMesh {
+		return c.workload
+	}
+	return workloadName{c.workload.namespace, anyPod}
+}
+
 type workloadName struct{ namespace, name string }
 
 func (w workloadName) String() string { return w.namespace + "/" + w.name }
@@ -72,10 +80,7 @@ func newClients(log *pushlog.Log, current *audit.Computation) *clients {
 		case proxy.Reconnects(), c.ranBefore(proxy, start):
 			found.reason = reconnection
 		}
-		priced := found.workload
-		if !found.isInMesh {
-			priced.name = anyPod
-		}
+		priced := found.pricedAs()
 		if c.effects[priced] == nil {
 			c.effects[priced] = &effect{basis: logged}
 		}

@@ -10,9 +10,11 @@ import (
 )
 
 const (
-	// ownRowShare is the fraction of the requested bytes from which a namespace has its own row.
+	// ownRowShare is the fraction of the requested bytes from which a namespace, or a pod in a loop, has its own row.
 	ownRowShare = 0.1
-	// namingShare is the fraction of a row's bytes from which a pod, workload or namespace gives the row its name.
+	// loopConnections is the number of connections from which a pod is in a loop.
+	loopConnections = 5
+	// namingShare is the fraction of a row's bytes from which a workload or namespace gives the row its name.
 	namingShare = 0.9
 )
 
@@ -20,6 +22,7 @@ const (
 type connectionGroup struct {
 	reason    requestReason
 	namespace string
+	loop      *pushlog.Proxy // nil unless the row is that of one pod
 }
 
 // connectionRows groups the proxies that requested configuration.
@@ -28,8 +31,13 @@ func (w *Workload) connectionRows() (rows []*row) {
 	proxies := slices.SortedFunc(maps.Keys(requests), func(a, b *pushlog.Proxy) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Pod, b.Pod))
 	})
+	isLarge := func(bytes int64) bool { return float64(bytes) >= ownRowShare*float64(w.period.Sent.Requested) }
 	groupOf := func(p *pushlog.Proxy) connectionGroup {
-		return connectionGroup{w.clients.byProxy[p].reason, p.Namespace}
+		group := connectionGroup{reason: w.clients.byProxy[p].reason, namespace: p.Namespace}
+		if requests[p].Connections >= loopConnections && isLarge(requests[p].Bytes) {
+			group.loop = p
+		}
+		return group
 	}
 	bytes := map[connectionGroup]int64{}
 	for _, p := range proxies {
@@ -39,7 +47,7 @@ func (w *Workload) connectionRows() (rows []*row) {
 	members := map[connectionGroup][]*pushlog.Proxy{}
 	for _, p := range proxies {
 		group := groupOf(p)
-		if group.reason == subscription || float64(bytes[group]) < ownRowShare*float64(w.period.Sent.Requested) {
+		if group.reason == subscription || !isLarge(bytes[group]) {
 			group.namespace = ""
 		}
 		if members[group] == nil {
@@ -55,16 +63,25 @@ func (w *Workload) connectionRows() (rows []*row) {
 
 func (w *Workload) connectionRow(reason requestReason, proxies []*pushlog.Proxy) *row {
 	r := &row{cause: &cause{connections: &Connections{Pods: len(proxies), Reconnecting: reason == reconnection}}}
-	pods, workloads, namespaces := map[string]int64{}, map[string]int64{}, map[string]int64{}
+	// New pods and groups of pods are a sample of those on all istiod pods. One reconnecting pod has no counterparts there.
+	isOnePod := reason == reconnection && len(proxies) == 1
+	scale := w.forMesh(1)
+	if isOnePod {
+		scale = w.period.PodSeconds / w.period.Seconds
+	}
+	workloads, namespaces := map[string]int64{}, map[string]int64{}
 	for _, p := range proxies {
 		c, requests := w.clients.byProxy[p], w.period.Requests[p]
 		r.lines += requests.Connections
-		r.addWeight(c.effect, w.forMesh(requests.Bytes))
-		pods[p.Namespace+"/"+p.Pod] += requests.Bytes
+		r.addWeight(c.effect, scale*float64(requests.Bytes))
+		w.requestScales[p] = scale
+		if requests.Connections > 0 {
+			w.connected[c.pricedAs()] = true
+		}
 		workloads[c.workload.String()] += requests.Bytes
 		namespaces[p.Namespace] += requests.Bytes
 	}
-	r.changes = w.forMesh(int64(r.lines))
+	r.changes = scale * float64(r.lines)
 	r.connections.Namespaces = largestFirst(namespaces)
 	r.connections.Workloads = largestFirst(workloads)
 	count := textui.Count(len(proxies), "pod", "pods")
@@ -81,10 +98,10 @@ func (w *Workload) connectionRow(reason requestReason, proxies []*pushlog.Proxy)
 		r.label = "Connections from new pods "
 		r.why = count + " connected once, and received all configuration"
 	}
-	pod, workload, namespace := dominant(pods), dominant(workloads), dominant(namespaces)
+	workload, namespace := dominant(workloads), dominant(namespaces)
 	switch {
-	case pod != "" && reason == reconnection:
-		r.label += "of pod " + pod
+	case isOnePod:
+		r.label += "of pod " + proxies[0].Namespace + "/" + proxies[0].Pod
 	case workload != "":
 		r.label += "of " + workload
 	case namespace != "":
@@ -112,4 +129,27 @@ func dominant(bytes map[string]int64) string {
 		return ""
 	}
 	return largest
+}
+
+// Connects reports whether pods of a workload connected in the period.
+func (w *Workload) Connects(namespace, workload string) bool {
+	return w.connected[workloadName{namespace, workload}]
+}
+
+// ConnectsUnknown reports whether pods of a workload that the mesh lacks connected from a namespace.
+func (w *Workload) ConnectsUnknown(namespace string) bool { return w.Connects(namespace, anyPod) }
+
+// NewPodShares returns the fraction of the traffic that the first connections of pods cause, by namespace.
+func (w *Workload) NewPodShares() map[string]float64 {
+	bytes := map[string]int64{}
+	for p, requests := range w.period.Requests {
+		if w.clients.byProxy[p].reason == newPod {
+			bytes[p.Namespace] += requests.Bytes
+		}
+	}
+	shares, total := map[string]float64{}, max(1, w.estimate())
+	for namespace, n := range bytes {
+		shares[namespace] = w.forMesh(n) / w.period.PodSeconds / total
+	}
+	return shares
 }

@@ -125,3 +125,17 @@ func TestWithoutMesh(t *testing.T) {
 		t.Errorf("got %+v and %+v, want the logged 100 kB for each", jobs, r.Logged)
 	}
 }
+
+func TestShortLivedResourcesWithoutMesh(t *testing.T) {
+	log := slices.Repeat([]string{"1 VirtualService/shop/cart 1 forced=false", "1 " + cartEndpoints + " 1 forced=false"}, 4)
+	for i := range 30 {
+		log = append(log, fmt.Sprintf("1 VirtualService/shop/pr-%d 1 forced=false", i))
+	}
+	r := reportOf(t, nil, log...)
+	if got := r.Causes[0]; len(r.Causes) != 3 || got.Name != "VirtualService shop/* (30)" || got.PerMinute != 30 || got.Missing != 0 {
+		t.Errorf("got %+v", r.Causes)
+	}
+	if got := causeOf(t, r, "Service shop/cart"); !strings.Contains(got.Why, "unknown") {
+		t.Errorf("the Service might be headless, but got %+v", got)
+	}
+}

@@ -188,3 +188,14 @@ func TestMismatchedMesh(t *testing.T) {
 		}
 	}
 }
+
+// TestOnePodIsNotScaled has an istiod pod with 9 of the demo's 27 proxies.
+func TestOnePodIsNotScaled(t *testing.T) {
+	log := slices.Concat([]string{"1 Secret/a/b 1 forced=false", "!XDS: Pushing Services:18 ConnectedEndpoints:9"},
+		slices.Repeat(connects("loop.pay"), 10), slices.Repeat(connects("db-0.pay", "db-1.pay"), 2))
+	r := reportOf(t, demoMesh(t, "shop", audit.Options{Brief: true, Sizes: true}), log...)
+	loop, others := causeOf(t, r, "Reconnections of pod pay/loop"), causeOf(t, r, "Reconnections of pay/db")
+	if loop.PerMinute != 10 || !strings.HasPrefix(loop.Why, "1 pod ") || others.PerMinute != 3*4 || r.BytesPerSecond != 1000*(10+3*4) {
+		t.Errorf("got %d B/s, %+v and %+v", r.BytesPerSecond, loop, others)
+	}
+}

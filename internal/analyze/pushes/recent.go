@@ -64,29 +64,33 @@ func (w *Workload) startOfPresent() (start time.Time, found bool) {
 	return start, found
 }
 
+// nominalSize compares the changes of resources if there are no prices.
+func (e *effect) nominalSize() float64 {
+	if e.basis == predicted && !e.isUnlogged {
+		return nominalResend
+	}
+	return 1
+}
+
 // eachEvent reports the events of each cause, with their size and number.
 func (w *Workload) eachEvent(totals *pushlog.Totals, report func(cause any, size, n float64)) {
 	hasPrices := w.current != nil
 	for push, n := range totals.Pushes {
 		for _, s := range w.attributions[push].shares {
 			size := s.weight * w.prices.bytes(s.effect)
-			switch {
-			case hasPrices:
-			case s.effect.basis == predicted && !s.effect.isUnlogged:
-				size = nominalResend * s.changes
-			default:
-				size = s.changes
+			if !hasPrices {
+				size = s.effect.nominalSize() * s.changes
 			}
 			report(s.effect.cause, size, float64(n))
 		}
 	}
 	for proxy, r := range totals.Requests {
 		c, n := w.clients.byProxy[proxy], float64(max(1, r.Connections))
-		size := w.forMesh(r.Bytes) / n
+		size := w.requestScales[proxy] * float64(r.Bytes) / n
 		if !hasPrices {
 			size = float64(nominalResend * min(1, r.Connections))
 		}
-		report(connectionGroup{c.reason, proxy.Namespace}, size, n)
+		report(connectionGroup{reason: c.reason, namespace: proxy.Namespace}, size, n)
 	}
 	if hasPrices && totals.Sent.Ambient > 0 { // the log has no events for these bytes, so only their variation gives a unit
 		report(w.ambient.cause, 1, w.forMesh(totals.Sent.Ambient))

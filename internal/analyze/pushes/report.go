@@ -115,6 +115,8 @@ type Cause struct {
 	// The fraction of estimatedBytesPerSecond.
 	Share float64 `json:"share"`
 	Why   string  `json:"why"`
+
+	load float64 // bytes per second, or the rate times a nominal size if there is no mesh
 }
 
 // Report ranks the causes. after is the mesh with the manifests of --on, or nil.
@@ -154,8 +156,8 @@ func (w *Workload) rank(later *prices) *Period {
 		lacksPrice := main.basis != logged && w.current == nil || main.isAmbient && rate == 0
 		cause := Cause{
 			Name: r.name(), Object: r.object, MergedRoutes: r.routes, Connections: r.connections, Headless: main.headless,
-			Missing: len(r.missing), Unpriced: main.basis == unpriced || lacksPrice,
-			Changes: rounded(r.changes/pods, 1), PerMinute: rounded(60*r.changes/w.period.PodSeconds, 2),
+			Unpriced: main.basis == unpriced || lacksPrice,
+			Changes:  rounded(r.changes/pods, 1), PerMinute: rounded(60*r.changes/w.period.PodSeconds, 2),
 			Lines: int(math.Round(float64(r.lines) / pods)), Proxies: w.prices.predictedCost(main).Proxies,
 			BytesPerSecond: int64(rate), Why: cmp.Or(r.why, main.why),
 		}
@@ -163,8 +165,15 @@ func (w *Workload) rank(later *prices) *Period {
 		if main.isAmbient && lacksPrice {
 			cause.Why = ambientChanges
 		}
-		if w.current != nil {
+		switch {
+		case w.current != nil:
 			cause.Share = rounded(rate/max(1, total), 4)
+			cause.Missing = len(r.merged)
+			cause.load = rate
+		case r.connections != nil:
+			cause.load = nominalResend * cause.PerMinute
+		default:
+			cause.load = main.nominalSize() * cause.PerMinute
 		}
 		if r.changes > 0 {
 			cause.EachBytes = int64(math.Round(rate * w.period.PodSeconds / r.changes))

@@ -106,7 +106,7 @@ func (c *catalog) missingNames() (missing []string, named int) {
 	isInMesh := map[string]bool{}
 	for _, cause := range c.causes {
 		if cause.isSearched {
-			isInMesh[cause.name()] = len(cause.missing) == 0
+			isInMesh[cause.name()] = len(cause.merged) == 0
 		}
 	}
 	for proxy, found := range c.clients.byProxy {

@@ -19,6 +19,9 @@ type Workload struct {
 	// proxies is the larger of meshProxies and the number that the log shows.
 	proxies int
 	rows    []*row
+	// requestScales converts the bytes that a proxy requested to a weight; see forMesh.
+	requestScales map[*pushlog.Proxy]float64
+	connected     map[workloadName]bool // see client.pricedAs
 
 	pushes, shared int // summed over the istiod pods; shared pushes have several causes
 	hasDebugLines  bool
@@ -60,6 +63,8 @@ func New(log *pushlog.Log, current *audit.Computation) *Workload {
 
 func (c *catalog) workloadOf(period pushlog.Period) *Workload {
 	w := &Workload{catalog: c, period: period, proxies: max(c.meshProxies, int(math.Round(period.ProxySeconds/period.Seconds)))}
+	w.requestScales = map[*pushlog.Proxy]float64{}
+	w.connected = map[workloadName]bool{}
 	rows := map[*cause]*row{}
 	rowOf := func(e *effect) *row {
 		if rows[e.cause] == nil {
@@ -138,9 +143,8 @@ func (w *Workload) BytesPerSecond() int64 {
 	if !w.isMeasured() {
 		return int64(w.estimate())
 	}
-	sent := w.period.Sent
-	unlogged := w.rate(w.prices, func(e *effect) bool { return e.isUnlogged }, w.rows...)
-	return int64(w.forMesh(sent.Pushed+sent.Requested+sent.Ambient)/w.period.PodSeconds + unlogged)
+	others := w.rate(w.prices, func(e *effect) bool { return e.isUnlogged || e.basis == logged }, w.rows...)
+	return int64(w.forMesh(w.period.Sent.Pushed)/w.period.PodSeconds + others)
 }
 
 // scaled returns the traffic in another mesh. The logged bytes of a row scale with its own proxies, and the rest with the estimate.
@@ -165,7 +169,7 @@ func (w *Workload) Saving(changed *audit.Computation) int64 {
 // Costliest returns the resources that cause at least a fraction of the traffic, largest first.
 func (w *Workload) Costliest(fraction float64) (refs []result.Ref) {
 	rate, least := func(r *row) float64 { return w.rate(w.prices, anyEffect, r) }, fraction*w.estimate()
-	rows := slices.DeleteFunc(slices.Clone(w.rows), func(r *row) bool { return r.object.IsZero() || len(r.missing) > 0 || rate(r) <= least })
+	rows := slices.DeleteFunc(slices.Clone(w.rows), func(r *row) bool { return r.object.IsZero() || len(r.merged) > 0 || rate(r) <= least })
 	slices.SortStableFunc(rows, func(a, b *row) int { return cmp.Compare(rate(b), rate(a)) })
 	for _, r := range rows {
 		refs = append(refs, r.object)

@@ -148,8 +148,8 @@ func TestMissingResourcesAreMerged(t *testing.T) {
 func TestHeadlineScalesToTheMesh(t *testing.T) {
 	r := reportOf(t, demoMesh(t, "shop", audit.Options{Brief: true, Sizes: true}), "1 VirtualService/shop/storefront 1 forced=false",
 		"!XDS: Pushing Services:18 ConnectedEndpoints:9", "!LDS: PUSH for node:a.b resources:1 removed:0 size:4.0MB",
-		"!CDS: PUSH request for node:a.b resources:1 removed:0 size:2.0MB")
-	connecting := causeOf(t, r, "Reconnections of pod b/a")
+		"!CDS: PUSH request for node:c.b resources:1 removed:0 size:2.0MB")
+	connecting := causeOf(t, r, "Connections from new pods of b/c")
 	if r.BytesPerSecond != 3*6e6/60 || connecting.BytesPerSecond != 3*2e6/60 || connecting.PerMinute != 3 {
 		t.Errorf("got %d bytes per second and %+v", r.BytesPerSecond, connecting)
 	}

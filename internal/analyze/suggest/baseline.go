@@ -10,11 +10,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // baseline is the current mesh and its traffic, indexed for the control planes of one cluster. Only its caches change.
 type baseline struct {
+	pushes *pushes.Workload // nil without istiod's log
+
 	snap         *snapshot.Snapshot
 	traffic      *traffic.Seen // can be nil
 	home         *mesh.Cluster // where the proposals are applied

@@ -109,8 +109,10 @@ const (
 func (p *proposer) measure(drafts []*draft, applied *result.Audit) []Proposal {
 	required := map[*draft]bool{}
 	before, after := sizesOf(p.current.Audit), sizesOf(applied)
+	shrinks := func(clients ...*client) bool { return before.of(clients).bytes() > after.of(clients).bytes() }
+	saves := func(d *draft) bool { return shrinks(d.clients...) || shrinks(p.connectingIdle(d)) }
 	for _, d := range drafts {
-		proposed := before.of(d.clients).bytes() > after.of(d.clients).bytes() || len(d.missing) > 0
+		proposed := saves(d) || len(d.missing) > 0
 		for _, workload := range d.requires {
 			required[workload] = proposed
 		}
@@ -118,8 +120,8 @@ func (p *proposer) measure(drafts []*draft, applied *result.Audit) []Proposal {
 	var out []Proposal
 	for i, d := range drafts {
 		was, is := before.of(d.clients), after.of(d.clients)
-		if was.bytes() <= is.bytes() && len(d.missing) == 0 && !required[d] && p.Canary == "" {
-			if was.bytes() == 0 && !d.target.ownsSidecar() {
+		if !saves(d) && len(d.missing) == 0 && !required[d] && p.Canary == "" {
+			if was.bytes() == 0 && !d.target.ownsSidecar() && len(p.connectingIdle(d).proxies) == 0 {
 				p.warnf("%s is not proposed, because none of its workloads has a running pod.", refText(d.sidecar.Ref()))
 			}
 			continue
@@ -138,6 +140,10 @@ func (p *proposer) measure(drafts []*draft, applied *result.Audit) []Proposal {
 		}
 		n := int64(max(proposal.Proxies, 1))
 		proposal.PerProxy = result.Growth{Base: was.bytes() / n, Head: is.bytes() / n}
+		if idle := p.connectingIdle(d); proposal.Proxies == 0 && len(idle.proxies) > 0 {
+			n = int64(len(idle.proxies))
+			proposal.PerProxy = result.Growth{Base: before.of([]*client{idle}).bytes() / n, Head: after.of([]*client{idle}).bytes() / n}
+		}
 		proposal.saved = was.add(is, -1)
 		if d.target.applied == nil && (i+1 == len(drafts) || drafts[i+1].target != d.target) {
 			// With the namespace's last Sidecar, gateways stop sharing the default scope (TRAP-3).

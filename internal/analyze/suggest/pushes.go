@@ -2,6 +2,8 @@ package suggest
 
 import (
 	"cmp"
+	"math"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -17,12 +19,12 @@ type pushPrices struct {
 	bytesPerSecond int64
 }
 
-// readPushes attributes the pushes of Options.Pushes to the current mesh, and sets the push traffic that the listed Sidecars save.
+// readPushes sets the current push traffic, and the part that the listed Sidecars save.
 func (a *advisor) readPushes() error {
-	if a.Pushes == nil {
+	workload := a.pushes
+	if workload == nil {
 		return nil
 	}
-	workload := pushes.New(a.Pushes, a.current)
 	a.prices = pushPrices{workload, workload.BytesPerSecond()}
 	a.report.PushBytesPerSecond = new(a.prices.bytesPerSecond)
 	a.report.Warnings = append(a.report.Warnings, workload.Warnings()...)
@@ -60,4 +62,44 @@ func (p pushPrices) isSignificant(s Saving) bool {
 // largerFirst orders savings by push traffic, if there is a log, and then by configuration size.
 func largerFirst(a, b Saving) int {
 	return cmp.Or(cmp.Compare(b.PushBytesPerSecond, a.PushBytesPerSecond), cmp.Compare(b.Bytes, a.Bytes))
+}
+
+// connectingIdle returns a simulated proxy for each client of a draft that has no running pod, but whose pods connect in istiod's log.
+func (b *baseline) connectingIdle(d *draft) *client {
+	connecting := &client{}
+	if b.pushes == nil {
+		return connecting
+	}
+	hasUnknown := d.sidecar.Spec.GetWorkloadSelector() == nil && b.pushes.ConnectsUnknown(d.target.namespace)
+	for _, c := range d.clients {
+		isIdle := len(c.proxies) == 0 && len(c.samples) > 0 && c.samples[0].Pod.Idle
+		if isIdle && (hasUnknown || b.pushes.Connects(c.namespace, c.name)) {
+			connecting.proxies = append(connecting.proxies, c.samples[0])
+		}
+	}
+	return connecting
+}
+
+// warnOfNewPods names the namespaces whose new pods cause much of the push traffic, if no Sidecar limits their configuration.
+func (p *proposer) warnOfNewPods() {
+	const minShare = 0.1
+	if p.pushes == nil || p.Canary != "" {
+		return
+	}
+	shares, targets := p.pushes.NewPodShares(), p.targetsByNamespace()
+	for _, namespace := range sortedKeys(shares) {
+		isProposed := slices.ContainsFunc(p.report.Proposals, func(o Proposal) bool { return o.Object.Namespace == namespace })
+		isScoped := slices.ContainsFunc(targets[namespace], func(t *target) bool { return t.applied != nil })
+		isSelected := p.Namespace == "" || p.Namespace == namespace
+		hasOnlyGateways := len(targets[namespace]) == 0 && len(p.gatewaysIn(namespace)) > 0
+		if shares[namespace] < minShare || isProposed || isScoped || !isSelected || hasOnlyGateways {
+			continue
+		}
+		next := "For details, add -n " + namespace + " --all."
+		if len(targets[namespace]) == 0 {
+			next = "The input has no sidecar workload there: add the manifests of those pods with -f."
+		}
+		p.warnf("New pods in namespace %s cause about %.0f%% of the push traffic, but no Sidecar is proposed for them. %s "+
+			"To price your own Sidecar, use scope --pushes with --on.", namespace, 5*math.Round(20*shares[namespace]), next)
+	}
 }

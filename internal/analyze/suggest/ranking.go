@@ -29,7 +29,7 @@ func (a *advisor) rankChanges() {
 		}
 		r.Ranking = append(r.Ranking, Change{Kind: kind, Name: name, Saving: saving, Evidence: evidence})
 	}
-	if r.Selected.Saving.Bytes > 0 {
+	if r.Selected.Saving.Bytes > 0 || r.Selected.Saving.PushBytesPerSecond > 0 {
 		add(Sidecars, r.SidecarCount(), r.Selected.Saving)
 	}
 	for i := range r.Notes {

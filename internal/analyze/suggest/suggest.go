@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
 	"github.com/mesh-audit/mesh-audit/internal/load/proxylogs"
 	"github.com/mesh-audit/mesh-audit/internal/load/pushlog"
 )
@@ -91,6 +92,9 @@ func Run(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, erro
 		unreadLogs = collector.readProxyLogs()
 		b = newBaseline(current, b.home, o.Traffic)
 	}
+	if o.Pushes != nil {
+		b.pushes = pushes.New(o.Pushes, current)
+	}
 	r := newInvocation(ctx, b, o)
 	r.report.Warnings = append(r.report.Warnings, warnings...)
 	if err := r.checkClusters(current.Mesh().Clusters); err != nil {
@@ -148,6 +152,7 @@ func (r *invocation) propose(ev *evidence, omitted omissions) error {
 	if err := settings.readPushes(); err != nil {
 		return err
 	}
+	sidecars.warnOfNewPods()
 	sidecars.findUnused()
 	sidecars.warnOfUnknownHosts()
 	if r.ranksSettings() {

@@ -12,7 +12,11 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-const pushRows = 8
+const (
+	pushRows = 8
+	// negligibleRate is the traffic, in bytes per second, below which no cause is worth naming.
+	negligibleRate = 100
+)
 
 // PushesText writes the causes of istiod's pushes. The command ranks the remedies.
 func PushesText(p *textui.Printer, r *pushes.Report, command string, all bool) error {
@@ -21,13 +25,19 @@ func PushesText(p *textui.Printer, r *pushes.Report, command string, all bool) e
 	}
 	now := r.Present()
 	p.Paragraph(loadText(r))
+	shift := unnamedShift(r)
+	if shift != nil {
+		p.Paragraph(shiftText(shift, r.Earlier))
+	}
 	switch {
 	case r.WithoutMesh && len(now.Causes) > 0:
 		p.Paragraph("The most frequent cause is " + frequencyText(&now.Causes[0]) + ".")
+	case isNegligible(r):
+		p.Paragraph("That is almost no traffic, so there is nothing to reduce.")
 	case now.EstimatedBytesPerSecond > 0:
 		p.Paragraph(mainCauseText(&now.Causes[0]))
 	}
-	if r.Earlier != nil {
+	if r.Earlier != nil && (shift == nil || !r.WithoutMesh) {
 		p.Paragraph(earlierText(r))
 	}
 	switch {
@@ -35,7 +45,7 @@ func PushesText(p *textui.Printer, r *pushes.Report, command string, all bool) e
 		p.Paragraph("The price of each cause needs the mesh: select its cluster, or specify its snapshot or manifests with -f.")
 	case now.AfterBytesPerSecond != nil:
 		p.Paragraph(afterText(now.BytesPerSecond, *now.AfterBytesPerSecond))
-	case now.EstimatedBytesPerSecond > 0:
+	case now.EstimatedBytesPerSecond > 0 && !isNegligible(r):
 		p.Code("To reduce this, run: " + command)
 	}
 	for _, warning := range r.Warnings {
@@ -82,6 +92,31 @@ func loadText(r *pushes.Report) string {
 
 func frequencyText(c *pushes.Cause) string {
 	return c.Name + " (" + perMinute(c.PerMinute) + " per minute)"
+}
+
+// isNegligible is false if the report has a reason to doubt its total.
+func isNegligible(r *pushes.Report) bool {
+	now := r.Present()
+	isCertain := !r.WithoutMesh && len(r.Warnings) == 0 && !slices.ContainsFunc(now.Causes, func(c pushes.Cause) bool { return c.Unpriced })
+	return isCertain && max(now.BytesPerSecond, now.EstimatedBytesPerSecond) < negligibleRate
+}
+
+// unnamedShift returns the largest change between the periods, unless their first causes already show it.
+func unnamedShift(r *pushes.Report) *pushes.Shift {
+	shift := r.LargestShift()
+	if shift == nil || len(r.Earlier.Causes) == 0 || len(r.Recent.Causes) == 0 {
+		return nil
+	}
+	before, now := r.Earlier.Causes[0].Name, r.Recent.Causes[0].Name
+	if before != now && (shift.Name == before || shift.Name == now) {
+		return nil
+	}
+	return shift
+}
+
+func shiftText(s *pushes.Shift, earlier *pushes.Period) string {
+	return fmt.Sprintf("%s went from %s to %s per minute, compared with the %s before.",
+		s.Name, perMinute(s.From), perMinute(s.To), pushes.Duration(earlier.Seconds))
 }
 
 func earlierText(r *pushes.Report) string {
@@ -206,8 +241,9 @@ func pushNotes(report *pushes.Report, shown []pushes.Cause) (notes []string) {
 		notes = append(notes, fmt.Sprintf("Rates are averaged over %d istiod pods.", r.IstiodPods))
 	}
 	if report.WithoutMesh {
-		return append(notes, "The most frequent cause is not always the costliest: an endpoint change usually sends far less than "+
-			"a resend of listeners and routes. A change of a headless Service or DNS ServiceEntry can count twice.")
+		return append(notes, "The most frequent cause is not always the costliest. Most endpoint changes send little, but those of "+
+			"a headless Service or DNS ServiceEntry can resend all listeners and routes, and can count twice. "+
+			"Without the mesh, it is unknown which services those are.")
 	}
 	rules := ""
 	if report.IstioVersion != "" {

@@ -32,6 +32,8 @@ func verdict(r *suggest.Report) htmlreport.Message {
 		m.Text = "No safe Sidecar changes to propose."
 	case available.Sidecars == 0:
 		m.Text = "No Sidecar changes to propose."
+	case selected.Saving.Bytes == 0 && selected.Saving.PushBytesPerSecond > 0:
+		m.Text = subject + " would reduce the configuration of short-lived pods, none of which is running now."
 	case selected.Saving.Bytes <= 0:
 		m.Text = fmt.Sprintf("%s would add %s of proxy configuration.", subject, textui.Bytes(-selected.Saving.Bytes))
 	case r.Traffic == nil:
