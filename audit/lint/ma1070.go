@@ -25,7 +25,7 @@ var alwaysFails = &Rule{
 			field  string
 		}
 		found := map[blamed]*finding{}
-		check := func(r probe, scopes ...*result.Scope) {
+		check := func(r probe, clients ...*sharingScopes) {
 			paths, _ := p.Ways.Network().Trace(r.Request) // most requests succeed, and need no rounds
 			if len(paths) == 0 || slices.ContainsFunc(paths, func(path dataplane.Path) bool { return !path.Outcome.Failed() }) {
 				return
@@ -45,8 +45,8 @@ var alwaysFails = &Rule{
 				found[key].fallback = true
 			}
 			found[key].touched[r.group] = true
-			for _, s := range scopes {
-				for _, g := range p.groups[s.ID] {
+			for _, sharing := range clients {
+				for _, g := range sharing.groups {
 					found[key].touched[g] = true
 				}
 			}
@@ -55,7 +55,7 @@ var alwaysFails = &Rule{
 			check(r)
 		}
 		for _, sample := range p.serviceSamples() {
-			check(sample.probe, sample.scopes...)
+			check(sample.probe, sample.clients...)
 		}
 		for _, r := range p.waypointSamples() {
 			check(r)
@@ -101,8 +101,11 @@ func (p *Pass) reportClusterLocalEntries() {
 // serviceSample is a request to a service port that stands for those of several groups of sidecars.
 type serviceSample struct {
 	probe
-	scopes []*result.Scope
+	clients []*sharingScopes
 }
+
+// sharingScopes are scopes with the same lists of clusters and endpoints, and so with the same samples.
+type sharingScopes struct{ groups []*result.Group }
 
 // serviceSamples returns a request to each service port for each way in which sidecars connect to it.
 func (p *Pass) serviceSamples() (samples []*serviceSample) {
@@ -117,7 +120,7 @@ func (p *Pass) serviceSamples() (samples []*serviceSample) {
 		way
 		clusters, endpoints **result.Resource // the first elements; scopes without a Sidecar share the lists
 	}
-	byLists := map[clusterLists][]*serviceSample{}
+	byLists := map[clusterLists]*sharingScopes{}
 	for s, client := range p.scopes() {
 		if client.Kind != mesh.SidecarProxy || client.Pod.Placeholder() || len(s.Resources.CDS) == 0 {
 			continue
@@ -126,13 +129,12 @@ func (p *Pass) serviceSamples() (samples []*serviceSample) {
 		if len(s.Resources.EDS) > 0 {
 			lists.endpoints = &s.Resources.EDS[0]
 		}
-		if shared, seen := byLists[lists]; seen {
-			for _, sample := range shared {
-				sample.scopes = append(sample.scopes, s)
-			}
+		if known := byLists[lists]; known != nil {
+			known.groups = append(known.groups, p.groups[s.ID]...)
 			continue
 		}
-		byLists[lists] = nil
+		sharing := &sharingScopes{slices.Clone(p.groups[s.ID])}
+		byLists[lists] = sharing
 		empty := map[string]bool{}
 		for _, r := range s.Resources.EDS {
 			if r.Endpoints == 0 {
@@ -155,7 +157,7 @@ func (p *Pass) serviceSamples() (samples []*serviceSample) {
 				known[w] = sample
 			}
 			if sample != nil {
-				sample.scopes, byLists[lists] = append(sample.scopes, s), append(byLists[lists], sample)
+				sample.clients = append(sample.clients, sharing)
 			}
 		}
 	}
