@@ -25,7 +25,7 @@ func NewBallast() (blocks [16][]byte) {
 }
 
 // minMemoryLimit is the memory, in bytes, below which the garbage collector keeps its default pace.
-const minMemoryLimit = 3 << 30
+const minMemoryLimit = 2560 << 20
 
 // memoryLimit returns the soft limit for a live heap, in bytes. By default, Go lets the heap double between collections,
 // which a CI runner cannot afford for a large mesh. A fixed limit would make the collector run constantly on a larger one.
