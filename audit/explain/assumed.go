@@ -32,6 +32,10 @@ func (x *explainer) stateAssumptions(out *result.Outcome, ends []follow.End) {
 			break
 		}
 	}
+	if out.Works && x.bypassesDNSProxy(&worst) {
+		out.Text += ", assuming that a DNS server outside the mesh resolves " + x.target.Host +
+			" (Istio's DNS proxy resolves only the hosts that the Sidecar imports)"
+	}
 	var assumed []string
 	for _, answer := range out.AnsweredBy {
 		if key, ok := inventory.AssumedBackend(x.mesh.Snapshot, answer.Service); ok {
@@ -41,4 +45,15 @@ func (x *explainer) stateAssumptions(out *result.Outcome, ends []follow.End) {
 	if assumed = slices.Compact(slices.Sorted(slices.Values(assumed))); out.Works && len(assumed) > 0 {
 		out.Text += ", assuming that the pods of Service " + strings.Join(assumed, " and ") + ", which are not in the input, accept the request"
 	}
+}
+
+// bypassesDNSProxy reports a ServiceEntry's host that the client's DNS proxy would resolve if its Sidecar imported it
+// (Istio's pkg/dns/server/name_table.go).
+func (x *explainer) bypassesDNSProxy(end *follow.End) bool {
+	steps := end.Path.Steps
+	if !x.caller.AnswersDNS() || len(steps) == 0 || steps[0].Object.Kind != "ServiceEntry" {
+		return false
+	}
+	causes := x.causes.TurnedAway(x.caller, x.host)
+	return len(causes) > 0 && causes[0].Object.Kind == "Sidecar"
 }
