@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -24,6 +25,7 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 		AllNamespaces: f.readsCluster() && !f.input.Files() && !cmd.Flags().Changed("namespace") && !cmd.Flags().Changed("all-namespaces"),
 		Diff:          repeatAs(cmd, "diff", "namespace", "all", "pushes"), Apply: g.withConnection("kubectl apply"),
 	}
+	c.SuggestAnywhere = repeatFlags(cmd, cmd.Name(), sharedWith(cmd, cmd.Name(), outputFlags), absoluteValue)
 	if !c.Canary && !c.Demo && f.update == "" {
 		input := f.updateInput(g, in)
 		c.Directory = input.Directory()
@@ -70,28 +72,55 @@ func generatedFile(in *input.Mesh) string {
 	return ""
 }
 
+// outputFlags choose what suggest does with its proposals.
+var outputFlags = []string{"check", "declared-only", "update", "add-only"}
+
 // repeatCommand returns a command line for the same proposals, without the flags that choose the output.
 func repeatCommand(cmd *cobra.Command) string {
-	return repeatAs(cmd, cmd.Name(), "check", "declared-only", "update", "add-only")
+	return repeatAs(cmd, cmd.Name(), outputFlags...)
 }
 
 // repeatAs returns a command line for another command, with the flags that it shares with this one.
 func repeatAs(cmd *cobra.Command, name string, except ...string) string {
+	return repeatFlags(cmd, name, sharedWith(cmd, name, except), sameValue)
+}
+
+func sharedWith(cmd *cobra.Command, name string, except []string) func(flag string) bool {
 	other, _, _ := cmd.Root().Find([]string{name})
-	return repeatFlags(cmd, name, func(flag string) bool {
+	return func(flag string) bool {
 		isShared := other.Flag(flag) != nil || flag == "save-traffic" && other.Flag("traffic") != nil
 		return isShared && flag != "output" && !slices.Contains(except, flag)
-	})
+	}
 }
 
 // repeatOnly is like repeatAs, but repeats only some flags, and those that select the cluster and the settings.
 func repeatOnly(cmd *cobra.Command, name string, flags ...string) string {
 	flags = slices.Concat(flags, connectionFlags, []string{"settings"})
-	return repeatFlags(cmd, name, func(flag string) bool { return slices.Contains(flags, flag) })
+	return repeatFlags(cmd, name, func(flag string) bool { return slices.Contains(flags, flag) }, sameValue)
+}
+
+func sameValue(_ *pflag.Flag, value string) string { return value }
+
+// pathFlags name a file, as do the flags that have a file completion.
+var pathFlags = []string{"save-traffic", "settings", "kubeconfig", "certificate-authority", "client-certificate", "client-key"}
+
+// absoluteValue keeps a value that is not a file, such as "-" or a Git revision.
+func absoluteValue(flag *pflag.Flag, value string) string {
+	_, isFile := flag.Annotations[cobra.BashCompFilenameExt]
+	_, isDirectory := flag.Annotations[cobra.BashCompSubdirsInDir]
+	if !isFile && !isDirectory && !slices.Contains(pathFlags, flag.Name) {
+		return value
+	}
+	_, statErr := os.Stat(value)
+	absolute, err := filepath.Abs(value)
+	if statErr != nil || err != nil {
+		return value
+	}
+	return absolute
 }
 
 // repeatFlags omits all global flags that could hold credentials.
-func repeatFlags(cmd *cobra.Command, command string, include func(flag string) bool) string {
+func repeatFlags(cmd *cobra.Command, command string, include func(flag string) bool, valueOf func(*pflag.Flag, string) string) string {
 	args := []string{"kubectl", "mesh-audit", command}
 	local := cmd.LocalFlags()
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
@@ -103,14 +132,14 @@ func repeatFlags(cmd *cobra.Command, command string, include func(flag string) b
 		switch {
 		case !include(flag.Name):
 		case flag.Name == "save-traffic": // the proposals depend on its earlier days
-			args = append(args, "--traffic", flag.Value.String())
+			args = append(args, "--traffic", valueOf(flag, flag.Value.String()))
 		case local.Lookup(flag.Name) == nil && flag.Name != "namespace" && flag.Name != "settings" && !isConnectionFlag(flag):
 		case isList:
 			for _, value := range list.GetSlice() {
-				args = append(args, name, value)
+				args = append(args, name, valueOf(flag, value))
 			}
 		case flag.NoOptDefVal == "":
-			args = append(args, name, flag.Value.String())
+			args = append(args, name, valueOf(flag, flag.Value.String()))
 		case flag.NoOptDefVal == flag.Value.String():
 			args = append(args, name)
 		default:

@@ -55,6 +55,8 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	return p.Err()
 }
 
+const inSidecarDirectory = "in the directory that has the manifests of your Sidecars"
+
 // printRepairs prints the command that adds the missing hosts. For a cluster, it prints one for each namespace.
 func printRepairs(p *textui.Printer, r *suggest.Report, command Commands) {
 	var repairs []string
@@ -70,7 +72,7 @@ func printRepairs(p *textui.Printer, r *suggest.Report, command Commands) {
 		if name != "" && !command.AllNamespaces {
 			name = common
 		}
-		if repair := command.repair(r, finding.Namespace, name); !slices.Contains(repairs, repair) {
+		if repair := command.forRepairOf(finding).repair(r, finding.Namespace, name); !slices.Contains(repairs, repair) {
 			repairs = append(repairs, repair)
 		}
 		if rollout := command.afterRepair(r, finding); !slices.Contains(rollouts, rollout) {
@@ -83,7 +85,7 @@ func printRepairs(p *textui.Printer, r *suggest.Report, command Commands) {
 	}
 	text := "To add these hosts and change nothing else, run"
 	if usesDefaultName {
-		text += " this in the directory that has the manifests of your Sidecars"
+		text += " this " + inSidecarDirectory
 	}
 	printStep(p, textui.Note{Text: text + ":", Code: strings.Join(repairs, "\n")})
 	for _, rollout := range rollouts {
@@ -187,6 +189,11 @@ func unnamedFinding(r *suggest.Report, u suggest.UnnamedTraffic, command Command
 		}
 		return f
 	}
+	fix := "Find the host in the client's access logs, and add it to the file or directory that has your Sidecars:"
+	if command.repairPlace(&u.Finding).File == searchedDirectory && command.Running {
+		fix = "To find the host in the client's access logs and add it, run this " + inSidecarDirectory + ":"
+	}
+	command = command.forRepairOf(&u.Finding)
 	var commands []string
 	switch {
 	case !command.Live:
@@ -198,8 +205,7 @@ func unnamedFinding(r *suggest.Report, u suggest.UnnamedTraffic, command Command
 	commands = append(commands, command.repair(r, u.Namespace, command.repairPath(&u.Finding)))
 	rollout := command.afterRepair(r, &u.Finding)
 	f.Notes = []textui.Note{
-		{Label: "fix", Text: "Find the host in the client's access logs, and add it to the file or directory that has your Sidecars:",
-			Code: strings.Join(commands, "\n")},
+		{Label: "fix", Text: fix, Code: strings.Join(commands, "\n")},
 		{Label: "then", Text: rollout.Text, Code: rollout.Code},
 		{Label: "note", Text: "A failing call to a host outside the mesh looks the same. The check passes a day after the traffic ends."},
 	}

@@ -20,10 +20,11 @@ const SnapshotFile = "before.snap"
 
 // Commands has the parts of the command lines that a suggest report prints. Each has the user's input and connection flags.
 type Commands struct {
-	Suggest, Apply string
-	Diff           string // includes the manifests if Directory is set; it is then empty if the input has none
-	Snapshot       string // empty if no step needs a snapshot
-	Scope          string // empty unless the saving can be confirmed in a cluster
+	Suggest, Apply  string
+	SuggestAnywhere string // Suggest with absolute paths
+	Diff            string // includes the manifests if Directory is set; it is then empty if the input has none
+	Snapshot        string // empty if no step needs a snapshot
+	Scope           string // empty unless the saving can be confirmed in a cluster
 
 	File          string // of --update, or the input file that suggest generated; can be empty
 	Directory     string // for --update, if the Sidecars belong with a repository's deployers; can be empty
@@ -109,6 +110,14 @@ func (c Commands) afterRepair(r *suggest.Report, finding *suggest.Finding) textu
 
 // searchedDirectory makes a repair find the source of a Sidecar. A guessed file name would become a second source.
 const searchedDirectory = "."
+
+// forRepairOf returns commands that also work in another directory, if the user must find the source of a cluster's Sidecar.
+func (c Commands) forRepairOf(finding *suggest.Finding) Commands {
+	if c.Running && c.repairPlace(finding).File == searchedDirectory {
+		c.Suggest = cmp.Or(c.SuggestAnywhere, c.Suggest)
+	}
+	return c
+}
 
 func (c Commands) repairPlace(finding *suggest.Finding) delivery.Place {
 	if place, isKnown := c.RepairPlaces[delivery.SidecarID(finding.Sidecar.Namespace, finding.Sidecar.Name)]; isKnown {
