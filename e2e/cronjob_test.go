@@ -106,8 +106,10 @@ func (m *monitoredCluster) logRefusedConnection(t *testing.T) {
 	must(t, err)
 	line := fmt.Sprintf(`%s [%[1]s] "- - -" 0 UR - - "-" 158 0 188 - "-" "-" "-" "-" "%s:8080" PassthroughCluster `+
 		"10.244.0.4:46944 %[2]s:8080 10.244.0.4:46938 - -\n", time.Now().UTC().Format(time.RFC3339), service.Spec.ClusterIP)
+	// A log of less than a day would leave the client unwatched.
+	start := time.Now().Add(-30*time.Hour).UTC().Format(time.RFC3339) + " Envoy proxy is ready\n"
 	for i := range pods.Items {
-		m.node.logs.Store("billing/"+pods.Items[i].Name, line)
+		m.node.logs.Store("billing/"+pods.Items[i].Name, start+line)
 	}
 }
 

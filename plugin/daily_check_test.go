@@ -58,6 +58,8 @@ type replay struct {
 	noisy  func(day int) bool
 	// rolledBack has the days on which a workload sends HTTP requests to the omitted data/ledger. Its pod outlives them.
 	rolledBack map[string]func(day int) bool
+	// blackHole has the days on which every workload sends traffic without a host to the black hole.
+	blackHole func(day int) bool
 }
 
 func newReplay(t *testing.T, seed uint64) *replay {
@@ -93,7 +95,7 @@ func (r *replay) cluster(t *testing.T, today int) string {
 	text := meshtest.Namespaces("shop", "tools", "data") + meshtest.MeshConfig("accessLogFile: /dev/stdout") +
 		meshtest.Object("Service", "shop/cart", "ports: [{name: http, port: 80}]") +
 		meshtest.Object("Service", "data/db", "clusterIP: 10.96.7.7, ports: [{name: tcp, port: 5432}]") +
-		meshtest.Object("Service", "data/cache", "clusterIP: 10.96.7.8, ports: [{name: tcp, port: 6379}]") +
+		meshtest.Object("Service", "data/cache", "clusterIP: 10.96.7.8, ports: [{name: tcp, port: 6379}, {name: tcp-health, port: 9121}]") +
 		meshtest.Object("Service", "data/ledger", "clusterIP: 10.96.7.9, ports: [{name: http, port: 80}]")
 	for _, w := range r.workloads {
 		if (w.from <= today || strings.HasPrefix(w.name, "tools/")) && today <= w.to {
@@ -158,6 +160,10 @@ func (r *replay) metrics(today, retention int) []byte {
 		call("unknown", "PassthroughCluster", savedtraffic.Measured, ever(sends))
 		call("unknown", "PassthroughCluster", savedtraffic.Sent, grows(sends))
 		call("unknown", "PassthroughCluster", savedtraffic.Answered, grows(w.online))
+		if r.blackHole != nil {
+			call("unknown", "BlackHoleCluster", "", ever(r.blackHole))
+			call("unknown", "BlackHoleCluster", savedtraffic.Sent, grows(r.blackHole))
+		}
 		if on := r.rolledBack[w.name]; on != nil {
 			call("ledger.data", "PassthroughCluster", "", ever(on))
 			call("ledger.data", "PassthroughCluster", savedtraffic.Measured, ever(on))

@@ -70,7 +70,7 @@ func (c *Coverage) lastPassthrough(r *Record) (quiet time.Duration, isAnswered b
 		} else {
 			days[seen.activity] = days[seen.activity].Union(seen.period.dates)
 		}
-		if seen.answered || seen.activity == savedtraffic.Answered {
+		if seen.response == responded || seen.activity == savedtraffic.Answered {
 			answered = answered.Union(seen.period.dates)
 		}
 	}

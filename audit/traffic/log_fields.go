@@ -16,6 +16,8 @@ var (
 	// labeledBytes and labeledStatus match the fields for %BYTES_SENT% and %RESPONSE_CODE%.
 	labeledBytes  = regexp.MustCompile(`(?i)\bbytes[_.-]?sent"?\s*[:=]\s*"?(\d+)`)
 	labeledStatus = regexp.MustCompile(`(?i)\b(?:response[_.-]?code|status(?:[_.-]?code)?)"?\s*[:=]\s*"?(\d+)`)
+	// connectionFailure matches the values of %RESPONSE_FLAGS% for a connection that was never established.
+	connectionFailure = regexp.MustCompile(`\b(?:UF|URX)\b`)
 )
 
 const socketAddress = `((?:\d{1,3}(?:\.\d{1,3}){3}|\[[0-9a-fA-F:.]+\]):\d{1,5})`
@@ -35,14 +37,18 @@ func (e *logEntry) findFields(text string) {
 	if e.Address == "" {
 		e.Address = findDestination(text)
 	}
-	number := func(field *regexp.Regexp) (n int) {
-		if match := field.FindStringSubmatch(text); match != nil {
+	if e.Flags == "" {
+		e.Flags = connectionFailure.FindString(text)
+	}
+	number := func(field *regexp.Regexp) (n int, found bool) {
+		match := field.FindStringSubmatch(text)
+		if match != nil {
 			n, _ = strconv.Atoi(match[1])
 		}
-		return n
+		return n, match != nil
 	}
-	e.status = number(labeledStatus)
-	e.bytesSent = number(labeledBytes)
+	e.status, e.hasStatus = number(labeledStatus)
+	e.bytesSent, e.hasBytes = number(labeledBytes)
 }
 
 // findDestination returns "" if it is not certain. The other addresses of a line are the client's own, with ephemeral ports.
@@ -60,13 +66,17 @@ func findDestination(text string) string {
 	return ""
 }
 
-// isAnswered reports whether the destination of passthrough traffic responded. Envoy's own responses have a flag, or come from block_all.
-func (e *logEntry) isAnswered() bool {
+// response separates a destination's responses from Envoy's own, which have a flag or come from block_all.
+func (e *logEntry) response() response {
+	isHTTP := e.protocol() == httpProtocol
+	hasFlags := e.Flags != "" && e.Flags != "-"
 	switch {
 	case e.Route == "block_all", e.cluster() == "BlackHoleCluster":
-		return false
-	case e.status == 0:
-		return e.protocol() != httpProtocol && e.bytesSent > 0
+		return blockedByProxy
+	case e.status == 0 && !isHTTP && e.bytesSent > 0, e.status != 0 && e.status != 503 && !hasFlags:
+		return responded
+	case e.status != 0, hasFlags, isHTTP && e.hasStatus, !isHTTP && e.hasBytes:
+		return noResponse
 	}
-	return e.status != 503 && (e.Flags == "" || e.Flags == "-")
+	return unknownResponse
 }

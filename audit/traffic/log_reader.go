@@ -98,7 +98,7 @@ func (r *logReader) readLine(line string, at result.Source) error {
 		record.Passthrough = false // the route allow_any can lead to an egress proxy
 	case record.Passthrough:
 		record.Host = e.requestedHost()
-		seen.answered = e.isAnswered()
+		seen.response = e.response()
 		seen.address, _, _ = net.SplitHostPort(e.Address)
 	default:
 		record.Host = e.requestedHost()

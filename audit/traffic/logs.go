@@ -35,8 +35,9 @@ type logEntry struct {
 	}
 	Log, Message string
 
-	written           string // the time that kubectl logs --timestamps adds
-	status, bytesSent int    // of the response to the application; 0 if unknown
+	written             string // the time that kubectl logs --timestamps adds
+	status, bytesSent   int    // of the response to the application; 0 if unknown
+	hasStatus, hasBytes bool
 
 	isRequest bool // false for the proxy's other output
 	// isUnreadable marks a line that looks like a request, but has a custom format without a cluster name.
@@ -180,10 +181,12 @@ func (e *logEntry) parseText(text string) {
 		e.Route = tail[5]
 		if response := strings.Fields(parts[2]); len(response) > 1 { // CODE FLAGS DETAILS
 			e.status, _ = strconv.Atoi(response[0])
+			e.hasStatus = true
 			e.Flags = response[1]
 		}
 		if counts := strings.Fields(parts[4]); len(counts) > 1 { // RECEIVED SENT DURATION
 			e.bytesSent, _ = strconv.Atoi(counts[1])
+			e.hasBytes = true
 		}
 		if request := strings.Fields(parts[1]); len(request) == 3 { // "METHOD PATH PROTOCOL"
 			e.Method, e.Path = request[0], request[1]

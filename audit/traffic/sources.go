@@ -94,6 +94,16 @@ const (
 	mutualTLS
 )
 
+// response is what a log line shows about the result of passthrough or black hole traffic.
+type response int
+
+const (
+	unknownResponse response = iota // the log format has neither a status code nor a byte count
+	responded
+	noResponse
+	blockedByProxy
+)
+
 // origin has the details in which the series or log lines of one record differ.
 type origin struct {
 	source   *source
@@ -103,7 +113,7 @@ type origin struct {
 	protocol protocol
 	security security
 	activity savedtraffic.Activity // empty for the series itself
-	answered bool                  // the destination responded; known only for logged passthrough traffic
+	response response              // known only for logged passthrough traffic
 	// isSelective is true if a query selected only some series of this kind, so that the absence of others proves nothing.
 	isSelective bool
 	// byOther is true if the client's own proxy might not have reported the traffic, as for a waypoint's series.

@@ -33,12 +33,20 @@ type Use struct {
 	Quiet time.Duration
 	// Answered is true if passthrough traffic got a response on the last day on which it was sent. It is false for data without dates.
 	Answered bool
+	// ResponseUnknown is true if only access logs have the passthrough traffic, and their format does not show whether it got a response.
+	ResponseUnknown bool
+	// LoggedBlackHole is true if an access log shows that the client's proxy blocked the traffic.
+	LoggedBlackHole bool
+	// Address is the IP address of logged passthrough traffic. It is empty if the logs have several.
+	Address string
 }
 
 // Use interprets a record of the data.
 func (c *Coverage) Use(r *Record) Use {
 	u := Use{Hosts: c.hostsOf(r), BlackHole: r.blackHole, Activity: activityOf(r, c.end)}
 	var observed period
+	var addresses []string
+	onlyLogged := true
 	for _, seen := range r.sightings {
 		observed = observed.union(seen.period)
 		withoutIdentity := r.client() == UnknownClient && seen.security != mutualTLS
@@ -46,7 +54,17 @@ func (c *Coverage) Use(r *Record) Use {
 		u.Undated = u.Undated || seen.period.dates.IsZero() || seen.period.undated > 0
 		u.Listed = u.Listed || seen.source.format == csvFormat
 		u.Logged = u.Logged || seen.source.format == logFormat
+		u.LoggedBlackHole = u.LoggedBlackHole || seen.response == blockedByProxy
+		onlyLogged = onlyLogged && seen.source.format == logFormat
+		if seen.address != "" {
+			addresses = append(addresses, seen.address)
+		}
 	}
+	if len(slices.Compact(addresses)) == 1 {
+		u.Address = addresses[0]
+	}
+	lacksResponse := func(seen sighting) bool { return seen.response == unknownResponse }
+	u.ResponseUnknown = r.Passthrough && onlyLogged && slices.ContainsFunc(r.sightings, lacksResponse)
 	u.OnlyPlaintext = u.Plaintext && !slices.ContainsFunc(r.sightings, func(seen sighting) bool { return seen.security == mutualTLS })
 	u.Age = observed.age(c.end)
 	if !u.Undated {

@@ -33,6 +33,39 @@ type Omission struct {
 	Excuse Excuse
 	// Explanation is the reason in the annotation, if the omission is Acknowledged.
 	Explanation string
+	// NeedsByteCount is true if the traffic is Harmless provided that it gets responses, which its log lines do not show.
+	NeedsByteCount bool
+
+	alike []Omission // all uses of the host that have this excuse
+}
+
+// ByPort returns one use for each port of the host that has the same excuse. It returns only o if the data shows no port.
+func (o Omission) ByPort() []Omission {
+	uses := slices.DeleteFunc(slices.Clone(o.alike), func(use Omission) bool { return use.Port == 0 })
+	if len(uses) == 0 {
+		return []Omission{o}
+	}
+	slices.SortStableFunc(uses, func(a, b Omission) int { return a.Port - b.Port })
+	return slices.CompactFunc(uses, func(a, b Omission) bool { return a.Port == b.Port })
+}
+
+// Acknowledgment returns the entry of a Sidecar's annotations for an observed host. An entry can name the host or its address.
+func (c *SidecarCheck) Acknowledgment(annotations map[string]string, proxy *mesh.Proxy, r Record) (ignore.Entry, bool) {
+	annotation := annotations[result.IgnoreAnnotation]
+	if annotation == "" {
+		return ignore.Entry{}, false
+	}
+	destinations := []string{r.Host, r.Name, r.Address}
+	if svc := c.Unscoped(proxy).Service(r.Host); svc != nil {
+		destinations = append(destinations, svc.AddressesFor(proxy)...)
+	}
+	for _, destination := range destinations {
+		entry, found := ignore.Find(annotation, r.Client.String(), destination, r.Port)
+		if found && entry.Destination != ignore.Unknown {
+			return entry, true
+		}
+	}
+	return ignore.Entry{}, false
 }
 
 // weigh decides on one of the records of an omitted host. Only observed traffic can have an excuse.
@@ -41,7 +74,7 @@ func (c *SidecarCheck) weigh(r Record, all []Record, proxy *mesh.Proxy, s *scope
 	if r.Kind != Observed {
 		return o
 	}
-	entry, isAcknowledged := ignore.Find(s.Sidecar.Annotations[result.IgnoreAnnotation], r.Client.String(), r.Host, r.Port)
+	entry, isAcknowledged := c.Acknowledgment(s.Sidecar.Annotations, proxy, r)
 	showsAnswer := func(other Record) bool {
 		return other.Answered && (other.Port == r.Port || other.Port == 0 || r.Port == 0)
 	}
@@ -52,8 +85,14 @@ func (c *SidecarCheck) weigh(r Record, all []Record, proxy *mesh.Proxy, s *scope
 	case !r.Passthrough, r.Undated:
 	case r.Quiet >= EndedAfter:
 		o.Excuse = Ended
-	case slices.ContainsFunc(all, showsAnswer) && passesThrough(s) && !c.needsProxy(proxy, r):
+	case !passesThrough(s), c.needsProxy(proxy, r):
+	case slices.ContainsFunc(all, showsAnswer):
 		o.Excuse = Harmless
+	case r.ResponseUnknown:
+		o.NeedsByteCount = true
+		if c.answered[r.Client] {
+			o.Excuse = Harmless
+		}
 	}
 	return o
 }

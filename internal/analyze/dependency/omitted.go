@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
 	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
@@ -23,12 +24,21 @@ type SidecarCheck struct {
 	unscoped map[*mesh.View]*scope.Scoper
 	used     map[Client][]Record // observed hosts first
 	absent   map[string][]Client // the observed clients that are not in the input, by namespace
+	answered map[Client]bool     // the metrics show responses to the client's passthrough traffic without a host
 }
 
 // NewSidecarCheck prepares the check for the clients of some observations, and for all hosts that workloads name or proxies need.
 func (x *Index) NewSidecarCheck(observations []Observation) *SidecarCheck {
-	c := &SidecarCheck{index: x, unscoped: map[*mesh.View]*scope.Scoper{}, used: map[Client][]Record{}, absent: map[string][]Client{}}
+	c := &SidecarCheck{
+		index: x, unscoped: map[*mesh.View]*scope.Scoper{},
+		used: map[Client][]Record{}, absent: map[string][]Client{}, answered: map[Client]bool{},
+	}
 	for _, o := range observations {
+		if o.Answered && !o.Logged && o.Host == ignore.Unknown {
+			for _, client := range o.Clients {
+				c.answered[client] = true
+			}
+		}
 		for _, r := range o.Records {
 			if r.Weak || r.Client.Name == "" {
 				continue
@@ -75,7 +85,9 @@ func (c *SidecarCheck) Omitted(client Client, proxy *mesh.Proxy, s *scope.Scope)
 		for _, r := range records {
 			uses = append(uses, c.weigh(r, records, proxy, s))
 		}
-		list = append(list, slices.MinFunc(uses, func(a, b Omission) int { return cmp.Compare(a.Excuse, b.Excuse) }))
+		worst := slices.MinFunc(uses, func(a, b Omission) int { return cmp.Compare(a.Excuse, b.Excuse) })
+		worst.alike = slices.DeleteFunc(uses, func(o Omission) bool { return o.Excuse != worst.Excuse })
+		list = append(list, worst)
 	}
 	return list
 }

@@ -71,6 +71,8 @@ type Record struct {
 	// These fields are those of traffic.Use, for an observed host.
 	Age, Idle, Quiet                 time.Duration
 	Undated, Answered, OnlyPlaintext bool
+	ResponseUnknown                  bool
+	Address                          string
 
 	// sharingPort is set if a server reported the host. It lists the other Services that the client might have used.
 	sharingPort *[]string

@@ -1,6 +1,7 @@
 package suggest
 
 import (
+	"net"
 	"slices"
 	"strconv"
 
@@ -11,7 +12,8 @@ import (
 // AcknowledgedTraffic is a finding that does not fail the check, because the Sidecar's annotation has an entry for it.
 type AcknowledgedTraffic struct {
 	Finding
-	// A host, an IP address or "unknown". An entry for "unknown" also silences the client's later outages that nothing names.
+	// A host or IP address, with the port if the data shows it, or "unknown".
+	// An entry for "unknown" also silences the client's later outages that nothing names.
 	Destination string `json:"destination"`
 	Reason      string `json:"reason"`
 }
@@ -55,7 +57,7 @@ func (dc *dailyCheck) addAcknowledged(a AcknowledgedTraffic) {
 }
 
 // offerAnnotation adds an entry to the line for a finding's client. A port scan thus needs only one line.
-func (dc *dailyCheck) offerAnnotation(t *target, f Finding, client, destination string) {
+func (dc *dailyCheck) offerAnnotation(t *target, f Finding, client, destination string, port int) {
 	if !dc.CheckOnly {
 		return
 	}
@@ -66,11 +68,19 @@ func (dc *dailyCheck) offerAnnotation(t *target, f Finding, client, destination 
 		dc.signs.Annotations = append(dc.signs.Annotations, Annotation{Finding: f, Replaces: replaces, value: existing})
 	}
 	a := &dc.signs.Annotations[i]
-	if _, found := ignore.Find(a.value, client, destination, 0); !found || a.Line == "" {
-		a.value = ignore.Append(a.value, ignore.Entry{Client: client, Destination: destination, Reason: "expected traffic"})
+	if _, found := ignore.Find(a.value, client, destination, port); !found || a.Line == "" {
+		a.value = ignore.Append(a.value, ignore.Entry{Client: client, Destination: withPort(destination, port), Reason: "expected traffic"})
 	}
 	a.Line = result.IgnoreAnnotation + ": " + strconv.Quote(a.value)
 	a.Unknown = a.Unknown || destination == ignore.Unknown
+}
+
+// withPort omits the port if it is unknown.
+func withPort(host string, port int) string {
+	if port == 0 {
+		return host
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 
 // inheritAcknowledgments copies the entries of a new Sidecar's clients from the Sidecar that applies to them today.

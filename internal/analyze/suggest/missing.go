@@ -14,9 +14,10 @@ import (
 type dailyCheck struct {
 	*invocation
 	*evidence
-	unreadLogs []UnreadLog
-	omitted    omissions
-	signs      *Signs // only reported with traffic data
+	unreadLogs       []UnreadLog
+	omitted          omissions
+	withoutByteCount []string // the clients whose result depends on a response that their logs do not show
+	signs            *Signs   // only reported with traffic data
 }
 
 // omissions has the hosts that the existing Sidecar omits, for the evidence of a client or of a target.
@@ -35,6 +36,10 @@ func newDailyCheck(r *invocation, ev *evidence, unreadLogs []UnreadLog) *dailyCh
 func (dc *dailyCheck) findOmissions() omissions {
 	for _, t := range dc.targets {
 		dc.findMissing(t)
+	}
+	if len(dc.withoutByteCount) > 0 {
+		dc.warnf("The logs of %s do not show which passthrough traffic gets a response, so the metrics decided. "+
+			"Add bytes_sent=%%BYTES_SENT%% and response_code=%%RESPONSE_CODE%% to the log format.", examples(dc.withoutByteCount))
 	}
 	return dc.omitted
 }
@@ -81,9 +86,14 @@ func (dc *dailyCheck) findMissing(t *target) {
 // reportOmission adds a finding, a note or an acknowledgment to the report.
 func (dc *dailyCheck) reportOmission(t *target, client string, o dependency.Omission) {
 	finding := dc.findingOf(t, client)
+	if o.NeedsByteCount && !slices.Contains(dc.withoutByteCount, client) {
+		dc.withoutByteCount = append(dc.withoutByteCount, client)
+	}
 	switch o.Excuse {
 	case dependency.Acknowledged:
-		dc.addAcknowledged(AcknowledgedTraffic{finding, o.Host, o.Explanation})
+		for _, use := range o.ByPort() {
+			dc.addAcknowledged(AcknowledgedTraffic{finding, withPort(use.Host, use.Port), use.Explanation})
+		}
 	case dependency.Ended, dependency.Harmless:
 		dc.addNote(TrafficNote{Namespace: t.namespace, Client: client, Host: o.Host, Ended: o.Excuse == dependency.Ended})
 	case dependency.NoExcuse:
@@ -92,8 +102,11 @@ func (dc *dailyCheck) reportOmission(t *target, client string, o dependency.Omis
 			missing.Provider = o.Reason()
 		}
 		dc.report.Missing = append(dc.report.Missing, missing)
-		if !missing.Declared {
-			dc.offerAnnotation(t, finding, o.Client.String(), o.Host)
+		if missing.Declared {
+			return
+		}
+		for _, use := range o.ByPort() {
+			dc.offerAnnotation(t, finding, o.Client.String(), use.Host, use.Port)
 		}
 	}
 }

@@ -2,10 +2,8 @@ package suggest
 
 import (
 	"cmp"
-	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"time"
 
 	"k8s.io/apimachinery/pkg/labels"
@@ -237,7 +235,7 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 		o := &observed[i]
 		if o.Host != unknownHost {
 			if s.mightBeOmittedService(c, o) {
-				s.addUnnamed(t, c, UnnamedTraffic{Address: net.JoinHostPort(o.Host, strconv.Itoa(o.Port))}, o.Host, o.Port)
+				s.addUnnamed(t, c, UnnamedTraffic{Address: withPort(o.Host, o.Port)}, o.Host, o.Port)
 			}
 			if o.BlackHole && len(o.Records) == 0 && c.beganRecently(o.Age) {
 				s.addNote(TrafficNote{Namespace: c.namespace, Client: c.id(), Blocked: o.Host})
@@ -245,9 +243,13 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 			continue
 		}
 		state, age := s.stateOf(c, o)
-		if isExplained(c, o, age, observed) {
-			hasPartialLog := !isLogged && slices.ContainsFunc(observed, namesDestination)
-			if hasPartialLog && (state == usual || state == answered) {
+		witnesses := observed
+		if o.BlackHole {
+			witnesses = s.blackHoleLines(t, c, observed, isLogged)
+		}
+		if isExplained(c, o, age, witnesses) {
+			hasPartialLog := !isLogged && slices.ContainsFunc(witnesses, namesDestination)
+			if hasPartialLog && state != dormant && state != ended {
 				reason = UsualPassthrough
 			}
 			continue
@@ -266,6 +268,18 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 		}
 	}
 	return reason
+}
+
+// blackHoleLines returns the log lines that can explain a black hole series. Passthrough lines belong to another series.
+// In a partial log, only a line that fails the check, or did so before a repair, explains it: the missing lines could name an outage.
+func (s *signFinder) blackHoleLines(t *target, c *client, observed []dependency.Observation, isComplete bool) []dependency.Observation {
+	needsImport := func(r dependency.Record) bool {
+		_, isAcknowledged := s.imports.Acknowledgment(t.applied.Annotations, c.samples[0], r)
+		return !r.Weak && !isAcknowledged
+	}
+	return slices.DeleteFunc(slices.Clone(observed), func(o dependency.Observation) bool {
+		return !o.LoggedBlackHole || !isComplete && !slices.ContainsFunc(o.Records, needsImport)
+	})
 }
 
 func (dc *dailyCheck) addNote(note TrafficNote) {
@@ -290,7 +304,7 @@ func (dc *dailyCheck) mightBeOmittedService(c *client, o *dependency.Observation
 func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic, destination string, port int) {
 	u.Finding = dc.findingOf(t, c.id())
 	if entry, found := t.acknowledgment(c, destination, port); found {
-		dc.addAcknowledged(AcknowledgedTraffic{u.Finding, destination, entry.Reason})
+		dc.addAcknowledged(AcknowledgedTraffic{u.Finding, withPort(destination, port), entry.Reason})
 		return
 	}
 	u.Selector = labels.Set(c.selector).String()
@@ -301,7 +315,7 @@ func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic, destina
 		return
 	}
 	dc.report.Signs.Unnamed = append(dc.report.Signs.Unnamed, u)
-	dc.offerAnnotation(t, u.Finding, c.id(), destination)
+	dc.offerAnnotation(t, u.Finding, c.id(), destination, port)
 	if dc.CheckOnly {
 		dc.block(UnnamedHostGap, u.Sidecar, u.String()+". Its Sidecar might omit a host that it needs.")
 	} else {
