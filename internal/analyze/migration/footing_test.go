@@ -120,3 +120,19 @@ func TestLargeStepsAreSplit(t *testing.T) {
 		t.Errorf("got steps with %v changes", sizes)
 	}
 }
+
+// A restart that cannot enable HBONE would be planned again after each commit.
+func TestRestartIsWrittenOnlyIfItHelps(t *testing.T) {
+	const containers = `{name: app, image: app}, {name: istio-proxy, image: "istio/proxyv2:1.31.0", args: [proxy, sidecar], ` +
+		`env: [{name: PROXY_CONFIG, value: "{}"}]}`
+	owner := "generateName: db-, ownerReferences: [{apiVersion: apps/v1, kind: StatefulSet, name: db, uid: '1', controller: true}]"
+	cluster := ambientProfile + meshtest.Namespaces("shop") + meshtest.Workload{Name: "shop/db", Stateful: true}.String() +
+		runningPod("shop/db-0", owner, "a", containers)
+	for text, want := range map[string]bool{cluster: true, strings.Replace(cluster, hboneVariable, "UNUSED", 1): false} {
+		steps := parse(t, text).plan(t, Options{}).Steps
+		at := slices.IndexFunc(steps, func(s Step) bool { return s.Kind == Install && len(s.Patch) > 0 })
+		if at < 0 || steps[at].IsCommit() != want {
+			t.Errorf("want a restart that is written: %t, got %s", want, toJSON(steps))
+		}
+	}
+}

@@ -98,7 +98,10 @@ func (d *draft) restartStep() Step {
 	})
 	step := newStep(Install, "Restart "+examples(namesOf(outdated))+", so that the sidecars accept connections from ambient mode")
 	step.isAssumed = true
-	step.repeats = !d.snap.Running() // manifests do not show when their pods started
+	restartsWithoutHBONE := func(w *workload) bool {
+		return w.proxy.View.Config.GetDefaultConfig().GetProxyMetadata()[hboneVariable] != "true"
+	}
+	step.repeats = slices.ContainsFunc(outdated, restartsWithoutHBONE) || !d.snap.Running() // manifests do not show a restart
 	step.Requires = []string{"meshConfig.defaultConfig.proxyMetadata has " + hboneVariable + `: "true", as in the ambient profile.`}
 	step.Ready = []string{"Every pod with a sidecar has the label " + tunnelLabel + "=http."}
 	for _, w := range outdated {
