@@ -291,7 +291,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if sidecars != nil {
 		return cmp.Or(f.writeSidecars(g, sidecars, r, commands), exitFor(outcome))
 	}
-	if f.output == "" {
+	if f.output == "" && f.CheckOnly {
 		commands.RepairPlaces = update.RepairPlaces(cmd.Context(), f.updateInput(g, in), r)
 	}
 	if err := f.writeTraffic(g); err != nil {

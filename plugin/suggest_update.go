@@ -13,9 +13,13 @@ import (
 )
 
 func (f *suggestFlags) updateInput(g *global, in *input.Mesh) update.Input {
+	settingsFile := g.settingsFile
+	if !g.usesSettings(f.input.cmd) {
+		settingsFile = "none"
+	}
 	return update.Input{
 		Mesh: in.Snapshot, Rendering: settings.RenderOptionsOf(&f.input.Options.Options), InManifests: suggest.SidecarKeys(f.Manifests),
-		SettingsFile: g.settingsFile, Environment: f.input.environment,
+		SettingsFile: settingsFile, Environment: f.input.environment,
 	}
 }
 

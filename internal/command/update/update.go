@@ -53,7 +53,8 @@ func (in *Input) settingsFor(target *delivery.Target) (settings.File, error) {
 	return settings.LoadAbove(target.Dir())
 }
 
-// withFlags applies the command line to the selected environment. The others are only compared, so they download nothing.
+// withFlags applies the command line to the selected environment. An environment that is not the input downloads
+// nothing, unless it is selected and --allow-network is specified.
 func (in *Input) withFlags(environment string, o render.Options) render.Options {
 	typed := &in.Rendering
 	isInput := environment == in.Environment &&
@@ -61,7 +62,14 @@ func (in *Input) withFlags(environment string, o render.Options) render.Options 
 	if isInput {
 		return *typed
 	}
-	o.Network = render.NetworkDenied
+	if environment == in.Environment { // the input is a snapshot
+		releases := o.Releases
+		o.Settings = typed.Settings
+		o.Releases = releases
+	}
+	if o.Network == render.NetworkDefault {
+		o.Network = render.NetworkDenied
+	}
 	o.CacheDir = typed.CacheDir
 	o.ChartDirs = slices.Concat(o.ChartDirs, typed.ChartDirs)
 	return o
