@@ -133,3 +133,28 @@ func FuzzDisabledBlocks(f *testing.F) {
 		}
 	})
 }
+
+func TestPairedPorts(t *testing.T) {
+	for text, want := range map[string]string{
+		"--host db --port 7000":                               "db 7000",
+		"--port=7000 --verbose --host=db":                     "db 7000",
+		"--db-host=db --db-port=7000 --port=80 --mq-host=mq":  "db 7000, mq 0",
+		"host=db port=7000 user=x":                            "db 7000",
+		"Host=db; Port=7000;Database=x":                       "db 7000",
+		"-Ddb.host=db -Ddb.port=7000":                         "db 7000",
+		"migrate --host db \\\n --port 7000":                  "db 7000",
+		"--host db:5432 --port 80":                            "db 5432",
+		"--host db --port $PORT":                              "db 0",
+		"--host a --port 7000 --host b --port 7001":           "a 0, b 0",
+		"wait --host db; serve --port 80":                     "db 0",
+		"wait --host db && serve --port 80":                   "db 0",
+		"wait --host db -- serve --port 80":                   "db 0",
+		"wait --host db\nserve --port 80":                     "db 0",
+		`{"port":80,"db":{"host":"db"}}`:                      "db 0",
+		`{"db":{"host":"db","port":7000},"mq":{"host":"mq"}}`: "db 7000, mq 0",
+	} {
+		if got := strong(inContainer(corev1.Container{Args: []string{text}})); got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}

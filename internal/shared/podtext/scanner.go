@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // scanner collects the distinct addresses of several texts. It runs for every workload and ConfigMap, so it avoids regular expressions.
@@ -77,7 +78,9 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 	if isFile {
 		value = withoutDisabledBlocks(value)
 	}
-	for v := range valuesIn(strings.ToLower(setting), withoutUserInfo(value)) {
+	values := valuesIn(strings.ToLower(setting), withoutUserInfo(value))
+	ports := sync.OnceValue(func() map[scopedSetting]int { return pairedPorts(values) })
+	for v := range values {
 		a, ok := parseAddress(v.word)
 		qualified := strings.Contains(a.Host, ".svc") || !isFile && strings.Contains(a.Host, ".")
 		looksLikeAddress := a.Scheme != "" || a.Port != 0 || qualified
@@ -95,6 +98,9 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 			}
 		case looksLikeAddress, r == hostValue, r == linkValue && strings.HasSuffix(v.setting, "host"):
 			a.Place = place
+			if a.Port == 0 && a.Scheme == "" && v.adjacent && strings.HasSuffix(v.setting, "host") {
+				a.Port = ports()[scopedSetting{v.statement, v.setting}]
+			}
 			if a.Port == 0 {
 				a.Port = defaultPort(setting, a.Scheme, siblings)
 			}
@@ -123,15 +129,18 @@ func defaultPort(setting, scheme string, siblings map[string]string) int {
 type value struct {
 	setting, word string
 	adjacent      bool // it is in the first value, or comma-separated list, after the setting
+	statement     int  // numbers the lines, shell commands and JSON objects of the text
 }
 
 // valuesIn splits a command line or a configuration file. It skips comments.
-func valuesIn(setting, text string) iter.Seq[value] {
+func valuesIn(firstSetting, text string) iter.Seq[value] {
 	isPunctuation := func(r rune) bool {
 		return r == ',' || r == ';' || r == '"' || r == '\'' || r == '(' || r == ')' || r == '[' || r == ']' || r == '{' || r == '}'
 	}
 	return func(yield func(value) bool) {
+		setting := firstSetting
 		adjacent := true
+		statement := 0
 		for line := range strings.Lines(strings.ReplaceAll(text, `":`, `: `)) {
 			for field := range strings.FieldsSeq(line) {
 				if field[0] == '#' || field == "//" {
@@ -143,13 +152,19 @@ func valuesIn(setting, text string) iter.Seq[value] {
 						setting, word, adjacent = name, rest, true
 					}
 					hasValue = word != ""
-					if hasValue && !yield(value{setting, word, adjacent}) {
+					if hasValue && !yield(value{setting, word, adjacent, statement}) {
 						return
 					}
 				}
 				adjacent = adjacent && (!hasValue || strings.HasSuffix(field, ","))
+				if endsStatement(field, setting) {
+					statement++
+				}
 			}
 			adjacent = false
+			if !strings.HasSuffix(line, "\\\n") {
+				statement++
+			}
 		}
 	}
 }
