@@ -9,6 +9,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
+const replicasField = "spec.replicas"
+
 // difference is an object that differs between the sides.
 type difference struct {
 	result.Input
@@ -126,6 +128,10 @@ func (c *comparer) generatorEdit(o object, own *difference, products []*differen
 	}
 	if effect.IsRolloutKind(o.kind) {
 		describeRollout(in, products)
+		if own != nil && len(own.Fields) == 1 && own.Fields[0].Path == replicasField {
+			// Any other difference of the ReplicaSet comes from the Deployment of a workloadRef.
+			in.Fields = slices.DeleteFunc(in.Fields, func(f result.FieldChange) bool { return f.Path != replicasField })
+		}
 		return in
 	}
 	if own != nil {

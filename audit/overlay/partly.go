@@ -1,7 +1,9 @@
 package overlay
 
 import (
+	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/complete"
@@ -123,8 +125,38 @@ func makersOf(m *snapshot.Meta, changed selection, base, head *snapshot.Snapshot
 		return []snapshot.Key{manifest}
 	case isInBoth(manifest) != isInBoth(related): // it is added or removed with one of them
 		return slices.DeleteFunc([]snapshot.Key{manifest, related}, isInBoth)
+	case effect.IsRolloutKind(manifest.Kind):
+		return makersOfReplicaSet(manifest, related, base, head)
 	}
 	return []snapshot.Key{manifest, related}
+}
+
+// makersOfReplicaSet decides between a Rollout and the Deployment of its workloadRef, if both changed. Each version of the ReplicaSet
+// has the edits of both, so it follows one manifest alone if the other's edit cannot change the outcome of a request.
+func makersOfReplicaSet(rollout, deployment snapshot.Key, base, head *snapshot.Snapshot) []snapshot.Key {
+	before, after := base.FindWorkload(rollout), head.FindWorkload(rollout)
+	oldSource, source := base.FindWorkload(deployment), head.FindWorkload(deployment)
+	switch {
+	case before == nil || after == nil || oldSource == nil || source == nil:
+	case before.Replicas > 0 && after.Replicas > 0 && isOnlyScaled(rollout, base, head):
+		return []snapshot.Key{deployment}
+	case sameTemplate(oldSource.Template, source.Template):
+		return []snapshot.Key{rollout}
+	}
+	return []snapshot.Key{rollout, deployment}
+}
+
+// isOnlyScaled reports whether a Rollout differs at most in its number of replicas.
+func isOnlyScaled(rollout snapshot.Key, base, head *snapshot.Snapshot) bool {
+	var specs [2]map[string]any
+	for i, s := range []*snapshot.Snapshot{base, head} {
+		generator := snapshot.Find(s.Generators, rollout)
+		if generator == nil || json.Unmarshal([]byte(generator.Spec), &specs[i]) != nil {
+			return false
+		}
+		delete(specs[i], "replicas")
+	}
+	return reflect.DeepEqual(specs[0], specs[1])
 }
 
 // withNeededZtunnels decides on the synthesized ztunnels that only one side has. They exist while a pod is in ambient mode.
