@@ -171,9 +171,9 @@ func (v *diffView) clientNote(c *result.CallChange) textui.Note {
 	switch {
 	case c.From.Kind == result.Router && c.From.Name == "":
 		name = "external clients"
-	case c.From.Kind == result.Router && c.Callers > 1:
+	case isViaGateway(c) && c.Callers > 1:
 		return textui.Note{Label: "via", Text: fmt.Sprintf("gateway %s (%d pods)", name, c.Callers)}
-	case c.From.Kind == result.Router:
+	case isViaGateway(c):
 		return textui.Note{Label: "via", Text: "gateway " + name}
 	case c.From.Name == "":
 		name = "clients without a sidecar (plaintext)"

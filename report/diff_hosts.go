@@ -61,13 +61,16 @@ func shortHost(calls []*result.CallChange) string {
 	return "unlisted hosts"
 }
 
+// isViaGateway reports whether a gateway forwards a request for its clients, instead of sending the request itself.
+func isViaGateway(c *result.CallChange) bool { return c.From.Kind == result.Router && !c.Call.ByProxy }
+
 // hostWithClients adds who sends the requests, as in "cart.shop (from 23 pods)".
 func (v *diffView) hostWithClients(calls []*result.CallChange) string {
 	var gateways, groups, clients []string
 	var pods, idleWorkloads int
 	for _, c := range calls {
 		switch {
-		case c.From.Kind == result.Router:
+		case isViaGateway(c):
 			gateways = []string{"via a gateway"}
 		case c.From.Name != "" && c.From.Namespace != "":
 			pods, groups = max(pods, c.Callers), append(groups, c.ClientGroup)
@@ -93,7 +96,7 @@ func (v *diffView) hostWithClients(calls []*result.CallChange) string {
 func (v *diffView) podsOf(calls []*result.CallChange) (total int) {
 	counted := map[string]bool{}
 	for _, c := range calls {
-		if c.From.Kind == result.Router {
+		if isViaGateway(c) {
 			continue
 		}
 		if c.From.Name == "" || c.From.Namespace == "" {

@@ -61,6 +61,8 @@ type Call struct {
 	Client   string            `json:"client,omitempty"` // IP address of a gateway's external client, if policies depend on it
 	// ClientCert is true if the client presents a certificate that the server trusts.
 	ClientCert bool `json:"clientCert,omitempty"`
+	// ByProxy is true if the proxy itself sends the request to an extension provider, such as a trace collector.
+	ByProxy bool `json:"byProxy,omitempty"`
 }
 
 // Outcome is the result of a request, as the client sees it.

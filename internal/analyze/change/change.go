@@ -268,7 +268,7 @@ func (a *Analysis) compare(
 	}); err != nil {
 		return nil, nil, err
 	}
-	if err := c.checkDependencies(add); err != nil {
+	if err := c.checkDependencies(detail, add); err != nil {
 		return nil, nil, err
 	}
 	for _, v := range causes.test(ctx) {

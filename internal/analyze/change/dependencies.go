@@ -1,8 +1,11 @@
 package change
 
 import (
+	"fmt"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
@@ -39,7 +42,8 @@ func (c *classifier) isReported(v *verdict, hosts ...string) bool {
 
 // checkDependencies visits the failures that the search of all destinations cannot find: those of the exact addresses that
 // workloads name, and those of the proxies' own connections. Call it after that search.
-func (c *classifier) checkDependencies(visit func(*verdict)) error {
+// Doubtful addresses decide no check, so it traces them only for a report.
+func (c *classifier) checkDependencies(detail findingDetail, visit func(*verdict)) error {
 	if !c.Searched() {
 		return nil
 	}
@@ -60,6 +64,9 @@ func (c *classifier) checkDependencies(visit func(*verdict)) error {
 			continue
 		}
 		for _, r := range named.Of(client.Pods[reach.Head]) {
+			if !r.AppliesTo(client) || r.IsDoubtful() && detail == withoutCauses {
+				continue
+			}
 			if err := c.checkAddress(client, r, visit); err != nil {
 				return err
 			}
@@ -73,23 +80,52 @@ func (c *classifier) checkAddress(client *reach.Client, r *dependency.Record, vi
 		hosts := []string{dependency.ServiceHost(d.Request.Host), r.Host}
 		var found []*verdict
 		err := c.DifferencesTo(c.ctx, client, d, func(difference *reach.Difference) {
-			if failsMore(&difference.Before, &difference.After) {
-				found = append(found, c.classify(difference)...)
-			}
+			found = append(found, c.classifyAddress(r, difference)...)
 		})
 		if err != nil {
 			return err
 		}
 		found = slices.DeleteFunc(found, func(v *verdict) bool {
 			wasUnregistered := v.Before.Worst.Steps[0].Object.IsZero()
-			return v.category != broken && v.category != uncertain || c.isReported(v, hosts...) ||
-				wasUnregistered && c.isReported(v, traffic.Unregistered)
+			return c.isReported(v, hosts...) || wasUnregistered && c.isReported(v, traffic.Unregistered)
 		})
 		for _, v := range found {
 			visit(v)
 		}
 	}
 	return nil
+}
+
+// classifyAddress returns the failures of a named address. Those of a doubtful address are only potential failures.
+func (c *classifier) classifyAddress(r *dependency.Record, d *reach.Difference) []*verdict {
+	losesContainerPort := increased(d.Before.UndeclaredPort, d.After.UndeclaredPort) && increased(d.After.DeclaredPort, d.Before.DeclaredPort)
+	switch {
+	case !r.IsDoubtful() && (failsMore(&d.Before, &d.After) || losesContainerPort && serverHasNewPort(d)):
+		return slices.DeleteFunc(c.classify(d), func(v *verdict) bool { return v.category != broken && v.category != uncertain })
+	case !r.IsDoubtful() && losesContainerPort: // declarations are optional, so the application might still listen
+		text := fmt.Sprintf("%s names %s:%d, but no container of its server declares that port after the change. "+
+			"Check that the server still listens on it.", r.Client, r.Name, d.Request.Port)
+		isKnown := slices.ContainsFunc(c.warnings, func(w result.Warning) bool { return w.Text == text })
+		if !isKnown && (c.selected == nil || c.selectedClients.Overlaps(d.Clients)) {
+			c.warnings = append(c.warnings, result.Warning{Text: text})
+		}
+	case increased(d.Before.Failed(), d.After.Failed()):
+		v := &verdict{Difference: *d, traced: d.After, category: unused}
+		c.applySelection(v)
+		if !v.Clients.Empty() {
+			return []*verdict{v}
+		}
+	}
+	return nil
+}
+
+// serverHasNewPort reports whether the pod that receives a request declares a container port only after the change.
+func serverHasNewPort(d *reach.Difference) bool {
+	before, after := d.Before.Worst.Last().Flow.At, d.After.Worst.Last().Flow.At
+	return before != nil && after != nil && slices.ContainsFunc(after.Ports, func(p snapshot.ContainerPort) bool {
+		wasDeclared, _ := dataplane.DeclaresPort(before.Pod, p.Port)
+		return !wasDeclared && p.Container != "istio-proxy"
+	})
 }
 
 // skipLostProviders removes the proxies that lose a provider from the clients whose requests to it become passthrough traffic.

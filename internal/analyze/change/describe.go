@@ -33,7 +33,7 @@ func hostOf(d *reach.Difference) string {
 
 func describeRequest(d *reach.Difference) result.Call {
 	r := &d.Request
-	call := result.Call{Protocol: string(r.Scheme), Host: hostOf(d), Port: r.Port}
+	call := result.Call{Protocol: string(r.Scheme), Host: hostOf(d), Port: r.Port, ByProxy: r.ByProxy}
 	if r.Host != d.Destination.Request.Host {
 		call.Host = r.Host
 	}

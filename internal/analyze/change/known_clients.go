@@ -33,5 +33,5 @@ func addKnownClients(d *result.Diff, before, after *dependency.Index) {
 }
 
 func hasWorkloadClients(c *result.CallChange) bool {
-	return c.From.Kind != result.Router && c.From.Workload != ""
+	return (c.From.Kind != result.Router || c.Call.ByProxy) && c.From.Workload != ""
 }

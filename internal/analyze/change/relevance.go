@@ -47,10 +47,11 @@ func (v *verdict) staysInMesh() bool { return v.Client.StaysInMesh() }
 
 // skipSelfRequests removes the workloads behind the destination's own Service. A workload that keeps
 // its name and its sidecar remains, because it stands for similar clients that the input may lack.
-// So does a renamed workload if it is the only client of a removed Service.
+// So does a renamed workload if it is the only client of a removed Service, and a workload that names its peers.
 func (c *classifier) skipSelfRequests(v *verdict) {
-	typical := v.staysInMesh() && !v.Before.Worst.StaysInPod() && !v.After.Worst.StaysInPod()
-	if v.Client.Kind != reach.Workload || typical && !v.Clients.Overlaps(c.renamed) {
+	leavesPod := !v.Before.Worst.StaysInPod() && !v.After.Worst.StaysInPod()
+	typical := v.staysInMesh() && leavesPod
+	if v.Client.Kind != reach.Workload || v.Destination.Named && leavesPod || typical && !v.Clients.Overlaps(c.renamed) {
 		return
 	}
 	for _, network := range c.Networks {

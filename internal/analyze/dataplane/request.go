@@ -22,6 +22,8 @@ type Request struct {
 	Port   int
 	// ByProxy marks a request of the client's Envoy itself, which uses the cluster of the host and port without any listener.
 	ByProxy bool
+	// FromPeer asks for another replica as the source if the host is the name of the client's own pod; see reach.Client.Request.
+	FromPeer bool
 
 	SNI         string // empty: Host
 	Certificate bool   // the client presents a certificate

@@ -5,23 +5,37 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
-// Addresses has the addresses that workloads name, and that must keep working after a change.
+// Addresses has the addresses that workloads name. All must keep working after a change, except the doubtful ones.
 type Addresses map[Client][]*Record
 
-// NamedAddresses returns the addresses that workloads name in the head. It omits weak evidence, probable UDP ports,
-// and the Services that are not in the input.
+// IsDoubtful reports whether the client might not connect to the exact address of a record.
+func (r Record) IsDoubtful() bool { return r.Weak && !r.Peer }
+
+// AppliesTo reports whether a client of the record's workload can use the address. A peer needs a second running replica.
+func (r Record) AppliesTo(client *reach.Client) bool {
+	return !r.Peer || !client.Pods[reach.Base].Idle && !client.Pods[reach.Head].Idle && !client.IsOnly(r.Name)
+}
+
+// NamedAddresses returns the addresses that workloads name in the head. It omits probable UDP ports and the Services
+// that are not in the input. It has a doubtful address only for a port that its service does not declare.
 func NamedAddresses(base, head *Index) Addresses {
 	addresses := Addresses{}
 	add := func(r *Record) {
-		isSame := func(known *Record) bool {
-			return known.Name == r.Name && known.Port == r.Port && known.Scheme == r.Scheme && known.Source.Cluster == r.Source.Cluster
-		}
 		isMissingService := r.Undefined && r.Service().Name != ""
 		mayBeUDP := r.Scheme == "" && slices.Contains(udpPorts, r.Port)
-		if !r.Weak && !isMissingService && !mayBeUDP && !slices.ContainsFunc(addresses[r.Client], isSame) {
+		if isMissingService || mayBeUDP || r.IsDoubtful() && !head.lacksPort(r.Host, r.Port) {
+			return
+		}
+		i := slices.IndexFunc(addresses[r.Client], func(known *Record) bool {
+			return known.Name == r.Name && known.Port == r.Port && known.Scheme == r.Scheme && known.Source.Cluster == r.Source.Cluster
+		})
+		if i < 0 {
 			addresses[r.Client] = append(addresses[r.Client], r)
+		} else if addresses[r.Client][i].IsDoubtful() {
+			addresses[r.Client][i] = r
 		}
 	}
 	for i := range head.addresses() {
@@ -39,6 +53,16 @@ func (x *Index) defines(host string) bool {
 	for _, view := range x.mesh.Views {
 		if len(view.ServicesByHost(host)) > 0 {
 			return true
+		}
+	}
+	return false
+}
+
+// lacksPort reports whether a service has a host, but does not declare a port.
+func (x *Index) lacksPort(host string, port int) bool {
+	for _, view := range x.mesh.Views {
+		if svc := dataplane.PreferredService(view.ServicesByHost(host), port); svc != nil {
+			return port != 0 && svc.Port(port) == nil
 		}
 	}
 	return false

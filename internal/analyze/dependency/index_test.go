@@ -179,6 +179,9 @@ func TestRevisionsAreOneApplication(t *testing.T) {
 func TestNewlyNamed(t *testing.T) {
 	web := func(value string) *snapshot.Snapshot { return read(t, deployment("shop/web", env(value))) }
 	const url = "http://ledger.billing"
+	const external = "db.corp.internal:5432"
+	entry := object("networking.istio.io/v1", "ServiceEntry", "shop/db",
+		"spec: {hosts: [db.corp.internal], resolution: DNS, ports: [{name: tls, number: 443, protocol: TLS}]}")
 	old, overlaid := web(""), web(url)
 	old.MentionsUnread, overlaid.MentionsUnread = true, true
 	for name, c := range map[string]struct {
@@ -187,6 +190,7 @@ func TestNewlyNamed(t *testing.T) {
 	}{
 		"new host":         {web(""), web(url), 1},
 		"new port":         {web(url), web(url + ":81"), 1},
+		"newly defined":    {web(external), read(t, deployment("shop/web", env(external))+entry), 0},
 		"misspelled":       {stored(t, web(url)), web("http://legder.billing"), 1},
 		"other spelling":   {web(url), web("http://" + ledger + ":80"), 0},
 		"next revision":    {web(url), read(t, deployment("shop/web-v2", env(url))), 0},

@@ -24,7 +24,8 @@ func (x *Index) Needs(c Client, host string, port int) (Record, bool) {
 	records := x.records()
 	for _, i := range records.byApplication[x.workloads().applicationOf(c)] {
 		r := &records.all[i]
-		if r.Host == host && !r.Weak && (port == 0 || r.Port == 0 || r.Port == port) {
+		needsPort := !r.Weak && (port == 0 || r.Port == 0) || (!r.Weak || r.Peer) && r.Port == port
+		if r.Host == host && needsPort {
 			return *r, true
 		}
 	}

@@ -18,6 +18,16 @@ func (x *Index) Named() []Record {
 	return slices.DeleteFunc(slices.Clone(x.addresses()), func(r Record) bool { return r.Weak })
 }
 
+// peers returns the records of the workloads that name their own pods.
+func (x *Index) peers() (list []Record) {
+	for _, r := range x.addresses() {
+		if r.Peer {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
 // NewlyNamed returns the records of head.Named whose application did not name the same address in the base.
 func NewlyNamed(base, head *Index) []Record {
 	type address struct {
@@ -35,8 +45,15 @@ func NewlyNamed(base, head *Index) []Record {
 	}
 	known := map[address]bool{}
 	for _, r := range base.addresses() {
-		known[addressOf(base, r, r.Host, r.Pod())], known[addressOf(base, r, r.Name, "")] = true, true
+		known[addressOf(base, r, r.Host, r.Pod())] = true
 	}
+	base.visitNamed(func(r Record, a snapshot.Address) { // an address can lack a record until the change defines its host
+		if !a.Weak {
+			r.Scheme = a.Scheme
+			r.Port = a.Port
+			known[addressOf(base, r, a.Host, "")] = true
+		}
+	})
 	return slices.DeleteFunc(named, func(r Record) bool {
 		sameHost := known[addressOf(head, r, r.Host, r.Pod())] && !hostname.IsWildcard(r.Host)
 		return sameHost || known[addressOf(head, r, r.Name, "")] || base.MayOmit(r)
@@ -70,11 +87,16 @@ func (x *Index) findNamed(words bool) (list []Record) {
 	if len(x.mesh.Views) == 0 {
 		return nil
 	}
-	add := func(r Record, a snapshot.Address) {
+	x.visitNamed(func(r Record, a snapshot.Address) {
 		if a.Weak == words {
 			list = append(list, x.recordsFor(r, a)...)
 		}
-	}
+	})
+	return list
+}
+
+// visitNamed visits each address and word in the configuration of applications, with a record that has no host yet.
+func (x *Index) visitNamed(visit func(Record, snapshot.Address)) {
 	readers := map[*snapshot.AppConfig][]reader{}
 	for _, w := range x.workloads().all {
 		known := map[snapshot.Address]bool{}
@@ -86,7 +108,7 @@ func (x *Index) findNamed(words bool) (list []Record) {
 				}
 				if !known[a] || w.templated && !spec.secondary {
 					known[a] = true
-					add(r, a)
+					visit(r, a)
 				}
 			}
 			for _, use := range spec.ConfigMaps {
@@ -103,10 +125,9 @@ func (x *Index) findNamed(words bool) (list []Record) {
 					readers[config] = append(readers[config], reader{workload: w, secondary: true})
 				}
 			}
-			visitConfig(config, cluster, readers[config], add)
+			visitConfig(config, cluster, readers[config], visit)
 		}
 	}
-	return list
 }
 
 // instrumentationKind has addresses that a webhook adds to the env of pods in any namespace.
@@ -164,6 +185,7 @@ func (x *Index) recordsFor(r Record, a snapshot.Address) []Record {
 	for i := range list { // applications often have their own address in order to advertise it
 		labels, _ := x.PodLabels(r.Client)
 		if own := h.View.Service(list[i].Host, namespace); own != nil && snapshot.Selects(own.Selector, labels) {
+			list[i].Peer = !r.Weak && r.Port != 0 && list[i].Pod() != ""
 			list[i].Weak = true
 		}
 	}

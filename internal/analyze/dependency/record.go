@@ -64,6 +64,9 @@ type Record struct {
 	Kind Kind
 	// Weak evidence keeps a host in a Sidecar, but must never fail a check.
 	Weak bool
+	// Peer marks the address and port of one pod of the client's own Service. It is weak evidence for the Service,
+	// which the workload might only advertise, but the other replicas must be able to reach that pod.
+	Peer bool
 	// Passthrough is true if the client's proxy had no configuration for an observed request.
 	Passthrough bool
 	Source      result.Ref // zero for the mesh configuration

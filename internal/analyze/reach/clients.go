@@ -33,7 +33,8 @@ type Client struct {
 	// Unconfirmed marks a NamedPrincipal that is a client only because of Options.MayExist.
 	Unconfirmed bool
 
-	alone Set // has only this client; built on first use
+	alone   Set               // has only this client; built on first use
+	sibling [2]*dataplane.Pod // a second replica, or nil
 }
 
 // Renamed reports whether the client's workload has a different name in the head mesh.
@@ -53,7 +54,23 @@ func (c *Client) StaysInMesh() bool {
 
 // Request returns a request as the client sends it in one of the meshes.
 func (c *Client) Request(r dataplane.Request, side int) dataplane.Request {
-	return from(c.Sources[side], r)
+	return from(c.sourcesOf(&r)[side], r)
+}
+
+// sourcesOf returns the replica that sends a request in each mesh.
+func (c *Client) sourcesOf(r *dataplane.Request) [2]dataplane.Source {
+	if r.FromPeer && c.sibling[Head] != nil && c.isNamedBy(r.Host) {
+		return [2]dataplane.Source{c.sibling[Base].Source(), c.sibling[Head].Source()}
+	}
+	return c.Sources
+}
+
+// IsOnly reports whether a host is the DNS name of the client's only pod.
+func (c *Client) IsOnly(host string) bool { return c.sibling[Head] == nil && c.isNamedBy(host) }
+
+func (c *Client) isNamedBy(host string) bool {
+	label, _, _ := strings.Cut(host, ".")
+	return c.Kind == Workload && label == c.Pods[Head].Name
 }
 
 // from replaces the source of a request, but keeps an address that the search has chosen.
@@ -95,6 +112,8 @@ func (c *Comparison) listClients() {
 		if client == nil {
 			client = c.addPods(pods)
 			known[key] = client
+		} else if client.Kind == Workload && client.sibling[Head] == nil {
+			client.sibling = pods
 		}
 		client.Replicas++
 	}

@@ -215,7 +215,8 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 	if g.probe {
 		return c.probe(ctx, d, client)
 	}
-	e := explorer{networks: c.Networks[:], sources: client.Sources[:], destination: d, budget: c.options.Budget}
+	sources := client.sourcesOf(&d.Request)
+	e := explorer{networks: c.Networks[:], sources: sources[:], destination: d, budget: c.options.Budget}
 	var behindDenial []*Difference    // new faults in gateway requests that a policy already denied
 	reported := map[outcomeKey]bool{} // the outcomes of the other changed requests
 	e.visit = func(t *Trace) {

@@ -71,7 +71,7 @@ func portNumbers(svc *mesh.Service) (numbers []int) {
 
 // namedDestination uses the full name of a Service or its pod. The search adds the short names if they make a difference.
 func (c *Comparison) namedDestination(a Address, port int, answers *[2]dataplane.Answer) *Destination {
-	d := &Destination{Request: dataplane.Request{Host: strings.ToLower(a.Host), Port: port}, Named: true}
+	d := &Destination{Request: dataplane.Request{Host: strings.ToLower(a.Host), Port: port, FromPeer: true}, Named: true}
 	if svc := answers[Base].Service; svc != nil {
 		first, _, _ := strings.Cut(d.Request.Host, ".")
 		d.Namespace = svc.Namespace
