@@ -76,7 +76,7 @@ func TestAdviceNamesTheResourceToEdit(t *testing.T) {
 			denyAll + granted + route("shop/site", "name: stock, namespace: data"), "To keep the change, also allow the blocked clients in a new"},
 		"subset": {versioned("v1"), versioned("v2"), "also update DestinationRule shop/worker"},
 		"serviceName": {headlessDatabase, strings.Replace(headlessDatabase, "serviceName: db", "serviceName: pg", 1),
-			"Cause: StatefulSet data/db changed Next:"},
+			"Cause: StatefulSet data/db changed: spec.serviceName: db -> pg Next:"},
 		"Rollout":                  {allows("shop/worker") + rollout, allows("shop/worker") + renamed, blamesRollout},
 		"Rollout and another edit": {allows("shop/worker") + rollout, allows("shop/worker") + renamed + strict, blamesRollout},
 	} {
