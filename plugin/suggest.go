@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
@@ -98,7 +99,8 @@ type suggestFlags struct {
 	ambient     bool
 	proxyLogs   bool
 	update      string
-	target      *delivery.Target // of update
+	target      *delivery.Target   // of update
+	deployed    *snapshot.Snapshot // the mesh that the manifests are overlaid on; can be nil
 }
 
 func newSuggestCommand(g *global) *cobra.Command {
@@ -232,12 +234,16 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		return err
 	}
 	f.input.keepManifests(&f.Manifests)
+	f.keepOverlaidSnapshot()
 	f.input.Idle = input.IdleAll
 	f.input.AssumeSidecars = f.ambient
 	f.SidecarsOnly = f.writesManifests()
-	in, err := f.input.mesh(cmd.Context(), g)
+	base, in, err := f.input.meshes(cmd.Context(), g)
 	if err != nil {
 		return err
+	}
+	if base != nil {
+		f.deployed = base.Snapshot
 	}
 	if f.ambient {
 		return f.runAmbient(cmd, g, in)

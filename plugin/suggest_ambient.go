@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
@@ -79,6 +80,9 @@ func (f *suggestFlags) runAmbient(cmd *cobra.Command, g *global, in *input.Mesh)
 		r.Ambient.Risks = append(r.Ambient.Risks, fmt.Sprintf("The steps may name files that other environments share: %v.", openErr))
 	}
 	if f.target != nil {
+		if f.deployed != nil {
+			f.deployed = update.WithoutOverlay(f.deployed, in.Snapshot)
+		}
 		return f.writeAmbientStep(cmd.Context(), g, repository, r, outcome)
 	}
 	if err := f.printAmbient(g, r, repeatCommand(cmd)); err != nil {
@@ -116,6 +120,10 @@ func (f *suggestFlags) writeAmbientStep(
 	for _, warning := range repository.Warnings {
 		g.notef("warning: %s", warning)
 	}
+	r = cmp.Or(f.undeployedStep(ctx, g, repository), r)
+	if err := ctx.Err(); err != nil {
+		return unreadError(fmt.Errorf("interrupted: %w", err))
+	}
 	written, err := update.WriteStep(ctx, repository, r.Ambient)
 	if err != nil && len(r.Ambient.Steps) > 0 {
 		return updateError(err)
@@ -124,6 +132,36 @@ func (f *suggestFlags) writeAmbientStep(
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	return cmp.Or(updateError(err), exitFor(outcome))
+}
+
+// keepOverlaidSnapshot sets deployed if -f has both a snapshot and manifests.
+func (f *suggestFlags) keepOverlaidSnapshot() {
+	next := f.input.loaded
+	f.input.loaded = func(read *load.Result) {
+		next(read)
+		if read.Saved != nil && len(read.Objects) > 0 {
+			f.deployed = read.Saved.Snapshot
+		}
+	}
+}
+
+// undeployedStep returns the plan for the mesh under an overlay if that mesh lacks an earlier step, or else nil.
+// The overlay shows a step as complete as soon as it is committed.
+func (f *suggestFlags) undeployedStep(ctx context.Context, g *global, repository *delivery.Repository) *suggest.Report {
+	if f.deployed == nil {
+		return nil
+	}
+	options := f.Options
+	options.Progressf = func(string, ...any) {}
+	r, err := suggest.RunAmbient(ctx, f.deployed, options, repository)
+	if err != nil {
+		g.notef("warning: cannot check that the earlier steps are deployed. Without your manifests, planning fails: %v", err)
+		return nil
+	}
+	if !update.IsBehind(repository, f.deployed, r.Ambient) {
+		return nil
+	}
+	return r
 }
 
 func (f *suggestFlags) printAmbient(g *global, r *suggest.Report, command string) error {

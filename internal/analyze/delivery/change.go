@@ -78,6 +78,8 @@ type Refusal struct {
 	Undefined bool
 	// SharedPath is set if the cause is a file or directory that other deployers read. SharedWith describes them.
 	SharedPath, SharedWith string
+	// Definition and Field are those of a Place. Both can be empty.
+	Definition, Field string
 }
 
 func (c *Change) refuse(format string, args ...any) *Refusal {
@@ -97,6 +99,8 @@ type Place struct {
 	IsPatch bool
 	// Definition is the file that defines an existing object, and SharedWith describes its other deployers. Both can be empty.
 	Definition, SharedWith string
+	// Field is set if the object comes from a field of another resource in Definition.
+	Field string
 	// Rendered reports that kubectl cannot apply File by itself, because Helm, Kustomize or a variable is involved.
 	Rendered bool
 	// Deployer describes the Flux, Argo CD or Helm resource that deploys File. It is empty if none is known.
@@ -135,6 +139,8 @@ type placement struct {
 	existing *object  // nil for a new object
 	methods  []method // the first is tried first
 	sharers  []*deployer
+	// application is set if existing is a Namespace that Argo CD derives from it.
+	application *object
 }
 
 // Place returns where a change would be written, without rendering it. Prepare can still choose a patch instead, or refuse the change.
@@ -163,7 +169,8 @@ func (r *Repository) placeOf(p *placement) Place {
 	if o := p.existing; o != nil {
 		place.Rendered = place.Rendered || o.document.ID != o.id && o.id.Namespace != "default"
 		place.Definition = r.nameOf(p.existing.path)
-		place.SharedWith = r.describeAll(r.sharers(p.deployer, p.existing.path))
+		place.Field = o.field()
+		place.SharedWith = r.describeAll(r.sharers(cmp.Or(p.application, o).deployer, o.path))
 	}
 	if !p.deployer.evidence().isAssumed() {
 		place.Deployer = r.describe(p.deployer)
@@ -189,6 +196,8 @@ func (r *Repository) place(c *Change, suffix string) ([]*placement, *Refusal) {
 		}
 		p, refusal := r.placeEdit(c, o)
 		if refusal != nil {
+			refusal.Definition = r.nameOf(o.path)
+			refusal.Field = o.field()
 			return nil, refusal
 		}
 		placements = append(placements, p)
@@ -199,6 +208,9 @@ func (r *Repository) place(c *Change, suffix string) ([]*placement, *Refusal) {
 	}
 	if len(existing) > 0 {
 		return placements, r.checkSidecarsAreDeployed(c)
+	}
+	if c.Delete && r.hasDeletionPatch(c.Object) {
+		return nil, nil
 	}
 	p, refusal := r.placeAddition(c, suffix)
 	if refusal != nil {

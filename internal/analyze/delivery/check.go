@@ -3,10 +3,12 @@ package delivery
 import (
 	"context"
 	"fmt"
+	"path"
 	"reflect"
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	kyaml "sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
@@ -219,6 +221,9 @@ func (c *comparison) compareObjects(own []*placement) {
 	for _, id := range explained {
 		diff.remove(id)
 	}
+	for _, p := range c.placements {
+		diff.removeApplicationEdit(p)
+	}
 	editsHosts := slices.ContainsFunc(c.placements, func(p *placement) bool { return p.existing != nil && p.Hosts != nil })
 	var unexpected []string
 	for _, objects := range []map[source.ID]map[string]any{diff.before, diff.after} {
@@ -318,8 +323,8 @@ func (c *comparison) checkAddition(p *placement, diff difference) (id source.ID,
 	f := p.methods[0].file
 	switch {
 	case diff.after[p.Object] != nil:
-		return id, fmt.Sprintf("A patch or transformer of %s would change it in %s. Exclude it from those, or deploy it from a separate directory.",
-			c.describe(c.before), f.name)
+		return id, fmt.Sprintf("In %s, a patch or transformer of %s would change %s. %s",
+			f.name, c.describe(c.before), examples(changedContent(diff.after[p.Object], wanted)), c.transformerRemedy(f))
 	case len(similar) > 0:
 		return id, fmt.Sprintf("From %s, %s would deploy it as %s. Deploy it from a directory that keeps its name and namespace.",
 			f.name, c.describe(c.before), examples(similar))
@@ -327,13 +332,50 @@ func (c *comparison) checkAddition(p *placement, diff difference) (id source.ID,
 	return id, c.notDeployed(f)
 }
 
+func (c *comparison) transformerRemedy(f *file) string {
+	k := c.kustomizationOf(c.before, path.Dir(f.path))
+	if k == nil {
+		return "Exclude the resource from that patch or transformer."
+	}
+	return fmt.Sprintf("If %s has it, as with commonLabels, move that kustomization to a subdirectory, and replace it with one that "+
+		"only lists the subdirectory in its resources. Otherwise, exclude the resource from it.", k.name)
+}
+
 func hasContent(got, wanted map[string]any) bool {
+	return got != nil && len(changedContent(got, wanted)) == 0
+}
+
+// changedContent returns the paths of the fields that differ, apart from added labels and annotations.
+func changedContent(got, wanted map[string]any) (paths []string) {
 	for _, field := range []string{"labels", "annotations"} {
 		for key, value := range fieldsAt(fieldsAt(wanted, "metadata"), field) {
 			if fieldsAt(fieldsAt(got, "metadata"), field)[key] != value {
-				return false
+				paths = append(paths, "metadata."+field+"."+key)
 			}
 		}
 	}
-	return got != nil && reflect.DeepEqual(got["spec"], wanted["spec"])
+	return append(paths, changedFields("spec", got["spec"], wanted["spec"])...)
+}
+
+// changedFields returns the paths of the innermost fields that differ.
+func changedFields(at string, got, wanted any) (paths []string) {
+	if reflect.DeepEqual(got, wanted) {
+		return nil
+	}
+	switch got := got.(type) {
+	case map[string]any:
+		fields, _ := wanted.(map[string]any)
+		for key := range sets.KeySet(got).Union(sets.KeySet(fields)) {
+			paths = append(paths, changedFields(at+"."+key, got[key], fields[key])...)
+		}
+	case []any:
+		items, _ := wanted.([]any)
+		for i := range min(len(got), len(items)) {
+			paths = append(paths, changedFields(fmt.Sprintf("%s[%d]", at, i), got[i], items[i])...)
+		}
+	}
+	if len(paths) == 0 {
+		return []string{at}
+	}
+	return paths
 }

@@ -64,6 +64,14 @@ func (t *Target) Dir() string {
 	return filepath.Dir(filepath.Clean(t.Name))
 }
 
+// label names the target inside a sentence.
+func (t *Target) label() string {
+	if filepath.Clean(t.Name) == "." {
+		return "the current directory"
+	}
+	return t.Name
+}
+
 func (t *Target) contains(name string) bool { return t.isEverywhere || isWithin(name, t.path) }
 
 // nameOf returns the name of a path for the user.

@@ -127,7 +127,7 @@ func (d *draft) editManifest(p *placement, at position) error {
 			return idOf(fields) == manifests[i].id
 		})
 	case p.Edit != nil:
-		p.Edit(manifests[i].fields)
+		p.editFields(manifests[i].fields)
 	}
 	d.texts[at.document], err = yamledit.Rewrite(d.texts[at.document], value)
 	return err

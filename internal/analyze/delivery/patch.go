@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -9,6 +10,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime"
 	kyaml "sigs.k8s.io/yaml"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 // patchesFor returns the entries of a kustomization's patches that make a change.
@@ -38,6 +41,31 @@ func patchesFor(p *placement, target map[string]any) (entries []any) {
 		add(operations)
 	}
 	return entries
+}
+
+// hasDeletionPatch reports whether the root of an active deployer deletes an object with an inline patch.
+func (r *Repository) hasDeletionPatch(id source.ID) bool {
+	for _, d := range r.active {
+		k := r.kustomizationOf(d, d.root.dir)
+		if k == nil {
+			continue
+		}
+		for _, item := range itemsAt(k.kustomizationFields(), "patches") {
+			entry, _ := item.(map[string]any)
+			text, _ := entry["patch"].(string)
+			_, _, patches, err := parseDocument(text)
+			if err != nil || len(patches) != 1 || patches[0].fields["$patch"] != "delete" {
+				continue
+			}
+			deleted := patches[0].id
+			selected, _ := fieldsAt(entry, "target")["namespace"].(string)
+			deleted.Namespace = cmp.Or(d.root.namespace, selected, deleted.Namespace)
+			if deleted == id {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // edited returns a copy of an object with the change's edit.

@@ -25,7 +25,8 @@ func (r *Repository) placeAddition(c *Change, suffix string) (*placement, *Refus
 		p := &placement{Change: c, deployer: near.deployer}
 		refusal := r.addFiles(p, near, suffix)
 		if len(p.methods) > 0 && r.unreadable != "" && c.Hosts != nil {
-			return nil, c.refuse("A file in %s cannot be edited, and might already define it. Fix that file, or specify another path.", r.Name)
+			return nil, c.refuse("A file in %s cannot be edited, and might already define it. Fix that file, or specify another path.",
+				r.label())
 		}
 		if len(p.methods) > 0 {
 			return p, nil
@@ -82,7 +83,7 @@ func (r *Repository) addFiles(p *placement, near *object, suffix string) *Refusa
 	at := r.rootFor(d, path.Dir(near.path))
 	if supplied := cmp.Or(at.namespace, r.namespaceOfTargetFile(p.namespace())); supplied != "" && supplied != p.namespace() {
 		return p.skip("The resources in %s get the namespace %s when they are deployed. Update another path with -n %s.",
-			r.Name, supplied, p.namespace())
+			r.label(), supplied, p.namespace())
 	}
 	if !r.IsDir {
 		return r.addFile(p, r.file, nil)
@@ -93,7 +94,7 @@ func (r *Repository) addFiles(p *placement, near *object, suffix string) *Refusa
 	name := p.namespace() + "-" + suffix + ".yaml"
 	switch at.layout {
 	case render.NoRoot:
-		return p.refuse("Its namespace is deployed by %s, whose root is not in %s. %s", r.describe(d), r.Name, r.rootRemedy(p.Change, d))
+		return p.refuse("Its namespace is deployed by %s, whose root is not in %s. %s", r.describe(d), r.label(), r.rootRemedy(p.Change, d))
 	case render.Chart:
 		return r.addFile(p, r.fileAt(path.Join(at.dir, "templates", name)), nil)
 	case render.Kustomization:
@@ -208,10 +209,10 @@ func (r *Repository) noDeployer(c *Change) *Refusal {
 	for _, d := range r.deployers {
 		hasWorkloads := slices.ContainsFunc(d.Documents, func(doc source.Document) bool { return isWorkload(doc.ID) && doc.Namespace == c.namespace() })
 		if hasWorkloads && d.Selected && d.root.layout != render.NoRoot {
-			return c.skip("Nothing in %s deploys the workloads of namespace %s. They are in %s.", r.Name, c.namespace(), r.nameOf(d.root.dir))
+			return c.skip("Nothing in %s deploys the workloads of namespace %s. They are in %s.", r.label(), c.namespace(), r.nameOf(d.root.dir))
 		}
 	}
-	return c.skip("Nothing in %s deploys the workloads of namespace %s. Specify their directory with --update.", r.Name, c.namespace())
+	return c.skip("Nothing in %s deploys the workloads of namespace %s. Specify their directory with --update.", r.label(), c.namespace())
 }
 
 // declares reports whether the target defines or builds the controller of a deployer.
@@ -232,12 +233,13 @@ func (r *Repository) notDefined(c *Change) *Refusal {
 		}
 		written := r.fileAt(r.realPath(d.Documents[at].Source.File))
 		if refusal := r.cannotWrite(c, d, cmp.Or(r.kustomizationOf(d, d.root.dir), written)); refusal != nil && refusal.SharedWith != "" {
+			refusal.Definition = written.name
 			return refusal // a wider target would not help
 		}
-		return c.refuse("It is deployed by %s, whose root is not in %s. %s", r.describe(d), r.Name, r.rootRemedy(c, d))
+		return c.refuse("It is deployed by %s, whose root is not in %s. %s", r.describe(d), r.label(), r.rootRemedy(c, d))
 	}
 	refusal := c.refuse("Nothing in %s deploys it. Specify a directory that also contains its source, "+
-		"or make this change first, as -o yaml describes.", r.Name)
+		"or make this change first, as -o yaml describes.", r.label())
 	if c.Object.Kind == "Namespace" { // creating one is unsafe, because reverting the commit could prune the namespace
 		refusal = c.refuse("%s has no manifest of this Namespace. Add one with its current labels, or label it as -o yaml describes.", r.Name)
 	}
@@ -267,9 +269,9 @@ func (r *Repository) cannotCopy(c *Change) *Refusal {
 	case r.options.InManifests[key] && isRegularFile(s.Source.File):
 		return decline("It is defined in %s. Specify that file with --update.", s.Source.File)
 	case s.ManagedBy != nil:
-		return decline("It is not in %s, and %s deploys it. Specify its source with --update.", r.Name, reconciler.Describe(s.ManagedBy))
+		return decline("It is not in %s, and %s deploys it. Specify its source with --update.", r.label(), reconciler.Describe(s.ManagedBy))
 	case r.options.Repairs && !isNew:
-		return decline("It is not in %s. Specify the file that defines it with --update, or a new file.", r.Name)
+		return decline("It is not in %s. Specify the file that defines it with --update, or a new file.", r.label())
 	}
 	if other := r.findDefinition(s); other != nil && (r.options.Repairs || r.general != nil) {
 		return decline("It is defined in %s. Specify that file with --update.", r.nameOf(other.path))

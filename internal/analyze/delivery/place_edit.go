@@ -8,11 +8,9 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 )
 
 const (
@@ -27,9 +25,8 @@ func (r *Repository) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 	if c.Hosts != nil {
 		return r.placeHosts(c, o)
 	}
-	if controller := o.deployer.Controller; controller != nil && o.isNamespaceOf(controller) {
-		return nil, c.refuse("Its labels are the managedNamespaceMetadata in %s. Edit them there as -o yaml describes, and commit that first.",
-			o.document.Source)
+	if o.isManagedNamespace() {
+		return r.placeManagedNamespace(c, o)
 	}
 	p := &placement{Change: c, deployer: o.deployer, existing: o}
 	refusal := r.addManifestEdit(p)
@@ -46,24 +43,22 @@ func (r *Repository) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 	return p, nil
 }
 
-// isNamespaceOf reports whether Argo CD derives a Namespace from an Application instead of a manifest.
-func (o *object) isNamespaceOf(controller *result.Ref) bool {
-	return o.id.Kind == "Namespace" && controller.Kind == reconciler.ArgoApplication && o.document.Source == controller.Source
-}
-
 // cannotWrite refuses a file outside the target, and a shared file.
 func (r *Repository) cannotWrite(c *Change, d *deployer, f *file) *Refusal {
 	switch sharers := r.sharers(d, f.path); {
 	case len(sharers) > 0 && d.root.layout == render.Chart:
-		refusal := c.refuse("The chart %s is shared by %s and %s. %s",
-			r.nameOf(d.root.dir), r.describe(d), r.describeAll(sharers), c.chartRemedy())
+		remedy := "Copy the chart for this environment. Point its release there, commit, and include the copy in --update."
+		if c.Hosts != nil {
+			remedy = separateDirectory
+		}
+		refusal := c.refuse("The chart %s is shared by %s and %s. %s", r.nameOf(d.root.dir), r.describe(d), r.describeAll(sharers), remedy)
 		refusal.SharedPath = f.name
 		refusal.SharedWith = r.describeAll(sharers)
 		return refusal
 	case len(sharers) > 0:
 		return r.refuseShared(c, d, f.name, sharers)
 	case !r.contains(f.path):
-		return c.refuse("The change belongs in %s, which is outside %s. Specify a directory that contains it.", f.name, r.Name)
+		return c.refuse("The change belongs in %s, which is outside %s. Specify a directory that contains it.", f.name, r.label())
 	case f.err != nil && f.raw == nil:
 		return c.refuse("%v.", f.err)
 	}
@@ -90,7 +85,7 @@ func (c *Change) chartRemedy() string {
 	if c.Hosts != nil {
 		return separateDirectory
 	}
-	return "Replace --update with -o yaml, and make the change through this environment's values."
+	return "Give this environment its own copy of that source in the repository, or replace --update with -o yaml and make the change by hand."
 }
 
 // addManifestEdit adds the method that edits the defining file, or explains why there is none.
@@ -187,7 +182,8 @@ func (r *Repository) placeHosts(c *Change, o *object) (*placement, *Refusal) {
 		return nil, c.refuse("Narrowing it in %s would also affect %s. Move the Sidecar to files that only %s deploys. "+
 			"To only add its missing hosts, specify --add-only.", m.file.name, r.describeAll(p.sharers), r.describe(o.deployer))
 	case !r.contains(m.file.path):
-		return nil, c.refuse("Its hosts are set in %s, which is outside %s. Specify that file, or a directory that contains it.", m.file.name, r.Name)
+		return nil, c.refuse("Its hosts are set in %s, which is outside %s. Specify that file, or a directory that contains it.",
+			m.file.name, r.label())
 	}
 	return p, nil
 }

@@ -164,7 +164,7 @@ func (s *stage) noteOnDeployer(p *placement) string {
 			return "Add " + s.Name + " to the resources of " + s.nameOf(k.Key()) + "."
 		}
 		if s.IsDir || s.inputHasRoots() {
-			return "Nothing in the repository deploys " + s.Name + " yet, so the saving depends on you applying it, " +
+			return "Nothing in the repository deploys " + s.label() + " yet, so the saving depends on you applying it, " +
 				"or referring to it from a kustomization, Flux or Argo CD."
 		}
 	case d.isAssumed() && s.IsDir && d.view.environment == "":

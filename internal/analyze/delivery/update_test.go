@@ -105,10 +105,10 @@ func TestNewerKustomizationIsKept(t *testing.T) {
 func TestRenderingDecides(t *testing.T) {
 	const patch = "resources: [app.yaml]\npatches:\n- target: {kind: Sidecar}\n  patch: '%s'\n"
 	for reason, kustomization := range map[string]string{
-		"would change it":    fmt.Sprintf(patch, `[{"op": "add", "path": "/spec/egress/0/hosts/-", "value": "*/*"}]`),
-		"does not read":      fmt.Sprintf(patch, `{$patch: delete, apiVersion: v1, kind: Any, metadata: {name: any}}`),
-		"would deploy it as": fmt.Sprintf(patch, `[{"op": "replace", "path": "/metadata/namespace", "value": "other"}]`),
-		"With this change":   fmt.Sprintf(patch, `[{"op": "remove", "path": "/missing"}]`),
+		"would change spec.egress[0].hosts": fmt.Sprintf(patch, `[{"op": "add", "path": "/spec/egress/0/hosts/-", "value": "*/*"}]`),
+		"does not read":                     fmt.Sprintf(patch, `{$patch: delete, apiVersion: v1, kind: Any, metadata: {name: any}}`),
+		"would deploy it as":                fmt.Sprintf(patch, `[{"op": "replace", "path": "/metadata/namespace", "value": "other"}]`),
+		"With this change":                  fmt.Sprintf(patch, `[{"op": "remove", "path": "/missing"}]`),
 	} {
 		files := teamFiles("billing", "shop")
 		files["shop/kustomization.yaml"] = kustomization

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
@@ -55,11 +56,18 @@ func (s *survey) placeOfEdit(target Resource, change delivery.Change) Origin {
 	if origin.ManagedBy == "" {
 		origin.setManager(place.Manager)
 	}
-	switch {
-	case refusal != nil:
+	if refusal != nil {
+		place = delivery.Place{Definition: refusal.Definition, Field: refusal.Field}
 		origin.SharedWith = refusal.SharedWith
+	}
+	origin.field = place.Field
+	// A snapshot names the files that it was made from, which need not be the repository's.
+	if place.Definition != "" && source.RealPath(place.Definition) != source.RealPath(origin.Source.File) {
+		origin.Source = result.Source{File: place.Definition}
+	}
+	switch {
 	case place.IsPatch:
-		origin.DefinedIn = cmp.Or(origin.Source, result.Source{File: place.Definition})
+		origin.DefinedIn = origin.Source
 		origin.Source = result.Source{File: place.File}
 		origin.SharedWith = place.SharedWith
 	case origin.Source.File == "":
@@ -110,6 +118,9 @@ func (s *Step) locate(origin Origin, action string) {
 	if place != "" {
 		s.run(textui.Clean("# " + action + " (" + place + ")"))
 	}
+	if origin.field != "" {
+		s.run("#   Make the change in " + origin.field + ".")
+	}
 	if note := origin.note(); note != "" {
 		s.run(textui.Clean("#   " + note))
 	}
@@ -148,13 +159,29 @@ func (d *draft) sharedFileRisks() (risks []string) {
 	}
 	for key, names := range files {
 		advice := "A step that edits them would change that environment too, so --update refuses it. " +
-			"Deploy them through a kustomization or values that only this environment uses."
+			"Deploy them through a kustomization or chart that only this environment uses."
 		if key.kustomization != "" {
 			advice = "Do not edit them. The steps add patches to " + key.kustomization + " instead."
 		}
 		risks = append(risks, "These files are shared with "+key.others+": "+examples(names)+". "+advice)
 	}
 	return distinct(risks)
+}
+
+// warnOfDetachedOriginals names the policies that a patch deletes or reduces. No rendering shows a later edit of those rules.
+func (s *Step) warnOfDetachedOriginals() {
+	originals := slices.Clone(s.Delete)
+	for _, p := range filter(s.Patch, func(p Patch) bool { return p.MergePatch["spec"] != nil }) {
+		originals = append(originals, Target{Resource: p.Resource, Origin: p.Origin})
+	}
+	names := map[string][]string{}
+	for _, original := range filter(originals, func(t Target) bool { return t.Kind == "AuthorizationPolicy" && t.isPatch() }) {
+		names[original.DefinedIn.File] = append(names[original.DefinedIn.File], original.Resource.String())
+	}
+	for _, file := range sortedKeys(names) {
+		s.Requires = append(s.Requires, "Tell the owners of "+file+" that later edits of "+examples(names[file])+" there no longer reach "+
+			"this environment's waypoints, and that diff can miss this. To revoke a client, they must also edit the copies, POLICY-at-SERVICE.")
+	}
 }
 
 // instructions are the two ways to make one change.
@@ -203,7 +230,12 @@ func (s *Step) writeAsCommit() {
 
 // complete adds what depends on all the changes of a step.
 func (d *draft) complete(step *Step) {
-	step.assumedNamespaces = filter(step.Namespaces(), d.assumesSidecars)
+	if slices.ContainsFunc(step.Namespaces(), d.assumesSidecars) { // later steps need the same remedy
+		step.assumedNamespaces = filter(sortedKeys(d.moving), d.assumesSidecars)
+	}
+	if step.Kind == CleanUp {
+		step.warnOfDetachedOriginals()
+	}
 	step.ManagedBy = distinct(step.ManagedBy)
 	if len(step.ManagedBy) > 0 {
 		step.writeAsCommit()

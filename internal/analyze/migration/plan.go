@@ -163,6 +163,7 @@ type Origin struct {
 	isFluxRelease bool
 	hasNoSource   bool   // a Namespace that no manifest defines
 	writtenFile   string // the file that --update would write; empty if there is none
+	field         string // see delivery.Place.Field
 	listedIn      string // the kustomization that must list a new file
 }
 

@@ -7,8 +7,11 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/revision"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/migration"
+	"github.com/mesh-audit/mesh-audit/internal/load/idle"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -64,7 +67,7 @@ func WriteStep(ctx context.Context, repository *delivery.Repository, plan *migra
 	case awaitsDeployment(repository, batch):
 		return &delivery.Update{}, nil
 	}
-	return nil, &Incomplete{Reason: describeRefusals(step, u.Refusals)}
+	return nil, &Incomplete{Reason: describeRefusals(step, u.Refusals, laterRefusals(repository, plan, u.Refusals))}
 }
 
 // requireProgress fails for a plan without steps, unless a namespace has completed it.
@@ -73,6 +76,27 @@ func requireProgress(plan *migration.Plan) error {
 		return nil
 	}
 	return &Incomplete{Reason: "No namespace can move to ambient mode as it is."}
+}
+
+// WithoutOverlay returns the mesh under an overlay as it would be read by itself, with the same settings and with its idle clients.
+func WithoutOverlay(deployed, overlaid *snapshot.Snapshot) *snapshot.Snapshot {
+	mesh := *deployed
+	mesh.Overrides = overlaid.Overrides
+	return idle.Run(&mesh, idle.FindAll(&mesh), idle.Options{})
+}
+
+// IsBehind reports whether the mesh under an overlay lacks a step that the manifests have. plan is the plan for that mesh alone.
+func IsBehind(repository *delivery.Repository, deployed *snapshot.Snapshot, plan *migration.Plan) bool {
+	next := plan.NextSteps()
+	if len(next) == 0 {
+		return false
+	}
+	step := &next[len(next)-1]
+	if !step.IsCommit() {
+		return step.Kind == migration.Install && deployed.Whole()
+	}
+	batch, err := step.Batch()
+	return err == nil && awaitsDeployment(repository, batch)
 }
 
 // awaitsDeployment reports whether the repository has a step that the cluster lacks. The manifests that it deletes are then missing.
@@ -91,8 +115,28 @@ func awaitsDeployment(repository *delivery.Repository, batch delivery.Batch) boo
 	return hasEvidence
 }
 
-// describeRefusals lists each reason once, so that one run shows everything that must change.
-func describeRefusals(step *migration.Step, refusals []delivery.Refusal) string {
+// laterRefusals returns the other reasons that would interrupt the migration after the next step. It renders nothing, so it can miss some.
+func laterRefusals(repository *delivery.Repository, plan *migration.Plan, known []delivery.Refusal) (refusals []delivery.Refusal) {
+	isCreated := map[source.ID]bool{}
+	for i := range plan.Steps {
+		batch, err := plan.Steps[i].Batch()
+		if err != nil {
+			break
+		}
+		for _, change := range batch.Changes {
+			_, refusal := repository.Place(change, batch.Suffix)
+			hasSameReason := func(other delivery.Refusal) bool { return other.Reason == refusal.Reason }
+			if refusal != nil && !isCreated[change.Object] && !slices.ContainsFunc(known, hasSameReason) {
+				refusals = append(refusals, *refusal)
+			}
+			isCreated[change.Object] = isCreated[change.Object] || change.Manifest != ""
+		}
+	}
+	return refusals
+}
+
+// listReasons has a line for each reason.
+func listReasons(refusals []delivery.Refusal) (text string) {
 	const shownReasons = 10
 	var reasons []string
 	objects := map[string][]string{}
@@ -102,12 +146,20 @@ func describeRefusals(step *migration.Step, refusals []delivery.Refusal) string 
 		}
 		objects[refusal.Reason] = append(objects[refusal.Reason], refusal.Object.String())
 	}
-	text := "The next step cannot be written completely: " + step.Title + "."
 	for _, reason := range reasons[:min(len(reasons), shownReasons)] {
 		text += "\n" + textui.Examples(objects[reason], shownExamples) + ": " + reason
 	}
 	if len(reasons) > shownReasons {
 		text += "\n" + textui.Count(len(reasons)-shownReasons, "other refusal is", "other refusals are") + " not shown."
+	}
+	return text
+}
+
+// describeRefusals shows everything that must change in one run.
+func describeRefusals(step *migration.Step, refusals, later []delivery.Refusal) string {
+	text := "The next step cannot be written completely: " + step.Title + "." + listReasons(refusals)
+	if len(later) > 0 {
+		text += "\nLater steps would also be refused:" + listReasons(later)
 	}
 	isRefused := func(namespace string) bool {
 		return slices.ContainsFunc(refusals, func(refusal delivery.Refusal) bool { return refusal.Namespace == namespace })
