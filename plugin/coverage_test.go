@@ -90,7 +90,16 @@ func TestFieldsJudged(t *testing.T) {
 // noteFields notes the fields that the objects of a file set.
 func noteFields(t *testing.T, file string, text []byte, set map[protoreflect.FullName]bool) {
 	t.Helper()
-	read, err := load.Bytes(t.Context(), file, text, "")
+	// Most of the text is Kubernetes objects without an Istio field, which are slow to decode.
+	const separator = "\n---\n"
+	documents := slices.DeleteFunc(strings.Split(string(text), separator), func(document string) bool {
+		contains := func(marker string) bool { return strings.Contains(document, marker) }
+		return !slices.ContainsFunc([]string{".istio.io/v1", "ConfigMap", "proxy.istio.io/config"}, contains)
+	})
+	if len(documents) == 0 {
+		return
+	}
+	read, err := load.Bytes(t.Context(), file, []byte(strings.Join(documents, separator)), "")
 	if err != nil {
 		t.Fatal(err)
 	}
