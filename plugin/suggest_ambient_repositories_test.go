@@ -23,12 +23,16 @@ import (
 // Kustomize renders.
 func TestAmbientUpdateReachesItsEnd(t *testing.T) {
 	t.Parallel()
+	teams := 3 // each team adds steps, and makes every step slower
+	if meshtest.Thorough() {
+		teams = 4
+	}
 	for i, layout := range slices.DeleteFunc(slices.Clone(repotest.Layouts), func(l repotest.Layout) bool { return l == repotest.Charts }) {
 		for seed := range meshtest.Seeds(1, 6) {
 			t.Run(fmt.Sprintf("%s/%d", layout, seed), func(t *testing.T) {
 				t.Parallel()
 				policies := &teamPolicies{seed: seed*uint64(len(repotest.Layouts)) + uint64(i), readers: map[string]string{}}
-				repo := repotest.New(t, repotest.Options{Layout: layout, Seed: seed, NoPrefixes: true, Extra: policies.documents})
+				repo := repotest.New(t, repotest.Options{Layout: layout, Seed: seed, Teams: teams, NoPrefixes: true, Extra: policies.documents})
 				checkMigration(t, repo, policies, (int(seed)+i)%2 == 1)
 			})
 		}

@@ -18,7 +18,10 @@ func TestUpdateDeploysWhatWasVerified(t *testing.T) {
 	t.Parallel()
 	modes := [][]string{{"--per", "namespace"}, {"--add-only"}, {"--per", "workload"}}
 	for i, layout := range repotest.Layouts {
-		for seed := range meshtest.Seeds(2, 12) {
+		for seed := range uint64(12) {
+			if !meshtest.Thorough() && seed != uint64(i%2) { // the layouts alternate between the two inputs
+				continue
+			}
 			// Six consecutive seeds have every mode with both inputs.
 			variant := int(seed) + 2*i
 			mode := modes[variant/2%len(modes)]

@@ -76,10 +76,14 @@ spec:
 
 func TestSuggestOnUnscopedMesh(t *testing.T) {
 	if testing.Short() {
-		t.Skip("compares 1,200 proxies")
+		t.Skip("compares hundreds of proxies")
 	}
-	t.Run("40 namespaces", func(t *testing.T) { checkUnscopedMesh(t, 40, 400, 40, 88) })
-	t.Run("one namespace", func(t *testing.T) { checkUnscopedMesh(t, 1, 200, 200, 90) })
+	services := 200
+	if meshtest.Thorough() {
+		services = 400
+	}
+	t.Run("40 namespaces", func(t *testing.T) { checkUnscopedMesh(t, 40, services, 40, 88) })
+	t.Run("one namespace", func(t *testing.T) { checkUnscopedMesh(t, 1, services/2, services/2, 90) })
 }
 
 func checkUnscopedMesh(t *testing.T, namespaces, services, wantSidecars int, wantPercent float64) {

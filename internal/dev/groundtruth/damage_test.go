@@ -86,7 +86,7 @@ func TestDamagedData(t *testing.T) {
 						t.Errorf("saved traffic gives\n%s\nbut Prometheus gives\n%s", got, want)
 					}
 				}
-				edits.tryEdits(t, w, d, sources...)
+				edits.tryEdits(t, w, d, meshtest.Seeds(4, editsPerMesh), sources...)
 			})
 		})
 	}

@@ -52,9 +52,9 @@ func save(t *testing.T, name, text string) string {
 type tally struct{ total, passed [provenHarmless + 1]int }
 
 // tryEdits runs diff on random edits. All sources of traffic must give the same exit code.
-func (c *tally) tryEdits(t *testing.T, w *world, d dice, sources ...string) {
+func (c *tally) tryEdits(t *testing.T, w *world, d dice, count uint64, sources ...string) {
 	base := save(t, "base.yaml", w.manifests(w.base))
-	for i := range editsPerMesh {
+	for i := range count {
 		edited, description := w.randomEdit(d)
 		truth, broken := w.judge(edited)
 		c.total[truth]++
@@ -96,7 +96,9 @@ func (c *tally) check(t *testing.T) {
 
 func TestDiff(t *testing.T) {
 	var edits tally
-	forEachWorld(t, 0, meshtest.Seeds(6, 40), nil, func(t *testing.T, w *world, d dice, traffic string) { edits.tryEdits(t, w, d, traffic) })
+	forEachWorld(t, 0, meshtest.Seeds(6, 40), nil, func(t *testing.T, w *world, d dice, traffic string) {
+		edits.tryEdits(t, w, d, editsPerMesh, traffic)
+	})
 	edits.check(t)
 }
 

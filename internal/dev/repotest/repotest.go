@@ -3,6 +3,7 @@
 package repotest
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
@@ -39,6 +40,8 @@ const Selected = "prod"
 type Options struct {
 	Layout Layout
 	Seed   uint64
+	// Teams is the number of teams, at most 4. Zero means 4.
+	Teams int
 	// NoPrefixes omits namePrefix.
 	NoPrefixes bool
 	// Extra returns more documents for a team, such as policies. Their namespace is added if the layout needs it. It can be nil.
@@ -108,7 +111,8 @@ func New(t testing.TB, o Options) *Repository {
 func (r *Repository) chance(percent int) bool { return r.random.IntN(100) < percent }
 
 func (r *Repository) addTeams() {
-	for _, name := range []string{"billing", "data", "search", "shop"} {
+	names := []string{"billing", "data", "search", "shop"}
+	for _, name := range names[:cmp.Or(r.options.Teams, len(names))] {
 		team := &Team{Name: name}
 		for i := range 2 + r.random.IntN(2) {
 			team.Apps = append(team.Apps, fmt.Sprint(name, "-app", i))
