@@ -60,7 +60,8 @@ func findDestination(text string) string {
 		address, err := netip.ParseAddrPort(candidate)
 		return err != nil || address.Port() == 0 || address.Port() >= firstEphemeralPort
 	})
-	if candidates = slices.Compact(candidates); len(candidates) == 1 {
+	candidates = slices.Compact(candidates)
+	if len(candidates) == 1 {
 		return candidates[0]
 	}
 	return ""

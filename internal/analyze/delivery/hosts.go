@@ -15,7 +15,8 @@ import (
 // listenerHosts has the hosts of each egress listener.
 type listenerHosts = [][]yamledit.Item
 
-var errHostsSyntax = errors.New("without changing other content. Write its spec.egress without YAML anchors, merge keys or multiline strings")
+var errHostsSyntax = errors.New("without changing other content. " +
+	"Write its spec.egress without YAML anchors, merge keys or multiline strings")
 
 // withHosts returns a document with the wanted hosts, by the index of each manifest. It fails unless nothing else changes for kubectl.
 func withHosts(text string, changed map[int]listenerHosts) (string, error) {

@@ -102,5 +102,6 @@ func (r *Repository) isInInput(d *deployer) bool {
 
 // inputHasRoots reports whether the input shows how its environment is deployed.
 func (r *Repository) inputHasRoots() bool {
-	return r.input != nil && (r.input.environment != "" || slices.ContainsFunc(r.input.deployers, func(d *deployer) bool { return !d.isPlain() }))
+	hasRoot := func(d *deployer) bool { return !d.isPlain() }
+	return r.input != nil && (r.input.environment != "" || slices.ContainsFunc(r.input.deployers, hasRoot))
 }

@@ -207,7 +207,9 @@ func (r *Repository) noDeployer(c *Change) *Refusal {
 		}
 	}
 	for _, d := range r.deployers {
-		hasWorkloads := slices.ContainsFunc(d.Documents, func(doc source.Document) bool { return isWorkload(doc.ID) && doc.Namespace == c.namespace() })
+		hasWorkloads := slices.ContainsFunc(d.Documents, func(doc source.Document) bool {
+			return isWorkload(doc.ID) && doc.Namespace == c.namespace()
+		})
 		if hasWorkloads && d.Selected && d.root.layout != render.NoRoot {
 			return c.skip("Nothing in %s deploys the workloads of namespace %s. They are in %s.", r.label(), c.namespace(), r.nameOf(d.root.dir))
 		}

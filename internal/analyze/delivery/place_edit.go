@@ -202,7 +202,8 @@ func (r *Repository) findHosts(c *Change, o *object) (method, *Refusal) {
 	case !found && f.err != nil:
 		return method{}, c.refuse("%v.", f.err)
 	case !found || !reflect.DeepEqual(listenersOf(f.at(at).fields), rendered):
-		return method{}, c.refuse("In %s, a patch or template changes the hosts of %s. %s.", r.describe(o.deployer), o.document.Source, editByHand)
+		return method{}, c.refuse("In %s, a patch or template changes the hosts of %s. %s.",
+			r.describe(o.deployer), o.document.Source, editByHand)
 	}
 	return method{kind: editHosts, file: f, position: at}, nil
 }

@@ -99,7 +99,8 @@ func (a *advisor) checkNote(note *Note, changed *audit.Computation) (reason stri
 			return "The proposal would change " + differences[0].resource + ", which namespace " + t.namespace + " depends on.", nil
 		}
 	}
-	if reason = a.verifier.compareGateways(a.gateways, after); reason == "" {
+	reason = a.verifier.compareGateways(a.gateways, after)
+	if reason == "" {
 		err = a.verifier.compareRequests(changed, kept, func(_ *draft, d *reach.Difference) { reason = cmp.Or(reason, differenceText(d)) })
 	}
 	if reason != "" || err != nil {

@@ -15,7 +15,8 @@ func TestAllows(t *testing.T) {
 		if app != "" {
 			spec["workloadSelector"] = map[string]any{"labels": map[string]any{"app": app}}
 		}
-		return &unstructured.Unstructured{Object: map[string]any{"kind": "Sidecar", "metadata": map[string]any{"namespace": "shop"}, "spec": spec}}
+		metadata := map[string]any{"namespace": "shop"}
+		return &unstructured.Unstructured{Object: map[string]any{"kind": "Sidecar", "metadata": metadata, "spec": spec}}
 	}
 	for name, c := range map[string]struct {
 		objects repotest.Objects

@@ -17,7 +17,8 @@ func TestStagedFilesReplaceTheDisk(t *testing.T) {
 		}
 	}
 	staged := source.NewStaged(map[string][]byte{
-		dir + "/edited.yaml": []byte("new"), dir + "/deleted.yaml": nil, dir + "/added.yaml": []byte("new"), dir + "/sub/added.yaml": []byte("new"),
+		dir + "/edited.yaml": []byte("new"), dir + "/deleted.yaml": nil,
+		dir + "/added.yaml": []byte("new"), dir + "/sub/added.yaml": []byte("new"),
 	})
 	top := source.Open(nil, dir).With(staged)
 	var got []string
