@@ -130,13 +130,14 @@ type Repository struct {
 	active    []*deployer            // of the selected environment, and with files in the target
 	general   *deployer              // takes every namespace; can be nil
 
-	objects     map[source.ID][]*object // of the active deployers
-	sidecars    map[string][]*object    // by namespace
-	workloads   map[string][]*object    // by namespace
-	supplied    map[string]bool         // see namespaceOfTargetFile
-	controllers map[source.ID]bool      // without their API group
-	ambiguity   error                   // set if a repair found several environments
-	unreadable  string                  // a problem with a file that might define any Sidecar
+	objects         map[source.ID][]*object // of the active deployers
+	sidecars        map[string][]*object    // by namespace
+	workloads       map[string][]*object    // by namespace
+	besideWorkloads map[string][]*deployer  // by namespace; see indexOtherSources
+	supplied        map[string]bool         // see namespaceOfTargetFile
+	controllers     map[source.ID]bool      // without their API group
+	ambiguity       error                   // set if a repair found several environments
+	unreadable      string                  // a problem with a file that might define any Sidecar
 
 	inMesh    meshWorkloads
 	files     map[string]*file
@@ -163,6 +164,7 @@ func (t *Target) Open(ctx context.Context, o Options) (*Repository, error) {
 		r.Close()
 		return nil, err
 	}
+	r.indexOtherSources()
 	r.findGeneralDeployer()
 	return r, nil
 }

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -129,6 +130,24 @@ func (r *Repository) indexObjects() error {
 		r.warnf("A file was left as it is. %s.", r.unreadable)
 	}
 	return nil
+}
+
+// indexOtherSources finds the roots in the target that an Application deploys together with workloads from its other sources.
+func (r *Repository) indexOtherSources() {
+	sources := map[*result.Ref][]*deployer{}
+	for _, d := range filter(r.deployers, func(d *deployer) bool { return !d.isAssumed() }) {
+		sources[d.Controller] = append(sources[d.Controller], d)
+	}
+	r.besideWorkloads = map[string][]*deployer{}
+	for _, d := range filter(r.active, r.hasRootInTarget) {
+		for _, other := range sources[d.Controller] {
+			for _, doc := range other.Documents {
+				if other != d && isWorkload(doc.ID) && !slices.Contains(r.besideWorkloads[doc.Namespace], d) {
+					r.besideWorkloads[doc.Namespace] = append(r.besideWorkloads[doc.Namespace], d)
+				}
+			}
+		}
+	}
 }
 
 func (r *Repository) index(o *object) error {

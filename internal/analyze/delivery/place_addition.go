@@ -46,6 +46,9 @@ func (r *Repository) neighbors(namespace string) []*object {
 	if w := r.mainWorkload(namespace); w != nil && r.IsDir {
 		list = append(list, w)
 	}
+	for _, d := range r.besideWorkloads[namespace] {
+		list = append(list, &object{deployer: d, path: path.Join(d.root.dir, "*")})
+	}
 	if r.general != nil {
 		list = append(list, &object{deployer: r.general, path: path.Join(r.path, "*")})
 	}
@@ -335,7 +338,7 @@ func (r *Repository) checkSidecarsAreDeployed(c *Change) *Refusal {
 func (r *Repository) Serves() bool {
 	used := namespacesInUse(r.options.Mesh)
 	for namespace := range used {
-		if used[namespace] && (len(r.sidecars[namespace]) > 0 || r.mainWorkload(namespace) != nil) {
+		if used[namespace] && (len(r.sidecars[namespace])+len(r.besideWorkloads[namespace]) > 0 || r.mainWorkload(namespace) != nil) {
 			return true
 		}
 	}

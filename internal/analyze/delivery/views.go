@@ -196,7 +196,7 @@ func (r *Repository) selectFromTarget(ctx context.Context, surroundings *view) e
 // findGeneralDeployer decides whether the target takes every namespace: a file does, and so does a directory without workloads,
 // controllers or nested roots.
 func (r *Repository) findGeneralDeployer() {
-	if r.isEverywhere || r.IsDir && slices.ContainsFunc(r.active, r.isSpecific) {
+	if r.isEverywhere || r.IsDir && (len(r.besideWorkloads) > 0 || slices.ContainsFunc(r.active, r.isSpecific)) {
 		return
 	}
 	for _, d := range r.active {
