@@ -134,6 +134,7 @@ func dropSources(v any) {
 	switch v := v.(type) {
 	case map[string]any:
 		delete(v, "source")
+		delete(v, "inFiles") // says whether an object has a source
 		for _, e := range v {
 			dropSources(e)
 		}
