@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
 )
 
@@ -55,13 +56,31 @@ func LimitLargeHeaps(ctx context.Context) {
 // and the default would double the peak memory (BenchmarkPrometheus and BenchmarkConfigMaps in e2e).
 const readingGrowthPercent = 25
 
-// LimitGrowth applies readingGrowthPercent, unless the user has configured the garbage collector.
+// growth is shared by the calls of LimitGrowth, because GOGC applies to the whole process.
+var growth struct {
+	sync.Mutex
+	callers, previousPercent int
+}
+
+// LimitGrowth applies readingGrowthPercent until every caller has restored it, unless the user has configured the garbage collector.
 func LimitGrowth() (restore func()) {
 	if isConfigured() {
 		return func() {}
 	}
-	previous := debug.SetGCPercent(readingGrowthPercent)
-	return func() { debug.SetGCPercent(previous) }
+	growth.Lock()
+	defer growth.Unlock()
+	if growth.callers == 0 {
+		growth.previousPercent = debug.SetGCPercent(readingGrowthPercent)
+	}
+	growth.callers++
+	return func() {
+		growth.Lock()
+		defer growth.Unlock()
+		growth.callers--
+		if growth.callers == 0 {
+			debug.SetGCPercent(growth.previousPercent)
+		}
+	}
 }
 
 func isConfigured() bool { return os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT") != "" }

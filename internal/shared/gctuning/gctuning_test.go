@@ -25,6 +25,22 @@ func TestUserSettingsDisableTuning(t *testing.T) {
 	}
 }
 
+func TestOverlappingLimitsEndWithTheLast(t *testing.T) {
+	const original = 150
+	defer debug.SetGCPercent(debug.SetGCPercent(original))
+	t.Setenv("GOGC", "")
+	t.Setenv("GOMEMLIMIT", "")
+	restoreFirst := LimitGrowth()
+	restoreSecond := LimitGrowth()
+	restoreFirst()
+	during := debug.SetGCPercent(readingGrowthPercent)
+	restoreSecond()
+	after := debug.SetGCPercent(original)
+	if during != readingGrowthPercent || after != original {
+		t.Errorf("GOGC was %d and then %d", during, after)
+	}
+}
+
 func TestMemoryLimitLeavesRoomForGarbage(t *testing.T) {
 	const gib = 1 << 30
 	for live, want := range map[int64]int64{0: 2.5 * gib, gib: 2.5 * gib, 5 * gib: 8 * gib, 50 * gib: 80 * gib} {
