@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -66,6 +67,9 @@ func Apply(r *load.Result, o Options) {
 	}
 	c.flaggerRoutes()
 	c.index()
+	if o.Around == nil {
+		c.autoscaleRollouts()
+	}
 	c.namespaces(o.Inject.Unknown)
 	c.assumeInjection(&o)
 	c.gateways()
@@ -273,6 +277,20 @@ func (c *completer) gaps() []result.Gap {
 				"runs out of IP addresses in %s", c.leftOut, maxReplicas, podNetwork)})
 	}
 	return out
+}
+
+// autoscaleRollouts applies the HPA of each Rollout, or similar resource, to its synthesized ReplicaSet.
+func (c *completer) autoscaleRollouts() {
+	for _, o := range c.read.Objects {
+		set, isSet := o.Obj.(*appsv1.ReplicaSet)
+		if !isSet || o.Provenance == nil {
+			continue
+		}
+		kind, _, _ := strings.Cut(o.Provenance.Manifest.Kind, ".")
+		if minimum := c.minimum[target{kind, set.Namespace, o.Provenance.Manifest.Name}]; minimum > ptr.Deref(set.Spec.Replicas, 0) {
+			set.Spec.Replicas = &minimum
+		}
+	}
 }
 
 // replicas tells how many Pods a workload runs: the HPA's minimum, else its own number.

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/utils/ptr"
 
 	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/load"
@@ -75,6 +76,7 @@ func isRoute(k snapshot.Key) bool {
 
 // deliver adds the workloads and Services that the controllers create or update to the files. Completion adds Flagger's routes.
 func (l *laying) deliver() {
+	minimum := autoscaled(l.files.Objects)
 	for _, d := range deliveriesIn(l.files) {
 		for _, o := range d.generate() {
 			key := keyOf(o)
@@ -82,6 +84,7 @@ func (l *laying) deliver() {
 			switch {
 			case isRoute(key):
 			case isSet:
+				l.autoscale(keyOf(d.Object), set, minimum)
 				l.rollOut(d, set, o.Provenance)
 			case l.given[key]:
 				l.takeOverService(o)
@@ -89,6 +92,17 @@ func (l *laying) deliver() {
 				l.addGenerated(o)
 			}
 		}
+	}
+}
+
+// autoscale raises a Rollout's generated ReplicaSet to the minimum of its HPA. A Rollout without replicas keeps its current pods.
+func (l *laying) autoscale(rollout snapshot.Key, generated *appsv1.ReplicaSet, minimum map[snapshot.Key]int) {
+	replicas := len(l.activePods(withoutGroup(rollout)))
+	if sets := l.activeReplicaSets(rollout); len(sets) > 0 {
+		replicas = sets[0].Replicas
+	}
+	if least := int32(minimum[withoutGroup(rollout)]); least > ptr.Deref(generated.Spec.Replicas, int32(replicas)) {
+		generated.Spec.Replicas = &least
 	}
 }
 

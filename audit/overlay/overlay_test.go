@@ -410,15 +410,27 @@ kind: HorizontalPodAutoscaler
 metadata: {name: web, namespace: shop}
 spec: {minReplicas: 4, maxReplicas: 9, scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: web}}
 `
-	whole := read(t, "files", files)
-	complete.Apply(whole, complete.Options{})
-	base := whole.Snapshot()
-	if len(base.Pods) != 4 {
-		t.Fatalf("%d pods", len(base.Pods))
+	as := func(apiVersion, kind, field string) string {
+		return strings.NewReplacer("apps/v1", apiVersion, "StatefulSet", kind, "serviceName: web", field).Replace(files)
 	}
-	have := overlay.Apply(base, read(t, "files", files), overlay.Options{})
-	if diff := cmp.Diff(base, have, protocmp.Transform(), cmpopts.EquateEmpty()); diff != "" {
-		t.Error(diff)
+	for _, files := range []string{
+		files, as("argoproj.io/v1alpha1", "Rollout", ""), as("argoproj.io/v1alpha1", "Rollout", "replicas: 2"),
+		as("apps.kruise.io/v1beta1", "StatefulSet", "serviceName: web"),
+	} {
+		whole := read(t, "files", files)
+		complete.Apply(whole, complete.Options{})
+		base := whole.Snapshot()
+		if len(base.Pods) != 4 {
+			t.Fatalf("%d pods for%s", len(base.Pods), files)
+		}
+		have := overlay.Apply(base, read(t, "files", files), overlay.Options{})
+		if diff := cmp.Diff(base, have, protocmp.Transform(), cmpopts.EquateEmpty()); diff != "" {
+			t.Error(files, diff)
+		}
+		raised := read(t, "files", strings.Replace(files, "minReplicas: 4", "minReplicas: 6", 1))
+		if pods := overlay.Apply(base, raised, overlay.Options{}).Pods; len(pods) != 6 {
+			t.Errorf("%d pods after raising the minimum of%s", len(pods), files)
+		}
 	}
 }
 
