@@ -21,6 +21,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
 	"github.com/mesh-audit/mesh-audit/internal/command/update"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
@@ -277,7 +278,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		return cmp.Or(f.writeTraffic(g), usageError("%w", err))
 	}
 	if err != nil {
-		return usageError("%w", err)
+		return analysisError(in, err)
 	}
 	f.estimateAmbient(cmd.Context(), r)
 	r.Diagnostics = in.Diagnostics
@@ -313,6 +314,20 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		return unreadError(errors.New("the output does not add every missing host. To list them, use --check"))
 	}
 	return exitFor(outcome)
+}
+
+// analysisError names the unread parts of the input first, because their resources are missing from the mesh.
+func analysisError(in *input.Mesh, err error) error {
+	var unread string
+	for _, gap := range livecluster.MergeForbidden(in.Snapshot.Gaps) {
+		if gap.Kind == result.Unread {
+			unread += "\n  " + report.GapText(gap)
+		}
+	}
+	if unread == "" && !result.LeftOut(in.Diagnostics) { // the diagnostics are already printed
+		return usageError("%w", err)
+	}
+	return unreadError(fmt.Errorf("part of the input could not be read.%s\nFix that first, because it can cause this error: %w", unread, err))
 }
 
 func (f *suggestFlags) writesManifests() bool { return f.output == "yaml" || f.update != "" }

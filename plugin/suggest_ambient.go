@@ -65,7 +65,7 @@ func (f *suggestFlags) runAmbient(cmd *cobra.Command, g *global, in *input.Mesh)
 		return unreadError(fmt.Errorf("interrupted: %w", interrupted))
 	}
 	if err != nil {
-		return usageError("%w", err)
+		return analysisError(in, err)
 	}
 	if err := f.writeTraffic(g); err != nil {
 		return err
