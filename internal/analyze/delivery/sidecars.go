@@ -156,6 +156,7 @@ func (r *Repository) maintains(o *object) bool {
 func inherit(s, current *Sidecar) (warnings []string) {
 	s.Created = current.Created
 	s.ManagedBy = current.ManagedBy
+	s.Ownership = current.Ownership
 	if dependency.IsPinned(&current.Meta) {
 		s.Annotations = current.Annotations
 	}

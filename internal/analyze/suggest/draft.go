@@ -101,6 +101,11 @@ func (dr *drafter) drafts() ([]*draft, error) {
 			dr.skip(refText(d.sidecar.Ref()), reason)
 			continue
 		}
+		onlyPrintsHosts := dr.AddOnly && dr.Destination == nil
+		if reason := t.ownerReason(); reason != "" && !onlyPrintsHosts {
+			dr.skip(refText(d.sidecar.Ref()), reason+" Change its hosts through the owner.")
+			continue
+		}
 		reason := dr.blindSpot(t.clients)
 		if reason == "" && missingPods.has(t.namespace) && !t.hasSelector() {
 			reason = "The Sidecar would also apply to the pods of " + missingPods[t.namespace] + ", which are not in the input. " +

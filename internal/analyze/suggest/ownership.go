@@ -1,6 +1,8 @@
 package suggest
 
 import (
+	"strings"
+
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -17,6 +19,19 @@ func (t *target) pinnedReason() string {
 	}
 	return refText(t.applied.Ref()) + " has the annotation " + snapshot.KeepImportsAnnotation + "."
 }
+
+// ownerReason explains why no manifest can change a target's Sidecar, or returns "".
+func (t *target) ownerReason() string {
+	if !t.ownsSidecar() || t.applied.Ownership == nil || len(t.applied.Ownership.Owners) == 0 {
+		return ""
+	}
+	owner := t.applied.Ownership.Owners[0]
+	kind, _, _ := strings.Cut(owner.Kind, ".")
+	return kind + " " + owner.Name + " owns " + refText(t.applied.Ref()) + ", and its controller would revert a direct change."
+}
+
+// OwnerReason is empty unless a controller generates the Sidecar. It then names the owner, in a sentence.
+func (f *Finding) OwnerReason() string { return f.ownerReason }
 
 // SidecarKeys returns the Sidecars among some manifests.
 func SidecarKeys(manifests []runtime.Object) map[snapshot.Key]bool {
@@ -48,5 +63,5 @@ func (b *baseline) managerOf(t *target) string {
 }
 
 func (b *baseline) findingOf(t *target, client string) Finding {
-	return Finding{Namespace: t.namespace, Client: client, Sidecar: t.applied.Ref(), ManagedBy: b.managerOf(t)}
+	return Finding{Namespace: t.namespace, Client: client, Sidecar: t.applied.Ref(), ManagedBy: b.managerOf(t), ownerReason: t.ownerReason()}
 }

@@ -197,6 +197,8 @@ type Finding struct {
 	Sidecar   result.Ref `json:"sidecar"`
 	// The Argo CD, Flux or Helm resource that deploys the Sidecar.
 	ManagedBy string `json:"managedBy,omitempty"`
+
+	ownerReason string
 }
 
 // MissingHost is a host in use that an existing Sidecar does not import.

@@ -96,6 +96,8 @@ func contains(dir, name string) bool {
 
 func (c Commands) afterRepair(r *suggest.Report, finding *suggest.Finding) textui.Note {
 	switch place := c.repairPlace(finding); {
+	case finding.OwnerReason() != "":
+		return textui.Note{Text: finding.OwnerReason() + " Add the printed hosts through the owner."}
 	case place.File == "":
 		return textui.Note{
 			Text: "--update cannot edit " + r.SourceOf(finding) + ". Copy the printed hosts to its template, values or patch, and commit that.",
@@ -120,6 +122,9 @@ func (c Commands) forRepairOf(finding *suggest.Finding) Commands {
 }
 
 func (c Commands) repairPlace(finding *suggest.Finding) delivery.Place {
+	if finding.OwnerReason() != "" {
+		return delivery.Place{}
+	}
 	if place, isKnown := c.RepairPlaces[delivery.SidecarID(finding.Sidecar.Namespace, finding.Sidecar.Name)]; isKnown {
 		return place
 	}
