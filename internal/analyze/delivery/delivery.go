@@ -64,13 +64,20 @@ func (t *Target) Dir() string {
 	return filepath.Dir(filepath.Clean(t.Name))
 }
 
-// label names the target inside a sentence.
-func (t *Target) label() string {
-	if filepath.Clean(t.Name) == "." {
+// Label names a path inside a sentence, where bare dots would look like punctuation.
+func Label(name string) string {
+	switch clean := filepath.Clean(name); {
+	case clean == ".":
 		return "the current directory"
+	case filepath.Base(clean) == "..":
+		return clean + "/"
 	}
-	return t.Name
+	return name
 }
+
+func (t *Target) label() string { return Label(t.Name) }
+
+func (t *Target) labelOf(dir string) string { return Label(t.nameOf(dir)) }
 
 func (t *Target) contains(name string) bool { return t.isEverywhere || isWithin(name, t.path) }
 

@@ -158,9 +158,19 @@ func (r *Repository) sharersOfDirectory(d *deployer, dir string) []*deployer {
 
 var layoutNames = map[render.Layout]string{render.PlainFiles: "directory", render.Kustomization: "kustomization", render.Chart: "chart"}
 
+func (r *Repository) describeRoot(at root) string {
+	switch {
+	case r.nameOf(at.dir) != ".":
+		return layoutNames[at.layout] + " " + r.labelOf(at.dir)
+	case at.layout == render.PlainFiles:
+		return r.labelOf(at.dir)
+	}
+	return layoutNames[at.layout] + " in " + r.labelOf(at.dir)
+}
+
 // describe returns a phrase such as "Flux Kustomization flux-system/apps in environment prod".
 func (r *Repository) describe(d *deployer) string {
-	text := layoutNames[d.root.layout] + " " + r.nameOf(d.root.dir)
+	text := r.describeRoot(d.root)
 	if c := d.evidence().Controller; c != nil {
 		ref := *c
 		if ref.Namespace == unknownNamespace {

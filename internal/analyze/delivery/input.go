@@ -80,7 +80,7 @@ func (r *Repository) checkInput() error {
 			isComparable := !other.isPlain() || d.isPlain() && !isNamedFile && len(r.workloads) > 0
 			if !d.isAssumed() && !other.isAssumed() || isComparable && slices.ContainsFunc(r.objectsOf(other), r.isWorkloadOfTarget) {
 				return fmt.Errorf("%s is deployed by %s, but the input is another environment, with %s. "+
-					"Specify a path that the input deploys, or add this one to the input", r.Name, r.describe(d), r.describe(other))
+					"Specify a path that the input deploys, or add this one to the input", r.label(), r.describe(d), r.describe(other))
 			}
 		}
 	}

@@ -197,7 +197,7 @@ func (r *Repository) checkDuplicate(o, other *object) error {
 	case r.isEverywhere:
 	case isWorkload(o.id) && isInMesh && areAlternatives:
 		r.ambiguity = fmt.Errorf("%s has the manifests of several environments: both %s and %s deploy %s. "+
-			"Specify the directory of one, or select it as input", r.Name, r.describe(a), r.describe(b), o.id)
+			"Specify the directory of one, or select it as input", r.label(), r.describe(a), r.describe(b), o.id)
 		if !r.options.Repairs { // they might share the Sidecar to repair
 			return r.ambiguity
 		}

@@ -126,7 +126,7 @@ func (r *Repository) rootRemedy(c *Change, d *deployer) string {
 	if d.root.layout == render.NoRoot {
 		return c.chartRemedy()
 	}
-	return "Specify a directory that contains " + r.nameOf(d.root.dir) + "."
+	return "Specify a directory that contains " + r.labelOf(d.root.dir) + "."
 }
 
 // addFile adds the method that appends to a file. A kustomization must list the file, unless it is nil.
@@ -214,7 +214,7 @@ func (r *Repository) noDeployer(c *Change) *Refusal {
 			return isWorkload(doc.ID) && doc.Namespace == c.namespace()
 		})
 		if hasWorkloads && d.Selected && d.root.layout != render.NoRoot {
-			return c.skip("Nothing in %s deploys the workloads of namespace %s. They are in %s.", r.label(), c.namespace(), r.nameOf(d.root.dir))
+			return c.skip("Nothing in %s deploys the workloads of namespace %s. They are in %s.", r.label(), c.namespace(), r.labelOf(d.root.dir))
 		}
 	}
 	return c.skip("Nothing in %s deploys the workloads of namespace %s. Specify their directory with --update.", r.label(), c.namespace())
@@ -246,7 +246,7 @@ func (r *Repository) notDefined(c *Change) *Refusal {
 	refusal := c.refuse("Nothing in %s deploys it. Specify a directory that also contains its source, "+
 		"or make this change first, as -o yaml describes.", r.label())
 	if c.Object.Kind == "Namespace" { // creating one is unsafe, because reverting the commit could prune the namespace
-		refusal = c.refuse("%s has no manifest of this Namespace. Add one with its current labels, or label it as -o yaml describes.", r.Name)
+		refusal = c.refuse("%s has no manifest of this Namespace. Add one with its current labels, or label it as -o yaml describes.", r.label())
 	}
 	refusal.Undefined = true
 	return refusal

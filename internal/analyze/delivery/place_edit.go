@@ -51,7 +51,7 @@ func (r *Repository) cannotWrite(c *Change, d *deployer, f *file) *Refusal {
 		if c.Hosts != nil {
 			remedy = separateDirectory
 		}
-		refusal := c.refuse("The chart %s is shared by %s and %s. %s", r.nameOf(d.root.dir), r.describe(d), r.describeAll(sharers), remedy)
+		refusal := c.refuse("The %s is shared by %s and %s. %s", r.describeRoot(d.root), r.describe(d), r.describeAll(sharers), remedy)
 		refusal.SharedPath = f.name
 		refusal.SharedWith = r.describeAll(sharers)
 		return refusal
@@ -69,13 +69,13 @@ func (r *Repository) cannotWrite(c *Change, d *deployer, f *file) *Refusal {
 func (r *Repository) refuseShared(c *Change, d *deployer, name string, sharers []*deployer) *Refusal {
 	remedy := ownKustomization
 	if c.Hosts == nil && !d.evidence().isAssumed() {
-		own := "an overlay that lists " + r.nameOf(d.root.dir) + " in its resources"
+		own := "an overlay that lists " + r.labelOf(d.root.dir) + " in its resources"
 		if d.root.layout == render.PlainFiles {
-			own = "a copy of " + r.nameOf(d.root.dir) + ", or an overlay of it once it has a kustomization.yaml"
+			own = "a copy of " + r.labelOf(d.root.dir) + ", or an overlay of it once it has a kustomization.yaml"
 		}
 		remedy = "Create a directory for this environment: " + own + ". Point its deployer there, commit, and include the directory in --update."
 	}
-	refusal := c.refuse("%s is shared by %s and %s. %s", name, r.describe(d), r.describeAll(sharers), remedy)
+	refusal := c.refuse("%s is shared by %s and %s. %s", Label(name), r.describe(d), r.describeAll(sharers), remedy)
 	refusal.SharedPath = name
 	refusal.SharedWith = r.describeAll(sharers)
 	return refusal

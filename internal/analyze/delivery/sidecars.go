@@ -142,7 +142,7 @@ func (r *Repository) Sidecars() Sidecars {
 	}
 	if len(names) > 0 {
 		out.Warnings = append(out.Warnings,
-			fmt.Sprintf("%s has Sidecars that are not applied yet (%s). The results assume that they are.", r.Name, examples(names)))
+			fmt.Sprintf("%s has Sidecars that are not applied yet (%s). The results assume that they are.", r.label(), examples(names)))
 	}
 	return out
 }

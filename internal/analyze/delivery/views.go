@@ -93,7 +93,7 @@ func (r *Repository) selectView(ctx context.Context, environments []*view) (_ *v
 		r.input = environments[i]
 		if len(using) > 0 && !slices.Contains(using, r.input) {
 			return nil, fmt.Errorf("%s belongs to environment %s, but the input is environment %s. Specify a path of %[3]s",
-				r.Name, namesOf(using), r.options.Selected)
+				r.label(), namesOf(using), r.options.Selected)
 		}
 		return r.input, nil
 	}
@@ -108,7 +108,7 @@ func (r *Repository) selectView(ctx context.Context, environments []*view) (_ *v
 		return using[0], nil
 	case len(rooted) > 1 && (r.input == nil || !slices.ContainsFunc(r.input.deployers, r.isActive)):
 		return nil, fmt.Errorf("%s has the manifests of several environments (%s). Specify the directory of one, or add --environment",
-			r.Name, namesOf(rooted))
+			r.label(), namesOf(rooted))
 	}
 	return r.input, err
 }
@@ -146,7 +146,7 @@ func (r *Repository) viewSurroundings(ctx context.Context) (*view, error) {
 		}
 	case hasTooManyEntries(dir):
 		r.warnf("%s is not a Git repository and has more than %d files, so it was not searched for other environments.",
-			r.nameOf(dir), maxEntriesOutsideGit)
+			r.labelOf(dir), maxEntriesOutsideGit)
 		return &view{}, nil
 	}
 	options := r.optionsFor(r.nameOf(dir))

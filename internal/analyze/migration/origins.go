@@ -154,7 +154,7 @@ func (d *draft) sharedFileRisks() (risks []string) {
 			if o.isPatch() {
 				key.kustomization = o.Source.File
 			}
-			files[key] = append(files[key], cmp.Or(o.DefinedIn.File, o.Source.File))
+			files[key] = append(files[key], delivery.Label(cmp.Or(o.DefinedIn.File, o.Source.File)))
 		}
 	}
 	for key, names := range files {

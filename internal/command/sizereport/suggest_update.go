@@ -14,7 +14,7 @@ import (
 // UpdateSummary writes what --update changed, and how to deploy it.
 func UpdateSummary(p *textui.Printer, r *suggest.Report, u *delivery.Update, c Commands) {
 	if len(u.Edits) == 0 {
-		p.Text(c.File + " needs no change.")
+		p.Text("The content of " + delivery.Label(c.File) + " needs no change.")
 	}
 	for _, e := range u.Edits {
 		if e.Objects > 0 {
@@ -29,7 +29,8 @@ func UpdateSummary(p *textui.Printer, r *suggest.Report, u *delivery.Update, c C
 	}
 	for i := range r.Proposals {
 		if s := r.Proposals[i].Object; r.Proposals[i].Moved() {
-			p.Headline(textui.Warning, "warning:", fmt.Sprintf("%s is now in %s. Remove its old version from %s.", refText(s), c.File, s.Source))
+			p.Headline(textui.Warning, "warning:",
+				fmt.Sprintf("%s is now in %s. Remove its old version from %s.", refText(s), delivery.Label(c.File), s.Source))
 		}
 	}
 	if len(r.Proposals) == 0 || c.Demo {

@@ -22,7 +22,8 @@ const shownExamples = 3
 func RequireCommitted(ctx context.Context, dir string) (warning string, err error) {
 	repository, err := revision.Open(ctx, dir)
 	if err != nil {
-		return fmt.Sprintf("cannot check %s for uncommitted changes (%v). Deploy each step before you write the next.", dir, err), nil
+		return fmt.Sprintf("cannot check %s for uncommitted changes (%v). Deploy each step before you write the next.",
+			delivery.Label(dir), err), nil
 	}
 	changed, untracked, err := repository.Uncommitted(ctx)
 	if err != nil {
