@@ -79,7 +79,7 @@ func (t *Target) label() string { return Label(t.Name) }
 
 func (t *Target) labelOf(dir string) string { return Label(t.nameOf(dir)) }
 
-func (t *Target) contains(name string) bool { return t.isEverywhere || isWithin(name, t.path) }
+func (t *Target) contains(name string) bool { return t.isEverywhere || source.Contains(t.path, name) }
 
 // nameOf returns the name of a path for the user.
 func (t *Target) nameOf(name string) string {
@@ -93,10 +93,6 @@ func (t *Target) nameOf(name string) string {
 		return relative
 	}
 	return name
-}
-
-func isWithin(name, dir string) bool {
-	return name == dir || strings.HasPrefix(name, strings.TrimSuffix(dir, "/")+"/")
 }
 
 // Environment is an entry of the settings file.

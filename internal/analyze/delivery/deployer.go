@@ -127,7 +127,8 @@ func (d *deployer) covers(other *deployer) bool {
 // sharesWith reports whether an edit of a file that both deployers read would reach another environment.
 // If a controller builds a root, a kustomization that merely lists that root is not known to be deployed.
 func (d *deployer) sharesWith(other *deployer, name string) bool {
-	onlyListsRoot := other.isAssumed() && other.view.environment == "" && !d.evidence().isAssumed() && isWithin(name, d.root.dir)
+	isUnconfirmed := other.isAssumed() && other.view.environment == ""
+	onlyListsRoot := isUnconfirmed && !d.evidence().isAssumed() && source.Contains(d.root.dir, name)
 	isSame := other == d || other == d.twin || other.isRepeated
 	return other.isCounted && !isSame && !onlyListsRoot
 }

@@ -190,16 +190,19 @@ func (s *stage) removeIfEmpty(d *draft) {
 // part is a document of the new file.
 type part struct {
 	marker, text string
-	sidecars     []order
+	sidecars     []ApplyOrder
 }
 
-// order sorts Sidecars so that a workload's Sidecar is applied before its namespace's Sidecar drops the workload's hosts.
-type order struct {
-	namespace, name string
-	hasSelector     bool
+// ApplyOrder sorts Sidecars so that a workload's Sidecar is applied before its namespace's Sidecar drops the workload's hosts.
+type ApplyOrder struct {
+	Namespace, Name string
+	HasSelector     bool
 }
 
-func (o order) String() string { return fmt.Sprintf("%s %t %s", o.namespace, !o.hasSelector, o.name) }
+// Compare is negative if o is applied first.
+func (o ApplyOrder) Compare(other ApplyOrder) int { return strings.Compare(o.key(), other.key()) }
+
+func (o ApplyOrder) key() string { return fmt.Sprintf("%s %t %s", o.Namespace, !o.HasSelector, o.Name) }
 
 // leadingComments matches the comments that a blank line separates from the first resource, such as a license.
 var leadingComments = regexp.MustCompile(`^(?:[ \t]*(?:#.*)?\n)*\n`)
@@ -268,10 +271,10 @@ func (d *draft) textOf(document int) (string, error) {
 	return d.texts[document], nil
 }
 
-func ordersOf(d *document) (orders []order) {
+func ordersOf(d *document) (orders []ApplyOrder) {
 	for _, m := range d.manifests {
 		if isSidecar(m.id) {
-			orders = append(orders, order{m.id.Namespace, m.id.Name, fieldsAt(m.fields, "spec")["workloadSelector"] != nil})
+			orders = append(orders, ApplyOrder{m.id.Namespace, m.id.Name, fieldsAt(m.fields, "spec")["workloadSelector"] != nil})
 		}
 	}
 	return orders
@@ -282,11 +285,11 @@ func (d *draft) withAdded(parts []part) []part {
 	for _, p := range d.added {
 		next := part{text: p.Manifest}
 		if isSidecar(p.Object) {
-			next.sidecars = []order{{p.Object.Namespace, p.Object.Name, p.HasSelector}}
+			next.sidecars = []ApplyOrder{{p.Object.Namespace, p.Object.Name, p.HasSelector}}
 		}
 		added = append(added, next)
 	}
-	slices.SortStableFunc(added, func(a, b part) int { return strings.Compare(fmt.Sprint(a.sidecars), fmt.Sprint(b.sidecars)) })
+	slices.SortStableFunc(added, func(a, b part) int { return slices.CompareFunc(a.sidecars, b.sidecars, ApplyOrder.Compare) })
 	hadSidecars := slices.ContainsFunc(parts, func(p part) bool { return len(p.sidecars) > 0 })
 	for _, next := range added {
 		index := len(parts)
@@ -299,15 +302,15 @@ func (d *draft) withAdded(parts []part) []part {
 }
 
 // insertionIndex returns the index for a new Sidecar. Even in an unsorted file, a namespace's Sidecar follows its workload Sidecars.
-func insertionIndex(parts []part, s order) int {
+func insertionIndex(parts []part, s ApplyOrder) int {
 	index := len(parts)
 	for i, p := range slices.Backward(parts) {
 		for _, other := range p.sidecars {
-			other.namespace = cmp.Or(other.namespace, s.namespace)
+			other.Namespace = cmp.Or(other.Namespace, s.Namespace)
 			switch {
-			case other.namespace == s.namespace && !s.hasSelector:
+			case other.Namespace == s.Namespace && !s.HasSelector:
 				return i + 1
-			case other.namespace > s.namespace, other.namespace == s.namespace && other.String() > s.String():
+			case other.Compare(s) > 0:
 				index = i
 			}
 		}

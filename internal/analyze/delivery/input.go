@@ -51,7 +51,7 @@ func (r *Repository) inputOptions() render.Options {
 }
 
 func isManifest(name string) bool {
-	return slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)) && isRegularFile(name)
+	return render.IsManifestName(name) && isRegularFile(name)
 }
 
 func filesWithSidecars(dir string) (names []string) {

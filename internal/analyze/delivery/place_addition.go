@@ -322,7 +322,7 @@ func (r *Repository) checkSidecarsAreDeployed(c *Change) *Refusal {
 	}
 	for _, o := range r.sidecars[c.namespace()] {
 		isLoose := o.deployer.isPlain() && o.deployer.twin == nil && r.contains(o.path)
-		isBypassed := !w.deployer.evidence().isAssumed() || isWithin(w.deployer.root.dir, o.deployer.root.dir)
+		isBypassed := !w.deployer.evidence().isAssumed() || source.Contains(o.deployer.root.dir, w.deployer.root.dir)
 		isRunning := r.options.Mesh.Running() && !r.options.InManifests[o.sidecar.Key()] &&
 			snapshot.Find(r.options.Mesh.Sidecars, o.sidecar.Key()) != nil
 		if isLoose && isBypassed && !isRunning {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 // markRepeated finds the controllers that one environment reaches in several ways, such as through two bootstrap Applications.
@@ -83,7 +84,7 @@ func (r *Repository) findTwin(d *deployer) {
 	for name := range d.reads {
 		for _, other := range r.readers[name] {
 			isOtherEnvironment := other.view.environment != "" && d.view.environment != ""
-			isEvidence := !other.isAssumed() || other.root.dir != d.root.dir && isWithin(d.root.dir, other.root.dir)
+			isEvidence := !other.isAssumed() || other.root.dir != d.root.dir && source.Contains(other.root.dir, d.root.dir)
 			if isEvidence && !isOtherEnvironment && other.view != d.view && path.Dir(name) == d.root.dir && !slices.Contains(candidates, other) {
 				candidates = append(candidates, other)
 			}

@@ -21,8 +21,8 @@ import (
 // Sidecar is a Sidecar resource of the mesh.
 type Sidecar = snapshot.Config[*networking.Sidecar]
 
-// importNothing is the egress host of a listener without imports.
-const importNothing = "~/*"
+// ImportNothing stands for an empty list of egress hosts, which Istio rejects.
+const ImportNothing = "~/*"
 
 func isSidecar(id source.ID) bool { return id.Kind == "Sidecar" && id.Group == networkingv1.GroupName }
 
@@ -97,7 +97,7 @@ func onlyGains(before, after [][]string) bool {
 		return len(before) == len(after)
 	}
 	for i, hosts := range before {
-		if slices.ContainsFunc(hosts, func(host string) bool { return host != importNothing && !slices.Contains(after[i], host) }) {
+		if slices.ContainsFunc(hosts, func(host string) bool { return host != ImportNothing && !slices.Contains(after[i], host) }) {
 			return false
 		}
 	}
@@ -160,7 +160,7 @@ func inherit(s, current *Sidecar) (warnings []string) {
 	if dependency.IsPinned(&current.Meta) {
 		s.Annotations = current.Annotations
 	}
-	ignored := append(slices.Concat(hostLists(s)...), "*/*", "./*", importNothing) // an update replaces these wildcards
+	ignored := append(slices.Concat(hostLists(s)...), "*/*", "./*", ImportNothing) // an update replaces these wildcards
 	lost := slices.DeleteFunc(slices.Concat(hostLists(current)...), func(host string) bool { return slices.Contains(ignored, host) })
 	if len(lost) == 0 {
 		return nil

@@ -174,7 +174,7 @@ func hasTooManyEntries(dir string) bool {
 // selectFromTarget uses the deployers in the repository that read the target, and assumes that the rest of it is deployed too.
 func (r *Repository) selectFromTarget(ctx context.Context, surroundings *view) error {
 	r.active = filter(surroundings.deployers, func(d *deployer) bool {
-		isEvidence := !d.isAssumed() || !d.isPlain() && (!r.IsDir || isWithin(r.path, d.root.dir))
+		isEvidence := !d.isAssumed() || !d.isPlain() && (!r.IsDir || source.Contains(d.root.dir, r.path))
 		return isEvidence && r.isActive(d)
 	})
 	r.countAll(r.active)

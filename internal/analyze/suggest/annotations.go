@@ -9,26 +9,23 @@ import (
 )
 
 // restoreAnnotations adds the annotations that a snapshot does not store to the updated Sidecars.
-func (p *proposer) restoreAnnotations() {
+// It returns the Sidecars whose annotations are unknown.
+func (p *proposer) restoreAnnotations(proposals []Proposal) (unknown []string) {
 	written := map[[2]string]map[string]string{}
 	for _, obj := range slices.Backward(p.Manifests) { // those of the local cluster come first, and win
 		if s, ok := obj.(*networkingv1.Sidecar); ok {
 			written[[2]string{s.Namespace, s.Name}] = s.Annotations
 		}
 	}
-	var unknown []string
-	for i := range p.report.Proposals {
-		s := &p.report.Proposals[i].sidecar
-		p.report.Proposals[i].moved = s.Source.File != "" && p.Destination != nil && !p.Destination.has(s)
+	for i := range proposals {
+		s := &proposals[i].sidecar
+		proposals[i].moved = s.Source.File != "" && p.Destination != nil && !p.Destination.has(s)
 		if annotations, ok := written[[2]string{s.Namespace, s.Name}]; ok {
 			s.Annotations = maps.Clone(annotations)
 			delete(s.Annotations, corev1.LastAppliedConfigAnnotation)
-		} else if p.report.Proposals[i].Update && !p.Destination.has(s) {
+		} else if proposals[i].Update && !p.Destination.has(s) {
 			unknown = append(unknown, s.Namespace+"/"+s.Name)
 		}
 	}
-	if len(unknown) > 0 {
-		p.warnf("The generated manifest keeps only the Istio annotations of Sidecar %s. "+
-			"Copy any other annotations into it before you apply the update.", examples(unknown))
-	}
+	return unknown
 }

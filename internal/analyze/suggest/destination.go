@@ -18,7 +18,7 @@ type Destination struct {
 	Pending  []snapshot.Config[*networking.Sidecar]
 	Warnings []string
 	// Decline returns the reason for each namespace whose proposals it does not take. The report then omits those proposals.
-	Decline func(*Report) (map[string]Skipped, error)
+	Decline func([]Proposal, Comments) (map[string]Skipped, error)
 }
 
 func (d *Destination) has(s *sidecar) bool { return d != nil && s != nil && d.Maintained[s.Key()] }
@@ -28,23 +28,31 @@ func (d *Destination) keeps(s *sidecar, e entry) bool {
 	return d.has(s) && e.namespace != "*" && e.namespace != s.Namespace
 }
 
+func (d *Destination) decline(proposals []Proposal, comments Comments) (map[string]Skipped, error) {
+	if d == nil {
+		return nil, nil
+	}
+	return d.Decline(proposals, comments)
+}
+
 // chooseDeliverable selects the proposals again until the destination takes all of them. Namespaces do not depend on each other.
 func (p *proposer) chooseDeliverable(all []Proposal) error {
-	warnings := p.report.Warnings
-	for p.choose(all); p.Destination != nil; p.choose(all) {
-		declined, err := p.Destination.Decline(p.report)
-		if err != nil || len(declined) == 0 {
+	for {
+		chosen, warnings := p.choose(all)
+		declined, err := p.Destination.decline(chosen, p.report.Comments())
+		if err != nil {
 			return err
+		}
+		if len(declined) == 0 {
+			p.addProposals(all, chosen, warnings)
+			return nil
 		}
 		for _, namespace := range sortedKeys(declined) {
 			p.skip(declined[namespace].Subject, declined[namespace].Reason)
 		}
 		all = slices.DeleteFunc(all, func(proposal Proposal) bool { return declined[proposal.Object.Namespace] != Skipped{} })
-		p.report.Proposals = []Proposal{}
-		p.report.Warnings = warnings
 		p.report.hasDeclined = true
 	}
-	return nil
 }
 
 // HasDeclined reports whether the destination has declined some proposals.

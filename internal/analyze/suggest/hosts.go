@@ -15,12 +15,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/validation"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
-
-// importNothing stands for an empty list of hosts, which Istio rejects.
-const importNothing = "~/*"
 
 // entry is an egress host, with "." resolved to the Sidecar's namespace.
 type entry struct{ namespace, host string }
@@ -191,7 +189,7 @@ func (dr *drafter) writeHosts(d *draft) (changed bool) {
 			}
 		}
 		if len(l.lines) == 0 {
-			l.keep(importNothing, "the workloads need no outbound hosts")
+			l.keep(delivery.ImportNothing, "the workloads need no outbound hosts")
 		}
 		hosts := sortedKeys(l.lines)
 		changed = changed || !slices.Equal(hosts, slices.Compact(slices.Sorted(slices.Values(listener.GetHosts()))))
@@ -232,7 +230,7 @@ func dialedDirectly(l *networking.IstioEgressListener) bool {
 func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressListener) *hostList {
 	t := d.target
 	l := &hostList{namespace: t.namespace, lines: needs{}, patterns: map[string][]string{}}
-	if slices.Equal(listener.GetHosts(), []string{importNothing}) {
+	if slices.Equal(listener.GetHosts(), []string{delivery.ImportNothing}) {
 		return l
 	}
 	for _, text := range listener.GetHosts() {

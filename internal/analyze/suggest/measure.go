@@ -195,21 +195,20 @@ func (b *baseline) significant(bytes int64) bool {
 	return bytes > 0 && 100*bytes >= b.current.Audit.Mesh.Totals.Bytes
 }
 
-// choose orders the proposals and adds the selected ones to the report.
-func (p *proposer) choose(all []Proposal) {
+// choose sorts the proposals, and returns the selected ones with their warnings.
+func (p *proposer) choose(all []Proposal) (chosen []Proposal, warnings []string) {
 	slices.SortStableFunc(all, func(a, b Proposal) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.Saving.Bytes, a.Saving.Bytes))
 	})
-	r := p.report
-	r.Available = p.total(all)
 	position := map[[2]string]int{}
 	for i := range all {
 		position[[2]string{all[i].Object.Namespace, all[i].Object.Name}] = i
 	}
-	chosen := map[int]bool{}
+	isChosen := map[int]bool{}
 	add := func(i int) {
-		if !chosen[i] && (p.Top == 0 || len(r.Proposals) < p.Top) {
-			chosen[i], r.Proposals = true, append(r.Proposals, all[i])
+		if !isChosen[i] && (p.Top == 0 || len(chosen) < p.Top) {
+			isChosen[i] = true
+			chosen = append(chosen, all[i])
 		}
 	}
 	for i, proposal := range all {
@@ -218,15 +217,27 @@ func (p *proposer) choose(all []Proposal) {
 		}
 		add(i)
 	}
-	r.Selected = p.total(r.Proposals)
-	if len(r.Proposals) > 0 {
+	if slices.ContainsFunc(chosen, func(o Proposal) bool { return o.rank == addsMissingHost }) {
+		warnings = append(warnings, "Adding a missing host to a Sidecar changes how requests to that host are handled. "+
+			"These requests are currently passed through or blocked. After you add the host, they will use its routes and TLS settings.")
+	}
+	unknown := p.restoreAnnotations(chosen)
+	if len(unknown) > 0 {
+		warnings = append(warnings, "The generated manifest keeps only the Istio annotations of Sidecar "+examples(unknown)+". "+
+			"Copy any other annotations into it before you apply the update.")
+	}
+	return chosen, warnings
+}
+
+func (p *proposer) addProposals(available, chosen []Proposal, warnings []string) {
+	r := p.report
+	r.Proposals = append(r.Proposals, chosen...)
+	r.Warnings = append(r.Warnings, warnings...)
+	r.Available = p.total(available)
+	r.Selected = p.total(chosen)
+	if len(chosen) > 0 {
 		r.WatchQuery = watchQuery
 	}
-	if slices.ContainsFunc(r.Proposals, func(o Proposal) bool { return o.rank == addsMissingHost }) {
-		p.warnf("Adding a missing host to a Sidecar changes how requests to that host are handled. These requests are currently passed through " +
-			"or blocked. After you add the host, they will use its routes and TLS settings.")
-	}
-	p.restoreAnnotations()
 }
 
 func (b *baseline) total(proposals []Proposal) Total {

@@ -2,15 +2,15 @@ package suggest
 
 import (
 	"bytes"
-	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	yaml "go.yaml.in/yaml/v3"
-	networking "istio.io/api/networking/v1alpha3"
 	kyaml "sigs.k8s.io/yaml"
 
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamledit"
 )
@@ -27,10 +27,16 @@ const (
 // WriteYAML writes the proposed Sidecars in an order that is safe to apply. The output has no
 // counts or sizes, so it changes only when the evidence does.
 func (r *Report) WriteYAML(w io.Writer) error {
-	documents, err := r.documents()
-	if err == nil {
-		_, err = io.WriteString(w, r.Comments().Header()+joinDocuments(documents))
+	var documents []string
+	byApplyOrder := func(a, b Proposal) int { return a.applyOrder().Compare(b.applyOrder()) }
+	for _, p := range slices.SortedFunc(slices.Values(r.Proposals), byApplyOrder) {
+		text, err := p.YAML()
+		if err != nil {
+			return err
+		}
+		documents = append(documents, text)
 	}
+	_, err := io.WriteString(w, r.Comments().Header()+strings.Join(documents, "---\n"))
 	return err
 }
 
@@ -65,31 +71,8 @@ func (c Comments) CutHeader(text string) (header, rest string) {
 	return "", text
 }
 
-// documents returns the manifests of the proposals by applyOrder.
-func (r *Report) documents() (map[string]string, error) {
-	documents := map[string]string{}
-	for i := range r.Proposals {
-		p := &r.Proposals[i]
-		text, err := p.YAML()
-		if err != nil {
-			return nil, err
-		}
-		documents[applyOrder(p.Object.Namespace, p.Object.Name, p.sidecar.Spec)] = text
-	}
-	return documents, nil
-}
-
-// applyOrder returns a sort key. A workload Sidecar must exist before its namespace's Sidecar drops the workload's hosts.
-func applyOrder(namespace, name string, spec *networking.Sidecar) string {
-	return fmt.Sprintf("%s %t %s", namespace, spec.GetWorkloadSelector() == nil, name)
-}
-
-func joinDocuments(documents map[string]string) string {
-	var sorted []string
-	for _, key := range sortedKeys(documents) {
-		sorted = append(sorted, documents[key])
-	}
-	return strings.Join(sorted, "---\n")
+func (p *Proposal) applyOrder() delivery.ApplyOrder {
+	return delivery.ApplyOrder{Namespace: p.Object.Namespace, Name: p.Object.Name, HasSelector: p.HasSelector()}
 }
 
 // YAML returns the Sidecar's manifest, with the evidence for each host as a comment.

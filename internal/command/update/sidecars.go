@@ -27,18 +27,22 @@ func NewSidecars(ctx context.Context, repository *delivery.Repository, options *
 	existing := repository.Sidecars()
 	options.Destination = &suggest.Destination{
 		Maintained: existing.Maintained, Pending: existing.Pending, Warnings: slices.Concat(repository.Warnings, existing.Warnings),
-		Decline: func(r *suggest.Report) (map[string]suggest.Skipped, error) { return s.prepare(ctx, r) },
+		Decline: func(proposals []suggest.Proposal, comments suggest.Comments) (map[string]suggest.Skipped, error) {
+			return s.prepare(ctx, proposals, comments)
+		},
 	}
 	return s
 }
 
-func (s *Sidecars) prepare(ctx context.Context, r *suggest.Report) (_ map[string]suggest.Skipped, err error) {
-	if s.update != nil && len(s.update.Places) == len(r.Proposals) && !slices.ContainsFunc(r.Proposals, s.isUnplaced) {
+func (s *Sidecars) prepare(
+	ctx context.Context, proposals []suggest.Proposal, comments suggest.Comments,
+) (_ map[string]suggest.Skipped, err error) {
+	if s.update != nil && len(s.update.Places) == len(proposals) && !slices.ContainsFunc(proposals, s.isUnplaced) {
 		return nil, nil
 	}
-	batch := delivery.Batch{Suffix: sidecarSuffix, Comments: r.Comments()}
-	for i := range r.Proposals {
-		p := &r.Proposals[i]
+	batch := delivery.Batch{Suffix: sidecarSuffix, Comments: comments}
+	for i := range proposals {
+		p := &proposals[i]
 		manifest, err := p.YAML()
 		if err != nil {
 			return nil, err

@@ -128,7 +128,7 @@ func (c *Change) isUnassigned(e fileEdit) bool {
 
 // listsReleases recognizes a part of a helmfile by its content, because an included file can have any name.
 func listsReleases(file source.Path) bool {
-	if !isManifestName(file.Base()) && !isTemplateName(file.Base()) || isTestPath(file) || !isHelmfile(file, true) {
+	if !IsManifestName(file.Base()) && !isTemplateName(file.Base()) || isTestPath(file) || !isHelmfile(file, true) {
 		return false
 	}
 	text, _ := file.Read() // isHelmfile has read it
@@ -161,7 +161,7 @@ var loadedFromChart = regexp.MustCompile(`^(templates/|charts/|crds/|files/|valu
 func hasMeshResources(file source.Path) bool {
 	name := file.Base()
 	isGenerator := isTemplateName(name) || slices.Contains(programExtensions, path.Ext(name)) || terraform.IsSource(name)
-	if !isManifestName(name) && !isGenerator || name[0] == '.' || isTestPath(file) {
+	if !IsManifestName(name) && !isGenerator || name[0] == '.' || isTestPath(file) {
 		return false
 	}
 	text, err := file.Read()

@@ -215,7 +215,7 @@ func (s *step) argoDirectory(dir source.Path, options argoDirectory) (docs []sou
 		case path.Ext(file.Base()) == ".jsonnet":
 			s.omitGenerated("Jsonnet is not evaluated, so "+file.String()+" was not analyzed.", filesBelow(dir), s.spec)
 			s.setLegacyDigest()
-		case isManifestName(file.Base()) && !strings.HasPrefix(file.Base(), ".argocd-source"):
+		case IsManifestName(file.Base()) && !strings.HasPrefix(file.Base(), ".argocd-source"):
 			s.use(file)
 			if text, err := file.Read(); err != nil {
 				s.fail(err)

@@ -104,7 +104,7 @@ func (g *group) passedOver(p *part) bool {
 // clusterDirectory returns the enclosing clusters/NAME directory, or zero.
 func clusterDirectory(at source.Path) source.Path {
 	for ; at != at.Root() && at.Root().Contains(at); at = at.Dir() {
-		if at.Dir().Base() == "clusters" && !isManifestName(at.Base()) {
+		if at.Dir().Base() == "clusters" && !IsManifestName(at.Base()) {
 			return at
 		}
 	}
@@ -303,7 +303,7 @@ func environmentName(p *part) string {
 		return ""
 	}
 	name := best[max(slices.IndexFunc(best, isConventional), 0)]
-	if isManifestName(name) {
+	if IsManifestName(name) {
 		name = strings.TrimSuffix(name, path.Ext(name))
 	}
 	return name

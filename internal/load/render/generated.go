@@ -34,7 +34,7 @@ func (r *run) addGenerated(ctx context.Context) error {
 // feedsGenerator reports whether the output of --render accounts for a changed file. The command does not list the files that it reads,
 // but a manifest that changes without any effect on the output is probably not one of them.
 func (c *Change) feedsGenerator(name string) bool {
-	return c.Head.output != nil && (!isManifestName(name) || !bytes.Equal(c.Base.output, c.Head.output))
+	return c.Head.output != nil && (!IsManifestName(name) || !bytes.Equal(c.Base.output, c.Head.output))
 }
 
 var sourceComment = regexp.MustCompile(`^# Source: (\S.*)`)
@@ -60,7 +60,7 @@ func (s *Summary) FilesAddedTo(base *Summary) []string {
 	for id, definitions := range s.Definitions {
 		name := definitions[len(definitions)-1].Source.File
 		// Charts are omitted, because Git usually ignores their downloaded dependencies.
-		if base.Definitions[id] == nil && isManifestName(name) && !strings.Contains(filepath.ToSlash(name), "templates/") {
+		if base.Definitions[id] == nil && IsManifestName(name) && !strings.Contains(filepath.ToSlash(name), "templates/") {
 			files[name] = true
 		}
 	}

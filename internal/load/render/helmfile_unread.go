@@ -62,7 +62,7 @@ func (s *step) recordUnread(files []source.Path, why omission) {
 		s.unreadFiles = map[string]omission{}
 	}
 	for _, file := range files {
-		isConfiguration := (isManifestName(file.Base()) || isTemplateName(file.Base())) && !isTestPath(file)
+		isConfiguration := (IsManifestName(file.Base()) || isTemplateName(file.Base())) && !isTestPath(file)
 		if isConfiguration && why.relevance > s.unreadFiles[file.Key()].relevance {
 			s.unreadFiles[file.Key()] = why
 		}

@@ -36,7 +36,7 @@ func significantFile(file source.Path) string {
 		data, _ := file.ReadRaw(userfile.Config) // an unreadable file counts as empty
 		return source.Digest(data)
 	}
-	if !isManifestName(file.Base()) {
+	if !IsManifestName(file.Base()) {
 		return source.Digest(source.Significant(withoutComments(string(text))))
 	}
 	var parts []any

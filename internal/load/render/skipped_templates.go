@@ -48,7 +48,7 @@ func (s *step) unreferencedChart() release.Release {
 		var values helm.Values
 		switch {
 		case isDir, file.Base() == "Chart.yaml", documentation.MatchString(file.Base()):
-		case !chart.Join("templates").Contains(file) && isManifestName(file.Base()) && values.MergeFile(file) == nil:
+		case !chart.Join("templates").Contains(file) && IsManifestName(file.Base()) && values.MergeFile(file) == nil:
 			inputs = append(inputs, effect.SignificantValues(values.Merged, false))
 		default:
 			text, _ := file.ReadRaw(userfile.Config)

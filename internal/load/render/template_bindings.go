@@ -128,7 +128,7 @@ func (r *run) variableFiles(ctx context.Context, top source.Path) (files []sourc
 	return slices.DeleteFunc(files, func(file source.Path) bool { return slices.Contains(ignored, file.String()) })
 }
 
-func isYAMLData(name string) bool { return isManifestName(name) || bareVariablesPath.MatchString(name) }
+func isYAMLData(name string) bool { return IsManifestName(name) || bareVariablesPath.MatchString(name) }
 
 func (x *bindingIndex) addFile(at binding, text string, isNearTemplate bool) {
 	text = strings.ReplaceAll(text, "\r\n", "\n")
@@ -198,7 +198,7 @@ func bindingsInText(at binding, text string) (found []binding) {
 func (x *bindingIndex) addCommands(at binding, script string) {
 	for command := range strings.Lines(strings.ReplaceAll(script, "\\\n", " ")) {
 		for template := range x.byTemplate {
-			if isManifestName(template) || !strings.Contains(command, template) {
+			if IsManifestName(template) || !strings.Contains(command, template) {
 				continue
 			}
 			arguments, _, _ := strings.Cut(command, ">")

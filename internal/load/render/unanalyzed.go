@@ -150,7 +150,7 @@ func (r *run) ignoreManifests(dir, top source.Path, except []string, marker *reg
 		if r.excluded(top, file) || slices.Contains(except, file.From(dir)) {
 			return false
 		}
-		if !isDir && isManifestName(file.Base()) {
+		if !isDir && IsManifestName(file.Base()) {
 			r.ignored = append(r.ignored, ignoredFile{path: file, marker: marker, scope: scope, reason: reason})
 		}
 		return r.Recursive

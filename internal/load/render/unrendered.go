@@ -144,7 +144,7 @@ func (in *installation) directories() (dirs []source.Path) {
 func (in *installation) mayHaveValues(file source.Path) bool {
 	name := file.Base()
 	isBeside := slices.ContainsFunc(in.directories(), func(dir source.Path) bool { return dir.Key() == file.Dir().Key() })
-	if !isBeside || !isManifestName(name) || name[0] == '.' || name == "values.schema.json" {
+	if !isBeside || !IsManifestName(name) || name[0] == '.' || name == "values.schema.json" {
 		return false
 	}
 	return name != "values.yaml" || !helm.IsChart(file.Dir())

@@ -32,7 +32,7 @@ func (s *step) findValuesFiles() {
 	_ = defaults.MergeFile(chart.Join("values.yaml")) // a chart does not need defaults
 	consider := func(file source.Path) {
 		var values helm.Values
-		if !isManifestName(file.Base()) || values.MergeFile(file) != nil || values.Merged["apiVersion"] != nil ||
+		if !IsManifestName(file.Base()) || values.MergeFile(file) != nil || values.Merged["apiVersion"] != nil ||
 			!isValuesFile(file, chart, values.Merged, defaults.Merged) {
 			return
 		}

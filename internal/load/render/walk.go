@@ -31,7 +31,8 @@ func (name missingPath) Error() string {
 }
 func (name missingPath) Is(target error) bool { return target == fs.ErrNotExist }
 
-func isManifestName(name string) bool {
+// IsManifestName reports whether kubectl reads a file with this name from a directory.
+func IsManifestName(name string) bool {
 	return slices.Contains([]string{".json", ".yaml", ".yml"}, path.Ext(name))
 }
 
@@ -178,7 +179,7 @@ func (r *run) addDirectory(dir, top source.Path) (subdirectories int) {
 		case child.Name() == ".git", kustomize.IsFileName(child.Name()):
 		case isHelmfile(at, false) && !r.excluded(top, at):
 			r.addHelmfile(at, top)
-		case !child.IsDir() && !isManifestName(child.Name()):
+		case !child.IsDir() && !IsManifestName(child.Name()):
 			r.noteIgnored(at, top, child.Type()&fs.ModeSymlink != 0)
 		case child.IsDir() && !r.Recursive && (kustomized || r.excluded(top, at) || !hasManifests(at)):
 		case child.IsDir() && !r.Recursive:
@@ -216,7 +217,7 @@ func (r *run) skip(name string, reason SkipReason) {
 
 func hasManifests(dir source.Path) bool {
 	children, _ := dir.List() // the user did not ask for this directory, so errors do not matter
-	return slices.ContainsFunc(children, func(e fs.DirEntry) bool { return !e.IsDir() && isManifestName(e.Name()) })
+	return slices.ContainsFunc(children, func(e fs.DirEntry) bool { return !e.IsDir() && IsManifestName(e.Name()) })
 }
 
 // excluded applies --exclude and the trial. A pattern without a slash matches the last element. A pattern with a slash matches

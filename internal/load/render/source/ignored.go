@@ -58,7 +58,7 @@ func (i *Ignored) AllowNamed(name string) {
 // AllowBelow is like AllowNamed, but also keeps the ignored files of a directory that has others, unless that is the root.
 func (i *Ignored) AllowBelow(name string) {
 	i.AllowNamed(name)
-	if dir := withoutFollowing(name); !contains(dir, i.root) {
+	if dir := withoutFollowing(name); !Contains(dir, i.root) {
 		i.readable = append(i.readable, dir)
 	}
 }
@@ -74,11 +74,11 @@ func withoutFollowing(name string) string {
 func (i *Ignored) fromRoot(name string) string { return strings.TrimPrefix(name[len(i.root):], "/") }
 
 func (i *Ignored) isIgnored(name string) bool {
-	return name != i.root && contains(i.root, name) && i.ignores(i.fromRoot(name))
+	return name != i.root && Contains(i.root, name) && i.ignores(i.fromRoot(name))
 }
 
 func (i *Ignored) isAllowed(name string) bool {
-	return slices.ContainsFunc(i.readable, func(allowed string) bool { return contains(allowed, name) })
+	return slices.ContainsFunc(i.readable, func(allowed string) bool { return Contains(allowed, name) })
 }
 
 // InEveryRevision returns the copy on disk of an ignored file that stays readable, if a revision lacks it. Otherwise, it returns file.

@@ -32,7 +32,7 @@ func readPaired[T any](p *PairedTree, name string, read func(fs.FS, string) (T, 
 	}
 	other, otherErr := read(p.other, name)
 	same := err == nil && otherErr == nil && equal(value, other) || errors.Is(err, fs.ErrNotExist) && errors.Is(otherErr, fs.ErrNotExist)
-	if !same || slices.ContainsFunc(p.submodules, func(dir string) bool { return contains(dir, name) }) {
+	if !same || slices.ContainsFunc(p.submodules, func(dir string) bool { return Contains(dir, name) }) {
 		p.differs.Store(true)
 	}
 	return value, err

@@ -53,7 +53,7 @@ func Open(tree fs.FS, name string) Path {
 	}
 	anchor := realPath(dir)
 	repo := &repository{root: anchor, anchor: anchor, anchorName: dir}
-	if current := realPath("."); contains(current, anchor) && current != "/" {
+	if current := realPath("."); Contains(current, anchor) && current != "/" {
 		repo.root = current
 	}
 	for at := anchor; !repo.git && at != path.Dir(at); at = path.Dir(at) {
@@ -80,7 +80,8 @@ func exists(name string) bool {
 	return err == nil
 }
 
-func contains(dir, name string) bool {
+// Contains reports whether a path is a directory or lies below it. Both must be in the form that RealPath returns.
+func Contains(dir, name string) bool {
 	rest, ok := strings.CutPrefix(name, strings.TrimSuffix(dir, "/"))
 	return ok && (rest == "" || rest[0] == '/')
 }
@@ -165,7 +166,7 @@ func (p Path) Dir() Path { return Path{p.repo, path.Dir(p.abs)} }
 func (p Path) Base() string { return path.Base(p.abs) }
 
 // Contains reports whether other is p or is below it.
-func (p Path) Contains(other Path) bool { return contains(p.abs, other.abs) }
+func (p Path) Contains(other Path) bool { return Contains(p.abs, other.abs) }
 
 // From returns the path relative to dir, with slashes.
 func (p Path) From(dir Path) string {

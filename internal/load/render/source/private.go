@@ -44,7 +44,7 @@ func (p privateFiles) filter(dir string, entries []fs.DirEntry) []fs.DirEntry {
 
 // anyBelowRoot tests a path and its parents. It stops at the root, because a worktree can be inside a Git directory.
 func (p privateFiles) anyBelowRoot(name string, test func(string) bool) bool {
-	for at := name; !contains(at, p.root) && at != path.Dir(at); at = path.Dir(at) {
+	for at := name; !Contains(at, p.root) && at != path.Dir(at); at = path.Dir(at) {
 		if test(at) {
 			return true
 		}
