@@ -188,7 +188,8 @@ func (r *Repository) place(c *Change, suffix string) ([]*placement, *Refusal) {
 	existing := filter(r.objects[c.Object], func(o *object) bool { return c.Hosts == nil || r.maintains(o) })
 	var placements []*placement
 	for _, o := range existing {
-		if isCurrent := c.Hosts == nil && !c.Delete && reflect.DeepEqual(c.edited(o.value()), o.value()); isCurrent {
+		isCurrent := c.Hosts == nil && !c.Delete && reflect.DeepEqual(c.edited(o.value()), o.value())
+		if isCurrent {
 			continue
 		}
 		if c.IsAsVerified != nil && !c.IsAsVerified(o.value()) {

@@ -244,7 +244,8 @@ func (c *comparison) compareObjects(own []*placement) {
 }
 
 func gainsHosts(before, after map[string]any) bool {
-	return before != nil && after != nil && onlyGains(hostsOf(before), hostsOf(after)) && differInHostsOnly(before, after)
+	isInBoth := before != nil && after != nil
+	return isInBoth && onlyGains(hostsOf(before), hostsOf(after)) && differInHostsOnly(before, after)
 }
 
 func differInHostsOnly(before, after map[string]any) bool {

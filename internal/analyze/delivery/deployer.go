@@ -114,8 +114,11 @@ func (d *deployer) readsFile(name string) bool {
 	return slices.ContainsFunc(inputsFor(name), func(input string) bool { return d.reads[input] })
 }
 
-// covers reports whether a deployer also deploys the root of another.
-func (d *deployer) covers(other *deployer) bool {
+// includes reports whether a deployer is the same as another, or also deploys the root of an assumed one.
+func (d *deployer) includes(other *deployer) bool {
+	if d.key == other.key || !other.isAssumed() {
+		return d.key == other.key
+	}
 	for name := range other.reads {
 		if path.Dir(name) == other.root.dir && d.readsFile(name) {
 			return true

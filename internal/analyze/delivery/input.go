@@ -24,7 +24,8 @@ func (r *Repository) inputOptions() render.Options {
 			matches = []string{pattern}
 		}
 		for _, name := range matches {
-			if isManifest(name) && r.IsDir && !r.isEverywhere && r.contains(r.realPath(name)) {
+			isInTarget := r.IsDir && !r.isEverywhere && r.contains(r.realPath(name))
+			if isManifest(name) && isInTarget {
 				directories[filepath.Dir(name)] = true
 			}
 			if isManifest(name) || isDirectory(name) || r.realPath(name) == r.path {
@@ -78,7 +79,8 @@ func (r *Repository) checkInput() error {
 		for _, other := range filter(r.input.deployers, isSelected) {
 			isNamedFile := other.isPlain() && slices.Contains(r.input.options.Filenames, other.Files[0].Name)
 			isComparable := !other.isPlain() || d.isPlain() && !isNamedFile && len(r.workloads) > 0
-			if !d.isAssumed() && !other.isAssumed() || isComparable && slices.ContainsFunc(r.objectsOf(other), r.isWorkloadOfTarget) {
+			areControllers := !d.isAssumed() && !other.isAssumed()
+			if areControllers || isComparable && slices.ContainsFunc(r.objectsOf(other), r.isWorkloadOfTarget) {
 				return fmt.Errorf("%s is deployed by %s, but the input is another environment, with %s. "+
 					"Specify a path that the input deploys, or add this one to the input", r.label(), r.describe(d), r.describe(other))
 			}
@@ -96,7 +98,7 @@ func (r *Repository) isInInput(d *deployer) bool {
 		return d.view == r.input
 	}
 	return d.view == r.input || slices.ContainsFunc(r.input.deployers, func(other *deployer) bool {
-		return other.Selected && (other.key == d.key || other.isAssumed() && d.covers(other))
+		return other.Selected && d.includes(other)
 	})
 }
 

@@ -13,8 +13,8 @@ const managedNamespaceField = "spec.syncPolicy.managedNamespaceMetadata"
 
 func (o *object) isManagedNamespace() bool {
 	controller := o.deployer.Controller
-	return o.id.Kind == "Namespace" && controller != nil &&
-		controller.Kind == reconciler.ArgoApplication && o.document.Source == controller.Source
+	isFromApplication := controller != nil && controller.Kind == reconciler.ArgoApplication && o.document.Source == controller.Source
+	return o.id.Kind == "Namespace" && isFromApplication
 }
 
 // field returns the part of its manifest that an object comes from, or "" if that is the whole manifest.

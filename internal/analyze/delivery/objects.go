@@ -193,6 +193,7 @@ func (r *Repository) checkDuplicate(o, other *object) error {
 	a, b := other.deployer, o.deployer
 	_, isInMesh := r.inMesh[o.id.Name][o.id.Namespace]
 	areAlternatives := a.root.dir != b.root.dir && r.hasRootInTarget(a) && r.hasRootInTarget(b) && a.view.environment == ""
+	hasTwoFiles := o.path != other.path && r.contains(o.path) && r.contains(other.path)
 	switch {
 	case r.isEverywhere:
 	case isWorkload(o.id) && isInMesh && areAlternatives:
@@ -201,7 +202,7 @@ func (r *Repository) checkDuplicate(o, other *object) error {
 		if !r.options.Repairs { // they might share the Sidecar to repair
 			return r.ambiguity
 		}
-	case o.sidecar != nil && o.path != other.path && r.contains(o.path) && r.contains(other.path):
+	case o.sidecar != nil && hasTwoFiles:
 		return fmt.Errorf("%s: %s is also in %s. Remove one of them, or specify the directory of one environment",
 			o.document.Source, o.id, other.document.Source.File)
 	}

@@ -57,7 +57,7 @@ func (r *Repository) neighbors(namespace string) []*object {
 
 // mainWorkload returns a workload of the deployer that has most of a namespace's meshed workloads, or nil. It prefers a controller.
 func (r *Repository) mainWorkload(namespace string) *object {
-	workloads := filter(r.workloads[namespace], func(o *object) bool { return r.hasRootInTarget(o.deployer) || r.contains(o.path) })
+	workloads := filter(r.workloads[namespace], r.isInTarget)
 	if len(workloads) == 0 {
 		return nil
 	}
@@ -139,10 +139,11 @@ func (r *Repository) addFile(p *placement, f, kustomization *file) *Refusal {
 	}
 	m := method{kind: appendDocument, file: f}
 	if !p.deployer.readsFile(f.path) {
-		if r.IsDir && f.hasResources() && p.deployer.isPlain() && p.deployer.view == r.selected {
+		wouldAdoptResources := r.IsDir && f.hasResources()
+		if wouldAdoptResources && p.deployer.isPlain() && p.deployer.view == r.selected {
 			return p.refuse("%s exists, but is not in the input. Add it or its directory to the input, or delete it.", f.name)
 		}
-		if r.IsDir && f.hasResources() {
+		if wouldAdoptResources {
 			return p.refuse("%s exists, but %s does not deploy it. Deploy that file, or delete it.", f.name, r.describe(p.deployer))
 		}
 		m.list = kustomization
@@ -290,7 +291,8 @@ func (r *Repository) findLookalike(s *Sidecar) *object {
 		for _, o := range r.sidecars[namespace] {
 			hasSameKind := (o.sidecar.Spec.GetWorkloadSelector() == nil) == (s.Spec.GetWorkloadSelector() == nil)
 			isAlike := hasSameKind && mightRenderAs(o.id.Name, s.Name) && hasSameEgress(o.sidecar, s)
-			if isAlike && o.deployer.isAssumed() && r.contains(o.path) && snapshot.Find(r.options.Mesh.Sidecars, o.sidecar.Key()) == nil {
+			isAssumedInTarget := o.deployer.isAssumed() && r.contains(o.path)
+			if isAlike && isAssumedInTarget && snapshot.Find(r.options.Mesh.Sidecars, o.sidecar.Key()) == nil {
 				return o
 			}
 		}
@@ -317,7 +319,8 @@ func (r *Repository) findDefinition(s *Sidecar) *object {
 // checkSidecarsAreDeployed refuses a change that relies on a Sidecar in a loose file beside the roots that deploy the namespace.
 func (r *Repository) checkSidecarsAreDeployed(c *Change) *Refusal {
 	w := r.mainWorkload(c.namespace())
-	if c.Hosts == nil || !r.IsDir || w == nil || w.deployer.isPlain() {
+	hasRoot := w != nil && !w.deployer.isPlain()
+	if c.Hosts == nil || !r.IsDir || !hasRoot {
 		return nil
 	}
 	for _, o := range r.sidecars[c.namespace()] {

@@ -84,8 +84,9 @@ func (r *Repository) findTwin(d *deployer) {
 	for name := range d.reads {
 		for _, other := range r.readers[name] {
 			isOtherEnvironment := other.view.environment != "" && d.view.environment != ""
+			mightDeployRoot := !isOtherEnvironment && other.view != d.view && path.Dir(name) == d.root.dir
 			isEvidence := !other.isAssumed() || other.root.dir != d.root.dir && source.Contains(other.root.dir, d.root.dir)
-			if isEvidence && !isOtherEnvironment && other.view != d.view && path.Dir(name) == d.root.dir && !slices.Contains(candidates, other) {
+			if isEvidence && mightDeployRoot && !slices.Contains(candidates, other) {
 				candidates = append(candidates, other)
 			}
 		}

@@ -149,7 +149,8 @@ func (r *Repository) Sidecars() Sidecars {
 
 // maintains reports whether the target defines, builds or patches a Sidecar.
 func (r *Repository) maintains(o *object) bool {
-	return r.contains(o.path) || r.hasRootInTarget(o.deployer) || !o.deployer.isPlain() && !r.IsDir && path.Dir(r.path) == o.deployer.root.dir
+	isRootBesideFile := !o.deployer.isPlain() && !r.IsDir && path.Dir(r.path) == o.deployer.root.dir
+	return r.isInTarget(o) || isRootBesideFile
 }
 
 // inherit gives a file's Sidecar what only the deployed one shows, and warns of the hosts that applying the file would remove.

@@ -157,9 +157,9 @@ func (s *stage) noteOnSharing(p *placement) string {
 // noteOnDeployer returns a condition for deploying a change that rendering cannot check.
 func (s *stage) noteOnDeployer(p *placement) string {
 	d := p.deployer.evidence()
-	isUndeployed := d.isPlain() && d == s.general && (s.input == nil || d.view != s.input) && d.view.environment == ""
+	isDeployed := d.view == s.input || d.view.environment != ""
 	switch {
-	case isUndeployed:
+	case d.isPlain() && d == s.general && !isDeployed:
 		if k := kustomize.File(source.Open(nil, path.Dir(s.path))); !s.IsDir && !k.IsZero() {
 			return "Add " + s.Name + " to the resources of " + s.nameOf(k.Key()) + "."
 		}

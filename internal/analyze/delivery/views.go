@@ -78,11 +78,16 @@ func (r *Repository) isActive(d *deployer) bool {
 			return true
 		}
 	}
-	return r.hasRootInTarget(d) || d.readsFile(r.path) || r.IsDir && d.readsFile(path.Join(r.path, "*"))
+	wouldReadTarget := d.readsFile(r.path) || r.IsDir && d.readsFile(path.Join(r.path, "*"))
+	return r.hasRootInTarget(d) || wouldReadTarget
 }
 
 func (r *Repository) hasRootInTarget(d *deployer) bool {
 	return d.Selected && d.root.layout != render.NoRoot && r.contains(d.root.dir)
+}
+
+func (r *Repository) isInTarget(o *object) bool {
+	return r.hasRootInTarget(o.deployer) || r.contains(o.path)
 }
 
 // selectView returns the environment or input whose deployers take the changes, or nil. It also finds the view of the mesh.
@@ -184,7 +189,7 @@ func (r *Repository) selectFromTarget(ctx context.Context, surroundings *view) e
 	}
 	known := slices.Clone(r.active)
 	for _, d := range target.deployers {
-		isKnown := slices.ContainsFunc(known, func(other *deployer) bool { return other.key == d.key || d.isAssumed() && other.covers(d) })
+		isKnown := slices.ContainsFunc(known, func(other *deployer) bool { return other.includes(d) })
 		if !isKnown && r.isActive(d) {
 			r.active = append(r.active, d)
 			r.count(d)
@@ -196,7 +201,10 @@ func (r *Repository) selectFromTarget(ctx context.Context, surroundings *view) e
 // findGeneralDeployer decides whether the target takes every namespace: a file does, and so does a directory without workloads,
 // controllers or nested roots.
 func (r *Repository) findGeneralDeployer() {
-	if r.isEverywhere || r.IsDir && (len(r.besideWorkloads) > 0 || slices.ContainsFunc(r.active, r.isSpecific)) {
+	if r.isEverywhere {
+		return
+	}
+	if r.IsDir && (len(r.besideWorkloads) > 0 || slices.ContainsFunc(r.active, r.isSpecific)) {
 		return
 	}
 	for _, d := range r.active {
@@ -219,7 +227,7 @@ func (r *Repository) isSpecific(d *deployer) bool {
 		return true
 	}
 	return slices.ContainsFunc(r.objectsOf(d), func(o *object) bool {
-		return (isWorkload(o.id) || render.IsController(o.document)) && (r.hasRootInTarget(d) || r.contains(o.path))
+		return r.isInTarget(o) && (isWorkload(o.id) || render.IsController(o.document))
 	})
 }
 

@@ -46,7 +46,8 @@ func (d *draft) assumesSidecars(namespace string) bool {
 
 // isAssumedAmbient reports a workload that is in ambient mode only by the assumed labels of its namespace.
 func (s *survey) isAssumedAmbient(w *workload) bool {
-	return w.role == ambient && w.pod.Assumed && s.lacksManifest(w.Namespace) && !snapshot.RequestsAmbient(nil, w.spec().Labels)
+	isAmbientByNamespace := w.role == ambient && !snapshot.RequestsAmbient(nil, w.spec().Labels)
+	return isAmbientByNamespace && w.pod.Assumed && s.lacksManifest(w.Namespace)
 }
 
 // revisionOf returns the revision or tag that serves a namespace, or "" for the default.

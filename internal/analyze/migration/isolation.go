@@ -134,7 +134,8 @@ func (w *workload) mayAuthorize(client identity, port int) bool {
 	for _, p := range w.policies {
 		for _, rule := range filter(p.authorization.GetRules(), client.mayMatch) {
 			applies := includesPort(rule, port)
-			if applies && p.denies() && wds.CanEnforce(rule) && !hasOtherConditions(rule) {
+			alwaysDenies := p.denies() && wds.CanEnforce(rule) && !hasOtherConditions(rule)
+			if applies && alwaysDenies {
 				return false
 			}
 			isAllowed = isAllowed || applies && p.allows()

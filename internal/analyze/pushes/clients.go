@@ -96,7 +96,8 @@ func (c *clients) ranBefore(proxy *pushlog.Proxy, start time.Time) bool {
 		return false
 	}
 	pod := snapshot.Find(c.current.Mesh().Snapshot.Pods, snapshot.Key{Kind: "Pod", Namespace: proxy.Namespace, Name: proxy.Pod})
-	return pod != nil && !pod.Assumed && pod.Created > 0 && pod.Created < start.Add(-startupTime).Unix()
+	hasKnownAge := pod != nil && !pod.Assumed && pod.Created > 0
+	return hasKnownAge && pod.Created < start.Add(-startupTime).Unix()
 }
 
 // workloadIndex has the workloads of a mesh, including those without running pods.

@@ -65,7 +65,8 @@ func (r *resolver) attribute(p *pushlog.Push) *attribution {
 	}
 	// istiod names one of K resources at random. Counting it K times is right on average.
 	s := share{effect: named, changes: estimate, weight: estimate, isEstimate: true}
-	if named.basis == withEndpoints && p.Keys == 1 || named.isAmbient && !r.omitsAmbientSizes(p) {
+	isLoneSecret := named.basis == withEndpoints && p.Keys == 1
+	if isLoneSecret || named.isAmbient && !r.omitsAmbientSizes(p) {
 		s.weight = 0
 	}
 	a.shares = append(a.shares, s)

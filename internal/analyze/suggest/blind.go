@@ -80,7 +80,8 @@ func (tr *trafficReview) blockOnHiddenClients(unknown []string) {
 	hidden := map[string][]string{}
 	for _, name := range unknown {
 		namespace, _, isQualified := strings.Cut(name, "/")
-		if isQualified && releases.has(namespace) && (tr.Namespace == "" || tr.Namespace == namespace) {
+		isSelected := tr.Namespace == "" || tr.Namespace == namespace
+		if isQualified && isSelected && releases.has(namespace) {
 			hidden[namespace] = append(hidden[namespace], name)
 		}
 	}

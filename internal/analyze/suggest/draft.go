@@ -112,7 +112,8 @@ func (dr *drafter) drafts() ([]*draft, error) {
 				"Use --on with a cluster snapshot, or specify --force."
 		}
 		if reason != "" {
-			changed, workloads = dr.keepWildcards(d, reason), nil
+			changed = dr.keepWildcards(d, reason)
+			workloads = nil
 		}
 		out = append(out, dr.withWorkloads(d, changed, workloads)...)
 	}
@@ -129,7 +130,8 @@ func (dr *drafter) withWorkloads(d *draft, changed bool, workloads []*draft) []*
 	}
 	if len(workloads) > 0 {
 		d = dr.newDraft(t, rest, dr.needsOf(t, rest, &t.absent))
-		d.requires, changed = workloads, len(rest) > 0 && dr.writeHosts(d)
+		d.requires = workloads
+		changed = len(rest) > 0 && dr.writeHosts(d)
 	}
 	if reason := importsKept(rest); changed && reason != "" {
 		changed = dr.keepWildcards(d, reason)

@@ -87,7 +87,8 @@ func (p *proposer) compareLevels() error {
 			extra := summary.SavedBytes - proposed.SavedBytes
 			summary.SavesMuchMore = extra > 0 && 10*extra >= remaining
 		}
-		if err == nil && own != p.drafter && own.Per == proposed.Level && !summary.SavesMuchMore {
+		repeatsProposed := own != p.drafter && own.Per == proposed.Level && !summary.SavesMuchMore
+		if err == nil && repeatsProposed {
 			continue
 		}
 		if err == nil && history != nil {

@@ -120,7 +120,8 @@ func (p *proposer) measure(drafts []*draft, applied *result.Audit) []Proposal {
 	var out []Proposal
 	for i, d := range drafts {
 		was, is := before.of(d.clients), after.of(d.clients)
-		if !saves(d) && len(d.missing) == 0 && !required[d] && p.Canary == "" {
+		isNeeded := len(d.missing) > 0 || required[d] || p.Canary != ""
+		if !saves(d) && !isNeeded {
 			if was.bytes() == 0 && !d.target.ownsSidecar() && len(p.connectingIdle(d).proxies) == 0 {
 				p.warnf("%s is not proposed, because none of its workloads has a running pod.", refText(d.sidecar.Ref()))
 			}

@@ -92,7 +92,8 @@ func (p *proposer) warnOfNewPods() {
 		isScoped := slices.ContainsFunc(targets[namespace], func(t *target) bool { return t.applied != nil })
 		isSelected := p.Namespace == "" || p.Namespace == namespace
 		hasOnlyGateways := len(targets[namespace]) == 0 && len(p.gatewaysIn(namespace)) > 0
-		if shares[namespace] < minShare || isProposed || isScoped || !isSelected || hasOnlyGateways {
+		lacksSidecar := !isProposed && !isScoped && !hasOnlyGateways
+		if shares[namespace] < minShare || !isSelected || !lacksSidecar {
 			continue
 		}
 		next := "For details, add -n " + namespace + " --all."

@@ -73,7 +73,8 @@ func (f *remedyFinder) declare(snap *snapshot.Snapshot, ref result.Ref, protocol
 	written.Spec = written.Spec.DeepCopy()
 	for _, port := range services[0].Ports {
 		i := slices.IndexFunc(written.Spec.Ports, func(sp corev1.ServicePort) bool { return sp.Name == port.Name })
-		if i >= 0 && port.Protocol.IsAuto() && f.fitsAllClients(services[0], port, protocol) && f.keepsRoutes(services[0], port, protocol) {
+		isUndeclared := i >= 0 && port.Protocol.IsAuto()
+		if isUndeclared && f.fitsAllClients(services[0], port, protocol) && f.keepsRoutes(services[0], port, protocol) {
 			written.Spec.Ports[i].AppProtocol = new(protocol.name)
 			numbers = append(numbers, strconv.Itoa(port.Number))
 		}
@@ -109,7 +110,8 @@ type portRoute struct {
 func (r portRoute) uses(host string, number int, isForHost bool) bool {
 	isNamed := slices.ContainsFunc(r.matched, func(port uint32) bool { return int(port) == number })
 	matchesAny := len(r.matched) == 0 || slices.Contains(r.matched, 0)
-	if isForHost && (isNamed || matchesAny && len(r.destinations) == 0) {
+	respondsOnAnyPort := matchesAny && len(r.destinations) == 0
+	if isForHost && (isNamed || respondsOnAnyPort) {
 		return true
 	}
 	return slices.ContainsFunc(r.destinations, func(d *networking.Destination) bool {
@@ -117,7 +119,8 @@ func (r portRoute) uses(host string, number int, isForHost bool) bool {
 		if d.GetHost() != host {
 			return isForHost && matchesAny
 		}
-		return selected == number || selected == 0 && (matchesAny || !isForHost)
+		selectsAny := selected == 0 && (matchesAny || !isForHost)
+		return selected == number || selectsAny
 	})
 }
 

@@ -291,7 +291,8 @@ func (dc *dailyCheck) addNote(note TrafficNote) {
 // mightBeOmittedService reports a private address that manifests cannot resolve, on the port of a Service that the client does not import.
 func (dc *dailyCheck) mightBeOmittedService(c *client, o *dependency.Observation) bool {
 	address, err := netip.ParseAddr(o.Host)
-	if err != nil || !naming.MightBeInCluster(address) || len(o.Records) > 0 || dc.snap.Running() || o.Quiet >= dependency.EndedAfter {
+	isUnresolved := err == nil && naming.MightBeInCluster(address) && len(o.Records) == 0
+	if !isUnresolved || dc.snap.Running() || o.Quiet >= dependency.EndedAfter {
 		return false
 	}
 	s := dc.base.scopeOf(c.samples[0])

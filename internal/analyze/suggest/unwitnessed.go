@@ -30,7 +30,10 @@ func (eb *evidenceBuilder) keepUnwitnessed(t *target, e *hostEvidence, client st
 
 // mightNeed reports whether a client's requests to a service have no witness, and would have another outcome without the import.
 func (eb *evidenceBuilder) mightNeed(pod *dataplane.Pod, s *scope.Scope, svc *mesh.Service) bool {
-	if eb.witnessed[svc.Host] || dependency.IsPlaceholder(svc) || svc.Resolution == mesh.Alias || s.View.LeadsToIstiod(svc) {
+	if eb.witnessed[svc.Host] {
+		return false
+	}
+	if dependency.IsPlaceholder(svc) || svc.Resolution == mesh.Alias || s.View.LeadsToIstiod(svc) {
 		return false
 	}
 	v := eb.witnesses.Visibility(pod, svc.Host)
@@ -90,7 +93,8 @@ func (b *baseline) servicesOfKind(kind traffic.Kind) (services []*mesh.Service) 
 		for _, svc := range view.Services {
 			hasClient := slices.ContainsFunc(b.dependencies.Clients(svc.Host), isObserved)
 			mightHaveKind := func(port mesh.Port) bool {
-				return kind.TCP && port.Protocol.IsTCP() || !kind.TCP && port.Protocol.IsHTTP() || port.Protocol.IsAuto() && !hasClient
+				declaresKind := kind.TCP && port.Protocol.IsTCP() || !kind.TCP && port.Protocol.IsHTTP()
+				return declaresKind || port.Protocol.IsAuto() && !hasClient
 			}
 			if slices.ContainsFunc(svc.Ports, mightHaveKind) && !view.LeadsToIstiod(svc) {
 				services = append(services, svc)

@@ -189,8 +189,10 @@ func printCauses(p *textui.Printer, r *pushes.Report, shown []pushes.Cause) {
 		}
 		rows = append(rows, append(row, c.Why))
 	}
-	for i := 0; r.WithoutMesh && i < len(rows); i++ {
-		rows[i] = slices.Delete(rows[i], 2, 5)
+	if r.WithoutMesh {
+		for i := range rows {
+			rows[i] = slices.Delete(rows[i], 2, 5)
+		}
 	}
 	p.Blank()
 	p.AnnotatedTable(rows)
