@@ -37,6 +37,10 @@ func newDifference(change string, was, is *result.Object) *difference {
 
 func (d *difference) latest() *result.Object { return cmp.Or(d.is, d.was) }
 
+func (d *difference) scalesReplicaSet() bool {
+	return d.Ref().Kind == "ReplicaSet" && slices.ContainsFunc(d.Fields, func(f result.FieldChange) bool { return f.Path == replicasField })
+}
+
 // editedManifests returns an input for each manifest whose analyzed content differs.
 func (c *comparer) editedManifests(differences []*difference) (edited []result.Input) {
 	own := map[object]*difference{}
@@ -119,7 +123,8 @@ func (c *comparer) generatorEdit(o object, own *difference, products []*differen
 	_, inBase := c.base.search(o)
 	_, inHead := c.head.search(o)
 	isKnown := inBase || inHead || slices.ContainsFunc(products, func(d *difference) bool { return d.manifest == o })
-	if inBase && inHead && own == nil || inBase != inHead && len(products) == 0 || !isKnown {
+	isUnchanged := inBase && inHead && own == nil && !slices.ContainsFunc(products, (*difference).scalesReplicaSet) // an HPA can do that
+	if isUnchanged || inBase != inHead && len(products) == 0 || !isKnown {
 		return nil
 	}
 	in := inputBetween(c.base.locate(o), c.head.locate(o))
