@@ -134,9 +134,6 @@ func (c *Computation) ChangeTo(m *Mesh, progress func(done, total int)) (*Comput
 // touched are the namespaces whose proxies may get something else in r; few
 // reports that it is known and worth computing those alone.
 func (c *Computation) touched(r *run) (namespaces map[string]bool, few bool) {
-	if !r.o.Details && edits.OnlySidecarsDiffer(c.mesh.Snapshot, r.mesh.Snapshot) {
-		r.sameInbound = c.batches
-	}
 	edited := edits.Between(c, r)
 	if !r.o.Details || c.batches == nil || len(c.mesh.Views) != len(r.mesh.Views) || !edited.CoversConfig {
 		return nil, false

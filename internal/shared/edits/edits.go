@@ -74,14 +74,6 @@ func compare(base, head *Revision) List {
 	return l
 }
 
-// OnlySidecarsDiffer is for predictions that do not list their objects. It is fast if the head is a copy that shares its other tables.
-// Without it, suggest builds every inbound listener twice, which is 6% of its CPU time on 10,000 services.
-func OnlySidecarsDiffer(base, head *snapshot.Snapshot) bool {
-	reverted := *head
-	reverted.Sidecars = base.Sidecars
-	return !NoShortcuts && len(base.Remotes) == 0 && reflect.DeepEqual(&reverted, base)
-}
-
 // sameSettings compares the input of the prediction that the objects' digests do not cover.
 func sameSettings(x, y *snapshot.Snapshot) bool {
 	if len(x.Remotes)+len(y.Remotes) > 0 { // results are reused only in a single cluster
