@@ -72,7 +72,7 @@ func checkNameRoundTrip(ctx context.Context, t *testing.T, name string) {
 	if !maps.EqualFunc(tree.entries, skipped.entries, func(a, b *entry) bool { return a.object == b.object }) {
 		t.Errorf("the index and the revision differ for %q", name)
 	}
-	if got := submodulesIn("160000 1f 0\t" + name + "\x00100644 2e 0\tother\x00"); !slices.Equal(got, []string{name}) {
+	if got := submodulesIn("H 160000 1f 0\t" + name + "\x00H 100644 2e 0\tother\x00"); !slices.Equal(got, []string{name}) {
 		t.Errorf("submodule %q is read as %q", name, got)
 	}
 }

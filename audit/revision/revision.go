@@ -22,7 +22,9 @@ import (
 
 // Repo is the repository that a directory is in.
 type Repo struct {
-	dir string
+	dir    string
+	top    string
+	topErr error
 	// Prefix is the directory's path in the repository, with slashes: "" at its
 	// root and in a bare repository.
 	Prefix string
@@ -31,22 +33,24 @@ type Repo struct {
 // Open finds the repository of a directory.
 func Open(ctx context.Context, dir string) (*Repo, error) {
 	r := &Repo{dir: dir}
-	out, err := r.git(ctx, "rev-parse", "--show-prefix")
+	// Without a working tree, Git prints the prefix and then fails.
+	out, err := r.git(ctx, "rev-parse", "--show-prefix", "--show-toplevel")
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
 		return nil, errors.New("reading a git revision needs the git program, which is not installed")
-	case err != nil:
+	case err != nil && len(out) == 0:
 		return nil, err
 	}
-	r.Prefix = path.Clean("/" + strings.TrimSuffix(string(out), "\n"))[1:]
+	// The prefix is empty or ends with a slash.
+	prefix, top, _ := strings.Cut("/"+string(out), "/\n")
+	r.Prefix = path.Clean("/" + prefix)[1:]
+	r.top = strings.TrimSuffix(top, "\n")
+	r.topErr = err
 	return r, nil
 }
 
 // Top is the directory of the work tree; an error in a bare repository.
-func (r *Repo) Top(ctx context.Context) (string, error) {
-	out, err := r.git(ctx, "rev-parse", "--show-toplevel")
-	return strings.TrimSuffix(string(out), "\n"), err
-}
+func (r *Repo) Top(context.Context) (string, error) { return r.top, r.topErr }
 
 // git runs the program and returns what it prints. No hook, pager, prompt or
 // lazy fetch of a partial clone comes of it.
@@ -63,7 +67,7 @@ func (r *Repo) run(ctx context.Context, args []string) ([]byte, error) {
 		return out, nil
 	}
 	if text := strings.Join(strings.Fields(stderr.String()), " "); text != "" {
-		return nil, fmt.Errorf("git: %s", strings.TrimPrefix(text, "fatal: "))
+		return out, fmt.Errorf("git: %s", strings.TrimPrefix(text, "fatal: "))
 	}
 	return nil, fmt.Errorf("git %s: %w", args[0], err)
 }

@@ -47,14 +47,16 @@ func (r *Repo) Uncommitted(ctx context.Context) (changed, untracked []string, er
 
 // Submodules returns the paths of the working tree's submodules, from the repository's root.
 func (r *Repo) Submodules(ctx context.Context) (names []string, err error) {
-	index, err := r.git(ctx, "ls-files", "-z", "--stage", "--full-name", ":/")
-	return submodulesIn(string(index)), err
+	index, err := r.index(ctx)
+	return submodulesIn(index), err
 }
 
-// submodulesIn reads the output of "git ls-files -z --stage".
+// submodulesIn reads the output of "git ls-files -z -t --stage".
 func submodulesIn(index string) (names []string) {
 	for line := range strings.SplitSeq(index, "\x00") {
-		if head, name, _ := strings.Cut(line, "\t"); strings.HasPrefix(head, submoduleMode) {
+		head, name, _ := strings.Cut(line, "\t")
+		_, modeAndObject, _ := strings.Cut(head, " ")
+		if strings.HasPrefix(modeAndObject, submoduleMode) {
 			names = append(names, name)
 		}
 	}

@@ -23,7 +23,7 @@ func (t *Tree) submodule(name, commit string) *Tree {
 	}
 	dir := filepath.Join(top, filepath.FromSlash(name))
 	if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
-		t.submodules[name], _ = (&Repo{dir: dir}).Tree(t.ctx, commit) // nil if the clone lacks the commit
+		t.submodules[name], _ = (&Repo{dir: dir, top: dir}).Tree(t.ctx, commit) // nil if the clone lacks the commit
 	}
 	return t.submodules[name]
 }

@@ -17,23 +17,32 @@ func (r *Repo) WorkTree(ctx context.Context) (files fs.FS, release io.Closer, er
 	if err != nil {
 		return nil, nil, err
 	}
-	omitted := r.newTree(ctx)
-	if sparse, _ := r.git(ctx, "config", "--bool", "core.sparseCheckout"); string(sparse) == "true\n" { // fails if unset
-		index, err := r.git(ctx, "ls-files", "-z", "-t", "--stage", "--full-name", ":/")
-		if err != nil {
-			return nil, nil, err
-		}
-		omitted.addSkipped(string(index))
+	index, err := r.index(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
+	omitted := r.newTree(ctx)
+	omitted.addSkipped(index)
 	root, err := os.OpenRoot(top)
 	if err != nil {
 		return nil, nil, err
 	}
-	if len(omitted.entries) == 1 {
+	if len(omitted.entries) == 1 || !r.isSparse(ctx) {
 		return root.FS(), root, nil
 	}
 	tree := &sparseTree{root, omitted}
 	return tree, tree, nil
+}
+
+func (r *Repo) isSparse(ctx context.Context) bool {
+	sparse, _ := r.git(ctx, "config", "--bool", "core.sparseCheckout") // fails if unset
+	return string(sparse) == "true\n"
+}
+
+// index lists the files of the index, each with a tag, a mode, an object and a stage.
+func (r *Repo) index(ctx context.Context) (string, error) {
+	list, err := r.git(ctx, "ls-files", "-z", "-t", "--stage", "--full-name", ":/")
+	return string(list), err
 }
 
 // addSkipped adds the files that are not checked out, from the output of "git ls-files -z -t --stage".

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitcache"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
 )
 
@@ -98,6 +99,7 @@ func reasonOf(d *result.Diff) string {
 
 // check runs diff. Without a base, it previews the deletions in the working tree.
 func (t *trial) check(ctx context.Context, sides input.Sides) (*result.Diff, error) {
+	ctx = gitcache.With(ctx)
 	sides.Rendering = t.rendering
 	sides.Rendering.Preview = sides.Base == ""
 	sides.Istiod.KeySetBytes = settings.DefaultKeySetBytes
