@@ -91,15 +91,20 @@ func compareChainParts(x, y *result.Part) int {
 
 // ChainTargets returns the sorted names of the clusters and routes that a filter chain leads to.
 func ChainTargets(fc *listenerv3.FilterChain) []string {
+	return DecodedChainTargets(fc, ConnectionManagers(fc))
+}
+
+// DecodedChainTargets is like ChainTargets, for a caller that already has the result of ConnectionManagers.
+func DecodedChainTargets(fc *listenerv3.FilterChain, managers []*hcmv3.HttpConnectionManager) []string {
 	var to []string
-	for _, f := range fc.Filters {
-		to = append(to, filterTargets(f.GetTypedConfig())...)
+	for i, f := range fc.Filters {
+		to = append(to, filterTargets(f.GetTypedConfig(), managers[i])...)
 	}
 	slices.Sort(to)
 	return slices.Compact(to)
 }
 
-func filterTargets(config *anypb.Any) []string {
+func filterTargets(config *anypb.Any, manager *hcmv3.HttpConnectionManager) []string {
 	if config == nil {
 		return nil
 	}
@@ -113,13 +118,11 @@ func filterTargets(config *anypb.Any) []string {
 		}
 		return to
 	}
-	if h := (&hcmv3.HttpConnectionManager{}); config.MessageIs(h) && config.UnmarshalTo(h) == nil {
-		if rds := h.GetRds(); rds != nil {
-			return []string{"rds " + rds.RouteConfigName}
-		}
-		if routes := h.GetRouteConfig(); routes != nil {
-			return []string{"inline-route -> " + strings.Join(inlineTargets(routes), ",")}
-		}
+	if rds := manager.GetRds(); rds != nil {
+		return []string{"rds " + rds.RouteConfigName}
+	}
+	if routes := manager.GetRouteConfig(); routes != nil {
+		return []string{"inline-route -> " + strings.Join(inlineTargets(routes), ",")}
 	}
 	return nil
 }

@@ -1,6 +1,8 @@
 package filter
 
 import (
+	"sync"
+
 	accesslogv3 "github.com/envoyproxy/go-control-plane/envoy/config/accesslog/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
@@ -41,7 +43,7 @@ type lookupMemo struct {
 func (b *Builder) Lookups(p *mesh.Proxy, class Class) *Lookups {
 	memo := &b.looked
 	if memo.exchange == nil {
-		memo.exchange = envoy.NewExchangeFilters(b.View.Flags.MXAdditionalLabels)
+		memo.exchange = exchangeFilters(b.View.Flags.MXAdditionalLabels)
 	}
 	if memo.proxy != p {
 		memo.proxy, memo.classes, memo.logs = p, [Gateway + 1]*Lookups{}, nil
@@ -50,6 +52,15 @@ func (b *Builder) Lookups(p *mesh.Proxy, class Class) *Lookups {
 		memo.classes[class] = b.lookUp(p, class, nil)
 	}
 	return memo.classes[class]
+}
+
+var defaultExchangeFilters = sync.OnceValue(func() *envoy.ExchangeFilters { return envoy.NewExchangeFilters("") })
+
+func exchangeFilters(additionalLabels string) *envoy.ExchangeFilters {
+	if additionalLabels == "" {
+		return defaultExchangeFilters()
+	}
+	return envoy.NewExchangeFilters(additionalLabels)
 }
 
 func (b *Builder) lookUp(p *mesh.Proxy, class Class, svc *mesh.Service) *Lookups {

@@ -38,7 +38,7 @@ func (b *Builder) decode(fc *listenerv3.FilterChain) *decodedChain {
 				c.addManager(managers[i], f, fc)
 			}
 		}
-		c.targets = envoy.ChainTargets(fc)
+		c.targets = envoy.DecodedChainTargets(fc, managers)
 		c.content, c.operations, c.failures = b.Digests.ChainDetails(fc, managers)
 	})
 	return c
