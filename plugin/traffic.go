@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mesh-audit/mesh-audit/audit/demo"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
@@ -56,9 +57,12 @@ func (f *trafficFlags) readFiles(g *global) (*traffic.Seen, error) {
 }
 
 func withDemoTraffic(seen *traffic.Seen, mesh string) (*traffic.Seen, error) {
-	text, err := savedtraffic.OfDemo(mesh)
+	text, err := demo.Traffic(mesh)
 	if err != nil {
 		return nil, err
+	}
+	if mesh == "shop" {
+		text = savedtraffic.ShopDemo
 	}
 	seen = cmp.Or(seen, &traffic.Seen{})
 	return seen, seen.ReadNamed(demoTraffic, bytes.NewReader(text))
