@@ -1,6 +1,7 @@
 package plugin_test
 
 import (
+	"errors"
 	"maps"
 	"os"
 	"os/exec"
@@ -64,13 +65,31 @@ func commitAll(t testing.TB, revisions ...repository) {
 			t.Fatalf("git %v: %v\n%s", args, err, out)
 		}
 	}
-	git("init", "-q")
-	git("remote", "add", "origin", "https://git.example.com/deploy.git")
+	git("init", "-q", "--template=")
+	config, err := os.ReadFile(".git/config")
+	if err != nil {
+		t.Fatal(err)
+	}
+	repository{".git/config": string(config) + "[remote \"origin\"]\nurl = https://git.example.com/deploy.git\n"}.write(t, ".")
 	for _, revision := range revisions {
-		git("rm", "-rq", "--ignore-unmatch", "*")
+		emptyWorkTree(t)
 		revision.write(t, ".")
 		git("add", "-A")
 		git("commit", "-q", "--allow-empty", "-m", "change")
+	}
+}
+
+// emptyWorkTree is like "git rm -r", without the cost of a process.
+func emptyWorkTree(t testing.TB) {
+	t.Helper()
+	entries, err := os.ReadDir(".")
+	for _, entry := range entries {
+		if entry.Name() != ".git" {
+			err = errors.Join(err, os.RemoveAll(entry.Name()))
+		}
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 

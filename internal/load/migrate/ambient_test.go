@@ -1,4 +1,4 @@
-package migrate
+package migrate_test
 
 import (
 	"testing"
@@ -7,9 +7,11 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/migrate"
 )
 
 func TestMigrateAmbient(t *testing.T) {
+	const beforeAmbient = 8
 	waypoint := func(name string) snapshot.Routing {
 		return snapshot.Routing{
 			Meta: snapshot.Meta{Namespace: "shop", Name: name}, Spec: &gatewayv1.GatewaySpec{GatewayClassName: snapshot.WaypointClass},
@@ -22,7 +24,7 @@ func TestMigrateAmbient(t *testing.T) {
 			Istiods:  []snapshot.Istiod{{Args: []string{"discovery", "--domain", "example.org"}}},
 			Pods:     []snapshot.Pod{{Assumed: fromManifests}},
 		}
-		migrateAmbient(s)
+		migrate.Snapshot(s, beforeAmbient)
 		if s.Routing[0].Address != "deployed.shop.svc.example.org" || s.Routing[1].Address != "" {
 			t.Errorf("addresses: %q and %q", s.Routing[0].Address, s.Routing[1].Address)
 		}
@@ -31,7 +33,8 @@ func TestMigrateAmbient(t *testing.T) {
 		}
 	}
 	sidecars := &snapshot.Snapshot{Pods: []snapshot.Pod{{Assumed: true}}}
-	if migrateAmbient(sidecars); len(sidecars.Gaps) > 0 {
+	migrate.Snapshot(sidecars, beforeAmbient)
+	if len(sidecars.Gaps) > 0 {
 		t.Errorf("a mesh without ambient mode has gaps: %+v", sidecars.Gaps)
 	}
 }
