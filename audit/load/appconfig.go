@@ -14,7 +14,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
 
@@ -26,7 +26,7 @@ func (out *parsed) addAppConfig(gk groupKind, namespace, name string, root *yaml
 	var visit func(*yaml.Node, string)
 	visit = func(node *yaml.Node, role string) {
 		if template := podTemplateIn(node); template != nil && renderers[gk] == "" {
-			if label := inventory.OwnerLabels[config.Object.Kind]; label != "" {
+			if label := effect.OwnerLabels[config.Object.Kind]; label != "" {
 				metav1.SetMetaDataLabel(&template.ObjectMeta, label, name)
 			}
 			template.Name = role

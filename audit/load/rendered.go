@@ -9,8 +9,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -44,9 +44,6 @@ var idle = []string{
 	".ScrapeConfig.monitoring.coreos.com", ".AlertmanagerConfig.monitoring.coreos.com",
 }
 
-// knativeService always runs pods that receive requests, so each one is recorded by name.
-const knativeService = "Service.serving.knative.dev"
-
 // tells reports a kind of which snapshot.Snapshot.Elsewhere has something.
 func tells(gk groupKind) bool {
 	if !strings.Contains(gk.Group, ".") {
@@ -60,7 +57,7 @@ var foreignRouteKinds = []string{"IngressRoute", "Route", "HTTPProxy", "VirtualS
 
 func foreignRoutes(settings any) (keys []snapshot.Key) {
 	for _, host := range slices.Sorted(slices.Values(edge.Hosts("", settings))) {
-		keys = append(keys, snapshot.Key{Kind: inventory.ForeignRoute, Name: host})
+		keys = append(keys, snapshot.Key{Kind: edge.ForeignRoute, Name: host})
 	}
 	return keys
 }
@@ -90,13 +87,13 @@ func (out *parsed) tell(gk groupKind, root *yaml.Node) {
 	_ = root.Decode(&o) // fields of other types are of other tools
 	k := snapshot.Key{Namespace: cmp.Or(o.Spec.TargetNamespace, o.Spec.Destination.Namespace, o.Spec.Template.Spec.Destination.Namespace, o.Metadata.Namespace, out.namespace)}
 	if gk.Kind == "TargetGroupBinding" {
-		out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: inventory.ForeignRoute, Namespace: k.Namespace, Name: o.Spec.ServiceRef.Name})
+		out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: edge.ForeignRoute, Namespace: k.Namespace, Name: o.Spec.ServiceRef.Name})
 	} else if slices.Contains(foreignRouteKinds, gk.Kind) {
 		var route struct{ Spec any }
 		_ = root.Decode(&route) // an invalid route has no hosts
 		out.elsewhere = append(out.elsewhere, foreignRoutes(route.Spec)...)
 		for _, name := range slices.Sorted(slices.Values(edge.Backends("", route.Spec))) {
-			out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: inventory.ForeignBackend, Namespace: k.Namespace, Name: name})
+			out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: edge.ForeignBackend, Namespace: k.Namespace, Name: name})
 		}
 	}
 	if !tells(gk) {
@@ -110,10 +107,10 @@ func (out *parsed) tell(gk groupKind, root *yaml.Node) {
 	}
 	out.elsewhere = append(out.elsewhere, k)
 	if renderers[gk] != "" {
-		out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: inventory.UnrenderedSource})
+		out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: release.UnrenderedSource})
 	}
-	if kindName(gk) == knativeService {
-		out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: knativeService, Namespace: k.Namespace, Name: o.Metadata.Name})
+	if kindName(gk) == effect.KnativeService { // always runs pods that receive requests
+		out.elsewhere = append(out.elsewhere, snapshot.Key{Kind: effect.KnativeService, Namespace: k.Namespace, Name: o.Metadata.Name})
 	}
 }
 
@@ -124,9 +121,9 @@ func keysElsewhere(r *release.Release) (keys []snapshot.Key) {
 		return nil
 	}
 	if !r.MayBeIstio() {
-		keys = append(keys, snapshot.Key{Kind: inventory.UnrenderedSource})
+		keys = append(keys, snapshot.Key{Kind: release.UnrenderedSource})
 		if r.HidesPods() {
-			keys = append(keys, snapshot.Key{Kind: inventory.UnrenderedSource, Namespace: r.Namespace, Name: r.Name})
+			keys = append(keys, snapshot.Key{Kind: release.UnrenderedSource, Namespace: r.Namespace, Name: r.Name})
 		}
 	}
 	if r.Rendered || r.MayBeIstio() {
@@ -136,7 +133,7 @@ func keysElsewhere(r *release.Release) (keys []snapshot.Key) {
 		keys = append(keys, snapshot.Key{Namespace: namespace})
 	}
 	for _, host := range r.RouteHosts() {
-		keys = append(keys, snapshot.Key{Kind: inventory.ChartRoute, Name: host})
+		keys = append(keys, snapshot.Key{Kind: release.ChartRoute, Name: host})
 	}
 	return append(keys, foreignRoutes(r.IngressValues())...)
 }

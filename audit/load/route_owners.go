@@ -6,11 +6,12 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // routeOwners are the kinds whose controllers create Istio routes, which Kubernetes deletes with their owner.
 var routeOwners = []string{
-	knativeService, "Route.serving.knative.dev", "DomainMapping.serving.knative.dev",
+	effect.KnativeService, "Route.serving.knative.dev", "DomainMapping.serving.knative.dev",
 	"InferenceService.serving.kserve.io", "InferenceGraph.serving.kserve.io", "SeldonDeployment.machinelearning.seldon.io",
 	"APIRule.gateway.kyma-project.io",
 }

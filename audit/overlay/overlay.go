@@ -23,9 +23,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // Options are what happens beside laying the files on the mesh.
@@ -178,7 +178,7 @@ func (l *laying) replaced(m *snapshot.Meta) bool { return l.given[m.Key()] || l.
 func (l *laying) input() *load.Result {
 	in := &load.Result{Objects: slices.Clone(l.files.Objects), Unmodelled: l.files.Unmodelled}
 	for _, key := range l.files.Elsewhere {
-		if key.Kind == "" || key.Kind == inventory.UnrenderedSource { // applying the files can create resources that they do not show
+		if key.Kind == "" || key.Kind == release.UnrenderedSource { // applying the files can create resources that they do not show
 			in.Elsewhere = append(in.Elsewhere, key)
 		}
 	}

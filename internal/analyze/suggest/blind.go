@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 const revisionLabel = "istio.io/rev"
@@ -67,7 +68,7 @@ func (b *baseline) unrenderedReleases() needs {
 		return releases
 	}
 	for _, key := range slices.SortedFunc(maps.Keys(b.snap.Elsewhere), snapshot.Key.Compare) {
-		if key.Kind == inventory.UnrenderedSource {
+		if key.Kind == release.UnrenderedSource {
 			releases.add(key.Namespace, "Helm release "+key.Name)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
@@ -27,10 +28,10 @@ func Find(s *snapshot.Snapshot) []snapshot.Workload {
 // Labels decide which Sidecar applies, but they are not enough to decide whether a policy allows a request.
 func FindAll(s *snapshot.Snapshot) []snapshot.Workload {
 	hasRevision := map[snapshot.Key]bool{}
-	label := inventory.OwnerLabels[inventory.KnativeService]
+	label := effect.OwnerLabels[effect.KnativeService]
 	for i := range s.Pods {
 		if pod := &s.Pods[i]; pod.Labels[label] != "" {
-			hasRevision[snapshot.Key{Kind: inventory.KnativeService, Namespace: pod.Namespace, Name: pod.Labels[label]}] = true
+			hasRevision[snapshot.Key{Kind: effect.KnativeService, Namespace: pod.Namespace, Name: pod.Labels[label]}] = true
 		}
 	}
 	return slices.DeleteFunc(withoutPods(s), func(w snapshot.Workload) bool { return hasRevision[w.Key()] })

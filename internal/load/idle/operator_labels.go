@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 type podSelector struct {
@@ -57,7 +57,7 @@ func unmatchedSelectors(s *snapshot.Snapshot) (list []podSelector) {
 func dependsOnOperatorLabels(w *snapshot.Workload, selectors []podSelector) bool {
 	written := labels.Set(w.PodLabels)
 	contradicts := func(r labels.Requirement) bool { return written.Has(r.Key()) && !r.Matches(written) }
-	return inventory.OwnerLabels[w.Kind] == "" && slices.ContainsFunc(selectors, func(selector podSelector) bool {
+	return effect.OwnerLabels[w.Kind] == "" && slices.ContainsFunc(selectors, func(selector podSelector) bool {
 		requirements, _ := selector.Requirements()
 		return selector.appliesTo(w.Namespace) && !selector.Matches(written) && !slices.ContainsFunc(requirements, contradicts)
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // RunPair is Run for both sides of a comparison. A client has the same address in both. The head gets a gap for each
@@ -54,7 +55,7 @@ func comparableClients(s, other *snapshot.Snapshot, unchecked []result.Gap) (idl
 	clients := Find(s)
 	if s.MentionsUnread || s.Running() { // its custom resources were not read
 		for _, w := range other.CustomWorkloads() {
-			if w.Kind == inventory.KnativeService { // the Deployments of its revisions show which hosts it names today
+			if w.Kind == effect.KnativeService { // the Deployments of its revisions show which hosts it names today
 				w.Mentions = nil
 			}
 			if !slices.ContainsFunc(clients, func(known snapshot.Workload) bool { return known.Key() == w.Key() }) {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	injectionlabels "github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
@@ -25,7 +24,7 @@ func Uncounted(s *snapshot.Snapshot, customResources []snapshot.Key) (list []res
 		for _, key := range customResources {
 			if inMesh[key.Namespace] == wanted && !slices.Contains(deployers, key.Kind) {
 				ref := result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name}
-				key.Kind = inventory.KnativeService
+				key.Kind = effect.KnativeService
 				if _, isKnative := s.Elsewhere[key]; isKnative && ref.Kind == "Service" {
 					ref.Kind = key.Kind
 				}

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
@@ -23,7 +22,7 @@ func migrateGapCodes(s *snapshot.Snapshot) {
 			gap.Code = effect.SecretNumberCode
 			gap.Field = field
 		} else if strings.HasPrefix(gap.Text, noGatewayPodsPrefix) {
-			gap.Code = inventory.NoGatewayPodsCode
+			gap.Code = effect.NoGatewayPodsCode
 		}
 	}
 	for _, remote := range s.Remotes {

@@ -195,7 +195,7 @@ func (x *index) affectsServers(changed policy) bool {
 func (x *index) knativeServers(before *index, scope string) string {
 	for _, key := range x.files.Elsewhere {
 		inScope := scope == "" || scope == key.Namespace
-		if key.Kind == inventory.KnativeService && inScope && x.mayBeInMesh(key.Namespace) &&
+		if key.Kind == effect.KnativeService && inScope && x.mayBeInMesh(key.Namespace) &&
 			slices.Contains(before.files.Elsewhere, key) {
 			return "Knative Service " + key.Namespace + "/" + key.Name + ", which are not analyzed"
 		}

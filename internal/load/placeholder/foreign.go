@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
 )
 
 // foreignResources returns the Gateways of controllers other than Istio, and the routes that attach only to those.
@@ -61,12 +62,12 @@ func dropForeignRoutes(before, after *index) bool {
 			}
 			if route, isHTTP := o.Obj.(*gatewayv1.HTTPRoute); isHTTP {
 				for _, host := range route.Spec.Hostnames {
-					x.files.Elsewhere = append(x.files.Elsewhere, snapshot.Key{Kind: inventory.ForeignRoute, Name: string(host)})
+					x.files.Elsewhere = append(x.files.Elsewhere, snapshot.Key{Kind: edge.ForeignRoute, Name: string(host)})
 				}
 				for i := 0; len(route.Spec.Hostnames) == 0 && i < len(route.Spec.Rules); i++ {
 					for _, to := range route.Spec.Rules[i].BackendRefs {
 						namespace := cmp.Or(string(ptr.Deref(to.Namespace, "")), route.Namespace)
-						x.files.Elsewhere = append(x.files.Elsewhere, snapshot.Key{Kind: inventory.ForeignRoute, Namespace: namespace, Name: string(to.Name)})
+						x.files.Elsewhere = append(x.files.Elsewhere, snapshot.Key{Kind: edge.ForeignRoute, Namespace: namespace, Name: string(to.Name)})
 					}
 				}
 			}

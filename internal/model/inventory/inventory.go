@@ -9,6 +9,9 @@ import (
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // Presence is what the input shows about the existence of a resource.
@@ -27,23 +30,7 @@ const (
 const (
 	Workload = "Workload" // a key without a name, for the pods of a namespace
 	Waypoint = "Waypoint" // a Gateway that a namespace or Service selects
-	// ChartRoute is the kind of a key whose name is a host that the values of an unrendered release attach to a gateway.
-	ChartRoute = "ChartRoute"
-	// ForeignRoute is like ChartRoute, for a route that a controller other than Istio serves.
-	// A key with a namespace names the backend Service of a route without hosts.
-	ForeignRoute = "ForeignRoute"
-	// ForeignBackend is the kind of a key that may name a backend Service of such a route.
-	ForeignBackend = "ForeignBackend"
-	// UnrenderedSource is the kind of a key without a name. It shows that a chart or source can add resources of any kind.
-	// A key with a name is a Helm release whose pods are missing.
-	UnrenderedSource = "UnrenderedSource"
 )
-
-// KnativeService is the kind of a resource for which Knative creates pods, and a Service with the same name.
-const KnativeService = "Service.serving.knative.dev"
-
-// OwnerLabels are the pod labels that controllers set to the name of their custom resource, by kind.
-var OwnerLabels = map[string]string{KnativeService: "serving.knative.dev/service", "ScaledJob.keda.sh": "scaledjob.keda.sh/name"}
 
 // Answer is the result of a lookup.
 type Answer struct {
@@ -164,12 +151,12 @@ func (inv *Inventory) Managed(namespace string) bool {
 
 // HasUnrenderedSource reports whether a chart or source that was not rendered can add resources of any kind.
 func (inv *Inventory) HasUnrenderedSource() bool {
-	return inv.elsewhere[snapshot.Key{Kind: UnrenderedSource}]
+	return inv.elsewhere[snapshot.Key{Kind: release.UnrenderedSource}]
 }
 
 // MayBeCreated reports whether an operator or unrendered release in the manifests can create a resource, even if a cluster lacks it today.
 func (inv *Inventory) MayBeCreated(key snapshot.Key) bool {
-	if key.Kind == "Service" && inv.elsewhere[snapshot.Key{Kind: KnativeService, Namespace: key.Namespace, Name: key.Name}] {
+	if key.Kind == "Service" && inv.elsewhere[snapshot.Key{Kind: effect.KnativeService, Namespace: key.Namespace, Name: key.Name}] {
 		return true
 	}
 	return inv.elsewhere[snapshot.Key{Namespace: key.Namespace}] && !inv.mistyped(key) && !inv.addedOrDeleted(key)
@@ -188,21 +175,21 @@ func (inv *Inventory) Declares(namespace string) bool {
 // HasForeignRoute reports whether a route that is not analyzed names a host or, if it has no hosts, a Service.
 func (inv *Inventory) HasForeignRoute(host, namespace, service string) bool {
 	_, domain, _ := strings.Cut(host, ".")
-	return inv.elsewhere[snapshot.Key{Kind: ForeignRoute, Name: host}] ||
-		inv.elsewhere[snapshot.Key{Kind: ForeignRoute, Name: "*." + domain}] ||
-		inv.elsewhere[snapshot.Key{Kind: ForeignRoute, Namespace: namespace, Name: service}]
+	return inv.elsewhere[snapshot.Key{Kind: edge.ForeignRoute, Name: host}] ||
+		inv.elsewhere[snapshot.Key{Kind: edge.ForeignRoute, Name: "*." + domain}] ||
+		inv.elsewhere[snapshot.Key{Kind: edge.ForeignRoute, Namespace: namespace, Name: service}]
 }
 
 // IsForeignBackend reports whether a route or target group that is not analyzed names a Service.
 func (inv *Inventory) IsForeignBackend(namespace, service string) bool {
-	return inv.elsewhere[snapshot.Key{Kind: ForeignRoute, Namespace: namespace, Name: service}] ||
-		inv.elsewhere[snapshot.Key{Kind: ForeignBackend, Namespace: namespace, Name: service}]
+	return inv.elsewhere[snapshot.Key{Kind: edge.ForeignRoute, Namespace: namespace, Name: service}] ||
+		inv.elsewhere[snapshot.Key{Kind: edge.ForeignBackend, Namespace: namespace, Name: service}]
 }
 
 // ChartRoutes returns the hosts that the values of unrendered releases attach to gateways.
 func (inv *Inventory) ChartRoutes() (hosts []string) {
 	for key := range inv.elsewhere {
-		if key.Kind == ChartRoute {
+		if key.Kind == release.ChartRoute {
 			hosts = append(hosts, key.Name)
 		}
 	}

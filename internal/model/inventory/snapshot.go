@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // KeyOf returns the key of a resource within its cluster.
@@ -113,18 +114,15 @@ func IsAssumedZtunnel(pod *snapshot.Pod) bool {
 	return pod.Assumed && pod.Source.File == "" && pod.Proxy != nil && slices.Contains(pod.Proxy.Args, result.Ztunnel)
 }
 
-// NoGatewayPodsCode is the code of the gap NoGatewayPods.
-const NoGatewayPodsCode result.GapCode = "no-gateway-pods"
-
 // NoGatewayPods returns the gap which records that the pods of a Gateway are probably absent.
 func NoGatewayPods(gateway result.Ref) result.Gap {
-	return result.Gap{Kind: result.Assumed, Object: gateway, Counted: true, Code: NoGatewayPodsCode,
+	return result.Gap{Kind: result.Assumed, Object: gateway, Counted: true, Code: effect.NoGatewayPodsCode,
 		Text: "This Gateway selects none of the gateways that the input installs with Istio, so it is assumed to receive no requests. " +
 			"If another repository installs its gateway, add that gateway with -f."}
 }
 
 // IsNoGatewayPods reports whether a gap comes from NoGatewayPods.
-func IsNoGatewayPods(g result.Gap) bool { return g.Code == NoGatewayPodsCode }
+func IsNoGatewayPods(g result.Gap) bool { return g.Code == effect.NoGatewayPodsCode }
 
 // LacksGatewayPods reports whether a snapshot has the gap NoGatewayPods for a Gateway.
 func LacksGatewayPods(snap *snapshot.Snapshot, gateway result.Ref) bool {

@@ -5,6 +5,15 @@ import (
 	"strings"
 )
 
+// Kinds of the keys that another vendor's route adds to snapshot.Snapshot.Elsewhere.
+const (
+	// ForeignRoute is the kind of a key whose name is a host that a controller other than Istio serves.
+	// A key with a namespace names the backend Service of a route without hosts.
+	ForeignRoute = "ForeignRoute"
+	// ForeignBackend is the kind of a key that may name a backend Service of such a route.
+	ForeignBackend = "ForeignBackend"
+)
+
 // backendFields name a Service in the routes of Traefik and Contour, OpenShift, F5 NGINX and Emissary, and APISIX.
 var backendFields = []string{".services.name", ".to.name", ".alternateBackends.name", ".service", ".serviceName"}
 

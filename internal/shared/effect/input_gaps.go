@@ -38,6 +38,9 @@ const (
 	DroppedPathsCode   result.GapCode = "dropped-paths"
 )
 
+// NoGatewayPodsCode is the code of the gap which records that the pods of a Gateway are probably absent.
+const NoGatewayPodsCode result.GapCode = "no-gateway-pods"
+
 // SecretNumber describes a field of a route or policy, such as spec.http[0].timeout, that was rendered from a placeholder number.
 func SecretNumber(object result.Ref, field string) result.Gap {
 	return result.Gap{Kind: result.Assumed, Object: object, Counted: true, Code: SecretNumberCode, Field: field,

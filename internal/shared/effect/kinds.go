@@ -22,6 +22,12 @@ func IsRolloutKind(kind string) bool {
 // IsGenerator reports whether a kind matters only through the resources that its controller creates; see snapshot.Generator.
 func IsGenerator(kind string) bool { return kind == Canary || IsRolloutKind(kind) }
 
+// KnativeService is the kind of a resource for which Knative creates pods, and a Service with the same name.
+const KnativeService = "Service.serving.knative.dev"
+
+// OwnerLabels are the pod labels that controllers set to the name of their custom resource, by kind.
+var OwnerLabels = map[string]string{KnativeService: "serving.knative.dev/service", "ScaledJob.keda.sh": "scaledjob.keda.sh/name"}
+
 // IsWorkload reports whether the kind of a compared resource has a pod template.
 // Other custom resources have their API group in their kind, and are compared only if they have a template.
 func IsWorkload(kind string) bool {

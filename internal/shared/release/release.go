@@ -5,6 +5,15 @@ package release
 
 import "github.com/mesh-audit/mesh-audit/audit/result"
 
+// Kinds of the keys that a release adds to snapshot.Snapshot.Elsewhere.
+const (
+	// ChartRoute is the kind of a key whose name is a host that the values of an unrendered release attach to a gateway.
+	ChartRoute = "ChartRoute"
+	// UnrenderedSource is the kind of a key without a name. It shows that a chart or source can add resources of any kind.
+	// A key with a name is a Helm release whose pods are missing.
+	UnrenderedSource = "UnrenderedSource"
+)
+
 // Release is a Helm release, rendered or not, or another source of manifests that could not be read:
 // a path in a different Git repository, or a remote Kustomize resource. Only Helm releases have a Chart.
 type Release struct {
