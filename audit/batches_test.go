@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // A mesh that is computed in batches at the same time has the answer of one that
@@ -61,7 +62,7 @@ func TestBatchesOfNamespacesWithRulesMakeNoDifference(t *testing.T) {
 	if err != nil || len(files) < 20 {
 		t.Fatalf("%d meshes, %v", len(files), err)
 	}
-	step := 2
+	step := recordedStep()
 	if testing.Short() {
 		step = 20
 	}
@@ -92,7 +93,7 @@ func TestWorkerMakesNoDifference(t *testing.T) {
 	if err != nil || len(files) < 20 {
 		t.Fatalf("%d meshes, %v", len(files), err)
 	}
-	for i := 0; i < len(files); i += 2 {
+	for i := 0; i < len(files); i += recordedStep() {
 		snap, o := readSnapshot(t, files[i]), []audit.Options{{Brief: true}, {Details: true, Messages: true}, {}}[i%3]
 		encoded := func() string {
 			a, err := audit.Run(snap, o)
@@ -111,4 +112,12 @@ func TestWorkerMakesNoDifference(t *testing.T) {
 			t.Errorf("%s: the reports differ", filepath.Base(files[i]))
 		}
 	}
+}
+
+// recordedStep samples the recorded random meshes. It is no multiple of 3, so that the sample still meets all three options.
+func recordedStep() int {
+	if meshtest.Thorough() {
+		return 2
+	}
+	return 4
 }

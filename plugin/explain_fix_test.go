@@ -28,7 +28,7 @@ func TestFixesFlip(t *testing.T) {
 	}
 	var fixes atomic.Int64
 	t.Run("meshes", func(t *testing.T) {
-		for i, mesh := range recorded[:25] {
+		for i, mesh := range recorded[:meshtest.Seeds(12, 25)] {
 			t.Run(strings.TrimSuffix(filepath.Base(mesh), ".yaml.gz"), func(t *testing.T) {
 				t.Parallel()
 				file := filepath.Join(t.TempDir(), "mesh.yaml")

@@ -124,6 +124,7 @@ func startWorker() (*worker, error) {
 	w := &worker{cmd: exec.Command(workerCommand)}
 	w.cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=/nonexistent", "GOGC=" + commandGOGC, noShortcutsVariable + "=" + os.Getenv(noShortcutsVariable),
+		"GOMAXPROCS=1", // one script runs for each CPU
 	}
 	w.cmd.Stderr = &w.stray
 	stdin, inErr := w.cmd.StdinPipe()

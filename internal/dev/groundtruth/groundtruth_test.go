@@ -96,7 +96,7 @@ func (c *tally) check(t *testing.T) {
 
 func TestDiff(t *testing.T) {
 	var edits tally
-	forEachWorld(t, 0, meshtest.Seeds(6, 40), nil, func(t *testing.T, w *world, d dice, traffic string) {
+	forEachWorld(t, 0, meshtest.Seeds(4, 40), nil, func(t *testing.T, w *world, d dice, traffic string) {
 		edits.tryEdits(t, w, d, editsPerMesh, traffic)
 	})
 	edits.check(t)
@@ -161,4 +161,4 @@ func testSuggest(t *testing.T, count uint64, change damage) {
 	}
 }
 
-func TestSuggest(t *testing.T) { testSuggest(t, meshtest.Seeds(6, 40), nil) }
+func TestSuggest(t *testing.T) { testSuggest(t, meshtest.Seeds(4, 40), nil) }
