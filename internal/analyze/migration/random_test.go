@@ -152,7 +152,7 @@ func (m manifests) checkEdits(t *testing.T, table []request) {
 
 func TestRandomMeshesKeepTheirAccessTable(t *testing.T) {
 	moved, all := 0, 0
-	for seed := range meshtest.Seeds(3, 24) {
+	for seed := range meshtest.Seeds(6, 24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			text, table := randomMesh(seed)
 			m := parse(t, text)
