@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"runtime"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -15,7 +14,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 // Stdin is the name of standard input, on the command line and in a Source.
@@ -50,7 +48,7 @@ func Files(ctx context.Context, o Options) (*Result, error) {
 	}
 	for _, f := range rendered.Files {
 		if err := p.file(f); err != nil {
-			return nil, errors.Join(err, p.group.Err())
+			return nil, errors.Join(err, p.batch.wait())
 		}
 	}
 	for _, doc := range rendered.Documents {
@@ -119,8 +117,7 @@ func Bytes(ctx context.Context, name string, data []byte, namespace string) (*Re
 
 // parser decodes documents on all processors and keeps their order.
 type parser struct {
-	ctx       context.Context
-	group     *background.Group
+	batch     *batcher
 	namespace string
 	whole     bool
 	isTrial   bool
@@ -134,9 +131,7 @@ func newParser(ctx context.Context, namespace string) *parser {
 	if namespace == "" {
 		namespace = "default"
 	}
-	g, ctx := background.GroupWithContext(ctx)
-	g.SetLimit(runtime.GOMAXPROCS(0))
-	return &parser{ctx: ctx, group: g, namespace: namespace, managedBy: map[*parsedText]*result.Ref{}}
+	return &parser{batch: newBatcher(ctx), namespace: namespace, managedBy: map[*parsedText]*result.Ref{}}
 }
 
 // parse starts decoding a file's documents.
@@ -163,10 +158,7 @@ func (p *parser) parseAt(file string, data []byte, from origin) {
 		out := &parsed{file: file, at: from.at, namespace: cmp.Or(from.namespace, p.namespace), whole: p.whole}
 		text := &parsedText{parsed: out, deployer: from.deployer}
 		p.parsed = append(p.parsed, text)
-		p.group.Try(func() error {
-			if err := p.ctx.Err(); err != nil {
-				return err
-			}
+		p.batch.add(len(doc.text), func() {
 			p.cache.reuse(text, doc, from, p.isTrial, func() {
 				if from.found || from.at != nil {
 					doc = out.assumeHosts(doc)
@@ -180,7 +172,6 @@ func (p *parser) parseAt(file string, data []byte, from origin) {
 				text.findEmbedded(doc)
 				text.findProviderResources(doc)
 			})
-			return nil
 		})
 	}
 }
@@ -201,7 +192,7 @@ func (p *parser) snapshot(name string, data []byte) error {
 
 // finish waits for all documents and joins them.
 func (p *parser) finish() (*Result, error) {
-	if err := p.group.Err(); err != nil {
+	if err := p.batch.wait(); err != nil {
 		return nil, fmt.Errorf("reading the input: %w", err)
 	}
 	r := &p.result
