@@ -27,7 +27,6 @@ func (t *Task[In, Out]) ServeIfChild() {
 	}
 	debug.SetMemoryLimit(maxMemory * 3 / 4) // collects garbage before it counts against the limit
 	debug.SetMaxStack(maxMemory / 4)
-	go watchMemory()
 	requests, responses := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	os.Stdout = os.Stderr
 	for {
@@ -35,7 +34,10 @@ func (t *Task[In, Out]) ServeIfChild() {
 		if requests.Decode(&in) != nil { // the parent has exited, possibly during a request
 			os.Exit(0)
 		}
+		done := make(chan struct{})
+		go watchMemory(done)
 		go func() {
+			defer close(done)
 			if responses.Encode(t.respond(&in)) != nil {
 				os.Exit(1)
 			}
@@ -56,10 +58,17 @@ func (t *Task[In, Out]) respond(in *In) (reply response[Out]) {
 	return response[Out]{Output: out}
 }
 
-func watchMemory() {
+func watchMemory(done <-chan struct{}) {
 	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-	for range time.Tick(20 * time.Millisecond) {
-		if metrics.Read(heap); heap[0].Value.Uint64() > maxMemory {
+	ticks := time.Tick(20 * time.Millisecond)
+	for {
+		select {
+		case <-done:
+			return
+		case <-ticks:
+		}
+		metrics.Read(heap)
+		if heap[0].Value.Uint64() > maxMemory {
 			os.Exit(exitOutOfMemory)
 		}
 	}
