@@ -34,8 +34,11 @@ func (v *View) noteUnknownFields(t configText, paths []string, g *gaps) {
 
 // noteNewerFields records the fields that a later version of Istio introduced.
 func (v *View) noteNewerFields(t configText) {
+	if v.VersionAssumed || t.line == 0 { // text without lines can come from the profile of another version
+		return
+	}
 	own, _, _ := ApplyMeshConfig(t.text, &meshconfig.MeshConfig{})
-	if own == nil || v.VersionAssumed || t.line == 0 { // text without lines can come from the profile of another version
+	if own == nil {
 		return
 	}
 	start := len(v.ignoredSettings)

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitcache"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -28,7 +29,8 @@ func (r *remotes) of(ctx context.Context, dir string) []string {
 		return urls
 	}
 	// Without Git or without remotes, sources are matched by path.
-	output, _ := exec.CommandContext(ctx, "git", "-C", dir, "config", "--get-regexp", `^remote\..*\.url$`).Output()
+	list := exec.CommandContext(ctx, "git", "-C", dir, "config", "--get-regexp", `^remote\..*\.url$`)
+	output, _ := gitcache.Get(ctx, "remotes of "+dir, list.Output)
 	var urls []string
 	for line := range strings.Lines(string(output)) {
 		_, url, _ := strings.Cut(line, " ")
