@@ -55,18 +55,23 @@ func links(file, text string) (targets []string) {
 	return targets
 }
 
-func targetExists(tree fs.FS, target string) bool {
+// targetExists keeps the anchors of each page in known.
+func targetExists(tree fs.FS, target string, known map[string][]string) bool {
 	file, anchor, hasAnchor := strings.Cut(target, "#")
 	if !hasAnchor {
 		_, err := fs.Stat(tree, file)
 		return err == nil
 	}
-	text, err := fs.ReadFile(tree, file)
-	return err == nil && slices.Contains(anchors(string(text)), anchor)
+	if known[file] == nil {
+		text, _ := fs.ReadFile(tree, file) // a missing page has no anchors
+		known[file] = anchors(string(text))
+	}
+	return slices.Contains(known[file], anchor)
 }
 
 func brokenLinks(t *testing.T, tree fs.FS) (broken []string) {
 	t.Helper()
+	known := map[string][]string{}
 	err := fs.WalkDir(tree, ".", func(file string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -78,7 +83,7 @@ func brokenLinks(t *testing.T, tree fs.FS) (broken []string) {
 		}
 		text, err := fs.ReadFile(tree, file)
 		for _, target := range links(file, string(text)) {
-			if !targetExists(tree, target) {
+			if !targetExists(tree, target, known) {
 				broken = append(broken, file+" -> "+target)
 			}
 		}

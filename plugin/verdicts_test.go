@@ -65,12 +65,10 @@ func commitAll(t testing.TB, revisions ...repository) {
 			t.Fatalf("git %v: %v\n%s", args, err, out)
 		}
 	}
-	git("init", "-q", "--template=")
-	config, err := os.ReadFile(".git/config")
-	if err != nil {
-		t.Fatal(err)
-	}
-	repository{".git/config": string(config) + "[remote \"origin\"]\nurl = https://git.example.com/deploy.git\n"}.write(t, ".")
+	repository{ // as after "git init" and "git remote add"
+		"HEAD": "ref: refs/heads/main\n", "objects/info/packs": "", "refs/.keep": "",
+		"config": "[remote \"origin\"]\nurl = https://git.example.com/deploy.git\n",
+	}.write(t, ".git")
 	for _, revision := range revisions {
 		emptyWorkTree(t)
 		revision.write(t, ".")

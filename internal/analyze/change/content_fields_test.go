@@ -12,6 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // randomFilter returns a filter without a configuration, with one of a well-known type, or with further filters in it.
@@ -53,7 +55,7 @@ func TestFieldCacheAgreesWithWholeMessages(t *testing.T) {
 		}
 		return c, decoded
 	}
-	for range 5000 {
+	for range meshtest.Seeds(1000, 5000) {
 		before, wholeBefore := random()
 		after, wholeAfter := random()
 		got, err := cache.compare(before, after)

@@ -14,7 +14,9 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
@@ -90,9 +92,14 @@ func (m manifests) after(t testing.TB, steps ...Step) manifests {
 	return next
 }
 
+func (m manifests) load(t testing.TB) *snapshot.Snapshot {
+	t.Helper()
+	return meshtest.Load(t, "---\n"+m.String())[0]
+}
+
 func (m manifests) compute(t testing.TB) *audit.Computation {
 	t.Helper()
-	current, err := audit.Compute(meshtest.Load(t, "---\n"+m.String())[0], audit.Options{Brief: true, Sizes: true})
+	current, err := audit.Compute(m.load(t), audit.Options{Brief: true, Sizes: true})
 	must(t, err)
 	return current
 }
@@ -114,7 +121,7 @@ type request struct {
 
 func (m manifests) check(t testing.TB, when string, table []request) {
 	t.Helper()
-	network := dataplane.New(m.compute(t).Mesh())
+	network := dataplane.New(mesh.New(m.load(t)))
 	for _, r := range table {
 		var source dataplane.Source
 		source.Namespace, source.Workload, _ = strings.Cut(r.from, "/")
