@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -259,8 +260,8 @@ func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
 
 func (f *lintFlags) print(ctx context.Context, g *global, l *result.Lint, in *input.Mesh) error {
 	l.Context = g.context
-	root := input.NewPlaces(ctx)
-	places := func(s result.Source, _ bool) result.Source { return root.In(in, s) }
+	root := sync.OnceValue(func() *input.Places { return input.NewPlaces(ctx) }) // starts Git, which most formats do not need
+	places := func(s result.Source, _ bool) result.Source { return root().In(in, s) }
 	switch f.output {
 	case "json":
 		return report.DocumentJSON(g.streams.Out, l)
