@@ -164,11 +164,3 @@ var commandGroups = []*cobra.Group{
 	{ID: "input", Title: "Export commands:"},
 	{ID: "plugin", Title: "Other commands:"},
 }
-
-// group puts commands into a group of the help.
-func group(id string, commands ...*cobra.Command) []*cobra.Command {
-	for _, c := range commands {
-		c.GroupID = id
-	}
-	return commands
-}

@@ -49,7 +49,7 @@ const rootExample = `  # Show what the proxies of the current cluster receive (o
 
 // Main runs the command line and returns the exit status.
 func Main(ctx context.Context, args []string, streams genericiooptions.IOStreams) int {
-	root, g := newRoot(streams)
+	root, g := newRoot(streams, subcommandsFor(args))
 	if slices.ContainsFunc(args, isCompletionRequest) {
 		g.enableFlagCompletion(root)
 	}
@@ -102,12 +102,12 @@ func execute(ctx context.Context, root *cobra.Command) error {
 
 // NewCommand builds the command tree.
 func NewCommand(streams genericiooptions.IOStreams) *cobra.Command {
-	root, g := newRoot(streams)
+	root, g := newRoot(streams, allSubcommands())
 	g.enableFlagCompletion(root)
 	return root
 }
 
-func newRoot(streams genericiooptions.IOStreams) (*cobra.Command, *global) {
+func newRoot(streams genericiooptions.IOStreams, subcommands []subcommand) (*cobra.Command, *global) {
 	config := genericclioptions.NewConfigFlags(true).WithDeprecatedPasswordFlag()
 	g := &global{config: config, streams: streams, told: map[string]bool{}}
 	root := &cobra.Command{
@@ -137,11 +137,11 @@ func newRoot(streams genericiooptions.IOStreams) (*cobra.Command, *global) {
 	g.addFlags(root.PersistentFlags())
 	root.SetFlagErrorFunc(flagError)
 	root.AddGroup(commandGroups...)
-	root.AddCommand(group("answer", newScopeCommand(g), newLintCommand(g), newExplainCommand(g), newAccessCommand(g), newDiffCommand(g),
-		newTestCommand(g), newVerifyCommand(g), newCapacityCommand(g), newSuggestCommand(g))...)
-	root.AddCommand(group("input", newSnapshotCommand(g), newCompleteCommand(g))...)
-	root.AddCommand(group("plugin", newInitCommand(g), newRBACCommand(g), newCompletionCommand(g),
-		newOptionsCommand(g), newVersionCommand(g))...)
+	for _, sub := range subcommands {
+		cmd := sub.build(g)
+		cmd.GroupID = sub.group
+		root.AddCommand(cmd)
+	}
 	root.SetHelpCommandGroupID("plugin")
 	root.SetHelpFunc(g.help)
 	root.SetVersionTemplate("mesh-audit {{.Version}}\n")

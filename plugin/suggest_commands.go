@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
@@ -25,7 +26,7 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 		AllNamespaces: f.readsCluster() && !f.input.Files() && !cmd.Flags().Changed("namespace") && !cmd.Flags().Changed("all-namespaces"),
 		Diff:          repeatAs(cmd, "diff", "namespace", "all", "pushes"), Apply: g.withConnection("kubectl apply"),
 	}
-	c.SuggestAnywhere = repeatFlags(cmd, cmd.Name(), sharedWith(cmd, cmd.Name(), outputFlags), absoluteValue)
+	c.SuggestAnywhere = repeatFlags(cmd, cmd.Name(), sharedWith(cmd.Name(), outputFlags), absoluteValue)
 	if !c.Canary && !c.Demo && f.update == "" {
 		input := f.updateInput(g, in)
 		c.Directory = input.Directory()
@@ -82,11 +83,12 @@ func repeatCommand(cmd *cobra.Command) string {
 
 // repeatAs returns a command line for another command, with the flags that it shares with this one.
 func repeatAs(cmd *cobra.Command, name string, except ...string) string {
-	return repeatFlags(cmd, name, sharedWith(cmd, name, except), sameValue)
+	return repeatFlags(cmd, name, sharedWith(name, except), sameValue)
 }
 
-func sharedWith(cmd *cobra.Command, name string, except []string) func(flag string) bool {
-	other, _, _ := cmd.Root().Find([]string{name})
+func sharedWith(name string, except []string) func(flag string) bool {
+	root, _ := newRoot(genericiooptions.IOStreams{}, subcommandsFor([]string{name}))
+	other, _, _ := root.Find([]string{name})
 	return func(flag string) bool {
 		isShared := other.Flag(flag) != nil || flag == "save-traffic" && other.Flag("traffic") != nil
 		return isShared && flag != "output" && !slices.Contains(except, flag)

@@ -1,0 +1,41 @@
+package plugin
+
+import "github.com/spf13/cobra"
+
+type subcommand struct {
+	name, group string
+	build       func(*global) *cobra.Command
+}
+
+func allSubcommands() []subcommand {
+	return []subcommand{
+		{"scope", "answer", newScopeCommand},
+		{"lint", "answer", newLintCommand},
+		{"explain", "answer", newExplainCommand},
+		{"access", "answer", newAccessCommand},
+		{"diff", "answer", newDiffCommand},
+		{"test", "answer", newTestCommand},
+		{"verify", "answer", newVerifyCommand},
+		{"capacity", "answer", newCapacityCommand},
+		{"suggest", "answer", newSuggestCommand},
+		{"snapshot", "input", newSnapshotCommand},
+		{"complete", "input", newCompleteCommand},
+		{"init", "plugin", newInitCommand},
+		{"rbac", "plugin", newRBACCommand},
+		{"completion", "plugin", newCompletionCommand},
+		{"options", "plugin", newOptionsCommand},
+		{"version", "plugin", newVersionCommand},
+	}
+}
+
+// subcommandsFor returns only the command that a command line starts with, if any, because
+// defining the flags of all commands is about 5% of the work for a small mesh.
+func subcommandsFor(args []string) []subcommand {
+	all := allSubcommands()
+	for _, sub := range all {
+		if len(args) > 0 && args[0] == sub.name {
+			return []subcommand{sub}
+		}
+	}
+	return all
+}
