@@ -75,20 +75,25 @@ func TestSharingOfPods(t *testing.T) {
 		compareChanged(t, snap, list[i:i+1])
 	}
 	var owners []snapshot.OwnerRef
+	var pods []string
 	var replicas [][]site // the same changes, for one pod of each owner
 	for i := range snap.Pods {
 		if p := &snap.Pods[i]; p.Proxy != nil && !slices.Contains(owners, p.Owner) {
 			owners = append(owners, p.Owner)
-			delete(unchanged, p.Namespace+"/"+p.Name)
+			pods = append(pods, p.Namespace+"/"+p.Name)
 			replicas = append(replicas, podSites(t, snap, i))
 		}
 	}
 	for i, first := range replicas[0] {
 		var undos []func()
-		for _, changes := range replicas {
-			undos = append(undos, changes[i].apply())
+		others := maps.Clone(unchanged)
+		for j, changes := range replicas {
+			if meshtest.Thorough() || (i+j)%3 == 0 { // outside CI, each change is tried on a third of the workloads
+				undos = append(undos, changes[i].apply())
+				delete(others, pods[j])
+			}
 		}
-		compareSharingExcept(t, snap, first.path+", and the same in each other workload", unchanged)
+		compareSharingExcept(t, snap, first.path+", or the same in other workloads", others)
 		for _, undo := range undos {
 			undo()
 		}

@@ -246,7 +246,7 @@ func TestCauses(t *testing.T) {
 	for i := range uint64(changes) {
 		seed := *firstSeed + i
 		base, head := largeChange(seed)
-		if i == 1 {
+		if i == 1 && meshtest.Thorough() {
 			base += unrelatedServices()
 			head += unrelatedServices()
 		}
