@@ -197,4 +197,8 @@ func merge(answers []Answer) Answer {
 	return all
 }
 
-func sorted(inputs []string) []string { return slices.Compact(slices.Sorted(slices.Values(inputs))) }
+func sorted(inputs []string) []string {
+	out := append([]string(nil), inputs...)
+	slices.Sort(out)
+	return slices.Compact(out)
+}
