@@ -160,7 +160,11 @@ func TestDiffOfEveryWorkloadKind(t *testing.T) {
 
 // TestBulkEditDoesNotHideTheCause labels more clients than the search tests. With 70 Services, it also exceeds the limit for probes.
 func TestBulkEditDoesNotHideTheCause(t *testing.T) {
-	for _, services := range []int{1, 70} {
+	many := 10
+	if meshtest.Thorough() {
+		many = 70
+	}
+	for _, services := range []int{1, many} {
 		base := meshtest.Namespaces("shop") + meshtest.Workload{Name: "shop/cart"}.String()
 		head := base
 		for i := range 40 {

@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 const bigPod = `%[2]sapiVersion: v1
@@ -36,7 +35,7 @@ func TestLargeFile(t *testing.T) {
 		t.Skip("reads up to 200 MB")
 	}
 	size := 10 << 20
-	if meshtest.Thorough() {
+	if os.Getenv("MESH_AUDIT_TEST_THOROUGH") != "" { // importing meshtest would recompile it and its dependencies for this test
 		size = 100 << 20
 	}
 	filler := bytes.Repeat([]byte("x"), 2000)
