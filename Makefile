@@ -33,7 +33,7 @@ demo: build ## Run the plugin on the built-in demo mesh
 
 # make lint vets what is tested here. Collecting garbage less often saves CPU time, and the soft limit bounds the memory that this takes.
 test: ## Run the tests (MESH_AUDIT_TEST_THOROUGH=1 runs more random cases, as CI does)
-	GOGC=800 GOMEMLIMIT=1500MiB $(GO) test -vet=off -timeout 30m $(PKGS)
+	GOGC=1600 GOMEMLIMIT=1500MiB $(GO) test -vet=off -timeout 30m $(PKGS)
 
 .PHONY: test-shortcuts
 test-shortcuts: ## Run the scripts with edits.NoShortcuts, which must not change their output
