@@ -215,3 +215,28 @@ func open2(t *testing.T, dir string) *revision.Tree {
 	t.Cleanup(func() { _ = tree.Close() })
 	return tree
 }
+
+func TestOpenFindsTheRootAndPrefix(t *testing.T) {
+	dir, err := filepath.EvalSymlinks(repository(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	write(t, dir, "my apps/web/a.yaml", "")
+	bare := t.TempDir()
+	git(t, bare, "init", "-q", "--bare")
+	for from, want := range map[string]struct{ top, prefix string }{
+		dir:                               {dir, ""},
+		filepath.Join(dir, "my apps/web"): {dir, "my apps/web"},
+		filepath.Join(dir, "link"):        {dir, "mesh"},
+		bare:                              {"", ""},
+	} {
+		repo, err := revision.Open(t.Context(), from)
+		if err != nil {
+			t.Fatalf("%s: %v", from, err)
+		}
+		top, err := repo.Top(t.Context())
+		if top != filepath.ToSlash(want.top) || repo.Prefix != want.prefix || (err != nil) != (from == bare) {
+			t.Errorf("%s: got the root %q (error: %v) and the prefix %q, want %+v", from, top, err, repo.Prefix, want)
+		}
+	}
+}
