@@ -21,7 +21,8 @@ func without(list []*finding, known []result.Finding) []*finding {
 func withoutBaseline(list []*finding, baseline []result.Finding) []*finding {
 	unmatched := sets.New(withoutMatches(withDuplicates(list), baseline, identical, sameFingerprint, sameSubjects, (*result.Finding).Same)...)
 	return slices.DeleteFunc(slices.Clone(list), func(f *finding) bool {
-		return !unmatched.Has(f) || f.duplicate != nil && !unmatched.Has(f.duplicate)
+		isDuplicateKnown := f.duplicate != nil && !unmatched.Has(f.duplicate)
+		return !unmatched.Has(f) || isDuplicateKnown || f.duplicatesStored(baseline)
 	})
 }
 

@@ -168,8 +168,7 @@ func (p *Pass) told() (findings, accepted []*finding) {
 		if p.isPlaceholder(f.Object) || p.effectiveInAnotherCluster(f) {
 			continue
 		}
-		isDuplicateSilenced := f.duplicate != nil && p.silenced(&f.duplicate.Finding)
-		if f.acknowledged || p.silenced(&f.Finding) || isDuplicateSilenced {
+		if f.acknowledged || p.silenced(&f.Finding) {
 			accepted = append(accepted, f)
 			continue
 		}
