@@ -123,7 +123,8 @@ func (c *comparer) generatorEdit(o object, own *difference, products []*differen
 	_, inBase := c.base.search(o)
 	_, inHead := c.head.search(o)
 	isKnown := inBase || inHead || slices.ContainsFunc(products, func(d *difference) bool { return d.manifest == o })
-	isUnchanged := inBase && inHead && own == nil && !slices.ContainsFunc(products, (*difference).scalesReplicaSet) // an HPA can do that
+	hasSameManifest := inBase && inHead && own == nil
+	isUnchanged := hasSameManifest && !slices.ContainsFunc(products, (*difference).scalesReplicaSet) // an HPA can do that
 	if isUnchanged || inBase != inHead && len(products) == 0 || !isKnown {
 		return nil
 	}
@@ -133,6 +134,9 @@ func (c *comparer) generatorEdit(o object, own *difference, products []*differen
 	}
 	if effect.IsRolloutKind(o.kind) {
 		describeRollout(in, products)
+		if hasSameManifest { // as for a Deployment that its HPA scales
+			in.Fields = nil
+		}
 		if own != nil && len(own.Fields) == 1 && own.Fields[0].Path == replicasField {
 			// Any other difference of the ReplicaSet comes from the Deployment of a workloadRef.
 			in.Fields = slices.DeleteFunc(in.Fields, func(f result.FieldChange) bool { return f.Path != replicasField })
