@@ -3,8 +3,6 @@ package delivery
 import (
 	"cmp"
 	"fmt"
-	"reflect"
-	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -146,76 +144,19 @@ type placement struct {
 // Place returns where a change would be written, without rendering it. Prepare can still choose a patch instead, or refuse the change.
 // The place is empty if the repository already has the change.
 func (r *Repository) Place(change Change, suffix string) (Place, *Refusal) {
-	placements, refusal := r.place(&change, suffix)
+	placements, refusal := r.placer.place(&change, suffix)
 	if refusal != nil || len(placements) == 0 {
 		return Place{}, refusal
 	}
-	return r.placeOf(placements[0]), nil
+	return r.placer.placeOf(placements[0]), nil
 }
 
 // PlaceOfHosts returns where the hosts of a Sidecar are set. The place is empty if they cannot be edited.
 func (r *Repository) PlaceOfHosts(sidecar source.ID) (place Place, isDeployed bool) {
-	for _, o := range r.objects[sidecar] {
-		if m, refusal := r.findHosts(&Change{}, o); refusal == nil {
-			return r.placeOf(&placement{deployer: o.deployer, existing: o, methods: []method{m}}), true
+	for _, o := range r.inventory.objects[sidecar] {
+		if m, refusal := r.placer.findHosts(&Change{}, o); refusal == nil {
+			return r.placer.placeOf(&placement{deployer: o.deployer, existing: o, methods: []method{m}}), true
 		}
 	}
-	return Place{}, len(r.objects[sidecar]) > 0
-}
-
-func (r *Repository) placeOf(p *placement) Place {
-	place := Place{File: p.methods[0].file.name, IsPatch: p.methods[0].kind == appendPatch || p.methods[0].kind == editInlinePatch}
-	place.Rendered = !p.deployer.evidence().isPlain()
-	if o := p.existing; o != nil {
-		place.Rendered = place.Rendered || o.document.ID != o.id && o.id.Namespace != "default"
-		place.Definition = r.nameOf(p.existing.path)
-		place.Field = o.field()
-		place.SharedWith = r.describeAll(r.sharers(cmp.Or(p.application, o).deployer, o.path))
-	}
-	if !p.deployer.evidence().isAssumed() {
-		place.Deployer = r.describe(p.deployer)
-		place.Manager = p.deployer.manager()
-	}
-	if list := p.methods[0].list; list != nil {
-		place.ListedIn = list.name
-	}
-	return place
-}
-
-// place returns a placement for each deployer that has the object, or one for a new object.
-// It returns none if the repository already has the change.
-func (r *Repository) place(c *Change, suffix string) ([]*placement, *Refusal) {
-	existing := filter(r.objects[c.Object], func(o *object) bool { return c.Hosts == nil || r.maintains(o) })
-	var placements []*placement
-	for _, o := range existing {
-		isCurrent := c.Hosts == nil && !c.Delete && reflect.DeepEqual(c.edited(o.value()), o.value())
-		if isCurrent {
-			continue
-		}
-		if c.IsAsVerified != nil && !c.IsAsVerified(o.value()) {
-			return nil, c.refuse("%s differs from the mesh that was verified. Deploy that version first.", o.document.Source)
-		}
-		p, refusal := r.placeEdit(c, o)
-		if refusal != nil {
-			refusal.Definition = r.nameOf(o.path)
-			refusal.Field = o.field()
-			return nil, refusal
-		}
-		placements = append(placements, p)
-	}
-	inOtherFile := func(p *placement) bool { return p.methods[0].file != placements[0].methods[0].file }
-	if r.ambiguity != nil && (len(placements) < 2 || slices.ContainsFunc(placements, inOtherFile)) {
-		return nil, c.refuse("%v.", r.ambiguity)
-	}
-	if len(existing) > 0 {
-		return placements, r.checkSidecarsAreDeployed(c)
-	}
-	if c.Delete && r.hasDeletionPatch(c.Object) {
-		return nil, nil
-	}
-	p, refusal := r.placeAddition(c, suffix)
-	if refusal != nil {
-		return nil, refusal
-	}
-	return []*placement{p}, r.checkSidecarsAreDeployed(c)
+	return Place{}, len(r.inventory.objects[sidecar]) > 0
 }

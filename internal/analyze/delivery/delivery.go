@@ -5,15 +5,15 @@
 //
 // Open finds the deployers. Prepare places each change, renders every environment with the staged files, and keeps a change
 // only if the renderings differ in exactly that change. Write then replaces the files.
+//
+// A scanner builds the inventory, which records what the repository deploys and knows nothing about changes.
+// A placer reads the inventory, and decides where a change may go. A stage edits the files in memory, and checks the result.
 package delivery
 
 import (
 	"context"
-	"fmt"
 	"os"
-	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -121,96 +121,25 @@ type Options struct {
 // Repository is the state of the files before the changes.
 type Repository struct {
 	*Target
-	options Options
 	// Warnings describe the files that could not be used.
 	Warnings []string
 
-	views     []*view
-	input     *view                  // the environment or manifests that the mesh was read from; can be nil
-	selected  *view                  // has the active deployers; nil if only the target shows them
-	deployers []*deployer            // each counts once, although several views can have it
-	readers   map[string][]*deployer // by input
-	active    []*deployer            // of the selected environment, and with files in the target
-	general   *deployer              // takes every namespace; can be nil
-
-	objects         map[source.ID][]*object // of the active deployers
-	sidecars        map[string][]*object    // by namespace
-	workloads       map[string][]*object    // by namespace
-	besideWorkloads map[string][]*deployer  // by namespace; see indexOtherSources
-	supplied        map[string]bool         // see namespaceOfTargetFile
-	controllers     map[source.ID]bool      // without their API group
-	ambiguity       error                   // set if a repair found several environments
-	unreadable      string                  // a problem with a file that might define any Sidecar
-
-	inMesh    meshWorkloads
-	files     map[string]*file
-	realPaths map[string]string
+	inventory *inventory
+	placer    *placer
 }
 
 // Open renders the repository. It fails if the target belongs to several environments, or defines a Sidecar twice.
 func (t *Target) Open(ctx context.Context, o Options) (*Repository, error) {
-	r := &Repository{
-		Target: t, options: o, readers: map[string][]*deployer{}, inMesh: workloadsOf(o.Mesh),
-		files: map[string]*file{}, realPaths: map[string]string{},
-	}
-	if t.file != nil {
-		r.files[t.path] = t.file
-	}
-	err := r.findDeployers(ctx)
-	if err == nil {
-		err = r.indexObjects()
-	}
-	if err == nil {
-		err = r.checkInput()
-	}
+	sc := &scanner{inventory: &inventory{
+		workTree: newWorkTree(t), options: o, readers: map[string][]*deployer{}, inMesh: workloadsOf(o.Mesh),
+	}}
+	err := sc.scan(ctx)
 	if err != nil {
-		r.Close()
+		t.Close()
 		return nil, err
 	}
-	r.indexOtherSources()
-	r.findGeneralDeployer()
-	return r, nil
+	return &Repository{Target: t, Warnings: sc.warnings, inventory: sc.inventory, placer: &placer{inventory: sc.inventory}}, nil
 }
 
 // Close stops the rendering processes.
 func (t *Target) Close() { t.Pool.Close() }
-
-func (r *Repository) realPath(name string) string {
-	if _, isKnown := r.realPaths[name]; !isKnown {
-		r.realPaths[name] = source.RealPath(name)
-	}
-	return r.realPaths[name]
-}
-
-func (r *Repository) fileAt(name string) *file {
-	if r.files[name] == nil {
-		r.files[name] = readFile(r.nameOf(name), name)
-	}
-	return r.files[name]
-}
-
-// top returns the Git work tree. Without one, it returns the current directory if that contains the target.
-func (r *Repository) top() source.Path {
-	dir := r.path
-	if r.isEverywhere {
-		dir = r.realPath(slices.Concat(r.options.Input.Filenames, r.options.Input.Kustomizations, []string{"."})[0])
-	}
-	for !isDirectory(dir) {
-		dir = path.Dir(dir)
-	}
-	return source.Open(nil, dir).Root()
-}
-
-func isDirectory(name string) bool {
-	info, err := os.Stat(name)
-	return err == nil && info.IsDir()
-}
-
-func isRegularFile(name string) bool {
-	info, err := os.Stat(name)
-	return err == nil && info.Mode().IsRegular()
-}
-
-func (r *Repository) warnf(format string, args ...any) {
-	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
-}

@@ -42,8 +42,8 @@ type deployer struct {
 	// twin is the controller or enclosing kustomization that deploys this root, if a view did not show it. It can be nil.
 	twin *deployer
 
-	objects          []*object              // see Repository.objectsOf
-	directorySharers map[string][]*deployer // see Repository.sharersOfDirectory
+	objects          []*object              // see workTree.objectsOf
+	directorySharers map[string][]*deployer // see inventory.sharersOfDirectory
 }
 
 func (d *deployer) isAssumed() bool { return d.Controller == nil }
@@ -59,16 +59,16 @@ func (d *deployer) evidence() *deployer {
 	return d
 }
 
-func (r *Repository) render(ctx context.Context, v *view, staged *source.Staged) ([]*deployer, error) {
+func (w *workTree) render(ctx context.Context, v *view, staged *source.Staged) ([]*deployer, error) {
 	options := v.options
-	options.Pool = r.Pool
+	options.Pool = w.Pool
 	options.Staged = staged
 	options.Generator = generator.Run{} // its output has no file to edit
 	rendered, err := render.Deployers(ctx, options)
 	occurrences := map[string]int{}
 	var list []*deployer
 	for i := range rendered {
-		d := r.newDeployer(v, &rendered[i])
+		d := w.newDeployer(v, &rendered[i])
 		d.occurrence = occurrences[d.key]
 		occurrences[d.key]++
 		list = append(list, d)
@@ -76,26 +76,26 @@ func (r *Repository) render(ctx context.Context, v *view, staged *source.Staged)
 	return list, err
 }
 
-func (r *Repository) newDeployer(v *view, rendered *render.Deployer) *deployer {
+func (w *workTree) newDeployer(v *view, rendered *render.Deployer) *deployer {
 	d := &deployer{Deployer: *rendered, view: v, reads: map[string]bool{}, directorySharers: map[string][]*deployer{}}
 	if d.Root.Layout != render.NoRoot {
-		d.root = root{r.realPath(d.Root.Dir.Key()), d.Root.Layout, d.Root.Namespace}
+		d.root = root{w.realPath(d.Root.Dir.Key()), d.Root.Layout, d.Root.Namespace}
 	}
 	for _, name := range d.Inputs {
-		d.reads[r.realPath(name)] = true
+		d.reads[w.realPath(name)] = true
 	}
 	d.key = fmt.Sprintf("%d %q %q", d.root.layout, d.root.dir, d.Destination)
 	if c := d.Controller; c != nil {
-		d.key += fmt.Sprintf(" %s %s %q", c.Kind, c.Name, r.realPath(c.Source.File))
+		d.key += fmt.Sprintf(" %s %s %q", c.Kind, c.Name, w.realPath(c.Source.File))
 	}
 	return d
 }
 
-func (r *Repository) count(d *deployer) {
+func (sc *scanner) count(d *deployer) {
 	d.isCounted = true
-	r.deployers = append(r.deployers, d)
+	sc.deployers = append(sc.deployers, d)
 	for name := range d.reads {
-		r.readers[name] = append(r.readers[name], d)
+		sc.readers[name] = append(sc.readers[name], d)
 	}
 }
 
@@ -137,11 +137,11 @@ func (d *deployer) sharesWith(other *deployer, name string) bool {
 }
 
 // sharers returns the other deployers that read some files.
-func (r *Repository) sharers(d *deployer, names ...string) []*deployer {
+func (inv *inventory) sharers(d *deployer, names ...string) []*deployer {
 	var list []*deployer
 	for _, name := range names {
 		for _, input := range inputsFor(name) {
-			for _, other := range r.readers[input] {
+			for _, other := range inv.readers[input] {
 				if d.sharesWith(other, name) && !slices.Contains(list, other) {
 					list = append(list, other)
 				}
@@ -152,29 +152,29 @@ func (r *Repository) sharers(d *deployer, names ...string) []*deployer {
 }
 
 // sharersOfDirectory returns the other deployers that would read a new file in a directory of plain files.
-func (r *Repository) sharersOfDirectory(d *deployer, dir string) []*deployer {
+func (inv *inventory) sharersOfDirectory(d *deployer, dir string) []*deployer {
 	if _, isKnown := d.directorySharers[dir]; !isKnown {
 		names := filter(slices.Sorted(maps.Keys(d.reads)), func(name string) bool { return path.Dir(name) == dir })
-		d.directorySharers[dir] = r.sharers(d, names...)
+		d.directorySharers[dir] = inv.sharers(d, names...)
 	}
 	return d.directorySharers[dir]
 }
 
 var layoutNames = map[render.Layout]string{render.PlainFiles: "directory", render.Kustomization: "kustomization", render.Chart: "chart"}
 
-func (r *Repository) describeRoot(at root) string {
+func (w *workTree) describeRoot(at root) string {
 	switch {
-	case r.nameOf(at.dir) != ".":
-		return layoutNames[at.layout] + " " + r.labelOf(at.dir)
+	case w.nameOf(at.dir) != ".":
+		return layoutNames[at.layout] + " " + w.labelOf(at.dir)
 	case at.layout == render.PlainFiles:
-		return r.labelOf(at.dir)
+		return w.labelOf(at.dir)
 	}
-	return layoutNames[at.layout] + " in " + r.labelOf(at.dir)
+	return layoutNames[at.layout] + " in " + w.labelOf(at.dir)
 }
 
 // describe returns a phrase such as "Flux Kustomization flux-system/apps in environment prod".
-func (r *Repository) describe(d *deployer) string {
-	text := r.describeRoot(d.root)
+func (w *workTree) describe(d *deployer) string {
+	text := w.describeRoot(d.root)
 	if c := d.evidence().Controller; c != nil {
 		ref := *c
 		if ref.Namespace == unknownNamespace {
@@ -185,7 +185,7 @@ func (r *Repository) describe(d *deployer) string {
 			text = reconciler.Describe(&ref)
 		}
 		if d.view.environment == "" {
-			text += " (" + r.nameOf(r.realPath(ref.Source.File)) + ")"
+			text += " (" + w.nameOf(w.realPath(ref.Source.File)) + ")"
 		}
 	}
 	if d.view.environment != "" && d.Selected {
@@ -194,10 +194,10 @@ func (r *Repository) describe(d *deployer) string {
 	return text
 }
 
-func (r *Repository) describeAll(list []*deployer) string {
+func (w *workTree) describeAll(list []*deployer) string {
 	var names []string
 	for _, d := range list {
-		names = append(names, r.describe(d))
+		names = append(names, w.describe(d))
 	}
 	return examples(names)
 }

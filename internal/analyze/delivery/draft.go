@@ -30,15 +30,15 @@ type draft struct {
 
 // stage has the drafts of a batch, by path.
 type stage struct {
-	*Repository
+	*placer
 	comments Comments
 	drafts   map[string]*draft
 	failures failures
 }
 
 // newStage applies the first method of each placement.
-func (r *Repository) newStage(placements []*placement, comments Comments) *stage {
-	s := &stage{Repository: r, comments: comments, drafts: map[string]*draft{}}
+func (pl *placer) newStage(placements []*placement, comments Comments) *stage {
+	s := &stage{placer: pl, comments: comments, drafts: map[string]*draft{}}
 	for _, p := range placements {
 		m := p.methods[0]
 		d := s.draftOf(m.file, p)

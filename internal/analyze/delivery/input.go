@@ -14,21 +14,21 @@ import (
 
 // inputOptions omits snapshots and streams. For a manifest in a target directory, it adds what is deployed with that file:
 // the kustomization or the Sidecars beside it.
-func (r *Repository) inputOptions() render.Options {
-	options := r.options.Input
+func (sc *scanner) inputOptions() render.Options {
+	options := sc.options.Input
 	options.Filenames = nil
 	directories := map[string]bool{}
-	for _, pattern := range r.options.Input.Filenames {
+	for _, pattern := range sc.options.Input.Filenames {
 		matches, _ := filepath.Glob(pattern) // reading the input has reported an invalid pattern
 		if _, err := os.Stat(pattern); err == nil {
 			matches = []string{pattern}
 		}
 		for _, name := range matches {
-			isInTarget := r.IsDir && !r.isEverywhere && r.contains(r.realPath(name))
+			isInTarget := sc.IsDir && !sc.isEverywhere && sc.contains(sc.realPath(name))
 			if isManifest(name) && isInTarget {
 				directories[filepath.Dir(name)] = true
 			}
-			if isManifest(name) || isDirectory(name) || r.realPath(name) == r.path {
+			if isManifest(name) || isDirectory(name) || sc.realPath(name) == sc.path {
 				options.Filenames = append(options.Filenames, name)
 			}
 		}
@@ -40,7 +40,7 @@ func (r *Repository) inputOptions() render.Options {
 		}
 		included, _ := kustomize.Includes(source.Open(nil, dir))
 		isIncluded := func(name string) bool {
-			return slices.ContainsFunc(included, func(at source.Path) bool { return r.realPath(at.Key()) == r.realPath(name) })
+			return slices.ContainsFunc(included, func(at source.Path) bool { return sc.realPath(at.Key()) == sc.realPath(name) })
 		}
 		if slices.ContainsFunc(options.Filenames, isIncluded) {
 			options.Filenames = slices.DeleteFunc(options.Filenames, isIncluded)
@@ -71,39 +71,39 @@ func filesWithSidecars(dir string) (names []string) {
 
 // checkInput rejects a target that belongs to another environment than the input's manifests.
 // A single file or a snapshot can stand for any cluster, so it shows nothing.
-func (r *Repository) checkInput() error {
-	if r.input == nil || r.input == r.selected || slices.ContainsFunc(r.active, r.isInInput) {
+func (sc *scanner) checkInput() error {
+	if sc.input == nil || sc.input == sc.selected || slices.ContainsFunc(sc.active, sc.isInInput) {
 		return nil
 	}
-	for _, d := range r.active {
-		for _, other := range filter(r.input.deployers, isSelected) {
-			isNamedFile := other.isPlain() && slices.Contains(r.input.options.Filenames, other.Files[0].Name)
-			isComparable := !other.isPlain() || d.isPlain() && !isNamedFile && len(r.workloads) > 0
+	for _, d := range sc.active {
+		for _, other := range filter(sc.input.deployers, isSelected) {
+			isNamedFile := other.isPlain() && slices.Contains(sc.input.options.Filenames, other.Files[0].Name)
+			isComparable := !other.isPlain() || d.isPlain() && !isNamedFile && len(sc.workloads) > 0
 			areControllers := !d.isAssumed() && !other.isAssumed()
-			if areControllers || isComparable && slices.ContainsFunc(r.objectsOf(other), r.isWorkloadOfTarget) {
+			if areControllers || isComparable && slices.ContainsFunc(sc.objectsOf(other), sc.isWorkloadOfTarget) {
 				return fmt.Errorf("%s is deployed by %s, but the input is another environment, with %s. "+
-					"Specify a path that the input deploys, or add this one to the input", r.label(), r.describe(d), r.describe(other))
+					"Specify a path that the input deploys, or add this one to the input", sc.label(), sc.describe(d), sc.describe(other))
 			}
 		}
 	}
 	return nil
 }
 
-func (r *Repository) isWorkloadOfTarget(o *object) bool {
-	return isWorkload(o.id) && len(r.objects[o.id]) > 0
+func (sc *scanner) isWorkloadOfTarget(o *object) bool {
+	return isWorkload(o.id) && len(sc.objects[o.id]) > 0
 }
 
-func (r *Repository) isInInput(d *deployer) bool {
-	if d.view.environment != "" && r.input.environment != "" {
-		return d.view == r.input
+func (inv *inventory) isInInput(d *deployer) bool {
+	if d.view.environment != "" && inv.input.environment != "" {
+		return d.view == inv.input
 	}
-	return d.view == r.input || slices.ContainsFunc(r.input.deployers, func(other *deployer) bool {
+	return d.view == inv.input || slices.ContainsFunc(inv.input.deployers, func(other *deployer) bool {
 		return other.Selected && d.includes(other)
 	})
 }
 
 // inputHasRoots reports whether the input shows how its environment is deployed.
-func (r *Repository) inputHasRoots() bool {
+func (inv *inventory) inputHasRoots() bool {
 	hasRoot := func(d *deployer) bool { return !d.isPlain() }
-	return r.input != nil && (r.input.environment != "" || slices.ContainsFunc(r.input.deployers, hasRoot))
+	return inv.input != nil && (inv.input.environment != "" || slices.ContainsFunc(inv.input.deployers, hasRoot))
 }

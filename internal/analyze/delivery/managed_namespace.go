@@ -25,17 +25,17 @@ func (o *object) field() string {
 	return ""
 }
 
-func (r *Repository) placeManagedNamespace(c *Change, namespace *object) (*placement, *Refusal) {
+func (pl *placer) placeManagedNamespace(c *Change, namespace *object) (*placement, *Refusal) {
 	refuse := func(reason string) *Refusal {
 		return c.refuse("Its labels are %s in %s. %s", namespace.field(), namespace.document.Source, reason)
 	}
 	const byHand = "Edit them there as -o yaml describes, and commit that first."
-	application := r.applicationOf(namespace)
+	application := pl.applicationOf(namespace)
 	if application == nil || c.Delete || !isRegularFile(application.path) {
 		return nil, refuse(byHand)
 	}
-	f := r.fileAt(application.path)
-	if blocked := r.cannotWrite(c, application.deployer, f); blocked != nil {
+	f := pl.fileAt(application.path)
+	if blocked := pl.cannotWrite(c, application.deployer, f); blocked != nil {
 		blocked.Reason = refuse(blocked.Reason).Reason
 		return nil, blocked
 	}
@@ -50,10 +50,10 @@ func (r *Repository) placeManagedNamespace(c *Change, namespace *object) (*place
 }
 
 // applicationOf returns the Application that defines a Namespace, or nil if an ApplicationSet generates it.
-func (r *Repository) applicationOf(namespace *object) *object {
+func (inv *inventory) applicationOf(namespace *object) *object {
 	controller := namespace.deployer.Controller
 	for _, d := range filter(namespace.deployer.view.deployers, isSelected) {
-		for _, o := range r.objectsOf(d) {
+		for _, o := range inv.objectsOf(d) {
 			if o.id.Kind == "Application" && o.id.Name == controller.Name && o.document.Source == controller.Source {
 				return o
 			}

@@ -32,7 +32,7 @@ func (o *object) value() map[string]any {
 	return value
 }
 
-func (r *Repository) objectsOf(d *deployer) []*object {
+func (w *workTree) objectsOf(d *deployer) []*object {
 	if d.objects != nil {
 		return d.objects
 	}
@@ -42,7 +42,7 @@ func (r *Repository) objectsOf(d *deployer) []*object {
 	}
 	d.objects = make([]*object, len(documents))
 	for i, doc := range documents {
-		d.objects[i] = &object{id: doc.ID, document: doc, deployer: d, path: r.realPath(doc.Source.File)}
+		d.objects[i] = &object{id: doc.ID, document: doc, deployer: d, path: w.realPath(doc.Source.File)}
 	}
 	return d.objects
 }
@@ -99,14 +99,14 @@ func (all meshWorkloads) namespaceOf(objects []*object) string {
 var sidecarKind = regexp.MustCompile(`kind["']?\s*:\s*["']?Sidecar\b`)
 
 // indexObjects gives each object of the active deployers the name and namespace that it has in the mesh.
-func (r *Repository) indexObjects() error {
-	r.objects = map[source.ID][]*object{}
-	r.sidecars = map[string][]*object{}
-	r.controllers = map[source.ID]bool{}
-	r.workloads = map[string][]*object{}
-	for _, d := range r.active {
-		objects := r.objectsOf(d)
-		namespace := r.inMesh.namespaceOf(objects)
+func (sc *scanner) indexObjects() error {
+	sc.objects = map[source.ID][]*object{}
+	sc.sidecars = map[string][]*object{}
+	sc.controllers = map[source.ID]bool{}
+	sc.workloads = map[string][]*object{}
+	for _, d := range sc.active {
+		objects := sc.objectsOf(d)
+		namespace := sc.inMesh.namespaceOf(objects)
 		if given := d.view.options.Namespace; given != unknownNamespace {
 			namespace = cmp.Or(given, "default")
 		}
@@ -116,91 +116,91 @@ func (r *Repository) indexObjects() error {
 			} else if !isLiteral(o.id.Namespace) {
 				o.id.Namespace = namespace
 			}
-			if err := r.index(o); err != nil {
+			if err := sc.index(o); err != nil {
 				return err
 			}
 		}
 		for _, f := range d.Files {
-			if f.Err != nil && r.contains(r.realPath(f.Name)) {
-				r.unreadable = cmp.Or(r.unreadable, fmt.Sprintf("%s: %v", f.Name, source.Cause(f.Err)))
+			if f.Err != nil && sc.contains(sc.realPath(f.Name)) {
+				sc.unreadable = cmp.Or(sc.unreadable, fmt.Sprintf("%s: %v", f.Name, source.Cause(f.Err)))
 			}
 		}
 	}
-	if r.unreadable != "" {
-		r.warnf("A file was left as it is. %s.", r.unreadable)
+	if sc.unreadable != "" {
+		sc.warnf("A file was left as it is. %s.", sc.unreadable)
 	}
 	return nil
 }
 
 // indexOtherSources finds the roots in the target that an Application deploys together with workloads from its other sources.
-func (r *Repository) indexOtherSources() {
+func (sc *scanner) indexOtherSources() {
 	sources := map[*result.Ref][]*deployer{}
-	for _, d := range filter(r.deployers, func(d *deployer) bool { return !d.isAssumed() }) {
+	for _, d := range filter(sc.deployers, func(d *deployer) bool { return !d.isAssumed() }) {
 		sources[d.Controller] = append(sources[d.Controller], d)
 	}
-	r.besideWorkloads = map[string][]*deployer{}
-	for _, d := range filter(r.active, r.hasRootInTarget) {
+	sc.besideWorkloads = map[string][]*deployer{}
+	for _, d := range filter(sc.active, sc.hasRootInTarget) {
 		for _, other := range sources[d.Controller] {
 			for _, doc := range other.Documents {
-				if other != d && isWorkload(doc.ID) && !slices.Contains(r.besideWorkloads[doc.Namespace], d) {
-					r.besideWorkloads[doc.Namespace] = append(r.besideWorkloads[doc.Namespace], d)
+				if other != d && isWorkload(doc.ID) && !slices.Contains(sc.besideWorkloads[doc.Namespace], d) {
+					sc.besideWorkloads[doc.Namespace] = append(sc.besideWorkloads[doc.Namespace], d)
 				}
 			}
 		}
 	}
 }
 
-func (r *Repository) index(o *object) error {
+func (sc *scanner) index(o *object) error {
 	if isSidecar(o.id) || o.document.Invalid && sidecarKind.Match(o.document.Text) {
-		if err := r.identify(o); err != nil {
-			return r.noteUnreadable(o, err)
+		if err := sc.identify(o); err != nil {
+			return sc.noteUnreadable(o, err)
 		}
 	}
 	if o.id.Kind == "" {
 		return nil
 	}
-	for _, other := range r.objects[o.id] {
-		if err := r.checkDuplicate(o, other); err != nil {
+	for _, other := range sc.objects[o.id] {
+		if err := sc.checkDuplicate(o, other); err != nil {
 			return err
 		}
 	}
-	r.objects[o.id] = append(r.objects[o.id], o)
+	sc.objects[o.id] = append(sc.objects[o.id], o)
 	switch {
 	case o.sidecar != nil:
-		r.sidecars[o.id.Namespace] = append(r.sidecars[o.id.Namespace], o)
-	case render.IsController(o.document) && r.hasRootInTarget(o.deployer):
-		r.controllers[source.ID{Kind: o.id.Kind, Namespace: o.id.Namespace, Name: o.id.Name}] = true
+		sc.sidecars[o.id.Namespace] = append(sc.sidecars[o.id.Namespace], o)
+	case render.IsController(o.document) && sc.hasRootInTarget(o.deployer):
+		sc.controllers[source.ID{Kind: o.id.Kind, Namespace: o.id.Namespace, Name: o.id.Name}] = true
 	case isWorkload(o.id):
-		r.workloads[o.id.Namespace] = append(r.workloads[o.id.Namespace], o)
+		sc.workloads[o.id.Namespace] = append(sc.workloads[o.id.Namespace], o)
 	}
 	return nil
 }
 
 // noteUnreadable fails only for a target file. In a directory, the problem excludes its own file.
-func (r *Repository) noteUnreadable(o *object, problem error) error {
+func (sc *scanner) noteUnreadable(o *object, problem error) error {
 	err := fmt.Errorf("%s: %w", o.document.Source, problem)
-	if o.path == r.path {
+	if o.path == sc.path {
 		return err
 	}
-	if r.IsDir && r.contains(o.path) {
-		r.unreadable = cmp.Or(r.unreadable, err.Error())
+	if sc.IsDir && sc.contains(o.path) {
+		sc.unreadable = cmp.Or(sc.unreadable, err.Error())
 	}
 	return nil
 }
 
 // checkDuplicate rejects a Sidecar with two sources, and a target with several versions of the mesh.
-func (r *Repository) checkDuplicate(o, other *object) error {
+func (sc *scanner) checkDuplicate(o, other *object) error {
 	a, b := other.deployer, o.deployer
-	_, isInMesh := r.inMesh[o.id.Name][o.id.Namespace]
-	areAlternatives := a.root.dir != b.root.dir && r.hasRootInTarget(a) && r.hasRootInTarget(b) && a.view.environment == ""
-	hasTwoFiles := o.path != other.path && r.contains(o.path) && r.contains(other.path)
+	_, isInMesh := sc.inMesh[o.id.Name][o.id.Namespace]
+	areAlternatives := a.root.dir != b.root.dir && sc.hasRootInTarget(a) && sc.hasRootInTarget(b) && a.view.environment == ""
+	hasTwoFiles := o.path != other.path && sc.contains(o.path) && sc.contains(other.path)
 	switch {
-	case r.isEverywhere:
+	case sc.isEverywhere:
 	case isWorkload(o.id) && isInMesh && areAlternatives:
-		r.ambiguity = fmt.Errorf("%s has the manifests of several environments: both %s and %s deploy %s. "+
-			"Specify the directory of one, or select it as input", r.label(), r.describe(a), r.describe(b), o.id)
-		if !r.options.Repairs { // they might share the Sidecar to repair
-			return r.ambiguity
+		sc.ambiguity = fmt.Errorf("%s has the manifests of several environments: both %s and %s deploy %s. "+
+			"Specify the directory of one, or select it as input", sc.label(), sc.describe(a), sc.describe(b), o.id)
+		if !sc.options.Repairs { // they might share the Sidecar to repair
+			return sc.ambiguity
 		}
 	case o.sidecar != nil && hasTwoFiles:
 		return fmt.Errorf("%s: %s is also in %s. Remove one of them, or specify the directory of one environment",

@@ -44,9 +44,9 @@ func patchesFor(p *placement, target map[string]any) (entries []any) {
 }
 
 // hasDeletionPatch reports whether the root of an active deployer deletes an object with an inline patch.
-func (r *Repository) hasDeletionPatch(id source.ID) bool {
-	for _, d := range r.active {
-		k := r.kustomizationOf(d, d.root.dir)
+func (inv *inventory) hasDeletionPatch(id source.ID) bool {
+	for _, d := range inv.active {
+		k := inv.kustomizationOf(d, d.root.dir)
 		if k == nil {
 			continue
 		}

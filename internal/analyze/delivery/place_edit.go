@@ -9,8 +9,6 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
-	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
-	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 const (
@@ -18,23 +16,23 @@ const (
 	ownKustomization  = "Deploy the files through a kustomization that only this environment uses, and include it in --update."
 )
 
-func (r *Repository) placeEdit(c *Change, o *object) (*placement, *Refusal) {
+func (pl *placer) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 	if d := o.deployer; d.Failure != "" {
-		return nil, c.refuse("Its deployer, %s, cannot be rendered: %s. Fix that first.", r.describe(d), d.Failure)
+		return nil, c.refuse("Its deployer, %s, cannot be rendered: %s. Fix that first.", pl.describe(d), d.Failure)
 	}
 	if c.Hosts != nil {
-		return r.placeHosts(c, o)
+		return pl.placeHosts(c, o)
 	}
 	if o.isManagedNamespace() {
-		return r.placeManagedNamespace(c, o)
+		return pl.placeManagedNamespace(c, o)
 	}
 	p := &placement{Change: c, deployer: o.deployer, existing: o}
-	refusal := r.addManifestEdit(p)
-	if k := r.kustomizationOf(o.deployer, o.deployer.root.dir); k != nil {
-		if blocked := r.cannotWrite(c, o.deployer, k); blocked != nil {
+	refusal := pl.addManifestEdit(p)
+	if k := pl.kustomizationOf(o.deployer, o.deployer.root.dir); k != nil {
+		if blocked := pl.cannotWrite(c, o.deployer, k); blocked != nil {
 			refusal = blocked
 		} else {
-			r.addPatches(p, k)
+			pl.addPatches(p, k)
 		}
 	}
 	if len(p.methods) == 0 {
@@ -44,21 +42,21 @@ func (r *Repository) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 }
 
 // cannotWrite refuses a file outside the target, and a shared file.
-func (r *Repository) cannotWrite(c *Change, d *deployer, f *file) *Refusal {
-	switch sharers := r.sharers(d, f.path); {
+func (pl *placer) cannotWrite(c *Change, d *deployer, f *file) *Refusal {
+	switch sharers := pl.sharers(d, f.path); {
 	case len(sharers) > 0 && d.root.layout == render.Chart:
 		remedy := "Copy the chart for this environment. Point its release there, commit, and include the copy in --update."
 		if c.Hosts != nil {
 			remedy = separateDirectory
 		}
-		refusal := c.refuse("The %s is shared by %s and %s. %s", r.describeRoot(d.root), r.describe(d), r.describeAll(sharers), remedy)
+		refusal := c.refuse("The %s is shared by %s and %s. %s", pl.describeRoot(d.root), pl.describe(d), pl.describeAll(sharers), remedy)
 		refusal.SharedPath = f.name
-		refusal.SharedWith = r.describeAll(sharers)
+		refusal.SharedWith = pl.describeAll(sharers)
 		return refusal
 	case len(sharers) > 0:
-		return r.refuseShared(c, d, f.name, sharers)
-	case !r.contains(f.path):
-		return c.refuse("The change belongs in %s, which is outside %s. Specify a directory that contains it.", f.name, r.label())
+		return pl.refuseShared(c, d, f.name, sharers)
+	case !pl.contains(f.path):
+		return c.refuse("The change belongs in %s, which is outside %s. Specify a directory that contains it.", f.name, pl.label())
 	case f.err != nil && f.raw == nil:
 		return c.refuse("%v.", f.err)
 	}
@@ -66,18 +64,18 @@ func (r *Repository) cannotWrite(c *Change, d *deployer, f *file) *Refusal {
 }
 
 // refuseShared refuses a change to a file or directory that other deployers read.
-func (r *Repository) refuseShared(c *Change, d *deployer, name string, sharers []*deployer) *Refusal {
+func (pl *placer) refuseShared(c *Change, d *deployer, name string, sharers []*deployer) *Refusal {
 	remedy := ownKustomization
 	if c.Hosts == nil && !d.evidence().isAssumed() {
-		own := "an overlay that lists " + r.labelOf(d.root.dir) + " in its resources"
+		own := "an overlay that lists " + pl.labelOf(d.root.dir) + " in its resources"
 		if d.root.layout == render.PlainFiles {
-			own = "a copy of " + r.labelOf(d.root.dir) + ", or an overlay of it once it has a kustomization.yaml"
+			own = "a copy of " + pl.labelOf(d.root.dir) + ", or an overlay of it once it has a kustomization.yaml"
 		}
 		remedy = "Create a directory for this environment: " + own + ". Point its deployer there, commit, and include the directory in --update."
 	}
-	refusal := c.refuse("%s is shared by %s and %s. %s", Label(name), r.describe(d), r.describeAll(sharers), remedy)
+	refusal := c.refuse("%s is shared by %s and %s. %s", Label(name), pl.describe(d), pl.describeAll(sharers), remedy)
 	refusal.SharedPath = name
-	refusal.SharedWith = r.describeAll(sharers)
+	refusal.SharedWith = pl.describeAll(sharers)
 	return refusal
 }
 
@@ -89,13 +87,13 @@ func (c *Change) chartRemedy() string {
 }
 
 // addManifestEdit adds the method that edits the defining file, or explains why there is none.
-func (r *Repository) addManifestEdit(p *placement) *Refusal {
+func (pl *placer) addManifestEdit(p *placement) *Refusal {
 	o := p.existing
 	if !isRegularFile(o.path) {
-		return p.refuse("It comes from a remote source of %s. %s", r.describe(o.deployer), p.chartRemedy())
+		return p.refuse("It comes from a remote source of %s. %s", pl.describe(o.deployer), p.chartRemedy())
 	}
-	f := r.fileAt(o.path)
-	if refusal := r.cannotWrite(p.Change, o.deployer, f); refusal != nil {
+	f := pl.fileAt(o.path)
+	if refusal := pl.cannotWrite(p.Change, o.deployer, f); refusal != nil {
 		return refusal
 	}
 	at, found := f.find(o)
@@ -105,7 +103,7 @@ func (r *Repository) addManifestEdit(p *placement) *Refusal {
 	}
 	if rendered := o.value(); !p.Delete && isOverridden(f.at(at).fields, rendered, p.edited(rendered)) {
 		return p.refuse("In %s, a patch or template sets the fields that must change in %s. "+
-			"Replace --update with -o yaml, and make the change by hand.", r.describe(o.deployer), o.document.Source)
+			"Replace --update with -o yaml, and make the change by hand.", pl.describe(o.deployer), o.document.Source)
 	}
 	p.methods = append(p.methods, method{kind: editManifest, file: f, position: at})
 	return nil
@@ -129,27 +127,15 @@ func isOverridden(written, rendered, edited map[string]any) bool {
 	return false
 }
 
-// kustomizationOf returns the kustomization of a directory if the deployer builds it, or nil.
-func (r *Repository) kustomizationOf(d *deployer, dir string) *file {
-	if dir == "" {
-		return nil
-	}
-	name := kustomize.File(source.Open(nil, dir))
-	if name.IsZero() || !d.reads[r.realPath(name.Key())] {
-		return nil
-	}
-	return r.fileAt(r.realPath(name.Key()))
-}
-
 // addPatches adds a method for each target that might select the object, the narrowest first.
 // Patches see the name and namespace from before the root's transformers, and a target that matches nothing is no error.
-func (r *Repository) addPatches(p *placement, kustomization *file) {
+func (pl *placer) addPatches(p *placement, kustomization *file) {
 	o := p.existing
 	rendered := o.document.ID
 	written := rendered
 	if isRegularFile(o.path) {
-		if at, found := r.fileAt(o.path).find(o); found {
-			written = r.fileAt(o.path).at(at).id
+		if at, found := pl.fileAt(o.path).find(o); found {
+			written = pl.fileAt(o.path).at(at).id
 		}
 	}
 	namespaces := []string{rendered.Namespace, written.Namespace, ""}
@@ -171,46 +157,46 @@ func (r *Repository) addPatches(p *placement, kustomization *file) {
 }
 
 // placeHosts edits a Sidecar where its hosts are set. It never adds a patch, which would hide later edits of the base.
-func (r *Repository) placeHosts(c *Change, o *object) (*placement, *Refusal) {
-	m, refusal := r.findHosts(c, o)
+func (pl *placer) placeHosts(c *Change, o *object) (*placement, *Refusal) {
+	m, refusal := pl.findHosts(c, o)
 	if refusal != nil {
 		return nil, refusal
 	}
-	p := &placement{Change: c, deployer: o.deployer, existing: o, methods: []method{m}, sharers: r.sharers(o.deployer, m.file.path)}
+	p := &placement{Change: c, deployer: o.deployer, existing: o, methods: []method{m}, sharers: pl.sharers(o.deployer, m.file.path)}
 	switch {
 	case len(p.sharers) > 0 && !onlyGains(hostLists(o.sidecar), c.hostLists()):
 		return nil, c.refuse("Narrowing it in %s would also affect %s. Move the Sidecar to files that only %s deploys. "+
-			"To only add its missing hosts, specify --add-only.", m.file.name, r.describeAll(p.sharers), r.describe(o.deployer))
-	case !r.contains(m.file.path):
+			"To only add its missing hosts, specify --add-only.", m.file.name, pl.describeAll(p.sharers), pl.describe(o.deployer))
+	case !pl.contains(m.file.path):
 		return nil, c.refuse("Its hosts are set in %s, which is outside %s. Specify that file, or a directory that contains it.",
-			m.file.name, r.label())
+			m.file.name, pl.label())
 	}
 	return p, nil
 }
 
-func (r *Repository) findHosts(c *Change, o *object) (method, *Refusal) {
+func (pl *placer) findHosts(c *Change, o *object) (method, *Refusal) {
 	rendered := listenersOf(o.value())
-	if m, found := r.findPatchOfHosts(o, rendered); found {
+	if m, found := pl.findPatchOfHosts(o, rendered); found {
 		return m, nil
 	}
 	if !isRegularFile(o.path) {
-		return method{}, c.refuse("It comes from a remote source of %s. %s", r.describe(o.deployer), separateDirectory)
+		return method{}, c.refuse("It comes from a remote source of %s. %s", pl.describe(o.deployer), separateDirectory)
 	}
-	f := r.fileAt(o.path)
+	f := pl.fileAt(o.path)
 	at, found := f.find(o)
 	switch {
 	case !found && f.err != nil:
 		return method{}, c.refuse("%v.", f.err)
 	case !found || !reflect.DeepEqual(listenersOf(f.at(at).fields), rendered):
 		return method{}, c.refuse("In %s, a patch or template changes the hosts of %s. %s.",
-			r.describe(o.deployer), o.document.Source, editByHand)
+			pl.describe(o.deployer), o.document.Source, editByHand)
 	}
 	return method{kind: editHosts, file: f, position: at}, nil
 }
 
 // findPatchOfHosts returns the last strategic merge patch of the root that sets a Sidecar's listeners.
-func (r *Repository) findPatchOfHosts(o *object, rendered []any) (m method, found bool) {
-	k := r.kustomizationOf(o.deployer, o.deployer.root.dir)
+func (pl *placer) findPatchOfHosts(o *object, rendered []any) (m method, found bool) {
+	k := pl.kustomizationOf(o.deployer, o.deployer.root.dir)
 	if k == nil || len(rendered) == 0 {
 		return m, false
 	}
@@ -231,7 +217,7 @@ func (r *Repository) findPatchOfHosts(o *object, rendered []any) (m method, foun
 			m = method{kind: editInlinePatch, file: k, patch: i}
 		}
 		if at := path.Join(path.Dir(k.path), name); isRegularFile(at) {
-			f := r.fileAt(r.realPath(at))
+			f := pl.fileAt(pl.realPath(at))
 			for j, d := range f.documents {
 				if len(d.manifests) == 1 && setsHosts(&d.manifests[0], fieldsAt(patch, "target")) {
 					m = method{kind: editHosts, file: f, position: position{document: j}}

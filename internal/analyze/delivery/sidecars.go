@@ -52,14 +52,14 @@ func decodeSidecar(doc *source.Document) (*Sidecar, error) {
 }
 
 // identify decodes a Sidecar. If a variable or the command line supplies its namespace or name, an equal Sidecar in the mesh must do.
-func (r *Repository) identify(o *object) error {
+func (sc *scanner) identify(o *object) error {
 	s, err := decodeSidecar(&o.document)
 	if err != nil {
 		return err
 	}
 	s.Namespace = o.id.Namespace
 	if !isLiteral(s.Namespace) || !isLiteral(s.Name) {
-		matches := filter(r.options.Mesh.Sidecars, func(other Sidecar) bool {
+		matches := filter(sc.options.Mesh.Sidecars, func(other Sidecar) bool {
 			inNamespace := !isLiteral(s.Namespace) || other.Namespace == s.Namespace
 			return inNamespace && mightRenderAs(s.Name, other.Name) && proto.Equal(other.Spec, s.Spec)
 		})
@@ -115,13 +115,13 @@ type Sidecars struct {
 // Sidecars compares the repository's Sidecars with the mesh.
 func (r *Repository) Sidecars() Sidecars {
 	out := Sidecars{Maintained: map[snapshot.Key]bool{}}
-	snap := r.options.Mesh
+	snap := r.inventory.options.Mesh
 	namespaces := namespacesInUse(snap)
 	var names []string
-	for _, namespace := range slices.Sorted(maps.Keys(r.sidecars)) {
-		for _, o := range r.sidecars[namespace] {
+	for _, namespace := range slices.Sorted(maps.Keys(r.inventory.sidecars)) {
+		for _, o := range r.inventory.sidecars[namespace] {
 			s := *o.sidecar
-			if out.Maintained[s.Key()] || !r.maintains(o) {
+			if out.Maintained[s.Key()] || !r.inventory.maintains(o) {
 				continue
 			}
 			out.Maintained[s.Key()] = true
@@ -148,9 +148,9 @@ func (r *Repository) Sidecars() Sidecars {
 }
 
 // maintains reports whether the target defines, builds or patches a Sidecar.
-func (r *Repository) maintains(o *object) bool {
-	isRootBesideFile := !o.deployer.isPlain() && !r.IsDir && path.Dir(r.path) == o.deployer.root.dir
-	return r.isInTarget(o) || isRootBesideFile
+func (inv *inventory) maintains(o *object) bool {
+	isRootBesideFile := !o.deployer.isPlain() && !inv.IsDir && path.Dir(inv.path) == o.deployer.root.dir
+	return inv.isInTarget(o) || isRootBesideFile
 }
 
 // inherit gives a file's Sidecar what only the deployed one shows, and warns of the hosts that applying the file would remove.

@@ -45,7 +45,7 @@ func (r *Repository) Prepare(ctx context.Context, batch Batch) (*Update, error) 
 	u := &Update{Places: map[source.ID]Place{}, createsDirectory: r.IsDir}
 	var placements []*placement
 	for i := range batch.Changes {
-		placed, refusal := r.place(&batch.Changes[i], batch.Suffix)
+		placed, refusal := r.placer.place(&batch.Changes[i], batch.Suffix)
 		if refusal != nil {
 			u.Refusals = append(u.Refusals, *refusal)
 			continue
@@ -61,7 +61,7 @@ func (r *Repository) Prepare(ctx context.Context, batch Batch) (*Update, error) 
 			refused[refusal.Namespace] = true
 		}
 		placements = slices.DeleteFunc(placements, func(p *placement) bool { return refused[p.namespace()] })
-		s := r.newStage(placements, batch.Comments)
+		s := r.placer.newStage(placements, batch.Comments)
 		if len(s.failures) == 0 && len(placements) > 0 {
 			if err := s.check(ctx); err != nil {
 				return nil, err

@@ -16,106 +16,130 @@ import (
 // unknownNamespace is rendered for the manifests to which nothing in the repository gives a namespace.
 const unknownNamespace = "unknown-namespace"
 
+// scanner fills an inventory.
+type scanner struct {
+	*inventory
+	warnings []string
+}
+
+func (sc *scanner) scan(ctx context.Context) error {
+	err := sc.findDeployers(ctx)
+	if err != nil {
+		return err
+	}
+	err = sc.indexObjects()
+	if err != nil {
+		return err
+	}
+	sc.indexOtherSources()
+	sc.findGeneralDeployer()
+	return sc.checkInput()
+}
+
+func (sc *scanner) warnf(format string, args ...any) {
+	sc.warnings = append(sc.warnings, fmt.Sprintf(format, args...))
+}
+
 // findDeployers selects the deployers of the mesh from an environment, the input or the target, in that order.
 // All other deployers in the repository can share their files.
-func (r *Repository) findDeployers(ctx context.Context) error {
+func (sc *scanner) findDeployers(ctx context.Context) error {
 	var environments []*view
-	for _, e := range r.options.Environments {
-		v, err := r.addView(ctx, e.Name, e.Options)
+	for _, e := range sc.options.Environments {
+		v, err := sc.addView(ctx, e.Name, e.Options)
 		if err != nil {
 			return fmt.Errorf("cannot render environment %s: %w", e.Name, err)
 		}
 		environments = append(environments, v)
 	}
-	own, err := r.selectView(ctx, environments)
-	if err != nil || own == nil && r.isEverywhere {
+	own, err := sc.selectView(ctx, environments)
+	if err != nil || own == nil && sc.isEverywhere {
 		return err
 	}
-	surroundings, err := r.viewSurroundings(ctx)
+	surroundings, err := sc.viewSurroundings(ctx)
 	if err != nil {
 		return err
 	}
 	if own != nil {
 		markRepeated(own.deployers)
-		r.active = filter(own.deployers, func(d *deployer) bool { return !d.isRepeated && r.isActive(d) })
-		r.countAll(filter(own.deployers, isSelected))
+		sc.active = filter(own.deployers, func(d *deployer) bool { return !d.isRepeated && sc.isActive(d) })
+		sc.countAll(filter(own.deployers, isSelected))
 	}
-	if len(r.active) > 0 || r.isEverywhere {
-		r.selected = own
-	} else if err := r.selectFromTarget(ctx, surroundings); err != nil {
+	if len(sc.active) > 0 || sc.isEverywhere {
+		sc.selected = own
+	} else if err := sc.selectFromTarget(ctx, surroundings); err != nil {
 		return err
 	}
-	r.countEnvironments(filter(environments, func(v *view) bool { return v != own }))
+	sc.countEnvironments(filter(environments, func(v *view) bool { return v != own }))
 	if own != nil { // its other destinations, unless they are environments
-		r.countOthers(own)
+		sc.countOthers(own)
 	}
-	r.countOthers(surroundings)
-	for _, d := range r.active {
-		r.findTwin(d)
-		r.countValuesFiles(d)
+	sc.countOthers(surroundings)
+	for _, d := range sc.active {
+		sc.findTwin(d)
+		sc.countValuesFiles(d)
 	}
 	return nil
 }
 
 func isSelected(d *deployer) bool { return d.Selected }
 
-func (r *Repository) addView(ctx context.Context, environment string, options render.Options) (v *view, err error) {
+func (sc *scanner) addView(ctx context.Context, environment string, options render.Options) (v *view, err error) {
 	v = &view{environment: environment, options: options}
-	v.deployers, err = r.render(ctx, v, nil)
+	v.deployers, err = sc.render(ctx, v, nil)
 	if err == nil {
-		r.views = append(r.views, v)
+		sc.views = append(sc.views, v)
 	}
 	return v, err
 }
 
 // isActive reports a selected deployer that has files in the target.
-func (r *Repository) isActive(d *deployer) bool {
+func (sc *scanner) isActive(d *deployer) bool {
 	if !d.Selected {
 		return false
 	}
 	for name := range d.reads {
-		if r.contains(name) {
+		if sc.contains(name) {
 			return true
 		}
 	}
-	wouldReadTarget := d.readsFile(r.path) || r.IsDir && d.readsFile(path.Join(r.path, "*"))
-	return r.hasRootInTarget(d) || wouldReadTarget
+	wouldReadTarget := d.readsFile(sc.path) || sc.IsDir && d.readsFile(path.Join(sc.path, "*"))
+	return sc.hasRootInTarget(d) || wouldReadTarget
 }
 
-func (r *Repository) hasRootInTarget(d *deployer) bool {
-	return d.Selected && d.root.layout != render.NoRoot && r.contains(d.root.dir)
+func (w *workTree) hasRootInTarget(d *deployer) bool {
+	return d.Selected && d.root.layout != render.NoRoot && w.contains(d.root.dir)
 }
 
-func (r *Repository) isInTarget(o *object) bool {
-	return r.hasRootInTarget(o.deployer) || r.contains(o.path)
+func (w *workTree) isInTarget(o *object) bool {
+	return w.hasRootInTarget(o.deployer) || w.contains(o.path)
 }
 
 // selectView returns the environment or input whose deployers take the changes, or nil. It also finds the view of the mesh.
-func (r *Repository) selectView(ctx context.Context, environments []*view) (_ *view, err error) {
-	using := filter(environments, func(v *view) bool { return slices.ContainsFunc(v.deployers, r.isActive) })
-	rooted := filter(environments, func(v *view) bool { return slices.ContainsFunc(v.deployers, r.hasRootInTarget) })
-	if i := slices.IndexFunc(environments, func(v *view) bool { return v.environment == r.options.Selected }); i >= 0 {
-		r.input = environments[i]
-		if len(using) > 0 && !slices.Contains(using, r.input) {
+func (sc *scanner) selectView(ctx context.Context, environments []*view) (_ *view, err error) {
+	using := filter(environments, func(v *view) bool { return slices.ContainsFunc(v.deployers, sc.isActive) })
+	rooted := filter(environments, func(v *view) bool { return slices.ContainsFunc(v.deployers, sc.hasRootInTarget) })
+	if i := slices.IndexFunc(environments, func(v *view) bool { return v.environment == sc.options.Selected }); i >= 0 {
+		sc.input = environments[i]
+		if len(using) > 0 && !slices.Contains(using, sc.input) {
 			return nil, fmt.Errorf("%s belongs to environment %s, but the input is environment %s. Specify a path of %[3]s",
-				r.label(), namesOf(using), r.options.Selected)
+				sc.label(), namesOf(using), sc.options.Selected)
 		}
-		return r.input, nil
+		return sc.input, nil
 	}
-	if options := r.inputOptions(); len(options.Filenames)+len(options.Kustomizations)+len(options.Releases) > 0 {
-		r.input, err = r.addView(ctx, "", options)
+	if options := sc.inputOptions(); len(options.Filenames)+len(options.Kustomizations)+len(options.Releases) > 0 {
+		sc.input, err = sc.addView(ctx, "", options)
 	}
 	switch {
-	case err != nil, r.isEverywhere:
+	case err != nil, sc.isEverywhere:
 	case len(rooted) == 1:
 		return rooted[0], nil
 	case len(using) == 1:
 		return using[0], nil
-	case len(rooted) > 1 && (r.input == nil || !slices.ContainsFunc(r.input.deployers, r.isActive)):
+	case len(rooted) > 1 && (sc.input == nil || !slices.ContainsFunc(sc.input.deployers, sc.isActive)):
 		return nil, fmt.Errorf("%s has the manifests of several environments (%s). Specify the directory of one, or add --environment",
-			r.label(), namesOf(rooted))
+			sc.label(), namesOf(rooted))
 	}
-	return r.input, err
+	return sc.input, err
 }
 
 func namesOf(environments []*view) string {
@@ -127,11 +151,11 @@ func namesOf(environments []*view) string {
 }
 
 // optionsFor renders a path that the user did not name as input, so it downloads nothing unless that is allowed for every path.
-func (r *Repository) optionsFor(name string) render.Options {
-	options := render.Options{Settings: r.options.Input.Settings, Filenames: []string{name}, Recursive: true, Namespace: unknownNamespace}
+func (sc *scanner) optionsFor(name string) render.Options {
+	options := render.Options{Settings: sc.options.Input.Settings, Filenames: []string{name}, Recursive: true, Namespace: unknownNamespace}
 	options.Values = nil
 	options.Releases = nil
-	options.Exclude = append([]string{"node_modules"}, r.options.Exclude...)
+	options.Exclude = append([]string{"node_modules"}, sc.options.Exclude...)
 	return options
 }
 
@@ -139,26 +163,26 @@ func (r *Repository) optionsFor(name string) render.Options {
 const maxEntriesOutsideGit = 20_000
 
 // viewSurroundings renders the whole repository, without downloads.
-func (r *Repository) viewSurroundings(ctx context.Context) (*view, error) {
-	top := r.top()
+func (sc *scanner) viewSurroundings(ctx context.Context) (*view, error) {
+	top := sc.top()
 	dir := top.Key()
 	switch {
 	case top.InGit():
-	case !r.IsDir && !r.options.Repairs && !r.inputHasRoots():
-		dir = path.Dir(r.path)
+	case !sc.IsDir && !sc.options.Repairs && !sc.inputHasRoots():
+		dir = path.Dir(sc.path)
 		if kustomize.File(top.At(dir)).IsZero() {
 			return &view{}, nil
 		}
 	case hasTooManyEntries(dir):
-		r.warnf("%s is not a Git repository and has more than %d files, so it was not searched for other environments.",
-			r.labelOf(dir), maxEntriesOutsideGit)
+		sc.warnf("%s is not a Git repository and has more than %d files, so it was not searched for other environments.",
+			sc.labelOf(dir), maxEntriesOutsideGit)
 		return &view{}, nil
 	}
-	options := r.optionsFor(r.nameOf(dir))
+	options := sc.optionsFor(sc.nameOf(dir))
 	options.Network = render.NetworkDenied
-	v, err := r.addView(ctx, "", options)
+	v, err := sc.addView(ctx, "", options)
 	if err != nil && ctx.Err() == nil {
-		r.warnf("The repository was not searched for other environments: %v.", err)
+		sc.warnf("The repository was not searched for other environments: %v.", err)
 		return &view{}, nil
 	}
 	return v, err
@@ -177,22 +201,22 @@ func hasTooManyEntries(dir string) bool {
 }
 
 // selectFromTarget uses the deployers in the repository that read the target, and assumes that the rest of it is deployed too.
-func (r *Repository) selectFromTarget(ctx context.Context, surroundings *view) error {
-	r.active = filter(surroundings.deployers, func(d *deployer) bool {
-		isEvidence := !d.isAssumed() || !d.isPlain() && (!r.IsDir || source.Contains(d.root.dir, r.path))
-		return isEvidence && r.isActive(d)
+func (sc *scanner) selectFromTarget(ctx context.Context, surroundings *view) error {
+	sc.active = filter(surroundings.deployers, func(d *deployer) bool {
+		isEvidence := !d.isAssumed() || !d.isPlain() && (!sc.IsDir || source.Contains(d.root.dir, sc.path))
+		return isEvidence && sc.isActive(d)
 	})
-	r.countAll(r.active)
-	target, err := r.addView(ctx, "", r.optionsFor(filepath.Clean(r.Name)))
+	sc.countAll(sc.active)
+	target, err := sc.addView(ctx, "", sc.optionsFor(filepath.Clean(sc.Name)))
 	if err != nil {
 		return err
 	}
-	known := slices.Clone(r.active)
+	known := slices.Clone(sc.active)
 	for _, d := range target.deployers {
 		isKnown := slices.ContainsFunc(known, func(other *deployer) bool { return other.includes(d) })
-		if !isKnown && r.isActive(d) {
-			r.active = append(r.active, d)
-			r.count(d)
+		if !isKnown && sc.isActive(d) {
+			sc.active = append(sc.active, d)
+			sc.count(d)
 		}
 	}
 	return nil
@@ -200,34 +224,34 @@ func (r *Repository) selectFromTarget(ctx context.Context, surroundings *view) e
 
 // findGeneralDeployer decides whether the target takes every namespace: a file does, and so does a directory without workloads,
 // controllers or nested roots.
-func (r *Repository) findGeneralDeployer() {
-	if r.isEverywhere {
+func (sc *scanner) findGeneralDeployer() {
+	if sc.isEverywhere {
 		return
 	}
-	if r.IsDir && (len(r.besideWorkloads) > 0 || slices.ContainsFunc(r.active, r.isSpecific)) {
+	if sc.IsDir && (len(sc.besideWorkloads) > 0 || slices.ContainsFunc(sc.active, sc.isSpecific)) {
 		return
 	}
-	for _, d := range r.active {
-		if !d.isPlain() || d.root.dir == r.path || !r.IsDir {
-			r.general = d
+	for _, d := range sc.active {
+		if !d.isPlain() || d.root.dir == sc.path || !sc.IsDir {
+			sc.general = d
 			return
 		}
 	}
-	dir := r.path
-	if !r.IsDir {
-		dir = path.Dir(r.path)
+	dir := sc.path
+	if !sc.IsDir {
+		dir = path.Dir(sc.path)
 	}
 	layout := render.Root{Dir: source.Open(nil, ".").At(dir), Layout: render.PlainFiles}
-	r.general = r.newDeployer(&view{}, &render.Deployer{Root: layout, Selected: true})
-	r.general.root.namespace = kustomize.Namespace(source.Open(nil, dir))
+	sc.general = sc.newDeployer(&view{}, &render.Deployer{Root: layout, Selected: true})
+	sc.general.root.namespace = kustomize.Namespace(source.Open(nil, dir))
 }
 
-func (r *Repository) isSpecific(d *deployer) bool {
-	if r.hasRootInTarget(d) && d.root.dir != r.path && !d.isPlain() {
+func (sc *scanner) isSpecific(d *deployer) bool {
+	if sc.hasRootInTarget(d) && d.root.dir != sc.path && !d.isPlain() {
 		return true
 	}
-	return slices.ContainsFunc(r.objectsOf(d), func(o *object) bool {
-		return r.isInTarget(o) && (isWorkload(o.id) || render.IsController(o.document))
+	return slices.ContainsFunc(sc.objectsOf(d), func(o *object) bool {
+		return sc.isInTarget(o) && (isWorkload(o.id) || render.IsController(o.document))
 	})
 }
 
