@@ -280,6 +280,9 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if err != nil {
 		return analysisError(in, err)
 	}
+	if sidecars != nil {
+		g.streams.ErrOut = f.Destination.Secrets.Writer(g.streams.ErrOut)
+	}
 	f.estimateAmbient(cmd.Context(), r)
 	r.Diagnostics = in.Diagnostics
 	outcome := gate.Mesh(f.CheckOnly && len(r.Missing) > 0, r.Diagnostics, r.Gaps)

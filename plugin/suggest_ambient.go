@@ -128,7 +128,8 @@ func (f *suggestFlags) writeAmbientStep(
 	if err != nil && len(r.Ambient.Steps) > 0 {
 		return updateError(err)
 	}
-	if err := sizereport.AmbientUpdate(textui.New(g.streams.Out, g.width(), g.colored()), r, written); err != nil {
+	out := repository.Secrets().Writer(g.streams.Out)
+	if err := sizereport.AmbientUpdate(textui.New(out, g.width(), g.colored()), r, written); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	return cmp.Or(updateError(err), exitFor(outcome))

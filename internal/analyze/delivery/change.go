@@ -28,6 +28,22 @@ type Change struct {
 	IsAsVerified func(object map[string]any) bool
 	// HasSelector orders a new Sidecar in its file.
 	HasSelector bool
+
+	// Originals are the objects whose content the change repeats or replaces.
+	Originals []Original
+	// Instruction tells a user how to make the change, such as "set the label a=b". It can be empty, and has no value of an original.
+	Instruction string
+}
+
+// Original is an object whose spec must be literal, because a copy would keep today's values.
+type Original struct {
+	Object source.ID
+	// Copied has the values from the mesh that the change writes. It can be nil.
+	Copied any
+}
+
+func (c *Change) instruction() string {
+	return cmp.Or(c.Instruction, "make the change that -o yaml prints")
 }
 
 func (c *Change) namespace() string { return cmp.Or(c.Object.Namespace, c.Object.Name) }
@@ -74,6 +90,8 @@ type Refusal struct {
 	Elsewhere bool
 	// Undefined reports that no known deployer of the selected environment has the object.
 	Undefined bool
+	// Maintainer names the release, template or tool whose manifests --update never edits. It is empty for other refusals.
+	Maintainer string
 	// SharedPath is set if the cause is a file or directory that other deployers read. SharedWith describes them.
 	SharedPath, SharedWith string
 	// Definition and Field are those of a Place. Both can be empty.
@@ -82,6 +100,13 @@ type Refusal struct {
 
 func (c *Change) refuse(format string, args ...any) *Refusal {
 	return &Refusal{Object: c.Object, Namespace: c.namespace(), Reason: fmt.Sprintf(format, args...)}
+}
+
+// refuseEdit refuses a change that the user must make in a maintainer, such as a release.
+func (c *Change) refuseEdit(cause, maintainer string) *Refusal {
+	refusal := c.refuse("%s In %s, %s. Commit and deploy that edit, and run the command again.", cause, maintainer, c.instruction())
+	refusal.Maintainer = maintainer
+	return refusal
 }
 
 func (c *Change) skip(format string, args ...any) *Refusal {

@@ -109,7 +109,9 @@ func (s *stage) pair(before, after []*deployer, byInput map[string][]*draft) (li
 		for _, reads := range []map[string]bool{d.reads, c.after.reads} {
 			for input := range reads {
 				for _, read := range byInput[input] {
-					found = append(found, filter(read.placements, func(p *placement) bool { return p.deployer.sharesWith(d, read.path) })...)
+					found = append(found, filter(read.placements, func(p *placement) bool {
+						return p.mustSpare(d) && p.deployer.sharesWith(d, read.path)
+					})...)
 				}
 			}
 		}
@@ -123,7 +125,7 @@ func (s *stage) pair(before, after []*deployer, byInput map[string][]*draft) (li
 }
 
 // adoptNewReader finds the deployer of a new file or directory. Only the rendering shows which one reads it.
-// Any other reader belongs to another environment.
+// Any other reader belongs to another environment, unless it is only a directory that nothing refers to.
 func (s *stage) adoptNewReader(comparisons []*comparison) {
 	if s.general == nil || s.general.isCounted {
 		return
@@ -134,6 +136,12 @@ func (s *stage) adoptNewReader(comparisons []*comparison) {
 	})
 	if len(readers) == 1 {
 		s.general.twin = readers[0].before
+	}
+	for _, c := range comparisons {
+		isUnreferenced := c.before.isPlain() && c.before.view.environment == "" && c.before.view != s.input
+		if isUnreferenced && c.before != s.general.twin {
+			c.placements = filter(c.placements, func(p *placement) bool { return p.deployer != s.general })
+		}
 	}
 }
 

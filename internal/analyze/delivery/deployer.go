@@ -39,6 +39,7 @@ type deployer struct {
 	// isCounted is false if another view has the same deployer.
 	isCounted  bool
 	isRepeated bool // see markRepeated
+	isUnused   bool // see markUnused
 	// twin is the controller or enclosing kustomization that deploys this root, if a view did not show it. It can be nil.
 	twin *deployer
 
@@ -63,6 +64,7 @@ func (w *workTree) render(ctx context.Context, v *view, staged *source.Staged) (
 	options := v.options
 	options.Pool = w.Pool
 	options.Staged = staged
+	options.LocalFiles = w.local
 	options.Generator = generator.Run{} // its output has no file to edit
 	rendered, err := render.Deployers(ctx, options)
 	occurrences := map[string]int{}

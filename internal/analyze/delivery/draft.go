@@ -140,7 +140,7 @@ func (s *stage) refreshComments() {
 	}
 	for namespace, sidecars := range s.sidecars {
 		for _, o := range sidecars {
-			if !s.contains(o.path) || !isRegularFile(o.path) || len(s.sharers(o.deployer, o.path)) > 0 {
+			if !s.contains(o.path) || !isRegularFile(o.path) || s.cannotWrite(&Change{}, o.deployer, s.fileAt(o.path)) != nil {
 				continue
 			}
 			f := s.fileAt(o.path)
@@ -174,6 +174,9 @@ func (s *stage) removeIfEmpty(d *draft) {
 		}
 		isEntry := func(item any) bool { return path.Join(dir, fmt.Sprint(item)) == d.path }
 		if resources := itemsAt(k.kustomizationFields(), "resources"); slices.ContainsFunc(resources, isEntry) {
+			if s.cannotWrite(&Change{}, owner, k) != nil {
+				return
+			}
 			s.draftOf(k, d.placements...).editList("resources", func(items []any) []any {
 				d.removes = len(items) > 1
 				return slices.DeleteFunc(items, func(item any) bool { return d.removes && isEntry(item) })

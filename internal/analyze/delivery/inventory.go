@@ -1,6 +1,8 @@
 package delivery
 
 import (
+	"bytes"
+	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -29,8 +31,11 @@ type inventory struct {
 	workloads       map[string][]*object    // by namespace
 	besideWorkloads map[string][]*deployer  // by namespace; see indexOtherSources
 	controllers     map[source.ID]bool      // without their API group
-	ambiguity       error                   // set if a repair found several environments
-	unreadable      string                  // a problem with a file that might define any Sidecar
+	secrets         Secrets
+	// unreadEnvironment describes another environment that might read any file. It can be empty.
+	unreadEnvironment string
+	ambiguity         error  // set if a repair found several environments
+	unreadable        string // a problem with a file that might define any Sidecar
 }
 
 // top returns the Git work tree. Without one, it returns the current directory if that contains the target.
@@ -71,16 +76,35 @@ func (inv *inventory) findLookalike(s *Sidecar) *object {
 
 // findDefinition searches the whole repository for the source of a Sidecar.
 func (inv *inventory) findDefinition(s *Sidecar) *object {
-	for _, d := range inv.deployers {
-		mayDefine := len(d.Files) == 0 || slices.ContainsFunc(d.Files, func(f render.File) bool { return sidecarKind.Match(f.Data) })
-		if !mayDefine {
+	id := SidecarID(s.Namespace, s.Name)
+	return cmp.Or(filter(inv.objectsOfKind(inv.deployers, id.Kind), func(o *object) bool { return o.id == id })...)
+}
+
+// objectsOfKind parses only the plain files that mention the kind.
+func (w *workTree) objectsOfKind(deployers []*deployer, kind string) (found []*object) {
+	mentionsKind := func(f render.File) bool { return bytes.Contains(f.Data, []byte(kind)) }
+	for _, d := range deployers {
+		if d.objects == nil && len(d.Files) > 0 && !slices.ContainsFunc(d.Files, mentionsKind) {
 			continue
 		}
-		for _, o := range inv.objectsOf(d) {
-			if isSidecar(o.id) && o.id.Name == s.Name && o.id.Namespace == s.Namespace {
-				return o
+		for _, o := range w.objectsOf(d) {
+			if o.id.Kind == kind {
+				found = append(found, o)
 			}
 		}
 	}
-	return nil
+	return found
+}
+
+// definitionsOf returns the versions of an object in the target, or else in the selected environment or the rest of the repository.
+func (inv *inventory) definitionsOf(id source.ID) []*object {
+	if len(inv.objects[id]) > 0 {
+		return inv.objects[id]
+	}
+	all := filter(inv.objectsOfKind(inv.deployers, id.Kind), func(o *object) bool { return o.id == id })
+	selected := filter(all, func(o *object) bool { return o.deployer.view == inv.selected && o.deployer.Selected })
+	if len(selected) > 0 {
+		return selected
+	}
+	return filter(all, func(o *object) bool { return source.Contains(inv.top().Key(), o.path) })
 }

@@ -7,8 +7,6 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-
-	"github.com/mesh-audit/mesh-audit/internal/load/render"
 )
 
 const (
@@ -39,44 +37,6 @@ func (pl *placer) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 		return nil, refusal
 	}
 	return p, nil
-}
-
-// cannotWrite refuses a file outside the target, and a shared file.
-func (pl *placer) cannotWrite(c *Change, d *deployer, f *file) *Refusal {
-	switch sharers := pl.sharers(d, f.path); {
-	case len(sharers) > 0 && d.root.layout == render.Chart:
-		remedy := "Copy the chart for this environment. Point its release there, commit, and include the copy in --update."
-		if c.Hosts != nil {
-			remedy = separateDirectory
-		}
-		refusal := c.refuse("The %s is shared by %s and %s. %s", pl.describeRoot(d.root), pl.describe(d), pl.describeAll(sharers), remedy)
-		refusal.SharedPath = f.name
-		refusal.SharedWith = pl.describeAll(sharers)
-		return refusal
-	case len(sharers) > 0:
-		return pl.refuseShared(c, d, f.name, sharers)
-	case !pl.contains(f.path):
-		return c.refuse("The change belongs in %s, which is outside %s. Specify a directory that contains it.", f.name, pl.label())
-	case f.err != nil && f.raw == nil:
-		return c.refuse("%v.", f.err)
-	}
-	return nil
-}
-
-// refuseShared refuses a change to a file or directory that other deployers read.
-func (pl *placer) refuseShared(c *Change, d *deployer, name string, sharers []*deployer) *Refusal {
-	remedy := ownKustomization
-	if c.Hosts == nil && !d.evidence().isAssumed() {
-		own := "an overlay that lists " + pl.labelOf(d.root.dir) + " in its resources"
-		if d.root.layout == render.PlainFiles {
-			own = "a copy of " + pl.labelOf(d.root.dir) + ", or an overlay of it once it has a kustomization.yaml"
-		}
-		remedy = "Create a directory for this environment: " + own + ". Point its deployer there, commit, and include the directory in --update."
-	}
-	refusal := c.refuse("%s is shared by %s and %s. %s", Label(name), pl.describe(d), pl.describeAll(sharers), remedy)
-	refusal.SharedPath = name
-	refusal.SharedWith = pl.describeAll(sharers)
-	return refusal
 }
 
 func (c *Change) chartRemedy() string {
@@ -133,10 +93,8 @@ func (pl *placer) addPatches(p *placement, kustomization *file) {
 	o := p.existing
 	rendered := o.document.ID
 	written := rendered
-	if isRegularFile(o.path) {
-		if at, found := pl.fileAt(o.path).find(o); found {
-			written = pl.fileAt(o.path).at(at).id
-		}
+	if m := pl.manifestOf(o); m != nil {
+		written = m.id
 	}
 	namespaces := []string{rendered.Namespace, written.Namespace, ""}
 	if o.deployer.root.namespace != "" { // the kind and name are then unique
@@ -162,16 +120,11 @@ func (pl *placer) placeHosts(c *Change, o *object) (*placement, *Refusal) {
 	if refusal != nil {
 		return nil, refusal
 	}
-	p := &placement{Change: c, deployer: o.deployer, existing: o, methods: []method{m}, sharers: pl.sharers(o.deployer, m.file.path)}
-	switch {
-	case len(p.sharers) > 0 && !onlyGains(hostLists(o.sidecar), c.hostLists()):
-		return nil, c.refuse("Narrowing it in %s would also affect %s. Move the Sidecar to files that only %s deploys. "+
-			"To only add its missing hosts, specify --add-only.", m.file.name, pl.describeAll(p.sharers), pl.describe(o.deployer))
-	case !pl.contains(m.file.path):
-		return nil, c.refuse("Its hosts are set in %s, which is outside %s. Specify that file, or a directory that contains it.",
-			m.file.name, pl.label())
+	refusal = pl.cannotWrite(c, o.deployer, m.file)
+	if refusal != nil {
+		return nil, refusal
 	}
-	return p, nil
+	return &placement{Change: c, deployer: o.deployer, existing: o, methods: []method{m}, sharers: pl.sharers(o.deployer, m.file.path)}, nil
 }
 
 func (pl *placer) findHosts(c *Change, o *object) (method, *Refusal) {

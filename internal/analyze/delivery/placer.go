@@ -23,7 +23,8 @@ func (pl *placer) place(c *Change, suffix string) ([]*placement, *Refusal) {
 			continue
 		}
 		if c.IsAsVerified != nil && !c.IsAsVerified(o.value()) {
-			return nil, c.refuse("%s differs from the mesh that was verified. Deploy that version first.", o.document.Source)
+			return nil, cmp.Or(pl.checkLiteral(c),
+				c.refuse("%s differs from the mesh that was verified. Deploy that version first.", o.document.Source))
 		}
 		p, refusal := pl.placeEdit(c, o)
 		if refusal != nil {

@@ -1,12 +1,18 @@
 package delivery
 
 import (
+	"cmp"
+	"context"
+	"fmt"
 	"path"
+	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 )
 
 // markRepeated finds the controllers that one environment reaches in several ways, such as through two bootstrap Applications.
@@ -96,5 +102,67 @@ func (sc *scanner) findTwin(d *deployer) {
 	}
 	if len(candidates) == 1 {
 		d.twin = candidates[0]
+	}
+}
+
+func hasController(d *deployer) bool { return !d.evidence().isAssumed() }
+
+// markUnused finds the kustomizations that nothing deploys. That is known only if the settings list the controllers of each environment.
+func (sc *scanner) markUnused(environments []*view) {
+	lacksControllers := func(v *view) bool { return !slices.ContainsFunc(v.deployers, hasController) }
+	if len(environments) == 0 || slices.ContainsFunc(environments, lacksControllers) {
+		return
+	}
+	for _, d := range sc.deployers {
+		isUnlisted := d.view.environment == "" && d.view != sc.input && !slices.Contains(sc.active, d)
+		d.isUnused = isUnlisted && !hasController(d) && d.root.layout == render.Kustomization
+	}
+}
+
+// dropUnusedRoots deactivates a kustomization that nothing refers to, if an active controller deploys some of the same files.
+func (sc *scanner) dropUnusedRoots() {
+	controllers := filter(sc.active, hasController)
+	sc.active = slices.DeleteFunc(sc.active, func(d *deployer) bool {
+		if hasController(d) || d.root.layout != render.Kustomization || d.view == sc.selected || d.root.dir == sc.path {
+			return false
+		}
+		return slices.ContainsFunc(sc.objectsOf(d), func(o *object) bool {
+			isDeployed := slices.ContainsFunc(controllers, func(other *deployer) bool { return other.reads[o.path] })
+			return isDeployed && (isWorkload(o.id) || render.IsController(o.document))
+		})
+	})
+}
+
+// findUnreadEnvironment looks for a deployer whose files are unknown.
+func (sc *scanner) findUnreadEnvironment(ctx context.Context) {
+	found := func(format string, args ...any) {
+		sc.unreadEnvironment = cmp.Or(sc.unreadEnvironment, fmt.Sprintf(format, args...))
+	}
+	if slices.ContainsFunc(gitignore.NotCheckedOut(ctx, sc.top().Key()), render.IsManifestName) {
+		found("A sparse checkout omits some manifests. Run git sparse-checkout disable.")
+	}
+	for _, v := range filter(sc.views, func(v *view) bool { return v.environment != "" && v != sc.selected }) {
+		for _, pattern := range slices.Concat(v.options.Filenames, v.options.Kustomizations) {
+			matches, _ := filepath.Glob(pattern) // rendering has reported an invalid pattern
+			if len(matches) == 0 && source.Open(nil, pattern).IsMissing() {
+				found("The path %s of environment %s does not exist. Restore it, or remove it from the settings.", pattern, v.environment)
+			}
+		}
+	}
+	for _, d := range sc.deployers {
+		isOwn := d.view == sc.selected && d.Selected || slices.Contains(sc.active, d)
+		readsOnlyChart := d.root.layout == render.Chart || !d.isAssumed() && d.Controller.Kind == reconciler.FluxHelmRelease
+		if isOwn || readsOnlyChart || d.isUnused {
+			continue
+		}
+		if d.Failure != "" {
+			found("Fix %s, which cannot be rendered: %s.", sc.describe(d), d.Failure)
+		}
+		if d.view.environment == "" {
+			continue
+		}
+		for _, o := range filter(sc.objectsOf(d), func(o *object) bool { return o.document.Invalid }) {
+			found("Fix %s in environment %s, which is not valid YAML.", o.document.Source, d.view.environment)
+		}
 	}
 }

@@ -9,11 +9,8 @@ import (
 	"path"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/internal/load/render"
-	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
-	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -145,42 +142,6 @@ func (s *stage) describeUpdate(u *Update, placements []*placement) {
 			}
 		}
 	}
-}
-
-func (s *stage) noteOnSharing(p *placement) string {
-	if len(p.sharers) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("The hosts that were added to %s also apply to %s.", p.methods[0].file.name, s.describeAll(p.sharers))
-}
-
-// noteOnDeployer returns a condition for deploying a change that rendering cannot check.
-func (s *stage) noteOnDeployer(p *placement) string {
-	d := p.deployer.evidence()
-	isDeployed := d.view == s.input || d.view.environment != ""
-	switch {
-	case d.isPlain() && d == s.general && !isDeployed:
-		if k := kustomize.File(source.Open(nil, path.Dir(s.path))); !s.IsDir && !k.IsZero() {
-			return "Add " + s.Name + " to the resources of " + s.nameOf(k.Key()) + "."
-		}
-		if s.IsDir || s.inputHasRoots() {
-			return "Nothing in the repository deploys " + s.label() + " yet, so the saving depends on you applying it, " +
-				"or referring to it from a kustomization, Flux or Argo CD."
-		}
-	case d.isAssumed() && s.IsDir && d.view.environment == "":
-		return "No release, Flux or Argo CD resource refers to these files. mesh-audit assumes that you deploy the directory of each."
-	case d.isAssumed():
-	case p.Delete && d.NoPruning != "":
-		return d.NoPruning + ", so delete the removed resources from the cluster yourself."
-	case d.Controller.Kind == reconciler.FluxHelmRelease && d.root.layout == render.Chart:
-		return "Raise the version in " + s.nameOf(path.Join(d.root.dir, "Chart.yaml")) +
-			". Otherwise, Flux does not deploy the edit, unless reconcileStrategy is Revision."
-	case d.Controller.Kind == reconciler.ArgoApplication && p.existing == nil && p.Object.Group != "":
-		if !slices.ContainsFunc(d.Documents, func(doc source.Document) bool { return doc.Group == p.Object.Group }) {
-			return fmt.Sprintf("Check that the project of %s allows the API group %s.", s.describe(d), p.Object.Group)
-		}
-	}
-	return ""
 }
 
 // Write replaces the files. It writes none if one has changed meanwhile, and restores the earlier ones if a write fails.

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
 )
 
 // unknownNamespace is rendered for the manifests to which nothing in the repository gives a namespace.
@@ -33,6 +34,8 @@ func (sc *scanner) scan(ctx context.Context) error {
 	}
 	sc.indexOtherSources()
 	sc.findGeneralDeployer()
+	sc.findSecrets()
+	sc.findUnreadEnvironment(ctx)
 	return sc.checkInput()
 }
 
@@ -43,6 +46,10 @@ func (sc *scanner) warnf(format string, args ...any) {
 // findDeployers selects the deployers of the mesh from an environment, the input or the target, in that order.
 // All other deployers in the repository can share their files.
 func (sc *scanner) findDeployers(ctx context.Context) error {
+	sc.findLocalFiles(ctx)
+	if sc.isScratchFile() {
+		return sc.selectFromTarget(ctx, &view{})
+	}
 	var environments []*view
 	for _, e := range sc.options.Environments {
 		v, err := sc.addView(ctx, e.Name, e.Options)
@@ -78,7 +85,28 @@ func (sc *scanner) findDeployers(ctx context.Context) error {
 		sc.findTwin(d)
 		sc.countValuesFiles(d)
 	}
+	sc.dropUnusedRoots()
+	sc.markUnused(environments)
 	return nil
+}
+
+func (sc *scanner) findLocalFiles(ctx context.Context) {
+	top := sc.top()
+	sc.local = render.FindLocalFiles(ctx, top.Key())
+	if sc.isEverywhere || !top.InGit() || !source.Open(nil, sc.path).IsMissing() {
+		return
+	}
+	name := sc.path
+	if sc.IsDir {
+		name += "/"
+	}
+	sc.local[sc.path] = len(gitignore.Matching(ctx, top.Key(), []string{name})) > 0
+}
+
+// isScratchFile reports a target file that Git ignores, so that no controller can read it, and that is no part of the input.
+func (sc *scanner) isScratchFile() bool {
+	isFromTarget := func(s Sidecar) bool { return sc.options.InManifests[s.Key()] && sc.realPath(s.Source.File) == sc.path }
+	return !sc.IsDir && sc.local.Contains(sc.path) && !slices.ContainsFunc(sc.options.Mesh.Sidecars, isFromTarget)
 }
 
 func isSelected(d *deployer) bool { return d.Selected }
@@ -167,6 +195,10 @@ func (sc *scanner) viewSurroundings(ctx context.Context) (*view, error) {
 	top := sc.top()
 	dir := top.Key()
 	switch {
+	case !sc.isEverywhere && sc.local.Contains(sc.path): // only other ignored files can refer to the target
+		for dir = sc.path; sc.local.Contains(path.Dir(dir)); {
+			dir = path.Dir(dir)
+		}
 	case top.InGit():
 	case !sc.IsDir && !sc.options.Repairs && !sc.inputHasRoots():
 		dir = path.Dir(sc.path)
@@ -182,6 +214,7 @@ func (sc *scanner) viewSurroundings(ctx context.Context) (*view, error) {
 	options.Network = render.NetworkDenied
 	v, err := sc.addView(ctx, "", options)
 	if err != nil && ctx.Err() == nil {
+		sc.unreadEnvironment = fmt.Sprintf("Fix the error that stopped the search for environments: %v.", err)
 		sc.warnf("The repository was not searched for other environments: %v.", err)
 		return &view{}, nil
 	}

@@ -3,6 +3,7 @@ package delivery
 import (
 	"os"
 
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -12,6 +13,7 @@ type workTree struct {
 	*Target
 	files     map[string]*file
 	realPaths map[string]string
+	local     render.LocalFiles
 }
 
 func newWorkTree(t *Target) *workTree {

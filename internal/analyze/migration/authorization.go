@@ -42,6 +42,7 @@ func (d *draft) createCopy(step *Step, c policycopy.Difference) *snapshot.Meta {
 	}
 	spec := toObject(c.Wanted)
 	spec["targetRefs"] = targetRefs(c.Service.Name)
+	step.recordCopy(meta.Key(), originOfCopy(meta.Name, c))
 	d.create(step, meta, spec)
 	return meta
 }

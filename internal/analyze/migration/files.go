@@ -79,6 +79,8 @@ func (s *Step) Batch() (delivery.Batch, error) {
 		}
 		change := replacement(resource)
 		change.Manifest = string(manifest)
+		change.Originals = s.copies[resourceOf(resource)].originals
+		change.Instruction = s.copies[resourceOf(resource)].instruction
 		batch.Changes = append(batch.Changes, change)
 	}
 	for i := range s.Patch {
@@ -128,7 +130,13 @@ func replacement(resource object) delivery.Change {
 	}}
 }
 
-func (t *Target) change() delivery.Change { return delivery.Change{Object: t.id(), Delete: true} }
+func (t *Target) change() delivery.Change {
+	change := delivery.Change{Object: t.id(), Delete: true, Instruction: "delete " + t.Resource.String()}
+	if t.Kind != "Sidecar" { // its copy might not follow its variables
+		change.Originals = []delivery.Original{{Object: t.id()}}
+	}
+	return change
+}
 
 func (p *Patch) change() delivery.Change {
 	change := delivery.Change{Object: p.id(), Edit: func(existing object) {
@@ -137,7 +145,11 @@ func (p *Patch) change() delivery.Change {
 			removeProxyContainer(existing, p.Kind)
 		}
 	}}
+	if edits, _, _ := unstructured.NestedMap(p.MergePatch, "metadata", "labels"); len(edits) > 0 {
+		change.Instruction = "change the labels of " + p.Resource.String() + " (" + strings.Join(labelArguments(edits), " ") + ")"
+	}
 	if p.previousSpec != nil {
+		change.Originals = []delivery.Original{{Object: p.id()}}
 		change.IsAsVerified = func(existing object) bool { return isSameSpec(p.previousSpec, existing["spec"]) }
 	}
 	return change

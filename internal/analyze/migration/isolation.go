@@ -38,6 +38,7 @@ func (d *draft) keepIsolationAtWaypoint(step *Step, svc *service, withEgressPoli
 	}
 	if len(rules) > 0 {
 		meta := d.newMeta("AuthorizationPolicy", svc.Namespace, svc.Name+"-network-isolation")
+		step.recordCopy(meta.Key(), d.originOfAddresses(svc.Namespace, rules))
 		d.create(step, meta, object{"targetRefs": targetRefs(svc.Name), "action": "DENY", "rules": rules})
 		d.isolated = append(d.isolated, svc)
 	}

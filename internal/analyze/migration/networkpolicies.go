@@ -147,7 +147,9 @@ func (d *draft) createNetworkPolicy(step *Step, namespace, name string, spec net
 		spec.PolicyTypes = append(spec.PolicyTypes, egress)
 	}
 	if len(spec.PolicyTypes) > 0 {
-		d.create(step, d.newMeta("NetworkPolicy", namespace, name), spec)
+		meta := d.newMeta("NetworkPolicy", namespace, name)
+		step.recordCopy(meta.Key(), d.originOfAddresses(namespace, spec))
+		d.create(step, meta, spec)
 	}
 }
 

@@ -134,6 +134,8 @@ type Step struct {
 	manualRestarts    []string // the instructions for pods that a commit does not replace
 	assumedNamespaces []string // see draft.assumesSidecars
 
+	copies map[Resource]copyOrigin // of the resources in Apply
+
 	moved     []*workload
 	fullParts []Step // see makeRoom
 	isPartial bool   // the next step continues its changes, so one comparison covers both

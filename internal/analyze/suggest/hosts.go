@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/validation"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
@@ -34,7 +35,13 @@ type hostList struct {
 	patterns  map[string][]string // hosts of the entries, by namespace
 	// limits are the wildcards being replaced. New entries stay within them, so that
 	// narrowing never imports anything new.
-	limits []entry
+	limits  []entry
+	secrets delivery.Secrets
+}
+
+// hasVariable reports a text with a placeholder, which matches nothing in the cluster, or with a value that must not be in Git.
+func (l *hostList) hasVariable(text string) bool {
+	return snapshot.HasVariable(text) || l.secrets.VariableIn(text) != ""
 }
 
 func (l *hostList) parse(text string) entry {
@@ -47,6 +54,9 @@ func (l *hostList) parse(text string) entry {
 
 func (l *hostList) keep(text, evidence string) {
 	e := l.parse(text)
+	if l.hasVariable(evidence) {
+		evidence = "needed for a name that contains a variable"
+	}
 	l.lines.add(text, evidence)
 	l.patterns[e.namespace] = append(l.patterns[e.namespace], e.host)
 }
@@ -60,6 +70,9 @@ func (l *hostList) add(e entry, evidence string) {
 		return
 	}
 	switch {
+	case l.hasVariable(e.host) && e.namespace == "*": // the input does not define it, and */* would import the whole mesh
+	case l.hasVariable(e.host):
+		l.add(entry{e.namespace, "*"}, "a needed host contains a variable, so its entire namespace is imported")
 	case e.host != "*" && !validEntry(e.namespace+"/"+e.host):
 		l.add(entry{e.namespace, "*"}, e.host+" is not a valid Sidecar egress host, so its entire namespace is imported: "+evidence)
 	case e.namespace == l.namespace:
@@ -229,7 +242,7 @@ func dialedDirectly(l *networking.IstioEgressListener) bool {
 // narrow replaces the broad wildcards of one listener with the hosts that the draft needs.
 func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressListener) *hostList {
 	t := d.target
-	l := &hostList{namespace: t.namespace, lines: needs{}, patterns: map[string][]string{}}
+	l := &hostList{namespace: t.namespace, lines: needs{}, patterns: map[string][]string{}, secrets: dr.Destination.secrets()}
 	if slices.Equal(listener.GetHosts(), []string{delivery.ImportNothing}) {
 		return l
 	}
@@ -361,7 +374,7 @@ func (x *importedServices) relevantTo(l *hostList, hosts needs) (services []*sco
 	for _, i := range positions {
 		svc := x.Services[i]
 		importsOthers := dependency.IsGenerated(svc.Service) || len(svc.Aliases) > 0 || hostname.IsWildcard(svc.Host) ||
-			!validEntry(svc.Namespace+"/"+svc.Host)
+			!validEntry(svc.Namespace+"/"+svc.Host) || l.hasVariable(svc.Host)
 		if importsOthers && !slices.Contains(namespaces, svc.Namespace) {
 			namespaces = append(namespaces, svc.Namespace)
 		}

@@ -60,6 +60,7 @@ type Missing struct{ What, Remedy string }
 type discovery struct {
 	pool       *sandbox.Pool // the environments reuse what the survey rendered
 	generator  generator.Run
+	localFiles render.LocalFiles
 	hints      []render.VersionHint
 	installers []render.Installer
 }
@@ -68,6 +69,7 @@ type discovery struct {
 func Discover(ctx context.Context, root string, exclude []string) (*Repository, error) {
 	d, repo := &discovery{pool: &sandbox.Pool{}}, &Repository{Root: root}
 	defer d.pool.Close()
+	d.localFiles = render.FindLocalFiles(ctx, root)
 	survey, err := d.addEnvironments(ctx, repo, exclude)
 	if err != nil {
 		return nil, err
@@ -134,7 +136,7 @@ func (d *discovery) addEnvironments(ctx context.Context, repo *Repository, exclu
 }
 
 func (d *discovery) rendering() render.Settings {
-	return render.Settings{Pool: d.pool, Network: render.NetworkDenied, Generator: d.generator}
+	return render.Settings{Pool: d.pool, Network: render.NetworkDenied, Generator: d.generator, LocalFiles: d.localFiles}
 }
 
 // split inspects an environment. If it has several helmfile environments or clusters, each becomes an environment.

@@ -27,6 +27,7 @@ func NewSidecars(ctx context.Context, repository *delivery.Repository, options *
 	existing := repository.Sidecars()
 	options.Destination = &suggest.Destination{
 		Maintained: existing.Maintained, Pending: existing.Pending, Warnings: slices.Concat(repository.Warnings, existing.Warnings),
+		Secrets: repository.Secrets(),
 		Decline: func(proposals []suggest.Proposal, comments suggest.Comments) (map[string]suggest.Skipped, error) {
 			return s.prepare(ctx, proposals, comments)
 		},
@@ -78,7 +79,7 @@ func (s *Sidecars) isUnplaced(p suggest.Proposal) bool {
 
 // Write returns what it has written, or nil. The error is an *Incomplete if something else belongs in the target.
 func (s *Sidecars) Write(r *suggest.Report) (*delivery.Update, error) {
-	reason := s.unfinished(r)
+	reason := s.repository.Secrets().Redact(s.unfinished(r))
 	if reason != "" && len(r.Proposals) == 0 {
 		return nil, &Incomplete{Reason: reason}
 	}

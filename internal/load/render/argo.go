@@ -207,7 +207,7 @@ func (s *step) argoDirectory(dir source.Path, options argoDirectory) (docs []sou
 	err = dir.Walk(func(file source.Path, isDir bool) bool {
 		matches := func(pattern string) bool { return appset.MatchAcrossDirectories(pattern, file.From(dir)) }
 		switch {
-		case s.excluded(s.entry.top, file):
+		case s.excluded(s.entry.top, file), s.isLocal(dir, file, isDir):
 		case isDir:
 			return options.Recurse
 		case matches(options.Exclude) || options.Include != "" && !matches(options.Include):

@@ -42,6 +42,8 @@ type Deployer struct {
 	// Documents are its resources, including other deployers. A directory that nothing refers to has Files instead.
 	Documents []source.Document
 	Files     []File
+	// PublicVariables are the Flux variables whose values are in the repository, in plain text.
+	PublicVariables []string
 
 	Failure    string            // why it cannot be rendered; empty if it can
 	Unrendered []release.Release // the parts that Documents omits
@@ -84,6 +86,7 @@ func (r *run) listDeployers(roots []*entry, steps []*step) {
 
 func (s *step) asDeployer() Deployer {
 	d := Deployer{Destination: s.destination, Selected: s.isSelected(), Root: s.findRoot(), Documents: s.docs, NoPruning: s.noPruning}
+	d.PublicVariables = s.substitution.public
 	d.ClusterDir = clusterDirectory(s.entry.path).Key()
 	if s.controller.Kind != "" || s.entry.kind == releaseEntry {
 		d.Controller = s.managedBy()

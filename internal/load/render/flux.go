@@ -191,7 +191,7 @@ func (m *objectMetadata) addTo(doc *source.Document) error {
 func (s *step) fluxResources(dir source.Path) (names []string, err error) {
 	err = dir.Walk(func(at source.Path, isDir bool) bool {
 		switch {
-		case s.excluded(s.entry.top, at):
+		case s.excluded(s.entry.top, at), s.isLocal(dir, at, isDir):
 		case isDir && kustomize.File(at).IsZero():
 			return true
 		case isDir, (path.Ext(at.Base()) == ".yaml" || path.Ext(at.Base()) == ".yml") && mayHaveResources(at):

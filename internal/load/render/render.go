@@ -60,6 +60,8 @@ type Settings struct {
 	AddedPaths []string
 	// Ignored withholds the ignored files on disk in a comparison of revisions.
 	Ignored *source.Ignored
+	// LocalFiles are skipped in the directories on disk, unless they are named.
+	LocalFiles LocalFiles
 	// IsBase reports that the change under review controls neither the files nor these settings, so their hosts are known.
 	IsBase bool
 	// Downloads shares downloads between runs. If it is nil, the run uses that of Base, or its own.

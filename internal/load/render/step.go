@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -112,8 +113,11 @@ func (s *step) emit(docs []source.Document, namespace string) {
 	}
 }
 
-// setText changes a document's text, which can change its name.
+// setText replaces a document's variables, which can change its name.
 func setText(doc *source.Document, text []byte) {
+	if !bytes.Equal(doc.Text, text) {
+		doc.Unsubstituted = doc.Text
+	}
 	doc.Text = text
 	if identified := doc.Identify(); len(identified) == 1 {
 		identified[0].Namespace = cmp.Or(identified[0].Namespace, doc.Namespace)

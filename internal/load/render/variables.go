@@ -12,6 +12,7 @@ import (
 	"github.com/fluxcd/pkg/envsubst"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
@@ -36,6 +37,7 @@ type variables struct {
 
 	missing []string          // the sources that are not in the input
 	secrets map[string]string // digests of the secret values, by name
+	public  []string          // the variables whose values are in the repository, in plain text
 	routing []string          // the variables whose placeholders are in a route or policy
 }
 
@@ -60,6 +62,11 @@ func (s *step) variables(spec *postBuild) *variables {
 		}
 	}
 	maps.Copy(v.values, spec.Substitute)
+	for name, value := range v.values {
+		if value != source.Placeholder(name) && !snapshot.HasVariable(value) {
+			v.public = append(v.public, name)
+		}
+	}
 	if len(spec.Substitute)+len(spec.SubstituteFrom) > 0 || v.always {
 		for _, assignment := range s.Variables {
 			name, value, _ := strings.Cut(assignment, "=")

@@ -172,6 +172,9 @@ func (r *run) addDirectory(dir, top source.Path) (subdirectories int) {
 	}
 	for _, child := range children {
 		at := dir.Join(child.Name())
+		if r.isLocal(top, at, child.IsDir()) {
+			continue
+		}
 		if !child.IsDir() {
 			r.noteTooling(at, top)
 		}

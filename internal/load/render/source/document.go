@@ -42,6 +42,8 @@ type Document struct {
 	Deployer Deployer
 	// ManagedBy is the GitOps resource or Helm release that deploys the document, or nil.
 	ManagedBy *result.Ref
+	// Unsubstituted is Text before its variables were replaced. It is nil if that changed nothing.
+	Unsubstituted []byte
 }
 
 // Deployer is the evidence that a document is deployed, from the weakest to the strongest.

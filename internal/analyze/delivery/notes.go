@@ -1,0 +1,80 @@
+package delivery
+
+import (
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+)
+
+func (s *stage) noteOnSharing(p *placement) string {
+	if len(p.sharers) == 0 {
+		return ""
+	}
+	if !s.onlyAddsHosts(p.Change) {
+		return fmt.Sprintf("The narrowed Sidecar in %s is also part of %s, which no environment deploys.",
+			p.methods[0].file.name, s.describeAll(p.sharers))
+	}
+	return fmt.Sprintf("The hosts that were added to %s also apply to %s.", p.methods[0].file.name, s.describeAll(p.sharers))
+}
+
+// noteOnDeployer returns a condition for deploying a change that rendering cannot check.
+func (s *stage) noteOnDeployer(p *placement) string {
+	d := p.deployer.evidence()
+	isDeployed := d.view == s.input || d.view.environment != ""
+	switch {
+	case d.isPlain() && p.deployer == s.general && !isDeployed:
+		return s.noteOnUndeployedTarget()
+	case d.isAssumed() && s.IsDir && d.view.environment == "":
+		return "No release, Flux or Argo CD resource refers to these files. mesh-audit assumes that you deploy the directory of each."
+	case d.isAssumed():
+	case p.Delete && d.NoPruning != "":
+		return d.NoPruning + ", so delete the removed resources from the cluster yourself."
+	case d.Controller.Kind == reconciler.FluxHelmRelease && d.root.layout == render.Chart:
+		return "Raise the version in " + s.nameOf(path.Join(d.root.dir, "Chart.yaml")) +
+			". Otherwise, Flux does not deploy the edit, unless reconcileStrategy is Revision."
+	case d.Controller.Kind == reconciler.ArgoApplication && p.existing == nil && p.Object.Group != "":
+		if !slices.ContainsFunc(d.Documents, func(doc source.Document) bool { return doc.Group == p.Object.Group }) {
+			return fmt.Sprintf("Check that the project of %s allows the API group %s.", s.describe(d), p.Object.Group)
+		}
+	}
+	return ""
+}
+
+// noteOnUndeployedTarget explains how to deploy a target that nothing refers to.
+func (s *stage) noteOnUndeployedTarget() string {
+	if s.local.Contains(s.path) {
+		return "Git ignores " + s.label() + ", so nothing in the repository deploys it."
+	}
+	undeployed := "Nothing in the repository deploys " + s.label() + " yet"
+	k := s.enclosingKustomization()
+	switch {
+	case k == "" && (s.IsDir || s.inputHasRoots()):
+		return undeployed + ", so the saving depends on you applying it, or deploying it with a Flux Kustomization or an Argo CD Application."
+	case k == "":
+		return ""
+	}
+	readers := filter(s.readers[k], func(d *deployer) bool { return !d.isRepeated && d.twin == nil })
+	others := readers
+	if s.inputHasRoots() {
+		others = filter(readers, func(d *deployer) bool { return !s.isInInput(d) })
+	}
+	if len(others) > 1 || len(others) > 0 && s.inputHasRoots() {
+		return fmt.Sprintf("%s. Do not list it in %s, which would narrow the Sidecars of %s. "+
+			"Delete it, and specify this environment's own directory with --update.", undeployed, s.nameOf(k), s.describeAll(others))
+	}
+	return fmt.Sprintf("%s. Add %s to the resources of %s.", undeployed, path.Base(s.path), s.nameOf(k))
+}
+
+// enclosingKustomization returns the path of the kustomization beside the target, or "".
+func (w *workTree) enclosingKustomization() string {
+	k := kustomize.File(source.Open(nil, path.Dir(w.path)))
+	if k.IsZero() {
+		return ""
+	}
+	return w.realPath(k.Key())
+}
