@@ -350,6 +350,9 @@ func workload(c *coder, w *snapshot.Workload) {
 	if c.format >= 14 {
 		c.row(&w.ManualRollout)
 	}
+	if c.format >= 16 {
+		c.row(&w.SelectedIstioLabels)
+	}
 }
 
 func istiod(c *coder, i *snapshot.Istiod) {

@@ -2,6 +2,8 @@ package snapshot
 
 import (
 	"reflect"
+	"slices"
+	"strings"
 
 	extensionsv1alpha1 "istio.io/client-go/pkg/apis/extensions/v1alpha1"
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
@@ -15,6 +17,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	k8snetworkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -86,7 +89,38 @@ func (b *Builder) addWorkloadKind(obj runtime.Object, src result.Source) bool {
 		return false
 	}
 	b.snap.Workloads[len(b.snap.Workloads)-1].ManualRollout = hasManualRollout(obj)
+	b.snap.Workloads[len(b.snap.Workloads)-1].SelectedIstioLabels = selectedIstioLabels(obj)
 	return true
+}
+
+func selectedIstioLabels(obj runtime.Object) (keys []string) {
+	var selector *metav1.LabelSelector
+	switch o := obj.(type) {
+	case *appsv1.Deployment:
+		selector = o.Spec.Selector
+	case *appsv1.StatefulSet:
+		selector = o.Spec.Selector
+	case *appsv1.DaemonSet:
+		selector = o.Spec.Selector
+	case *appsv1.ReplicaSet:
+		selector = o.Spec.Selector
+	}
+	if selector == nil {
+		return nil
+	}
+	add := func(key string) {
+		if strings.Contains(key, "istio.io/") {
+			keys = append(keys, key)
+		}
+	}
+	for key := range selector.MatchLabels {
+		add(key)
+	}
+	for _, requirement := range selector.MatchExpressions {
+		add(requirement.Key)
+	}
+	slices.Sort(keys)
+	return keys
 }
 
 func hasManualRollout(obj runtime.Object) bool {

@@ -330,6 +330,8 @@ type Workload struct {
 	// ManualRollout is true if a change to the template replaces no pods, or only some: the update strategy is OnDelete or has a
 	// partition, or the Deployment is paused. It is false in a snapshot of format 13 or less.
 	ManualRollout bool `json:"-"`
+	// SelectedIstioLabels are the keys of Istio's labels in the selector, which is immutable. It is nil in a snapshot of format 15 or less.
+	SelectedIstioLabels []string `json:"-"`
 }
 
 // OwnerRef names a controller.
