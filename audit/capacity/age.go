@@ -17,10 +17,10 @@ const ageFlag = "--keepaliveMaxServerConnectionAge"
 // chartAge is what the chart sets it to, in seconds.
 const chartAge = 1800
 
-// connectionAge is after how many seconds istiod ends a connection, so that it is
+// ConnectionAge is after how many seconds istiod ends a connection, so that it is
 // made anew, on any pod. The binary never does without the flag, which the chart
 // sets (CP-6; pkg/keepalive/options.go).
-func connectionAge(i *snapshot.Istiod) result.Figure {
+func ConnectionAge(i *snapshot.Istiod) result.Figure {
 	if i == nil {
 		return result.Figure{Value: chartAge, From: result.Presumed, Text: "Helm chart default, because the input has no istiod Deployment"}
 	}

@@ -171,7 +171,7 @@ func (q *Question) istiod(c *result.ControlPlane, load result.Load, others []map
 	e.Cluster = c.Cluster
 	e.attach(q.Snapshot)
 	e.Settings = e.pod.settings()
-	e.Settings.Replicas, e.Settings.ConnectionAge = e.replicas(), connectionAge(found)
+	e.Settings.Replicas, e.Settings.ConnectionAge = e.replicas(), ConnectionAge(found)
 	e.Settings.MaxSurge, e.Settings.MaxUnavailable = e.strategy()
 	if l := e.loadOf(&e.Load, 1, &e.Settings); l.quiet() < filePages {
 		e.Calibration = nil // it was fitted to another mesh

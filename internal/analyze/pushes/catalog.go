@@ -22,6 +22,7 @@ type catalog struct {
 	causes       []*cause
 	attributions map[pushlog.Push]*attribution
 	clients      *clients
+	schedule     *schedule
 	// ambient is the effect whose unit is one logged byte of ambient mode's workloads. It is nil if the log has none.
 	ambient  *effect
 	isLegacy bool
@@ -44,6 +45,7 @@ func newCatalog(log *pushlog.Log, current *audit.Computation) *catalog {
 	}
 	r.finish()
 	c.clients = newClients(log, current)
+	c.schedule = c.newSchedule()
 	c.prices = c.pricesIn(current)
 	for _, a := range c.attributions {
 		c.limitToOnePush(a.shares)

@@ -21,7 +21,8 @@ type requestReason int
 const (
 	newPod requestReason = iota
 	reconnection
-	subscription // a connected proxy learned of new clusters or listeners
+	scheduledReconnection // see Workload.reasonOf
+	subscription          // a connected proxy learned of new clusters or listeners
 )
 
 // client is a proxy of the log.
@@ -75,7 +76,7 @@ func newClients(log *pushlog.Log, current *audit.Computation) *clients {
 			continue
 		}
 		switch {
-		case proxy.Connections == 0:
+		case len(proxy.Connections) == 0:
 			found.reason = subscription
 		case proxy.Reconnects(), c.ranBefore(proxy, start):
 			found.reason = reconnection

@@ -33,7 +33,10 @@ func (w *Workload) connectionRows() (rows []*row) {
 	})
 	isLarge := func(bytes int64) bool { return float64(bytes) >= ownRowShare*float64(w.period.Sent.Requested) }
 	groupOf := func(p *pushlog.Proxy) connectionGroup {
-		group := connectionGroup{reason: w.clients.byProxy[p].reason, namespace: p.Namespace}
+		group := connectionGroup{reason: w.reasonOf(p), namespace: p.Namespace}
+		if group.reason == scheduledReconnection {
+			return connectionGroup{reason: scheduledReconnection}
+		}
 		if requests[p].Connections >= loopConnections && isLarge(requests[p].Bytes) {
 			group.loop = p
 		}
@@ -62,7 +65,7 @@ func (w *Workload) connectionRows() (rows []*row) {
 }
 
 func (w *Workload) connectionRow(reason requestReason, proxies []*pushlog.Proxy) *row {
-	r := &row{cause: &cause{connections: &Connections{Pods: len(proxies), Reconnecting: reason == reconnection}}}
+	r := &row{cause: &cause{connections: &Connections{Pods: len(proxies), Reconnecting: reason != newPod}}}
 	// New pods and groups of pods are a sample of those on all istiod pods. One reconnecting pod has no counterparts there.
 	isOnePod := reason == reconnection && len(proxies) == 1
 	scale := w.forMesh(1)
@@ -90,6 +93,11 @@ func (w *Workload) connectionRow(reason requestReason, proxies []*pushlog.Proxy)
 		r.connections = nil
 		r.label = "Subscriptions of connected proxies"
 		r.why = count + " requested the endpoints or routes of new clusters and listeners"
+		return r
+	case scheduledReconnection:
+		r.connections.Scheduled = true
+		r.label = "Reconnections at the maximum connection age"
+		r.why = w.schedule.explain(count)
 		return r
 	case reconnection:
 		r.label = "Reconnections "

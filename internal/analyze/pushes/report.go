@@ -79,6 +79,8 @@ type Connections struct {
 	// True if the pods had been connected before. Otherwise, the log shows one connection of each, as for a new pod.
 	Reconnecting bool `json:"reconnecting"`
 	Pods         int  `json:"pods"` // number of different pods
+	// True if the pods reconnect no more often than istiod's maximum connection age requires.
+	Scheduled bool `json:"scheduled,omitempty"`
 	// Their namespaces, largest traffic first.
 	Namespaces []string `json:"namespaces"`
 	// Their workloads as "namespace/name", largest traffic first. If the mesh lacks one, its name is derived from the pod's.

@@ -110,7 +110,7 @@ func (c *catalog) missingNames() (missing []string, named int) {
 		}
 	}
 	for proxy, found := range c.clients.byProxy {
-		if proxy.IsEnvoy && (proxy.Connections == 0 || found.reason == reconnection) {
+		if proxy.IsEnvoy && (len(proxy.Connections) == 0 || found.reason == reconnection) {
 			isInMesh["workload "+found.workload.String()] = found.isInMesh
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -71,6 +72,8 @@ type Log struct {
 	// Warnings describe the input that could not be used.
 	Warnings []string
 
+	terminations map[string]time.Time // the first end of a connection, by POD.NAMESPACE
+
 	runs []*run
 	seen map[string]*history // by the prefix of the lines
 
@@ -83,6 +86,7 @@ func (l *Log) Read(name string, r io.Reader) error {
 	if l.Pushes == nil {
 		l.Totals = *newTotals()
 		l.Proxies = map[string]*Proxy{}
+		l.terminations = map[string]time.Time{}
 		l.seen = map[string]*history{}
 	}
 	text, err := userfile.TextStream(r)

@@ -170,7 +170,7 @@ func TestLines(t *testing.T) {
 	if diff := cmp.Diff(want, log.Pushes); diff != "" {
 		t.Errorf("the push during start-up must be omitted (-want +got):\n%s", diff)
 	}
-	if log.Sent != (pushlog.Sent{Pushed: 512, Requested: 1_200_000, Ambient: 200}) || log.Proxies["a.b"].Connections != 1 {
+	if log.Sent != (pushlog.Sent{Pushed: 512, Requested: 1_200_000, Ambient: 200}) || len(log.Proxies["a.b"].Connections) != 1 {
 		t.Errorf("got %+v and %+v", log.Sent, log.Proxies["a.b"])
 	}
 }

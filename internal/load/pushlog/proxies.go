@@ -1,6 +1,8 @@
 package pushlog
 
 import (
+	"bytes"
+	"slices"
 	"strings"
 	"time"
 )
@@ -9,14 +11,51 @@ import (
 type Proxy struct {
 	Pod, Namespace string
 	IsEnvoy        bool // false for a ztunnel
-	Connections    int
+	// Connections has the Unix time of each connection, in seconds and in ascending order.
+	Connections []int64
 
-	firstPush, firstConnection time.Time
+	// firstActivity is the first push to the proxy, or the first end of a connection.
+	firstActivity time.Time
 }
 
 // Reconnects reports whether the proxy had a connection before one that the log shows.
 func (p *Proxy) Reconnects() bool {
-	return p.Connections > 1 || !p.firstPush.IsZero() && p.firstPush.Before(p.firstConnection)
+	return len(p.Connections) > 1 || len(p.Connections) == 1 && !p.firstActivity.IsZero() && p.firstActivity.Unix() < p.Connections[0]
+}
+
+var (
+	connectionMarker = []byte("ADS: ")
+	terminatedMarker = []byte(" terminated")
+)
+
+// terminatedNode returns the node of a line such as `ADS: "10.0.0.1:4000" cart-0.shop-17 terminated`, or nil.
+func terminatedNode(line []byte) []byte {
+	_, message, _ := bytes.Cut(line, connectionMarker)
+	subject, _, found := bytes.Cut(message, terminatedMarker)
+	id := subject[bytes.LastIndexByte(subject, ' ')+1:]
+	counter := bytes.LastIndexByte(id, '-')
+	if !found || counter <= 0 {
+		return nil
+	}
+	return id[:counter]
+}
+
+// addTermination records the end of a connection. It adds no proxy, because the node might receive nothing in the log.
+func (l *Log) addTermination(node []byte, at time.Time) {
+	first, known := l.terminations[string(node)]
+	if known && at.Before(first) || !known && len(l.terminations) < maxPushes {
+		l.terminations[string(node)] = at
+	}
+}
+
+// settleProxies makes the proxies independent of the order of lines and files.
+func (l *Log) settleProxies() {
+	for node, proxy := range l.Proxies {
+		slices.Sort(proxy.Connections)
+		if at := l.terminations[node]; !at.IsZero() {
+			keepEarliest(&proxy.firstActivity, at.Add(-time.Second)) // a proxy can reconnect within the same second
+		}
+	}
 }
 
 // proxyOf returns the proxy of a node, which is POD.NAMESPACE. Only the pod's name can contain dots.

@@ -78,6 +78,9 @@ func (r *reader) parse(p *pod, line []byte) bool {
 	if !r.export.isTimeField(line) {
 		p.idle.include(r.idleTimeOf(line))
 	}
+	if node := terminatedNode(line); node != nil {
+		r.log.addTermination(node, r.secondOf(line))
+	}
 	if _, after, found := bytes.Cut(line, triggerMarker); found {
 		keys, _, isComplete := bytes.Cut(after, []byte("]"))
 		if isComplete && len(keys) > 0 && p.triggers.Len() < maxLineBytes {
@@ -155,11 +158,10 @@ func (r *reader) addResponse(p *pod, before, after []byte, at time.Time) bool {
 	isFirstRequest := string(sent.xdsType) == "CDS" || string(sent.xdsType) == "WADS" // of an Envoy or a ztunnel
 	switch {
 	case !sent.requested:
-		keepEarliest(&proxy.firstPush, at)
+		keepEarliest(&proxy.firstActivity, at)
 	case isFirstRequest:
-		keepEarliest(&proxy.firstConnection, at)
 		requests.Connections = 1
-		proxy.Connections++
+		proxy.Connections = append(proxy.Connections, at.Unix())
 		r.connections++
 		p.hasConnections = true
 	}
@@ -177,6 +179,7 @@ func (r *reader) addResponse(p *pod, before, after []byte, at time.Time) bool {
 }
 
 func (r *reader) finish() {
+	r.log.settleProxies()
 	for _, p := range r.pods {
 		r.commit(p)
 		switch {
