@@ -248,7 +248,7 @@ ztunnel-conformance: conformance-build ## Compare the request simulation with re
 # A measurement mostly waits for Envoy to become idle, so several run concurrently. An interrupted run resumes from bin/shapes.
 .PHONY: proxy-memory proxy-memory-fit
 proxy-memory: conformance-build ## Measure real Envoys again and fit the proxy memory model (needs ENVOY=BINARY, and root or sudo)
-	set -e; for set in fitted unseen waypoints; do \
+	set -e; for set in fitted unseen waypoints lua-fitted lua-unseen; do \
 	  $(GO) run ./internal/dev/shape/cmd internal/predict/proxymem/testdata/$$set.jsonl bin/shapes/$$set; \
 	  (cd conformance && $(ENVOYS) -memory -jobs 3 ../bin/shapes/$$set/*) > bin/$$set.jsonl; \
 	  mv bin/$$set.jsonl internal/predict/proxymem/testdata/; done

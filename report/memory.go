@@ -30,6 +30,8 @@ func memoryCell(bytes int64) string {
 	return textui.Memory(bytes)
 }
 
+const unpricedFilters = "the unknown memory of Wasm or native filter modules"
+
 func printProxyMemory(w *textui.Printer, a *result.Audit, m result.ProxyMemory) {
 	if m.StartBytes == 0 {
 		return
@@ -45,6 +47,9 @@ func printProxyMemory(w *textui.Printer, a *result.Audit, m result.ProxyMemory) 
 		text += "; limit " + textui.Memory(m.LimitBytes) + assumed[m.LimitAssumed]
 	}
 	w.Text(text + ". " + MemoryCaveat(&a.Mesh))
+	if m.UnpricedFilters {
+		w.Text("The estimate also excludes " + unpricedFilters + ".")
+	}
 	if m.MeasuredBytes > 0 {
 		w.Text("Measured memory: " + textui.Memory(m.MeasuredBytes) + ", the istio-proxy container's highest usage in the last hour.")
 	}
@@ -57,10 +62,10 @@ func signedMemory(bytes int64) string {
 	return textui.Memory(bytes)
 }
 
-// memoryChangeText is empty unless the change is a migration, or the total or one proxy changes by at least 1%.
+// memoryChangeText is empty unless the change is a migration, adds an unpriced filter, or the total or one proxy changes by at least 1%.
 func memoryChangeText(m result.MemoryChange) string {
 	most := m.MostPercent
-	if total := m.Total.Percent(); max(total, -total, most.Bytes.Percent()) < 1 && !isMigration(m.Ambient) {
+	if total := m.Total.Percent(); max(total, -total, most.Bytes.Percent()) < 1 && !isMigration(m.Ambient) && m.NewlyUnpriced == 0 {
 		return ""
 	}
 	a := cmp.Or(m.Ambient, &result.AmbientChange{})
@@ -68,6 +73,9 @@ func memoryChangeText(m result.MemoryChange) string {
 	before, after := textui.Memory(most.Bytes.Base), textui.Memory(most.Bytes.Head)
 	if most.Bytes.Percent() >= 1 && before != after {
 		text += fmt.Sprintf("; %s grows most, from %s to %s", most.Workload, before, after)
+	}
+	if m.NewlyUnpriced > 0 {
+		text += "; this excludes " + unpricedFilters + " on " + count(m.NewlyUnpriced, "proxy", "proxies")
 	}
 	return text
 }

@@ -22,13 +22,20 @@ func compareMemory(base, head *result.Audit) (out result.MemoryChange) {
 		return workloadOf(a, p)
 	}
 	before := map[workloadKey]int64{}
+	wasUnpriced := map[workloadKey]bool{}
 	for i := range base.Proxies {
 		k := key(base, &base.Proxies[i])
+		if base.Proxies[i].Memory.UnpricedFilters {
+			wasUnpriced[k] = true
+		}
 		before[k] = max(before[k], base.Proxies[i].Memory.StartBytes)
 	}
 	for i := range head.Proxies {
 		p := &head.Proxies[i]
 		growth := result.Growth{Base: before[key(head, p)], Head: p.Memory.StartBytes}
+		if p.Memory.UnpricedFilters && growth.Base > 0 && !p.Idle && !wasUnpriced[key(head, p)] {
+			out.NewlyUnpriced++
+		}
 		if growth.Base == 0 || growth.Percent() <= out.MostPercent.Bytes.Percent() && growth.Delta() <= out.MostBytes.Bytes.Delta() {
 			continue
 		}

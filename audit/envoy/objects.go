@@ -23,13 +23,15 @@ func ClusterObjects(c *clusterv3.Cluster) (out result.EnvoyObjects) {
 
 // RouteConfigurationObjects counts the routes of a route configuration.
 func RouteConfigurationObjects(rc *routev3.RouteConfiguration) (out result.EnvoyObjects) {
+	addFilterSettings(&out, rc.GetTypedPerFilterConfig())
 	for _, host := range rc.GetVirtualHosts() {
+		addFilterSettings(&out, host.GetTypedPerFilterConfig())
 		out.Add(RouteObjects(host.GetRoutes()))
 	}
 	return out
 }
 
-// RouteObjects counts routes and their regular expressions.
+// RouteObjects counts routes, their regular expressions and their Lua scripts.
 func RouteObjects(routes []*routev3.Route) (out result.EnvoyObjects) {
 	count := func(isRegex bool) {
 		if isRegex {
@@ -38,6 +40,7 @@ func RouteObjects(routes []*routev3.Route) (out result.EnvoyObjects) {
 	}
 	for _, r := range routes {
 		out.Routes++
+		addFilterSettings(&out, r.GetTypedPerFilterConfig())
 		count(r.GetMatch().GetSafeRegex() != nil)
 		count(r.GetRoute().GetRegexRewrite() != nil)
 		for _, header := range r.GetMatch().GetHeaders() {

@@ -1,5 +1,9 @@
 package result
 
+import (
+	"math"
+)
+
 // ProxyMemory is the estimated memory of an idle Envoy or ztunnel. It excludes the agent, Istio's metrics and traffic,
 // so it is a lower bound for the container.
 type ProxyMemory struct {
@@ -18,16 +22,27 @@ type ProxyMemory struct {
 	LocalPods int32 `json:"localPods,omitempty"`
 	// With --prometheus, the highest working set of the istio-proxy container in the last hour; omitted if it has no metrics.
 	MeasuredBytes int64 `json:"measuredBytes,omitempty"`
+	// True if the proxy runs code whose memory is unknown, such as a Wasm module. The estimate excludes that memory.
+	UnpricedFilters bool `json:"unpricedFilters,omitempty"`
 }
 
 // EnvoyObjects counts the parts of an xDS resource that take much more memory than their size suggests.
-type EnvoyObjects struct{ TLSContexts, Routes, Regexes int32 }
+type EnvoyObjects struct {
+	TLSContexts, Routes, Regexes int32
+	// LuaScripts counts a script once for each filter chain or route that has it. LuaBytes is the total size of these copies.
+	LuaScripts, LuaBytes int32
+	// UnpricedFilters run code that is not in the configuration, such as a Wasm module.
+	UnpricedFilters int32
+}
 
 // Add adds the counts of another resource or part.
 func (o *EnvoyObjects) Add(other EnvoyObjects) {
 	o.TLSContexts += other.TLSContexts
 	o.Routes += other.Routes
 	o.Regexes += other.Regexes
+	o.LuaScripts += other.LuaScripts
+	o.LuaBytes = int32(min(int64(o.LuaBytes)+int64(other.LuaBytes), math.MaxInt32))
+	o.UnpricedFilters += other.UnpricedFilters
 }
 
 // MemoryChange compares the start-up memory of proxies.
@@ -39,6 +54,8 @@ type MemoryChange struct {
 	MostBytes ProxyGrowth `json:"mostBytes,omitzero"`
 	// True if one side is a saved report without memory estimates.
 	Unknown bool `json:"unknown,omitempty"`
+	// Number of proxies that start to run a filter whose memory is unknown, such as a Wasm module.
+	NewlyUnpriced int `json:"newlyUnpriced,omitempty"`
 	// The totals for each kind of proxy; omitted without ambient mode.
 	Ambient *AmbientChange `json:"ambient,omitempty"`
 }

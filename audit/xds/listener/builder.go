@@ -2,6 +2,7 @@
 package listener
 
 import (
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
 	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
 	"github.com/mesh-audit/mesh-audit/audit/xds/route"
@@ -17,6 +18,8 @@ type Builder struct {
 	listeners     listenerMemo
 	inboundShapes *inboundShapes
 	patchKeys     map[*patch.Set]string // see patchKey
+
+	extensionObjects map[string]result.EnvoyObjects // see objectsOf; nil until it is needed
 }
 
 // New makes a Builder for a run.

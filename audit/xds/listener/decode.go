@@ -20,7 +20,8 @@ type decodedChain struct {
 	// content is the chain's, without the hosts in its routes' operations.
 	content                       result.Digest
 	targets, operations, failures []string
-	extensions                    []string // the filters whose configuration comes from ECDS
+	extensions                    []string            // the filters whose configuration comes from ECDS
+	objects                       result.EnvoyObjects // of the other filters
 }
 
 func (b *Builder) decode(fc *listenerv3.FilterChain) *decodedChain {
@@ -34,6 +35,7 @@ func (b *Builder) decode(fc *listenerv3.FilterChain) *decodedChain {
 			if f.GetConfigDiscovery() != nil {
 				c.extensions = append(c.extensions, f.GetName())
 			}
+			c.objects.Add(envoy.FilterObjects(f.GetTypedConfig()))
 			if managers[i] != nil {
 				c.addManager(managers[i], f, fc)
 			}
@@ -52,7 +54,10 @@ func (c *decodedChain) addManager(m *hcmv3.HttpConnectionManager, f *listenerv3.
 		site.sizes = []int{proto.Size(m.Tracing), proto.Size(m), proto.Size(f.GetTypedConfig()), proto.Size(f), proto.Size(fc)}
 		c.tagSites = append(c.tagSites, *site)
 	}
+	inline := envoy.RouteConfigurationObjects(m.GetRouteConfig()) // the listener's size accounts for the routes themselves
+	c.objects.Add(result.EnvoyObjects{LuaScripts: inline.LuaScripts, LuaBytes: inline.LuaBytes})
 	for _, h := range m.GetHttpFilters() {
+		c.objects.Add(envoy.FilterObjects(h.GetTypedConfig()))
 		if h.GetConfigDiscovery() != nil {
 			c.extensions = append(c.extensions, h.GetName())
 		}
@@ -64,6 +69,7 @@ type decodedListener struct {
 	parts      []result.Part
 	tagSites   []tagSite
 	extensions []string // sorted
+	objects    result.EnvoyObjects
 }
 
 func (b *Builder) decodeListener(l *listenerv3.Listener, origins chainOrigins) (out decodedListener) {
@@ -79,6 +85,7 @@ func (b *Builder) decodeListener(l *listenerv3.Listener, origins chainOrigins) (
 		c := decoded[fc]
 		parts[i].Digest = b.Digests.Join([]result.Digest{c.content}, c.operations...)
 		parts[i].Fails = c.failures
+		out.objects.Add(b.objectsOf(c))
 	}
 	out.parts = parts
 	slices.Sort(out.extensions)

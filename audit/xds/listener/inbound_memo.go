@@ -197,6 +197,7 @@ func (in *inboundBuilder) ofShape(shape *inboundShape) *result.Resource {
 	operations := in.operations()
 	for i := range shape.chains {
 		c := &shape.chains[i]
+		r.Objects.Add(in.objectsOf(c.decodedChain))
 		grown := 0
 		if c.port >= 0 {
 			grown = operations[c.port] - shape.operations[c.port]

@@ -37,6 +37,7 @@ func (b *Builder) resourceOf(l *listenerv3.Listener, origins chainOrigins, becau
 	}
 	decoded := b.decodeListener(l, origins)
 	r.Parts, r.Digest, r.Message = decoded.parts, b.Digests.Listener(l), b.Retained(l)
+	r.Objects = decoded.objects
 	if b.filters.MayDiscover() && len(decoded.extensions) > 0 {
 		b.filters.NoteDiscovered(r, decoded.extensions)
 	}

@@ -25,7 +25,8 @@ type builtListener struct {
 	growth     []result.Contribution
 	// sized are the parts with the bytes of proxies for which the listener has
 	// the bytes of the key.
-	sized map[int64][]result.Part
+	sized   map[int64][]result.Part
+	objects result.EnvoyObjects
 }
 
 // listenerMemo keeps built listeners: the same service listens alike in every
@@ -104,6 +105,7 @@ func (o *outboundBuilder) listenerOf(built *builtListener) *Listener {
 	}
 	out := &Listener{Routes: built.routes, tags: built.tags}
 	out.Name, out.Digest, out.Message, out.Contributions = built.name, built.digest, built.message, built.growth
+	out.Objects = built.objects
 	out.Bytes = built.tags.bytesFor(o.own)
 	out.Parts = built.partsFor(o.own, out.Bytes)
 	if len(built.extensions) > 0 {

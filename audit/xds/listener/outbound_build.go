@@ -227,6 +227,7 @@ func (o *outboundBuilder) measure(l *listenerv3.Listener, origins map[*listenerv
 	if o.filters.MayDiscover() {
 		built.extensions = decoded.extensions
 	}
+	built.objects = decoded.objects
 	built.tags = &tagged{bytes: o.Size(l), own: o.own, sites: decoded.tagSites, conventional: o.conventional}
 	built.growth = o.patcher.Contributions(l.Name, built.tags.bytes)
 	return built
@@ -239,7 +240,9 @@ func (o *outboundBuilder) added() []*Listener {
 		l := &Listener{}
 		l.Name = a.Listener.Name
 		l.Digest = o.Digests.Listener(a.Listener)
-		l.Parts = o.decodeListener(a.Listener, a.Origins()).parts
+		decoded := o.decodeListener(a.Listener, a.Origins())
+		l.Parts = decoded.parts
+		l.Objects = decoded.objects
 		l.Routes = envoy.RouteNames(l.Parts)
 		l.Bytes, l.Message = o.Size(a.Listener), o.Retained(a.Listener)
 		o.filters.NoteExtensions(&l.Resource, a.Listener)

@@ -16,6 +16,7 @@ var Parameters = []string{
 	"endpoints", "subsets", "routes", "regexes", // for each of those services
 	"headless", "dns", "policies", "tlshosts", // pods of a headless Service, ServiceEntries, rules on the client, gateway servers
 	"plaintext", "gateway", "waypoint", "allstats", "zones", // switches
+	"lua", "luaecds", "luaroutes", "lualines", // Lua scripts on each chain, from ECDS and on each route, and the extra lines of each
 	"concurrency",
 }
 
@@ -52,6 +53,7 @@ func ChangedMesh(p map[string]int) []byte { return (&generator{p: p, changed: tr
 func (g *generator) mesh() []byte {
 	p := g.p
 	g.client()
+	g.luaFilters()
 	for _, kind := range Parameters[:4] {
 		for i := range p[kind] {
 			g.server(kind, i)

@@ -13,6 +13,7 @@ var startModel = Model{
 	DownstreamTLS: {Fixed: 19484, PerWorker: 0, Stats: 0},
 	Route:         {Fixed: 8017, PerWorker: 0, Stats: 0},
 	Regex:         {Fixed: 6205, PerWorker: 0, Stats: 0},
+	LuaScript:     {Fixed: 90112, PerWorker: 90112, Stats: 0},
 }
 
 var replacementModel = Model{

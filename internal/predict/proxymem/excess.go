@@ -33,7 +33,7 @@ func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
 	if s.WorkersAssumed {
 		s.Workers = 1
 	}
-	// A very large filter chain may contain plain text, such as a Lua script, which takes less memory than rules of its size.
+	// A very large filter chain may contain plain text, such as a JWKS, which takes less memory than rules of its size.
 	const maxChainKB = 8
 	c = new(*c)
 	c[ListenerKB] = min(c[ListenerKB], maxChainKB*c[FilterChain])
@@ -90,6 +90,11 @@ func limitSource(p *mesh.Proxy, s Settings) (field, text string) {
 
 // largestCause names the part of the configuration, or the setting, that takes the most memory.
 func largestCause(c *Counts, s Settings) (text string, byWorkers bool) {
+	lua := StartBytes(&Counts{LuaScript: c[LuaScript], LuaKB: c[LuaKB]}, s)
+	if 2*lua > StartBytes(c, s) && s.Workers > assumedWorkers {
+		return fmt.Sprintf("Lua scripts, which each of %d worker threads loads %s (%s)",
+			s.Workers, textui.Count(int(c[LuaScript]), "time", "times"), textui.Memory(lua)), true
+	}
 	few := s
 	few.Workers = min(s.Workers, assumedWorkers)
 	most := StartBytes(c, s) - StartBytes(c, few)
@@ -102,6 +107,7 @@ func largestCause(c *Counts, s Settings) (text string, byWorkers bool) {
 		{[]Unit{Endpoint}, "endpoint", "endpoints"},
 		{[]Unit{FilterChain, Listener, ListenerKB, HTTPChain, DownstreamTLS}, "filter chain", "filter chains"},
 		{[]Unit{Route, Regex}, "route", "routes"},
+		{[]Unit{LuaScript, LuaKB}, "copy of a Lua script", "copies of Lua scripts"},
 	} {
 		var only Counts
 		for _, unit := range part.units {

@@ -29,6 +29,9 @@ const (
 	DownstreamTLS
 	Route
 	Regex
+	LuaScript // has a Lua state on each worker and on the main thread
+	LuaKB
+	UnpricedFilter // has an unknown cost
 
 	Units // the number of units
 )
@@ -72,9 +75,12 @@ func Count(xdsType string, resources []*result.Resource) (c Counts) {
 	for _, r := range resources {
 		objects.Add(r.Objects)
 		endpoints += r.Endpoints
+		c[LuaKB] += float64(r.Objects.LuaBytes) / 1024
 	}
 	c[Endpoint], c[UpstreamTLS] = float64(endpoints), float64(objects.TLSContexts)
 	c[Route], c[Regex] = float64(objects.Routes), float64(objects.Regexes)
+	c[LuaScript] = float64(objects.LuaScripts)
+	c[UnpricedFilter] = float64(objects.UnpricedFilters)
 	switch xdsType {
 	case "cds":
 		c[Cluster] = float64(len(resources))
@@ -92,7 +98,7 @@ const waypointListenerWeight = 0.6
 
 func (c *Counts) addListener(r *result.Resource) {
 	c[Listener]++
-	kilobytes := float64(r.Bytes) / 1024
+	kilobytes := float64(max(0, r.Bytes-int64(r.Objects.LuaBytes))) / 1024
 	if r.Name == envoy.MainInternal {
 		kilobytes *= waypointListenerWeight
 	}
@@ -127,6 +133,7 @@ func Estimate(c *Counts, s Settings) result.ProxyMemory {
 	return result.ProxyMemory{
 		StartBytes: start, PeakBytes: start + replacementModel.Bytes(c, s.Workers, s.Stats),
 		Workers: s.Workers, WorkersAssumed: s.WorkersAssumed, LimitBytes: s.Limit, LimitAssumed: s.LimitAssumed(),
+		UnpricedFilters: c[UnpricedFilter] > 0,
 	}
 }
 

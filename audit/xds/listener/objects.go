@@ -1,0 +1,48 @@
+package listener
+
+import (
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	"google.golang.org/protobuf/encoding/protojson"
+	networking "istio.io/api/networking/v1alpha3"
+
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+)
+
+// objectsOf counts the scripts and modules of a chain. Envoy instantiates a filter from ECDS for each chain that refers to it.
+func (b *Builder) objectsOf(c *decodedChain) result.EnvoyObjects {
+	out := c.objects
+	for _, name := range c.extensions {
+		if b.extensionObjects == nil {
+			b.extensionObjects = countExtensions(b.View.EnvoyFilters)
+		}
+		objects, isFromEnvoyFilter := b.extensionObjects[name]
+		if !isFromEnvoyFilter { // a WasmPlugin
+			objects.UnpricedFilters = 1
+		}
+		out.Add(objects)
+	}
+	return out
+}
+
+// countExtensions returns the objects of the extension configurations that EnvoyFilters add, by name.
+func countExtensions(filters []*snapshot.EnvoyFilter) map[string]result.EnvoyObjects {
+	byName := map[string]result.EnvoyObjects{}
+	for _, f := range filters {
+		for _, p := range f.Spec.GetConfigPatches() {
+			if p.GetApplyTo() != networking.EnvoyFilter_EXTENSION_CONFIG {
+				continue
+			}
+			config := &corev3.TypedExtensionConfig{}
+			text, err := protojson.Marshal(p.GetPatch().GetValue())
+			if err == nil {
+				err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, config)
+			}
+			if err == nil {
+				byName[config.GetName()] = envoy.FilterObjects(config.GetTypedConfig())
+			}
+		}
+	}
+	return byName
+}
