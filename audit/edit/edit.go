@@ -2,94 +2,39 @@
 package edit
 
 import (
-	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
+	"slices"
+	"strings"
 	"time"
 
-	networking "istio.io/api/networking/v1alpha3"
-	security "istio.io/api/security/v1beta1"
-	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
-	securityv1 "istio.io/client-go/pkg/apis/security/v1"
-	corev1 "k8s.io/api/core/v1"
-	netv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/generated"
 )
 
-type (
-	virtualServices  = []snapshot.Config[*networking.VirtualService]
-	destinationRules = []snapshot.Config[*networking.DestinationRule]
-	gateways         = []snapshot.Config[*networking.Gateway]
-	sidecars         = []snapshot.Config[*networking.Sidecar]
-
-	authorizationPolicies  = []snapshot.Config[*security.AuthorizationPolicy]
-	requestAuthentications = []snapshot.Config[*security.RequestAuthentication]
-	peerAuthentications    = []snapshot.Config[*security.PeerAuthentication]
-)
-
-// kind is one whose objects can be edited.
-type kind struct {
-	find func(*snapshot.Snapshot, snapshot.Key) (*snapshot.Meta, any)
-	make func() runtime.Object
-}
-
-var kinds = map[string]kind{
-	"Service":               {in(func(s *snapshot.Snapshot) []snapshot.Config[*corev1.ServiceSpec] { return s.Services }), func() runtime.Object { return &corev1.Service{} }},
-	"VirtualService":        {in(func(s *snapshot.Snapshot) virtualServices { return s.VirtualServices }), func() runtime.Object { return &networkingv1.VirtualService{} }},
-	"DestinationRule":       {in(func(s *snapshot.Snapshot) destinationRules { return s.DestinationRules }), func() runtime.Object { return &networkingv1.DestinationRule{} }},
-	"Gateway":               {in(func(s *snapshot.Snapshot) gateways { return s.Gateways }), func() runtime.Object { return &networkingv1.Gateway{} }},
-	"Sidecar":               {in(func(s *snapshot.Snapshot) sidecars { return s.Sidecars }), func() runtime.Object { return &networkingv1.Sidecar{} }},
-	"AuthorizationPolicy":   {in(func(s *snapshot.Snapshot) authorizationPolicies { return s.AuthorizationPolicies }), func() runtime.Object { return &securityv1.AuthorizationPolicy{} }},
-	"RequestAuthentication": {in(func(s *snapshot.Snapshot) requestAuthentications { return s.RequestAuthentications }), func() runtime.Object { return &securityv1.RequestAuthentication{} }},
-	"PeerAuthentication":    {in(func(s *snapshot.Snapshot) peerAuthentications { return s.PeerAuthentications }), func() runtime.Object { return &securityv1.PeerAuthentication{} }},
-	"ServiceEntry": {func(s *snapshot.Snapshot, k snapshot.Key) (*snapshot.Meta, any) {
-		if found := snapshot.Find(s.ServiceEntries, k); found != nil {
-			return &found.Meta, found.Spec
-		}
-		return nil, nil
-	}, func() runtime.Object { return &networkingv1.ServiceEntry{} }},
-	"NetworkPolicy": {
-		in(func(s *snapshot.Snapshot) []snapshot.Config[*netv1.NetworkPolicySpec] { return s.NetworkPolicies }),
-		func() runtime.Object { return &netv1.NetworkPolicy{} },
-	},
-	"Namespace": {func(s *snapshot.Snapshot, k snapshot.Key) (*snapshot.Meta, any) {
-		if found := snapshot.Find(s.Namespaces, k); found != nil {
-			return &found.Meta, nil
-		}
-		return nil, nil
-	}, func() runtime.Object { return &corev1.Namespace{} }},
-	snapshot.GatewayKind: {routing, func() runtime.Object { return &gatewayv1.Gateway{} }},
-	"HTTPRoute":          {routing, func() runtime.Object { return &gatewayv1.HTTPRoute{} }},
-	"GRPCRoute":          {routing, func() runtime.Object { return &gatewayv1.GRPCRoute{} }},
-	"TLSRoute":           {routing, func() runtime.Object { return &gatewayv1.TLSRoute{} }},
-	"TCPRoute":           {routing, func() runtime.Object { return &gatewayv1.TCPRoute{} }},
-	"ReferenceGrant":     {routing, func() runtime.Object { return &gatewayv1.ReferenceGrant{} }},
-}
-
-func routing(s *snapshot.Snapshot, k snapshot.Key) (*snapshot.Meta, any) {
-	if found := snapshot.Find(s.Routing, k); found != nil {
-		return &found.Meta, found.Spec
-	}
-	return nil, nil
-}
-
-func in[S any](list func(*snapshot.Snapshot) []snapshot.Config[S]) func(*snapshot.Snapshot, snapshot.Key) (*snapshot.Meta, any) {
-	return func(s *snapshot.Snapshot, k snapshot.Key) (*snapshot.Meta, any) {
-		if found := snapshot.Find(list(s), k); found != nil {
-			return &found.Meta, found.Spec
-		}
-		return nil, nil
-	}
+// apiVersions lists the kinds whose complete spec is in a snapshot.
+var apiVersions = map[string][]string{
+	"v1":                           {"Namespace", "Service"},
+	"networking.k8s.io/v1":         {"NetworkPolicy"},
+	"networking.istio.io/v1":       {"DestinationRule", "Gateway", "ServiceEntry", "Sidecar", "VirtualService"},
+	"networking.istio.io/v1alpha3": {"EnvoyFilter"},
+	"security.istio.io/v1":         {"AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication"},
+	"gateway.networking.k8s.io/v1": {snapshot.GatewayKind, "GRPCRoute", "HTTPRoute", "ReferenceGrant", "TCPRoute", "TLSRoute"},
 }
 
 // Apply returns a copy of the mesh with a fix made: what Fix.YAML has is added to the
 // place that Fix.Field names, items to a list, fields to an object; without a field it
 // is a new object. The copy shares with the mesh what it does not change.
+// The edited resource is validated like a manifest, and pods restart if their sidecar injection changes.
 func Apply(snap *snapshot.Snapshot, fix *result.Fix) (*snapshot.Snapshot, error) {
 	if name := fix.Object.Cluster; snap.OfCluster(name) != snap {
 		edited, err := Apply(snap.In(name), fix)
@@ -100,71 +45,71 @@ func Apply(snap *snapshot.Snapshot, fix *result.Fix) (*snapshot.Snapshot, error)
 		return snap.WithCluster(name, edited), nil
 	}
 	key := snapshot.Key{Kind: fix.Object.Kind, Namespace: fix.Object.Namespace, Name: fix.Object.Name}
-	of, known := kinds[key.Kind]
-	if !known {
-		return nil, fmt.Errorf("cannot edit resources of kind %s", key.Kind)
-	}
-	changed := of.make()
-	meta, spec := of.find(snap, key)
-	switch {
-	case fix.Field == "" && meta == nil:
-		if err := yaml.Unmarshal([]byte(fix.YAML), changed); err != nil {
-			return nil, err
-		}
-		return merge(snap, changed, key, result.Source{}), nil
-	case fix.Field == "":
-		return nil, fmt.Errorf("%s %s/%s already exists", key.Kind, key.Namespace, key.Name)
-	case meta == nil:
-		return nil, fmt.Errorf("cannot edit %s %s/%s, because the resource is not in the input", key.Kind, key.Namespace, key.Name)
-	}
-	object, err := plain(meta, spec)
+	original := generated.FindMeta(snap, key)
+	object, err := editedObject(snap, key, original, fix)
 	if err != nil {
 		return nil, err
 	}
-	var value any
-	if err := yaml.Unmarshal([]byte(fix.YAML), &value); err != nil {
-		return nil, fmt.Errorf("cannot edit %s: %w", fix.Field, err)
-	}
-	original, err := json.Marshal(object)
+	manifest, err := manifestOf(key.Kind, object)
 	if err != nil {
 		return nil, err
 	}
-	if err := set(object, fix.Field, value); err != nil {
-		return nil, err
+	original = cmp.Or(original, &snapshot.Meta{})
+	options := overlay.Options{Replace: true}
+	if namespace, _, _ := unstructured.NestedString(object, "metadata", "namespace"); namespace != key.Namespace {
+		options.Delete = []snapshot.Key{key}
 	}
-	text, err := json.Marshal(object)
+	edited, err := generated.Apply(context.Background(), snap, manifest, original.Source, options)
 	if err != nil {
 		return nil, err
 	}
-	if bytes.Equal(text, original) {
-		return nil, fmt.Errorf("%s of %s %s/%s already has this value", fix.Field, key.Kind, key.Namespace, key.Name)
+	if meta := generated.FindMeta(edited, key); meta != nil { // the manifest cannot express these
+		meta.Source = original.Source
+		meta.Provenance = original.Provenance
+		meta.ProviderAnnotations = original.ProviderAnnotations
 	}
-	if err := json.Unmarshal(text, changed); err != nil {
-		return nil, err
-	}
-	return merge(snap, changed, key, meta.Source), nil
+	return cmp.Or(overlay.Restarted(snap, edited), edited), nil
 }
 
-// merge puts an object into a copy of the mesh, in place of the one with the key.
-func merge(snap *snapshot.Snapshot, object runtime.Object, key snapshot.Key, from result.Source) *snapshot.Snapshot {
-	b := snapshot.NewBuilder()
-	b.Add(object, from)
-	added := b.Build()
-	if key.Kind != "Namespace" {
-		added.Namespaces = nil // those that are only mentioned
+// editedObject returns a resource with a fix, as decoded JSON. original is nil if the mesh does not have the resource.
+func editedObject(snap *snapshot.Snapshot, key snapshot.Key, original *snapshot.Meta, fix *result.Fix) (map[string]any, error) {
+	var value any
+	err := yaml.Unmarshal([]byte(fix.YAML), &value)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("cannot edit %s: %w", cmp.Or(fix.Field, key.Kind), err)
+	case fix.Field == "" && original == nil:
+		object := map[string]any{}
+		return object, set(object, "", value)
+	case fix.Field == "":
+		return nil, fmt.Errorf("%s %s/%s already exists", key.Kind, key.Namespace, key.Name)
+	case original == nil:
+		return nil, fmt.Errorf("cannot edit %s %s/%s, because the resource is not in the input", key.Kind, key.Namespace, key.Name)
 	}
-	if old := snapshot.Find(snap.ServiceEntries, key); old != nil && len(added.ServiceEntries) == 1 {
-		added.ServiceEntries[0].Allocated = old.Allocated
+	before, err := plain(original, snap.SpecOf(key))
+	if err != nil {
+		return nil, err
 	}
-	if old := snapshot.Find(snap.Routing, key); old != nil && len(added.Routing) == 1 {
-		added.Routing[0].Address = old.Address // a waypoint without an address is bypassed
+	if key.Kind == "Namespace" { // the user writes a manifest for a synthesized one
+		unstructured.RemoveNestedField(before, "metadata", "annotations", snapshot.AssumedAnnotation)
 	}
-	out := *snap
-	rows := added.Tables()
-	for i, t := range out.Tables() {
-		t.Merge(rows[i], func(m *snapshot.Meta) bool { return m.Key() == key })
+	object := runtime.DeepCopyJSON(before)
+	err = set(object, fix.Field, value)
+	if err == nil && reflect.DeepEqual(object, before) {
+		err = fmt.Errorf("%s of %s %s/%s already has this value", fix.Field, key.Kind, key.Namespace, key.Name)
 	}
-	return &out
+	return object, err
+}
+
+func manifestOf(kind string, object map[string]any) ([]byte, error) {
+	for version, kinds := range apiVersions {
+		if slices.Contains(kinds, kind) {
+			object["apiVersion"] = version
+			object["kind"], _, _ = strings.Cut(kind, ".")
+			return json.Marshal(object)
+		}
+	}
+	return nil, fmt.Errorf("cannot edit resources of kind %s", kind)
 }
 
 // plain is an object as decoded JSON, with what the snapshot keeps of it.

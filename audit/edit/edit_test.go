@@ -55,7 +55,8 @@ func TestApply(t *testing.T) {
 				}
 				return s.DestinationRules[0].Namespace
 			}, "z"},
-		{result.Fix{Object: result.Ref{Kind: "VirtualService", Namespace: "a", Name: "new"}, YAML: "metadata: {name: new, namespace: a}\nspec: {hosts: [x.example]}"},
+		{result.Fix{Object: result.Ref{Kind: "VirtualService", Namespace: "a", Name: "new"}, YAML: "metadata: {name: new, namespace: a}\n" +
+			"spec: {hosts: [x.example], http: [{route: [{destination: {host: web}}]}]}"},
 			func(s *snapshot.Snapshot) any { return s.VirtualServices[0].Spec.GetHosts() }, "- x.example"},
 	} {
 		before := mesh(t)
@@ -86,6 +87,7 @@ func TestApplyRefuses(t *testing.T) {
 		{Object: sidecar, YAML: "metadata: {name: own, namespace: a}"},
 		{Object: sidecar, Field: "spec.egress[7].hosts", YAML: "- a/*"},
 		{Object: sidecar, Field: "spec.egress[99999999999999999999].hosts", YAML: "- a/*"},
+		{Object: sidecar, Field: "spec.egress[0].hosts", YAML: "- no-namespace"}, // Istio rejects it
 		{Object: sidecar, Field: "spec.egress", YAML: "a: b"},
 		{Object: sidecar, Field: "spec.egress[0]", YAML: "- a"},
 		{Object: sidecar, Field: "spec.egress[0].hosts", YAML: "word"},

@@ -39,6 +39,8 @@ type Options struct {
 	Delete []snapshot.Key // what is taken away with all that hangs on it; what is not there is passed over
 	// Revisions is set if the files are one of two compared revisions. Applying the head deletes what only the base has.
 	Revisions *Revisions
+	// Replace makes each manifest the complete resource, as kubectl edit does. It can then remove the fields of other managers.
+	Replace bool
 }
 
 // Apply lays the objects of files on base. It fills in the objects of files.
@@ -51,7 +53,9 @@ func (l *laying) apply(files *load.Result, o Options) *snapshot.Snapshot {
 	l.written, l.revisions = o.Before, cmp.Or(o.Revisions, l.revisions)
 	for _, obj := range files.Objects {
 		l.given[keyOf(obj)] = true
-		l.mergeForeign(obj)
+		if !o.Replace {
+			l.mergeForeign(obj)
+		}
 	}
 	for i := range files.Unmodelled {
 		m := &files.Unmodelled[i]
