@@ -18,6 +18,9 @@ func mentions(c *coder, m *snapshot.Mentions) {
 
 func address(c *coder, a *snapshot.Address) {
 	c.row(&a.Host, &a.Scheme, &a.Port, &a.Place, &a.Weak, &a.HostSetting)
+	if c.format >= 16 {
+		c.row(&a.URLScheme)
+	}
 }
 
 func appConfigs(c *coder, s *snapshot.Snapshot) {

@@ -106,6 +106,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 		return
 	case *snapshot.Address: // only the names of services are saved
 		*at = snapshot.Address{Host: fmt.Sprint("db", f.n, ".data.svc"), Scheme: "tcp", Port: 5432, Place: "env", Weak: true}
+		at.URLScheme = "postgres"
 		return
 	case *corev1.Taint:
 		at.Key = fmt.Sprint("key", f.n)
@@ -208,7 +209,7 @@ func TestBadFiles(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"newer":    {newer, "reads only formats up to 15. Upgrade mesh-audit"},
+		"newer":    {newer, "reads only formats up to 16. Upgrade mesh-audit"},
 		"trailing": {append(bytes.Clone(good), 'x'), "data at the end of the file"},
 		"text":     {[]byte("apiVersion: v1\nkind: Service\n"), "not a snapshot"},
 		"more":     {append(bytes.Clone(good[:10]), repack(t, good[10:], "more")...), "data after the last resource in the snapshot"},

@@ -35,6 +35,9 @@ type Address struct {
 	Weak   bool   // the text contains the name, but does not use it as an address
 	// HostSetting is true if the name of the variable or option, such as DB_HOST, shows that its value is a host.
 	HostSetting bool
+	// URLScheme is the scheme of a URL, such as amqp or ws, if it shows more about the protocol than Scheme does.
+	// It is empty in a snapshot of format 15 or less.
+	URLScheme string
 }
 
 // ConfigMapUse is a key that a pod mounts or reads a variable from. An empty key means all keys.

@@ -193,7 +193,9 @@ const lowestPort = 21
 // parseAddress reads a URL, or a host with an optional port and path.
 func parseAddress(word string) (a Address, ok bool) {
 	if scheme, rest, isURL := strings.Cut(word, "://"); isURL && !strings.Contains(scheme, "/") {
-		protocol, known := schemes[scheme[strings.LastIndexAny(scheme, ":=-")+1:]]
+		scheme = scheme[strings.LastIndexAny(scheme, ":=-")+1:]
+		a.URLScheme = knownScheme(scheme)
+		protocol, known := schemes[scheme]
 		if known && protocol == "" {
 			return a, false
 		}
@@ -317,7 +319,8 @@ func (s *scanner) addresses() (list []Address) {
 		if a.Host != b.Host {
 			return strings.Compare(a.Host, b.Host)
 		}
-		return cmp.Or(b.Port-a.Port, strings.Compare(b.Scheme, a.Scheme), strings.Compare(b.Place, a.Place))
+		return cmp.Or(b.Port-a.Port, strings.Compare(b.Scheme, a.Scheme), strings.Compare(b.Place, a.Place),
+			strings.Compare(b.URLScheme, a.URLScheme))
 	})
 	return list
 }
